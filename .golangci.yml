@@ -75,7 +75,7 @@ linters:
         - name: error-strings
         - name: errorf
         - name: exported
-          arguments: [disableStutteringCheck] # failover.FailoverMode reads well
+          arguments: [disableStutteringCheck] # model.FailoverMode reads well
         - name: increment-decrement
         - name: indent-error-flow
         - name: package-comments
@@ -95,7 +95,7 @@ linters:
       - path: _test\.go
         linters: [revive]
         text: unused-parameter
-      - path: ^internal/ledger/ # all commands have one signature, also those that never refuse
+      - path: ^raft/ledger/ # all commands have one signature, also those that never refuse
         linters: [unparam]
         text: \.(apply|change) - result 0
       - path: ^test/lab/failure\.go # each says when, as a sentence of its own

@@ -60,7 +60,7 @@ demo: ## Start three of each, switch over, kill the primary, and show what clien
 	@$(DEMO_ENV) scripts/deps demo $(DEMO)
 	@$(DEMO_ENV) PROXYSQL_BIN=$$(scripts/proxysql) go run ./test/demo
 
-test: ## Run the unit tests, and the main job on real servers, in about five minutes (PKG=./internal/mysql RUN=Name for some)
+test: ## Run the unit tests, and the main job on real servers, in about five minutes (PKG=./mysql RUN=Name for some)
 	@$(DEPS)
 	@$(SUITE) test
 

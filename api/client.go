@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // The maximum sizes in bytes of a JSON response, of a file, and of one line of a stream.
@@ -110,7 +110,7 @@ func (c *Client) Topology(ctx context.Context, cluster string) (t TopologyReply,
 }
 
 // Snapshot returns all data on which the leader bases its decisions about a cluster.
-func (c *Client) Snapshot(ctx context.Context, cluster string) (s failover.Case, err error) {
+func (c *Client) Snapshot(ctx context.Context, cluster string) (s model.Case, err error) {
 	return s, c.Do(ctx, http.MethodGet, clusterPath(cluster, "snapshot"), nil, &s)
 }
 
@@ -120,12 +120,12 @@ func (c *Client) Recover(ctx context.Context, cluster string, r RecoveryRequest)
 }
 
 // Recoveries returns all saved recoveries, the newest first.
-func (c *Client) Recoveries(ctx context.Context) (list []failover.Recovery, err error) {
+func (c *Client) Recoveries(ctx context.Context) (list []model.Recovery, err error) {
 	return list, c.Do(ctx, http.MethodGet, "/v1/recoveries", nil, &list)
 }
 
 // Recovery returns the recovery with an ID.
-func (c *Client) Recovery(ctx context.Context, id string) (r failover.Recovery, err error) {
+func (c *Client) Recovery(ctx context.Context, id string) (r model.Recovery, err error) {
 	return r, c.Do(ctx, http.MethodGet, "/v1/recoveries/"+url.PathEscape(id), nil, &r)
 }
 
@@ -369,7 +369,7 @@ func (c *Client) readStream(ctx context.Context, path string, do func(event stri
 }
 
 // TestHook runs a hook on the leader. The result says whether the hook has failed.
-func (c *Client) TestHook(ctx context.Context, cluster string, r HookTestRequest) (reply failover.HookResult,
+func (c *Client) TestHook(ctx context.Context, cluster string, r HookTestRequest) (reply model.HookResult,
 	err error) {
 	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "hook-test"), r, &reply)
 }

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // Errors that a [Node] returns. The server answers with the matching status code.
@@ -24,8 +24,8 @@ var (
 // RefusedError is a refusal with its reasons.
 type RefusedError struct {
 	Message  string
-	Refusals []failover.Refusal
-	Checks   []failover.Check
+	Refusals []model.Refusal
+	Checks   []model.Check
 }
 
 func (e *RefusedError) Error() string { return e.Message }

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Fleet is the overview of all clusters. It is much smaller than [Status].
@@ -16,9 +16,9 @@ type Fleet struct {
 	// Leader is the name of the leader.
 	Leader string `json:"leader,omitempty"`
 	// Term is the current Raft term.
-	Term         uint64                `json:"term"`
-	TakenAt      time.Time             `json:"taken_at"`
-	Availability failover.Availability `json:"availability"`
+	Term         uint64             `json:"term"`
+	TakenAt      time.Time          `json:"taken_at"`
+	Availability model.Availability `json:"availability"`
 	// Nodes have no data about single clusters.
 	Nodes []NodeStatus `json:"nodes"`
 	// Agents is omitted if the fleet has no agents.
@@ -29,8 +29,8 @@ type Fleet struct {
 
 // FleetChange contains what has changed since the last event of a stream.
 type FleetChange struct {
-	TakenAt      time.Time             `json:"taken_at"`
-	Availability failover.Availability `json:"availability"`
+	TakenAt      time.Time          `json:"taken_at"`
+	Availability model.Availability `json:"availability"`
 	// Nodes contains all nodes if one of them has changed.
 	Nodes []NodeStatus `json:"nodes,omitempty"`
 	// Agents is only set together with Nodes.
@@ -44,19 +44,19 @@ type ClusterRow struct {
 	// Name is the name of the cluster.
 	Name string `json:"name"`
 	// State is the state of the cluster, such as "Healthy".
-	State        failover.State    `json:"state"`
+	State        model.State       `json:"state"`
 	Availability ShortAvailability `json:"availability"`
 	// Summary is the situation in a few words.
 	Summary string `json:"summary"`
 	// Primary is the address of the primary.
 	Primary topology.Addr `json:"primary,omitempty"`
 	// DataCenter is that of the primary, if the policy names one.
-	DataCenter string           `json:"data_center,omitempty"`
-	Epoch      uint64           `json:"epoch"`
-	Replicas   ReplicaCount     `json:"replicas"`
-	Proxies    ProxyCount       `json:"proxies"`
-	Findings   FindingCount     `json:"findings"`
-	Paused     *failover.Paused `json:"paused,omitempty"`
+	DataCenter string        `json:"data_center,omitempty"`
+	Epoch      uint64        `json:"epoch"`
+	Replicas   ReplicaCount  `json:"replicas"`
+	Proxies    ProxyCount    `json:"proxies"`
+	Findings   FindingCount  `json:"findings"`
+	Paused     *model.Paused `json:"paused,omitempty"`
 	// Observed says that another tool controls the cluster.
 	Observed bool `json:"observed,omitempty"`
 	// Activity is what Remora is doing now.
@@ -64,9 +64,9 @@ type ClusterRow struct {
 	Last     *LastRecovery `json:"last,omitempty"`
 }
 
-// ShortAvailability is a [failover.Answer] without details.
+// ShortAvailability is a [model.Answer] without details.
 type ShortAvailability struct {
-	Possible failover.Possible `json:"possible"`
+	Possible model.Possible `json:"possible"`
 	// Headline is the answer in a few words.
 	Headline string `json:"headline"`
 	// Cause says why clients cannot write.
@@ -102,13 +102,13 @@ type LastRecovery struct {
 	// ID identifies the recovery.
 	ID string `json:"id"`
 	// Kind is the kind of recovery, such as "failover" or "switchover".
-	Kind failover.Kind `json:"kind"`
+	Kind model.Kind `json:"kind"`
 	// At is when the recovery ended.
 	At time.Time `json:"at"`
 	// To is the primary after the recovery.
 	To topology.Addr `json:"to,omitempty"`
 	// Outcome says how the recovery ended.
-	Outcome failover.Outcome `json:"outcome"`
+	Outcome model.Outcome `json:"outcome"`
 }
 
 // ProxyState says whether the proxy of a node has the current routes of all clusters.
@@ -132,7 +132,7 @@ func CompareRows(a, b ClusterRow) int {
 }
 
 // Last returns the overview of a recovery, which may be nil.
-func Last(r *failover.Recovery) *LastRecovery {
+func Last(r *model.Recovery) *LastRecovery {
 	if r == nil {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model/policy"
 )
 
 // Config is the configuration of all clusters, as the fleet stores it.

@@ -5,14 +5,14 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // OperationRequest asks for a long operation. The answer does not wait for its end.
 type OperationRequest struct {
 	// ID is required, except for a dry run. A request with a known ID returns that operation.
 	ID string `json:"id,omitempty"`
-	failover.Order
+	model.Order
 	// Login is an account with all privileges on an empty server (add). Remora does not store it.
 	Login *Login `json:"login,omitempty"`
 	// Force starts an upgrade in spite of obstacles that the command may remove, or a takeover
@@ -37,18 +37,18 @@ type ControlRequest struct {
 }
 
 // BeginOperation starts or schedules an operation of the kind in the request.
-func (c *Client) BeginOperation(ctx context.Context, cluster string, r OperationRequest) (op failover.Operation,
+func (c *Client) BeginOperation(ctx context.Context, cluster string, r OperationRequest) (op model.Operation,
 	err error) {
 	return op, c.Do(ctx, http.MethodPost, clusterPath(cluster, "operations/"+string(r.Kind)), r, &op)
 }
 
 // Operations returns the last operations of a cluster, the newest last.
-func (c *Client) Operations(ctx context.Context, cluster string) (list failover.Operations, err error) {
+func (c *Client) Operations(ctx context.Context, cluster string) (list model.Operations, err error) {
 	return list, c.Do(ctx, http.MethodGet, clusterPath(cluster, "operations"), nil, &list)
 }
 
 // ControlOperation pauses, resumes or cancels an operation.
-func (c *Client) ControlOperation(ctx context.Context, cluster, id string, r ControlRequest) (op failover.Operation,
+func (c *Client) ControlOperation(ctx context.Context, cluster, id string, r ControlRequest) (op model.Operation,
 	err error) {
 	return op, c.Do(ctx, http.MethodPost, clusterPath(cluster, "operations/"+url.PathEscape(id)+"/control"), r, &op)
 }
@@ -60,7 +60,7 @@ type SiteQuestion struct {
 }
 
 // SiteReport asks the fleet of another site about a cluster.
-func (c *Client) SiteReport(ctx context.Context, cluster string, q SiteQuestion) (reply failover.SiteReport,
+func (c *Client) SiteReport(ctx context.Context, cluster string, q SiteQuestion) (reply model.SiteReport,
 	err error) {
 	small := *c
 	small.most = 1 << 20

@@ -4,9 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // MoveRequest asks to move, stop, start, detach or attach replicas, one after the other.
@@ -15,17 +15,17 @@ type MoveRequest struct {
 	// result.
 	ID string `json:"id,omitempty"`
 	// Moves run in this order.
-	Moves  []failover.Move `json:"moves"`
-	DryRun bool            `json:"dry_run,omitempty"`
-	By     string          `json:"by,omitempty"`
+	Moves  []model.Move `json:"moves"`
+	DryRun bool         `json:"dry_run,omitempty"`
+	By     string       `json:"by,omitempty"`
 }
 
 // MoveReply says that all moves have succeeded, or that a dry run has found no obstacle.
 type MoveReply struct {
 	// Moves are the moves of the request.
-	Moves []failover.Move `json:"moves"`
+	Moves []model.Move `json:"moves"`
 	// Plan lists the steps as they were at the start. It is empty if there was nothing to do.
-	Plan []failover.Step `json:"plan,omitempty"`
+	Plan []model.Step `json:"plan,omitempty"`
 }
 
 // PropertiesRequest changes the tags or the promotion rule of an instance.

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // RescuedFile is a file of saved transactions.
@@ -14,7 +14,7 @@ type RescuedFile struct {
 	// ID is the name of the file, without its directory.
 	ID      string `json:"id"`
 	Cluster string `json:"cluster"`
-	failover.Rescued
+	model.Rescued
 }
 
 // RescuedFiles returns the files of saved transactions, the newest first.
@@ -32,7 +32,7 @@ type RescuedCheck struct {
 	// Primary is the server that was compared.
 	Primary topology.Addr `json:"primary"`
 	// Transactions are in the order of the file.
-	Transactions []failover.SavedTransaction `json:"transactions"`
+	Transactions []model.SavedTransaction `json:"transactions"`
 }
 
 // CheckRescued compares a file of saved transactions with the primary. It changes nothing.

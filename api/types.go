@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Status is the state of the fleet and its clusters, as the answering node knows it.
@@ -29,7 +29,7 @@ type Status struct {
 	// Agents is nil without agents. Nodes contains only the first agents that are not up to date.
 	Agents *AgentSummary `json:"agents,omitempty"`
 	// Availability says whether clients can write to all clusters.
-	Availability failover.Availability `json:"availability"`
+	Availability model.Availability `json:"availability"`
 	// Clusters contains a summary of each cluster.
 	Clusters []ClusterStatus `json:"clusters"`
 }
@@ -87,22 +87,22 @@ type ClusterStatus struct {
 	// Name is the name of the cluster.
 	Name string `json:"name"`
 	// State is the state of the cluster, such as "Healthy".
-	State failover.State `json:"state"`
-	Epoch uint64         `json:"epoch"`
+	State model.State `json:"state"`
+	Epoch uint64      `json:"epoch"`
 	// Primary is the address of the primary.
 	Primary topology.Addr `json:"primary,omitempty"`
 	Mode    topology.Mode `json:"mode,omitempty"`
 	// Writes says whether clients can write, and what to do if they cannot.
-	Writes failover.Writes `json:"writes"`
+	Writes model.Writes `json:"writes"`
 	// PrimaryWrites is the answer for the primary alone. Only a sidecar without a leader sets it.
-	PrimaryWrites failover.Writes `json:"primary_writes,omitzero"`
+	PrimaryWrites model.Writes `json:"primary_writes,omitzero"`
 	// ProxiesChooseWriter says that each proxy replaces a failed writer itself, as it does in a group.
 	// Only a sidecar without a leader sets it.
 	ProxiesChooseWriter bool `json:"proxies_choose_writer,omitempty"`
 	// Availability is the same answer for people, with what Remora is doing.
-	Availability failover.Availability `json:"availability"`
+	Availability model.Availability `json:"availability"`
 	// Next is the most urgent problem with the next step, also if clients can write.
-	Next failover.NextStep `json:"next"`
+	Next model.NextStep `json:"next"`
 	// Message is the result of the last decision cycle.
 	Message string `json:"message"`
 	// Activity is what Remora is doing now.
@@ -110,30 +110,30 @@ type ClusterStatus struct {
 	// Instances are the servers of the cluster.
 	Instances []InstanceStatus `json:"instances"`
 	// Findings are the current problems.
-	Findings []failover.Finding `json:"findings"`
+	Findings []model.Finding `json:"findings"`
 	// Refusals are the reasons why Remora does not start a recovery now.
-	Refusals []failover.Refusal `json:"refusals,omitempty"`
+	Refusals []model.Refusal `json:"refusals,omitempty"`
 	// Recovery is the open recovery.
-	Recovery *failover.Recovery `json:"recovery,omitempty"`
+	Recovery *model.Recovery `json:"recovery,omitempty"`
 	// Failover and Durability are settings of the policy. Held are the reasons that prevent the next
 	// automatic failover.
 	Failover policy.FailoverMode `json:"failover"`
 	// Durability is the durability setting of the policy.
 	Durability policy.Durability `json:"durability"`
 	// Readiness is the result of the last rehearsal of a failover.
-	Readiness failover.Readiness `json:"readiness"`
+	Readiness model.Readiness `json:"readiness"`
 	// FailoverBlockers are the reasons that would prevent the next automatic failover.
-	FailoverBlockers []failover.Refusal `json:"failover_blockers"`
+	FailoverBlockers []model.Refusal `json:"failover_blockers"`
 	// Last is the last ended recovery, without its steps.
-	Last *failover.Recovery `json:"last,omitempty"`
+	Last *model.Recovery `json:"last,omitempty"`
 	// Downtimes lists the instances that are in downtime.
-	Downtimes []failover.Downtime `json:"downtimes"`
+	Downtimes []model.Downtime `json:"downtimes"`
 	// Operations are the long operations that are open, or have failed or expired recently.
-	Operations failover.Operations `json:"operations,omitempty"`
+	Operations model.Operations `json:"operations,omitempty"`
 	// Paused is the pause in force. It is omitted if Remora acts automatically.
-	Paused *failover.Paused `json:"paused,omitempty"`
+	Paused *model.Paused `json:"paused,omitempty"`
 	// Site describes a cluster with an upstream.
-	Site *failover.SiteStatus `json:"site,omitempty"`
+	Site *model.SiteStatus `json:"site,omitempty"`
 	// Observed says that another tool controls the cluster.
 	Observed bool `json:"observed"`
 	// Suppressed are the actions that Remora does not start because the cluster is paused or
@@ -143,7 +143,7 @@ type ClusterStatus struct {
 	// writes. Plan are the remaining stages of the open recovery.
 	Proxies []topology.Proxy `json:"proxies,omitempty"`
 	// Plan lists the remaining steps of the open recovery.
-	Plan []failover.Stage `json:"plan,omitempty"`
+	Plan []model.Stage `json:"plan,omitempty"`
 }
 
 // InstanceStatus is a summary of one instance.
@@ -194,7 +194,7 @@ type InstanceStatus struct {
 	// PromotionUntil is when the temporary promotion rule expires.
 	PromotionUntil time.Time `json:"promotion_until,omitzero"`
 	// Hold is "stop" or "detach" if an operator has done that with Remora.
-	Hold failover.MoveAction `json:"hold,omitempty"`
+	Hold model.MoveAction `json:"hold,omitempty"`
 }
 
 // Observer is a sidecar that has recently probed an instance.
@@ -219,7 +219,7 @@ type TopologyReply struct {
 
 // RecoveryRequest asks for a switchover or a forced failover.
 type RecoveryRequest struct {
-	failover.Request
+	model.Request
 	DryRun bool `json:"dry_run,omitempty"`
 }
 
@@ -227,15 +227,15 @@ type RecoveryRequest struct {
 // empty.
 type RecoveryReply struct {
 	// Readiness says whether an automatic failover would work. Only a dry run returns it.
-	Readiness failover.Readiness `json:"readiness,omitzero"`
+	Readiness model.Readiness `json:"readiness,omitzero"`
 	// Recovery is the ID of the recovery that has started.
 	Recovery string `json:"recovery,omitempty"`
 	// Decision contains the intent, or the reasons for a refusal.
-	Decision failover.Decision `json:"decision"`
+	Decision model.Decision `json:"decision"`
 	// Plan lists the planned steps.
-	Plan []failover.Stage `json:"plan,omitempty"`
+	Plan []model.Stage `json:"plan,omitempty"`
 	// Findings are the current problems of the cluster.
-	Findings []failover.Finding `json:"findings,omitempty"`
+	Findings []model.Finding `json:"findings,omitempty"`
 	// Only a dry run sets these. Disconnects are the idle sessions that a switchover would
 	// disconnect. Transactions are the sessions with a transaction that is at least one second old.
 	Disconnects []diagnostics.PinnedSessions `json:"disconnects,omitempty"`
@@ -248,7 +248,7 @@ type RecoveryReply struct {
 
 // RejoinRequest asks to make an instance a replica again.
 type RejoinRequest struct {
-	failover.RejoinRequest
+	model.RejoinRequest
 	DryRun bool `json:"dry_run,omitempty"`
 	// NoWait returns as soon as the operation has begun.
 	NoWait bool `json:"no_wait,omitempty"`
@@ -259,11 +259,11 @@ type RejoinReply struct {
 	// Operation is the ID of the operation.
 	Operation string `json:"operation,omitempty"`
 	// Plan lists the planned steps of a dry run.
-	Plan []failover.Step `json:"plan,omitempty"`
+	Plan []model.Step `json:"plan,omitempty"`
 	// Rows is the number of row changes that a dry run would revert.
 	Rows int `json:"rows,omitempty"`
 	// Steps are the executed steps.
-	Steps []failover.StepResult `json:"steps,omitempty"`
+	Steps []model.StepResult `json:"steps,omitempty"`
 	// Error says why the rejoin failed.
 	Error string `json:"error,omitempty"`
 }
@@ -297,7 +297,7 @@ type WritableRequest struct {
 
 // WritableReply is the result of a [WritableRequest].
 type WritableReply struct {
-	Step failover.Step `json:"step"`
+	Step model.Step `json:"step"`
 }
 
 // Trend is what the current leader has measured in the last hour, in intervals of 15 s. All lists
@@ -343,7 +343,7 @@ type PauseReply struct {
 	// Running lists the recoveries that Remora completes despite the pause.
 	Running []string `json:"running"`
 	// Replaced is the pause that was in force before. It no longer applies.
-	Replaced *failover.Paused `json:"replaced,omitempty"`
+	Replaced *model.Paused `json:"replaced,omitempty"`
 }
 
 // ResumeRequest ends a pause.
@@ -386,7 +386,7 @@ type ManageRequest struct {
 
 // ManageReply says what the start or the end of the observe mode changes.
 type ManageReply struct {
-	failover.ManagePlan
+	model.ManagePlan
 }
 
 // ErrorReply is the body of every answer that is not 2xx.
@@ -394,9 +394,9 @@ type ErrorReply struct {
 	// Error is the message for people.
 	Error string `json:"error"`
 	// Refusals are the rules that refused the request.
-	Refusals []failover.Refusal `json:"refusals,omitempty"`
+	Refusals []model.Refusal `json:"refusals,omitempty"`
 	// Checks are the results of the preconditions.
-	Checks []failover.Check `json:"checks,omitempty"`
+	Checks []model.Check `json:"checks,omitempty"`
 }
 
 // KVReply is the content of the external stores for a cluster.
@@ -478,9 +478,9 @@ type TokenReply struct {
 // RecoveryRecord is a recovery from the history, with how long writes were impossible and what was
 // lost.
 type RecoveryRecord struct {
-	failover.Recovery
-	Writes *failover.Interruption `json:"writes,omitempty"`
-	Loss   failover.Loss          `json:"loss"`
+	model.Recovery
+	Writes *model.Interruption `json:"writes,omitempty"`
+	Loss   model.Loss          `json:"loss"`
 }
 
 // SessionRequest is a login with a token.

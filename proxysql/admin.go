@@ -15,9 +15,9 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/internal/login"
-	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/mysql/client"
+	"github.com/remora-ha/remora/mysql/login"
 )
 
 // Admin uses the admin interface of one ProxySQL over one permanent connection. Its methods may be

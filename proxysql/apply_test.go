@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 const (

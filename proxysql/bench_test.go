@@ -3,7 +3,7 @@ package proxysql
 import (
 	"testing"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // BenchmarkDiff computes a plan for a ProxySQL that already has the wanted rows.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover/reason"
+	"github.com/remora-ha/remora/failover/model/reason"
 )
 
 // change is one difference between what a table has and what is wanted.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // ProxySQL lists a session under the hostgroup of its last statement. So Remora does not see the

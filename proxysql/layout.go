@@ -4,7 +4,7 @@ import (
 	"context"
 	"net"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Layout is how a ProxySQL uses its hostgroups at runtime.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/fakeserver"
 	"github.com/remora-ha/remora/test/lab"
 )

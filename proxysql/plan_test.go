@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 var addrs = []topology.Addr{"db1:3306", "db2:3306", "db3:3306", "db3:3307", "[fe80::1]:3306"}

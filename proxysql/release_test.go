@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // settings returns what Remora may change, in memory and on disk.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // ProxySQL crashes if a pattern repeats a group without a limit and the statement is long. These

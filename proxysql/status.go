@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // checkClustering is how often Status checks whether ProxySQL Cluster has been configured.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // A switchover waits for the sessions that CountPinnedSessions counts. Sessions that always keep

@@ -3,7 +3,7 @@ package proxysql
 import (
 	"testing"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Its sessions will be ended, so a read that starts there could fail.

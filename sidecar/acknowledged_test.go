@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar/proxy"
 )
 
@@ -28,7 +28,7 @@ func TestAnEpochIsAcknowledgedOnlyWhenItIsOnDisk(t *testing.T) {
 		after(time.Second)
 		first := f.raft.State().Clusters["main"].Desired().Epoch
 		hangs.Store(true)
-		f.begin(t, failover.KindFailover)
+		f.begin(t, model.KindFailover)
 		after(2 * time.Second)
 		told := f.local.States.All()["main"]
 		if f.proxy.Routes() != topology.Fenced {

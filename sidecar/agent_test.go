@@ -11,12 +11,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -169,7 +169,7 @@ func TestManyAgentsOpenAtOnceAfterAPause(t *testing.T) {
 	const agents, moment = 40, 50 * time.Millisecond
 	ends := map[string]ledger.Command{
 		"a new primary": {CommitRoute: &ledger.CommitRoute{Cluster: "main", IntentID: "i1", Writer: fake.B}},
-		"a rollback": {Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1", Outcome: failover.RolledBack,
+		"a rollback": {Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1", Outcome: model.RolledBack,
 			To: fake.A}},
 	}
 	for name, end := range ends {
@@ -179,7 +179,7 @@ func TestManyAgentsOpenAtOnceAfterAPause(t *testing.T) {
 					f := newAgentFleet(t, agents)
 					f.routeRequests.Store(0)
 					f.raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{Expect: f.raft.State().Clusters["main"].Route.Epoch,
-						Intent: failover.Intent{ID: "i1", Cluster: "main", Kind: failover.KindSwitchover, From: fake.A, To: fake.B,
+						Intent: model.Intent{ID: "i1", Cluster: "main", Kind: model.KindSwitchover, From: fake.A, To: fake.B,
 							Deadline: time.Now().Add(time.Minute)}}})
 					synctest.Wait()
 					f.wantReports(pause)

@@ -16,11 +16,11 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/process"
 	"github.com/remora-ha/remora/proxysql"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/test/fake"
@@ -216,7 +216,7 @@ func TestAProxyThatItsAngelRestartsRoutesNothingByItself(t *testing.T) {
 	before := rows()
 	old := d.kill(t)
 	f.raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{
-		Intent: failover.Intent{ID: "i1", Cluster: "main", Kind: failover.KindFailover, From: writer, To: fake.B,
+		Intent: model.Intent{ID: "i1", Cluster: "main", Kind: model.KindFailover, From: writer, To: fake.B,
 			Deadline: time.Now().Add(time.Hour)},
 		Expect: f.raft.State().Clusters["main"].Route.Epoch,
 	}})
@@ -231,7 +231,7 @@ func TestAProxyThatItsAngelRestartsRoutesNothingByItself(t *testing.T) {
 		t.Errorf("%d rows became %d", before, rows())
 	}
 	f.raft.MustApply(t, ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1",
-		Outcome: failover.RolledBack, To: writer}})
+		Outcome: model.RolledBack, To: writer}})
 	fake.Await(t, "writes after the roll-back", func() bool { return applied(topology.Open) && d.write() == nil })
 
 	// Without a lease nothing may set the writer hostgroup online again.
@@ -334,7 +334,7 @@ func TestAFailoverGoesOnPastAFrozenProxy(t *testing.T) {
 	if err := syscall.Kill(child, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	f.begin(t, failover.KindFailover)
+	f.begin(t, model.KindFailover)
 	epoch := f.raft.State().Clusters["main"].Intent.Epoch
 	fake.Await(t, "the fence", func() bool { return told().Satisfies(epoch) })
 	if p := told(); p.CutoffMethod != "stopped" || p.Epoch >= epoch {

@@ -10,16 +10,16 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/kind"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/doctor"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/proxysql"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -129,7 +129,7 @@ func (d *Direct) Clusters(name string) ([]string, error) {
 
 // Read reads the servers of a cluster and this host's proxy. The route of the snapshot is the last
 // that the sidecar has stored.
-func (d *Direct) Read(ctx context.Context, cluster string) failover.Case {
+func (d *Direct) Read(ctx context.Context, cluster string) model.Case {
 	cfg, route := d.specs.Clusters[cluster], d.store.Routes[cluster]
 	known, views := d.probeAll(ctx, cluster, slices.Concat(route.Instances, cfg.Seeds))
 	now := time.Now()
@@ -147,7 +147,7 @@ func (d *Direct) Read(ctx context.Context, cluster string) failover.Case {
 		p.Node, p.Writer, p.Override, p.Drift = d.cfg.Node, s.Resolve(p.Writer), d.store.Overrides.Of(cluster), nil
 		s.Proxies = []topology.Proxy{p}
 	}
-	return failover.Case{Version: failover.CaseVersion, Snapshot: s, Policy: cfg.Policy}
+	return model.Case{Version: model.CaseVersion, Snapshot: s, Policy: cfg.Policy}
 }
 
 // probeAll reads some servers, then the servers that they report, and so on.
@@ -180,8 +180,8 @@ func (d *Direct) probeAll(ctx context.Context, cluster string, next []topology.A
 }
 
 // readAll reads several clusters at the same time.
-func (d *Direct) readAll(ctx context.Context, clusters []string) []failover.Case {
-	cases, limit := make([]failover.Case, len(clusters)), make(async.Limit, maxExaminations)
+func (d *Direct) readAll(ctx context.Context, clusters []string) []model.Case {
+	cases, limit := make([]model.Case, len(clusters)), make(async.Limit, maxExaminations)
 	var reading sync.WaitGroup
 	for n, name := range clusters {
 		reading.Go(func() {
@@ -198,18 +198,18 @@ func (d *Direct) readAll(ctx context.Context, clusters []string) []failover.Case
 // Status returns the status of clusters as this host sees them.
 func (d *Direct) Status(ctx context.Context, clusters []string) api.Status {
 	st := api.Status{Node: d.cfg.Node, TakenAt: time.Now(), Nodes: []api.NodeStatus{}}
-	var answers []*failover.Availability
+	var answers []*model.Availability
 	for _, c := range d.readAll(ctx, clusters) {
 		s := &c.Snapshot
 		cs := api.ClusterStatus{
-			Name: s.Cluster, State: failover.StateUnknown, Epoch: s.Route.Epoch, Mode: s.Route.Mode, Proxies: s.Proxies,
-			Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{}, Downtimes: []failover.Downtime{},
+			Name: s.Cluster, State: model.StateUnknown, Epoch: s.Route.Epoch, Mode: s.Route.Mode, Proxies: s.Proxies,
+			Findings: []model.Finding{}, FailoverBlockers: []model.Refusal{}, Downtimes: []model.Downtime{},
 			Failover: c.Policy.Failover, Durability: c.Policy.Durability,
-			Readiness: failover.NewReadiness(failover.ReadinessUnknown, "only the leader knows"),
+			Readiness: model.NewReadiness(model.ReadinessUnknown, "only the leader knows"),
 		}
 		cs.Primary, cs.Writes = kind.DirectWrites(assess.Of(&c))
-		cs.Next = failover.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
-		cs.Message, cs.Availability = s.Cluster+": "+cs.Writes.String(), failover.AvailabilityOf(s.Cluster, cs.Writes, "",
+		cs.Next = model.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
+		cs.Message, cs.Availability = s.Cluster+": "+cs.Writes.String(), model.AvailabilityOf(s.Cluster, cs.Writes, "",
 			nil)
 		for _, i := range s.Instances {
 			is := instanceStatus(i, topology.Route{Writer: cs.Primary}, s.TakenAt)
@@ -221,7 +221,7 @@ func (d *Direct) Status(ctx context.Context, clusters []string) api.Status {
 		}
 		st.Clusters, answers = append(st.Clusters, cs), append(answers, &cs.Availability)
 	}
-	st.Availability = failover.FleetAvailability(answers)
+	st.Availability = model.FleetAvailability(answers)
 	return st
 }
 

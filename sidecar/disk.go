@@ -15,8 +15,8 @@ import (
 
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/atomicfile"
-	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/host"
+	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/sidecar/proxy"
 )
 

@@ -11,11 +11,11 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/doctor"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/publish"
@@ -201,7 +201,7 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 		says   string // expected error for the server
 		proxy  string // expected error for the proxy
 	}{
-		"a recovery is open": {func(f follower, _ *problemFleet) { f.begin(t, failover.KindSwitchover) }, "a recovery is running", ""},
+		"a recovery is open": {func(f follower, _ *problemFleet) { f.begin(t, model.KindSwitchover) }, "a recovery is running", ""},
 		"the server refuses": {func(_ follower, p *problemFleet) { p.fails = errors.New("SUPER is needed") }, "SUPER is needed", "SUPER is needed"},
 		"it leads no more":   {func(f follower, _ *problemFleet) { f.raft.VerifyError = errors.New("deposed") }, "", "may no longer be the leader"},
 	} {

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/server"
+	"github.com/remora-ha/remora/httpapi/server"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // Events returns the events in this node's ledger.

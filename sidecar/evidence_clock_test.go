@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/test/fake"
 )
 

@@ -7,11 +7,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/proxysql"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -111,10 +111,10 @@ func (f follower) catchesUp(t *testing.T, after func(time.Duration)) {
 }
 
 // begin commits an intent to replace a by b.
-func (f follower) begin(t *testing.T, kind failover.Kind) {
+func (f follower) begin(t *testing.T, kind model.Kind) {
 	t.Helper()
 	f.raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{
-		Intent: failover.Intent{ID: "i1", Cluster: "main", Kind: kind, From: fake.A, To: fake.B,
+		Intent: model.Intent{ID: "i1", Cluster: "main", Kind: kind, From: fake.A, To: fake.B,
 			Deadline: time.Now().Add(time.Minute)},
 		Expect: f.raft.State().Clusters["main"].Route.Epoch,
 	}})

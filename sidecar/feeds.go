@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/httpapi/server"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/server"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
@@ -161,7 +161,7 @@ func withoutAges(c api.ClusterStatus) api.ClusterStatus {
 	for n := range c.Findings {
 		c.Findings[n].Message, c.Findings[n].Evidence, c.Findings[n].Actions = text(c.Findings[n].Message), nil, nil
 	}
-	refusals := func(list []failover.Refusal) []failover.Refusal {
+	refusals := func(list []model.Refusal) []model.Refusal {
 		list = slices.Clone(list)
 		for n := range list {
 			list[n].Message, list[n].Remedy = text(list[n].Message), text(list[n].Remedy)

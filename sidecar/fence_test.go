@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -78,7 +78,7 @@ func TestAFrozenProxyIsCutOffForAFailover(t *testing.T) {
 			if told := f.local.States.All()["main"]; !told.Hung {
 				t.Errorf("the leader is not told: %+v", told)
 			}
-			f.begin(t, failover.KindFailover)
+			f.begin(t, model.KindFailover)
 			epoch := f.raft.State().Clusters["main"].Intent.Epoch
 			after(4 * f.cfg.ProxySQL.Timeout.D())
 			told := f.local.States.All()["main"]
@@ -138,7 +138,7 @@ func TestAHungProxyKeepsItsAcknowledgedRoute(t *testing.T) {
 func TestAStoppedProxyThatHangsAgainIsStoppedAgain(t *testing.T) {
 	frozen(t, proxy.CutoffResult{Method: "stopped"},
 		func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff, after advanceTime) {
-			f.begin(t, failover.KindFailover)
+			f.begin(t, model.KindFailover)
 			p.Freeze(true)
 			after(20 * time.Second)
 			if n := strings.Count(f.made(), "cut main"); n < 3 {
@@ -151,7 +151,7 @@ func TestASwitchoverDoesNotCutOffAHungProxy(t *testing.T) {
 	frozen(t, proxy.CutoffResult{Method: "stopped"},
 		func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff, after advanceTime) {
 			p.Freeze(true)
-			f.begin(t, failover.KindSwitchover)
+			f.begin(t, model.KindSwitchover)
 			after(10 * time.Second)
 			if f.made() != "" {
 				t.Errorf("a proxy that cannot pause is cut off: %s", f.made())
@@ -164,7 +164,7 @@ func TestAFailedCutoffIsReported(t *testing.T) {
 		func(t *testing.T, f follower, p *fake.FrozenProxy, l *fakeCutoff, after advanceTime) {
 			l.err = errors.New("no such file")
 			p.Freeze(true)
-			f.begin(t, failover.KindFailover)
+			f.begin(t, model.KindFailover)
 			after(10 * time.Second)
 			told := f.local.States.All()["main"]
 			if told.Satisfies(f.raft.State().Clusters["main"].Intent.Epoch) || !told.Hung ||

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/test/fake"
@@ -35,7 +35,7 @@ func TestAProxyIsClosedInTheFenceTimeWheneverItFreezes(t *testing.T) {
 							over := func() time.Duration { return f.lease.Clock().Boot - until }
 							after(-before - over())
 							if told {
-								f.begin(t, failover.KindFailover)
+								f.begin(t, model.KindFailover)
 							}
 							p.Freeze(true)
 							after(lease.FenceTime.D() - over())

@@ -14,13 +14,13 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
 )

@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -151,7 +151,7 @@ func TestALeaderThatCannotReachWhatOthersReachHandsOver(t *testing.T) {
 					t.Errorf("handed to %v, want %v", got, tc.want)
 				}
 				found := l.Status().Clusters[0].Findings
-				says := slices.ContainsFunc(found, func(f failover.Finding) bool { return f.Code == "LeaderCannotSee" })
+				says := slices.ContainsFunc(found, func(f model.Finding) bool { return f.Code == "LeaderCannotSee" })
 				if says != (tc.want != nil) {
 					t.Errorf("the findings are %v", found)
 				}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/httpapi/peer"
 )
 
 // Probe reads instances now, as the leader requested.

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -136,10 +136,10 @@ func TestAFollowerNotesWhenARecoveryEnded(t *testing.T) {
 		f := newFollower()
 		after := f.start(t)
 		f.opened(t, after)
-		f.begin(t, failover.KindSwitchover)
+		f.begin(t, model.KindSwitchover)
 		_, _ = f.raft.Apply(t.Context(), ledger.Command{ID: "end", At: time.Now().Add(24 * time.Hour),
 			Conclude: &ledger.Conclude{
-				Cluster: "main", IntentID: "i1", Outcome: failover.RolledBack,
+				Cluster: "main", IntentID: "i1", Outcome: model.RolledBack,
 			}})
 		after(time.Second)
 		last := f.raft.State().Clusters["main"].Last()

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
 
@@ -70,7 +70,7 @@ func (l *leaderless) keep(ctx context.Context, holder *lease.Holder, disk Disk) 
 }
 
 // writesWithoutLeader adds what the proxy of this node does to the answer for the primary alone.
-func (s *Sidecar) writesWithoutLeader(status *api.ClusterStatus) failover.Writes {
+func (s *Sidecar) writesWithoutLeader(status *api.ClusterStatus) model.Writes {
 	cluster, w := status.Name, status.PrimaryWrites
 	voters := len(slices.DeleteFunc(s.ports.Consensus.Peers(), func(p consensus.Peer) bool { return p.NonVoter }))
 	voters = cmp.Or(voters, len(s.cfg.Nodes))
@@ -78,9 +78,9 @@ func (s *Sidecar) writesWithoutLeader(status *api.ClusterStatus) failover.Writes
 	w.Actions = advice.Describe(cluster, "", advice.Investigate.Now().Saying(
 		"make sure that at least %d of the %d voters "+
 			"are running and can reach each other. See docs/how-to/emergency.md", voters/2+1, voters))
-	paths := failover.ProxyPaths{Unknown: []string{"the other nodes"}}
+	paths := model.ProxyPaths{Unknown: []string{"the other nodes"}}
 	switch p := s.local.States.Of(cluster); {
-	case p.Mode == "" || p.Hung || w.Possible == failover.WritesElsewhere:
+	case p.Mode == "" || p.Hung || w.Possible == model.WritesElsewhere:
 	case p.Mode == topology.Open:
 		paths.Open = []string{s.cfg.Node}
 		w.Cause += fmt.Sprintf(" ProxySQL on %s still sends writes to %s.", s.cfg.Node, p.Writer)
@@ -93,25 +93,25 @@ func (s *Sidecar) writesWithoutLeader(status *api.ClusterStatus) failover.Writes
 
 // commitWatch contains the commits that this node has seen while it had no leader, by cluster.
 type commitWatch struct {
-	seen atomic.Pointer[map[string]failover.SeenCommits]
+	seen atomic.Pointer[map[string]model.SeenCommits]
 }
 
-func (w *commitWatch) of(cluster string) failover.SeenCommits {
+func (w *commitWatch) of(cluster string) model.SeenCommits {
 	if all := w.seen.Load(); all != nil {
 		return (*all)[cluster]
 	}
-	return failover.SeenCommits{}
+	return model.SeenCommits{}
 }
 
 // watchCommits updates s.commits each second, until ctx ends.
 func (s *Sidecar) watchCommits(ctx context.Context) {
 	for async.Sleep(ctx, time.Second) {
-		next := map[string]failover.SeenCommits{}
+		next := map[string]model.SeenCommits{}
 		if s.lease.Left() <= 0 {
 			for _, name := range s.Specs().Names() {
 				commits := s.commits.of(name)
 				commits.Note(&topology.Snapshot{Instances: s.seen(name, time.Now()), Route: s.local.Acknowledged.Route(name)},
-					&failover.Heartbeats{})
+					&model.Heartbeats{})
 				next[name] = commits
 			}
 		}

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
@@ -79,7 +79,7 @@ func TestAFailoverWaitsForTheLeasesOfSilentNodes(t *testing.T) {
 		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n4", Proxy: true}}})
 		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n1", ID: "n1",
 			Proxy: true}}})
-		f.begin(t, failover.KindFailover)
+		f.begin(t, model.KindFailover)
 		term := f.lead()
 		waits := func() (names []string) {
 			for _, p := range term.Controller("main").CaseOf(nil).Snapshot.Proxies {

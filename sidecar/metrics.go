@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/metric"
+	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -79,10 +79,10 @@ func TestPromtoolAcceptsTheMetrics(t *testing.T) {
 	f := newFollower()
 	f.raft.LeaderIs("n1")
 	f.routed(t)
-	f.begin(t, failover.KindSwitchover)
+	f.begin(t, model.KindSwitchover)
 	before := f.raft.State()
 	f.raft.MustApply(t, ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1",
-		Outcome: failover.RolledBack}})
+		Outcome: model.RolledBack}})
 	f.counters.Note(before, f.raft.State(), []string{"main"})
 	webhooks, err := events.NewWebhooks([]events.Webhook{{Name: "pager", URL: "http://pager.example.com"}}, f.log)
 	if err != nil {

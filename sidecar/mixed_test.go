@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -147,7 +147,7 @@ func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
 					t.Fatal("no lease although there is no recovery")
 				}
 				b.h.Index = f.raft.State().Index
-				f.begin(t, failover.KindFailover)
+				f.begin(t, model.KindFailover)
 				if len(b.h.Problems) > 0 { // a problem alone must be enough, without an old ledger
 					b.h.Index = f.raft.State().Index
 				}
@@ -187,11 +187,11 @@ func TestANodeThatDoesNotHearOfAFailoverGetsNoLease(t *testing.T) {
 			b.granted(time.Second)
 			b.h.Index = f.raft.State().Index
 			b.granted(time.Second)
-			f.begin(t, failover.KindFailover)
+			f.begin(t, model.KindFailover)
 			f.raft.MustApply(t, ledger.Command{CommitRoute: &ledger.CommitRoute{Cluster: "main", IntentID: "i1",
 				Writer: fake.B}})
 			f.raft.MustApply(t, ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1",
-				Outcome: failover.Succeeded, To: fake.B}})
+				Outcome: model.Succeeded, To: fake.B}})
 			lease := f.cfg.Lease
 			b.granted(2*lease.TTL.D() + lease.FenceTime.D() + 2*lease.Heartbeat.D())
 			var refused *api.RefusedError
@@ -217,7 +217,7 @@ func TestAShortProblemDoesNotEndALease(t *testing.T) {
 		b := beatsOf(f)
 		b.granted(time.Minute)
 		b.h.Index = f.raft.State().Index
-		f.begin(t, failover.KindFailover)
+		f.begin(t, model.KindFailover)
 		for range 5 { // the node is behind several times, but always for less than the TTL
 			if !b.granted(f.cfg.Lease.TTL.D() - f.cfg.Lease.Heartbeat.D()) {
 				t.Fatal("a node that was behind for less than the TTL gets no lease")

@@ -12,12 +12,12 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/httpapi/server"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
-	"github.com/remora-ha/remora/internal/server"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
@@ -73,10 +73,10 @@ func errNoCluster(specs *ledger.Specs, name string) error {
 }
 
 // Snapshot returns all data on which a decision about the cluster depends.
-func (s *Sidecar) Snapshot(cluster string) (failover.Case, error) {
+func (s *Sidecar) Snapshot(cluster string) (model.Case, error) {
 	d, err := s.controller(cluster)
 	if err != nil {
-		return failover.Case{}, err
+		return model.Case{}, err
 	}
 	return d.WithLeaderState(d.CaseOf(nil)), nil
 }
@@ -133,19 +133,19 @@ func (s *Sidecar) Trend(cluster string) (api.Trend, error) {
 
 // Recoveries lists the recoveries of all clusters, the newest first. An open recovery includes the
 // steps that are not committed yet.
-func (s *Sidecar) Recoveries() []failover.Recovery {
-	list := []failover.Recovery{}
+func (s *Sidecar) Recoveries() []model.Recovery {
+	list := []model.Recovery{}
 	for name, cl := range s.ports.Consensus.LastKnown().Clusters {
 		if r := s.openRecovery(name, cl); r != nil {
 			list = append(list, *r)
 		}
 		list = append(list, cl.Recoveries...)
 	}
-	slices.SortStableFunc(list, func(a, b failover.Recovery) int { return b.Intent.At.Compare(a.Intent.At) })
+	slices.SortStableFunc(list, func(a, b model.Recovery) int { return b.Intent.At.Compare(a.Intent.At) })
 	return list
 }
 
-func (s *Sidecar) openRecovery(name string, cl ledger.Cluster) *failover.Recovery {
+func (s *Sidecar) openRecovery(name string, cl ledger.Cluster) *model.Recovery {
 	if cl.Recovery == nil {
 		return nil
 	}
@@ -161,7 +161,7 @@ func (s *Sidecar) openRecovery(name string, cl ledger.Cluster) *failover.Recover
 // Acknowledge ends the anti-flap period after a recovery.
 func (s *Sidecar) Acknowledge(ctx context.Context, cluster string, r api.AcknowledgeRequest) error {
 	return s.submit(ctx, cluster, ledger.Command{Acknowledge: &ledger.Acknowledge{
-		Cluster: cluster, RecoveryID: r.Recovery, Ack: failover.Acknowledgement{By: r.By, Comment: r.Comment},
+		Cluster: cluster, RecoveryID: r.Recovery, Ack: model.Acknowledgement{By: r.By, Comment: r.Comment},
 	}})
 }
 
@@ -173,7 +173,7 @@ func (s *Sidecar) Downtime(ctx context.Context, cluster string, r api.DowntimeRe
 	}
 	now := s.fleetTime()
 	return s.submit(ctx, cluster, ledger.Command{At: now, SetDowntime: &ledger.SetDowntime{Cluster: cluster,
-		Downtime: failover.Downtime{
+		Downtime: model.Downtime{
 			Instance: r.Instance, Until: now.Add(r.For.D()), Reason: r.Reason, By: r.By,
 		}}})
 }

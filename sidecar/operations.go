@@ -8,18 +8,18 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // BeginOperation starts or schedules a long operation.
-func (s *Sidecar) BeginOperation(ctx context.Context, cluster string, r api.OperationRequest) (failover.Operation,
+func (s *Sidecar) BeginOperation(ctx context.Context, cluster string, r api.OperationRequest) (model.Operation,
 	error) {
 	if err := validateOperation(&r); err != nil {
-		return failover.Operation{}, fmt.Errorf("%w: %w", api.ErrBadInput, err)
+		return model.Operation{}, fmt.Errorf("%w: %w", api.ErrBadInput, err)
 	}
 	ctl, err := s.controller(cluster)
 	if err != nil {
-		return failover.Operation{}, err
+		return model.Operation{}, err
 	}
 	return ctl.BeginOperation(ctx, r)
 }
@@ -28,15 +28,15 @@ var seriesPattern = regexp.MustCompile(`^([1-9]\d?\.\d\d?)?$`)
 
 // validateOperation refuses the fields that do not belong to the kind of a request.
 func validateOperation(r *api.OperationRequest) error {
-	switch isOfCluster := r.Kind == failover.RollingRestart || r.Kind == failover.ScheduledSwitchover ||
-		r.Kind.IsOfSite() || r.Kind == failover.SiteRebuild; {
-	case usedFields(r) != r.Order || (r.Login != nil && r.Kind != failover.AddServer):
+	switch isOfCluster := r.Kind == model.RollingRestart || r.Kind == model.ScheduledSwitchover ||
+		r.Kind.IsOfSite() || r.Kind == model.SiteRebuild; {
+	case usedFields(r) != r.Order || (r.Login != nil && r.Kind != model.AddServer):
 		return fmt.Errorf("the request has a field that does not apply to the operation %q", r.Kind)
 	case r.ID == "" && !r.DryRun:
 		return errors.New("the request requires an id, so that a retry does not start a second operation")
 	case r.Instance == "" && !isOfCluster:
 		return errors.New("the instance (host:port) is missing")
-	case r.Command == "" && r.Kind == failover.RollingRestart:
+	case r.Command == "" && r.Kind == model.RollingRestart:
 		return errors.New("the name of the command is missing")
 	case min(r.Timeout, r.SwitchoverTimeout, r.EndReadsAfter) < 0:
 		return errors.New("a duration is negative")
@@ -47,47 +47,47 @@ func validateOperation(r *api.OperationRequest) error {
 }
 
 // usedFields returns the parts of a request that apply to its kind.
-func usedFields(r *api.OperationRequest) failover.Order {
-	used := failover.Order{Kind: r.Kind, Instance: r.Instance, Timeout: r.Timeout, Reason: r.Reason, By: r.By}
+func usedFields(r *api.OperationRequest) model.Order {
+	used := model.Order{Kind: r.Kind, Instance: r.Instance, Timeout: r.Timeout, Reason: r.Reason, By: r.By}
 	switch r.Kind {
-	case failover.AddServer:
+	case model.AddServer:
 		used.Clone, used.Donor = r.Clone, r.Donor
-	case failover.DrainServer:
+	case model.DrainServer:
 		used.To, used.EndReadsAfter = r.To, r.EndReadsAfter
-	case failover.RollingRestart:
+	case model.RollingRestart:
 		used.Instance, used.Command, used.Series, used.EndReadsAfter = "", r.Command, r.Series, r.EndReadsAfter
 		used.To, used.StartAt, used.PauseBeforeSwitchover = r.To, r.StartAt, r.PauseBeforeSwitchover
-	case failover.ScheduledSwitchover:
+	case model.ScheduledSwitchover:
 		used.Instance, used.To, used.StartAt, used.SwitchoverTimeout = "", r.To, r.StartAt, r.SwitchoverTimeout
-	case failover.SiteSwitch:
+	case model.SiteSwitch:
 		used.Instance, used.Holds, used.SwitchoverTimeout = "", r.Holds, r.SwitchoverTimeout
-	case failover.SiteRebuild:
+	case model.SiteRebuild:
 		used.Instance, used.Donor, used.AllowDataLoss = "", r.Donor, r.AllowDataLoss
-	case failover.SiteTakeover, failover.SiteRejoin:
+	case model.SiteTakeover, model.SiteRejoin:
 		used.Instance = ""
 	}
 	return used
 }
 
 // Operations returns the last operations of a cluster.
-func (s *Sidecar) Operations(cluster string) (failover.Operations, error) {
+func (s *Sidecar) Operations(cluster string) (model.Operations, error) {
 	ctl, err := s.controller(cluster)
 	if err != nil {
 		return nil, err
 	}
-	return append(failover.Operations{}, ctl.Operations()...), nil
+	return append(model.Operations{}, ctl.Operations()...), nil
 }
 
 // ControlOperation pauses, resumes or cancels an operation.
-func (s *Sidecar) ControlOperation(ctx context.Context, cluster, id string, r api.ControlRequest) (failover.Operation,
+func (s *Sidecar) ControlOperation(ctx context.Context, cluster, id string, r api.ControlRequest) (model.Operation,
 	error) {
 	if !slices.Contains([]string{"pause", "resume", "repeat", "cancel"}, r.Action) {
-		return failover.Operation{}, fmt.Errorf("%w: invalid action %.20q; expected pause, resume, repeat or cancel",
+		return model.Operation{}, fmt.Errorf("%w: invalid action %.20q; expected pause, resume, repeat or cancel",
 			api.ErrBadInput, r.Action)
 	}
 	ctl, err := s.controller(cluster)
 	if err != nil {
-		return failover.Operation{}, err
+		return model.Operation{}, err
 	}
 	return ctl.ControlOperation(ctx, id, r)
 }

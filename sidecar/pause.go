@@ -7,9 +7,9 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/doctor"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
@@ -21,7 +21,7 @@ const settlePause = 2 * time.Second
 // returns the recoveries that are running, which Remora completes.
 func (s *Sidecar) Pause(ctx context.Context, cluster string, r api.PauseRequest) (reply api.PauseReply, err error) {
 	now := s.fleetTime()
-	p := failover.Paused{By: r.By, Reason: r.Reason, At: now}
+	p := model.Paused{By: r.By, Reason: r.Reason, At: now}
 	switch {
 	case r.For < 0:
 		return reply, fmt.Errorf("%w: invalid pause duration %s", api.ErrBadInput, r.For)
@@ -95,10 +95,10 @@ func (s *Sidecar) Manage(ctx context.Context, cluster string, r api.ManageReques
 }
 
 // TestHook runs a hook inside the service of the leader.
-func (s *Sidecar) TestHook(ctx context.Context, cluster string, r api.HookTestRequest) (failover.HookResult, error) {
+func (s *Sidecar) TestHook(ctx context.Context, cluster string, r api.HookTestRequest) (model.HookResult, error) {
 	d, err := s.controller(cluster)
 	if err != nil {
-		return failover.HookResult{}, err
+		return model.HookResult{}, err
 	}
 	return d.TestHook(ctx, r)
 }

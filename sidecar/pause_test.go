@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 func TestAPauseNamesTheRecoveriesThatAreCompleted(t *testing.T) {
@@ -17,7 +17,7 @@ func TestAPauseNamesTheRecoveriesThatAreCompleted(t *testing.T) {
 	}
 	f.lead()
 	var refused *api.RefusedError
-	f.begin(t, failover.KindFailover)
+	f.begin(t, model.KindFailover)
 	reply, err := f.Pause(t.Context(), "", api.PauseRequest{By: "ann", Reason: "disks", For: 3600e9})
 	if err != nil || len(reply.Running) != 1 {
 		t.Errorf("%+v, %v", reply, err)

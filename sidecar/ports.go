@@ -3,13 +3,13 @@ package sidecar
 import (
 	"context"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/access"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -55,7 +55,7 @@ type Ports struct {
 	Greet      func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error)
 
 	// AskSite is that of [leader.Ports].
-	AskSite func(ctx context.Context, site, cluster string, hasNews bool) (failover.SiteReport, error)
+	AskSite func(ctx context.Context, site, cluster string, hasNews bool) (model.SiteReport, error)
 
 	// Fleet encrypts the connections to other sidecars; nil: they are not encrypted.
 	Fleet *access.Fleet

@@ -8,11 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/proxysql"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -84,7 +84,7 @@ func TestALeaseOfANewerLedgerRoutesNothing(t *testing.T) {
 		if f.proxy.Called("apply") {
 			t.Fatal("a route was applied that may not be the current one")
 		}
-		f.begin(t, failover.KindFailover) // the missing entry arrives and fences the primary
+		f.begin(t, model.KindFailover) // the missing entry arrives and fences the primary
 		after(300 * time.Millisecond)
 		if f.proxy.Routes() != topology.Fenced || f.proxy.Now.Epoch != f.raft.State().Clusters["main"].Intent.Epoch {
 			t.Errorf("the proxy is %s at epoch %d", f.proxy.Routes(), f.proxy.Now.Epoch)
@@ -134,7 +134,7 @@ func TestALedgerThatStaysBehindClosesWhatIsOpen(t *testing.T) {
 func TestALedgerThatIsNotTheNewestOpensNothing(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f follower, after func(time.Duration)) {
 		f.opened(t, after)
-		f.begin(t, failover.KindFailover)
+		f.begin(t, model.KindFailover)
 		f.behind(2)
 		after(f.cfg.Lease.Heartbeat.D())
 		f.raft.MustApply(t, ledger.Command{CommitRoute: &ledger.CommitRoute{Cluster: "main", IntentID: "i1", Writer: fake.B}})
@@ -199,7 +199,7 @@ func TestALostLeaseFencesSoftlyThenHardWithinTheFenceTime(t *testing.T) {
 }
 
 func TestARouteOfTheLedgerReachesTheProxyAtOnce(t *testing.T) {
-	for _, kind := range []failover.Kind{failover.KindFailover, failover.KindSwitchover} {
+	for _, kind := range []model.Kind{model.KindFailover, model.KindSwitchover} {
 		t.Run(string(kind), func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, f follower, after func(time.Duration)) {
 				f.routed(t)
@@ -340,7 +340,7 @@ func TestARefusedConnectionIsNoEndOfAProxyThatWasNeverReached(t *testing.T) {
 				f.proxy.Err = syscall.ECONNREFUSED
 				after := f.start(t)
 				f.routed(t)
-				f.begin(t, failover.KindFailover)
+				f.begin(t, model.KindFailover)
 				after(time.Second)
 				told := f.local.States.All()["main"]
 				epoch := f.raft.State().Clusters["main"].Intent.Epoch
@@ -373,7 +373,7 @@ func TestAProxyThatRefusesAnEpochHasNotAppliedIt(t *testing.T) {
 		if p := f.local.States.Of("main"); p.Satisfies(f.raft.State().Clusters["main"].Route.Epoch) || p.Error == "" {
 			t.Errorf("the refused route is reported as %+v", p)
 		}
-		f.begin(t, failover.KindFailover)
+		f.begin(t, model.KindFailover)
 		after(time.Second)
 		if p := f.local.States.Of("main"); f.proxy.Routes() != topology.Fenced ||
 			!p.Satisfies(f.raft.State().Clusters["main"].Intent.Epoch) {

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/sidecar/publish"
 	"github.com/remora-ha/remora/templates"
@@ -95,7 +95,7 @@ func TestARendererIsToldEachEpochOnceAndOnlyUnderALease(t *testing.T) {
 			t.Error("under a lease it was closed")
 		}
 		r.set(errors.New("the socket is broken"))
-		f.begin(t, failover.KindFailover)
+		f.begin(t, model.KindFailover)
 		synctest.Wait()
 		if a, n := r.last(); n != 2 || a.Writer != "" {
 			t.Errorf("a fenced writer: told %d times, last %v", n, a)

@@ -9,19 +9,19 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // Move moves, stops, starts, detaches or attaches replicas.
 func (s *Sidecar) Move(ctx context.Context, cluster string, r api.MoveRequest) (api.MoveReply, error) {
 	var invalid error
 	switch {
-	case len(r.Moves) == 0 || len(r.Moves) > failover.MaxMoves:
-		invalid = fmt.Errorf("expected 1 to %d moves", failover.MaxMoves)
+	case len(r.Moves) == 0 || len(r.Moves) > model.MaxMoves:
+		invalid = fmt.Errorf("expected 1 to %d moves", model.MaxMoves)
 	case r.ID == "" && !r.DryRun:
 		invalid = errors.New("a request to move replicas requires an id, so that a retry does not repeat the moves")
 	}
@@ -36,7 +36,7 @@ func (s *Sidecar) Move(ctx context.Context, cluster string, r api.MoveRequest) (
 		return api.MoveReply{}, err
 	}
 	for _, m := range r.Moves {
-		if missing := s.neededToAttach(cluster, m.Instance); m.Action == failover.MoveDetach && missing != "" {
+		if missing := s.neededToAttach(cluster, m.Instance); m.Action == model.MoveDetach && missing != "" {
 			return api.MoveReply{}, &api.RefusedError{Message: fmt.Sprintf("cannot detach %s, because "+
 				"Remora would not be able to reattach it. Run "+
 				"`remora replica stop` instead. To allow detaching, %s in each voter's configuration file and run `remora "+

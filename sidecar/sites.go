@@ -10,23 +10,23 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/access"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
 // SiteReport returns the report of this site about a cluster. The error does not reveal which
 // other clusters exist.
-func (s *Sidecar) SiteReport(_ context.Context, cluster string, q api.SiteQuestion) (failover.SiteReport, error) {
+func (s *Sidecar) SiteReport(_ context.Context, cluster string, q api.SiteQuestion) (model.SiteReport, error) {
 	if s.Specs().Clusters[cluster].Upstream.Site == "" {
-		return failover.SiteReport{}, fmt.Errorf("%w: no cluster %q has an upstream.site here", api.ErrNotFound, cluster)
+		return model.SiteReport{}, fmt.Errorf("%w: no cluster %q has an upstream.site here", api.ErrNotFound, cluster)
 	}
 	ctl, err := s.controller(cluster)
 	if err != nil {
-		return failover.SiteReport{}, err
+		return model.SiteReport{}, err
 	}
 	return ctl.SiteReport(q.HasNews)
 }
@@ -55,7 +55,7 @@ const linkKeptFor = 10 * time.Second
 
 // ask asks one voter of a site, which forwards the request to its leader. After an error, the next
 // request goes to another voter.
-func (c *siteClients) ask(ctx context.Context, name, cluster string, hasNews bool) (reply failover.SiteReport,
+func (c *siteClients) ask(ctx context.Context, name, cluster string, hasNews bool) (reply model.SiteReport,
 	err error) {
 	site, err := c.find(name, cluster)
 	if err != nil {

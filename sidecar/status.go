@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
@@ -50,12 +50,12 @@ func (s *Sidecar) Status() api.Status {
 		st.Nodes = append(st.Nodes, ns)
 	}
 	names := s.Specs().Names()
-	answers := make([]*failover.Availability, len(names))
+	answers := make([]*model.Availability, len(names))
 	for i, name := range names {
 		c := s.clusterStatus(name, state.Clusters[name], t)
 		st.Clusters, answers[i] = append(st.Clusters, c), &c.Availability
 	}
-	st.Availability = failover.FleetAvailability(answers)
+	st.Availability = model.FleetAvailability(answers)
 	return st
 }
 
@@ -153,16 +153,16 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	desired, now, state := cl.Desired(), time.Now(), s.ports.Consensus.LastKnown()
 	cs := api.ClusterStatus{
 		Name: name, Epoch: desired.Epoch, Primary: desired.Writer, Mode: desired.Mode, Recovery: s.openRecovery(name, cl),
-		Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{},
+		Findings: []model.Finding{}, FailoverBlockers: []model.Refusal{},
 		Failover:   s.Specs().Clusters[name].Policy.Failover,
 		Durability: s.Specs().Clusters[name].Policy.Durability, Last: lastRecovery(cl), Downtimes: running(cl.Downtimes, now),
 		Observed: s.Specs().Observes(state, name), Paused: state.PauseOf(name).Current(now),
 		Operations: cl.Operations.Notable(now),
 	}
 	var warnings []string
-	c := failover.Case{Snapshot: topology.Snapshot{Route: cl.Route}}
+	c := model.Case{Snapshot: topology.Snapshot{Route: cl.Route}}
 	if ctl := controllerOf(t, name); ctl == nil {
-		cs.State, cs.Readiness = failover.StateUnknown, failover.NewReadiness(failover.ReadinessUnknown,
+		cs.State, cs.Readiness = model.StateUnknown, model.NewReadiness(model.ReadinessUnknown,
 			"only the leader knows")
 		if stored := s.local.Acknowledged.Route(name); stored.Epoch > cs.Epoch || stored.HasOwnWriter() {
 			cs.Epoch, cs.Primary, cs.Mode, cs.Observed = stored.Epoch, stored.Writer, stored.Mode,
@@ -176,21 +176,21 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		cs.ProxiesChooseWriter = cl.Route.AllowsChoice()
 		cs.Writes = s.writesWithoutLeader(&cs)
 		if t != nil {
-			cs.Writes = failover.Writes{Possible: failover.WritesUnknown,
+			cs.Writes = model.Writes{Possible: model.WritesUnknown,
 				Cause: "The cluster was just added or removed."}.At(now)
 		}
 		cs.Message = name + ": " + cs.Writes.Cause
-		cs.Next = failover.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
+		cs.Next = model.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
 	} else {
 		c = ctl.WithHeartbeats(ctl.CaseOf(nil))
 		cs.Operations = ctl.Operations().Notable(now)
 		warnings = ShowVerdict(&cs, &c, new(ctl.VerdictFor(c)), now)
 	}
-	var open *failover.Intent
+	var open *model.Intent
 	if cs.Recovery != nil {
 		open = &cs.Recovery.Intent
 	}
-	cs.Availability = failover.AvailabilityOf(name, cs.Writes, cs.Activity, open)
+	cs.Availability = model.AvailabilityOf(name, cs.Writes, cs.Activity, open)
 	cs.Availability.Work = cs.Next.Work
 	cs.Availability.Warnings, cs.Availability.Losses = warnings, cs.Next.Losses
 	if t == nil {
@@ -205,7 +205,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 }
 
 // ShowVerdict copies the leader's verdict to a status, and returns its warnings.
-func ShowVerdict(cs *api.ClusterStatus, c *failover.Case, v *failover.Verdict, now time.Time) []string {
+func ShowVerdict(cs *api.ClusterStatus, c *model.Case, v *model.Verdict, now time.Time) []string {
 	cs.Message, cs.Refusals, cs.Activity = v.Decision.Message, v.Decision.Refusals, v.Decision.Activity
 	cs.Findings, cs.Next = append(cs.Findings, v.Findings...), v.Next
 	cs.State, cs.Writes, cs.FailoverBlockers = v.State, v.Writes, append(cs.FailoverBlockers, v.Blockers...)
@@ -218,7 +218,7 @@ func ShowVerdict(cs *api.ClusterStatus, c *failover.Case, v *failover.Verdict, n
 }
 
 // InstancesOf returns the status of each server of a case.
-func InstancesOf(c *failover.Case, route topology.Route, now time.Time) (list []api.InstanceStatus) {
+func InstancesOf(c *model.Case, route topology.Route, now time.Time) (list []api.InstanceStatus) {
 	assessed := assess.Of(c)
 	for _, inst := range c.Snapshot.Instances {
 		is := instanceStatus(inst, route, now)
@@ -263,7 +263,7 @@ func (s *Sidecar) Topology(cluster string) (snapshot topology.Snapshot, alone bo
 }
 
 // lastRecovery returns the newest ended recovery without its details; nil if there is none.
-func lastRecovery(cl ledger.Cluster) *failover.Recovery {
+func lastRecovery(cl ledger.Cluster) *model.Recovery {
 	if len(cl.Recoveries) == 0 {
 		return nil
 	}
@@ -273,9 +273,9 @@ func lastRecovery(cl ledger.Cluster) *failover.Recovery {
 }
 
 // running returns the downtimes that have not ended.
-func running(list []failover.Downtime, now time.Time) []failover.Downtime {
-	return slices.DeleteFunc(append([]failover.Downtime{}, list...),
-		func(d failover.Downtime) bool { return !d.Lasts(now) })
+func running(list []model.Downtime, now time.Time) []model.Downtime {
+	return slices.DeleteFunc(append([]model.Downtime{}, list...),
+		func(d model.Downtime) bool { return !d.Lasts(now) })
 }
 
 func instanceStatus(inst topology.Instance, route topology.Route, now time.Time) api.InstanceStatus {

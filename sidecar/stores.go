@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/remora-ha/remora/internal/kv/consul"
-	"github.com/remora-ha/remora/internal/kv/zookeeper"
+	"github.com/remora-ha/remora/kv/consul"
+	"github.com/remora-ha/remora/kv/zookeeper"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/publish"
 	"github.com/remora-ha/remora/templates"

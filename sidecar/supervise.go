@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/sidecar/proxy"
 )

@@ -3,7 +3,7 @@ package sidecar
 import (
 	"context"
 
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // Tokens returns the API tokens in this node's ledger.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 func TestOnlyTheLeaderChangesTokens(t *testing.T) {

@@ -3,7 +3,7 @@ package sidecar
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // CheckIdentity returns a function that refuses changes of the wrong server. The server at the

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -14,7 +14,7 @@ func TestWhichServersAreAdmitted(t *testing.T) {
 	f := newFollower()
 	f.routed(t)
 	f.raft.MustApply(t, ledger.Command{Identify: &ledger.Identify{Cluster: "main",
-		Servers: []failover.Record{{Addr: fake.A, Identity: topology.Identity{ServerID: 1, Machine: "m"}}}}})
+		Servers: []model.Record{{Addr: fake.A, Identity: topology.Identity{ServerID: 1, Machine: "m"}}}}})
 	admits := CheckIdentity(&f.ports, "main")
 	tests := []struct {
 		at      topology.Addr

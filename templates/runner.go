@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/consul-template/manager"
 	"github.com/hashicorp/consul-template/renderer"
 
-	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/internal/async"
 )
 

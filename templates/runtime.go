@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/model/phrase"
 )
 
 // The errors of Switch; test with errors.Is.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 func TestAPauseOfTheFleetEndsForAllClusters(t *testing.T) {
@@ -25,7 +25,7 @@ func TestAPauseOfTheFleetEndsForAllClusters(t *testing.T) {
 func TestAClusterWithTwoPausesShowsBoth(t *testing.T) {
 	s := allHealthy()
 	c := s.clusters["analytics"]
-	c.State, c.Paused.Other = failover.StateWriterDown, &failover.Paused{By: "ann", Reason: "new switch", Fleet: true}
+	c.State, c.Paused.Other = model.StateWriterDown, &model.Paused{By: "ann", Reason: "new switch", Fleet: true}
 	s.clusters["analytics"] = c
 	m := serve(t, s)
 	p := open(t, m, "/ui/clusters/analytics", desktop)
@@ -43,7 +43,7 @@ func TestAClusterWithTwoPausesShowsBoth(t *testing.T) {
 
 func TestForceOverridesTheRefusalsThatPermitIt(t *testing.T) {
 	s := partly()
-	s.refusals = []failover.Refusal{{Rule: "proxies",
+	s.refusals = []model.Refusal{{Rule: "proxies",
 		Message: "the proxy on node3 is at epoch 117, but the current epoch is 119",
 		Remedy:  "run `remora status`", Overridable: true}}
 	m := serve(t, s)
@@ -61,11 +61,11 @@ func TestForceOverridesTheRefusalsThatPermitIt(t *testing.T) {
 }
 
 func TestARejoinDoesNotChooseWhatHappensToTransactions(t *testing.T) {
-	for _, code := range []failover.Code{"OldPrimaryDiverged", "ErrantGTIDStructureWarning"} {
+	for _, code := range []model.Code{"OldPrimaryDiverged", "ErrantGTIDStructureWarning"} {
 		s := partly()
 		c := s.clusters["orders"]
 		c.Instances[0].Reach = "up"
-		c.Findings = []failover.Finding{{Code: code, Instance: "db1:3306", Priority: 3,
+		c.Findings = []model.Finding{{Code: code, Instance: "db1:3306", Priority: 3,
 			Message: "db1:3306 has 3 transactions that primary db2:3306 does not have: 0-1-105"}}
 		s.clusters["orders"] = c
 		p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
@@ -111,10 +111,10 @@ func TestADialogStaysOpenIfItFollowsAnotherOneAtOnce(t *testing.T) {
 func TestAnOperationShowsItsProgressAndCanBePaused(t *testing.T) {
 	s := allHealthy()
 	orders := s.clusters["orders"]
-	orders.Operations = failover.Operations{{ID: "orders-op3", Cluster: "orders",
-		State: failover.OperationRunning, Order: failover.Order{Kind: failover.AddServer, Instance: "db4:3306"},
-		Tasks:    []failover.Task{{Instance: "db4:3306", Phase: failover.PhaseCopying}},
-		Progress: failover.Progress{Activity: "clone db4:3306 from db2:3306", Copied: 3e9, Total: 12e9, Remaining: 240e9}}}
+	orders.Operations = model.Operations{{ID: "orders-op3", Cluster: "orders",
+		State: model.OperationRunning, Order: model.Order{Kind: model.AddServer, Instance: "db4:3306"},
+		Tasks:    []model.Task{{Instance: "db4:3306", Phase: model.PhaseCopying}},
+		Progress: model.Progress{Activity: "clone db4:3306 from db2:3306", Copied: 3e9, Total: 12e9, Remaining: 240e9}}}
 	s.clusters["orders"] = orders
 	m := serve(t, s)
 	p := open(t, m, "/ui/clusters/orders", desktop)

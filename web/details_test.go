@@ -10,9 +10,9 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 var phone = look{390, 844, true}
@@ -76,7 +76,7 @@ func TestASwitchoverGroupsTheServersByDataCenter(t *testing.T) {
 
 func TestTheHistoryFindsPeople(t *testing.T) {
 	s := partly()
-	s.recoveries[0].Acknowledged = &failover.Acknowledgement{By: "Eva (token ops)", Comment: "power failure"}
+	s.recoveries[0].Acknowledged = &model.Acknowledgement{By: "Eva (token ops)", Comment: "power failure"}
 	m := serve(t, s)
 	for name, found := range map[string]string{"eva": "Failover to db2:3306", "Ana": "Switchover to db1:3306"} {
 		p := open(t, m, "/ui/history?q="+name, desktop)
@@ -107,7 +107,7 @@ func TestRadioButtonsAreVisibleInDarkMode(t *testing.T) {
 
 func TestTheTableOfRecoveriesFitsBesideTheFindings(t *testing.T) {
 	s := partly()
-	s.recoveries[0].Lost = []failover.LostPart{{Message: "3 transactions", Set: gtid.MustParse("0-1-3")}}
+	s.recoveries[0].Lost = []model.LostPart{{Message: "3 transactions", Set: gtid.MustParse("0-1-3")}}
 	for _, width := range []int64{1024, 1280} {
 		p := open(t, serve(t, s), "/ui/clusters/orders", look{width, 800, false})
 		p.sees("Writes stopped")
@@ -123,8 +123,8 @@ func TestTheTableOfRecoveriesFitsBesideTheFindings(t *testing.T) {
 func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	s := partly()
 	r := &s.recoveries[0]
-	r.Lost = []failover.LostPart{{Message: "3 transactions on db1:3306 (last seen 90ms ago) that db2:3306 does not " +
-		"have: 0-1-(101..103)", Set: gtid.MustParse("0-1-(101..103)"), Precision: failover.LossEstimated}}
+	r.Lost = []model.LostPart{{Message: "3 transactions on db1:3306 (last seen 90ms ago) that db2:3306 does not " +
+		"have: 0-1-(101..103)", Set: gtid.MustParse("0-1-(101..103)"), Precision: model.LossEstimated}}
 	m := serve(t, s)
 	const estimate = "possibly about 3 transactions"
 	open(t, m, "/ui/history", desktop).sees(estimate)
@@ -132,7 +132,7 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	p := open(t, m, "/ui/recoveries/orders-16", desktop)
 	p.sees("Lost: "+estimate, "last seen 90ms ago")
 	m.set(func(s *state) {
-		r.Lost = []failover.LostPart{{Set: gtid.MustParse("0-1-(101..105)"), Precision: failover.LossExact,
+		r.Lost = []model.LostPart{{Set: gtid.MustParse("0-1-(101..105)"), Precision: model.LossExact,
 			Message: "0-1-(101..105) of db1:3306 were saved as SQL in /r/x.sql on node1 (5 transactions, 7 changes)"}}
 		s.clusters["orders"].Last.Lost = r.Lost
 	})
@@ -144,7 +144,7 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 
 func TestASuppressedFailoverHasNoLoss(t *testing.T) {
 	s := partly()
-	s.recoveries[0].Intent.Kind, s.recoveries[0].Outcome = failover.KindSuppressed, failover.Aborted
+	s.recoveries[0].Intent.Kind, s.recoveries[0].Outcome = model.KindSuppressed, model.Aborted
 	m := serve(t, s)
 	for _, path := range []string{"/ui/history", "/ui/clusters/orders"} {
 		p := open(t, m, path, desktop)
@@ -250,8 +250,8 @@ func TestTheRecordOfARecoveryFindsItsCluster(t *testing.T) {
 func TestARefusedFailoverIsNotAnnounced(t *testing.T) {
 	s := partly()
 	c := s.clusters["orders"]
-	c.Findings = []failover.Finding{{Code: "DeadMaster", Priority: 1, Message: "dead", Recovery: failover.KindFailover}}
-	c.Refusals = []failover.Refusal{{Rule: "anti_flap", Message: "too soon", Remedy: "run `remora ack orders`"}}
+	c.Findings = []model.Finding{{Code: "DeadMaster", Priority: 1, Message: "dead", Recovery: model.KindFailover}}
+	c.Refusals = []model.Refusal{{Rule: "anti_flap", Message: "too soon", Remedy: "run `remora ack orders`"}}
 	s.clusters["orders"] = c
 	open(t, serve(t, s), "/ui/clusters/orders", desktop).sees("Remora will not start a failover now.")
 }
@@ -259,10 +259,10 @@ func TestARefusedFailoverIsNotAnnounced(t *testing.T) {
 func TestEqualFindingsAppearOnceWithTheirConsequences(t *testing.T) {
 	s := partly()
 	c := s.clusters["orders"]
-	c.Findings = []failover.Finding{{Code: "PrimarySemiSyncBlocked", Priority: 2, Cause: "ReplicaDead",
+	c.Findings = []model.Finding{{Code: "PrimarySemiSyncBlocked", Priority: 2, Cause: "ReplicaDead",
 		Title: "Commits are waiting"}}
 	for _, a := range []topology.Addr{"db1:3306", "db3:3306"} {
-		c.Findings = append(c.Findings, failover.Finding{Code: "ReplicaDead", Instance: a, Priority: 4,
+		c.Findings = append(c.Findings, model.Finding{Code: "ReplicaDead", Instance: a, Priority: 4,
 			Title: string(a) + " is down", GroupTitle: "Two are down", Message: string(a) + " refuses connections"})
 	}
 	s.clusters["orders"] = c

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // policyHeader is the Content-Security-Policy of the real server.
@@ -189,7 +189,7 @@ func (m *mock) change(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 	case strings.HasSuffix(path, "/switchover"), strings.HasSuffix(path, "/failover"):
 		if force, _ := body["force"].(bool); !force && len(m.state.refusals) > 0 {
-			write(w, http.StatusOK, map[string]any{"decision": failover.Decision{Refusals: m.state.refusals}})
+			write(w, http.StatusOK, map[string]any{"decision": model.Decision{Refusals: m.state.refusals}})
 			return
 		}
 		write(w, http.StatusOK, dryRun(body))
@@ -197,7 +197,7 @@ func (m *mock) change(w http.ResponseWriter, r *http.Request) {
 		write(
 			w,
 			http.StatusOK,
-			map[string]any{"plan": []failover.Step{{Act: failover.Repoint, Reason: "db1:3306 follows primary db2:3306 again"}}},
+			map[string]any{"plan": []model.Step{{Act: model.Repoint, Reason: "db1:3306 follows primary db2:3306 again"}}},
 		)
 	case strings.HasSuffix(path, "/manage"):
 		write(
@@ -220,22 +220,22 @@ func dryRun(request map[string]any) any {
 	reply := map[string]any{
 		"decision": map[string]any{
 			"message": "orders: switching over", "intent": map[string]string{"from": "db2:3306", "to": to},
-			"candidates": []failover.Candidate{
+			"candidates": []model.Candidate{
 				{Addr: "db3:3306", Eligible: true, Rank: []string{"same data center", "lag 0s"}},
 				{Addr: "db1:3306", Eligible: true, Rank: []string{"other data center", "lag 0s"}},
 				{
 					Addr: "db4:3306",
-					Refusals: []failover.Refusal{
+					Refusals: []model.Refusal{
 						{Rule: "lag", Title: "db4:3306 is lagging too much",
 							Message: "db4:3306 is lagging by 4.2s, which is more than 1s", Remedy: "wait until the instance has caught up"},
 					},
 				},
 			},
-			"checks": []failover.Check{{Name: "primary reachable", OK: true, Message: "primary db2:3306 was read 61ms ago"},
+			"checks": []model.Check{{Name: "primary reachable", OK: true, Message: "primary db2:3306 was read 61ms ago"},
 				{Name: "lag", OK: true, Message: to + " has applied everything"}},
 		},
-		"plan": []failover.Stage{{{Act: failover.CloseProxies, Reason: "the proxies pause writes"}},
-			{{Act: failover.Promote, Target: "db3:3306", Reason: to + " becomes the primary"}}},
+		"plan": []model.Stage{{{Act: model.CloseProxies, Reason: "the proxies pause writes"}},
+			{{Act: model.Promote, Target: "db3:3306", Reason: to + " becomes the primary"}}},
 	}
 	if dry, _ := request["dry_run"].(bool); !dry {
 		reply["recovery"] = "orders-16"

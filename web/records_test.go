@@ -6,9 +6,9 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // records returns the recoveries as the API does.
@@ -23,19 +23,19 @@ func (s *state) records() []api.RecoveryRecord {
 func pastFailover() api.RecoveryRecord {
 	begin := time.Now().UTC().Add(-6 * time.Minute)
 	at := func(ms int) time.Time { return begin.Add(time.Duration(ms) * time.Millisecond) }
-	step := func(ms, took int, s failover.Step) failover.StepResult {
-		return failover.StepResult{
+	step := func(ms, took int, s model.Step) model.StepResult {
+		return model.StepResult{
 			Step:    s,
 			Started: at(ms),
 			Took:    policy.Duration(time.Duration(took) * time.Millisecond),
 			Node:    "node1",
 		}
 	}
-	r := failover.Recovery{
-		Intent: failover.Intent{
+	r := model.Recovery{
+		Intent: model.Intent{
 			ID:      "orders-16",
 			Cluster: "orders",
-			Kind:    failover.KindFailover,
+			Kind:    model.KindFailover,
 			From:    "db1:3306",
 			To:      "db2:3306",
 			Reason:  "primary db1:3306 is dead: 3 of 3 sidecars cannot connect, no replica receives from it",
@@ -48,18 +48,18 @@ func pastFailover() api.RecoveryRecord {
 			At:           at(438),
 			LastWritable: at(0),
 		},
-		Outcome:        failover.Succeeded,
+		Outcome:        model.Succeeded,
 		To:             "db2:3306",
 		RoutedAt:       at(781),
 		EndedAt:        at(1074),
 		WritesHeldAt:   at(460),
 		WritesOpenedAt: at(900),
-		Steps: []failover.StepResult{
+		Steps: []model.StepResult{
 			step(
 				460,
 				18,
-				failover.Step{
-					Act:    failover.CloseProxies,
+				model.Step{
+					Act:    model.CloseProxies,
 					Mode:   topology.Fenced,
 					Reason: "a proxy may still send writes to db1:3306",
 				},
@@ -67,8 +67,8 @@ func pastFailover() api.RecoveryRecord {
 			step(
 				460,
 				31,
-				failover.Step{
-					Act:    failover.StopReceiving,
+				model.Step{
+					Act:    model.StopReceiving,
 					Target: "db2:3306",
 					Source: "db1:3306",
 					Reason: "it acknowledges nothing more",
@@ -77,17 +77,17 @@ func pastFailover() api.RecoveryRecord {
 			step(
 				491,
 				164,
-				failover.Step{Act: failover.Drain, Target: "db2:3306", Reason: "db2:3306 must apply its relay log"},
+				model.Step{Act: model.Drain, Target: "db2:3306", Reason: "db2:3306 must apply its relay log"},
 			),
-			step(655, 31, failover.Step{Act: failover.Promote, Target: "db2:3306", Reason: "db2:3306 becomes the primary"}),
-			step(760, 21, failover.Step{Act: failover.CommitRoute, Target: "db2:3306", Reason: "proxies send writes to it"}),
+			step(655, 31, model.Step{Act: model.Promote, Target: "db2:3306", Reason: "db2:3306 becomes the primary"}),
+			step(760, 21, model.Step{Act: model.CommitRoute, Target: "db2:3306", Reason: "proxies send writes to it"}),
 			step(
 				900,
 				174,
-				failover.Step{Act: failover.Repoint, Target: "db4:3306", Source: "db2:3306", Reason: "it follows the new primary"},
+				model.Step{Act: model.Repoint, Target: "db4:3306", Source: "db2:3306", Reason: "it follows the new primary"},
 			),
 		},
-		Hooks: []failover.HookResult{{Hook: "after_failover", Number: 1, Command: "notify.sh", Started: at(1100),
+		Hooks: []model.HookResult{{Hook: "after_failover", Number: 1, Command: "notify.sh", Started: at(1100),
 			Took: policy.Duration(310 * time.Millisecond), Node: "node1", Output: "Sent message to channel database-alerts"}},
 	}
 	return api.RecoveryRecord{Recovery: r, Writes: r.Interruption()}
@@ -95,7 +95,7 @@ func pastFailover() api.RecoveryRecord {
 
 func pastSwitchover() api.RecoveryRecord {
 	r := pastFailover().Recovery
-	r.Intent = failover.Intent{ID: "orders-15", Cluster: "orders", Kind: failover.KindSwitchover, From: "db3:3306",
+	r.Intent = model.Intent{ID: "orders-15", Cluster: "orders", Kind: model.KindSwitchover, From: "db3:3306",
 		To: "db1:3306", By: "ana (token ops)", Reason: "ana asked for it: new disks", At: r.Intent.At}
 	r.To, r.Hooks = "db1:3306", nil
 	for _, t := range []*time.Time{&r.Intent.At, &r.RoutedAt, &r.EndedAt, &r.WritesHeldAt, &r.WritesOpenedAt} {

@@ -3,7 +3,7 @@ package web_test
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 type event struct {

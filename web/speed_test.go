@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/suite"
 )
 
@@ -33,7 +33,7 @@ func TestAThousandClusters(t *testing.T) {
 	began := time.Now()
 	m.set(func(s *state) {
 		c := &s.fleet.Clusters[500]
-		s.fleet.Availability = failover.Availability{Possible: failover.WritesImpossible,
+		s.fleet.Availability = model.Availability{Possible: model.WritesImpossible,
 			Headline: "Clients of shop-0500 cannot write"}
 		c.Availability = api.ShortAvailability{Possible: s.fleet.Availability.Possible,
 			Headline: s.fleet.Availability.Headline}

@@ -7,12 +7,12 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // state is everything that the mock server answers.
@@ -24,7 +24,7 @@ type state struct {
 	report     diagnostics.Report
 	kv         []topology.Stored
 	files      []topology.File
-	refusals   []failover.Refusal // of a switchover without force
+	refusals   []model.Refusal // of a switchover without force
 }
 
 func ago(d time.Duration) time.Time { return time.Now().UTC().Add(-d) }
@@ -38,10 +38,10 @@ func lasting(d time.Duration) *topology.Duration {
 func healthy(name, host string) api.ClusterStatus {
 	addr := func(n int) topology.Addr { return topology.Addr(fmt.Sprintf("%s%d:3306", host, n)) }
 	c := api.ClusterStatus{
-		Name: name, State: failover.StateHealthy, Epoch: 119, Primary: addr(2), Mode: topology.Open,
-		Message: name + ": nothing to do", Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{},
-		Failover: policy.Automatic, Durability: policy.SemiSync, Downtimes: []failover.Downtime{},
-		Availability: failover.AvailabilityOf(name, failover.Writes{Possible: failover.WritesPossible}, "", nil),
+		Name: name, State: model.StateHealthy, Epoch: 119, Primary: addr(2), Mode: topology.Open,
+		Message: name + ": nothing to do", Findings: []model.Finding{}, FailoverBlockers: []model.Refusal{},
+		Failover: policy.Automatic, Durability: policy.SemiSync, Downtimes: []model.Downtime{},
+		Availability: model.AvailabilityOf(name, model.Writes{Possible: model.WritesPossible}, "", nil),
 	}
 	for n, source := range []int{2, 0, 2, 2, 4} {
 		i := api.InstanceStatus{Addr: addr(n + 1), Role: "primary", Reach: topology.Up, ServesReads: true,
@@ -93,7 +93,7 @@ func (s *state) add(c api.ClusterStatus, summary string, last *api.LastRecovery)
 	}
 	s.clusters[c.Name] = c
 	s.fleet.Clusters = append(s.fleet.Clusters, r)
-	if c.Availability.Possible != failover.WritesPossible {
+	if c.Availability.Possible != model.WritesPossible {
 		s.fleet.Availability = c.Availability
 	}
 }
@@ -107,22 +107,22 @@ func allHealthy() *state {
 			Name: fmt.Sprintf("node%d", n+1), API: fmt.Sprintf("10.0.0.1%d:3030", n+1), Role: role, Version: "0.1.0",
 			HeartbeatAge: lasting(84 * time.Millisecond), Leased: true, ProxyVersion: "2.7.2"})
 	}
-	s.fleet.Availability = failover.Availability{Possible: failover.WritesPossible,
+	s.fleet.Availability = model.Availability{Possible: model.WritesPossible,
 		Headline: "Clients can write in all 5 clusters"}
-	last := func(kind failover.Kind, age time.Duration) *api.LastRecovery {
+	last := func(kind model.Kind, age time.Duration) *api.LastRecovery {
 		return &api.LastRecovery{ID: "catalog-7", Kind: kind, At: ago(age), To: "cat2:3306", Outcome: "succeeded"}
 	}
 	paused := healthy("analytics", "dw")
-	paused.Paused = &failover.Paused{
+	paused.Paused = &model.Paused{
 		By:     "ben (token ops)",
 		Reason: "MariaDB upgrade",
 		At:     ago(2 * time.Hour),
 		Until:  ago(-time.Hour),
 	}
-	s.add(paused, "Healthy", last(failover.KindSwitchover, 2*time.Hour))
-	s.add(healthy("catalog", "cat"), "Healthy", last(failover.KindSwitchover, 17*24*time.Hour))
-	s.add(healthy("payments", "pay"), "Healthy", last(failover.KindFailover, 60*24*time.Hour))
-	s.add(healthy("sessions", "ses"), "Healthy", last(failover.KindSwitchover, 17*24*time.Hour))
+	s.add(paused, "Healthy", last(model.KindSwitchover, 2*time.Hour))
+	s.add(healthy("catalog", "cat"), "Healthy", last(model.KindSwitchover, 17*24*time.Hour))
+	s.add(healthy("payments", "pay"), "Healthy", last(model.KindFailover, 60*24*time.Hour))
+	s.add(healthy("sessions", "ses"), "Healthy", last(model.KindSwitchover, 17*24*time.Hour))
 	s.add(healthy("users", "usr"), "Healthy", nil)
 	s.recoveries = []api.RecoveryRecord{pastFailover(), pastSwitchover()}
 	s.events = []event{
@@ -156,9 +156,9 @@ func allHealthy() *state {
 func partly() *state {
 	s := allHealthy()
 	c := healthy("orders", "db")
-	c.State = failover.StateDegraded
-	c.Availability = failover.Availability{
-		Possible: failover.WritesPartly,
+	c.State = model.StateDegraded
+	c.Availability = model.Availability{
+		Possible: model.WritesPartly,
 		Headline: "Some clients of orders cannot write",
 		Cluster:  "orders",
 		Affected: "Clients that use the proxy on node3",
@@ -180,7 +180,7 @@ func partly() *state {
 	}
 	old := &c.Instances[0]
 	*old = api.InstanceStatus{Addr: old.Addr, Role: "detached", Reach: topology.Down, Version: old.Version}
-	c.Findings = []failover.Finding{
+	c.Findings = []model.Finding{
 		{Code: "ProxyBehind", Priority: 2, Title: "ProxySQL on node3 does not have the current route",
 			Message:  "the proxy on node3 is not responding, so Remora cannot fence it",
 			Evidence: []string{"node3: no response from 127.0.0.1:6032, 1460 attempts"},
@@ -194,13 +194,13 @@ func partly() *state {
 			Actions:  toFix("start the server; Remora then makes it a replica"),
 		},
 	}
-	c.FailoverBlockers = []failover.Refusal{
+	c.FailoverBlockers = []model.Refusal{
 		{Rule: "anti_flap", Message: "no automatic failover for 10m after the last one, until 03:18:16 UTC",
 			Remedy: "acknowledge the last recovery"},
 	}
 	last := pastFailover().Recovery
 	c.Last = &last
-	s.add(c, "ProxySQL on node3 is not responding", &api.LastRecovery{ID: "orders-16", Kind: failover.KindFailover,
+	s.add(c, "ProxySQL on node3 is not responding", &api.LastRecovery{ID: "orders-16", Kind: model.KindFailover,
 		At: ago(6 * time.Minute), To: "db2:3306", Outcome: "succeeded"})
 	s.fleet.Nodes[2].ProxyState, s.fleet.Nodes[2].ProxyFault = api.ProxyUnknown, c.Proxies[2].Fault()
 	return s
@@ -210,14 +210,14 @@ func partly() *state {
 func nobody() *state {
 	s := allHealthy()
 	c := healthy("orders", "db")
-	c.State = failover.StateWritesBlocked
+	c.State = model.StateWritesBlocked
 	for n := range c.Instances {
 		if c.Instances[n].Role == "replica" {
 			c.Instances[n].IO, c.Instances[n].SQL, c.Instances[n].Lag = topology.ThreadNo, topology.ThreadNo, nil
 		}
 	}
-	c.Availability = failover.Availability{
-		Possible: failover.WritesImpossible,
+	c.Availability = model.Availability{
+		Possible: model.WritesImpossible,
 		Headline: "Clients of orders cannot write",
 		Cluster:  "orders",
 		More:     2,
@@ -226,7 +226,7 @@ func nobody() *state {
 		Cause:    "Somebody stopped replication on all 4 replicas. Commits wait until a replica acknowledges them.",
 		Actions:  toFix("Run START REPLICA on each replica. Remora does not start what someone stopped."),
 	}
-	c.Findings = []failover.Finding{{Code: "SemiSyncBlocked", Priority: 1, Instance: c.Primary,
+	c.Findings = []model.Finding{{Code: "SemiSyncBlocked", Priority: 1, Instance: c.Primary,
 		Title:   "Semi-sync is blocking commits",
 		Message: "commits on db2:3306 wait for acknowledgements", Actions: toFix("start replication on the replicas")}}
 	s.add(c, "Commits wait: no replica acknowledges them", nil)
@@ -237,23 +237,23 @@ func nobody() *state {
 func acting() *state {
 	s := allHealthy()
 	c := healthy("orders", "db")
-	c.State, c.Mode, c.Epoch, c.Activity = failover.StateFailingOver, topology.Fenced, 120, "promoting db3:3306"
+	c.State, c.Mode, c.Epoch, c.Activity = model.StateFailingOver, topology.Fenced, 120, "promoting db3:3306"
 	c.Instances[1].Reach = topology.Down
 	open := pastFailover().Recovery
 	open.Intent.ID, open.Intent.From, open.Intent.To = "orders-17", "db2:3306", "db3:3306"
 	open.Intent.At = ago(500 * time.Millisecond)
 	open.Intent.LastWritable = ago(900 * time.Millisecond)
-	open.Outcome, open.Steps, open.Hooks = failover.InProgress, open.Steps[:2], nil
+	open.Outcome, open.Steps, open.Hooks = model.InProgress, open.Steps[:2], nil
 	open.RoutedAt, open.EndedAt, open.WritesOpenedAt = time.Time{}, time.Time{}, time.Time{}
 	for i := range open.Steps {
 		open.Steps[i].Started = ago(time.Duration(400-100*i) * time.Millisecond)
 	}
 	c.Recovery = &open
-	c.Plan = []failover.Stage{{{Act: failover.Promote, Target: "db3:3306", Reason: "db3:3306 becomes the primary"}},
-		{{Act: failover.CommitRoute, Target: "db3:3306", Reason: "proxies send writes to it"}},
-		{{Act: failover.Repoint, Target: "db4:3306", Source: "db3:3306", Reason: "it follows the new primary"}}}
-	c.Availability = failover.Availability{
-		Possible: failover.WritesImpossible,
+	c.Plan = []model.Stage{{{Act: model.Promote, Target: "db3:3306", Reason: "db3:3306 becomes the primary"}},
+		{{Act: model.CommitRoute, Target: "db3:3306", Reason: "proxies send writes to it"}},
+		{{Act: model.Repoint, Target: "db4:3306", Source: "db3:3306", Reason: "it follows the new primary"}}}
+	c.Availability = model.Availability{
+		Possible: model.WritesImpossible,
 		Headline: "Clients of orders cannot write",
 		Cluster:  "orders",
 		Affected: "All clients",
@@ -278,8 +278,8 @@ func hostile() *state {
 	s := allHealthy()
 	for _, name := range hostileNames {
 		c := healthy(name, strings.Repeat("very-long-host-name-", 5))
-		c.Paused = &failover.Paused{By: name, Reason: name, At: ago(time.Hour)}
-		c.Findings = []failover.Finding{
+		c.Paused = &model.Paused{By: name, Reason: name, At: ago(time.Hour)}
+		c.Findings = []model.Finding{
 			{Code: "ReplicaDead", Priority: 4, Title: name + " <img src=x onerror=alert(3)> is down",
 				Message: name + " <img src=x onerror=alert(2)> is down", Actions: toFix(name)},
 		}
@@ -295,14 +295,14 @@ func hostile() *state {
 func withFinding(p diagnosis.Problem) *state {
 	s := allHealthy()
 	c := healthy("orders", "db")
-	c.State = failover.StateDegraded
-	c.Findings = []failover.Finding{
+	c.State = model.StateDegraded
+	c.Findings = []model.Finding{
 		{Code: p.Code, Instance: "db3:3306", Priority: p.Priority, Title: phrase.Title(p.Title, "db3:3306"),
 			Message: p.Subject().Meaning, Actions: toFix(p.Subject().Remedy),
 			Evidence: []string{"node1: evidence"}, Recovery: p.Recovery},
 	}
 	if p.Priority == 1 {
-		c.Availability = failover.AvailabilityOf("orders", failover.Writes{Possible: failover.WritesImpossible,
+		c.Availability = model.AvailabilityOf("orders", model.Writes{Possible: model.WritesImpossible,
 			Affected: "All clients", Since: ago(time.Minute), Cause: p.Subject().Meaning, Actions: toFix(p.Subject().Remedy)}, "", nil)
 	}
 	s.add(c, p.Subject().Meaning, nil)

@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
 )
 
 func TestTheFirstLineAnswersWhetherClientsCanWrite(t *testing.T) {

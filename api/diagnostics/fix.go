@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // SetMethod says which statement sets a variable.

@@ -3,7 +3,7 @@ package diagnostics
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // Severity says how serious a finding is.
@@ -87,5 +87,5 @@ func (r Report) Fixes() []Fix {
 type ClusterReadiness struct {
 	Cluster string `json:"cluster"`
 	// Readiness is the result of the rehearsal.
-	Readiness failover.Readiness `json:"readiness"`
+	Readiness model.Readiness `json:"readiness"`
 }

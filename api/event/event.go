@@ -3,8 +3,8 @@ package event
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Event is a change in the fleet, for operators and webhooks.
@@ -19,7 +19,7 @@ type Event struct {
 	Cluster  string        `json:"cluster,omitempty"`
 	Instance topology.Addr `json:"instance,omitempty"`
 	// Code is the code of the finding.
-	Code failover.Code `json:"code,omitempty"`
+	Code model.Code `json:"code,omitempty"`
 	// Recovery is the ID of the recovery.
 	Recovery string `json:"recovery,omitempty"`
 	// By is the person who requested the change, and how the API authenticated them. It is empty if

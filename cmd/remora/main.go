@@ -8,7 +8,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/remora-ha/remora/internal/cli"
+	"github.com/remora-ha/remora/cli"
 )
 
 // version is the version of a release. The build sets it with -ldflags "-X main.version=1.2.3".

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -46,9 +46,9 @@ func (c *Cluster) isAbsent(i *Server) bool {
 
 // primaryBound returns what replicas can have acknowledged until the last reading of the primary.
 // MySQL does not count a commit as executed while it still waits for a second acknowledgement.
-func (c *Cluster) primaryBound() *failover.Bound {
+func (c *Cluster) primaryBound() *model.Bound {
 	ref := c.reference()
-	b := &failover.Bound{Set: c.boundOf(ref, ref.Received())}
+	b := &model.Bound{Set: c.boundOf(ref, ref.Received())}
 	if s := ref.SemiSync; s.WaitCount > 1 && s.Waiting > 0 {
 		b.InFlight = max(ref.Connections, s.Waiting)
 	}
@@ -56,7 +56,7 @@ func (c *Cluster) primaryBound() *failover.Bound {
 }
 
 // updateAcks applies the readings of a server and of the primary to the record of the server.
-func (c *Cluster) updateAcks(i *Server, r *failover.Record) {
+func (c *Cluster) updateAcks(i *Server, r *model.Record) {
 	isNew, a := r.Run == "", &r.Acks
 	r.Run, a.Run = cmp.Or(a.Run, r.Run), "" // that run was accepted when the server began to acknowledge
 	if i.state != nil && i.state.Run() != r.Run && !c.acceptRun(i, r) {
@@ -80,10 +80,10 @@ func (c *Cluster) updateAcks(i *Server, r *failover.Record) {
 
 // stoppedAt returns the bound of a server that does not acknowledge, from its own reading or from a
 // later one of the primary; nil if neither shows it.
-func (c *Cluster) stoppedAt(i *Server, isPrimaryLater bool) *failover.Bound {
+func (c *Cluster) stoppedAt(i *Server, isPrimaryLater bool) *model.Bound {
 	switch {
 	case c.hasLastWord(i) && i.Record.Cloning == nil && !c.IsUnsettled(i) && !c.hasUnnamedRelayLog(i):
-		return &failover.Bound{Set: c.boundOf(i.state, i.Received.set.Union(i.state.Lost))}
+		return &model.Bound{Set: c.boundOf(i.state, i.Received.set.Union(i.state.Lost))}
 	case isPrimaryLater && c.isAbsent(i) && c.canBound(i):
 		return c.primaryBound()
 	}
@@ -106,7 +106,7 @@ func (c *Cluster) mayAcknowledgeUnread(i *Server, isPrimaryLater, isNew bool) bo
 
 // acceptRun records a new run of a server, together with what its restart may have discarded. It is
 // false while nothing limits that: the primary has not been read since the restart.
-func (c *Cluster) acceptRun(i *Server, r *failover.Record) bool {
+func (c *Cluster) acceptRun(i *Server, r *model.Record) bool {
 	st, a, ref := i.state, &r.Acks, c.reference()
 	isIndirect := i.IsReplica() && i.ChannelTo(c.PrimaryAddr) == nil && c.Server(i.Channel().Source) != nil
 	switch {
@@ -127,21 +127,21 @@ func (c *Cluster) acceptRun(i *Server, r *failover.Record) bool {
 
 // updatedBound replaces a bound that could never be reached: the commits in flight have ended, or
 // the primary accepts writes without a part of it.
-func (c *Cluster) updatedBound(b *failover.Bound) *failover.Bound {
+func (c *Cluster) updatedBound(b *model.Bound) *model.Bound {
 	switch ref := c.reference(); {
 	case b == nil || !c.wasTakingChanges():
 		return b
 	case !ref.Received().Contains(b.Set):
 		return c.primaryBound()
 	case b.InFlight > 0 && (ref.SemiSync.Waiting == 0 || ref.Executed.Subtract(b.Set).Count() >= uint64(b.InFlight)):
-		return &failover.Bound{Set: c.primaryBound().Set}
+		return &model.Bound{Set: c.primaryBound().Set}
 	}
 	return b
 }
 
 // clearAcks removes the bounds that enough servers hold which still acknowledge.
 func (c *Cluster) clearAcks() {
-	isHeld := func(b *failover.Bound) bool {
+	isHeld := func(b *model.Bound) bool {
 		return b != nil && c.requiredAcknowledgements() <= len(xslices.Filter(c.Servers, func(o *Server) bool {
 			return o.keepsAcknowledging() && c.hasReached(o, b)
 		}))
@@ -152,7 +152,7 @@ func (c *Cluster) clearAcks() {
 			a.Discarded = nil
 		}
 		if a.Discarded == nil && isHeld(a.Until) {
-			*a = failover.Acks{}
+			*a = model.Acks{}
 		}
 	}
 }
@@ -171,7 +171,7 @@ func (s *Server) keepsAcknowledging() bool {
 
 // hasReached says that a replica has everything within a bound. Without GTID, a bound names no
 // transactions, so the replica must have caught up with a living primary.
-func (c *Cluster) hasReached(s *Server, b *failover.Bound) bool {
+func (c *Cluster) hasReached(s *Server, b *model.Bound) bool {
 	if !b.IsIn(s.state.Received()) {
 		return false
 	}
@@ -223,7 +223,7 @@ func (c *Cluster) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 			has = has.Union(i.state.Received())
 		}
 	}
-	isIn := func(b *failover.Bound) bool { return c.UsesGTID && b.IsIn(has) }
+	isIn := func(b *model.Bound) bool { return c.UsesGTID && b.IsIn(has) }
 	for _, i := range c.Servers {
 		r, list := i.Record, &q.Unread
 		switch {

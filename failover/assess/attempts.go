@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // IsUnsettled says that the last reading of an instance proves nothing about its replication,
@@ -17,7 +17,7 @@ func (c *Cluster) IsUnsettled(i *Server) bool { return !c.isSettledAt(i.Addr, i.
 // LocalTime is a time from the clock of an earlier leader. A time in the future comes from a wrong
 // clock, and becomes zero.
 func (c *Cluster) LocalTime(t time.Time) time.Time {
-	if t.After(c.Snapshot.TakenAt.Add(failover.ClockTolerance)) {
+	if t.After(c.Snapshot.TakenAt.Add(model.ClockTolerance)) {
 		return time.Time{}
 	}
 	return t
@@ -53,7 +53,7 @@ func (c *Cluster) RecoveryStart() time.Time {
 
 // LastTry returns the attempts of a step within repair.window of the policy; nil if there were
 // none.
-func (c *Cluster) LastTry(step failover.Step) *failover.RepairAttempt {
+func (c *Cluster) LastTry(step model.Step) *model.RepairAttempt {
 	for i := range c.RepairAttempts {
 		if t := &c.RepairAttempts[i]; t.AppliesTo(step) && c.Snapshot.TakenAt.Sub(t.First) < c.Policy.Repair.Window.D() {
 			return t
@@ -63,16 +63,16 @@ func (c *Cluster) LastTry(step failover.Step) *failover.RepairAttempt {
 }
 
 // StoppedByHook prevents an automatic failover for a while after a hook has stopped one.
-func (c *Cluster) StoppedByHook() *failover.Refusal {
+func (c *Cluster) StoppedByHook() *model.Refusal {
 	last := c.Stopped
-	if last == nil || last.Intent.Kind != failover.KindFailover || last.Intent.From != c.PrimaryAddr {
+	if last == nil || last.Intent.Kind != model.KindFailover || last.Intent.From != c.PrimaryAddr {
 		return nil
 	}
 	until := c.LocalTime(last.EndedAt).Add(c.Policy.Hooks.Retry.D())
 	if !until.After(c.Snapshot.TakenAt) {
 		return nil
 	}
-	return &failover.Refusal{
+	return &model.Refusal{
 		Rule: "hook", Subject: c.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, c.Ago(last.EndedAt), last.Error),
 		Remedy: fmt.Sprintf("Remora will retry in %s. To see the hook's output, run `remora recoveries %s`. A forced "+
@@ -82,7 +82,7 @@ func (c *Cluster) StoppedByHook() *failover.Refusal {
 
 // isSettledAt says that no statement of Remora can start replication on a server after a time.
 func (c *Cluster) isSettledAt(a topology.Addr, t time.Time) bool {
-	return !slices.ContainsFunc(c.PendingStatements, func(u failover.PendingStatement) bool {
+	return !slices.ContainsFunc(c.PendingStatements, func(u model.PendingStatement) bool {
 		return u.Instance == a && (u.Until.IsZero() || !t.After(u.Until))
 	})
 }

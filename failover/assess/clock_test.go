@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -14,7 +14,7 @@ func TestTheLastReadingOfAPrimaryUsesTheClockOfTheLeader(t *testing.T) {
 	b.Case.FirstSeen.Route = scene.Noon.Add(-time.Minute)
 	b.Kill("a")
 	const unread = "its semi-sync settings are unknown"
-	b.Case.Intent = &failover.Intent{From: scene.At("a"), To: scene.At("b"), At: scene.Noon}
+	b.Case.Intent = &model.Intent{From: scene.At("a"), To: scene.At("b"), At: scene.Noon}
 	if b.Assessed().WhyMayCommit().String() == unread {
 		t.Error("the primary counts as never read")
 	}
@@ -29,7 +29,7 @@ func TestTheLastReadingOfAPrimaryUsesTheClockOfTheLeader(t *testing.T) {
 func TestARouteWithAWrongClockDoesNotKeepAPrimaryReadOnly(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c")
 	b.Case.Snapshot.Route.At = scene.Noon.Add(24 * time.Hour)
-	b.Case.ObservedWriter = failover.ObservedWriter{Since: scene.Noon.Add(-time.Hour)}
+	b.Case.ObservedWriter = model.ObservedWriter{Since: scene.Noon.Add(-time.Hour)}
 	b.Inst("a").State.ReadOnly = true
 	b.Inst("a").State.Boot = "2"
 	if why := b.Assessed().SetReadOnlyManually().String(); why != "" {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -30,9 +30,9 @@ func (c *Cluster) Related(a topology.Addr) bool {
 // their order in the case does not matter.
 type Cluster struct {
 	// Case is the input. Decisions use all of it except the instances of its snapshot.
-	*failover.Case
+	*model.Case
 	// Site is the record of the site. It is the zero value for a cluster without an upstream.
-	Site  failover.Site
+	Site  model.Site
 	Group Group
 	// Servers are all instances that the policy does not ignore, sorted by address.
 	Servers []*Server
@@ -46,13 +46,13 @@ type Cluster struct {
 	Orphans []*Server
 	// UsesGTID says that at least one replica uses GTID positioning. A replica can then continue at
 	// any instance that has its transactions. Otherwise it can change its source only at the
-	// [failover.Anchor] of a recovery.
+	// [model.Anchor] of a recovery.
 	UsesGTID bool
 	// Product is that of the primary, or of most replicas if the primary was never read.
 	Product string
 	Traits  Traits
 
-	doubts   []failover.Doubt  // those in the ledger, about all servers
+	doubts   []model.Doubt     // those in the ledger, about all servers
 	snapshot topology.Snapshot // without ignored instances
 }
 
@@ -108,7 +108,7 @@ func (c *Cluster) Dead(a topology.Addr) bool {
 }
 
 // Downtime is the current downtime of an instance; nil without one.
-func (c *Cluster) Downtime(a topology.Addr) *failover.Downtime {
+func (c *Cluster) Downtime(a topology.Addr) *model.Downtime {
 	for i := range c.Case.Downtime {
 		if d := &c.Case.Downtime[i]; d.Instance == a && d.Lasts(c.Snapshot.TakenAt) {
 			return d
@@ -131,7 +131,7 @@ func (c *Cluster) Promoting(a topology.Addr) bool { return c.Intent != nil && c.
 
 // Promotion returns the recovery that has promoted the primary; nil if there was none, or if
 // another one was rolled back since.
-func (c *Cluster) Promotion() *failover.Handover {
+func (c *Cluster) Promotion() *model.Handover {
 	if h := c.Record(c.PrimaryAddr).Handover; h != nil && h.To == c.PrimaryAddr {
 		return h
 	}
@@ -139,10 +139,10 @@ func (c *Cluster) Promotion() *failover.Handover {
 }
 
 // Of assesses a case, which it does not change.
-func Of(input *failover.Case) *Cluster {
+func Of(input *model.Case) *Cluster {
 	sorted := *input
 	sorted.Snapshot = input.Snapshot.Sorted()
-	c := &Cluster{Case: &sorted, Site: *cmp.Or(input.Site, &failover.Site{}), snapshot: sorted.Snapshot,
+	c := &Cluster{Case: &sorted, Site: *cmp.Or(input.Site, &model.Site{}), snapshot: sorted.Snapshot,
 		doubts: input.Records.Doubts()}
 	c.snapshot.Instances = make([]topology.Instance, 0, len(sorted.Snapshot.Instances))
 	for n, i := range sorted.Snapshot.Instances {
@@ -195,7 +195,7 @@ func (c *Cluster) findRoles() {
 
 // With assesses a changed copy of the case, such as the one after a proposed intent. `change` must
 // replace lists and not change their elements.
-func (c *Cluster) With(change func(*failover.Case)) *Cluster {
+func (c *Cluster) With(change func(*model.Case)) *Cluster {
 	changed := *c.Case
 	change(&changed)
 	return Of(&changed)

@@ -3,17 +3,17 @@ package assess
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // SourceSemiSync is the setting of a primary that waits for n acknowledgements.
-func (c *Cluster) SourceSemiSync(n int) *failover.SemiSyncPlan {
-	plan := &failover.SemiSyncPlan{Source: true, WaitCount: n}
+func (c *Cluster) SourceSemiSync(n int) *model.SemiSyncPlan {
+	plan := &model.SemiSyncPlan{Source: true, WaitCount: n}
 	if c.Policy.SemiSync.Manage {
 		plan.Timeout = policy.Duration(c.Policy.SemiSync.Timeout)
 	}
@@ -23,9 +23,9 @@ func (c *Cluster) SourceSemiSync(n int) *failover.SemiSyncPlan {
 // ReplicaSemiSync is the semi-sync setting of a replica. It acknowledges if
 // [Server.CanAcknowledge]. With durability: async, only a setting is changed that could stop
 // replication: a replica must not wait for acknowledgements itself.
-func (c *Cluster) ReplicaSemiSync(i *Server) *failover.SemiSyncPlan {
+func (c *Cluster) ReplicaSemiSync(i *Server) *model.SemiSyncPlan {
 	if c.needsOwnTransactions(i) {
-		return &failover.SemiSyncPlan{Replica: true}
+		return &model.SemiSyncPlan{Replica: true}
 	}
 	if c.Policy.Durability != policy.SemiSync {
 		if i == nil || i.state == nil || !i.state.SemiSync.SourceEnabled {
@@ -33,7 +33,7 @@ func (c *Cluster) ReplicaSemiSync(i *Server) *failover.SemiSyncPlan {
 		}
 		return i.WithoutWaiting()
 	}
-	return &failover.SemiSyncPlan{Replica: !i.WasRead() || i.CanAcknowledge()}
+	return &model.SemiSyncPlan{Replica: !i.WasRead() || i.CanAcknowledge()}
 }
 
 // ModelFor returns another replica for a MySQL server that has no channel; empty if there is none.
@@ -56,7 +56,7 @@ func (c *Cluster) Unacknowledged() []topology.Addr {
 		return nil
 	}
 	// Errant transactions from before the promotion are older than any waiting commit.
-	recent := xslices.Filter(c.doubts, func(x failover.Doubt) bool { return x.Reason != failover.ErrantWasPromoted })
+	recent := xslices.Filter(c.doubts, func(x model.Doubt) bool { return x.Reason != model.ErrantWasPromoted })
 	have := Addrs(xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(r *Server) bool {
 		return c.hasWaiting(r) && c.trust(r, recent).Answer == Yes
 	}))
@@ -74,7 +74,7 @@ func (c *Cluster) hasWaiting(r *Server) bool {
 		return false
 	}
 	primary := c.Primary.state
-	omitsWaiting := primary.Flavor == "mysql" && primary.SemiSync.WaitPoint == failover.AfterSync
+	omitsWaiting := primary.Flavor == "mysql" && primary.SemiSync.WaitPoint == model.AfterSync
 	if omitsWaiting {
 		return !primary.Executed.Contains(r.state.Received())
 	}
@@ -210,7 +210,7 @@ func (s *Server) LacksReplicaPlugin() bool { return s.state.SemiSync.NoReplica }
 func (s *Server) IsSemiSyncReplica() bool { return s.WasRead() && s.state.UsesSemiSync() }
 
 // Unmet says which semi-sync settings of a server differ from a plan; nil if none do.
-func (s *Server) Unmet(plan *failover.SemiSyncPlan) *reason.Reason {
+func (s *Server) Unmet(plan *model.SemiSyncPlan) *reason.Reason {
 	if s == nil {
 		return nil
 	}
@@ -218,15 +218,15 @@ func (s *Server) Unmet(plan *failover.SemiSyncPlan) *reason.Reason {
 }
 
 // MustReconnectFor says that a replica has to restart its receiver to use a semi-sync setting.
-func (s *Server) MustReconnectFor(plan *failover.SemiSyncPlan) bool {
+func (s *Server) MustReconnectFor(plan *model.SemiSyncPlan) bool {
 	return plan != nil && s.WasRead() &&
 		(plan.Replica != s.state.SemiSync.ReplicaActive || plan.Replica != s.state.SemiSync.ReplicaEnabled)
 }
 
 // WithoutWaiting is the setting that keeps a server from waiting for acknowledgements, and changes
 // nothing else.
-func (s *Server) WithoutWaiting() *failover.SemiSyncPlan {
-	return &failover.SemiSyncPlan{Replica: s.state.SemiSync.ReplicaEnabled}
+func (s *Server) WithoutWaiting() *model.SemiSyncPlan {
+	return &model.SemiSyncPlan{Replica: s.state.SemiSync.ReplicaEnabled}
 }
 
 // HasWaitingCommits says that sessions wait for acknowledgements that do not arrive.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -97,7 +97,7 @@ const claimSettles = 3 * time.Second
 
 // NextClaims returns what the leader has to remember until the next cycle to find errant
 // transactions.
-func (c *Cluster) NextClaims() (list []failover.Claim) {
+func (c *Cluster) NextClaims() (list []model.Claim) {
 	for _, i := range c.Under(c.PrimaryAddr) {
 		if x := c.claimOf(i); !x.Set.Empty() {
 			list = append(list, x)
@@ -109,11 +109,11 @@ func (c *Cluster) NextClaims() (list []failover.Claim) {
 // claimOf returns the oldest transactions of a replica that claim to be from the primary, and that
 // no reading of the primary has had since. A primary that has restarted or lost history proves
 // nothing.
-func (c *Cluster) claimOf(i *Server) failover.Claim {
+func (c *Cluster) claimOf(i *Server) model.Claim {
 	ref := c.reference()
 	isPrimaryInService := c.Intent == nil && c.Primary.Fresh() && c.wasTakingChanges()
 	if !isPrimaryInService || !i.Fresh() || c.hasIDOfPrimary(i) {
-		return failover.Claim{}
+		return model.Claim{}
 	}
 	set := keepOrigin(i.state.MissingFrom(i.state.Executed, ref.Executed), c.Primary).Subtract(ref.Lost).
 		Subtract(c.Records.Of(i.Addr).Errant)
@@ -123,16 +123,16 @@ func (c *Cluster) claimOf(i *Server) failover.Claim {
 			return x
 		}
 	}
-	return failover.Claim{Instance: i.Addr, Set: set, Since: i.ReadAt, Run: ref.Run(), Uptime: ref.Uptime}
+	return model.Claim{Instance: i.Addr, Set: set, Since: i.ReadAt, Run: ref.Run(), Uptime: ref.Uptime}
 }
 
 // updateErrant records the transactions of a replica that later readings of the primary lack. They
 // must be recorded, because the primary may use their GTIDs later.
-func (c *Cluster) updateErrant(i *Server, r *failover.Record) {
+func (c *Cluster) updateErrant(i *Server, r *model.Record) {
 	if i.Fresh() && !r.Errant.Empty() && !i.state.Executed.Contains(r.Errant) {
 		r.Errant = r.Errant.Intersect(i.state.Executed)
 	}
-	if !slices.ContainsFunc(c.Claims, func(x failover.Claim) bool { return x.Instance == i.Addr }) {
+	if !slices.ContainsFunc(c.Claims, func(x model.Claim) bool { return x.Instance == i.Addr }) {
 		return
 	}
 	x, ref := c.claimOf(i), c.reference()
@@ -147,7 +147,7 @@ func (c *Cluster) updateErrant(i *Server, r *failover.Record) {
 
 // neverSent returns the part of a claim that cannot have come from the primary. What an independent
 // replica has too, the primary has sent and lost.
-func (c *Cluster) neverSent(i *Server, x failover.Claim) gtid.Set {
+func (c *Cluster) neverSent(i *Server, x model.Claim) gtid.Set {
 	ref := c.reference()
 	others := xslices.Filter(c.Under(c.PrimaryAddr), func(o *Server) bool {
 		return o != i && o.Fresh() && !o.IsDelayed() && !c.ReplicatesFrom(o.Addr, i.Addr)

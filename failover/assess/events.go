@@ -3,8 +3,8 @@ package assess
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // EventsLeft is what a change of the primary has left to do for the scheduled events of a server.
@@ -47,7 +47,7 @@ func (c *Cluster) EventsLeft(i *Server) EventsLeft {
 }
 
 // EventsBefore returns the last listing of the server on which events ran before; nil: unknown.
-func (c *Cluster) EventsBefore(due *failover.EventsDue) *topology.Events {
+func (c *Cluster) EventsBefore(due *model.EventsDue) *topology.Events {
 	if due.From == "" {
 		return c.Site.Events
 	}

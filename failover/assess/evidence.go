@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 var reachWords = map[topology.Reach]string{
@@ -125,7 +125,7 @@ func (c *Cluster) LastSeen(i *Server) string {
 }
 
 // ProbeFailures returns why the current probes of a server have failed, once for each kind.
-func (c *Cluster) ProbeFailures(i *Server) (list []failover.Cause) {
+func (c *Cluster) ProbeFailures(i *Server) (list []model.Cause) {
 	if i == nil {
 		return nil
 	}
@@ -137,8 +137,8 @@ func (c *Cluster) ProbeFailures(i *Server) (list []failover.Cause) {
 		if v.Reach == topology.Replaced {
 			v.Cause = topology.CauseOtherServer
 		}
-		x := failover.CauseOn(i.Addr, v.Cause, v.At).Quoting(v.Error)
-		if !slices.ContainsFunc(list, func(o failover.Cause) bool { return o.Kind == x.Kind }) {
+		x := model.CauseOn(i.Addr, v.Cause, v.At).Quoting(v.Error)
+		if !slices.ContainsFunc(list, func(o model.Cause) bool { return o.Kind == x.Kind }) {
 			list = append(list, x)
 		}
 	}

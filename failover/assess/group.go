@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -27,28 +27,28 @@ func (c *Cluster) IsGroup() bool { return c.Group.Kind != "" }
 // forced failover accepts the group of its target, which may have been started from scratch.
 func (c *Cluster) findGroup() Group {
 	var g Group
-	route, model := c.Snapshot.Route, c.Primary
+	route, member := c.Snapshot.Route, c.Primary
 	if l, ok := xslices.Find(route.Replication, func(l topology.Link) bool { return l.Addr == route.Writer }); ok {
-		g, model = (Group{l.GroupKind, l.Group}), nil
+		g, member = (Group{l.GroupKind, l.Group}), nil
 		if g.Kind == "" {
 			return g
 		}
 	}
 	switch {
-	case c.Intent != nil && c.Intent.Forced && c.Intent.Kind == failover.KindFailover:
-		model = c.Server(c.Intent.To)
-	case c.Request != nil && c.Request.Force && c.Request.Kind == failover.KindFailover:
-		model = c.Server(c.Request.To)
+	case c.Intent != nil && c.Intent.Forced && c.Intent.Kind == model.KindFailover:
+		member = c.Server(c.Intent.To)
+	case c.Request != nil && c.Request.Force && c.Request.Kind == model.KindFailover:
+		member = c.Server(c.Request.To)
 	case c.Observed || route.Writer == "":
-		model = c.anyMember(g)
+		member = c.anyMember(g)
 	}
 	// Members that replicate from a server of the cluster are only replicas in it.
-	if model.Member() == nil || (g.Kind == "" && slices.ContainsFunc(c.Servers, func(s *Server) bool {
+	if member.Member() == nil || (g.Kind == "" && slices.ContainsFunc(c.Servers, func(s *Server) bool {
 		return s.Member() != nil && c.Server(c.SourceOf(s.Addr)) != nil
 	})) {
 		return g
 	}
-	return Group{model.state.ManagedBy, model.Member().Group}
+	return Group{member.state.ManagedBy, member.Member().Group}
 }
 
 // anyMember returns a server that shows a group. It prefers the known group.
@@ -142,11 +142,11 @@ func (c *Cluster) isWithWriter(s *Server) bool {
 
 // isAccepted says that an operator has named a member in a forced failover.
 func (c *Cluster) isAccepted(s *Server) bool {
-	if r := c.Request; r != nil && r.Force && r.Kind == failover.KindFailover {
+	if r := c.Request; r != nil && r.Force && r.Kind == model.KindFailover {
 		return c.Resolve(r.To) == s.Addr
 	}
 	in := c.Intent
-	return c.Promoting(s.Addr) && in.Kind == failover.KindFailover && in.Forced && in.Chosen
+	return c.Promoting(s.Addr) && in.Kind == model.KindFailover && in.Forced && in.Chosen
 }
 
 // WhySeparated says why a member that claims a majority may lack transactions of the group; nil
@@ -178,7 +178,7 @@ func (c *Cluster) GroupProgress(s *Server) uint64 {
 
 // updateSeparated records a member that runs beside the group of the writer. When that group has
 // failed, no reading shows this any more.
-func (c *Cluster) updateSeparated(s *Server, r *failover.Record) {
+func (c *Cluster) updateSeparated(s *Server, r *model.Record) {
 	switch {
 	case !c.IsGroup() || !c.claimsMajority(s):
 	case c.hasMostMembers(s) || c.isWithWriter(s):
@@ -267,16 +267,16 @@ func (c *Cluster) CommitsAlone(s *Server) bool {
 
 // FollowsElection says that an intent only records what Group Replication decides. Neither a pause
 // nor a hook can stop it.
-func (c *Cluster) FollowsElection(in *failover.Intent) bool {
-	return c.Group.Kind == topology.GroupReplication && in.Kind == failover.KindFailover && !in.Forced
+func (c *Cluster) FollowsElection(in *model.Intent) bool {
+	return c.Group.Kind == topology.GroupReplication && in.Kind == model.KindFailover && !in.Forced
 }
 
 // RefuseInGroup refuses a command that applies only to replication; nil in other clusters.
-func (c *Cluster) RefuseInGroup(command, instead string) *failover.Refusal {
+func (c *Cluster) RefuseInGroup(command, instead string) *model.Refusal {
 	if !c.IsGroup() {
 		return nil
 	}
-	return &failover.Refusal{Rule: "group", Remedy: instead, Message: fmt.Sprintf("the command %q does not apply to "+
+	return &model.Refusal{Rule: "group", Remedy: instead, Message: fmt.Sprintf("the command %q does not apply to "+
 		"cluster %s, which uses %s", command, c.Snapshot.Cluster, GroupName(c.Group.Kind))}
 }
 

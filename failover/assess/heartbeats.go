@@ -3,15 +3,15 @@ package assess
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // measuredFor is how long a measurement is valid after the next one was due.
 const measuredFor = 5 * time.Second
 
 // heartbeatOf returns the current measurement of a replica; nil if there is none.
-func (c *Cluster) heartbeatOf(a topology.Addr) *failover.ReplicaHeartbeat {
+func (c *Cluster) heartbeatOf(a topology.Addr) *model.ReplicaHeartbeat {
 	if c.Heartbeats.Primary != c.PrimaryAddr {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (c *Cluster) MeasuredLag(a topology.Addr) time.Duration {
 const stallReportedAfter = 3 * time.Second
 
 // StallOf returns the current stall of the primary; nil if it commits, or if that is unknown.
-func (c *Cluster) StallOf() *failover.Stall {
+func (c *Cluster) StallOf() *model.Stall {
 	s := c.Heartbeats.Stall
 	if s == nil || c.IsChangingPrimary() || c.Heartbeats.Primary != c.PrimaryAddr {
 		return nil
@@ -62,9 +62,9 @@ func (c *Cluster) CannotCommit() bool {
 }
 
 // SeenCommits returns the evidence that the primary commits.
-func (c *Cluster) SeenCommits() failover.SeenCommits {
+func (c *Cluster) SeenCommits() model.SeenCommits {
 	if c.ObservedWriter.Commits.Primary != c.PrimaryAddr {
-		return failover.SeenCommits{}
+		return model.SeenCommits{}
 	}
 	return c.ObservedWriter.Commits
 }

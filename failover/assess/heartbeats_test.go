@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -31,9 +31,9 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 	} {
 		b := scene.Three()
 		for name, history := range map[string]string{"a": tt.primary, "b": tt.replica} {
-			var last failover.ServerTest
+			var last model.ServerTest
 			for n, letter := range history {
-				now := failover.ServerTest{Instance: scene.At(name),
+				now := model.ServerTest{Instance: scene.At(name),
 					At:        scene.Noon.Add(time.Duration(n-len(history)) * time.Second),
 					Databases: map[rune][]string{'x': {"mysql", "shop"}, '-': {"mysql"}}[letter]}
 				now.CompareDatabases(&last, now.At.Add(time.Millisecond))
@@ -53,7 +53,7 @@ func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
 	if !changed || len(list) != 1 || list[0].Instance != scene.At("b") {
 		t.Fatalf("recorded: %+v", list)
 	}
-	recorded := func(c *failover.Case) { c.Records = c.Records.WithDoubts(list) }
+	recorded := func(c *model.Case) { c.Records = c.Records.WithDoubts(list) }
 	if v := decision.Examine(assess.Of(&scene.Primary("a").Replica("b").With(recorded).Kill("a").Case)); len(v.Plan) > 0 {
 		t.Errorf("the replica is promoted: %s", v.Decision.Message)
 	}

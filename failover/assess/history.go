@@ -3,10 +3,10 @@ package assess
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -118,7 +118,7 @@ func (c *Cluster) lastOf(st *topology.State, set gtid.Set) gtid.Set {
 	return set.Last()
 }
 
-// boundOf returns the part of a set that another server must have for a [failover.Bound]. With
+// boundOf returns the part of a set that another server must have for a [model.Bound]. With
 // gtid: declarative, servers may lack old transactions forever.
 func (c *Cluster) boundOf(st *topology.State, set gtid.Set) gtid.Set {
 	if !c.TrustsHistories() {

@@ -3,10 +3,10 @@ package assess
 import (
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // mariadb returns the state of a MariaDB server in GTID strict mode, with the transactions that it
@@ -23,7 +23,7 @@ func loose(st *topology.State) *topology.State { st.GTIDStrict = false; return s
 
 // two assesses two servers.
 func two(a, b *topology.State) (*Server, *Server) {
-	c := Of(&failover.Case{Policy: policy.Default(), Snapshot: topology.Snapshot{Instances: []topology.Instance{
+	c := Of(&model.Case{Policy: policy.Default(), Snapshot: topology.Snapshot{Instances: []topology.Instance{
 		{Addr: "b:1", State: a}, {Addr: "c:1", State: b}}}})
 	return c.Servers[0], c.Servers[1]
 }

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -23,28 +23,28 @@ func TestReplicasAreCompleteWithoutLostTransactions(t *testing.T) {
 // The replica has skipped transactions whose GTIDs it has, so nobody can save or count them.
 func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Kill("a").Begin()
-	b.Case.Records = b.Case.Records.WithDoubts([]failover.Doubt{{Instance: scene.At("b"), Primary: scene.At("a"),
-		Reason: failover.HistoryShortened}})
-	r := failover.Recovery{Intent: *b.Case.Intent, Outcome: failover.Succeeded,
+	b.Case.Records = b.Case.Records.WithDoubts([]model.Doubt{{Instance: scene.At("b"), Primary: scene.At("a"),
+		Reason: model.HistoryShortened}})
+	r := model.Recovery{Intent: *b.Case.Intent, Outcome: model.Succeeded,
 		Lost: append(b.Assessed().LostTransactions(),
-			failover.LostPart{Set: gtid.MustParse("0-1-30"), Precision: failover.LossExact})}
+			model.LostPart{Set: gtid.MustParse("0-1-30"), Precision: model.LossExact})}
 	if got := r.Loss().Summary; got != "30 transactions, possibly more" {
 		t.Errorf("the loss is %q", got)
 	}
 }
 
 func TestACloneDoesNotEndTheLossWhileThePrimaryLogsTooLittle(t *testing.T) {
-	for reason, isLoss := range map[failover.DoubtReason]bool{
-		failover.LogWasFiltered: true, failover.LogWasClosed: true, failover.HistoryShortened: false,
+	for reason, isLoss := range map[model.DoubtReason]bool{
+		model.LogWasFiltered: true, model.LogWasClosed: true, model.HistoryShortened: false,
 	} {
 		b := scene.Primary("a").Replica("b").Kill("a").Begin()
-		b.Case.Records = b.Case.Records.WithDoubts([]failover.Doubt{{Instance: scene.At("b"), Primary: scene.At("a"),
+		b.Case.Records = b.Case.Records.WithDoubts([]model.Doubt{{Instance: scene.At("b"), Primary: scene.At("a"),
 			Reason:  reason,
 			IsEnded: true}})
 		lost := b.Assessed().LostTransactions()
-		if slices.ContainsFunc(lost, func(x failover.LostPart) bool {
+		if slices.ContainsFunc(lost, func(x model.LostPart) bool {
 			return x.Instance == "" &&
-				x.Precision == failover.LossPossible
+				x.Precision == model.LossPossible
 		}) != isLoss {
 			t.Errorf("%s: %v", reason, lost)
 		}
@@ -85,7 +85,7 @@ func TestARollbackLosesOnlyWhatThePrimaryHadNotFlushed(t *testing.T) {
 	}{{true, true, "2"}, {false, false, "2"}, {true, false, "1"}} {
 		b := scene.Primary("a").Replica("b").SemiSync(1).
 			Change("a", func(st *topology.State) { st.Boot = tt.run })
-		b.Case.Intent = &failover.Intent{Kind: failover.KindFailover, From: scene.At("a"), To: scene.At("b"),
+		b.Case.Intent = &model.Intent{Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
 			At: b.Case.Snapshot.TakenAt.Add(-time.Minute), WasUnsynced: tt.isUnsynced}
 		if lost := b.Assessed().LostDespiteRollback(); (len(lost) > 0) != tt.isLoss {
 			t.Errorf("%+v: %v", tt, lost)

@@ -4,18 +4,18 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // WhyLastCopy returns the reason why an instance may have rows that the primary lacks and that no
 // GTID identifies; nil if there is none. It does not depend on a replication error, because a
 // crash can leave such rows without any symptom.
 func (c *Cluster) WhyLastCopy(i *Server) *reason.Reason {
-	isRecorded := func(reason failover.DoubtReason) bool {
-		return slices.ContainsFunc(c.doubts, func(x failover.Doubt) bool {
+	isRecorded := func(reason model.DoubtReason) bool {
+		return slices.ContainsFunc(c.doubts, func(x model.Doubt) bool {
 			return x.Instance == i.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(c.doubts, c.PrimaryAddr)
 		})
 	}
@@ -26,12 +26,12 @@ func (c *Cluster) WhyLastCopy(i *Server) *reason.Reason {
 		return reason.New("the primary lost transactions, or a GTID history was reset")
 	case hasReusedGTIDs(i.state):
 		return reason.New("it lost transactions and then reused their GTIDs for new transactions")
-	case c.hasUnloggedRows(i.state) || isRecorded(failover.LogWasTruncated):
-		return reason.New(failover.LogWasTruncated.String())
+	case c.hasUnloggedRows(i.state) || isRecorded(model.LogWasTruncated):
+		return reason.New(model.LogWasTruncated.String())
 	case lacking != nil:
 		return reason.Newf("primary %s may lack them. On %s, %s", c.PrimaryAddr, lacking.Origin(), lacking.Reason)
 	case i.Record.Cloning == nil && // a clone deletes the history together with the data
-		(isRecorded(failover.OwnTransactionsSkipped) || skipsOwnTransactions(c.Primary, i)):
+		(isRecorded(model.OwnTransactionsSkipped) || skipsOwnTransactions(c.Primary, i)):
 		return reason.New("its GTID history lacks transactions that it wrote, for example after `RESET MASTER` or a " +
 			"crash, so the history does not show which rows it has")
 	case c.wasUnsynced(i) && c.wasPrimary(i):
@@ -76,9 +76,9 @@ func (c *Cluster) wasAheadOfSource(i *Server) bool {
 // mayHoldLostHistory says that a primary of the instance has lost a part of its history. Each
 // replica may have kept another part, so a failover to one of them does not change this.
 func (c *Cluster) mayHoldLostHistory(i *Server) bool {
-	return slices.ContainsFunc(c.doubts, func(x failover.Doubt) bool {
+	return slices.ContainsFunc(c.doubts, func(x model.Doubt) bool {
 		return x.Instance == i.Addr && !x.IsEnded &&
-			(x.Reason == failover.HistoryShortened || x.Reason == failover.PrimaryLogWasTruncated)
+			(x.Reason == model.HistoryShortened || x.Reason == model.PrimaryLogWasTruncated)
 	})
 }
 

@@ -3,10 +3,10 @@ package assess
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // With the durability fence, a failover does not wait for every proxy. Such a proxy sends writes to
@@ -23,10 +23,10 @@ func (c *Cluster) ProxiesStillWritingTo(i *Server) (nodes []string) {
 		return nil
 	}
 	// The promotion contradicts the old route, but a lease from before that may not have ended.
-	isRecent := in.Kind == failover.KindFailover &&
+	isRecent := in.Kind == model.KindFailover &&
 		(in != i.Record.Handover || c.Snapshot.TakenAt.Sub(c.endOf(in)) < c.LeaseTime.D())
 	for _, x := range c.Snapshot.Proxies {
-		if x.IsSilentAgent() && in.Kind == failover.KindSwitchover && i.Fresh() && i.RefusesChanges() {
+		if x.IsSilentAgent() && in.Kind == model.KindSwitchover && i.Fresh() && i.RefusesChanges() {
 			continue
 		}
 		// A sidecar that cannot store the new route never acknowledges it, but its proxy uses it.
@@ -43,7 +43,7 @@ func (c *Cluster) ProxiesStillWritingTo(i *Server) (nodes []string) {
 // mayWaitForReplicas says that an instance is an old primary that waits for acknowledgements. The
 // one of the last change may also be set to wait, because a restart after a crash restores its
 // configuration.
-func (c *Cluster) mayWaitForReplicas(i *Server, in *failover.Handover) bool {
+func (c *Cluster) mayWaitForReplicas(i *Server, in *model.Handover) bool {
 	switch {
 	case i.state == nil || (i.IsReplica() && i.Addr != in.From):
 		return false
@@ -55,11 +55,11 @@ func (c *Cluster) mayWaitForReplicas(i *Server, in *failover.Handover) bool {
 
 // KeepWaitingForReplicas sets semi-sync on an old primary, so that its commits wait without a time
 // limit.
-func (c *Cluster) KeepWaitingForReplicas(i *Server, nodes []string) (failover.Step, bool) {
+func (c *Cluster) KeepWaitingForReplicas(i *Server, nodes []string) (model.Step, bool) {
 	plan := c.SourceSemiSync(c.WaitCount(i))
 	unmet := plan.Unmet(i.state)
-	return failover.Step{
-		Act: failover.SetSemiSync, Target: i.Addr, SemiSync: plan,
+	return model.Step{
+		Act: model.SetSemiSync, Target: i.Addr, SemiSync: plan,
 		Reason: fmt.Sprintf("%s. If %s becomes writable, it could commit these writes without a semi-sync "+
 			"acknowledgement, because %s",
 			ServedWords(nodes),
@@ -70,9 +70,9 @@ func (c *Cluster) KeepWaitingForReplicas(i *Server, nodes []string) (failover.St
 
 // lastChange is the newest change of the primary for which proxies had to drop a server; nil
 // without one.
-func (c *Cluster) lastChange(i *Server) *failover.Handover {
+func (c *Cluster) lastChange(i *Server) *model.Handover {
 	if in := c.Intent; in != nil && !in.Regroups() {
-		return &failover.Handover{Kind: in.Kind, Epoch: in.Epoch, From: in.From, To: in.To}
+		return &model.Handover{Kind: in.Kind, Epoch: in.Epoch, From: in.From, To: in.To}
 	}
 	return i.Record.Handover
 }
@@ -112,7 +112,7 @@ func (c *Cluster) AwaitsRejoin(i *Server) bool {
 	if !c.UsesGTID || c.Policy.Rejoin == policy.RejoinManual {
 		return false
 	}
-	isLeftToOperator := c.Downtime(i.Addr) != nil || !i.MayBeMoved() || i.Record.Manual != (failover.ManualState{})
+	isLeftToOperator := c.Downtime(i.Addr) != nil || !i.MayBeMoved() || i.Record.Manual != (model.ManualState{})
 	if isLeftToOperator {
 		return false
 	}

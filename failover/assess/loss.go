@@ -6,19 +6,19 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // LostTransactions describes the transactions that the new primary lacks at the end of a recovery.
 // Writes of the old primary after its last reading are unknown. With durability: async, this is
 // reported as a possible loss. With semi_sync it is not, because no client knows these transactions
 // to be committed.
-func (c *Cluster) LostTransactions() []failover.LostPart {
+func (c *Cluster) LostTransactions() []model.LostPart {
 	if c.Intent == nil || c.hasOtherCopies() {
 		return nil
 	}
@@ -26,10 +26,10 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 	if c.Intent.Positions {
 		return c.lossWithoutGTID(c.Intent)
 	}
-	if !to.WasRead() || (c.Intent.Kind == failover.KindSwitchover && c.handedOver(to)) {
+	if !to.WasRead() || (c.Intent.Kind == model.KindSwitchover && c.handedOver(to)) {
 		return nil
 	}
-	var lost []failover.LostPart
+	var lost []model.LostPart
 	for _, i := range c.Servers {
 		if i.Addr == c.Intent.To || i.state == nil || i.state.ManagedBy != "" || i.Record.Cloning != nil {
 			continue
@@ -40,7 +40,7 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 		}
 		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(),
 			"transaction"), i.Addr, c.Ago(i.ReadAt), c.Intent.To, ClipSet(rest))
-		part := failover.LostPart{Message: sentence, Instance: i.Addr, Set: rest, Precision: failover.LossEstimated}
+		part := model.LostPart{Message: sentence, Instance: i.Addr, Set: rest, Precision: model.LossEstimated}
 		if i.Addr == c.Intent.From && c.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
 			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged any of these "+
 				"transactions", true
@@ -49,7 +49,7 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 	}
 	lost = append(lost, c.discardedTransactions(to)...)
 	if words := c.DescribeMissingRows(to.Addr, c.Intent.From); words != nil {
-		lost = append(lost, failover.LostPart{Precision: failover.LossPossible, Message: words.String()})
+		lost = append(lost, model.LostPart{Precision: model.LossPossible, Message: words.String()})
 	}
 	if unknown := c.unknownLoss(c.Intent); !unknown.IsZero() {
 		lost = append(lost, unknown)
@@ -68,23 +68,23 @@ func (c *Cluster) leftOn(i, to *Server) gtid.Set {
 }
 
 // hasOtherCopies says that a group or an upstream has all transactions of the primary.
-func (c *Cluster) hasOtherCopies() bool { return c.IsGroup() || c.Site.State == failover.SiteStandby }
+func (c *Cluster) hasOtherCopies() bool { return c.IsGroup() || c.Site.State == model.SiteStandby }
 
 // discardedTransactions names transactions that servers had received and have lost, and that
 // neither the old nor the new primary is known to have.
-func (c *Cluster) discardedTransactions(to *Server) []failover.LostPart {
+func (c *Cluster) discardedTransactions(to *Server) []model.LostPart {
 	from := c.stateOf(c.Intent.From)
 	if from == nil {
 		return nil
 	}
-	var lost []failover.LostPart
+	var lost []model.LostPart
 	for _, i := range c.Servers {
 		if i.Addr == c.Intent.From || i.state == nil || i.state.ManagedBy != "" || c.hasForgottenHistory(i) {
 			continue
 		}
 		forgotten := keepOrigin(i.state.Lost, c.Server(c.Intent.From))
 		if rest := forgotten.SubtractCertain(to.state.Executed.Union(from.Executed)); !rest.Empty() {
-			lost = append(lost, failover.LostPart{Set: rest, Precision: failover.LossEstimated, Message: fmt.Sprintf(
+			lost = append(lost, model.LostPart{Set: rest, Precision: model.LossEstimated, Message: fmt.Sprintf(
 				"the new primary %s is missing %s that %s received and later lost: %s",
 				to.Addr, phrase.Count(rest.Count(), "transaction"), i.Addr, ClipSet(rest))})
 		}
@@ -136,30 +136,30 @@ func (c *Cluster) MissingReplicas(primary topology.Addr) []topology.Addr {
 
 // LostDespiteRollback describes what may be lost although the old primary stays the primary: the
 // commits that it had not flushed before a restart. What the replicas lack is no loss then.
-func (c *Cluster) LostDespiteRollback() []failover.LostPart {
+func (c *Cluster) LostDespiteRollback() []model.LostPart {
 	in, from := c.Intent, c.Server(c.Intent.From)
 	if !from.Fresh() || c.IsGroup() {
 		return nil
 	}
 	if part := c.lossByRestart(from, in); !part.IsZero() {
-		return []failover.LostPart{part}
+		return []model.LostPart{part}
 	}
 	return nil
 }
 
 // unknownLoss says which writes of the old primary are unknown, because they came after its last
 // reading; empty if there are none.
-func (c *Cluster) unknownLoss(in *failover.Intent) failover.LostPart {
+func (c *Cluster) unknownLoss(in *model.Intent) model.LostPart {
 	from := c.Server(in.From)
 	switch {
 	case c.Policy.Durability == policy.SemiSync && !in.Forced:
-		return failover.LostPart{}
+		return model.LostPart{}
 	case from == nil || from.state == nil:
-		return failover.LostPart{Instance: in.From, Precision: failover.LossPossible,
+		return model.LostPart{Instance: in.From, Precision: model.LossPossible,
 			Message: fmt.Sprintf("%s may have committed writes that no replica received; Remora has never read its status",
 				in.From)}
 	case !from.Fresh():
-		return failover.LostPart{Instance: in.From, Precision: failover.LossPossible,
+		return model.LostPart{Instance: in.From, Precision: model.LossPossible,
 			Within: topology.Duration(cmp.Or(c.FirstSeen.Route, c.Snapshot.TakenAt).Sub(from.ReadAt)),
 			Message: fmt.Sprintf("%s was last seen %s before the %s started, and may have committed more writes after "+
 				"that", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
@@ -168,12 +168,12 @@ func (c *Cluster) unknownLoss(in *failover.Intent) failover.LostPart {
 }
 
 // lossByRestart says that the old primary may have lost commits; empty if it has not.
-func (c *Cluster) lossByRestart(from *Server, in *failover.Intent) failover.LostPart {
+func (c *Cluster) lossByRestart(from *Server, in *model.Intent) model.LostPart {
 	if (c.hasFailedAndReturned(from) && (in.WasUnsynced || from.state.MayLoseCommits)) || !from.state.Lost.Empty() {
-		return failover.LostPart{Precision: failover.LossPossible, Message: fmt.Sprintf(
+		return model.LostPart{Precision: model.LossPossible, Message: fmt.Sprintf(
 			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
 	}
-	return failover.LostPart{}
+	return model.LostPart{}
 }
 
 // handedOver says that a switchover was complete: the old primary answers and has not restarted, or
@@ -207,7 +207,7 @@ func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 
 // Comparisons returns what Remora has found on old primaries that have returned, as soon as it has
 // tried to save their extra transactions.
-func (c *Cluster) Comparisons() (list []failover.Comparison) {
+func (c *Cluster) Comparisons() (list []model.Comparison) {
 	if c.Intent != nil || c.IsGroup() || !c.Primary.Fresh() {
 		return nil
 	}
@@ -217,7 +217,7 @@ func (c *Cluster) Comparisons() (list []failover.Comparison) {
 		if h == nil || !h.AwaitsComparison || !hasFinalHistory {
 			continue
 		}
-		x := failover.Comparison{Recovery: h.Recovery, Instance: i.Addr, IsComplete: c.hasWholeHistory(i)}
+		x := model.Comparison{Recovery: h.Recovery, Instance: i.Addr, IsComplete: c.hasWholeHistory(i)}
 		for _, r := range c.Rescued {
 			if r.Instance != i.Addr || r.IsCopy || r.At.Before(h.EndedAt) {
 				continue
@@ -233,7 +233,7 @@ func (c *Cluster) Comparisons() (list []failover.Comparison) {
 		}
 		x.Extra = x.Extra.Union(unsaved)
 		if !unsaved.Empty() {
-			x.Lost = append(x.Lost, failover.LostPart{Set: unsaved, Precision: failover.LossEstimated,
+			x.Lost = append(x.Lost, model.LostPart{Set: unsaved, Precision: model.LossEstimated,
 				Message: fmt.Sprintf("%s of %s are not on the primary", ClipSet(unsaved), i.Addr)})
 		}
 		list = append(list, x)
@@ -255,26 +255,26 @@ func (s *Server) logsEveryCommit() bool {
 
 // savedParts returns the loss that a file shows, if any. MariaDB uses up the GTID of a commit that
 // fails on a full disk, so a GTID that a whole log lacks is no loss.
-func savedParts(r failover.Rescued, isLogWhole bool) (parts []failover.LostPart) {
+func savedParts(r model.Rescued, isLogWhole bool) (parts []model.LostPart) {
 	message := fmt.Sprintf("%s of %s were %s", ClipSet(r.Set), r.Instance, r)
 	if r.Transactions > 0 {
 		data := r.Data
 		if data.Empty() { // too large for the ledger
 			data = r.Set
 		}
-		parts = append(parts, failover.LostPart{Set: data, Precision: failover.LossExact, Message: message})
+		parts = append(parts, model.LostPart{Set: data, Precision: model.LossExact, Message: message})
 		message = "the rest of them may change data too"
 	}
 	hasFoundAll := r.IsComplete() || (r.LacksOnlyUnlogged && isLogWhole)
 	if rest := r.Set.Subtract(r.Data); !hasFoundAll && !rest.Empty() {
-		parts = append(parts, failover.LostPart{Set: rest, Precision: failover.LossEstimated, Message: message})
+		parts = append(parts, model.LostPart{Set: rest, Precision: model.LossEstimated, Message: message})
 	}
 	return parts
 }
 
 // LostInTakeover returns what the saved files show about the transactions of the primary that the
 // other site has taken over without.
-func (c *Cluster) LostInTakeover() (parts []failover.LostPart) {
+func (c *Cluster) LostInTakeover() (parts []model.LostPart) {
 	for _, r := range c.SavingsOf(c.PrimaryAddr, c.AheadOfUpstream()).files {
 		parts = append(parts, savedParts(*r, false)...)
 	}
@@ -330,7 +330,7 @@ func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 // was waiting.
 func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
 	st := c.Primary.state
-	wereCommitsWaiting := st.GuardedFor > 0 && st.SemiSync.Waiting > 0 && st.SemiSync.WaitPoint == failover.AfterSync
+	wereCommitsWaiting := st.GuardedFor > 0 && st.SemiSync.Waiting > 0 && st.SemiSync.WaitPoint == model.AfterSync
 	if !wereCommitsWaiting || final.Contains(c.history(st, st.Unguarded)) != Yes {
 		return false
 	}

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -71,7 +71,7 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 		})
 	}
 	turned := promoted(three())
-	turned.Case.Intent.Kind = failover.KindSwitchover
+	turned.Case.Intent.Kind = model.KindSwitchover
 	if lost := assess.Of(&turned.Case).LostTransactions(); len(lost) != 2 || !strings.Contains(lost[1].Message,
 		"may have committed more writes after that") {
 		t.Errorf("of a switchover whose primary died before it was closed %q is lost", lost)
@@ -81,7 +81,7 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 	if lost := assess.Of(&turned.Case).LostTransactions(); lost != nil {
 		t.Errorf("of a switchover whose primary died when it was handed over %q is lost", lost)
 	}
-	if lost := scene.Primary("a").Replica("b").Ask(failover.Request{Kind: failover.KindSwitchover, ID: "x"}).
+	if lost := scene.Primary("a").Replica("b").Ask(model.Request{Kind: model.KindSwitchover, ID: "x"}).
 		Pass(time.Second).Assessed().LostTransactions(); lost != nil {
 		t.Errorf("without an intent %q is lost", lost)
 	}
@@ -93,13 +93,13 @@ func TestAnOldPrimaryIsComparedOnce(t *testing.T) {
 	returned := func(change func(*topology.State)) *scene.Builder {
 		b := scene.Primary("b", scene.Has("", "0-1-100,0-2-120")).Orphan("a", scene.Has("", "0-1-100"), scene.With(change))
 		b.Inst("a").Identity.History = gtid.MustParse("0-1-100")
-		return b.Last(&failover.Recovery{Intent: failover.Intent{ID: "main-1", Kind: failover.KindFailover,
+		return b.Last(&model.Recovery{Intent: model.Intent{ID: "main-1", Kind: model.KindFailover,
 			From: scene.At("a"),
 			To:   scene.At("b")},
-			Outcome: failover.Succeeded, To: scene.At("b"), EndedAt: scene.Noon.Add(-time.Minute)})
+			Outcome: model.Succeeded, To: scene.At("b"), EndedAt: scene.Noon.Add(-time.Minute)})
 	}
-	file := func(c *failover.Case) {
-		c.Rescued = []failover.Rescued{{Instance: scene.At("a"), Set: gtid.MustParse("0-1-(101..105)"), At: scene.Noon,
+	file := func(c *model.Case) {
+		c.Rescued = []model.Rescued{{Instance: scene.At("a"), Set: gtid.MustParse("0-1-(101..105)"), At: scene.Noon,
 			Transactions: 1,
 			Data:         gtid.MustParse("0-1-(103)"), Obsolete: true}}
 	}
@@ -123,7 +123,7 @@ func TestAnOldPrimaryIsComparedOnce(t *testing.T) {
 			if x.IsComplete {
 				got = isComplete
 			}
-			lost, _ = (&failover.Recovery{Lost: x.Lost}).LostSet()
+			lost, _ = (&model.Recovery{Lost: x.Lost}).LostSet()
 		}
 		if got != tt.want || lost.String() != tt.lost {
 			t.Errorf("%s: %s, lost %s", name, got, lost)

@@ -4,16 +4,16 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
 )
 
 // In observe mode another tool controls the cluster. Remora monitors it, follows the changes of its
 // primary, and changes nothing on servers, proxies and external stores.
 
 // RefuseObserved is the refusal to change a cluster in observe mode.
-func (c *Cluster) RefuseObserved() failover.Refusal {
-	return failover.Refusal{
+func (c *Cluster) RefuseObserved() model.Refusal {
+	return model.Refusal{
 		Rule: "observed", Subject: c.PrimaryAddr, Message: fmt.Sprintf("cluster %s is in observe mode", c.Snapshot.Cluster),
 		Remedy: fmt.Sprintf("stop the other failover tool, then run `remora manage %s`", c.Snapshot.Cluster),
 		Action: new(advice.UseOtherTool.Now()),
@@ -22,7 +22,7 @@ func (c *Cluster) RefuseObserved() failover.Refusal {
 
 // RefuseInactive says why Remora does nothing on its own in this cluster; nil if it may. A recovery
 // that has started is always completed.
-func (c *Cluster) RefuseInactive() *failover.Refusal {
+func (c *Cluster) RefuseInactive() *model.Refusal {
 	p := c.Paused
 	if c.Observed {
 		r := c.RefuseObserved()
@@ -32,7 +32,7 @@ func (c *Cluster) RefuseInactive() *failover.Refusal {
 		return nil
 	}
 	resume := p.Resume(c.Snapshot.Cluster)
-	ofFleet := slices.ContainsFunc(p.All(), func(p *failover.Paused) bool { return p.Fleet })
+	ofFleet := slices.ContainsFunc(p.All(), func(p *model.Paused) bool { return p.Fleet })
 	change, command := "", resume
 	switch {
 	case !c.Dead(c.PrimaryAddr): // `remora failover` would replace a primary that works
@@ -46,7 +46,7 @@ func (c *Cluster) RefuseInactive() *failover.Refusal {
 		change = fmt.Sprintf("run `%s` to end the pause, or run `remora failover %s` to fail over now", resume,
 			c.Snapshot.Cluster)
 	}
-	return &failover.Refusal{
+	return &model.Refusal{
 		Rule: "paused", Subject: c.PrimaryAddr, Message: fmt.Sprintf("%s is %s", p.Subject(c.Snapshot.Cluster), p),
 		Overridable: true, Remedy: change, Command: command,
 		Action: new(advice.Resume.Now().Using(p.Resume(c.Snapshot.Cluster))),

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // WithoutGTIDPositioning says that no replica of the cluster uses GTID positioning. For an open
@@ -68,9 +68,9 @@ func (c *Cluster) sameSource(src *topology.Source, source topology.Addr) bool {
 
 // RepointAt is a repoint without GTID to position `at` in the log of the source. The target must be
 // at position `stands`.
-func (c *Cluster) RepointAt(a, source topology.Addr, at, stands topology.Coordinates) failover.Step {
-	return failover.Step{
-		Act: failover.Repoint, Target: a, Source: source, Position: at, CurrentPosition: stands,
+func (c *Cluster) RepointAt(a, source topology.Addr, at, stands topology.Coordinates) model.Step {
+	return model.Step{
+		Act: model.Repoint, Target: a, Source: source, Position: at, CurrentPosition: stands,
 		SemiSync: c.ReplicaSemiSync(c.Server(a)), Optional: true,
 		Reason: fmt.Sprintf("the replication position of %s corresponds to %[3]s in the binary log of %[2]s", a, source, at),
 	}
@@ -101,9 +101,9 @@ func (c *Cluster) stoppedInTransaction(i *Server) bool {
 
 // lossWithoutGTID says which transactions the new primary lacks, as far as is known, and which
 // replicas cannot follow it.
-func (c *Cluster) lossWithoutGTID(in *failover.Intent) (lost []failover.LostPart) {
+func (c *Cluster) lossWithoutGTID(in *model.Intent) (lost []model.LostPart) {
 	for _, message := range c.replicasLeftOut(in) {
-		lost = append(lost, failover.LostPart{Message: message, Precision: failover.LossPossible})
+		lost = append(lost, model.LostPart{Message: message, Precision: model.LossPossible})
 	}
 	if unknown := c.unknownLoss(in); !unknown.IsZero() && (in.Anchor == nil || !in.Anchor.Complete) {
 		lost = append(lost, unknown)
@@ -112,7 +112,7 @@ func (c *Cluster) lossWithoutGTID(in *failover.Intent) (lost []failover.LostPart
 }
 
 // replicasLeftOut describes each replica that cannot follow the target from its position.
-func (c *Cluster) replicasLeftOut(in *failover.Intent) []string {
+func (c *Cluster) replicasLeftOut(in *model.Intent) []string {
 	an := in.Anchor
 	if an == nil {
 		return nil
@@ -138,7 +138,7 @@ func (c *Cluster) replicasLeftOut(in *failover.Intent) []string {
 
 // lastAnchor is the last recovery in which the primary took part, if that has an anchor in its log;
 // otherwise nil.
-func (c *Cluster) lastAnchor() *failover.Handover {
+func (c *Cluster) lastAnchor() *model.Handover {
 	h := c.Record(c.PrimaryAddr).Handover
 	if h == nil || h.Anchor == nil || (c.PrimaryAddr != h.Anchor.Target && c.PrimaryAddr != h.From) {
 		return nil
@@ -149,13 +149,13 @@ func (c *Cluster) lastAnchor() *failover.Handover {
 // JoinAtAnchor repoints an instance that is at the anchor of the last recovery. Otherwise it says
 // why that is impossible. Both are empty if the instance is where it belongs. For an instance
 // without a source, the executor checks the position in the binary log.
-func (c *Cluster) JoinAtAnchor(i *Server) (step failover.Step, why *reason.Reason) {
+func (c *Cluster) JoinAtAnchor(i *Server) (step model.Step, why *reason.Reason) {
 	if c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !c.LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
-		return failover.Step{}, nil
+		return model.Step{}, nil
 	}
 	in := c.lastAnchor()
 	if in == nil {
-		return failover.Step{}, reason.New("the replica does not use GTID positioning, and Remora does not know the " +
+		return model.Step{}, reason.New("the replica does not use GTID positioning, and Remora does not know the " +
 			"binary log position from which to resume replication")
 	}
 	an := in.Anchor
@@ -166,14 +166,14 @@ func (c *Cluster) JoinAtAnchor(i *Server) (step failover.Step, why *reason.Reaso
 	src := i.state.Source()
 	switch {
 	case (src == nil && i.Addr != other) || (src != nil && c.SourceOf(i.Addr) != other):
-		return failover.Step{}, reason.Newf(
+		return model.Step{}, reason.Newf(
 			"the replica does not use GTID and is not at position %s in the binary log of %s, so the matching "+
 				"position on primary %s is unknown",
 			stands, other, c.PrimaryAddr)
 	case src != nil && src.AppliedTo != stands:
-		return failover.Step{}, reason.New(DescribeMissedAnchor(other, src.AppliedTo, stands))
+		return model.Step{}, reason.New(DescribeMissedAnchor(other, src.AppliedTo, stands))
 	case !i.Below(c.Primary).CanMove():
-		return failover.Step{}, reason.Newf("the replica has transactions that primary %s does not have", c.PrimaryAddr)
+		return model.Step{}, reason.Newf("the replica has transactions that primary %s does not have", c.PrimaryAddr)
 	}
 	return c.RepointAt(i.Addr, c.PrimaryAddr, at, stands), nil
 }

@@ -3,25 +3,25 @@ package assess
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Precondition is a Check with the refusal that it causes if it fails.
 type Precondition struct {
-	failover.Check
-	Refusal failover.Refusal
+	model.Check
+	Refusal model.Refusal
 }
 
 // MetCheck returns a precondition that holds.
 func MetCheck(name, sentence string, args ...any) Precondition {
-	return Precondition{Check: failover.Check{Name: name, OK: true, Message: fmt.Sprintf(sentence, args...)}}
+	return Precondition{Check: model.Check{Name: name, OK: true, Message: fmt.Sprintf(sentence, args...)}}
 }
 
 // FailedCheck returns a precondition that fails with a refusal.
-func FailedCheck(name string, r failover.Refusal) Precondition {
-	return Precondition{Check: failover.Check{Name: name, Message: r.Message}, Refusal: r}
+func FailedCheck(name string, r model.Refusal) Precondition {
+	return Precondition{Check: model.Check{Name: name, Message: r.Message}, Refusal: r}
 }
 
 // AdviseApplying is the remedy for [MustApplyFirst].

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -28,10 +28,10 @@ func (c *Cluster) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
 	return nil
 }
 
-// CompareAccounts names the users of the proxies that can log in to the model but not to an
+// CompareAccounts names the users of the proxies that can log in to the reference but not to an
 // instance.
-func (c *Cluster) CompareAccounts(a, model topology.Addr) *reason.Reason {
-	here, there := c.Tested(a), c.LastTest(model)
+func (c *Cluster) CompareAccounts(a, reference topology.Addr) *reason.Reason {
+	here, there := c.Tested(a), c.LastTest(reference)
 	if here == nil || len(here.Accounts) == 0 || there == nil {
 		return nil
 	}
@@ -80,7 +80,7 @@ func describeRefusal(a topology.Addr, users []string) *reason.Reason {
 
 // BlockageOf returns what the leader has recently found in the process list of a server; nil if
 // there is nothing.
-func (c *Cluster) BlockageOf(a topology.Addr) *failover.Blockage {
+func (c *Cluster) BlockageOf(a topology.Addr) *model.Blockage {
 	const validFor = 6 * time.Second
 	for n := range c.Heartbeats.Blockages {
 		if b := &c.Heartbeats.Blockages[n]; b.Instance == a && c.Snapshot.TakenAt.Sub(b.At) < validFor {

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // IsReader says that an instance is a reader that may stay. A stale one is judged like a new one.
@@ -20,7 +20,7 @@ func (c *Cluster) IsReader(i *Server) bool {
 // isWithdrawn says that an instance gets no new reads, but that running ones can end at any time.
 func (c *Cluster) isWithdrawn(i *Server) bool {
 	in := c.Intent
-	isSteppingDown := in != nil && in.Kind == failover.KindSwitchover && i.Addr == in.From
+	isSteppingDown := in != nil && in.Kind == model.KindSwitchover && i.Addr == in.From
 	return isSteppingDown || c.Downtime(i.Addr) != nil || c.hasStoppedSource(i)
 }
 
@@ -32,7 +32,7 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 	case i.Reach == topology.Down, c.wouldFailReads(i, writer):
 		return false
 	case c.Intent != nil && serves:
-		return i.Addr != c.Intent.From || c.Intent.Kind == failover.KindSwitchover
+		return i.Addr != c.Intent.From || c.Intent.Kind == model.KindSwitchover
 	case i.state == nil:
 		return serves
 	case c.IsMember(i):
@@ -122,7 +122,7 @@ func (c *Cluster) Serves(i *Server, writer topology.Addr) Verdict {
 
 // IsDraining says that a drain waits for the route to withdraw the reads of a server.
 func (c *Cluster) IsDraining() bool {
-	return slices.ContainsFunc(c.Case.Downtime, func(d failover.Downtime) bool {
+	return slices.ContainsFunc(c.Case.Downtime, func(d model.Downtime) bool {
 		return d.IsDrain() && c.Snapshot.Route.Serves(d.Instance)
 	})
 }

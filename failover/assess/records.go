@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -15,7 +15,7 @@ import (
 // difference, see [Cluster.ChangedRecords], so that the next leader knows it too.
 
 // Record returns the current record of a server, which may be ignored or unknown.
-func (c *Cluster) Record(a topology.Addr) *failover.Record {
+func (c *Cluster) Record(a topology.Addr) *model.Record {
 	if s := c.Server(a); s != nil {
 		return s.Record
 	}
@@ -48,8 +48,8 @@ func (c *Cluster) updateRecords() {
 // This happens if the statement waited for a transaction when its leader was killed.
 const lateFor = time.Minute
 
-func (c *Cluster) updatePrimary(r *failover.Record) {
-	r.Acks, r.Source, r.StoppedBy, r.Held, r.StartedIdle = failover.Acks{}, "", "", failover.Threads{}, false
+func (c *Cluster) updatePrimary(r *model.Record) {
+	r.Acks, r.Source, r.StoppedBy, r.Held, r.StartedIdle = model.Acks{}, "", "", model.Threads{}, false
 	r.RestartedAsPrimary = r.RestartedAsPrimary || c.Primary.Restarted
 	if c.Primary.Fresh() && c.Primary.TakesChanges() {
 		r.Run = c.Primary.state.Run()
@@ -63,7 +63,7 @@ func (c *Cluster) updatePrimary(r *failover.Record) {
 const settleTime = 2 * time.Second
 
 // updateReplication removes what a recovery had left undone, once a reading shows it done.
-func (c *Cluster) updateReplication(i *Server, r *failover.Record) {
+func (c *Cluster) updateReplication(i *Server, r *model.Record) {
 	if i.Fresh() && c.SourceOf(i.Addr) == r.Source {
 		r.Source = ""
 	}
@@ -73,7 +73,7 @@ func (c *Cluster) updateReplication(i *Server, r *failover.Record) {
 }
 
 // endOf returns the end of a recovery on the clock of this leader; zero if that is unknown.
-func (c *Cluster) endOf(h *failover.Handover) time.Time {
+func (c *Cluster) endOf(h *model.Handover) time.Time {
 	switch last := c.Last; {
 	case h == nil:
 		return time.Time{}
@@ -87,7 +87,7 @@ func (c *Cluster) endOf(h *failover.Handover) time.Time {
 // records from before the failure. So there are none during a recovery, and only new acknowledgers
 // without a reading of the primary. The readings of the `unsettled` instances may show the middle
 // of a step, and so raise no doubt. For the primary, such a reading counts as none.
-func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []failover.Record) {
+func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []model.Record) {
 	if c.Intent != nil {
 		return nil
 	}
@@ -135,12 +135,12 @@ func (c *Cluster) LeftBehind(replica, source topology.Addr) bool {
 
 // Trusting assesses the cluster as if an operator had confirmed the data of a server.
 func (c *Cluster) Trusting(a topology.Addr) *Cluster {
-	return c.With(func(x *failover.Case) {
-		x.Records = c.Records.WithDoubts(failover.AfterCopy(c.doubts, a, c.PrimaryAddr)).
-			With(a, func(r *failover.Record) { r.Cloning, r.Errant = nil, gtid.Set{} })
+	return c.With(func(x *model.Case) {
+		x.Records = c.Records.WithDoubts(model.AfterCopy(c.doubts, a, c.PrimaryAddr)).
+			With(a, func(r *model.Record) { r.Cloning, r.Errant = nil, gtid.Set{} })
 		x.Heartbeats.Replicas, x.ServerTests, x.Claims = nil, nil, nil
 		if t := c.LastTest(c.PrimaryAddr); t != nil { // a restore does not change the binary logs of the primary
-			x.ServerTests = []failover.ServerTest{{Instance: t.Instance, At: t.At, Purged: t.Purged}}
+			x.ServerTests = []model.ServerTest{{Instance: t.Instance, At: t.At, Purged: t.Purged}}
 		}
 	})
 }

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -41,18 +41,18 @@ func TestAFailoverNeedsTheServersThatMayHaveAcknowledged(t *testing.T) {
 			Change("d", off).Recorded().Kill("a", "d"), "d"},
 		"its receiver has restarted since": {four(scene.Delay(time.Hour)).OnMySQL().Lists("b", "c").Change("d", inactive).
 			Recorded().Kill("a", "d"), ""},
-		"Remora has just let it acknowledge": {dies(four(stopped).Lists("b", "c"), "d").With(func(c *failover.Case) {
-			c.PendingStatements = []failover.PendingStatement{{Instance: scene.At("d")}}
+		"Remora has just let it acknowledge": {dies(four(stopped).Lists("b", "c"), "d").With(func(c *model.Case) {
+			c.PendingStatements = []model.PendingStatement{{Instance: scene.At("d")}}
 		}).Recorded().Kill("a"), "d"},
 		"the ledger has missed it, but the primary lists it": {dies(four().Lists("b", "c", "d"), "d").
-			Ledger(scene.At("d"), func(r *failover.Record) { r.Acks = failover.Acks{} }).Kill("a"), "d"},
+			Ledger(scene.At("d"), func(r *model.Record) { r.Acks = model.Acks{} }).Kill("a"), "d"},
 		"a commit waits for its second acknowledgement": {dies(scene.Primary("a").Replica("b").Replica("c").Replica("d").
 			Replica("e").Replica("f").
 			OnMySQL().SemiSync(2).Lists("c", "d", "e", "f").ChangeSemiSync("a", func(s *topology.SemiSync) { s.Waiting = 1 }),
 			"b").Recorded().Kill("a", "c"), "b"},
 	} {
 		d := decision.Examine(tt.b.Assessed()).Decision
-		isNamed := slices.ContainsFunc(d.Refusals, func(r failover.Refusal) bool {
+		isNamed := slices.ContainsFunc(d.Refusals, func(r model.Refusal) bool {
 			return r.Rule == "durability" && strings.Contains(r.Message, string(scene.At(tt.unknown)))
 		})
 		if (d.Intent == nil) != (tt.unknown != "") || isNamed != (tt.unknown != "") {
@@ -99,7 +99,7 @@ func TestATransactionThatClaimsThePrimaryIsErrant(t *testing.T) {
 		t.Errorf("%s: %v", v.Decision.Message, v.Plan)
 	}
 	b = later(three()).Recorded().Change("a", scene.Executed(claimed)).Recorded()
-	if list := b.Case.Records.Doubts(); len(list) != 1 || list[0].Reason != failover.GTIDWasClaimed {
+	if list := b.Case.Records.Doubts(); len(list) != 1 || list[0].Reason != model.GTIDWasClaimed {
 		t.Errorf("after the primary has used the GTID: %+v", list)
 	}
 }
@@ -114,8 +114,8 @@ func TestAMeasurementEndsASuspicion(t *testing.T) {
 			Replica("b", scene.Has("0-1-100,5-1-9", "0-1-100,5-1-9")).Recorded().Pass(2 * time.Second)
 	}
 	measured := func(b *scene.Builder, written time.Duration, lag time.Duration) *scene.Builder {
-		b.Case.Heartbeats = failover.Heartbeats{Primary: scene.At("a"),
-			Replicas: []failover.ReplicaHeartbeat{{Instance: scene.At("b"),
+		b.Case.Heartbeats = model.Heartbeats{Primary: scene.At("a"),
+			Replicas: []model.ReplicaHeartbeat{{Instance: scene.At("b"),
 				At: scene.Noon.Add(time.Second), Written: scene.Noon.Add(written), Lag: topology.Duration(lag)}}}
 		return b.Recorded().Recorded()
 	}
@@ -132,7 +132,7 @@ func TestAMeasurementEndsASuspicion(t *testing.T) {
 		"a restart has lost the rows": {measured(deleted(true), time.Millisecond, 0), false},
 	} {
 		if v := decision.Examine(tt.b.Assessed()); v.Decision.Intent != nil ||
-			(v.State == failover.StateHealthy) != tt.isEnded {
+			(v.State == model.StateHealthy) != tt.isEnded {
 			t.Errorf("%s: %s", name, v.Decision.Message)
 		}
 	}
@@ -140,8 +140,8 @@ func TestAMeasurementEndsASuspicion(t *testing.T) {
 
 // A doubt belongs to the record that has it, also after the server has got another address.
 func TestADoubtFollowsItsServer(t *testing.T) {
-	b := scene.Three().Ledger(scene.At("b"), func(r *failover.Record) {
-		r.Doubts = []failover.Doubt{{Instance: scene.At("c"), Primary: scene.At("a"), Reason: failover.LogWasClosed,
+	b := scene.Three().Ledger(scene.At("b"), func(r *model.Record) {
+		r.Doubts = []model.Doubt{{Instance: scene.At("c"), Primary: scene.At("a"), Reason: model.LogWasClosed,
 			Since: scene.Noon}}
 	})
 	if c := b.Assessed(); !c.Server(scene.At("b")).IsDoubted() || c.Server(scene.At("c")).IsDoubted() {
@@ -202,7 +202,7 @@ func TestACommitThatWaitsIsNotErrant(t *testing.T) {
 }
 
 func TestAnAcknowledgerIsRecordedWhileThePrimaryCannotBeRead(t *testing.T) {
-	b := scene.Three().SemiSync(1).Lists("c").Ledger(scene.At("b"), func(r *failover.Record) { r.Acks = failover.Acks{} })
+	b := scene.Three().SemiSync(1).Lists("c").Ledger(scene.At("b"), func(r *model.Record) { r.Acks = model.Acks{} })
 	b.Inst("a").Reach = topology.Stuck
 	if !b.Recorded().Case.Records.Of(scene.At("b")).Acks.May {
 		t.Error("b acknowledges, but is not recorded")
@@ -212,7 +212,7 @@ func TestAnAcknowledgerIsRecordedWhileThePrimaryCannotBeRead(t *testing.T) {
 func TestAServerThatStartsWithoutReplicationIsNotStoppedByAPerson(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Threads(topology.ThreadNo, topology.ThreadNo))
 	b.Inst("b").State.Boot = "second"
-	b.Ledger(scene.At("b"), func(r *failover.Record) { r.Run = "first" })
+	b.Ledger(scene.At("b"), func(r *model.Record) { r.Run = "first" })
 	for range 2 { // also after the ledger knows the new run
 		if held := b.Assessed().Record(scene.At("b")).Held; held.Any() {
 			t.Fatalf("%+v", held)
@@ -223,7 +223,7 @@ func TestAServerThatStartsWithoutReplicationIsNotStoppedByAPerson(t *testing.T) 
 
 func TestLeftReplicas(t *testing.T) {
 	b := scene.Primary("b").Replica("a").Replica("c", scene.Under("a")).Replica("d").Replica("e", scene.Gone())
-	b.Case.Intent = &failover.Intent{ID: "main-9", Kind: failover.KindFailover, From: scene.At("a"), To: scene.At("b"),
+	b.Case.Intent = &model.Intent{ID: "main-9", Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
 		Replicas: []topology.Addr{scene.At("b"), scene.At("c"), scene.At("d"), scene.At("e")}}
 	if got := b.Assessed().MissingReplicas(scene.At("b")); !slices.Equal(got,
 		[]topology.Addr{scene.At("c"), scene.At("e")}) {

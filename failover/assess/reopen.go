@@ -3,9 +3,9 @@ package assess
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -16,7 +16,7 @@ func (c *Cluster) WhyNotReopen() *reason.Reason {
 	switch {
 	case !from.Fresh():
 		return reason.Newf("%s is unavailable (%s)", c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr))
-	case c.Intent.Reopening == failover.ReopeningAbandoned:
+	case c.Intent.Reopening == model.ReopeningAbandoned:
 		return reason.Newf("an attempt to reopen %s was abandoned", from.Addr)
 	case !c.lossByRestart(from, c.Intent).IsZero():
 		return reason.New(c.lossByRestart(from, c.Intent).Message)

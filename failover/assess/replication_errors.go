@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // remedy says what Remora does about a replication thread that stopped with an error.

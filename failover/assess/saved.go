@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -29,7 +29,7 @@ func (c *Cluster) ExtraOf(i *Server) gtid.Set {
 // Savings are the files in which a set of transactions was saved, and the transactions that are in
 // none of them.
 type Savings struct {
-	files []*failover.Rescued
+	files []*model.Rescued
 	// Untried are the transactions without any file, and unsafe those without a complete one.
 	Untried, unsafe gtid.Set
 }
@@ -70,7 +70,7 @@ func (c *Cluster) savedBetween(a topology.Addr, since, until time.Time) gtid.Set
 
 // String lists the files: "saved as SQL in FILE on NODE and saved as SQL in …".
 func (s Savings) String() string {
-	return xslices.Join(s.files, " and ", (*failover.Rescued).String)
+	return xslices.Join(s.files, " and ", (*model.Rescued).String)
 }
 
 // HasFiles says that some of the transactions are saved.
@@ -88,7 +88,7 @@ func (c *Cluster) IsSaved(a topology.Addr, set gtid.Set) bool {
 // users.
 func (c *Cluster) IsHarmless(a topology.Addr, set gtid.Set) bool {
 	s := c.SavingsOf(a, set)
-	return !set.Empty() && s.unsafe.Empty() && !slices.ContainsFunc(s.files, func(r *failover.Rescued) bool {
+	return !set.Empty() && s.unsafe.Empty() && !slices.ContainsFunc(s.files, func(r *model.Rescued) bool {
 		return !r.IsHarmless()
 	})
 }
@@ -135,7 +135,7 @@ func (c *Cluster) savedErrant(i *Server) gtid.Set {
 
 // HasHeartbeats says that some of the transactions are Remora's own heartbeats.
 func (s Savings) HasHeartbeats() bool {
-	return slices.ContainsFunc(s.files, func(r *failover.Rescued) bool { return r.Heartbeats > 0 })
+	return slices.ContainsFunc(s.files, func(r *model.Rescued) bool { return r.Heartbeats > 0 })
 }
 
 // ObsoleteRescues returns the files of transactions that their instance no longer has, for example

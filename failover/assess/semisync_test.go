@@ -3,12 +3,12 @@ package assess_test
 import (
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 func TestOnlyMySQLHasAWaitCount(t *testing.T) {
-	plan := &failover.SemiSyncPlan{Source: true, WaitCount: 2}
+	plan := &model.SemiSyncPlan{Source: true, WaitCount: 2}
 	st := &topology.State{Flavor: "mariadb", SemiSync: topology.SemiSync{SourceEnabled: true, WaitCount: 1}}
 	if got := plan.Unmet(st).String(); got != "" {
 		t.Error(got)

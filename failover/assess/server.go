@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -24,7 +24,7 @@ type Server struct {
 	ReadAt   time.Time
 	Views    []topology.View
 	// Record is the record of the ledger, after the current readings were applied to it.
-	Record *failover.Record
+	Record *model.Record
 
 	Settings
 	Traits   Traits

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -49,7 +49,7 @@ func (c *Cluster) ForeignSourcesNote() string {
 }
 
 // ActiveRejoin returns the operation that is making an instance a replica; nil if there is none.
-func (c *Cluster) ActiveRejoin(a topology.Addr) *failover.Operation {
+func (c *Cluster) ActiveRejoin(a topology.Addr) *model.Operation {
 	for n := range c.Operations {
 		if op := &c.Operations[n]; slices.Contains(op.Replaces(), a) {
 			return op
@@ -59,7 +59,7 @@ func (c *Cluster) ActiveRejoin(a topology.Addr) *failover.Operation {
 }
 
 // OperationOn returns the open operation that uses an instance; nil if there is none.
-func (c *Cluster) OperationOn(a topology.Addr) *failover.Operation {
+func (c *Cluster) OperationOn(a topology.Addr) *model.Operation {
 	for n := range c.Operations {
 		if op := &c.Operations[n]; op.Uses(a) {
 			return op
@@ -169,10 +169,10 @@ func (c *Cluster) HasLostConnection(i *Server) bool {
 
 // The findings that report a replica which is not connected to its source.
 const (
-	CodeCannotConnectToPrimary failover.Code = "FirstTierReplicaFailingToConnectToMaster"
-	CodeCannotConnectToSource  failover.Code = "ReplicaFailingToConnect"
-	CodeGroupReplicaStopped    failover.Code = "GroupReplicaStopped"
-	CodeUpstreamStopped        failover.Code = "UpstreamStopped"
+	CodeCannotConnectToPrimary model.Code = "FirstTierReplicaFailingToConnectToMaster"
+	CodeCannotConnectToSource  model.Code = "ReplicaFailingToConnect"
+	CodeGroupReplicaStopped    model.Code = "GroupReplicaStopped"
+	CodeUpstreamStopped        model.Code = "UpstreamStopped"
 )
 
 // connectTime is how long a replica gets to connect to its source without help.
@@ -184,9 +184,9 @@ func (c *Cluster) KeepsConnecting(i *Server, x *Channel) bool {
 	if x == nil || x.IO != topology.ThreadConnecting || x.IOErrno == topology.AccessDenied {
 		return false
 	}
-	codes := []failover.Code{CodeCannotConnectToPrimary, CodeCannotConnectToSource, CodeGroupReplicaStopped,
+	codes := []model.Code{CodeCannotConnectToPrimary, CodeCannotConnectToSource, CodeGroupReplicaStopped,
 		CodeUpstreamStopped}
-	return i.Fresh() && slices.ContainsFunc(c.ActiveFindings, func(f failover.ActiveFinding) bool {
+	return i.Fresh() && slices.ContainsFunc(c.ActiveFindings, func(f model.ActiveFinding) bool {
 		return f.Instance == i.Addr && slices.Contains(codes, f.Code) && i.ReadAt.Sub(f.Since) >= connectTime
 	})
 }
@@ -204,12 +204,12 @@ func (s *Server) CannotApply() bool {
 
 // WithNewServer assesses the cluster as it is after the ledger has recorded an addition.
 func (c *Cluster) WithNewServer(i topology.Instance, isCopied bool) *Cluster {
-	return c.With(func(x *failover.Case) {
+	return c.With(func(x *model.Case) {
 		x.Snapshot.Instances = append(xslices.Filter(x.Snapshot.Instances, func(o topology.Instance) bool {
 			return o.Addr != i.Addr
 		}), i)
 		if isCopied {
-			x.Records = x.Records.With(i.Addr, func(r *failover.Record) { r.Cloning = &failover.Cloning{Since: i.ReadAt} })
+			x.Records = x.Records.With(i.Addr, func(r *model.Record) { r.Cloning = &model.Cloning{Since: i.ReadAt} })
 		}
 	})
 }

@@ -3,32 +3,32 @@ package assess
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // updateHeld records which threads of a replica a person has stopped. During a recovery, Remora
 // stops threads itself, so only those count that were stopped before.
-func (c *Cluster) updateHeld(i *Server, r *failover.Record) {
+func (c *Cluster) updateHeld(i *Server, r *model.Record) {
 	x := i.Channel()
 	switch {
 	case !i.Fresh():
 		return
 	case x == nil || i.MultiSource():
-		r.Held, r.StartedIdle = failover.Threads{}, false
+		r.Held, r.StartedIdle = model.Threads{}, false
 		return
 	}
 	r.StartedIdle = (r.StartedIdle || i.Restarted) && x.IO == topology.ThreadNo && x.SQL == topology.ThreadNo
-	var before failover.Threads
+	var before model.Threads
 	if c.Intent != nil {
 		before = c.Intent.SettingsOf(i.Addr).Stopped
 	}
 	isManual := r.Manual.IsHold() || (!r.StartedIdle && c.respectsStop(i))
 	stopped := stoppedThreads(x).Without(r.Interrupted.On(x.Name))
-	r.Held = failover.Threads{
+	r.Held = model.Threads{
 		Receiver: stopped.Receiver && (isManual || r.Held.Receiver || before.Receiver),
 		Applier:  stopped.Applier && (isManual || r.Held.Applier || before.Applier),
 	}
@@ -38,21 +38,21 @@ func (c *Cluster) updateHeld(i *Server, r *failover.Record) {
 }
 
 // updateTemporary removes the temporary changes that have ended although no step has said so.
-func (c *Cluster) updateTemporary(i *Server, r *failover.Record) {
+func (c *Cluster) updateTemporary(i *Server, r *model.Record) {
 	if !i.Fresh() || c.Intent != nil {
 		return
 	}
 	if i.Restarted {
-		r.Suspended = failover.Suspended{}
+		r.Suspended = model.Suspended{}
 	}
 	if i == c.Primary || (i.RefusesChanges() && i.ReadAt.After(c.endOf(r.Handover))) {
 		r.NeedsSuperReadOnly = false
 	}
 	// Until its time limit, the step may still stop the threads that a reading shows running.
-	deadline := c.LocalTime(r.Interrupted.At).Add(failover.Repoint.Info().Limit)
+	deadline := c.LocalTime(r.Interrupted.At).Add(model.Repoint.Info().Limit)
 	isOver := i.ReadAt.After(deadline) && !c.IsUnsettled(i)
 	if r.Manual.IsHold() || (isOver && i.InterruptedChannel() == nil) {
-		r.Interrupted = failover.TemporaryStop{}
+		r.Interrupted = model.TemporaryStop{}
 	}
 }
 
@@ -76,8 +76,8 @@ func (c *Cluster) respectsStop(i *Server) bool {
 }
 
 // stoppedThreads returns the threads that have stopped without an error.
-func stoppedThreads(x *Channel) failover.Threads {
-	return failover.Threads{
+func stoppedThreads(x *Channel) model.Threads {
+	return model.Threads{
 		Receiver: x.IO == topology.ThreadNo && x.IOErrno == 0 && x.IOError == "",
 		Applier:  x.SQL == topology.ThreadNo && x.SQLErrno == 0 && x.SQLError == "",
 	}
@@ -86,19 +86,19 @@ func stoppedThreads(x *Channel) failover.Threads {
 // mayHaveStopped says that a step of Remora may have left replication stopped.
 func (c *Cluster) mayHaveStopped(i *Server) bool {
 	r := i.Record
-	hasFailed := slices.ContainsFunc(c.RepairAttempts, func(t failover.RepairAttempt) bool {
+	hasFailed := slices.ContainsFunc(c.RepairAttempts, func(t model.RepairAttempt) bool {
 		return t.Instance == i.Addr && t.Failed() && i.Channel().Source != c.PrimaryAddr
 	})
 	wasLeftStopped := hasFailed || r.StoppedBy != "" || i.Channel().NeverConnected
-	isBeingStarted := r.Manual.Action == failover.MoveStart || c.IsUnsettled(i)
+	isBeingStarted := r.Manual.Action == model.MoveStart || c.IsUnsettled(i)
 	isBeingChanged := r.Cloning != nil || c.IsMoving(i.Addr) || c.ActiveRejoin(i.Addr) != nil
 	return wasLeftStopped || isBeingStarted || isBeingChanged
 }
 
 // updateRestore removes the settings that have their earlier values. After a restart, the
 // configuration of the server applies.
-func (c *Cluster) updateRestore(i *Server, r *failover.Record) {
-	if !i.Fresh() || c.Intent != nil || r.Restore == (failover.ManualSettings{}) ||
+func (c *Cluster) updateRestore(i *Server, r *model.Record) {
+	if !i.Fresh() || c.Intent != nil || r.Restore == (model.ManualSettings{}) ||
 		!i.ReadAt.After(c.endOf(r.Handover)) {
 		return
 	}
@@ -122,14 +122,14 @@ func (c *Cluster) updateRestore(i *Server, r *failover.Record) {
 }
 
 // ManualSettings returns what a person has set, and a recovery might change.
-func (c *Cluster) ManualSettings() (list []failover.ServerSettings) {
+func (c *Cluster) ManualSettings() (list []model.ServerSettings) {
 	for _, i := range c.Servers {
 		s := i.Record.Restore
-		s.Stopped = failover.Threads{Receiver: s.Stopped.Receiver || i.Record.Held.Receiver, Applier: i.Record.Held.Applier}
+		s.Stopped = model.Threads{Receiver: s.Stopped.Receiver || i.Record.Held.Receiver, Applier: i.Record.Held.Applier}
 		s.SemiSync = i == c.Primary && c.UsesOwnSemiSync()
 		s.AllowsAdminWrites = i.IsReplica() && !i.TakesChanges() && !i.RefusesChanges()
-		if s != (failover.ManualSettings{}) {
-			list = append(list, failover.ServerSettings{Instance: i.Addr, Settings: s})
+		if s != (model.ManualSettings{}) {
+			list = append(list, model.ServerSettings{Instance: i.Addr, Settings: s})
 		}
 	}
 	return list

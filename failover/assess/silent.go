@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -17,7 +17,7 @@ import (
 // keep the old route while the servers confirm it. A read-only old primary makes that harmless,
 // unless a late statement of an abandoned reopening can still make it writable.
 func (c *Cluster) ProxiesKeepingRoute() (nodes []string) {
-	mayOpenLate := c.IsChangingPrimary() && c.Intent.Reopening == failover.ReopeningAbandoned
+	mayOpenLate := c.IsChangingPrimary() && c.Intent.Reopening == model.ReopeningAbandoned
 	if c.Primary.Fresh() && c.Primary.RefusesChanges() && !mayOpenLate {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (c *Cluster) ProxiesKeepingRoute() (nodes []string) {
 
 // Confirmers returns the servers that could still be a majority for a route to the primary, if the
 // replicas for which hasLeft is true no longer confirm it; nil if no majority is possible. A silent
-// proxy may hold any list between [failover.Case.Promotable] and [failover.Case.EverListed]. The
+// proxy may hold any list between [model.Case.Promotable] and [model.Case.EverListed]. The
 // worst one has all servers that may confirm, and as few others as possible.
 func (c *Cluster) Confirmers(hasLeft func(*Server) bool) []topology.Addr {
 	may, left := []topology.Addr{c.PrimaryAddr}, 0

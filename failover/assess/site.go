@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // isNewSite says that the ledger does not know the role of the site yet.
@@ -19,7 +19,7 @@ func (c *Cluster) isNewSite() bool {
 
 // firstSite returns the record with which a new ledger begins. The role in the file may be older
 // than the last switch, so the servers and the other site decide first.
-func (c *Cluster) firstSite() failover.Site {
+func (c *Cluster) firstSite() model.Site {
 	isWritable, follows := false, false
 	for _, i := range c.snapshot.Instances {
 		if i.Fresh() {
@@ -27,19 +27,19 @@ func (c *Cluster) firstSite() failover.Site {
 			follows = follows || c.withSiteFacts(i.State).Upstream != nil
 		}
 	}
-	var active, configured failover.Site
+	var active, configured model.Site
 	if c.Upstream.Role == policy.RoleStandby {
-		configured = failover.Site{State: failover.SiteStandby, Message: "it is configured as a standby"}
+		configured = model.Site{State: model.SiteStandby, Message: "it is configured as a standby"}
 	}
-	asking := failover.Site{State: failover.SiteAsking, Message: "its ledger is new"}
+	asking := model.Site{State: model.SiteAsking, Message: "its ledger is new"}
 	switch other := c.OtherSite(); {
 	case follows && !isWritable:
-		return failover.Site{State: failover.SiteStandby, Message: "its servers follow the upstream"}
+		return model.Site{State: model.SiteStandby, Message: "its servers follow the upstream"}
 	case c.Upstream.Site == "" || c.Observed:
 		return configured
 	case !isWritable || other == nil:
 		return asking
-	case other.State == failover.SiteStandby:
+	case other.State == model.SiteStandby:
 		return active
 	case other.State.MayWrite() && c.Upstream.Role == policy.RoleActive:
 		return asking
@@ -50,29 +50,29 @@ func (c *Cluster) firstSite() failover.Site {
 }
 
 // RefuseFirstRoute says why the role of a new site is unclear; nil if it is clear.
-func (c *Cluster) RefuseFirstRoute() *failover.Refusal {
+func (c *Cluster) RefuseFirstRoute() *model.Refusal {
 	hasAsked := c.Upstream.Report != nil || c.Upstream.ReportError != ""
 	if c.isNewSite() && c.Upstream.Site != "" && !hasAsked {
-		return &failover.Refusal{Rule: "adopt", Remedy: "wait", Action: new(advice.Wait.Now()),
+		return &model.Refusal{Rule: "adopt", Remedy: "wait", Action: new(advice.Wait.Now()),
 			Message: fmt.Sprintf("Remora is asking site %s which site is active", c.Upstream.Site)}
 	}
-	isUnanswered := c.isNewSite() && c.Site.State == failover.SiteAsking && c.OtherSite() == nil
+	isUnanswered := c.isNewSite() && c.Site.State == model.SiteAsking && c.OtherSite() == nil
 	for _, i := range c.Servers {
 		if i.IsOpen() && isUnanswered { // closing it could stop the only active site
-			return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
+			return &model.Refusal{Rule: "adopt", Subject: i.Addr,
 				Message: fmt.Sprintf("%s is writable, but site %s has not said whether it has taken over", i.Addr,
 					c.Upstream.Site),
 				Remedy: "check the sidecars of that site, and its token. If it is certainly not active, remove `upstream` " +
 					"from the cluster until it answers"}
 		}
-		if i.IsOpen() && c.Site.State == failover.SiteStandby {
-			return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
+		if i.IsOpen() && c.Site.State == model.SiteStandby {
+			return &model.Refusal{Rule: "adopt", Subject: i.Addr,
 				Message: fmt.Sprintf("%s is writable, but the cluster is configured as a standby", i.Addr),
 				Remedy: "if it is a standby, run `SET GLOBAL read_only=1` there. If it has left its upstream, remove " +
 					"`upstream` from the cluster"}
 		}
 		if x := i.UpstreamChannel(); x != nil && !i.Writable() && !c.Upstream.IsSet() {
-			return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
+			return &model.Refusal{Rule: "adopt", Subject: i.Addr,
 				Message: fmt.Sprintf("%s is the top server of a standby of %s, but the cluster has no upstream", i.Addr, x.Addr),
 				Remedy: "do not make it writable while the other site may accept writes. Pair the sites again; see " +
 					"docs/how-to/standby.md#a-lost-ledger"}
@@ -85,13 +85,13 @@ func (c *Cluster) RefuseFirstRoute() *failover.Refusal {
 // says so until a server is writable.
 func (c *Cluster) IsStandby() bool {
 	if c.Site.State != "" {
-		return c.Site.State == failover.SiteStandby
+		return c.Site.State == model.SiteStandby
 	}
 	return c.Snapshot.Route.IsStandby && !slices.ContainsFunc(c.Servers, (*Server).IsOpen)
 }
 
 // OpenOperation returns the open operation of a kind; nil if there is none.
-func (c *Cluster) OpenOperation(kind failover.OperationKind) *failover.Operation {
+func (c *Cluster) OpenOperation(kind model.OperationKind) *model.Operation {
 	for n := range c.Operations {
 		if op := &c.Operations[n]; op.Kind == kind && op.IsOpen() {
 			return op
@@ -103,11 +103,11 @@ func (c *Cluster) OpenOperation(kind failover.OperationKind) *failover.Operation
 // NextTopServer returns the server that a rebuild is filling from the upstream; empty if there is
 // none.
 func (c *Cluster) NextTopServer() topology.Addr {
-	op := c.OpenOperation(failover.SiteRebuild)
+	op := c.OpenOperation(model.SiteRebuild)
 	if op == nil || !c.IsStandby() {
 		return ""
 	}
-	if first := op.Tasks[0]; first.Phase != failover.PhaseCatchingUp && first.Phase != failover.PhaseDone {
+	if first := op.Tasks[0]; first.Phase != model.PhaseCatchingUp && first.Phase != model.PhaseDone {
 		return first.Instance
 	}
 	return ""

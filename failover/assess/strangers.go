@@ -3,8 +3,8 @@ package assess
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -13,20 +13,20 @@ const maxStrangers = 100
 
 // StrangersOf returns the replicas in the last reading of a server that are not members, and that
 // the configuration does not explain either.
-func (c *Cluster) StrangersOf(source *Server) failover.Strangers {
+func (c *Cluster) StrangersOf(source *Server) model.Strangers {
 	if !source.WasRead() {
-		return failover.Strangers{}
+		return model.Strangers{}
 	}
-	s := failover.Strangers{Addrs: xslices.Filter(source.state.Replicas, c.isUnknown),
+	s := model.Strangers{Addrs: xslices.Filter(source.state.Replicas, c.isUnknown),
 		Unnamed: source.state.UnnamedReplicas}
 	if s.IsZero() {
-		return failover.Strangers{}
+		return model.Strangers{}
 	}
 	members := c.countUnrecognized(source)
 	if len(s.Addrs)+s.Unnamed <= members {
-		return failover.Strangers{}
+		return model.Strangers{}
 	}
-	return failover.Strangers{Addrs: s.Addrs[:min(len(s.Addrs), maxStrangers)], Unnamed: max(0, s.Unnamed-members)}
+	return model.Strangers{Addrs: s.Addrs[:min(len(s.Addrs), maxStrangers)], Unnamed: max(0, s.Unnamed-members)}
 }
 
 func (c *Cluster) isUnknown(a topology.Addr) bool {
@@ -44,11 +44,11 @@ func (c *Cluster) countUnrecognized(source *Server) int {
 }
 
 // Strangers returns those that are connected to the readable servers.
-func (c *Cluster) Strangers() failover.Strangers {
+func (c *Cluster) Strangers() model.Strangers {
 	return c.strangersBelow(xslices.Filter(c.Servers, (*Server).Fresh))
 }
 
-func (c *Cluster) strangersBelow(sources []*Server) (all failover.Strangers) {
+func (c *Cluster) strangersBelow(sources []*Server) (all model.Strangers) {
 	for _, source := range sources {
 		s := c.StrangersOf(source)
 		all.Addrs, all.Unnamed = append(all.Addrs, s.Addrs...), all.Unnamed+s.Unnamed
@@ -59,18 +59,18 @@ func (c *Cluster) strangersBelow(sources []*Server) (all failover.Strangers) {
 
 // StrangersLeftBehind returns the strangers of the last recovery's old primary that are not
 // connected to a server with the new transactions.
-func (c *Cluster) StrangersLeftBehind() failover.Strangers {
+func (c *Cluster) StrangersLeftBehind() model.Strangers {
 	last := c.Last
 	if last == nil || last.Intent.Strangers.IsZero() || last.Intent.From == c.PrimaryAddr || !c.Primary.Fresh() {
-		return failover.Strangers{}
+		return model.Strangers{}
 	}
 	current := xslices.Filter(c.Servers, func(i *Server) bool {
 		return i.Fresh() && (i == c.Primary || c.IsMember(i) || c.ReplicatesFrom(i.Addr, c.PrimaryAddr))
 	})
-	if last.Intent.Kind == failover.KindSwitchover && slices.Contains(current, c.Server(last.Intent.From)) {
-		return failover.Strangers{} // they have never lost their source
+	if last.Intent.Kind == model.KindSwitchover && slices.Contains(current, c.Server(last.Intent.From)) {
+		return model.Strangers{} // they have never lost their source
 	}
 	before, now := last.Intent.Strangers, c.strangersBelow(current)
 	isGone := func(a topology.Addr) bool { return c.isUnknown(a) && !slices.Contains(now.Addrs, a) }
-	return failover.Strangers{Addrs: xslices.Filter(before.Addrs, isGone), Unnamed: max(0, before.Unnamed-now.Unnamed)}
+	return model.Strangers{Addrs: xslices.Filter(before.Addrs, isGone), Unnamed: max(0, before.Unnamed-now.Unnamed)}
 }

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -66,11 +66,11 @@ func (c *Cluster) describeDroppedDatabase(a topology.Addr) *reason.Reason {
 	return nil
 }
 
-// MissingDatabase names a database that `model` had at its last test and that instance `a` lacks;
-// empty if there is none. If the databases of the model are unknown, those of all servers count.
+// MissingDatabase names a database that `reference` had at its last test and that instance `a` lacks;
+// empty if there is none. If the databases of the reference are unknown, those of all servers count.
 // The difference may be intended, so it justifies no refusal.
-func (c *Cluster) MissingDatabase(a, model topology.Addr) string {
-	if names, _ := c.missingDatabases(a, model); len(names) > 0 {
+func (c *Cluster) MissingDatabase(a, reference topology.Addr) string {
+	if names, _ := c.missingDatabases(a, reference); len(names) > 0 {
 		return names[0]
 	}
 	return ""
@@ -90,15 +90,15 @@ func (c *Cluster) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
 
 // missingDatabases returns all names for [Cluster.MissingDatabase], and the instances that have
 // some.
-func (c *Cluster) missingDatabases(a, model topology.Addr) (names []string, holders []topology.Addr) {
-	here, models := c.LastTest(a), c.ServerTests
+func (c *Cluster) missingDatabases(a, reference topology.Addr) (names []string, holders []topology.Addr) {
+	here, references := c.LastTest(a), c.ServerTests
 	if here == nil || len(here.Databases) == 0 {
 		return nil, nil
 	}
-	if t := c.LastTest(model); t != nil && len(t.Databases) > 0 {
-		models = []failover.ServerTest{*t}
+	if t := c.LastTest(reference); t != nil && len(t.Databases) > 0 {
+		references = []model.ServerTest{*t}
 	}
-	for _, t := range models {
+	for _, t := range references {
 		for _, name := range t.Databases {
 			// This prefix marks a directory that is no database, such as lost+found.
 			if _, exists := slices.BinarySearch(here.Databases, name); !exists && !strings.HasPrefix(name, "#mysql50#") {
@@ -197,7 +197,7 @@ func (c *Cluster) aheadOfPrimary(r *Server) gtid.Set {
 }
 
 // CodePrimaryHistoryShortened is the finding about a primary that lacks GTIDs which it had.
-const CodePrimaryHistoryShortened failover.Code = "PrimaryHistoryShortened"
+const CodePrimaryHistoryShortened model.Code = "PrimaryHistoryShortened"
 
 // confirmedLoss is [Cluster.LostUnobserved] after later readings have confirmed it. One reading is
 // not enough, because a delayed report makes it seem newer than it is.
@@ -234,14 +234,14 @@ func (c *Cluster) LostUnobserved() (lost gtid.Set) {
 }
 
 // CodePrimaryLostTransactions is the finding about a primary that has less than its replicas.
-const CodePrimaryLostTransactions failover.Code = "PrimaryLostTransactions"
+const CodePrimaryLostTransactions model.Code = "PrimaryLostTransactions"
 
 // RefuseUnread refuses to replace a primary that has lost transactions while a replica cannot be
 // read. The primary no longer shows whether that replica has more.
-func (c *Cluster) RefuseUnread() (list []failover.Refusal) {
+func (c *Cluster) RefuseUnread() (list []model.Refusal) {
 	for _, i := range c.Under(c.PrimaryAddr) {
 		if !i.Fresh() {
-			list = append(list, failover.Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
+			list = append(list, model.Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
 				Message: fmt.Sprintf("%s is unavailable and may have the only copy of some transactions that the primary lost",
 					i.Addr),
 				Remedy: fmt.Sprintf("start %s", i.Addr)})
@@ -258,7 +258,7 @@ func (c *Cluster) wasPrimary(i *Server) bool {
 
 // trust is the only answer to whether a server lacks data that its history claims. The reasons that
 // no operator can override come first.
-func (c *Cluster) trust(s *Server, doubts []failover.Doubt) Verdict {
+func (c *Cluster) trust(s *Server, doubts []model.Doubt) Verdict {
 	a, h, x := s.Addr, c.heartbeatOf(s.Addr), s.Record.Cloning
 	switch doubt := c.doubtAbout(a, doubts); {
 	case x != nil && x.IsOutdated:

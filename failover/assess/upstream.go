@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -19,12 +19,12 @@ const upstreamValidFor = 3 * time.Second
 
 // FollowsUpstream says that the primary must replicate from the upstream.
 func (c *Cluster) FollowsUpstream() bool {
-	return c.Upstream.IsSet() && (c.Upstream.Role == policy.RoleWritable || c.Site.State == failover.SiteStandby)
+	return c.Upstream.IsSet() && (c.Upstream.Role == policy.RoleWritable || c.Site.State == model.SiteStandby)
 }
 
 // IsSiteClosed says that the site is between its roles, so that its primary gets no writes.
 func (c *Cluster) IsSiteClosed() bool {
-	return c.Site.State != "" && c.Site.State != failover.SiteActive && c.Site.State != failover.SiteStandby
+	return c.Site.State != "" && c.Site.State != model.SiteActive && c.Site.State != model.SiteStandby
 }
 
 // isOfOtherSite says that a server is the top server of a standby of this cluster.
@@ -60,13 +60,13 @@ func (c *Cluster) isTopServer(s *Server) bool {
 	case c.Site.State.MayWrite():
 		return false
 	}
-	return hasChannel || (c.Site.State == failover.SiteStandby && !s.IsReplica())
+	return hasChannel || (c.Site.State == model.SiteStandby && !s.IsReplica())
 }
 
 // relaysUpstream says that the transactions of the upstream enter the cluster at a server.
 func (c *Cluster) relaysUpstream(s *Server) bool {
 	leads := s.Addr == c.Snapshot.Route.Writer || (c.Promoting(s.Addr) && !s.IsReplica())
-	return leads && (c.FollowsUpstream() || c.Site.State == failover.SiteOpening)
+	return leads && (c.FollowsUpstream() || c.Site.State == model.SiteOpening)
 }
 
 // originsExcept returns the IDs of the other servers. The list is never nil.
@@ -129,7 +129,7 @@ func (s *Server) UpstreamLag() time.Duration {
 func (h History) Has(set gtid.Set) bool { return h.Contains(whole(set.Heads())) == Yes }
 
 // OtherSite returns the current report of the other site; nil if there is none.
-func (c *Cluster) OtherSite() *failover.SiteReport {
+func (c *Cluster) OtherSite() *model.SiteReport {
 	if c.Upstream.Site == "" || c.Snapshot.TakenAt.Sub(c.Upstream.HeardAt) > upstreamValidFor {
 		return nil
 	}
@@ -137,21 +137,21 @@ func (c *Cluster) OtherSite() *failover.SiteReport {
 }
 
 // ReadableUpstream returns the current readings of the upstream that have succeeded.
-func (c *Cluster) ReadableUpstream() []failover.UpstreamReading {
-	return xslices.Filter(c.Upstream.Readings, func(r failover.UpstreamReading) bool {
+func (c *Cluster) ReadableUpstream() []model.UpstreamReading {
+	return xslices.Filter(c.Upstream.Readings, func(r model.UpstreamReading) bool {
 		return r.Error == "" && c.Upstream.Has(r.Addr) && c.Snapshot.TakenAt.Sub(r.At) <= upstreamValidFor
 	})
 }
 
 // UpstreamSource returns the server that the primary must follow. That is the primary of the other
 // site, or else the only writable server, or else the present source. Without one, it says why.
-func (c *Cluster) UpstreamSource() (_ *failover.UpstreamReading, why *reason.Reason) {
+func (c *Cluster) UpstreamSource() (_ *model.UpstreamReading, why *reason.Reason) {
 	readable, present := c.ReadableUpstream(), c.Site.Source
 	if x := c.Primary.UpstreamChannel(); x != nil {
 		present = x.Addr
 	}
 	wanted := present
-	writable := xslices.Filter(readable, func(r failover.UpstreamReading) bool { return !r.ReadOnly })
+	writable := xslices.Filter(readable, func(r model.UpstreamReading) bool { return !r.ReadOnly })
 	switch other := c.OtherSite(); {
 	case other != nil && other.Primary != "":
 		wanted = other.Primary
@@ -160,14 +160,14 @@ func (c *Cluster) UpstreamSource() (_ *failover.UpstreamReading, why *reason.Rea
 	case len(c.Upstream.Addresses) == 1:
 		wanted = c.Upstream.Addresses[0]
 	}
-	if r, ok := xslices.Find(readable, func(r failover.UpstreamReading) bool { return r.Addr == wanted }); ok {
+	if r, ok := xslices.Find(readable, func(r model.UpstreamReading) bool { return r.Addr == wanted }); ok {
 		return &r, nil
 	}
 	return nil, reason.New(c.whyNoSource(wanted, len(writable)))
 }
 
 func (c *Cluster) whyNoSource(wanted topology.Addr, writable int) string {
-	failed, hasFailed := xslices.Find(c.Upstream.Readings, func(r failover.UpstreamReading) bool {
+	failed, hasFailed := xslices.Find(c.Upstream.Readings, func(r model.UpstreamReading) bool {
 		return r.Error != "" && (r.Addr == wanted || wanted == "")
 	})
 	switch {
@@ -187,7 +187,7 @@ func (c *Cluster) whyNoSource(wanted topology.Addr, writable int) string {
 func (c *Cluster) AheadOfUpstream() gtid.Set {
 	x := c.Primary.UpstreamChannel()
 	hasFailed := x != nil && (x.SQLErrno != 0 || x.isRefused())
-	if hasFailed || c.OpenOperation(failover.SiteRejoin) != nil {
+	if hasFailed || c.OpenOperation(model.SiteRejoin) != nil {
 		return c.OnlyAtThisSite()
 	}
 	return c.lostByUpstream()
@@ -226,7 +226,7 @@ func (c *Cluster) lostByUpstream() gtid.Set {
 	return filterSet(has.SubtractLinear(source.Executed), func(entry string) bool {
 		origin := originOf(entry)
 		return c.Site.WasReplaced || slices.Contains(known, origin) ||
-			(c.Site.State == failover.SiteStandby && !slices.Contains(local, origin))
+			(c.Site.State == model.SiteStandby && !slices.Contains(local, origin))
 	})
 }
 
@@ -246,7 +246,7 @@ func (c *Cluster) OnlyAtOtherSite() gtid.Set {
 
 // sharedDomain returns the last transactions that a writable MariaDB primary has written in the
 // GTID domains of its source. Both would then use the same sequence numbers.
-func (c *Cluster) sharedDomain(source *failover.UpstreamReading) gtid.Set {
+func (c *Cluster) sharedDomain(source *model.UpstreamReading) gtid.Set {
 	own := filterSet(c.Primary.state.Executed.Heads(), c.Primary.hasWritten)
 	if c.Upstream.Role != policy.RoleWritable || own.Flavor() != gtid.MariaDB {
 		return gtid.Set{}
@@ -326,16 +326,16 @@ func (s *Server) OnlyInUpstreamRelayLog() gtid.Set {
 	return only
 }
 
-// Follower identifies a run of a server, see [failover.Site.Follower].
+// Follower identifies a run of a server, see [model.Site.Follower].
 func (s *Server) Follower() string { return fmt.Sprint(s.Addr, " ", s.Run()) }
 
 // CodeStandbyDiverged is the finding for [Cluster.AheadOfUpstream].
-const CodeStandbyDiverged failover.Code = "UpstreamDiverged"
+const CodeStandbyDiverged model.Code = "UpstreamDiverged"
 
 // HasDiverged says that the primary has been ahead of its upstream for so long that the order of
 // the readings cannot explain it.
 func (c *Cluster) HasDiverged() bool {
-	return !c.AheadOfUpstream().Empty() && slices.ContainsFunc(c.ActiveFindings, func(x failover.ActiveFinding) bool {
+	return !c.AheadOfUpstream().Empty() && slices.ContainsFunc(c.ActiveFindings, func(x model.ActiveFinding) bool {
 		return x.Code == CodeStandbyDiverged && c.Snapshot.TakenAt.Sub(x.Since) > upstreamValidFor
 	})
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // testedFor is how long the result of a test is valid.
@@ -40,8 +40,8 @@ func (c *Cluster) RefusesWrites(i *Server) *reason.Reason {
 
 // FailedPromotion is the last attempt of the open intent to promote an instance, if it failed;
 // otherwise nil.
-func (c *Cluster) FailedPromotion(a topology.Addr) *failover.RepairAttempt {
-	if t := c.LastTry(failover.Step{Act: failover.Promote, Target: a}); t.Failed() && c.Intent != nil &&
+func (c *Cluster) FailedPromotion(a topology.Addr) *model.RepairAttempt {
+	if t := c.LastTry(model.Step{Act: model.Promote, Target: a}); t.Failed() && c.Intent != nil &&
 		t.Last.After(c.Intent.At) {
 		return t
 	}
@@ -50,12 +50,12 @@ func (c *Cluster) FailedPromotion(a topology.Addr) *failover.RepairAttempt {
 
 // WhyStepsFail returns what the last rehearsal has found on a server that Remora can read through
 // its old connection.
-func (c *Cluster) WhyStepsFail(i *Server) []failover.Refusal {
+func (c *Cluster) WhyStepsFail(i *Server) []model.Refusal {
 	t := c.LastTest(i.Addr)
 	if t == nil || !i.Fresh() {
 		return nil
 	}
-	refusal := failover.Refusal{Rule: "rehearsal", Subject: i.Addr, Causes: []failover.Cause{t.Cause}}
+	refusal := model.Refusal{Rule: "rehearsal", Subject: i.Addr, Causes: []model.Cause{t.Cause}}
 	switch {
 	case t.Login != "":
 		refusal.Message = fmt.Sprintf("Remora can no longer log in to %s: %s", i.Addr, t.Login)
@@ -66,7 +66,7 @@ func (c *Cluster) WhyStepsFail(i *Server) []failover.Refusal {
 	default:
 		return t.Rehearsed.Obstacles
 	}
-	return []failover.Refusal{refusal}
+	return []model.Refusal{refusal}
 }
 
 // ReplicationAccount checks, before a switchover, the account with which replicas connect to their
@@ -78,7 +78,7 @@ func (c *Cluster) ReplicationAccount() []Precondition {
 	case t == nil || t.Login != "":
 		return []Precondition{MetCheck(name, "the replication account was not tested")}
 	case t.GetsNoPassword:
-		return []Precondition{FailedCheck(name, failover.Refusal{
+		return []Precondition{FailedCheck(name, model.Refusal{
 			Rule: "replication_account", Subject: c.PrimaryAddr, Overridable: true,
 			Message: fmt.Sprintf("primary %s could not become a replica, because Remora sends the replication password "+
 				"only to servers that its configuration file lists", c.PrimaryAddr),
@@ -89,7 +89,7 @@ func (c *Cluster) ReplicationAccount() []Precondition {
 	case t.Replication == "":
 		return []Precondition{MetCheck(name, "primary %s accepts the replication account", c.PrimaryAddr)}
 	}
-	return []Precondition{FailedCheck(name, failover.Refusal{
+	return []Precondition{FailedCheck(name, model.Refusal{
 		Rule: "replication_account", Subject: c.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("primary %s rejects the replication account, so replicas probably could not log in to a "+
 			"new primary either: %s",
@@ -110,7 +110,7 @@ func (c *Cluster) ForeignSources() []Precondition {
 	if !c.Primary.Fresh() || len(foreign) == 0 {
 		return nil
 	}
-	return []Precondition{FailedCheck("sources of the primary", failover.Refusal{
+	return []Precondition{FailedCheck("sources of the primary", model.Refusal{
 		Rule: "sources", Subject: c.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("primary %s replicates from %s, outside cluster %s. A switchover would stop that "+
 			"replication",
@@ -121,7 +121,7 @@ func (c *Cluster) ForeignSources() []Precondition {
 }
 
 // Tested is the last test of an instance; nil without a recent one.
-func (c *Cluster) Tested(a topology.Addr) *failover.ServerTest {
+func (c *Cluster) Tested(a topology.Addr) *model.ServerTest {
 	if t := c.LastTest(a); t != nil && c.Snapshot.TakenAt.Sub(t.At) < testedFor {
 		return t
 	}
@@ -129,8 +129,8 @@ func (c *Cluster) Tested(a topology.Addr) *failover.ServerTest {
 }
 
 // LastTest is the last test of an instance, however old it is; nil without one.
-func (c *Cluster) LastTest(a topology.Addr) *failover.ServerTest {
-	if n := slices.IndexFunc(c.ServerTests, func(t failover.ServerTest) bool { return t.Instance == a }); n >= 0 {
+func (c *Cluster) LastTest(a topology.Addr) *model.ServerTest {
+	if n := slices.IndexFunc(c.ServerTests, func(t model.ServerTest) bool { return t.Instance == a }); n >= 0 {
 		return &c.ServerTests[n]
 	}
 	return nil

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover/reason"
+	"github.com/remora-ha/remora/failover/model/reason"
 )
 
 // Answer is yes, no or unknown.

@@ -12,24 +12,24 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/plan"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/replication/plan"
+	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-func refuse(rule string, subject topology.Addr, remedy, format string, args ...any) *failover.Refusal {
-	return &failover.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+func refuse(rule string, subject topology.Addr, remedy, format string, args ...any) *model.Refusal {
+	return &model.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
-func overridable(no *failover.Refusal) *failover.Refusal {
+func overridable(no *model.Refusal) *model.Refusal {
 	no.Overridable = true
 	return no
 }
@@ -56,7 +56,7 @@ func elected(c *assess.Cluster) *assess.Server {
 }
 
 // refuseMember returns all reasons why a member cannot become the writer.
-func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) (list []failover.Refusal) {
+func refuseMember(c *assess.Cluster, s *assess.Server, kind model.Kind) (list []model.Refusal) {
 	why := c.WhyNoWriter(s)
 	if elects(c) {
 		why = c.WhyNotInMajority(s)
@@ -67,13 +67,13 @@ func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) (list
 			remedy = fmt.Sprintf("stop it, and bring back the other members. To give up their transactions, stop them "+
 				"instead, and run `remora failover %s --to %s`", c.Snapshot.Cluster, s.Addr.ShellWord())
 		}
-		return []failover.Refusal{*refuse("group", s.Addr, remedy, "%s %s", s.Addr, why)}
+		return []model.Refusal{*refuse("group", s.Addr, remedy, "%s %s", s.Addr, why)}
 	}
-	if kind == failover.KindFailover && groupChooses(c) {
+	if kind == model.KindFailover && groupChooses(c) {
 		return nil
 	}
 	list = refuseByPolicy(c, c.PrimaryAddr, s)
-	if kind == failover.KindFailover {
+	if kind == model.KindFailover {
 		return list
 	}
 	add, m, users := adder(&list, s), s.Member(), c.DescribeRefusedUsers(s.Addr)
@@ -85,7 +85,7 @@ func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) (list
 }
 
 // adder returns a function that adds an overridable refusal if a rule is broken.
-func adder(list *[]failover.Refusal, s *assess.Server) func(isBroken bool, rule, remedy, format string, args ...any) {
+func adder(list *[]model.Refusal, s *assess.Server) func(isBroken bool, rule, remedy, format string, args ...any) {
 	return func(isBroken bool, rule, remedy, format string, args ...any) {
 		if isBroken {
 			*list = append(*list, *overridable(refuse(rule, s.Addr, remedy, format, args...)))
@@ -94,7 +94,7 @@ func adder(list *[]failover.Refusal, s *assess.Server) func(isBroken bool, rule,
 }
 
 // refuseByPolicy returns the reasons against a successor of a writer that depend on no reading.
-func refuseByPolicy(c *assess.Cluster, writer topology.Addr, s *assess.Server) (list []failover.Refusal) {
+func refuseByPolicy(c *assess.Cluster, writer topology.Addr, s *assess.Server) (list []model.Refusal) {
 	add := adder(&list, s)
 	own, old, dc := c.Policy.Server(s.Addr), c.Policy.Server(writer), c.Policy.DataCenter
 	add(c.Downtime(s.Addr) != nil, "downtime", "return it to service", "%s is drained or in downtime", s.Addr)
@@ -115,24 +115,24 @@ func groupChooses(c *assess.Cluster) bool {
 }
 
 // candidates ranks the members except the writer, the best one first.
-func candidates(c *assess.Cluster, kind failover.Kind, isForced bool) []failover.Candidate {
+func candidates(c *assess.Cluster, kind model.Kind, isForced bool) []model.Candidate {
 	chosen := elected(c)
 	members := xslices.Filter(inOrder(c, c.PrimaryAddr), func(s *assess.Server) bool { return s != c.Primary })
 	slices.SortStableFunc(members, func(a, b *assess.Server) int {
 		return cmp.Or(promotion.CompareRefusals(refuseMember(c, a, kind), refuseMember(c, b, kind)),
 			assess.FalseFirst(a != chosen, b != chosen), assess.FalseFirst(c.WhyNotSynced(a) != nil, c.WhyNotSynced(b) != nil))
 	})
-	return xslices.Map(members, func(s *assess.Server) failover.Candidate {
+	return xslices.Map(members, func(s *assess.Server) model.Candidate {
 		if list := refuseMember(c, s, kind); len(list) > 0 && !(isForced && list[0].Overridable) {
-			return failover.Candidate{Addr: s.Addr, Refusals: list}
+			return model.Candidate{Addr: s.Addr, Refusals: list}
 		}
-		return failover.Candidate{Addr: s.Addr, Eligible: true, Rank: []string{"it is " + string(s.Member().State)}}
+		return model.Candidate{Addr: s.Addr, Eligible: true, Rank: []string{"it is " + string(s.Member().State)}}
 	})
 }
 
 // choose returns the best candidate, or the wanted one; or else why there is none.
-func choose(c *assess.Cluster, list []failover.Candidate, wanted topology.Addr) (topology.Addr, []failover.Refusal) {
-	n := slices.IndexFunc(list, func(x failover.Candidate) bool { return wanted == "" || x.Addr == wanted })
+func choose(c *assess.Cluster, list []model.Candidate, wanted topology.Addr) (topology.Addr, []model.Refusal) {
+	n := slices.IndexFunc(list, func(x model.Candidate) bool { return wanted == "" || x.Addr == wanted })
 	switch {
 	case n >= 0 && list[n].Eligible:
 		return list[n].Addr, nil
@@ -143,10 +143,10 @@ func choose(c *assess.Cluster, list []failover.Candidate, wanted topology.Addr) 
 		if wanted == c.PrimaryAddr {
 			what = "already the writer"
 		}
-		return "", []failover.Refusal{*refuse("target", wanted, "choose another member that `remora status` lists",
+		return "", []model.Refusal{*refuse("target", wanted, "choose another member that `remora status` lists",
 			"%s is %s", wanted, what)}
 	}
-	all := []failover.Refusal{*refuse("no_candidate", "", seeStatus, "no other member can take the writes")}
+	all := []model.Refusal{*refuse("no_candidate", "", seeStatus, "no other member can take the writes")}
 	for _, x := range list {
 		all = append(all, x.Refusals...)
 	}
@@ -155,32 +155,32 @@ func choose(c *assess.Cluster, list []failover.Candidate, wanted topology.Addr) 
 
 // guards returns what prevents an automatic failover, whatever its target is. anti_flap does not
 // apply, because the change loses nothing. Remora always follows an election.
-func guards(c *assess.Cluster) []failover.Refusal {
-	return xslices.Filter(promotion.FailoverGuards(c), func(r failover.Refusal) bool {
-		return r.Rule == failover.RuleObserved || (!elects(c) &&
-			slices.Contains([]string{failover.RuleHook, failover.RulePaused, failover.RuleManual, failover.RuleDowntime}, r.Rule))
+func guards(c *assess.Cluster) []model.Refusal {
+	return xslices.Filter(promotion.FailoverGuards(c), func(r model.Refusal) bool {
+		return r.Rule == model.RuleObserved || (!elects(c) &&
+			slices.Contains([]string{model.RuleHook, model.RulePaused, model.RuleManual, model.RuleDowntime}, r.Rule))
 	})
 }
 
 // whyReplace says why the writer must be replaced, and how; empty if it stays.
-func whyReplace(c *assess.Cluster) (failover.Kind, string) {
+func whyReplace(c *assess.Cluster) (model.Kind, string) {
 	switch {
 	case c.Dead(c.PrimaryAddr):
-		return failover.KindFailover, fmt.Sprintf("writer %s is dead", c.PrimaryAddr)
+		return model.KindFailover, fmt.Sprintf("writer %s is dead", c.PrimaryAddr)
 	case c.IsUnusable(c.Primary):
-		return failover.KindFailover, fmt.Sprintf("writer %s %s", c.PrimaryAddr, c.WhyNoWriter(c.Primary))
+		return model.KindFailover, fmt.Sprintf("writer %s %s", c.PrimaryAddr, c.WhyNoWriter(c.Primary))
 	// An expelled primary can still see itself in its old view.
 	case elected(c) != nil && elected(c) != c.Primary &&
 		(!c.Primary.Fresh() || c.Primary.Member().View < elected(c).Member().View):
-		return failover.KindFailover, fmt.Sprintf("the group has elected %s", elected(c).Addr)
+		return model.KindFailover, fmt.Sprintf("the group has elected %s", elected(c).Addr)
 	case c.Primary.Fresh() && c.Primary.Member().WhyLeave() != nil:
-		return failover.KindSwitchover, fmt.Sprintf("writer %s %s", c.PrimaryAddr, c.Primary.Member().WhyLeave())
+		return model.KindSwitchover, fmt.Sprintf("writer %s %s", c.PrimaryAddr, c.Primary.Member().WhyLeave())
 	}
 	return "", ""
 }
 
 // Decide says which change of the writer starts now, or why none starts.
-func Decide(c *assess.Cluster) failover.Decision {
+func Decide(c *assess.Cluster) model.Decision {
 	name, req := c.Snapshot.Cluster, c.Request
 	kind, why := whyReplace(c)
 	switch {
@@ -188,28 +188,28 @@ func Decide(c *assess.Cluster) failover.Decision {
 		return decideOpen(c)
 	case c.PrimaryAddr == "":
 		no := noRoute(c)
-		return failover.Decision{Message: fmt.Sprintf("%s: %s", name, no), Refusals: []failover.Refusal{no}}
+		return model.Decision{Message: fmt.Sprintf("%s: %s", name, no), Refusals: []model.Refusal{no}}
 	case req == nil && chosenWithoutLeader(c) != nil:
 		return follow(c, chosenWithoutLeader(c))
 	case req == nil && kind == "":
-		return failover.Decision{Message: fmt.Sprintf("%s: %s is the writer (epoch %d); %d of %s are in the majority", name,
+		return model.Decision{Message: fmt.Sprintf("%s: %s is the writer (epoch %d); %d of %s are in the majority", name,
 			c.PrimaryAddr, c.Snapshot.Route.Epoch, len(inMajority(c)), phrase.Count(len(c.Members()), "member"))}
 	}
-	in := &failover.Intent{ID: diagnosis.NewID(c), Cluster: name, Kind: kind, From: c.PrimaryAddr, Reason: why,
+	in := &model.Intent{ID: diagnosis.NewID(c), Cluster: name, Kind: kind, From: c.PrimaryAddr, Reason: why,
 		At: c.Snapshot.TakenAt, IsInGroup: true, Strangers: c.StrangersOf(c.Primary)}
-	d := failover.Decision{Refusals: refuseAutomatic(c, kind)}
+	d := model.Decision{Refusals: refuseAutomatic(c, kind)}
 	if req != nil {
 		in.Kind, in.To, in.Request, in.Forced, in.Chosen = req.Kind, req.To, req.ID, req.Force, req.To != ""
 		in.By, in.Reason = cmp.Or(req.By, "an operator"), decision.RequestReason(c, false)
 		d = checkRequest(c, kind)
-	} else if kind == failover.KindFailover {
+	} else if kind == model.KindFailover {
 		in.Code, in.Evidence = codeWriterUnusable, c.ObserverEvidence(c.Primary)
 	}
-	if in.Kind == failover.KindSwitchover {
+	if in.Kind == model.KindSwitchover {
 		in.Deadline = in.At.Add(plan.SwitchoverTimeout(c).D())
 	}
 	in.LastWritable = lastWritable(c)
-	var refusals []failover.Refusal
+	var refusals []model.Refusal
 	d.Candidates = candidates(c, in.Kind, in.Forced)
 	in.To, refusals = choose(c, d.Candidates, in.To)
 	d.Refusals = append(d.Refusals, refusals...)
@@ -228,7 +228,7 @@ func Decide(c *assess.Cluster) failover.Decision {
 	return decision.CheckOverrides(c, d)
 }
 
-// lastWritable returns [failover.Intent.LastWritable].
+// lastWritable returns [model.Intent.LastWritable].
 func lastWritable(c *assess.Cluster) time.Time {
 	switch {
 	case c.Dead(c.PrimaryAddr):
@@ -236,28 +236,28 @@ func lastWritable(c *assess.Cluster) time.Time {
 	case c.WhyNoWriter(c.Primary) != nil:
 		return time.Time{}
 	}
-	if w := diagnosis.WritesToWritable(c); w.Possible == failover.WritesImpossible || waitsForLock(w) {
+	if w := diagnosis.WritesToWritable(c); w.Possible == model.WritesImpossible || waitsForLock(w) {
 		return c.SeenCommits().Last
 	}
 	return time.Time{}
 }
 
 // overriddenBy returns the refusals that the request lifts for the target of its intent.
-func overriddenBy(c *assess.Cluster, in *failover.Intent) []failover.Refusal {
+func overriddenBy(c *assess.Cluster, in *model.Intent) []model.Refusal {
 	if !c.Request.Force {
 		return nil
 	}
 	to := c.Server(in.To)
 	list := refuseMember(c, to, in.Kind)
-	unforced := c.With(func(x *failover.Case) { x.Request = nil })
+	unforced := c.With(func(x *model.Case) { x.Request = nil })
 	if why := unforced.WhyNotInMajority(unforced.Server(in.To)); why != nil {
 		list = append(list, *overridable(refuse("divergent", in.To, seeStatus, "%s %s", in.To, why)))
 	}
 	if silent := silentProxies(c); len(silent) > 0 && !elects(c) && !c.IsUnusable(c.Primary) {
-		list = append(list, *overridable(refuse(failover.RuleSilentProxy, in.To, "first stop that ProxySQL",
+		list = append(list, *overridable(refuse(model.RuleSilentProxy, in.To, "first stop that ProxySQL",
 			"ProxySQL on %s would keep writing to %s, and two writers cause deadlocks", phrase.List(silent), in.From)))
 	}
-	awaitsElection := in.Kind == failover.KindFailover && elects(c) && elected(c) != to
+	awaitsElection := in.Kind == model.KindFailover && elects(c) && elected(c) != to
 	if awaitsElection && (in.Chosen || !groupChooses(c)) {
 		list = append(list, *overridable(refuse("group", in.To, seeStatus, "the group has not elected %s", in.To)))
 	}
@@ -265,21 +265,21 @@ func overriddenBy(c *assess.Cluster, in *failover.Intent) []failover.Refusal {
 }
 
 // postponements are the rules that only postpone an automatic failover. Any request overrides them.
-func postponements(c *assess.Cluster, kind failover.Kind) []failover.Refusal {
-	return xslices.Filter(guards(c), func(r failover.Refusal) bool {
-		return kind == failover.KindFailover && r.Rule != failover.RuleManual &&
-			r.Rule != failover.RuleHook // see CheckOverrides
+func postponements(c *assess.Cluster, kind model.Kind) []model.Refusal {
+	return xslices.Filter(guards(c), func(r model.Refusal) bool {
+		return kind == model.KindFailover && r.Rule != model.RuleManual &&
+			r.Rule != model.RuleHook // see CheckOverrides
 	})
 }
 
 // refuseAutomatic says why Remora does not replace the writer on its own.
-func refuseAutomatic(c *assess.Cluster, kind failover.Kind) []failover.Refusal {
+func refuseAutomatic(c *assess.Cluster, kind model.Kind) []model.Refusal {
 	list := guards(c)
 	if elects(c) && elected(c) == c.Primary && c.WhyNotInMajority(c.Primary) == nil {
 		list = append(list, *refuse("group", c.PrimaryAddr, "correct that, or run `remora switchover`",
 			"%s is still the primary of the group", c.PrimaryAddr))
 	}
-	if kind == failover.KindSwitchover && hasJustRolledBack(c) {
+	if kind == model.KindSwitchover && hasJustRolledBack(c) {
 		list = append(list, *refuse("anti_flap", c.PrimaryAddr, "run `remora switchover`",
 			"the last attempt was rolled back"))
 	}
@@ -287,23 +287,23 @@ func refuseAutomatic(c *assess.Cluster, kind failover.Kind) []failover.Refusal {
 }
 
 func hasJustRolledBack(c *assess.Cluster) bool {
-	if c.Last == nil || c.Last.Outcome != failover.RolledBack {
+	if c.Last == nil || c.Last.Outcome != model.RolledBack {
 		return false
 	}
 	return c.Snapshot.TakenAt.Sub(c.LastRecoveryEnd()) < max(c.Policy.AntiFlap, c.Policy.Switchover.Timeout).D()
 }
 
 // checkRequest returns the preconditions of an operator's request, except those of its target.
-func checkRequest(c *assess.Cluster, needed failover.Kind) (d failover.Decision) {
+func checkRequest(c *assess.Cluster, needed model.Kind) (d model.Decision) {
 	req, why := c.Request, c.WhyNotInMajority(c.Primary)
 	var checks []assess.Precondition
 	switch {
 	case c.Observed:
 		checks = append(checks, assess.FailedCheck("managed", c.RefuseObserved()))
-	case req.Kind != failover.KindSwitchover && needed != failover.KindFailover:
+	case req.Kind != model.KindSwitchover && needed != model.KindFailover:
 		checks = append(checks, assess.FailedCheck("writer unusable", *overridable(refuse("alive", c.PrimaryAddr,
 			"run a switchover, or force the failover", "%s can still take the writes", c.PrimaryAddr))))
-	case req.Kind != failover.KindSwitchover:
+	case req.Kind != model.KindSwitchover:
 	case why != nil:
 		checks = append(checks, assess.FailedCheck("writer in the majority", *refuse("primary", c.PrimaryAddr,
 			"wait for the failover, or run `remora failover`", "writer %s %s", c.PrimaryAddr, why)))
@@ -326,14 +326,14 @@ func checkRequest(c *assess.Cluster, needed failover.Kind) (d failover.Decision)
 }
 
 // decideOpen describes the open recovery. A forced failover gives it another target.
-func decideOpen(c *assess.Cluster) failover.Decision {
+func decideOpen(c *assess.Cluster) model.Decision {
 	in, req := *c.Intent, c.Request
-	d := failover.Decision{Activity: Remaining(c)[0][0].Reason}
+	d := model.Decision{Activity: Remaining(c)[0][0].Reason}
 	d.Message = fmt.Sprintf("%s: %s %s from %s to %s is in progress; %s", in.Cluster, in.Kind, in.ID, in.From, in.To,
 		d.Activity)
 	switch {
 	case req == nil || in.Is(req.ID):
-	case req.Kind != failover.KindFailover || !req.Force || in.Kind != failover.KindFailover || c.Routed():
+	case req.Kind != model.KindFailover || !req.Force || in.Kind != model.KindFailover || c.Routed():
 		d.Refusals = append(d.Refusals, *refuse("open_intent", in.To, "wait for its end", "%s %s is running", in.Kind, in.ID))
 	default:
 		in.To, d.Refusals = choose(c, candidates(c, in.Kind, true), req.To)
@@ -370,7 +370,7 @@ func present(c *assess.Cluster) *assess.Server {
 		if s == nil && !c.IsUnusable(c.Primary) {
 			s = c.Primary
 		}
-		if best, _ := choose(c, candidates(c, failover.KindFailover, true), ""); s == nil {
+		if best, _ := choose(c, candidates(c, model.KindFailover, true), ""); s == nil {
 			s = c.Server(best)
 		}
 	}
@@ -381,7 +381,7 @@ func present(c *assess.Cluster) *assess.Server {
 }
 
 // Adopt finds the first route. It keeps the writer that clients already use.
-func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
+func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 	for _, s := range c.Servers {
 		switch m := s.Member(); {
 		case !s.Fresh() && s.Reach != topology.Down:
@@ -408,7 +408,7 @@ func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
 	return route, nil
 }
 
-func noRoute(c *assess.Cluster) failover.Refusal {
+func noRoute(c *assess.Cluster) model.Refusal {
 	route, no := Adopt(c)
 	return *cmp.Or(no, refuse("route", "", "wait a moment", "Remora is about to route writes to %s", route.Writer))
 }
@@ -423,7 +423,7 @@ func NewWriter(c *assess.Cluster) topology.Addr {
 }
 
 // PlanManage says what Remora changes when it takes over an observed group.
-func PlanManage(c *assess.Cluster) failover.ManagePlan {
+func PlanManage(c *assess.Cluster) model.ManagePlan {
 	t := decision.PlanTakingProxies(c)
 	if c.PrimaryAddr == "" {
 		t.Refusals = append(t.Refusals, noRoute(c))

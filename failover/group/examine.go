@@ -5,21 +5,21 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/promotion"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Examine is [decision.Examine] for a group.
-func Examine(c *assess.Cluster) failover.Verdict {
-	v := failover.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.Match(c, problems), Repairs: Repairs(c),
+func Examine(c *assess.Cluster) model.Verdict {
+	v := model.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.Match(c, problems), Repairs: Repairs(c),
 		Writes: diagnosis.Complete(c, writes(c)), Decision: Decide(c), Readiness: readiness(c)}
 	if c.Intent == nil && c.PrimaryAddr != "" {
 		v.Blockers = append(guards(c), v.Readiness.Obstacles...)
@@ -46,23 +46,23 @@ func describe(c *assess.Cluster, list []advice.Action) []advice.Action {
 }
 
 // readiness says whether writes would return if the writer died now.
-func readiness(c *assess.Cluster) failover.Readiness {
+func readiness(c *assess.Cluster) model.Readiness {
 	if c.Intent != nil || c.PrimaryAddr == "" {
-		return failover.NewReadiness(failover.ReadinessUnknown, "the writer is being chosen")
+		return model.NewReadiness(model.ReadinessUnknown, "the writer is being chosen")
 	}
-	to, obstacles := choose(c, candidates(c, failover.KindFailover, false), "")
+	to, obstacles := choose(c, candidates(c, model.KindFailover, false), "")
 	if m := c.Primary.Member(); to != "" && m != nil && m.Size < 3 && !c.IsUnusable(c.Primary) {
 		obstacles = append(obstacles, *refuse("group", "", "start the missing members, or add an arbitrator",
 			"the group has %s, so it loses its majority if one crashes", phrase.Count(m.Size, "member")))
 	}
-	r := failover.NewReadiness(failover.ReadyWithoutLoss, "")
+	r := model.NewReadiness(model.ReadyWithoutLoss, "")
 	if c.Primary.WasRead() && c.Primary.BinlogFilters != "" {
-		r = failover.NewReadiness(failover.ReadyWithLoss, "the group does not replicate what the binary log filters exclude")
+		r = model.NewReadiness(model.ReadyWithLoss, "the group does not replicate what the binary log filters exclude")
 	}
 	if off := guards(c); len(off) > 0 {
-		r = failover.NewReadiness(failover.ReadinessOff, off[0].Message)
+		r = model.NewReadiness(model.ReadinessOff, off[0].Message)
 	} else if len(obstacles) > 0 {
-		r = failover.NewReadiness(failover.NotReady, diagnosis.MainObstacle(obstacles))
+		r = model.NewReadiness(model.NotReady, diagnosis.MainObstacle(obstacles))
 	}
 	r.Target, r.Obstacles = to, obstacles
 	if c.LastTest(to) != nil {
@@ -71,11 +71,11 @@ func readiness(c *assess.Cluster) failover.Readiness {
 	return r
 }
 
-func writes(c *assess.Cluster) failover.Writes {
-	impossible := func(cause string, actions ...advice.Action) failover.Writes {
-		return failover.Writes{Possible: failover.WritesImpossible, Cause: phrase.Sentence(cause), Actions: actions}
+func writes(c *assess.Cluster) model.Writes {
+	impossible := func(cause string, actions ...advice.Action) model.Writes {
+		return model.Writes{Possible: model.WritesImpossible, Cause: phrase.Sentence(cause), Actions: actions}
 	}
-	remedy := func(no failover.Refusal) advice.Action { return advice.Fix.Now().Saying("%s", no.Remedy) }
+	remedy := func(no model.Refusal) advice.Action { return advice.Fix.Now().Saying("%s", no.Remedy) }
 	kind, why := whyReplace(c)
 	switch {
 	case c.IsChangingPrimary():
@@ -83,23 +83,23 @@ func writes(c *assess.Cluster) failover.Writes {
 		return withOwnWriters(c, impossible(cause, append(diagnosis.BlockingProxyActions(c), advice.Wait.Now())...))
 	case reachesNoMajority(c):
 		cause, actions := withoutMajority(c)
-		w := impossible(cause, actions...).Because(failover.CauseOn("", topology.CauseNoMajority, c.Snapshot.TakenAt))
+		w := impossible(cause, actions...).Because(model.CauseOn("", topology.CauseNoMajority, c.Snapshot.TakenAt))
 		if possibleMajority(c) != nil {
 			return withOwnWriters(c, w)
 		}
 		return w
 	case c.PrimaryAddr == "":
 		w := impossible(noRoute(c).Message, remedy(noRoute(c)))
-		w.Possible = failover.WritesUnknown // Remora does not change the proxies yet
+		w.Possible = model.WritesUnknown // Remora does not change the proxies yet
 		return w
-	case kind == failover.KindFailover:
-		if d := Decide(c.With(func(x *failover.Case) { x.Request = nil })); len(d.Refusals) > 0 {
+	case kind == model.KindFailover:
+		if d := Decide(c.With(func(x *model.Case) { x.Request = nil })); len(d.Refusals) > 0 {
 			no := diagnosis.MainReason(d.Refusals)
 			return withOwnWriters(c, impossible(fmt.Sprintf("%s. Remora does not replace it: %s", why, no.Message), remedy(no)))
 		}
 		return withOwnWriters(c, impossible(why, advice.Wait.Now()))
 	case !c.Primary.Fresh():
-		return failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(fmt.Sprintf("writer %s %s",
+		return model.Writes{Possible: model.WritesUnknown, Cause: phrase.Sentence(fmt.Sprintf("writer %s %s",
 			c.PrimaryAddr, c.WhyNotInMajority(c.Primary)))}
 	case c.Primary.Member().IsThrottled && c.Primary.Member().Stalled >= topology.LongStall:
 		slowest := slices.MaxFunc(inMajority(c), func(a, b *assess.Server) int {
@@ -108,25 +108,25 @@ func writes(c *assess.Cluster) failover.Writes {
 		return impossible("flow control holds all commits, because a member does not apply its queue",
 			advice.Investigate.On(slowest.Addr).Saying("check the disk and the locks of %s, which has the longest queue. "+
 				"Another writer would not help", slowest.Addr)).
-			Because(failover.CauseOn(c.PrimaryAddr, topology.CauseFlowControl, c.Primary.ReadAt))
+			Because(model.CauseOn(c.PrimaryAddr, topology.CauseFlowControl, c.Primary.ReadAt))
 	case c.Observed && len(disagreement(c)) > 0: // each proxy has a writer of its own
-		return diagnosis.WritesToWritable(c.With(func(x *failover.Case) { x.Snapshot.Proxies, x.NeedsProxy = nil, false }))
+		return diagnosis.WritesToWritable(c.With(func(x *model.Case) { x.Snapshot.Proxies, x.NeedsProxy = nil, false }))
 	}
 	return withOwnWriters(c, withOtherWriter(c, diagnosis.WritesToWritable(c)))
 }
 
-func waitsForLock(w failover.Writes) bool {
-	return slices.ContainsFunc(w.Causes, func(x failover.Cause) bool { return x.Kind == topology.CauseLock })
+func waitsForLock(w model.Writes) bool {
+	return slices.ContainsFunc(w.Causes, func(x model.Cause) bool { return x.Kind == topology.CauseLock })
 }
 
 // withOtherWriter advises a switchover before the kill of a lock's holder, because that keeps both
 // the backup and the writes.
-func withOtherWriter(c *assess.Cluster, w failover.Writes) failover.Writes {
+func withOtherWriter(c *assess.Cluster, w model.Writes) model.Writes {
 	if !waitsForLock(w) {
 		return w
 	}
-	request := &failover.Request{ID: "advice", Kind: failover.KindSwitchover}
-	if in := Decide(c.With(func(x *failover.Case) { x.Request = request })).Intent; in != nil {
+	request := &model.Request{ID: "advice", Kind: model.KindSwitchover}
+	if in := Decide(c.With(func(x *model.Case) { x.Request = request })).Intent; in != nil {
 		w.Actions = slices.Insert(w.Actions, 0, advice.Switchover.On(in.To))
 	}
 	return w
@@ -203,7 +203,7 @@ func disagreement(c *assess.Cluster) (list []string) {
 	return list
 }
 
-const codeWriterUnusable failover.Code = "GroupWriterUnusable"
+const codeWriterUnusable model.Code = "GroupWriterUnusable"
 
 // each returns a finder that asks a question about each server.
 func each(why func(*assess.Cluster, *assess.Server) *reason.Reason) func(*assess.Cluster) []diagnosis.Found {
@@ -238,7 +238,7 @@ var Problems = []diagnosis.Problem{
 		}),
 	},
 	{
-		Code: codeWriterUnusable, Priority: 1, Recovery: failover.KindFailover,
+		Code: codeWriterUnusable, Priority: 1, Recovery: model.KindFailover,
 		Title: "Writer SUBJECT cannot take the writes",
 		Find: each(func(c *assess.Cluster, s *assess.Server) *reason.Reason {
 			if s != c.Primary || !c.IsUnusable(s) {
@@ -311,8 +311,8 @@ func whyNotReplicating(c *assess.Cluster, s *assess.Server) *reason.Reason {
 
 // DirectWrites returns the writer of this host's proxy, and whether its clients can write. One host
 // has read the case without any sidecar.
-func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
-	w := failover.Writes{Possible: failover.WritesImpossible, Affected: "Clients that use the proxy on this host"}
+func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
+	w := model.Writes{Possible: model.WritesImpossible, Affected: "Clients that use the proxy on this host"}
 	writer := cmp.Or(present(c), &assess.Server{Addr: c.PrimaryAddr}).Addr
 	switch {
 	case reachesNoMajority(c):

@@ -3,16 +3,16 @@ package group_test
 import (
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 func TestForceKeepsThePreferenceAndListsWhatItOverrides(t *testing.T) {
 	drained := func(name string) func(*build) {
 		return func(b *build) {
-			b.Downtime = append(b.Downtime, failover.Downtime{Instance: at(name), Operation: "op"})
+			b.Downtime = append(b.Downtime, model.Downtime{Instance: at(name), Operation: "op"})
 		}
 	}
 	excludeB := func(b *build) { b.Policy.Servers = []policy.ServerRule{{Match: "b:3306", Promotion: policy.MustNot}} }
@@ -32,7 +32,7 @@ func TestForceKeepsThePreferenceAndListsWhatItOverrides(t *testing.T) {
 		"an election":      {electing(kill("a"), func(b *build) { b.elect("c") }, forced("")), "failover c", ""},
 	} {
 		d := tt.b.verdict().Decision
-		rules := xslices.Join(d.Overridden, " ", func(r failover.Refusal) string { return r.Rule })
+		rules := xslices.Join(d.Overridden, " ", func(r model.Refusal) string { return r.Rule })
 		if tt.b.decided() != tt.want || rules != tt.overridden || d.Intent.Forced != (rules != "") {
 			t.Errorf("%s: %s; it overrides %q", name, d.Message, rules)
 		}

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/group"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -22,10 +22,10 @@ var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 func at(name string) topology.Addr { return topology.Addr(name + ":3306") }
 
 // build is a healthy group of a, b and c. Three proxies send writes to a, under epoch 12.
-type build struct{ failover.Case }
+type build struct{ model.Case }
 
 func newGroup(kind string) *build {
-	b := &build{failover.Case{Version: failover.CaseVersion, Policy: policy.Default()}}
+	b := &build{model.Case{Version: model.CaseVersion, Policy: policy.Default()}}
 	b.Snapshot = topology.Snapshot{Cluster: "main", TakenAt: noon, Observers: []string{"s1", "s2", "s3"},
 		Route: topology.Route{Cluster: "main", Epoch: 12, Writer: at("a"), Mode: topology.Open, At: noon.Add(-time.Hour),
 			Replication: []topology.Link{{Addr: at("a"), GroupKind: kind, Group: "g"}}}}
@@ -73,7 +73,7 @@ func (b *build) elect(primary string) {
 	}
 }
 
-func (b *build) verdict() failover.Verdict { return group.Examine(assess.Of(&b.Case)) }
+func (b *build) verdict() model.Verdict { return group.Examine(assess.Of(&b.Case)) }
 
 // decided is "KIND TARGET", "refused RULE" or "stays".
 func (b *build) decided() string {
@@ -93,7 +93,7 @@ func inState(name string, s topology.MemberState) func(*build) {
 func kill(names ...string) func(*build) { return func(b *build) { b.kill(names...) } }
 
 func stoppedByHook(b *build) {
-	b.Stopped = &failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("a")}, EndedAt: noon}
+	b.Stopped = &model.Recovery{Intent: model.Intent{Kind: model.KindFailover, From: at("a")}, EndedAt: noon}
 }
 
 // blocksFor makes the writer a donor that has committed nothing for some time.
@@ -125,7 +125,7 @@ func opened(name string, proxy int) func(*build) {
 }
 
 func switchover(to topology.Addr) func(*build) {
-	return func(b *build) { b.Request = &failover.Request{ID: "r", Kind: failover.KindSwitchover, To: to} }
+	return func(b *build) { b.Request = &model.Request{ID: "r", Kind: model.KindSwitchover, To: to} }
 }
 
 func with(kind string, changes ...func(*build)) *build {
@@ -231,7 +231,7 @@ func TestTheStepsOfAChange(t *testing.T) {
 		"a planned election":        {electing(switchover("")), drained, "await_transactions elect_primary " + end},
 		"the target dies":           {galera(kill("a")), kill("b"), "retarget"},
 		"it keeps failing": {galera(kill("a")), func(b *build) {
-			b.StepAttempts = []failover.RepairAttempt{{Instance: at("b"), Count: 3}}
+			b.StepAttempts = []model.RepairAttempt{{Instance: at("b"), Count: 3}}
 		}, "retarget"},
 		"it dies in a switchover": {galera(switchover("")), kill("b"), "roll_back"},
 		"another one is elected":  {electing(kill("a")), func(b *build) { b.elect("c") }, "retarget " + end},
@@ -240,7 +240,7 @@ func TestTheStepsOfAChange(t *testing.T) {
 		in.Epoch = 13
 		tt.b.Intent, tt.b.Request, tt.b.NeedsProxy = in, nil, true
 		tt.then(tt.b)
-		got := xslices.Join(tt.b.verdict().Plan, " ", func(s failover.Stage) string { return string(s[0].Act) })
+		got := xslices.Join(tt.b.verdict().Plan, " ", func(s model.Stage) string { return string(s[0].Act) })
 		if !strings.HasPrefix(got, tt.want) {
 			t.Errorf("%s: %s, want %s", name, got, tt.want)
 		}
@@ -312,7 +312,7 @@ func TestAReplicaMovesOnlyWhereThatIsSafe(t *testing.T) {
 		change(b, r)
 		v := b.verdict()
 		moves := len(v.Repairs) == 1 && v.Repairs[0].Source == at("c")
-		if moves != (want == "") || !slices.ContainsFunc(v.Findings, func(f failover.Finding) bool {
+		if moves != (want == "") || !slices.ContainsFunc(v.Findings, func(f model.Finding) bool {
 			return f.Instance == at("d") && strings.Contains(f.Message, want)
 		}) {
 			t.Errorf("%q: the repairs are %v, and the findings %v", want, v.Repairs, v.Findings)
@@ -325,7 +325,7 @@ func TestAReplicaThatKeepsConnectingToAMemberIsRestarted(t *testing.T) {
 	r := b.add("d")
 	r.ReadOnly, r.Sources = true, []topology.Source{{Addr: at("b"), IO: topology.ThreadConnecting,
 		SQL: topology.ThreadYes, Received: r.Executed, GTID: true}}
-	b.ActiveFindings = []failover.ActiveFinding{{Code: b.verdict().Findings[0].Code, Instance: at("d")}}
+	b.ActiveFindings = []model.ActiveFinding{{Code: b.verdict().Findings[0].Code, Instance: at("d")}}
 	if steps := b.verdict().Repairs; len(steps) != 1 || !steps[0].Reconnect {
 		t.Errorf("the repairs are %v", steps)
 	}
@@ -354,7 +354,7 @@ func TestAdoptKeepsTheWriterOfMostProxies(t *testing.T) {
 		b.Observed, b.Snapshot.Proxies[1].Writer, b.Snapshot.Proxies[2].Writer = true, at("c"), at("c")
 	})
 	if route, no := group.Adopt(assess.Of(&b.Case)); no != nil || route.Writer != at("c") ||
-		!slices.ContainsFunc(b.verdict().Findings, func(f failover.Finding) bool { return f.Code == "ProxiesDisagree" }) {
+		!slices.ContainsFunc(b.verdict().Findings, func(f model.Finding) bool { return f.Code == "ProxiesDisagree" }) {
 		t.Errorf("%+v, %v, %v", route, no, b.verdict().Findings)
 	}
 }
@@ -385,7 +385,7 @@ func TestTheFindingsAboutMembersAndWriters(t *testing.T) {
 	hasQueue := func(b *build) { b.member("c").Queue, b.member("c").Lag = 200, topology.LongStall }
 	for name, tt := range map[string]struct {
 		b    *build
-		want failover.Code
+		want model.Code
 	}{
 		"a proxy reports another writer": {galera(chose("c", 0)), "GroupHasTwoWriters"},
 		"commits beside a silent proxy":  {galera(isSilent, isWriting), "GroupHasTwoWriters"},
@@ -397,7 +397,7 @@ func TestTheFindingsAboutMembersAndWriters(t *testing.T) {
 		"the same in flow control":       {galera(hasQueue, func(b *build) { b.member("c").IsThrottled = true }), "MemberNotSynced"},
 		"the same above max_queue":       {galera(hasQueue, func(b *build) { b.Policy.Readers.MaxQueue = 100 }), "MemberNotSynced"},
 	} {
-		if got := append(tt.b.verdict().Findings, failover.Finding{})[0]; got.Code != tt.want {
+		if got := append(tt.b.verdict().Findings, model.Finding{})[0]; got.Code != tt.want {
 			t.Errorf("%s: got %q, want %q: %s", name, got.Code, tt.want, got.Message)
 		}
 	}

@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/plan"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/promotion"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/plan"
+	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -135,17 +135,17 @@ func chosenWithoutLeader(c *assess.Cluster) *assess.Server {
 }
 
 // follow makes a member the writer that clients already use.
-func follow(c *assess.Cluster, to *assess.Server) failover.Decision {
-	in := &failover.Intent{ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: failover.KindFailover,
+func follow(c *assess.Cluster, to *assess.Server) model.Decision {
+	in := &model.Intent{ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: model.KindFailover,
 		From: c.PrimaryAddr, To: to.Addr, At: c.Snapshot.TakenAt, IsInGroup: true, ByHand: true,
 		Reason: fmt.Sprintf("most proxies chose %s while they had no leader", to.Addr)}
 	if OperatorsWriter(c) == to.Addr {
 		in.Reason = fmt.Sprintf("an operator opened proxies for %s while they had no leader", to.Addr)
 	}
 	if c.WhyNoWriter(c.Primary) == nil {
-		in.Kind, in.Deadline = failover.KindSwitchover, in.At.Add(plan.SwitchoverTimeout(c).D())
+		in.Kind, in.Deadline = model.KindSwitchover, in.At.Add(plan.SwitchoverTimeout(c).D())
 	}
-	return failover.Decision{Intent: in, Message: fmt.Sprintf("%s: %s; the %s starts", in.Cluster, in.Reason, in.Kind)}
+	return model.Decision{Intent: in, Message: fmt.Sprintf("%s: %s; the %s starts", in.Cluster, in.Reason, in.Kind)}
 }
 
 // secondWriter returns a member besides the writer whose clients commit while a sidecar is silent;
@@ -180,15 +180,15 @@ func whyTwoWriters(c *assess.Cluster) *reason.Reason {
 
 // withOwnWriters corrects the answer that nobody can write. Proxies that choose for themselves may
 // still reach a member.
-func withOwnWriters(c *assess.Cluster, w failover.Writes) failover.Writes {
+func withOwnWriters(c *assess.Cluster, w model.Writes) model.Writes {
 	nodes := silentProxies(c)
 	for _, p := range c.Snapshot.Proxies {
 		if isOpen(p) && p.IsOpenedTo(p.Writer) {
 			nodes = append(nodes, p.Node)
 		}
 	}
-	if len(nodes) > 0 && w.Possible == failover.WritesImpossible {
-		w.Possible = failover.WritesUnknown
+	if len(nodes) > 0 && w.Possible == model.WritesImpossible {
+		w.Possible = model.WritesUnknown
 		w.Cause += fmt.Sprintf(" ProxySQL on %s may have a writer of its own.", phrase.List(nodes))
 	}
 	return w

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/guard"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/repair"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
 )
 
 // balancerTime is how long a load balancer gets to follow a pause. It does not report that.
@@ -21,13 +21,13 @@ const balancerTime = time.Second
 // planner builds the stages of the open intent, one step each.
 type planner struct {
 	*assess.Cluster
-	in     *failover.Intent
-	stages []failover.Stage
+	in     *model.Intent
+	stages []model.Stage
 }
 
 // Remaining returns the remaining steps of the open intent; nil if none is open. Execute only the
 // first one. The steps change nothing that a reading could show, so a new leader repeats them.
-func Remaining(c *assess.Cluster) []failover.Stage {
+func Remaining(c *assess.Cluster) []model.Stage {
 	if c.Intent == nil {
 		return nil
 	}
@@ -36,23 +36,23 @@ func Remaining(c *assess.Cluster) []failover.Stage {
 		to, why := p.target()
 		switch {
 		case to == "":
-			p.add(failover.Step{Act: failover.RollBack, Target: p.in.From}, "%s", why)
+			p.add(model.Step{Act: model.RollBack, Target: p.in.From}, "%s", why)
 			return p.stages
 		case to != p.in.To:
-			p.add(failover.Step{Act: failover.Retarget, Target: to}, "%s", why)
+			p.add(model.Step{Act: model.Retarget, Target: to}, "%s", why)
 		}
 		p.leaveOldWriter()
 		p.openNewWriter(to)
 	}
-	p.add(failover.Step{Act: failover.Conclude, Target: p.in.To}, "the %s is complete", p.in.Kind)
+	p.add(model.Step{Act: model.Conclude, Target: p.in.To}, "the %s is complete", p.in.Kind)
 	return p.stages
 }
 
-func (p *planner) add(step failover.Step, format string, args ...any) {
+func (p *planner) add(step model.Step, format string, args ...any) {
 	step.Reason = fmt.Sprintf(format, args...)
 	if !slices.Contains(p.DoneSteps, step.String()) {
 		step, _ = guard.Check(p.Cluster, step, guard.Consent{}) // it refuses none of these acts
-		p.stages = append(p.stages, failover.Stage{step})
+		p.stages = append(p.stages, model.Stage{step})
 	}
 }
 
@@ -78,7 +78,7 @@ func (p *planner) asksForElection() bool {
 // empty for a rollback, which is always safe: the old writer was never closed.
 func (p *planner) target() (_ topology.Addr, why string) {
 	to, chosen := p.Server(p.in.To), elected(p.Cluster)
-	isSwitchover := p.in.Kind == failover.KindSwitchover
+	isSwitchover := p.in.Kind == model.KindSwitchover
 	switch {
 	case p.in.CancelledBy != "":
 		return "", fmt.Sprintf("the %s %s", p.in.Kind, p.in.DescribeState())
@@ -94,13 +94,13 @@ func (p *planner) target() (_ topology.Addr, why string) {
 	case to != nil && !to.Fresh() && to.Reach != topology.Down: // a new leader has not read it yet
 		return to.Addr, ""
 	}
-	list := candidates(p.Cluster, failover.KindFailover, true)
+	list := candidates(p.Cluster, model.KindFailover, true)
 	if _, refusals := choose(p.Cluster, list, p.in.To); len(refusals) == 0 {
 		return p.in.To, ""
 	} else if why = refusals[0].Message; isSwitchover {
 		return "", why
 	}
-	next, _ := choose(p.Cluster, candidates(p.Cluster, failover.KindFailover, false), "")
+	next, _ := choose(p.Cluster, candidates(p.Cluster, model.KindFailover, false), "")
 	return next, why
 }
 
@@ -110,21 +110,21 @@ func (p *planner) accepts(chosen *assess.Server) bool {
 	if chosen == nil || chosen == p.Primary || p.Dead(chosen.Addr) {
 		return false
 	}
-	operatorInsists := p.in.Forced && p.in.Chosen && p.in.Kind != failover.KindSwitchover
+	operatorInsists := p.in.Forced && p.in.Chosen && p.in.Kind != model.KindSwitchover
 	return chosen.Addr == p.in.To || !operatorInsists
 }
 
 // keepsFailing says that a step on a server has failed three times in a row.
 func (p *planner) keepsFailing(a topology.Addr) bool {
-	return slices.ContainsFunc(p.StepAttempts, func(t failover.RepairAttempt) bool {
+	return slices.ContainsFunc(p.StepAttempts, func(t model.RepairAttempt) bool {
 		return t.Instance == a && t.Count >= 3
 	})
 }
 
 // nextTarget replaces a target that keeps failing. It is empty if only the old writer is better.
 func (p *planner) nextTarget() topology.Addr {
-	for _, x := range candidates(p.Cluster, failover.KindFailover, false) {
-		if x.Eligible && !p.keepsFailing(x.Addr) && p.in.Kind == failover.KindFailover {
+	for _, x := range candidates(p.Cluster, model.KindFailover, false) {
+		if x.Eligible && !p.keepsFailing(x.Addr) && p.in.Kind == model.KindFailover {
 			return x.Addr
 		}
 	}
@@ -147,11 +147,11 @@ func (p *planner) nodes(matches func(topology.Proxy) bool) (names []string) {
 // leaveOldWriter makes sure that no client writes to the old writer any more. Group Replication
 // does that itself, so only a switchover waits there, to spare clients the errors.
 func (p *planner) leaveOldWriter() {
-	from, isSwitchover := p.in.From, p.in.Kind == failover.KindSwitchover
+	from, isSwitchover := p.in.From, p.in.Kind == model.KindSwitchover
 	if elects(p.Cluster) && !isSwitchover {
 		return
 	}
-	closing := failover.Step{Act: failover.CloseProxies, Mode: p.in.Mode()}
+	closing := model.Step{Act: model.CloseProxies, Mode: p.in.Mode()}
 	if behind := p.nodes(func(x topology.Proxy) bool { return !x.Satisfies(p.in.Epoch) }); len(behind) > 0 {
 		p.add(closing, "ProxySQL on %s must first stop sending writes to %s", phrase.List(behind), from)
 	}
@@ -165,12 +165,12 @@ func (p *planner) leaveOldWriter() {
 	}
 	if isSwitchover {
 		left := p.RecoveryStart().Add(p.Policy.Switchover.Drain.D()).Sub(p.Snapshot.TakenAt)
-		p.add(failover.Step{Act: failover.AwaitTransactions, Target: from, Wait: p.timeLeft(),
+		p.add(model.Step{Act: model.AwaitTransactions, Target: from, Wait: p.timeLeft(),
 			Drain: policy.Duration(max(left, time.Millisecond)), ProxiesDrained: len(p.undrained()) == 0 && !hasBalancers},
 			"open transactions on %s may end first", from)
 	}
 	if hasBalancers && p.WhyNotInMajority(p.Primary) == nil && !p.keepsFailing(from) {
-		p.add(failover.Step{Act: failover.EndClients, Target: from},
+		p.add(model.Step{Act: model.EndClients, Target: from},
 			"the clients of load balancers must connect to the new writer")
 	}
 	p.fenceSessions()
@@ -186,14 +186,14 @@ func (p *planner) undrained() []string {
 // their writes, and Group Replication may wait for them.
 func (p *planner) fenceSessions() {
 	if nodes := p.undrained(); len(nodes) > 0 && p.in.Mode() == topology.Paused {
-		p.add(failover.Step{Act: failover.FenceWrites, Target: p.in.From},
+		p.add(model.Step{Act: model.FenceWrites, Target: p.in.From},
 			"sessions on %s may still have a connection to %s", phrase.List(nodes), p.in.From)
 	}
 }
 
 // timeLeft is the time limit for a step of a switchover; zero in a failover.
 func (p *planner) timeLeft() policy.Duration {
-	if p.in.Kind != failover.KindSwitchover {
+	if p.in.Kind != model.KindSwitchover {
 		return 0
 	}
 	return policy.Duration(max(p.SwitchoverDeadline().Sub(p.Snapshot.TakenAt), time.Second))
@@ -207,9 +207,9 @@ const electionTime = policy.Duration(2 * time.Second)
 // table, and rejects all queries meanwhile.
 func (p *planner) elect(to topology.Addr) {
 	n := len(p.stages)
-	p.add(failover.Step{Act: failover.ElectPrimary, Target: to, Wait: p.timeLeft()}, "the group must elect %s", to)
+	p.add(model.Step{Act: model.ElectPrimary, Target: to, Wait: p.timeLeft()}, "the group must elect %s", to)
 	if len(p.stages) > n && elected(p.Cluster) == p.Primary && p.Primary.Fresh() {
-		p.add(failover.Step{Act: failover.EndClients, Target: p.in.From, Drain: electionTime},
+		p.add(model.Step{Act: model.EndClients, Target: p.in.From, Drain: electionTime},
 			"only if they delay the election for %s", phrase.Duration(electionTime.D()))
 		p.stages = append(p.stages[:n], slices.Concat(p.stages[n:]...))
 	}
@@ -219,12 +219,12 @@ func (p *planner) openNewWriter(to topology.Addr) {
 	if p.asksForElection() && elected(p.Cluster) != p.Server(to) {
 		p.elect(to)
 	}
-	await := failover.Step{Act: failover.AwaitMember, Target: to, Source: p.in.From, Wait: p.timeLeft()}
+	await := model.Step{Act: model.AwaitMember, Target: to, Source: p.in.From, Wait: p.timeLeft()}
 	if p.Primary != nil {
 		await.SourceID = p.Primary.ID()
 	}
 	p.add(await, "waiting until the group can commit, and %s has applied its queue", to)
-	p.add(failover.Step{Act: failover.CommitRoute, Target: to}, "all proxies can now send writes to %s", to)
+	p.add(model.Step{Act: model.CommitRoute, Target: to}, "all proxies can now send writes to %s", to)
 }
 
 // newSource returns the member to which a replica moves, or why there is none. Both are empty if
@@ -277,13 +277,13 @@ func safeSource(c *assess.Cluster, r, old *assess.Server) (_ *assess.Server, why
 }
 
 // move returns the step that gives a replica another source, or why there is none.
-func move(c *assess.Cluster, r *assess.Server) (_ *failover.Step, why *reason.Reason) {
+func move(c *assess.Cluster, r *assess.Server) (_ *model.Step, why *reason.Reason) {
 	source, why := newSource(c, r)
 	if source == nil {
 		return nil, why
 	}
 	old := c.Server(c.SourceOf(r.Addr))
-	step, no := guard.Check(c, failover.Step{Act: failover.Repoint, Target: r.Addr, Source: source.Addr,
+	step, no := guard.Check(c, model.Step{Act: model.Repoint, Target: r.Addr, Source: source.Addr,
 		Reason: fmt.Sprintf("its source %s %s", old.Addr, c.WhyNotInMajority(old))}, guard.Consent{})
 	switch {
 	case no != nil:
@@ -297,7 +297,7 @@ func move(c *assess.Cluster, r *assess.Server) (_ *failover.Step, why *reason.Re
 }
 
 // resume returns the step that starts a replica after an interrupted move; nil if there is none.
-func resume(c *assess.Cluster, r *assess.Server) *failover.Step {
+func resume(c *assess.Cluster, r *assess.Server) *model.Step {
 	step, wanted := repair.Resume(c, r)
 	if !wanted || c.RefuseInactive() != nil || c.WhyNotInMajority(c.Server(c.Resolve(step.Source))) != nil {
 		return nil
@@ -311,7 +311,7 @@ func resume(c *assess.Cluster, r *assess.Server) *failover.Step {
 
 // Repairs moves the asynchronous replicas of members that are dead or outside of the majority. It
 // reconnects those that wait in vain for a member.
-func Repairs(c *assess.Cluster) (steps []failover.Step) {
+func Repairs(c *assess.Cluster) (steps []model.Step) {
 	if c.Intent != nil || c.PrimaryAddr == "" {
 		return nil
 	}

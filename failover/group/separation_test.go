@@ -3,9 +3,9 @@ package group_test
 import (
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -43,13 +43,13 @@ func view(applied uint64, names ...string) func(*build) {
 // recorded commits the records, as the leader does.
 func recorded(b *build) {
 	for _, changed := range assess.Of(&b.Case).ChangedRecords() {
-		b.Records = b.Records.With(changed.Addr, func(r *failover.Record) { *r = changed })
+		b.Records = b.Records.With(changed.Addr, func(r *model.Record) { *r = changed })
 	}
 }
 
 func forced(to topology.Addr) func(*build) {
 	return func(b *build) {
-		b.Request = &failover.Request{ID: "r", Kind: failover.KindFailover, To: to, Force: true}
+		b.Request = &model.Request{ID: "r", Kind: model.KindFailover, To: to, Force: true}
 	}
 }
 

@@ -4,21 +4,21 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // relayLog refuses to delete the last copy of a transaction.
-func (k *check) relayLog() (*reason.Reason, *failover.Refusal) {
+func (k *check) relayLog() (*reason.Reason, *model.Refusal) {
 	i, keeper := k.server, k.Server(k.Resolve(k.step.Source))
 	if !i.IsReplica() || i.HasAppliedAll() || i.Record.Cloning != nil || k.keepsRelayLog() {
 		return nil, nil
 	}
-	if k.step.Act == failover.Discard {
+	if k.step.Act == model.Discard {
 		keeper = k.Primary
 	}
 	if source := k.Server(k.SourceOf(i.Addr)); keeper == nil && source.Fresh() {
@@ -31,7 +31,7 @@ func (k *check) relayLog() (*reason.Reason, *failover.Refusal) {
 	if x := k.selectedChannel(); x != nil {
 		only = only.Subtract(only.SubtractLinear(x.Received.Set()))
 	}
-	if k.step.Act == failover.StopReplica && (only.Empty() || !i.Traits.DropsRelayLog) {
+	if k.step.Act == model.StopReplica && (only.Empty() || !i.Traits.DropsRelayLog) {
 		return nil, nil
 	}
 	if only.Empty() {
@@ -49,7 +49,7 @@ func (k *check) relayLog() (*reason.Reason, *failover.Refusal) {
 // selectedChannel returns the only channel of a multi-source replica that the step changes, or nil.
 func (k *check) selectedChannel() *assess.Channel {
 	source := k.step.Replaces
-	if k.step.Act == failover.StartReplica && k.server.MultiSource() {
+	if k.step.Act == model.StartReplica && k.server.MultiSource() {
 		source = k.step.Source
 	}
 	x, _ := xslices.Find(k.server.Channels, func(x *assess.Channel) bool { return x.Addr == source })
@@ -59,9 +59,9 @@ func (k *check) selectedChannel() *assess.Channel {
 // keepsRelayLog says that an act that can delete a relay log does not in the present state.
 func (k *check) keepsRelayLog() bool {
 	switch k.step.Act {
-	case failover.StartReplica:
+	case model.StartReplica:
 		return !k.server.StartDeletesRelayLogOf(cmp.Or(k.selectedChannel(), k.server.Channel()))
-	case failover.SetWritable: // only the top server of a standby loses its sources
+	case model.SetWritable: // only the top server of a standby loses its sources
 		return k.Site.State.MayWrite()
 	default:
 		return false
@@ -77,10 +77,10 @@ func KeepRelayLog(c *assess.Cluster, i *assess.Server) string {
 
 // binaryLog refuses while the primary has lost transactions, and if a repair would delete some that
 // are not saved. An operator's rejoin saves them in the step before.
-func (k *check) binaryLog() (*reason.Reason, *failover.Refusal) {
+func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 	message := fmt.Sprintf("deletes the binary logs of %s", k.step.Target)
 	if holder, lost := k.LostByPrimary(); holder != nil {
-		return reason.New(message), &failover.Refusal{Rule: "last_copy", Subject: holder.Addr,
+		return reason.New(message), &model.Refusal{Rule: "last_copy", Subject: holder.Addr,
 			Message: fmt.Sprintf("primary %s has lost %s that %s still has", k.PrimaryAddr,
 				phrase.Count(lost.Count(), "transaction"), holder.Addr),
 			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", k.Snapshot.Cluster)}
@@ -93,7 +93,7 @@ func (k *check) binaryLog() (*reason.Reason, *failover.Refusal) {
 }
 
 // data refuses to delete rows that Remora can neither identify nor save.
-func (k *check) data() (*reason.Reason, *failover.Refusal) {
+func (k *check) data() (*reason.Reason, *model.Refusal) {
 	message, why := fmt.Sprintf("deletes all data of %s", k.step.Target), k.WhyLastCopy(k.server)
 	if why == nil || k.Loss || (k.server.Record.Cloning != nil && !k.Settings) { // an earlier clone has deleted them
 		return reason.New(message), nil
@@ -103,31 +103,31 @@ func (k *check) data() (*reason.Reason, *failover.Refusal) {
 			"the command with --allow-data-loss", "%s may have the only copy of some rows: %s", k.step.Target, why)
 }
 
-func (k *check) rows() (*reason.Reason, *failover.Refusal) {
+func (k *check) rows() (*reason.Reason, *model.Refusal) {
 	return reason.Newf("reverts the rows of %s on %s", assess.ClipSet(k.step.Until), k.step.Target), nil
 }
 
 // isOutage says that writes are down, and not because Remora has paused them.
 func (k *check) isOutage() bool {
 	if in := k.Intent; in != nil {
-		return in.Kind == failover.KindFailover || k.Dead(in.From) || k.Server(in.From).HasWaitingCommits()
+		return in.Kind == model.KindFailover || k.Dead(in.From) || k.Server(in.From).HasWaitingCommits()
 	}
 	return k.step.BlocksWrites
 }
 
 // sessions decides which sessions a step may end.
-func (k *check) sessions() (*reason.Reason, *failover.Refusal) {
+func (k *check) sessions() (*reason.Reason, *model.Refusal) {
 	i, limits := k.server, &k.step.Limits
-	if k.step.Act == failover.SetReadOnly {
+	if k.step.Act == model.SetReadOnly {
 		return reason.New(k.clients()), nil
 	}
-	if k.step.Act == failover.EndClients {
+	if k.step.Act == model.EndClients {
 		return reason.Newf("ends all sessions of applications on %s%s", i.Addr,
 			phrase.When(k.step.Drain > 0, ", if they delay the election")), nil
 	}
 	limits.NeedsEvidence, limits.KeepsClients = !k.isOutage(), i.IsReplica()
 	switch {
-	case !k.step.BlocksWrites && k.step.Act != failover.Promote:
+	case !k.step.BlocksWrites && k.step.Act != model.Promote:
 		return nil, nil
 	case limits.NeedsEvidence:
 		return reason.Newf("ends a session on %s only if the server shows that its lock blocks this step", i.Addr), nil
@@ -148,7 +148,7 @@ func (k *check) clients() string {
 	limits.NeedsEvidence = true
 	limits.KeepsClients = !isPlanned || (k.NeedsProxy && len(k.Snapshot.Publications)+len(k.Snapshot.Files) == 0)
 	if t := k.Tested(i.Addr); t != nil && isPlanned {
-		limits.PrivilegedUsers = xslices.Map(t.Privileged, func(s failover.PrivilegedSession) string { return s.User })
+		limits.PrivilegedUsers = xslices.Map(t.Privileged, func(s model.PrivilegedSession) string { return s.User })
 	}
 	text := fmt.Sprintf("interrupts the writes on %s that it can roll back, and waits for the others", i.Addr)
 	if !limits.KeepsClients {
@@ -164,13 +164,13 @@ func (k *check) clients() string {
 }
 
 // connection refuses a repair that replaces a working connection, if a new one would be refused.
-func (k *check) connection() (*reason.Reason, *failover.Refusal) {
+func (k *check) connection() (*reason.Reason, *model.Refusal) {
 	i := k.server
 	if x := i.Channel(); x == nil || x.IO != topology.ThreadYes {
 		return nil, nil
 	}
 	writesDependOnIt := k.Intent != nil || k.step.BlocksWrites || k.Primary.HasWaitingCommits()
-	keepsConnection := k.step.Act == failover.SetSemiSync && !i.MustReconnectFor(k.step.SemiSync)
+	keepsConnection := k.step.Act == model.SetSemiSync && !i.MustReconnectFor(k.step.SemiSync)
 	if writesDependOnIt || keepsConnection || k.step.NewPassword {
 		return nil, nil
 	}

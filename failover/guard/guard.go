@@ -10,9 +10,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/reason"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/reason"
 )
 
 // Consent is what a step may do beyond the rules. The zero value is for a repair.
@@ -29,36 +29,36 @@ type Consent struct {
 type check struct {
 	*assess.Cluster
 	Consent
-	step   failover.Step
+	step   model.Step
 	server *assess.Server
 }
 
 // rules judge the effects. A rule returns what the step does in the present state, or nothing if
 // the effect does not occur. It may also limit the step, or refuse it.
-var rules = map[failover.EffectKind]func(*check) (message *reason.Reason, no *failover.Refusal){
-	failover.DeletesRelayLog:    (*check).relayLog,
-	failover.DeletesUpstreamLog: (*check).upstreamLog,
-	failover.DeletesBinaryLog:   (*check).binaryLog,
-	failover.DeletesData:        (*check).data,
-	failover.RevertsRows:        (*check).rows,
-	failover.EndsSessions:       (*check).sessions,
-	failover.Reconnects:         (*check).connection,
-	failover.StartsReceiver:     (*check).receiver,
-	failover.StartsApplier:      (*check).applier,
-	failover.RemovesDelay:       (*check).delay,
-	failover.SetsChannel:        (*check).channel,
-	failover.ChangesSemiSync:    (*check).semiSync,
-	failover.EnablesWrites:      (*check).writes,
-	failover.ClosesProxies:      (*check).proxies,
+var rules = map[model.EffectKind]func(*check) (message *reason.Reason, no *model.Refusal){
+	model.DeletesRelayLog:    (*check).relayLog,
+	model.DeletesUpstreamLog: (*check).upstreamLog,
+	model.DeletesBinaryLog:   (*check).binaryLog,
+	model.DeletesData:        (*check).data,
+	model.RevertsRows:        (*check).rows,
+	model.EndsSessions:       (*check).sessions,
+	model.Reconnects:         (*check).connection,
+	model.StartsReceiver:     (*check).receiver,
+	model.StartsApplier:      (*check).applier,
+	model.RemovesDelay:       (*check).delay,
+	model.SetsChannel:        (*check).channel,
+	model.ChangesSemiSync:    (*check).semiSync,
+	model.EnablesWrites:      (*check).writes,
+	model.ClosesProxies:      (*check).proxies,
 }
 
 // Check returns the step with its effects and its limits, and the reason why it must not run now.
-func Check(c *assess.Cluster, step failover.Step, consent Consent) (failover.Step, *failover.Refusal) {
+func Check(c *assess.Cluster, step model.Step, consent Consent) (model.Step, *model.Refusal) {
 	k := &check{Cluster: c, Consent: consent, step: step, server: c.Server(step.Target)}
-	k.step.Effects, k.step.Limits = nil, failover.Limits{RoundTrip: k.server.RoundTrip()}
+	k.step.Effects, k.step.Limits = nil, model.Limits{RoundTrip: k.server.RoundTrip()}
 	record := c.Record(step.Target)
 	k.step.Limits.Restart = record.AcceptedRun()
-	var refusal *failover.Refusal
+	var refusal *model.Refusal
 	for _, kind := range step.Act.Info().Effects {
 		if !k.server.WasRead() { // only steps that wait or fence are planned for it
 			break
@@ -66,7 +66,7 @@ func Check(c *assess.Cluster, step failover.Step, consent Consent) (failover.Ste
 		message, no := rules[kind](k)
 		refusal = cmp.Or(refusal, no)
 		if message != nil {
-			k.step.Effects = append(k.step.Effects, failover.Effect{Kind: kind, Message: message.String()})
+			k.step.Effects = append(k.step.Effects, model.Effect{Kind: kind, Message: message.String()})
 		}
 	}
 	k.step.Limits.IsChecked = refusal == nil
@@ -74,10 +74,10 @@ func Check(c *assess.Cluster, step failover.Step, consent Consent) (failover.Ste
 }
 
 // CheckAll checks the steps of an operator's command, up to the first refusal.
-func CheckAll(c *assess.Cluster, steps []failover.Step, consent Consent) ([]failover.Step, *failover.Refusal) {
-	checked := make([]failover.Step, len(steps))
+func CheckAll(c *assess.Cluster, steps []model.Step, consent Consent) ([]model.Step, *model.Refusal) {
+	checked := make([]model.Step, len(steps))
 	for n, step := range steps {
-		var no *failover.Refusal
+		var no *model.Refusal
 		checked[n], no = Check(c, step, consent)
 		if no != nil {
 			return nil, no
@@ -86,6 +86,6 @@ func CheckAll(c *assess.Cluster, steps []failover.Step, consent Consent) ([]fail
 	return checked, nil
 }
 
-func (k *check) refuse(rule, remedy, format string, args ...any) *failover.Refusal {
-	return &failover.Refusal{Rule: rule, Subject: k.step.Target, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+func (k *check) refuse(rule, remedy, format string, args ...any) *model.Refusal {
+	return &model.Refusal{Rule: rule, Subject: k.step.Target, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 }

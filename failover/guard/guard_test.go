@@ -7,21 +7,21 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/guard"
-	"github.com/remora-ha/remora/failover/plan"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/replication/plan"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/scene"
 )
 
 func TestEveryEffectOfAnActHasARule(t *testing.T) {
 	c := scene.Three().Assessed()
-	for act, info := range failover.Acts() {
-		step, _ := guard.Check(c, failover.Step{Act: act, Target: scene.At("b"), Source: scene.At("a")}, guard.Consent{})
+	for act, info := range model.Acts() {
+		step, _ := guard.Check(c, model.Step{Act: act, Target: scene.At("b"), Source: scene.At("a")}, guard.Consent{})
 		for _, e := range step.Effects {
 			if !slices.Contains(info.Effects, e.Kind) {
 				t.Errorf("%s has the undeclared effect %s", act, e.Kind)
@@ -58,7 +58,7 @@ func TestARecoveryLeavesWhatAPersonHasStopped(t *testing.T) {
 			isMoved := false
 			for _, step := range scene.StepsOn(t, b.Rule("b", policy.ServerRule{Promotion: policy.Prefer}).Kill("a").Begin(),
 				"c") {
-				if isMoved = isMoved || step.Act == failover.Repoint; !step.Limits.KeepsApplier {
+				if isMoved = isMoved || step.Act == model.Repoint; !step.Limits.KeepsApplier {
 					t.Errorf("%s: %s may start the applier", name, step)
 				}
 			}
@@ -75,7 +75,7 @@ func TestAStoppedReplicaGetsTheNewSourceAndStaysStopped(t *testing.T) {
 		b := scene.Primary("a").Replica("b").Replica("c", scene.Threads(topology.ThreadNo, applier)).Kill("a").Begin()
 		scene.StepsOn(t, b, "c")
 		b.Perform(plan.Remaining(b.Assessed())[0])
-		steps := xslices.Filter(repair.Repairs(b.Assessed()), func(s failover.Step) bool { return s.Target == scene.At("c") })
+		steps := xslices.Filter(repair.Repairs(b.Assessed()), func(s model.Step) bool { return s.Target == scene.At("c") })
 		if len(steps) != 1 || steps[0].Source != scene.At("b") || !steps[0].Limits.KeepsReceiver ||
 			steps[0].Limits.KeepsApplier != (applier == topology.ThreadNo) {
 			t.Errorf("with the applier %s: %+v", applier, steps)
@@ -89,11 +89,11 @@ func TestAFailoverKeepsTheLastCopyInARelayLog(t *testing.T) {
 		"lagging":   scene.Lag(time.Hour), "stopped": scene.Threads(topology.ThreadYes, topology.ThreadNo)} {
 		b := scene.Primary("a").Replica("b", scene.Has("0-1-90", "0-1-90")).Replica("c", scene.Has("0-1-100", "0-1-50"),
 			cause).Kill("a")
-		b.Begin().Pass(b.Case.Policy.Lag.Max.D()+time.Second).Until(t, failover.CommitRoute)
+		b.Begin().Pass(b.Case.Policy.Lag.Max.D()+time.Second).Until(t, model.CommitRoute)
 		if next := plan.Remaining(b.Assessed())[0]; strings.Contains(next.String(), "repoint c:3306") {
 			t.Errorf("%s: the plan deletes the relay log", name)
 		}
-		if _, no := guard.Check(b.Assessed(), failover.Step{Act: failover.Repoint, Target: scene.At("c"),
+		if _, no := guard.Check(b.Assessed(), model.Step{Act: model.Repoint, Target: scene.At("c"),
 			Source: scene.At("b")},
 			guard.Consent{Settings: true}); no == nil || no.Rule != "last_copy" {
 			t.Errorf("%s: the guard says %v", name, no)
@@ -113,20 +113,20 @@ func TestOwnSemiSyncIsRestoredWhenAReplicaAcknowledges(t *testing.T) {
 	b.Replica("d", scene.Under("b"), scene.With(func(st *topology.State) {
 		st.SemiSync.ReplicaEnabled, st.SemiSync.ReplicaActive = true, true
 	}))
-	if steps := repair.Repairs(b.Assessed()); failover.Stage(steps).String() != "set semi-sync on b:3306 (wait for 1)" {
+	if steps := repair.Repairs(b.Assessed()); model.Stage(steps).String() != "set semi-sync on b:3306 (wait for 1)" {
 		t.Errorf("with a replica: %v", steps)
 	}
 }
 
 func TestSessionsEndWithoutEvidenceOnlyInAnOutage(t *testing.T) {
-	planned := failover.Request{ID: "r", Kind: failover.KindSwitchover, To: scene.At("b")}
-	forced := failover.Request{ID: "r", Kind: failover.KindFailover, To: scene.At("b"), Force: true}
-	for request, want := range map[*failover.Request]bool{&planned: true, &forced: false} {
+	planned := model.Request{ID: "r", Kind: model.KindSwitchover, To: scene.At("b")}
+	forced := model.Request{ID: "r", Kind: model.KindFailover, To: scene.At("b"), Force: true}
+	for request, want := range map[*model.Request]bool{&planned: true, &forced: false} {
 		b := scene.Three().Ask(*request)
 		b.Case.NeedsProxy = true
 		for _, step := range slices.Concat(decision.Examine(b.Assessed()).Plan...) {
-			if (step.Act == failover.Promote && step.Limits.NeedsEvidence != want) ||
-				(step.Act == failover.SetReadOnly && (step.Limits.NeedsEvidence != want || step.Limits.KeepsClients != want)) {
+			if (step.Act == model.Promote && step.Limits.NeedsEvidence != want) ||
+				(step.Act == model.SetReadOnly && (step.Limits.NeedsEvidence != want || step.Limits.KeepsClients != want)) {
 				t.Errorf("%s: %s has the limits %+v", request.Kind, step, step.Limits)
 			}
 		}
@@ -138,19 +138,19 @@ func TestSessionsEndWithoutEvidenceOnlyInAnOutage(t *testing.T) {
 }
 
 func TestAStepSaysThatItClosesASilentProxy(t *testing.T) {
-	detach := failover.Step{Act: failover.Detach, Target: scene.At("b")}
+	detach := model.Step{Act: model.Detach, Target: scene.At("b")}
 	for name, c := range map[string]struct {
 		b    *scene.Builder
-		step failover.Step
+		step model.Step
 		want bool
 	}{
 		"a majority remains": {scene.Three().Confirming(), detach, false},
 		"the last replica":   {scene.Three().Confirming().Kill("c"), detach, true},
 		"a clone": {scene.Three().Confirming().Kill("c"),
-			failover.Step{Act: failover.Clone, Target: scene.At("b"), Source: scene.At("a")}, true},
-		"a move": {scene.Three().Confirming(), failover.Step{Act: failover.Repoint, Target: scene.At("b"),
+			model.Step{Act: model.Clone, Target: scene.At("b"), Source: scene.At("a")}, true},
+		"a move": {scene.Three().Confirming(), model.Step{Act: model.Repoint, Target: scene.At("b"),
 			Source: scene.At("c")}, false},
-		"a promotion": {scene.Three().Confirming(), failover.Step{Act: failover.Promote, Target: scene.At("b")}, true},
+		"a promotion": {scene.Three().Confirming(), model.Step{Act: model.Promote, Target: scene.At("b")}, true},
 		"all report":  {scene.Three().Kill("c"), detach, false},
 	} {
 		step, _ := guard.Check(c.b.Assessed(), c.step, guard.Consent{})
@@ -164,7 +164,7 @@ func TestTheGuardSeesEachChannelOfAReplica(t *testing.T) {
 	b := scene.Primary("a").Replica("c", scene.AlsoFrom("x"))
 	b.Inst("c").State.Executed = b.Inst("a").State.Executed
 	for name, isRefused := range map[string]bool{"x": true, "a": false} {
-		step := failover.Step{Act: failover.Repoint, Target: scene.At("c"), Source: scene.At("a"), Replaces: scene.At(name)}
+		step := model.Step{Act: model.Repoint, Target: scene.At("c"), Source: scene.At("a"), Replaces: scene.At(name)}
 		if _, no := guard.Check(b.Assessed(), step, guard.Consent{}); (no != nil) != isRefused {
 			t.Errorf("the channel from %s: %v", name, no)
 		}

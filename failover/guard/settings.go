@@ -3,22 +3,22 @@ package guard
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // refuseHeld refuses a step that would start what a person has stopped.
-func (k *check) refuseHeld() *failover.Refusal {
+func (k *check) refuseHeld() *model.Refusal {
 	return k.refuse("stopped_manually", "start replication on the replica when you no longer need its present data",
 		"replication on %s was stopped manually", k.step.Target)
 }
 
 // receiver keeps a receiver stopped unless commits need it. A repair may still give it a new
 // source. Otherwise it would fetch the lost transactions of an old primary when it is started.
-func (k *check) receiver() (*reason.Reason, *failover.Refusal) {
+func (k *check) receiver() (*reason.Reason, *model.Refusal) {
 	if !k.server.Record.Held.Receiver {
 		return nil, nil
 	}
@@ -37,7 +37,7 @@ func (k *check) receiver() (*reason.Reason, *failover.Refusal) {
 
 // applier keeps an applier stopped, because the next transaction may be the one that destroys what
 // the person wants to keep. A step that only concerns the receiver can still run.
-func (k *check) applier() (*reason.Reason, *failover.Refusal) {
+func (k *check) applier() (*reason.Reason, *model.Refusal) {
 	i := k.server
 	switch {
 	case !i.Record.Held.Applier:
@@ -48,17 +48,17 @@ func (k *check) applier() (*reason.Reason, *failover.Refusal) {
 	k.step.Limits.KeepsApplier = true
 	runsUntil := i.Channel().SQL != topology.ThreadNo
 	switch act := k.step.Act; {
-	case act == failover.StopReceiving, k.step.OnlyWaits:
+	case act == model.StopReceiving, k.step.OnlyWaits:
 		return nil, nil
-	case act == failover.Repoint && runsUntil && k.Receiver:
+	case act == model.Repoint && runsUntil && k.Receiver:
 		return reason.Newf("stops the SQL thread on %s before its UNTIL condition is met", i.Addr), nil
-	case act == failover.Repoint && !runsUntil, act == failover.StartReplica && i.Channel().IO == topology.ThreadNo:
+	case act == model.Repoint && !runsUntil, act == model.StartReplica && i.Channel().IO == topology.ThreadNo:
 		return nil, nil
 	}
 	return nil, k.refuseHeld()
 }
 
-func (k *check) delay() (*reason.Reason, *failover.Refusal) {
+func (k *check) delay() (*reason.Reason, *model.Refusal) {
 	if !k.server.IsDelayed() || !k.step.BlocksWrites {
 		return nil, nil
 	}
@@ -70,18 +70,18 @@ func (k *check) delay() (*reason.Reason, *failover.Refusal) {
 		"%s is a delayed replica", k.step.Target)
 }
 
-func (k *check) channel() (*reason.Reason, *failover.Refusal) {
+func (k *check) channel() (*reason.Reason, *model.Refusal) {
 	return reason.If(k.server.IsReplica(), "sets the replication account, the heartbeat period and the retry "+
 		"interval on %s to the values in Remora's configuration", k.step.Target), nil
 }
 
 // semiSync reports a step after which commits wait for fewer replicas than before.
-func (k *check) semiSync() (*reason.Reason, *failover.Refusal) {
+func (k *check) semiSync() (*reason.Reason, *model.Refusal) {
 	i, plan := k.server, k.step.SemiSync
 	waits := (i.Commits.IsEnabled && plan == nil) || (plan != nil && plan.Source)
-	setsPrimary := k.step.Act == failover.Promote || (i == k.Primary && k.step.Act == failover.SetSemiSync)
+	setsPrimary := k.step.Act == model.Promote || (i == k.Primary && k.step.Act == model.SetSemiSync)
 	switch {
-	case k.step.Act == failover.Promote && !waits && k.Intent != nil && k.Intent.SettingsOf(k.Intent.From).SemiSync:
+	case k.step.Act == model.Promote && !waits && k.Intent != nil && k.Intent.SettingsOf(k.Intent.From).SemiSync:
 		return reason.Newf("opens %s without semi-sync; Remora enables it as soon as a replica can acknowledge",
 			i.Addr), nil
 	case setsPrimary && !waits && k.Policy.Durability == policy.SemiSync:
@@ -90,18 +90,18 @@ func (k *check) semiSync() (*reason.Reason, *failover.Refusal) {
 	return nil, nil
 }
 
-func (k *check) writes() (*reason.Reason, *failover.Refusal) {
+func (k *check) writes() (*reason.Reason, *model.Refusal) {
 	return reason.If(k.server.Obstacle != nil, "changes what prevents writes on %s: %s", k.step.Target,
 		k.server.Obstacle), nil
 }
 
 // proxies reports a step after which the servers no longer confirm the route of a silent sidecar.
-func (k *check) proxies() (*reason.Reason, *failover.Refusal) {
-	isPromoted, source := k.step.Act == failover.Promote, k.step.Source
+func (k *check) proxies() (*reason.Reason, *model.Refusal) {
+	isPromoted, source := k.step.Act == model.Promote, k.step.Source
 	if k.Intent != nil && !isPromoted {
 		return nil, nil // the promotion reports it for the whole recovery
 	}
-	if k.step.Act != failover.Repoint {
+	if k.step.Act != model.Repoint {
 		source = ""
 	}
 	nodes := k.ProxiesClosedBy(k.server, source, isPromoted)
@@ -111,7 +111,7 @@ func (k *check) proxies() (*reason.Reason, *failover.Refusal) {
 
 // canRepointWhileStopped says that a repair only changes the source, and deletes no relay log.
 func (k *check) canRepointWhileStopped() bool {
-	isPlainRepoint := k.Intent == nil && k.step.Act == failover.Repoint && k.step.Replaces == ""
+	isPlainRepoint := k.Intent == nil && k.step.Act == model.Repoint && k.step.Replaces == ""
 	if !isPlainRepoint || !k.UsesGTID {
 		return false
 	}

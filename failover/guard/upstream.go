@@ -3,14 +3,14 @@ package guard
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // upstreamLog is [check.relayLog] for the channel from the upstream, as the server reports it.
-func (k *check) upstreamLog() (*reason.Reason, *failover.Refusal) {
+func (k *check) upstreamLog() (*reason.Reason, *model.Refusal) {
 	i, x := k.server, k.server.UpstreamChannel()
 	unapplied := i.UnappliedFromUpstream()
 	if unapplied.Empty() || k.keepsUpstreamLog(x) {
@@ -35,11 +35,11 @@ func (k *check) upstreamLog() (*reason.Reason, *failover.Refusal) {
 
 func (k *check) keepsUpstreamLog(x *assess.Channel) bool {
 	switch k.step.Act {
-	case failover.StopUpstream:
+	case model.StopUpstream:
 		return x.SQL == topology.ThreadYes || !k.server.Traits.DropsRelayLog
-	case failover.Promote: // a standby keeps the channel of its top server
+	case model.Promote: // a standby keeps the channel of its top server
 		return !k.Site.State.MayWrite()
-	case failover.Detach: // it removes only a channel that a person has created
+	case model.Detach: // it removes only a channel that a person has created
 		return x.Name == topology.UpstreamChannel
 	default:
 		return false
@@ -47,12 +47,12 @@ func (k *check) keepsUpstreamLog(x *assess.Channel) bool {
 }
 
 func (k *check) opensSite() bool {
-	return k.Site.State == failover.SiteOpening && k.server == k.Primary && k.Intent == nil
+	return k.Site.State == model.SiteOpening && k.server == k.Primary && k.Intent == nil
 }
 
 // isFence says that the step closes a server, and cannot wait until that has applied its relay log.
 func (k *check) isFence() bool {
-	if k.step.Act != failover.SetReadOnly {
+	if k.step.Act != model.SetReadOnly {
 		return false
 	}
 	if in := k.Intent; in != nil {
@@ -80,13 +80,13 @@ func (k *check) keepUpstreamLog(x *assess.Channel) string {
 
 // RefuseOpening says why the guard will not let the top server become the primary of an active
 // site. It is nil while that server is applying its relay log.
-func RefuseOpening(c *assess.Cluster) *failover.Refusal {
+func RefuseOpening(c *assess.Cluster) *model.Refusal {
 	if x := c.Primary.UpstreamChannel(); x == nil || x.SQL == topology.ThreadYes {
 		return nil
 	}
 	site := c.Site
-	site.State = failover.SiteOpening
-	opening := c.With(func(x *failover.Case) { x.Site = &site })
-	_, no := Check(opening, failover.Step{Act: failover.Promote, Target: c.PrimaryAddr}, Consent{Settings: true})
+	site.State = model.SiteOpening
+	opening := c.With(func(x *model.Case) { x.Site = &site })
+	_, no := Check(opening, model.Step{Act: model.Promote, Target: c.PrimaryAddr}, Consent{Settings: true})
 	return no
 }

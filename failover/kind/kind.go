@@ -6,26 +6,26 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/group"
-	"github.com/remora-ha/remora/failover/reason"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/standby"
-	"github.com/remora-ha/remora/failover/topology"
 )
 
 // Kind contains the decisions that differ between the kinds. See the functions of the same names in
 // the packages decision, routing and diagnosis.
 type Kind struct {
-	Examine      func(*assess.Cluster) failover.Verdict
-	Adopt        func(*assess.Cluster) (topology.Route, *failover.Refusal)
+	Examine      func(*assess.Cluster) model.Verdict
+	Adopt        func(*assess.Cluster) (topology.Route, *model.Refusal)
 	NewPrimary   func(*assess.Cluster) topology.Addr
-	PlanManage   func(*assess.Cluster) failover.ManagePlan
-	DirectWrites func(*assess.Cluster) (topology.Addr, failover.Writes)
+	PlanManage   func(*assess.Cluster) model.ManagePlan
+	DirectWrites func(*assess.Cluster) (topology.Addr, model.Writes)
 	CheckPrimary func(*assess.Cluster, topology.Addr) (refusal *reason.Reason, warnings []string)
 	HasPassed    func(*assess.Cluster) bool
 	// DescribeCancel says what happens to writes if the open recovery is cancelled now, and whether it
@@ -101,11 +101,11 @@ func Of(c *assess.Cluster) *Kind {
 }
 
 // Examine returns all results for a cluster.
-func Examine(c *assess.Cluster) failover.Verdict { return Of(c).Examine(c) }
+func Examine(c *assess.Cluster) model.Verdict { return Of(c).Examine(c) }
 
 // DirectWrites returns the primary of a cluster that one host has read, and whether the clients of
 // that host can write.
-func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
+func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 	primary, w := Of(c).DirectWrites(c)
 	w.Actions = advice.Describe(c.Snapshot.Cluster, c.Traits.Client, w.Actions...)
 	return primary, w.At(c.Snapshot.TakenAt)
@@ -113,9 +113,9 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
 
 // RefuseCancel says why an operator cannot cancel a recovery now; nil if that is possible. An empty
 // ID means the open recovery.
-func RefuseCancel(c *assess.Cluster, id string) *failover.Refusal {
+func RefuseCancel(c *assess.Cluster, id string) *model.Refusal {
 	in := c.Intent
-	no := &failover.Refusal{Rule: "cannot_cancel", Remedy: "run `remora recoveries` to see the result of the last one"}
+	no := &model.Refusal{Rule: "cannot_cancel", Remedy: "run `remora recoveries` to see the result of the last one"}
 	switch {
 	case in == nil:
 		no.Message = "no recovery is running"

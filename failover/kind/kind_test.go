@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -32,12 +32,12 @@ func TestOnlyTheOpenRecoveryCanBeCancelledBeforeItsPromotion(t *testing.T) {
 	}
 	wantRefusal("", "no recovery is running")
 
-	b.Ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, To: scene.At("b")}).Begin()
+	b.Ask(model.Request{ID: "r", Kind: model.KindSwitchover, To: scene.At("b")}).Begin()
 	if no := RefuseCancel(b.Assessed(), b.Case.Intent.ID); no != nil {
 		t.Errorf("a new switchover cannot be cancelled: %v", no)
 	}
 	wantRefusal("another", "the running recovery is now")
 
-	b.Until(t, failover.Promote)
+	b.Until(t, model.Promote)
 	wantRefusal("", "point of no return")
 }

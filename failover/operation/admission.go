@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
 )
 
 // PlanAdmission returns the addition of a stranger. It keeps its data and its source, and the usual
 // repairs do the rest. The assessment must contain the server, see [WithNewServer].
-func PlanAdmission(c *assess.Cluster, order failover.Order, now time.Time) (failover.Operation, *failover.Refusal) {
-	op := failover.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: failover.OperationRunning, StartedAt: now,
-		Tasks: []failover.Task{{Instance: order.Instance, Phase: failover.PhaseCatchingUp, Since: now}}}
+func PlanAdmission(c *assess.Cluster, order model.Order, now time.Time) (model.Operation, *model.Refusal) {
+	op := model.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: model.OperationRunning, StartedAt: now,
+		Tasks: []model.Task{{Instance: order.Instance, Phase: model.PhaseCatchingUp, Since: now}}}
 	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
 	if other := c.Operations.Conflict(&op); other != nil {
 		return op, refuseConflict(other)
@@ -35,7 +35,7 @@ func PlanAdmission(c *assess.Cluster, order failover.Order, now time.Time) (fail
 }
 
 // refuseAdmission judges by the reading of the server, because a replica can report any address.
-func refuseAdmission(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+func refuseAdmission(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	a, i := op.Instance, c.Server(op.Instance)
 	if !c.Primary.Fresh() || c.Intent != nil {
 		return refuse("primary", a, "wait until `remora status` shows a healthy primary", "the primary is unavailable")

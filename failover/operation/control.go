@@ -6,62 +6,62 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 )
 
 // keptSteps limits the results of steps in an operation.
 const keptSteps = 20
 
 // After returns an operation after the work of an [Action]. `failure` is empty if that succeeded.
-func After(op failover.Operation, steps []failover.StepResult, failure string, now time.Time) failover.Operation {
+func After(op model.Operation, steps []model.StepResult, failure string, now time.Time) model.Operation {
 	op.Tasks, op.Steps = slices.Clone(op.Tasks), slices.Concat(op.Steps, steps)
 	op.Steps = op.Steps[max(0, len(op.Steps)-keptSteps):]
 	t := op.Current()
 	switch {
 	case t == nil:
 		return op
-	case failure != "" && op.IsCancelling && t.Phase == failover.PhaseCopying:
-		op.State = failover.OperationCancelled
+	case failure != "" && op.IsCancelling && t.Phase == model.PhaseCopying:
+		op.State = model.OperationCancelled
 		return op
 	case failure != "":
 		return failed(op, fmt.Sprintf("%s failed: %s", describeWork(&op), failure))
 	}
 	t.Since = now
 	switch t.Phase {
-	case failover.PhaseCommand:
-		t.Phase = failover.PhaseStarting
-	case failover.PhaseCopying, failover.PhaseReverting:
-		t.Phase = failover.PhaseAttaching
-		if op.Kind == failover.SiteRebuild {
-			t.Phase = failover.PhaseStarting
+	case model.PhaseCommand:
+		t.Phase = model.PhaseStarting
+	case model.PhaseCopying, model.PhaseReverting:
+		t.Phase = model.PhaseAttaching
+		if op.Kind == model.SiteRebuild {
+			t.Phase = model.PhaseStarting
 		}
-	case failover.PhaseAttaching:
-		t.Phase = failover.PhaseCatchingUp
-		if op.Kind == failover.RejoinServer {
-			t.Phase = failover.PhaseDone
+	case model.PhaseAttaching:
+		t.Phase = model.PhaseCatchingUp
+		if op.Kind == model.RejoinServer {
+			t.Phase = model.PhaseDone
 		}
 	}
 	return op
 }
 
 // Reject ends an addition whose server no longer passes the checks of the request.
-func Reject(op failover.Operation, no failover.Refusal) failover.OperationChange {
-	op.State, op.Message = failover.OperationFailed, no.Message
+func Reject(op model.Operation, no model.Refusal) model.OperationChange {
+	op.State, op.Message = model.OperationFailed, no.Message
 	op.Remedy = no.Remedy + ". Then run `remora server add` again"
-	return failover.OperationChange{Operation: op, Forget: op.Instance}
+	return model.OperationChange{Operation: op, Forget: op.Instance}
 }
 
-func describeWork(op *failover.Operation) string {
+func describeWork(op *model.Operation) string {
 	switch t := op.Current(); t.Phase {
-	case failover.PhaseCommand:
+	case model.PhaseCommand:
 		return fmt.Sprintf("the command %q for %s", op.Command, t.Instance)
-	case failover.PhaseCopying:
+	case model.PhaseCopying:
 		return fmt.Sprintf("the copy from %s to %s", t.Donor, t.Instance)
-	case failover.PhaseReverting:
+	case model.PhaseReverting:
 		return fmt.Sprintf("reverting the transactions on %s", t.Instance)
-	case failover.PhaseSwitching:
+	case model.PhaseSwitching:
 		return "the switchover"
 	default:
 		return fmt.Sprintf("starting replication on %s", t.Instance)
@@ -69,13 +69,13 @@ func describeWork(op *failover.Operation) string {
 }
 
 // failed stops an operation whose work has failed or was interrupted.
-func failed(op failover.Operation, why string) failover.Operation {
-	op.State, op.Message = failover.OperationFailed, why
+func failed(op model.Operation, why string) model.Operation {
+	op.State, op.Message = model.OperationFailed, why
 	switch t := op.Current(); t.Phase {
-	case failover.PhaseCommand:
+	case model.PhaseCommand:
 		op.Remedy = fmt.Sprintf("make sure that the command has ended, and check %s, which stays drained. If the "+
 			"command has done its work, %s. To run it again, add --repeat", t.Instance, resumeCommand(&op))
-	case failover.PhaseCopying:
+	case model.PhaseCopying:
 		op.Remedy = fmt.Sprintf("correct the cause. Make sure that %s runs, and that no copy is running there. To copy "+
 			"again, %s", t.Instance, resumeCommand(&op))
 	default:
@@ -84,7 +84,7 @@ func failed(op failover.Operation, why string) failover.Operation {
 	return op
 }
 
-func resumeCommand(op *failover.Operation) string {
+func resumeCommand(op *model.Operation) string {
 	return fmt.Sprintf("run `remora operation resume %s`", op.ID)
 }
 
@@ -101,10 +101,10 @@ const (
 
 // Control applies an operator's signal. A repeated signal changes nothing, except for a second
 // Cancel: it no longer waits for the current server.
-func Control(c *assess.Cluster, op failover.Operation, signal Signal, by string, now time.Time) (failover.Operation,
-	*failover.Refusal) {
+func Control(c *assess.Cluster, op model.Operation, signal Signal, by string, now time.Time) (model.Operation,
+	*model.Refusal) {
 	op.Tasks = slices.Clone(op.Tasks)
-	t, hasFailed := cmp.Or(op.Current(), &failover.Task{}), op.State == failover.OperationFailed
+	t, hasFailed := cmp.Or(op.Current(), &model.Task{}), op.State == model.OperationFailed
 	switch {
 	case signal == Cancel && canCancelAtOnce(&op, t):
 		return cancelled(c, op, by+" has cancelled it"), nil
@@ -113,18 +113,18 @@ func Control(c *assess.Cluster, op failover.Operation, signal Signal, by string,
 	case op.Kind.IsOfSite() && signal != Cancel:
 		return op, refuse("request", "", "cancel it, or repeat the command", "%s cannot be paused or resumed", &op)
 	case signal == Cancel:
-		op.State, op.IsCancelling, op.Message, op.Remedy = failover.OperationPaused, true, by+" has cancelled it", ""
-	case signal == Pause && op.State != failover.OperationPaused:
-		op.State, op.Message, op.Remedy = failover.OperationPaused, by+" has paused it", resumeCommand(&op)
+		op.State, op.IsCancelling, op.Message, op.Remedy = model.OperationPaused, true, by+" has cancelled it", ""
+	case signal == Pause && op.State != model.OperationPaused:
+		op.State, op.Message, op.Remedy = model.OperationPaused, by+" has paused it", resumeCommand(&op)
 	case signal != Pause:
 		return resume(c, op, signal == Repeat, now)
 	}
 	return op, nil
 }
 
-func cancelled(c *assess.Cluster, op failover.Operation, why string) failover.Operation {
-	op.State, op.Message, op.Remedy = failover.OperationCancelled, why, ""
-	t := cmp.Or(op.Current(), &failover.Task{})
+func cancelled(c *assess.Cluster, op model.Operation, why string) model.Operation {
+	op.State, op.Message, op.Remedy = model.OperationCancelled, why, ""
+	t := cmp.Or(op.Current(), &model.Task{})
 	if d := c.Downtime(t.Instance); d != nil && d.IsDrain() {
 		op.Remedy = fmt.Sprintf("%s is still drained; run `remora server undrain %s %s`", t.Instance, op.Cluster,
 			t.Instance.ShellWord())
@@ -132,9 +132,9 @@ func cancelled(c *assess.Cluster, op failover.Operation, why string) failover.Op
 	return op
 }
 
-func resume(c *assess.Cluster, op failover.Operation, repeats bool, now time.Time) (failover.Operation,
-	*failover.Refusal) {
-	t, hasFailed := cmp.Or(op.Current(), &failover.Task{}), op.State == failover.OperationFailed
+func resume(c *assess.Cluster, op model.Operation, repeats bool, now time.Time) (model.Operation,
+	*model.Refusal) {
+	t, hasFailed := cmp.Or(op.Current(), &model.Task{}), op.State == model.OperationFailed
 	switch i := c.Server(t.Instance); {
 	case repeats && (!hasFailed || op.Command == "" || t.Run == ""):
 		return op, refuse("request", "", "resume without --repeat", "%s has not stopped after its command", &op)
@@ -142,34 +142,34 @@ func resume(c *assess.Cluster, op failover.Operation, repeats bool, now time.Tim
 		return op, refuseConflict(c.Operations.Conflict(&op))
 	case !hasFailed:
 	case repeats:
-		t.Phase = failover.PhaseDraining
-	case t.Phase == failover.PhaseCommand && i.Fresh() && !i.RestartedSince(t.Run):
+		t.Phase = model.PhaseDraining
+	case t.Phase == model.PhaseCommand && i.Fresh() && !i.RestartedSince(t.Run):
 		return op, refuse("request", i.Addr, "to run the command again, add --repeat. Or restart the server yourself first",
 			"%s has not restarted since the command began", i.Addr)
-	case t.Phase == failover.PhaseCommand:
-		t.Phase = failover.PhaseStarting
-	case t.Phase == failover.PhaseCatchingUp && !op.IsRejoin() && op.Kind != failover.SiteRebuild:
-		t.Phase = failover.PhaseAttaching // the server may have been restarted
-	case t.Phase == failover.PhaseSwitching, t.Phase.DependsOnLeader():
-		t.Phase = failover.PhaseWaiting
+	case t.Phase == model.PhaseCommand:
+		t.Phase = model.PhaseStarting
+	case t.Phase == model.PhaseCatchingUp && !op.IsRejoin() && op.Kind != model.SiteRebuild:
+		t.Phase = model.PhaseAttaching // the server may have been restarted
+	case t.Phase == model.PhaseSwitching, t.Phase.DependsOnLeader():
+		t.Phase = model.PhaseWaiting
 	}
 	t.Since, t.Goal, op.IsInterrupted = now, gtid.Set{}, false
-	op.State, op.IsCancelling, op.Message, op.Remedy = failover.OperationRunning, false, "", ""
+	op.State, op.IsCancelling, op.Message, op.Remedy = model.OperationRunning, false, "", ""
 	if op.StartedAt.IsZero() {
-		op.State = failover.OperationScheduled
+		op.State = model.OperationScheduled
 	}
 	return op, nil
 }
 
 // WithNextSteps tells the operator what follows each successful drain that is still in effect. It
 // changes the list.
-func WithNextSteps(list failover.Operations, downtimes []failover.Downtime) failover.Operations {
+func WithNextSteps(list model.Operations, downtimes []model.Downtime) model.Operations {
 	for n, op := range list {
-		isDrained := slices.ContainsFunc(downtimes, func(d failover.Downtime) bool {
+		isDrained := slices.ContainsFunc(downtimes, func(d model.Downtime) bool {
 			return d.Instance == op.Instance && d.IsDrain()
 		})
-		isLatest := !slices.ContainsFunc(list[n+1:], func(o failover.Operation) bool { return o.Instance == op.Instance })
-		if op.Kind == failover.DrainServer && op.State == failover.OperationSucceeded && isDrained && isLatest {
+		isLatest := !slices.ContainsFunc(list[n+1:], func(o model.Operation) bool { return o.Instance == op.Instance })
+		if op.Kind == model.DrainServer && op.State == model.OperationSucceeded && isDrained && isLatest {
 			list[n].Remedy = fmt.Sprintf("you can stop the server. Afterwards, run `remora server undrain %s %s`",
 				op.Cluster, op.Instance.ShellWord())
 		}
@@ -178,11 +178,11 @@ func WithNextSteps(list failover.Operations, downtimes []failover.Downtime) fail
 }
 
 // canCancelAtOnce says that a cancellation has no work to wait for.
-func canCancelAtOnce(op *failover.Operation, t *failover.Task) bool {
+func canCancelAtOnce(op *model.Operation, t *model.Task) bool {
 	switch op.State {
-	case failover.OperationFailed, failover.OperationExpired, failover.OperationCancelled:
+	case model.OperationFailed, model.OperationExpired, model.OperationCancelled:
 		return true
 	}
 	isSecondRequest := op.IsOpen() && op.IsCancelling
-	return isSecondRequest && !t.Phase.DependsOnLeader() && t.Phase != failover.PhaseDraining
+	return isSecondRequest && !t.Phase.DependsOnLeader() && t.Phase != model.PhaseDraining
 }

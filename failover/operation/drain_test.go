@@ -4,19 +4,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // healthy is the primary a with the replicas b and c.
-func healthy() *failover.Case {
-	x := &failover.Case{Version: failover.CaseVersion, Policy: policy.Default()}
+func healthy() *model.Case {
+	x := &model.Case{Version: model.CaseVersion, Policy: policy.Default()}
 	x.Snapshot = topology.Snapshot{Cluster: "main", TakenAt: noon, Observers: []string{"s1"},
 		Route:   topology.Route{Cluster: "main", Epoch: 12, Writer: "a:3306", Mode: topology.Open, At: noon.Add(-time.Hour)},
 		Proxies: []topology.Proxy{{Node: "s1", Seen: noon, Epoch: 12, Writer: "a:3306", Mode: topology.Open}}}
@@ -30,7 +30,7 @@ func healthy() *failover.Case {
 		}
 		x.Snapshot.Instances = append(x.Snapshot.Instances,
 			topology.Instance{Addr: a, Reach: topology.Up, ReadAt: noon, State: st})
-		x.Records = x.Records.With(a, func(r *failover.Record) { r.Run = "1" })
+		x.Records = x.Records.With(a, func(r *model.Record) { r.Run = "1" })
 	}
 	return x
 }
@@ -39,21 +39,21 @@ func healthy() *failover.Case {
 // somebody resumes the restart.
 func TestARollingRestartLeavesTheDrainOfAnOperator(t *testing.T) {
 	x := healthy()
-	op := failover.Operation{ID: "main-op1", Cluster: "main", State: failover.OperationPaused, StartedAt: noon,
-		Order: failover.Order{Kind: failover.RollingRestart, Command: "restart", Timeout: policy.Duration(time.Hour)},
-		Tasks: []failover.Task{{Instance: "b:3306", Phase: failover.PhaseDone},
-			{Instance: "c:3306", Phase: failover.PhaseWaiting}, {Instance: "a:3306", Phase: failover.PhaseWaiting}}}
-	x.Operations = failover.Operations{op}
-	if _, no := operation.Plan(assess.Of(x), failover.Order{Kind: failover.DrainServer, Instance: "c:3306"},
+	op := model.Operation{ID: "main-op1", Cluster: "main", State: model.OperationPaused, StartedAt: noon,
+		Order: model.Order{Kind: model.RollingRestart, Command: "restart", Timeout: policy.Duration(time.Hour)},
+		Tasks: []model.Task{{Instance: "b:3306", Phase: model.PhaseDone},
+			{Instance: "c:3306", Phase: model.PhaseWaiting}, {Instance: "a:3306", Phase: model.PhaseWaiting}}}
+	x.Operations = model.Operations{op}
+	if _, no := operation.Plan(assess.Of(x), model.Order{Kind: model.DrainServer, Instance: "c:3306"},
 		noon); no != nil {
 		t.Fatal(no)
 	}
-	x.Downtime = []failover.Downtime{{Instance: "c:3306", By: "operator", Operation: "main-op2", Reason: "disk repair"}}
+	x.Downtime = []model.Downtime{{Instance: "c:3306", By: "operator", Operation: "main-op2", Reason: "disk repair"}}
 	c := x.Snapshot.Instance("c:3306")
 	c.Reach = topology.Down
 	op, no := operation.Control(assess.Of(x), op, operation.Resume, "colleague", noon)
 	for n := 0; no == nil && n < 5; n++ {
-		x.Operations = failover.Operations{op}
+		x.Operations = model.Operations{op}
 		a := operation.Next(assess.Of(x), op, noon)
 		if a.Change == nil {
 			return
@@ -72,18 +72,18 @@ func TestARollingRestartLeavesTheDrainOfAnOperator(t *testing.T) {
 // The restart has drained c, and its command has failed. An operator drains c to repair it.
 func TestAnOperatorTakesOverTheDrainOfARollingRestart(t *testing.T) {
 	x := healthy()
-	x.Downtime = []failover.Downtime{{Instance: "c:3306", Operation: "main-op1"}}
-	next := func(id string, kind failover.OperationKind, phase failover.Phase) operation.Action {
-		return operation.Next(assess.Of(x), failover.Operation{ID: id, State: failover.OperationRunning, StartedAt: noon,
-			Order: failover.Order{Kind: kind}, Tasks: []failover.Task{{Instance: "c:3306", Phase: phase, Since: noon}}}, noon)
+	x.Downtime = []model.Downtime{{Instance: "c:3306", Operation: "main-op1"}}
+	next := func(id string, kind model.OperationKind, phase model.Phase) operation.Action {
+		return operation.Next(assess.Of(x), model.Operation{ID: id, State: model.OperationRunning, StartedAt: noon,
+			Order: model.Order{Kind: kind}, Tasks: []model.Task{{Instance: "c:3306", Phase: phase, Since: noon}}}, noon)
 	}
-	a := next("main-op2", failover.DrainServer, failover.PhaseDraining)
+	a := next("main-op2", model.DrainServer, model.PhaseDraining)
 	if a.Change == nil || a.Change.Drain == nil {
 		t.Fatalf("the drain still belongs to the restart: %+v", a)
 	}
 	x.Downtime[0] = *a.Change.Drain
-	for _, phase := range []failover.Phase{failover.PhaseDraining, failover.PhaseStarting} {
-		if a := next("main-op1", failover.RollingRestart, phase); !a.IsBlocked {
+	for _, phase := range []model.Phase{model.PhaseDraining, model.PhaseStarting} {
+		if a := next("main-op1", model.RollingRestart, phase); !a.IsBlocked {
 			t.Errorf("the restart continues in the phase %s: %+v", phase, a)
 		}
 	}
@@ -92,12 +92,12 @@ func TestAnOperatorTakesOverTheDrainOfARollingRestart(t *testing.T) {
 func TestACommandThatRestartsNothingIsReported(t *testing.T) {
 	for waited, wantsFailure := range map[time.Duration]bool{10 * time.Second: false, 2 * time.Minute: true} {
 		x, since := healthy(), noon.Add(-waited)
-		op := failover.Operation{ID: "main-op1", Cluster: "main", State: failover.OperationRunning, StartedAt: since,
-			Order: failover.Order{Kind: failover.RollingRestart, Command: "restart", Timeout: policy.Duration(time.Hour)},
-			Tasks: []failover.Task{{Instance: "b:3306", Phase: failover.PhaseStarting, Run: "1", Since: since}}}
-		x.Operations = failover.Operations{op}
+		op := model.Operation{ID: "main-op1", Cluster: "main", State: model.OperationRunning, StartedAt: since,
+			Order: model.Order{Kind: model.RollingRestart, Command: "restart", Timeout: policy.Duration(time.Hour)},
+			Tasks: []model.Task{{Instance: "b:3306", Phase: model.PhaseStarting, Run: "1", Since: since}}}
+		x.Operations = model.Operations{op}
 		change := operation.Next(assess.Of(x), op, noon).Change
-		if hasFailed := change != nil && change.Operation.State == failover.OperationFailed; hasFailed != wantsFailure {
+		if hasFailed := change != nil && change.Operation.State == model.OperationFailed; hasFailed != wantsFailure {
 			t.Errorf("after %v: %+v", waited, change)
 		}
 	}

@@ -6,15 +6,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/moves"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/moves"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 )
 
 const (
@@ -31,12 +31,12 @@ type Action struct {
 	Activity string
 	// IsBlocked says that it waits because of a problem.
 	IsBlocked bool
-	Change    *failover.OperationChange
+	Change    *model.OperationChange
 
 	// Steps are valid only as long as Primary is the primary. That does not apply to a copy.
-	Steps      []failover.Step
+	Steps      []model.Step
 	Primary    topology.Addr
-	Switchover *failover.Request
+	Switchover *model.Request
 	// Restart is the server for which the command of the operation runs.
 	Restart topology.Addr
 	// Rehearse is a server to test. That has no result.
@@ -49,27 +49,27 @@ func (a *Action) HasWork() bool { return len(a.Steps) > 0 || a.Switchover != nil
 // turn is one decision about an operation.
 type turn struct {
 	*assess.Cluster
-	op     failover.Operation
-	task   *failover.Task
+	op     model.Operation
+	task   *model.Task
 	server *assess.Server
 	now    time.Time
 }
 
 // phases continue a task. The leader does the work of a phase directly after it has committed that
 // phase. So if it finds a task in a phase that depends on the leader, the work was interrupted.
-var phases = map[failover.Phase]func(*turn) Action{
-	failover.PhaseSwitching:  (*turn).switching,
-	failover.PhaseDraining:   (*turn).draining,
-	failover.PhaseCommand:    (*turn).interrupted,
-	failover.PhaseCopying:    (*turn).interrupted,
-	failover.PhaseReverting:  (*turn).interrupted,
-	failover.PhaseStarting:   (*turn).starting,
-	failover.PhaseAttaching:  (*turn).attaching,
-	failover.PhaseCatchingUp: (*turn).catchingUp,
+var phases = map[model.Phase]func(*turn) Action{
+	model.PhaseSwitching:  (*turn).switching,
+	model.PhaseDraining:   (*turn).draining,
+	model.PhaseCommand:    (*turn).interrupted,
+	model.PhaseCopying:    (*turn).interrupted,
+	model.PhaseReverting:  (*turn).interrupted,
+	model.PhaseStarting:   (*turn).starting,
+	model.PhaseAttaching:  (*turn).attaching,
+	model.PhaseCatchingUp: (*turn).catchingUp,
 }
 
 // Next returns the next action of an open operation. `now` is the time of the fleet.
-func Next(c *assess.Cluster, op failover.Operation, now time.Time) Action {
+func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	op.Tasks = slices.Clone(op.Tasks)
 	t := &turn{Cluster: c, op: op, now: now}
 	t.task = t.op.Current()
@@ -83,13 +83,13 @@ func Next(c *assess.Cluster, op failover.Operation, now time.Time) Action {
 		return t.scheduled()
 	case t.task != nil && t.task.Phase.DependsOnLeader() && (!op.IsCancelling || t.completes()):
 		return t.interrupted()
-	case op.State == failover.OperationPaused && !t.completes():
+	case op.State == model.OperationPaused && !t.completes():
 		return t.paused()
 	case c.Intent != nil:
 		return Action{Activity: fmt.Sprintf("waiting for the end of %s %s", c.Intent.Kind, c.Intent.ID)}
 	case c.Observed:
 		return t.blocked(new(c.RefuseObserved()))
-	case op.Kind == failover.SiteRebuild:
+	case op.Kind == model.SiteRebuild:
 		return t.rebuilding()
 	case t.task == nil:
 		return t.begin()
@@ -103,8 +103,8 @@ func Next(c *assess.Cluster, op failover.Operation, now time.Time) Action {
 // completes says that a rolling restart has stopped a server, or may have. It returns that server
 // to service even if it is paused.
 func (t *turn) completes() bool {
-	return t.op.Kind == failover.RollingRestart && t.task != nil && t.task.Phase != failover.PhaseSwitching &&
-		t.task.Phase != failover.PhaseDraining
+	return t.op.Kind == model.RollingRestart && t.task != nil && t.task.Phase != model.PhaseSwitching &&
+		t.task.Phase != model.PhaseDraining
 }
 
 func (t *turn) scheduled() Action {
@@ -116,7 +116,7 @@ func (t *turn) scheduled() Action {
 	if no == nil {
 		no = planTasks(t.Cluster, &started)
 	}
-	if t.op.State == failover.OperationPaused {
+	if t.op.State == model.OperationPaused {
 		no = refuse("paused", "", "resume it", "it is paused%s", phrase.Colon(t.op.Message))
 	}
 	switch {
@@ -125,13 +125,13 @@ func (t *turn) scheduled() Action {
 		if no != nil && t.op.Progress.Activity != "" { // otherwise this leader is new
 			why = no.Message
 		}
-		t.op.State, t.op.Remedy = failover.OperationExpired, "schedule it again"
+		t.op.State, t.op.Remedy = model.OperationExpired, "schedule it again"
 		t.op.Message = fmt.Sprintf("it could not start within %s after its time: %s", phrase.Duration(StartWindow), why)
 		return t.commit()
 	case no != nil:
 		return Action{Activity: "cannot start yet: " + no.Message}
 	}
-	t.op.Tasks, t.op.State, t.op.StartedAt = started.Tasks, failover.OperationRunning, t.now
+	t.op.Tasks, t.op.State, t.op.StartedAt = started.Tasks, model.OperationRunning, t.now
 	return t.commit()
 }
 
@@ -141,7 +141,7 @@ func (t *turn) paused() Action {
 	case t.canWithdraw():
 		return t.withdraw()
 	case t.op.IsCancelling:
-		t.op.State = failover.OperationCancelled
+		t.op.State = model.OperationCancelled
 		return t.commit()
 	}
 	return Action{}
@@ -152,7 +152,7 @@ func (t *turn) paused() Action {
 func (t *turn) withdraw() Action {
 	d := t.Downtime(t.task.Instance)
 	if t.task.Run != "" && d != nil {
-		t.task.Phase = failover.PhaseCommand
+		t.task.Phase = model.PhaseCommand
 		t.op = failed(t.op, "the command was not repeated"+phrase.Colon(t.op.Message))
 		if t.op.IsCancelling {
 			t.op = cancelled(t.Cluster, t.op, t.op.Message)
@@ -160,7 +160,7 @@ func (t *turn) withdraw() Action {
 		return t.commit()
 	}
 	t.task.Run = ""
-	a := t.enter(failover.PhaseWaiting)
+	a := t.enter(model.PhaseWaiting)
 	if isDrainOf(&t.op, d) {
 		a.Change.Undrain = d.Instance
 	}
@@ -170,15 +170,15 @@ func (t *turn) withdraw() Action {
 // begin starts the next task. The primary comes last, whichever server that is by now.
 func (t *turn) begin() Action {
 	for n := range t.op.Tasks {
-		if x := &t.op.Tasks[n]; x.Phase == failover.PhaseWaiting && (t.task == nil || t.task.Instance == t.PrimaryAddr) {
+		if x := &t.op.Tasks[n]; x.Phase == model.PhaseWaiting && (t.task == nil || t.task.Instance == t.PrimaryAddr) {
 			t.task = x
 		}
 	}
 	if t.task == nil {
-		t.op.State, t.op.Message, t.op.Remedy = failover.OperationSucceeded, "", ""
+		t.op.State, t.op.Message, t.op.Remedy = model.OperationSucceeded, "", ""
 		return t.commit()
 	}
-	if t.op.Kind == failover.ScheduledSwitchover {
+	if t.op.Kind == model.ScheduledSwitchover {
 		t.task.Instance = t.PrimaryAddr
 		return t.switchOver()
 	}
@@ -187,9 +187,9 @@ func (t *turn) begin() Action {
 	case t.op.IsRejoin():
 		return t.replaceData()
 	case t.server == nil: // an operator has removed it
-		return t.enter(failover.PhaseDone)
-	case t.op.Kind == failover.UndrainServer:
-		return t.enter(failover.PhaseStarting)
+		return t.enter(model.PhaseDone)
+	case t.op.Kind == model.UndrainServer:
+		return t.enter(model.PhaseStarting)
 	}
 	return t.drain()
 }
@@ -201,17 +201,17 @@ func (t *turn) drain() Action {
 	case t.server == t.Primary:
 		return t.switchOver()
 	}
-	a := t.enter(failover.PhaseDraining)
+	a := t.enter(model.PhaseDraining)
 	if d := t.Downtime(t.server.Addr); d == nil || !d.IsDrain() {
-		a.Change.Drain = &failover.Downtime{Instance: t.server.Addr, By: t.op.By, Operation: t.op.ID,
+		a.Change.Drain = &model.Downtime{Instance: t.server.Addr, By: t.op.By, Operation: t.op.ID,
 			Reason: cmp.Or(t.op.Reason, t.op.String()), WasStopped: t.server.Record.Held.Any()}
 	}
 	return a
 }
 
 // refuseStop says why the server must not be stopped now.
-func (t *turn) refuseStop() *failover.Refusal {
-	if t.op.Kind == failover.RollingRestart {
+func (t *turn) refuseStop() *model.Refusal {
+	if t.op.Kind == model.RollingRestart {
 		if no := refuseUnhealthy(t.Cluster, &t.op, t.server); no != nil {
 			return no
 		}
@@ -224,23 +224,23 @@ func (t *turn) switchOver() Action {
 		return t.blocked(no)
 	}
 	if t.op.PauseBeforeSwitchover {
-		t.op.PauseBeforeSwitchover, t.op.State = false, failover.OperationPaused
+		t.op.PauseBeforeSwitchover, t.op.State = false, model.OperationPaused
 		t.op.Message = "all replicas are done, and the switchover needs a confirmation"
 		t.op.Remedy = resumeCommand(&t.op)
 		return t.commit()
 	}
 	t.op.Switchover = fmt.Sprintf("%s.%d", t.op.ID, t.op.Version)
-	return t.enter(failover.PhaseSwitching)
+	return t.enter(model.PhaseSwitching)
 }
 
 // switching repeats the request until the primary has changed. Its ID prevents a second switchover.
 func (t *turn) switching() Action {
 	switch {
-	case t.server != t.Primary && t.op.Kind == failover.ScheduledSwitchover &&
+	case t.server != t.Primary && t.op.Kind == model.ScheduledSwitchover &&
 		cmp.Or(t.op.To, t.PrimaryAddr) == t.PrimaryAddr:
-		return t.enter(failover.PhaseDone)
+		return t.enter(model.PhaseDone)
 	case t.server != t.Primary:
-		return t.enter(failover.PhaseWaiting)
+		return t.enter(model.PhaseWaiting)
 	}
 	if no := refuseSwitchover(t.Cluster, &t.op); no != nil {
 		return t.blocked(no)
@@ -266,11 +266,11 @@ func (t *turn) draining() Action {
 		return t.commit()
 	case !hasReceivers(t.Cluster, t.server, t.task.Goal):
 		return t.await("find out why they are slow", "other replicas to receive the commits that %s has acknowledged", a)
-	case t.op.Kind == failover.DrainServer:
+	case t.op.Kind == model.DrainServer:
 		return t.finishDrain()
 	}
 	t.task.Run = cmp.Or(t.server.Run(), t.server.Record.Run)
-	action := t.enter(failover.PhaseCommand)
+	action := t.enter(model.PhaseCommand)
 	action.Activity, action.Restart = fmt.Sprintf("running the command %q for %s", t.op.Command, a), a
 	return action
 }
@@ -278,7 +278,7 @@ func (t *turn) draining() Action {
 // finishDrain takes over the drain of another operation, which would otherwise end it when it is
 // resumed.
 func (t *turn) finishDrain() Action {
-	a := t.enter(failover.PhaseDone)
+	a := t.enter(model.PhaseDone)
 	if d := *t.Downtime(t.server.Addr); d.IsDrain() && !isDrainOf(&t.op, &d) {
 		d.Operation, d.By, d.Reason = t.op.ID, t.op.By, cmp.Or(t.op.Reason, t.op.String())
 		a.Change.Drain = &d
@@ -289,8 +289,8 @@ func (t *turn) finishDrain() Action {
 // interrupted repeats only MySQL's CLONE. The result of a user's command is unknown, and the
 // command may even be running still.
 func (t *turn) interrupted() Action {
-	if t.task.Phase == failover.PhaseCopying && t.Policy.Clone.Command == "" {
-		return t.enter(failover.PhaseWaiting)
+	if t.task.Phase == model.PhaseCopying && t.Policy.Clone.Command == "" {
+		return t.enter(model.PhaseWaiting)
 	}
 	t.op.IsInterrupted = true
 	t.op = failed(t.op, "the leader changed, so the result of "+describeWork(&t.op)+" is unknown")
@@ -298,7 +298,7 @@ func (t *turn) interrupted() Action {
 }
 
 // wasStoppedBefore says that a person had stopped replication before the drain, which may be nil.
-func wasStoppedBefore(i *assess.Server, drain *failover.Downtime) bool {
+func wasStoppedBefore(i *assess.Server, drain *model.Downtime) bool {
 	if drain != nil {
 		return drain.WasStopped
 	}
@@ -310,7 +310,7 @@ func (t *turn) starting() Action {
 	const stopTime = time.Minute // a command may only ask a service manager for the restart
 	isInSameRun := t.task.Run != "" && i.Fresh() && !i.RestartedSince(t.task.Run)
 	switch {
-	case t.op.Kind == failover.RollingRestart && d != nil && !isDrainOf(&t.op, d):
+	case t.op.Kind == model.RollingRestart && d != nil && !isDrainOf(&t.op, d):
 		return t.blocked(refuseDrained(t.Cluster, i))
 	case isInSameRun && i.ReadAt.Sub(t.task.Since) > stopTime:
 		return t.fail(refuse("not_restarted", i.Addr, "restart the server yourself, or correct the command and use --repeat",
@@ -321,14 +321,14 @@ func (t *turn) starting() Action {
 		return t.fail(refuse("version", i.Addr, "correct the command, and use --repeat",
 			"%s runs version %s after the command, and not %s", i.Addr, i.Version, t.op.Series))
 	case t.op.Series == "" && t.task.Series != "" && i.Series != t.task.Series:
-		t.op.Series, t.op.State = i.Series, failover.OperationPaused
+		t.op.Series, t.op.State = i.Series, model.OperationPaused
 		t.op.Message = fmt.Sprintf("the command has upgraded %s to version %s, and nothing was checked for that", i.Addr,
 			i.Version)
 		t.op.Remedy = fmt.Sprintf("run `remora operation cancel %s`, and start again with --upgrade-to %s", t.op.ID, i.Series)
 	}
-	next := failover.PhaseAttaching
+	next := model.PhaseAttaching
 	if i == t.Primary || (!i.Replicates() && wasStoppedBefore(i, d)) {
-		next = failover.PhaseDone
+		next = model.PhaseDone
 		t.op.Warnings = append(slices.Clone(t.op.Warnings), phrase.When(i != t.Primary,
 			"Replication on %s stays stopped, because somebody had stopped it before the drain.", i.Addr))
 		t.op.Warnings = slices.DeleteFunc(t.op.Warnings, func(w string) bool { return w == "" })
@@ -343,20 +343,20 @@ func (t *turn) starting() Action {
 // replaceData begins an addition or a rejoin.
 func (t *turn) replaceData() Action {
 	if !t.op.Clone && !t.op.Discard {
-		return t.enter(failover.PhaseAttaching)
+		return t.enter(model.PhaseAttaching)
 	}
 	steps, no := planRejoin(t.Cluster, &t.op)
 	switch {
-	case no != nil && no.Rule == failover.RuleContained: // the last leader has completed the copy
-		return t.enter(failover.PhaseAttaching)
+	case no != nil && no.Rule == model.RuleContained: // the last leader has completed the copy
+		return t.enter(model.PhaseAttaching)
 	case no != nil:
 		return t.blocked(no)
 	}
 	last := steps[len(steps)-1]
-	phase, changesData := map[failover.Act]failover.Phase{failover.Clone: failover.PhaseCopying,
-		failover.Discard: failover.PhaseReverting}[last.Act]
+	phase, changesData := map[model.Act]model.Phase{model.Clone: model.PhaseCopying,
+		model.Discard: model.PhaseReverting}[last.Act]
 	if !changesData {
-		return t.enter(failover.PhaseAttaching)
+		return t.enter(model.PhaseAttaching)
 	}
 	t.task.Donor = last.Source
 	if isClone(last) {
@@ -370,26 +370,26 @@ func (t *turn) replaceData() Action {
 // attaching starts replication. The source is chosen only now, because the primary may have
 // changed.
 func (t *turn) attaching() Action {
-	var steps []failover.Step
-	var no *failover.Refusal
+	var steps []model.Step
+	var no *model.Refusal
 	switch i := t.server; {
 	case i == t.Primary:
-		return t.enter(failover.PhaseDone)
+		return t.enter(model.PhaseDone)
 	case t.IsMember(i): // it joins its group on its own
 	case t.op.IsRejoin() || (i.Fresh() && !i.IsReplica() && !i.Record.Manual.IsHold()):
-		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), failover.RejoinRequest{Instance: i.Addr,
+		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), model.RejoinRequest{Instance: i.Addr,
 			Restored: t.op.Restored, AllowDataLoss: t.op.AllowDataLoss})
 	case i.Record.Manual.IsHold(), i.IsReplica() && i.Channel().HasUntil:
 		no = refuse("stopped", i.Addr, fmt.Sprintf("run `remora replica start %s`", i.Addr.ShellWord()),
 			"an operator has stopped replication on %s", i.Addr)
 	case !i.Fresh() || i.Channel().IsStopped():
-		steps, no = moves.Remaining(t.Cluster, failover.Move{Instance: i.Addr, Action: failover.MoveStart})
+		steps, no = moves.Remaining(t.Cluster, model.Move{Instance: i.Addr, Action: model.MoveStart})
 	}
 	switch {
 	case no != nil:
 		return t.blocked(no)
 	case len(steps) == 0:
-		return t.enter(failover.PhaseCatchingUp)
+		return t.enter(model.PhaseCatchingUp)
 	}
 	return Action{Activity: steps[0].String(), Steps: steps, Primary: t.PrimaryAddr}
 }
@@ -399,7 +399,7 @@ func (t *turn) attaching() Action {
 func (t *turn) catchingUp() Action {
 	i := t.server
 	if i == t.Primary {
-		return t.enter(failover.PhaseDone)
+		return t.enter(model.PhaseDone)
 	}
 	if t.IsMember(i) {
 		return t.joining()
@@ -408,7 +408,7 @@ func (t *turn) catchingUp() Action {
 		return t.blocked(no)
 	}
 	if slices.ContainsFunc(t.Between(i), (*assess.Server).IsDelayed) { // it is meant to be behind
-		return t.enter(failover.PhaseDone)
+		return t.enter(model.PhaseDone)
 	}
 	if t.setsGoal() {
 		return t.commit()
@@ -433,7 +433,7 @@ func (t *turn) catchingUp() Action {
 	if no != nil {
 		return t.blocked(no)
 	}
-	return t.enter(failover.PhaseDone)
+	return t.enter(model.PhaseDone)
 }
 
 // joining is [turn.catchingUp] for a member of a group. Its donor must be synced again too.
@@ -446,7 +446,7 @@ func (t *turn) joining() Action {
 	if !routing.AllSendReads(&t.Snapshot, t.server.Addr) {
 		return t.blocked(refuse("readers", t.server.Addr, seeStatus, "%s gets no reads yet", t.server.Addr))
 	}
-	return t.enter(failover.PhaseDone)
+	return t.enter(model.PhaseDone)
 }
 
 // setsGoal notes what the primary has now, unless the task has a goal.
@@ -460,7 +460,7 @@ func (t *turn) setsGoal() bool {
 
 const seeStatus = "see `remora status`"
 
-func (t *turn) refuseBroken() *failover.Refusal {
+func (t *turn) refuseBroken() *model.Refusal {
 	switch i := t.server; {
 	case !t.Primary.Fresh():
 		return refuse("primary", t.PrimaryAddr, seeStatus, "primary %s is unavailable", t.PrimaryAddr)
@@ -479,7 +479,7 @@ func (t *turn) refuseBroken() *failover.Refusal {
 }
 
 // refuseUntested returns what the rehearsal has found on the server.
-func refuseUntested(c *assess.Cluster, i *assess.Server) *failover.Refusal {
+func refuseUntested(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	if list := c.WhyStepsFail(i); len(list) > 0 {
 		return &list[0]
 	}
@@ -493,7 +493,7 @@ func refuseUntested(c *assess.Cluster, i *assess.Server) *failover.Refusal {
 }
 
 // refuseUnused says that the server does not yet acknowledge or serve reads, although it should.
-func (t *turn) refuseUnused() *failover.Refusal {
+func (t *turn) refuseUnused() *model.Refusal {
 	i := t.server
 	acknowledges := t.Policy.Durability == policy.SemiSync && i.CanAcknowledge() && i.ChannelTo(t.PrimaryAddr) != nil
 	mayLackCommits := i.Record.Acks.Discarded != nil && !t.Primary.IsTopServer // the upstream has those of a standby
@@ -508,10 +508,10 @@ func (t *turn) refuseUnused() *failover.Refusal {
 }
 
 func (t *turn) commit() Action {
-	return Action{Change: &failover.OperationChange{Operation: t.op}}
+	return Action{Change: &model.OperationChange{Operation: t.op}}
 }
 
-func (t *turn) enter(phase failover.Phase) Action {
+func (t *turn) enter(phase model.Phase) Action {
 	t.task.Phase, t.task.Since, t.task.Goal = phase, t.now, gtid.Set{}
 	return t.commit()
 }
@@ -526,17 +526,17 @@ func (t *turn) await(remedy, format string, args ...any) Action {
 }
 
 // blocked waits a moment for the end of a problem, such as missing readings after an election.
-func (t *turn) blocked(no *failover.Refusal) Action {
+func (t *turn) blocked(no *model.Refusal) Action {
 	if since := t.op.Progress.BlockedSince; !since.IsZero() && t.now.Sub(since) > patience {
 		return t.fail(no)
 	}
 	return Action{Activity: no.Message + phrase.When(no.Remedy != "", "; if that lasts, %s", no.Remedy), IsBlocked: true}
 }
 
-func (t *turn) fail(no *failover.Refusal) Action {
-	t.op.State, t.op.Message = failover.OperationFailed, no.Message
+func (t *turn) fail(no *model.Refusal) Action {
+	t.op.State, t.op.Message = model.OperationFailed, no.Message
 	t.op.Remedy = fmt.Sprintf("%s. Then %s", no.Remedy, resumeCommand(&t.op))
-	if t.task != nil && t.task.Phase == failover.PhaseDraining {
+	if t.task != nil && t.task.Phase == model.PhaseDraining {
 		return t.withdraw()
 	}
 	return t.commit()
@@ -547,8 +547,8 @@ func (t *turn) canWithdraw() bool {
 	if t.task == nil {
 		return false
 	}
-	if t.task.Phase == failover.PhaseSwitching && t.Intent == nil {
-		return t.server == t.Primary || t.op.Kind == failover.RollingRestart
+	if t.task.Phase == model.PhaseSwitching && t.Intent == nil {
+		return t.server == t.Primary || t.op.Kind == model.RollingRestart
 	}
-	return t.task.Phase == failover.PhaseDraining
+	return t.task.Phase == model.PhaseDraining
 }

@@ -8,20 +8,20 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/scene"
 )
 
 // drawIncompleteCase returns a random case in which some servers were never read, as after a change
 // of the leader.
-func drawIncompleteCase(t *rapid.T) *failover.Case {
+func drawIncompleteCase(t *rapid.T) *model.Case {
 	b := scene.DrawCase(t)
 	b.Case.Request = nil
 	if scene.OneOf(t, "is healthy", false, true) {
@@ -41,65 +41,65 @@ func drawIncompleteCase(t *rapid.T) *failover.Case {
 }
 
 // withReplicaX returns a healthy case with one more replica, x:3306, after a change of its reading.
-func withReplicaX(change func(*topology.State)) *failover.Case {
+func withReplicaX(change func(*topology.State)) *model.Case {
 	ownHost := scene.With(func(st *topology.State) { st.Machine = "x" })
 	return &scene.Primary("a").Replica("b").Replica("x", ownHost, scene.With(change)).Case
 }
 
 // drawOperation adds an operation in any state to a case, and may drain its server.
-func drawOperation(t *rapid.T, c *failover.Case) failover.Operation {
+func drawOperation(t *rapid.T, c *model.Case) model.Operation {
 	a := scene.OneOf[topology.Addr](t, "server", "a:3306", "b:3306", "b:3306", "c:3306", "z:3306")
 	now := c.Snapshot.TakenAt
-	op := failover.Operation{ID: "main-op1", StartedAt: now, Order: failover.Order{Timeout: policy.Duration(time.Hour),
-		Kind: scene.OneOf(t, "kind", failover.AddServer, failover.RejoinServer, failover.DrainServer, failover.UndrainServer,
-			failover.RollingRestart, failover.RollingRestart, failover.RollingRestart, failover.ScheduledSwitchover)},
-		State: scene.OneOf(t, "state", failover.OperationRunning, failover.OperationRunning, failover.OperationPaused)}
-	phases := map[failover.OperationKind][]failover.Phase{
-		failover.AddServer:     {failover.PhaseCopying, failover.PhaseAttaching, failover.PhaseCatchingUp},
-		failover.RejoinServer:  {failover.PhaseCopying, failover.PhaseReverting, failover.PhaseAttaching},
-		failover.DrainServer:   {failover.PhaseSwitching, failover.PhaseDraining},
-		failover.UndrainServer: {failover.PhaseStarting, failover.PhaseAttaching, failover.PhaseCatchingUp},
-		failover.RollingRestart: {failover.PhaseSwitching, failover.PhaseDraining, failover.PhaseDraining,
-			failover.PhaseCommand, failover.PhaseStarting, failover.PhaseAttaching, failover.PhaseCatchingUp},
-		failover.ScheduledSwitchover: {failover.PhaseSwitching},
+	op := model.Operation{ID: "main-op1", StartedAt: now, Order: model.Order{Timeout: policy.Duration(time.Hour),
+		Kind: scene.OneOf(t, "kind", model.AddServer, model.RejoinServer, model.DrainServer, model.UndrainServer,
+			model.RollingRestart, model.RollingRestart, model.RollingRestart, model.ScheduledSwitchover)},
+		State: scene.OneOf(t, "state", model.OperationRunning, model.OperationRunning, model.OperationPaused)}
+	phases := map[model.OperationKind][]model.Phase{
+		model.AddServer:     {model.PhaseCopying, model.PhaseAttaching, model.PhaseCatchingUp},
+		model.RejoinServer:  {model.PhaseCopying, model.PhaseReverting, model.PhaseAttaching},
+		model.DrainServer:   {model.PhaseSwitching, model.PhaseDraining},
+		model.UndrainServer: {model.PhaseStarting, model.PhaseAttaching, model.PhaseCatchingUp},
+		model.RollingRestart: {model.PhaseSwitching, model.PhaseDraining, model.PhaseDraining,
+			model.PhaseCommand, model.PhaseStarting, model.PhaseAttaching, model.PhaseCatchingUp},
+		model.ScheduledSwitchover: {model.PhaseSwitching},
 	}[op.Kind]
-	op.Tasks = []failover.Task{{Instance: a, Since: now,
-		Phase: scene.OneOf(t, "phase", append(phases, failover.PhaseWaiting)...)}}
+	op.Tasks = []model.Task{{Instance: a, Since: now,
+		Phase: scene.OneOf(t, "phase", append(phases, model.PhaseWaiting)...)}}
 	if p := assess.Of(c).Primary; p.WasRead() && scene.OneOf(t, "has a goal", false, true, true) {
 		op.Tasks[0].Goal = p.Executed.Set()
 	}
-	if op.Kind != failover.RollingRestart && op.Kind != failover.ScheduledSwitchover {
+	if op.Kind != model.RollingRestart && op.Kind != model.ScheduledSwitchover {
 		op.Instance, op.Clone = a, op.IsRejoin() && scene.OneOf(t, "clone", false, true)
 	}
 	if scene.OneOf(t, "is drained", false, true, true) {
-		c.Downtime = []failover.Downtime{{Instance: a, Operation: op.ID}}
+		c.Downtime = []model.Downtime{{Instance: a, Operation: op.ID}}
 	}
 	if scene.OneOf(t, "has no reads", false, true) {
 		c.Snapshot.Route.Readers = nil
 	}
-	c.Operations = failover.Operations{op}
+	c.Operations = model.Operations{op}
 	return op
 }
 
 // drawDrainedRestart adds a rolling restart that has drained its server. drawOperation alone leads
 // to a restart in only one of about 400 cases.
-func drawDrainedRestart(t *rapid.T, c *failover.Case) failover.Operation {
+func drawDrainedRestart(t *rapid.T, c *model.Case) model.Operation {
 	a := scene.At(scene.OneOf(t, "server", "b", "c", "b", "a"))
 	now := c.Snapshot.TakenAt
-	op := failover.Operation{ID: "main-op1", StartedAt: now, State: failover.OperationRunning,
-		Order: failover.Order{Kind: failover.RollingRestart, Timeout: policy.Duration(time.Hour)}}
-	op.Tasks = []failover.Task{{Instance: a, Since: now, Phase: failover.PhaseDraining}}
+	op := model.Operation{ID: "main-op1", StartedAt: now, State: model.OperationRunning,
+		Order: model.Order{Kind: model.RollingRestart, Timeout: policy.Duration(time.Hour)}}
+	op.Tasks = []model.Task{{Instance: a, Since: now, Phase: model.PhaseDraining}}
 	op.Tasks[0].Goal = assess.Of(c).Primary.Executed.Set()
-	c.Downtime = []failover.Downtime{{Instance: a, Operation: op.ID}}
+	c.Downtime = []model.Downtime{{Instance: a, Operation: op.ID}}
 	c.Snapshot.Route.Readers = nil
-	c.Operations = failover.Operations{op}
+	c.Operations = model.Operations{op}
 	return op
 }
 
 // No decision fails for a server without a reading, and no server is stopped that clients need.
 func TestOperationsInAnyState(t *testing.T) {
 	restarts := 0
-	check := func(t *rapid.T, input *failover.Case, draw func(*rapid.T, *failover.Case) failover.Operation) {
+	check := func(t *rapid.T, input *model.Case, draw func(*rapid.T, *model.Case) model.Operation) {
 		now, before := input.Snapshot.TakenAt, assess.Of(input)
 		with := *input
 		op := draw(t, &with)
@@ -122,7 +122,7 @@ func TestOperationsInAnyState(t *testing.T) {
 			return s.Addr == a.Restart
 		})
 		if nodes, _ := routing.NodesStillReading(&c.Snapshot, a.Restart); len(nodes) > 0 || a.Restart == c.PrimaryAddr ||
-			op.Tasks[0].Phase != failover.PhaseDraining || op.State != failover.OperationRunning ||
+			op.Tasks[0].Phase != model.PhaseDraining || op.State != model.OperationRunning ||
 			c.Downtime(a.Restart) == nil ||
 			(c.Policy.Durability == policy.SemiSync && len(others) < c.WaitCount(c.Primary)) {
 			t.Fatalf("%s is restarted in %+v", a.Restart, op)
@@ -159,8 +159,8 @@ func TestWhichStrangersCanBeAdded(t *testing.T) {
 	} {
 		c := assess.Of(withReplicaX(tt.change))
 		now := c.Snapshot.TakenAt
-		op, no := operation.PlanAdmission(c, failover.Order{Kind: failover.AddServer, Instance: "x:3306"}, now)
-		if cmp.Or(no, &failover.Refusal{}).Rule != tt.rule || len(op.Warnings) != tt.warnings {
+		op, no := operation.PlanAdmission(c, model.Order{Kind: model.AddServer, Instance: "x:3306"}, now)
+		if cmp.Or(no, &model.Refusal{}).Rule != tt.rule || len(op.Warnings) != tt.warnings {
 			t.Errorf("%s: the refusal is %v, and the warnings are %q", name, no, op.Warnings)
 		}
 		if next := operation.Next(c, op, now); next.HasWork() {

@@ -13,14 +13,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/kind"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -33,19 +33,19 @@ const (
 
 // Plan returns the record of a new operation, or why it cannot run in the present state. For an
 // addition, the assessment must already contain the server, see [WithNewServer].
-func Plan(c *assess.Cluster, order failover.Order, now time.Time) (failover.Operation, *failover.Refusal) {
+func Plan(c *assess.Cluster, order model.Order, now time.Time) (model.Operation, *model.Refusal) {
 	for _, a := range []*topology.Addr{&order.Instance, &order.To, &order.Donor} {
 		if *a != "" {
 			*a = c.Resolve(*a)
 		}
 	}
-	op := failover.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: failover.OperationRunning, StartedAt: now}
+	op := model.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: model.OperationRunning, StartedAt: now}
 	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
-	if op.IsRejoin() || op.Kind == failover.SiteRebuild {
+	if op.IsRejoin() || op.Kind == model.SiteRebuild {
 		op.Timeout = cmp.Or(order.Timeout, c.Policy.Clone.Timeout)
 	}
 	if !order.StartAt.IsZero() {
-		op.State, op.StartedAt = failover.OperationScheduled, time.Time{}
+		op.State, op.StartedAt = model.OperationScheduled, time.Time{}
 	}
 	if other := c.Operations.Conflict(&op); other != nil {
 		return op, refuseConflict(other)
@@ -53,14 +53,14 @@ func Plan(c *assess.Cluster, order failover.Order, now time.Time) (failover.Oper
 	return op, planTasks(c, &op)
 }
 
-func refuseConflict(other *failover.Operation) *failover.Refusal {
+func refuseConflict(other *model.Operation) *model.Refusal {
 	return refuse("busy", other.Instance, fmt.Sprintf("wait for its end, or run `remora operation cancel %s`", other.ID),
 		"%s is %s (operation %s)%s", other, other.State, other.ID, phrase.Colon(other.Progress.String()))
 }
 
 // planTasks sets the tasks and the warnings of an operation that has not started.
-func planTasks(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
-	op.Tasks = []failover.Task{{Instance: cmp.Or(op.Instance, c.PrimaryAddr), Phase: failover.PhaseWaiting}}
+func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
+	op.Tasks = []model.Task{{Instance: cmp.Or(op.Instance, c.PrimaryAddr), Phase: model.PhaseWaiting}}
 	i := c.Server(op.Tasks[0].Instance)
 	switch {
 	case c.Observed:
@@ -73,16 +73,16 @@ func planTasks(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 			op.Tasks[0].Donor = step.Source
 		}
 		return no
-	case op.Kind == failover.SiteRebuild:
+	case op.Kind == model.SiteRebuild:
 		return planRebuild(c, op)
 	case i == nil:
 		return refuse("target", op.Instance, "choose a server that `remora topology` lists",
 			"%s is not a server of cluster %s", op.Tasks[0].Instance, op.Cluster)
-	case op.Kind == failover.RollingRestart:
+	case op.Kind == model.RollingRestart:
 		return planRestarts(c, op)
-	case op.Kind == failover.ScheduledSwitchover:
+	case op.Kind == model.ScheduledSwitchover:
 		return refuseSwitchover(c, op)
-	case op.Kind == failover.DrainServer:
+	case op.Kind == model.DrainServer:
 		op.Warnings = warnings(c, []*assess.Server{i})
 		if no := refuseDrain(c, i); no != nil || i != c.Primary {
 			return no
@@ -93,11 +93,11 @@ func planTasks(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 	return nil
 }
 
-func isClone(s failover.Step) bool { return s.Act == failover.Clone }
+func isClone(s model.Step) bool { return s.Act == model.Clone }
 
 // planRestarts puts each replica before its source, because an older server may be unable to follow
 // a newer one.
-func planRestarts(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+func planRestarts(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	servers := slices.SortedStableFunc(slices.Values(c.Servers), func(a, b *assess.Server) int {
 		return cmp.Or(assess.FalseFirst(a == c.Primary, b == c.Primary), len(c.Between(b))-len(c.Between(a)),
 			assess.FalseFirst(!a.IsDelayed(), !b.IsDelayed()), assess.FalseFirst(a.Addr == op.To, b.Addr == op.To))
@@ -108,14 +108,14 @@ func planRestarts(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 	isDue := func(i *assess.Server) bool { return op.Series == "" || i.Series != op.Series }
 	op.Tasks, op.Warnings = nil, warnings(c, xslices.Filter(servers, isDue))
 	for _, i := range servers {
-		t := failover.Task{Instance: i.Addr, Phase: failover.PhaseWaiting, Series: i.Series}
+		t := model.Task{Instance: i.Addr, Phase: model.PhaseWaiting, Series: i.Series}
 		if !isDue(i) {
-			t.Phase = failover.PhaseDone
+			t.Phase = model.PhaseDone
 		} else if no := refuseDrain(c, i); no != nil {
 			return no
 		} else if i == c.Primary {
 			// The versions of the replicas will have changed by then.
-			if no := refuseSwitchover(c, op); no != nil && no.Rule != failover.RuleVersion && no.Rule != failover.RuleOlder {
+			if no := refuseSwitchover(c, op); no != nil && no.Rule != model.RuleVersion && no.Rule != model.RuleOlder {
 				return no
 			}
 		}
@@ -129,10 +129,10 @@ func planRestarts(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 }
 
 // planRejoin returns the steps that replace the data of a server, or else the one that attaches it.
-func planRejoin(c *assess.Cluster, op *failover.Operation) ([]failover.Step, *failover.Refusal) {
+func planRejoin(c *assess.Cluster, op *model.Operation) ([]model.Step, *model.Refusal) {
 	c = without(c, op)
 	if op.IsAutomatic {
-		steps := xslices.Filter(repair.WantedRepairs(c), func(s failover.Step) bool {
+		steps := xslices.Filter(repair.WantedRepairs(c), func(s model.Step) bool {
 			return isClone(s) && s.Target == op.Instance
 		})
 		if len(steps) == 0 {
@@ -140,13 +140,13 @@ func planRejoin(c *assess.Cluster, op *failover.Operation) ([]failover.Step, *fa
 		}
 		return steps, nil
 	}
-	isNew := op.Kind == failover.AddServer && op.Clone // the request has checked its data
-	steps, no := repair.PlanRejoin(c, failover.RejoinRequest{Instance: op.Instance, Discard: op.Discard, Clone: op.Clone,
+	isNew := op.Kind == model.AddServer && op.Clone // the request has checked its data
+	steps, no := repair.PlanRejoin(c, model.RejoinRequest{Instance: op.Instance, Discard: op.Discard, Clone: op.Clone,
 		Restored: op.Restored, AllowDataLoss: op.AllowDataLoss || isNew, Donor: op.Donor})
 	if isNew {
 		steps = xslices.Filter(steps, isClone)
 	}
-	if isNew && no != nil && no.Rule == failover.RuleCloneCommand {
+	if isNew && no != nil && no.Rule == model.RuleCloneCommand {
 		no.Remedy = "define the command, and run `remora config reload` and `remora config apply`; see " +
 			"docs/how-to/servers.md#copy-a-server"
 	}
@@ -155,7 +155,7 @@ func planRejoin(c *assess.Cluster, op *failover.Operation) ([]failover.Step, *fa
 
 // RefuseAfterSaving checks a rejoin again before it reverts or replaces data. Saving can take
 // minutes, in which the primary may fail, or the server may get more transactions.
-func RefuseAfterSaving(c *assess.Cluster, op *failover.Operation, saved failover.Step) *failover.Refusal {
+func RefuseAfterSaving(c *assess.Cluster, op *model.Operation, saved model.Step) *model.Refusal {
 	steps, no := planRejoin(c, op)
 	if no != nil {
 		return no
@@ -168,16 +168,16 @@ func RefuseAfterSaving(c *assess.Cluster, op *failover.Operation, saved failover
 }
 
 // without assesses the cluster without an operation, which would otherwise refuse its own steps.
-func without(c *assess.Cluster, op *failover.Operation) *assess.Cluster {
-	return c.With(func(x *failover.Case) {
-		x.Operations = xslices.Filter(x.Operations, func(o failover.Operation) bool { return o.ID != op.ID })
+func without(c *assess.Cluster, op *model.Operation) *assess.Cluster {
+	return c.With(func(x *model.Case) {
+		x.Operations = xslices.Filter(x.Operations, func(o model.Operation) bool { return o.ID != op.ID })
 	})
 }
 
 // refuseUnhealthy requires that all servers work, except for `next` if op has drained it. It also
 // accepts a stop of replication on `next`, because an old primary may be unable to follow the
 // upgraded one.
-func refuseUnhealthy(c *assess.Cluster, op *failover.Operation, next *assess.Server) *failover.Refusal {
+func refuseUnhealthy(c *assess.Cluster, op *model.Operation, next *assess.Server) *model.Refusal {
 	const remedy = "repair the cluster first; see `remora status`"
 	if no := c.RefuseInactive(); no != nil {
 		return no
@@ -205,18 +205,18 @@ func refuseUnhealthy(c *assess.Cluster, op *failover.Operation, next *assess.Ser
 }
 
 // isDrainOf says that a downtime belongs to an operation, which may therefore end it.
-func isDrainOf(op *failover.Operation, d *failover.Downtime) bool {
+func isDrainOf(op *model.Operation, d *model.Downtime) bool {
 	return d != nil && d.IsDrain() && d.Operation == op.ID
 }
 
-func refuseDrained(c *assess.Cluster, i *assess.Server) *failover.Refusal {
+func refuseDrained(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	return refuse("drained", i.Addr, fmt.Sprintf("run `remora server undrain %s %s`", c.Snapshot.Cluster,
 		i.Addr.ShellWord()), "%s is drained or in downtime", i.Addr)
 }
 
 // refuseDrain says why clients would get errors, or could not commit, without a server. For the
 // primary, one of the replicas takes its place.
-func refuseDrain(c *assess.Cluster, i *assess.Server) *failover.Refusal {
+func refuseDrain(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	if !c.Primary.Fresh() {
 		return refuse("primary", c.PrimaryAddr, "wait until the primary is reachable", "primary %s is unavailable",
 			c.PrimaryAddr)
@@ -249,7 +249,7 @@ func spareAcknowledgers(c *assess.Cluster, i *assess.Server) int {
 func countWithout(c *assess.Cluster, replicas []*assess.Server, i *assess.Server) int {
 	n := len(xslices.Filter(replicas, func(o *assess.Server) bool {
 		op := c.OperationOn(o.Addr)
-		isBeingChanged := op != nil && op.Instance == o.Addr && op.Kind != failover.DrainServer
+		isBeingChanged := op != nil && op.Instance == o.Addr && op.Kind != model.DrainServer
 		return o != i && c.Downtime(o.Addr) == nil && !isBeingChanged
 	}))
 	if i == c.Primary {
@@ -277,16 +277,16 @@ func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 	return list
 }
 
-func switchoverRequest(op *failover.Operation) *failover.Request {
-	return &failover.Request{ID: op.Switchover, Kind: failover.KindSwitchover, To: op.To, By: op.By,
+func switchoverRequest(op *model.Operation) *model.Request {
+	return &model.Request{ID: op.Switchover, Kind: model.KindSwitchover, To: op.To, By: op.By,
 		Timeout: op.SwitchoverTimeout, Reason: fmt.Sprintf("%s (operation %s)%s", op, op.ID, phrase.Colon(op.Reason))}
 }
 
 // refuseSwitchover is the dry run of the switchover of an operation.
-func refuseSwitchover(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+func refuseSwitchover(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	r := switchoverRequest(op)
 	r.ID = ""
-	d := kind.Examine(c.With(func(x *failover.Case) { x.Request = r })).Decision
+	d := kind.Examine(c.With(func(x *model.Case) { x.Request = r })).Decision
 	switch {
 	case d.Intent == nil && len(d.Refusals) > 0:
 		return &d.Refusals[0]
@@ -300,8 +300,8 @@ func refuseSwitchover(c *assess.Cluster, op *failover.Operation) *failover.Refus
 	return nil
 }
 
-func refuse(rule string, subject topology.Addr, remedy, format string, args ...any) *failover.Refusal {
-	return &failover.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+func refuse(rule string, subject topology.Addr, remedy, format string, args ...any) *model.Refusal {
+	return &model.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
 func isNeededForFailover(c *assess.Cluster, i *assess.Server) bool {

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/guard"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -20,7 +20,7 @@ import (
 // copy of it. So the data cross the link only once, and the site always has one complete copy.
 
 // planRebuild puts the next top server first, and each other server before its source.
-func planRebuild(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+func planRebuild(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	if no := repair.RefuseRebuild(c, op.AllowDataLoss); no != nil {
 		return no
 	}
@@ -33,7 +33,7 @@ func planRebuild(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 		return cmp.Or(assess.FalseFirst(a == c.Primary, b == c.Primary), len(c.Between(b))-len(c.Between(a)))
 	})
 	top, _ := xslices.Find(servers, func(i *assess.Server) bool { return i == c.Primary || mayBecomeTop(c, i) })
-	op.Tasks = []failover.Task{{Instance: top.Addr, Phase: failover.PhaseWaiting, Donor: donor}}
+	op.Tasks = []model.Task{{Instance: top.Addr, Phase: model.PhaseWaiting, Donor: donor}}
 	op.Warnings = rebuildWarnings(c, top)
 	for _, i := range servers {
 		switch {
@@ -45,16 +45,16 @@ func planRebuild(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 				"its data, and gets no reads until you run `remora rejoin %s %s --clone%s`.", i.Addr, op.Cluster,
 				i.Addr.ShellWord(), phrase.When(!i.Fresh(), " --allow-data-loss")))
 		default:
-			op.Tasks = append(op.Tasks, failover.Task{Instance: i.Addr, Phase: failover.PhaseWaiting, Donor: top.Addr})
+			op.Tasks = append(op.Tasks, model.Task{Instance: i.Addr, Phase: model.PhaseWaiting, Donor: top.Addr})
 		}
 	}
 	return nil
 }
 
 // refuseDonor accepts a replica of the upstream only if the fleet there knows it to be complete.
-func refuseDonor(c *assess.Cluster, donor topology.Addr) *failover.Refusal {
+func refuseDonor(c *assess.Cluster, donor topology.Addr) *model.Refusal {
 	source, _ := c.UpstreamSource()
-	isDonor := func(r failover.UpstreamReading) bool { return r.Addr == donor }
+	isDonor := func(r model.UpstreamReading) bool { return r.Addr == donor }
 	switch other := c.OtherSite(); {
 	case donor == source.Addr:
 		return nil
@@ -95,7 +95,7 @@ func rebuildWarnings(c *assess.Cluster, top *assess.Server) []string {
 
 // rebuilding continues a rebuild.
 func (t *turn) rebuilding() Action {
-	n := slices.IndexFunc(t.op.Tasks, func(x failover.Task) bool { return x.Phase != failover.PhaseDone })
+	n := slices.IndexFunc(t.op.Tasks, func(x model.Task) bool { return x.Phase != model.PhaseDone })
 	if n < 0 {
 		return t.begin()
 	}
@@ -105,12 +105,12 @@ func (t *turn) rebuilding() Action {
 		return t.fail(refuse("target", t.task.Instance, "start a new rebuild, or add it again",
 			"%s is not a server of the cluster", t.task.Instance))
 	case t.server == nil: // an operator has removed it
-		return t.enter(failover.PhaseDone)
-	case t.task.Phase == failover.PhaseWaiting && isTop:
+		return t.enter(model.PhaseDone)
+	case t.task.Phase == model.PhaseWaiting && isTop:
 		return t.copyUpstream()
-	case t.task.Phase == failover.PhaseWaiting:
+	case t.task.Phase == model.PhaseWaiting:
 		return t.copyTop()
-	case t.task.Phase == failover.PhaseStarting:
+	case t.task.Phase == model.PhaseStarting:
 		return t.afterCopy(isTop)
 	case isTop:
 		return t.followingUpstream()
@@ -133,7 +133,7 @@ func (t *turn) copyUpstream() Action {
 func (t *turn) copyTop() Action {
 	switch {
 	case t.server.Record.Cloning == nil: // it has got a copy meanwhile
-		return t.enter(failover.PhaseAttaching)
+		return t.enter(model.PhaseAttaching)
 	case !t.Primary.Fresh():
 		return t.blocked(refuse("primary", t.PrimaryAddr, "start it", "%s is unavailable", t.PrimaryAddr))
 	case t.hasUncheckedData() && !t.op.AllowDataLoss:
@@ -157,22 +157,22 @@ func (t *turn) copy() Action {
 	if !i.Fresh() {
 		return t.blocked(refuse("stale", i.Addr, "start the server", "%s is unavailable (%s)", i.Addr, i.Reach.Describe()))
 	}
-	var steps []failover.Step
+	var steps []model.Step
 	for _, r := range xslices.Filter(t.ReplicasOf(i.Addr), (*assess.Server).Fresh) {
-		steps = append(steps, failover.Step{Act: failover.StopReceiving, Target: r.Addr, Source: r.ChannelTo(i.Addr).Addr})
+		steps = append(steps, model.Step{Act: model.StopReceiving, Target: r.Addr, Source: r.ChannelTo(i.Addr).Addr})
 	}
-	steps = append(steps, failover.Step{Act: failover.SetReadOnly, Target: i.Addr},
-		failover.Step{Act: failover.Clone, Target: i.Addr, Source: t.task.Donor, Wait: t.op.Timeout})
+	steps = append(steps, model.Step{Act: model.SetReadOnly, Target: i.Addr},
+		model.Step{Act: model.Clone, Target: i.Addr, Source: t.task.Donor, Wait: t.op.Timeout})
 	a := t.run(steps)
 	if a.HasWork() {
-		a.Change = t.enter(failover.PhaseCopying).Change
+		a.Change = t.enter(model.PhaseCopying).Change
 	}
 	return a
 }
 
 // run lets the guard check steps. [repair.RefuseRebuild] has already looked for the last copy of
 // data, in the whole site.
-func (t *turn) run(steps []failover.Step) Action {
+func (t *turn) run(steps []model.Step) Action {
 	for n := range steps {
 		steps[n].Reason = "the site is being rebuilt"
 	}
@@ -190,13 +190,13 @@ func (t *turn) afterCopy(isTop bool) Action {
 	case !i.Fresh() || i.ReadAt.Before(t.LocalTime(t.task.Since)):
 		return t.await("start the server", "%s to start", i.Addr)
 	case !i.IsClosed() || i.UpstreamChannel() != nil:
-		return t.run([]failover.Step{{Act: failover.SetReadOnly, Target: i.Addr}})
+		return t.run([]model.Step{{Act: model.SetReadOnly, Target: i.Addr}})
 	case !isTop:
-		return t.enter(failover.PhaseAttaching)
+		return t.enter(model.PhaseAttaching)
 	case i.IsReplica():
-		return t.run([]failover.Step{{Act: failover.Detach, Target: i.Addr}})
+		return t.run([]model.Step{{Act: model.Detach, Target: i.Addr}})
 	case i.Commits.IsEnabled: // its applier would wait for a replica
-		return t.run([]failover.Step{{Act: failover.SetSemiSync, Target: i.Addr, SemiSync: &failover.SemiSyncPlan{}}})
+		return t.run([]model.Step{{Act: model.SetSemiSync, Target: i.Addr, SemiSync: &model.SemiSyncPlan{}}})
 	}
 	return t.becomeTop()
 }
@@ -206,7 +206,7 @@ func (t *turn) becomeTop() Action {
 	if no := repair.RefuseRebuild(t.Cluster, t.op.AllowDataLoss); no != nil {
 		return t.blocked(no)
 	}
-	if other := cmp.Or(t.OpenOperation(failover.RejoinServer), t.OpenOperation(failover.AddServer)); other != nil {
+	if other := cmp.Or(t.OpenOperation(model.RejoinServer), t.OpenOperation(model.AddServer)); other != nil {
 		return t.blocked(refuseConflict(other)) // it copies old data, which would then count as new
 	}
 	i := t.server
@@ -215,16 +215,16 @@ func (t *turn) becomeTop() Action {
 		return t.blocked(refuse("divergent", i.Addr, "check the clone command and the donor, and start a new rebuild",
 			"after the copy, %s does not have the history of %s", i.Addr, source.Addr))
 	}
-	top := &failover.NewTopServer{Instance: i.Addr, Dropped: t.RemovedFrom(i)}
+	top := &model.NewTopServer{Instance: i.Addr, Dropped: t.RemovedFrom(i)}
 	for _, o := range t.Servers {
-		wasChecked := slices.ContainsFunc(t.op.Tasks, func(x failover.Task) bool { return x.Instance == o.Addr })
+		wasChecked := slices.ContainsFunc(t.op.Tasks, func(x model.Task) bool { return x.Instance == o.Addr })
 		if o.Fresh() {
 			top.Dropped = top.Dropped.Union(o.Received.Set().Subtract(i.Executed.Set()))
 		} else if !wasChecked {
 			top.Unchecked = append(top.Unchecked, o.Addr)
 		}
 	}
-	a := t.enter(failover.PhaseCatchingUp)
+	a := t.enter(model.PhaseCatchingUp)
 	t.task.Goal, a.Change.Top = source.Executed, top
 	return a
 }
@@ -245,5 +245,5 @@ func (t *turn) followingUpstream() Action {
 	case !t.Primary.Executed.Has(t.task.Goal):
 		return t.await("find out why it is slow", "%s to catch up with the upstream", t.PrimaryAddr)
 	}
-	return t.enter(failover.PhaseDone)
+	return t.enter(model.PhaseDone)
 }

@@ -6,15 +6,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/guard"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/standby"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -23,10 +23,10 @@ import (
 
 // PlanSite returns a new operation of a site with the record that begins it, or why it cannot run.
 // isForced overrides the refusals of a takeover that [takeoverRisks] lists.
-func PlanSite(c *assess.Cluster, order failover.Order, isForced bool, now time.Time) (failover.Operation, failover.Site,
-	*failover.Refusal) {
-	op := failover.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: failover.OperationRunning, StartedAt: now,
-		Tasks: []failover.Task{{Instance: c.PrimaryAddr, Phase: failover.PhaseSwitching, Since: now}}}
+func PlanSite(c *assess.Cluster, order model.Order, isForced bool, now time.Time) (model.Operation, model.Site,
+	*model.Refusal) {
+	op := model.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: model.OperationRunning, StartedAt: now,
+		Tasks: []model.Task{{Instance: c.PrimaryAddr, Phase: model.PhaseSwitching, Since: now}}}
 	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
 	site := c.Site
 	switch other := c.Operations.Conflict(&op); {
@@ -39,24 +39,24 @@ func PlanSite(c *assess.Cluster, order failover.Order, isForced bool, now time.T
 		return op, site, new(c.RefuseObserved())
 	case c.PrimaryAddr == "" || site.State == "":
 		return op, site, refuse("route", "", "check `remora status`", "the primary is not known yet")
-	case op.Kind == failover.SiteTakeover:
+	case op.Kind == model.SiteTakeover:
 		return op, site, planTakeover(c, &op, &site, isForced)
 	case other != nil:
 		return op, site, refuseConflict(other)
-	case op.Kind == failover.SiteRejoin:
+	case op.Kind == model.SiteRejoin:
 		return op, site, refuseSiteRejoin(c, &op)
 	case c.Upstream.Site == "":
 		return op, site, planMigration(c, &op, &site)
 	}
-	site.State, site.Message = failover.SitePausing, "a site switch has begun"
+	site.State, site.Message = model.SitePausing, "a site switch has begun"
 	return op, site, refuseSiteSwitch(c, &op)
 }
 
-func refuseSiteSwitch(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+func refuseSiteSwitch(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	const seeOther = "run `remora status` at the other site"
 	other := c.OtherSite()
 	switch {
-	case c.Site.State != failover.SiteActive:
+	case c.Site.State != model.SiteActive:
 		return refuse("site", "", "run the switch at the active site. If that is lost, see `remora site takeover`",
 			"the state of this site is %s", c.Site.State)
 	case op.Holds:
@@ -64,7 +64,7 @@ func refuseSiteSwitch(c *assess.Cluster, op *failover.Operation) *failover.Refus
 	case other == nil:
 		return refuse("site", "", seeOther, "site %s does not report%s", c.Upstream.Site,
 			phrase.Colon(c.Upstream.ReportError))
-	case other.State != failover.SiteStandby || other.Generation != c.Site.Generation:
+	case other.State != model.SiteStandby || other.Generation != c.Site.Generation:
 		return refuse("site", "", seeOther, "site %s is %s in generation %d, and this one is active in generation %d",
 			c.Upstream.Site, other.State, other.Generation, c.Site.Generation)
 	case other.Obstacle != "":
@@ -85,8 +85,8 @@ func refuseSiteSwitch(c *assess.Cluster, op *failover.Operation) *failover.Refus
 
 // refuseUnlisted requires that discovery stops at every server of the other site. Otherwise this
 // fleet could set the primary of that site read-only.
-func refuseUnlisted(c *assess.Cluster) *failover.Refusal {
-	other := cmp.Or(c.OtherSite(), &failover.SiteReport{})
+func refuseUnlisted(c *assess.Cluster) *model.Refusal {
+	other := cmp.Or(c.OtherSite(), &model.SiteReport{})
 	if unlisted := xslices.Filter(other.Servers,
 		func(a topology.Addr) bool { return !c.Upstream.Has(a) }); len(unlisted) > 0 {
 		return refuse("site", "", "pair the sites again, or add them and run `remora config apply`",
@@ -96,17 +96,17 @@ func refuseUnlisted(c *assess.Cluster) *failover.Refusal {
 }
 
 // RefuseActivation says why a standby could not take the writes in a switch now; nil if it could.
-func RefuseActivation(c *assess.Cluster) *failover.Refusal {
+func RefuseActivation(c *assess.Cluster) *model.Refusal {
 	const remedy = "see `remora status`"
 	x, behind, gaps := c.Primary.UpstreamChannel(), c.Upstream.Behind, dataGaps(c)
 	switch {
-	case c.Site.State != failover.SiteStandby:
+	case c.Site.State != model.SiteStandby:
 		return refuse("site", "", remedy, "the state of this site is %s", c.Site.State)
 	case c.Observed:
 		return new(c.RefuseObserved())
 	case !c.Primary.Fresh() || x == nil || !x.Runs():
 		return refuse("stopped", c.PrimaryAddr, remedy, "%s does not replicate from the upstream", c.PrimaryAddr)
-	case c.OpenOperation(failover.SiteRebuild) != nil:
+	case c.OpenOperation(model.SiteRebuild) != nil:
 		return refuse("site", "", remedy, "its rebuild has not ended")
 	case len(gaps) > 0:
 		return gaps[0]
@@ -123,8 +123,8 @@ func RefuseActivation(c *assess.Cluster) *failover.Refusal {
 }
 
 // planMigration is the switch from an upstream without a fleet.
-func planMigration(c *assess.Cluster, op *failover.Operation, site *failover.Site) *failover.Refusal {
-	if site.State == failover.SiteActive {
+func planMigration(c *assess.Cluster, op *model.Operation, site *model.Site) *model.Refusal {
+	if site.State == model.SiteActive {
 		return refuse("site", "", "see docs/how-to/migrate.md#the-way-back", "this site is already active, and no fleet "+
 			"manages its upstream")
 	}
@@ -140,11 +140,11 @@ func planMigration(c *assess.Cluster, op *failover.Operation, site *failover.Sit
 	return RefuseActivation(c)
 }
 
-func planTakeover(c *assess.Cluster, op *failover.Operation, site *failover.Site, isForced bool) *failover.Refusal {
+func planTakeover(c *assess.Cluster, op *model.Operation, site *model.Site, isForced bool) *model.Refusal {
 	other := c.OtherSite()
 	hasRival := other != nil && other.State.MayWrite()
 	discardsRelayLog := guard.RefuseOpening(c) != nil
-	isStuck := site.State == failover.SiteOpening && discardsRelayLog
+	isStuck := site.State == model.SiteOpening && discardsRelayLog
 	switch {
 	case site.State.MayWrite() && !hasRival && !isStuck:
 		return refuse("site", "", "check `remora status`", "this site is already %s", site.State)
@@ -155,7 +155,7 @@ func planTakeover(c *assess.Cluster, op *failover.Operation, site *failover.Site
 	risks := takeoverRisks(c)
 	if len(risks) > 0 && !isForced {
 		no := *risks[0]
-		no.Message = xslices.Join(risks, "; ", func(r *failover.Refusal) string { return r.Message })
+		no.Message = xslices.Join(risks, "; ", func(r *model.Refusal) string { return r.Message })
 		return &no
 	}
 	for _, r := range risks {
@@ -172,24 +172,24 @@ func planTakeover(c *assess.Cluster, op *failover.Operation, site *failover.Site
 		op.Warnings = append(op.Warnings, "Commits will wait, because too few replicas can acknowledge them.")
 	}
 	// A new or restored ledger does not know the generation of the other site, but the time is higher.
-	site.Generation = max(site.Generation, cmp.Or(c.Upstream.Report, &failover.SiteReport{}).Generation,
+	site.Generation = max(site.Generation, cmp.Or(c.Upstream.Report, &model.SiteReport{}).Generation,
 		uint64(max(0, op.StartedAt.Unix()))) + 1
-	if site.State == failover.SiteStandby && c.Upstream.Report != nil {
+	if site.State == model.SiteStandby && c.Upstream.Report != nil {
 		site.Events = cmp.Or(c.Upstream.Report.Events, site.Events)
 	}
-	site.State, site.Message = failover.SiteOpening, cmp.Or(op.By, "an operator")+" has started a takeover"
-	site.Takeover = failover.Takeover{Generation: site.Generation, To: c.PrimaryAddr,
-		From: cmp.Or(c.Upstream.Report, &failover.SiteReport{Primary: site.Source}).Primary}
+	site.State, site.Message = model.SiteOpening, cmp.Or(op.By, "an operator")+" has started a takeover"
+	site.Takeover = model.Takeover{Generation: site.Generation, To: c.PrimaryAddr,
+		From: cmp.Or(c.Upstream.Report, &model.SiteReport{Primary: site.Source}).Primary}
 	site.IsTakeover, site.WasReplaced, site.Forward, site.Holds = true, false, nil, false
 	site.Witnesses, site.Reverting, site.DiscardsRelayLog = standby.Witnesses(c), gtid.Set{}, discardsRelayLog
 	return nil
 }
 
 // takeoverRisks returns the refusals of a takeover that force overrides.
-func takeoverRisks(c *assess.Cluster) (list []*failover.Refusal) {
+func takeoverRisks(c *assess.Cluster) (list []*model.Refusal) {
 	other := c.OtherSite()
 	isAlive := (other != nil && other.State.MayWrite()) ||
-		slices.ContainsFunc(c.ReadableUpstream(), func(r failover.UpstreamReading) bool { return !r.ReadOnly })
+		slices.ContainsFunc(c.ReadableUpstream(), func(r model.UpstreamReading) bool { return !r.ReadOnly })
 	if isAlive && !c.Site.State.MayWrite() {
 		list = append(list, refuse("site", "", "run `remora site switch`, which loses nothing. Or add --force",
 			"the other site still accepts writes"))
@@ -209,7 +209,7 @@ func takeoverRisks(c *assess.Cluster) (list []*failover.Refusal) {
 }
 
 // dataGaps says why the top server may lack data that its GTIDs claim.
-func dataGaps(c *assess.Cluster) (list []*failover.Refusal) {
+func dataGaps(c *assess.Cluster) (list []*model.Refusal) {
 	switch x := c.Primary.UpstreamChannel(); {
 	case x != nil && x.Filters != "":
 		list = append(list, refuse("filters", c.PrimaryAddr, "rebuild the standby without filters",
@@ -226,7 +226,7 @@ func dataGaps(c *assess.Cluster) (list []*failover.Refusal) {
 
 // describeTakeoverLoss says which writes of the other site this one lacks.
 func describeTakeoverLoss(c *assess.Cluster) []string {
-	if c.Site.State != failover.SiteStandby {
+	if c.Site.State != model.SiteStandby {
 		return []string{"If the other site has accepted writes since this one was last open, they will be lost here."}
 	}
 	text := "It is unknown how far this site is behind, so any of the other site's writes may be lost."
@@ -238,7 +238,7 @@ func describeTakeoverLoss(c *assess.Cluster) []string {
 	if x := c.Primary.UpstreamChannel(); x != nil && x.SQL == topology.ThreadYes {
 		has = has.Union(x.Received.Set())
 	}
-	known := cmp.Or(c.Upstream.Report, &failover.SiteReport{}).Executed.Union(c.Primary.UnappliedFromUpstream())
+	known := cmp.Or(c.Upstream.Report, &model.SiteReport{}).Executed.Union(c.Primary.UnappliedFromUpstream())
 	for _, r := range c.Upstream.Readings {
 		known = known.Union(r.Executed)
 	}
@@ -256,7 +256,7 @@ func describeTakeoverLoss(c *assess.Cluster) []string {
 	return []string{text, "This site has all transactions that Remora has seen there, but there may be later ones."}
 }
 
-func refuseSiteRejoin(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+func refuseSiteRejoin(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	extra := c.OnlyAtThisSite().Union(c.Site.Reverting)
 	rebuild := fmt.Sprintf("run `remora site rebuild %s`", op.Cluster)
 	switch why := c.WhyNotRevert(extra); {
@@ -272,7 +272,7 @@ func refuseSiteRejoin(c *assess.Cluster, op *failover.Operation) *failover.Refus
 		return refuse("last_copy", c.PrimaryAddr, "wait until `remora rescued list` shows them, or "+rebuild,
 			"the transactions %s are not saved yet", assess.ClipSet(extra))
 	}
-	op.Tasks[0].Phase = failover.PhaseAttaching
+	op.Tasks[0].Phase = model.PhaseAttaching
 	op.Warnings = []string{fmt.Sprintf("All servers of this site revert %s (%s), and lose their binary logs.",
 		phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra))}
 	return c.RefuseInactive()
@@ -281,19 +281,19 @@ func refuseSiteRejoin(c *assess.Cluster, op *failover.Operation) *failover.Refus
 // ofSite reports the progress of an operation of the site, and ends it.
 func (t *turn) ofSite() Action {
 	site, x := t.Site, t.Primary.UpstreamChannel()
-	isOwn, leaves := site.Operation == t.op.ID, t.op.Kind == failover.SiteSwitch && t.Upstream.Site != ""
-	isFollowing := site.State == failover.SiteStandby && x != nil && x.Runs() && t.AheadOfUpstream().Empty()
+	isOwn, leaves := site.Operation == t.op.ID, t.op.Kind == model.SiteSwitch && t.Upstream.Site != ""
+	isFollowing := site.State == model.SiteStandby && x != nil && x.Runs() && t.AheadOfUpstream().Empty()
 	switch {
-	case !isOwn, leaves && (site.State == failover.SiteActive || site.WasReplaced),
-		t.op.Kind == failover.SiteTakeover && site.State == failover.SiteStandby:
+	case !isOwn, leaves && (site.State == model.SiteActive || site.WasReplaced),
+		t.op.Kind == model.SiteTakeover && site.State == model.SiteStandby:
 		return t.endOfSite(site.Message)
 	case len(standby.ProxiesBehind(t.Cluster)) > 0:
 		return Action{Activity: "waiting for the proxies"}
-	case site.State == failover.SiteActive, isFollowing && (leaves || t.op.Kind == failover.SiteRejoin):
-		t.task.Phase, t.task.Since = failover.PhaseDone, t.now
-		t.op.State, t.op.IsCancelling, t.op.Message, t.op.Remedy = failover.OperationSucceeded, false, "", ""
+	case site.State == model.SiteActive, isFollowing && (leaves || t.op.Kind == model.SiteRejoin):
+		t.task.Phase, t.task.Since = model.PhaseDone, t.now
+		t.op.State, t.op.IsCancelling, t.op.Message, t.op.Remedy = model.OperationSucceeded, false, "", ""
 		return t.commit()
-	case site.State == failover.SiteStandby:
+	case site.State == model.SiteStandby:
 		return t.untilFollowing(leaves)
 	}
 	return Action{Activity: standby.Activity(t.Cluster)}
@@ -302,9 +302,9 @@ func (t *turn) ofSite() Action {
 // untilFollowing waits for the channel of a standby. hasLeft says that it has just been active.
 func (t *turn) untilFollowing(hasLeft bool) Action {
 	isLate := t.now.Sub(t.op.StartedAt) > t.op.Timeout.D()
-	isReverted := t.op.Kind == failover.SiteRejoin && t.OnlyAtThisSite().Empty() && !t.IsRewritingHistory()
+	isReverted := t.op.Kind == model.SiteRejoin && t.OnlyAtThisSite().Empty() && !t.IsRewritingHistory()
 	switch {
-	case t.op.State == failover.OperationPaused:
+	case t.op.State == model.OperationPaused:
 		return t.endOfSite(t.op.Message)
 	case isReverted && t.NeedsNewCopy():
 		return t.endOfSite("the transactions are reverted, but this site cannot follow the upstream")
@@ -315,9 +315,9 @@ func (t *turn) untilFollowing(hasLeft bool) Action {
 }
 
 func (t *turn) endOfSite(why string) Action {
-	t.op.State = failover.OperationCancelled
+	t.op.State = model.OperationCancelled
 	if !t.op.IsCancelling {
-		t.op.State, t.op.Message = failover.OperationFailed, why
+		t.op.State, t.op.Message = model.OperationFailed, why
 		t.op.Remedy = "check `remora status` at both sites. Then repeat the command"
 	}
 	return t.commit()

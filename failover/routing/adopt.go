@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -17,7 +17,7 @@ import (
 // first route would split the cluster. An instance may be down if a replica shows who the primary
 // is. An instance that is neither readable nor down is refused. A dead primary is never adopted:
 // without the ledger, nothing shows how far behind its replicas are, or that it was the last one.
-func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
+func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 	if no := c.RefuseFirstRoute(); no != nil {
 		return topology.Route{}, no
 	}
@@ -57,13 +57,13 @@ func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
 	return adoptWritable(c, writable[0], down)
 }
 
-func refuse(subject topology.Addr, remedy, format string, args ...any) (topology.Route, *failover.Refusal) {
-	return topology.Route{}, &failover.Refusal{Rule: "adopt", Subject: subject, Message: fmt.Sprintf(format, args...),
+func refuse(subject topology.Addr, remedy, format string, args ...any) (topology.Route, *model.Refusal) {
+	return topology.Route{}, &model.Refusal{Rule: "adopt", Subject: subject, Message: fmt.Sprintf(format, args...),
 		Remedy: remedy}
 }
 
 // adoptWritable adopts the only writable instance, if the replicas confirm that it is the primary.
-func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Addr) (topology.Route, *failover.Refusal) {
+func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Addr) (topology.Route, *model.Refusal) {
 	if c.Server(primary).IsReplica() && !c.ReplicatesFromOutside(primary) {
 		return refuse(primary,
 			"if the writable instance is the primary, remove its replication configuration. "+
@@ -127,8 +127,8 @@ func adviseAttaching(primary, i *assess.Server) (advice.Kind, string) {
 const rivalsPage = "docs/how-to/emergency.md#several-servers-may-be-the-primary"
 
 // refuseReadOnly explains what to do if no instance is writable.
-func refuseReadOnly(c *assess.Cluster) *failover.Refusal {
-	r := &failover.Refusal{Rule: "adopt", Subject: readOnlyPrimary(c),
+func refuseReadOnly(c *assess.Cluster) *model.Refusal {
+	r := &model.Refusal{Rule: "adopt", Subject: readOnlyPrimary(c),
 		Message: fmt.Sprintf("no instance in cluster %s is writable%s", c.Snapshot.Cluster, c.ForeignSourcesNote()),
 		Remedy: "run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the " +
 			"cluster's seeds with `remora config apply`"}
@@ -248,15 +248,15 @@ func readOnlyPrimary(c *assess.Cluster) topology.Addr {
 }
 
 // RefuseUnreadable explains why an instance that is neither readable nor down prevents a route.
-func RefuseUnreadable(c *assess.Cluster, i *assess.Server) *failover.Refusal {
+func RefuseUnreadable(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Reach == topology.Denied }); ok {
-		return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
+		return &model.Refusal{Rule: "adopt", Subject: i.Addr,
 			Message: fmt.Sprintf("%s rejects Remora's login: %s", i.Addr, v.Error),
 			Remedy: "if Remora's account does not exist, create it on the primary as described in " +
 				"docs/reference/privileges.md. Otherwise, correct the password. If the cluster uses a separate account, " +
 				"set `account` in the cluster's configuration"}
 	}
-	return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
+	return &model.Refusal{Rule: "adopt", Subject: i.Addr,
 		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, c.WhyUnreadable(i.Addr)),
 		Remedy: "make the instance reachable from the sidecars. To exclude it instead, remove it from the seeds or add " +
 			"a rule with `ignore: true` to policy.servers, and then run `remora config apply`"}

@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -45,7 +45,7 @@ func TestAdopt(t *testing.T) {
 			Rule("x", policy.ServerRule{Ignore: true}), scene.At("a"), ""},
 		{"the primary replicates from an unknown server", scene.Primary("a", scene.Feeds("x")).Replica("b"), "",
 			"a:3306 is writable, but it replicates from x:3306"},
-		{"the login is refused", scene.Primary("a").With(func(c *failover.Case) {
+		{"the login is refused", scene.Primary("a").With(func(c *model.Case) {
 			i := &c.Snapshot.Instances[0]
 			i.Reach, i.Views[0].Reach, i.Views[0].Error = topology.Unclear, topology.Denied, "Error 1045"
 		}), "", "a:3306 rejects Remora's login: Error 1045"},

@@ -5,15 +5,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // ReadersOf returns the instances that should get reads now, sorted by address. A replica gets no
 // new reads if one of the repairs will stop its replication, unless no other reader remains.
-func ReadersOf(c *assess.Cluster, repairs ...failover.Step) []topology.Reader {
+func ReadersOf(c *assess.Cluster, repairs ...model.Step) []topology.Reader {
 	var stopped []topology.Addr
 	if m := c.Moves.Current(); m != nil {
 		stopped = append(stopped, m.Instance)
@@ -48,24 +48,24 @@ func isServing(r topology.Reader) bool { return !r.Leaving }
 
 // interruptsReplica says that a repair stops replication on a working replica for a moment.
 // ProxySQL would shun it then, and end the reads that are running there.
-func interruptsReplica(c *assess.Cluster, s failover.Step) bool {
-	if s.Undo != "" || s.Act == failover.StopReplica {
+func interruptsReplica(c *assess.Cluster, s model.Step) bool {
+	if s.Undo != "" || s.Act == model.StopReplica {
 		return true
 	}
-	return s.Act == failover.SetSemiSync && s.Target != c.PrimaryAddr && c.Server(s.Target).MustReconnectFor(s.SemiSync)
+	return s.Act == model.SetSemiSync && s.Target != c.PrimaryAddr && c.Server(s.Target).MustReconnectFor(s.SemiSync)
 }
 
 // WithdrawalWait is how long a repair waits for the proxies to stop sending reads to its target.
 const WithdrawalWait = time.Second
 
 // MustWithdrawReads says that the route has to change to [ReadersOf] before a repair can start.
-func MustWithdrawReads(c *assess.Cluster, repair failover.Step) bool {
+func MustWithdrawReads(c *assess.Cluster, repair model.Step) bool {
 	return interruptsReplica(c, repair) && c.Snapshot.Route.Serves(repair.Target) &&
 		!(topology.Route{Readers: ReadersOf(c, repair)}).Serves(repair.Target)
 }
 
 // AwaitsWithdrawal says that a repair cannot start yet, because its target may still get new reads.
-func AwaitsWithdrawal(c *assess.Cluster, repair failover.Step) bool {
+func AwaitsWithdrawal(c *assess.Cluster, repair model.Step) bool {
 	s := &c.Snapshot
 	if MustWithdrawReads(c, repair) {
 		return true

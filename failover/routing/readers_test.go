@@ -8,12 +8,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -124,7 +124,7 @@ func TestAStaleReaderReturnsOnlyLikeANewOne(t *testing.T) {
 		if got := routing.RouteTo(b.Assessed(), scene.At("a")); got.Serves(scene.At("b")) != tt.want {
 			t.Errorf("%s: the readers are %v", name, got.Readers)
 		}
-		b.Case.Intent = &failover.Intent{Kind: failover.KindSwitchover, From: scene.At("a"), To: scene.At("c")}
+		b.Case.Intent = &model.Intent{Kind: model.KindSwitchover, From: scene.At("a"), To: scene.At("c")}
 		if got := routing.RouteTo(b.Assessed(), scene.At("c")); got.Serves(scene.At("b")) != tt.want {
 			t.Errorf("%s: the readers after a switchover are %v", name, got.Readers)
 		}
@@ -275,7 +275,7 @@ func TestReadersNeedCurrentData(t *testing.T) {
 func TestTheFirstRouteOmitsAReaderThatRefusesApplications(t *testing.T) {
 	b := scene.Three()
 	b.Case.Snapshot.Route = topology.Route{}
-	b.Case.ServerTests = []failover.ServerTest{{Instance: scene.At("a"), At: scene.Noon,
+	b.Case.ServerTests = []model.ServerTest{{Instance: scene.At("a"), At: scene.Noon,
 		Accounts: []string{"app", "remora"}},
 		{Instance: scene.At("b"), At: scene.Noon, Accounts: []string{"remora"}}}
 	if route, refusal := routing.Adopt(b.Assessed()); refusal != nil || route.Reads(scene.At("b")) ||

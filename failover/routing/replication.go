@@ -3,9 +3,9 @@ package routing
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // AllStored says that every sidecar has stored the route with this epoch, so that none can return
@@ -69,7 +69,7 @@ func follows(c *assess.Cluster, i *assess.Server, writer topology.Addr) bool {
 // isBeingMoved says that the open recovery will make an instance a replica of the new primary.
 func isBeingMoved(c *assess.Cluster, i *assess.Server) bool {
 	in := c.Intent
-	return in != nil && i.Fresh() && (i.Addr != in.From || in.Kind == failover.KindSwitchover)
+	return in != nil && i.Fresh() && (i.Addr != in.From || in.Kind == model.KindSwitchover)
 }
 
 // willFollow says that an instance is a replica of the primary that the open recovery

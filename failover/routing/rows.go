@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // UnknownNames returns the addresses in the proxies that are no known address of an instance.

@@ -3,8 +3,8 @@ package standby_test
 import (
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
 )
 
 func TestWithAManualRejoinAReplacedSiteRevertsOnlyOnRequest(t *testing.T) {
@@ -16,7 +16,7 @@ func TestWithAManualRejoinAReplacedSiteRevertsOnlyOnRequest(t *testing.T) {
 	w.isCut = true
 	east.write()
 	w.settle()
-	if no := west.order(failover.SiteTakeover); no != nil {
+	if no := west.order(model.SiteTakeover); no != nil {
 		t.Fatal(no)
 	}
 	w.settle()
@@ -26,7 +26,7 @@ func TestWithAManualRejoinAReplacedSiteRevertsOnlyOnRequest(t *testing.T) {
 	if east.server.Writable() || !east.server.Executed.Equal(had) {
 		t.Fatalf("the old site is writable, or has %s instead of %s", east.server.Executed, had)
 	}
-	if no := east.order(failover.SiteRejoin); no != nil {
+	if no := east.order(model.SiteRejoin); no != nil {
 		t.Fatal(no)
 	}
 	if w.settle(); w.active() != west {

@@ -8,15 +8,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/standby"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // world builds the states for the tables of this package: two sites with a real ledger, one MySQL
@@ -41,10 +41,10 @@ type site struct {
 
 	// The memory of the leader.
 	started  time.Time
-	upstream failover.Upstream
-	findings []failover.ActiveFinding
+	upstream model.Upstream
+	findings []model.ActiveFinding
 	// sent is a report on its way to the other site.
-	sent *failover.SiteReport
+	sent *model.SiteReport
 }
 
 func (s *site) addr() topology.Addr { return topology.Addr(s.name + ":3306") }
@@ -67,7 +67,7 @@ func newWorld(t *testing.T) *world {
 				Role:      []policy.UpstreamRole{policy.RoleActive, policy.RoleStandby}[n]}}}}})
 		s.commit(ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{s.addr()}}})
 		s.commit(ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: s.addr(),
-			Site: []failover.Site{{}, {State: failover.SiteStandby}}[n]}})
+			Site: []model.Site{{}, {State: model.SiteStandby}}[n]}})
 	}
 	w.settle()
 	w.sites[0].write()
@@ -95,12 +95,12 @@ func (s *site) commit(cmd ledger.Command) bool {
 
 func (s *site) cluster() ledger.Cluster { return s.state.Clusters["main"] }
 
-func (s *site) record() failover.Site { return *cmp.Or(s.cluster().Site, &failover.Site{}) }
+func (s *site) record() model.Site { return *cmp.Or(s.cluster().Site, &model.Site{}) }
 
 func (s *site) assessed() *assess.Cluster {
 	cl, spec, reading := s.cluster(), s.state.Spec("main"), s.server
 	s.upstream.Upstream = spec.Upstream
-	return assess.Of(&failover.Case{Policy: spec.Policy.Excluding(spec.Upstream), Site: cl.Site, Upstream: s.upstream,
+	return assess.Of(&model.Case{Policy: spec.Policy.Excluding(spec.Upstream), Site: cl.Site, Upstream: s.upstream,
 		Operations: cl.Operations, Records: cl.Records, Rescued: cl.Rescued, ActiveFindings: s.findings,
 		LeaseTime: policy.Duration(2 * time.Second), NeedsProxy: true,
 		Snapshot: topology.Snapshot{Cluster: "main", TakenAt: s.now, Observers: []string{"n"}, Route: cl.Desired(),
@@ -132,7 +132,7 @@ func (s *site) examine() {
 	v, before := decision.Examine(c), s.findings
 	s.findings = nil
 	for _, x := range v.Findings {
-		active := failover.ActiveFinding{Code: x.Code, Instance: x.Instance, Since: s.now}
+		active := model.ActiveFinding{Code: x.Code, Instance: x.Instance, Since: s.now}
 		for _, old := range before {
 			if old.Code == x.Code {
 				active = old
@@ -149,36 +149,36 @@ func (s *site) examine() {
 		s.execute(step)
 	}
 	for _, op := range slices.DeleteFunc(slices.Clone(c.Operations),
-		func(op failover.Operation) bool { return !op.IsOpen() }) {
+		func(op model.Operation) bool { return !op.IsOpen() }) {
 		if a := operation.Next(c, op, s.now); a.Change != nil {
 			s.commit(ledger.Command{UpdateOperation: &ledger.UpdateOperation{OperationChange: *a.Change}})
 		}
 	}
 }
 
-func (s *site) execute(step failover.Step) {
+func (s *site) execute(step model.Step) {
 	s.log("%s", step)
 	st, plan := &s.server, standby.PlanFor(s.state.Spec("main").Upstream, s.cluster().Site)
 	switch act := step.Act; {
-	case act == failover.SetReadOnly:
+	case act == model.SetReadOnly:
 		st.ReadOnly, st.SuperReadOnly, st.Upstream = true, true, nil
-	case (act == failover.Promote || act == failover.SetWritable) && plan.Standby != "":
+	case (act == model.Promote || act == model.SetWritable) && plan.Standby != "":
 		st.Upstream = &topology.Source{Channel: topology.UpstreamChannel, Addr: plan.Standby, IO: topology.ThreadNo,
 			SQL: topology.ThreadNo, GTID: true, NeverConnected: true}
-	case act == failover.Promote || act == failover.SetWritable:
+	case act == model.Promote || act == model.SetWritable:
 		st.ReadOnly, st.SuperReadOnly, st.Upstream = false, false, nil
-	case act == failover.FollowUpstream:
+	case act == model.FollowUpstream:
 		st.Upstream = &topology.Source{Channel: topology.UpstreamChannel, Addr: step.Source, IO: topology.ThreadYes,
 			SQL: topology.ThreadYes, GTID: true}
-	case act == failover.StopUpstream:
+	case act == model.StopUpstream:
 		st.Upstream = &topology.Source{Channel: topology.UpstreamChannel, Addr: st.Upstream.Addr, IO: topology.ThreadNo,
 			SQL: topology.ThreadYes, GTID: true}
-	case act == failover.LeaveUpstream:
+	case act == model.LeaveUpstream:
 		st.Upstream = nil
-	case act == failover.SaveErrant:
-		s.commit(ledger.Command{Rescue: &ledger.Rescue{Cluster: "main", Rescued: failover.Rescued{Instance: step.Target,
+	case act == model.SaveErrant:
+		s.commit(ledger.Command{Rescue: &ledger.Rescue{Cluster: "main", Rescued: model.Rescued{Instance: step.Target,
 			Set: step.Until, Node: "n", File: "f", Transactions: 1, Changes: 1}}})
-	case act == failover.Discard:
+	case act == model.Discard:
 		st.Executed = st.Executed.Subtract(step.Until)
 	}
 }
@@ -201,7 +201,7 @@ func (s *site) replicate() {
 
 func (s *site) read() {
 	if !s.isCut {
-		s.upstream.Readings = []failover.UpstreamReading{{Addr: s.other.addr(), At: s.now,
+		s.upstream.Readings = []model.UpstreamReading{{Addr: s.other.addr(), At: s.now,
 			ReadOnly: s.other.server.ReadOnly, Executed: s.other.server.Executed}}
 		s.upstream.Behind = new(policy.Duration(0))
 	}
@@ -231,8 +231,8 @@ func (s *site) actions() []func() {
 }
 
 // order begins an operation, and returns its refusal.
-func (s *site) order(kind failover.OperationKind) *failover.Refusal {
-	op, next, no := operation.PlanSite(s.assessed(), failover.Order{Kind: kind}, false, s.now)
+func (s *site) order(kind model.OperationKind) *model.Refusal {
+	op, next, no := operation.PlanSite(s.assessed(), model.Order{Kind: kind}, false, s.now)
 	if no == nil {
 		op.Request = fmt.Sprint("r", s.state.Index)
 		s.commit(ledger.Command{BeginOperation: &ledger.BeginOperation{Operation: op, Site: &next}})
@@ -241,7 +241,7 @@ func (s *site) order(kind failover.OperationKind) *failover.Refusal {
 	return no
 }
 
-func (s *site) changeLeader() { s.upstream, s.findings = failover.Upstream{}, nil }
+func (s *site) changeLeader() { s.upstream, s.findings = model.Upstream{}, nil }
 
 // restart restarts all sidecars and the server.
 func (s *site) restart() {

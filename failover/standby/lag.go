@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
 )
 
 // A [Lag] drops every second reading if it has more than mostSamples, or if their GTIDs need more
@@ -17,8 +17,8 @@ const mostSamples, mostBytes = 600, 4 << 20
 // source that has transactions which the primary lacks. That needs no common clock, and no table.
 // The zero value is ready for use.
 type Lag struct {
-	pending []failover.UpstreamReading // the oldest first
-	lastAt  time.Time                  // the time of the last reading of the source
+	pending []model.UpstreamReading // the oldest first
+	lastAt  time.Time               // the time of the last reading of the source
 }
 
 // Note adds the current readings, and returns the lag; nil if it is unknown. If the source cannot
@@ -41,7 +41,7 @@ func (l *Lag) Note(c *assess.Cluster) *policy.Duration {
 	}
 	if n := len(l.pending); n > mostSamples || (n > 0 && n*len(l.pending[n-1].Executed.String()) > mostBytes) {
 		n = 0
-		l.pending = slices.DeleteFunc(l.pending, func(failover.UpstreamReading) bool { n++; return n%2 == 0 })
+		l.pending = slices.DeleteFunc(l.pending, func(model.UpstreamReading) bool { n++; return n%2 == 0 })
 	}
 	var lag time.Duration
 	switch {

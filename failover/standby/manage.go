@@ -3,20 +3,20 @@ package standby
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 )
 
 // PlanManage is [decision.PlanManage] for a standby. Another tool may have made it active while
 // Remora only observed it.
-func PlanManage(c *assess.Cluster) failover.ManagePlan {
+func PlanManage(c *assess.Cluster) model.ManagePlan {
 	plan := decision.PlanManage(c)
 	for _, a := range diagnosis.WritableInstances(c) {
-		plan.Refusals = append(plan.Refusals, failover.Refusal{Rule: "site", Subject: a,
+		plan.Refusals = append(plan.Refusals, model.Refusal{Rule: "site", Subject: a,
 			Message: fmt.Sprintf("%s is writable, but Remora knows this cluster as a standby", a),
 			Remedy:  "set it read-only. If this site is active now, remove the cluster and add it again"})
 	}
@@ -37,7 +37,7 @@ func Leftovers(c *assess.Cluster) []string {
 }
 
 // DirectWrites is [diagnosis.DirectWrites] for a standby.
-func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
+func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 	return c.Snapshot.Route.Writer, diagnosis.LocalWrites(c)
 }
 

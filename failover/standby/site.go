@@ -13,13 +13,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -33,25 +33,25 @@ const (
 // turn is one decision about a site.
 type turn struct {
 	*assess.Cluster
-	next  failover.Site
-	other *failover.SiteReport // nil if it does not report
+	next  model.Site
+	other *model.SiteReport // nil if it does not report
 }
 
-var states = map[failover.SiteState]func(*turn){
-	"":                     func(t *turn) { t.enter(failover.SiteActive, "the cluster has an upstream now") },
-	failover.SiteActive:    (*turn).active,
-	failover.SitePausing:   (*turn).pausing,
-	failover.SiteSealing:   (*turn).sealing,
-	failover.SiteSealed:    (*turn).sealed,
-	failover.SiteWithdrawn: (*turn).withdrawn,
-	failover.SiteAsking:    (*turn).asking,
-	failover.SiteStandby:   (*turn).standby,
-	failover.SiteOpening:   (*turn).opening,
+var states = map[model.SiteState]func(*turn){
+	"":                  func(t *turn) { t.enter(model.SiteActive, "the cluster has an upstream now") },
+	model.SiteActive:    (*turn).active,
+	model.SitePausing:   (*turn).pausing,
+	model.SiteSealing:   (*turn).sealing,
+	model.SiteSealed:    (*turn).sealed,
+	model.SiteWithdrawn: (*turn).withdrawn,
+	model.SiteAsking:    (*turn).asking,
+	model.SiteStandby:   (*turn).standby,
+	model.SiteOpening:   (*turn).opening,
 }
 
 // Next returns the next record of the site; nil if it stays as it is. No step of [NextStep] may be
 // running.
-func Next(c *assess.Cluster) *failover.Site {
+func Next(c *assess.Cluster) *model.Site {
 	if !c.Upstream.IsSet() || c.Observed || c.PrimaryAddr == "" {
 		return nil
 	}
@@ -73,7 +73,7 @@ func Next(c *assess.Cluster) *failover.Site {
 	return &t.next
 }
 
-func (t *turn) enter(state failover.SiteState, format string, args ...any) {
+func (t *turn) enter(state model.SiteState, format string, args ...any) {
 	t.next.State, t.next.Message, t.next.Holds = state, fmt.Sprintf(format, args...), false
 }
 
@@ -84,7 +84,7 @@ func (t *turn) lasted() time.Duration { return t.Snapshot.TakenAt.Sub(t.LocalTim
 // standby yet.
 func (t *turn) isReplaced() bool {
 	own, other := t.Site, t.other
-	if other == nil || own.State == failover.SiteStandby || other.State == failover.SiteStandby {
+	if other == nil || own.State == model.SiteStandby || other.State == model.SiteStandby {
 		return false
 	}
 	if other.Generation != own.Generation {
@@ -94,17 +94,17 @@ func (t *turn) isReplaced() bool {
 }
 
 func (t *turn) yield() {
-	if t.Site.State == failover.SiteSealed && !t.other.IsOpen && !t.other.IsTakeover && t.lasted() < t.timeout() {
+	if t.Site.State == model.SiteSealed && !t.other.IsOpen && !t.other.IsTakeover && t.lasted() < t.timeout() {
 		return // a second route would delay the writes that the proxies hold
 	}
 	event := "is " + string(t.other.State)
 	if t.other.IsTakeover {
 		event = "has taken over"
 	}
-	t.enter(failover.SiteStandby, "the other site %s in generation %d", event, t.other.Generation)
+	t.enter(model.SiteStandby, "the other site %s in generation %d", event, t.other.Generation)
 	t.next.WasReplaced, t.next.IsTakeover, t.next.Follower = t.other.IsTakeover, false, ""
 	if t.other.IsTakeover {
-		t.next.Takeover = failover.Takeover{Generation: t.other.Generation, To: t.other.Primary}
+		t.next.Takeover = model.Takeover{Generation: t.other.Generation, To: t.other.Primary}
 		if len(t.Site.Witnesses) > 0 { // a new ledger does not know whether the servers were rebuilt
 			t.next.Takeover.From = t.PrimaryAddr
 		}
@@ -141,7 +141,7 @@ func (t *turn) afterRestart() {
 	case t.Primary.IsOpen() && !t.Primary.Restarted:
 		t.next.Witnesses = Witnesses(t.Cluster)
 	default:
-		t.enter(failover.SiteAsking, "all sidecars have restarted, and the primary has not stayed writable")
+		t.enter(model.SiteAsking, "all sidecars have restarted, and the primary has not stayed writable")
 		t.next.Operation, t.next.Forward = "", nil
 	}
 }
@@ -189,7 +189,7 @@ func (t *turn) showsAllCommits() bool {
 }
 
 func (t *turn) active() {
-	if t.other != nil && t.other.State == failover.SiteStandby {
+	if t.other != nil && t.other.State == model.SiteStandby {
 		t.next.Generation = max(t.Site.Generation, t.other.Generation) // this ledger is a new one
 	}
 	if t.lasted() > forwardedFor {
@@ -198,8 +198,8 @@ func (t *turn) active() {
 }
 
 // operation returns the operation that has changed the record last, if it is still running.
-func (t *turn) operation() *failover.Operation {
-	if op := t.Operations.Find(t.Site.Operation); op != nil && op.State == failover.OperationRunning {
+func (t *turn) operation() *model.Operation {
+	if op := t.Operations.Find(t.Site.Operation); op != nil && op.State == model.OperationRunning {
 		return op
 	}
 	return nil
@@ -239,11 +239,11 @@ func ProxiesBehind(c *assess.Cluster) (nodes []string) {
 func (t *turn) pausing() {
 	switch why := t.whyGiveUp(); {
 	case t.Intent != nil:
-		t.enter(failover.SiteActive, "%s %s has stopped the switch", t.Intent.Kind, t.Intent.ID)
+		t.enter(model.SiteActive, "%s %s has stopped the switch", t.Intent.Kind, t.Intent.ID)
 	case why != nil:
-		t.enter(failover.SiteActive, "%s", why)
+		t.enter(model.SiteActive, "%s", why)
 	case len(ProxiesBehind(t.Cluster)) == 0 && t.Primary.IsOpen():
-		t.enter(failover.SiteSealing, "the proxies hold writes")
+		t.enter(model.SiteSealing, "the proxies hold writes")
 		t.next.Generation, t.next.IsTakeover, t.next.Events = t.Site.Generation+1, false, t.Primary.Events
 		t.next.Forward = nil // after a withdrawal, the other site still forwards
 	}
@@ -251,21 +251,21 @@ func (t *turn) pausing() {
 
 func (t *turn) sealing() {
 	if why := t.whyGiveUp(); why != nil {
-		t.enter(failover.SiteWithdrawn, "%s", why)
+		t.enter(model.SiteWithdrawn, "%s", why)
 		return
 	}
 	isReadOnly := t.Intent == nil && t.Primary.IsClosed() && t.Upstream.StepError == ""
 	if isReadOnly && !t.Primary.IsDoubted() && t.WhyOthersKeepItReadOnly() == nil {
-		t.enter(failover.SiteSealed, "%s is read-only", t.PrimaryAddr)
+		t.enter(model.SiteSealed, "%s is read-only", t.PrimaryAddr)
 		t.next.Final = t.Primary.Executed.Set()
 	}
 }
 
 func (t *turn) sealed() {
 	if why := t.whyGiveUp(); why != nil {
-		t.enter(failover.SiteWithdrawn, "%s", why)
+		t.enter(model.SiteWithdrawn, "%s", why)
 	} else if t.Primary.Fresh() && !t.Site.Final.Contains(t.Primary.Executed.Set().Heads()) {
-		t.enter(failover.SiteWithdrawn, "somebody has written to %s after the seal", t.PrimaryAddr)
+		t.enter(model.SiteWithdrawn, "somebody has written to %s after the seal", t.PrimaryAddr)
 	}
 }
 
@@ -279,16 +279,16 @@ func (t *turn) withdrawn() {
 		return // the other site has been open, which a restore or a restart has hidden
 	}
 	// If the site has only asked, the usual rules decide whether its primary becomes writable.
-	t.next.State, t.next.Final = failover.SiteActive, gtid.Set{}
+	t.next.State, t.next.Final = model.SiteActive, gtid.Set{}
 	if t.Site.Operation != "" || t.Primary.UpstreamChannel() != nil {
-		t.next.State = failover.SiteOpening
+		t.next.State = model.SiteOpening
 	} else {
 		t.next.Message = "the other site is still a standby"
 	}
 }
 
 func (t *turn) isDeclined() bool {
-	isStandby := t.other != nil && t.other.State == failover.SiteStandby
+	isStandby := t.other != nil && t.other.State == model.SiteStandby
 	return isStandby && t.other.IsClosed && t.other.Declined >= t.Site.Generation
 }
 
@@ -297,14 +297,14 @@ func (t *turn) isDeclined() bool {
 func (t *turn) asking() {
 	switch follows := t.Primary.UpstreamChannel() != nil; {
 	case t.Upstream.Site == "" && t.Primary.IsOpen() && !follows: // without a fleet, only the primary knows
-		t.enter(failover.SiteActive, "%s has left its upstream", t.PrimaryAddr)
+		t.enter(model.SiteActive, "%s has left its upstream", t.PrimaryAddr)
 	case t.Upstream.Site == "" && t.Primary.IsClosed() && follows:
-		t.enter(failover.SiteStandby, "%s still follows its upstream", t.PrimaryAddr)
+		t.enter(model.SiteStandby, "%s still follows its upstream", t.PrimaryAddr)
 	case t.other == nil:
-	case t.other.State == failover.SiteStandby:
-		t.enter(failover.SiteWithdrawn, "%s", t.Site.Message)
+	case t.other.State == model.SiteStandby:
+		t.enter(model.SiteWithdrawn, "%s", t.Site.Message)
 		t.next.Generation, t.next.IsTakeover = max(t.Site.Generation, t.other.Generation)+1, false
-	case t.other.State == failover.SiteSealed || t.other.State == failover.SiteWithdrawn:
+	case t.other.State == model.SiteSealed || t.other.State == model.SiteWithdrawn:
 		if t.other.Generation == t.Site.Generation {
 			t.yield()
 		}
@@ -313,7 +313,7 @@ func (t *turn) asking() {
 
 func (t *turn) opening() {
 	if t.Intent == nil && t.Primary.IsOpen() && t.Primary.UpstreamChannel() == nil {
-		t.next.State, t.next.Holds, t.next.Source, t.next.Follower = failover.SiteActive, false, "", ""
+		t.next.State, t.next.Holds, t.next.Source, t.next.Follower = model.SiteActive, false, "", ""
 		t.next.DiscardsRelayLog = false
 	}
 }
@@ -330,9 +330,9 @@ func (t *turn) standby() {
 		t.next.Reverting = t.AheadOfUpstream()
 	case t.Upstream.Site == "":
 		t.leaveUpstream()
-	case other != nil && other.State == failover.SiteSealed && other.Generation > t.Site.Generation &&
+	case other != nil && other.State == model.SiteSealed && other.Generation > t.Site.Generation &&
 		t.hasAll(other.Executed):
-		t.enter(failover.SiteOpening, "the other site is sealed, and %s has all its transactions", t.PrimaryAddr)
+		t.enter(model.SiteOpening, "the other site is sealed, and %s has all its transactions", t.PrimaryAddr)
 		t.next.Generation, t.next.Events, t.next.Operation = other.Generation, other.Events, ""
 	}
 }
@@ -343,13 +343,13 @@ func (t *turn) standby() {
 func (t *turn) forward() {
 	other, forwards := t.other, t.Upstream.Site == "" || t.next.Forward != nil
 	if other != nil {
-		if other.State.MayWrite() || other.State == failover.SiteWithdrawn {
+		if other.State.MayWrite() || other.State == model.SiteWithdrawn {
 			t.next.Generation = max(t.Site.Generation, other.Generation)
 		}
-		if other.State == failover.SiteWithdrawn {
+		if other.State == model.SiteWithdrawn {
 			t.next.Declined = other.Generation
 		}
-		forwards = (forwards && other.State != failover.SiteStandby) || (other.IsOpen && other.Generation == t.next.Generation)
+		forwards = (forwards && other.State != model.SiteStandby) || (other.IsOpen && other.Generation == t.next.Generation)
 	}
 	t.next.Forward = nil
 	if forwards {
@@ -364,7 +364,7 @@ func (t *turn) mayRevert() bool {
 	if !t.IsSaved(t.PrimaryAddr, extra) || t.WhyNotRevert(extra) != nil {
 		return false
 	}
-	if op := t.operation(); op != nil && op.Kind == failover.SiteRejoin {
+	if op := t.operation(); op != nil && op.Kind == model.SiteRejoin {
 		return true
 	}
 	return t.Policy.Rejoin != policy.RejoinManual && (t.Site.WasReplaced || t.IsHarmless(t.PrimaryAddr, extra))
@@ -386,14 +386,14 @@ func (t *turn) hasAll(final gtid.Set) bool {
 // leaveUpstream is the switch from an upstream without a fleet.
 func (t *turn) leaveUpstream() {
 	op := t.operation()
-	if op == nil || op.Kind != failover.SiteSwitch {
+	if op == nil || op.Kind != model.SiteSwitch {
 		t.next.Holds = false
 		return
 	}
 	if why := t.whyGiveUp(); why != nil && t.Site.Holds {
 		t.next.Holds, t.next.Operation, t.next.Message = false, "", why.String()
 	} else if final, why := finalOfUpstream(t.Cluster); why == nil && t.hasAll(final) {
-		t.enter(failover.SiteOpening, "the upstream is read-only, and %s has all its transactions", t.PrimaryAddr)
+		t.enter(model.SiteOpening, "the upstream is read-only, and %s has all its transactions", t.PrimaryAddr)
 		t.next.Generation, t.next.Holds = t.Site.Generation+1, true
 	}
 }
@@ -402,7 +402,7 @@ func (t *turn) leaveUpstream() {
 // what Remora waits for.
 func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why *reason.Reason) {
 	for _, a := range c.Upstream.Addresses {
-		r, ok := xslices.Find(c.ReadableUpstream(), func(r failover.UpstreamReading) bool { return r.Addr == a })
+		r, ok := xslices.Find(c.ReadableUpstream(), func(r model.UpstreamReading) bool { return r.Addr == a })
 		switch {
 		case !ok:
 			return final, reason.Newf("waiting for a reading of %s, which may accept writes", a)
@@ -419,17 +419,17 @@ func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why *reason.Reason) {
 // Activity says what a site waits for that is changing its role.
 func Activity(c *assess.Cluster) string {
 	switch _, why := finalOfUpstream(c); c.Site.State {
-	case failover.SitePausing:
+	case model.SitePausing:
 		return "waiting until all proxies hold writes"
-	case failover.SiteSealing:
+	case model.SiteSealing:
 		return fmt.Sprintf("setting %s read-only%s", c.PrimaryAddr, phrase.Colon(c.Upstream.StepError))
-	case failover.SiteSealed:
+	case model.SiteSealed:
 		return "waiting until the other site has all transactions and is open"
-	case failover.SiteWithdrawn, failover.SiteAsking:
+	case model.SiteWithdrawn, model.SiteAsking:
 		return "waiting until the other site confirms that it will not open"
-	case failover.SiteOpening:
+	case model.SiteOpening:
 		return fmt.Sprintf("making %s writable%s", c.PrimaryAddr, phrase.Colon(c.Upstream.StepError))
-	case failover.SiteStandby:
+	case model.SiteStandby:
 		if c.Upstream.Site == "" && why != nil {
 			return phrase.When(c.Site.Holds, "holding writes, and ") + why.String()
 		}
@@ -437,18 +437,18 @@ func Activity(c *assess.Cluster) string {
 			return "reverting the transactions" + phrase.Colon(c.Upstream.StepError)
 		}
 		return fmt.Sprintf("waiting until %s follows the upstream and has caught up", c.PrimaryAddr)
-	case failover.SiteActive:
+	case model.SiteActive:
 	}
 	return "waiting for the proxies"
 }
 
 // Report returns what the other site must know, without an obstacle.
-func Report(c *assess.Cluster) failover.SiteReport {
+func Report(c *assess.Cluster) model.SiteReport {
 	s := c.Site
-	r := failover.SiteReport{Version: s.Version, State: s.State, Generation: s.Generation, IsTakeover: s.IsTakeover,
+	r := model.SiteReport{Version: s.Version, State: s.State, Generation: s.Generation, IsTakeover: s.IsTakeover,
 		Declined: s.Declined, Primary: c.PrimaryAddr, Servers: assess.Addrs(c.Servers), IsClosed: c.Primary.IsClosed(),
 		Takeover: s.Takeover, Donors: assess.Addrs(xslices.Filter(c.Servers, c.MayDonate))}
-	if s.State == failover.SiteSealed {
+	if s.State == model.SiteSealed {
 		r.Executed, r.Events = s.Final, s.Events
 	} else if c.Primary.WasRead() {
 		r.Executed = c.Primary.Executed.Set()
@@ -458,18 +458,18 @@ func Report(c *assess.Cluster) failover.SiteReport {
 		return max(p.Epoch, p.LastReadEpoch) < s.Epoch && !p.RoutesNothing() &&
 			(!p.Satisfies(s.Epoch) || c.Snapshot.TakenAt.Sub(c.LocalTime(s.Since)) < c.LeaseTime.D())
 	}
-	r.IsOpen = s.State == failover.SiteActive && !slices.ContainsFunc(c.Snapshot.Proxies, mayForward)
+	r.IsOpen = s.State == model.SiteActive && !slices.ContainsFunc(c.Snapshot.Proxies, mayForward)
 	return r
 }
 
 // IsChanging says that clients may be waiting for the next transition of either site.
 func IsChanging(c *assess.Cluster) bool {
 	other := c.OtherSite()
-	return c.IsSiteClosed() || (other != nil && other.State == failover.SiteSealed) || (&turn{Cluster: c}).operation() != nil
+	return c.IsSiteClosed() || (other != nil && other.State == model.SiteSealed) || (&turn{Cluster: c}).operation() != nil
 }
 
 // IsEndingForwarding says that the site has opened, and that some sessions may still use the other
 // one. They must change their server as in a switchover, or they end after forwardedFor.
 func IsEndingForwarding(c *assess.Cluster) bool {
-	return c.Site.State == failover.SiteActive && len(c.Site.Forward) > 0
+	return c.Site.State == model.SiteActive && len(c.Site.Forward) > 0
 }

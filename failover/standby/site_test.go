@@ -7,18 +7,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/kind"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/standby"
-	"github.com/remora-ha/remora/failover/topology"
 )
 
-func wantRefusal(t *testing.T, no *failover.Refusal, words string) {
+func wantRefusal(t *testing.T, no *model.Refusal, words string) {
 	t.Helper()
 	if no == nil || !strings.Contains(no.Message, words) {
 		t.Errorf("the refusal is %v, want %q", no, words)
@@ -28,7 +28,7 @@ func wantRefusal(t *testing.T, no *failover.Refusal, words string) {
 func TestASealIsUndoneOnlyWithTheOtherSite(t *testing.T) {
 	w := newWorld(t)
 	east := w.sites[0]
-	if no := east.order(failover.SiteSwitch); no != nil {
+	if no := east.order(model.SiteSwitch); no != nil {
 		t.Fatal(no)
 	}
 	w.isCut = true
@@ -37,11 +37,11 @@ func TestASealIsUndoneOnlyWithTheOtherSite(t *testing.T) {
 	}
 	east.restart()
 	w.settle()
-	if east.record().State != failover.SiteWithdrawn || east.server.Writable() {
+	if east.record().State != model.SiteWithdrawn || east.server.Writable() {
 		t.Fatalf("without an answer: %+v", east.record())
 	}
 	w.isCut = false
-	if w.settle(); w.active() != east || east.cluster().Operations[0].State != failover.OperationFailed {
+	if w.settle(); w.active() != east || east.cluster().Operations[0].State != model.OperationFailed {
 		t.Errorf("with an answer: %+v", east.cluster().Operations)
 	}
 }
@@ -50,11 +50,11 @@ func TestAReplacedSiteSavesAndRevertsItsTransactions(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		w := newWorld(t)
 		east, west := w.sites[0], w.sites[1]
-		wantRefusal(t, west.order(failover.SiteTakeover), "still accepts writes")
+		wantRefusal(t, west.order(model.SiteTakeover), "still accepts writes")
 		w.isCut = true
 		east.write()
 		w.settle()
-		if no := west.order(failover.SiteTakeover); no != nil {
+		if no := west.order(model.SiteTakeover); no != nil {
 			t.Fatal(no)
 		}
 		if restarts {
@@ -87,7 +87,7 @@ func TestAStandbyRevertsOnlyOnRequestIfItsUpstreamLosesTransactions(t *testing.T
 	if west.server.Upstream != nil || west.server.Executed.Equal(before) || len(west.cluster().Rescued) != 1 {
 		t.Fatalf("the standby has %s, and has saved %v", west.server.Executed, west.cluster().Rescued)
 	}
-	if no := west.order(failover.SiteRejoin); no != nil {
+	if no := west.order(model.SiteRejoin); no != nil {
 		t.Fatal(no)
 	}
 	w.settle()
@@ -101,7 +101,7 @@ func TestTwoActiveSitesNeedAPerson(t *testing.T) {
 	east.restart()
 	w.settle()
 	for _, s := range w.sites {
-		if no := s.order(failover.SiteTakeover); no != nil {
+		if no := s.order(model.SiteTakeover); no != nil {
 			t.Fatal(no)
 		}
 	}
@@ -109,7 +109,7 @@ func TestTwoActiveSitesNeedAPerson(t *testing.T) {
 	if w.settle(); decision.Examine(east.assessed()).Findings[0].Code != "TwoActiveSites" {
 		t.Errorf("the findings are %v", decision.Examine(east.assessed()).Findings)
 	}
-	west.order(failover.SiteTakeover)
+	west.order(model.SiteTakeover)
 	if w.settle(); w.active() != west {
 		t.Error("the takeover has not decided")
 	}
@@ -138,8 +138,8 @@ func TestAChannelThatKeepsConnectingIsRestarted(t *testing.T) {
 	if step, _ := standby.NextStep(c); step != nil {
 		t.Errorf("at first, the step is %v", step)
 	}
-	c.ActiveFindings = []failover.ActiveFinding{{Code: decision.Examine(c).Findings[0].Code, Instance: c.PrimaryAddr}}
-	if step, no := standby.NextStep(c); step == nil || no != nil || step.Act != failover.FollowUpstream {
+	c.ActiveFindings = []model.ActiveFinding{{Code: decision.Examine(c).Findings[0].Code, Instance: c.PrimaryAddr}}
+	if step, no := standby.NextStep(c); step == nil || no != nil || step.Act != model.FollowUpstream {
 		t.Errorf("later, the step is %v: %v", step, no)
 	}
 }
@@ -156,7 +156,7 @@ func TestASwitchIsRefused(t *testing.T) {
 	} {
 		east := newWorld(t).sites[0]
 		change(east)
-		wantRefusal(t, east.order(failover.SiteSwitch), words)
+		wantRefusal(t, east.order(model.SiteSwitch), words)
 	}
 }
 
@@ -180,7 +180,7 @@ func TestTheLag(t *testing.T) {
 	after(time.Second, 0)
 	w.isCut = true
 	after(time.Minute, time.Minute)
-	if lag.Note(assess.Of(&failover.Case{})) != nil {
+	if lag.Note(assess.Of(&model.Case{})) != nil {
 		t.Error("a cluster without an upstream has a lag")
 	}
 }
@@ -204,13 +204,13 @@ func TestATakeoverWinsAlthoughItsLedgerIsOld(t *testing.T) {
 	east, west := w.sites[0], w.sites[1]
 	backup := west.state
 	for _, s := range []*site{east, west} {
-		s.order(failover.SiteSwitch)
+		s.order(model.SiteSwitch)
 		w.settle()
 	}
 	w.isCut = true
 	west.restore(backup)
 	w.settle()
-	if no := west.order(failover.SiteTakeover); no != nil {
+	if no := west.order(model.SiteTakeover); no != nil {
 		t.Fatal(no)
 	}
 	w.settle()
@@ -221,11 +221,11 @@ func TestATakeoverWinsAlthoughItsLedgerIsOld(t *testing.T) {
 }
 
 func TestANewLedgerFindsItsRole(t *testing.T) {
-	const active, standby, asking = failover.SiteActive, failover.SiteStandby, failover.SiteAsking
+	const active, standby, asking = model.SiteActive, model.SiteStandby, model.SiteAsking
 	for name, tc := range map[string]struct {
 		role                policy.UpstreamRole
 		isWritable, follows bool
-		other, want         failover.SiteState // other is empty without an answer
+		other, want         model.SiteState // other is empty without an answer
 	}{
 		"the old site after a switch": {role: policy.RoleActive, follows: true, want: standby},
 		"the new site after a switch": {role: policy.RoleStandby, isWritable: true, other: standby, want: active},
@@ -239,14 +239,14 @@ func TestANewLedgerFindsItsRole(t *testing.T) {
 		if !tc.follows {
 			west.server.Upstream = nil
 		}
-		c := west.assessed().With(func(x *failover.Case) {
+		c := west.assessed().With(func(x *model.Case) {
 			x.Site, x.Snapshot.Route, x.Upstream.Role, x.Upstream.Report = nil, topology.Route{}, tc.role, nil
 		})
 		wantRefusal(t, c.RefuseFirstRoute(), "is asking site east")
-		c = c.With(func(x *failover.Case) {
+		c = c.With(func(x *model.Case) {
 			x.Upstream.ReportError = "timeout"
 			if tc.other != "" {
-				x.Upstream.Report = &failover.SiteReport{State: tc.other, Generation: 1}
+				x.Upstream.Report = &model.SiteReport{State: tc.other, Generation: 1}
 			}
 		})
 		getsNoRoute := tc.isWritable && tc.other == ""
@@ -260,17 +260,17 @@ func TestANewLedgerFindsItsRole(t *testing.T) {
 func TestAStandbyThatReportsNoObstacleAcceptsASeal(t *testing.T) {
 	w := newWorld(t)
 	west := w.sites[1]
-	west.upstream.Report.State, west.upstream.Report.Generation = failover.SiteSealed, 1
+	west.upstream.Report.State, west.upstream.Report.Generation = model.SiteSealed, 1
 	replica := west.server
 	replica.ServerUUID, replica.Upstream = "00000000-0000-0000-0000-000000000003", nil
 	replica.Sources = []topology.Source{{Addr: west.addr(), GTID: true}}
-	c := west.assessed().With(func(x *failover.Case) {
+	c := west.assessed().With(func(x *model.Case) {
 		x.Policy.Durability = policy.Async
 		x.Snapshot.Instances = append(slices.Clone(x.Snapshot.Instances),
 			topology.Instance{Addr: "replica:3306", Reach: topology.Down, State: &replica})
 	})
 	if no, next := operation.RefuseActivation(c), standby.Next(c); no != nil || next == nil ||
-		next.State != failover.SiteOpening {
+		next.State != model.SiteOpening {
 		t.Errorf("the obstacle is %v, and the next record %+v", no, next)
 	}
 }
@@ -278,8 +278,8 @@ func TestAStandbyThatReportsNoObstacleAcceptsASeal(t *testing.T) {
 func TestARebuildKeepsTheLastCopy(t *testing.T) {
 	w := newWorld(t)
 	east, west := w.sites[0], w.sites[1]
-	rebuild := func(s *site, allowsLoss bool) *failover.Refusal {
-		_, no := operation.Plan(s.assessed(), failover.Order{Kind: failover.SiteRebuild, AllowDataLoss: allowsLoss}, w.now)
+	rebuild := func(s *site, allowsLoss bool) *model.Refusal {
+		_, no := operation.Plan(s.assessed(), model.Order{Kind: model.SiteRebuild, AllowDataLoss: allowsLoss}, w.now)
 		return no
 	}
 	wantRefusal(t, rebuild(east, true), "not a standby")
@@ -291,24 +291,24 @@ func TestARebuildKeepsTheLastCopy(t *testing.T) {
 	if w.settle(); rebuild(west, false) != nil {
 		t.Errorf("after saving: %v", rebuild(west, false))
 	}
-	c := west.assessed().With(func(x *failover.Case) {
+	c := west.assessed().With(func(x *model.Case) {
 		missed := west.server
 		missed.ServerUUID, missed.Upstream = "00000000-0000-0000-0000-000000000003", nil
 		x.Snapshot.Instances = append(slices.Clone(x.Snapshot.Instances),
 			topology.Instance{Addr: "missed:3306", Reach: topology.Up, State: &missed})
-		x.Records = x.Records.With("missed:3306", func(r *failover.Record) {
-			r.Cloning = &failover.Cloning{IsUnchecked: true}
+		x.Records = x.Records.With("missed:3306", func(r *model.Record) {
+			r.Cloning = &model.Cloning{IsUnchecked: true}
 		})
 	})
-	_, no := operation.Plan(c, failover.Order{Kind: failover.SiteRebuild}, w.now)
+	_, no := operation.Plan(c, model.Order{Kind: model.SiteRebuild}, w.now)
 	wantRefusal(t, no, "missed:3306 may have the only copy")
-	c = c.With(func(x *failover.Case) {
-		x.Operations = failover.Operations{{ID: "main-op1", Order: failover.Order{Kind: failover.SiteRebuild},
-			State: failover.OperationRunning, Tasks: []failover.Task{{Instance: "next:3306", Phase: failover.PhaseCopying}}}}
+	c = c.With(func(x *model.Case) {
+		x.Operations = model.Operations{{ID: "main-op1", Order: model.Order{Kind: model.SiteRebuild},
+			State: model.OperationRunning, Tasks: []model.Task{{Instance: "next:3306", Phase: model.PhaseCopying}}}}
 	})
-	_, no = operation.Plan(c, failover.Order{Kind: failover.RejoinServer, Instance: "missed:3306", Clone: true}, w.now)
+	_, no = operation.Plan(c, model.Order{Kind: model.RejoinServer, Instance: "missed:3306", Clone: true}, w.now)
 	wantRefusal(t, no, "still has the old data")
-	west.upstream.Report.State = failover.SiteAsking
+	west.upstream.Report.State = model.SiteAsking
 	wantRefusal(t, rebuild(west, true), "does not report that it is active")
 }
 
@@ -319,8 +319,8 @@ func TestARevertFirstStopsTheUpstream(t *testing.T) {
 	west.server.Executed = west.server.Executed.Union(extra)
 	site := west.record()
 	site.Reverting = extra
-	step, no := standby.NextStep(west.assessed().With(func(x *failover.Case) { x.Site = &site }))
-	if step == nil || no != nil || step.Act != failover.StopUpstream {
+	step, no := standby.NextStep(west.assessed().With(func(x *model.Case) { x.Site = &site }))
+	if step == nil || no != nil || step.Act != model.StopUpstream {
 		t.Errorf("the step is %v: %v", step, no)
 	}
 }

@@ -6,19 +6,19 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/guard"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // PlanFor returns how the adapter treats the upstream in every step of a cluster. The leader takes
 // it from the ledger just before a step, so no repair and no failover can open a closed site.
-func PlanFor(u policy.Upstream, site *failover.Site) *failover.UpstreamPlan {
-	plan := &failover.UpstreamPlan{Addresses: u.Addresses}
+func PlanFor(u policy.Upstream, site *model.Site) *model.UpstreamPlan {
+	plan := &model.UpstreamPlan{Addresses: u.Addresses}
 	if site != nil && !site.State.MayWrite() {
 		plan.Standby = cmp.Or(site.Source, cmp.Or(u.Addresses...), "unknown:3306")
 	}
@@ -27,22 +27,22 @@ func PlanFor(u policy.Upstream, site *failover.Site) *failover.UpstreamPlan {
 
 // NextStep returns what a server must do for the state of the site; nil if there is nothing. The
 // guard has checked the step, or refuses it.
-func NextStep(c *assess.Cluster) (*failover.Step, *failover.Refusal) {
+func NextStep(c *assess.Cluster) (*model.Step, *model.Refusal) {
 	if c.Intent != nil || c.Observed || !c.Primary.Fresh() || IsUnwitnessed(c) {
 		return nil, nil
 	}
-	var step *failover.Step
+	var step *model.Step
 	switch state := c.Site.State; {
-	case state == failover.SiteOpening:
+	case state == model.SiteOpening:
 		step = open(c)
 	case mustClose(c):
 		step = closePrimary(c)
-	case c.RefuseInactive() != nil || (!state.MayWrite() && state != failover.SiteStandby):
+	case c.RefuseInactive() != nil || (!state.MayWrite() && state != model.SiteStandby):
 	case c.NextTopServer() != "":
 	case !c.Site.Reverting.Empty():
 		step = revert(c)
 	case receivesFromOldSource(c):
-		step = &failover.Step{Act: failover.LeaveUpstream, Reason: "its source is no longer the primary of the upstream"}
+		step = &model.Step{Act: model.LeaveUpstream, Reason: "its source is no longer the primary of the upstream"}
 	case c.HasDiverged():
 		step = save(c)
 	case c.AheadOfUpstream().Empty():
@@ -52,31 +52,31 @@ func NextStep(c *assess.Cluster) (*failover.Step, *failover.Refusal) {
 		return nil, nil
 	}
 	step.Target = cmp.Or(step.Target, c.PrimaryAddr)
-	checked, no := guard.Check(c, *step, guard.Consent{Settings: step.Act == failover.Promote,
+	checked, no := guard.Check(c, *step, guard.Consent{Settings: step.Act == model.Promote,
 		Loss: acceptsLoss(c.Site)})
 	return &checked, no
 }
 
 // acceptsLoss says that an operator has forced the running takeover without its relay log.
-func acceptsLoss(site failover.Site) bool {
-	return site.State == failover.SiteOpening && site.IsTakeover && site.DiscardsRelayLog
+func acceptsLoss(site model.Site) bool {
+	return site.State == model.SiteOpening && site.IsTakeover && site.DiscardsRelayLog
 }
 
 // mustClose says that the primary must be made read-only. A seal needs a step without an error.
 func mustClose(c *assess.Cluster) bool {
 	switch c.Site.State {
-	case failover.SiteSealing:
+	case model.SiteSealing:
 		return !c.Primary.IsClosed() || c.Upstream.StepError != ""
-	case failover.SiteSealed, failover.SiteStandby:
+	case model.SiteSealed, model.SiteStandby:
 		return !c.Primary.IsClosed()
 	default:
 		return false
 	}
 }
 
-func closePrimary(c *assess.Cluster) *failover.Step {
-	step := &failover.Step{Act: failover.SetReadOnly, Reason: fmt.Sprintf("the site is %s", c.Site.State)}
-	if c.Site.State == failover.SiteSealing {
+func closePrimary(c *assess.Cluster) *model.Step {
+	step := &model.Step{Act: model.SetReadOnly, Reason: fmt.Sprintf("the site is %s", c.Site.State)}
+	if c.Site.State == model.SiteSealing {
 		mayStillSend := func(p topology.Proxy) bool { return !p.Drained }
 		step.Drain = max(c.Policy.Switchover.Drain, policy.Duration(time.Millisecond))
 		step.ProxiesDrained = len(c.Snapshot.Proxies) > 0 && !slices.ContainsFunc(c.Snapshot.Proxies, mayStillSend)
@@ -85,8 +85,8 @@ func closePrimary(c *assess.Cluster) *failover.Step {
 }
 
 // open makes the primary writable. After a takeover, it first applies all that it has received.
-func open(c *assess.Cluster) *failover.Step {
-	step := &failover.Step{Act: failover.SetWritable, Events: c.Site.Events, Reason: c.Site.Message}
+func open(c *assess.Cluster) *model.Step {
+	step := &model.Step{Act: model.SetWritable, Events: c.Site.Events, Reason: c.Site.Message}
 	if c.Policy.Durability == policy.SemiSync {
 		step.SemiSync = c.SourceSemiSync(c.WaitCount(c.Primary))
 	}
@@ -100,11 +100,11 @@ func open(c *assess.Cluster) *failover.Step {
 		// next start.
 		return nil
 	case c.Site.IsTakeover && x.IO != topology.ThreadNo:
-		return &failover.Step{Act: failover.StopUpstream, Reason: c.Site.Message}
+		return &model.Step{Act: model.StopUpstream, Reason: c.Site.Message}
 	case isApplying(c.Primary):
 		return nil
 	default:
-		step.Act, step.BlocksWrites = failover.Promote, true
+		step.Act, step.BlocksWrites = model.Promote, true
 	}
 	return step
 }
@@ -115,15 +115,15 @@ func isApplying(i *assess.Server) bool {
 }
 
 // follow gives the primary a running channel from the right source, or removes its channel.
-func follow(c *assess.Cluster) *failover.Step {
+func follow(c *assess.Cluster) *model.Step {
 	x := c.Primary.UpstreamChannel()
 	if !c.FollowsUpstream() {
 		if x == nil || x.Name != topology.UpstreamChannel || (c.Site.State == "" && c.Upstream.IsSet()) {
 			return nil
 		}
-		step := &failover.Step{Act: failover.LeaveUpstream, Reason: "the cluster follows no upstream"}
+		step := &model.Step{Act: model.LeaveUpstream, Reason: "the cluster follows no upstream"}
 		if x.IO == topology.ThreadYes && isApplying(c.Primary) {
-			step.Act = failover.StopUpstream
+			step.Act = model.StopUpstream
 		}
 		return step
 	}
@@ -143,7 +143,7 @@ func follow(c *assess.Cluster) *failover.Step {
 	default:
 		return nil
 	}
-	return &failover.Step{Act: failover.FollowUpstream, Source: source.Addr, Reason: why}
+	return &model.Step{Act: model.FollowUpstream, Source: source.Addr, Reason: why}
 }
 
 // receivesFromOldSource says that a diverged top server could get more transactions. It would apply
@@ -158,12 +158,12 @@ func receivesFromOldSource(c *assess.Cluster) bool {
 }
 
 // save saves the transactions that the upstream lacks.
-func save(c *assess.Cluster) *failover.Step {
+func save(c *assess.Cluster) *model.Step {
 	set := c.SavingsOf(c.PrimaryAddr, c.OnlyAtThisSite()).Untried
 	if set.Empty() || !c.Policy.Repair.SaveErrant {
 		return nil
 	}
-	return &failover.Step{Act: failover.SaveErrant, Until: set, Reason: "the upstream lacks " + assess.ClipSet(set)}
+	return &model.Step{Act: model.SaveErrant, Until: set, Reason: "the upstream lacks " + assess.ClipSet(set)}
 }
 
 // extraOn returns the part of the transactions to revert that a server has.
@@ -179,7 +179,7 @@ func holders(c *assess.Cluster) []*assess.Server {
 		switch {
 		case !i.Fresh():
 			return false
-		case i.IsReplica() && i.Record.Manual.Action == failover.MoveStop: // no repair would attach it again
+		case i.IsReplica() && i.Record.Manual.Action == model.MoveStop: // no repair would attach it again
 			return false
 		case i.IsReplica():
 			return isPending || !extraOn(c, i).Empty()
@@ -197,7 +197,7 @@ func holders(c *assess.Cluster) []*assess.Server {
 
 // revert reverts the saved transactions on one server after the other, and last on the top server.
 // A replica first loses its source. The usual repair attaches it again at the end.
-func revert(c *assess.Cluster) *failover.Step {
+func revert(c *assess.Cluster) *model.Step {
 	list := holders(c)
 	if len(list) == 0 {
 		return nil
@@ -206,20 +206,20 @@ func revert(c *assess.Cluster) *failover.Step {
 	// those transactions later, because the revert deletes its binary logs.
 	if x := c.Primary.UpstreamChannel(); x != nil && x.SQL == topology.ThreadYes {
 		if x.IO != topology.ThreadNo {
-			return &failover.Step{Act: failover.StopUpstream, Reason: "a revert begins"}
+			return &model.Step{Act: model.StopUpstream, Reason: "a revert begins"}
 		}
 		if isApplying(c.Primary) || isCatchingUp(c, list) {
 			return nil
 		}
 	}
 	i := list[0]
-	step := &failover.Step{Act: failover.Discard, Target: i.Addr, Until: extraOn(c, i),
+	step := &model.Step{Act: model.Discard, Target: i.Addr, Until: extraOn(c, i),
 		Reason: "the upstream lacks " + assess.ClipSet(c.Site.Reverting)}
 	switch {
 	case i.IsReplica():
-		step.Act, step.Until = failover.Detach, gtid.Set{}
+		step.Act, step.Until = model.Detach, gtid.Set{}
 	case i.UpstreamChannel() != nil:
-		step.Act, step.Until = failover.LeaveUpstream, gtid.Set{}
+		step.Act, step.Until = model.LeaveUpstream, gtid.Set{}
 	}
 	return step
 }

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/guard"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
 	"github.com/remora-ha/remora/failover/standby"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // The active site is lost. The top server of the standby has received a transaction and is applying
@@ -24,7 +24,7 @@ func TestATakeoverKeepsTheLastCopyInARelayLog(t *testing.T) {
 	w.isCut = true
 	w.now = w.now.Add(10 * time.Second)
 	west.applyRoute()
-	if no := west.order(failover.SiteTakeover); no != nil {
+	if no := west.order(model.SiteTakeover); no != nil {
 		t.Fatal(no)
 	}
 	x := west.server.Upstream
@@ -34,11 +34,11 @@ func TestATakeoverKeepsTheLastCopyInARelayLog(t *testing.T) {
 	}
 	x.SQL, x.SQLErrno, x.SQLError = topology.ThreadNo, 1205, "Lock wait timeout exceeded"
 	c := west.assessed()
-	if step, no := standby.NextStep(c); step != nil && step.Act == failover.Promote && no == nil {
+	if step, no := standby.NextStep(c); step != nil && step.Act == model.Promote && no == nil {
 		t.Errorf("%q deletes the only copy of %s; the guard allows it with the effects %v", step,
 			c.Primary.OnlyInUpstreamRelayLog(), step.Effects)
 	}
-	wantRefusal(t, west.order(failover.SiteTakeover), "only copy")
+	wantRefusal(t, west.order(model.SiteTakeover), "only copy")
 	if text := west.forceTakeover(); !strings.Contains(text, `"last_copy"`) || strings.Contains(text, "has all") {
 		t.Errorf("the forced takeover says: %s", text)
 	}
@@ -56,7 +56,7 @@ func TestATakeoverNamesWhatASwitchRefuses(t *testing.T) {
 	wantRefusal(t, operation.RefuseActivation(west.assessed()), "filters")
 	w.isCut = true
 	w.now = w.now.Add(10 * time.Second)
-	op, _, no := operation.PlanSite(west.assessed(), failover.Order{Kind: failover.SiteTakeover}, false, w.now)
+	op, _, no := operation.PlanSite(west.assessed(), model.Order{Kind: model.SiteTakeover}, false, w.now)
 	if text := strings.Join(op.Warnings, " "); no == nil && !strings.Contains(text, "filter") {
 		t.Errorf("the takeover needs no --force, and says: %s", text)
 	}
@@ -67,7 +67,7 @@ func TestATakeoverNamesWhatASwitchRefuses(t *testing.T) {
 
 // forceTakeover begins a takeover with --force, and returns its warnings.
 func (s *site) forceTakeover() string {
-	op, next, no := operation.PlanSite(s.assessed(), failover.Order{Kind: failover.SiteTakeover}, true, s.now)
+	op, next, no := operation.PlanSite(s.assessed(), model.Order{Kind: model.SiteTakeover}, true, s.now)
 	op.Request = "forced"
 	if no != nil || !s.commit(ledger.Command{BeginOperation: &ledger.BeginOperation{Operation: op, Site: &next}}) {
 		s.fail("the forced takeover is refused: %v", no)
@@ -102,9 +102,9 @@ func TestNoStepDeletesTheLastCopyFromTheUpstream(t *testing.T) {
 		}
 		for upstreamHas, isRefused := range map[string]bool{"0-1-6": true, "0-1-7": false} {
 			west.upstream.Readings[0].Executed = gtid.MustParse(upstreamHas)
-			for _, act := range []failover.Act{failover.FollowUpstream, failover.StopUpstream, failover.LeaveUpstream,
-				failover.SetReadOnly, failover.Repoint} {
-				_, no := guard.Check(west.assessed(), failover.Step{Act: act, Target: west.addr()}, guard.Consent{})
+			for _, act := range []model.Act{model.FollowUpstream, model.StopUpstream, model.LeaveUpstream,
+				model.SetReadOnly, model.Repoint} {
+				_, no := guard.Check(west.assessed(), model.Step{Act: act, Target: west.addr()}, guard.Consent{})
 				if (no != nil) != isRefused {
 					t.Errorf("%s on channel %q, if the upstream has %s: %v", act, channel, upstreamHas, no)
 				}
@@ -119,7 +119,7 @@ func TestTheNextLeaderEndsOnlyRemorasStopOfTheUpstreamChannel(t *testing.T) {
 		west := w.sites[1]
 		if isAnnounced {
 			west.commit(ledger.Command{NoteChange: &ledger.NoteChange{Cluster: "main", Instance: west.addr(),
-				Change: failover.Change{Channel: topology.UpstreamChannel, Stops: failover.RunningThreads(west.server.Upstream)}}})
+				Change: model.Change{Channel: topology.UpstreamChannel, Stops: model.RunningThreads(west.server.Upstream)}}})
 		}
 		west.server.Upstream.IO, west.server.Upstream.SQL = topology.ThreadNo, topology.ThreadNo
 		west.changeLeader()

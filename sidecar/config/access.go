@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/httpapi/access"
 )
 
 // AcceptOld is the old authentication method of the fleet. Sidecars also accept it while an

@@ -6,7 +6,7 @@ import (
 	"path"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Role says what a sidecar does in the fleet.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // LoadClusters reads only the clusters of a file, with all defaults. It reads no secrets, and the

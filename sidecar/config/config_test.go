@@ -17,10 +17,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"gopkg.in/yaml.v3"
 
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/access"
-	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/mysql"
 )
 
 // setExampleSecrets sets the environment variables that the example configurations use.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/test/suite"
 )
 

@@ -3,7 +3,7 @@ package config
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Cutoff is a method to disconnect ProxySQL from its servers when its admin interface does not

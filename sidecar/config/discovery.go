@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Allows says whether Remora may contact a server that another server names. Seeds are always

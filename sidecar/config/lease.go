@@ -3,7 +3,7 @@ package config
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // LongestLease limits lease.ttl and lease.fence_time, because a failover may wait for both.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/httpapi/access"
 )
 
 // The values of api.orchestrator.

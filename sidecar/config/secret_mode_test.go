@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/internal/kv/consul"
+	"github.com/remora-ha/remora/kv/consul"
 )
 
 func TestSecretFilesThatOthersCanReadAreReported(t *testing.T) {

@@ -1,6 +1,6 @@
 package config
 
-import "github.com/remora-ha/remora/failover/topology"
+import "github.com/remora-ha/remora/failover/model/topology"
 
 // Sharding configures how the sidecars of a large fleet share the instances.
 type Sharding struct {

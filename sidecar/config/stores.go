@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/kv/consul"
-	"github.com/remora-ha/remora/internal/kv/zookeeper"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/kv/consul"
+	"github.com/remora-ha/remora/kv/zookeeper"
 	"github.com/remora-ha/remora/templates"
 )
 

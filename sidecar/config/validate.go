@@ -13,10 +13,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql"
 )
 
 // reportFunc reports an error at a key path, such as "lease.ttl".

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar/events"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/test/fake"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 const (
@@ -105,7 +105,7 @@ func (r *Recorder) Observe(cluster string, findings []ledger.Finding, at time.Ti
 }
 
 // Unannounced returns the findings with a code that no event has announced yet.
-func (r *Recorder) Unannounced(cluster string, code failover.Code) []ledger.Finding {
+func (r *Recorder) Unannounced(cluster string, code model.Code) []ledger.Finding {
 	if code == "" {
 		return nil
 	}

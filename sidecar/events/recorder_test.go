@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -42,7 +42,7 @@ func start(t *testing.T) *bench {
 }
 
 // observe replaces the findings of a cluster.
-func (b *bench) observe(cluster string, since time.Time, codes ...failover.Code) {
+func (b *bench) observe(cluster string, since time.Time, codes ...model.Code) {
 	var list []ledger.Finding
 	for _, code := range codes {
 		list = append(list, ledger.Finding{Cluster: cluster, Code: code, Priority: 2, At: since, Message: "It is broken."})

@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
@@ -276,7 +276,7 @@ func (v feedView) quietTime(routes peer.Routes, l config.Lease) time.Duration {
 	if isUrgent {
 		return 0
 	}
-	longest := min(time.Duration(len(v.state.Nodes))*quietPerNode, lease.AgentInterval(l), failover.OpeningTime*2/3)
+	longest := min(time.Duration(len(v.state.Nodes))*quietPerNode, lease.AgentInterval(l), model.OpeningTime*2/3)
 	return longest - jitter(longest/2) // otherwise all agents would return at the same time
 }
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // clockTolerance is the largest error of the leader's system time that it ignores.
@@ -43,7 +43,7 @@ func (r *report) clockBehind(now time.Time) time.Duration {
 }
 
 // Paused converts the end of a pause like [Evidence.Downtimes]. It returns nil if it has ended.
-func (e *Evidence) Paused(p *failover.Paused, now time.Time) *failover.Paused {
+func (e *Evidence) Paused(p *model.Paused, now time.Time) *model.Paused {
 	off := e.ClockError(now)
 	local := p.Current(now.Add(-off))
 	for _, x := range local.All() {
@@ -56,7 +56,7 @@ func (e *Evidence) Paused(p *failover.Paused, now time.Time) *failover.Paused {
 
 // Downtimes converts the ends of downtimes to this node's system time. In the ledger, they refer to
 // the system time of most sidecars.
-func (e *Evidence) Downtimes(list []failover.Downtime, now time.Time) []failover.Downtime {
+func (e *Evidence) Downtimes(list []model.Downtime, now time.Time) []model.Downtime {
 	off := e.ClockError(now)
 	if off == 0 || len(list) == 0 {
 		return list

@@ -5,8 +5,8 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -34,7 +34,7 @@ func TestALeaderWithAWrongClockUsesTheTimeOfTheOthers(t *testing.T) {
 			if got := e.ClockError(now); got.Round(time.Minute) != tc.want {
 				t.Errorf("the error of the clock is %s, want %s", got, tc.want)
 			}
-			list := e.Downtimes([]failover.Downtime{{Instance: fake.A, Until: now}}, now)
+			list := e.Downtimes([]model.Downtime{{Instance: fake.A, Until: now}}, now)
 			if got := list[0].Until.Sub(now).Round(time.Minute); got != tc.want {
 				t.Errorf("a downtime ends %s later, want %s", got, tc.want)
 			}
@@ -55,7 +55,7 @@ func TestAJumpOfTheLeadersClockEndsNoPause(t *testing.T) {
 	for _, node := range []string{"a", "b", "c"} {
 		e.Add(peer.Heartbeat{Node: node, Seq: 1, Started: before, Clock: before}, before)
 	}
-	pause, now := &failover.Paused{Until: before.Round(0).Add(time.Hour)}, afterJump(before, 2*time.Hour)
+	pause, now := &model.Paused{Until: before.Round(0).Add(time.Hour)}, afterJump(before, 2*time.Hour)
 	if pause.Current(now) != nil {
 		t.Fatal("the clock did not jump; adapt afterJump to this version of Go")
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // CountAnswered counts the views of nodes other than `self` in which an instance answered. It

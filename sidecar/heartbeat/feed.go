@@ -4,11 +4,11 @@ import (
 	"reflect"
 	"sync"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // routeFeed knows at which index the data for agents last changed. So an agent gets only what it
@@ -130,7 +130,7 @@ func forAgents(c ledger.Cluster) ledger.Cluster {
 	reduced := ledger.Cluster{Name: c.Name, Instances: c.Instances, Route: c.Route, Observed: c.Observed,
 		Overrides: c.Overrides}
 	if in := c.Intent; in != nil {
-		reduced.Intent = &failover.Intent{ID: in.ID, Cluster: in.Cluster, Kind: in.Kind, From: in.From, To: in.To,
+		reduced.Intent = &model.Intent{ID: in.ID, Cluster: in.Cluster, Kind: in.Kind, From: in.From, To: in.To,
 			Epoch: in.Epoch,
 			At:    in.At, Regroup: in.Regroup}
 	}

@@ -4,11 +4,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -33,7 +33,7 @@ func TestWhatAnAgentGetsAndWhen(t *testing.T) {
 	if len(first.Clusters) != 1 || !first.Specs.Has("shop") || first.Specs.Has("blog") {
 		t.Fatalf("a new agent gets %+v", first)
 	}
-	begin := func(c *ledger.Cluster) { c.Intent = &failover.Intent{Kind: failover.KindFailover, Epoch: state.Index} }
+	begin := func(c *ledger.Cluster) { c.Intent = &model.Intent{Kind: model.KindFailover, Epoch: state.Index} }
 	open := func(c *ledger.Cluster) { c.Route.Epoch = state.Index }
 	for _, step := range []struct {
 		name, cluster           string

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/raft/consensus"
 )
 
 // commitStall measures how long entries of the log have waited without any commit. A follower whose

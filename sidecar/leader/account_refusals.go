@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 )
 
@@ -144,7 +144,7 @@ func (t *Accounts) refusedLong(now time.Time, eachTries func(topology.Addr) bool
 // t.mu.
 func (t *Accounts) refusals(servers, replication func(topology.Addr, refusal) bool) topology.LoginFailures {
 	sum := func(refused map[topology.Addr]refusal, counts func(topology.Addr, refusal) bool,
-		why func(failover.ServerTest) (string, topology.CauseKind)) (r topology.Refusals) {
+		why func(model.ServerTest) (string, topology.CauseKind)) (r topology.Refusals) {
 		for _, a := range slices.Sorted(maps.Keys(refused)) {
 			text, cause := why(t.last[a])
 			if !counts(a, refused[a]) || !slices.Contains(ownFailures, cause) {
@@ -168,13 +168,13 @@ func (t *Accounts) refusals(servers, replication func(topology.Addr, refusal) bo
 // dead, slow or full says nothing about a sidecar.
 var ownFailures = []topology.CauseKind{topology.CauseLoginRefused, topology.CauseTLS, topology.CauseNameResolution}
 
-func loginFailure(t failover.ServerTest) (string, topology.CauseKind) {
+func loginFailure(t model.ServerTest) (string, topology.CauseKind) {
 	if t.Login != "" {
 		return t.Login, cmp.Or(t.Cause.Kind, topology.CauseLoginRefused)
 	}
 	return t.Failure, t.Cause.Kind
 }
 
-func replicationFailure(t failover.ServerTest) (string, topology.CauseKind) {
+func replicationFailure(t model.ServerTest) (string, topology.CauseKind) {
 	return t.Replication, topology.CauseLoginRefused
 }

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/sidecar/monitor"
 )
@@ -44,7 +44,7 @@ type Accounts struct {
 
 	late     sync.Map // the addresses of servers whose last login took too long
 	mu       sync.Mutex
-	last     map[topology.Addr]failover.ServerTest
+	last     map[topology.Addr]model.ServerTest
 	accounts map[topology.Addr]time.Time // when the replication account was tested last
 	refused  map[topology.Addr]refusal   // refusals of Remora's account
 	// refusedReplication are the refusals of the replication account.
@@ -111,10 +111,10 @@ func (t *Accounts) probeHasLoggedIn(a topology.Addr, own []topology.View) bool {
 }
 
 // of returns the results for a cluster's instances.
-func (t *Accounts) of(s *topology.Snapshot) []failover.ServerTest {
+func (t *Accounts) of(s *topology.Snapshot) []model.ServerTest {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var list []failover.ServerTest
+	var list []model.ServerTest
 	for _, i := range s.Instances {
 		if one, ok := t.last[i.Addr]; ok {
 			list = append(list, one)
@@ -161,11 +161,11 @@ func (t *Accounts) failed() (list []topology.Addr) {
 // keep stores a result. It returns whether the result differs from the one before, or is the first
 // and has a problem. If the test did not include the replication account (account) or writes, the
 // earlier result of that part stays valid.
-func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed bool) {
+func (t *Accounts) keep(now model.ServerTest, account, writes bool) (changed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.last == nil {
-		t.last, t.accounts = map[topology.Addr]failover.ServerTest{}, map[topology.Addr]time.Time{}
+		t.last, t.accounts = map[topology.Addr]model.ServerTest{}, map[topology.Addr]time.Time{}
 		t.refused, t.refusedReplication = map[topology.Addr]refusal{}, map[topology.Addr]refusal{}
 	}
 	note(t.refused, now.Instance, cmp.Or(now.Login, now.Failure), now.At)
@@ -332,7 +332,7 @@ func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o t
 
 // isConclusive says whether to keep a result. The failure of a new session is news only while the
 // old connection of the probes works. One timeout may come from a busy machine.
-func (t *Accounts) isConclusive(found *failover.ServerTest, isLate, isShort bool) bool {
+func (t *Accounts) isConclusive(found *model.ServerTest, isLate, isShort bool) bool {
 	views := t.Observer.Views([]topology.Addr{found.Instance})
 	if len(views) == 0 || views[0].Reach != topology.Answered {
 		found.Failure = ""

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/doctor"
-	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -60,12 +60,12 @@ func TestANewServerIsCheckedAgainBeforeItIsChanged(t *testing.T) {
 			s.ports.Provisioner = changingServer{stage: s, data: tt.data, change: tt.change}
 			d, _ := s.lead(1)
 			fake.AdvanceTime(5 * time.Second)
-			order := failover.Order{Kind: failover.AddServer, Instance: newServer}
+			order := model.Order{Kind: model.AddServer, Instance: newServer}
 			if _, err := d.BeginOperation(t.Context(), api.OperationRequest{ID: "r", Order: order}); err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
 			fake.AdvanceTime(20 * time.Second)
-			if op := d.Operations()[0]; op.State != failover.OperationFailed || !strings.Contains(op.Message, tt.want) {
+			if op := d.Operations()[0]; op.State != model.OperationFailed || !strings.Contains(op.Message, tt.want) {
 				t.Errorf("%s: the addition is %s: %s", name, op.State, op.Message)
 			}
 			if slices.Contains(s.raft.State().Clusters["main"].Instances, newServer) {
@@ -79,7 +79,7 @@ func TestANewServerIsCheckedAgainBeforeItIsChanged(t *testing.T) {
 func TestAnOperationStartsWithinAYear(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, _ := newStage(t, policy.Hooks{}).lead(1)
-		order := failover.Order{Kind: failover.ScheduledSwitchover, StartAt: time.Now().AddDate(2, 0, 0)}
+		order := model.Order{Kind: model.ScheduledSwitchover, StartAt: time.Now().AddDate(2, 0, 0)}
 		_, err := d.BeginOperation(t.Context(), api.OperationRequest{ID: "r", Order: order})
 		if !errors.Is(err, api.ErrBadInput) {
 			t.Errorf("got %v, want %v", err, api.ErrBadInput)

@@ -6,16 +6,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/topology"
 )
 
 // isAdmission says that an order makes a reported stranger a member. That needs no password on the
 // server, so the configuration only has to allow the contact.
-func (o *operations) isAdmission(c *assess.Cluster, order failover.Order) bool {
-	if order.Kind != failover.AddServer || order.Clone || o.adapters.Provisioner == nil {
+func (o *operations) isAdmission(c *assess.Cluster, order model.Order) bool {
+	if order.Kind != model.AddServer || order.Clone || o.adapters.Provisioner == nil {
 		return false
 	}
 	a := order.Instance
@@ -24,21 +24,21 @@ func (o *operations) isAdmission(c *assess.Cluster, order failover.Order) bool {
 }
 
 // planAdmission reads a stranger, and plans its addition.
-func (o *operations) planAdmission(ctx context.Context, c *assess.Cluster, order failover.Order) (failover.Operation,
-	[]failover.Refusal) {
+func (o *operations) planAdmission(ctx context.Context, c *assess.Cluster, order model.Order) (model.Operation,
+	[]model.Refusal) {
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
 	defer cancel()
 	a := order.Instance
 	target := o.adapters.Provisioner.Inventory(ctx, a, nil)
 	if target.State == nil {
-		return failover.Operation{Order: order}, []failover.Refusal{{Rule: "stale", Subject: a,
+		return model.Operation{Order: order}, []model.Refusal{{Rule: "stale", Subject: a,
 			Message: fmt.Sprintf("Remora cannot query %s: %s", a, target.Error),
 			Remedy:  "make sure that it is a database server, and that the sidecars can log in"}}
 	}
 	read := topology.Instance{Addr: a, State: target.State, Reach: topology.Up, ReadAt: time.Now()}
 	op, no := operation.PlanAdmission(c.WithNewServer(read, false), order, o.now())
 	if no != nil {
-		return op, []failover.Refusal{*no}
+		return op, []model.Refusal{*no}
 	}
 	if !o.Config.Current().Lists(a) {
 		op.Warnings = append(op.Warnings, fmt.Sprintf("Also list %s in discovery.allow. It needs passwords for a clone, "+

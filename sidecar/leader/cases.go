@@ -8,16 +8,16 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/kind"
-	"github.com/remora-ha/remora/failover/repair"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // WithLeaderState adds to a case what only the leader remembers, such as earlier attempts.
-func (ctl *Controller) WithLeaderState(c failover.Case) failover.Case {
+func (ctl *Controller) WithLeaderState(c model.Case) model.Case {
 	c = ctl.WithHeartbeats(c)
 	ctl.memory.remember(&c, time.Now())
 	ctl.site.facts(&c)
@@ -35,16 +35,16 @@ func (ctl *Controller) WithLeaderState(c failover.Case) failover.Case {
 }
 
 // WithHeartbeats adds to a case what the leader has measured with heartbeats.
-func (ctl *Controller) WithHeartbeats(c failover.Case) failover.Case {
+func (ctl *Controller) WithHeartbeats(c model.Case) model.Case {
 	c.Heartbeats = ctl.heartbeats.measured()
 	return c
 }
 
 // CaseOf returns all data on which a decision about the cluster depends.
-func (ctl *Controller) CaseOf(r *failover.Request) failover.Case { return ctl.refresher.caseOf(r) }
+func (ctl *Controller) CaseOf(r *model.Request) model.Case { return ctl.refresher.caseOf(r) }
 
 // PendingSteps returns the steps of an open recovery that are not committed yet.
-func (ctl *Controller) PendingSteps(id string) []failover.StepResult {
+func (ctl *Controller) PendingSteps(id string) []model.StepResult {
 	return ctl.recovery.pendingSteps(id)
 }
 
@@ -65,7 +65,7 @@ func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (
 		no = new(notRead(unread))
 	}
 	if no != nil {
-		return api.WritableReply{}, &api.RefusedError{Refusals: []failover.Refusal{*no},
+		return api.WritableReply{}, &api.RefusedError{Refusals: []model.Refusal{*no},
 			Message: fmt.Sprintf("%s: the primary cannot be made writable: %s", ctl.cluster, no)}
 	}
 	if r.DryRun {
@@ -94,7 +94,7 @@ func (ctl *Controller) Trend() api.Trend { return ctl.heartbeats.trend.lastHour(
 
 // readAll makes all sidecars read the cluster now. It returns the case when no more answers are
 // expected, or after the detection timeout. Then unread is an instance that nobody has read yet.
-func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c *assess.Cluster, unread topology.Addr) {
+func (ctl *Controller) readAll(ctx context.Context, r *model.Request) (c *assess.Cluster, unread topology.Addr) {
 	news, stop := ctl.Evidence.Changed.Watch(ctl.cluster)
 	defer stop()
 	bound := ctl.Ports.Consensus.State().Spec(ctl.cluster).Policy.Detection.Timeout.D()
@@ -120,8 +120,8 @@ func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c *ass
 }
 
 // notRead is the refusal to decide before an instance was read.
-func notRead(a topology.Addr) failover.Refusal {
-	return failover.Refusal{
+func notRead(a topology.Addr) model.Refusal {
+	return model.Refusal{
 		Rule: "unread", Subject: a, Message: fmt.Sprintf(
 			"the status of %s is unknown: the sidecar that monitors it is down or cannot reach it, and some of the "+
 				"other sidecars have not responded", a),
@@ -133,7 +133,7 @@ func notRead(a topology.Addr) failover.Refusal {
 // done so until a moment ago. The cause is a cancelled repair, a step of an earlier recovery, a
 // cancelled statement or a batch of a former leader. Call it after the views of the servers were
 // collected. Otherwise a step could end between the two, and nobody would notice its effect.
-func (ctl *Controller) unsettled(c *failover.Case) (list []failover.PendingStatement) {
+func (ctl *Controller) unsettled(c *model.Case) (list []model.PendingStatement) {
 	if ctl.adapters.Servers == nil { // this leader sends no statements
 		return nil
 	}
@@ -157,9 +157,9 @@ func (ctl *Controller) unsettled(c *failover.Case) (list []failover.PendingState
 		}
 		switch {
 		case !over || ctl.sessions.mayRunOldBatch(i.Addr):
-			list = append(list, failover.PendingStatement{Instance: i.Addr})
+			list = append(list, model.PendingStatement{Instance: i.Addr})
 		case until.After(c.FirstSeen.Intent): // earlier readings are ignored anyway
-			list = append(list, failover.PendingStatement{Instance: i.Addr, Until: until})
+			list = append(list, model.PendingStatement{Instance: i.Addr, Until: until})
 		}
 	}
 	return list
@@ -179,7 +179,7 @@ func (ctl *Controller) assessed() *assess.Cluster {
 }
 
 // Rehearse tests the servers now, and returns whether a failover would work.
-func (ctl *Controller) Rehearse(ctx context.Context) failover.Readiness {
+func (ctl *Controller) Rehearse(ctx context.Context) model.Readiness {
 	ctl.Tests.testNow(ctx, ctl.cluster)
 	return kind.Examine(ctl.assessed()).Readiness
 }

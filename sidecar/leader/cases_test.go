@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -16,23 +16,23 @@ import (
 // that, because earlier readings of the server are then not reliable.
 func TestCancelledRepairsAreUnsettled(t *testing.T) {
 	for _, tt := range []struct {
-		step failover.Step
+		step model.Step
 		told bool
 	}{
-		{failover.Step{Act: failover.StartReplica, Target: fake.C, Source: fake.A}, true},
-		{failover.Step{Act: failover.SetSemiSync, Target: fake.C, SemiSync: &failover.SemiSyncPlan{Replica: true}}, true},
-		{failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A}, true},
-		{failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.B}, false},
+		{model.Step{Act: model.StartReplica, Target: fake.C, Source: fake.A}, true},
+		{model.Step{Act: model.SetSemiSync, Target: fake.C, SemiSync: &model.SemiSyncPlan{Replica: true}}, true},
+		{model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A}, true},
+		{model.Step{Act: model.Repoint, Target: fake.C, Source: fake.B}, false},
 		// If this repoint fails, replication continues from the old source.
-		{failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.B, Position: topology.Coordinates{File: "l.1", Pos: 4}}, true},
-		{failover.Step{Act: failover.SetReadOnly, Target: fake.C}, false},
-		{failover.Step{Act: failover.Clone, Target: fake.C, Source: fake.A}, false},
+		{model.Step{Act: model.Repoint, Target: fake.C, Source: fake.B, Position: topology.Coordinates{File: "l.1", Pos: 4}}, true},
+		{model.Step{Act: model.SetReadOnly, Target: fake.C}, false},
+		{model.Step{Act: model.Clone, Target: fake.C, Source: fake.A}, false},
 	} {
 		t.Run(tt.step.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := withDetachedReplica(t)
 				d := s.newTerm(1).Controller("main")
-				told := func() []failover.PendingStatement {
+				told := func() []model.PendingStatement {
 					c := d.WithLeaderState(d.refresher.caseOf(nil))
 					return c.PendingStatements
 				}
@@ -44,19 +44,19 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 					close(wait)
 				}()
 				fake.AdvanceTime(time.Second)
-				want := []failover.PendingStatement{{Instance: fake.C}}
+				want := []model.PendingStatement{{Instance: fake.C}}
 				if !tt.told {
 					want = nil
 				}
 				if list := told(); !slices.Equal(list, want) {
 					t.Errorf("without a recovery: %+v", list)
 				}
-				s.begin(t, failover.KindFailover)
+				s.begin(t, model.KindFailover)
 				d.repairs.cancelAll()
 				if list := told(); !slices.Equal(list, want) {
 					t.Errorf("while it goes on: %+v", list)
 				}
-				if m.cancel(); tt.step.Act != failover.Clone && m.isCancelled != true {
+				if m.cancel(); tt.step.Act != model.Clone && m.isCancelled != true {
 					t.Error("it was not broken off")
 				}
 				<-wait
@@ -86,9 +86,9 @@ func TestCancelledStatementsAreUnsettled(t *testing.T) {
 		s := &withStatement{stage: withDetachedReplica(t).stage}
 		s.ports.Servers = map[string]Servers{"main": s}
 		d := s.newTerm(1).Controller("main")
-		s.begin(t, failover.KindFailover)
+		s.begin(t, model.KindFailover)
 		c := d.WithLeaderState(d.refresher.caseOf(nil))
-		if !slices.Equal(c.PendingStatements, []failover.PendingStatement{{Instance: fake.C}}) {
+		if !slices.Equal(c.PendingStatements, []model.PendingStatement{{Instance: fake.C}}) {
 			t.Errorf("while it waits: %+v", c.PendingStatements)
 		}
 		fake.AdvanceTime(time.Second)

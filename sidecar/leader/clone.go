@@ -11,15 +11,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/hooks"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -59,20 +59,20 @@ type dataCloner struct {
 // clone copies all data from another instance. It commits the start and the end of the clone,
 // because the server itself may report transactions whose data are already deleted. If a clone was
 // refused before it changed anything, the earlier state stays valid.
-func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
+func (d *dataCloner) clone(ctx context.Context, step model.Step) error {
 	if why := whyNoCloneCommand(d.cfg.Current(), d.raft.State().Spec(d.cluster), step); why != nil {
 		return fmt.Errorf("%s: nothing was changed, because %s", step, why)
 	}
 	brokenOff := d.cloneBegun(step.Target)
 	if _, err := d.proposer.Commit(ctx, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: d.cluster,
-		Instance: step.Target, Cloning: failover.Cloning{Donor: step.Source}}}); err != nil {
+		Instance: step.Target, Cloning: model.Cloning{Donor: step.Source}}}); err != nil {
 		return fmt.Errorf("%s: Remora could not record the start of the clone, so nothing was changed: %w", step, err)
 	}
 	err := d.withdrawReads(ctx, step.Target)
 	if err == nil {
 		err = d.copyData(ctx, step)
 	}
-	if errors.Is(err, failover.ErrDataGone) || (err != nil && brokenOff) {
+	if errors.Is(err, model.ErrDataGone) || (err != nil && brokenOff) {
 		return err
 	}
 	if err == nil {
@@ -83,9 +83,9 @@ func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 
 // whyNoCloneCommand says why the clone command of the policy must not run for a step; nil if it
 // may, or if there is none. The command copies all data and accounts, and may use passwords.
-func whyNoCloneCommand(cfg *config.Config, spec policy.Cluster, step failover.Step) *reason.Reason {
+func whyNoCloneCommand(cfg *config.Config, spec policy.Cluster, step model.Step) *reason.Reason {
 	for _, a := range []topology.Addr{step.Target, step.Source} {
-		if step.Act == failover.Clone && spec.Policy.Clone.Command != "" && !cfg.Lists(a) {
+		if step.Act == model.Clone && spec.Policy.Clone.Command != "" && !cfg.Lists(a) {
 			return reason.Newf("the configuration file on %s does not list %s; add it to discovery.allow on each voter, and "+
 				"run `remora config reload`", cfg.Node, a)
 		}
@@ -139,7 +139,7 @@ func (d *dataCloner) cloneBegun(a topology.Addr) bool {
 
 // copyData copies all data with the command of the policy, or with the clone function of the
 // server.
-func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
+func (d *dataCloner) copyData(ctx context.Context, step model.Step) error {
 	rules := d.raft.State().Spec(d.cluster).Policy
 	if rules.Clone.Command == "" {
 		defer d.watchClone(ctx, step.Target)()
@@ -173,7 +173,7 @@ func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
 	case out.Exit == exitUnchanged:
 		return fmt.Errorf("the clone command has changed nothing: %w", commandError(out))
 	}
-	return fmt.Errorf("%w, because the clone command failed: %w", failover.ErrDataGone, commandError(out))
+	return fmt.Errorf("%w, because the clone command failed: %w", model.ErrDataGone, commandError(out))
 }
 
 // watchClone reports the progress of MySQL's CLONE until end is called.

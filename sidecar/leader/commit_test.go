@@ -7,13 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/plan"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/plan"
+	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -106,19 +106,19 @@ func TestARecoveryContinuesOnlyWhenTheOutcomeOfItsLastCommitIsKnown(t *testing.T
 			fake.B}}})
 		epoch := raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}}).Epoch
 		raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{Expect: epoch,
-			Intent: failover.Intent{ID: "main-1", Cluster: "main", Kind: failover.KindFailover, From: fake.A, To: fake.B}}})
-		c := &failover.Case{Intent: raft.State().Clusters["main"].Intent}
+			Intent: model.Intent{ID: "main-1", Cluster: "main", Kind: model.KindFailover, From: fake.A, To: fake.B}}})
+		c := &model.Case{Intent: raft.State().Clusters["main"].Intent}
 		r := &recovery{cluster: "main", proposer: consensus.Proposer{Raft: raft}, memory: &memory{},
 			repairs: &repairs{}} // no executor
 		rollback := ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: c.Intent.ID,
-			Outcome: failover.RolledBack}}
+			Outcome: model.RolledBack}}
 		if _, err := r.commit(t.Context(), c.Intent.ID, rollback); err == nil {
 			t.Fatal("the commit did not hang")
 		}
 		r.advance(t.Context(), assess.Of(c), plan.Remaining(assess.Of(c)))
 		raft.isHanging = false
 		r.advance(t.Context(), assess.Of(c), plan.Remaining(assess.Of(c)))
-		if last := raft.State().Clusters["main"].Last(); last == nil || last.Outcome != failover.RolledBack {
+		if last := raft.State().Clusters["main"].Last(); last == nil || last.Outcome != model.RolledBack {
 			t.Errorf("the last recovery is %+v", last)
 		}
 	})

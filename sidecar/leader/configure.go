@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -207,7 +207,7 @@ const passwordRetry = 5 * time.Second
 
 // recordPassword commits that the replication password has changed, so that the replicas get it. It
 // waits until all voters have the new password and the primary accepts it.
-func (ctl *Controller) recordPassword(ctx context.Context, c *failover.Case) {
+func (ctl *Controller) recordPassword(ctx context.Context, c *model.Case) {
 	if ctl.Ports.Passwords == nil || c.Observed || time.Since(ctl.passwordTestedAt) < passwordRetry {
 		return
 	}
@@ -239,7 +239,7 @@ func (ctl *Controller) recordPassword(ctx context.Context, c *failover.Case) {
 }
 
 // setPassword executes a step that gives a replica the current password, and records that.
-func (ctl *Controller) setPassword(ctx context.Context, step failover.Step) error {
+func (ctl *Controller) setPassword(ctx context.Context, step model.Step) error {
 	digest, _ := ctl.Ports.Passwords(ctl.cluster)
 	if digest != ctl.Ports.Consensus.State().Clusters[ctl.cluster].PasswordDigest {
 		return fmt.Errorf("%s: the sidecar on %s is configured with a different replication password than the fleet; "+

@@ -6,16 +6,16 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/kind"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/standby"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 const (
@@ -53,7 +53,7 @@ type Controller struct {
 	replicatesSince map[topology.Addr]time.Time
 
 	mu        sync.Mutex
-	verdict   failover.Verdict // of the last cycle, for the status
+	verdict   model.Verdict // of the last cycle, for the status
 	verdictAt time.Time
 	Examined  async.Signal // notifies after each cycle
 
@@ -200,7 +200,7 @@ const (
 )
 
 // stateOf determines the state of the cluster. If readings are too old, it requests new ones.
-func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *failover.Verdict, hasNewInstances,
+func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.Verdict, hasNewInstances,
 	isHandingOver bool) cycleState {
 	switch {
 	case willChange(c.Case, v) && !ctl.refresher.isCurrent(ctx, c.Case):
@@ -227,7 +227,7 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *failov
 }
 
 // act does what a state requires. It returns whether the next cycle must follow at once.
-func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Cluster, v *failover.Verdict) bool {
+func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Cluster, v *model.Verdict) bool {
 	// With a route and no open recovery, the ledger gets the facts first that decisions depend on.
 	if state > stateUnadopted && (ctl.recordFacts(ctx, c) || ctl.follow(ctx, c)) {
 		return true
@@ -278,7 +278,7 @@ func hasAnsweredSinceFailures(server *topology.Instance) bool {
 
 // maintain starts repairs and updates the read replicas of a cluster whose primary is running. It
 // returns whether the next cycle must follow at once.
-func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *failover.Verdict) bool {
+func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model.Verdict) bool {
 	ctl.discovery.identify(ctx, c.Case)
 	ctl.discovery.forgetConsumers(ctx, c)
 	ctl.recordPassword(ctx, c.Case)
@@ -290,17 +290,17 @@ func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *failo
 }
 
 // takeOver returns false if the readings of servers that will change are older than their takeover.
-func (ctl *Controller) takeOver(ctx context.Context, c *failover.Case, v *failover.Verdict) bool {
+func (ctl *Controller) takeOver(ctx context.Context, c *model.Case, v *model.Verdict) bool {
 	if c.Intent != nil || v.Decision.Intent != nil {
 		return ctl.sessions.takeOver(ctx, c)
 	}
 	return len(v.Repairs) == 0 ||
-		ctl.sessions.takeOver(ctx, c, xslices.Map(v.Repairs, func(s failover.Step) topology.Addr { return s.Target })...)
+		ctl.sessions.takeOver(ctx, c, xslices.Map(v.Repairs, func(s model.Step) topology.Addr { return s.Target })...)
 }
 
 // keepSessions keeps the sessions for steps. The leader of a large fleet cannot have one on each
 // server, so it opens them before a change.
-func (ctl *Controller) keepSessions(ctx context.Context, c *failover.Case, v *failover.Verdict) {
+func (ctl *Controller) keepSessions(ctx context.Context, c *model.Case, v *model.Verdict) {
 	if !c.Observed && !ctl.survey.shared() {
 		ctl.sessions.keep(ctx, c)
 	} else if len(v.Repairs) == 0 {
@@ -311,7 +311,7 @@ func (ctl *Controller) keepSessions(ctx context.Context, c *failover.Case, v *fa
 // examine collects the case and examines it; ok is false if ctx or the cluster ended first. In a
 // large fleet only a few clusters are examined at the same time. Those without a route have their
 // own limit, see [refresher.takeTurn].
-func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cluster, v failover.Verdict, ok bool) {
+func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cluster, v model.Verdict, ok bool) {
 	do := func() {
 		began := time.Now()
 		c = ctl.assessed()
@@ -331,18 +331,18 @@ func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cl
 }
 
 // isCostly says that the leader cannot examine the cluster after each report.
-func (ctl *Controller) isCostly(c *failover.Case) bool {
+func (ctl *Controller) isCostly(c *model.Case) bool {
 	return len(c.Snapshot.Proxies) > manyProxies || ctl.survey.shared()
 }
 
 // onlyAwaitsProxies says that the leader has nothing to do in the next stage.
-func onlyAwaitsProxies(c *assess.Cluster, stages []failover.Stage) bool {
-	isOwn := func(s failover.Step) bool { return s.Act.Info().Executor != failover.ByProxies }
+func onlyAwaitsProxies(c *assess.Cluster, stages []model.Stage) bool {
+	isOwn := func(s model.Step) bool { return s.Act.Info().Executor != model.ByProxies }
 	return len(stages) > 0 && (!slices.ContainsFunc(stages[0], isOwn) || diagnosis.AwaitsWritableProxy(c, stages[0]))
 }
 
 // willChange says whether the cycle is about to change something.
-func willChange(c *failover.Case, v *failover.Verdict) bool {
+func willChange(c *model.Case, v *model.Verdict) bool {
 	return c.Intent != nil || c.Snapshot.Route.Epoch == 0 || v.Decision.Intent != nil || len(v.Repairs) > 0
 }
 
@@ -388,13 +388,13 @@ func (ctl *Controller) testReaders(ctx context.Context, c *assess.Cluster, route
 }
 
 func (ctl *Controller) withNewTests(c *assess.Cluster) *assess.Cluster {
-	return c.With(func(x *failover.Case) { x.ServerTests = ctl.Tests.of(&c.Snapshot) })
+	return c.With(func(x *model.Case) { x.ServerTests = ctl.Tests.of(&c.Snapshot) })
 }
 
 // testNewPrimary updates the test of the new primary before a failover is concluded, so that its
 // record says whether clients can use that server. Clients do not wait for this.
-func (ctl *Controller) testNewPrimary(ctx context.Context, c *assess.Cluster, plan []failover.Stage) *assess.Cluster {
-	concludesFailover := c.Intent.Kind == failover.KindFailover && len(plan) > 0 && plan[0][0].Act == failover.Conclude
+func (ctl *Controller) testNewPrimary(ctx context.Context, c *assess.Cluster, plan []model.Stage) *assess.Cluster {
+	concludesFailover := c.Intent.Kind == model.KindFailover && len(plan) > 0 && plan[0][0].Act == model.Conclude
 	isLargeFleet := ctl.Tests.Observer.Sharing.Load()
 	if !concludesFailover || isLargeFleet || ctl.testedRecovery == c.Intent.ID {
 		return c

@@ -6,26 +6,26 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/kind"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // begin commits the intent of a recovery after a quorum round. The results are those of the hooks
 // that ran before it.
-func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover.Decision,
-	results []failover.HookResult) error {
+func (ctl *Controller) begin(ctx context.Context, c *model.Case, dec model.Decision,
+	results []model.HookResult) error {
 	// During a recovery, a server with a new identity would count as foreign.
 	if slices.ContainsFunc(c.Snapshot.Instances, func(i topology.Instance) bool {
 		return i.Fresh() && !i.Identity.Matches(i.State)
 	}) {
 		ctl.discovery.identify(ctx, c)
 	}
-	if dec.Intent.Kind == failover.KindSwitchover {
+	if dec.Intent.Kind == model.KindSwitchover {
 		ctl.sessions.renew(ctx, c)
 	}
 	epoch := c.Snapshot.Route.Epoch
@@ -54,9 +54,9 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 // first, before anything is changed. Afterwards launch decides again, because the situation may
 // have changed. If a hook stops the recovery, or it is no longer necessary, the history records
 // that.
-func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec failover.Decision) (failover.Decision,
+func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.Decision) (model.Decision,
 	error) {
-	point := failover.HooksBefore(dec.Intent.Kind)
+	point := model.HooksBefore(dec.Intent.Kind)
 	if len(c.Policy.Hooks.At(point)) == 0 || c.FollowsElection(dec.Intent) {
 		return dec, ctl.begin(ctx, c.Case, dec, nil)
 	}
@@ -68,19 +68,19 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec failov
 		return dec, err
 	}
 	if n := len(results); n > 0 && stopsRecovery(c.Case, results[n-1]) && !dec.Intent.IgnoresHooks() {
-		r := failover.Refusal{
+		r := model.Refusal{
 			Rule: "hook", Subject: dec.Intent.From, Message: hookFailed(results[n-1]), Overridable: true,
 			Remedy: fmt.Sprintf("fix the hook, or set `may_fail: true` for it. To see the hook's output, run `remora "+
 				"recoveries %s`",
 				dec.Intent.ID),
 		}
-		if dec.Intent.Kind == failover.KindFailover {
+		if dec.Intent.Kind == model.KindFailover {
 			r.Remedy += fmt.Sprintf(". The next `remora failover %s` overrides the hook", ctl.cluster)
 		}
 		return dec, ctl.decline(ctx, c.Case, dec.Intent, results, r)
 	}
 	if ctl.hooks.pauseOf(c.Case) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
-		r := failover.Refusal{Rule: "paused", Subject: dec.Intent.From,
+		r := model.Refusal{Rule: "paused", Subject: dec.Intent.From,
 			Message: "the cluster was paused while the hooks were running",
 			Remedy:  "when the maintenance is finished, run the resume command that `remora status` shows"}
 		return dec, ctl.decline(ctx, c.Case, dec.Intent, results, r)
@@ -88,7 +88,7 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec failov
 	now, unread := ctl.readAll(ctx, c.Request)
 	v := kind.Examine(now)
 	if v.Decision.Intent == nil {
-		r := failover.Refusal{
+		r := model.Refusal{
 			Rule: "hook", Subject: dec.Intent.From,
 			Message: "the situation changed while the hooks were running: " + v.Decision.Message,
 			Remedy:  "check `remora status`; repeat the request if it is still needed",
@@ -102,8 +102,8 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec failov
 }
 
 // decline records in the history that a recovery did not start. Its error is the refusal.
-func (ctl *Controller) decline(ctx context.Context, c *failover.Case, in *failover.Intent,
-	results []failover.HookResult, r failover.Refusal) error {
+func (ctl *Controller) decline(ctx context.Context, c *model.Case, in *model.Intent,
+	results []model.HookResult, r model.Refusal) error {
 	cmd := ledger.Decline{Intent: *in, Error: r.Message, Hooks: results}
 	switch {
 	case isRepeated(c, in):
@@ -118,5 +118,5 @@ func (ctl *Controller) decline(ctx context.Context, c *failover.Case, in *failov
 	}
 	sentence := fmt.Sprintf("%s: Remora did not start the %s from %s: %s", ctl.cluster, in.Kind, in.From, r)
 	ctl.setSentence(sentence)
-	return &api.RefusedError{Message: sentence, Refusals: []failover.Refusal{r}}
+	return &api.RefusedError{Message: sentence, Refusals: []model.Refusal{r}}
 }

@@ -6,18 +6,18 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/kind"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/overview"
 )
 
 // publish stores the verdict for the status and logs what has changed.
-func (ctl *Controller) publish(v failover.Verdict, c *assess.Cluster) {
+func (ctl *Controller) publish(v model.Verdict, c *assess.Cluster) {
 	ctl.unreachable.note(ctl.cluster, c.UnreachableBySidecar())
 	ctl.mu.Lock()
 	before, isFirst := ctl.verdict.State, ctl.verdict.Cluster == ""
@@ -60,9 +60,9 @@ type rehearsed struct {
 	runs    []string
 }
 
-func levelOf(s failover.State) slog.Level {
+func levelOf(s model.State) slog.Level {
 	switch s {
-	case failover.StateWriterDown, failover.StateWritesBlocked, failover.StateUnknown:
+	case model.StateWriterDown, model.StateWritesBlocked, model.StateUnknown:
 		return slog.LevelWarn
 	default:
 		return slog.LevelInfo
@@ -90,7 +90,7 @@ func (ctl *Controller) setSentence(sentence string) {
 }
 
 // LastVerdict returns the result of the last cycle.
-func (ctl *Controller) LastVerdict() failover.Verdict {
+func (ctl *Controller) LastVerdict() model.Verdict {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
 	return ctl.verdict
@@ -98,7 +98,7 @@ func (ctl *Controller) LastVerdict() failover.Verdict {
 
 // VerdictFor returns the verdict to show beside the readings of a case. A step of a recovery can
 // delay the next cycle by seconds, so the case is then examined again.
-func (ctl *Controller) VerdictFor(c failover.Case) failover.Verdict {
+func (ctl *Controller) VerdictFor(c model.Case) model.Verdict {
 	ctl.mu.Lock()
 	v, age := ctl.verdict, time.Since(ctl.verdictAt)
 	ctl.mu.Unlock()

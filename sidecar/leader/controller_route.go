@@ -7,20 +7,20 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/kind"
-	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // route commits a changed route to the same writer when it has stayed the same for settleReaders.
 // It does so at once if a repair waits for that, or if the ledger has lost epochs.
-func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []failover.Step) bool {
+func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []model.Step) bool {
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
 	if !c.Snapshot.Instance(cl.Route.Writer).Fresh() {
 		return false
@@ -41,7 +41,7 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []f
 		ctl.pending, ctl.readersAt = want, time.Now()
 	}
 	isAwaited := c.Moves.Current() != nil || c.IsDraining() ||
-		slices.ContainsFunc(repairs, func(s failover.Step) bool { return routing.MustWithdrawReads(c, s) })
+		slices.ContainsFunc(repairs, func(s model.Step) bool { return routing.MustWithdrawReads(c, s) })
 	isUrgent := lost || isAwaited || want.CommitsAlone()
 	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.isCurrent(ctx, c.Case) {
 		return false
@@ -93,7 +93,7 @@ func (ctl *Controller) AwaitEndOfReads(ctx context.Context, a topology.Addr) {
 }
 
 // wantedRoute returns the servers that the route should have now.
-func (ctl *Controller) wantedRoute(c *assess.Cluster, repairs []failover.Step) topology.Route {
+func (ctl *Controller) wantedRoute(c *assess.Cluster, repairs []model.Step) topology.Route {
 	return topology.Route{Readers: routing.ReadersOf(c, repairs...), Rows: ctl.names.rows(c.Case),
 		Replication: kind.Of(c).Links(c, c.Snapshot.Route.Writer)}
 }

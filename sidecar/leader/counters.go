@@ -7,9 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // Counters count recoveries and hooks since the start of the process. Every node counts the
@@ -50,13 +50,13 @@ func NewCounters(started time.Time) *Counters {
 			[]string{"hook", "result"}),
 	}
 	// Prometheus can only notice the first increase of a counter that it has seen before.
-	for _, kind := range []failover.Kind{failover.KindFailover, failover.KindSwitchover} {
-		for _, outcome := range []failover.Outcome{failover.Succeeded, failover.NoCommit, failover.RolledBack,
-			failover.Aborted} {
+	for _, kind := range []model.Kind{model.KindFailover, model.KindSwitchover} {
+		for _, outcome := range []model.Outcome{model.Succeeded, model.NoCommit, model.RolledBack,
+			model.Aborted} {
 			c.recoveries.WithLabelValues(string(kind), label(outcome))
 		}
 	}
-	c.recoveries.WithLabelValues(string(failover.KindOutage), label(failover.Aborted))
+	c.recoveries.WithLabelValues(string(model.KindOutage), label(model.Aborted))
 	for _, point := range policy.HookPoints {
 		c.hooks.WithLabelValues(string(point), "ok")
 		c.hooks.WithLabelValues(string(point), "failed")
@@ -64,7 +64,7 @@ func NewCounters(started time.Time) *Counters {
 	return c
 }
 
-func label(o failover.Outcome) string { return strings.ReplaceAll(string(o), " ", "_") }
+func label(o model.Outcome) string { return strings.ReplaceAll(string(o), " ", "_") }
 
 // Collectors returns the metrics.
 func (c *Counters) Collectors() []prometheus.Collector {
@@ -77,7 +77,7 @@ func (c *Counters) Note(before, now *ledger.State, clusters []string) {
 		old, list := before.Clusters[name].Recoveries, now.Clusters[name].Recoveries
 		for i := len(list) - 1; i >= 0 && list[i].EndedAt.After(c.started); i-- {
 			r := &list[i]
-			if slices.ContainsFunc(old, func(x failover.Recovery) bool { return x.Intent.ID == r.Intent.ID }) {
+			if slices.ContainsFunc(old, func(x model.Recovery) bool { return x.Intent.ID == r.Intent.ID }) {
 				break
 			}
 			c.count(r)
@@ -85,7 +85,7 @@ func (c *Counters) Note(before, now *ledger.State, clusters []string) {
 	}
 }
 
-func (c *Counters) count(r *failover.Recovery) {
+func (c *Counters) count(r *model.Recovery) {
 	kind := string(r.Intent.Kind)
 	c.recoveries.WithLabelValues(kind, label(r.Outcome)).Inc()
 	if w := r.Interruption(); w != nil {
@@ -105,7 +105,7 @@ func (c *Counters) count(r *failover.Recovery) {
 }
 
 // hookRan counts a hook.
-func (c *Counters) hookRan(r *failover.HookResult) {
+func (c *Counters) hookRan(r *model.HookResult) {
 	if c == nil { // in tests
 		return
 	}

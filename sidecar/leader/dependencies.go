@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
@@ -67,7 +67,7 @@ type Ports struct {
 	TestLogin func(ctx context.Context, spec policy.Cluster, a topology.Addr) *reason.Reason
 
 	// AskSite returns the report of the fleet of another site; nil: none.
-	AskSite func(ctx context.Context, site, cluster string, hasNews bool) (failover.SiteReport, error)
+	AskSite func(ctx context.Context, site, cluster string, hasNews bool) (model.SiteReport, error)
 
 	NodeClient func(name string) NodeClient // accepts every node, including this one
 	Peer       func(name string) Peer
@@ -172,7 +172,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl := &Controller{
 		Dependencies: deps, termState: t, cluster: cluster, turn: make(turn, 1), background: &sync.WaitGroup{},
 		adapters: deps.Ports.Adapters(cluster),
-		verdict:  overview.Unexamined, memory: &memory{watch: failover.ObservedWriter{Since: time.Now()}},
+		verdict:  overview.Unexamined, memory: &memory{watch: model.ObservedWriter{Since: time.Now()}},
 	}
 	ctl.refresher = &refresher{cluster: cluster, cfg: deps.Config, observer: deps.Observer, evidence: t.Evidence,
 		survey: t.survey, activity: t.activity, wake: ctl.wake, background: ctl.background, memory: ctl.memory,
@@ -194,7 +194,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.names = &proxyNames{cluster: cluster, cfg: deps.Config, observer: deps.Observer, background: ctl.background,
 		wake: ctl.wake, raft: deps.Ports.Consensus}
 	ctl.outages = &outages{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus}
-	ctl.operations = &operations{Controller: ctl, deciding: make(turn, 1), progress: map[string]failover.Progress{}}
+	ctl.operations = &operations{Controller: ctl, deciding: make(turn, 1), progress: map[string]model.Progress{}}
 	ctl.site = &site{Controller: ctl}
 	cloner := &dataCloner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
 		raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: ctl.adapters.Servers,
@@ -205,12 +205,12 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.executor = &executor{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
 		proposer: t.Proposer, observes: ctl.observes, raft: deps.Ports.Consensus, servers: ctl.adapters.Servers,
 		locator: ctl.adapters.Locator, endedAt: map[start]time.Time{}, resetAt: map[topology.Addr]time.Time{},
-		leaderActs: map[failover.Act]leaderAct{failover.SaveErrant: extra.rescue, failover.Discard: extra.discard,
-			failover.Clone: cloner.clone}}
+		leaderActs: map[model.Act]leaderAct{model.SaveErrant: extra.rescue, model.Discard: extra.discard,
+			model.Clone: cloner.clone}}
 	ctl.sessions = &sessions{servers: ctl.adapters.Servers, log: deps.Log, began: time.Now(), background: ctl.background,
 		read: ctl.executor.read, of: map[topology.Addr]takeover{}}
 	ctl.executor.setPassword = ctl.setPassword
-	ctl.executor.leaderActs[failover.Locate] = ctl.executor.locate
+	ctl.executor.leaderActs[model.Locate] = ctl.executor.locate
 	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn,
 		background: ctl.background, memory: ctl.memory, handoverReason: t.handoverReason, raft: deps.Ports.Consensus,
 		executor: ctl.executor, beginClone: ctl.operations.beginClone}

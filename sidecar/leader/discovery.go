@@ -7,13 +7,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -166,7 +166,7 @@ func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 
 // separateConsumers moves the addresses at which no server has ever answered from the snapshot to
 // the consumers. Programs that read the binary log register like replicas.
-func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Addr) {
+func separateConsumers(c *model.Case, cl *ledger.Cluster, seeds []topology.Addr) {
 	c.Snapshot.Instances = slices.DeleteFunc(c.Snapshot.Instances, func(i topology.Instance) bool {
 		if i.State != nil || i.Reach != topology.Down || cl.Route.Epoch == 0 || len(cl.Records) == 0 {
 			return false

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // RecoveryEnds records when this node saw the last recovery of each cluster end, by its own clock.
@@ -39,7 +39,7 @@ func (e *RecoveryEnds) Note(before, now *ledger.State, clusters []string) {
 }
 
 // At returns when this node saw a recovery end; zero if it did not.
-func (e *RecoveryEnds) At(cluster string, r *failover.Recovery) time.Time {
+func (e *RecoveryEnds) At(cluster string, r *model.Recovery) time.Time {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if r == nil || e.of[cluster].recovery != r.Intent.ID {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -48,9 +48,9 @@ func TestTheLeaderRecordsTheEndOfAPauseAndOfADowntime(t *testing.T) {
 		fake.AdvanceTime(10 * time.Second)
 		until := time.Now().Add(3 * time.Minute)
 		s.raft.MustApply(t, ledger.Command{Pause: &ledger.Pause{Cluster: "main",
-			Paused: failover.Paused{By: "ann", Until: until}}})
+			Paused: model.Paused{By: "ann", Until: until}}})
 		s.raft.MustApply(t, ledger.Command{SetDowntime: &ledger.SetDowntime{Cluster: "main",
-			Downtime: failover.Downtime{Instance: fake.B, Until: until.Add(time.Minute)}}})
+			Downtime: model.Downtime{Instance: fake.B, Until: until.Add(time.Minute)}}})
 		fake.AdvanceTime(3*time.Minute - time.Second)
 		s.want("events before the end", s.events(event.Resumed, event.DowntimeEnded))
 		fake.AdvanceTime(5 * time.Second)

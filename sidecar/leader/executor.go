@@ -8,17 +8,17 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/standby"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/monitor"
 )
 
 // leaderAct executes an action that the leader itself performs.
-type leaderAct func(context.Context, failover.Step) error
+type leaderAct func(context.Context, model.Step) error
 
 // executor executes single steps.
 type executor struct {
@@ -32,7 +32,7 @@ type executor struct {
 	servers  Servers
 	locator  Locator
 
-	leaderActs  map[failover.Act]leaderAct
+	leaderActs  map[model.Act]leaderAct
 	setPassword leaderAct
 
 	mu      sync.Mutex
@@ -44,9 +44,9 @@ type executor struct {
 // execute executes a step on a server after a quorum round. Then it reads this server and the ones
 // in also again, so that the next plan sees the result. The last reading of the step usually
 // serves as that of its server.
-func (e *executor) execute(ctx context.Context, step failover.Step, also ...topology.Addr) (failover.StepResult,
+func (e *executor) execute(ctx context.Context, step model.Step, also ...topology.Addr) (model.StepResult,
 	error) {
-	res := failover.StepResult{Step: step, Started: time.Now(), Node: e.cfg.Node}
+	res := model.StepResult{Step: step, Started: time.Now(), Node: e.cfg.Node}
 	bounded, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
 	err := e.raft.Confirm(bounded)
@@ -76,7 +76,7 @@ func (e *executor) read(ctx context.Context, servers ...topology.Addr) (ok bool)
 }
 
 // perform executes a step. The caller must have verified the leadership.
-func (e *executor) perform(ctx context.Context, step failover.Step) error {
+func (e *executor) perform(ctx context.Context, step model.Step) error {
 	if e.observes() {
 		return fmt.Errorf("%s: cluster %s is in observe mode, so nothing was changed", step, e.cluster)
 	}
@@ -86,14 +86,14 @@ func (e *executor) perform(ctx context.Context, step failover.Step) error {
 	if err := e.recordAcknowledger(ctx, step); err != nil {
 		return err
 	}
-	if step.Act == failover.Discard {
+	if step.Act == model.Discard {
 		e.noteReset(step.Target, time.Time{})
 		defer func() { e.noteReset(step.Target, time.Now()) }()
 	}
 	state := e.raft.State()
 	step.Upstream = standby.PlanFor(state.Spec(e.cluster).Upstream, state.Clusters[e.cluster].Site)
 	step.Suspended = state.Clusters[e.cluster].Records.Of(step.Target).Suspended
-	step.Announce = func(change failover.Change) error {
+	step.Announce = func(change model.Change) error {
 		return e.recordChange(ctx, &step, state.Clusters[e.cluster].Intent, change)
 	}
 	if act := e.leaderActs[step.Act]; act != nil {
@@ -107,7 +107,7 @@ func (e *executor) perform(ctx context.Context, step failover.Step) error {
 
 // locate finds the replication position of the target of the open recovery. It commits the position
 // because the target forgets it as soon as it no longer has a source.
-func (e *executor) locate(ctx context.Context, step failover.Step) error {
+func (e *executor) locate(ctx context.Context, step model.Step) error {
 	if e.locator == nil {
 		return fmt.Errorf("%s: this sidecar cannot read binary log positions", step)
 	}
@@ -132,13 +132,13 @@ func (e *executor) locate(ctx context.Context, step failover.Step) error {
 type start struct{ at, source topology.Addr }
 
 // startOf returns what a step may start; ok is false if it starts no replication.
-func startOf(step failover.Step) (s start, ok bool) {
+func startOf(step model.Step) (s start, ok bool) {
 	source, ok := step.Starts()
 	return start{step.Target, source}, ok
 }
 
 // end records that no more statements are sent for a step. Readings from now on show its result.
-func (e *executor) end(step failover.Step) {
+func (e *executor) end(step model.Step) {
 	if s, ok := startOf(step); ok {
 		e.mu.Lock()
 		e.endedAt[s] = time.Now()

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // expireInterval is how often the leader looks for pauses and downtimes that have ended.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // fixTimeout limits a fix. A recovery cancels it earlier.
@@ -38,7 +38,7 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 	}
 	// A fix runs as a repair. So it does not run together with another repair of the server, and a
 	// recovery cancels it.
-	ctx, m, err := d.repairs.beginExclusive(ctx, failover.Step{Act: "apply_fix", Target: fix.Server})
+	ctx, m, err := d.repairs.beginExclusive(ctx, model.Step{Act: "apply_fix", Target: fix.Server})
 	if err != nil {
 		return fmt.Errorf("not sent: %w", err)
 	}

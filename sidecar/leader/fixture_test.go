@@ -9,13 +9,13 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/proxysql"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -185,10 +185,10 @@ func (f fixture) routed(t *testing.T) {
 }
 
 // begin commits an intent to replace a by b.
-func (f fixture) begin(t *testing.T, kind failover.Kind) {
+func (f fixture) begin(t *testing.T, kind model.Kind) {
 	t.Helper()
 	f.raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{
-		Intent: failover.Intent{ID: "i1", Cluster: "main", Kind: kind, From: fake.A, To: fake.B,
+		Intent: model.Intent{ID: "i1", Cluster: "main", Kind: kind, From: fake.A, To: fake.B,
 			Deadline: time.Now().Add(time.Minute)},
 		Expect: f.raft.State().Clusters["main"].Route.Epoch,
 	}})

@@ -8,10 +8,10 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // recordTimeWithoutLeader records for how long the fleet had no leader before this term, if that

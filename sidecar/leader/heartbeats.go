@@ -10,13 +10,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -51,16 +51,16 @@ type heartbeats struct {
 	trend trend
 
 	mu     sync.Mutex
-	latest failover.Heartbeats
+	latest model.Heartbeats
 
 	// The following fields belong to run.
-	now         failover.Heartbeats
-	rows        failover.HeartbeatRows // on the primary, after the last heartbeat
-	beganAt     time.Time              // when the last heartbeat was sent
+	now         model.Heartbeats
+	rows        model.HeartbeatRows // on the primary, after the last heartbeat
+	beganAt     time.Time           // when the last heartbeat was sent
 	wroteAt     time.Time
 	executed    gtid.Set // of the primary, when a stall was last checked
 	committed   uint64   // the number of its transactions in the last round
-	reads       failover.ReadProgress
+	reads       model.ReadProgress
 	retryAt     time.Time
 	inspectedAt time.Time
 	failures    int // consecutive heartbeats that the server has refused
@@ -71,7 +71,7 @@ type heartbeats struct {
 }
 
 // measured returns the last measurements.
-func (h *heartbeats) measured() failover.Heartbeats {
+func (h *heartbeats) measured() model.Heartbeats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.latest
@@ -82,7 +82,7 @@ func (h *heartbeats) publish() {
 	changed := h.latest.Stall != h.now.Stall || h.latest.Unavailable != h.now.Unavailable ||
 		h.latest.LockedWrites != h.now.LockedWrites || h.latest.Unexplained != h.now.Unexplained
 	hasBlockages := len(h.latest.Blockages)+len(h.now.Blockages) > 0
-	hasResumed := h.now.CommittedAt.Sub(h.latest.CommittedAt) > failover.RecentCommit
+	hasResumed := h.now.CommittedAt.Sub(h.latest.CommittedAt) > model.RecentCommit
 	h.latest = h.now
 	h.mu.Unlock()
 	if changed || hasBlockages || hasResumed {
@@ -118,7 +118,7 @@ func (h *heartbeats) run(ctx context.Context) {
 	await(ctx, nil, h.asked, rand.N(h.period())) //nolint:gosec // it only spreads the load
 	for ctx.Err() == nil {
 		if p := h.raft.State().Spec(h.cluster).Policy.Heartbeat; p.Interval == 0 && p.LagQuery == "" {
-			h.now = failover.Heartbeats{}
+			h.now = model.Heartbeats{}
 			h.publish()
 			async.Sleep(ctx, h.period())
 			continue
@@ -131,7 +131,7 @@ func (h *heartbeats) run(ctx context.Context) {
 			plan.Replicas = nil // the leader cannot keep a session to each of thousands of servers
 		}
 		if primary := c.Snapshot.Route.Writer; primary != h.now.Primary || !c.Site.State.MayWrite() {
-			h.now, h.rows, h.proofOf, h.retryAt = failover.Heartbeats{Primary: primary}, failover.HeartbeatRows{}, 0, time.Time{}
+			h.now, h.rows, h.proofOf, h.retryAt = model.Heartbeats{Primary: primary}, model.HeartbeatRows{}, 0, time.Time{}
 		}
 		h.readReplicas(ctx, c, plan)
 		h.trend.noteLags(time.Now(), c)
@@ -181,7 +181,7 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 	defer cancel()
 	found, behind := h.compare(ctx, c, plan.Replicas)
 	// Applications can change the table, so a difference counts only if the primary still shows it.
-	if slices.Contains(behind, true) || slices.ContainsFunc(found, func(r *failover.ReplicaHeartbeat) bool {
+	if slices.Contains(behind, true) || slices.ContainsFunc(found, func(r *model.ReplicaHeartbeat) bool {
 		return r != nil && r.Missing > 0
 	}) {
 		rows, err := h.servers.ReadHeartbeats(ctx, h.now.Primary, h.cluster, h.rows.Newest)
@@ -193,7 +193,7 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 			found, behind = h.compare(ctx, c, plan.Replicas)
 		}
 	}
-	list := slices.DeleteFunc(slices.Clone(h.now.Replicas), func(r failover.ReplicaHeartbeat) bool {
+	list := slices.DeleteFunc(slices.Clone(h.now.Replicas), func(r model.ReplicaHeartbeat) bool {
 		// A restart can replace the data.
 		i := c.Server(r.Instance)
 		return i == nil || (i.Fresh() && i.RestartedSince(r.Run))
@@ -201,7 +201,7 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 	h.behind = map[topology.Addr]bool{}
 	for n, r := range found {
 		if r != nil {
-			list = slices.DeleteFunc(list, func(old failover.ReplicaHeartbeat) bool { return old.Instance == r.Instance })
+			list = slices.DeleteFunc(list, func(old model.ReplicaHeartbeat) bool { return old.Instance == r.Instance })
 			list, h.behind[r.Instance] = append(list, *r), behind[n]
 		}
 	}
@@ -214,9 +214,9 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 // readReplica returns the measurement of a replica, or nil. behind says that its GTID set contains
 // heartbeats that its table lacks. That counts the second time, because a commit changes the GTID
 // set and the table one after the other.
-func (h *heartbeats) readReplica(ctx context.Context, i *assess.Server, query string) (r *failover.ReplicaHeartbeat,
+func (h *heartbeats) readReplica(ctx context.Context, i *assess.Server, query string) (r *model.ReplicaHeartbeat,
 	behind bool) {
-	r = &failover.ReplicaHeartbeat{Instance: i.Addr, At: time.Now(), Run: i.Run(), Written: h.beganAt}
+	r = &model.ReplicaHeartbeat{Instance: i.Addr, At: time.Now(), Run: i.Run(), Written: h.beganAt}
 	if query != "" {
 		lag, err := h.servers.QueryLag(ctx, i.Addr, query)
 		r.Lag = topology.Duration(lag)
@@ -249,7 +249,7 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	began, useTable := time.Now(), plan.Replicated && !time.Now().Before(h.retryAt)
-	var rows failover.HeartbeatRows
+	var rows model.HeartbeatRows
 	last := h.rows.Newest
 	done := make(chan error, 1)
 	go func() {
@@ -326,7 +326,7 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
 	defer h.publish()
-	stall := failover.Stall{Since: began}
+	stall := model.Stall{Since: began}
 	if h.now.Stall != nil {
 		stall.Since, stall.ExcusedAt = h.now.Stall.Since, h.now.Stall.ExcusedAt
 	}
@@ -368,8 +368,8 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 
 // compare reads replicas at the same time, see [heartbeats.readReplica].
 func (h *heartbeats) compare(ctx context.Context, c *assess.Cluster,
-	replicas []*assess.Server) (found []*failover.ReplicaHeartbeat, behind []bool) {
-	found, behind = make([]*failover.ReplicaHeartbeat, len(replicas)), make([]bool, len(replicas))
+	replicas []*assess.Server) (found []*model.ReplicaHeartbeat, behind []bool) {
+	found, behind = make([]*model.ReplicaHeartbeat, len(replicas)), make([]bool, len(replicas))
 	var reading sync.WaitGroup
 	for n, i := range replicas {
 		reading.Go(func() { found[n], behind[n] = h.readReplica(ctx, i, c.Policy.Heartbeat.LagQuery) })

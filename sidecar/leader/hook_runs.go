@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // testVariable marks the run of a hook as a test.
@@ -31,12 +31,12 @@ func (h *hookRunner) digest(command string) string {
 }
 
 // blocking returns what this node knows about the hooks that can stop a failover.
-func (h *hookRunner) blocking(hooks *policy.Hooks) (list []failover.BlockingHook) {
+func (h *hookRunner) blocking(hooks *policy.Hooks) (list []model.BlockingHook) {
 	for n, hook := range hooks.BeforeFailover {
 		if hook.MayFail {
 			continue
 		}
-		x, digest := failover.BlockingHook{Name: failover.HookResult{Hook: policy.BeforeFailover, Number: n + 1}.String()},
+		x, digest := model.BlockingHook{Name: model.HookResult{Hook: policy.BeforeFailover, Number: n + 1}.String()},
 			h.digest(hook.Command)
 		last, hasRun := xslices.Find(h.raft.State().Clusters[h.cluster].HookRuns, func(r ledger.HookRun) bool {
 			return r.Node == h.cfg.Node && r.Digest == digest
@@ -99,7 +99,7 @@ func (p *programs) check(path string) {
 }
 
 // noteRun commits the result of a hook that can stop a failover.
-func (h *hookRunner) noteRun(ctx context.Context, c *assess.Cluster, r failover.HookResult) error {
+func (h *hookRunner) noteRun(ctx context.Context, c *assess.Cluster, r model.HookResult) error {
 	if r.Hook != policy.BeforeFailover {
 		return nil
 	}
@@ -110,20 +110,20 @@ func (h *hookRunner) noteRun(ctx context.Context, c *assess.Cluster, r failover.
 }
 
 // TestHook runs one hook for an operator. A dry run only returns its command.
-func (ctl *Controller) TestHook(ctx context.Context, r api.HookTestRequest) (failover.HookResult, error) {
+func (ctl *Controller) TestHook(ctx context.Context, r api.HookTestRequest) (model.HookResult, error) {
 	c := ctl.assessed()
 	hooks := c.Policy.Hooks.At(r.Hook)
 	switch {
 	case r.Number < 1 || r.Number > len(hooks):
-		return failover.HookResult{}, fmt.Errorf("%w: cluster %s has no hook %.30s %d", api.ErrBadInput, ctl.cluster,
+		return model.HookResult{}, fmt.Errorf("%w: cluster %s has no hook %.30s %d", api.ErrBadInput, ctl.cluster,
 			r.Hook, r.Number)
 	case c.Intent != nil || c.PrimaryAddr == "":
-		return failover.HookResult{}, api.Refusef("%s: hooks can be tested only while the primary is known and no "+
+		return model.HookResult{}, api.Refusef("%s: hooks can be tested only while the primary is known and no "+
 			"recovery is running", ctl.cluster)
 	}
 	o := diagnosis.TestHookContext(c, r.Hook, ctl.Config.Node)
 	if r.DryRun {
-		return failover.HookResult{Hook: r.Hook, Number: r.Number, Node: ctl.Config.Node,
+		return model.HookResult{Hook: r.Hook, Number: r.Number, Node: ctl.Config.Node,
 			Command: o.Expand(ctl.Config.Current().Commands[hooks[r.Number-1].Command])}, nil
 	}
 	ctx, stop := ctl.untilTermEnds(ctx)

@@ -11,15 +11,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/hooks"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
@@ -55,12 +55,12 @@ type hookRunner struct {
 }
 
 // stopsRecovery says whether the failure of a hook stops the recovery.
-func stopsRecovery(c *failover.Case, r failover.HookResult) bool {
+func stopsRecovery(c *model.Case, r model.HookResult) bool {
 	return r.Error != "" && !c.Policy.Hooks.At(r.Hook)[r.Number-1].MayFail
 }
 
 // hookFailed describes the failure of a hook with the last line of its output.
-func hookFailed(r failover.HookResult) string {
+func hookFailed(r model.HookResult) string {
 	words := fmt.Sprintf("%s failed on %s: %s", r, r.Node, r.Error)
 	if last := r.Output[strings.LastIndexByte(r.Output, '\n')+1:]; last != "" {
 		words += fmt.Sprintf("; its last output was %q", last)
@@ -71,14 +71,14 @@ func hookFailed(r failover.HookResult) string {
 // before runs the hooks that come before a recovery, until one of them stops it. It returns an
 // error only if the hooks could not run.
 func (h *hookRunner) before(ctx context.Context, c *assess.Cluster, p policy.HookPoint,
-	in *failover.Intent) ([]failover.HookResult, error) {
+	in *model.Intent) ([]model.HookResult, error) {
 	if err := h.raft.Verify(ctx); err != nil {
 		return nil, fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", h.cluster,
 			in.Kind, err)
 	}
-	var results []failover.HookResult
+	var results []model.HookResult
 	for i := range c.Policy.Hooks.At(p) {
-		r := h.runHook(ctx, c, p, i, &failover.Recovery{Intent: *in})
+		r := h.runHook(ctx, c, p, i, &model.Recovery{Intent: *in})
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%s: %s was interrupted because this node is no longer the leader; nothing was changed",
 				h.cluster, r)
@@ -94,7 +94,7 @@ func (h *hookRunner) before(ctx context.Context, c *assess.Cluster, p policy.Hoo
 
 // pauseOf returns a pause that prevents the recovery of a case; nil if there is none. It may have
 // begun while a hook ran. The next hook must not start then, because it may fence a host.
-func (h *hookRunner) pauseOf(c *failover.Case) *failover.Paused {
+func (h *hookRunner) pauseOf(c *model.Case) *model.Paused {
 	if c.Request != nil {
 		return nil
 	}
@@ -104,17 +104,17 @@ func (h *hookRunner) pauseOf(c *failover.Case) *failover.Paused {
 
 // runHook runs one hook; place is its index among the hooks of point p.
 func (h *hookRunner) runHook(ctx context.Context, c *assess.Cluster, p policy.HookPoint, place int,
-	rec *failover.Recovery) failover.HookResult {
+	rec *model.Recovery) model.HookResult {
 	return h.run(ctx, c, place, diagnosis.HookContextOf(c, p, rec, h.cfg.Node))
 }
 
 // run runs a hook with the values of a context, and further environment variables.
 func (h *hookRunner) run(ctx context.Context, c *assess.Cluster, place int, o diagnosis.HookContext,
-	env ...string) failover.HookResult {
+	env ...string) model.HookResult {
 	p, rec := o.Hook, &o.Recovery
 	hook := c.Policy.Hooks.At(p)[place]
 	line, isDefined := h.cfg.Current().Commands[hook.Command]
-	r := failover.HookResult{Hook: p, Number: place + 1, Command: o.Expand(line), Started: time.Now(),
+	r := model.HookResult{Hook: p, Number: place + 1, Command: o.Expand(line), Started: time.Now(),
 		Node: h.cfg.Node}
 	out := hooks.Result{Err: errUndefined(h.cfg, hook.Command)}
 	if isDefined {
@@ -142,7 +142,7 @@ func errUndefined(cfg *config.Config, command string) error {
 
 // isRepeated says whether a hook stopped the same automatic recovery shortly before. The hooks on
 // failure run only for the first attempt.
-func isRepeated(c *failover.Case, in *failover.Intent) bool {
+func isRepeated(c *model.Case, in *model.Intent) bool {
 	last := c.Stopped
 	areAutomatic := in.By == "" && last != nil && last.Intent.By == ""
 	return areAutomatic && last.Intent.From == in.From &&
@@ -151,8 +151,8 @@ func isRepeated(c *failover.Case, in *failover.Intent) bool {
 
 // dueHooks returns which hooks must run after a recovery with this outcome; empty if there are
 // none.
-func dueHooks(c *failover.Case, o failover.Outcome) policy.HookPoint {
-	p := failover.HooksAfter(c.Intent.Kind, o)
+func dueHooks(c *model.Case, o model.Outcome) policy.HookPoint {
+	p := model.HooksAfter(c.Intent.Kind, o)
 	if len(c.Policy.Hooks.At(p)) == 0 {
 		return ""
 	}
@@ -167,7 +167,7 @@ func (h *hookRunner) startDue(ctx context.Context, c *assess.Cluster) {
 	}
 	// Read the ledger after busy was set. Otherwise hooks that have just ended would run again.
 	list := h.raft.State().Clusters[h.cluster].Recoveries
-	i := slices.IndexFunc(list, func(r failover.Recovery) bool { return r.PendingHooks != "" })
+	i := slices.IndexFunc(list, func(r model.Recovery) bool { return r.PendingHooks != "" })
 	if i < 0 {
 		h.busy.Store(false)
 		return
@@ -181,7 +181,7 @@ func (h *hookRunner) startDue(ctx context.Context, c *assess.Cluster) {
 // after runs the hooks that are due for a recovery. It commits each result before the next hook
 // starts. So a new leader continues with the first hook that has no result, and repeats a hook that
 // was interrupted.
-func (h *hookRunner) after(ctx context.Context, c *assess.Cluster, rec *failover.Recovery) {
+func (h *hookRunner) after(ctx context.Context, c *assess.Cluster, rec *model.Recovery) {
 	list := c.Policy.Hooks.At(rec.PendingHooks)
 	next := 0
 	for _, r := range rec.Hooks {
@@ -227,12 +227,12 @@ func (h *hookRunner) recordHook(ctx context.Context, r *ledger.RecordHook) bool 
 // detection holds the results of hooks on detection until there is a recovery that can store them.
 type detection struct {
 	since   time.Time // when the failure was detected
-	results []failover.HookResult
+	results []model.HookResult
 }
 
 // detect starts the hooks on detection in parallel to the cycle. They run once for each failure
 // that needs a recovery, even if many cycles find it or its code changes.
-func (h *hookRunner) detect(ctx context.Context, c *assess.Cluster, findings []failover.Finding) {
+func (h *hookRunner) detect(ctx context.Context, c *assess.Cluster, findings []model.Finding) {
 	if len(c.Policy.Hooks.OnDetection) == 0 || c.Observed {
 		return
 	}
@@ -254,7 +254,7 @@ func (h *hookRunner) detect(ctx context.Context, c *assess.Cluster, findings []f
 	}
 }
 
-func (h *hookRunner) runDetectionHooks(ctx context.Context, c *assess.Cluster, rec *failover.Recovery) {
+func (h *hookRunner) runDetectionHooks(ctx context.Context, c *assess.Cluster, rec *model.Recovery) {
 	if err := h.raft.Verify(ctx); err != nil {
 		return // the next leader detects it itself
 	}

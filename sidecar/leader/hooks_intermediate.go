@@ -6,18 +6,18 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
 )
 
 // intermediateRecovery is the repair of the replicas of a dead intermediate primary. The ledger
 // does not store it, so a new leader runs the first hooks again if replicas remain.
 type intermediateRecovery struct {
-	record failover.Recovery
+	record model.Recovery
 	// isRunning says that the first hooks are running. retryAt is when they run again after one of
 	// them has stopped the repair; zero: they have permitted it.
 	isRunning bool
@@ -32,14 +32,14 @@ const replicaStartTime = 10 * time.Second
 
 // gateRepairs runs the hooks around the repair of an intermediate primary's replicas. It returns
 // the repairs that may start now.
-func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *failover.Verdict) []failover.Step {
+func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *model.Verdict) []model.Step {
 	if len(c.Policy.Hooks.BeforeIntermediate)+len(c.Policy.Hooks.AfterIntermediate) == 0 {
 		return v.Repairs
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	remaining := map[topology.Addr]bool{}
-	allowed := slices.DeleteFunc(slices.Clone(v.Repairs), func(step failover.Step) bool {
+	allowed := slices.DeleteFunc(slices.Clone(v.Repairs), func(step model.Step) bool {
 		dead := repair.DeadIntermediate(c, step)
 		if dead == "" {
 			return false
@@ -67,7 +67,7 @@ func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *fail
 		}
 		delete(h.intermediates, dead)
 		if hasSucceeded && x.retryAt.IsZero() {
-			x.record.Outcome, x.record.To = failover.Succeeded, successor
+			x.record.Outcome, x.record.To = model.Succeeded, successor
 			h.background.Go(func() { h.runAll(ctx, c, policy.AfterIntermediate, &x.record) })
 		}
 	}
@@ -87,7 +87,7 @@ func (h *hookRunner) beforeIntermediate(ctx context.Context, c *assess.Cluster, 
 
 // runAll runs the hooks of a point, and records each as an event. It returns false if one has
 // stopped the repair.
-func (h *hookRunner) runAll(ctx context.Context, c *assess.Cluster, p policy.HookPoint, rec *failover.Recovery) bool {
+func (h *hookRunner) runAll(ctx context.Context, c *assess.Cluster, p policy.HookPoint, rec *model.Recovery) bool {
 	for n := range c.Policy.Hooks.At(p) {
 		if h.raft.Verify(ctx) != nil {
 			return false

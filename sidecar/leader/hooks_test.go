@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/internal/hooks"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -55,7 +55,7 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 		s.answers(func(string) (hooks.Result, time.Duration) { return hooks.Result{Output: "ok"}, 100 * time.Millisecond })
 		fake.AdvanceTime(15 * time.Second)
 		last := s.main().Last()
-		if last == nil || last.Outcome != failover.Succeeded || s.main().Route.Writer != fake.B {
+		if last == nil || last.Outcome != model.Succeeded || s.main().Route.Writer != fake.B {
 			t.Fatalf("no failover when the hook agrees: %s", d.LastVerdict().Decision.Message)
 		}
 		s.want("history", s.history()[len(s.history())-1:],
@@ -112,7 +112,7 @@ func TestNoHookOfAFailoverStartsAfterAPause(t *testing.T) {
 		s.set(fake.A, true)
 		fake.AdvanceTime(time.Second)
 		s.raft.MustApply(t, ledger.Command{Pause: &ledger.Pause{Cluster: "main",
-			Paused: failover.Paused{By: "ann", Reason: "new switch", At: time.Now()}}})
+			Paused: model.Paused{By: "ann", Reason: "new switch", At: time.Now()}}})
 		fake.AdvanceTime(time.Minute)
 		s.want("hooks", s.lines(), "slow")
 		s.want("nothing was changed", s.done())
@@ -158,7 +158,7 @@ func TestAForcedFailoverIgnoresFailedHooks(t *testing.T) {
 		s.answers(no)
 		s.lead(1)
 		r := switchover("r1")
-		r.Kind, r.Force = failover.KindFailover, true
+		r.Kind, r.Force = model.KindFailover, true
 		if _, err := s.Recover(context.Background(), "main", r); err != nil {
 			t.Fatal(err)
 		}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // members returns what the ledger knows about the instances of a cluster.
@@ -32,12 +32,12 @@ func members(cl *ledger.Cluster) topology.Members {
 
 // identify records the identity of the server at each address. So Remora notices when another
 // server gets the address later.
-func (s *discovery) identify(ctx context.Context, c *failover.Case) {
+func (s *discovery) identify(ctx context.Context, c *model.Case) {
 	if c.Intent != nil {
 		return
 	}
 	cl := s.raft.State().Clusters[s.cluster]
-	var found []failover.Record
+	var found []model.Record
 	for _, i := range c.Snapshot.Instances {
 		hasID := i.State != nil && i.State.ID() != ""
 		hasLastReading := i.Fresh() || i.Reach == topology.Down
@@ -64,13 +64,13 @@ func (s *discovery) identify(ctx context.Context, c *failover.Case) {
 
 // noteServer returns the ledger's entry for an instance; changed is false if the ledger has it
 // already. A server with several names keeps the address under which it was recorded first.
-func noteServer(cl *ledger.Cluster, i *topology.Instance) (x failover.Record, changed bool) {
+func noteServer(cl *ledger.Cluster, i *topology.Instance) (x model.Record, changed bool) {
 	addrs := append([]topology.Addr{i.Addr}, i.Names...)
 	addrs = slices.DeleteFunc(addrs, func(a topology.Addr) bool { return !slices.Contains(cl.Instances, a) })
 	if len(addrs) == 0 {
 		return x, false
 	}
-	x = failover.Record{Addr: addrs[0], Identity: i.State.Identity()}
+	x = model.Record{Addr: addrs[0], Identity: i.State.Identity()}
 	noted, ok := cl.Server(i.Addr)
 	if ok && slices.Contains(addrs, noted.Addr) {
 		x.Addr = noted.Addr
@@ -91,7 +91,7 @@ func noteServer(cl *ledger.Cluster, i *topology.Instance) (x failover.Record, ch
 
 // resolveNames replaces the other names of instances in requests, downtimes and rules by their
 // addresses, because an operator may use any name of a server.
-func resolveNames(c *failover.Case) {
+func resolveNames(c *model.Case) {
 	s := &c.Snapshot
 	if !slices.ContainsFunc(s.Instances, func(i topology.Instance) bool { return len(i.Names) > 0 }) {
 		return
@@ -108,7 +108,7 @@ func resolveNames(c *failover.Case) {
 	for _, i := range s.Instances {
 		for _, name := range i.Names { // the ledger may not have united their records yet
 			if x := c.Records.Of(name).Cloning; x != nil {
-				c.Records = c.Records.With(i.Addr, func(r *failover.Record) { r.Cloning = x })
+				c.Records = c.Records.With(i.Addr, func(r *model.Record) { r.Cloning = x })
 			}
 		}
 	}

@@ -6,11 +6,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -34,7 +34,7 @@ func TestTheLeaderRecordsIdentities(t *testing.T) {
 // recorded identity must change, so that Remora recognizes it by the new data.
 func TestNewDataChangeTheRecordedIdentity(t *testing.T) {
 	old := topology.Identity{ServerID: 2, Machine: "m", History: gtid.MustParse("0-2-900")}
-	cl := &ledger.Cluster{Instances: []topology.Addr{fake.B}, Records: []failover.Record{{Addr: fake.B, Identity: old}}}
+	cl := &ledger.Cluster{Instances: []topology.Addr{fake.B}, Records: []model.Record{{Addr: fake.B, Identity: old}}}
 	for executed, want := range map[string]bool{"0-2-950": false, "0-1-800": true} {
 		st := &topology.State{ServerID: 2, Machine: "m", Flavor: "mariadb", GTIDStrict: true,
 			Executed: gtid.MustParse(executed)}
@@ -48,11 +48,11 @@ func TestNewDataChangeTheRecordedIdentity(t *testing.T) {
 // An operator may use any name of a server in a request, a downtime or a rule.
 func TestOtherNamesOfAServer(t *testing.T) {
 	const name = topology.Addr("db-b.example.org:3306")
-	c := failover.Case{
+	c := model.Case{
 		Snapshot: topology.Snapshot{Instances: []topology.Instance{{Addr: fake.A},
 			{Addr: fake.B, Names: []topology.Addr{name}}}},
-		Request: &failover.Request{To: name}, Downtime: []failover.Downtime{{Instance: name}},
-		Records: failover.Records{{Addr: name, Cloning: &failover.Cloning{}}},
+		Request: &model.Request{To: name}, Downtime: []model.Downtime{{Instance: name}},
+		Records: model.Records{{Addr: name, Cloning: &model.Cloning{}}},
 		Policy:  policy.Policy{Servers: []policy.ServerRule{{Match: "db-b.*", Promotion: policy.MustNot}}},
 	}
 	resolveNames(&c)

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 const (
@@ -37,9 +37,9 @@ type idleState struct {
 }
 
 // idleStateOf says whether the leader may examine the cluster less often after a cycle.
-func (f *refresher) idleStateOf(c *failover.Case, v *failover.Verdict, mayIdle bool) idleState {
+func (f *refresher) idleStateOf(c *model.Case, v *model.Verdict, mayIdle bool) idleState {
 	isRecoveryDue := v.Decision.Intent != nil || v.Decision.Wait ||
-		slices.ContainsFunc(v.Findings, func(f failover.Finding) bool { return f.Recovery != "" })
+		slices.ContainsFunc(v.Findings, func(f model.Finding) bool { return f.Recovery != "" })
 	if !mayIdle || c.Intent != nil || isRecoveryDue {
 		return idleState{}
 	}

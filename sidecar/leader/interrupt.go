@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/replication/promotion"
 )
 
 // A step of a recovery holds the turn of its cluster for many seconds. So a command does not wait
@@ -26,9 +26,9 @@ type interruptibleWaits struct {
 }
 
 // during returns the context for a stage. Call end after the stage.
-func (w *interruptibleWaits) during(ctx context.Context, steps []failover.Step) (_ context.Context, end func()) {
-	waits := []failover.Act{failover.Drain, failover.CatchUp, failover.Locate}
-	if slices.ContainsFunc(steps, func(s failover.Step) bool { return !slices.Contains(waits, s.Act) }) {
+func (w *interruptibleWaits) during(ctx context.Context, steps []model.Step) (_ context.Context, end func()) {
+	waits := []model.Act{model.Drain, model.CatchUp, model.Locate}
+	if slices.ContainsFunc(steps, func(s model.Step) bool { return !slices.Contains(waits, s.Act) }) {
 		return ctx, func() {}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -93,8 +93,8 @@ func (ctl *Controller) refuseDuringRecovery() error {
 	return ctl.refused(decision.RefuseDuringRecovery(c))
 }
 
-func (ctl *Controller) refused(no *failover.Refusal) error {
-	list := []failover.Refusal{*no}
+func (ctl *Controller) refused(no *model.Refusal) error {
+	list := []model.Refusal{*no}
 	promotion.CompleteRefusals(ctl.cluster, list)
 	return &api.RefusedError{Message: fmt.Sprintf("%s: %s", ctl.cluster, no), Refusals: list}
 }

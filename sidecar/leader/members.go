@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/reason"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/membership"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/raft/membership"
 )
 
 const (

@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // memory is what a leader remembers about a cluster between cycles, such as the age of findings and
@@ -22,18 +22,18 @@ import (
 // the lists, so a list is replaced and never changed.
 type memory struct {
 	mu       sync.Mutex
-	findings []failover.ActiveFinding
-	tries    []failover.RepairAttempt
+	findings []model.ActiveFinding
+	tries    []model.RepairAttempt
 	// attempts are the failed attempts at steps of the open intent, without steps that succeeded
 	// later.
-	attempts []failover.RepairAttempt
+	attempts []model.RepairAttempt
 	done     []string      // the steps of that intent that have succeeded on servers
 	recovery string        // the intent that attempts belong to
 	restored topology.Addr // see expectNewIdentity
-	watch    failover.ObservedWriter
-	claims   []failover.Claim
+	watch    model.ObservedWriter
+	claims   []model.Claim
 	runs     map[topology.Addr]string // the runs of the servers to which tries belong
-	seen     failover.FirstSeen
+	seen     model.FirstSeen
 	intent   uint64                       // epoch of the intent in seen
 	route    uint64                       // epoch of the route in seen
 	promoted string                       // the intent and the instance that this leader has promoted
@@ -47,7 +47,7 @@ type seenSource struct {
 }
 
 // remember adds the memory to a case.
-func (m *memory) remember(c *failover.Case, now time.Time) {
+func (m *memory) remember(c *model.Case, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.watch.Commits.Note(&c.Snapshot, &c.Heartbeats)
@@ -69,7 +69,7 @@ func (m *memory) newRecovery(id string) {
 }
 
 // triedRepairs returns the attempts at repairs.
-func (m *memory) triedRepairs() []failover.RepairAttempt {
+func (m *memory) triedRepairs() []model.RepairAttempt {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.tries
@@ -78,7 +78,7 @@ func (m *memory) triedRepairs() []failover.RepairAttempt {
 // noteSeen adds to a case when this leader first saw its intent and its route. Call it after they
 // were read from the ledger: then every later reading of a server is also later than their commit.
 // A case with an older epoch than the last one gets no time. The caller holds m.mu.
-func (m *memory) noteSeen(c *failover.Case, now time.Time) {
+func (m *memory) noteSeen(c *model.Case, now time.Time) {
 	if in := c.Intent; in != nil {
 		if in.Epoch > m.intent {
 			m.intent, m.seen.Intent, m.sources = in.Epoch, now, map[topology.Addr]seenSource{}
@@ -99,7 +99,7 @@ func (m *memory) noteSeen(c *failover.Case, now time.Time) {
 
 // noteSources adds to a case since when each server has had its source during the open intent. The
 // caller holds m.mu.
-func (m *memory) noteSources(c *failover.Case, now time.Time) {
+func (m *memory) noteSources(c *model.Case, now time.Time) {
 	in := c.Intent
 	if in == nil || in.Epoch != m.intent {
 		return
@@ -126,18 +126,18 @@ func (m *memory) noteSources(c *failover.Case, now time.Time) {
 }
 
 // noteWrites records since when clients cannot write.
-func (m *memory) noteWrites(possible failover.Possible, now time.Time) {
+func (m *memory) noteWrites(possible model.Possible, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.watch.Writes = m.watch.Writes.Next(possible, now)
 }
 
 // updateFindings stores the findings of a cycle and returns which ones are new and which have gone.
-func (m *memory) updateFindings(found []failover.Finding, taken time.Time) (appeared []failover.Finding,
-	gone []failover.ActiveFinding) {
+func (m *memory) updateFindings(found []model.Finding, taken time.Time) (appeared []model.Finding,
+	gone []model.ActiveFinding) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := make([]failover.ActiveFinding, 0, len(found))
+	now := make([]model.ActiveFinding, 0, len(found))
 	for _, f := range found {
 		n := activeFinding(&f)
 		n.Since = taken
@@ -161,7 +161,7 @@ func (m *memory) updateFindings(found []failover.Finding, taken time.Time) (appe
 }
 
 // recordable returns the current findings with the time when each appeared, for their events.
-func (m *memory) recordable(cluster string, found []failover.Finding) []ledger.Finding {
+func (m *memory) recordable(cluster string, found []model.Finding) []ledger.Finding {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	list := make([]ledger.Finding, 0, len(found))
@@ -176,15 +176,15 @@ func (m *memory) recordable(cluster string, found []failover.Finding) []ledger.F
 }
 
 // activeFinding returns what identifies a finding.
-func activeFinding(f *failover.Finding) failover.ActiveFinding {
-	n := failover.ActiveFinding{Code: f.Problem(), Instance: f.Instance}
+func activeFinding(f *model.Finding) model.ActiveFinding {
+	n := model.ActiveFinding{Code: f.Problem(), Instance: f.Instance}
 	if f.Instance == "" {
 		n.TextKey = phrase.WithoutDurations(f.Message)
 	}
 	return n
 }
 
-func findNoticed(list []failover.ActiveFinding, n failover.ActiveFinding) *failover.ActiveFinding {
+func findNoticed(list []model.ActiveFinding, n model.ActiveFinding) *model.ActiveFinding {
 	for i := range list {
 		if list[i].Code == n.Code && list[i].Instance == n.Instance && list[i].TextKey == n.TextKey {
 			return &list[i]
@@ -196,12 +196,12 @@ func findNoticed(list []failover.ActiveFinding, n failover.ActiveFinding) *failo
 // countAttempt records an attempt at a repair and returns its number within the policy's window.
 // Older attempts are deleted. If the error says what must be done before another attempt can
 // succeed, countAttempt records that too.
-func (m *memory) countAttempt(res failover.StepResult, err error, policy policy.Repair) int {
+func (m *memory) countAttempt(res model.StepResult, err error, policy policy.Repair) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	step := res.Step
-	t := failover.RepairAttempt{Step: step.String(), Instance: step.Target, First: res.Started}
-	var kept []failover.RepairAttempt
+	t := model.RepairAttempt{Step: step.String(), Instance: step.Target, First: res.Started}
+	var kept []model.RepairAttempt
 	for _, old := range m.tries {
 		switch {
 		case res.Started.Sub(old.First) >= policy.Window.D():
@@ -218,7 +218,7 @@ func (m *memory) countAttempt(res failover.StepResult, err error, policy policy.
 	}
 	// The pause before the next attempt starts at the end of this one.
 	t.Last, t.Error, t.Solution, t.Until = res.Started.Add(res.Took.D()), res.Error, "", gtid.Set{}
-	var final *failover.FinalError
+	var final *model.FinalError
 	if errors.As(err, &final) {
 		t.Solution, t.Until = final.Solution, step.Until
 	}
@@ -227,18 +227,18 @@ func (m *memory) countAttempt(res failover.StepResult, err error, policy policy.
 }
 
 // noteAttempt records the result of a step of the open recovery.
-func (m *memory) noteAttempt(res failover.StepResult) {
+func (m *memory) noteAttempt(res model.StepResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if res.Step.Act == failover.Promote && res.Error == "" {
+	if res.Step.Act == model.Promote && res.Error == "" {
 		m.promoted = fmt.Sprint(m.intent, res.Step.Target)
 	}
-	t := failover.RepairAttempt{Step: res.Step.String(), Instance: res.Step.Target, First: res.Started}
-	if res.Error == "" && res.Step.Act.Info().Executor == failover.ByServers && !slices.Contains(m.done, t.Step) {
+	t := model.RepairAttempt{Step: res.Step.String(), Instance: res.Step.Target, First: res.Started}
+	if res.Error == "" && res.Step.Act.Info().Executor == model.ByServers && !slices.Contains(m.done, t.Step) {
 		m.done = append(slices.Clip(m.done), t.Step)
 	}
 	kept := slices.Clone(m.attempts)
-	if n := slices.IndexFunc(kept, func(old failover.RepairAttempt) bool { return old.Step == t.Step }); n >= 0 {
+	if n := slices.IndexFunc(kept, func(old model.RepairAttempt) bool { return old.Step == t.Step }); n >= 0 {
 		t = kept[n]
 		kept = slices.Delete(kept, n, n+1)
 	}
@@ -252,7 +252,7 @@ func (m *memory) noteAttempt(res failover.StepResult) {
 
 // newIdentities returns the instances at whose addresses any server is accepted, because their data
 // are being replaced.
-func (m *memory) newIdentities(operations failover.Operations) (list []topology.Addr) {
+func (m *memory) newIdentities(operations model.Operations) (list []topology.Addr) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.restored != "" {
@@ -267,10 +267,10 @@ func (m *memory) newIdentities(operations failover.Operations) (list []topology.
 // noteServers records the claims of replicas, and when the primary in the route was last seen
 // writable. It also deletes the attempts at servers that have restarted, because their problems are
 // new ones.
-func (m *memory) noteServers(s *topology.Snapshot, claims []failover.Claim) {
+func (m *memory) noteServers(s *topology.Snapshot, claims []model.Claim) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.tries = slices.DeleteFunc(slices.Clone(m.tries), func(t failover.RepairAttempt) bool {
+	m.tries = slices.DeleteFunc(slices.Clone(m.tries), func(t model.RepairAttempt) bool {
 		return s.State(t.Instance).RestartedSince(m.runs[t.Instance])
 	})
 	m.claims, m.runs = claims, map[topology.Addr]string{}

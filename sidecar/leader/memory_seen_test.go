@@ -4,31 +4,31 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	of := func(intent, route uint64) *failover.Case {
-		c := &failover.Case{Snapshot: topology.Snapshot{Route: topology.Route{Epoch: route}}}
+	of := func(intent, route uint64) *model.Case {
+		c := &model.Case{Snapshot: topology.Snapshot{Route: topology.Route{Epoch: route}}}
 		if intent > 0 {
-			c.Intent = &failover.Intent{Epoch: intent}
+			c.Intent = &model.Intent{Epoch: intent}
 		}
 		return c
 	}
 	at := func(seconds int) time.Time { return noon.Add(time.Duration(seconds) * time.Second) }
 	var m memory
 	for n, step := range []struct {
-		c    *failover.Case
-		want failover.FirstSeen
+		c    *model.Case
+		want model.FirstSeen
 	}{
-		{of(0, 5), failover.FirstSeen{Route: at(0)}},
-		{of(6, 5), failover.FirstSeen{Intent: at(1), Route: at(0)}},
-		{of(6, 7), failover.FirstSeen{Intent: at(1), Route: at(2)}},
-		{of(0, 5), failover.FirstSeen{}}, // older than the previous case
-		{of(6, 7), failover.FirstSeen{Intent: at(1), Route: at(2)}},
-		{of(9, 7), failover.FirstSeen{Intent: at(5), Route: at(2)}},
+		{of(0, 5), model.FirstSeen{Route: at(0)}},
+		{of(6, 5), model.FirstSeen{Intent: at(1), Route: at(0)}},
+		{of(6, 7), model.FirstSeen{Intent: at(1), Route: at(2)}},
+		{of(0, 5), model.FirstSeen{}}, // older than the previous case
+		{of(6, 7), model.FirstSeen{Intent: at(1), Route: at(2)}},
+		{of(9, 7), model.FirstSeen{Intent: at(5), Route: at(2)}},
 	} {
 		if m.noteSeen(step.c, at(n)); step.c.FirstSeen.Intent != step.want.Intent ||
 			step.c.FirstSeen.Route != step.want.Route {
@@ -41,7 +41,7 @@ func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
 func TestAPromotionIsRepeatedUntilThisLeaderHasDoneIt(t *testing.T) {
 	m, to := &memory{}, topology.Addr("b:3306")
 	isUnpromoted := func(writer topology.Addr) bool {
-		c := failover.Case{Intent: &failover.Intent{Epoch: 7, To: to}}
+		c := model.Case{Intent: &model.Intent{Epoch: 7, To: to}}
 		c.Snapshot.Route.Writer = writer
 		m.remember(&c, time.Now())
 		return c.FirstSeen.Unpromoted
@@ -49,7 +49,7 @@ func TestAPromotionIsRepeatedUntilThisLeaderHasDoneIt(t *testing.T) {
 	if !isUnpromoted("a:3306") || isUnpromoted(to) {
 		t.Error("want a promotion before the route is committed, and none afterwards")
 	}
-	m.noteAttempt(failover.StepResult{Step: failover.Step{Act: failover.Promote, Target: to}})
+	m.noteAttempt(model.StepResult{Step: model.Step{Act: model.Promote, Target: to}})
 	if isUnpromoted("a:3306") {
 		t.Error("the promotion is repeated")
 	}

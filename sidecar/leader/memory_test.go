@@ -8,24 +8,24 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/fake"
 )
 
 func TestMemoryOfFindings(t *testing.T) {
 	var m memory
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	dead := failover.Finding{Code: "ReplicaDead", Instance: "b:3306"}
-	lags := failover.Finding{Code: "ReplicaLagging", Instance: "c:3306"}
+	dead := model.Finding{Code: "ReplicaDead", Instance: "b:3306"}
+	lags := model.Finding{Code: "ReplicaLagging", Instance: "c:3306"}
 
-	appeared, gone := m.updateFindings([]failover.Finding{dead, dead}, noon)
+	appeared, gone := m.updateFindings([]model.Finding{dead, dead}, noon)
 	if len(appeared) != 1 || len(gone) != 0 {
 		t.Errorf("first: %v appeared, %v gone", appeared, gone)
 	}
 	held := m.findings
-	appeared, gone = m.updateFindings([]failover.Finding{dead, lags}, noon.Add(time.Minute))
+	appeared, gone = m.updateFindings([]model.Finding{dead, lags}, noon.Add(time.Minute))
 	if len(appeared) != 1 || appeared[0].Code != lags.Code || len(gone) != 0 {
 		t.Errorf("then: %v appeared, %v gone", appeared, gone)
 	}
@@ -35,11 +35,11 @@ func TestMemoryOfFindings(t *testing.T) {
 	if len(held) != 1 {
 		t.Errorf("a list that a case holds has changed: %+v", held)
 	}
-	_, gone = m.updateFindings([]failover.Finding{lags}, noon.Add(2*time.Minute))
+	_, gone = m.updateFindings([]model.Finding{lags}, noon.Add(2*time.Minute))
 	if len(gone) != 1 || gone[0].Code != dead.Code {
 		t.Errorf("at last: %v gone", gone)
 	}
-	m.updateFindings([]failover.Finding{dead}, noon.Add(3*time.Minute))
+	m.updateFindings([]model.Finding{dead}, noon.Add(3*time.Minute))
 	if m.findings[0].Since != noon.Add(3*time.Minute) {
 		t.Errorf("one that comes back is as old as before: %+v", m.findings)
 	}
@@ -83,7 +83,7 @@ func TestAPrimaryIsOpenedOnceAfterARestart(t *testing.T) {
 		s.mu.Unlock()
 		fake.AdvanceTime(time.Minute)
 		s.want("acts", s.done(), "set a:3306 writable")
-		if f := d.LastVerdict().Findings; !slices.ContainsFunc(f, func(f failover.Finding) bool {
+		if f := d.LastVerdict().Findings; !slices.ContainsFunc(f, func(f model.Finding) bool {
 			return f.Code == "NoWriteableMaster" && strings.Contains(f.Message, "has not restarted since it was last writable")
 		}) {
 			t.Errorf("found %v", f)
@@ -96,8 +96,8 @@ func TestMemoryOfRepairs(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	policy := policy.Default().Repair
 	try := func(target topology.Addr, after time.Duration, err string) int {
-		step := failover.Step{Act: failover.StartReplica, Target: target}
-		return m.countAttempt(failover.StepResult{Step: step, Started: noon.Add(after), Took: topology.Duration(time.Second),
+		step := model.Step{Act: model.StartReplica, Target: target}
+		return m.countAttempt(model.StepResult{Step: step, Started: noon.Add(after), Took: topology.Duration(time.Second),
 			Error: err}, nil, policy)
 	}
 	try("b:3306", 0, "refused")
@@ -108,7 +108,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 	if n := try("c:3306", time.Minute, ""); n != 1 {
 		t.Errorf("the first at another is number %d", n)
 	}
-	want := failover.RepairAttempt{Step: "start replication on b:3306", Instance: "b:3306", Count: 2, First: noon,
+	want := model.RepairAttempt{Step: "start replication on b:3306", Instance: "b:3306", Count: 2, First: noon,
 		Last: noon.Add(time.Minute + time.Second)}
 	if !reflect.DeepEqual(m.tries[0], want) {
 		t.Errorf("remembered as %+v", m.tries[0])

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/metric"
 	"github.com/remora-ha/remora/sidecar/publish"
 )
@@ -95,7 +95,7 @@ func Metrics(current func() *Term) metric.Collector {
 
 // sendMetrics sends the state of a cluster. The answers are those of the last cycle, as in the
 // status.
-func (ctl *Controller) sendMetrics(send metric.Send, history []failover.Recovery) {
+func (ctl *Controller) sendMetrics(send metric.Send, history []model.Recovery) {
 	v, c := ctl.LastVerdict(), ctl.CaseOf(nil)
 	sendRecoveries(send, ctl.cluster, history)
 	for _, p := range diagnosis.Possibilities {
@@ -109,7 +109,7 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []failover.Recovery
 	}
 	send(clusterPaused, metric.Bool(c.Paused.Lasts(c.Snapshot.TakenAt)), ctl.cluster)
 	send(clusterObserved, metric.Bool(c.Observed), ctl.cluster)
-	for _, level := range failover.ReadinessLevels {
+	for _, level := range model.ReadinessLevels {
 		send(readiness, metric.Bool(level == v.Readiness.Level), ctl.cluster, string(level))
 	}
 	send(readinessWarnings, float64(len(v.Readiness.Warnings)), ctl.cluster)
@@ -172,11 +172,11 @@ func sendInstance(send metric.Send, s *topology.Snapshot, i *topology.Instance) 
 }
 
 // sendRecoveries sends what the history of a cluster contains.
-func sendRecoveries(send metric.Send, cluster string, history []failover.Recovery) {
-	last, lost, lossy := map[failover.Kind]time.Time{}, uint64(0), 0
+func sendRecoveries(send metric.Send, cluster string, history []model.Recovery) {
+	last, lost, lossy := map[model.Kind]time.Time{}, uint64(0), 0
 	for n := range history {
 		r := &history[n]
-		if r.Outcome != failover.Aborted || r.Intent.Kind == failover.KindOutage {
+		if r.Outcome != model.Aborted || r.Intent.Kind == model.KindOutage {
 			last[r.Intent.Kind] = r.EndedAt
 		}
 		if r.NeedsReview() {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/prometheus/common/expfmt"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/internal/metric"
 )
 
@@ -46,20 +46,20 @@ func cpuTime(tb testing.TB) time.Duration {
 }
 
 func TestTheMetricsShowEveryLossThatTheHistoryShows(t *testing.T) {
-	saved := failover.LostPart{Set: gtid.MustParse("0-1-50"), Precision: failover.LossExact}
+	saved := model.LostPart{Set: gtid.MustParse("0-1-50"), Precision: model.LossExact}
 	for name, tt := range map[string]struct {
 		durability           policy.Durability
-		part                 failover.LostPart
+		part                 model.LostPart
 		losses, transactions float64
 	}{
 		"found when the old primary returned": {policy.Async, saved, 1, 50},
-		"of unknown size":                     {policy.Async, failover.LostPart{Precision: failover.LossPossible}, 1, 0},
-		"never acknowledged to a client":      {policy.SemiSync, failover.LostPart{Set: saved.Set, IsUnacknowledged: true}, 0, 0},
+		"of unknown size":                     {policy.Async, model.LostPart{Precision: model.LossPossible}, 1, 0},
+		"never acknowledged to a client":      {policy.SemiSync, model.LostPart{Set: saved.Set, IsUnacknowledged: true}, 0, 0},
 	} {
 		got := map[*metric.Metric]float64{}
 		sendRecoveries(func(m *metric.Metric, v float64, _ ...string) { got[m] = v }, "main",
-			[]failover.Recovery{{Intent: failover.Intent{Kind: failover.KindFailover, Durability: tt.durability},
-				Outcome: failover.Succeeded, Lost: []failover.LostPart{tt.part}}})
+			[]model.Recovery{{Intent: model.Intent{Kind: model.KindFailover, Durability: tt.durability},
+				Outcome: model.Succeeded, Lost: []model.LostPart{tt.part}}})
 		if got[losses] != tt.losses || got[lostTransactions] != tt.transactions {
 			t.Errorf("%s: %v losses, %v transactions", name, got[losses], got[lostTransactions])
 		}

@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/moves"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/moves"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 const (
@@ -39,7 +39,7 @@ type mover struct {
 	background *sync.WaitGroup
 	repairs    *repairs
 	executor   *executor
-	readAll    func(context.Context, *failover.Request) (c *assess.Cluster, unread topology.Addr)
+	readAll    func(context.Context, *model.Request) (c *assess.Cluster, unread topology.Addr)
 	assessed   func() *assess.Cluster
 	wake       func()
 
@@ -78,9 +78,9 @@ func (ctl *Controller) Move(ctx context.Context, r api.MoveRequest) (reply api.M
 }
 
 func (ctl *Controller) beginMoves(ctx context.Context, r api.MoveRequest) (reply api.MoveReply, _ error) {
-	var list failover.MoveList
-	var steps []failover.Step
-	var refusal *failover.Refusal
+	var list model.MoveList
+	var steps []model.Step
+	var refusal *model.Refusal
 	for began := time.Now(); ; {
 		c, unread := ctl.readAll(ctx, nil)
 		list, steps, refusal = moves.Plan(c, r.Moves)
@@ -94,7 +94,7 @@ func (ctl *Controller) beginMoves(ctx context.Context, r api.MoveRequest) (reply
 	}
 	if refusal != nil {
 		return reply, &api.RefusedError{Message: fmt.Sprintf("%s: nothing was changed: %s", ctl.cluster, refusal),
-			Refusals: []failover.Refusal{*refusal}}
+			Refusals: []model.Refusal{*refusal}}
 	}
 	reply = api.MoveReply{Moves: list.Moves, Plan: steps}
 	if r.DryRun {
@@ -109,7 +109,7 @@ func (ctl *Controller) beginMoves(ctx context.Context, r api.MoveRequest) (reply
 	return reply, err
 }
 
-func (m *mover) list() *failover.MoveList { return m.raft.State().Clusters[m.cluster].Moves }
+func (m *mover) list() *model.MoveList { return m.raft.State().Clusters[m.cluster].Moves }
 
 // startDue starts the next move of the ledger, unless one is running.
 func (m *mover) startDue(ctx context.Context) {
@@ -136,7 +136,7 @@ func (m *mover) startDue(ctx context.Context) {
 }
 
 // run executes the current move of a list. It makes a new plan after each step.
-func (m *mover) run(ctx context.Context, list *failover.MoveList) error {
+func (m *mover) run(ctx context.Context, list *model.MoveList) error {
 	for n := range maxMoveSteps {
 		steps, err := m.remaining(ctx, list)
 		if err != nil || len(steps) == 0 {
@@ -149,7 +149,7 @@ func (m *mover) run(ctx context.Context, list *failover.MoveList) error {
 		if err != nil {
 			continue // another repair has just started, or a recovery has ended the list
 		}
-		var res failover.StepResult
+		var res model.StepResult
 		if m.list() == list { // no recovery has run since the plan was made
 			res, err = m.executor.execute(stepCtx, steps[0])
 			m.log.Info("move step ended", "step", steps[0].String(), "by", list.By, "took", res.Took, "error", res.Error)
@@ -162,7 +162,7 @@ func (m *mover) run(ctx context.Context, list *failover.MoveList) error {
 }
 
 // remaining reads the cluster, and returns the steps that remain of the current move.
-func (m *mover) remaining(ctx context.Context, list *failover.MoveList) ([]failover.Step, error) {
+func (m *mover) remaining(ctx context.Context, list *model.MoveList) ([]model.Step, error) {
 	for began := time.Now(); ctx.Err() == nil && m.list() == list; async.Sleep(ctx, IdleCycle) {
 		c, unread := m.readAll(ctx, nil)
 		steps, refusal := moves.Remaining(c, *list.Current())
@@ -183,7 +183,7 @@ func (m *mover) remaining(ctx context.Context, list *failover.MoveList) ([]failo
 // replication stops.
 func (m *mover) awaitWithdrawal(ctx context.Context, a topology.Addr) {
 	for began := time.Now(); time.Since(began) < 2*routing.WithdrawalWait; {
-		if c := m.assessed(); !routing.AwaitsWithdrawal(c, failover.Step{Act: failover.StopReplica, Target: a}) ||
+		if c := m.assessed(); !routing.AwaitsWithdrawal(c, model.Step{Act: model.StopReplica, Target: a}) ||
 			!async.Sleep(ctx, behindPoll) {
 			return
 		}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -18,7 +18,7 @@ func TestAStopEndsOnlyIfTheReplicaKeepsReplicating(t *testing.T) {
 			s := newStage(t, policy.Hooks{})
 			ctl, _ := s.lead(1)
 			if _, err := ctl.Move(t.Context(), api.MoveRequest{ID: "m",
-				Moves: []failover.Move{{Instance: fake.B, Action: failover.MoveStop}}}); err != nil {
+				Moves: []model.Move{{Instance: fake.B, Action: model.MoveStop}}}); err != nil {
 				t.Fatal(err)
 			}
 			for _, isStopped := range []bool{false, true} {

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/monitor"
 )
@@ -34,14 +34,14 @@ type proxyNames struct {
 }
 
 // rows returns the rows that the route should have.
-func (p *proxyNames) rows(c *failover.Case) []topology.Row {
+func (p *proxyNames) rows(c *model.Case) []topology.Row {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return routing.RowsOf(&c.Snapshot, p.found)
 }
 
 // findSoon runs find in the background if the names have changed or their result is old.
-func (p *proxyNames) findSoon(ctx context.Context, c *failover.Case) {
+func (p *proxyNames) findSoon(ctx context.Context, c *model.Case) {
 	names := routing.UnknownNames(&c.Snapshot)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -56,7 +56,7 @@ func (p *proxyNames) findSoon(ctx context.Context, c *failover.Case) {
 }
 
 // find reads the servers at the unknown names that discovery.allow permits.
-func (p *proxyNames) find(ctx context.Context, c *failover.Case) {
+func (p *proxyNames) find(ctx context.Context, c *model.Case) {
 	ctx, cancel := context.WithTimeout(ctx, 2*c.Policy.Detection.Timeout.D())
 	defer cancel()
 	var reading sync.WaitGroup

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/membership"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/raft/membership"
 )
 
 // maxExceptions limits the agents that a status lists. `remora node list` shows all.

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/kind"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // follow changes the route of an observed cluster when another tool has promoted an instance.
@@ -36,7 +36,7 @@ func (ctl *Controller) follow(ctx context.Context, c *assess.Cluster) bool {
 // Manage ends the observe mode, or only says what that would change. `doctor` are the errors of
 // the doctor.
 func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
-	doctor []failover.Refusal) (reply api.ManageReply,
+	doctor []model.Refusal) (reply api.ManageReply,
 	err error) {
 	ctl.awaitReaders(ctx)
 	if err := ctl.takeTurnUnlessRecovering(ctx); err != nil {
@@ -116,22 +116,22 @@ func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply 
 }
 
 // planReleases asks the sidecars what a release would change in their proxies.
-func (ctl *Controller) planReleases(ctx context.Context) (changes []failover.ManageChange,
-	refusals []failover.Refusal) {
+func (ctl *Controller) planReleases(ctx context.Context) (changes []model.ManageChange,
+	refusals []model.Refusal) {
 	ctx, cancel := context.WithTimeout(ctx, manageTimeout)
 	defer cancel()
-	changes = []failover.ManageChange{}
+	changes = []model.ManageChange{}
 	for _, p := range ctl.CaseOf(nil).Snapshot.Proxies {
 		if p.Agent || (p.Fault() != "" && p.Conflict == "") {
 			continue // the leader cannot ask an agent, and the plan refuses a faulty proxy
 		}
 		list, err := ctl.Ports.NodeClient(p.Node).PlanRelease(ctx, ctl.cluster)
 		if err != nil {
-			refusals = append(refusals, failover.Refusal{Rule: "proxy", Remedy: "see `remora status`, and try again",
+			refusals = append(refusals, model.Refusal{Rule: "proxy", Remedy: "see `remora status`, and try again",
 				Message: fmt.Sprintf("the proxy on %s could not be queried: %s", p.Node, topology.ErrorText(err))})
 		}
 		for _, what := range list {
-			changes = append(changes, failover.ManageChange{Node: p.Node, Description: what})
+			changes = append(changes, model.ManageChange{Node: p.Node, Description: what})
 		}
 	}
 	return changes, refusals

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -59,7 +59,7 @@ func TestAnObservedClusterIsFollowedAndNotChanged(t *testing.T) {
 			refused.Refusals[0].Rule != "observed" {
 			t.Errorf("a switchover: %v", err)
 		}
-		if list := s.main().Recoveries; len(list) != 1 || list[0].Intent.Kind != failover.KindSuppressed {
+		if list := s.main().Recoveries; len(list) != 1 || list[0].Intent.Kind != model.KindSuppressed {
 			t.Errorf("the history: %+v", list)
 		}
 	})
@@ -79,7 +79,7 @@ func TestATakeoverIsRefusedOnceAndThenRemoraRepairs(t *testing.T) {
 		if err != nil || len(reply.Refusals) > 0 || len(reply.Changes) == 0 || !s.main().Observed {
 			t.Fatalf("dry run: %+v, %v", reply, err)
 		}
-		doctor := []failover.Refusal{{Rule: "doctor", Message: "the binary log is off"}}
+		doctor := []model.Refusal{{Rule: "doctor", Message: "the binary log is off"}}
 		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}, doctor); err == nil || !s.main().Observed {
 			t.Fatalf("a takeover although the doctor reports an error: %v", err)
 		}

@@ -12,16 +12,16 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/hooks"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -29,42 +29,42 @@ import (
 const inventoryTime = 20 * time.Second
 
 // Operations returns the operations of the cluster with their progress, the newest last.
-func (ctl *Controller) Operations() failover.Operations {
+func (ctl *Controller) Operations() model.Operations {
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
 	return operation.WithNextSteps(ctl.operations.withProgress(cl.Operations), cl.Downtimes)
 }
 
 // BeginOperation checks an order, and stores it unless the request is a dry run. It does not wait
 // for the operation. A repeated request returns the operation of the first one.
-func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationRequest) (failover.Operation, error) {
+func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationRequest) (model.Operation, error) {
 	o := ctl.operations
 	if known := ctl.Operations().Find(r.ID); known != nil && !r.DryRun {
 		return *known, nil
 	}
 	if err := checkStart(r.StartAt, o.now()); err != nil {
-		return failover.Operation{}, err
+		return model.Operation{}, err
 	}
 	ctl.Tests.testNow(ctx, ctl.cluster)
 	c, unread := ctl.readAll(ctx, nil)
 	op, no := operation.Plan(c, r.Order, o.now())
-	var refusals []failover.Refusal
+	var refusals []model.Refusal
 	var prepare func(context.Context) error
-	var site *failover.Site
+	var site *model.Site
 	if r.Kind.IsOfSite() {
 		op, site, no = ctl.site.plan(ctx, c, &r)
 	}
 	switch {
-	case unread != "" && !r.DryRun && r.Kind != failover.SiteTakeover:
+	case unread != "" && !r.DryRun && r.Kind != model.SiteTakeover:
 		refusals = append(refusals, notRead(unread))
 	case o.isAdmission(c, r.Order):
 		op, refusals = o.planAdmission(ctx, c, r.Order)
-	case r.Kind == failover.AddServer:
+	case r.Kind == model.AddServer:
 		op, prepare, refusals = o.planAddition(ctx, c, &r)
 	case no != nil:
 		refusals = append(refusals, *no)
-	case r.Kind == failover.RollingRestart:
+	case r.Kind == model.RollingRestart:
 		refusals = o.checkRestarts(ctx, c, &op, r.Force)
-	case r.Kind == failover.SiteRebuild:
+	case r.Kind == model.SiteRebuild:
 		refusals = o.checkCopies(ctx, &op)
 	}
 	for n := range refusals {
@@ -99,7 +99,7 @@ func checkStart(start, now time.Time) error {
 }
 
 // begin stores a planned operation, and returns it with its ID.
-func (o *operations) begin(ctx context.Context, op failover.Operation, site *failover.Site) (failover.Operation,
+func (o *operations) begin(ctx context.Context, op model.Operation, site *model.Site) (model.Operation,
 	error) {
 	res, err := o.Proposer.Commit(ctx, ledger.Command{By: op.By, At: o.now(),
 		BeginOperation: &ledger.BeginOperation{Operation: op, Site: site}})
@@ -117,10 +117,10 @@ func (o *operations) begin(ctx context.Context, op failover.Operation, site *fai
 }
 
 // beginClone makes the clone that a repair asks for an operation.
-func (o *operations) beginClone(ctx context.Context, c *assess.Cluster, step failover.Step) {
-	op := failover.Operation{Request: rand.Text(), Cluster: o.cluster, IsAutomatic: true, State: failover.OperationRunning,
-		StartedAt: o.now(), Tasks: []failover.Task{{Instance: step.Target, Phase: failover.PhaseWaiting}},
-		Order: failover.Order{Kind: failover.RejoinServer, Instance: step.Target, Clone: true, Reason: step.Reason,
+func (o *operations) beginClone(ctx context.Context, c *assess.Cluster, step model.Step) {
+	op := model.Operation{Request: rand.Text(), Cluster: o.cluster, IsAutomatic: true, State: model.OperationRunning,
+		StartedAt: o.now(), Tasks: []model.Task{{Instance: step.Target, Phase: model.PhaseWaiting}},
+		Order: model.Order{Kind: model.RejoinServer, Instance: step.Target, Clone: true, Reason: step.Reason,
 			Timeout: c.Policy.Clone.Timeout}}
 	if c.Operations.Conflict(&op) != nil {
 		return
@@ -131,27 +131,27 @@ func (o *operations) beginClone(ctx context.Context, c *assess.Cluster, step fai
 }
 
 // ControlOperation pauses, resumes or cancels an operation.
-func (ctl *Controller) ControlOperation(ctx context.Context, id string, r api.ControlRequest) (failover.Operation,
+func (ctl *Controller) ControlOperation(ctx context.Context, id string, r api.ControlRequest) (model.Operation,
 	error) {
 	o := ctl.operations
 	if !o.deciding.take(ctx) {
-		return failover.Operation{}, ctx.Err()
+		return model.Operation{}, ctx.Err()
 	}
 	defer o.deciding.end()
 	c, _ := ctl.readAll(ctx, nil)
 	op := o.list().Find(id)
 	if op == nil {
-		return failover.Operation{}, fmt.Errorf("operation %.100q of cluster %s: %w", id, ctl.cluster, api.ErrNotFound)
+		return model.Operation{}, fmt.Errorf("operation %.100q of cluster %s: %w", id, ctl.cluster, api.ErrNotFound)
 	}
 	changed, no := operation.Control(c, *op, operation.Signal(r.Action), r.By, o.now())
-	if no == nil && op.State == failover.OperationFailed && changed.IsOpen() {
+	if no == nil && op.State == model.OperationFailed && changed.IsOpen() {
 		no = o.refuseNewData(ctx, &changed)
 	}
 	if no != nil {
-		return *op, &api.RefusedError{Message: ctl.cluster + ": " + no.Message, Refusals: []failover.Refusal{*no}}
+		return *op, &api.RefusedError{Message: ctl.cluster + ": " + no.Message, Refusals: []model.Refusal{*no}}
 	}
 	var refused *ledger.RefusedError
-	if err := o.update(ctx, r.By, failover.OperationChange{Operation: changed}); errors.As(err, &refused) {
+	if err := o.update(ctx, r.By, model.OperationChange{Operation: changed}); errors.As(err, &refused) {
 		return *op, &api.RefusedError{Message: err.Error()}
 	} else if err != nil {
 		return *op, err
@@ -161,8 +161,8 @@ func (ctl *Controller) ControlOperation(ctx context.Context, id string, r api.Co
 
 // refuseNewData refuses to repeat the copy of an addition if the server has data. They may be newer
 // than the checks of the request.
-func (o *operations) refuseNewData(ctx context.Context, op *failover.Operation) *failover.Refusal {
-	if op.Kind != failover.AddServer || !op.Clone || op.Tasks[0].Phase != failover.PhaseWaiting {
+func (o *operations) refuseNewData(ctx context.Context, op *model.Operation) *model.Refusal {
+	if op.Kind != model.AddServer || !op.Clone || op.Tasks[0].Phase != model.PhaseWaiting {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
@@ -171,17 +171,17 @@ func (o *operations) refuseNewData(ctx context.Context, op *failover.Operation) 
 }
 
 // checkCopies checks the donor and the target of each copy of a rebuild.
-func (o *operations) checkCopies(ctx context.Context, op *failover.Operation) []failover.Refusal {
+func (o *operations) checkCopies(ctx context.Context, op *model.Operation) []model.Refusal {
 	for _, t := range op.Tasks {
 		if !o.Config.Current().Lists(t.Donor) {
-			return []failover.Refusal{{Rule: "allow", Subject: t.Donor,
+			return []model.Refusal{{Rule: "allow", Subject: t.Donor,
 				Message: fmt.Sprintf("the configuration file on %s does not allow %s to receive Remora's password",
 					o.Config.Node, t.Donor),
 				Remedy: "add it to discovery.allow on each voter, and run `remora config reload`"}}
 		}
-		step := failover.Step{Act: failover.Clone, Target: t.Instance, Source: t.Donor}
-		if _, err := o.readyClone(ctx, []failover.Step{step}, false); err != nil {
-			return []failover.Refusal{{Rule: "clone", Subject: t.Instance, Message: err.Error(),
+		step := model.Step{Act: model.Clone, Target: t.Instance, Source: t.Donor}
+		if _, err := o.readyClone(ctx, []model.Step{step}, false); err != nil {
+			return []model.Refusal{{Rule: "clone", Subject: t.Instance, Message: err.Error(),
 				Remedy: "see docs/how-to/servers.md#copy-a-server"}}
 		}
 	}
@@ -189,11 +189,11 @@ func (o *operations) checkCopies(ctx context.Context, op *failover.Operation) []
 }
 
 // checkRestarts checks the command of a rolling restart, and the servers before a major upgrade.
-func (o *operations) checkRestarts(ctx context.Context, c *assess.Cluster, op *failover.Operation,
-	isForced bool) (refusals []failover.Refusal) {
+func (o *operations) checkRestarts(ctx context.Context, c *assess.Cluster, op *model.Operation,
+	isForced bool) (refusals []model.Refusal) {
 	for _, t := range op.Tasks {
 		if _, err := restartCommand(o.Config.Current(), op.Command, t.Instance); err != nil {
-			return []failover.Refusal{{Rule: "command", Subject: t.Instance, Message: err.Error(),
+			return []model.Refusal{{Rule: "command", Subject: t.Instance, Message: err.Error(),
 				Remedy: "correct the name, or the file on each voter. After a change of the file, run `remora config reload`"}}
 		}
 	}
@@ -251,10 +251,10 @@ func commandError(out hooks.Result) error {
 // planAddition examines a new server, and decides whether it needs a copy. Only `prepare` changes
 // the server; it is nil if Remora's account works there.
 func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api.OperationRequest) (
-	op failover.Operation, prepare func(context.Context) error, _ []failover.Refusal) {
+	op model.Operation, prepare func(context.Context) error, _ []model.Refusal) {
 	op.Order = r.Order
 	if no := o.refuseAddress(c, &op); no != nil {
-		return op, nil, []failover.Refusal{*no}
+		return op, nil, []model.Refusal{*no}
 	}
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
 	defer cancel()
@@ -279,13 +279,13 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 		no.Remedy = "restore a recent backup of this cluster. Or add --clone, which deletes the data of the server"
 		fallthrough
 	case no != nil:
-		return op, nil, []failover.Refusal{*no}
+		return op, nil, []model.Refusal{*no}
 	case !needsCopy:
 		return op, nil, nil
 	}
-	step := failover.Step{Act: failover.Clone, Target: r.Instance, Source: op.Tasks[0].Donor}
+	step := model.Step{Act: model.Clone, Target: r.Instance, Source: op.Tasks[0].Donor}
 	if why := whyNoCloneCommand(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != nil {
-		return op, nil, []failover.Refusal{{Rule: "command", Message: why.String(), Remedy: "then try again"}}
+		return op, nil, []model.Refusal{{Rule: "command", Message: why.String(), Remedy: "then try again"}}
 	}
 	donor := inventory(step.Source)
 	if r.Timeout == 0 {
@@ -306,12 +306,12 @@ func (o *operations) readAddition(ctx context.Context, c *assess.Cluster, a topo
 
 // checkOrigin examines a new server again before the steps that copy or attach it. After a copy,
 // its data and its source are those of the donor.
-func (o *operations) checkOrigin(ctx context.Context, op *failover.Operation) ([]failover.Refusal, error) {
+func (o *operations) checkOrigin(ctx context.Context, op *model.Operation) ([]model.Refusal, error) {
 	task := op.Current()
-	if op.Kind != failover.AddServer || task == nil {
+	if op.Kind != model.AddServer || task == nil {
 		return nil, nil
 	}
-	if op.Clone && task.Phase != failover.PhaseCopying {
+	if op.Clone && task.Phase != model.PhaseCopying {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
@@ -321,10 +321,10 @@ func (o *operations) checkOrigin(ctx context.Context, op *failover.Operation) ([
 }
 
 // refuseAddress refuses an addition before any password is sent to the server.
-func (o *operations) refuseAddress(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	a := op.Instance
-	no := func(rule, remedy, format string, args ...any) *failover.Refusal {
-		return &failover.Refusal{Rule: rule, Subject: a, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+	no := func(rule, remedy, format string, args ...any) *model.Refusal {
+		return &model.Refusal{Rule: rule, Subject: a, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 	}
 	state := o.Ports.Consensus.State()
 	known, of := c.Server(c.Resolve(a)), o.Observer.ClusterOf(a)

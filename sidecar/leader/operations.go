@@ -9,15 +9,15 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/hooks"
-	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // operationPoll is the time between two decisions about an operation that waits.
@@ -32,15 +32,15 @@ type operations struct {
 	deciding turn
 
 	mu       sync.Mutex
-	progress map[string]failover.Progress // by ID, of those that have a goroutine
+	progress map[string]model.Progress // by ID, of those that have a goroutine
 }
 
-func (o *operations) list() failover.Operations {
+func (o *operations) list() model.Operations {
 	return o.Ports.Consensus.State().Clusters[o.cluster].Operations
 }
 
 // withProgress returns a copy of a list with what this leader is doing.
-func (o *operations) withProgress(list failover.Operations) failover.Operations {
+func (o *operations) withProgress(list model.Operations) model.Operations {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	list = slices.Clone(list)
@@ -52,7 +52,7 @@ func (o *operations) withProgress(list failover.Operations) failover.Operations 
 	return list
 }
 
-func (o *operations) note(id string, change func(*failover.Progress)) {
+func (o *operations) note(id string, change func(*model.Progress)) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	p := o.progress[id]
@@ -71,7 +71,7 @@ func (o *operations) startDue(ctx context.Context) {
 		if _, isRunning := o.progress[op.ID]; !op.IsOpen() || isRunning {
 			continue
 		}
-		o.progress[op.ID] = failover.Progress{}
+		o.progress[op.ID] = model.Progress{}
 		o.background.Go(func() {
 			defer o.wake()
 			for ctx.Err() == nil && o.advance(ctx, op.ID) {
@@ -94,9 +94,9 @@ func (o *operations) advance(ctx context.Context, id string) bool {
 	if a.Change != nil || a.HasWork() {
 		a = o.decide(ctx, id)
 	}
-	o.note(id, func(p *failover.Progress) {
+	o.note(id, func(p *model.Progress) {
 		since := p.BlockedSince
-		*p = failover.Progress{Activity: a.Activity}
+		*p = model.Progress{Activity: a.Activity}
 		if a.IsBlocked {
 			p.BlockedSince = since
 			if since.IsZero() {
@@ -143,9 +143,9 @@ func (o *operations) decide(ctx context.Context, id string) operation.Action {
 	return a
 }
 
-func (o *operations) update(ctx context.Context, by string, change failover.OperationChange) error {
+func (o *operations) update(ctx context.Context, by string, change model.OperationChange) error {
 	op := &change.Operation
-	op.Progress = failover.Progress{}
+	op.Progress = model.Progress{}
 	_, err := o.Proposer.Commit(ctx, ledger.Command{By: by, At: o.now(),
 		UpdateOperation: &ledger.UpdateOperation{OperationChange: change}})
 	if t := op.Current(); err == nil && t != nil {
@@ -163,8 +163,8 @@ var errRepeat = errors.New("the step must be planned again")
 // work does the work of an action, and commits its result. If the term ends first, the next leader
 // finds the phase without a result.
 func (o *operations) work(ctx context.Context, id string, a *operation.Action) {
-	var results []failover.StepResult
-	var refusals []failover.Refusal
+	var results []model.StepResult
+	var refusals []model.Refusal
 	var err error
 	switch op := o.list().Find(id); {
 	case op == nil:
@@ -186,7 +186,7 @@ func (o *operations) work(ctx context.Context, id string, a *operation.Action) {
 		if op == nil || !op.IsOpen() {
 			return
 		}
-		change := failover.OperationChange{Operation: operation.After(*op, results, failure, o.now())}
+		change := model.OperationChange{Operation: operation.After(*op, results, failure, o.now())}
 		if len(refusals) > 0 {
 			change = operation.Reject(*op, refusals[0])
 		}
@@ -199,7 +199,7 @@ func (o *operations) work(ctx context.Context, id string, a *operation.Action) {
 }
 
 // switchOver requests a switchover, unless its ID is known, and waits for its end.
-func (o *operations) switchOver(ctx context.Context, r *failover.Request) error {
+func (o *operations) switchOver(ctx context.Context, r *model.Request) error {
 	if _, err := o.Recover(ctx, api.RecoveryRequest{Request: *r}); errors.Is(err, api.ErrNotLeader) {
 		return errRepeat
 	} else if err != nil {
@@ -231,7 +231,7 @@ func (o *operations) awaitLedger(ctx context.Context, isDone func(*ledger.Cluste
 
 // runCommand runs the command of a rolling restart. The end of the term does not kill it, because
 // half an upgrade is worse than an unknown result.
-func (o *operations) runCommand(ctx context.Context, op *failover.Operation, a topology.Addr) error {
+func (o *operations) runCommand(ctx context.Context, op *model.Operation, a topology.Addr) error {
 	line, err := restartCommand(o.Config.Current(), op.Command, a)
 	if err != nil {
 		return err
@@ -255,13 +255,13 @@ func (o *operations) runCommand(ctx context.Context, op *failover.Operation, a t
 }
 
 // runSteps executes steps until one fails that is not optional. A cancellation ends a copy.
-func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps []failover.Step,
-	primary topology.Addr) (results []failover.StepResult, err error) {
+func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []model.Step,
+	primary topology.Addr) (results []model.StepResult, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if clone, ok := xslices.Find(steps, func(s failover.Step) bool { return s.Act == failover.Clone }); ok {
+	if clone, ok := xslices.Find(steps, func(s model.Step) bool { return s.Act == model.Clone }); ok {
 		defer func(began time.Time) { // the policy waits before its next attempt, and prefers another donor
-			res := failover.StepResult{Step: clone, Started: began, Took: topology.Duration(time.Since(began))}
+			res := model.StepResult{Step: clone, Started: began, Took: topology.Duration(time.Since(began))}
 			if err != nil {
 				res.Error = topology.ErrorText(err)
 			}
@@ -279,13 +279,13 @@ func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps
 		}
 	}
 	for n, step := range steps {
-		if n > 0 && steps[n-1].Act == failover.SaveErrant {
+		if n > 0 && steps[n-1].Act == model.SaveErrant {
 			c, _ := o.readAll(ctx, nil)
 			if no := operation.RefuseAfterSaving(c, op, steps[n-1]); no != nil {
 				return nil, fmt.Errorf("nothing was changed, because %s", no)
 			}
 		}
-		o.note(op.ID, func(p *failover.Progress) { p.Activity = step.String() })
+		o.note(op.ID, func(p *model.Progress) { p.Activity = step.String() })
 		res, err := o.runStep(ctx, step, primary)
 		if errors.Is(err, errRepeat) {
 			return nil, err
@@ -302,18 +302,18 @@ func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps
 
 // runStep executes one step. A short one runs as a repair, so it does not run together with another
 // repair of the server, and a recovery cancels it.
-func (o *operations) runStep(ctx context.Context, step failover.Step, primary topology.Addr) (failover.StepResult,
+func (o *operations) runStep(ctx context.Context, step model.Step, primary topology.Addr) (model.StepResult,
 	error) {
-	if step.Act.Info().Executor == failover.ByLeader {
+	if step.Act.Info().Executor == model.ByLeader {
 		return o.executor.execute(ctx, step)
 	}
 	stepCtx, running, err := o.repairs.beginExclusive(ctx, step)
 	if err != nil {
-		return failover.StepResult{}, errRepeat
+		return model.StepResult{}, errRepeat
 	}
 	defer o.repairs.finish(running)
 	if o.Ports.Consensus.State().Clusters[o.cluster].Route.Writer != primary {
-		return failover.StepResult{}, errRepeat
+		return model.StepResult{}, errRepeat
 	}
 	res, err := o.executor.execute(stepCtx, step)
 	if err != nil && stepCtx.Err() != nil {
@@ -326,7 +326,7 @@ func (o *operations) runStep(ctx context.Context, step failover.Step, primary to
 func (o *operations) noteCopy(a topology.Addr, copied, total uint64, began time.Time) {
 	for _, op := range o.list() {
 		if t := op.Current(); op.IsOpen() && t != nil && t.Instance == a {
-			o.note(op.ID, func(p *failover.Progress) {
+			o.note(op.ID, func(p *model.Progress) {
 				p.Copied, p.Total, p.Remaining = copied, max(total, copied), 0
 				if copied > 0 {
 					left := time.Since(began).Seconds() * float64(p.Total-copied) / float64(copied)

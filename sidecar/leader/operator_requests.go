@@ -6,17 +6,17 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/kind"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // Recover decides on an operator's request. It starts the recovery unless the request is a dry run.
 func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
 	inTerm, cancel := ctl.untilEnd(ctx)
 	defer cancel()
-	prepared := !r.DryRun && r.Kind == failover.KindSwitchover && ctl.preparer.prepare(inTerm, &r.Request)
+	prepared := !r.DryRun && r.Kind == model.KindSwitchover && ctl.preparer.prepare(inTerm, &r.Request)
 	if reply, err = ctl.decideRequest(ctx, r, prepared); errors.Is(err, errUnprepared) {
 		ctl.preparer.prepareProxies(inTerm)
 		return ctl.decideRequest(ctx, r, true)
@@ -65,7 +65,7 @@ func (ctl *Controller) answerDuringRecovery(r api.RecoveryRequest) (reply api.Re
 	return reply, false, nil
 }
 
-func refusalOf(d failover.Decision) error {
+func refusalOf(d model.Decision) error {
 	return &api.RefusedError{Message: d.Message, Refusals: d.Refusals, Checks: d.Checks}
 }
 
@@ -91,7 +91,7 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
 	if r.DryRun {
 		reply.Readiness = v.Readiness
-		if r.Kind == failover.KindSwitchover && v.Decision.Intent != nil {
+		if r.Kind == model.KindSwitchover && v.Decision.Intent != nil {
 			reply.Disconnects, reply.Transactions = ctl.preparer.clientsOf(ctx, &c.Snapshot)
 			reply.DirectUsers = ctl.preparer.directUsers(ctx, &c.Snapshot)
 		}
@@ -103,7 +103,7 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	if unread != "" {
 		why := notRead(unread)
 		return reply, &api.RefusedError{Message: fmt.Sprintf("%s of %s: %s", r.Kind, ctl.cluster, why),
-			Refusals: []failover.Refusal{why}, Checks: v.Decision.Checks}
+			Refusals: []model.Refusal{why}, Checks: v.Decision.Checks}
 	}
 	if transfer := ctl.handoverReason(); transfer != nil {
 		return reply, fmt.Errorf("%w: %s; try again", api.ErrNotLeader, transfer)
@@ -111,7 +111,7 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	switch {
 	case c.Intent != nil:
 		err = ctl.override(ctx, v.Decision.Intent)
-	case r.Kind == failover.KindSwitchover && !prepared:
+	case r.Kind == model.KindSwitchover && !prepared:
 		err = errUnprepared
 	default:
 		reply.Decision, err = ctl.launch(ctx, c, v.Decision)
@@ -129,7 +129,7 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 }
 
 // override changes the open recovery because an operator forces another target.
-func (ctl *Controller) override(ctx context.Context, in *failover.Intent) error {
+func (ctl *Controller) override(ctx context.Context, in *model.Intent) error {
 	if err := ctl.Ports.Consensus.Verify(ctx); err != nil {
 		return fmt.Errorf("%s: the running %s could not be changed, because this node may no longer be the leader: %w",
 			ctl.cluster, in.Kind, err)
@@ -182,7 +182,7 @@ func (ctl *Controller) planCancel(c *assess.Cluster, id string) (api.CancelReply
 }
 
 // findRecovery finds an open or ended recovery by its own ID or by that of its request.
-func findRecovery(cl ledger.Cluster, id string) *failover.Recovery {
+func findRecovery(cl ledger.Cluster, id string) *model.Recovery {
 	if cl.Recovery != nil && cl.Recovery.Intent.Is(id) {
 		return cl.Recovery
 	}

@@ -4,22 +4,22 @@ import (
 	"context"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 )
 
 // start runs an optional step in parallel to everything else. Only one step runs on each server at
 // a time. For example, a replica must not be repointed while it is being stopped.
-func (r *recovery) start(ctx context.Context, c *assess.Cluster, step failover.Step) {
+func (r *recovery) start(ctx context.Context, c *assess.Cluster, step model.Step) {
 	ctx, cancel := context.WithCancel(ctx)
 	own := optional{step, cancel, make(chan struct{})}
 	r.mu.Lock()
 	running, busy := r.inFlight[step.Target]
 	// A probe can show that a receiver has stopped just before its step ends. The next cycle would
 	// start the move only after the promotion.
-	follows := busy && running.step.Act == failover.StopReceiving && step.Act == failover.Repoint &&
+	follows := busy && running.step.Act == model.StopReceiving && step.Act == model.Repoint &&
 		c.HasLeft(c.Server(step.Target))
 	if !busy || follows {
 		r.inFlight[step.Target] = own
@@ -55,7 +55,7 @@ func (r *recovery) start(ctx context.Context, c *assess.Cluster, step failover.S
 
 // optional is an optional step that is running.
 type optional struct {
-	step   failover.Step
+	step   model.Step
 	cancel context.CancelFunc
 	done   chan struct{}
 }
@@ -102,11 +102,11 @@ func (r *recovery) stepsInFlight() int {
 }
 
 // optionalAt returns the optional step that is running on a server.
-func (r *recovery) optionalAt(a topology.Addr) []failover.Step {
+func (r *recovery) optionalAt(a topology.Addr) []model.Step {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if o, ok := r.inFlight[a]; ok {
-		return []failover.Step{o.step}
+		return []model.Step{o.step}
 	}
 	return nil
 }

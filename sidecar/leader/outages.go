@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // outages records in the history when the primary was dead or did not commit, and no failover
@@ -28,7 +28,7 @@ type outages struct {
 }
 
 // note follows the state of the primary. It commits an outage when clients can write again.
-func (o *outages) note(ctx context.Context, c *assess.Cluster, v *failover.Verdict) {
+func (o *outages) note(ctx context.Context, c *assess.Cluster, v *model.Verdict) {
 	o.noteSuppressed(ctx, c, v)
 	in, why := decision.OutageOf(c, v)
 	switch {
@@ -47,7 +47,7 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *failover.Verdi
 		o.open = &ledger.Decline{Intent: *in, Error: why}
 	case o.open != nil && haveWritesReturned(c, v):
 		if lost := diagnosis.MissingHistory(c); !lost.Empty() {
-			o.open.Lost = []failover.LostPart{{Set: lost, Precision: failover.LossEstimated, Message: fmt.Sprintf(
+			o.open.Lost = []model.LostPart{{Set: lost, Precision: model.LossEstimated, Message: fmt.Sprintf(
 				"%s returned with older data, without %s", c.PrimaryAddr, assess.ClipSet(lost))}}
 		}
 		o.open.Intent.IsUnconfirmed = o.open.Intent.IsUnconfirmed && !c.Primary.RestartedSince(o.run)
@@ -63,7 +63,7 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *failover.Verdi
 
 // record commits an outage. If the last one ended shortly before, both become one entry. Otherwise
 // a server that crashes again and again would remove older recoveries from the history.
-func (o *outages) record(ctx context.Context, c *failover.Case, cmd *ledger.Decline) {
+func (o *outages) record(ctx context.Context, c *model.Case, cmd *ledger.Decline) {
 	if last := o.lastOf(&cmd.Intent); last != nil && repeats(&cmd.Intent, last) {
 		cmd.Intent.IsUnconfirmed = cmd.Intent.IsUnconfirmed && last.Intent.IsUnconfirmed
 		cmd.Replaces, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.LastWritable
@@ -78,24 +78,24 @@ func (o *outages) record(ctx context.Context, c *failover.Case, cmd *ledger.Decl
 }
 
 // repeats says that an outage follows a recorded one with the same cause, which has lost nothing.
-func repeats(in *failover.Intent, last *failover.Recovery) bool {
+func repeats(in *model.Intent, last *model.Recovery) bool {
 	return in.Code == last.Intent.Code && in.At.Sub(last.EndedAt) < detectAgain && len(last.Lost) == 0
 }
 
 // hidesLoss says that only the earlier of two outages reports a possible loss of commits.
-func hidesLoss(later, earlier *failover.Intent) bool {
-	return earlier.Code == failover.CodeRestartedUnsynced && later.Code != earlier.Code
+func hidesLoss(later, earlier *model.Intent) bool {
+	return earlier.Code == model.CodeRestartedUnsynced && later.Code != earlier.Code
 }
 
 // lastOf returns the newest record of the same kind and primary. It ignores the other records of
 // outages, and returns nil if there was a recovery since.
-func (o *outages) lastOf(in *failover.Intent) *failover.Recovery {
+func (o *outages) lastOf(in *model.Intent) *model.Recovery {
 	list := o.raft.State().Clusters[o.cluster].Recoveries
 	for i := len(list) - 1; i >= 0; i-- {
 		switch r := &list[i]; {
 		case r.Intent.Kind == in.Kind && r.Intent.From == in.From:
 			return r
-		case r.Intent.Kind != failover.KindOutage && r.Intent.Kind != failover.KindSuppressed:
+		case r.Intent.Kind != model.KindOutage && r.Intent.Kind != model.KindSuppressed:
 			return nil
 		}
 	}
@@ -103,10 +103,10 @@ func (o *outages) lastOf(in *failover.Intent) *failover.Recovery {
 }
 
 // noteSuppressed records once for each outage which failover Remora would have started.
-func (o *outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *failover.Verdict) {
+func (o *outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *model.Verdict) {
 	in, why := decision.SuppressedIn(c, v)
 	if in == nil {
-		o.suppressed = o.suppressed && v.State == failover.StateWriterDown
+		o.suppressed = o.suppressed && v.State == model.StateWriterDown
 		return
 	}
 	if o.suppressed {
@@ -126,8 +126,8 @@ func (o *outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *fail
 	o.log.Warn("failover suppressed", "from", in.From, "to", in.To, "reason", why)
 }
 
-func haveWritesReturned(c *assess.Cluster, v *failover.Verdict) bool {
-	if v.Writes.Possible == failover.WritesElsewhere {
+func haveWritesReturned(c *assess.Cluster, v *model.Verdict) bool {
+	if v.Writes.Possible == model.WritesElsewhere {
 		return true
 	}
 	return v.State.EndsOutage() && c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh()

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -43,7 +43,7 @@ func TestTheHistoryContainsAnOutageWithoutAFailover(t *testing.T) {
 				fake.AdvanceTime(time.Minute)
 				s.want("the history", s.history(), "main-2 aborted")
 				r := s.main().Recoveries[0]
-				if r.Intent.Kind != failover.KindOutage || r.Intent.From != fake.A || r.Intent.Code != "DeadMaster" ||
+				if r.Intent.Kind != model.KindOutage || r.Intent.From != fake.A || r.Intent.Code != "DeadMaster" ||
 					!strings.Contains(r.Error, "failover: manual") {
 					t.Errorf("%+v", r)
 				}
@@ -92,7 +92,7 @@ func TestAnOutageWithAFailoverIsNotRecordedTwice(t *testing.T) {
 func (s *stage) pause(t *testing.T, until time.Time) {
 	t.Helper()
 	res, err := s.raft.Apply(t.Context(), ledger.Command{ID: "pause " + until.String(), At: time.Now(),
-		Pause: &ledger.Pause{Paused: failover.Paused{By: "ann", Reason: "disks", Until: until}}})
+		Pause: &ledger.Pause{Paused: model.Paused{By: "ann", Reason: "disks", Until: until}}})
 	if err != nil || res.Refused != "" {
 		t.Fatal(res, err)
 	}
@@ -113,7 +113,7 @@ func TestAPauseSuppressesAFailoverUntilItEnds(t *testing.T) {
 				}
 				fake.AdvanceTime(20 * time.Second)
 				list := s.main().Recoveries
-				if len(list) != 1 || list[0].Intent.Kind != failover.KindSuppressed || list[0].Intent.To != fake.B ||
+				if len(list) != 1 || list[0].Intent.Kind != model.KindSuppressed || list[0].Intent.To != fake.B ||
 					!strings.Contains(list[0].Error, "paused by ann") {
 					t.Fatalf("the history during the pause: %+v", list)
 				}
@@ -122,7 +122,7 @@ func TestAPauseSuppressesAFailoverUntilItEnds(t *testing.T) {
 				if s.main().Route.Writer != fake.B {
 					t.Errorf("no failover after the pause: %+v", s.main().Route)
 				}
-				if list := s.main().Recoveries; len(list) != 2 || list[1].Intent.Kind != failover.KindFailover {
+				if list := s.main().Recoveries; len(list) != 2 || list[1].Intent.Kind != model.KindFailover {
 					t.Errorf("the history after the pause: %+v", list)
 				}
 			})
@@ -153,7 +153,7 @@ func TestALaterOutageDoesNotHideAPossibleLoss(t *testing.T) {
 					fake.AdvanceTime(10 * time.Second)
 				}
 				if list := s.main().Recoveries; !slices.ContainsFunc(list,
-					func(r failover.Recovery) bool { return r.Loss().HasLoss }) {
+					func(r model.Recovery) bool { return r.Loss().HasLoss }) {
 					t.Errorf("the history is %+v", list)
 				}
 			})

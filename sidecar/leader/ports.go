@@ -6,21 +6,21 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/hooks"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/mysql"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // Servers changes instances.
 type Servers interface {
 	// Do executes a step that changes a server. Repeating a step is harmless.
-	Do(ctx context.Context, step failover.Step) error
+	Do(ctx context.Context, step model.Step) error
 	// StatementsEnded says whether a server can still execute a statement of a cancelled step. If it
 	// cannot, ok is true and since is the time from which that is certain; zero if no step was
 	// cancelled.
@@ -37,9 +37,9 @@ type Servers interface {
 type Tester interface {
 	// Test opens new sessions and makes no lasting changes. It tests the replication account only if
 	// replication is true.
-	Test(ctx context.Context, addr topology.Addr, replication bool) failover.ServerTest
+	Test(ctx context.Context, addr topology.Addr, replication bool) model.ServerTest
 	// Login tests only the accounts.
-	Login(ctx context.Context, addr topology.Addr, replication bool) failover.ServerTest
+	Login(ctx context.Context, addr topology.Addr, replication bool) model.ServerTest
 	// LongTransactions describes the application sessions whose transaction has been open for a
 	// second or more.
 	LongTransactions(ctx context.Context, addr topology.Addr) ([]string, error)
@@ -55,13 +55,13 @@ type Tester interface {
 
 // Heartbeater writes and reads the heartbeat table. [mysql.Servers] describes the methods.
 type Heartbeater interface {
-	WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string, epoch, last uint64) (failover.HeartbeatRows,
+	WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string, epoch, last uint64) (model.HeartbeatRows,
 		error)
 	TestCommit(ctx context.Context, addr topology.Addr) error
 	CheckCommits(ctx context.Context, addr topology.Addr) (locked int, err error)
-	Inspect(ctx context.Context, addr topology.Addr, isReplica bool) (failover.Blockage, error)
+	Inspect(ctx context.Context, addr topology.Addr, isReplica bool) (model.Blockage, error)
 	ExplainStall(ctx context.Context, addr topology.Addr, lasts time.Duration) (mysql.StalledServer, error)
-	ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string, last uint64) (failover.HeartbeatRows, error)
+	ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string, last uint64) (model.HeartbeatRows, error)
 	QueryLag(ctx context.Context, addr topology.Addr, query string) (time.Duration, error)
 	CloseHeartbeatSessions(except ...topology.Addr)
 }
@@ -86,14 +86,14 @@ type Rescuer interface {
 	// possible.
 	Discard(ctx context.Context, addr topology.Addr, extra gtid.Set, dry bool) (mysql.Discarded, error)
 	// CheckSaved compares a file of saved transactions with a server, and changes nothing.
-	CheckSaved(ctx context.Context, addr topology.Addr, file io.Reader) ([]failover.SavedTransaction, error)
+	CheckSaved(ctx context.Context, addr topology.Addr, file io.Reader) ([]model.SavedTransaction, error)
 }
 
 // Locator finds the replication positions of servers without GTIDs.
 type Locator interface {
-	// Locate executes a [failover.Locate] step. The result is valid as long as the target receives no
+	// Locate executes a [model.Locate] step. The result is valid as long as the target receives no
 	// writes and its replication stays stopped.
-	Locate(ctx context.Context, step failover.Step) (failover.Anchor, error)
+	Locate(ctx context.Context, step model.Step) (model.Anchor, error)
 }
 
 // Examiner reads and changes settings of servers for `remora doctor`.

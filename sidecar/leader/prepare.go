@@ -7,16 +7,16 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/kind"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -49,7 +49,7 @@ type preparer struct {
 // prepare tells all proxies to let sessions change servers. If the switchover is not possible, it
 // returns false without doing that. It does not take the cluster's lock (turn), so a failover can
 // start meanwhile.
-func (p *preparer) prepare(ctx context.Context, r *failover.Request) bool {
+func (p *preparer) prepare(ctx context.Context, r *model.Request) bool {
 	c := p.awaitReady(ctx, r)
 	cl := p.raft.State().Clusters[p.cluster]
 	if cl.Intent != nil || findRecovery(cl, r.ID) != nil || kind.Examine(assess.Of(&c)).Decision.Intent == nil {
@@ -79,7 +79,7 @@ func (p *preparer) prepareProxies(ctx context.Context) {
 
 // withdrawReads commits a route in which the replicas that a switchover moves first get no new
 // reads, and waits for the proxies. It returns the current epoch. The next route restores them.
-func (p *preparer) withdrawReads(ctx context.Context, c *failover.Case, in *failover.Intent) uint64 {
+func (p *preparer) withdrawReads(ctx context.Context, c *model.Case, in *model.Intent) uint64 {
 	route := c.Snapshot.Route
 	readers := routing.ReadersWithout(route, in.Regroup)
 	if slices.Equal(readers, route.Readers) {
@@ -117,8 +117,8 @@ func (p *preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 
 // awaitBegun waits for transactions that MariaDB does not report, because they have executed no
 // statement yet. It returns the step with the time that is left for the others.
-func (p *preparer) awaitBegun(ctx context.Context, step failover.Step) failover.Step {
-	if (step.Act != failover.SetReadOnly && step.Act != failover.AwaitTransactions) || step.Drain <= 0 ||
+func (p *preparer) awaitBegun(ctx context.Context, step model.Step) model.Step {
+	if (step.Act != model.SetReadOnly && step.Act != model.AwaitTransactions) || step.Drain <= 0 ||
 		step.ProxiesDrained {
 		return step
 	}
@@ -140,12 +140,12 @@ func (p *preparer) awaitBegun(ctx context.Context, step failover.Step) failover.
 
 // awaitReady waits for proxies and replicas that are behind, if nothing else prevents the
 // switchover. This is normal for a moment after another switchover or a large statement.
-func (p *preparer) awaitReady(ctx context.Context, r *failover.Request) failover.Case {
+func (p *preparer) awaitReady(ctx context.Context, r *model.Request) model.Case {
 	for began := time.Now(); ; async.Sleep(ctx, behindPoll) {
 		c := p.refresher.caseOf(r)
 		refusals := kind.Examine(assess.Of(&c)).Decision.Refusals
-		lasting := func(f failover.Refusal) bool {
-			return f.Rule != failover.RuleProxies && (f.Rule != failover.RuleLag || !mayCatchUp(&c, f.Subject))
+		lasting := func(f model.Refusal) bool {
+			return f.Rule != model.RuleProxies && (f.Rule != model.RuleLag || !mayCatchUp(&c, f.Subject))
 		}
 		if len(refusals) == 0 || slices.ContainsFunc(refusals, lasting) || time.Since(began) > maxBehind || ctx.Err() != nil {
 			return c
@@ -154,7 +154,7 @@ func (p *preparer) awaitReady(ctx context.Context, r *failover.Request) failover
 }
 
 // mayCatchUp says that the lag of a replica may be short enough after maxBehind.
-func mayCatchUp(c *failover.Case, a topology.Addr) bool {
+func mayCatchUp(c *model.Case, a topology.Addr) bool {
 	i := c.Snapshot.Instance(a)
 	if i == nil {
 		return false
@@ -167,8 +167,8 @@ func mayCatchUp(c *failover.Case, a topology.Addr) bool {
 // paused. Otherwise all other sessions would have to wait for them too. It waits at most for the
 // policy's switchover.drain. After the pause, the remaining transactions get the same time before
 // Remora ends their sessions.
-func (p *preparer) awaitShortTransactions(ctx context.Context, in *failover.Intent) {
-	if in.Kind != failover.KindSwitchover || p.tester == nil {
+func (p *preparer) awaitShortTransactions(ctx context.Context, in *model.Intent) {
+	if in.Kind != model.KindSwitchover || p.tester == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.raft.State().Spec(p.cluster).Policy.Switchover.Drain.D())

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -50,7 +50,7 @@ func TestASwitchoverWaitsForProxiesThatFollowTheLastOne(t *testing.T) {
 				}
 				defer time.AfterFunc(c.follows, func() { acknowledge(epoch) }).Stop()
 				began := time.Now()
-				now := d.preparer.awaitReady(t.Context(), &failover.Request{Kind: failover.KindSwitchover})
+				now := d.preparer.awaitReady(t.Context(), &model.Request{Kind: model.KindSwitchover})
 				if refused := decision.Examine(assess.Of(&now)).Decision.Refusals; (len(refused) == 0) != (name != "never") {
 					t.Errorf("refused: %v", refused)
 				}
@@ -94,8 +94,8 @@ type busyPrimary struct {
 	quiet time.Time
 }
 
-func (b *busyPrimary) Test(_ context.Context, addr topology.Addr, _ bool) failover.ServerTest {
-	return failover.ServerTest{Instance: addr, At: time.Now()}
+func (b *busyPrimary) Test(_ context.Context, addr topology.Addr, _ bool) model.ServerTest {
+	return model.ServerTest{Instance: addr, At: time.Now()}
 }
 
 func (*busyPrimary) RemembersInsertIDs(context.Context, topology.Addr) (bool, error) {
@@ -131,7 +131,7 @@ func TestWritesAreNotPausedDuringALongTransaction(t *testing.T) {
 					t.Errorf("the sessions were opened at %s, not between the request and the pause", held)
 				}
 				for _, step := range s.main().Recoveries[0].Steps {
-					if step.Step.Act == failover.SetReadOnly && step.Started.Before(primary.quiet) {
+					if step.Step.Act == model.SetReadOnly && step.Started.Before(primary.quiet) {
 						t.Errorf("writes were stopped %s too early", primary.quiet.Sub(step.Started))
 					}
 				}

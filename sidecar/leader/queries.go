@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 const (
@@ -42,18 +42,18 @@ type propertyQueries struct {
 	next   time.Time // only the cycle uses it
 	busy   atomic.Bool
 	mu     sync.Mutex
-	failed []failover.FailedQuery // replaced, never changed
+	failed []model.FailedQuery // replaced, never changed
 }
 
 // failures returns the servers whose last queries have failed.
-func (q *propertyQueries) failures() []failover.FailedQuery {
+func (q *propertyQueries) failures() []model.FailedQuery {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.failed
 }
 
 // startDue starts the queries if it is time.
-func (q *propertyQueries) startDue(ctx context.Context, c *failover.Case) {
+func (q *propertyQueries) startDue(ctx context.Context, c *model.Case) {
 	state := q.raft.State()
 	hasResults := len(q.failures()) > 0 || slices.ContainsFunc(state.Clusters[q.cluster].Properties,
 		func(p policy.Properties) bool { return p.Queried != policy.Queried{} })
@@ -67,13 +67,13 @@ func (q *propertyQueries) startDue(ctx context.Context, c *failover.Case) {
 	q.next = time.Now().Add(max(queryEvery, time.Duration(len(state.Specs.Clusters))*querySpacing))
 	q.background.Go(func() {
 		defer q.busy.Store(false)
-		var failed []failover.FailedQuery
+		var failed []model.FailedQuery
 		for _, i := range c.Snapshot.Instances {
 			if !i.Fresh() {
 				continue
 			}
 			if err := q.read(ctx, i.Addr, c.Policy.Queries); err != nil {
-				failed = append(failed, failover.FailedQuery{Instance: i.Addr, Error: topology.ErrorText(err)})
+				failed = append(failed, model.FailedQuery{Instance: i.Addr, Error: topology.ErrorText(err)})
 			}
 		}
 		q.mu.Lock()

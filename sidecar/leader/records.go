@@ -7,11 +7,11 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // largestRecord limits an encoded record, in bytes. A replica can report huge GTID sets, which must
@@ -28,13 +28,13 @@ func (ctl *Controller) recordFacts(ctx context.Context, c *assess.Cluster) bool 
 // whether the cycle must start again, because its decisions did not know a doubt.
 func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) bool {
 	changed := xslices.Filter(c.ChangedRecords(ctl.executor.unsettled(&c.Snapshot)...),
-		func(r failover.Record) bool {
+		func(r model.Record) bool {
 			encoded, _ := json.Marshal(r)
 			return slices.Contains(c.Snapshot.Route.Instances, r.Addr) && len(encoded) <= largestRecord
 		})
 	return len(changed) > 0 && ctl.commit(ctx, "server records not updated",
 		ledger.Command{UpdateRecords: &ledger.UpdateRecords{Cluster: ctl.cluster, Records: changed}}) &&
-		slices.ContainsFunc(changed, func(r failover.Record) bool {
+		slices.ContainsFunc(changed, func(r model.Record) bool {
 			return !reflect.DeepEqual(r.Doubts, c.Records.Of(r.Addr).Doubts)
 		})
 }
@@ -52,14 +52,14 @@ func (ctl *Controller) noteFirstCommit(ctx context.Context, c *assess.Cluster) b
 	if last == nil || !last.AwaitsCommit || last.To != c.PrimaryAddr {
 		return false
 	}
-	isNews := !first.IsZero() || (last.Outcome == failover.Succeeded && diagnosis.HasNoCommit(c))
+	isNews := !first.IsZero() || (last.Outcome == model.Succeeded && diagnosis.HasNoCommit(c))
 	return isNews && ctl.commit(ctx, "first commit not recorded",
 		ledger.Command{NoteCommit: &ledger.NoteCommit{Cluster: ctl.cluster, Recovery: last.Intent.ID, At: first}})
 }
 
 // recordAcknowledger commits that a server may acknowledge commits, before a step lets it do so. A
 // failover usually finds that recorded already.
-func (e *executor) recordAcknowledger(ctx context.Context, step failover.Step) error {
+func (e *executor) recordAcknowledger(ctx context.Context, step model.Step) error {
 	cl := e.raft.State().Clusters[e.cluster]
 	acks := cl.Records.Of(step.Target).Acks
 	_, starts := step.Starts()
@@ -78,11 +78,11 @@ func (e *executor) recordAcknowledger(ctx context.Context, step failover.Step) e
 
 // recordChange commits a temporary change that the adapter announces. `in` is the recovery that was
 // open when the step began.
-func (e *executor) recordChange(ctx context.Context, step *failover.Step, in *failover.Intent,
-	change failover.Change) error {
+func (e *executor) recordChange(ctx context.Context, step *model.Step, in *model.Intent,
+	change model.Change) error {
 	cl := e.raft.State().Clusters[e.cluster]
 	change = change.ToRecord(step, new(cl.Records.Of(step.Target)), in)
-	if change == (failover.Change{}) || !slices.Contains(cl.Instances, step.Target) {
+	if change == (model.Change{}) || !slices.Contains(cl.Instances, step.Target) {
 		return nil
 	}
 	_, err := e.proposer.Commit(ctx, ledger.Command{NoteChange: &ledger.NoteChange{Cluster: e.cluster,

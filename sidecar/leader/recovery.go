@@ -9,17 +9,17 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/kind"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 )
@@ -50,11 +50,11 @@ type recovery struct {
 	waits    interruptibleWaits
 
 	mu            sync.Mutex
-	steps         []failover.StepResult // results that are not committed yet
+	steps         []model.StepResult // results that are not committed yet
 	firstError    string
 	stepsOf       string    // the intent that steps belong to
 	proxyWait     time.Time // since when the leader waits for proxies to fence writes
-	proxyWaitStep failover.Step
+	proxyWaitStep model.Step
 	inFlight      map[topology.Addr]optional // running optional steps
 	optionalEnd   time.Time                  // when the last optional step ended
 	// uncertain is a command for the intent uncertainOf that may still be committed; nil: none.
@@ -65,7 +65,7 @@ type recovery struct {
 // advance executes the next stage of the open intent. Later stages are only a forecast: after every
 // stage the leader reads the servers again and makes a new plan. advance returns whether the next
 // cycle must follow at once.
-func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []failover.Stage) bool {
+func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []model.Stage) bool {
 	r.newRecovery(c.Intent.ID)
 	// begin has done this already. But if its commit seemed to fail, new repairs may have started.
 	r.repairs.cancelAll()
@@ -91,19 +91,19 @@ func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []fail
 }
 
 // isOutdated says that an optional step has ended after the case was collected.
-func (r *recovery) isOutdated(c *failover.Case) bool {
+func (r *recovery) isOutdated(c *model.Case) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.optionalEnd.After(c.Snapshot.TakenAt)
 }
 
 // executeStage returns whether the next cycle must follow at once.
-func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage failover.Stage) bool {
-	var now []failover.Step
+func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage model.Stage) bool {
+	var now []model.Step
 	waiting := false
 	for _, step := range stage {
 		switch {
-		case step.Act.Info().Executor == failover.ByProxies:
+		case step.Act.Info().Executor == model.ByProxies:
 			waiting = true
 			r.startProxyWait(step)
 		case step.Optional:
@@ -120,7 +120,7 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage fa
 	}
 	if !r.runStage(ctx, c, now) {
 		r.abort(ctx, c.Case)
-	} else if !slices.ContainsFunc(now, func(s failover.Step) bool { return s.OnlyWaits }) {
+	} else if !slices.ContainsFunc(now, func(s model.Step) bool { return s.OnlyWaits }) {
 		return true
 	}
 	async.Sleep(ctx, retryPause)
@@ -129,13 +129,13 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage fa
 
 // awaitsMove says that a replica is still being moved to the target, and that the plan has other
 // steps than to open that target. It may have read the replica in the middle of the move.
-func (r *recovery) awaitsMove(steps []failover.Step) bool {
+func (r *recovery) awaitsMove(steps []model.Step) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, o := range r.inFlight {
-		if o.step.BlocksWrites && slices.ContainsFunc(steps, func(s failover.Step) bool {
+		if o.step.BlocksWrites && slices.ContainsFunc(steps, func(s model.Step) bool {
 			return s.Target != o.step.Source ||
-				!slices.Contains([]failover.Act{failover.Promote, failover.CommitRoute, failover.Conclude}, s.Act)
+				!slices.Contains([]model.Act{model.Promote, model.CommitRoute, model.Conclude}, s.Act)
 		}) {
 			return true
 		}
@@ -145,23 +145,23 @@ func (r *recovery) awaitsMove(steps []failover.Step) bool {
 
 // changesDirection says that a stage returns to the old primary, or gives that up. The optional
 // steps of the other direction must end first.
-func changesDirection(stage failover.Stage) bool {
-	acts := []failover.Act{failover.SetWritable, failover.RollBack, failover.BeginReopening, failover.AbandonReopening}
-	return slices.ContainsFunc(stage, func(s failover.Step) bool { return slices.Contains(acts, s.Act) })
+func changesDirection(stage model.Stage) bool {
+	acts := []model.Act{model.SetWritable, model.RollBack, model.BeginReopening, model.AbandonReopening}
+	return slices.ContainsFunc(stage, func(s model.Step) bool { return slices.Contains(acts, s.Act) })
 }
 
 // runStage executes steps in parallel and returns whether none has failed.
-func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []failover.Step) bool {
+func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []model.Step) bool {
 	ctx, end := r.waits.during(ctx, steps)
 	defer end()
-	results := make([]failover.StepResult, len(steps))
+	results := make([]model.StepResult, len(steps))
 	var running sync.WaitGroup
 	for i, step := range steps {
-		if step.Act == failover.SetReadOnly && step.Drain > 0 { // the target usually has all transactions by now
+		if step.Act == model.SetReadOnly && step.Drain > 0 { // the target usually has all transactions by now
 			running.Go(func() { r.executor.read(ctx, c.Intent.To) })
 		}
 		running.Go(func() {
-			if step.Act.Info().Executor == failover.ByLedger {
+			if step.Act.Info().Executor == model.ByLedger {
 				results[i] = r.commitStep(ctx, c, step)
 			} else {
 				results[i] = r.act(ctx, step, alsoToRead(c.Intent, step)...)
@@ -182,20 +182,20 @@ func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []fail
 
 // alsoToRead returns other instances that must be read after a step because the next decision
 // needs them.
-func alsoToRead(in *failover.Intent, step failover.Step) []topology.Addr {
-	if step.Act == failover.Repoint && in.Positions { // commits on the new primary waited for this replica
+func alsoToRead(in *model.Intent, step model.Step) []topology.Addr {
+	if step.Act == model.Repoint && in.Positions { // commits on the new primary waited for this replica
 		return []topology.Addr{step.Source}
 	}
 	return nil
 }
 
 // act executes a step of a recovery after the repairs on the same server have ended.
-func (r *recovery) act(ctx context.Context, step failover.Step, also ...topology.Addr) failover.StepResult {
+func (r *recovery) act(ctx context.Context, step model.Step, also ...topology.Addr) model.StepResult {
 	began := time.Now()
 	bounded, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
 	if err := r.repairs.awaitEndAt(bounded, step.Target); err != nil {
-		return failover.StepResult{
+		return model.StepResult{
 			Step: step, Started: began, Took: topology.Duration(time.Since(began)), Node: r.cfg.Node,
 			Error: fmt.Sprintf("%s: %v", step, err),
 		}
@@ -205,12 +205,12 @@ func (r *recovery) act(ctx context.Context, step failover.Step, also ...topology
 }
 
 // commitStep commits a step of the plan that changes the ledger.
-func (r *recovery) commitStep(ctx context.Context, c *assess.Cluster, step failover.Step) failover.StepResult {
-	res := failover.StepResult{Step: step, Started: time.Now(), Node: r.cfg.Node}
+func (r *recovery) commitStep(ctx context.Context, c *assess.Cluster, step model.Step) model.StepResult {
+	res := model.StepResult{Step: step, Started: time.Now(), Node: r.cfg.Node}
 	switch step.Act {
-	case failover.Conclude:
+	case model.Conclude:
 		r.endOptionalSteps(ctx)
-	case failover.HoldWrites:
+	case model.HoldWrites:
 		r.preparer.awaitShortTransactions(ctx, c.Intent)
 	}
 	steps := r.takeSteps()
@@ -229,43 +229,43 @@ func (r *recovery) commitStep(ctx context.Context, c *assess.Cluster, step failo
 }
 
 // commandOf returns the ledger command for a step; an empty command for steps that change servers.
-func (r *recovery) commandOf(c *assess.Cluster, step failover.Step, steps []failover.StepResult) (cmd ledger.Command) {
+func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.StepResult) (cmd ledger.Command) {
 	id := c.Intent.ID
 	switch step.Act {
-	case failover.Retarget:
+	case model.Retarget:
 		cmd.Retarget = &ledger.Retarget{Cluster: r.cluster, IntentID: id, To: step.Target,
 			LackingErrant: c.LackingErrant(step.Target)}
-	case failover.BeginReopening:
-		cmd.Reopen = &ledger.Reopen{Cluster: r.cluster, IntentID: id, State: failover.ReopeningStarted}
-	case failover.AbandonReopening:
-		cmd.Reopen = &ledger.Reopen{Cluster: r.cluster, IntentID: id, State: failover.ReopeningAbandoned}
-	case failover.HoldWrites:
+	case model.BeginReopening:
+		cmd.Reopen = &ledger.Reopen{Cluster: r.cluster, IntentID: id, State: model.ReopeningStarted}
+	case model.AbandonReopening:
+		cmd.Reopen = &ledger.Reopen{Cluster: r.cluster, IntentID: id, State: model.ReopeningAbandoned}
+	case model.HoldWrites:
 		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id}
-	case failover.FenceWrites:
+	case model.FenceWrites:
 		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id, Fences: true}
-	case failover.CommitRoute:
+	case model.CommitRoute:
 		route := routing.RouteTo(c, step.Target)
 		cmd.CommitRoute = &ledger.CommitRoute{Cluster: r.cluster, IntentID: id, Writer: step.Target,
 			Readers: route.Readers, Replication: kind.Of(c).Links(c, step.Target), Steps: steps}
 		if st := c.Snapshot.State(step.Target); st != nil {
 			cmd.CommitRoute.Run = st.Run()
 		}
-	case failover.RollBack:
+	case model.RollBack:
 		cmd.Conclude = &ledger.Conclude{
-			Cluster: r.cluster, IntentID: id, Outcome: failover.RolledBack, To: step.Target, Steps: steps,
+			Cluster: r.cluster, IntentID: id, Outcome: model.RolledBack, To: step.Target, Steps: steps,
 			Error: r.failureReason(c.Intent, step), Lost: c.LostDespiteRollback(),
-			MissingReplicas: c.MissingReplicas(step.Target), PendingHooks: dueHooks(c.Case, failover.RolledBack),
+			MissingReplicas: c.MissingReplicas(step.Target), PendingHooks: dueHooks(c.Case, model.RolledBack),
 		}
-	case failover.Conclude:
+	case model.Conclude:
 		cmd.Conclude = &ledger.Conclude{
-			Cluster: r.cluster, IntentID: id, Outcome: failover.Succeeded, To: c.Intent.To, Steps: steps,
+			Cluster: r.cluster, IntentID: id, Outcome: model.Succeeded, To: c.Intent.To, Steps: steps,
 			Lost:            c.LostTransactions(),
-			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: dueHooks(c.Case, failover.Succeeded),
+			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: dueHooks(c.Case, model.Succeeded),
 			Error:       plan.NewPrimaryDeath(c),
 			CommittedAt: c.SeenCommits().First, AwaitsCommit: diagnosis.AwaitsCommit(c),
 		}
 		if diagnosis.HasNoCommit(c) {
-			cmd.Conclude.Outcome = failover.NoCommit
+			cmd.Conclude.Outcome = model.NoCommit
 		}
 	}
 	if cmd.Conclude != nil {
@@ -276,7 +276,7 @@ func (r *recovery) commandOf(c *assess.Cluster, step failover.Step, steps []fail
 
 // failureReason returns the reason of a rollback: the error of the first failed step, or else the
 // reason in the plan. No step is the cause of a cancellation or a reopening.
-func (r *recovery) failureReason(in *failover.Intent, step failover.Step) string {
+func (r *recovery) failureReason(in *model.Intent, step model.Step) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.firstError != "" && !in.IsReversed() {
@@ -287,20 +287,20 @@ func (r *recovery) failureReason(in *failover.Intent, step failover.Step) string
 
 // abort ends a switchover at its first failure. Before the point of no return a rollback is
 // harmless, and clients wait meanwhile.
-func (r *recovery) abort(ctx context.Context, c *failover.Case) {
+func (r *recovery) abort(ctx context.Context, c *model.Case) {
 	routed := c.Snapshot.Route.Writer == c.Intent.To
-	if c.Intent.Kind != failover.KindSwitchover || !c.Snapshot.TakenAt.Before(c.Intent.Deadline) || routed {
+	if c.Intent.Kind != model.KindSwitchover || !c.Snapshot.TakenAt.Before(c.Intent.Deadline) || routed {
 		return
 	}
 	_, err := r.commit(ctx, c.Intent.ID, ledger.Command{Abort: &ledger.Abort{Cluster: r.cluster, IntentID: c.Intent.ID,
-		Reason: r.failureReason(c.Intent, failover.Step{})}})
+		Reason: r.failureReason(c.Intent, model.Step{})}})
 	if err != nil {
 		r.log.Warn("switchover not aborted", "error", err)
 	}
 }
 
 // startProxyWait records when the wait for the proxies started.
-func (r *recovery) startProxyWait(step failover.Step) {
+func (r *recovery) startProxyWait(step model.Step) {
 	if r.proxyWait.IsZero() {
 		r.proxyWait = time.Now()
 	}
@@ -312,7 +312,7 @@ func (r *recovery) endProxyWait() {
 	if r.proxyWait.IsZero() {
 		return
 	}
-	r.record(failover.StepResult{
+	r.record(model.StepResult{
 		Step: r.proxyWaitStep, Started: r.proxyWait, Node: r.cfg.Node, Took: topology.Duration(time.Since(r.proxyWait)),
 	})
 	r.proxyWait = time.Time{}
@@ -320,7 +320,7 @@ func (r *recovery) endProxyWait() {
 
 // record keeps a step's result for the history and logs it. Repeated waits and repeated attempts
 // count as one step.
-func (r *recovery) record(res failover.StepResult) {
+func (r *recovery) record(res model.StepResult) {
 	r.mu.Lock()
 	last := len(r.steps) - 1
 	same := last >= 0 && r.steps[last].Step.String() == res.Step.String() &&
@@ -353,9 +353,9 @@ func (r *recovery) record(res failover.StepResult) {
 }
 
 // countFailedPromotion lets the next plan choose another candidate.
-func (r *recovery) countFailedPromotion(res failover.StepResult) {
-	if res.Error != "" && (res.Step.Act == failover.Promote || (res.Step.Act == failover.Detach && res.Step.BlocksWrites)) {
-		res.Step.Act = failover.Promote
+func (r *recovery) countFailedPromotion(res model.StepResult) {
+	if res.Error != "" && (res.Step.Act == model.Promote || (res.Step.Act == model.Detach && res.Step.BlocksWrites)) {
+		res.Step.Act = model.Promote
 		r.memory.countAttempt(res, nil, r.raft.State().Spec(r.cluster).Policy.Repair)
 	}
 }
@@ -367,18 +367,18 @@ func (r *recovery) newRecovery(id string) {
 	defer r.mu.Unlock()
 	if r.stepsOf != id {
 		r.stepsOf, r.steps, r.firstError = id, nil, ""
-		r.proxyWait, r.proxyWaitStep = time.Time{}, failover.Step{}
+		r.proxyWait, r.proxyWaitStep = time.Time{}, model.Step{}
 	}
 }
 
-func (r *recovery) setSteps(steps []failover.StepResult) {
+func (r *recovery) setSteps(steps []model.StepResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.steps = steps
 }
 
 // pendingSteps returns the steps of an open recovery that are not committed yet.
-func (r *recovery) pendingSteps(id string) []failover.StepResult {
+func (r *recovery) pendingSteps(id string) []model.StepResult {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.stepsOf != id {
@@ -387,7 +387,7 @@ func (r *recovery) pendingSteps(id string) []failover.StepResult {
 	return slices.Clone(r.steps)
 }
 
-func (r *recovery) takeSteps() []failover.StepResult {
+func (r *recovery) takeSteps() []model.StepResult {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	steps := r.steps

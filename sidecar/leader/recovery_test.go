@@ -7,12 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/plan"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/plan"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -25,7 +25,7 @@ func TestARecoveryWaitsAMomentForOptionalSteps(t *testing.T) {
 			f := newFixture()
 			f.ports.Servers = map[string]Servers{"main": fake.SlowServers(took)}
 			d := f.newTerm(1).Controller("main")
-			d.recovery.start(context.Background(), nil, checked(failover.Step{Act: failover.Repoint, Target: fake.B,
+			d.recovery.start(context.Background(), nil, checked(model.Step{Act: model.Repoint, Target: fake.B,
 				Source:   fake.A,
 				Optional: true}))
 			began := time.Now()
@@ -79,8 +79,8 @@ func TestASwitchoverDoesNotWaitForACompleteTarget(t *testing.T) {
 }
 
 // stalled returns a failover by positions whose target has no source, so nobody knows its position.
-func stalled() *failover.Case {
-	c := &failover.Case{Version: failover.CaseVersion, Policy: policy.Default()}
+func stalled() *model.Case {
+	c := &model.Case{Version: model.CaseVersion, Policy: policy.Default()}
 	c.Snapshot = topology.Snapshot{
 		Cluster: "main", TakenAt: time.Now(), Route: topology.Route{Cluster: "main", Epoch: 1, Writer: fake.A, Mode: topology.Open},
 		Instances: []topology.Instance{
@@ -88,7 +88,7 @@ func stalled() *failover.Case {
 			{Addr: fake.B, Reach: topology.Up, ReadAt: time.Now(), State: &topology.State{Flavor: "mysql", ReadOnly: true, SuperReadOnly: true, LogBin: true, LogReplicaUpdates: true}},
 		},
 	}
-	c.Intent = &failover.Intent{ID: "main-1", Kind: failover.KindFailover, From: fake.A, To: fake.B, Epoch: 2,
+	c.Intent = &model.Intent{ID: "main-1", Kind: model.KindFailover, From: fake.A, To: fake.B, Epoch: 2,
 		At: time.Now(), Positions: true}
 	return c
 }
@@ -97,14 +97,14 @@ func TestEachActHasItsExecutor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
-		s.begin(t, failover.KindFailover)
+		s.begin(t, model.KindFailover)
 		c := d.WithLeaderState(d.refresher.caseOf(nil))
-		for act, info := range failover.Acts() {
-			if byLeader := d.executor.leaderActs[act] != nil; byLeader != (info.Executor == failover.ByLeader) {
+		for act, info := range model.Acts() {
+			if byLeader := d.executor.leaderActs[act] != nil; byLeader != (info.Executor == model.ByLeader) {
 				t.Errorf("%s: its executor is %s, and the leader has a function for it: %t", act, info.Executor, byLeader)
 			}
-			committed := d.recovery.commandOf(assess.Of(&c), failover.Step{Act: act, Target: fake.B}, nil) != ledger.Command{}
-			if committed != (info.Executor == failover.ByLedger) {
+			committed := d.recovery.commandOf(assess.Of(&c), model.Step{Act: act, Target: fake.B}, nil) != ledger.Command{}
+			if committed != (info.Executor == model.ByLedger) {
 				t.Errorf("%s: its executor is %s, and the ledger has a command for it: %t", act, info.Executor, committed)
 			}
 		}
@@ -112,13 +112,13 @@ func TestEachActHasItsExecutor(t *testing.T) {
 }
 
 func TestOnlyTheOpeningOfTheTargetOverlapsWithAMove(t *testing.T) {
-	move := failover.Step{Act: failover.Repoint, Target: fake.A, Source: fake.B, Optional: true, BlocksWrites: true}
+	move := model.Step{Act: model.Repoint, Target: fake.A, Source: fake.B, Optional: true, BlocksWrites: true}
 	for target, want := range map[topology.Addr]int{fake.B: 2, fake.A: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStage(t, policy.Hooks{})
 			d, _ := s.lead(1)
-			d.recovery.executeStage(t.Context(), assess.Of(stalled()), failover.Stage{
-				checked(failover.Step{Act: failover.Promote, Target: target}), checked(move)})
+			d.recovery.executeStage(t.Context(), assess.Of(stalled()), model.Stage{
+				checked(model.Step{Act: model.Promote, Target: target}), checked(move)})
 			if fake.AdvanceTime(time.Millisecond / 2); target == fake.A {
 				fake.AdvanceTime(time.Millisecond)
 			}
@@ -130,7 +130,7 @@ func TestOnlyTheOpeningOfTheTargetOverlapsWithAMove(t *testing.T) {
 }
 
 // checked returns a step as the guard allows it.
-func checked(step failover.Step) failover.Step {
+func checked(step model.Step) model.Step {
 	step.Limits.IsChecked = true
 	return step
 }
@@ -140,7 +140,7 @@ func TestAStepThatTheGuardHasNotAllowedIsNotExecuted(t *testing.T) {
 		s := withDetachedReplica(t)
 		s.answer()
 		d := s.newTerm(1).Controller("main")
-		res := d.recovery.act(t.Context(), failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
+		res := d.recovery.act(t.Context(), model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A})
 		if !strings.Contains(res.Error, "the guard has not allowed") || len(s.done()) > 0 {
 			t.Errorf("the result is %+v", res)
 		}

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
@@ -70,7 +70,7 @@ type refresher struct {
 }
 
 // caseOf returns all data on which a decision about the cluster depends.
-func (f *refresher) caseOf(request *failover.Request) failover.Case {
+func (f *refresher) caseOf(request *model.Request) model.Case {
 	state := f.survey.ledger.State()
 	detection := state.Spec(f.cluster).Policy.Detection
 	return f.survey.caseOf(f.cluster, request, f.memory.newIdentities(state.Clusters[f.cluster].Operations),
@@ -80,7 +80,7 @@ func (f *refresher) caseOf(request *failover.Request) failover.Case {
 // checkDoubts updates the state of the refresher after an examination. In a large fleet it also
 // asks all sidecars to read instances in doubt, and makes cycles of idle clusters rare. A cluster
 // whose read replicas will change soon (otherReaders) is not idle.
-func (f *refresher) checkDoubts(ctx context.Context, c *failover.Case, v *failover.Verdict, otherReaders bool) {
+func (f *refresher) checkDoubts(ctx context.Context, c *model.Case, v *model.Verdict, otherReaders bool) {
 	shared, inDoubt := f.survey.shared(), f.inDoubt(c)
 	if shared {
 		f.askAboutDoubts(ctx, c)
@@ -106,7 +106,7 @@ func (f *refresher) maxReadingAge() time.Duration {
 
 // refreshStale requests a reading of instances that answer but that nobody reads. This happens if
 // the sidecars disagree about who must read an instance.
-func (f *refresher) refreshStale(ctx context.Context, c *failover.Case) {
+func (f *refresher) refreshStale(ctx context.Context, c *model.Case) {
 	for n := range c.Snapshot.Instances {
 		if i := &c.Snapshot.Instances[n]; i.Fresh() && c.Snapshot.TakenAt.Sub(i.ReadAt) > f.maxReadingAge() {
 			f.askReaders(ctx, c)
@@ -129,7 +129,7 @@ func refused(i *topology.Instance) bool {
 
 // askAboutDoubts asks all sidecars to read the instances that their observers cannot read. If
 // another sidecar can read such an instance, the problem is the observer's.
-func (f *refresher) askAboutDoubts(ctx context.Context, c *failover.Case) {
+func (f *refresher) askAboutDoubts(ctx context.Context, c *model.Case) {
 	now, fresh, load := c.Snapshot.TakenAt, c.Policy.Detection.MaxAge.D(), f.activity.loadFactor()
 	delay := min(maxUnreadFor, unreadFor*time.Duration(load))
 	var ask []topology.Addr
@@ -182,7 +182,7 @@ func (f *refresher) waited(now time.Time, p *policy.Detection) map[topology.Addr
 // isCurrent says whether all instances that can be read have just been read. If not, it requests
 // new readings, except for a cluster without a route, see [refresher.readAgain]. The usual readers
 // of an instance are enough if somebody can read it.
-func (f *refresher) isCurrent(ctx context.Context, c *failover.Case) bool {
+func (f *refresher) isCurrent(ctx context.Context, c *model.Case) bool {
 	switch a := f.unread(c); {
 	case a == "":
 		f.reread = false
@@ -199,7 +199,7 @@ func (f *refresher) isCurrent(ctx context.Context, c *failover.Case) bool {
 // askReaders asks the last reader of each instance to read it again. If that was already tried
 // without success, it asks all sidecars that can reach the instance. Afterwards it starts a cycle
 // itself, because a reading without changes does not start one.
-func (f *refresher) askReaders(ctx context.Context, c *failover.Case) {
+func (f *refresher) askReaders(ctx context.Context, c *model.Case) {
 	if time.Since(f.asked) < f.activity.askInterval() {
 		return
 	}
@@ -228,7 +228,7 @@ func (f *refresher) takeTurn(ctx context.Context) (end func()) {
 // returns false if it did not: the cluster has a route, some sidecars have not tried yet to read an
 // instance, or everything was read a moment ago or in this turn. Otherwise an instance that nobody
 // can read again would keep other clusters waiting.
-func (f *refresher) readAgain(ctx context.Context, c *failover.Case) bool {
+func (f *refresher) readAgain(ctx context.Context, c *model.Case) bool {
 	if c.Snapshot.Route.Epoch != 0 || f.readInTurn || f.unseen(c) != "" || time.Since(f.asked) < f.activity.askInterval() {
 		return false
 	}
@@ -245,7 +245,7 @@ func (f *refresher) readAgain(ctx context.Context, c *failover.Case) bool {
 // All sidecars must read an instance in doubt, except those that did so within the probe interval
 // or were just asked. Other instances are read only by the sidecars that already reach them.
 // Logging in to each replica from everywhere would cost more than the rest of a failover.
-func (f *refresher) observersToAsk(c *failover.Case) map[string][]topology.Addr {
+func (f *refresher) observersToAsk(c *model.Case) map[string][]topology.Addr {
 	of, now, p := readersOf(c, true), c.Snapshot.TakenAt, &c.Policy.Detection
 	for n := range c.Snapshot.Instances {
 		i := &c.Snapshot.Instances[n]
@@ -266,7 +266,7 @@ func (f *refresher) observersToAsk(c *failover.Case) map[string][]topology.Addr 
 
 // readersOf returns which instances each sidecar read last. If everybody is true, it returns the
 // instances that each sidecar can reach.
-func readersOf(c *failover.Case, everybody bool) map[string][]topology.Addr {
+func readersOf(c *model.Case, everybody bool) map[string][]topology.Addr {
 	of := map[string][]topology.Addr{}
 	for n := range c.Snapshot.Instances {
 		i := &c.Snapshot.Instances[n]
@@ -293,7 +293,7 @@ func readersOf(c *failover.Case, everybody bool) map[string][]topology.Addr {
 // been read completely for a while. If the observers of an instance are lost or cannot reach it,
 // the other sidecars may be able to read it. The leader must wait for them before it ignores the
 // instance.
-func (f *refresher) unread(c *failover.Case) topology.Addr {
+func (f *refresher) unread(c *model.Case) topology.Addr {
 	if a := f.unseen(c); a != "" {
 		return a
 	}
@@ -307,7 +307,7 @@ func (f *refresher) unread(c *failover.Case) topology.Addr {
 
 // unseen returns an instance that nobody could read so far while some sidecars have not tried yet;
 // "" if there is none.
-func (f *refresher) unseen(c *failover.Case) topology.Addr {
+func (f *refresher) unseen(c *model.Case) topology.Addr {
 	now := c.Snapshot.TakenAt
 	await, waited := f.evidence.SharingNodes(now, c.Policy.Detection.MaxAge.D()), f.waited(now, &c.Policy.Detection)
 	for n := range c.Snapshot.Instances {
@@ -330,7 +330,7 @@ func seenByAll(i *topology.Instance, sidecars []string) bool {
 
 // inDoubt says whether somebody has a problem with the primary. Then all sidecars must read the
 // cluster now and not at their next probe interval.
-func (f *refresher) inDoubt(c *failover.Case) bool {
+func (f *refresher) inDoubt(c *model.Case) bool {
 	primary := c.Snapshot.Instance(c.Snapshot.Route.Writer)
 	if primary == nil {
 		return false
@@ -350,7 +350,7 @@ func (f *refresher) inDoubt(c *failover.Case) bool {
 
 // askAll asks all sidecars to read the cluster now. If they share the instances, it asks only those
 // that can report something new.
-func (f *refresher) askAll(ctx context.Context, c *failover.Case) {
+func (f *refresher) askAll(ctx context.Context, c *model.Case) {
 	if time.Since(f.asked) < f.activity.askInterval() {
 		return
 	}

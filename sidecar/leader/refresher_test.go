@@ -14,13 +14,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/hooks"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
@@ -106,7 +106,7 @@ func (f *sharedFixture) dies() {
 }
 
 // cycles runs cycles and sends heartbeats for a time, or until there is an intent.
-func (f *sharedFixture) cycles(d time.Duration, seen ...topology.Addr) *failover.Intent {
+func (f *sharedFixture) cycles(d time.Duration, seen ...topology.Addr) *model.Intent {
 	for end := time.Now().Add(d); time.Now().Before(end); fake.AdvanceTime(IdleCycle) {
 		f.beat(seen...)
 		f.cycle(context.Background(), true)
@@ -178,7 +178,7 @@ func TestWhoIsAskedWhenAPrimaryIsInDoubt(t *testing.T) {
 		view := func(node string, reach topology.Reach, ago time.Duration) topology.View {
 			return topology.View{Observer: node, Reach: reach, At: now.Add(-ago), StateAt: now.Add(-ago)}
 		}
-		c := failover.Case{Policy: f.node.cfg.Clusters["main"].Policy,
+		c := model.Case{Policy: f.node.cfg.Clusters["main"].Policy,
 			Snapshot: topology.Snapshot{TakenAt: now, Observers: []string{"n1", "n2", "n3"}, Instances: []topology.Instance{
 				{Addr: fake.A, Reach: topology.Partial, Views: []topology.View{view("n2", topology.Refused, 0)}},
 				{Addr: fake.B, Reach: topology.Up, Views: []topology.View{view("n2", topology.Answered, 0)}},

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/repair"
-	"github.com/remora-ha/remora/internal/doctor"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/replication/repair"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // Rejoin checks an operator's request, and makes it an operation. Unless the request says
@@ -33,19 +33,19 @@ func (ctl *Controller) Rejoin(ctx context.Context, r api.RejoinRequest) (api.Rej
 	inTerm, cancel := ctl.untilEnd(ctx)
 	defer cancel()
 	if err := ctl.operations.awaitLedger(inTerm, func(cl *ledger.Cluster) (bool, error) {
-		op = *cmp.Or(cl.Operations.Find(op.ID), &failover.Operation{ID: op.ID, Message: "its record was removed"})
+		op = *cmp.Or(cl.Operations.Find(op.ID), &model.Operation{ID: op.ID, Message: "its record was removed"})
 		return !op.IsOpen(), nil
 	}); err != nil {
 		return api.RejoinReply{}, fmt.Errorf("%s: the rejoin continues; see `remora operation show %s`: %w", ctl.cluster,
 			op.ID, err)
 	}
 	reply := api.RejoinReply{Operation: op.ID, Steps: op.Steps}
-	if op.State == failover.OperationSucceeded {
+	if op.State == model.OperationSucceeded {
 		return reply, nil
 	}
 	reply.Error = op.Message
 	switch {
-	case slices.ContainsFunc(op.Steps, func(res failover.StepResult) bool { return res.Step.Act != failover.SaveErrant }):
+	case slices.ContainsFunc(op.Steps, func(res model.StepResult) bool { return res.Step.Act != model.SaveErrant }):
 		return reply, fmt.Errorf("%s: the rejoin of %s failed partway and may have changed the server: %s", ctl.cluster,
 			r.Instance, reply.Error)
 	case len(op.Steps) > 0: // only the saving has failed
@@ -57,8 +57,8 @@ func (ctl *Controller) Rejoin(ctx context.Context, r api.RejoinRequest) (api.Rej
 }
 
 // beginRejoin returns the planned steps, and stores the operation unless the request is a dry run.
-func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (steps []failover.Step,
-	op failover.Operation, _ error) {
+func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (steps []model.Step,
+	op model.Operation, _ error) {
 	takeTurn := ctl.takeTurnUnlessRecovering
 	if r.Restored && !r.DryRun { // the open recovery may need this server
 		takeTurn = ctl.takeTurnFromRecovery
@@ -76,7 +76,7 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 	refusal = cmp.Or(c.RefuseInGroup("rejoin", "restart the member, so that the group copies its data"), refusal)
 	refusal = cmp.Or(refusal, repair.FailsAgain(c, r.RejoinRequest))
 	if refusal == nil {
-		op, refusal = operation.Plan(c, failover.Order{Kind: failover.RejoinServer, Instance: r.Instance, Clone: r.Clone,
+		op, refusal = operation.Plan(c, model.Order{Kind: model.RejoinServer, Instance: r.Instance, Clone: r.Clone,
 			Discard: r.Discard, Restored: r.Restored, AllowDataLoss: r.AllowDataLoss, Donor: r.Donor, By: r.By},
 			ctl.operations.now())
 	}
@@ -87,7 +87,7 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 	switch {
 	case err != nil:
 	case refusal != nil:
-		err = &api.RefusedError{Refusals: []failover.Refusal{*refusal},
+		err = &api.RefusedError{Refusals: []model.Refusal{*refusal},
 			Message: fmt.Sprintf("%s: %s%s cannot be rejoined: %s", ctl.cluster, trusted, r.Instance, refusal)}
 	case !r.DryRun:
 		op.Request = rand.Text()
@@ -100,13 +100,13 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 // it after an incomplete clone. This is valid even if the instance cannot rejoin now: it may be the
 // last candidate for a promotion.
 func (ctl *Controller) acceptRestored(ctx context.Context, r api.RejoinRequest,
-	refusal *failover.Refusal) (words string,
+	refusal *model.Refusal) (words string,
 	err error) {
 	if !r.Restored || r.DryRun || (refusal != nil &&
-		slices.Contains([]string{failover.RuleRequest, failover.RuleBusy}, refusal.Rule)) {
+		slices.Contains([]string{model.RuleRequest, model.RuleBusy}, refusal.Rule)) {
 		return "", nil
 	}
-	if ctl.Tests.forgetDropped(r.Instance); refusal != nil && refusal.Rule == failover.RuleTarget {
+	if ctl.Tests.forgetDropped(r.Instance); refusal != nil && refusal.Rule == model.RuleTarget {
 		return "", nil
 	}
 	// A server that cannot follow the primary may belong to another cluster.
@@ -123,7 +123,7 @@ func (ctl *Controller) acceptRestored(ctx context.Context, r api.RejoinRequest,
 }
 
 // previewRejoin returns the plan, and checks whether the extra transactions could be reverted.
-func (ctl *Controller) previewRejoin(ctx context.Context, steps []failover.Step,
+func (ctl *Controller) previewRejoin(ctx context.Context, steps []model.Step,
 	mayChoose bool) (api.RejoinReply, error) {
 	steps, err := ctl.readyClone(ctx, steps, mayChoose)
 	if err != nil {
@@ -131,7 +131,7 @@ func (ctl *Controller) previewRejoin(ctx context.Context, steps []failover.Step,
 	}
 	reply := api.RejoinReply{Plan: steps}
 	for _, step := range steps {
-		if step.Act != failover.Discard || ctl.adapters.Rescuer == nil {
+		if step.Act != model.Discard || ctl.adapters.Rescuer == nil {
 			continue
 		}
 		found, err := ctl.adapters.Rescuer.Discard(ctx, step.Target, step.Until, true)
@@ -148,8 +148,8 @@ const readyCloneTime = 9 * time.Second
 
 // readyClone checks that both servers support the clone. If the chosen donor does not, it uses the
 // primary instead, if mayChoose is true.
-func (ctl *Controller) readyClone(ctx context.Context, steps []failover.Step, mayChoose bool) (
-	[]failover.Step, error) {
+func (ctl *Controller) readyClone(ctx context.Context, steps []model.Step, mayChoose bool) (
+	[]model.Step, error) {
 	spec := ctl.Ports.Consensus.State().Spec(ctl.cluster)
 	for _, step := range steps {
 		if why := whyNoCloneCommand(ctl.Config.Current(), spec, step); why != nil {
@@ -163,7 +163,7 @@ func (ctl *Controller) readyClone(ctx context.Context, steps []failover.Step, ma
 	defer cancel()
 	steps = slices.Clone(steps)
 	for n, step := range steps {
-		if step.Act != failover.Clone {
+		if step.Act != model.Clone {
 			continue
 		}
 		target, donor := ctl.adapters.Examiner.Examine(ctx, step.Target), ctl.adapters.Examiner.ExamineDonor(ctx, step.Source)

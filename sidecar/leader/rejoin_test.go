@@ -14,14 +14,14 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/hooks"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -73,7 +73,7 @@ func diverged(t *testing.T, change func(*policy.Policy)) *stage {
 }
 
 func rejoin(discard, clone, dry bool) api.RejoinRequest {
-	return api.RejoinRequest{RejoinRequest: failover.RejoinRequest{Instance: fake.B, Discard: discard, Clone: clone,
+	return api.RejoinRequest{RejoinRequest: model.RejoinRequest{Instance: fake.B, Discard: discard, Clone: clone,
 		By: "ann"}, DryRun: dry}
 }
 
@@ -166,7 +166,7 @@ func TestARejoinByDiscard(t *testing.T) {
 			t.Errorf("plain: %v", err)
 		}
 		reply, err := d.Rejoin(context.Background(), rejoin(true, false, true))
-		if err != nil || reply.Rows != 6 || failover.Stage(reply.Plan).String() !=
+		if err != nil || reply.Rows != 6 || model.Stage(reply.Plan).String() !=
 			"save errant transactions of b:3306, revert errant transactions on b:3306" {
 			t.Errorf("dry: %+v, %v", reply, err)
 		}
@@ -307,7 +307,7 @@ func TestACloneCommandRunsOnlyForListedServers(t *testing.T) {
 	cfg := &config.Config{Clusters: map[string]policy.Cluster{"main": spec}}
 	for step, isAllowed := range map[[2]topology.Addr]bool{{fake.B, fake.A}: true, {fake.C, fake.A}: false,
 		{fake.B, fake.C}: false} {
-		why := whyNoCloneCommand(cfg, spec, failover.Step{Act: failover.Clone, Target: step[0], Source: step[1]}).String()
+		why := whyNoCloneCommand(cfg, spec, model.Step{Act: model.Clone, Target: step[0], Source: step[1]}).String()
 		if (why == "") != isAllowed {
 			t.Errorf("%v: %q", step, why)
 		}
@@ -361,7 +361,7 @@ func TestThePolicyWaitsAfterACloneThatCouldNotStart(t *testing.T) {
 // The next leader must know that the data of a server were being replaced, because the server
 // itself may still report its old transactions.
 func TestAClone(t *testing.T) {
-	refused, halfway := errors.New("its versions differ"), fmt.Errorf("a file: %w", failover.ErrDataGone)
+	refused, halfway := errors.New("its versions differ"), fmt.Errorf("a file: %w", model.ErrDataGone)
 	for name, tc := range map[string]struct {
 		attempts []error
 		whole    bool // the data are complete afterwards
@@ -377,8 +377,8 @@ func TestAClone(t *testing.T) {
 				s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
 				s.mysql = true
 				var err error
-				s.also = func(step failover.Step) error {
-					if step.Act != failover.Clone {
+				s.also = func(step model.Step) error {
+					if step.Act != model.Clone {
 						return nil
 					}
 					if got := clonings(s.main()); len(got) != 1 || got[0] != fake.B {
@@ -401,7 +401,7 @@ func TestAClone(t *testing.T) {
 				d, _ = s.lead(2)
 				fake.AdvanceTime(5 * time.Second)
 				told := slices.ContainsFunc(d.LastVerdict().Findings,
-					func(f failover.Finding) bool { return f.Code == "RejoinFailed" })
+					func(f model.Finding) bool { return f.Code == "RejoinFailed" })
 				if whole := len(clonings(s.main())) == 0; whole != tc.whole || told != (err != nil) {
 					t.Errorf("recorded are %+v, the next leader finds %v", clonings(s.main()), d.LastVerdict().Findings)
 				}
@@ -419,7 +419,7 @@ func TestAnOperatorConfirmsRestoredData(t *testing.T) {
 				s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
 				delete(s.has, fake.B)
 				s.raft.MustApply(t, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: "main",
-					Instance: fake.B, Cloning: failover.Cloning{Donor: fake.A}}})
+					Instance: fake.B, Cloning: model.Cloning{Donor: fake.A}}})
 				s.set(fake.A, dead)
 				d, _ := s.lead(1)
 				fake.AdvanceTime(5 * time.Second)
@@ -443,7 +443,7 @@ func TestAnOperatorConfirmsRestoredData(t *testing.T) {
 func TestNoCloneStartsWithoutAPrimary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
-		s.also = func(step failover.Step) error {
+		s.also = func(step model.Step) error {
 			t.Errorf("done is %s", step)
 			return nil
 		}
@@ -451,7 +451,7 @@ func TestNoCloneStartsWithoutAPrimary(t *testing.T) {
 		fake.AdvanceTime(5 * time.Second)
 		s.set(fake.A, true)
 		fake.AdvanceTime(2 * time.Second)
-		err := d.executor.leaderActs[failover.Clone](context.Background(), failover.Step{Act: failover.Clone, Target: fake.B,
+		err := d.executor.leaderActs[model.Clone](context.Background(), model.Step{Act: model.Clone, Target: fake.B,
 			Source: fake.A})
 		if err == nil || !strings.Contains(err.Error(), "nothing was changed") || len(clonings(s.main())) != 0 {
 			t.Errorf("%v, recorded are %+v", err, clonings(s.main()))
@@ -463,7 +463,7 @@ func clonings(c ledger.Cluster) []topology.Addr {
 	return xslices.Filter(c.Instances, func(a topology.Addr) bool { return c.Records.Of(a).Cloning != nil })
 }
 
-func (*stage) CheckSaved(context.Context, topology.Addr, io.Reader) ([]failover.SavedTransaction, error) {
+func (*stage) CheckSaved(context.Context, topology.Addr, io.Reader) ([]model.SavedTransaction, error) {
 	return nil, nil
 }
 

@@ -8,13 +8,13 @@ import (
 	"sync"
 
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/reason"
-	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 )
@@ -22,7 +22,7 @@ import (
 // runningRepair is a running repair. Repairs run in parallel to the cycle, so that a server that
 // does not answer cannot delay a failover.
 type runningRepair struct {
-	step        failover.Step
+	step        model.Step
 	isCancelled bool // a recovery cancelled it; guarded by repairs.mu
 	cancel      context.CancelFunc
 	ended       chan struct{} // closed when no more statements are sent for it
@@ -39,7 +39,7 @@ type repairs struct {
 	memory         *memory
 	handoverReason func() *reason.Reason
 	raft           Consensus
-	beginClone     func(context.Context, *assess.Cluster, failover.Step)
+	beginClone     func(context.Context, *assess.Cluster, model.Step)
 
 	executor *executor
 
@@ -50,27 +50,27 @@ type repairs struct {
 // conflictsWith says whether two repairs must not run at the same time. Only one runs on each
 // server. Only one in the whole cluster changes semi-sync, and only one moves a replica that is
 // working. Long steps, such as saving transactions, conflict only with the same step.
-func (m *runningRepair) conflictsWith(step failover.Step) bool {
+func (m *runningRepair) conflictsWith(step model.Step) bool {
 	switch {
 	case m.step.String() == step.String():
 		return true
 	case m.step.Act.Info().LongRunning || step.Act.Info().LongRunning:
 		return false
-	case m.step.Act == failover.EnableEvents: // writes may wait for another repair of the primary
+	case m.step.Act == model.EnableEvents: // writes may wait for another repair of the primary
 		return false
 	}
 	bothMoveWorkingReplicas := m.step.Undo != "" && step.Undo != ""
-	bothChangeSemiSync := m.step.Act == failover.SetSemiSync && step.Act == failover.SetSemiSync
+	bothChangeSemiSync := m.step.Act == model.SetSemiSync && step.Act == model.SetSemiSync
 	return m.step.Target == step.Target || bothMoveWorkingReplicas || bothChangeSemiSync
 }
 
 // startAll starts the repairs that are due.
-func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []failover.Step) {
+func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []model.Step) {
 	for _, step := range steps {
 		// A repair counts its attempt before it ends. In this order, one of the first two checks sees it.
 		switch {
 		case r.isRunning(step) || r.isPostponed(c, step) || routing.AwaitsWithdrawal(c, step) || r.handoverReason() != nil:
-		case step.Act == failover.Clone:
+		case step.Act == model.Clone:
 			r.beginClone(ctx, c, step)
 		default:
 			r.start(ctx, c.Policy.Repair, step)
@@ -78,7 +78,7 @@ func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []failo
 	}
 }
 
-func (r *repairs) isRunning(step failover.Step) bool {
+func (r *repairs) isRunning(step model.Step) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(r.running, func(m *runningRepair) bool { return m.step.String() == step.String() })
@@ -86,19 +86,19 @@ func (r *repairs) isRunning(step failover.Step) bool {
 
 // isPostponed says whether a repair must wait after earlier attempts. It uses the current attempts,
 // because the case may be older than the end of the last one.
-func (r *repairs) isPostponed(c *assess.Cluster, step failover.Step) bool {
-	return !repair.Due(c.With(func(x *failover.Case) { x.RepairAttempts = r.memory.triedRepairs() }), step)
+func (r *repairs) isPostponed(c *assess.Cluster, step model.Step) bool {
+	return !repair.Due(c.With(func(x *model.Case) { x.RepairAttempts = r.memory.triedRepairs() }), step)
 }
 
 // start runs a repair in the background. It does nothing if another repair conflicts with it,
 // because the end of that one starts the next cycle.
-func (r *repairs) start(ctx context.Context, policy policy.Repair, step failover.Step) {
+func (r *repairs) start(ctx context.Context, policy policy.Repair, step model.Step) {
 	ctx, m := r.begin(ctx, step)
 	if m == nil {
 		return
 	}
 	r.background.Go(func() {
-		if failure := r.run(ctx, policy, m); failure == "" && step.Act == failover.Repoint {
+		if failure := r.run(ctx, policy, m); failure == "" && step.Act == model.Repoint {
 			r.recorder.Add(event.Event{Kind: event.Rejoin, Cluster: r.cluster, Instance: step.Target,
 				Message: fmt.Sprintf("%s now replicates from %s, because %s.", step.Target, step.Source, step.Reason)})
 		}
@@ -129,7 +129,7 @@ func (r *repairs) run(ctx context.Context, policy policy.Repair, m *runningRepai
 
 // begin registers a repair and returns the context that cancels it. The repair is nil if another
 // one conflicts with it.
-func (r *repairs) begin(ctx context.Context, step failover.Step) (context.Context, *runningRepair) {
+func (r *repairs) begin(ctx context.Context, step model.Step) (context.Context, *runningRepair) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if slices.ContainsFunc(r.running, func(m *runningRepair) bool { return m.conflictsWith(step) }) {
@@ -193,7 +193,7 @@ func (r *repairs) awaitEnd(ctx context.Context, a topology.Addr) error {
 }
 
 // stepsAt returns the repairs that are running on a server.
-func (r *repairs) stepsAt(a topology.Addr) (steps []failover.Step) {
+func (r *repairs) stepsAt(a topology.Addr) (steps []model.Step) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range r.running {
@@ -206,7 +206,7 @@ func (r *repairs) stepsAt(a topology.Addr) (steps []failover.Step) {
 
 // beginExclusive registers a repair that an operator requested. It waits for a running repair of
 // the same server, and returns an error during a recovery.
-func (r *repairs) beginExclusive(ctx context.Context, step failover.Step) (context.Context, *runningRepair, error) {
+func (r *repairs) beginExclusive(ctx context.Context, step model.Step) (context.Context, *runningRepair, error) {
 	if err := r.awaitEndAt(ctx, step.Target); err != nil {
 		return ctx, nil, err
 	}

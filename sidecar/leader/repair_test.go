@@ -10,12 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -32,7 +32,7 @@ type slowStage struct {
 
 const cancelDelay = 300 * time.Millisecond
 
-func (s *slowStage) Do(ctx context.Context, step failover.Step) error {
+func (s *slowStage) Do(ctx context.Context, step model.Step) error {
 	s.mu.Lock()
 	s.under[step.Target]++
 	s.overlap = s.overlap || s.under[step.Target] > 1
@@ -112,7 +112,7 @@ func TestAFailoverDoesNotWaitForARepair(t *testing.T) {
 		s.answer()
 		fake.AdvanceTime(15 * time.Second)
 		tries := d.memory.triedRepairs()
-		if slices.ContainsFunc(tries, func(t failover.RepairAttempt) bool { return t.Step == "repoint c:3306 to a:3306" }) {
+		if slices.ContainsFunc(tries, func(t model.RepairAttempt) bool { return t.Step == "repoint c:3306 to a:3306" }) {
 			t.Errorf("cancelled repairs count as attempts: %+v", tries)
 		}
 		if s.overlap {
@@ -147,21 +147,21 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
-		_, m := d.repairs.begin(context.Background(), failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
+		_, m := d.repairs.begin(context.Background(), model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A})
 		d.repairs.cancelAll()
-		res := d.recovery.act(context.Background(), failover.Step{Act: failover.SetReadOnly, Target: fake.C,
+		res := d.recovery.act(context.Background(), model.Step{Act: model.SetReadOnly, Target: fake.C,
 			Wait: policy.Duration(time.Second)})
 		if !strings.Contains(res.Error, `the repair "repoint c:3306 to a:3306" was cancelled but has not stopped`) ||
 			res.Took.D() != time.Second {
 			t.Errorf("%+v", res)
 		}
-		if res := d.recovery.act(context.Background(), checked(failover.Step{Act: failover.SetReadOnly,
+		if res := d.recovery.act(context.Background(), checked(model.Step{Act: model.SetReadOnly,
 			Target: fake.B})); res.Error != "" {
 			t.Errorf("on another server: %s", res.Error)
 		}
 		d.repairs.finish(m)
 		s.answer()
-		if res := d.recovery.act(context.Background(), checked(failover.Step{Act: failover.SetReadOnly,
+		if res := d.recovery.act(context.Background(), checked(model.Step{Act: model.SetReadOnly,
 			Target: fake.C})); res.Error != "" {
 			t.Errorf("when it has ended: %s", res.Error)
 		}
@@ -169,19 +169,19 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 }
 
 func TestConflictingRepairs(t *testing.T) {
-	step := func(do failover.Act, a topology.Addr) failover.Step {
-		return failover.Step{Act: do, Target: a, SemiSync: &failover.SemiSyncPlan{Replica: true}}
+	step := func(do model.Act, a topology.Addr) model.Step {
+		return model.Step{Act: do, Target: a, SemiSync: &model.SemiSyncPlan{Replica: true}}
 	}
 	for _, tt := range []struct {
-		a, b failover.Step
+		a, b model.Step
 		want bool
 	}{
-		{step(failover.StartReplica, fake.B), step(failover.SetReadOnly, fake.B), true},
-		{step(failover.StartReplica, fake.B), step(failover.StartReplica, fake.C), false},
-		{step(failover.SetSemiSync, fake.B), step(failover.SetSemiSync, fake.C), true},
-		{step(failover.SaveErrant, fake.B), step(failover.SetReadOnly, fake.B), false},
-		{step(failover.SaveErrant, fake.B), step(failover.SaveErrant, fake.B), true},
-		{step(failover.SetReadOnly, fake.B), step(failover.Clone, fake.B), false},
+		{step(model.StartReplica, fake.B), step(model.SetReadOnly, fake.B), true},
+		{step(model.StartReplica, fake.B), step(model.StartReplica, fake.C), false},
+		{step(model.SetSemiSync, fake.B), step(model.SetSemiSync, fake.C), true},
+		{step(model.SaveErrant, fake.B), step(model.SetReadOnly, fake.B), false},
+		{step(model.SaveErrant, fake.B), step(model.SaveErrant, fake.B), true},
+		{step(model.SetReadOnly, fake.B), step(model.Clone, fake.B), false},
 	} {
 		if got := (&runningRepair{step: tt.a}).conflictsWith(tt.b); got != tt.want {
 			t.Errorf("%s beside %s: %v, want %v", tt.b, tt.a, got, tt.want)
@@ -197,9 +197,9 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 		term := s.newTerm(1)
 		s.setTerm(term)
 		d := term.Controller("main")
-		ctx, m := d.repairs.begin(context.Background(), failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
+		ctx, m := d.repairs.begin(context.Background(), model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A})
 		// A long step, for which the transfer does not wait.
-		_, saving := d.repairs.begin(context.Background(), failover.Step{Act: failover.SaveErrant, Target: fake.C})
+		_, saving := d.repairs.begin(context.Background(), model.Step{Act: model.SaveErrant, Target: fake.C})
 		defer d.repairs.finish(saving)
 		var ended time.Time
 		go func() {
@@ -225,8 +225,8 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 func TestARecoveryDoesNotCancelSavingTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := withDetachedReplica(t).newTerm(1).Controller("main")
-		saving, _ := d.repairs.begin(context.Background(), failover.Step{Act: failover.SaveErrant, Target: fake.C})
-		start, _ := d.repairs.begin(context.Background(), failover.Step{Act: failover.StartReplica, Target: fake.C})
+		saving, _ := d.repairs.begin(context.Background(), model.Step{Act: model.SaveErrant, Target: fake.C})
+		start, _ := d.repairs.begin(context.Background(), model.Step{Act: model.StartReplica, Target: fake.C})
 		d.repairs.cancelAll()
 		if saving.Err() != nil || start.Err() == nil {
 			t.Errorf("the saving: %v; the start: %v", saving.Err(), start.Err())
@@ -244,9 +244,9 @@ func TestARepairThatHasJustEndedIsNotRepeated(t *testing.T) {
 		ended, stop := d.Evidence.Changed.Watch("main")
 		defer stop()
 		c := d.WithLeaderState(d.refresher.caseOf(nil))
-		step := checked(failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
+		step := checked(model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A})
 		for range 2 {
-			d.repairs.startAll(context.Background(), assess.Of(&c), []failover.Step{step})
+			d.repairs.startAll(context.Background(), assess.Of(&c), []model.Step{step})
 			d.background.Wait()
 		}
 		s.want("acts", s.done(), step.String())
@@ -261,14 +261,14 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
-		step := checked(failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
+		step := checked(model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A})
 		began := time.Now()
 		time.AfterFunc(time.Second, d.repairs.cancelAll)
 		if res, err := d.operations.runStep(context.Background(), step, fake.A); !errors.Is(err, errRepeat) ||
 			time.Since(began) != time.Second+cancelDelay {
 			t.Errorf("after %s: %+v", time.Since(began), res)
 		}
-		s.begin(t, failover.KindFailover)
+		s.begin(t, model.KindFailover)
 		if res, err := d.operations.runStep(context.Background(), step, fake.A); !errors.Is(err, errRepeat) ||
 			res.Node != "" {
 			t.Errorf("in a recovery: %+v", res)

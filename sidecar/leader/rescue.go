@@ -12,15 +12,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/internal/atomicfile"
-	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/host"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -53,7 +53,7 @@ type extraTransactions struct {
 // rescue saves the transactions of a step as SQL and commits where the file is. Each attempt writes
 // a new file, because a later attempt may find fewer transactions. An incomplete file is committed
 // too, but rescue returns an error.
-func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) error {
+func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
 	if e.cfg.DataDir == "" {
 		return errors.New("the transactions cannot be saved, because data_dir is not configured on " + e.cfg.Node)
 	}
@@ -73,7 +73,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 	}
 	id := sha256.Sum256([]byte(step.Until.String()))
 	instance := strings.NewReplacer(":", "_", "[", "", "]", "").Replace(string(step.Target))
-	r := failover.Rescued{
+	r := model.Rescued{
 		Instance: step.Target, Set: step.Until, Node: e.cfg.Node,
 		File: filepath.Join(dir, fmt.Sprintf("%s-%s-%x-%s.sql", e.cluster, instance, id[:6],
 			time.Now().UTC().Format("20060102T150405.000"))),
@@ -134,7 +134,7 @@ func notesAbout(saved mysql.Saved, limit int) []string {
 	return notes
 }
 
-func (e *extraTransactions) rescueHeader(step failover.Step) string {
+func (e *extraTransactions) rescueHeader(step model.Step) string {
 	writer := e.raft.State().Clusters[e.cluster].Route.Writer
 	primary := "primary " + string(writer)
 	if step.Target == writer { // the top server of a standby
@@ -196,7 +196,7 @@ func (ctl *Controller) expireRescues(ctx context.Context, c *assess.Cluster) boo
 }
 
 // discard reverts the transactions of a step.
-func (e *extraTransactions) discard(ctx context.Context, step failover.Step) error {
+func (e *extraTransactions) discard(ctx context.Context, step model.Step) error {
 	if e.rescuer == nil {
 		return errors.New("this sidecar cannot read binary logs")
 	}

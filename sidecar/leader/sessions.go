@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -58,7 +58,7 @@ func (s *sessions) update(a topology.Addr, change func(*takeover)) {
 }
 
 // readable returns the servers on which steps could run now.
-func (s *sessions) readable(c *failover.Case) []topology.Instance {
+func (s *sessions) readable(c *model.Case) []topology.Instance {
 	if s.servers == nil || c.Observed || c.Snapshot.Route.Epoch == 0 {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (s *sessions) readable(c *failover.Case) []topology.Instance {
 // takeOver waits for the first attempt on each readable server, or only on some. It returns false
 // if the case is older than that: a batch of a former leader may have changed a server after its
 // reading.
-func (s *sessions) takeOver(ctx context.Context, c *failover.Case, only ...topology.Addr) (isCurrent bool) {
+func (s *sessions) takeOver(ctx context.Context, c *model.Case, only ...topology.Addr) (isCurrent bool) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	isCurrent = true
@@ -91,7 +91,7 @@ func (s *sessions) takeOver(ctx context.Context, c *failover.Case, only ...topol
 
 // keep replaces the session of a server after each rehearsal, which has shown that a login works.
 // So the session has the present privileges of the account.
-func (s *sessions) keep(ctx context.Context, c *failover.Case) {
+func (s *sessions) keep(ctx context.Context, c *model.Case) {
 	for _, i := range s.readable(c) {
 		if at := rehearsedAt(c, i.Addr); at.After(s.at(i.Addr).triedAt) && at.After(s.began) {
 			s.start(ctx, s.background, &i, at)
@@ -100,7 +100,7 @@ func (s *sessions) keep(ctx context.Context, c *failover.Case) {
 }
 
 // renew waits for the sessions of a switchover, so that clients do not.
-func (s *sessions) renew(ctx context.Context, c *failover.Case) {
+func (s *sessions) renew(ctx context.Context, c *model.Case) {
 	var running sync.WaitGroup
 	for _, i := range s.readable(c) {
 		s.start(ctx, &running, &i, slices.MaxFunc([]time.Time{s.began, rehearsedAt(c, i.Addr)}, time.Time.Compare))
@@ -109,8 +109,8 @@ func (s *sessions) renew(ctx context.Context, c *failover.Case) {
 }
 
 // rehearsedAt returns when the last rehearsal on a server began; zero if a login has failed since.
-func rehearsedAt(c *failover.Case, a topology.Addr) time.Time {
-	test, _ := xslices.Find(c.ServerTests, func(t failover.ServerTest) bool { return t.Instance == a })
+func rehearsedAt(c *model.Case, a topology.Addr) time.Time {
+	test, _ := xslices.Find(c.ServerTests, func(t model.ServerTest) bool { return t.Instance == a })
 	if test.Login+test.Failure != "" {
 		return time.Time{}
 	}

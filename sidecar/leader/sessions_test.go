@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -29,7 +29,7 @@ func TestReadingsCountOnlyAfterTheTakeoverOfTheirServer(t *testing.T) {
 			read: func(context.Context, ...topology.Addr) bool { readings++; return true }, of: map[topology.Addr]takeover{}}
 		isCurrent := func(age time.Duration) bool {
 			defer s.background.Wait()
-			return s.takeOver(t.Context(), &failover.Case{Snapshot: topology.Snapshot{
+			return s.takeOver(t.Context(), &model.Case{Snapshot: topology.Snapshot{
 				TakenAt: time.Now().Add(-age), Route: topology.Route{Epoch: 1},
 				Instances: []topology.Instance{{Addr: fake.A, Reach: topology.Up, State: &topology.State{}}}}})
 		}

@@ -12,15 +12,15 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/standby"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 const (
@@ -44,18 +44,18 @@ type site struct {
 	isOutdated atomic.Bool
 
 	mu    sync.Mutex
-	known failover.Upstream // without the configuration
+	known model.Upstream // without the configuration
 }
 
 // facts adds to a case what this leader knows about the upstream.
-func (s *site) facts(c *failover.Case) {
+func (s *site) facts(c *model.Case) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.known.Upstream = c.Upstream.Upstream
 	c.Upstream = s.known
 }
 
-func (s *site) note(change func(*failover.Upstream)) {
+func (s *site) note(change func(*model.Upstream)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change(&s.known)
@@ -109,9 +109,9 @@ func (s *site) decide(ctx context.Context) {
 				continue
 			}
 		case step == nil:
-			s.note(func(u *failover.Upstream) { u.StepError = "" })
+			s.note(func(u *model.Upstream) { u.StepError = "" })
 			retry, lastStep = 0, ""
-			if standby.IsChanging(c) && c.Site.State == failover.SiteStandby {
+			if standby.IsChanging(c) && c.Site.State == model.SiteStandby {
 				s.executor.read(ctx, assess.Addrs(xslices.Filter(c.Servers, (*assess.Server).Fresh))...)
 				limit = switchPoll
 				if standby.Next(s.assessed()) != nil {
@@ -133,8 +133,8 @@ func (s *site) decide(ctx context.Context) {
 
 // record commits the next record. A seal needs new readings, after this leader has taken over all
 // servers: a statement of a former leader could make one writable.
-func (s *site) record(ctx context.Context, c *assess.Cluster, next *failover.Site) bool {
-	if next.State == failover.SiteSealed && c.Site.State != next.State {
+func (s *site) record(ctx context.Context, c *assess.Cluster, next *model.Site) bool {
+	if next.State == model.SiteSealed && c.Site.State != next.State {
 		var unread topology.Addr
 		c, unread = s.readAll(ctx, nil)
 		if unread != "" || s.sessions.mayRunOldBatch(c.PrimaryAddr) {
@@ -151,7 +151,7 @@ func (s *site) record(ctx context.Context, c *assess.Cluster, next *failover.Sit
 	}
 	if next.State != c.Site.State {
 		s.Log.Info("site state changed", "state", next.State, "generation", next.Generation, "why", next.Message)
-		s.note(func(u *failover.Upstream) { u.StepError = "" })
+		s.note(func(u *model.Upstream) { u.StepError = "" })
 	}
 	s.news.Notify()
 	return true
@@ -167,17 +167,17 @@ func (s *site) runNextStep(ctx context.Context) bool {
 	case step == nil || s.handoverReason() != nil:
 		return false
 	case no != nil:
-		s.note(func(u *failover.Upstream) { u.StepError = fmt.Sprintf("Remora does not %s, because %s", step, no) })
+		s.note(func(u *model.Upstream) { u.StepError = fmt.Sprintf("Remora does not %s, because %s", step, no) })
 		s.wake()
 		return false
 	case unread == c.PrimaryAddr:
 		err = errors.New(notRead(unread).Message)
 	default:
-		var res failover.StepResult
+		var res model.StepResult
 		res, err = s.operations.runStep(ctx, *step, c.PrimaryAddr)
 		s.Log.Info("site step ended", "step", step.String(), "why", step.Reason, "took", res.Took, "error", res.Error)
 	}
-	s.note(func(u *failover.Upstream) {
+	s.note(func(u *model.Upstream) {
 		u.StepError = ""
 		if err != nil {
 			u.StepError = fmt.Sprintf("%q has failed: %s", step, topology.ErrorText(err))
@@ -197,14 +197,14 @@ func (s *site) watch(ctx context.Context) {
 	for ctx.Err() == nil {
 		c, wait := s.assessed(), sitePoll
 		behind := lag.Note(c)
-		s.note(func(u *failover.Upstream) { u.Behind = behind })
+		s.note(func(u *model.Upstream) { u.Behind = behind })
 		if standby.IsChanging(c) {
 			wait /= 5
 		}
 		wanted := c.Upstream.Addresses
-		if c.Site.State == failover.SiteActive && !c.FollowsUpstream() {
+		if c.Site.State == model.SiteActive && !c.FollowsUpstream() {
 			wanted = nil
-			s.note(func(u *failover.Upstream) { u.Readings = nil })
+			s.note(func(u *model.Upstream) { u.Readings = nil })
 		}
 		for _, a := range wanted {
 			if _, busy := isBusy.LoadOrStore(a, true); !busy {
@@ -220,11 +220,11 @@ func (s *site) watch(ctx context.Context) {
 func (s *site) read(ctx context.Context, a topology.Addr) {
 	bounded, cancel := context.WithTimeout(ctx, siteTimeout)
 	defer cancel()
-	r := failover.UpstreamReading{Addr: a, At: time.Now(), UnchangedSince: time.Now()}
+	r := model.UpstreamReading{Addr: a, At: time.Now(), UnchangedSince: time.Now()}
 	var err error
 	r.ReadOnly, r.Executed, err = s.adapters.Upstream.ReadUpstream(bounded, a)
-	s.note(func(u *failover.Upstream) {
-		u.Readings = slices.DeleteFunc(slices.Clone(u.Readings), func(old failover.UpstreamReading) bool {
+	s.note(func(u *model.Upstream) {
+		u.Readings = slices.DeleteFunc(slices.Clone(u.Readings), func(old model.UpstreamReading) bool {
 			switch {
 			case old.Addr != a:
 			case err != nil:
@@ -238,7 +238,7 @@ func (s *site) read(ctx context.Context, a topology.Addr) {
 			r.Error = topology.ErrorText(err)
 		}
 		u.Readings = append(u.Readings, r)
-		slices.SortFunc(u.Readings, func(x, y failover.UpstreamReading) int { return cmp.Compare(x.Addr, y.Addr) })
+		slices.SortFunc(u.Readings, func(x, y model.UpstreamReading) int { return cmp.Compare(x.Addr, y.Addr) })
 	})
 	if s.news.Notify(); s.adapters.Upstream.IsRefusedLogin(err) {
 		async.Sleep(ctx, longestSiteRetry) // a server blocks accounts and hosts after many failed logins
@@ -252,7 +252,7 @@ func (s *site) ask(ctx context.Context) {
 	defer stopExamined()
 	news, stopNews := s.news.Watch()
 	defer stopNews()
-	var last failover.SiteReport
+	var last model.SiteReport
 	var lastAt time.Time
 	var refusal error // the last answer, if it has rejected the token
 	for ; ctx.Err() == nil; await(ctx, examined, news, sitePoll) {
@@ -288,9 +288,9 @@ func (s *site) ask(ctx context.Context) {
 }
 
 // hear stores a report of the other site, unless a former leader there has sent an older one.
-func (s *site) hear(r *failover.SiteReport, err error) {
+func (s *site) hear(r *model.SiteReport, err error) {
 	isNew := false
-	s.note(func(u *failover.Upstream) {
+	s.note(func(u *model.Upstream) {
 		u.ReportError = ""
 		if err != nil {
 			u.ReportError = phrase.Clip(topology.ErrorText(err), 300)
@@ -305,7 +305,7 @@ func (s *site) hear(r *failover.SiteReport, err error) {
 }
 
 // SiteReport returns what the other site must know. With hasNews, this site asks that one too.
-func (ctl *Controller) SiteReport(hasNews bool) (failover.SiteReport, error) {
+func (ctl *Controller) SiteReport(hasNews bool) (model.SiteReport, error) {
 	if hasNews {
 		ctl.site.isOutdated.Store(true)
 		ctl.site.news.Notify()
@@ -313,9 +313,9 @@ func (ctl *Controller) SiteReport(hasNews bool) (failover.SiteReport, error) {
 	c := ctl.assessed()
 	r := standby.Report(c)
 	if r.State == "" || r.Primary == "" {
-		return failover.SiteReport{}, api.Refusef("cluster %s has no primary yet", ctl.cluster)
+		return model.SiteReport{}, api.Refusef("cluster %s has no primary yet", ctl.cluster)
 	}
-	if no := operation.RefuseActivation(c); no != nil && r.State == failover.SiteStandby {
+	if no := operation.RefuseActivation(c); no != nil && r.State == model.SiteStandby {
 		r.Obstacle = phrase.Clip(no.Message, 300)
 	}
 	return r, nil
@@ -323,15 +323,15 @@ func (ctl *Controller) SiteReport(hasNews bool) (failover.SiteReport, error) {
 
 // plan checks an operation of the site. Before a switch, it prepares the proxies as for a
 // switchover, and checks again.
-func (s *site) plan(ctx context.Context, c *assess.Cluster, r *api.OperationRequest) (failover.Operation,
-	*failover.Site, *failover.Refusal) {
+func (s *site) plan(ctx context.Context, c *assess.Cluster, r *api.OperationRequest) (model.Operation,
+	*model.Site, *model.Refusal) {
 	op, next, no := operation.PlanSite(c, r.Order, r.Force, s.operations.now())
-	if no != nil || r.DryRun || r.Kind != failover.SiteSwitch {
+	if no != nil || r.DryRun || r.Kind != model.SiteSwitch {
 		return op, &next, no
 	}
 	s.preparer.prepareProxies(ctx)
-	if next.State == failover.SitePausing {
-		s.preparer.awaitShortTransactions(ctx, &failover.Intent{Kind: failover.KindSwitchover, From: c.PrimaryAddr})
+	if next.State == model.SitePausing {
+		s.preparer.awaitShortTransactions(ctx, &model.Intent{Kind: model.KindSwitchover, From: c.PrimaryAddr})
 	}
 	op, next, no = operation.PlanSite(s.assessed(), r.Order, r.Force, s.operations.now())
 	return op, &next, no

@@ -13,13 +13,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/hooks"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
@@ -46,7 +46,7 @@ type stage struct {
 	mysql    bool                                            // MySQL, which has a clone function, instead of MariaDB
 	purged   bool                                            // binary logs with extra transactions were purged
 	acts     []string                                        // executed steps
-	also     func(failover.Step) error                       // called for each step; nil: does nothing
+	also     func(model.Step) error                          // called for each step; nil: does nothing
 	ran      []string                                        // command lines in the order of their start
 	env      map[string][]string                             // environment of each command line
 	reply    func(line string) (hooks.Result, time.Duration) // result and duration of a command
@@ -131,7 +131,7 @@ func (s *stage) probe(a topology.Addr) topology.View {
 }
 
 // Do simulates the effect of a step on a server.
-func (s *stage) Do(ctx context.Context, step failover.Step) error {
+func (s *stage) Do(ctx context.Context, step model.Step) error {
 	async.Sleep(ctx, time.Millisecond)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,17 +142,17 @@ func (s *stage) Do(ctx context.Context, step failover.Step) error {
 		}
 	}
 	switch step.Act {
-	case failover.SetReadOnly:
+	case model.SetReadOnly:
 		s.open[step.Target] = false
-	case failover.StopReplica:
+	case model.StopReplica:
 		s.stopped[step.Target] = true
-	case failover.Drain:
+	case model.Drain:
 		s.idle[step.Target] = true
-	case failover.SetWritable:
+	case model.SetWritable:
 		s.open[step.Target] = true
-	case failover.Promote:
+	case model.Promote:
 		s.open[step.Target], s.source[step.Target] = true, ""
-	case failover.Repoint:
+	case model.Repoint:
 		s.open[step.Target], s.source[step.Target], s.idle[step.Target] = false, step.Source, false
 	}
 	return nil
@@ -272,5 +272,5 @@ func no(line string) (hooks.Result, time.Duration) {
 }
 
 func switchover(id string) api.RecoveryRequest {
-	return api.RecoveryRequest{Request: failover.Request{ID: id, Kind: failover.KindSwitchover, By: "ann"}}
+	return api.RecoveryRequest{Request: model.Request{ID: id, Kind: model.KindSwitchover, By: "ann"}}
 }

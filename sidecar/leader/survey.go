@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -41,8 +41,8 @@ type survey struct {
 // caseOf returns all data on which a decision about the cluster depends. The data of the instances
 // in rejoining are being changed at an operator's request. For the instances in waited, the
 // decision no longer waits for more views.
-func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []topology.Addr,
-	waited map[topology.Addr]bool) failover.Case {
+func (s *survey) caseOf(cluster string, request *model.Request, rejoining []topology.Addr,
+	waited map[topology.Addr]bool) model.Case {
 	now := time.Now()
 	state := s.ledger.State()
 	cl := state.Clusters[cluster]
@@ -50,8 +50,8 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 
 	route := cl.Route
 	route.Cluster, route.Instances = cluster, cl.Instances
-	c := failover.Case{
-		Version: failover.CaseVersion, Snapshot: topology.Snapshot{
+	c := model.Case{
+		Version: model.CaseVersion, Snapshot: topology.Snapshot{
 			Cluster: cluster, TakenAt: now, Observers: observers, Route: route,
 			Instances:    s.instances(state, cluster, observers, now, rejoining, waited),
 			Proxies:      s.evidence.Proxies(cluster, state, s.clock().Boot),
@@ -61,7 +61,7 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 		Operations: cl.Operations.Notable(now),
 		Moves:      cl.Moves, Records: cl.Records, Properties: cl.Properties, NeedsProxy: spec.UsesProxy(),
 		Policy: spec.Policy.WithProperties(cl.Properties, now).Excluding(spec.Upstream), Intent: cl.Intent,
-		Site: cl.Site, Upstream: failover.Upstream{Upstream: spec.Upstream},
+		Site: cl.Site, Upstream: model.Upstream{Upstream: spec.Upstream},
 		Last: cl.Last(), Stopped: cl.Stopped(), NextID: cl.NextID(),
 		Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued,
 		Request: request, Paused: s.evidence.Paused(state.PauseOf(cluster), now),

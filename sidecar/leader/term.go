@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/overview"
@@ -62,7 +62,7 @@ func New(deps Dependencies, number uint64) *Term {
 	}
 	t.current.Store(&controllers)
 	for _, store := range deps.Ports.Stores {
-		caseOf := func(cluster string) failover.Case { return t.survey.caseOf(cluster, nil, nil, nil) }
+		caseOf := func(cluster string) model.Case { return t.survey.caseOf(cluster, nil, nil, nil) }
 		t.Stores = append(t.Stores, publish.New(deps.Ports.Consensus, deps.LedgerChanged, caseOf, store,
 			deps.Log))
 	}

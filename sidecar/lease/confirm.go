@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // maxConfirmations limits how many clusters are read at the same time.

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 

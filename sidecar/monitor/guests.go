@@ -3,7 +3,7 @@ package monitor
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // expireGuests stops the watchers of guests that have expired. It also restores the maxReadingAge

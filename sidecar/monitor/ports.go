@@ -3,8 +3,8 @@ package monitor
 import (
 	"context"
 
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // Prober reads one instance.

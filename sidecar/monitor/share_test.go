@@ -7,10 +7,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -152,7 +152,7 @@ func TestAllSidecarsReadDuringARecovery(t *testing.T) {
 	check("at rest", fake.A, 3, 1, 0)
 	check("at rest", fake.B, 2, 1, 0)
 	raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{
-		Intent: failover.Intent{ID: "main-2", Cluster: "main", Kind: failover.KindFailover, From: fake.A, To: fake.B},
+		Intent: model.Intent{ID: "main-2", Cluster: "main", Kind: model.KindFailover, From: fake.A, To: fake.B},
 		Expect: raft.State().Clusters["main"].Route.Epoch,
 	}})
 	check("in a failover", fake.A, 3, 3, 3)

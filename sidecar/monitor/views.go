@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // viewChanged notifies Changed if the new view differs from the old one. The next heartbeat reports

@@ -6,18 +6,18 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Cluster is the overview of one cluster.
 type Cluster struct {
 	Row    api.ClusterRow
-	Answer failover.Availability
+	Answer model.Availability
 	// Faulty contains the nodes whose proxies do not have the current route, or have a fault.
 	Faulty map[string]Proxy
 }
@@ -29,9 +29,9 @@ type Proxy struct {
 }
 
 // Of returns the overview of a cluster after an examination.
-func Of(c *failover.Case, v *failover.Verdict) Cluster {
+func Of(c *model.Case, v *model.Verdict) Cluster {
 	s := &c.Snapshot
-	x := Cluster{Answer: failover.AvailabilityOf(s.Cluster, v.Writes, v.Decision.Activity, c.Intent)}
+	x := Cluster{Answer: model.AvailabilityOf(s.Cluster, v.Writes, v.Decision.Activity, c.Intent)}
 	x.Answer.Work = v.Next.Work
 	x.Answer.Warnings, x.Answer.Losses = v.Warnings, v.Next.Losses
 	x.Row = api.ClusterRow{
@@ -104,14 +104,14 @@ func stateOf(p *topology.Proxy, epoch uint64) api.ProxyState {
 }
 
 // Unexamined is what a leader knows about a cluster before its first examination.
-var Unexamined = failover.Verdict{State: failover.StateUnknown, Writes: failover.Writes{
-	Possible: failover.WritesUnknown, Cause: "The leader was just elected and has not checked the cluster yet."}}
+var Unexamined = model.Verdict{State: model.StateUnknown, Writes: model.Writes{
+	Possible: model.WritesUnknown, Cause: "The leader was just elected and has not checked the cluster yet."}}
 
 // unexamined is the overview of a cluster before the first examination of a term.
 func unexamined(name string) Cluster {
 	w := Unexamined.Writes
-	x := Cluster{Answer: failover.AvailabilityOf(name, w, "", nil)}
-	x.Row = api.ClusterRow{Name: name, State: failover.StateUnknown, Summary: "Not examined yet",
+	x := Cluster{Answer: model.AvailabilityOf(name, w, "", nil)}
+	x.Row = api.ClusterRow{Name: name, State: model.StateUnknown, Summary: "Not examined yet",
 		Availability: api.ShortAvailability{Possible: w.Possible, Headline: x.Answer.Headline, Cause: w.Cause}}
 	return x
 }

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/server"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/server"
 )
 
 const (
@@ -133,9 +133,9 @@ func (o *Overview) fleet(nodes []api.NodeStatus) api.Fleet {
 }
 
 // since returns the rows that have changed after a version, and the answer for the fleet.
-func (o *Overview) since(version uint64) (rows []api.ClusterRow, answer failover.Availability) {
+func (o *Overview) since(version uint64) (rows []api.ClusterRow, answer model.Availability) {
 	o.mu.Lock()
-	answers, changed := make([]*failover.Availability, 0, len(o.clusters)), []*entry{}
+	answers, changed := make([]*model.Availability, 0, len(o.clusters)), []*entry{}
 	for _, e := range o.clusters {
 		answers = append(answers, &e.Answer)
 		if e.version > version || version == 0 {
@@ -147,7 +147,7 @@ func (o *Overview) since(version uint64) (rows []api.ClusterRow, answer failover
 	for i, e := range changed {
 		rows[i] = e.Row
 	}
-	return rows, failover.FleetAvailability(answers)
+	return rows, model.FleetAvailability(answers)
 }
 
 // awaitFirst waits until every cluster was examined, but not for long.

@@ -12,23 +12,23 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/server"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/server"
 )
 
 // examined is a healthy cluster, or one with a problem.
 func examined(name, cause string) Cluster {
-	c := failover.Case{Snapshot: topology.Snapshot{Cluster: name, Route: topology.Route{Writer: "a:3306", Epoch: 7},
+	c := model.Case{Snapshot: topology.Snapshot{Cluster: name, Route: topology.Route{Writer: "a:3306", Epoch: 7},
 		Instances: []topology.Instance{{Addr: "a:3306"}, {Addr: "b:3306", Reach: topology.Up, State: &topology.State{
 			Sources: []topology.Source{{Addr: "a:3306", IO: topology.ThreadYes, SQL: topology.ThreadYes}}}}},
 		Proxies: []topology.Proxy{{Node: "n1", Epoch: 7, Seen: time.Unix(1, 0)},
 			{Node: "n2", Epoch: 7, Seen: time.Unix(1, 0)}},
 	}}
-	v := failover.Verdict{State: failover.StateHealthy, Writes: failover.Writes{Possible: failover.WritesPossible}}
+	v := model.Verdict{State: model.StateHealthy, Writes: model.Writes{Possible: model.WritesPossible}}
 	if cause != "" {
-		v.State, v.Writes = failover.StateWriterDown, failover.Writes{Possible: failover.WritesImpossible, Cause: cause}
+		v.State, v.Writes = model.StateWriterDown, model.Writes{Possible: model.WritesImpossible, Cause: cause}
 		c.Snapshot.Proxies[1].Epoch = 6
 		c.Snapshot.Proxies[0].Hung = true
 	}
@@ -73,9 +73,9 @@ func next[T any](t *testing.T, f server.Feed, after uint64, wait time.Duration) 
 }
 
 func TestTheRowNamesTheDataCenterOfThePrimary(t *testing.T) {
-	c := failover.Case{Snapshot: topology.Snapshot{Cluster: "main", Route: topology.Route{Writer: "a:3306"}}}
+	c := model.Case{Snapshot: topology.Snapshot{Cluster: "main", Route: topology.Route{Writer: "a:3306"}}}
 	c.Policy.Servers = []policy.ServerRule{{Match: "a:*", DataCenter: "east"}}
-	if got := Of(&c, &failover.Verdict{}).Row.DataCenter; got != "east" {
+	if got := Of(&c, &model.Verdict{}).Row.DataCenter; got != "east" {
 		t.Errorf("the row names data center %q", got)
 	}
 }
@@ -155,7 +155,7 @@ func TestTheFirstAnswerWaitsForTheFirstExaminations(t *testing.T) {
 		defer close(o.ended)
 		o.Set(examined("c1", ""))
 		time.AfterFunc(300*time.Millisecond, func() { o.Set(examined("c2", "")) })
-		if f := o.Fleet(t.Context()); f.Availability.Possible != failover.WritesPossible {
+		if f := o.Fleet(t.Context()); f.Availability.Possible != model.WritesPossible {
 			t.Errorf("%+v", f)
 		}
 		late := newFleet("c1", "c2")
@@ -163,7 +163,7 @@ func TestTheFirstAnswerWaitsForTheFirstExaminations(t *testing.T) {
 		late.Set(examined("c1", ""))
 		began := time.Now()
 		if f := late.Fleet(t.Context()); f.Availability.Cluster != "c2" ||
-			f.Availability.Possible != failover.WritesUnknown ||
+			f.Availability.Possible != model.WritesUnknown ||
 			time.Since(began) != firstCycles {
 			t.Errorf("after %s: %+v", time.Since(began), f)
 		}

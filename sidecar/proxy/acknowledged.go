@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/sidecar/config"
 )

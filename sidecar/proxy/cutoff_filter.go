@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // filterMethod makes the kernel reject the connections of ProxySQL's user to all servers of a

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/proxysql"
 )
 

@@ -3,7 +3,7 @@ package proxy
 import (
 	"testing"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // FuzzAcknowledged reads arbitrary files of acknowledged routes and adds a route.

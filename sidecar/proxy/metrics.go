@@ -1,7 +1,7 @@
 package proxy
 
 import (
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/metric"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/proxysql"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // IsObserved says that another tool controls the writers of a cluster in ProxySQL, so the sidecar

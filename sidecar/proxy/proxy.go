@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 )

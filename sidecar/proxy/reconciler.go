@@ -11,11 +11,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 const (
@@ -310,8 +310,8 @@ func (k *reconciler) readUnmanaged(ctx context.Context) time.Duration {
 
 // prepare prepares ProxySQL for a switchover and reverts this afterwards, see [Local.Prepare]. If
 // that fails, the switchover disconnects more sessions, but it is still safe.
-func (k *reconciler) prepare(ctx context.Context, in *failover.Intent) {
-	isSwitching := in != nil && in.Kind == failover.KindSwitchover
+func (k *reconciler) prepare(ctx context.Context, in *model.Intent) {
+	isSwitching := in != nil && in.Kind == model.KindSwitchover
 	if isSwitching {
 		k.Preparing.noteStart(k.cluster)
 	}

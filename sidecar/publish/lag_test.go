@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/kv/consul"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/kv/consul"
 	"github.com/remora-ha/remora/test/fake"
 )
 

@@ -3,11 +3,11 @@ package publish
 import (
 	"context"
 
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/doctor"
-	"github.com/remora-ha/remora/internal/kv"
-	"github.com/remora-ha/remora/internal/kv/consul"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/kv"
+	"github.com/remora-ha/remora/kv/consul"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/templates"
 )
 

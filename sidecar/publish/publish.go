@@ -10,11 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/kv"
-	"github.com/remora-ha/remora/internal/kv/consul"
+	"github.com/remora-ha/remora/kv"
+	"github.com/remora-ha/remora/kv/consul"
 )
 
 const (
@@ -31,7 +31,7 @@ const (
 type Publisher struct {
 	ledger Ledger
 	agreed *async.Signals // notified when the ledger changes, by cluster
-	caseOf func(cluster string) failover.Case
+	caseOf func(cluster string) model.Case
 	began  time.Time // start of the term as leader
 	log    *slog.Logger
 
@@ -56,7 +56,7 @@ type publication struct {
 }
 
 // New returns the Publisher of a store.
-func New(ledger Ledger, agreed *async.Signals, caseOf func(cluster string) failover.Case, store Store,
+func New(ledger Ledger, agreed *async.Signals, caseOf func(cluster string) model.Case, store Store,
 	log *slog.Logger) *Publisher {
 	return &Publisher{ledger: ledger, agreed: agreed, caseOf: caseOf, began: time.Now(), log: log, Store: store,
 		known: map[string]*publication{}}

@@ -9,11 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -28,10 +28,10 @@ func (l testLedger) routed(t *testing.T) {
 		Readers: []topology.Reader{{Addr: fake.B, Weight: 1}}}})
 }
 
-func (l testLedger) begin(t *testing.T, kind failover.Kind) {
+func (l testLedger) begin(t *testing.T, kind model.Kind) {
 	t.Helper()
 	l.MustApply(t, ledger.Command{Begin: &ledger.Begin{
-		Intent: failover.Intent{ID: "i1", Cluster: "main", Kind: kind, From: fake.A, To: fake.B},
+		Intent: model.Intent{ID: "i1", Cluster: "main", Kind: kind, From: fake.A, To: fake.B},
 		Expect: l.State().Clusters["main"].Route.Epoch,
 	}})
 }
@@ -47,10 +47,10 @@ func runPublisher(t *testing.T, agents []*fake.Store,
 		}
 		cfg := config.Config{Clusters: map[string]config.Cluster{"main": {Policy: policy.Default()}}}
 		l, agreed := testLedger{fake.NewRaft("n1")}, &async.Signals{}
-		caseOf := func(string) failover.Case {
+		caseOf := func(string) model.Case {
 			cl := l.State().Clusters["main"]
 			instances := topology.Merge(time.Now(), cl.Instances, []string{"n1"}, nil, topology.MergeOptions{})
-			return failover.Case{Policy: policy.Default(), Snapshot: topology.Snapshot{Cluster: "main", Route: cl.Route,
+			return model.Case{Policy: policy.Default(), Snapshot: topology.Snapshot{Cluster: "main", Route: cl.Route,
 				Instances: instances}}
 		}
 		l.Follow(&cfg)
@@ -86,7 +86,7 @@ func TestRoutesAndFencesArePublishedAtOnce(t *testing.T) {
 		if d, _ := store.Document(); d.Writer == nil || d.Writer.Address != fake.A {
 			t.Errorf("the store holds %+v", d)
 		}
-		f.begin(t, failover.KindFailover)
+		f.begin(t, model.KindFailover)
 		after(0)
 		if d, _ := store.Document(); d.Writer != nil || d.Primary == nil || d.Mode != topology.Fenced {
 			t.Errorf("while fenced the store holds %+v", d)
@@ -141,7 +141,7 @@ func TestNextAgentIsUsedAfterARefusal(t *testing.T) {
 		if d, _ := alive.Document(); d.Epoch == 0 {
 			t.Errorf("the other agent was not asked; %s", p.State("main").Error)
 		}
-		f.begin(t, failover.KindFailover)
+		f.begin(t, model.KindFailover)
 		after(0)
 		if d, _ := alive.Document(); d.Mode != topology.Fenced || refusing.Asked != 1 {
 			t.Errorf("the one that refuses was asked %d times, the other has %+v", refusing.Asked, d)
@@ -233,7 +233,7 @@ func TestNewLeaderWaitsForLags(t *testing.T) {
 		if _, n := before.Document(); n != writes {
 			t.Errorf("the store had epoch %d, and was told of it with unknown lags", d.Epoch)
 		}
-		f.begin(t, failover.KindFailover)
+		f.begin(t, model.KindFailover)
 		after(0)
 		if now, _ := before.Document(); now.Epoch <= d.Epoch {
 			t.Errorf("what was decided since is not published: epoch %d", now.Epoch)

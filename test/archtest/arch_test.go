@@ -37,17 +37,17 @@ func TestBrokenRulesAreFound(t *testing.T) {
 	}{
 		{
 			"an import of the table",
-			source{"failover", "a.go", imports(module+"/failover/topology", "time", "strings")}, "",
+			source{"failover/model", "a.go", imports(module+"/failover/model/topology", "time", "strings")}, "",
 		},
 		{
 			"an adapter that imports another",
-			source{"internal/mysql", "a.go", imports(module + "/proxysql")},
-			"internal/mysql/a.go:2:8: internal/mysql imports proxysql",
+			source{"mysql", "a.go", imports(module + "/proxysql")},
+			"mysql/a.go:2:8: mysql imports proxysql",
 		},
 		{
 			"the core importing an adapter",
-			source{"failover/topology", "a.go", imports(module + "/internal/mysql")},
-			"failover/topology/a.go:2:8: failover/topology imports internal/mysql",
+			source{"failover/model/topology", "a.go", imports(module + "/mysql")},
+			"failover/model/topology/a.go:2:8: failover/model/topology imports mysql",
 		},
 		{
 			"an adapter's test may use the lab",
@@ -70,8 +70,8 @@ func TestBrokenRulesAreFound(t *testing.T) {
 		},
 		{
 			"a library whose name only begins alike",
-			source{"internal/consensus", "a.go", imports("go.etcd.io/bboltx")},
-			"internal/consensus/a.go:2:8: internal/consensus imports go.etcd.io/bboltx",
+			source{"raft/consensus", "a.go", imports("go.etcd.io/bboltx")},
+			"raft/consensus/a.go:2:8: raft/consensus imports go.etcd.io/bboltx",
 		},
 		{
 			"a package without a row",
@@ -80,36 +80,36 @@ func TestBrokenRulesAreFound(t *testing.T) {
 		},
 		{
 			"a pure package that logs",
-			source{"internal/ledger", "a.go", imports("log/slog")},
-			"internal/ledger/a.go:2:8: internal/ledger imports log/slog, and it is pure",
+			source{"raft/ledger", "a.go", imports("log/slog")},
+			"raft/ledger/a.go:2:8: raft/ledger imports log/slog, and it is pure",
 		},
 		{
 			"a pure package that reads the clock",
-			source{"failover", "a.go", imports("time") + "var now = time.Now()"},
-			"failover/a.go:3:11: failover uses time.Now, and it is pure",
+			source{"failover/model", "a.go", imports("time") + "var now = time.Now()"},
+			"failover/model/a.go:3:11: failover uses time.Now, and it is pure",
 		},
 		{
 			"also under another name",
-			source{"failover", "a.go", "package p\nimport t \"time\"\nvar f = t.Sleep"},
-			"failover/a.go:3:9: failover uses time.Sleep, and it is pure",
+			source{"failover/model", "a.go", "package p\nimport t \"time\"\nvar f = t.Sleep"},
+			"failover/model/a.go:3:9: failover uses time.Sleep, and it is pure",
 		},
 		{
 			"a pure package that starts a goroutine",
-			source{"failover/topology", "a.go", "package p\nfunc f() { go f() }"},
-			"failover/topology/a.go:2:12: starts a goroutine, and failover/topology is pure",
+			source{"failover/model/topology", "a.go", "package p\nfunc f() { go f() }"},
+			"failover/model/topology/a.go:2:12: starts a goroutine, and failover/model/topology is pure",
 		},
 		{
 			"an exception, used as it was granted",
-			source{"failover/topology", "a.go", imports("net") + "var ip = net.ParseIP(\"::1\")"}, "",
+			source{"failover/model/topology", "a.go", imports("net") + "var ip = net.ParseIP(\"::1\")"}, "",
 		},
 		{
 			"an exception, used for more",
-			source{"failover/topology", "a.go", imports("net") + "var d = net.Dial"},
-			"failover/topology/a.go:3:9: failover/topology uses net.Dial; of that import it may use net.SplitHostPort net.JoinHostPort net.ParseIP",
+			source{"failover/model/topology", "a.go", imports("net") + "var d = net.Dial"},
+			"failover/model/topology/a.go:3:9: failover/model/topology uses net.Dial; of that import it may use net.SplitHostPort net.JoinHostPort net.ParseIP",
 		},
 		{
 			"a test of a pure package reads golden files",
-			source{"internal/ledger", "a_test.go", imports("os", "pgregory.net/rapid")}, "",
+			source{"raft/ledger", "a_test.go", imports("os", "pgregory.net/rapid")}, "",
 		},
 		{
 			"a test that sleeps",

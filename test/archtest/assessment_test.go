@@ -12,7 +12,7 @@ import (
 )
 
 // deciders are the packages that learn about servers only from the assessment.
-const deciders = "promotion routing repair moves plan diagnosis decision guard group standby kind operation"
+const deciders = "replication/* explain/* routing guard group standby kind operation"
 
 // rawSelectors give access to readings, or to what the assessment has already taken into account.
 var rawSelectors = regexp.MustCompile(`^(topology\.(State|Instance|Source|SemiSync)|Policy\.GTID|` +
@@ -72,7 +72,7 @@ func TestUsesOfReadingsAreFound(t *testing.T) {
 // The doctor also reads variables, and writes statements for each flavor. Only facts.go has
 // readings.
 func TestTheDoctorUsesTheAssessment(t *testing.T) {
-	for _, name := range glob(t, "internal/doctor/*.go") {
+	for _, name := range glob(t, "doctor/*.go") {
 		isExempt := strings.HasSuffix(name, "_test.go") || strings.HasSuffix(name, "/facts.go")
 		if use := readingOfServer.FindString(read(t, name)); use != "" && !isExempt {
 			t.Errorf("%s uses %s; ask the assessment instead", name, use)

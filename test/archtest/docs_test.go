@@ -21,14 +21,14 @@ var promises = []struct {
 }{
 	{"every setting that the doctor may make is listed", []string{"api/diagnostics/fix.go"}, `(?m)^\t"([\w-]+)": +\{`, "docs/how-to/doctor.md", "`%s`"},
 	{"every field of the doctor's report is documented", []string{"api/diagnostics/*.go"}, `json:"(\w+)`, "docs/reference/api.md", "%s"},
-	{"every route is documented", []string{"internal/server/routes.go", "internal/server/tokens.go", "internal/server/session.go"}, `"((?:GET|POST|DELETE) /v1/[\w/{}]*\w\}?)"`, "docs/reference/api.md", "## %s\n"},
-	{"every field of the API is documented", []string{"api/types.go", "api/fleet.go", "failover/availability.go"}, `json:"(\w+)`, "docs/reference/api.md", "%s"},
-	{"every field of a snapshot is documented", []string{"failover/topology/s*.go", "failover/topology/route.go", "failover/topology/view.go", "failover/case.go", "failover/attempts.go", "failover/servertest.go", "failover/intent.go", "failover/step.go"}, `json:"(\w+)`, "docs/reference/snapshot.md", "`%s`"},
-	{"every act is documented", []string{"failover/acts.go"}, `(?m)^\t\w+ +Act = "(\w+)"`, "docs/reference/snapshot.md", "\n- `%s`"},
-	{"every placeholder of a hook is documented", []string{"failover/diagnosis/placeholders.go"}, `(?m)^\t\{"(\w+)", (?:true|false)`, "docs/how-to/hooks.md", "`{%s}`"},
-	{"every hook's key is documented", []string{"failover/policy/hooks.go"}, `yaml:"(\w+)`, "docs/how-to/hooks.md", "`%s`"},
-	{"every key is in config.yaml", []string{"sidecar/config/*.go", "failover/policy/*.go", "internal/mysql/*.go", "proxysql/*.go", "internal/access/*.go"}, `yaml:"(\w+)`, "config.yaml", "%s:"},
-	{"every privilege is documented", []string{"internal/mysql/grants.go"}, `"([A-Z]{3,}(?:[ _][A-Z]+)*)"`, "docs/reference/privileges.md", "%s"},
+	{"every route is documented", []string{"httpapi/server/routes.go", "httpapi/server/tokens.go", "httpapi/server/session.go"}, `"((?:GET|POST|DELETE) /v1/[\w/{}]*\w\}?)"`, "docs/reference/api.md", "## %s\n"},
+	{"every field of the API is documented", []string{"api/types.go", "api/fleet.go", "failover/model/availability.go"}, `json:"(\w+)`, "docs/reference/api.md", "%s"},
+	{"every field of a snapshot is documented", []string{"failover/model/topology/s*.go", "failover/model/topology/route.go", "failover/model/topology/view.go", "failover/model/case.go", "failover/model/attempts.go", "failover/model/servertest.go", "failover/model/intent.go", "failover/model/step.go"}, `json:"(\w+)`, "docs/reference/snapshot.md", "`%s`"},
+	{"every act is documented", []string{"failover/model/acts.go"}, `(?m)^\t\w+ +Act = "(\w+)"`, "docs/reference/snapshot.md", "\n- `%s`"},
+	{"every placeholder of a hook is documented", []string{"failover/explain/diagnosis/placeholders.go"}, `(?m)^\t\{"(\w+)", (?:true|false)`, "docs/how-to/hooks.md", "`{%s}`"},
+	{"every hook's key is documented", []string{"failover/model/policy/hooks.go"}, `yaml:"(\w+)`, "docs/how-to/hooks.md", "`%s`"},
+	{"every key is in config.yaml", []string{"sidecar/config/*.go", "failover/model/policy/*.go", "mysql/*.go", "proxysql/*.go", "httpapi/access/*.go"}, `yaml:"(\w+)`, "config.yaml", "%s:"},
+	{"every privilege is documented", []string{"mysql/grants.go"}, `"([A-Z]{3,}(?:[ _][A-Z]+)*)"`, "docs/reference/privileges.md", "%s"},
 	{"every make target of the pages exists", []string{"README.md", "CONTRIBUTING.md", "docs/*.md", "docs/*/*.md"}, "(?m)^(?:    )?make ([a-z]+)", "Makefile", "\n%s:"},
 }
 

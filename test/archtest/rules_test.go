@@ -14,184 +14,184 @@ type rule struct {
 // it a row, and docs/architecture.md its reason.
 var rules = []rule{
 	// The model and the decisions. Each imports only those above it.
-	{pkg: "failover/gtid", pure: true, tests: "test/lab"},
-	{pkg: "failover/phrase", pure: true},
+	{pkg: "failover/model/gtid", pure: true, tests: "test/lab"},
+	{pkg: "failover/model/phrase", pure: true},
 	{pkg: "internal/xslices", pure: true},
-	{pkg: "failover/topology", pure: true, imports: "failover/gtid failover/phrase failover/reason"},
-	{pkg: "failover/policy", pure: true, imports: "failover/topology",
-		tests: "failover/diagnosis test/scene"},
-	{pkg: "failover/catalogue", pure: true},
-	{pkg: "failover/reason", pure: true},
-	{pkg: "failover/advice", pure: true, imports: "failover/phrase failover/topology"},
-	{pkg: "failover", pure: true, imports: "failover/advice failover/gtid failover/phrase failover/policy " +
-		"failover/reason failover/topology",
+	{pkg: "failover/model/topology", pure: true, imports: "failover/model/gtid failover/model/phrase failover/model/reason"},
+	{pkg: "failover/model/policy", pure: true, imports: "failover/model/topology",
+		tests: "failover/explain/diagnosis test/scene"},
+	{pkg: "failover/explain/catalogue", pure: true},
+	{pkg: "failover/model/reason", pure: true},
+	{pkg: "failover/model/advice", pure: true, imports: "failover/model/phrase failover/model/topology"},
+	{pkg: "failover/model", pure: true, imports: "failover/model/advice failover/model/gtid failover/model/phrase failover/model/policy " +
+		"failover/model/reason failover/model/topology",
 		tests: "test/scene"},
 	{pkg: "failover/assess", pure: true, imports: model,
-		tests: "failover/decision test/scene"},
-	{pkg: "failover/promotion", pure: true, imports: model + "failover/assess",
-		tests: "failover/decision failover/diagnosis failover/plan failover/repair failover/routing test/scene"},
+		tests: "failover/replication/decision test/scene"},
+	{pkg: "failover/replication/promotion", pure: true, imports: model + "failover/assess",
+		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/plan failover/replication/repair failover/routing test/scene"},
 	{pkg: "failover/routing", pure: true, imports: model + "failover/assess",
-		tests: "failover/decision test/scene"},
+		tests: "failover/replication/decision test/scene"},
 	{pkg: "failover/guard", pure: true, imports: model + "failover/assess",
-		tests: "failover/decision failover/plan failover/repair test/scene"},
-	{pkg: "failover/repair", pure: true, imports: model + "failover/assess failover/guard failover/promotion",
-		tests: "failover/decision failover/diagnosis failover/plan failover/routing test/scene"},
-	{pkg: "failover/moves", pure: true, imports: model + "failover/assess failover/guard failover/repair",
+		tests: "failover/replication/decision failover/replication/plan failover/replication/repair test/scene"},
+	{pkg: "failover/replication/repair", pure: true, imports: model + "failover/assess failover/guard failover/replication/promotion",
+		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/plan failover/routing test/scene"},
+	{pkg: "failover/replication/moves", pure: true, imports: model + "failover/assess failover/guard failover/replication/repair",
 		tests: "test/scene"},
-	{pkg: "failover/standby", pure: true, imports: model + "failover/assess failover/decision failover/diagnosis " +
-		"failover/guard", tests: "failover/kind failover/operation internal/ledger"},
-	{pkg: "failover/plan", pure: true, imports: model + "failover/assess failover/guard failover/promotion",
-		tests: "failover/decision failover/diagnosis failover/repair test/scene"},
+	{pkg: "failover/standby", pure: true, imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis " +
+		"failover/guard", tests: "failover/kind failover/operation raft/ledger"},
+	{pkg: "failover/replication/plan", pure: true, imports: model + "failover/assess failover/guard failover/replication/promotion",
+		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/repair test/scene"},
 	{
-		pkg:     "failover/diagnosis",
+		pkg:     "failover/explain/diagnosis",
 		pure:    true,
-		imports: model + "failover/assess failover/guard failover/plan failover/promotion failover/repair failover/routing",
-		tests:   "failover/decision test/scene",
+		imports: model + "failover/assess failover/guard failover/replication/plan failover/replication/promotion failover/replication/repair failover/routing",
+		tests:   "failover/replication/decision test/scene",
 	},
 	{
-		pkg:     "failover/decision",
+		pkg:     "failover/replication/decision",
 		pure:    true,
-		imports: model + "failover/diagnosis failover/assess failover/plan failover/promotion failover/repair failover/moves",
+		imports: model + "failover/explain/diagnosis failover/assess failover/replication/plan failover/replication/promotion failover/replication/repair failover/replication/moves",
 		tests:   "failover/routing test/scene",
 	},
-	{pkg: "failover/group", pure: true, imports: model + "failover/assess failover/decision failover/diagnosis " +
-		"failover/guard failover/plan failover/promotion failover/repair failover/routing", tests: "internal/ledger"},
+	{pkg: "failover/group", pure: true, imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis " +
+		"failover/guard failover/replication/plan failover/replication/promotion failover/replication/repair failover/routing", tests: "raft/ledger"},
 	{pkg: "failover/kind", pure: true,
-		imports: model + "failover/assess failover/decision failover/diagnosis failover/group failover/routing " +
+		imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis failover/group failover/routing " +
 			"failover/standby",
 		tests: "test/scene"},
 	{pkg: "failover/operation", pure: true,
-		imports: model + "failover/assess failover/decision failover/kind failover/moves failover/repair failover/routing " +
+		imports: model + "failover/assess failover/replication/decision failover/kind failover/replication/moves failover/replication/repair failover/routing " +
 			"failover/guard failover/standby",
 		tests: "test/scene"},
 
 	// Other pure packages.
 	{pkg: "api/event", pure: true, imports: model},
-	{pkg: "api/diagnostics", pure: true, imports: "failover/reason failover failover/topology"},
-	{pkg: "internal/ledger", pure: true, imports: model + "api/event"},
-	{pkg: "internal/membership", pure: true, imports: "failover/phrase failover/reason"},
-	{pkg: "internal/doctor", pure: true, imports: model + "api/diagnostics failover/assess"},
-	{pkg: "internal/mysql/sqltext", pure: true, imports: "failover/topology"},
+	{pkg: "api/diagnostics", pure: true, imports: "failover/model/reason failover/model failover/model/topology"},
+	{pkg: "raft/ledger", pure: true, imports: model + "api/event"},
+	{pkg: "raft/membership", pure: true, imports: "failover/model/phrase failover/model/reason"},
+	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess"},
+	{pkg: "mysql/sqltext", pure: true, imports: "failover/model/topology"},
 	{
-		pkg:     "internal/mysql/dialect",
+		pkg:     "mysql/dialect",
 		pure:    true,
-		imports: "failover/gtid failover/topology internal/mysql/sqltext",
-		tests: "failover/policy internal/doctor internal/login internal/mysql/client test/fakeserver " +
+		imports: "failover/model/gtid failover/model/topology mysql/sqltext",
+		tests: "failover/model/policy doctor mysql/login mysql/client test/fakeserver " +
 			"test/lab",
 	},
 
 	// Adapters and helpers. No adapter imports another.
 	{pkg: "api", imports: model + "api/diagnostics api/event"},
-	{pkg: "internal/access", imports: "internal/async internal/host"},
+	{pkg: "httpapi/access", imports: "internal/async internal/host"},
 	{pkg: "internal/async"},
 	{pkg: "internal/atomicfile"},
 	{
-		pkg: "internal/consensus",
-		imports: "internal/async internal/ledger internal/metric github.com/hashicorp/go-hclog " +
+		pkg: "raft/consensus",
+		imports: "internal/async raft/ledger internal/metric github.com/hashicorp/go-hclog " +
 			"github.com/hashicorp/raft github.com/hashicorp/raft-boltdb go.etcd.io/bbolt " +
 			"go.etcd.io/bbolt/errors",
-		tests: "failover/topology github.com/hashicorp/go-msgpack",
+		tests: "failover/model/topology github.com/hashicorp/go-msgpack",
 	},
 	{pkg: "internal/dial"},
 	{pkg: "internal/hooks", imports: "internal/host"},
 	{pkg: "internal/host", imports: "golang.org/x/sys"},
-	{pkg: "internal/importer", imports: model + "failover/diagnosis internal/setup sidecar/config",
+	{pkg: "cli/importer", imports: model + "failover/explain/diagnosis cli/setup sidecar/config",
 		tests: "gopkg.in/yaml.v3"},
-	{pkg: "internal/kv", imports: "failover/topology"},
-	{pkg: "internal/kv/zookeeper", imports: "failover/topology internal/async internal/doctor internal/kv " +
+	{pkg: "kv", imports: "failover/model/topology"},
+	{pkg: "kv/zookeeper", imports: "failover/model/topology internal/async doctor kv " +
 		"github.com/go-zookeeper/zk", tests: "test/fakeserver"},
-	{pkg: "internal/orchestrator", imports: model + "api failover/assess failover/moves internal/async"},
-	{pkg: "internal/tables", imports: model + "api api/event modernc.org/sqlite"},
+	{pkg: "httpapi/orchestrator", imports: model + "api failover/assess failover/replication/moves internal/async"},
+	{pkg: "cli/tables", imports: model + "api api/event modernc.org/sqlite"},
 	{
-		pkg:     "internal/kv/consul",
-		imports: "failover/topology internal/kv internal/async internal/consulhttp internal/doctor github.com/hashicorp/consul",
+		pkg:     "kv/consul",
+		imports: "failover/model/topology kv internal/async internal/consulhttp doctor github.com/hashicorp/consul",
 		tests:   "test/fakeserver test/lab",
 	},
-	{pkg: "internal/login", tests: "github.com/go-sql-driver/mysql"},
+	{pkg: "mysql/login", tests: "github.com/go-sql-driver/mysql"},
 	{pkg: "internal/metric", imports: "github.com/prometheus/client_model", tests: "github.com/prometheus/common"},
 	{
-		pkg: "internal/mysql",
-		imports: model + "api/diagnostics internal/async internal/doctor internal/login internal/mysql/binlog " +
-			"internal/mysql/client internal/mysql/dialect internal/mysql/sqltext",
+		pkg: "mysql",
+		imports: model + "api/diagnostics internal/async doctor mysql/login mysql/binlog " +
+			"mysql/client mysql/dialect mysql/sqltext",
 		tests: "test/endpoints test/fakeserver test/lab github.com/go-sql-driver/mysql",
 	},
 	{
-		pkg: "internal/mysql/binlog",
-		imports: "failover/reason failover/gtid internal/login internal/mysql/sqltext github.com/go-mysql-org/go-mysql " +
+		pkg: "mysql/binlog",
+		imports: "failover/model/reason failover/model/gtid mysql/login mysql/sqltext github.com/go-mysql-org/go-mysql " +
 			"github.com/klauspost/compress",
 		tests: "test/fakeserver",
 	},
 	{
-		pkg: "internal/mysql/client",
-		imports: "failover/topology internal/dial internal/login internal/mysql/sqltext " +
+		pkg: "mysql/client",
+		imports: "failover/model/topology internal/dial mysql/login mysql/sqltext " +
 			"github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql",
 		tests: "test/fakeserver test/lab",
 	},
-	{pkg: "internal/peer", imports: "api api/diagnostics failover/topology internal/doctor internal/ledger"},
+	{pkg: "httpapi/peer", imports: "api api/diagnostics failover/model/topology doctor raft/ledger"},
 	{pkg: "internal/process"},
 	{pkg: "internal/consulhttp"},
 	{pkg: "test/model"},
-	{pkg: "internal/report", imports: model + "api/event"},
+	{pkg: "httpapi/report", imports: model + "api/event"},
 	{
-		pkg: "internal/server",
-		imports: model + "api api/diagnostics api/event failover/promotion internal/access internal/async " +
-			"internal/doctor internal/ledger internal/orchestrator internal/peer internal/report",
+		pkg: "httpapi/server",
+		imports: model + "api api/diagnostics api/event failover/replication/promotion httpapi/access internal/async " +
+			"doctor raft/ledger httpapi/orchestrator httpapi/peer httpapi/report",
 	},
 	{
 		pkg: "proxysql",
-		imports: "failover/reason api/diagnostics failover/phrase failover/topology internal/async internal/doctor internal/login " +
-			"internal/mysql/client github.com/go-sql-driver/mysql",
-		tests: "failover/policy test/fakeserver test/lab modernc.org/sqlite",
+		imports: "failover/model/reason api/diagnostics failover/model/phrase failover/model/topology internal/async doctor mysql/login " +
+			"mysql/client github.com/go-sql-driver/mysql",
+		tests: "failover/model/policy test/fakeserver test/lab modernc.org/sqlite",
 	},
 	{
 		pkg:     "templates",
-		imports: "failover/phrase internal/async internal/consulhttp internal/hooks internal/host github.com/hashicorp/consul-template",
+		imports: "failover/model/phrase internal/async internal/consulhttp internal/hooks internal/host github.com/hashicorp/consul-template",
 		tests:   "test/fakeserver test/lab",
 	},
 	{
 		pkg: "web",
-		tests: "api api/diagnostics failover failover/advice failover/diagnosis failover/gtid failover/phrase " +
-			"failover/policy failover/topology test/fleet test/lab github.com/chromedp/cdproto " +
+		tests: "api api/diagnostics failover/model failover/model/advice failover/explain/diagnosis failover/model/gtid failover/model/phrase " +
+			"failover/model/policy failover/model/topology test/fleet test/lab github.com/chromedp/cdproto " +
 			"github.com/chromedp/chromedp",
 	},
 
 	// The sidecar and the CLI.
 	{
 		pkg: "sidecar",
-		imports: model + "api api/diagnostics api/event failover/diagnosis failover/assess failover/kind " +
-			"failover/promotion " +
-			"internal/access internal/async internal/atomicfile internal/consensus internal/dial " +
-			"internal/doctor internal/hooks internal/host internal/kv/consul internal/ledger " +
-			"internal/kv/zookeeper internal/metric internal/mysql internal/peer internal/server proxysql sidecar/config " +
+		imports: model + "api api/diagnostics api/event failover/explain/diagnosis failover/assess failover/kind " +
+			"failover/replication/promotion " +
+			"httpapi/access internal/async internal/atomicfile raft/consensus internal/dial " +
+			"doctor internal/hooks internal/host kv/consul raft/ledger " +
+			"kv/zookeeper internal/metric mysql httpapi/peer httpapi/server proxysql sidecar/config " +
 			"sidecar/events sidecar/heartbeat sidecar/leader sidecar/lease sidecar/monitor " +
 			"sidecar/proxy sidecar/publish templates web github.com/prometheus/client_golang " +
 			"github.com/prometheus/client_model",
-		tests: "failover/decision internal/process test/fake test/lab github.com/go-sql-driver/mysql",
+		tests: "failover/replication/decision internal/process test/fake test/lab github.com/go-sql-driver/mysql",
 	},
 	{
 		pkg: "sidecar/config",
-		imports: "api/event failover/diagnosis failover/policy failover/topology internal/access internal/atomicfile " +
-			"internal/host internal/kv/consul internal/kv/zookeeper internal/mysql proxysql sidecar/events templates " +
-			"internal/login gopkg.in/yaml.v3",
+		imports: "api/event failover/explain/diagnosis failover/model/policy failover/model/topology httpapi/access internal/atomicfile " +
+			"internal/host kv/consul kv/zookeeper mysql proxysql sidecar/events templates " +
+			"mysql/login gopkg.in/yaml.v3",
 	},
 	{
 		pkg:     "sidecar/events",
-		imports: model + "api/event internal/async internal/ledger internal/metric",
+		imports: model + "api/event internal/async raft/ledger internal/metric",
 		tests:   "test/fake test/fakeserver",
 	},
 	{
 		pkg: "sidecar/heartbeat",
-		imports: model + "api internal/async internal/consensus internal/ledger internal/peer sidecar/config " +
+		imports: model + "api internal/async raft/consensus raft/ledger httpapi/peer sidecar/config " +
 			"sidecar/lease sidecar/monitor",
 		tests: "test/fake",
 	},
 	{
 		pkg: "sidecar/leader",
-		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/assess " +
-			"failover/moves failover/operation failover/plan failover/promotion failover/repair failover/routing " +
+		imports: model + "api api/diagnostics api/event failover/replication/decision failover/explain/diagnosis failover/assess " +
+			"failover/replication/moves failover/operation failover/replication/plan failover/replication/promotion failover/replication/repair failover/routing " +
 			"failover/kind failover/standby internal/async " +
-			"internal/atomicfile internal/consensus internal/doctor internal/hooks internal/host " +
-			"internal/ledger internal/membership internal/metric internal/mysql internal/peer sidecar/config " +
+			"internal/atomicfile raft/consensus doctor internal/hooks internal/host " +
+			"raft/ledger raft/membership internal/metric mysql httpapi/peer sidecar/config " +
 			"sidecar/events " +
 			"sidecar/heartbeat sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +
 			"github.com/prometheus/client_golang",
@@ -199,42 +199,42 @@ var rules = []rule{
 	},
 	{
 		pkg: "sidecar/lease",
-		imports: "failover/reason failover/topology internal/async internal/atomicfile internal/host internal/ledger " +
-			"internal/metric internal/peer sidecar/config",
-		tests: "failover/policy",
+		imports: "failover/model/reason failover/model/topology internal/async internal/atomicfile internal/host raft/ledger " +
+			"internal/metric httpapi/peer sidecar/config",
+		tests: "failover/model/policy",
 	},
 	{
 		pkg:     "sidecar/monitor",
-		imports: "failover/policy failover/topology internal/async internal/ledger sidecar/config",
-		tests:   "failover test/fake",
+		imports: "failover/model/policy failover/model/topology internal/async raft/ledger sidecar/config",
+		tests:   "failover/model test/fake",
 	},
-	{pkg: "sidecar/overview", imports: model + "api failover/diagnosis internal/server"},
+	{pkg: "sidecar/overview", imports: model + "api failover/explain/diagnosis httpapi/server"},
 	{
 		pkg: "sidecar/proxy",
-		imports: model + "internal/async internal/atomicfile internal/hooks internal/host internal/ledger " +
+		imports: model + "internal/async internal/atomicfile internal/hooks internal/host raft/ledger " +
 			"internal/metric internal/process proxysql sidecar/config sidecar/lease",
 		tests: "test/fake",
 	},
 	{
 		pkg: "sidecar/publish",
-		imports: model + "internal/async internal/doctor internal/kv internal/kv/consul internal/ledger internal/metric " +
+		imports: model + "internal/async doctor kv kv/consul raft/ledger internal/metric " +
 			"sidecar/config sidecar/lease templates",
 		tests: "test/fake",
 	},
 	{
-		pkg: "internal/setup",
-		imports: "failover/phrase failover/topology internal/access internal/login internal/mysql proxysql sidecar/config " +
+		pkg: "cli/setup",
+		imports: "failover/model/phrase failover/model/topology httpapi/access mysql/login mysql proxysql sidecar/config " +
 			"gopkg.in/yaml.v3",
 	},
 	{
-		pkg: "internal/cli",
-		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/assess " +
-			"failover/kind failover/promotion internal/atomicfile internal/importer internal/ledger internal/setup internal/tables " +
-			"internal/access internal/async internal/doctor internal/hooks internal/host sidecar sidecar/config " +
+		pkg: "cli",
+		imports: model + "api api/diagnostics api/event failover/replication/decision failover/explain/diagnosis failover/assess " +
+			"failover/kind failover/replication/promotion internal/atomicfile cli/importer raft/ledger cli/setup cli/tables " +
+			"httpapi/access internal/async doctor internal/hooks internal/host sidecar sidecar/config " +
 			"sidecar/proxy templates github.com/spf13/cobra github.com/spf13/pflag golang.org/x/term gopkg.in/yaml.v3",
-		tests: "internal/peer internal/server",
+		tests: "httpapi/peer httpapi/server",
 	},
-	{pkg: "cmd/remora", imports: "internal/cli"},
+	{pkg: "cmd/remora", imports: "cli"},
 
 	// Not shipped. test/lab and test/explore test the product as a black box, by the types of its
 	// JSON.
@@ -246,7 +246,7 @@ var rules = []rule{
 	{pkg: "test/archtest"},
 	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
 		"sidecar/config"},
-	{pkg: "test/cmd/agents", imports: "failover/topology sidecar sidecar/config sidecar/monitor test/fake"},
+	{pkg: "test/cmd/agents", imports: "failover/model/topology sidecar sidecar/config sidecar/monitor test/fake"},
 	{pkg: "test/cmd/bench", imports: "test/bench test/lab"},
 	{pkg: "test/cmd/suites", imports: "test/lab"},
 	{pkg: "test/demo", imports: "test/fleet test/lab golang.org/x/term"},
@@ -254,41 +254,41 @@ var rules = []rule{
 	{pkg: "test/endpoints", imports: "test/standin/wire"},
 	{
 		pkg: "test/explore",
-		imports: "api failover failover/advice failover/topology test/judge test/lab github.com/go-mysql-org/go-mysql " +
+		imports: "api failover/model failover/model/advice failover/model/topology test/judge test/lab github.com/go-mysql-org/go-mysql " +
 			"github.com/go-sql-driver/mysql golang.org/x/sync gopkg.in/yaml.v3",
-		tests: "failover/gtid",
+		tests: "failover/model/gtid",
 	},
 	{pkg: "test/explore/cmd/explore", imports: "test/explore test/lab"},
 	{
 		pkg: "test/fake",
-		imports: model + "internal/async internal/consensus internal/doctor internal/kv internal/kv/consul internal/ledger " +
-			"internal/peer proxysql sidecar/config",
+		imports: model + "internal/async raft/consensus doctor kv kv/consul raft/ledger " +
+			"httpapi/peer proxysql sidecar/config",
 	},
-	{pkg: "test/fakeserver", imports: "failover/topology"},
+	{pkg: "test/fakeserver", imports: "failover/model/topology"},
 	{
 		pkg:     "test/fleet",
-		imports: model + "api internal/access internal/doctor test/lab golang.org/x/sys",
-		tests: "api/diagnostics api/event failover/assess failover/repair github.com/go-sql-driver/mysql " +
+		imports: model + "api httpapi/access doctor test/lab golang.org/x/sys",
+		tests: "api/diagnostics api/event failover/assess failover/replication/repair github.com/go-sql-driver/mysql " +
 			"github.com/go-zookeeper/zk gopkg.in/yaml.v3",
 	},
 	{pkg: "test/hostile", imports: "test/fleet test/lab github.com/hashicorp/raft golang.org/x/sys"},
 	{
 		pkg: "test/incidents",
-		tests: "api api/event failover internal/access test/fleet test/lab github.com/go-sql-driver/mysql " +
+		tests: "api api/event failover/model httpapi/access test/fleet test/lab github.com/go-sql-driver/mysql " +
 			"golang.org/x/sys gopkg.in/yaml.v3",
 	},
 	{pkg: "test/lab", imports: "github.com/go-sql-driver/mysql golang.org/x/sync golang.org/x/sys"},
-	{pkg: "test/scale", imports: model + "api failover/assess failover/decision internal/access test/endpoints test/lab"},
-	{pkg: "test/scene", imports: model + "failover/assess failover/decision failover/diagnosis failover/plan " +
+	{pkg: "test/scale", imports: model + "api failover/assess failover/replication/decision httpapi/access test/endpoints test/lab"},
+	{pkg: "test/scene", imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis failover/replication/plan " +
 		"failover/routing pgregory.net/rapid"},
 	{
 		pkg: "test/schemas",
-		imports: model + "api api/diagnostics failover/diagnosis failover/kind failover/promotion internal/cli " +
-			"internal/doctor " +
+		imports: model + "api api/diagnostics failover/explain/diagnosis failover/kind failover/replication/promotion cli " +
+			"doctor " +
 			"sidecar/config github.com/invopop/jsonschema github.com/spf13/cobra",
 		tests: "github.com/santhosh-tekuri/jsonschema gopkg.in/yaml.v3",
 	},
-	{pkg: "test/schemas/cmd/manuals", imports: "internal/cli github.com/spf13/cobra"},
+	{pkg: "test/schemas/cmd/manuals", imports: "cli github.com/spf13/cobra"},
 	{pkg: "test/schemas/cmd/schemas", imports: "test/schemas"},
 	{
 		pkg:     "test/standin",
@@ -298,19 +298,19 @@ var rules = []rule{
 	{pkg: "test/standin/cmd/standin", imports: "test/standin"},
 	{pkg: "test/standin/wire"},
 	{pkg: "test/suite"},
-	{pkg: "test/walker", imports: model + "internal/ledger sidecar sidecar/config sidecar/leader"},
+	{pkg: "test/walker", imports: model + "raft/ledger sidecar sidecar/config sidecar/leader"},
 	{
 		pkg: "test/world",
-		imports: model + "api internal/consensus internal/hooks internal/ledger internal/peer proxysql sidecar " +
-			"internal/mysql sidecar/config test/judge " +
+		imports: model + "api raft/consensus internal/hooks raft/ledger httpapi/peer proxysql sidecar " +
+			"mysql sidecar/config test/judge " +
 			"sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy " +
 			"github.com/anishathalye/porcupine github.com/hashicorp/raft",
 	},
 }
 
 // model is the packages that define the data of a cluster.
-const model = "failover/advice failover/catalogue failover/gtid failover/phrase failover/reason " +
-	"failover/topology failover/policy failover "
+const model = "failover/model/advice failover/explain/catalogue failover/model/gtid failover/model/phrase failover/model/reason " +
+	"failover/model/topology failover/model/policy failover/model "
 
 // everywhere is what all packages may import besides.
 const everywhere = "internal/xslices"
@@ -325,7 +325,7 @@ const pureImports = "bytes cmp encoding encoding/json errors fmt hash/fnv io ite
 // exceptions are imports of a pure package beyond pureImports, with all that it
 // may use of them.
 var exceptions = []struct{ pkg, path, uses, why string }{
-	{"failover/topology", "net", "net.SplitHostPort net.JoinHostPort net.ParseIP", "addresses are parsed; no name is resolved and nothing dialled"},
+	{"failover/model/topology", "net", "net.SplitHostPort net.JoinHostPort net.ParseIP", "addresses are parsed; no name is resolved and nothing dialled"},
 }
 
 // impure is what the imports above offer and a pure package must not use: the

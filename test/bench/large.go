@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -142,7 +142,7 @@ func (x serverSize) eventsLeft(ctx context.Context, f *fleet.Fleet, primary *lab
 	if err != nil {
 		return err.Error()
 	}
-	if slices.ContainsFunc(status.Clusters[0].Findings, func(x failover.Finding) bool { return x.Code == "EventsLeft" }) {
+	if slices.ContainsFunc(status.Clusters[0].Findings, func(x model.Finding) bool { return x.Code == "EventsLeft" }) {
 		return fmt.Sprint(status.Clusters[0].Findings)
 	}
 	for _, server := range f.DB.Servers {

@@ -3,7 +3,7 @@ package bench
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -29,10 +29,10 @@ type phase struct {
 //   - promote: until it accepts writes
 //   - route: until the new route is committed
 //   - first write: until a client was acknowledged one
-func phasesOf(rec failover.Recovery, seen lab.Interval) []phase {
+func phasesOf(rec model.Recovery, seen lab.Interval) []phase {
 	var first, paused, fenced, closed, prepared, promoting, promoted, routed time.Time
 	for _, s := range rec.Steps {
-		if s.Step.Act == failover.HoldWrites {
+		if s.Step.Act == model.HoldWrites {
 			paused = s.Started.Add(s.Took.D())
 		}
 	}
@@ -43,9 +43,9 @@ func phasesOf(rec failover.Recovery, seen lab.Interval) []phase {
 		}
 		first = earliest(first, s.Started)
 		switch s.Step.Act {
-		case failover.Promote:
+		case model.Promote:
 			promoting, promoted = earliest(promoting, s.Started), latest(promoted, end)
-		case failover.CommitRoute:
+		case model.CommitRoute:
 			routed = latest(routed, end)
 		}
 	}
@@ -55,13 +55,13 @@ func phasesOf(rec failover.Recovery, seen lab.Interval) []phase {
 			continue
 		}
 		switch s.Step.Act {
-		case failover.CloseProxies, failover.StopReceiving:
+		case model.CloseProxies, model.StopReceiving:
 			if promoting.IsZero() || !end.After(promoting) { // otherwise only the route waited for it
 				fenced = latest(fenced, end)
 			}
-		case failover.SetReadOnly:
+		case model.SetReadOnly:
 			closed = latest(closed, end)
-		case failover.CatchUp, failover.Drain, failover.Repoint:
+		case model.CatchUp, model.Drain, model.Repoint:
 			prepared = earliest(prepared, s.Started)
 		}
 	}
@@ -86,7 +86,7 @@ func clip(phases []phase, seen lab.Interval) []phase {
 }
 
 // addPhases keeps a record and notes how long each phase was.
-func (r *Result) addPhases(rec failover.Recovery, seen lab.Interval) {
+func (r *Result) addPhases(rec model.Recovery, seen lab.Interval) {
 	r.Recoveries = append(r.Recoveries, rec)
 	from := seen.From
 	for _, p := range phasesOf(rec, seen) {

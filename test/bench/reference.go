@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/scale"
@@ -274,9 +274,9 @@ func strikePrimary(fault func(*lab.Server) error) func(context.Context, *install
 	}
 }
 
-func (in *installation) lastRecovery(ctx context.Context) (rec failover.Recovery, err error) {
+func (in *installation) lastRecovery(ctx context.Context) (rec model.Recovery, err error) {
 	err = lab.Eventually(ctx, "the end of the recovery", 100*time.Millisecond, func() (bool, string) {
-		var list []failover.Recovery
+		var list []model.Recovery
 		out, err := in.remora(ctx, "recoveries", "--json")
 		if err = cmp.Or(err, json.Unmarshal(out, &list)); err != nil || len(list) == 0 {
 			return false, fmt.Sprint(err)

@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // Result contains the values of one measurement.
@@ -25,7 +25,7 @@ type Result struct {
 	// Phases are the parts of the first figure, in order. They add up to it in each round.
 	Phases []*Figure `json:"phases,omitempty"`
 	// Recoveries are the records that the phases come from, one a round.
-	Recoveries []failover.Recovery `json:"recoveries,omitempty"`
+	Recoveries []model.Recovery `json:"recoveries,omitempty"`
 	// Counts are sums over all rounds, such as client errors.
 	Counts []Count `json:"counts,omitempty"`
 	// Notes describe other events, such as a client error or a repeated round.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
 )
 
 // Check names one of the checks that judge every scenario.
@@ -377,7 +377,7 @@ func warnsOfLoss(a advice.Action) bool {
 // namesDeletedLoss reports whether a status warned of the loss in a recovery whose record is gone
 // at the end, because the fleet has lost its data.
 func (h *history) namesDeletedLoss(s sample) bool {
-	return slices.ContainsFunc(s.Next.Losses, func(x failover.LossNotice) bool {
+	return slices.ContainsFunc(s.Next.Losses, func(x model.LossNotice) bool {
 		return !slices.ContainsFunc(h.records, func(r record) bool { return r.Intent.ID == x.Recovery })
 	})
 }
@@ -437,7 +437,7 @@ func (h *history) checkDurability(holder string, rows rowSet, others map[int]row
 	}
 	recorded, isExact, detail := 0, true, describe(lost[0])
 	for _, r := range h.records {
-		if _, precision := r.whole.LostSet(); precision == failover.LossExact {
+		if _, precision := r.whole.LostSet(); precision == model.LossExact {
 			recorded += int(r.whole.KnownLoss())
 		} else if r.Loss.HasLoss {
 			isExact = false

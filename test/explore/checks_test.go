@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -92,7 +92,7 @@ func recordsLoss(exact string, some, forced bool) change {
 		var r record
 		r.Loss.HasLoss, r.Intent.Forced = some, forced
 		if exact != "" {
-			r.whole.Lost = []failover.LostPart{{Set: gtid.MustParse(exact), Precision: failover.LossExact}}
+			r.whole.Lost = []model.LostPart{{Set: gtid.MustParse(exact), Precision: model.LossExact}}
 		}
 		r.Intent.Kind, r.EndedAt = "failover", at(30)
 		h.records = append(h.records, r)
@@ -179,7 +179,7 @@ func TestTheChecksOfAHistory(t *testing.T) {
 func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
 	warns := func(h *history) {
 		fault("kill", server, 0, 4, 5)(h)
-		h.samples[5].Next.Losses = []failover.LossNotice{{Recovery: "main-2"}}
+		h.samples[5].Next.Losses = []model.LossNotice{{Recovery: "main-2"}}
 	}
 	for _, tt := range []struct {
 		name       string

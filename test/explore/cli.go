@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
 )
 
 // The types in this file are the parts of the CLI's JSON output that the test reads.
@@ -25,7 +25,7 @@ type status struct {
 		Possible, Cause string
 		Actions         []advice.Action
 	}
-	Next failover.NextStep
+	Next model.NextStep
 
 	Instances []instance
 	Blockers  []any `json:"failover_blockers"`
@@ -81,8 +81,8 @@ type record struct {
 	EndedAt time.Time `json:"ended_at"`
 	from    int       // the number of the old primary
 	Writes  *outage
-	Loss    failover.Loss
-	whole   failover.Recovery
+	Loss    model.Loss
+	whole   model.Recovery
 }
 
 // isAfter reports whether the recovery ended after a write was sent. The time of a sidecar with a
@@ -93,7 +93,7 @@ func (r record) isAfter(o operation) bool {
 
 // readRecords returns the recoveries with their outages and losses.
 func (r *run) readRecords(ctx context.Context) (list []record, err error) {
-	var all []failover.Recovery
+	var all []model.Recovery
 	if _, err := r.ask(ctx, &all, "recoveries"); err != nil {
 		return nil, err
 	}

@@ -116,7 +116,7 @@ func expectStatus(ctx context.Context, r *run, c call) (undo, error) {
 }
 
 // expectNext waits for a next step. If REMORA_SCREENS names a directory, it saves the status and
-// the snapshot there, for the golden screens in internal/cli/testdata/screens.
+// the snapshot there, for the golden screens in cli/testdata/screens.
 func expectNext(ctx context.Context, r *run, c call) (undo, error) {
 	kind, name, _ := strings.Cut(c.text, " ")
 	if _, err := r.eventually(ctx, "the next step", func(s status) bool {

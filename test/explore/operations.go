@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -81,17 +81,17 @@ func (r *run) beginOperation(ctx context.Context, args ...string) (undo, error) 
 // finishOperation waits for the newest operation, and resumes it once. If that does not complete
 // it, the operator cancels it and undrains its server.
 func (r *run) finishOperation(ctx context.Context) error {
-	var op failover.Operation
+	var op model.Operation
 	wasResumed := false
 	for giveUp := time.Now().Add(operationTime); time.Now().Before(giveUp) && sleep(ctx, time.Second); {
-		op = failover.Operation{}
+		op = model.Operation{}
 		if _, err := r.ask(ctx, &op, "operation", "show", "main"); err != nil {
 			return nil //nolint:nilerr // there is none, or no leader; the checks judge the rest
 		}
-		if op.State == failover.OperationRunning || (op.IsOpen() && op.Current() != nil) {
+		if op.State == model.OperationRunning || (op.IsOpen() && op.Current() != nil) {
 			continue
 		}
-		if (op.State != failover.OperationFailed && op.State != failover.OperationPaused) || wasResumed {
+		if (op.State != model.OperationFailed && op.State != model.OperationPaused) || wasResumed {
 			break
 		}
 		r.note("%s is %s: %s", &op, op.State, op.Message)
@@ -99,7 +99,7 @@ func (r *run) finishOperation(ctx context.Context) error {
 			r.remora(ctx, "operation", "resume", op.ID, "--no-wait", "--repeat")
 		}
 	}
-	if r.note("%s is %s: %s", &op, op.State, op.Message); op.State == failover.OperationSucceeded {
+	if r.note("%s is %s: %s", &op, op.State, op.Message); op.State == model.OperationSucceeded {
 		return nil
 	}
 	r.remora(ctx, "operation", "cancel", op.ID)
@@ -112,13 +112,13 @@ func (r *run) finishOperation(ctx context.Context) error {
 
 // expectOperation fails unless the newest operation succeeds without any help.
 func expectOperation(ctx context.Context, r *run, _ call) (undo, error) {
-	var op failover.Operation
+	var op model.Operation
 	for giveUp := time.Now().Add(operationTime); time.Now().Before(giveUp) && sleep(ctx, time.Second); {
-		if _, err := r.ask(ctx, &op, "operation", "show", "main"); err == nil && op.State != failover.OperationRunning {
+		if _, err := r.ask(ctx, &op, "operation", "show", "main"); err == nil && op.State != model.OperationRunning {
 			break
 		}
 	}
-	if op.State != failover.OperationSucceeded {
+	if op.State != model.OperationSucceeded {
 		return nil, fmt.Errorf("%s is %s: %s%s", &op, op.State, op.Message, op.Progress)
 	}
 	return nil, nil

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/lab"
 )

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover/advice"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/lab"
 )
 

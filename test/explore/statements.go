@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/test/judge"
 	"github.com/remora-ha/remora/test/lab"
 )

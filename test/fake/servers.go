@@ -4,14 +4,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // SlowServers needs the given time for each step.
 type SlowServers time.Duration
 
-func (s SlowServers) Do(ctx context.Context, _ failover.Step) error {
+func (s SlowServers) Do(ctx context.Context, _ model.Step) error {
 	select {
 	case <-time.After(time.Duration(s)):
 		return nil

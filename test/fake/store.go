@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/doctor"
-	"github.com/remora-ha/remora/internal/kv"
-	"github.com/remora-ha/remora/internal/kv/consul"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/kv"
+	"github.com/remora-ha/remora/kv/consul"
 )
 
 // Store is a Consul in memory. While Down or Denies is true, it returns errors.

@@ -3,8 +3,8 @@ package fake
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // serverStart is when all servers of the fleet started.

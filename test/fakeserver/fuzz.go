@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Relay passes connections on to a working server, but answers the request with the given number

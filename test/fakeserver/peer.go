@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Packet adds the header of the protocol to a payload.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/httpapi/access"
 )
 
 // startAccess generates the secret of the fleet, unless it is to have none.

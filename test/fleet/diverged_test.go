@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -49,7 +49,7 @@ func TestADivergedPrimaryIsSavedAndTakenBack(t *testing.T) {
 	old := diverge(t, ctx, f, "INSERT INTO lab.writes VALUES (900, 1), (900, 2)",
 		"UPDATE lab.writes SET seq=3 WHERE writer=900 AND seq=2", "INSERT INTO lab.writes VALUES (900, 9)")
 
-	var diverged failover.Finding
+	var diverged model.Finding
 	eventually(t, ctx, "its transactions to be saved", func() (bool, string) {
 		diverged = found(t, ctx, f, "OldPrimaryDiverged", old.Addr)
 		return savedIn.MatchString(diverged.Message), diverged.Message

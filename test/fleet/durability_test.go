@@ -9,18 +9,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
 )
 
 // promotion is the step that opened the new primary.
-func promotion(t *testing.T, r failover.Recovery) failover.Step {
+func promotion(t *testing.T, r model.Recovery) model.Step {
 	t.Helper()
-	i := slices.IndexFunc(r.Steps, func(s failover.StepResult) bool { return s.Step.Act == failover.Promote })
+	i := slices.IndexFunc(r.Steps, func(s model.StepResult) bool { return s.Step.Act == model.Promote })
 	if i < 0 {
 		t.Fatalf("nobody was promoted: %+v", r)
 	}
@@ -54,7 +54,7 @@ func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 			must(t, err)
 			why := "" // the promotion need not wait for the proxies, so only the route shows the result
 			for _, s := range r.Recovery.Steps {
-				if s.Step.Act == failover.CommitRoute {
+				if s.Step.Act == model.CommitRoute {
 					why = s.Step.Reason
 				}
 			}

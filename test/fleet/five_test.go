@@ -12,9 +12,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -141,7 +141,7 @@ func leadsTo(list []api.InstanceStatus, a, primary topology.Addr) bool {
 }
 
 // snapshot is all that a decision about the cluster depends on.
-func snapshot(t *testing.T, ctx context.Context, f *fleet.Fleet) (c failover.Case) {
+func snapshot(t *testing.T, ctx context.Context, f *fleet.Fleet) (c model.Case) {
 	t.Helper()
 	eventually(t, ctx, "a snapshot", func() (bool, string) { // not while a leader is being elected
 		out := remora(t, ctx, f, "", "snapshot", fleet.Cluster)

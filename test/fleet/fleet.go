@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/test/lab"
 )
 

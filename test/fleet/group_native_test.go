@@ -16,7 +16,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -279,7 +279,7 @@ func TestAGroupComparedWithProxySQLsMonitor(t *testing.T) {
 			"LOAD MYSQL SERVERS TO RUNTIME"}
 		must(t, c.Proxies[0].Exec(c.ctx, prefer...))
 		c.await("the report of two writers", func(s *api.ClusterStatus) bool {
-			return slices.ContainsFunc(s.Findings, func(x failover.Finding) bool { return x.Code == "ProxiesDisagree" })
+			return slices.ContainsFunc(s.Findings, func(x model.Finding) bool { return x.Code == "ProxiesDisagree" })
 		})
 		c.onProxies(prefer...)
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -73,7 +73,7 @@ func (g *group) healthy() {
 	if c, _ := state(g.ctx, g.Fleet); !c.Observed {
 		must(g.t, g.Converged(g.ctx))
 	}
-	g.await("a healthy group", func(c *api.ClusterStatus) bool { return c.State == failover.StateHealthy })
+	g.await("a healthy group", func(c *api.ClusterStatus) bool { return c.State == model.StateHealthy })
 }
 
 // harmless fails the test if clients get an error during an action.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -94,7 +94,7 @@ func (w *kvWatch) all() []version {
 }
 
 // published is how long after the commit of a recovery's route Consul held its writer.
-func (w *kvWatch) published(ctx context.Context, r failover.Recovery) (took time.Duration, err error) {
+func (w *kvWatch) published(ctx context.Context, r model.Recovery) (took time.Duration, err error) {
 	bounded, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	err = lab.Eventually(bounded, fmt.Sprintf("Consul to hold %s, routed at %s", r.To, r.RoutedAt), 5*time.Millisecond,

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -84,15 +84,15 @@ func ledState(t *testing.T, ctx context.Context, f *fleet.Fleet) (c api.ClusterS
 
 // found waits until a finding is in the status. If the instance is not empty, the finding must be
 // about it.
-func found(t *testing.T, ctx context.Context, f *fleet.Fleet, code failover.Code,
-	instance string) (finding failover.Finding) {
+func found(t *testing.T, ctx context.Context, f *fleet.Fleet, code model.Code,
+	instance string) (finding model.Finding) {
 	t.Helper()
 	eventually(t, ctx, fmt.Sprintf("the finding %s %s", code, instance), func() (bool, string) {
 		c, err := state(ctx, f)
 		if err != nil {
 			return false, err.Error()
 		}
-		i := slices.IndexFunc(c.Findings, func(f failover.Finding) bool {
+		i := slices.IndexFunc(c.Findings, func(f model.Finding) bool {
 			return (f.Code == code || f.Situation == code) && (instance == "" || string(f.Instance) == instance)
 		})
 		if i < 0 {
@@ -106,7 +106,7 @@ func found(t *testing.T, ctx context.Context, f *fleet.Fleet, code failover.Code
 }
 
 // newest is the recovery that began last.
-func newest(t *testing.T, ctx context.Context, f *fleet.Fleet) failover.Recovery {
+func newest(t *testing.T, ctx context.Context, f *fleet.Fleet) model.Recovery {
 	t.Helper()
 	list, err := f.Recoveries(ctx)
 	must(t, err)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -129,7 +129,7 @@ func killInHook(t *testing.T, ctx context.Context, f *fleet.Fleet, file string) 
 }
 
 // hooksDone waits until the newest recovery has the results of n hooks.
-func hooksDone(t *testing.T, ctx context.Context, f *fleet.Fleet, n int) (rec failover.Recovery) {
+func hooksDone(t *testing.T, ctx context.Context, f *fleet.Fleet, n int) (rec model.Recovery) {
 	t.Helper()
 	eventually(t, ctx, fmt.Sprintf("%d hooks on record", n), func() (bool, string) {
 		rec = newest(t, ctx, f)
@@ -140,7 +140,7 @@ func hooksDone(t *testing.T, ctx context.Context, f *fleet.Fleet, n int) (rec fa
 }
 
 // told checks the environment that a hook has written into a file.
-func told(t *testing.T, file string, rec *failover.Recovery, words ...string) {
+func told(t *testing.T, file string, rec *model.Recovery, words ...string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	must(t, err)

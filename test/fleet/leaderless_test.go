@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -252,7 +252,7 @@ func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 		out := run("", "events")
 		c, _ := state(ctx, f)
 		return strings.Count(out.stdout, "While there was no leader") >= 3 && string(c.Primary) == chosen.Addr &&
-			c.Writes.Possible == failover.WritesPossible, fmt.Sprint(c.Message, out)
+			c.Writes.Possible == model.WritesPossible, fmt.Sprint(c.Message, out)
 	})
 	hold(ctx, f.LeaseTTL())
 	seen := load.Window(began, time.Now())
@@ -324,6 +324,6 @@ func TestTheFleetReturnsDuringAFailoverByHand(t *testing.T) {
 	remora(t, ctx, f, "", "proxy", "open", "main", "--yes", "--primary", chosen.Addr).want(t, 0)
 	eventually(t, ctx, "the fleet to keep that primary", func() (bool, string) {
 		c, _ := state(ctx, f)
-		return string(c.Primary) == chosen.Addr && c.Writes.Possible == failover.WritesPossible, c.Message
+		return string(c.Primary) == chosen.Addr && c.Writes.Possible == model.WritesPossible, c.Message
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/lab"
 )

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -162,7 +162,7 @@ func (w *workshop) wantRecoveries(want int) {
 	}
 }
 
-func (w *workshop) operation() (op failover.Operation) {
+func (w *workshop) operation() (op model.Operation) {
 	if c, err := state(w.ctx, w.Fleet); err == nil && len(c.Operations) > 0 {
 		return c.Operations[0]
 	}
@@ -359,8 +359,8 @@ func TestAServerIsAdded(t *testing.T) {
 func TestFaultsDuringAnAddition(t *testing.T) {
 	t.Parallel()
 	suite.Long(t, "its faults race with the steps")
-	phases := []failover.Phase{failover.PhaseWaiting, failover.PhaseCopying, failover.PhaseAttaching,
-		failover.PhaseCatchingUp}
+	phases := []model.Phase{model.PhaseWaiting, model.PhaseCopying, model.PhaseAttaching,
+		model.PhaseCatchingUp}
 	for _, fault := range []string{"leader waiting", "leader copying", "leader attaching", "leader catching_up",
 		"donor copying", "primary copying"} {
 		t.Run(fault, func(t *testing.T) {
@@ -371,7 +371,7 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 			w.run(w.addCommand(s, "--no-wait")...).want(t, 0)
 			must(t, lab.Eventually(w.ctx, "the phase", 5*time.Millisecond, func() (bool, string) {
 				op := w.operation()
-				if len(op.Tasks) == 0 || slices.Index(phases, op.Tasks[0].Phase) < slices.Index(phases, failover.Phase(phase)) ||
+				if len(op.Tasks) == 0 || slices.Index(phases, op.Tasks[0].Phase) < slices.Index(phases, model.Phase(phase)) ||
 					(phase == "copying" && op.Progress.Copied == 0) {
 					return false, fmt.Sprint(op)
 				}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -38,7 +38,7 @@ func TestWithoutGTID(t *testing.T) {
 	// Remora refuses the failover of a MySQL primary whose commits were last seen waiting.
 	eventually(t, ctx, "a reading without waiting commits", func() (bool, string) {
 		c, err := state(ctx, f)
-		return err == nil && c.Writes.Possible == failover.WritesPossible, c.Message
+		return err == nil && c.Writes.Possible == model.WritesPossible, c.Message
 	})
 	old, err := f.Primary(ctx)
 	must(t, err)

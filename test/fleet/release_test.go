@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -93,7 +93,7 @@ func TestAUsualSetupIsManagedAndReleased(t *testing.T) {
 		run("release main --dry-run", 0, "restore the row of mysql_replication_hostgroups", "Nothing was changed")
 		run("release main --yes", 0, "heartbeat")
 	})
-	if c := ledState(t, ctx, f); !c.Observed || c.Writes.Possible != failover.WritesPossible {
+	if c := ledState(t, ctx, f); !c.Observed || c.Writes.Possible != model.WritesPossible {
 		t.Errorf("after the release: %s", c.Message)
 	}
 	withoutRemora(t, ctx, f, load)

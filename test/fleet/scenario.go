@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -30,7 +30,7 @@ type Result struct {
 	Failures      []lab.Failure // errors that clients saw
 	Acked         int           // writes acknowledged during the scenario
 	From, To      *lab.Server
-	Recovery      failover.Recovery
+	Recovery      model.Recovery
 
 	began time.Time // start of the measured window
 }
@@ -89,7 +89,7 @@ func (f *Fleet) Switchover(ctx context.Context, load *lab.Load, i int, to string
 	if err != nil {
 		return r, err
 	}
-	if r.Recovery.Outcome != failover.Succeeded {
+	if r.Recovery.Outcome != model.Succeeded {
 		return r, fmt.Errorf("switchover %s %s: %s", id, r.Recovery.Outcome, r.Recovery.Error)
 	}
 	return f.finish(ctx, load, r, began)
@@ -99,8 +99,8 @@ func (f *Fleet) Switchover(ctx context.Context, load *lab.Load, i int, to string
 // (0: that of the policy). It returns the ID of the recovery, also with an error.
 func (f *Fleet) AskSwitchover(ctx context.Context, i int, to string, within time.Duration) (id string, err error) {
 	id = rand.Text()
-	_, err = f.clients[i].Recover(ctx, Cluster, api.RecoveryRequest{Request: failover.Request{
-		ID: id, Kind: failover.KindSwitchover, To: topology.Addr(to), By: "lab", Timeout: topology.Duration(within),
+	_, err = f.clients[i].Recover(ctx, Cluster, api.RecoveryRequest{Request: model.Request{
+		ID: id, Kind: model.KindSwitchover, To: topology.Addr(to), By: "lab", Timeout: topology.Duration(within),
 	}})
 	if err != nil {
 		return id, fmt.Errorf("switchover: %w", refusals(err))
@@ -110,16 +110,16 @@ func (f *Fleet) AskSwitchover(ctx context.Context, i int, to string, within time
 
 // Discard reverts the transactions that exist only on a server, and makes it a replica again.
 func (f *Fleet) Discard(ctx context.Context, s *lab.Server) error {
-	return f.rejoin(ctx, failover.RejoinRequest{Instance: topology.Addr(s.Addr), Discard: true})
+	return f.rejoin(ctx, model.RejoinRequest{Instance: topology.Addr(s.Addr), Discard: true})
 }
 
 // Clone clones a MySQL server from another one and makes it a replica again. The server stops
 // meanwhile, and has to be started.
 func (f *Fleet) Clone(ctx context.Context, s *lab.Server) error {
-	return f.rejoin(ctx, failover.RejoinRequest{Instance: topology.Addr(s.Addr), Clone: true})
+	return f.rejoin(ctx, model.RejoinRequest{Instance: topology.Addr(s.Addr), Clone: true})
 }
 
-func (f *Fleet) rejoin(ctx context.Context, r failover.RejoinRequest) error {
+func (f *Fleet) rejoin(ctx context.Context, r model.RejoinRequest) error {
 	leader, err := f.Leader(ctx)
 	if err != nil {
 		return err
@@ -263,7 +263,7 @@ func (f *Fleet) renewDiverged(ctx context.Context, s *lab.Server) error {
 				return false, err.Error()
 			}
 			c := cluster(status)
-			diverged = slices.ContainsFunc(c.Findings, func(f failover.Finding) bool {
+			diverged = slices.ContainsFunc(c.Findings, func(f model.Finding) bool {
 				return f.Code == "OldPrimaryDiverged" && string(f.Instance) == s.Addr
 			})
 			return diverged || f.unwell(status) == "", c.Message
@@ -282,7 +282,7 @@ func (f *Fleet) renewDiverged(ctx context.Context, s *lab.Server) error {
 }
 
 // Recoveries returns the recorded recoveries, newest first.
-func (f *Fleet) Recoveries(ctx context.Context) (list []failover.Recovery, err error) {
+func (f *Fleet) Recoveries(ctx context.Context) (list []model.Recovery, err error) {
 	for i, c := range f.clients {
 		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() {
 			if list, err = c.Recoveries(ctx); err == nil {
@@ -294,7 +294,7 @@ func (f *Fleet) Recoveries(ctx context.Context) (list []failover.Recovery, err e
 }
 
 // ended waits until a recovery has ended.
-func (f *Fleet) ended(ctx context.Context, id string) (rec failover.Recovery, err error) {
+func (f *Fleet) ended(ctx context.Context, id string) (rec model.Recovery, err error) {
 	err = lab.Eventually(ctx, "recovery "+id+" has ended", 5*time.Millisecond, func() (bool, string) {
 		list, err := f.Recoveries(ctx)
 		if err != nil {
@@ -303,7 +303,7 @@ func (f *Fleet) ended(ctx context.Context, id string) (rec failover.Recovery, er
 		for _, r := range list {
 			if r.Intent.Is(id) {
 				rec = r
-				return r.Outcome != failover.InProgress && r.Outcome != "", string(r.Outcome)
+				return r.Outcome != model.InProgress && r.Outcome != "", string(r.Outcome)
 			}
 		}
 		return false, "unknown"

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -103,10 +103,10 @@ func (s *sites) pair(active, standby *fleet.Fleet) {
 func clusterOf(ctx context.Context, f *fleet.Fleet) api.ClusterStatus {
 	status, err := f.Status(ctx)
 	if err != nil || len(status.Clusters) == 0 {
-		return api.ClusterStatus{Site: &failover.SiteStatus{Message: fmt.Sprint(err)}}
+		return api.ClusterStatus{Site: &model.SiteStatus{Message: fmt.Sprint(err)}}
 	}
 	c := status.Clusters[0]
-	c.Site = cmp.Or(c.Site, &failover.SiteStatus{})
+	c.Site = cmp.Or(c.Site, &model.SiteStatus{})
 	return c
 }
 
@@ -122,15 +122,15 @@ func (s *sites) await(f *fleet.Fleet, what string, is func(*api.ClusterStatus) b
 func (s *sites) settled(active, standby *fleet.Fleet) {
 	s.t.Helper()
 	s.await(standby, "a healthy standby", func(c *api.ClusterStatus) bool {
-		return c.State == failover.StateHealthy && c.Site.Source != "" && strings.Contains(c.Site.Message, "forwards")
+		return c.State == model.StateHealthy && c.Site.Source != "" && strings.Contains(c.Site.Message, "forwards")
 	})
 	s.await(active, "a healthy active site", func(c *api.ClusterStatus) bool {
-		return c.State == failover.StateHealthy && c.Site.State == failover.SiteActive && c.Site.Other == failover.SiteStandby
+		return c.State == model.StateHealthy && c.Site.State == model.SiteActive && c.Site.Other == model.SiteStandby
 	})
 }
 
 func (s *sites) active() *fleet.Fleet {
-	if clusterOf(s.ctx, s.west).Site.State == failover.SiteActive {
+	if clusterOf(s.ctx, s.west).Site.State == model.SiteActive {
 		return s.west
 	}
 	return s.east
@@ -349,7 +349,7 @@ func (s *sites) release() {
 	s.run(s.other(active), "release", fleet.Cluster, "--yes").want(s.t, 0, "keep forwarding")
 	s.run(active, "site", "unpair", fleet.Cluster, "--yes").want(s.t, 0)
 	s.await(active, "a cluster without a site", func(c *api.ClusterStatus) bool {
-		return c.Site.State == "" && c.State == failover.StateHealthy
+		return c.Site.State == "" && c.State == model.StateHealthy
 	})
 	_, err := s.load.AwaitWrites(s.ctx, time.Now())
 	if failures := s.load.Window(began, time.Now()).Failures; err != nil || len(failures) > 0 {
@@ -367,7 +367,7 @@ func (s *sites) takeOver() {
 	began := time.Now()
 	s.cut(true)
 	s.await(s.other(old), "the loss of the other site", func(c *api.ClusterStatus) bool {
-		return c.Writes.Possible == failover.WritesUnknown
+		return c.Writes.Possible == model.WritesUnknown
 	})
 	s.run(s.other(old), "status").want(t, 2, "remora site takeover main")
 	s.run(s.other(old), "site", "takeover", fleet.Cluster).want(t, 3, "may be lost", "--yes")
@@ -426,7 +426,7 @@ func (s *sites) restartAlone() {
 		must(t, p.Start(s.ctx))
 	}
 	s.await(f, "the question", func(c *api.ClusterStatus) bool {
-		return c.Site.State == failover.SiteAsking && len(c.Writes.Actions) > 1
+		return c.Site.State == model.SiteAsking && len(c.Writes.Actions) > 1
 	})
 	s.run(f, "status").want(t, 2, "stays closed", "remora site takeover main")
 	if closed, err := primary.Closed(s.ctx); !closed || err != nil {
@@ -502,8 +502,8 @@ func TestFaultsDuringASiteSwitch(t *testing.T) {
 			} else {
 				s.cut(true)
 				s.await(site["old"], "the end of the pause", func(c *api.ClusterStatus) bool {
-					return c.Site.Other == "" && !slices.Contains([]failover.SiteState{failover.SitePausing, failover.SiteSealing,
-						failover.SiteSealed}, c.Site.State)
+					return c.Site.Other == "" && !slices.Contains([]model.SiteState{model.SitePausing, model.SiteSealing,
+						model.SiteSealed}, c.Site.State)
 				})
 				s.cut(false)
 			}
@@ -544,7 +544,7 @@ func TestAnOutsideSourceSurvives(t *testing.T) {
 	s := &sites{t: t, ctx: ctx}
 	follows := func() {
 		s.await(f, "the channel", func(c *api.ClusterStatus) bool {
-			return c.State == failover.StateHealthy && c.Site.Source != "" && c.Writes.Possible == failover.WritesPossible
+			return c.State == model.StateHealthy && c.Site.Source != "" && c.Writes.Possible == model.WritesPossible
 		})
 		must(t, s.primary(f).Exec(ctx, "CREATE DATABASE IF NOT EXISTS own"))
 	}
@@ -625,7 +625,7 @@ func TestAMigrationIntoAStandby(t *testing.T) {
 	must(t, err)
 	s := &sites{t: t, ctx: ctx}
 	s.await(f, "a healthy standby", func(c *api.ClusterStatus) bool {
-		return c.State == failover.StateHealthy && c.Site.Source != "" && strings.Contains(c.Site.Message, "forwards")
+		return c.State == model.StateHealthy && c.Site.Source != "" && strings.Contains(c.Site.Message, "forwards")
 	})
 	load, err := f.Load(ctx, lab.LoadOptions{Writers: 3, Pace: 50 * time.Millisecond})
 	must(t, err)

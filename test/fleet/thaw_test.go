@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -175,7 +175,7 @@ func keptOut(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server,
 	// No step is left for it, and the earlier steps did not make it a replica.
 	c := snapshot(t, ctx, f)
 	for _, step := range repair.Repairs(assess.Of(&c)) {
-		if step.Act != failover.SetReadOnly && step.Act != failover.SaveErrant { // the snapshot may be older than that
+		if step.Act != model.SetReadOnly && step.Act != model.SaveErrant { // the snapshot may be older than that
 			t.Errorf("it is not left alone: %s, for %s", step, step.Reason)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -37,16 +37,16 @@ func tokensOnEveryNode(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab
 	}
 
 	c := user(2, oncall.Token)
-	request := api.RecoveryRequest{Request: failover.Request{ID: "s", Kind: failover.KindSwitchover, By: "ana"}}
+	request := api.RecoveryRequest{Request: model.Request{ID: "s", Kind: model.KindSwitchover, By: "ana"}}
 	if _, err := c.Recover(ctx, fleet.Cluster, request); err != nil {
 		t.Fatal(err)
 	}
-	var r failover.Recovery
+	var r model.Recovery
 	must(t, lab.Eventually(ctx, "the switchover's end", 50*time.Millisecond, func() (done bool, state string) {
 		r, err = c.Recovery(ctx, "s")
-		return err == nil && r.Outcome != failover.InProgress, string(r.Outcome)
+		return err == nil && r.Outcome != model.InProgress, string(r.Outcome)
 	}))
-	if r.Outcome != failover.Succeeded || r.Intent.By != "ana (token oncall)" ||
+	if r.Outcome != model.Succeeded || r.Intent.By != "ana (token oncall)" ||
 		!strings.Contains(r.Intent.Reason, "ana (token oncall)") {
 		t.Errorf("it was asked for by %q and is %s: %s%s", r.Intent.By, r.Outcome, r.Intent.Reason, r.Error)
 	}

@@ -19,7 +19,7 @@ import (
 // buildRemora builds a program that supports the format versions up to a given one.
 func buildRemora(t *testing.T, ctx context.Context, version string) string {
 	dir := t.TempDir()
-	source, err := filepath.Abs("../../internal/ledger/format.go")
+	source, err := filepath.Abs("../../raft/ledger/format.go")
 	must(t, err)
 	text, err := os.ReadFile(source)
 	must(t, err)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -99,7 +99,7 @@ func switchoverFails(t *testing.T, ctx context.Context, f *fleet.Fleet, load *la
 	}
 	// On a slow machine the time is over before the target has failed.
 	rec := newest(t, ctx, f)
-	if rec.Outcome != failover.RolledBack || (!strings.Contains(rec.Error, target.Addr) &&
+	if rec.Outcome != model.RolledBack || (!strings.Contains(rec.Error, target.Addr) &&
 		!strings.Contains(rec.Error, "not done within")) {
 		t.Errorf("it is recorded as %q, and the reason as %q", rec.Outcome, rec.Error)
 	}
@@ -129,7 +129,7 @@ func anotherHand(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load)
 		opens(t, ctx, p, primary.Addr)
 		eventually(t, ctx, "the finding to go", func() (bool, string) {
 			c, err := state(ctx, f)
-			return err == nil && !slices.ContainsFunc(c.Findings, func(f failover.Finding) bool {
+			return err == nil && !slices.ContainsFunc(c.Findings, func(f model.Finding) bool {
 				return f.Code == "ProxyDrift"
 			}), c.Message
 		})
@@ -212,7 +212,7 @@ func operator(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load) {
 	remora(t, ctx, f, "", "failover", fleet.Cluster, "--to", others[1].Addr, "--yes").
 		want(t, 0, "Expected loss", others[1].Addr)
 	rec := newest(t, ctx, f)
-	if rec.Outcome != failover.Succeeded || !rec.Intent.Forced || string(rec.To) != others[1].Addr {
+	if rec.Outcome != model.Succeeded || !rec.Intent.Forced || string(rec.To) != others[1].Addr {
 		t.Errorf("the failover is recorded as %s to %s, forced: %v", rec.Outcome, rec.To, rec.Intent.Forced)
 	}
 	remora(t, ctx, f, "", "recoveries", rec.Intent.ID, "--verbose").want(t, 0, primary.Addr, others[1].Addr, "promote")

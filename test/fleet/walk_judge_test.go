@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -45,7 +45,7 @@ func (w *walker) judge(t *testing.T, ctx context.Context, o *one, took time.Dura
 	}
 	// A switchover may succeed in spite of the locked table, if nothing is left to
 	// apply: the promotion ends the lock.
-	if (o.kind == dying && end != string(failover.Succeeded)) || (end == string(failover.Succeeded)) != (now != o.from) {
+	if (o.kind == dying && end != string(model.Succeeded)) || (end == string(model.Succeeded)) != (now != o.from) {
 		t.Errorf("%s, interrupted %s: it is on record as %q, and the primary is %s after %s", o.kind, o.order, end,
 			now.Name, o.from.Name)
 	}

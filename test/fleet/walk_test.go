@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -265,7 +265,7 @@ func (w *walker) giveUpUnsent(t *testing.T, ctx context.Context, from *lab.Serve
 		if err != nil {
 			return false, err.Error()
 		}
-		diverged = slices.ContainsFunc(c.Findings, func(f failover.Finding) bool {
+		diverged = slices.ContainsFunc(c.Findings, func(f model.Finding) bool {
 			return f.Code == "OldPrimaryDiverged" && string(f.Instance) == from.Addr
 		})
 		replica, err := from.Replica(ctx)

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -158,7 +158,7 @@ func (p patient) isWell() {
 	}
 	eventually(p.t, p.ctx, "replicas without transactions of their own", func() (bool, string) {
 		c, err := status(p.ctx, p.Fleet)
-		i := slices.IndexFunc(c.Findings, func(f failover.Finding) bool {
+		i := slices.IndexFunc(c.Findings, func(f model.Finding) bool {
 			return f.Code == "ErrantGTIDStructureWarning" || f.Code == "ReplicationBroken"
 		})
 		if err != nil || i < 0 {
@@ -241,7 +241,7 @@ func sentences(t *testing.T) (list []string) {
 			add(m[1])
 		}
 	}
-	for _, dir := range []string{"failover", "failover/[acdpr]*", "internal/cli", "internal/server", "api", "sidecar"} {
+	for _, dir := range []string{"failover/assess", "failover/routing", "failover/model", "failover/*/[acdpr]*", "cli", "httpapi/server", "api", "sidecar"} {
 		files, err := filepath.Glob(filepath.Join("..", "..", dir, "*.go"))
 		must(t, err)
 		for _, file := range files {

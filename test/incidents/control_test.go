@@ -11,7 +11,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 )
 
@@ -168,7 +168,7 @@ func TestTheLedgerIsWipedAfterATakeoverAndAPause(t *testing.T) {
 	must(t, f.Sidecars[0].Start(ctx))
 	eventually(t, ctx, "the primary to be found again", func() (bool, string) {
 		c, err := status(ctx, f)
-		return err == nil && string(c.Primary) == next.Addr && c.Writes.Possible == failover.WritesPossible,
+		return err == nil && string(c.Primary) == next.Addr && c.Writes.Possible == model.WritesPossible,
 			fmt.Sprint(c.Message, err)
 	})
 	clientsWrite(t, ctx, f)

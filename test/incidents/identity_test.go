@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -113,7 +113,7 @@ func TestAServerOfAnotherApplicationIsLeftAlone(t *testing.T) {
 	}
 	c, err := status(ctx, f)
 	must(t, err)
-	if slices.ContainsFunc(c.Findings, func(f failover.Finding) bool { return f.Code == "TwoWriters" }) {
+	if slices.ContainsFunc(c.Findings, func(f model.Finding) bool { return f.Code == "TwoWriters" }) {
 		t.Errorf("%v", c.Findings)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -65,7 +65,7 @@ func TestAPauseEndsByItself(t *testing.T) {
 	clientsWrite(t, ctx, f)
 	list, err := f.Recoveries(ctx)
 	must(t, err)
-	i := slices.IndexFunc(list, func(r failover.Recovery) bool { return r.Intent.Kind == failover.KindFailover })
+	i := slices.IndexFunc(list, func(r model.Recovery) bool { return r.Intent.Kind == model.KindFailover })
 	if i < 0 || list[i].Intent.At.Before(c.Paused.Until) {
 		t.Errorf("the pause ended at %s; recoveries: %+v", c.Paused.Until, list)
 	}

@@ -16,7 +16,7 @@ import (
 	_ "github.com/go-sql-driver/mysql"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -78,15 +78,15 @@ func statusOf(ctx context.Context, f *fleet.Fleet, cluster string) (api.ClusterS
 }
 
 // finds waits for a finding. If the instance is not empty, the finding must be about it.
-func finds(t *testing.T, ctx context.Context, f *fleet.Fleet, code failover.Code,
-	instance string) (found failover.Finding) {
+func finds(t *testing.T, ctx context.Context, f *fleet.Fleet, code model.Code,
+	instance string) (found model.Finding) {
 	t.Helper()
 	eventually(t, ctx, fmt.Sprintf("the finding %s %s", code, instance), func() (bool, string) {
 		c, err := status(ctx, f)
 		if err != nil {
 			return false, err.Error()
 		}
-		i := slices.IndexFunc(c.Findings, func(f failover.Finding) bool {
+		i := slices.IndexFunc(c.Findings, func(f model.Finding) bool {
 			return f.Code == code && (instance == "" || string(f.Instance) == instance)
 		})
 		if i < 0 {

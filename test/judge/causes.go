@@ -6,12 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // causes returns all causes that a status names.
-func (s *Sample) causes() []failover.Cause {
+func (s *Sample) causes() []model.Cause {
 	list := slices.Clone(s.Writes.Causes)
 	for _, f := range s.Findings {
 		list = append(list, f.Causes...)
@@ -22,7 +22,7 @@ func (s *Sample) causes() []failover.Cause {
 	return list
 }
 
-func (f *Fault) isNamedBy(x failover.Cause) bool {
+func (f *Fault) isNamedBy(x model.Cause) bool {
 	node, _, _ := strings.Cut(x.Node, ".") // the name of an agent has a random end
 	isSubject := len(f.Subjects) == 0 || slices.Contains(f.Subjects, cmp.Or(string(x.Instance), node))
 	return isSubject && slices.Contains(f.Causes, x.Kind)
@@ -49,7 +49,7 @@ func (r *Run) judgeCauses(s *Sample) {
 			return f.isNamedBy(x) || slices.Contains(f.Effects, x.Kind)
 		})
 		switch {
-		case x.Certainty != failover.CertaintyKnown:
+		case x.Certainty != model.CertaintyKnown:
 			r.report.Skip(Cause)
 		case isTrue:
 			r.report.Confirm(Cause)
@@ -81,7 +81,7 @@ func (r *Run) judgeSingleFault() {
 	}
 	for _, rec := range r.Records {
 		before := r.faultsDuring(r.Start, rec.Intent.At)
-		isAutomatic := rec.Intent.Kind == failover.KindFailover && rec.Intent.Request == ""
+		isAutomatic := rec.Intent.Kind == model.KindFailover && rec.Intent.Request == ""
 		if isAutomatic && len(before) == 1 && before[0].KeepsPrimary {
 			r.report.Refute(Cause, "useless failover", "%s follows %q: %s", rec.Intent.ID, before[0].Name, rec.Intent.Reason)
 		}

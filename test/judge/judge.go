@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Run is one test with faults, clients and a reader of the status.
@@ -27,9 +27,9 @@ type Run struct {
 	Faults  []Fault
 	Writes  []Write
 	Samples []Sample
-	Records []failover.Recovery
+	Records []model.Recovery
 	// OtherRecords are those of the other site.
-	OtherRecords []failover.Recovery
+	OtherRecords []model.Recovery
 
 	report Report
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/judge"
 )
 
@@ -16,14 +16,14 @@ func at(second int) time.Time { return time.Unix(1e9+int64(second), 0) }
 func outage() *judge.Run {
 	r := &judge.Run{Start: at(0), End: at(60), Delay: 3 * time.Second, Retry: 2 * time.Second,
 		Faults: []judge.Fault{{Name: "lock", Begin: at(20), End: at(40), Causes: judge.Kinds("lock")}},
-		Records: []failover.Recovery{{Outcome: failover.Aborted, EndedAt: at(40),
-			Intent: failover.Intent{ID: "main-2", Kind: failover.KindOutage, At: at(21), LastWritable: at(19)}}}}
+		Records: []model.Recovery{{Outcome: model.Aborted, EndedAt: at(40),
+			Intent: model.Intent{ID: "main-2", Kind: model.KindOutage, At: at(21), LastWritable: at(19)}}}}
 	for second := range 60 {
 		w, s := judge.Write{Node: "n1", Sent: at(second), Done: at(second)}, judge.Sample{At: at(second)}
-		s.Writes = failover.Writes{Possible: failover.WritesPossible, Certainty: failover.CertaintyKnown}
+		s.Writes = model.Writes{Possible: model.WritesPossible, Certainty: model.CertaintyKnown}
 		if second >= 20 && second < 40 {
-			w.Done, s.Writes.Possible = time.Time{}, failover.WritesImpossible
-			s.Writes.Causes = []failover.Cause{failover.CauseOn("a:1", topology.CauseLock, s.At)}
+			w.Done, s.Writes.Possible = time.Time{}, model.WritesImpossible
+			s.Writes.Causes = []model.Cause{model.CauseOn("a:1", topology.CauseLock, s.At)}
 		}
 		r.Writes, r.Samples = append(r.Writes, w), append(r.Samples, s)
 	}
@@ -33,21 +33,21 @@ func outage() *judge.Run {
 func TestTheJudgeFindsFalseStatements(t *testing.T) {
 	for want, change := range map[string]func(*judge.Run){
 		"":               func(*judge.Run) {},
-		"failing writes": func(r *judge.Run) { r.Samples[30].Writes.Possible = failover.WritesPossible },
+		"failing writes": func(r *judge.Run) { r.Samples[30].Writes.Possible = model.WritesPossible },
 		"false alarm": func(r *judge.Run) {
 			for n := 5; n < 10; n++ {
-				r.Samples[n].Writes.Possible = failover.WritesImpossible
+				r.Samples[n].Writes.Possible = model.WritesImpossible
 			}
 		},
 		"storage": func(r *judge.Run) { r.Samples[30].Writes.Causes[0].Kind = topology.CauseStorage },
 		"hidden":  func(r *judge.Run) { r.Writes[19].IsMissing = true },
 		"invented": func(r *judge.Run) {
-			r.Samples[50].Next.Losses = []failover.LossNotice{{Recovery: "main-2", Certainty: failover.CertaintyKnown}}
+			r.Samples[50].Next.Losses = []model.LossNotice{{Recovery: "main-2", Certainty: model.CertaintyKnown}}
 		},
 		"too short": func(r *judge.Run) { r.Records[0].Intent.LastWritable = at(39) },
 		"too long":  func(r *judge.Run) { r.Records[0].Intent.LastWritable, r.Records[0].EndedAt = time.Time{}, at(55) },
 		"no failover": func(r *judge.Run) {
-			r.Faults[0].KillsPrimary, r.Samples[19].Readiness.Level = true, failover.ReadyWithoutLoss
+			r.Faults[0].KillsPrimary, r.Samples[19].Readiness.Level = true, model.ReadyWithoutLoss
 		},
 	} {
 		r := outage()

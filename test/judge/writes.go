@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // experience counts the writes through one proxy in a period.
@@ -54,13 +54,13 @@ func (r *Run) judgeWrites(s *Sample) {
 	}
 	failing, working, all := r.experiences(from, to, s.Unused)
 	possible := s.Writes.Possible
-	isFalseAlarm := (possible == failover.WritesImpossible && len(working) > 0) ||
-		(possible == failover.WritesPartly && len(working) == all)
+	isFalseAlarm := (possible == model.WritesImpossible && len(working) > 0) ||
+		(possible == model.WritesPartly && len(working) == all)
 	switch {
 	case all == 0:
-	case s.Writes.Certainty != failover.CertaintyKnown || possible == failover.WritesUnknown:
+	case s.Writes.Certainty != model.CertaintyKnown || possible == model.WritesUnknown:
 		r.report.Skip(Writes)
-	case possible == failover.WritesPossible && len(failing) > 0 && !r.haveFaultsChanged(from, to):
+	case possible == model.WritesPossible && len(failing) > 0 && !r.haveFaultsChanged(from, to):
 		r.report.Refute(Writes, "failing writes", "at %s clients can write, but no write through %v succeeded from %s to %s",
 			r.clock(s.At), failing, r.clock(from), r.clock(to))
 	case isFalseAlarm && r.hasLasted(s, 2*promptly):
@@ -117,7 +117,7 @@ func (r *Run) hasTried(from, to time.Time) bool {
 }
 
 // judgeOutage compares the recorded time without writes with the clients.
-func (r *Run) judgeOutage(rec *failover.Recovery) {
+func (r *Run) judgeOutage(rec *model.Recovery) {
 	w := rec.Interruption()
 	if w == nil || r.hasShiftedClock() || w.From.Before(r.Start) {
 		r.report.Skip(Outage)
@@ -144,8 +144,8 @@ func (r *Run) judgeOutage(rec *failover.Recovery) {
 	}
 }
 
-func (r *Run) hasOtherRecovery(rec *failover.Recovery, from, to time.Time) bool {
-	return slices.ContainsFunc(r.Records, func(o failover.Recovery) bool {
+func (r *Run) hasOtherRecovery(rec *model.Recovery, from, to time.Time) bool {
+	return slices.ContainsFunc(r.Records, func(o model.Recovery) bool {
 		return o.Intent.ID != rec.Intent.ID && !o.Intent.At.After(to) && !o.EndedAt.Before(from)
 	})
 }
@@ -176,7 +176,7 @@ func (r *Run) judgeReadiness() {
 		switch {
 		case !hasStarted:
 			r.report.Refute(Readiness, "no failover", "a failover was ready before %q, but none began", f.Name)
-		case hasLost && said.Level == failover.ReadyWithoutLoss:
+		case hasLost && said.Level == model.ReadyWithoutLoss:
 			r.report.Refute(Readiness, "loss", "a failover was ready without loss before %q, but writes are lost", f.Name)
 		default:
 			r.report.Confirm(Readiness)

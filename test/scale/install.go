@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/test/endpoints"
 	"github.com/remora-ha/remora/test/lab"
 )

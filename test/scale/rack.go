@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/endpoints"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -107,9 +107,9 @@ func (in *install) phases(ctx context.Context, r *Report, struck time.Time) erro
 		decided, routed = append(decided, rec.Intent.At.Sub(struck)), append(routed, rec.RoutedAt.Sub(struck))
 		for _, step := range rec.Steps {
 			switch end := step.Started.Add(step.Took.D()).Sub(struck); step.Step.Act {
-			case failover.CloseProxies:
+			case model.CloseProxies:
 				closed = append(closed, end)
-			case failover.Promote:
+			case model.Promote:
 				opened = append(opened, end)
 			}
 		}

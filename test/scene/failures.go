@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Kill simulates the death of servers: all sidecars get refused connections, and the replicas lose

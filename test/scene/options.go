@@ -3,9 +3,9 @@ package scene
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -125,7 +125,7 @@ func RestartedWithout(executed string) func(*topology.State) {
 }
 
 // StopBoth stops both replication threads of all channels.
-func StopBoth(st *topology.State, _ failover.Step) {
+func StopBoth(st *topology.State, _ model.Step) {
 	for n := range st.Sources {
 		st.Sources[n].IO, st.Sources[n].SQL = topology.ThreadNo, topology.ThreadNo
 	}
@@ -146,7 +146,7 @@ func AlsoFrom(name string) Option {
 // DrainedByOperator gives an instance the downtime of a drain operation.
 func DrainedByOperator() Option {
 	return func(b *Builder, i *topology.Instance) {
-		b.Case.Downtime = append(b.Case.Downtime, failover.Downtime{Instance: i.Addr, Operation: "main-op1"})
+		b.Case.Downtime = append(b.Case.Downtime, model.Downtime{Instance: i.Addr, Operation: "main-op1"})
 	}
 }
 

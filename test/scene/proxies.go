@@ -3,7 +3,7 @@ package scene
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Leads makes a sidecar the leader, with the problems that it reports.

@@ -6,10 +6,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // sets are GTID sets. Some of them contain others, and some have diverged.
@@ -58,8 +58,8 @@ func DrawCase(t *rapid.T) *Builder {
 	case "unclear":
 		b.Inst("a").Reach = topology.Unclear
 	}
-	if kind := OneOf(t, "request", "", "", failover.KindFailover, failover.KindSwitchover); kind != "" {
-		r := failover.Request{ID: "r1", Kind: kind, Force: OneOf(t, "force", false, true)}
+	if kind := OneOf(t, "request", "", "", model.KindFailover, model.KindSwitchover); kind != "" {
+		r := model.Request{ID: "r1", Kind: kind, Force: OneOf(t, "force", false, true)}
 		if OneOf(t, "named", false, true) {
 			r.To = At("b")
 		}

@@ -6,34 +6,34 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Ledger changes the record of a server in the ledger.
-func (b *Builder) Ledger(a topology.Addr, change func(*failover.Record)) *Builder {
+func (b *Builder) Ledger(a topology.Addr, change func(*model.Record)) *Builder {
 	b.Case.Records = b.Case.Records.With(a, change)
 	return b
 }
 
 // EndRecovery adds an ended recovery to a case, as the ledger does.
-func EndRecovery(c *failover.Case, r *failover.Recovery) {
+func EndRecovery(c *model.Case, r *model.Recovery) {
 	c.Last, c.Records = r, c.Records.AfterRecovery(r)
 }
 
 // RecordsAfter returns the records after the leader has committed what the readings show.
-func RecordsAfter(c *failover.Case) failover.Records {
+func RecordsAfter(c *model.Case) model.Records {
 	list := c.Records
 	for _, x := range assess.Of(c).ChangedRecords() {
-		list = list.With(x.Addr, func(r *failover.Record) { *r = x })
+		list = list.With(x.Addr, func(r *model.Record) { *r = x })
 	}
 	return list
 }
 
 // DoubtsAfter returns the doubts of [recordsAfter], and whether they have changed.
-func DoubtsAfter(c *failover.Case) (list []failover.Doubt, changed bool) {
+func DoubtsAfter(c *model.Case) (list []model.Doubt, changed bool) {
 	list = RecordsAfter(c).Doubts()
 	return list, !reflect.DeepEqual(list, c.Records.Doubts())
 }
@@ -41,18 +41,18 @@ func DoubtsAfter(c *failover.Case) (list []failover.Doubt, changed bool) {
 // Downtime gives a server a downtime of one hour.
 func (b *Builder) Downtime(name string) *Builder {
 	b.Case.Downtime = append(b.Case.Downtime,
-		failover.Downtime{Instance: At(name), Until: Noon.Add(time.Hour), Reason: "disk", By: "ann"})
+		model.Downtime{Instance: At(name), Until: Noon.Add(time.Hour), Reason: "disk", By: "ann"})
 	return b
 }
 
 // Last adds an ended recovery.
-func (b *Builder) Last(r *failover.Recovery) *Builder { EndRecovery(&b.Case, r); return b }
+func (b *Builder) Last(r *model.Recovery) *Builder { EndRecovery(&b.Case, r); return b }
 
 // Measured adds the result of the heartbeats on a replica.
 func (b *Builder) Measured(name string, lag time.Duration, missing uint64) *Builder {
 	b.Case.Heartbeats.Primary = b.Case.Snapshot.Route.Writer
 	b.Case.Heartbeats.Replicas = append(b.Case.Heartbeats.Replicas,
-		failover.ReplicaHeartbeat{Instance: At(name), At: Noon, Lag: topology.Duration(lag), Missing: missing})
+		model.ReplicaHeartbeat{Instance: At(name), At: Noon, Lag: topology.Duration(lag), Missing: missing})
 	return b
 }
 
@@ -77,21 +77,21 @@ func (b *Builder) Record(t *testing.T, want ...string) *Builder {
 }
 
 // LogsStartAt sets the position up to which a server has purged its binary logs.
-func LogsStartAt(name, position string) func(*failover.Case) {
-	return func(c *failover.Case) {
-		c.ServerTests = []failover.ServerTest{{Instance: At(name), At: Noon, Purged: gtid.MustParse(position)}}
+func LogsStartAt(name, position string) func(*model.Case) {
+	return func(c *model.Case) {
+		c.ServerTests = []model.ServerTest{{Instance: At(name), At: Noon, Purged: gtid.MustParse(position)}}
 	}
 }
 
 // Manual records what an operator has done with a replica.
-func (b *Builder) Manual(name string, action failover.MoveAction, source topology.Addr) *Builder {
-	b.Ledger(At(name), func(r *failover.Record) { r.Manual = failover.ManualState{Action: action, Source: source} })
+func (b *Builder) Manual(name string, action model.MoveAction, source topology.Addr) *Builder {
+	b.Ledger(At(name), func(r *model.Record) { r.Manual = model.ManualState{Action: action, Source: source} })
 	return b
 }
 
 // Paused pauses the automation for the given time. With 0, the pause has no end.
 func (b *Builder) Paused(until time.Duration) *Builder {
-	b.Case.Paused = &failover.Paused{By: "ann", Reason: "disks", At: Noon.Add(-time.Hour)}
+	b.Case.Paused = &model.Paused{By: "ann", Reason: "disks", At: Noon.Add(-time.Hour)}
 	if until != 0 {
 		b.Case.Paused.Until = Noon.Add(until)
 	}
@@ -106,11 +106,11 @@ func (b *Builder) Recorded() *Builder {
 
 // Rejoins adds an operation that clones a server. With an error text, the operation has failed.
 func (b *Builder) Rejoins(name, err string) *Builder {
-	op := failover.Operation{ID: "main-op1", Order: failover.Order{Kind: failover.RejoinServer, Instance: At(name)},
-		State: failover.OperationRunning, StartedAt: Noon.Add(-1e9), ChangedAt: Noon.Add(-1e9), Message: err,
-		Progress: failover.Progress{Activity: "clone"}}
+	op := model.Operation{ID: "main-op1", Order: model.Order{Kind: model.RejoinServer, Instance: At(name)},
+		State: model.OperationRunning, StartedAt: Noon.Add(-1e9), ChangedAt: Noon.Add(-1e9), Message: err,
+		Progress: model.Progress{Activity: "clone"}}
 	if err != "" {
-		op.State = failover.OperationFailed
+		op.State = model.OperationFailed
 	}
 	b.Case.Operations = append(b.Case.Operations, op)
 	return b
@@ -118,16 +118,16 @@ func (b *Builder) Rejoins(name, err string) *Builder {
 
 // Emptied simulates that a clone of a server has started and not ended.
 func (b *Builder) Emptied(name string) *Builder {
-	b.Ledger(At(name), func(r *failover.Record) {
-		r.Cloning = &failover.Cloning{Donor: At("c"), Since: Noon.Add(-time.Hour)}
+	b.Ledger(At(name), func(r *model.Record) {
+		r.Cloning = &model.Cloning{Donor: At("c"), Since: Noon.Add(-time.Hour)}
 	})
 	return b
 }
 
 // Noticed adds an active finding with its age.
-func (b *Builder) Noticed(code failover.Code, name string, ago time.Duration) *Builder {
+func (b *Builder) Noticed(code model.Code, name string, ago time.Duration) *Builder {
 	b.Case.ActiveFindings = append(b.Case.ActiveFindings,
-		failover.ActiveFinding{Code: code, Instance: At(name), Since: Noon.Add(-ago)})
+		model.ActiveFinding{Code: code, Instance: At(name), Since: Noon.Add(-ago)})
 	return b
 }
 
@@ -151,7 +151,7 @@ func (b *Builder) Watched(since, open time.Duration) *Builder {
 
 // Rescued records that transactions of a server were saved to a file.
 func (b *Builder) Rescued(name, set, note string) *Builder {
-	b.Case.Rescued = append(b.Case.Rescued, failover.Rescued{Instance: At(name), Set: gtid.MustParse(set), Node: "s1",
+	b.Case.Rescued = append(b.Case.Rescued, model.Rescued{Instance: At(name), Set: gtid.MustParse(set), Node: "s1",
 		File:         "/r/x.sql",
 		Transactions: 5, Changes: 7, Note: note})
 	return b
@@ -164,7 +164,7 @@ func (b *Builder) SavedAgo(ago time.Duration) *Builder {
 }
 
 // Tested adds a new test result for an instance.
-func (b *Builder) Tested(name string, found failover.ServerTest) *Builder {
+func (b *Builder) Tested(name string, found model.ServerTest) *Builder {
 	found.Instance, found.At = At(name), Noon
 	b.Case.ServerTests = append(b.Case.ServerTests, found)
 	return b
@@ -172,9 +172,9 @@ func (b *Builder) Tested(name string, found failover.ServerTest) *Builder {
 
 // After simulates a failover that ended d ago.
 func (b *Builder) After(d time.Duration) *Builder {
-	EndRecovery(&b.Case, &failover.Recovery{Intent: failover.Intent{ID: "main-5", Kind: failover.KindFailover,
+	EndRecovery(&b.Case, &model.Recovery{Intent: model.Intent{ID: "main-5", Kind: model.KindFailover,
 		From: At("z"),
-		To:   At("a")}, Outcome: failover.Succeeded,
+		To:   At("a")}, Outcome: model.Succeeded,
 		To: At("a"), EndedAt: Noon.Add(-d)})
 	return b
 }

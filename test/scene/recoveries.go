@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/plan"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/replication/plan"
 )
 
 // Ask sets the request of an operator.
-func (b *Builder) Ask(r failover.Request) *Builder { b.Case.Request = &r; return b }
+func (b *Builder) Ask(r model.Request) *Builder { b.Case.Request = &r; return b }
 
 // Begin commits the intent of the decision. There must be one.
 func (b *Builder) Begin() *Builder {
@@ -33,7 +33,7 @@ func (b *Builder) Begin() *Builder {
 func (b *Builder) CutShort(t interface {
 	Helper()
 	Fatalf(string, ...any)
-}, s failover.Step) {
+}, s model.Step) {
 	t.Helper()
 	before := PlanLines(plan.Remaining(b.Assessed()))
 	i := b.Case.Snapshot.Instance(s.Target)
@@ -95,7 +95,7 @@ func (b *Builder) Ends(t *testing.T, want topology.Addr, after string) {
 }
 
 // Until executes the plan stage by stage until an act is done.
-func (b *Builder) Until(t *testing.T, do failover.Act) *Builder {
+func (b *Builder) Until(t *testing.T, do model.Act) *Builder {
 	t.Helper()
 	for range 20 {
 		stages := plan.Remaining(b.Assessed())
@@ -103,7 +103,7 @@ func (b *Builder) Until(t *testing.T, do failover.Act) *Builder {
 			t.Fatalf("the plan has no %s", do)
 		}
 		b.Perform(stages[0])
-		if slices.ContainsFunc(stages[0], func(s failover.Step) bool { return s.Act == do }) {
+		if slices.ContainsFunc(stages[0], func(s model.Step) bool { return s.Act == do }) {
 			return b
 		}
 	}
@@ -113,14 +113,14 @@ func (b *Builder) Until(t *testing.T, do failover.Act) *Builder {
 
 // Conclude ends the open recovery as the ledger does.
 func (b *Builder) Conclude(problem string) {
-	EndRecovery(&b.Case, &failover.Recovery{Intent: *b.Case.Intent, Outcome: failover.Succeeded, To: b.Case.Intent.To,
+	EndRecovery(&b.Case, &model.Recovery{Intent: *b.Case.Intent, Outcome: model.Succeeded, To: b.Case.Intent.To,
 		EndedAt: b.Case.Snapshot.TakenAt,
 		Error:   problem})
 	b.Case.Intent = nil
 }
 
 // StepsOn plays a recovery to its end, and returns the steps on one server.
-func StepsOn(t *testing.T, b *Builder, name string) (steps []failover.Step) {
+func StepsOn(t *testing.T, b *Builder, name string) (steps []model.Step) {
 	t.Helper()
 	for range 20 {
 		stage := plan.Remaining(b.Assessed())[0]
@@ -128,7 +128,7 @@ func StepsOn(t *testing.T, b *Builder, name string) (steps []failover.Step) {
 			if !step.Limits.IsChecked {
 				t.Errorf("the guard has not allowed %s", step)
 			}
-			if step.Act == failover.Conclude {
+			if step.Act == model.Conclude {
 				return steps
 			}
 			if step.Target == At(name) {
@@ -156,27 +156,27 @@ func (b *Builder) Commit() bool {
 // SlowFailover waits for the relay log of b. The old primary has returned with all transactions.
 func SlowFailover() *Builder {
 	b := Primary("a").Replica("b", Has("0-1-100", "0-1-10"), Lag(10*time.Minute)).Kill("a").Begin()
-	b.Effect(failover.Step{Act: failover.CloseProxies, Mode: topology.Fenced})
+	b.Effect(model.Step{Act: model.CloseProxies, Mode: topology.Fenced})
 	b.Pass(6 * time.Second)
 	now, a := b.Case.Snapshot.TakenAt, b.Inst("a")
 	Source(b.Inst("b")).IO = topology.ThreadNo
-	b.Case.StepAttempts = []failover.RepairAttempt{{Step: "apply the relay log on b:3306", Instance: At("b"), First: Noon,
+	b.Case.StepAttempts = []model.RepairAttempt{{Step: "apply the relay log on b:3306", Instance: At("b"), First: Noon,
 		Last: now, Count: 1, Error: "timeout", IsTimeout: true}}
 	a.Reach, a.ReadAt, a.State.ReadOnly, a.State.Boot = topology.Up, now, true, "2"
 	return b
 }
 
 // ReopenedAt returns a failover that ended by making its old primary writable again.
-func ReopenedAt(end time.Time) *failover.Recovery {
-	return &failover.Recovery{Outcome: failover.RolledBack, EndedAt: end,
-		Intent: failover.Intent{Kind: failover.KindFailover, Reopening: failover.ReopeningStarted}}
+func ReopenedAt(end time.Time) *model.Recovery {
+	return &model.Recovery{Outcome: model.RolledBack, EndedAt: end,
+		Intent: model.Intent{Kind: model.KindFailover, Reopening: model.ReopeningStarted}}
 }
 
 // LateSwitchover starts a switchover from a to b, executes n stages, and advances the time to the
 // deadline.
 func LateSwitchover(n int) *Builder {
-	b := Primary("a").Replica("b", Has("0-1-98", "0-1-98")).Replica("c").Ask(failover.Request{ID: "r1",
-		Kind: failover.KindSwitchover,
+	b := Primary("a").Replica("b", Has("0-1-98", "0-1-98")).Replica("c").Ask(model.Request{ID: "r1",
+		Kind: model.KindSwitchover,
 		To:   At("b")}).Begin()
 	for range n {
 		b.Perform(plan.Remaining(b.Assessed())[0])
@@ -186,7 +186,7 @@ func LateSwitchover(n int) *Builder {
 
 // SwitchingOver starts a switchover to b, and advances the time to its deadline.
 func (b *Builder) SwitchingOver() *Builder {
-	b.Ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: At("b")}).Begin()
+	b.Ask(model.Request{ID: "r1", Kind: model.KindSwitchover, To: At("b")}).Begin()
 	b.Case.Intent.Regroup = nil
 	return b.Pass(time.Minute)
 }

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -19,7 +19,7 @@ import (
 func (b *Builder) Assessed() *assess.Cluster { return assess.Of(&b.Case) }
 
 // PlanLines returns the plan as text, one line for each stage.
-func PlanLines(stages []failover.Stage) []string {
+func PlanLines(stages []model.Stage) []string {
 	var lines []string
 	for _, s := range stages {
 		lines = append(lines, s.String())
@@ -76,12 +76,12 @@ func Readers(list []topology.Reader) string {
 }
 
 // Decide returns the decision for a case.
-func Decide(b *Builder) failover.Decision {
+func Decide(b *Builder) model.Decision {
 	return decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
 }
 
 // Refused returns the rules of the refusals in a decision.
-func Refused(d failover.Decision) []string {
+func Refused(d model.Decision) []string {
 	var list []string
 	for _, r := range d.Refusals {
 		list = append(list, r.Rule)
@@ -90,15 +90,15 @@ func Refused(d failover.Decision) []string {
 }
 
 // Forcing returns the decision for a forced failover. It leaves no request in the case.
-func (b *Builder) Forcing(to topology.Addr) failover.Decision {
+func (b *Builder) Forcing(to topology.Addr) model.Decision {
 	defer func() { b.Case.Request = nil }()
-	return decision.Examine(b.Ask(failover.Request{ID: "r", Kind: failover.KindFailover, Force: true, To: to}).
+	return decision.Examine(b.Ask(model.Request{ID: "r", Kind: model.KindFailover, Force: true, To: to}).
 		Assessed()).Decision
 }
 
 // HasFinding says whether a verdict contains a finding with this code.
-func HasFinding(v *failover.Verdict, code failover.Code) bool {
-	return slices.ContainsFunc(v.Findings, func(x failover.Finding) bool { return x.Code == code })
+func HasFinding(v *model.Verdict, code model.Code) bool {
+	return slices.ContainsFunc(v.Findings, func(x model.Finding) bool { return x.Code == code })
 }
 
 // ToJSON returns a value as indented JSON.

@@ -3,9 +3,9 @@ package scene
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // SemiSync enables semi-sync in the policy and on all servers.
@@ -16,12 +16,12 @@ func (b *Builder) SemiSync(count int) *Builder {
 		st := b.Case.Snapshot.Instances[n].State
 		if st.IsReplica() {
 			st.SemiSync = topology.SemiSync{ReplicaEnabled: true, ReplicaActive: true}
-			b.Ledger(b.Case.Snapshot.Instances[n].Addr, func(r *failover.Record) { r.Acks.May = true })
+			b.Ledger(b.Case.Snapshot.Instances[n].Addr, func(r *model.Record) { r.Acks.May = true })
 		} else {
 			st.SemiSync = topology.SemiSync{
 				SourceEnabled: true, SourceActive: true, WaitCount: f.WaitCount(f.Server(b.Case.Snapshot.Instances[n].Addr)),
 				Clients: replicas,
-				Timeout: topology.Forever, WaitPoint: failover.AfterSync, WaitsWithoutReplicas: true,
+				Timeout: topology.Forever, WaitPoint: model.AfterSync, WaitsWithoutReplicas: true,
 			}
 		}
 	}
@@ -77,7 +77,7 @@ func StopAcknowledging(s *topology.SemiSync) { s.ReplicaEnabled, s.ReplicaActive
 func BlockedFor(d time.Duration, blocked policy.Blocked, dead ...string) *Builder {
 	b := Primary("a").Replica("b").Replica("c").SemiSync(1).Policy(func(p *policy.Policy) { p.SemiSync.Blocked = blocked })
 	b.Kill(dead...).ChangeSemiSync("a", func(s *topology.SemiSync) { s.Waiting, s.Clients = 3, 2-len(dead) })
-	b.Case.ActiveFindings = []failover.ActiveFinding{{Code: "PrimarySemiSyncBlocked", Instance: At("a"),
+	b.Case.ActiveFindings = []model.ActiveFinding{{Code: "PrimarySemiSyncBlocked", Instance: At("a"),
 		Since: Noon.Add(-d)}}
 	return b
 }

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/failover/topology"
 )
 
 func delayOf(st *topology.State) topology.Duration {
@@ -15,10 +15,10 @@ func delayOf(st *topology.State) topology.Duration {
 }
 
 // Effect applies the effect of a step to the simulated cluster.
-func (b *Builder) Effect(s failover.Step) {
+func (b *Builder) Effect(s model.Step) {
 	i := b.Case.Snapshot.Instance(s.Target)
-	if i != nil && s.Act != failover.CommitRoute && s.Act != failover.Retarget && s.Act != failover.HoldWrites &&
-		s.Act != failover.Conclude && s.Act != failover.RollBack {
+	if i != nil && s.Act != model.CommitRoute && s.Act != model.Retarget && s.Act != model.HoldWrites &&
+		s.Act != model.Conclude && s.Act != model.RollBack {
 		b.Case.Snapshot.TakenAt = b.Case.Snapshot.TakenAt.Add(time.Millisecond)
 		i.Reach, i.ReadAt = topology.Up, b.Case.Snapshot.TakenAt // the step succeeded, so the server answers
 	}
@@ -26,28 +26,28 @@ func (b *Builder) Effect(s failover.Step) {
 		return
 	}
 	switch s.Act {
-	case failover.CloseProxies:
+	case model.CloseProxies:
 		for n := range b.Case.Snapshot.Proxies {
 			p := &b.Case.Snapshot.Proxies[n]
 			p.Epoch, p.Mode = max(p.Epoch, b.Case.Intent.Epoch), s.Mode
 		}
-	case failover.SetReadOnly:
+	case model.SetReadOnly:
 		i.State.ReadOnly, i.State.SuperReadOnly = true, i.State.Flavor == "mysql"
-	case failover.StopReceiving:
+	case model.StopReceiving:
 		for n := range i.State.Sources {
 			if i.State.Sources[n].Addr == s.Source {
 				i.State.Sources[n].IO = topology.ThreadNo
 			}
 		}
-	case failover.SetSemiSync:
+	case model.SetSemiSync:
 		SetSemiSync(i.State, s.SemiSync)
-	case failover.SetWritable:
+	case model.SetWritable:
 		i.State.ReadOnly, i.State.SuperReadOnly = false, false
-	case failover.Detach:
+	case model.Detach:
 		i.State.Sources = nil
-	case failover.CatchUp:
+	case model.CatchUp:
 		b.catchUp(i, s)
-	case failover.Drain:
+	case model.Drain:
 		i.State.Executed = i.State.Received()
 		for n := range i.State.Sources {
 			src := &i.State.Sources[n]
@@ -56,22 +56,22 @@ func (b *Builder) Effect(s failover.Step) {
 				src.Delay = 0
 			}
 		}
-	case failover.Retarget:
+	case model.Retarget:
 		b.Case.Intent.To = s.Target
-	case failover.HoldWrites:
+	case model.HoldWrites:
 		b.Case.Intent.Regroup, b.Case.Intent.Epoch = nil, b.Case.Intent.Epoch+1
-	case failover.Promote:
+	case model.Promote:
 		i.State.Sources, i.State.ReadOnly, i.State.SuperReadOnly = nil, false, false
 		SetSemiSync(i.State, s.SemiSync)
-	case failover.Repoint:
+	case model.Repoint:
 		b.repoint(i, s)
-	case failover.Locate:
+	case model.Locate:
 		b.locate(i, s)
-	case failover.StartReplica:
+	case model.StartReplica:
 		for n := range i.State.Sources {
 			i.State.Sources[n].IO, i.State.Sources[n].SQL = topology.ThreadYes, topology.ThreadYes
 		}
-	case failover.CommitRoute, failover.RollBack:
+	case model.CommitRoute, model.RollBack:
 		epoch := b.Case.Snapshot.Route.Epoch
 		b.Case.Snapshot.Route = routing.RouteTo(b.Assessed(), s.Target)
 		b.Case.Snapshot.Route.Epoch = max(epoch, b.Case.Intent.Epoch) + 1
@@ -79,15 +79,15 @@ func (b *Builder) Effect(s failover.Step) {
 			p := &b.Case.Snapshot.Proxies[n]
 			p.Epoch, p.Writer, p.Mode = b.Case.Snapshot.Route.Epoch, s.Target, topology.Open
 		}
-		if s.Act == failover.RollBack {
+		if s.Act == model.RollBack {
 			b.Case.Intent = nil
 		}
-	case failover.Conclude:
+	case model.Conclude:
 		b.Case.Intent = nil
 	}
 }
 
-func (b *Builder) catchUp(i *topology.Instance, s failover.Step) {
+func (b *Builder) catchUp(i *topology.Instance, s model.Step) {
 	if !s.Position.IsZero() {
 		if Source(i).IO == topology.ThreadYes && b.Reaches(Source(i).Addr) {
 			Source(i).ReadTo = LogEnd
@@ -110,7 +110,7 @@ func (b *Builder) catchUp(i *topology.Instance, s failover.Step) {
 	}
 }
 
-func (b *Builder) repoint(i *topology.Instance, s failover.Step) {
+func (b *Builder) repoint(i *topology.Instance, s model.Step) {
 	if !s.Position.IsZero() {
 		b.pointAt(i, s)
 		return
@@ -128,23 +128,23 @@ func (b *Builder) repoint(i *topology.Instance, s failover.Step) {
 
 // refuses says that a server does not support the semi-sync settings. Then the step changes
 // nothing.
-func refuses(st *topology.State, plan *failover.SemiSyncPlan) bool {
+func refuses(st *topology.State, plan *model.SemiSyncPlan) bool {
 	return plan.Unmet(st) != nil && ((plan.Source && st.SemiSync.NoSource) || (plan.Replica && st.SemiSync.NoReplica))
 }
 
 // SetSemiSync applies the semi-sync settings of a step to a reading.
-func SetSemiSync(st *topology.State, plan *failover.SemiSyncPlan) {
+func SetSemiSync(st *topology.State, plan *model.SemiSyncPlan) {
 	if plan != nil {
 		st.SemiSync = topology.SemiSync{
 			NoSource: st.SemiSync.NoSource, NoReplica: st.SemiSync.NoReplica,
 			SourceEnabled: plan.Source, SourceActive: plan.Source, ReplicaEnabled: plan.Replica, ReplicaActive: plan.Replica,
-			WaitCount: plan.WaitCount, Timeout: plan.Timeout, WaitPoint: failover.AfterSync, WaitsWithoutReplicas: true,
+			WaitCount: plan.WaitCount, Timeout: plan.Timeout, WaitPoint: model.AfterSync, WaitsWithoutReplicas: true,
 		}
 	}
 }
 
 // Perform applies all steps of a stage.
-func (b *Builder) Perform(stage failover.Stage) {
+func (b *Builder) Perform(stage model.Stage) {
 	for _, s := range stage {
 		b.Effect(s)
 	}
@@ -158,21 +158,21 @@ func (b *Builder) Reaches(a topology.Addr) bool {
 
 // locate has the effect of the act Locate: everything is applied, replication stops, the anchor is
 // committed.
-func (b *Builder) locate(i *topology.Instance, s failover.Step) {
+func (b *Builder) locate(i *topology.Instance, s model.Step) {
 	src := Source(i)
 	if s.Source != "" {
 		src.ReadTo = LogEnd
 	}
 	src.IO, src.SQL, src.AppliedTo = topology.ThreadNo, topology.ThreadNo, src.ReceivedPosition()
 	in := *b.Case.Intent
-	in.Anchor = &failover.Anchor{Target: i.Addr, Source: src.AppliedTo,
+	in.Anchor = &model.Anchor{Target: i.Addr, Source: src.AppliedTo,
 		At:       topology.Coordinates{File: "own.000001", Pos: 5},
 		Complete: s.Source != ""}
 	b.Case.Intent = &in
 }
 
 // pointAt has the effect of a repoint by position. It changes nothing if the act would refuse it.
-func (b *Builder) pointAt(i *topology.Instance, s failover.Step) {
+func (b *Builder) pointAt(i *topology.Instance, s model.Step) {
 	src := i.State.Source()
 	if (src != nil && src.AppliedTo != s.CurrentPosition) || (src == nil && i.Addr == At("a") && s.CurrentPosition != LogEnd) {
 		return

@@ -15,15 +15,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
-	"github.com/remora-ha/remora/failover/catalogue"
-	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/cli"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/kind"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/promotion"
-	"github.com/remora-ha/remora/internal/cli"
-	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -143,7 +143,7 @@ func (p *page) key(keys []string, value, mark, meaning string) {
 
 func commandsPage() *page {
 	root := cli.Commands()
-	p := newPage("Commands", "the help texts in internal/cli", "The same text is available through `--help` "+
+	p := newPage("Commands", "the help texts in cli", "The same text is available through `--help` "+
 		"and in the man pages. Every command accepts these flags:")
 	fmt.Fprintf(p, "\n```text\n%s```\n", root.PersistentFlags().FlagUsagesWrapped(100))
 	var describe func(c *cobra.Command)
@@ -172,7 +172,7 @@ func commandsPage() *page {
 }
 
 func findingsPage() *page {
-	p := newPage("Findings", "the catalogue in failover/catalogue", "A finding is a problem that exists now. `remora "+
+	p := newPage("Findings", "the catalogue in failover/explain/catalogue", "A finding is a problem that exists now. `remora "+
 		"status` lists the findings, and `remora explain CODE` prints these texts. Priority 1 is the most urgent.")
 	list, priority := slices.Clone(kind.Catalogue()), 0
 	slices.SortStableFunc(list, func(a, b diagnosis.Problem) int { return cmp.Compare(a.Priority, b.Priority) })
@@ -187,14 +187,14 @@ func findingsPage() *page {
 		p.paragraph("**What to do:** %s", f.Subject().Remedy)
 		if len(f.Variants) > 0 {
 			p.paragraph("Like orchestrator, Remora uses these codes for forms of this problem: %s.",
-				xslices.Join(f.Variants, ", ", func(c failover.Code) string { return "`" + string(c) + "`" }))
+				xslices.Join(f.Variants, ", ", func(c model.Code) string { return "`" + string(c) + "`" }))
 		}
 	}
 	return p
 }
 
 func actionsPage() *page {
-	p := newPage("Actions", "the table in failover/advice", "Each step that `remora status` advises has one of these "+
+	p := newPage("Actions", "the table in failover/model/advice", "Each step that `remora status` advises has one of these "+
 		"kinds. Programs can read it from `next.actions` in `remora status --json`. Remora advises its own commands for "+
 		"failovers, switchovers, replicas and rejoins only if it would accept them now.")
 	for _, k := range advice.Kinds() {
@@ -209,7 +209,7 @@ func actionsPage() *page {
 }
 
 func checksPage() *page {
-	p := newPage("Checks of the doctor", "the catalogue in failover/catalogue",
+	p := newPage("Checks of the doctor", "the catalogue in failover/explain/catalogue",
 		"`remora doctor` finds settings that would "+
 			"affect a failover. docs/how-to/doctor.md explains its report.")
 	area := ""
@@ -227,7 +227,7 @@ func checksPage() *page {
 }
 
 func refusalsPage() *page {
-	p := newPage("Refusals", "the catalogue in failover/catalogue",
+	p := newPage("Refusals", "the catalogue in failover/explain/catalogue",
 		"When Remora refuses a failover or a request, it names "+
 			"one of these rules.")
 	for _, r := range promotion.Rules() {

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
@@ -57,7 +57,7 @@ type acts struct {
 }
 
 // Do implements sidecar.Servers.
-func (a acts) Do(ctx context.Context, step failover.Step) error {
+func (a acts) Do(ctx context.Context, step model.Step) error {
 	return a.walk.step(step.String(), intoAct, func() error { return a.Servers.Do(ctx, step) })
 }
 

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // acts executes the steps of a plan on the simulated servers for one sidecar, in the same way as
@@ -52,7 +52,7 @@ func (a acts) Hold(ctx context.Context, addr topology.Addr, _ time.Time) error {
 
 // delay executes the batch of a step after some time, unless another leader has ended its session.
 // The statement that makes a server writable is not part of a batch.
-func (a acts) delay(s *server, step failover.Step, by time.Duration) {
+func (a acts) delay(s *server, step model.Step, by time.Duration) {
 	w := a.p.node.w
 	w.mu.Lock()
 	sent := time.Now()
@@ -63,15 +63,15 @@ func (a acts) delay(s *server, step failover.Step, by time.Duration) {
 			return
 		}
 		w.mu.Lock()
-		isEnded := s.holder != a.p || step.Act == failover.SetWritable
+		isEnded := s.holder != a.p || step.Act == model.SetWritable
 		w.mu.Unlock()
 		if isEnded {
 			w.event("the delayed batch %q has no session", step)
 			return
 		}
 		w.checks.batchArrives(a.p, step, sent)
-		if step.Act == failover.Promote {
-			step.Act = failover.Detach
+		if step.Act == model.Promote {
+			step.Act = model.Detach
 		}
 		ctx, cancel := context.WithTimeout(w.ctx, step.Limit())
 		defer cancel()
@@ -80,7 +80,7 @@ func (a acts) delay(s *server, step failover.Step, by time.Duration) {
 }
 
 // Do implements sidecar.Servers.
-func (a acts) Do(ctx context.Context, step failover.Step) error {
+func (a acts) Do(ctx context.Context, step model.Step) error {
 	w, host := a.p.node.w, a.p.node.host
 	w.mu.Lock()
 	s := w.server(step.Target) // the connection stays with this server
@@ -125,7 +125,7 @@ func (a acts) Do(ctx context.Context, step failover.Step) error {
 		return fail(err)
 	}
 	if _, starts := step.Starts(); starts {
-		_ = step.Announce(failover.Change{HasResumed: true}) // otherwise a reading shows it
+		_ = step.Announce(model.Change{HasResumed: true}) // otherwise a reading shows it
 	}
 	w.event("%s: %s done", a.p.node.name, step)
 	w.stepDone(a.p, step.String())
@@ -133,15 +133,15 @@ func (a acts) Do(ctx context.Context, step failover.Step) error {
 }
 
 // announce records which threads a step stops or starts.
-func (a acts) announce(ctx context.Context, s *server, step failover.Step) error {
+func (a acts) announce(ctx context.Context, s *server, step model.Step) error {
 	s.w.mu.Lock()
-	running := failover.Threads{Receiver: s.source != "" && !s.followsUpstream() && s.io != topology.ThreadNo}
+	running := model.Threads{Receiver: s.source != "" && !s.followsUpstream() && s.io != topology.ThreadNo}
 	s.w.mu.Unlock()
-	change := failover.Change{Stops: running}
+	change := model.Change{Stops: running}
 	switch step.Act {
-	case failover.Repoint, failover.StartReplica:
+	case model.Repoint, model.StartReplica:
 		change.StartsReceiver = !running.Receiver && !step.Limits.KeepsReceiver
-	case failover.SetSemiSync, failover.StopReceiving, failover.Drain:
+	case model.SetSemiSync, model.StopReceiving, model.Drain:
 	default:
 		return nil
 	}
@@ -152,7 +152,7 @@ func (a acts) announce(ctx context.Context, s *server, step failover.Step) error
 }
 
 // act executes a step on a server that can answer.
-func (a acts) act(ctx context.Context, s *server, step failover.Step) error {
+func (a acts) act(ctx context.Context, s *server, step model.Step) error {
 	s.w.mu.Lock()
 	up, fault := s.up, s.fault
 	s.w.mu.Unlock()
@@ -171,36 +171,36 @@ func (a acts) act(ctx context.Context, s *server, step failover.Step) error {
 
 // serverActs are the functions for the acts on a server. Clone and Inject are missing, because no
 // simulated policy uses them.
-var serverActs = map[failover.Act]func(*server, context.Context, failover.Step) error{
-	failover.SetReadOnly:    (*server).setReadOnly,
-	failover.CatchUp:        (*server).catchUp,
-	failover.Drain:          (*server).drain,
-	failover.Promote:        (*server).promote,
-	failover.SetWritable:    (*server).open,
-	failover.Repoint:        (*server).repoint,
-	failover.StopReceiving:  (*server).stopReceiving,
-	failover.StartReplica:   (*server).startReplica,
-	failover.SetSemiSync:    (*server).adjustSemiSync,
-	failover.DisableEvents:  locked(func(s *server) { s.event = false; s.notify() }),
-	failover.EnableEvents:   locked(func(s *server) { s.event = s.event || !s.readOnly; s.notify() }),
-	failover.ReleaseCommits: locked(func(s *server) { s.append(&txn{origin: s.id, seq: s.nextSeq()}) }),
-	failover.StopReplica:    locked(func(s *server) { s.stopIO(); s.sql = false; s.notify() }),
-	failover.Detach:         locked((*server).detach),
+var serverActs = map[model.Act]func(*server, context.Context, model.Step) error{
+	model.SetReadOnly:    (*server).setReadOnly,
+	model.CatchUp:        (*server).catchUp,
+	model.Drain:          (*server).drain,
+	model.Promote:        (*server).promote,
+	model.SetWritable:    (*server).open,
+	model.Repoint:        (*server).repoint,
+	model.StopReceiving:  (*server).stopReceiving,
+	model.StartReplica:   (*server).startReplica,
+	model.SetSemiSync:    (*server).adjustSemiSync,
+	model.DisableEvents:  locked(func(s *server) { s.event = false; s.notify() }),
+	model.EnableEvents:   locked(func(s *server) { s.event = s.event || !s.readOnly; s.notify() }),
+	model.ReleaseCommits: locked(func(s *server) { s.append(&txn{origin: s.id, seq: s.nextSeq()}) }),
+	model.StopReplica:    locked(func(s *server) { s.stopIO(); s.sql = false; s.notify() }),
+	model.Detach:         locked((*server).detach),
 
-	failover.FollowUpstream: (*server).followUpstream,
-	failover.StopUpstream:   locked((*server).stopIO),
-	failover.LeaveUpstream:  locked((*server).leaveUpstream),
+	model.FollowUpstream: (*server).followUpstream,
+	model.StopUpstream:   locked((*server).stopIO),
+	model.LeaveUpstream:  locked((*server).leaveUpstream),
 
-	failover.AwaitMember:  (*server).awaitMember,
-	failover.ElectPrimary: (*server).electPrimary,
+	model.AwaitMember:  (*server).awaitMember,
+	model.ElectPrimary: (*server).electPrimary,
 	// The clients have no open transactions, and use only the proxies.
-	failover.AwaitTransactions: locked(func(*server) {}),
-	failover.EndClients:        locked(func(*server) {}),
+	model.AwaitTransactions: locked(func(*server) {}),
+	model.EndClients:        locked(func(*server) {}),
 }
 
 // locked turns a change into an act that runs under the mutex.
-func locked(change func(*server)) func(*server, context.Context, failover.Step) error {
-	return func(s *server, _ context.Context, _ failover.Step) error {
+func locked(change func(*server)) func(*server, context.Context, model.Step) error {
+	return func(s *server, _ context.Context, _ model.Step) error {
 		s.w.mu.Lock()
 		defer s.w.mu.Unlock()
 		change(s)
@@ -208,7 +208,7 @@ func locked(change func(*server)) func(*server, context.Context, failover.Step) 
 	}
 }
 
-func (s *server) catchUp(ctx context.Context, step failover.Step) error {
+func (s *server) catchUp(ctx context.Context, step model.Step) error {
 	return s.await(ctx, func() (bool, error) {
 		if s.sqlError != "" {
 			return false, errors.New(s.sqlError)
@@ -243,7 +243,7 @@ func (s *server) await(ctx context.Context, done func() (bool, error)) error {
 // killAfter is how long commits in progress may hold up read_only.
 const killAfter = 100 * time.Millisecond
 
-func (s *server) setReadOnly(ctx context.Context, step failover.Step) error {
+func (s *server) setReadOnly(ctx context.Context, step model.Step) error {
 	if step.Drain > 0 {
 		bounded, cancel := context.WithTimeout(ctx, step.Drain.D())
 		err := s.await(bounded, func() (bool, error) { return len(s.commits) == 0, nil })
@@ -272,7 +272,7 @@ func (s *server) setReadOnly(ctx context.Context, step failover.Step) error {
 	return nil
 }
 
-func (s *server) drain(ctx context.Context, _ failover.Step) error {
+func (s *server) drain(ctx context.Context, _ model.Step) error {
 	s.w.mu.Lock()
 	if s.source != "" {
 		if !s.sql && s.sqlError == "" {
@@ -301,7 +301,7 @@ func (s *server) drain(ctx context.Context, _ failover.Step) error {
 }
 
 // promote forgets the source and whatever the relay log still holds.
-func (s *server) promote(_ context.Context, step failover.Step) error {
+func (s *server) promote(_ context.Context, step model.Step) error {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	if s.becomeTop(step) {
@@ -329,7 +329,7 @@ func (s *server) forget() {
 	s.notify()
 }
 
-func (s *server) open(_ context.Context, step failover.Step) error {
+func (s *server) open(_ context.Context, step model.Step) error {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	if s.becomeTop(step) {
@@ -346,7 +346,7 @@ func (s *server) open(_ context.Context, step failover.Step) error {
 	return nil
 }
 
-func (s *server) openLocked(plan *failover.SemiSyncPlan) {
+func (s *server) openLocked(plan *model.SemiSyncPlan) {
 	s.setSemiSync(plan)
 	s.readOnly, s.closed, s.lost = false, false, nil
 	s.notify()
@@ -354,7 +354,7 @@ func (s *server) openLocked(plan *failover.SemiSyncPlan) {
 }
 
 // setSemiSync brings semi-sync to the plan; nil leaves it as it is.
-func (s *server) setSemiSync(plan *failover.SemiSyncPlan) {
+func (s *server) setSemiSync(plan *model.SemiSyncPlan) {
 	if plan == nil {
 		return
 	}
@@ -371,7 +371,7 @@ func (s *server) setSemiSync(plan *failover.SemiSyncPlan) {
 	}
 }
 
-func (s *server) repoint(ctx context.Context, step failover.Step) error {
+func (s *server) repoint(ctx context.Context, step model.Step) error {
 	s.w.mu.Lock()
 	ro, moveTime := s.readOnly, s.moveTime
 	s.w.mu.Unlock()
@@ -416,7 +416,7 @@ func (s *server) repoint(ctx context.Context, step failover.Step) error {
 }
 
 // stopReceiving stops the IO thread; what it received is applied.
-func (s *server) stopReceiving(_ context.Context, step failover.Step) error {
+func (s *server) stopReceiving(_ context.Context, step model.Step) error {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	if s.source != step.Source || s.io == topology.ThreadNo {
@@ -432,13 +432,13 @@ func (s *server) stopReceiving(_ context.Context, step failover.Step) error {
 }
 
 // startApplier starts the SQL thread unless the step must leave it stopped.
-func (s *server) startApplier(step failover.Step) {
+func (s *server) startApplier(step model.Step) {
 	if !step.Limits.KeepsApplier {
 		s.startSQL()
 	}
 }
 
-func (s *server) startReplica(ctx context.Context, step failover.Step) error {
+func (s *server) startReplica(ctx context.Context, step model.Step) error {
 	s.w.mu.Lock()
 	if s.source != step.Source {
 		s.w.mu.Unlock()
@@ -463,7 +463,7 @@ func (s *server) startReplica(ctx context.Context, step failover.Step) error {
 }
 
 // adjustSemiSync changes semi-sync on a server that keeps its role. A running replica reconnects.
-func (s *server) adjustSemiSync(ctx context.Context, step failover.Step) error {
+func (s *server) adjustSemiSync(ctx context.Context, step model.Step) error {
 	s.w.mu.Lock()
 	reconnect := s.io == topology.ThreadYes && s.sql && step.SemiSync.Replica != s.state().SemiSync.ReplicaActive
 	if reconnect {

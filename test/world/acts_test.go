@@ -4,15 +4,15 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 func TestTheSimulationKnowsEachActOnServers(t *testing.T) {
 	// No simulated policy clones or injects, and no simulated cluster is a site.
-	unused := []failover.Act{failover.Clone, failover.Inject, failover.FollowUpstream, failover.StopUpstream,
-		failover.LeaveUpstream}
-	for act, info := range failover.Acts() {
-		if info.Executor == failover.ByServers && !slices.Contains(unused, act) && serverActs[act] == nil {
+	unused := []model.Act{model.Clone, model.Inject, model.FollowUpstream, model.StopUpstream,
+		model.LeaveUpstream}
+	for act, info := range model.Acts() {
+		if info.Executor == model.ByServers && !slices.Contains(unused, act) && serverActs[act] == nil {
 			t.Errorf("%s has no function in serverActs", act)
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // checks verifies the invariants, with their numbers in docs/architecture.md, after every event.
@@ -65,7 +65,7 @@ func (c *checks) agreed(state *ledger.State) {
 	}
 	writer := c.w.firstAddress(c.now.Route.Writer)
 	if r := c.now.Last(); r != nil && (last == nil || last.Intent.ID != r.Intent.ID) &&
-		r.Outcome == failover.RolledBack && c.mayWrite() {
+		r.Outcome == model.RolledBack && c.mayWrite() {
 		if from := c.w.server(r.Intent.From); from.up && from.readOnly && from.closed && !r.IsCancelledWithoutWrites() {
 			c.w.failLocked("invariant 8: the %s to %s was rolled back, and %s was left read-only", r.Intent.Kind,
 				r.Intent.To, from.addr)
@@ -169,7 +169,7 @@ func (c *checks) leads(s *server) bool {
 }
 
 // actBegins checks invariant 3: every act follows a quorum round.
-func (c *checks) actBegins(ctx context.Context, p *process, step failover.Step) {
+func (c *checks) actBegins(ctx context.Context, p *process, step model.Step) {
 	p.mu.Lock()
 	ok, dead := p.verified[ctx], p.dead
 	p.mu.Unlock()
@@ -179,7 +179,7 @@ func (c *checks) actBegins(ctx context.Context, p *process, step failover.Step) 
 }
 
 // batchArrives checks invariant 3: no batch runs after another leader has changed a server.
-func (c *checks) batchArrives(p *process, step failover.Step, sent time.Time) {
+func (c *checks) batchArrives(p *process, step model.Step, sent time.Time) {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
 	if c.actor != p && c.actedAt.After(sent) {
@@ -189,7 +189,7 @@ func (c *checks) batchArrives(p *process, step failover.Step, sent time.Time) {
 
 // actOn checks invariants 11 and 12: no act changes the routed primary under another address, makes
 // a server its own replica, or changes a server of another application.
-func (c *checks) actOn(p *process, s *server, step failover.Step) {
+func (c *checks) actOn(p *process, s *server, step model.Step) {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
 	c.actor, c.actedAt = p, time.Now()
@@ -254,7 +254,7 @@ const slow = 3 * time.Second
 // had received and applied everything before the failover began.
 func (c *checks) promptness(s, from *server) {
 	waited := s.appliedAt.Sub(c.began)
-	if c.now.Intent.Kind != failover.KindFailover || waited < slow {
+	if c.now.Intent.Kind != model.KindFailover || waited < slow {
 		return
 	}
 	for host := range c.w.struck {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar/proxy"
 )
 

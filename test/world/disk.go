@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 

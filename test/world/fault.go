@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Fault is one fault that starts some time after the start and lasts for a time. It is data, and
@@ -195,7 +195,7 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 	case Overload, ChangeSchema, StallDisk, StallSilently, SlowLogin, ChangeAddress, Desync, RejectQueries:
 		return w.afflict(ailment{f.Kind, s.host})
 	case Relocate:
-		move := failover.Move{Instance: s.addr, Action: failover.MoveRelocate, Source: w.serverNamed(f.OtherSide[0]).addr}
+		move := model.Move{Instance: s.addr, Action: model.MoveRelocate, Source: w.serverNamed(f.OtherSide[0]).addr}
 		w.running.Go(func() { w.move(fmt.Sprint("move-", n), move) })
 	case Switchover:
 		id := fmt.Sprintf("operator-%d", n)

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -236,7 +236,7 @@ func (g *group) commit(s *server, born int, t *txn) (before int, err error) {
 }
 
 // awaitMember is the causal read on the next writer.
-func (s *server) awaitMember(ctx context.Context, step failover.Step) error {
+func (s *server) awaitMember(ctx context.Context, step model.Step) error {
 	g, goal := s.w.group, -1
 	s.w.mu.Lock()
 	g.update() // a member may have failed since the last tick
@@ -260,7 +260,7 @@ func (s *server) awaitMember(ctx context.Context, step failover.Step) error {
 	})
 }
 
-func (s *server) electPrimary(ctx context.Context, _ failover.Step) error {
+func (s *server) electPrimary(ctx context.Context, _ model.Step) error {
 	g := s.w.group
 	return s.await(ctx, func() (bool, error) {
 		if _, err := g.isReady(s); err != nil || !g.brokenAt.IsZero() {

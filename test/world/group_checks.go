@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // The faults and the expectation that only groups have.

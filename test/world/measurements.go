@@ -10,11 +10,11 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/mysql"
 )
 
 // stallLimit is heartbeat.failover_after.
@@ -123,8 +123,8 @@ func (m measurements) query(ctx context.Context, a topology.Addr, read func(*ser
 	return s.w.net.pass(ctx, s.host, m.p.host, SQLPort)
 }
 
-func (m measurements) Login(ctx context.Context, a topology.Addr, _ bool) failover.ServerTest {
-	found := failover.ServerTest{Instance: a, At: time.Now()}
+func (m measurements) Login(ctx context.Context, a topology.Addr, _ bool) model.ServerTest {
+	found := model.ServerTest{Instance: a, At: time.Now()}
 	err := m.p.connect(ctx, m.p.node.w.serverNamed(string(a)))
 	if err == nil {
 		err = m.query(ctx, a, func(s *server) {
@@ -135,12 +135,12 @@ func (m measurements) Login(ctx context.Context, a topology.Addr, _ bool) failov
 		})
 	}
 	if err != nil {
-		found.Failure, found.Cause = err.Error(), failover.CauseOn(a, classify(err), found.At)
+		found.Failure, found.Cause = err.Error(), model.CauseOn(a, classify(err), found.At)
 	}
 	return found
 }
 
-func (m measurements) Test(ctx context.Context, a topology.Addr, replication bool) failover.ServerTest {
+func (m measurements) Test(ctx context.Context, a topology.Addr, replication bool) model.ServerTest {
 	return m.Login(ctx, a, replication)
 }
 
@@ -176,7 +176,7 @@ func (m measurements) write(ctx context.Context, a topology.Addr, run func(s *se
 }
 
 func (m measurements) WriteHeartbeat(ctx context.Context, a topology.Addr, cluster string,
-	_, last uint64) (failover.HeartbeatRows, error) {
+	_, last uint64) (model.HeartbeatRows, error) {
 	rows, err := m.ReadHeartbeats(ctx, a, cluster, cmp.Or(last, 1<<62))
 	if err != nil {
 		return rows, err
@@ -196,7 +196,7 @@ func (m measurements) TestCommit(ctx context.Context, a topology.Addr) error {
 }
 
 func (m measurements) ReadHeartbeats(ctx context.Context, a topology.Addr, _ string,
-	last uint64) (rows failover.HeartbeatRows, err error) {
+	last uint64) (rows model.HeartbeatRows, err error) {
 	err = m.query(ctx, a, func(s *server) {
 		for _, t := range s.log {
 			if t.heartbeat <= last {
@@ -220,11 +220,11 @@ func (m measurements) CheckCommits(ctx context.Context, a topology.Addr) (locked
 	return locked, cmp.Or(err, hanging)
 }
 
-func (m measurements) Inspect(ctx context.Context, a topology.Addr, _ bool) (b failover.Blockage, err error) {
+func (m measurements) Inspect(ctx context.Context, a topology.Addr, _ bool) (b model.Blockage, err error) {
 	err = m.query(ctx, a, func(s *server) {
-		b = failover.Blockage{Instance: a, At: time.Now(), IsLocked: s.lock != nil || s.suffers(ChangeSchema)}
+		b = model.Blockage{Instance: a, At: time.Now(), IsLocked: s.lock != nil || s.suffers(ChangeSchema)}
 		if b.IsLocked {
-			b.Holder, b.IsProven = &failover.ServerSession{ID: 7, Description: "session 7", ChangesSchema: s.lock == nil}, true
+			b.Holder, b.IsProven = &model.ServerSession{ID: 7, Description: "session 7", ChangesSchema: s.lock == nil}, true
 		}
 	})
 	return b, err
@@ -249,9 +249,9 @@ func (m measurements) ExplainStall(ctx context.Context, a topology.Addr, _ time.
 
 // reads returns the slow reads on a server. They pile up in every stall. Under an overload they
 // finish, and behind a stalled disk those finish that need no disk.
-func (s *server) reads() failover.Reads {
+func (s *server) reads() model.Reads {
 	const sessions, takes = 20, 6 * time.Second
-	reads := failover.Reads{}
+	reads := model.Reads{}
 	for id := range uint64(sessions) {
 		age := time.Since(s.started) + time.Duration(id)*time.Second
 		if s.suffers(Overload) || s.suffers(StallDisk) {
@@ -313,6 +313,6 @@ func (m measurements) Discard(ctx context.Context, a topology.Addr, extra gtid.S
 	})
 }
 
-func (measurements) CheckSaved(context.Context, topology.Addr, io.Reader) ([]failover.SavedTransaction, error) {
+func (measurements) CheckSaved(context.Context, topology.Addr, io.Reader) ([]model.SavedTransaction, error) {
 	return nil, errors.ErrUnsupported
 }

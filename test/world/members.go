@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
 )
@@ -274,7 +274,7 @@ func (d *drawer) silentNewcomer() []Fault {
 }
 
 // move requests a move from the leader once.
-func (w *World) move(id string, move failover.Move) {
+func (w *World) move(id string, move model.Move) {
 	n := w.leading()
 	if n == nil {
 		return
@@ -285,7 +285,7 @@ func (w *World) move(id string, move failover.Move) {
 	if p != nil {
 		ctx, cancel := context.WithTimeout(p.ctx, 5*time.Second)
 		defer cancel()
-		_, err := p.sidecar.Move(ctx, Cluster, api.MoveRequest{ID: id, Moves: []failover.Move{move}})
+		_, err := p.sidecar.Move(ctx, Cluster, api.MoveRequest{ID: id, Moves: []model.Move{move}})
 		w.event("%s: %v", move, err)
 	}
 }
@@ -293,9 +293,9 @@ func (w *World) move(id string, move failover.Move) {
 // hold stops or detaches a replica as an operator. After the end, the operator reverts that by hand
 // as soon as the cluster has a primary again.
 func (w *World) hold(kind FaultKind, id string, s *server) (end func()) {
-	move := failover.Move{Instance: s.addr, Action: failover.MoveStop}
+	move := model.Move{Instance: s.addr, Action: model.MoveStop}
 	if kind == Detach {
-		move.Action = failover.MoveDetach
+		move.Action = model.MoveDetach
 	}
 	w.running.Go(func() { w.move(id, move) })
 	return func() {

@@ -3,7 +3,7 @@ package world
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // rename has a server report its second address from now on, as after a change of report_host.

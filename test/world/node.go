@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // processNet is raft's network for one process: a dead one connects to nobody.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar"
 )
 
@@ -84,7 +84,7 @@ func (w *workshop) ask(send func(context.Context, *sidecar.Sidecar) error) (err 
 	return err
 }
 
-func (w *workshop) begin(order failover.Order) error {
+func (w *workshop) begin(order model.Order) error {
 	id := fmt.Sprint(order, time.Now())
 	return w.ask(func(ctx context.Context, s *sidecar.Sidecar) error {
 		_, err := s.BeginOperation(ctx, Cluster, api.OperationRequest{ID: id, Order: order})
@@ -92,7 +92,7 @@ func (w *workshop) begin(order failover.Order) error {
 	})
 }
 
-func (w *workshop) last() (op failover.Operation) {
+func (w *workshop) last() (op model.Operation) {
 	_ = w.ask(func(_ context.Context, s *sidecar.Sidecar) error {
 		list, err := s.Operations(Cluster)
 		if len(list) > 0 {
@@ -112,11 +112,11 @@ func (w *workshop) control(action string) error {
 }
 
 // settled waits until the newest operation needs a person or has ended.
-func (w *workshop) settled(want ...failover.OperationState) (op failover.Operation) {
+func (w *workshop) settled(want ...model.OperationState) (op model.Operation) {
 	w.t.Helper()
 	w.await(15*time.Minute, func() bool {
 		op = w.last()
-		return !op.IsOpen() || (op.State == failover.OperationPaused && op.Current() == nil && !op.IsCancelling)
+		return !op.IsOpen() || (op.State == model.OperationPaused && op.Current() == nil && !op.IsCancelling)
 	})
 	if !slices.Contains(want, op.State) {
 		w.t.Errorf("the operation is %+v, want %s", op, want)
@@ -134,20 +134,20 @@ func (w *workshop) must(err error) {
 // complete does what the remedies say, until the operation has succeeded.
 func (w *workshop) complete() {
 	for range 3 {
-		if w.settled(failover.OperationSucceeded, failover.OperationFailed, failover.OperationPaused).Remedy == "" {
+		if w.settled(model.OperationSucceeded, model.OperationFailed, model.OperationPaused).Remedy == "" {
 			break
 		}
 		if w.Wait(15 * time.Second); w.control("resume") != nil {
 			w.must(w.control("repeat"))
 		}
 	}
-	w.settled(failover.OperationSucceeded)
+	w.settled(model.OperationSucceeded)
 	if got := w.restarted(); len(got) != len(w.servers) || len(topology.SortAddrs(slices.Clone(got))) != len(got) {
 		w.t.Errorf("the command ran for %v", got)
 	}
 }
 
-var rollingRestart = failover.Order{Kind: failover.RollingRestart, Command: "restart"}
+var rollingRestart = model.Order{Kind: model.RollingRestart, Command: "restart"}
 
 // The fault follows each commit of the operation, and each step of its switchover, in turn.
 func TestARollingRestartSurvivesAFaultInEachState(t *testing.T) {
@@ -198,7 +198,7 @@ func TestARollingRestartStopsAtTheFirstFailure(t *testing.T) {
 	inWorkshop(t, Options{SemiSync: true}, nil, func(w *workshop) {
 		w.failure = errors.New("it exited with code 1")
 		w.must(w.begin(rollingRestart))
-		w.settled(failover.OperationFailed)
+		w.settled(model.OperationFailed)
 		if w.Wait(time.Minute); len(w.restarted()) != 1 || w.control("resume") == nil {
 			w.t.Errorf("it ran for %v, or continues although the server has not restarted", w.restarted())
 		}
@@ -213,12 +213,12 @@ func TestARepeatedCommandThatCannotStartKeepsTheDrain(t *testing.T) {
 	inWorkshop(t, Options{Servers: 4}, nil, func(w *workshop) {
 		w.failure = errors.New("it exited with code 1")
 		w.must(w.begin(rollingRestart))
-		w.settled(failover.OperationFailed)
+		w.settled(model.OperationFailed)
 		w.servers[3].crash(false)
 		w.Wait(2 * time.Second) // no check can find a crash that no probe has seen yet
 		w.failure, w.restarts = nil, nil
 		w.must(w.control("repeat"))
-		op := w.settled(failover.OperationFailed)
+		op := w.settled(model.OperationFailed)
 		w.mu.Lock()
 		drained := w.checks.now.Downtimes
 		w.mu.Unlock()
@@ -233,9 +233,9 @@ func TestARepeatedCommandThatCannotStartKeepsTheDrain(t *testing.T) {
 }
 
 func TestPauseAndCancelLeaveNoServerStopped(t *testing.T) {
-	for action, state := range map[string]failover.OperationState{"pause": failover.OperationPaused,
-		"cancel": failover.OperationCancelled} {
-		for phase, restarts := range map[failover.Phase]int{failover.PhaseDraining: 0, failover.PhaseCommand: 1} {
+	for action, state := range map[string]model.OperationState{"pause": model.OperationPaused,
+		"cancel": model.OperationCancelled} {
+		for phase, restarts := range map[model.Phase]int{model.PhaseDraining: 0, model.PhaseCommand: 1} {
 			var once sync.Once
 			inWorkshop(t, Options{SemiSync: true}, func(w *workshop, _ int, _, what string) {
 				if strings.Contains(what, string(phase)) {
@@ -260,7 +260,7 @@ func TestTwoDrainsNeverTakeTheLastAcknowledger(t *testing.T) {
 	inWorkshop(t, Options{SemiSync: true}, nil, func(w *workshop) {
 		var running sync.WaitGroup
 		for _, s := range w.servers[1:] {
-			running.Go(func() { _ = w.begin(failover.Order{Kind: failover.DrainServer, Instance: s.addr}) })
+			running.Go(func() { _ = w.begin(model.Order{Kind: model.DrainServer, Instance: s.addr}) })
 		}
 		running.Wait()
 		w.Wait(70 * time.Second)
@@ -270,12 +270,12 @@ func TestTwoDrainsNeverTakeTheLastAcknowledger(t *testing.T) {
 		if len(drained) != 1 {
 			w.t.Fatalf("drained are %v", drained)
 		}
-		if err := w.begin(failover.Order{Kind: failover.DrainServer, Instance: w.servers[0].addr}); err == nil {
+		if err := w.begin(model.Order{Kind: model.DrainServer, Instance: w.servers[0].addr}); err == nil {
 			w.t.Error("the primary is drained too")
 		}
-		for _, kind := range []failover.OperationKind{failover.DrainServer, failover.UndrainServer, failover.UndrainServer} {
-			w.must(w.begin(failover.Order{Kind: kind, Instance: drained[0].Instance}))
-			w.settled(failover.OperationSucceeded)
+		for _, kind := range []model.OperationKind{model.DrainServer, model.UndrainServer, model.UndrainServer} {
+			w.must(w.begin(model.Order{Kind: kind, Instance: drained[0].Instance}))
+			w.settled(model.OperationSucceeded)
 		}
 	})
 }
@@ -283,21 +283,21 @@ func TestTwoDrainsNeverTakeTheLastAcknowledger(t *testing.T) {
 func TestAScheduledSwitchover(t *testing.T) {
 	for name, tt := range map[string]struct {
 		meanwhile func(w *workshop)
-		want      failover.OperationState
+		want      model.OperationState
 	}{
-		"runs":         {func(*workshop) {}, failover.OperationSucceeded},
-		"is cancelled": {func(w *workshop) { w.must(w.control("cancel")) }, failover.OperationCancelled},
+		"runs":         {func(*workshop) {}, model.OperationSucceeded},
+		"is cancelled": {func(w *workshop) { w.must(w.control("cancel")) }, model.OperationCancelled},
 		"is missed": {func(w *workshop) {
 			for _, n := range w.nodes[:3] {
 				n.kill()
 				time.AfterFunc(11*time.Minute, n.restart)
 			}
 			w.Wait(11 * time.Minute)
-		}, failover.OperationExpired},
+		}, model.OperationExpired},
 	} {
 		inWorkshop(t, Options{}, nil, func(w *workshop) {
-			w.must(w.begin(failover.Order{Kind: failover.ScheduledSwitchover, StartAt: time.Now().Add(20 * time.Second)}))
-			if w.Wait(10 * time.Second); w.last().State != failover.OperationScheduled {
+			w.must(w.begin(model.Order{Kind: model.ScheduledSwitchover, StartAt: time.Now().Add(20 * time.Second)}))
+			if w.Wait(10 * time.Second); w.last().State != model.OperationScheduled {
 				w.t.Errorf("%s: before its time it is %s", name, w.last().State)
 			}
 			tt.meanwhile(w)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -97,7 +97,7 @@ func (w *World) runAdvisedFailover() {
 }
 
 func (w *World) failOverAsAdvised(a advice.Action) error {
-	r := failover.Request{ID: fmt.Sprint("advice-", time.Since(w.began)), Kind: failover.KindFailover, To: a.Instance(),
+	r := model.Request{ID: fmt.Sprint("advice-", time.Since(w.began)), Kind: model.KindFailover, To: a.Instance(),
 		Force: true, By: "the world"}
 	return w.command(a.Command, func(ctx context.Context, p *process) error {
 		dry, err := p.sidecar.Recover(ctx, Cluster, api.RecoveryRequest{Request: r, DryRun: true})

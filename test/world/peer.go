@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/httpapi/peer"
 )
 
 // peerClient is another sidecar's API as a process reaches it.

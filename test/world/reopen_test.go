@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // backlog is how long the replicas of a slow failover need for their relay logs.
@@ -54,7 +54,7 @@ func duringSlowFailover(t *testing.T, test func(t *testing.T, w *World, a *serve
 func isRecovering(cl ledger.Cluster) bool { return cl.Intent != nil }
 func hasReopened(cl ledger.Cluster) bool  { return cl.Last().HasReopened() }
 func hasPromoted(cl ledger.Cluster) bool {
-	return cl.Last() != nil && cl.Last().Outcome == failover.Succeeded
+	return cl.Last() != nil && cl.Last().Outcome == model.Succeeded
 }
 
 func (w *World) awaitLedger(t *testing.T, what string, limit time.Duration,
@@ -96,7 +96,7 @@ func TestAFailoverContinuesIfTheOldPrimaryFailsItsTestWrite(t *testing.T) {
 		a.restart(false)
 		defer a.block(KeepLock)()
 		in := w.awaitLedger(t, "the promotion", backlog, hasPromoted).Last().Intent
-		if in.Reopening != failover.ReopeningAbandoned {
+		if in.Reopening != model.ReopeningAbandoned {
 			t.Errorf("the state of the reopening is %q", in.Reopening)
 		}
 	})
@@ -106,13 +106,13 @@ func TestCommandsAnswerAtOnceDuringARecovery(t *testing.T) {
 	duringSlowFailover(t, func(t *testing.T, w *World, a *server) {
 		s, ctx := w.leaderProcess().sidecar, context.Background()
 		errOf := func(_ any, err error) error { return err }
-		ask := func(r failover.Request) func() error {
+		ask := func(r model.Request) func() error {
 			r.ID = "r"
 			return func() error { return errOf(s.Recover(ctx, Cluster, api.RecoveryRequest{Request: r})) }
 		}
 		for name, send := range map[string]func() error{
-			"switchover":   ask(failover.Request{Kind: failover.KindSwitchover}),
-			"failover":     ask(failover.Request{Kind: failover.KindFailover, Force: true, To: a.addr}),
+			"switchover":   ask(model.Request{Kind: model.KindSwitchover}),
+			"failover":     ask(model.Request{Kind: model.KindFailover, Force: true, To: a.addr}),
 			"set-writable": func() error { return errOf(s.SetWritable(ctx, Cluster, api.WritableRequest{})) },
 			"rejoin":       func() error { return errOf(s.Rejoin(ctx, Cluster, api.RejoinRequest{})) },
 			"release":      func() error { return errOf(s.Release(ctx, Cluster, api.ManageRequest{})) },

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // connectRetry is the time between attempts of a replica to reach a lost source, connectLimit how

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/hooks"
 )
 
@@ -21,12 +21,12 @@ func (r restarter) Run(ctx context.Context, c hooks.Command) hooks.Result {
 }
 
 // Test implements leader.Tester.
-func (restarter) Test(_ context.Context, a topology.Addr, _ bool) failover.ServerTest {
-	return failover.ServerTest{Instance: a, At: time.Now(), Rehearsed: failover.Rehearsed{At: time.Now()}}
+func (restarter) Test(_ context.Context, a topology.Addr, _ bool) model.ServerTest {
+	return model.ServerTest{Instance: a, At: time.Now(), Rehearsed: model.Rehearsed{At: time.Now()}}
 }
 
 // Login implements leader.Tester.
-func (r restarter) Login(ctx context.Context, a topology.Addr, _ bool) failover.ServerTest {
+func (r restarter) Login(ctx context.Context, a topology.Addr, _ bool) model.ServerTest {
 	return r.Test(ctx, a, false)
 }
 

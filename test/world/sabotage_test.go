@@ -53,7 +53,7 @@ var (
 	seeNoErrant = always("failover/assess/errant.go", "i == nil || i.state == nil || i == c.Primary")
 	// trustLastReading removes the comparison with the last reading of the primary, which often
 	// prevents the same loss.
-	trustLastReading = edit{"failover/promotion/acknowledged.go", "ch.final()); words", "ch.final()); !SABOTAGED && words"}
+	trustLastReading = edit{"failover/replication/promotion/acknowledged.go", "ch.final()); words", "ch.final()); !SABOTAGED && words"}
 	// admitAll removes the check of the server's identity before each act.
 	admitAll = edit{"sidecar/verify.go", "	return func(a topology.Addr, id string) error {\n",
 		"	return func(a topology.Addr, id string) error {\nif SABOTAGED {\nid = \"\"\n}\n"}
@@ -93,27 +93,27 @@ var sabotages = []sabotage{
 			"err := bounded.Err()\nif !SABOTAGED {\nerr = e.raft.Confirm(bounded)\n}"},
 	}},
 	{"promote before the relay log is applied", "invariant 4", 1145, []edit{
-		skip("failover/plan/failover.go", "p.by.gather(&ch)"),
+		skip("failover/replication/plan/failover.go", "p.by.gather(&ch)"),
 	}},
 	{"make a divergent old primary a replica", "invariant 5", 5, []edit{
-		always("failover/repair/repairs.go", "i.Below(c.Primary).CanMove()"),
+		always("failover/replication/repair/repairs.go", "i.Below(c.Primary).CanMove()"),
 	}},
 	{"commit the route before the promotion", "invariant 8", 5, []edit{
-		skip("failover/plan/plan.go", "p.add(slices.Concat(proxyWait, []failover.Step{step}, p.followBeside(to))...)"),
+		skip("failover/replication/plan/plan.go", "p.add(slices.Concat(proxyWait, []model.Step{step}, p.followBeside(to))...)"),
 	}},
 	{"leave replicas acknowledging for the old primary", "invariant 1|invariant 4|invariant 7", 5, []edit{
 		prefix("failover/assess/acks.go", "if SABOTAGED {\nmight, unknown = nil, 0\n}\n",
 			"if len(might)+unknown < ref.SemiSync.WaitCount {"),
-		prefix("failover/plan/failover.go", "if SABOTAGED {\nstops = nil\n}\n",
-			"wait := []failover.Step{{Act: failover.CloseProxies, Mode: p.In.Mode()"),
-		never("failover/plan/failover.go", "!attachReplicas(p)"),
+		prefix("failover/replication/plan/failover.go", "if SABOTAGED {\nstops = nil\n}\n",
+			"wait := []model.Step{{Act: model.CloseProxies, Mode: p.In.Mode()"),
+		never("failover/replication/plan/failover.go", "!attachReplicas(p)"),
 	}},
 	{"trust a relay log across a restart", "invariant 4", 547, []edit{
 		never("failover/assess/acks.go", "i.state != nil && i.state.Run() != r.Run && !c.acceptRun(i, r)"),
 		prefix("failover/assess/acks.go", "case SABOTAGED && i.Fresh():\nlist = &q.Known\n",
 			"case i.state != nil && i.state.Run() != r.Run, "),
 		trustLastReading,
-		skip("failover/topology/history.go", "lost = had.SubtractCertain(now)"),
+		skip("failover/model/topology/history.go", "lost = had.SubtractCertain(now)"),
 	}},
 	{"count replicas instead of naming them", "invariant 4", 147, []edit{
 		prefix("failover/assess/acks.go", "if ref := c.reference(); SABOTAGED && ref != nil {\n"+
@@ -123,7 +123,7 @@ var sabotages = []sabotage{
 	// The last readings of the primary and of the replica often prevent this loss too.
 	{"clear \"may acknowledge\" before others have the transactions", "invariant 4", 31, []edit{
 		{"failover/assess/acks.go", "&& isHeld(a.Until)", "&& (isHeld(a.Until) || SABOTAGED && a.Until != nil)"},
-		{"failover/promotion/acknowledged.go", "lost := ch.lost\n", "lost := ch.lost\nif SABOTAGED {\nlost = nil\n}\n"},
+		{"failover/replication/promotion/acknowledged.go", "lost := ch.lost\n", "lost := ch.lost\nif SABOTAGED {\nlost = nil\n}\n"},
 		trustLastReading,
 	}},
 	{"promote without a test write", "promotion", 3669, []edit{
@@ -131,22 +131,22 @@ var sabotages = []sabotage{
 			"if !SABOTAGED {\nif err := s.admitWrites(); err != nil {\nreturn err\n}\n}\n"},
 	}},
 	{"forget to open the old primary when a switchover is rolled back", "invariant 8", 430, []edit{
-		skip("failover/plan/rollback.go", "why = reopen(p, why)"),
+		skip("failover/replication/plan/rollback.go", "why = reopen(p, why)"),
 	}},
 	{"take each name for a server", "invariant 11", 291, []edit{
-		prefix("failover/topology/merge.go", "if SABOTAGED {\nreturn instances\n}\n", "return opt.Members.unite(instances)"),
+		prefix("failover/model/topology/merge.go", "if SABOTAGED {\nreturn instances\n}\n", "return opt.Members.unite(instances)"),
 		always("sidecar/leader/discovery.go", "!c.Snapshot.Instance(c.Snapshot.Resolve(a)).Fresh()"),
 		admitAll,
 	}},
 	{"take whoever answers for the instance", "invariant 12", 16, []edit{
-		never("failover/topology/merge.go", "marked != nil"), admitAll,
+		never("failover/model/topology/merge.go", "marked != nil"), admitAll,
 	}},
 	{"without a leader, ignore the source of a replica", twoWriters, 10, []edit{
-		prefix("failover/topology/confirm.go", "if SABOTAGED {\nsource = r.Writer\n}\n",
+		prefix("failover/model/topology/confirm.go", "if SABOTAGED {\nsource = r.Writer\n}\n",
 			"return Vote{Source: r.listedAs(source)}"),
 	}},
 	{"without a leader, ignore a replica that cannot be read", twoWriters, 308, []edit{
-		prefix("failover/topology/confirm.go",
+		prefix("failover/model/topology/confirm.go",
 			"if SABOTAGED && v.Reach != Answered && l.Addr != r.Writer {\nreturn Vote{Source: r.Writer}\n}\n",
 			"if v.Reach != Answered || v.State == nil {"),
 	}},
@@ -160,7 +160,7 @@ var sabotages = []sabotage{
 		skip("sidecar/lease/confirm.go", "k.Lease.Confirm(asked, route, route.LeaseTTL.D())"),
 	}},
 	{"without a leader, need every replica", "invariant 13", 48, []edit{
-		{"failover/topology/confirm.go", "2*confirming > len(r.Replication)",
+		{"failover/model/topology/confirm.go", "2*confirming > len(r.Replication)",
 			"2*confirming > len(r.Replication) && (!SABOTAGED || first == nil)"},
 	}},
 	{"with a silent proxy, change only the new primary", twoWriters, 30, []edit{
@@ -174,17 +174,17 @@ var sabotages = []sabotage{
 			"case s == nil || s == c.Primary || !hasLeft(s):"),
 	}},
 	{"with a silent proxy, consider only the newest route", twoWriters, 1400, []edit{
-		{"internal/ledger/route.go", "if c.Observed { // no proxy", "if SABOTAGED || c.Observed { // no proxy"},
+		{"raft/ledger/route.go", "if c.Observed { // no proxy", "if SABOTAGED || c.Observed { // no proxy"},
 	}},
 	{"members: start a fleet although a listed node is silent", "invariant 14", 1492, []edit{
 		never("sidecar/greeter.go", "len(silent) > 0"),
 	}},
 	{"members: do not wait for a proxy that is still draining", twoWriters, 90, []edit{
-		prefix("internal/ledger/node.go", "!(SABOTAGED && n.Phase != \"\") && ", "n.Phase != Drained && n.Serves(cluster)"),
+		prefix("raft/ledger/node.go", "!(SABOTAGED && n.Phase != \"\") && ", "n.Phase != Drained && n.Serves(cluster)"),
 		skip("sidecar/router.go", "r.closedFor.Store(asked)"),
 	}},
 	{"members: do not wait for an agent", twoWriters, 197, []edit{
-		prefix("internal/ledger/node.go", "!(SABOTAGED && n.Role == Agent) && ", "!s.Specs.lacksHostgroups(cluster)"),
+		prefix("raft/ledger/node.go", "!(SABOTAGED && n.Role == Agent) && ", "!s.Specs.lacksHostgroups(cluster)"),
 	}},
 	{"members: an agent confirms its route after its removal", twoWriters + "|invariant 10", 67, []edit{
 		never("sidecar/lease/confirm.go", "k.TTL-k.Lease.Left() > *k.Limit"),
@@ -197,16 +197,16 @@ var sabotages = []sabotage{
 		never("failover/assess/loss.go", "r.Transactions > 0"),
 	}},
 	{"statements: invent a loss", judged + "loss: invented", 33, []edit{
-		always("failover/lost.go", "known > 0"),
+		always("failover/model/lost.go", "known > 0"),
 	}},
 	{"galera: choose a member that was bootstrapped alone", "invariant 4|invariant 13", 1, []edit{
-		never("failover/topology/choice.go", "!m.HasMostOf(len(r.Replication))"),
+		never("failover/model/topology/choice.go", "!m.HasMostOf(len(r.Replication))"),
 	}},
 	{"galera: keep a proxy's own writer against the leader", "invariant 1:|invariant 6", 1, []edit{
-		always("failover/topology/choice.go", "r.Epoch == own.Epoch"),
+		always("failover/model/topology/choice.go", "r.Epoch == own.Epoch"),
 	}},
 	{"group_replication: follow no election without a leader", "invariant 13", 1, []edit{
-		never("failover/topology/choice.go", "v.Member.Queue == 0"),
+		never("failover/model/topology/choice.go", "v.Member.Queue == 0"),
 	}},
 	{"group_replication: do not wait for the queue of the new writer", "invariant 8", 1, []edit{
 		skip("failover/group/plan.go",

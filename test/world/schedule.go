@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/test/judge"
 )
 

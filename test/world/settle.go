@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // unsettled says what is still wrong after all faults have ended; empty if nothing is.
@@ -284,7 +284,7 @@ func (w *World) account() {
 }
 
 func (w *World) reportsLoss() bool {
-	return slices.ContainsFunc(w.checks.now.Recoveries, func(r failover.Recovery) bool { return len(r.Lost) > 0 })
+	return slices.ContainsFunc(w.checks.now.Recoveries, func(r model.Recovery) bool { return len(r.Lost) > 0 })
 }
 
 // wasUnsynced says that a primary has lost a write in a power failure, and has kept its role.

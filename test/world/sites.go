@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -139,7 +139,7 @@ func (s *server) setUpstream(source topology.Addr) {
 
 // becomeTop is what a closed site does instead of making a server writable. It returns false at a
 // site that may write. The caller holds the mutex.
-func (s *server) becomeTop(step failover.Step) bool {
+func (s *server) becomeTop(step model.Step) bool {
 	if step.Upstream == nil || step.Upstream.Standby == "" {
 		return false
 	}
@@ -151,7 +151,7 @@ func (s *server) becomeTop(step failover.Step) bool {
 	return true
 }
 
-func (s *server) followUpstream(ctx context.Context, step failover.Step) error {
+func (s *server) followUpstream(ctx context.Context, step model.Step) error {
 	s.w.mu.Lock()
 	s.setUpstream(step.Source)
 	s.startSQL()
@@ -181,7 +181,7 @@ func (x sitePort) ReadUpstream(ctx context.Context, a topology.Addr) (readOnly b
 	return readOnly, executed, cmp.Or(w.other.cross(ctx, s.host, x.p.host, SQLPort), err)
 }
 
-func (x sitePort) ask(ctx context.Context, _, cluster string, hasNews bool) (r failover.SiteReport, err error) {
+func (x sitePort) ask(ctx context.Context, _, cluster string, hasNews bool) (r model.SiteReport, err error) {
 	w := x.p.node.w
 	leader := w.other.leaderProcess()
 	w.mu.Lock()

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/consensus"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // The faults and commands that only two sites have.
@@ -28,8 +28,8 @@ const (
 )
 
 var siteFaults = map[FaultKind]func(*World, Fault) (end func()){
-	SwitchSites:   func(w *World, _ Fault) func() { return w.orderSoon(failover.SiteSwitch) },
-	TakeOver:      func(w *World, _ Fault) func() { return w.orderSoon(failover.SiteTakeover) },
+	SwitchSites:   func(w *World, _ Fault) func() { return w.orderSoon(model.SiteSwitch) },
+	TakeOver:      func(w *World, _ Fault) func() { return w.orderSoon(model.SiteTakeover) },
 	RefuseReports: func(w *World, f Fault) func() { return w.afflict(ailment{f.Kind, gateway}) },
 	CutLink:       (*World).cutLink,
 	PurgeLogs:     (*World).missPurgedLogs,
@@ -102,20 +102,20 @@ func (d *drawer) newLedger(at time.Duration) []Fault {
 }
 
 // order returns the command that begins an operation.
-func order(kind failover.OperationKind) func(context.Context, *process, advice.Action, string) error {
+func order(kind model.OperationKind) func(context.Context, *process, advice.Action, string) error {
 	return func(ctx context.Context, p *process, a advice.Action, id string) error {
 		w := p.node.w
 		w.mu.Lock()
-		w.isTakenOver = w.isTakenOver || kind == failover.SiteTakeover
+		w.isTakenOver = w.isTakenOver || kind == model.SiteTakeover
 		w.mu.Unlock()
-		r := api.OperationRequest{ID: id, Order: failover.Order{Kind: kind, By: "the world"}}
+		r := api.OperationRequest{ID: id, Order: model.Order{Kind: kind, By: "the world"}}
 		r.AllowDataLoss = a.Kind == advice.ForceRebuildSite
 		_, err := p.sidecar.BeginOperation(ctx, Cluster, r)
 		return err
 	}
 }
 
-func (w *World) orderSoon(kind failover.OperationKind) (end func()) {
+func (w *World) orderSoon(kind model.OperationKind) (end func()) {
 	w.running.Go(func() {
 		_ = w.command(string(kind), func(ctx context.Context, p *process) error {
 			return order(kind)(ctx, p, advice.Action{}, fmt.Sprint(kind, time.Since(w.began)))
@@ -129,7 +129,7 @@ func (w *World) orderSoon(kind failover.OperationKind) (end func()) {
 func (w *World) followLastAdvice() {
 	s, _ := w.status()
 	for _, op := range s.Operations {
-		if op.Kind == failover.SiteRebuild && op.State == failover.OperationFailed {
+		if op.Kind == model.SiteRebuild && op.State == model.OperationFailed {
 			_ = w.command("operation resume", func(ctx context.Context, p *process) error {
 				_, err := p.sidecar.ControlOperation(ctx, Cluster, op.ID, api.ControlRequest{Action: "resume"})
 				return err
@@ -141,7 +141,7 @@ func (w *World) followLastAdvice() {
 	for _, x := range s.Findings {
 		actions = slices.Concat(actions, x.Actions)
 		if x.Code == "RejoinFailed" { // a rebuild has left it out
-			r := failover.RejoinRequest{Instance: x.Instance, Clone: true, AllowDataLoss: true}
+			r := model.RejoinRequest{Instance: x.Instance, Clone: true, AllowDataLoss: true}
 			_ = w.command("rejoin --clone", func(ctx context.Context, p *process) error {
 				_, err := p.sidecar.Rejoin(ctx, Cluster, api.RejoinRequest{RejoinRequest: r})
 				return err
@@ -241,7 +241,7 @@ func (w *World) unsettledRole() string {
 	if own == nil || other == nil {
 		return "a site has no role"
 	}
-	if own.State == other.State || (own.State != failover.SiteActive && own.State != failover.SiteStandby) {
+	if own.State == other.State || (own.State != model.SiteActive && own.State != model.SiteStandby) {
 		return fmt.Sprintf("the site is %s, and the other one %s", own.State, other.State)
 	}
 	for _, op := range w.checks.now.Operations {

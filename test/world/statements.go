@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/advice"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/judge"
 )
 
@@ -329,10 +329,10 @@ func (w *World) endLock(a topology.Addr) error {
 
 // commands send the request of an action to the leader.
 var commands = map[advice.Kind]func(ctx context.Context, p *process, a advice.Action, id string) error{
-	advice.TakeOverSite:     order(failover.SiteTakeover),
-	advice.RejoinSite:       order(failover.SiteRejoin),
-	advice.RebuildSite:      order(failover.SiteRebuild),
-	advice.ForceRebuildSite: order(failover.SiteRebuild),
+	advice.TakeOverSite:     order(model.SiteTakeover),
+	advice.RejoinSite:       order(model.SiteRejoin),
+	advice.RebuildSite:      order(model.SiteRebuild),
+	advice.ForceRebuildSite: order(model.SiteRebuild),
 	advice.SetWritable:      setWritable,
 	advice.ForceWritable:    setWritable,
 	advice.Switchover: func(_ context.Context, p *process, a advice.Action, id string) error {
@@ -342,12 +342,12 @@ var commands = map[advice.Kind]func(ctx context.Context, p *process, a advice.Ac
 		return p.sidecar.Resume(ctx, Cluster, api.ResumeRequest{By: "the world"})
 	},
 	advice.StartReplica: func(ctx context.Context, p *process, a advice.Action, id string) error {
-		move := failover.Move{Instance: a.Instance(), Action: failover.MoveStart}
-		_, err := p.sidecar.Move(ctx, Cluster, api.MoveRequest{ID: id, Moves: []failover.Move{move}})
+		move := model.Move{Instance: a.Instance(), Action: model.MoveStart}
+		_, err := p.sidecar.Move(ctx, Cluster, api.MoveRequest{ID: id, Moves: []model.Move{move}})
 		return err
 	},
 	advice.Discard: func(ctx context.Context, p *process, a advice.Action, _ string) error {
-		r := failover.RejoinRequest{Instance: a.Instance(), Discard: true}
+		r := model.RejoinRequest{Instance: a.Instance(), Discard: true}
 		_, err := p.sidecar.Rejoin(ctx, Cluster, api.RejoinRequest{RejoinRequest: r})
 		return err
 	},

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 var recoveries = []struct {
@@ -39,7 +39,7 @@ func delayBatch(t *testing.T, n int, begin func(*World)) (isDelayed bool) {
 	var w *World
 	var batches atomic.Int32
 	w = New(Options{Seed: uint64(n), Servers: 3, SemiSync: true, DelayBatch: func(node string,
-		_ failover.Step) time.Duration {
+		_ model.Step) time.Duration {
 		if batches.Add(1) != int32(n) {
 			return 0
 		}

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/proxysql"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/judge"
 )
@@ -49,7 +49,7 @@ type Options struct {
 	AfterStep func(n int, node string, what string)
 	// DelayBatch returns by how much the network delays the batch of a step, beyond the end of the
 	// step; 0 for the usual delivery.
-	DelayBatch func(node string, step failover.Step) time.Duration
+	DelayBatch func(node string, step model.Step) time.Duration
 	// Restart is the command "restart" of the sidecars; nil: they have no commands.
 	Restart func(a topology.Addr) error
 }
@@ -373,7 +373,7 @@ func (w *World) committed(p *process, cmd ledger.Command, res ledger.Result) {
 		what = "conclude: " + string(cmd.Conclude.Outcome)
 	case cmd.UpdateOperation != nil:
 		op := &cmd.UpdateOperation.Operation
-		task := cmp.Or(op.Current(), &failover.Task{})
+		task := cmp.Or(op.Current(), &model.Task{})
 		what = fmt.Sprintf("operation %s %s %s", op.State, task.Phase, task.Instance) + phrase.Colon(op.Message)
 	case cmd.SetSite != nil:
 		site := &cmd.SetSite.Site
@@ -401,8 +401,8 @@ func (w *World) Switchover(id string, to topology.Addr) error {
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, 5*time.Second)
 	defer cancel()
-	_, err := p.sidecar.Recover(ctx, Cluster, api.RecoveryRequest{Request: failover.Request{
-		ID: id, Kind: failover.KindSwitchover, To: to, By: "the world",
+	_, err := p.sidecar.Recover(ctx, Cluster, api.RecoveryRequest{Request: model.Request{
+		ID: id, Kind: model.KindSwitchover, To: to, By: "the world",
 	}})
 	return err
 }

@@ -60,7 +60,7 @@ const hasRoute = (word: string): boolean => word === current || word === writerD
 
 /**
  * What a proxy does with writes. A value that is not current is marked as the last known one. The
- * words for faults are those of the API, see Fault in failover/topology/snapshot.go.
+ * words for faults are those of the API, see Fault in failover/model/topology/snapshot.go.
  */
 export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, string] {
   const epoch = Math.max(proxy.epoch, proxy.last_read_epoch ?? 0);

@@ -5783,7 +5783,7 @@ export interface components {
             /** @description Token is an API token. */
             token: string;
         };
-        /** @description ShortAvailability is a failover.Answer without details. */
+        /** @description ShortAvailability is a model.Answer without details. */
         ShortAvailability: {
             /** @description Possible says whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
             possible: string;

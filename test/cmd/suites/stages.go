@@ -46,13 +46,13 @@ const (
 
 // All packages that are not listed here belong to the stage "unit".
 var (
-	adapters = []string{"./internal/mysql", "./proxysql", "./internal/mysql/binlog", "./internal/mysql/client",
-		"./internal/mysql/dialect", "./failover/gtid"}
+	adapters = []string{"./mysql", "./proxysql", "./mysql/binlog", "./mysql/client",
+		"./mysql/dialect", "./failover/model/gtid"}
 	fleets     = []string{"./test/fleet"}
 	simulation = []string{"./test/world"}
 	model      = []string{"./test/model"}
 	// integrations need other programs, such as Consul, HAProxy, Prometheus and a browser.
-	integrations = []string{"./web", "./templates", "./internal/kv/consul", "./examples/prometheus",
+	integrations = []string{"./web", "./templates", "./kv/consul", "./examples/prometheus",
 		"./test/incidents", "./test/hostile", "./test/applications", "./test/standin", "./test/demo"}
 	// labs are the tools that start and measure servers.
 	labs = []string{"./test/lab", "./test/bench"}
@@ -86,7 +86,7 @@ func adapterStage(name string, server lab.Version) stage {
 // versionStage leaves out the adapter of ProxySQL, which does not depend on a server's version.
 func versionStage(name string, server lab.Version) stage {
 	return stage{name: name, about: "each statement that Remora sends to a server", server: server,
-		packages: []string{"./internal/mysql", "./internal/mysql/dialect"}, flags: "-p 2 -parallel 4"}
+		packages: []string{"./mysql", "./mysql/dialect"}, flags: "-p 2 -parallel 4"}
 }
 
 func mainJobStage(name string, server lab.Version) stage {
@@ -127,7 +127,7 @@ func repeatableStages(unit []string) []stage {
 
 // isSequential reports whether a package of the stage "unit" starts no goroutines in the product.
 func isSequential(pkg string) bool {
-	return slices.ContainsFunc([]string{"./failover", "./internal/ledger", "./internal/doctor", "./test/", "./packaging/"},
+	return slices.ContainsFunc([]string{"./failover", "./raft/ledger", "./doctor", "./test/", "./packaging/"},
 		func(prefix string) bool { return strings.HasPrefix(pkg, prefix) })
 }
 
@@ -160,7 +160,7 @@ func longStages(unit []string, seed uint64) []stage {
 			command: "scripts/deps zookeeper && REMORA_ZOOKEEPER=/usr/share/java/zookeeper.jar " +
 				"go test -count 1 -run WithoutProxySQL ./test/fleet"},
 		{name: "current-consul", about: "the adapter on a current release of Consul, which it builds",
-			command: "consul=$(scripts/consul current) && CONSUL_BIN=$consul go test -count 1 ./internal/kv/consul"},
+			command: "consul=$(scripts/consul current) && CONSUL_BIN=$consul go test -count 1 ./kv/consul"},
 		versionStage("adapters-8.0", "mysql-8.0"),
 		mainJobStage("main-job-8.0", "mysql-8.0"),
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 
-	"github.com/remora-ha/remora/internal/cli"
+	"github.com/remora-ha/remora/cli"
 )
 
 func main() {

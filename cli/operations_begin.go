@@ -1,0 +1,206 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// orderOptions are the options of the commands that begin a long operation.
+type orderOptions struct {
+	api.OperationRequest
+	to, from, at       string
+	user, passwordFile string
+	noWait, yes        bool
+}
+
+// orderCommand completes a command that begins an operation of a kind.
+func (a *app) orderCommand(c *cobra.Command, kind model.OperationKind, o *orderOptions) *cobra.Command {
+	c.Long += "\n\nThe operation continues if you interrupt this command, or if the leader changes. See\n" +
+		"`remora operation --help`, and `remora help exit-codes`."
+	c.RunE = a.online(func(ctx context.Context, f *fleet, args []string) error {
+		o.Kind = kind
+		return a.order(ctx, f, args, o)
+	})
+	f := c.Flags()
+	f.BoolVar(&o.DryRun, "dry-run", false, "run the checks and show the plan, without changing anything")
+	f.BoolVar(&o.noWait, "no-wait", false, "return as soon as the operation has begun")
+	f.StringVar(&o.Reason, "reason", "", "reason to save in the history")
+	f.DurationVar((*time.Duration)(&o.Timeout), "phase-timeout", 0,
+		"fail if one phase of a server takes longer (default: 1h, or clone.timeout for an addition)")
+	if kind == model.DrainServer || kind == model.RollingRestart {
+		f.StringVar(&o.to, "to", "", "switch over to the server at `HOST:PORT` (default: the best candidate)")
+		f.DurationVar((*time.Duration)(&o.EndReadsAfter), "end-reads-after", 0,
+			"continue after `TIME` even if sessions keep a connection to the server; they get errors when it stops")
+	}
+	return c
+}
+
+func (a *app) addServerCommand() *cobra.Command {
+	var o orderOptions
+	c := a.orderCommand(&cobra.Command{
+		Use: "add CLUSTER HOST:PORT", Short: "Turn a new server into a replica that serves reads",
+		Long: `Copies the data of a healthy server to an empty one, starts replication, and returns when the
+new replica serves reads. MySQL uses CLONE, and MariaDB needs clone.command in the policy.
+A server that was restored from a backup of the cluster is attached without a copy. A replica
+that the status reports as outside of the cluster becomes a member with its data and its source.
+
+An empty server does not have Remora's account yet. Name an account with all privileges with
+--user. Its password comes from --password-file or from $REMORA_SERVER_PASSWORD. Remora uses it
+for this request only.`,
+		Example: "  remora server add main db4:3306 --user root --password-file /run/secrets/db4",
+		Args:    takes("CLUSTER", "HOST:PORT"),
+	}, model.AddServer, &o)
+	f := c.Flags()
+	f.StringVar(&o.from, "from", "", "copy the server at `HOST:PORT` (default: a replica, or else the primary)")
+	f.StringVar(&o.user, "user", "", "log in to the empty server as `NAME`")
+	f.StringVar(&o.passwordFile, "password-file", "", "read the password of --user from `FILE`")
+	f.BoolVar(&o.Clone, "clone", false, "copy even if the server has data, which deletes them")
+	f.BoolVar(&o.yes, "yes", false, "with --clone: do not ask for confirmation")
+	return c
+}
+
+func (a *app) drainServerCommand() *cobra.Command {
+	return a.orderCommand(&cobra.Command{
+		Use: "drain CLUSTER HOST:PORT", Short: "Take a server out of service, so that it can be stopped",
+		Long: `Returns when the server can be stopped without a client error. It switches over if the server is
+the primary, and waits until the last read has ended. It refuses if the cluster could not commit
+without the server. The server is then in a downtime that lasts until ` + "`remora server undrain`" + `.
+You can repeat the command.`, Args: takes("CLUSTER", "HOST:PORT"),
+	}, model.DrainServer, &orderOptions{})
+}
+
+func (a *app) undrainServerCommand() *cobra.Command {
+	return a.orderCommand(&cobra.Command{
+		Use: "undrain CLUSTER HOST:PORT", Short: "Return a server to service",
+		Long: `Waits until the server runs, ends its drain or downtime, and starts its replication. It returns
+when the server has caught up, has passed a rehearsal, acknowledges commits and serves reads.
+You can repeat the command.`, Args: takes("CLUSTER", "HOST:PORT"),
+	}, model.UndrainServer, &orderOptions{})
+}
+
+const atHelp = "start at `TIME`, such as 03:00, \"2027-01-31 03:00\" or 2027-01-31T03:00:00Z; the first two are local"
+
+func (a *app) rollingRestartCommand() *cobra.Command {
+	var o orderOptions
+	c := a.orderCommand(&cobra.Command{
+		Use: "rolling-restart CLUSTER", Short: "Restart or upgrade all servers of a cluster, one at a time",
+		Long: `Drains one server, runs a command that restarts it, and returns it to service. It begins with
+the replicas, then switches over once, and ends with the old primary. It stops at the first
+failure, and a failover pauses it.
+
+--command names an entry of ` + "`commands`" + ` in the configuration file. The leader runs it for each
+server, with the placeholders {instance}, {instanceHost} and {instancePort}.`,
+		Example: `  remora rolling-restart main --command patch --dry-run
+  remora rolling-restart main --command upgrade --upgrade-to 8.4 --pause-before-switchover
+  remora rolling-restart main --command patch --at 03:00`, Args: takes("CLUSTER"),
+	}, model.RollingRestart, &o)
+	f := c.Flags()
+	f.StringVar(&o.Command, "command", "", "`NAME` of the command that restarts one server (required)")
+	f.StringVar(&o.Series, "upgrade-to", "", "release `SERIES` that the command installs, such as 8.4 or 11.8; "+
+		"Remora first checks what would break")
+	f.BoolVar(&o.Force, "force", false, "upgrade in spite of obstacles that the command removes")
+	f.BoolVar(&o.PauseBeforeSwitchover, "pause-before-switchover", false, "wait for a confirmation before the switchover")
+	f.StringVar(&o.at, "at", "", atHelp)
+	return c
+}
+
+// order shows the plan of an operation, begins it, and follows it.
+func (a *app) order(ctx context.Context, f *fleet, args []string, o *orderOptions) error {
+	r, err := a.operationRequest(args, o)
+	if err != nil {
+		return err
+	}
+	cluster, dry := args[0], r
+	what := fmt.Sprintf("%s in %s", strings.TrimPrefix((&model.Operation{Order: r.Order}).String(), "the "), cluster)
+	dry.DryRun, f.timeout = true, max(f.timeout, 40*time.Second) // the checks may have to list many tables
+	plan, err := f.ask(what).BeginOperation(ctx, cluster, dry)
+	view := func(p *page) { viewOperation(p, &plan) }
+	switch {
+	case err != nil:
+		return err
+	case r.DryRun:
+		return a.give(plan, view)
+	}
+	a.showOnStderr(func(p *page) { view(p); p.gap() })
+	if r.Clone && !o.yes {
+		question := fmt.Sprintf("To continue, type the server's address (%s): ", r.Instance)
+		if err := a.confirm(what, question, string(r.Instance)); err != nil {
+			return err
+		}
+	}
+	if (r.Kind == model.SiteTakeover || r.Kind == model.SiteRejoin || r.Kind == model.SiteRebuild) && !o.yes {
+		if err := a.confirm(what, fmt.Sprintf("To continue, type the cluster's name (%s): ", cluster), cluster); err != nil {
+			return err
+		}
+	}
+	op, err := f.ask(what).BeginOperation(ctx, cluster, r) // the ID makes a repetition harmless
+	switch {
+	case err != nil:
+		return err
+	case o.noWait || op.State == model.OperationScheduled:
+		return a.give(op, func(p *page) { viewOperation(p, &op) })
+	}
+	f.timeout = a.flags.timeout
+	return a.followOperation(ctx, f, cluster, op.ID)
+}
+
+func (a *app) operationRequest(args []string, o *orderOptions) (r api.OperationRequest, err error) {
+	r = o.OperationRequest
+	r.ID, r.By = a.newID(), a.user()
+	for to, text := range map[*topology.Addr]string{&r.To: o.to, &r.Donor: o.from, &r.Instance: strings.Join(args[1:],
+		"")} {
+		if text != "" {
+			*to, err = topology.ParseAddr(text)
+			if err != nil {
+				return r, err
+			}
+		}
+	}
+	if r.Kind == model.RollingRestart && r.Command == "" {
+		return r, errors.New("--command is missing; it names an entry of `commands` in the configuration file")
+	}
+	r.StartAt, err = parseStart(o.at, time.Now().In(a.zone))
+	if err != nil || o.user+o.passwordFile == "" {
+		return r, err
+	}
+	r.Login = &api.Login{User: cmp.Or(o.user, "root"), Password: a.getenv("REMORA_SERVER_PASSWORD")}
+	if o.passwordFile != "" {
+		text, err := os.ReadFile(o.passwordFile)
+		r.Login.Password = strings.TrimRight(string(text), "\r\n")
+		return r, err
+	}
+	return r, nil
+}
+
+// parseStart reads the value of --at. A time of day means its next occurrence.
+func parseStart(text string, now time.Time) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04"} {
+		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
+			return t, nil
+		}
+	}
+	for _, layout := range []string{"15:04", time.TimeOnly} {
+		if t, err := time.Parse(layout, text); err == nil {
+			at := time.Date(now.Year(), now.Month(), now.Day(), t.Hour(), t.Minute(), t.Second(), 0, now.Location())
+			if at.Before(now) {
+				at = at.AddDate(0, 0, 1)
+			}
+			return at, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("--at %.40q is not a time; use 03:00, \"2027-01-31 03:00\" or RFC 3339", text)
+}

@@ -1,0 +1,318 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// located is an instance with its cluster.
+type located struct {
+	cluster *api.ClusterStatus
+	api.InstanceStatus
+}
+
+// locate finds instances by their address or alias. All must be in one cluster.
+func locate(ctx context.Context, f *fleet, names ...string) (list []located, _ error) {
+	s, err := leaderStatus(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		found := instancesNamed(&s, name)
+		switch {
+		case len(found) == 0:
+			return nil, fmt.Errorf("instance %q is not in any cluster\n"+
+				"use an address shown by `remora status`", name)
+		case len(found) > 1:
+			return nil, fmt.Errorf("the alias %q is ambiguous: it matches both %s and %s; use the instance's address "+
+				"instead", name, found[0].Addr, found[1].Addr)
+		case len(list) > 0 && list[0].cluster != found[0].cluster:
+			return nil, exitWith(exitRefused, fmt.Errorf("%s is in cluster %s, but %s is in cluster %s; choose a source "+
+				"in the same cluster as the replica", list[0].Addr,
+				list[0].cluster.Name, found[0].Addr, found[0].cluster.Name))
+		}
+		list = append(list, found[0])
+	}
+	return list, nil
+}
+
+func instancesNamed(s *api.Status, name string) (found []located) {
+	addr, _ := topology.ParseAddr(name) // an alias need not be an address
+	for n := range s.Clusters {
+		for _, i := range s.Clusters[n].Instances {
+			if i.Addr == addr { // a server chooses its alias, so an alias must not hide an address
+				return []located{{&s.Clusters[n], i}}
+			}
+			if i.Alias == name && name != "" {
+				found = append(found, located{&s.Clusters[n], i})
+			}
+		}
+	}
+	return found
+}
+
+// leaderStatus returns the status of the fleet. Only that of the leader lists all instances.
+func leaderStatus(ctx context.Context, f *fleet) (api.Status, error) {
+	for began := time.Now(); ; {
+		s, err := statusOf(ctx, f)
+		if err != nil || s.Leader == s.Node {
+			return s, err
+		}
+		if !f.awaitElection(ctx, began) {
+			return s, errors.New("no leader is responding; try again, or run `remora status`")
+		}
+	}
+}
+
+// moveFlags are the options of all commands that change replicas.
+type moveFlags struct {
+	dryRun bool
+	wait   time.Duration
+}
+
+func (m *moveFlags) addTo(c *cobra.Command) *cobra.Command {
+	c.Flags().BoolVar(&m.dryRun, "dry-run", false, "show the steps without changing anything")
+	c.Flags().DurationVar(&m.wait, "wait", 10*time.Minute, "how long to wait for the result; the change continues "+
+		"even if the wait times out")
+	return c
+}
+
+func (a *app) relocateCommand() *cobra.Command {
+	var flags moveFlags
+	var below, replicasOf string
+	c := &cobra.Command{
+		Use: "relocate [REPLICA] --below SOURCE", Short: "Point a replica to a different source",
+		Long: `Points a replica, or all replicas of a server, to a different source in the same cluster.
+The command requires GTID replication. It never changes the primary, and does not pause writes.
+
+Remora refuses a move that would create a replication loop or leave too few replicas to
+acknowledge commits. It also refuses if either server has errant transactions, or if the new source
+runs an incompatible version or has purged binary logs that the replica needs. A refused move
+changes nothing. See docs/how-to/replicas.md.`,
+		Example: "  remora relocate db3:3306 --below db2:3306 --dry-run\n" +
+			"  remora relocate --replicas-of db2:3306 --below db1:3306",
+		Args: takes("[REPLICA]"),
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			if below == "" || (len(args) == 1) == (replicasOf != "") {
+				return errors.New("relocate requires `--below SOURCE`, and either a replica or `--replicas-of SERVER`")
+			}
+			found, err := locate(ctx, f, append(args, replicasOf)[0], below)
+			if err != nil {
+				return err
+			}
+			from, to, moved := found[0], found[1].Addr, []api.InstanceStatus{found[0].InstanceStatus}
+			if replicasOf != "" {
+				moved = xslices.Filter(from.cluster.Instances, func(i api.InstanceStatus) bool {
+					return i.Source == from.Addr && i.Addr != to && i.Addr != from.cluster.Primary
+				})
+			}
+			if len(moved) == 0 {
+				return a.done("%s: %s has no replicas to move", from.cluster.Name, from.Addr)
+			}
+			return a.move(ctx, f, from.cluster.Name, flags, xslices.Map(moved, func(i api.InstanceStatus) model.Move {
+				return model.Move{Instance: i.Addr, Action: model.MoveRelocate, Source: to}
+			}))
+		}),
+	}
+	c.Flags().StringVar(&below, "below", "", "replicate from the server at `HOST:PORT`")
+	c.Flags().StringVar(&replicasOf, "replicas-of", "", "move all direct replicas of `SERVER`")
+	return flags.addTo(c)
+}
+
+func (a *app) replicaCommand() *cobra.Command {
+	member := func(action model.MoveAction, short string) *cobra.Command {
+		var flags moveFlags
+		return flags.addTo(&cobra.Command{
+			Use: string(action) + " HOST:PORT", Short: short, Args: takes("HOST:PORT"),
+			RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+				found, err := locate(ctx, f, args[0])
+				if err != nil {
+					return err
+				}
+				return a.move(ctx, f, found[0].cluster.Name, flags, []model.Move{{Instance: found[0].Addr, Action: action}})
+			}),
+		})
+	}
+	return group("replica", "Start, stop, detach or attach a replica", nil,
+		member(model.MoveStart, "Start replication"),
+		member(model.MoveStop, "Stop replication; Remora will not restart it automatically"),
+		member(model.MoveDetach, "Detach a replica from its source; the replica stays read-only"),
+		member(model.MoveAttach, "Reattach a replica to its old source if possible, otherwise to the primary"))
+}
+
+// move shows the plan for a list of moves, and executes it.
+func (a *app) move(ctx context.Context, f *fleet, cluster string, flags moveFlags, list []model.Move) error {
+	what := list[0].String() + phrase.When(len(list) > 1, ", and %d more", len(list)-1)
+	r := api.MoveRequest{Moves: list, DryRun: true, By: a.user()}
+	plan, err := f.ask(what).Move(ctx, cluster, r)
+	if err != nil {
+		return err
+	}
+	if flags.dryRun || !a.flags.json {
+		if err := a.give(plan, func(p *page) { viewMoves(p, cluster, plan, flags.dryRun) }); err != nil || flags.dryRun {
+			return err
+		}
+	}
+	r.DryRun, r.ID = false, a.newID()
+	reply, err := awaitMoves(ctx, f, what, cluster, r, flags.wait)
+	if err != nil {
+		return err
+	}
+	return a.give(reply, func(p *page) {
+		for _, m := range reply.Moves {
+			p.row(0, cell{"Done:", good}, m)
+		}
+	})
+}
+
+// awaitMoves sends a request until it has a result. The next leader recognises it by its ID.
+func awaitMoves(ctx context.Context, f *fleet, what, cluster string, r api.MoveRequest,
+	wait time.Duration) (api.MoveReply, error) {
+	const electionTime = 15 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	f.timeout = wait
+	for giveUp := time.Now().Add(electionTime); ; {
+		began := time.Now()
+		reply, err := f.askOnce(what, "the change may have been applied anyway; "+
+			"check `remora topology "+cluster+"` and `remora events`").Move(ctx, cluster, r)
+		var unanswered *unansweredError
+		if !errors.As(err, &unanswered) {
+			return reply, err
+		}
+		giveUp = giveUp.Add(time.Since(began))
+		if time.Now().After(giveUp) || !pause(ctx, retryEvery) {
+			return reply, exitWith(exitUnknown, err)
+		}
+		f.nodes = slices.Concat(f.nodes[1:], f.nodes[:1])
+	}
+}
+
+func viewMoves(p *page, cluster string, plan api.MoveReply, isDryRun bool) {
+	what := xslices.Join(plan.Moves, ", ", model.Move.String)
+	switch {
+	case len(plan.Plan) == 0:
+		p.row(0, cell{cluster + ":", bold}, "nothing to do; the requested change ("+what+") is already in effect")
+	case isDryRun:
+		p.row(0, cell{cluster + ":", bold}, "it is possible to", what+". Nothing was changed.")
+	default:
+		p.row(0, cell{cluster + ":", bold}, what)
+	}
+	viewPlan(p, xslices.Map(plan.Plan, func(s model.Step) model.Stage { return model.Stage{s} }))
+}
+
+// setProperties changes the tags or the promotion rule of an instance.
+func (a *app) setProperties(ctx context.Context, f *fleet, name string, r api.PropertiesRequest, result string) error {
+	found, err := locate(ctx, f, name)
+	if err != nil {
+		return err
+	}
+	for _, tag := range r.Untag {
+		if _, ok := found[0].Tags[tag]; !ok {
+			return fmt.Errorf("%s has no tag %q; `remora server list` shows its tags", found[0].Addr, tag)
+		}
+	}
+	cluster := found[0].cluster.Name
+	r.Instance, r.By = found[0].Addr, a.user()
+	if err := f.ask("change "+string(r.Instance)).SetProperties(ctx, cluster, r); err != nil {
+		return err
+	}
+	return a.done("%s: %s %s", cluster, r.Instance, result)
+}
+
+func (a *app) serverCommand() *cobra.Command {
+	list := &cobra.Command{
+		Use: "list [NAME[=VALUE]]", Short: "List servers with their tags and promotion rules, optionally filtered by tag",
+		Args: takes("[NAME[=VALUE]]"), RunE: a.online(a.listServers),
+	}
+	tag := &cobra.Command{
+		Use: "tag HOST:PORT NAME[=VALUE]...", Short: "Add or change tags", Args: cobra.MinimumNArgs(2),
+		Example: "  remora server tag db3:3306 role=backup",
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			r := api.PropertiesRequest{Tags: map[string]string{}}
+			for _, text := range args[1:] {
+				name, value, _ := strings.Cut(text, "=")
+				r.Tags[name] = value
+			}
+			return a.setProperties(ctx, f, args[0], r, "is tagged with "+strings.Join(args[1:], ", "))
+		}),
+	}
+	untag := &cobra.Command{
+		Use: "untag HOST:PORT NAME...", Short: "Remove tags", Args: cobra.MinimumNArgs(2),
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			return a.setProperties(ctx, f, args[0], api.PropertiesRequest{Untag: args[1:]},
+				"is no longer tagged with "+strings.Join(args[1:], ", "))
+		}),
+	}
+	var period time.Duration
+	promotion := &cobra.Command{
+		Use: "promotion HOST:PORT RULE", Short: "Set a temporary promotion rule for a " +
+			"server", Args: takes("HOST:PORT", "RULE"),
+		Long: `Sets a temporary promotion rule for a server: must, prefer, neutral, prefer_not or must_not.
+Until the temporary rule expires, it overrides the policy, unless the policy sets must_not for
+the server. To remove the temporary rule, use ` + "`--for 0s`" + `.`,
+		Example: "  remora server promotion db2:3306 prefer --for 2h",
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			result := fmt.Sprintf("has the promotion rule %s until %s", args[1],
+				a.page().instant(time.Now().Add(period)))
+			if period == 0 {
+				result = "no longer has a temporary promotion rule"
+			}
+			return a.setProperties(ctx, f, args[0], api.PropertiesRequest{Promotion: policy.Promotion(args[1]),
+				For: topology.Duration(period)}, result)
+		}),
+	}
+	promotion.Flags().DurationVar(&period, "for", time.Hour, "how long the rule applies")
+	return group("server", "Add, drain, list and tag servers", list, list, a.addServerCommand(), a.drainServerCommand(),
+		a.undrainServerCommand(), tag, untag, promotion)
+}
+
+// clusterInstance is an instance with the name of its cluster.
+type clusterInstance struct {
+	Cluster string `json:"cluster"`
+	api.InstanceStatus
+}
+
+func (a *app) listServers(ctx context.Context, f *fleet, args []string) error {
+	s, err := leaderStatus(ctx, f)
+	if err != nil {
+		return err
+	}
+	list := []clusterInstance{}
+	for _, c := range s.Clusters {
+		for _, i := range c.Instances {
+			if len(args) == 0 || policy.HasTag(i.Tags, args[0]) {
+				list = append(list, clusterInstance{c.Name, i})
+			}
+		}
+	}
+	return a.give(list, func(p *page) {
+		if len(list) == 0 {
+			p.say(0, plain, "No server matches.")
+		}
+		t := &table{head: []string{"CLUSTER", "INSTANCE", "ALIAS", "DATA CENTER", "REGION", "PROMOTION", "TAGS"}}
+		for _, i := range list {
+			t.add(i.Cluster, i.Addr, i.Alias, i.DataCenter, i.Region, string(cmp.Or(i.Promotion, policy.Neutral))+
+				phrase.When(!i.PromotionUntil.IsZero(), " until %s", p.clock(i.PromotionUntil, s.TakenAt)),
+				xslices.Join(slices.Sorted(maps.Keys(i.Tags)), ", ", func(name string) string {
+					return strings.TrimSuffix(name+"="+i.Tags[name], "=")
+				}))
+		}
+		p.table(0, t)
+	})
+}

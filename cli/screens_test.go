@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/sidecar"
+)
+
+// TestScreens examines snapshots of real servers again, and compares the first screens. To record
+// them:
+//
+//	REMORA_SCREENS=$PWD/cli/testdata/screens make explore
+//
+// FILE=test/explore/scenarios/screens
+func TestScreens(t *testing.T) {
+	files, _ := filepath.Glob("testdata/screens/*.json")
+	if len(files) < 12 {
+		t.Errorf("there are only %d screens", len(files))
+	}
+	for _, file := range files {
+		name := strings.TrimSuffix(filepath.Base(file), ".json")
+		t.Run(name, func(t *testing.T) {
+			var x struct {
+				Status api.Status
+				Case   *model.Case
+			}
+			raw, err := os.ReadFile(file)
+			if err != nil || json.Unmarshal(raw, &x) != nil {
+				t.Fatalf("%s cannot be read: %v", file, err)
+			}
+			if c := &x.Status.Clusters[0]; x.Case != nil {
+				c.Findings, c.FailoverBlockers, x.Status.TakenAt = nil, nil, x.Case.Snapshot.TakenAt
+				sidecar.ShowVerdict(c, x.Case, new(decision.Examine(assess.Of(x.Case))), x.Status.TakenAt)
+				c.Instances = sidecar.InstancesOf(x.Case, x.Case.Snapshot.Route, x.Status.TakenAt)
+			}
+			p := &page{zone: time.UTC}
+			viewStatus(p, &x.Status, detail{columns: 100})
+			golden(t, "screens/"+name, p.b.String())
+			for n, line := range strings.Split(p.b.String(), "\n") {
+				canBeWrapped := len(strings.Fields(line)) > 1 // a long path is never cut
+				if n >= 24 || (canBeWrapped && utf8.RuneCountInString(line) > 100) {
+					t.Errorf("line %d does not fit 100 × 24: %s", n+1, line)
+				}
+			}
+		})
+	}
+}

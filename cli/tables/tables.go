@@ -1,0 +1,244 @@
+// Package tables loads the answers of the API into an embedded SQLite database. Only the command
+// line uses it, so that a query costs the leader no more than `remora status`. docs/how-to/sql.md
+// describes the tables.
+package tables
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"modernc.org/sqlite"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Data is the content of the tables.
+type Data struct {
+	Clusters   []api.ClusterStatus
+	Recoveries []model.Recovery
+	Events     []event.Event
+}
+
+// Table is one table with the definitions of its columns.
+type Table struct {
+	Name, Columns string
+	rows          func(d *Data, add func(...any))
+}
+
+// All are the tables.
+var All = []Table{
+	{"clusters", "name TEXT PRIMARY KEY, state TEXT, primary_instance TEXT, epoch INT, writes TEXT, failover TEXT, " +
+		"durability TEXT, observed INT, paused INT, failover_blockers INT, readiness TEXT", clusters},
+	{"instances", "cluster TEXT, instance TEXT, host TEXT, port INT, alias TEXT, role TEXT, reach TEXT, read_only INT, " +
+		"source TEXT, io_thread TEXT, sql_thread TEXT, lag_seconds REAL, serves_reads INT, version TEXT, " +
+		"data_center TEXT, region TEXT, promotion TEXT, promotion_until TEXT, hold TEXT, downtime_until TEXT, " +
+		"downtime_reason TEXT, executed TEXT", instances},
+	{"tags", "cluster TEXT, instance TEXT, name TEXT, value TEXT", tags},
+	{"findings", "cluster TEXT, code TEXT, priority INT, instance TEXT, node TEXT, title TEXT, message TEXT, " +
+		"remedy TEXT, command TEXT", findings},
+	{"recoveries", "id TEXT, cluster TEXT, kind TEXT, outcome TEXT, old_primary TEXT, new_primary TEXT, code TEXT, " +
+		"reason TEXT, requested_by TEXT, started_at TEXT, ended_at TEXT, interruption_seconds REAL, " +
+		"lost_transactions INT, may_have_lost INT, acknowledged INT, error TEXT", recoveries},
+	{"events", "id INT, at TEXT, kind TEXT, cluster TEXT, instance TEXT, code TEXT, recovery TEXT, requested_by TEXT, " +
+		"title TEXT, message TEXT", events},
+}
+
+func clusters(d *Data, add func(...any)) {
+	for _, c := range d.Clusters {
+		add(c.Name, text(c.State), text(c.Primary), c.Epoch, text(c.Writes.Possible), text(c.Failover),
+			text(c.Durability), c.Observed, c.Paused != nil, len(c.FailoverBlockers), text(c.Readiness.Level))
+	}
+}
+
+func instances(d *Data, add func(...any)) {
+	for _, c := range d.Clusters {
+		for _, i := range c.Instances {
+			down, _ := xslices.Find(c.Downtimes, func(x model.Downtime) bool { return x.Instance == i.Addr })
+			if i.Reach != topology.Up {
+				i.Lag = nil // an old value
+			}
+			add(c.Name, text(i.Addr), i.Addr.Host(), i.Addr.Port(), text(i.Alias), i.Role, text(i.Reach), i.ReadOnly,
+				text(i.Source), text(i.IO), text(i.SQL), seconds(i.Lag), i.ServesReads, text(i.Version), text(i.DataCenter),
+				text(i.Region), text(cmp.Or(i.Promotion, policy.Neutral)), instant(i.PromotionUntil), text(i.Hold),
+				instant(down.Until), text(down.Reason), text(i.Executed))
+		}
+	}
+}
+
+func tags(d *Data, add func(...any)) {
+	for _, c := range d.Clusters {
+		for _, i := range c.Instances {
+			for _, name := range slices.Sorted(maps.Keys(i.Tags)) {
+				add(c.Name, text(i.Addr), name, i.Tags[name])
+			}
+		}
+	}
+}
+
+func findings(d *Data, add func(...any)) {
+	for _, c := range d.Clusters {
+		for _, f := range c.Findings {
+			first := append(slices.Clip(f.Actions), advice.Action{})[0]
+			add(c.Name, text(f.Code), f.Priority, text(f.Instance), text(f.Node), f.Title, f.Message, text(first.Text),
+				text(first.Command))
+		}
+	}
+}
+
+func recoveries(d *Data, add func(...any)) {
+	for _, r := range d.Recoveries {
+		var took *topology.Duration
+		if x := r.Interruption(); x != nil {
+			took = &x.Took
+		}
+		in, lost := &r.Intent, r.KnownLoss()
+		add(in.ID, in.Cluster, text(in.Kind), text(r.Outcome), text(in.From), text(r.To), text(in.Code), in.Reason,
+			text(in.By), instant(in.At), instant(r.EndedAt), seconds(took), min(lost, math.MaxInt64), r.Loss().HasLoss,
+			r.Acknowledged != nil, text(r.Error))
+	}
+}
+
+func events(d *Data, add func(...any)) {
+	for _, e := range d.Events {
+		add(e.ID, instant(e.At), text(e.Kind), text(e.Cluster), text(e.Instance), text(e.Code), text(e.Recovery),
+			text(e.By), e.Title, e.Message)
+	}
+}
+
+// text returns NULL for an empty text.
+func text[T ~string](s T) any {
+	if s == "" {
+		return nil
+	}
+	return string(s)
+}
+
+// instant returns a time in UTC, in the format of SQLite's datetime function.
+func instant(t time.Time) any {
+	if t.IsZero() {
+		return nil
+	}
+	return t.UTC().Format("2006-01-02 15:04:05.000")
+}
+
+func seconds(d *topology.Duration) any {
+	if d == nil {
+		return nil
+	}
+	return d.D().Seconds()
+}
+
+// DB is a read-only database in memory.
+type DB struct{ db *sql.DB }
+
+// Load returns a database with all tables. The caller closes it.
+func Load(ctx context.Context, d *Data) (*DB, error) {
+	db, err := sql.Open("sqlite", ":memory:")
+	if err != nil {
+		return nil, err
+	}
+	db.SetMaxOpenConns(1) // each connection has its own database
+	for _, t := range All {
+		if err := t.load(ctx, db, d); err != nil {
+			return nil, errors.Join(fmt.Errorf("load table %s: %w", t.Name, err), db.Close())
+		}
+	}
+	return &DB{db}, nil
+}
+
+func (t *Table) load(ctx context.Context, db *sql.DB, d *Data) error {
+	if _, err := db.ExecContext(ctx, fmt.Sprintf("BEGIN; CREATE TABLE %s (%s)", t.Name, t.Columns)); err != nil {
+		return err
+	}
+	marks := strings.Repeat("?, ", strings.Count(t.Columns, ","))
+	statement := fmt.Sprintf("INSERT INTO %s VALUES (%s?)", t.Name, marks) //nolint:gosec // constants
+	insert, err := db.PrepareContext(ctx, statement)                       //nolint:sqlclosecheck // it is closed below
+	if err != nil {
+		return err
+	}
+	defer insert.Close() //nolint:errcheck // the result of COMMIT counts
+	// With a context that can end, the driver starts a goroutine for each row.
+	endless := context.WithoutCancel(ctx)
+	t.rows(d, func(values ...any) {
+		if err == nil {
+			_, err = insert.ExecContext(endless, values...)
+		}
+	})
+	if err == nil {
+		_, err = db.ExecContext(ctx, "COMMIT")
+	}
+	return err
+}
+
+// Close frees the memory.
+func (d *DB) Close() { _ = d.db.Close() } // it has no file
+
+// Save writes the database to a file, which must be empty or missing.
+func (d *DB) Save(ctx context.Context, file string) error {
+	_, err := d.db.ExecContext(ctx, "PRAGMA query_only = OFF; VACUUM INTO ?", file)
+	return err
+}
+
+// Result contains the rows of a query. A value is nil, int64, float64 or string.
+type Result struct {
+	Columns []string
+	Rows    [][]any
+}
+
+// Query runs a statement. Changes are errors, so that nobody expects them to reach the fleet. It
+// cannot open files.
+func (d *DB) Query(ctx context.Context, query string) (res Result, err error) {
+	conn, err := d.db.Conn(ctx)
+	if err != nil {
+		return res, err
+	}
+	defer conn.Close()
+	const attachedDatabases = 7 // SQLITE_LIMIT_ATTACHED; VACUUM INTO attaches one too
+	before, err := sqlite.Limit(conn, attachedDatabases, 0)
+	if err != nil {
+		return res, err
+	}
+	defer sqlite.Limit(conn, attachedDatabases, before) //nolint:errcheck // it has just worked
+	if _, err := conn.ExecContext(ctx, "PRAGMA query_only = ON"); err != nil {
+		return res, err
+	}
+	rows, err := conn.QueryContext(ctx, query)
+	if err != nil {
+		return res, err
+	}
+	defer rows.Close()
+	res.Columns, err = rows.Columns()
+	if err != nil {
+		return res, err
+	}
+	for rows.Next() {
+		row, targets := make([]any, len(res.Columns)), make([]any, len(res.Columns))
+		for n := range row {
+			targets[n] = &row[n]
+		}
+		if err := rows.Scan(targets...); err != nil {
+			return res, err
+		}
+		for n, v := range row {
+			if blob, ok := v.([]byte); ok {
+				row[n] = string(blob)
+			}
+		}
+		res.Rows = append(res.Rows, row)
+	}
+	return res, rows.Err()
+}

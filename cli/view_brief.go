@@ -1,0 +1,329 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// screen writes the first screen of `remora status`. A cluster with three servers usually fits a
+// terminal of 100 × 24. No text is ever cut; only the history is left out if there is no room.
+type screen struct {
+	*page
+	columns int
+}
+
+const (
+	briefIndent = 2
+	labelWidth  = 10
+	briefLines  = 23 // the prompt needs one
+)
+
+// viewBrief shows the clusters that need attention, the worst first, and then the others in a
+// table.
+func viewBrief(p *page, s *api.Status, columns int) {
+	b, quiet := screen{p, columns}, &table{head: []string{"CLUSTER", "WRITES", "PRIMARY", "FAILOVER"}}
+	clusters := slices.Clone(s.Clusters)
+	slices.SortStableFunc(clusters, func(x, y api.ClusterStatus) int {
+		return y.Writes.Possible.Severity() - x.Writes.Possible.Severity()
+	})
+	if len(clusters) == 0 {
+		p.say(0, warn, "%s", phrase.Sentence(errNoClusters.Error()))
+		p.gap()
+	}
+	for n := range clusters {
+		c := &clusters[n]
+		if len(clusters) > 1 && c.Writes.Possible.IsNormal() &&
+			len(c.Next.Actions)+len(c.Operations)+len(c.Next.Losses) == 0 {
+			quiet.add(c.Name, headline(c.Writes.Possible), c.Primary, model.NewReadiness(c.Readiness.Level, "").Message)
+			continue
+		}
+		b.cluster(s, c)
+		if len(clusters) > 1 {
+			p.gap()
+		}
+	}
+	if p.table(0, quiet); len(quiet.rows) > 0 {
+		p.gap()
+	}
+	b.field("Nodes", plain, nodesInBrief(s))
+	b.field("More", dim, "remora status --verbose")
+}
+
+func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
+	start := strings.Count(b.b.String(), "\n")
+	b.headline(s, c)
+	if c.Next.Cause+c.Activity+operationsInBrief(c) != "" || len(c.Next.Actions) > 0 || c.Site != nil {
+		b.gap()
+	}
+	for _, x := range c.Next.Losses {
+		if x.Certainty == model.CertaintyKnown {
+			b.field("Lost", bad, x.Message)
+		} else {
+			b.field("Data", plain, x.Message)
+		}
+	}
+	if c.Writes.Possible != model.WritesImpossible {
+		b.field("Affected", plain, c.Writes.Affected)
+	}
+	b.field("Why", plain, c.Next.Cause)
+	b.field("Now", plain, phrase.When(c.Activity != "", "%s", phrase.Sentence(c.Activity)))
+	b.actions(c.Next.Actions)
+	b.field("Work", plain, phrase.When(c.Writes.Possible.IsNormal(), "%s", operationsInBrief(c)))
+	if c.Site != nil {
+		b.field("Site", plain, c.Site.Message)
+	}
+	b.gap()
+	b.table(briefIndent, serversInBrief(c))
+	b.gap()
+	b.field("Paused", plain, pauseWords(b.page, c, s.TakenAt))
+	b.field("Failover", plain, readinessInBrief(c))
+	b.field("Also", plain, othersInBrief(s, c))
+	const footer = 2
+	used := strings.Count(b.b.String(), "\n") - start - max(0, len(c.Instances)-3)
+	if last := b.last(s, c); used+len(b.wrap(last))+footer <= briefLines {
+		b.field("Last", plain, last)
+	}
+}
+
+func (b screen) headline(s *api.Status, c *api.ClusterStatus) {
+	head, state, loss := headline(c.Writes.Possible), "", ""
+	if c.Writes.Certainty == model.CertaintyPossible {
+		head.text += " (" + c.Writes.Reservation() + ")"
+	}
+	switch since := c.Writes.Since; {
+	case c.Writes.Possible.IsNormal():
+		state = "· " + string(c.State) + phrase.When(c.Observed, " · Observed only")
+	case !since.IsZero():
+		state = fmt.Sprintf("for %s, since %s", long(s.TakenAt.Sub(since)), b.clock(since, s.TakenAt))
+	}
+	isKnown := func(x model.LossNotice) bool { return x.Certainty == model.CertaintyKnown }
+	switch {
+	case !c.Writes.Possible.IsNormal():
+	case slices.ContainsFunc(c.Next.Losses, isKnown):
+		head.tone, loss = warn, "TRANSACTIONS WERE LOST"
+	case len(c.Next.Losses) > 0:
+		loss = "a loss is possible"
+	}
+	b.row(0, cell{c.Name + ":", bold}, head, joined(" · ", state, c.Next.Work, loss))
+}
+
+// actions shows the next step, and the first command after it.
+func (b screen) actions(list []advice.Action) {
+	for n, a := range list {
+		label, look := "Do", bold
+		if n > 0 {
+			label, look = "Otherwise", plain
+			if list[0].Kind == advice.ReviewSaved {
+				label = "Then"
+			}
+		}
+		if n > 0 && a.Command == "" {
+			continue
+		}
+		if a.Cost == advice.CanLoseData {
+			a.Text = "CAN LOSE DATA: " + a.Text
+		}
+		b.field(label, look, a.Text+phrase.When(a.Page != "" && n == 0, " See %s.", a.Page))
+		if a.Command != "" {
+			b.say(briefIndent+labelWidth, look, "$ %s", a.Command)
+		}
+		if n > 0 {
+			return
+		}
+	}
+}
+
+// wrap breaks a text into lines beside a label. A word that is too long stays whole.
+func (b screen) wrap(text string) (lines []string) {
+	room := max(40, b.columns-briefIndent-labelWidth)
+	for _, word := range strings.Fields(clean(text)) {
+		if n := len(lines) - 1; n >= 0 && utf8.RuneCountInString(lines[n]+" "+word) <= room {
+			lines[n] += " " + word
+		} else {
+			lines = append(lines, word)
+		}
+	}
+	return lines
+}
+
+// field writes a text beside a label.
+func (b screen) field(label string, t tone, text string) {
+	for _, line := range b.wrap(text) {
+		b.row(briefIndent, cell{fmt.Sprintf("%-*s", labelWidth-1, label), dim}, cell{line, t})
+		label = ""
+	}
+}
+
+func serversInBrief(c *api.ClusterStatus) *table {
+	t := &table{head: []string{"SERVER", "ROLE", "STATE", "LAG", "READS", "ACKS"}}
+	for _, i := range c.Instances {
+		role, lag := cell{i.Role, roleTone(i.Role)}, spanOf(i.Lag)
+		switch r := c.Recovery; {
+		case r != nil && i.Addr == r.Intent.From:
+			role = cell{"old primary", plain}
+		case r != nil && i.Addr == r.Intent.To:
+			role = cell{"new primary", good}
+		case i.Role == "detached" && i.Reach != topology.Up:
+			role = cell{}
+		}
+		if i.Reach != topology.Up {
+			lag = "" // an old value
+		}
+		acknowledges := phrase.When(i.Source != "", "%s", yesOrNo(i.Acknowledges))
+		t.add(i.Addr, role, stateInBrief(c, &i), lag, yesOrNo(i.ServesReads), acknowledges)
+	}
+	return t
+}
+
+func stateInBrief(c *api.ClusterStatus, i *api.InstanceStatus) (state cell) {
+	switch {
+	case i.Reach != topology.Up:
+		state = cell{cmp.Or(map[topology.Verdict]string{topology.Down: "down", topology.Stuck: "responds with errors",
+			topology.Partial: "partly unreachable"}[i.Reach], "not read yet"), reachTone(i.Reach)}
+		if i.ReadingAge != nil {
+			state.text += " for " + long(i.ReadingAge.D())
+		}
+	case i.Member != "":
+		state = memberState(i)
+	case i.Source == "" && i.ReadOnly:
+		state = cell{"read-only", writable(i).tone}
+	case i.Source == "":
+		state = cell{"writable", writable(i).tone}
+	case c.Recovery != nil && i.SQL == topology.ThreadYes && i.Unapplied > 0:
+		state = cell{"applying, " + phrase.Count(i.Unapplied, "transaction") + " left", plain}
+	case c.Recovery != nil && i.SQL == topology.ThreadYes && i.IO != topology.ThreadYes:
+		state = cell{"waiting for the new primary", plain}
+	default:
+		state = replication(i)
+		state.text = phrase.When(!i.ReadOnly, "writable, ") + strings.Replace(state.text, "from ", "replicating from ", 1)
+	}
+	if d, ok := xslices.Find(c.Downtimes, func(d model.Downtime) bool { return d.Instance == i.Addr }); ok {
+		state.text += cmp.Or(phrase.When(d.IsDrain(), ", drained"), ", in downtime")
+	}
+	return state
+}
+
+func memberState(i *api.InstanceStatus) cell {
+	return cell{string(i.Member) + phrase.When(i.ReadOnly, ", read-only"), warnUnless(i.Member == topology.Synced)}
+}
+
+// operationsInBrief describes the operations that run or are scheduled.
+func operationsInBrief(c *api.ClusterStatus) string {
+	return xslices.Join(xslices.Filter(c.Operations, func(op model.Operation) bool { return op.IsOpen() }), " ",
+		func(op model.Operation) string {
+			return fmt.Sprintf("%s (%s): %s.", phrase.Capitalize(op.String()), op.ID, progressWords(&op))
+		})
+}
+
+// readinessInBrief is empty during an outage, because the cause already says why there is no
+// failover.
+func readinessInBrief(c *api.ClusterStatus) string {
+	if c.Recovery != nil || c.Writes.Possible == model.WritesImpossible || c.Paused != nil {
+		return ""
+	}
+	text := c.Readiness.Message
+	if level, why, _ := strings.Cut(text, ": "); why != "" && strings.Contains(strings.ToLower(c.Next.Cause),
+		strings.ToLower(why)) {
+		text = level
+	}
+	return text + phrase.When(c.Durability == policy.SemiSync && c.Readiness.IsReady(), " (semi_sync)")
+}
+
+// othersInBrief names the problems that the first screen does not explain.
+func othersInBrief(s *api.Status, c *api.ClusterStatus) string {
+	var list []string
+	for _, g := range diagnosis.GroupFindings(c.Findings) {
+		x := g.Findings[0]
+		if !isExplained(c, &x) && !x.IsPlanned && (x.Priority < diagnosis.Advice || c.Writes.Possible.IsNormal()) {
+			list = append(list, g.Title)
+		}
+	}
+	for _, n := range s.Nodes {
+		list = append(list, xslices.Map(n.Notices, func(text string) string { return n.Name + ": " + text })...)
+	}
+	return xslices.Join(append(list, c.Readiness.Warnings...), " ", phrase.Sentence)
+}
+
+func (b screen) last(s *api.Status, c *api.ClusterStatus) string {
+	if c.Last == nil || c.Recovery != nil {
+		return ""
+	}
+	return lastWords(b.page, c.Last, s.TakenAt)
+}
+
+func nodesInBrief(s *api.Status) string {
+	reporting, voters, by := 0, 0, map[string]int{}
+	for n := range s.Nodes {
+		node := &s.Nodes[n]
+		if node.Membership == "agent" {
+			continue
+		}
+		voters++
+		if node.Role == "leader" || node.Role == "follower" {
+			reporting++
+		}
+		if !node.Witness {
+			by[proxyWrites(node).text]++
+		}
+	}
+	text := fmt.Sprintf("%d of %d sidecars report, leader %s", reporting, voters, s.Leader)
+	for _, x := range [][2]string{{"open", "open"}, {"paused", "paused"}, {"closed", "fenced"}} {
+		text += phrase.When(by[x[0]] > 0, " · %s %s", phrase.Plural(by[x[0]], "proxy is", "proxies are"), x[1])
+	}
+	if a := s.Agents; a != nil {
+		text += fmt.Sprintf(" · %d of %d agents up to date", a.UpToDate, a.Total)
+	}
+	return text
+}
+
+// viewPrimaries is the part of the first screen without a leader that describes the clusters.
+func viewPrimaries(p *page, s *api.Status) {
+	t := &table{head: []string{"CLUSTER", "LAST KNOWN PRIMARY", "AS SEEN BY " + s.Node}}
+	for n := range s.Clusters {
+		c := &s.Clusters[n]
+		i, _ := xslices.Find(c.Instances, func(i api.InstanceStatus) bool { return i.Addr == c.Primary })
+		t.add(c.Name, orNobody(c.Primary), stateInBrief(c, &i))
+	}
+	p.gap()
+	p.table(briefIndent, t)
+}
+
+// isExplained says that the first lines of the screen already describe a finding.
+func isExplained(c *api.ClusterStatus, x *model.Finding) bool {
+	switch {
+	case x.Code == c.Next.Code || x.Code == "Paused":
+		return true
+	case !c.Writes.Possible.IsNormal() && x.Instance == c.Primary:
+		return true
+	case c.Recovery != nil && x.Instance == c.Recovery.Intent.From:
+		return true
+	}
+	isInNextStep := x.Instance != "" && len(c.Next.Actions) > 0 && slices.Contains(c.Next.Actions[0].Instances, x.Instance)
+	return isInNextStep && c.Writes.Possible == model.WritesImpossible
+}
+
+func yesOrNo(isYes bool) string {
+	if isYes {
+		return "yes"
+	}
+	return "no"
+}
+
+func warnUnless(isGood bool) tone {
+	if isGood {
+		return good
+	}
+	return warn
+}

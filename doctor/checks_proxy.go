@@ -1,0 +1,372 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Variables returns the names of the ProxySQL variables that the checks need.
+func Variables() []string {
+	return []string{
+		varHold, varConnectRetries, varQueryRetries, varInsertDelay, varVersion, varKills, varSync, varMonitor,
+		varShunned, varAdmin, varAdminPgSQL,
+	}
+}
+
+const (
+	varHold           = "mysql-connect_timeout_server_max"
+	varConnectRetries = "mysql-connect_retries_on_failure"
+	varQueryRetries   = "mysql-query_retries_on_failure"
+	varInsertDelay    = "mysql-auto_increment_delay_multiplex"
+	varVersion        = "mysql-server_version"
+	varKills          = "mysql-kill_backend_connection_when_disconnect"
+	varSync           = "admin-cluster_mysql_servers_diffs_before_sync"
+	varMonitor        = "mysql-monitor_enabled"
+	varShunned        = "mysql-shun_recovery_time_sec"
+	varAdmin          = "admin-mysql_ifaces"
+	varAdminPgSQL     = "admin-pgsql_ifaces" // since ProxySQL 3.0
+)
+
+const (
+	// holdLeast is the minimum time for which ProxySQL must hold statements while no writer is
+	// available.
+	holdLeast = 20 * time.Second
+	// shunMost is the maximum number of seconds for which ProxySQL may shun a server.
+	shunMost = 10
+)
+
+// proxyChecks are the checks of the ProxySQL of each node.
+var proxyChecks = []Check{
+	{
+		Name: "proxy_unreachable",
+		look: func(f *Facts, found *hits) {
+			for _, n := range f.Nodes {
+				if n.Proxy != nil && n.Proxy.Error != "" && n.Proxy.LoginError == "" {
+					found.at("", proxyOf(n))(diagnostics.Unknown,
+						"Check that ProxySQL is running, and check proxysql.admin and proxysql.password.",
+						"Remora could not query this proxy: %s", n.Proxy.Error)
+				}
+			}
+		},
+	},
+	{
+		Name: "proxy_login",
+		look: func(f *Facts, found *hits) {
+			for _, n := range f.Nodes {
+				if n.Proxy != nil && n.Proxy.LoginError != "" {
+					found.at("", proxyOf(n))(diagnostics.Error,
+						"Correct proxysql.password and run `remora config reload`. See docs/how-to/security.md#change-a-password.",
+						"Remora cannot open a new connection to this proxy: %s", n.Proxy.LoginError)
+				}
+			}
+		},
+	},
+	{
+		Name: "proxy_monitor_tables",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, claim := range p.HostgroupRules {
+				for _, c := range f.Clusters {
+					if !c.Observed && (slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup)) {
+						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
+						add(diagnostics.Error, c.Name, "Alternatively, set `hostgroups.remove_conflicts` to `true` in Remora's "+
+							"configuration.",
+							"%s has a row for hostgroups %s, which conflicts with Remora's "+
+								"routing", claim.Table, xslices.Join(claim.Groups, ", ", strconv.Itoa)).
+							run(diagnostics.ReleaseHostgroups, diagnostics.OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where,
+								"LOAD MYSQL SERVERS TO RUNTIME")
+					}
+				}
+			}
+		}),
+	},
+	{
+		Name: "proxy_cluster_sync", Fixable: true,
+		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
+			isManaged := slices.ContainsFunc(f.Clusters, func(c Cluster) bool { return !c.Observed })
+			if isManaged && p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
+				add(diagnostics.Error, "", "", "ProxySQL Cluster syncs mysql_servers, because proxysql_servers "+
+					"has %s, and "+
+					"%s is %s", phrase.Count(p.Peers, "row"), varSync, p.Runtime[varSync]).
+					onProxy(n.Name, diagnostics.Setting{Name: varSync, Value: "0"})
+			}
+		}),
+	},
+	{
+		Name: "proxy_kills", Fixable: true,
+		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
+			for _, c := range f.Clusters {
+				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) &&
+					p.Runtime[varKills] == "true" {
+					add(diagnostics.Error, c.Name, "", "ProxySQL kills the running statement when a client disconnects").
+						onProxy(n.Name, diagnostics.Setting{Name: varKills, Value: "false"})
+					return
+				}
+			}
+		}),
+	},
+	{
+		Name: "proxy_hold_time", Fixable: true,
+		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
+			least := holdLeast
+			for _, c := range f.Clusters {
+				least = max(least, c.Policy.Switchover.Timeout.D()+5*time.Second)
+			}
+			if have, ok := p.Runtime[varHold]; ok && time.Duration(number(have))*time.Millisecond < least {
+				add(diagnostics.Warning, "", "", "%s is %s ms", varHold, have).
+					onProxy(n.Name, diagnostics.Setting{Name: varHold, Value: strconv.FormatInt(least.Milliseconds(), 10)})
+			}
+		}),
+	},
+	{
+		Name: "proxy_connect_retries", Fixable: true,
+		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
+			if have, ok := p.Runtime[varConnectRetries]; ok && number(have) < 10 {
+				add(diagnostics.Warning, "", "", "%s is %s", varConnectRetries, have).
+					onProxy(n.Name, diagnostics.Setting{Name: varConnectRetries, Value: "10"})
+			}
+		}),
+	},
+	{
+		Name: "proxy_query_retries",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			if have, ok := p.Runtime[varQueryRetries]; ok && number(have) > 0 {
+				add(diagnostics.Warning, "",
+					"This change also disables retries for reads. To keep those retries, set the `retries` column in the "+
+						"query rules for reads. Alternatively, leave the variable unchanged and set `retries = 0` in the query "+
+						"rules for writes.",
+					"%s is %s", varQueryRetries, have).
+					setProxy(varQueryRetries, "0")
+			}
+		}),
+	},
+	{
+		Name: "proxy_insert_ids",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && len(p.InsertIDs) > 0 {
+				add(diagnostics.Error, "", "Alternatively, call LAST_INSERT_ID() only in the same transaction as the INSERT.",
+					"these statements can get the wrong ID from LAST_INSERT_ID(): %s",
+					strings.Join(p.InsertIDs, "; ")).setProxy(varInsertDelay, "5")
+			}
+		}),
+	},
+	{
+		Name: "proxy_kept_sessions",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, c := range f.Clusters {
+				var names []string
+				for _, s := range p.PinnedSessions {
+					if s.Hostgroup == c.WriterGroup && s.Reason != "" {
+						names = append(names, s.String())
+					}
+				}
+				if len(names) > 0 {
+					add(diagnostics.Hint, c.Name, "See docs/explanation/applications.md.",
+						"some sessions are pinned to the primary: %s%s",
+						strings.Join(names[:min(len(names), 5)], ", "), phrase.When(len(names) > 5, " and %d more", len(names)-5))
+				}
+			}
+		}),
+	},
+	{
+		Name: "proxy_server_version",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			have, ok := p.Runtime[varVersion]
+			var primary *Server
+			for _, c := range f.Clusters {
+				w := c.writer()
+				if !ok || (w != nil && w.read() && sameGreeting(have, w.greeting())) {
+					return // one value is for all clusters
+				}
+				if primary == nil && w != nil && w.read() {
+					primary = w
+				}
+			}
+			if primary == nil {
+				return
+			}
+			version := primary.greeting()
+			add(diagnostics.Warning, "", "After this change, existing client connections still see the old version.",
+				"%s is %s, but %s reports %s", varVersion, have, primary.Addr, version).setProxy(varVersion, version)
+		}),
+	},
+	{
+		Name: "proxy_one_writer",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, c := range f.Clusters {
+				switch {
+				case c.Epoch == 0:
+				case p.Online == nil || older(p.Version, "2.6.3"):
+					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.11 or newer.",
+						"ProxySQL %s ignores max_num_online_servers", p.Version)
+				case !c.Observed && p.Online[c.WriterGroup] != 1:
+					add(diagnostics.Error, c.Name, "Remora will set the value to 1 when it "+
+						"next updates the hostgroups. If the "+
+						"problem persists, check the sidecar's log.",
+						"the runtime value of max_num_online_servers for hostgroup %d is not 1", c.WriterGroup)
+				}
+			}
+		}),
+	},
+	{
+		Name: "proxy_monitor", Fixable: true,
+		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
+			if p.Runtime[varMonitor] == "true" && len(p.MonitorLoginErrors) > 0 {
+				add(diagnostics.Warning, "",
+					"Correct mysql-monitor_username and mysql-monitor_password, or set `mysql-monitor_enabled = false`.",
+					"this proxy's monitor cannot log in to %s", strings.Join(p.MonitorLoginErrors, ", "))
+			}
+			if have, ok := p.Runtime[varShunned]; ok && number(have) > shunMost {
+				add(diagnostics.Warning, "", "", "%s is %s", varShunned, have).
+					onProxy(n.Name, diagnostics.Setting{Name: varShunned, Value: strconv.Itoa(shunMost)})
+			}
+		}),
+	},
+	{
+		Name: "proxy_layers",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, name := range slices.Sorted(maps.Keys(p.Runtime)) {
+				have, class := p.Runtime[name], diagnostics.Fix{Settings: []diagnostics.Setting{{Name: name}}}.Class()
+				switch {
+				case name == varInsertDelay && number(have) == 0: // for the time of a switchover; it must not be saved
+				case p.Memory[name] != have:
+					add(diagnostics.Warning, "",
+						"This statement copies the runtime value to memory. To activate the memory value instead, run `LOAD "+
+							class+" VARIABLES TO RUNTIME`.",
+						"%s is %s at runtime but %s in memory", name, have, orWord(p.Memory[name])).
+						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
+				case p.Disk != nil && p.Disk[name] != have:
+					add(diagnostics.Warning, "", "", "%s is %s at runtime but %s on disk", name, have, orWord(p.Disk[name])).
+						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES TO DISK")
+				}
+			}
+		}),
+	},
+	{
+		Name: "proxy_hostgroups",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, c := range f.Clusters {
+				if c.Epoch > 0 && !c.Observed && p.Groups[c.WriterGroup] == 0 {
+					add(diagnostics.Error, c.Name, "Remora will add the servers "+
+						"when it next updates the hostgroups. If the "+
+						"hostgroup stays empty, check the sidecar's log.", "hostgroup %d has no servers", c.WriterGroup)
+				}
+			}
+		}),
+	},
+	{
+		Name: "proxy_users",
+		look: proxies(proxyUsers),
+	},
+	{
+		Name: "proxy_admin",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, v := range []diagnostics.Setting{{Name: varAdmin, Value: "127.0.0.1:6032"}, {Name: varAdminPgSQL,
+				Value: "127.0.0.1:6132"}} {
+				for listen := range strings.SplitSeq(p.Runtime[v.Name], ";") {
+					listen = strings.TrimSpace(listen)
+					if listen != "" && !isLocalListener(listen) {
+						add(diagnostics.Warning, "", fmt.Sprintf("Set %s = '%s'.", v.Name, v.Value),
+							"this proxy's admin interface listens on %s", listen)
+					}
+				}
+			}
+		}),
+	},
+	{
+		Name: "proxy_vulnerable",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones
+				add(diagnostics.Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities", p.Version)
+			}
+		}),
+	},
+	{
+		Name: "proxy_other_hostgroup",
+		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			for _, c := range f.Clusters {
+				if w := c.writer(); w != nil {
+					for _, group := range p.Servers[w.Addr] {
+						if group != c.WriterGroup && group != c.ReaderGroup {
+							add(diagnostics.Warning, c.Name, fmt.Sprintf("Route this hostgroup's clients to the "+
+								"writer hostgroup %d.", c.WriterGroup),
+								"hostgroup %d contains the primary %s, but Remora does not update this hostgroup during a failover", group, w.Addr)
+						}
+					}
+				}
+			}
+		}),
+	},
+}
+
+type proxyAdder = func(severity diagnostics.Severity, cluster, advice, format string, args ...any) *hit
+
+// proxies returns a check that calls look for every readable proxy.
+func proxies(look func(*Facts, *Node, *Proxy, proxyAdder)) func(*Facts, *hits) {
+	return func(all *Facts, found *hits) {
+		f := new(*all)
+		f.Clusters = xslices.Filter(f.Clusters, func(c Cluster) bool { return c.WriterGroup+c.ReaderGroup > 0 })
+		for _, n := range f.Nodes {
+			if n.Error == "" && n.Proxy != nil && n.Proxy.Error == "" {
+				look(f, &n, n.Proxy, func(severity diagnostics.Severity, cluster, advice, format string, args ...any) *hit {
+					return found.at(cluster, proxyOf(n))(severity, advice, format, args...)
+				})
+			}
+		}
+	}
+}
+
+func proxyUsers(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+	for _, c := range f.Clusters {
+		for _, u := range p.Users {
+			switch {
+			case u.Group == c.ReaderGroup:
+				add(diagnostics.Warning, c.Name,
+					fmt.Sprintf("Set the user's default_hostgroup to %d, and add query rules for reads.",
+						c.WriterGroup), "user %s uses the reader hostgroup %d by default", u.Name, u.Group)
+			case u.Group == c.WriterGroup && !u.Persistent:
+				add(diagnostics.Warning, c.Name, "", "user %s has transaction_persistent = 0", u.Name).
+					run(diagnostics.KeepTransactions, diagnostics.OnProxy,
+						"UPDATE mysql_users SET transaction_persistent = 1 WHERE username = '"+strings.ReplaceAll(u.Name, "'", "''")+"'",
+						"LOAD MYSQL USERS TO RUNTIME", "SAVE MYSQL USERS TO DISK")
+			}
+		}
+	}
+	for _, u := range p.Users {
+		known := slices.ContainsFunc(f.Clusters, func(c Cluster) bool {
+			return u.Group == c.WriterGroup || u.Group == c.ReaderGroup
+		})
+		if !known && p.Groups[u.Group] == 0 {
+			add(diagnostics.Warning, "", "Set the user's default_hostgroup to a cluster's writer hostgroup.",
+				"user %s uses hostgroup %d, which has no servers", u.Name, u.Group)
+		}
+	}
+}
+
+// setProxy adds the statements for a variable that --fix does not set.
+func (h *hit) setProxy(name, value string) {
+	h.run(diagnostics.SetProxy, diagnostics.OnProxy,
+		diagnostics.Fix{Proxy: "-", Settings: []diagnostics.Setting{{Name: name, Value: value}}}.Statements()...)
+}
+
+func proxyOf(n Node) string { return n.Name + "'s proxy" }
+
+func number(text string) int {
+	n, _ := strconv.Atoi(text)
+	return n
+}
+
+// isLocalListener recognizes loopback addresses and Unix sockets.
+func isLocalListener(address string) bool {
+	return slices.ContainsFunc([]string{"127.", "localhost:", "[::1]", "/"}, func(prefix string) bool {
+		return strings.HasPrefix(address, prefix)
+	})
+}

@@ -1,0 +1,307 @@
+package doctor
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+const (
+	// leastRetries is the minimum number of connection attempts before a replica gives up.
+	leastRetries = 86400
+	// netTimeoutMost is the maximum time for which a disconnected replica may wait for its source:
+	// the default of the servers.
+	netTimeoutMost = 60 * time.Second
+)
+
+// replicationChecks are the checks of replication, from the current source and from a new one.
+var replicationChecks = []Check{
+	{
+		Name: "candidate",
+		look: func(f *Facts, found *hits) {
+			for _, c := range f.Clusters {
+				if list := c.Readiness.Obstacles; c.Readiness.Target == "" && c.Epoch > 0 &&
+					slices.ContainsFunc(list, func(r model.Refusal) bool { return r.Rule == model.RuleNoCandidate }) {
+					n := slices.IndexFunc(list, func(r model.Refusal) bool { return r.Rule == model.RuleNoCandidate })
+					found.at(c.Name, "cluster "+c.Name)(diagnostics.Error,
+						"Run `remora status`. For details on each replica, run `remora snapshot "+c.Name+" | remora "+
+							"analyze -`.",
+						"no replica can be promoted: %s", list[min(n+1, len(list)-1)].Message)
+				}
+			}
+		},
+	},
+	{
+		Name: "rehearsal",
+		look: func(f *Facts, found *hits) {
+			for _, c := range f.Clusters {
+				add := found.at(c.Name, "cluster "+c.Name)
+				for _, r := range c.Readiness.Obstacles {
+					// The check for a candidate reports the others, and anti_flap follows every failover.
+					if r.Rule == model.RuleRehearsal || (c.Readiness.Target != "" && r.Rule != model.RuleAntiFlap) {
+						add(diagnostics.Error, phrase.Sentence(r.Remedy), "%s", r.Message)
+					}
+				}
+				for _, warning := range c.Readiness.Warnings {
+					add(diagnostics.Warning, "Do this before the next failover.", "%s", warning)
+				}
+			}
+		},
+	},
+	{
+		Name: "own_semi_sync",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			if c.primary(s) && s.is.Commits.IsEnabled && c.Policy.Durability != policy.SemiSync {
+				add(diagnostics.Warning, "Set `durability: semi_sync` in the policy. This needs two replicas.",
+					"the primary uses semi-sync, but the policy sets `durability: async`")
+			}
+		}),
+	},
+	{
+		Name: "unstored_account",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			severity := diagnostics.Warning
+			if c.Want.ReplicationUser == "" || s.WithholdPasswords {
+				severity = diagnostics.Error // Remora cannot supply it either
+			}
+			if slices.ContainsFunc(s.Channels, func(x Channel) bool { return x.IsUnstored }) {
+				add(severity, "Store the account with CHANGE REPLICATION SOURCE, or set mysql.replication_user.",
+					"the replication account was given to START REPLICA only, and is not stored")
+			}
+		}),
+	},
+	{
+		Name: "sequence",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			for _, name := range s.LaggingSequences {
+				add(diagnostics.Error, "Advance the sequence on the primary with SETVAL. Then let the application call "+
+					"NEXTVAL itself, or remove the insert trigger.", "sequence %s", name)
+			}
+		}),
+	},
+	{
+		Name: "channel_password",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			src := s.is.Channel()
+			switch {
+			case src == nil:
+			case src.IOErrno == topology.AccessDenied:
+				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise "+setPassword,
+					"the source rejects this replica's replication password")
+			case slices.Contains(c.Untrusted, s.Addr):
+				add(diagnostics.Warning, "Make sure that this replica is yours. Then add it to "+
+					"discovery.allow on each voter, so that Remora may send it the password.",
+					"this replica keeps the old replication password, because Remora sends passwords only to listed servers")
+			case slices.Contains(c.OldPassword, s.Addr):
+				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, "+setPassword+
+					" Remora cannot see that change, so the warning remains.",
+					"this replica does not use the new replication password yet")
+			}
+		}),
+	},
+	{
+		Name: "channel_account",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			for _, ch := range s.Channels {
+				if want := c.Want.ReplicationUser; ch.Name == "" && ch.User != "" && want != "" && ch.User != want {
+					add(diagnostics.Warning, "Switch the replica to the account "+want+" with `CHANGE REPLICATION "+
+						"SOURCE` or its MariaDB equivalent, or change "+
+						"mysql.replication_user. Until then, do not drop the account "+ch.User+".",
+						"this replica uses the replication account %s instead of %s", ch.User, want)
+				}
+			}
+		}),
+	},
+	{
+		Name: "paused",
+		look: func(f *Facts, found *hits) {
+			for _, c := range f.Clusters {
+				if c.Paused != nil {
+					found.at(c.Name, "cluster "+c.Name)(diagnostics.Warning,
+						"When the maintenance is finished, run `"+c.Paused.Resume(c.Name)+"`.", "the cluster is %s", c.Paused)
+				}
+			}
+		},
+	},
+	{
+		Name: "channel_retry",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			for _, ch := range s.Channels {
+				want := c.Want.ConnectRetry
+				if want > 0 && ch.ConnectRetry.D() > max(want.D(), time.Second) {
+					add(diagnostics.Warning, "", "%sthe connection retry interval is %s, but mysql.connect_retry is %s", of(ch.Name),
+						ch.ConnectRetry, want).
+						change(s, "CONNECT_RETRY", strconv.Itoa(int(max(want.D(), time.Second)/time.Second)), ch.Name)
+				}
+				if ch.Retries != nil && *ch.Retries > 0 && *ch.Retries < leastRetries {
+					add(diagnostics.Error, "", "%sthe replica will stop trying to reconnect "+
+						"after %d failed attempts", of(ch.Name), *ch.Retries).
+						change(s, "RETRY_COUNT", strconv.Itoa(leastRetries), ch.Name)
+				}
+			}
+		}),
+	},
+	{
+		Name: "channel_failover",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			for _, ch := range s.Channels {
+				if ch.AutoFailover {
+					add(diagnostics.Warning, "", "%sthe replica can change its source automatically (SOURCE_CONNECTION_AUTO_FAILOVER)",
+						of(ch.Name)).
+						change(s, autoFailover, "0", ch.Name)
+				}
+			}
+		}),
+	},
+	{
+		Name: "channel_heartbeat",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			_, text, _ := s.either("replica_net_timeout", "slave_net_timeout")
+			limit, _ := strconv.Atoi(text)
+			want := strconv.FormatFloat(c.Policy.Detection.Heartbeat.D().Seconds(), 'f', -1, 64)
+			schema, known := s.Variables["performance_schema"]
+			blind := !s.mariadb() && ((known && off(schema)) || len(s.ReadErrors) > 0) // another check reports denied queries
+			if s.is.IsReplica() && !s.mariadb() && known && off(schema) {
+				add(diagnostics.Error, "Set `performance_schema = ON` in the option file and restart the server.",
+					"performance_schema is OFF, so Remora cannot see replication heartbeats")
+			}
+			for _, src := range s.is.Channels {
+				switch timeout := time.Duration(limit) * time.Second; {
+				case src.Heartbeat == 0 && !blind:
+					add(diagnostics.Error, "", "%sreplication heartbeats are disabled", of(src.Name)).
+						change(s, "HEARTBEAT_PERIOD", want, src.Name)
+				case timeout > 0 && src.Heartbeat.D() >= timeout:
+					add(diagnostics.Error, "", "%sthe heartbeat period of %s is too long, because the replica drops "+
+						"its connection after %s without a heartbeat", of(src.Name), src.Heartbeat, timeout).
+						change(s, "HEARTBEAT_PERIOD", want, src.Name)
+				}
+			}
+		}),
+	},
+	{
+		Name: "net_timeout", Fixable: true,
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			name, text, ok := s.either("replica_net_timeout", "slave_net_timeout")
+			if seconds, _ := strconv.Atoi(text); ok && time.Duration(seconds)*time.Second > netTimeoutMost {
+				add(diagnostics.Warning, s.optionFileAdvice(), "%s is %d s", name, seconds).
+					onServer(s.Addr, s.setting(name, strconv.Itoa(int(netTimeoutMost/time.Second))))
+			}
+		}),
+	},
+	{
+		Name: "kill_timeout",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			const name = "rpl_semi_sync_slave_kill_conn_timeout"
+			if text, ok := s.Variables[name]; ok && text != "1" && c.Policy.Durability == policy.SemiSync &&
+				compareSeries(s.is.Series, "11.4") >= 0 {
+				add(diagnostics.Hint, "Set it to 1, also in the option file.", "%s is %s s, which a failover may have to wait",
+					name, text)
+			}
+		}),
+	},
+	{
+		Name: "appliers",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			name, text, ok := s.either("replica_parallel_workers", "slave_parallel_threads", "slave_parallel_workers")
+			workers, _ := strconv.Atoi(text)
+			if ok && workers < 2 {
+				add(diagnostics.Hint, s.optionFileAdvice(), "replication applies one transaction at a time (%s is %d)", name,
+					workers).
+					restartApplier(s, name, "4")
+			}
+			order, value, ok := s.either("replica_preserve_commit_order", "slave_preserve_commit_order")
+			if ok && !s.mariadb() && workers > 1 && off(value) {
+				add(diagnostics.Error, "", "%s is OFF, so the %d applier threads may commit out of order", order,
+					workers).restartApplier(s, order, "ON")
+			}
+		}),
+	},
+	{
+		Name: "relay_log",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			recovers, known := s.Variables["relay_log_recovery"]
+			switch {
+			case !known || s.mariadb():
+			case c.Policy.Durability == policy.SemiSync && !off(recovers):
+				add(diagnostics.Warning, "Set `relay_log_recovery = OFF` in the server's option file. Remora repairs a "+
+					"damaged relay log automatically.",
+					"relay_log_recovery is ON, so a restart discards transactions that this replica has acknowledged but not applied")
+			case c.Policy.Durability != policy.SemiSync && s.is.IsReplica() && !s.is.Channel().GTID && off(recovers):
+				h := add(diagnostics.Warning, "Set `relay_log_recovery = ON` in the server's option file.",
+					"relay_log_recovery is OFF, and this replica does not use GTIDs")
+				h.why = "Without GTIDs, a replica may apply transactions twice after a crash."
+			}
+		}),
+	},
+	{
+		Name: "skipped_errors",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			if name, v, ok := s.either("replica_skip_errors", "slave_skip_errors"); ok && !off(v) {
+				add(diagnostics.Error, "Remove "+name+" from the option file and restart the server. Then compare the server's "+
+					"data with the primary's.", "%s is %s", name, v)
+			}
+			if name, v, ok := s.either("replica_exec_mode", "slave_exec_mode"); ok && strings.EqualFold(v, "IDEMPOTENT") {
+				add(diagnostics.Warning, "", "%s is IDEMPOTENT, which suppresses duplicate-key and row-not-found errors", name).
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL "+name+" = 'STRICT'")
+			}
+		}),
+	},
+	{
+		Name: "replica_start",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			if name, v, ok := s.either("skip_replica_start", "skip_slave_start"); ok && !off(v) &&
+				c.Policy.Repair.Stopped != policy.StoppedStart {
+				add(diagnostics.Warning, "Remove "+name+" from the server's option file, or set `repair.stopped` to "+
+					"`start` in the policy.",
+					"%s is ON", name)
+			}
+		}),
+	},
+	{
+		Name: "semi_sync_at_start",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			name, value, ok := s.either("rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled")
+			origin, persisted := strings.ToUpper(s.Origins[name]), s.Persisted[name]
+			isManaged := c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage
+			isPersisted := persisted != "" && !off(persisted)
+			isInOptionFile := !off(value) && origin != "" && origin != "SQL" && origin != "DYNAMIC"
+			if ok && isManaged && (isPersisted || isInOptionFile) {
+				add(diagnostics.Hint, "Remove "+name+" from the option file, and from the persisted variables. Remora "+
+					"enables it after each start.", "%s is ON at startup, so this server acknowledges commits before "+
+					"Remora has checked its source", name)
+			}
+		}),
+	},
+	{
+		Name: "semi_sync_plugin",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			if c.Policy.Durability != policy.SemiSync || s.mariadb() {
+				return
+			}
+			for _, side := range []struct{ name, is, was string }{
+				{"source", "rpl_semi_sync_source_enabled", "rpl_semi_sync_master_enabled"},
+				{"replica", "rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled"},
+			} {
+				if _, _, ok := s.either(side.is, side.was); !ok {
+					add(diagnostics.Error, "", "the semi-sync %s plugin is not installed", side.name).
+						run(diagnostics.InstallPlugin, diagnostics.OnServer, s.installSemiSync(side.name)...)
+				}
+			}
+		}),
+	},
+}
+
+// of returns the name of a channel for a sentence; empty for the default channel.
+func of(channel string) string { return phrase.When(channel != "", "channel %s: ", channel) }
+
+// setPassword is the advice for a replica with a wrong replication password.
+const setPassword = "stop the replica's IO thread and wait until the replica has applied its relay log, " +
+	"which the change can discard. Then stop replication, set SOURCE_PASSWORD (MASTER_PASSWORD on MariaDB), and " +
+	"start replication."

@@ -1,0 +1,363 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+const (
+	// clockLimit is the maximum difference of a clock, in addition to the error of the measurement.
+	clockLimit = 500 * time.Millisecond
+	// certificateSoon is the remaining validity at which a certificate is reported.
+	certificateSoon = 30 * 24 * time.Hour
+)
+
+// serverChecks are the checks of single servers, and of differences between servers.
+var serverChecks = []Check{
+	{
+		Name: "server_unreadable",
+		look: unreadable,
+	},
+	{
+		Name: "binary_log",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			if !s.is.LogBin {
+				add(diagnostics.Error, "Enable log_bin in the option file and restart the server.", "log_bin is off")
+			} else if !s.is.LogsReplicated {
+				add(diagnostics.Error, "Set `"+s.spelled("log_slave_updates", "log_replica_updates")+" = ON` in the "+
+					"option file and restart the server.", "this server does not write "+
+					"replicated transactions to its binary log")
+			}
+		}),
+	},
+	{
+		Name: "binlog_format",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			if f := s.is.BinlogFormat; s.is.LogBin && f != "" && f != "ROW" {
+				add(diagnostics.Warning, "The change affects only new sessions. Also set `binlog_format = ROW` in the "+
+					"server's option file.",
+					"binlog_format is %s", f).
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_format = 'ROW'")
+			}
+			if v, ok := s.Variables["binlog_row_image"]; ok && v != "FULL" {
+				add(diagnostics.Hint, "Also set `binlog_row_image = FULL` in the server's option file.",
+					"binlog_row_image is %s, but `remora rejoin --discard` requires FULL", v).
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_row_image = 'FULL'")
+			}
+		}),
+	},
+	{
+		Name: "host_blocking",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			const enough = 10_000
+			if n, err := strconv.Atoi(s.Variables["max_connect_errors"]); err == nil && n < enough &&
+				s.Variables["skip_name_resolve"] == "OFF" {
+				add(diagnostics.Warning, "Also set max_connect_errors in the server's option file.",
+					"this server blocks a client host after %d interrupted connection attempts (max_connect_errors)", n).
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL max_connect_errors = 1000000")
+			}
+		}),
+	},
+	{
+		Name: "report_host",
+		look: reportHost,
+	},
+	{
+		Name: "read_only_at_boot", Fixable: true,
+		look: servers(readOnlyAtBoot),
+	},
+	{
+		Name: "super_read_only", Fixable: true,
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			if s.is.IsReplica() && !c.primary(s) && !s.is.Writable() && !s.is.RefusesChanges() {
+				add(diagnostics.Warning, "", "read_only is ON on this replica, but super_read_only is OFF").
+					onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Global, Name: "super_read_only", Value: "ON"})
+			}
+		}),
+	},
+	{
+		Name: "server_id",
+		look: duplicates,
+	},
+	{
+		Name: "gtid",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			switch st := s.is; {
+			case s.mariadb() && !st.GTIDStrict:
+				add(diagnostics.Warning, "Also set `gtid_strict_mode = ON` in the server's option file.",
+					"gtid_strict_mode is off, so a diverged replica may go unnoticed").
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL gtid_strict_mode = ON")
+			case !s.mariadb() && st.GTIDMode != "ON":
+				add(diagnostics.Error, "Enable GTIDs on all servers. Follow the procedure in the MySQL manual.",
+					"gtid_mode is %s", orWord(st.GTIDMode))
+			case !s.mariadb() && s.Variables["enforce_gtid_consistency"] == "WARN":
+				add(diagnostics.Warning, "", "enforce_gtid_consistency is WARN").
+					run(diagnostics.SetVariables, diagnostics.OnServer, "SET PERSIST enforce_gtid_consistency = ON")
+			}
+		}),
+	},
+	{
+		Name: "durability", Fixable: true,
+		look: servers(durability),
+	},
+	{
+		Name: "event_scheduler",
+		look: servers(eventScheduler),
+	},
+	{
+		Name: "versions",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			w := c.writer()
+			if w == nil || w == s {
+				return
+			}
+			switch {
+			case w.is.Product != s.is.Product:
+				add(diagnostics.Error, "Replace this server, or remove it from the cluster. Do not mix MySQL and MariaDB "+
+					"in one cluster.",
+					"this server runs %s, but the primary runs %s", s.is.Product, w.is.Product)
+			case older(s.is.Version, w.is.Version):
+				severity := diagnostics.Hint // a release of the same series
+				if older(series(s.is.Version), series(w.is.Version)) {
+					severity = diagnostics.Warning
+				}
+				add(severity, "Upgrade this server. Always upgrade replicas before the primary.",
+					"this server runs version %s, but the primary runs the newer version %s", s.is.Version, w.is.Version)
+			}
+		}),
+	},
+	{
+		Name: "clone",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			switch {
+			case c.Policy.Rejoin != policy.RejoinClone || c.Policy.Clone.Command != "":
+			case s.mariadb():
+				add(diagnostics.Error, "Set clone.command in the policy. See docs/how-to/incidents.md.",
+					"Remora cannot rebuild this server: MariaDB does not support CLONE, and `clone.command` is not set")
+			case !s.since("8.0.17"):
+				add(diagnostics.Error, "Upgrade this server, or set clone.command in the policy.",
+					"Remora cannot rebuild this server: CLONE requires MySQL 8.0.17 or newer")
+			case s.Plugins != nil && !s.Plugins["clone"]:
+				add(diagnostics.Hint, "Set `plugin-load-add = mysql_clone.so` in the option file and restart the server.",
+					"the clone plugin is not active, so this server cannot be a clone donor while it is a replica")
+			}
+		}),
+	},
+	{
+		Name: "server_clock",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			if off, yes := s.Clock.off(); yes {
+				add(diagnostics.Warning, "Run an NTP client on the server's host.", "this server's clock is %s", off)
+			}
+		}),
+	},
+}
+
+func unreadable(f *Facts, found *hits) {
+	for _, c := range f.Clusters {
+		for _, s := range c.Servers {
+			add := found.at(c.Name, string(s.Addr))
+			switch {
+			case s.Denied && s.SessionsRefused != "":
+				h := add(diagnostics.Error, verifyAdvice,
+					"Remora cannot log in, because it does not send its password to an unverified server: %s", s.SessionsRefused)
+				h.why = "An attacker could impersonate a server, so Remora sends passwords only to servers that it can verify."
+				continue
+			case s.Denied:
+				h := add(diagnostics.Error,
+					loginAdvice(s.Error, "mysql.password", "each node"),
+					"Remora cannot log in: %s", s.Error)
+				h.why = "Existing connections keep working after a password change, but a failover needs new connections."
+				continue
+			case !s.read():
+				add(diagnostics.Unknown, "Start the server. If it is already running, check the network and Remora's account on "+
+					"the server.", "Remora could not query this server: %s", cmp.Or(s.Error, "no response"))
+			}
+			for _, text := range s.ReadErrors {
+				add(diagnostics.Unknown, "See docs/reference/privileges.md for the required privileges.", "%s", text)
+			}
+		}
+		if len(c.Servers) == 0 {
+			found.at(c.Name, "cluster "+c.Name)(diagnostics.Unknown, "Check `seeds` in the configuration.",
+				"Remora has not discovered any servers in this cluster")
+		}
+	}
+}
+
+func reportHost(f *Facts, found *hits) {
+	var all []topology.Addr
+	for _, c := range f.Clusters {
+		for _, s := range c.Servers {
+			all = append(all, s.Addr)
+		}
+	}
+	servers(func(_ *Cluster, s *Server, add adder) {
+		switch as := s.is.ReportedAs; {
+		case as == "":
+			add(diagnostics.Warning, fmt.Sprintf("Set `report_host = %s` in the option file and restart the server.",
+				s.Addr.Host()), "report_host is not set")
+		case !slices.Contains(all, as):
+			add(diagnostics.Warning, fmt.Sprintf("Set `report_host = %s` and `report_port = %d` in the option file and "+
+				"restart the server.",
+				s.Addr.Host(), s.Addr.Port()), "report_host and report_port specify %s, but Remora connects "+
+				"to this server at a different address", as)
+		}
+	})(f, found)
+}
+
+// readOnlyAtBoot checks where the value of read_only comes from. If a statement has set it since
+// the start of the server, it is lost at the next start.
+func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
+	for _, name := range []string{"read_only", "super_read_only"} {
+		value, persisted := s.Persisted[name]
+		reset := diagnostics.Setting{Method: diagnostics.Reset, Name: name}.Statement()
+		switch {
+		case !persisted:
+		case off(value):
+			add(diagnostics.Error, "", "this server may accept writes at startup, because `%s = OFF` is persisted", name).
+				onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Reset, Name: name})
+		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever:
+			add(diagnostics.Warning, "Alternatively, set `repair.read_only_primary` to `restarted` in the policy.",
+				"the primary will stay read-only after a restart, because `%s = ON` is persisted and "+
+					"`repair.read_only_primary` is set to `never`",
+				name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
+		case c.primary(s):
+			h := add(diagnostics.Hint, "", "`%s = ON` is persisted with SET PERSIST, but belongs in the option file", name)
+			h.advice.Precondition = "First set `" + name + " = ON` in the option file."
+			h.run(diagnostics.SetVariables, diagnostics.OnServer, reset)
+		}
+	}
+	if _, persisted := s.Persisted["read_only"]; persisted || s.Persisted["super_read_only"] != "" {
+		return
+	}
+	if value, origin := s.Variables["read_only"], strings.ToUpper(s.Origins["read_only"]); off(value) && origin != "" &&
+		origin != "SQL" && origin != "DYNAMIC" {
+		add(diagnostics.Warning, "Set `read_only = ON` in the server's option "+
+			"file.", "this server is writable at startup, "+
+			"because read_only is OFF (variable source: %s)", strings.ToLower(origin))
+	}
+}
+
+func duplicates(f *Facts, found *hits) {
+	for _, c := range f.Clusters {
+		ids, uuids := map[uint32]topology.Addr{}, map[string]topology.Addr{}
+		for n, s := range c.Servers {
+			// A program on the host of a server may register under another name of that server.
+			if !s.read() || slices.ContainsFunc(c.Servers[:n], func(o Server) bool {
+				return o.read() && s.is.IsSameProcess(o.is)
+			}) {
+				continue
+			}
+			add := found.at(c.Name, string(s.Addr))
+			if first, twice := ids[s.is.ServerID]; twice {
+				add(diagnostics.Error, "Set a unique server_id in the option file and restart the server.",
+					"this server has the same server_id as %s (server_id = %d)", first, s.is.ServerID)
+			}
+			ids[s.is.ServerID] = s.Addr
+			if uuid := s.is.ServerUUID; uuid != "" {
+				if first, twice := uuids[uuid]; twice {
+					add(diagnostics.Error, "Stop the server, delete auto.cnf in its data directory, and start the server again.",
+						"this server has the same server_uuid as %s", first)
+				}
+				uuids[uuid] = s.Addr
+			}
+		}
+	}
+}
+
+func durability(c *Cluster, s *Server, add adder) {
+	if c.Policy.Durability != policy.SemiSync {
+		return
+	}
+	for _, v := range []struct{ name, enough string }{{"sync_binlog", "1"}, {"innodb_flush_log_at_trx_commit", "1 3"}} {
+		value, ok := s.Variables[v.name]
+		if ok && !diagnostics.Listed(v.enough, value) {
+			add(diagnostics.Warning, s.optionFileAdvice(), "%s is %s", v.name, value).onServer(s.Addr, s.setting(v.name, "1"))
+		}
+	}
+}
+
+// eventScheduler must be ON on every server if it is ON on the primary, with all events disabled on
+// replicas.
+func eventScheduler(c *Cluster, s *Server, add adder) {
+	on := func(s *Server) bool { return strings.EqualFold(s.Variables["event_scheduler"], "ON") }
+	replica := s.is.IsReplica() && !c.primary(s)
+	if replica && on(s) && len(s.Events) > 0 {
+		add(diagnostics.Error, "", "the event scheduler is ON, and events are enabled on this replica "+
+			"(%d in total)", len(s.Events)).
+			run(diagnostics.DisableEvents, diagnostics.OnServer, s.disableEvents()...)
+	}
+	w := c.writer()
+	if w == nil || !on(w) || on(s) {
+		return
+	}
+	h := add(diagnostics.Warning, "Also set `event_scheduler = ON` in the server's option file.",
+		"event_scheduler is %s on this server but ON on the primary", orWord(s.Variables["event_scheduler"]))
+	switch {
+	case len(s.Events) > 0:
+		h.run(diagnostics.DisableEvents, diagnostics.OnServer,
+			append(s.disableEvents(), "SET GLOBAL event_scheduler = ON")...)
+	case s.Events != nil:
+		h.run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL event_scheduler = ON")
+	default:
+		h.advice.Text = "First disable each event on this server, in a session with `sql_log_bin = 0`. Use `ALTER " +
+			"EVENT ... DISABLE ON SLAVE` (`ON REPLICA` since MySQL 8.2). Then set `event_scheduler = ON`."
+	}
+}
+
+// off describes the difference of a clock. ok is false if the difference is small enough.
+func (c *Clock) off() (string, bool) {
+	if c == nil {
+		return "", false
+	}
+	ahead := c.Ahead.D()
+	word := "ahead of"
+	if ahead < 0 {
+		ahead, word = -ahead, "behind"
+	}
+	if ahead-c.Uncertainty.D() <= clockLimit {
+		return "", false
+	}
+	return fmt.Sprintf("%s %s the clock of the sidecar that ran this check (measurement error: "+
+		"±%s)", ahead.Round(time.Millisecond), word,
+		c.Uncertainty.D().Round(time.Millisecond)), true
+}
+
+// older compares versions by their three numbers.
+func older(a, b string) bool { return slices.Compare(numbers(a), numbers(b)) < 0 }
+
+// series returns the first two numbers of a version.
+func series(version string) string {
+	parts := strings.SplitN(version, ".", 3)
+	return strings.Join(parts[:min(2, len(parts))], ".")
+}
+
+func numbers(version string) []int {
+	var list []int
+	for part := range strings.SplitSeq(version, ".") {
+		end := 0
+		for end < len(part) && part[end] >= '0' && part[end] <= '9' {
+			end++
+		}
+		n, _ := strconv.Atoi(part[:end])
+		list = append(list, n)
+		if end < len(part) || len(list) == 3 {
+			break
+		}
+	}
+	return list
+}
+
+func off(value string) bool {
+	return slices.Contains([]string{"", "0", "OFF", "NO", "FALSE"}, strings.ToUpper(value))
+}
+
+func orWord(value string) string { return cmp.Or(value, "unknown") }

@@ -1,0 +1,158 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// Check looks for one problem.
+type Check struct {
+	Name    string
+	Area    string // what it checks, such as "ProxySQL"; set by [Catalogue]
+	Fixable bool   // --fix can correct it, or a part of it
+	look    func(*Facts, *hits)
+}
+
+// Subject returns the meaning and the remedy of the problem.
+func (c *Check) Subject() catalogue.Subject { return catalogue.OfCheck(c.Name) }
+
+// hit is one place where a check found something.
+type hit struct {
+	severity diagnostics.Severity
+	cluster  string
+	where    string
+	sentence string
+	why      string // replaces the reason of the check
+	advice   diagnostics.Advice
+	fix      *diagnostics.Fix
+}
+
+// The checks of these areas need running sidecars.
+const (
+	areaSidecars = "Sidecars"
+	areaConsul   = "Consul"
+)
+
+// Catalogue lists every check.
+func Catalogue() (list []Check) {
+	for _, area := range []struct {
+		name   string
+		checks []Check
+	}{
+		{"Database servers", serverChecks}, {areaReplication, replicationChecks}, {"Groups", groupChecks}, {"Accounts", accountChecks},
+		{"ProxySQL", proxyChecks}, {areaSidecars, nodeChecks}, {areaConsul, storeChecks},
+	} {
+		for _, c := range area.checks {
+			c.Area = area.name
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+// Examine runs all checks. The most severe findings come first. The same facts always give the same
+// report.
+func Examine(f *Facts) diagnostics.Report {
+	r := diagnostics.Report{Node: f.Node, Clusters: []string{}, Sidecars: len(f.Nodes),
+		Findings: []diagnostics.Finding{}, Ready: len(f.Clusters) > 0}
+	for _, c := range f.Clusters {
+		c.assess()
+		r.Ready = r.Ready && !c.Readiness.RehearsedAt.IsZero() &&
+			len(c.Readiness.Obstacles) == 0
+		if c.Readiness.Level != "" {
+			r.Readiness = append(r.Readiness, diagnostics.ClusterReadiness{Cluster: c.Name, Readiness: c.Readiness})
+		}
+		r.Clusters = append(r.Clusters, c.Name)
+		r.Servers += len(c.Servers)
+		if c.Paused != nil {
+			r.Paused = append(r.Paused, c.Name)
+		}
+	}
+	checks := slices.DeleteFunc(Catalogue(), func(c Check) bool {
+		return f.IsDirect && (c.Area == areaSidecars || c.Area == areaConsul)
+	})
+	r.Checks = len(checks)
+	for _, c := range checks {
+		var found hits
+		c.look(f, &found)
+		for _, h := range slices.DeleteFunc(found, func(h *hit) bool { return f.isNotForGroup(&c, h) }) {
+			r.Findings = append(r.Findings, diagnostics.Finding{
+				Check: c.Name, Severity: h.severity, Cluster: h.cluster, Location: h.where, Message: h.sentence,
+				Reason: cmp.Or(h.why, c.Subject().Why), Advice: h.advice, Fix: f.allowed(h),
+			})
+		}
+	}
+	slices.SortStableFunc(r.Findings, func(a, b diagnostics.Finding) int {
+		return cmp.Compare(slices.Index(diagnostics.Severities, a.Severity), slices.Index(diagnostics.Severities, b.Severity))
+	})
+	return r
+}
+
+// allowed returns the fix of a hit if --fix may apply it, or nil.
+func (f *Facts) allowed(h *hit) *diagnostics.Fix {
+	if h.fix == nil || h.fix.Refused() != nil {
+		return nil
+	}
+	h.fix.Cluster = h.cluster
+	return h.fix
+}
+
+// servers returns a check that calls look for every readable server.
+func servers(look func(*Cluster, *Server, adder)) func(*Facts, *hits) {
+	return func(f *Facts, found *hits) {
+		for i := range f.Clusters {
+			c := &f.Clusters[i]
+			for j := range c.Servers {
+				if s := &c.Servers[j]; s.read() {
+					look(c, s, found.at(c.Name, string(s.Addr)))
+				}
+			}
+		}
+	}
+}
+
+// hits collects what a check finds.
+type hits []*hit
+
+// adder adds a hit at one location. The format and its arguments give the message.
+type adder = func(severity diagnostics.Severity, advice, format string, args ...any) *hit
+
+// at returns the adder for a location. The cluster is empty if the location belongs to none.
+func (found *hits) at(cluster, where string) adder {
+	return func(severity diagnostics.Severity, advice, format string, args ...any) *hit {
+		h := &hit{severity: severity, cluster: cluster, where: where, sentence: fmt.Sprintf(format, args...),
+			advice: diagnostics.Advice{Text: advice}}
+		*found = append(*found, h)
+		return h
+	}
+}
+
+// onServer adds a fix for settings of a server, and shows its statements.
+func (h *hit) onServer(a topology.Addr, s ...diagnostics.Setting) {
+	h.fix = &diagnostics.Fix{Server: a, Settings: s}
+	h.run(diagnostics.SetVariables, diagnostics.OnServer, h.fix.Statements()...)
+}
+
+// onProxy adds a fix for variables of a proxy.
+func (h *hit) onProxy(node string, s ...diagnostics.Setting) {
+	h.fix = &diagnostics.Fix{Proxy: node, Settings: s}
+	h.run(diagnostics.SetProxy, diagnostics.OnProxy, h.fix.Statements()...)
+}
+
+// Refusals returns the errors of a report as reasons against `remora manage`.
+func Refusals(r *diagnostics.Report) (list []model.Refusal) {
+	for _, f := range r.Findings {
+		if f.Severity == diagnostics.Error {
+			list = append(list, model.Refusal{Rule: "doctor", Overridable: true, Title: "The doctor reports an error",
+				Message: fmt.Sprintf("%s (%s)", f.Message, f.Location),
+				Remedy:  "follow the advice of `remora doctor`, or run `remora manage` with --force"})
+		}
+	}
+	return list
+}

@@ -1,0 +1,302 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Problem says when a finding exists, and which actions it proposes.
+type Problem struct {
+	Code model.Code
+	// Variants are the codes with which orchestrator distinguishes forms of this problem.
+	Variants []model.Code
+	Priority int // 1 is the most urgent
+	// Title has at most twelve words. SUBJECT stands for the servers or nodes, and {is|are} for the
+	// singular and the plural of a word.
+	Title string
+	// Actions are proposed for the subject of each finding. Without any, the action is to follow
+	// the remedy of [Problem.Subject].
+	Actions []advice.Kind
+	causes  func(*assess.Cluster, hit) []model.Cause   // nil: the finding names no cause
+	propose func(*assess.Cluster, hit) []advice.Action // replaces Actions
+	// Recovery is what Remora starts because of the problem; empty: nothing.
+	Recovery model.Kind
+	// Repaired says that Remora corrects the problem itself, where the policy allows that.
+	Repaired bool
+	match    func(*assess.Cluster) []hit
+	// Find replaces match in the problems of other packages.
+	Find func(*assess.Cluster) []Found
+}
+
+// Subject returns the meaning and the remedy of the problem.
+func (p *Problem) Subject() catalogue.Subject { return catalogue.OfFinding(string(p.Code)) }
+
+// Found is one place where [Problem.Find] has found its problem.
+type Found struct {
+	Instance topology.Addr // empty: the cluster
+	Message  string
+	Causes   []model.Cause
+}
+
+func (p *Problem) hits(c *assess.Cluster) []hit {
+	if p.Find == nil {
+		return p.match(c)
+	}
+	return xslices.Map(p.Find(c), func(x Found) hit {
+		h := hitAt(x.Instance, x.Message)
+		h.causes = x.Causes
+		return h
+	})
+}
+
+// Common returns the problems that every kind of cluster can have.
+func Common() []Problem {
+	others := xslices.Filter(allProblems, func(p Problem) bool {
+		return p.Code == "LogInRefused" || p.Code == "OperationStopped" || p.Code == "ServerReplaced"
+	})
+	return slices.Concat(others, routingProblems, clientProblems, publicationProblems, strangerProblems, pauseProblems)
+}
+
+// hit is one place where a problem was found.
+type hit struct {
+	causes   []model.Cause // of [Found]
+	instance topology.Addr
+	node     string
+	sentence string
+	evidence []string
+	variant  model.Code
+	isFinal  bool // no recovery can help
+}
+
+func hitAt(instance topology.Addr, sentence string, evidence ...string) hit {
+	return hit{instance: instance, sentence: sentence, evidence: evidence}
+}
+
+// hitf returns a hit without evidence.
+func hitf(a topology.Addr, format string, args ...any) hit {
+	return hitAt(a, fmt.Sprintf(format, args...))
+}
+
+// The priorities of problems. [PriorityMeaning] explains them.
+const (
+	Urgent  = 1
+	serious = 2
+	broken  = 3
+	weak    = 4
+	Advice  = 5
+)
+
+// PriorityMeaning explains the priority of a problem.
+func PriorityMeaning(priority int) string {
+	return map[int]string{
+		Urgent:  "clients cannot write, or two servers accept writes",
+		serious: "writes are at risk",
+		broken:  "a component is not working",
+		weak:    "everything works, but redundancy is reduced",
+		Advice:  "a failover would be slower or riskier than necessary",
+	}[priority]
+}
+
+// Catalogue lists every problem that Analyze can find. The codes are those of orchestrator's
+// analysis where it has one. The definitions differ: they depend on what replicas receive, and
+// never on their SQL threads.
+func Catalogue() []Problem { return slices.Clone(allProblems) }
+
+var allProblems = slices.Concat(primaryProblems, heartbeatProblems, replicationProblems,
+	semiSyncProblems, intermediateProblems, writerProblems, identityProblems, replicaProblems, rejoinProblems,
+	routingProblems, clientProblems, publicationProblems, structureProblems, outsideProblems, upstreamProblems,
+	strangerProblems, pauseProblems)
+
+// Explain finds a problem of the catalogue by its code.
+func Explain(code model.Code) (Problem, bool) {
+	return xslices.Find(allProblems, func(p Problem) bool { return p.Code == code || slices.Contains(p.Variants, code) })
+}
+
+// Analyze compares the catalogue with the case. The most urgent finding comes first. The order of
+// the lists in the case does not matter. The actions are only proposals.
+func Analyze(c *assess.Cluster) []model.Finding { return Match(c, allProblems) }
+
+// Match is [Analyze] with other problems.
+func Match(c *assess.Cluster, problems []Problem) []model.Finding {
+	var found []model.Finding
+	for _, p := range problems {
+		for _, h := range p.hits(c) {
+			if words := promotion.DescribeDowntime(c, h.instance); words != nil {
+				h.sentence += "; " + words.String()
+			}
+			if words := c.DescribeHold(h.instance); words != nil {
+				h.sentence += "; " + words.String()
+			}
+			x := model.Finding{
+				Code: p.Code, Instance: h.instance, Node: h.node, Priority: p.Priority,
+				Title:   phrase.Title(p.Title, cmp.Or(string(h.instance), h.node)),
+				Message: h.sentence, Evidence: h.evidence, Recovery: p.Recovery,
+				Actions: p.actionsFor(c, h), Causes: h.causes,
+			}
+			if h.variant != "" && h.variant != p.Code {
+				x.Code, x.Situation = h.variant, p.Code
+			}
+			if p.causes != nil {
+				x.Causes = p.causes(c, h)
+			}
+			if h.isFinal {
+				x.Recovery = ""
+			}
+			found = append(found, x)
+		}
+	}
+	slices.SortStableFunc(found, func(a, b model.Finding) int { return cmp.Compare(a.Priority, b.Priority) })
+	markPlanned(c, found)
+	findCauses(found)
+	addGroupTitles(found)
+	return found
+}
+
+// actionsFor proposes what to do about one finding.
+func (p *Problem) actionsFor(c *assess.Cluster, h hit) (list []advice.Action) {
+	remedy := strings.ReplaceAll(p.Subject().Remedy, " CLUSTER", " "+c.Snapshot.Cluster)
+	if h.instance != "" {
+		remedy = strings.ReplaceAll(remedy, " INSTANCE", " "+h.instance.ShellWord())
+	}
+	if c.Observed && (p.Repaired || p.Recovery != "") {
+		remedy = "In observe mode, Remora changes nothing. " + remedy
+	}
+	of := func(k advice.Kind) advice.Action {
+		a := k.Now().Saying("%s", phrase.When(k.Info().Text == "DETAIL", "%s", remedy))
+		if h.instance != "" {
+			a.Instances = []topology.Addr{h.instance}
+		} else if h.node != "" {
+			a.Nodes = []string{h.node}
+		}
+		if r := lastSaved(c, h.instance); k == advice.ReviewSaved && r != nil {
+			a = a.Using("remora rescued check " + path.Base(r.File))
+		}
+		return a
+	}
+	list = xslices.Map(p.Actions, of)
+	if p.propose != nil {
+		list = p.propose(c, h)
+	}
+	if len(list) == 0 {
+		return []advice.Action{of(advice.Fix)}
+	}
+	return slices.DeleteFunc(list, func(a advice.Action) bool { return a.Kind == advice.ReviewSaved && a.Command == "" })
+}
+
+// lastSaved returns the newest file with transactions that an instance still has; nil if there is
+// none.
+func lastSaved(c *assess.Cluster, a topology.Addr) *model.Rescued {
+	for n := range slices.Backward(c.Rescued) {
+		if r := &c.Rescued[n]; r.Instance == a && r.Transactions > 0 && !r.Obsolete {
+			return r
+		}
+	}
+	return nil
+}
+
+// hits returns one hit if yes is true, otherwise none.
+func hits(yes bool, h func() hit) []hit {
+	if !yes {
+		return nil
+	}
+	return []hit{h()}
+}
+
+// each returns a hit for each instance that matches.
+func each(list []*assess.Server, match func(*assess.Server) (string, bool)) []hit {
+	var found []hit
+	for _, i := range list {
+		if sentence, yes := match(i); yes {
+			found = append(found, hit{instance: i.Addr, sentence: sentence})
+		}
+	}
+	return found
+}
+
+// tally counts the replicas of one source. The names are those of orchestrator.
+type tally struct {
+	all        int
+	valid      int // with a recent reading
+	receiving  int // receive from the source
+	running    int // both threads run
+	connecting int // IO thread tries to connect, SQL thread runs
+	lagging    int // valid, and their lag exceeds the limit of the policy
+	delayed    int // valid, and with a configured delay
+	stranded   int // replicas of dead intermediate primaries, with a recent reading
+}
+
+// allLag says that all replicas lag, except delayed ones.
+func (t tally) allLag() bool { return t.lagging > 0 && t.lagging+t.delayed == t.valid }
+
+func tallyOf(c *assess.Cluster, source topology.Addr) tally {
+	var t tally
+	if source == c.PrimaryAddr {
+		for _, r := range slices.Concat(c.Orphans, c.Moved()) {
+			t.all++
+			if r.Fresh() {
+				t.valid++
+			}
+		}
+		for _, r := range c.Under(source) {
+			if from := c.SourceOf(r.Addr); from != source && r.Fresh() && c.Dead(from) {
+				t.stranded++
+			}
+		}
+	}
+	for _, r := range c.ReplicasOf(source) {
+		t.all++
+		if !r.Fresh() {
+			continue
+		}
+		t.valid++
+		src := r.ChannelTo(source)
+		if r.Receives(source) {
+			t.receiving++
+		}
+		if src.Runs() {
+			t.running++
+		}
+		if src.SQL == topology.ThreadYes && src.IO == topology.ThreadConnecting {
+			t.connecting++
+		}
+		if lag, _ := r.Lag(); r.IsDelayed() {
+			t.delayed++
+		} else if lag > c.Policy.Lag.Max.D() {
+			t.lagging++
+		}
+	}
+	return t
+}
+
+// variant is one of orchestrator's codes with its condition.
+type variant struct {
+	code    model.Code
+	applies bool
+}
+
+// firstOf returns the first variant that applies; empty if none does.
+func firstOf(variants ...variant) model.Code {
+	v, _ := xslices.Find(variants, func(v variant) bool { return v.applies })
+	return v.code
+}
+
+// withEvidence adds what the sidecars and the replicas of a server have seen.
+func withEvidence(c *assess.Cluster, h hit, variants ...variant) hit {
+	if s := c.Server(h.instance); !s.Fresh() {
+		h.evidence = c.ObserverEvidence(s)
+	}
+	h.evidence, h.variant = append(h.evidence, c.ReplicaEvidence(h.instance)...), firstOf(variants...)
+	return h
+}

@@ -1,0 +1,231 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+)
+
+// clientProblems are what the proxies experience, and what their users would experience.
+var clientProblems = []Problem{
+	{
+		Code: "ProxyCannotUseServer", Priority: broken, Title: "ProxySQL cannot use SUBJECT",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				var words []string
+				for _, p := range c.Snapshot.Proxies {
+					if x := failureAt(p, i.Addr, i.Addr == c.PrimaryAddr); x != nil &&
+						(i == c.Primary || c.Snapshot.Route.Serves(i.Addr)) {
+						words = append(words, describeProxyFailure(p, x))
+					}
+				}
+				return strings.Join(words, "; "), len(words) > 0 && i.Fresh() && !c.IsChangingPrimary()
+			})
+		},
+	},
+	{
+		Code: "ApplicationCannotLogIn", Priority: broken, Title: "An application user cannot log in to SUBJECT",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				words := c.DescribeRefusedUsers(i.Addr)
+				if i == c.Primary {
+					words = usersLeftBehind(c)
+				}
+				return words.String(), words != nil && c.PrimaryAddr != "" && !c.Promoting(i.Addr)
+			})
+		},
+	},
+}
+
+// usersLeftBehind names the users of the proxies that could log in to the previous primary, but
+// cannot log in to the present one; nil if there are none.
+func usersLeftBehind(c *assess.Cluster) *reason.Reason {
+	if h := c.Promotion(); h != nil {
+		return c.CompareAccounts(h.To, h.From)
+	}
+	return nil
+}
+
+// writesBeforeMeasurement is the answer while no proxy has reported a failure. ProxySQL counts no
+// error while a statement or a login hangs. So the answer is unknown if a new primary refuses some
+// users, if other writes hang, or if the host of a proxy cannot reach the primary.
+func writesBeforeMeasurement(c *assess.Cluster) model.Writes {
+	const measuredAfter = 15 * time.Second
+	var from topology.Addr
+	if in, last := c.Intent, c.Last; in != nil {
+		from = in.From
+	} else if last != nil && c.Snapshot.TakenAt.Sub(c.LastRecoveryEnd()) <= measuredAfter {
+		from = last.Intent.From
+	}
+	if from != "" {
+		if users := c.DescribeUsersAtRisk(from, c.PrimaryAddr); users != nil {
+			return unknown("Clients that log in as one of the rejected users", phrase.Sentence(users.String()),
+				advice.RepairAccount.On(c.PrimaryAddr))
+		}
+	}
+	if h := &c.Heartbeats; h.Primary == c.PrimaryAddr && h.LockedWrites > 0 {
+		return unknown("Clients that write to a locked table", fmt.Sprintf("A table lock is blocking %s on primary %s, and "+
+			"hardly anything else is committing.", phrase.Plural(h.LockedWrites, "write", "writes"), c.PrimaryAddr),
+			advice.Investigate.On(c.PrimaryAddr).Saying("look for a dump, a schema change or an open transaction in the "+
+				"process list of %s", c.PrimaryAddr))
+	}
+	if h := &c.Heartbeats; h.Primary == c.PrimaryAddr && h.Unexplained != "" {
+		return unknown("", phrase.Sentence(fmt.Sprintf("Remora's heartbeat write is hanging on primary %s, and Remora "+
+			"cannot check why: %s", c.PrimaryAddr, h.Unexplained)), checkDisk(c))
+	}
+	cutOff := slices.DeleteFunc(c.SidecarsCutOff(c.Primary), func(node string) bool {
+		return !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == node })
+	})
+	if len(cutOff) == 0 {
+		return model.Writes{Possible: model.WritesPossible}
+	}
+	nodes := phrase.List(cutOff)
+	return unknown("Possibly clients that use the proxy on "+nodes, fmt.Sprintf("Primary %s is unreachable from %s. The "+
+		"other nodes can reach it.", c.PrimaryAddr, nodes), checkNetwork(nodes, c.PrimaryAddr))
+}
+
+// unknown is the answer if Remora cannot tell whether some clients can write.
+func unknown(affected, cause string, actions ...advice.Action) model.Writes {
+	return model.Writes{Possible: model.WritesUnknown, Affected: affected, Cause: cause, Actions: actions}
+}
+
+// failureAt returns why a proxy cannot use a server as its writer or reader; nil if it can.
+func failureAt(p topology.Proxy, a topology.Addr, asWriter bool) *topology.ServerFailure {
+	for n := range p.Failures {
+		if x := &p.Failures[n]; x.Server == a && x.Writer == asWriter && !p.Silent {
+			return x
+		}
+	}
+	return nil
+}
+
+func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
+	switch {
+	case x.Lagged:
+		return fmt.Sprintf("ProxySQL on %s has shunned %s because of max_replication_lag", p.Node, x.Server)
+	case x.Errno != 0:
+		return fmt.Sprintf("ProxySQL on %s is getting error %d from %s", p.Node, x.Errno, x.Server)
+	case x.Shunned:
+		return fmt.Sprintf("ProxySQL on %s has shunned %s", p.Node, x.Server)
+	}
+	return fmt.Sprintf("ProxySQL on %s cannot connect to %s", p.Node, x.Server)
+}
+
+// isSchemaError says that an error number means a missing database or table.
+func isSchemaError(errno int) bool { return errno == 1049 || errno == 1146 }
+
+// writerFailure says why the clients of a proxy cannot use the primary, and proposes what to do.
+// The cause is nil if they can.
+func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, actions []advice.Action) {
+	x := failureAt(p, c.PrimaryAddr, true)
+	if x == nil {
+		return nil, nil
+	}
+	cause = reason.New(phrase.Sentence(describeProxyFailure(p, x)))
+	switch users := c.DescribeRefusedUsers(c.PrimaryAddr); {
+	case x.Lagged:
+		return cause, []advice.Action{advice.Fix.At(p.Node).Saying("set max_replication_lag to 0 for the writer " +
+			"hostgroup in ProxySQL")}
+	case isSchemaError(x.Errno):
+		actions, holders := switchBack(c)
+		return reason.New(cause.String() + holders), append(actions, advice.RestoreBackup.On(c.PrimaryAddr).
+			Saying("restore the missing database or table on %s", c.PrimaryAddr))
+	case users != nil:
+		return reason.New(cause.String() + " " + phrase.Sentence(users.String())),
+			[]advice.Action{advice.RepairAccount.On(c.PrimaryAddr)}
+	}
+	// No server is known to accept these users. They may be obsolete, so the other actions stay.
+	if users := c.DescribeUsersWithoutAccount(c.PrimaryAddr); users != nil {
+		cause = reason.Newf("%s %s", cause, phrase.Sentence(users.String()))
+		actions = append(actions, advice.RepairAccount.On(c.PrimaryAddr).Saying("check whether applications still need it"))
+	}
+	if x.Errno != 0 {
+		return cause, append(actions, advice.Investigate.At(p.Node).Saying("check stats_mysql_errors in ProxySQL"))
+	}
+	actions = append(actions, checkNetwork(p.Node, c.PrimaryAddr))
+	if ch := promotion.Choose(c, promotion.Criteria{Kind: model.KindSwitchover}); c.Primary.Fresh() && ch.Ok() &&
+		!slices.Contains(c.SidecarsCutOff(ch.Best.Server), p.Node) {
+		actions = append(actions, advice.Switchover.On(ch.Best.Addr))
+	}
+	return cause, actions
+}
+
+// switchBack proposes the replicas with a database that the primary lacks, and the old primary. It
+// also returns sentences about these replicas, each after a space.
+func switchBack(c *assess.Cluster) (list []advice.Action, holders string) {
+	for _, i := range c.Others() {
+		if name, t := c.MissingDatabase(c.PrimaryAddr, i.Addr), c.Tested(i.Addr); t != nil &&
+			slices.Contains(t.Databases, name) {
+			holders += fmt.Sprintf(" %s has database %s, which the primary lacks.", i.Addr, phrase.Quote(name))
+			list = append(list, advice.Switchover.On(i.Addr).Saying("do this only if applications miss that database"))
+		}
+	}
+	if h := c.Promotion(); h != nil {
+		const condition = "do this only if this old primary still has the missing data"
+		list = append(list, advice.Switchover.On(h.From).Saying(condition),
+			advice.ForceSwitchover.On(h.From).Saying(condition))
+	}
+	return list, holders
+}
+
+// GetsReads says that a proxy sends reads to an instance, and can use it.
+func GetsReads(c *assess.Cluster, a topology.Addr) bool {
+	// A server that is shutting down refuses new connections, but still answers on the existing ones.
+	if i := c.Server(a); i != nil && i.Reach == topology.Down && c.Dead(a) {
+		return false
+	}
+	isRouted := c.Snapshot.Route.Serves(a)
+	return (isRouted && len(c.Snapshot.Proxies) == 0) ||
+		slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+			if (p.Conflict != "" || c.Snapshot.Route.Epoch == 0) && !c.Observed {
+				return slices.Contains(p.Readers, a)
+			}
+			if c.Observed && len(p.Readers) > 0 { // another tool chooses the readers
+				return slices.Contains(p.Readers, a) && failureAt(p, a, false) == nil
+			}
+			return isRouted && failureAt(p, a, false) == nil
+		})
+}
+
+// DirectSessionsCheck is the [Check] that names sessions which can write in spite of read_only.
+const DirectSessionsCheck = "direct sessions"
+
+// PrivilegedSessions checks that no tool would continue to write to the old primary of a
+// switchover.
+func PrivilegedSessions(c *assess.Cluster) []assess.Precondition {
+	const name = DirectSessionsCheck
+	t := c.Tested(c.PrimaryAddr)
+	if t == nil || len(t.Privileged) == 0 {
+		return nil
+	}
+	var all, active []string
+	for _, s := range t.Privileged {
+		all = append(all, s.String())
+		// Applications that use root through ProxySQL follow the route.
+		if s.Active && (s.User != "root" || !slices.ContainsFunc(c.Snapshot.Proxies,
+			func(p topology.Proxy) bool { return slices.Contains(p.Users, s.User) })) {
+			active = append(active, s.String())
+		}
+	}
+	if len(active) == 0 {
+		return []assess.Precondition{assess.MetCheck(name, "sessions opened by %s can bypass read_only on %s; the "+
+			"switchover will close these sessions, but you must make sure that the clients do not reconnect and write",
+			phrase.List(all), c.PrimaryAddr)}
+	}
+	return []assess.Precondition{assess.FailedCheck(name, model.Refusal{
+		Rule: "privileged_session", Subject: c.PrimaryAddr, Overridable: true,
+		Message: fmt.Sprintf("active sessions opened by %s can bypass read_only on %s, so they could write to the "+
+			"old primary after the switchover", phrase.List(active), c.PrimaryAddr),
+		Remedy: "stop the tool that opened these sessions, or revoke SUPER and READ_ONLY ADMIN from its account. " +
+			"If the tool only reads, add its user to mysql.keep_sessions_of",
+	})}
+}

@@ -1,0 +1,160 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/routing"
+)
+
+// These functions judge a case that one host has read without any sidecar. It has at most
+// one proxy.
+
+// WritableInstances returns the instances that accept writes.
+func WritableInstances(c *assess.Cluster) (list []topology.Addr) {
+	for _, i := range c.Servers {
+		if i.IsOpen() {
+			list = append(list, i.Addr)
+		}
+	}
+	return list
+}
+
+// LocalWrites says whether the primary commits, as far as the readings of one host show that. Only
+// a leader writes heartbeats, so a primary without commits may just be idle.
+func LocalWrites(c *assess.Cluster) (w model.Writes) {
+	const usualPause = 4 * time.Second
+	seen := c.SeenCommits()
+	idleSince := cmp.Or(seen.Last, seen.Since, c.Snapshot.TakenAt)
+	switch {
+	case c.Snapshot.Route.IsStandby && !c.Primary.IsOpen():
+		return model.Writes{Possible: model.WritesElsewhere,
+			Cause: "This site was a standby when it last had a leader."}
+	case c.PrimaryAddr == "":
+		return model.Writes{Possible: model.WritesUnknown}
+	case !c.Primary.Fresh():
+		return unknown("", fmt.Sprintf("Primary %s cannot be read.", c.PrimaryAddr)).Because(c.ProbeFailures(c.Primary)...)
+	case !c.Primary.TakesChanges(), c.IsGroup() && c.IsUnusable(c.Primary): // a leader elsewhere may have replaced it
+		return unknown("", fmt.Sprintf("The last known primary %s accepts no writes.", c.PrimaryAddr))
+	}
+	w = writesOnServer(c)
+	if v := c.Primary.CanCommit(); v.Answer == assess.No { // no repair and no command runs without a leader
+		w.Cause = fmt.Sprintf("Commits on %s are waiting for a semi-sync acknowledgement.", c.PrimaryAddr)
+		w.Actions = []advice.Action{advice.Fix.Now().Saying("start a replica, or fix replication on a running replica")}
+	}
+	if idle := c.Snapshot.TakenAt.Sub(idleSince); w.Possible == model.WritesPossible && idle >= usualPause {
+		w = unknown("Perhaps all clients", fmt.Sprintf("Remora has seen no commit on primary %s for %s. If applications "+
+			"are writing, check its process list.", c.PrimaryAddr, phrase.Duration(idle)))
+	}
+	w.CommittedAt = seen.Last
+	return w
+}
+
+var startFleet = advice.Fix.Now().Saying("bring a majority of the sidecars back online")
+
+// DirectWrites returns the primary, and whether the clients of this host's proxy can write to it.
+// The primary is the only writable instance, or else that of the stored route.
+func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
+	primary, writable := c.Snapshot.Route.Writer, WritableInstances(c)
+	switch {
+	case len(writable) == 1:
+		return writable[0], ThroughOwnProxy(c, writable[0])
+	case len(writable) > 1:
+		return primary, unknown("", "Several servers are writable: "+topology.JoinAddrs(writable)+".",
+			advice.ChoosePrimary.On(writable...).Saying("run `SET GLOBAL read_only=1` on all of these servers except the "+
+				"primary"))
+	}
+	w := impossible("This host cannot reach any writable server.", startFleet, advice.PromoteByHand.On(primary).
+		Saying("if the primary is down, promote a replica manually as described in docs/how-to/emergency.md"))
+	w.Affected = "Clients that use the proxy on this host"
+	return primary, w.Because(c.ProbeFailures(c.Primary)...)
+}
+
+// ThroughOwnProxy says whether the clients of this host's proxy can write to a server.
+func ThroughOwnProxy(c *assess.Cluster, primary topology.Addr) model.Writes {
+	w := LocalWrites(c.With(func(x *model.Case) { x.Snapshot.Route.Writer = primary }))
+	p := topology.Proxy{Node: "this host"}
+	if len(c.Snapshot.Proxies) > 0 {
+		p = c.Snapshot.Proxies[0]
+	}
+	switch {
+	case w.Possible == model.WritesImpossible:
+		return w
+	case p.Mode == "":
+		w.Cause = fmt.Sprintf("%s accepts writes, but Remora cannot query ProxySQL on this host%s.", primary,
+			phrase.Colon(p.Error))
+		return w.Through(model.ProxyPaths{Unknown: []string{p.Node}})
+	case p.Mode == topology.Open && c.Resolve(p.Writer) == primary:
+		return w.Through(model.ProxyPaths{Open: []string{p.Node}})
+	}
+	w.Cause = fmt.Sprintf("%s accepts writes, but ProxySQL on %s does not send writes to that server.", primary, p.Node)
+	if why := c.Contradiction(); why != nil && p.Override == nil {
+		w.Cause += " Remora cannot confirm that the last known topology is still valid, because " + why.String() + "."
+	}
+	w.Actions = []advice.Action{startFleet, advice.OpenProxy.On(primary)}
+	return w.Through(model.ProxyPaths{Closed: []string{p.Node}, Unknown: []string{"the other nodes"}})
+}
+
+// DirectRoute returns a route for a proxy whose sidecar has stored none.
+func DirectRoute(c *assess.Cluster, primary topology.Addr) topology.Route {
+	route := routing.RouteTo(c.With(func(x *model.Case) { x.Snapshot.Route.Writer = primary }), primary)
+	route.Rows = routing.RowsOf(&c.Snapshot, nil)
+	return route
+}
+
+// CheckPrimary says why a proxy must not be opened for an instance, and what else an
+// operator should
+// know. Without a leader, only what this host can read is checked.
+func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal *reason.Reason, warnings []string) {
+	s := &c.Snapshot
+	i, writable := c.Server(primary), WritableInstances(c)
+	switch {
+	case i == nil:
+		return reason.Newf("%s is not an instance of cluster %s (instances: %s)", primary, s.Cluster,
+			topology.JoinAddrs(assess.Addrs(c.Servers))), nil
+	case !i.Fresh():
+		return reason.Newf("%s cannot be queried from this host", primary), nil
+	case !i.IsOpen():
+		return reason.Newf("%s is read-only; to promote a replica manually, see docs/how-to/emergency.md", primary), nil
+	case len(writable) > 1:
+		return reason.Newf("more than one server is writable (%s); first run `SET GLOBAL read_only=1` on all of "+
+			"them except %s",
+			topology.JoinAddrs(writable), primary), nil
+	case c.Server(c.SourceOf(primary)) != nil && !c.ReplicatesFrom(c.SourceOf(primary), primary):
+		return reason.Newf("%s still replicates from %s; first run `STOP REPLICA; RESET REPLICA ALL` on %s",
+			primary, c.SourceOf(primary), primary), nil
+	}
+	if last := s.Route.Writer; last != "" && last != primary {
+		warnings = append(warnings, fmt.Sprintf("The last primary known to this node is %s.", last))
+	}
+	for _, other := range c.Servers {
+		if words := describeRisk(c, other, i); words != nil {
+			warnings = append(warnings, words.String())
+		}
+	}
+	return nil, warnings
+}
+
+// describeRisk says why another instance may have, or may get, writes that the primary lacks.
+func describeRisk(c *assess.Cluster, other, primary *assess.Server) *reason.Reason {
+	switch {
+	case other == primary:
+		return nil
+	case !other.Fresh():
+		return reason.Newf("%s cannot be queried from this host. Make sure that the server is stopped or "+
+			"read-only.", other.Addr)
+	case c.ReplicatesFrom(other.Addr, primary.Addr):
+		return nil
+	case !other.Below(primary).IsContained():
+		return reason.Newf("%s has transactions that %s lacks: %s.", other.Addr, primary.Addr,
+			assess.ClipSet(other.Below(primary).Extra()))
+	}
+	return reason.Newf("%s does not replicate from %s.", other.Addr, primary.Addr)
+}

@@ -1,0 +1,193 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// HeartbeatPlan says what the leader measures next.
+type HeartbeatPlan struct {
+	// Primary gets a write; empty: nothing is written. Replicated says that the write is a row of the
+	// heartbeat table, and not a test write that stays on the server.
+	Primary    topology.Addr
+	Replicated bool
+	// Watched is the primary whose clients are checked for writes that hang, also in observe mode.
+	Watched  *assess.Server
+	Replicas []*assess.Server // their table or their lag is read
+	Blocked  []*assess.Server // their process list is read, to explain a wait
+}
+
+// PlanHeartbeat returns what the leader may write and read now. While a recovery still moves the
+// replicas, clients already use the new primary, so it gets heartbeats too.
+func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
+	plan.Blocked = mayBeBlocked(c)
+	if c.IsChangingPrimary() || c.PrimaryAddr == "" || (!c.IsGroup() && c.Primary.ManagedBy() != "") {
+		return plan
+	}
+	if c.Policy.Heartbeat.Interval > 0 && c.Primary.IsOpen() && c.Site.State.MayWrite() {
+		plan.Watched = c.Primary
+	}
+	if c.IsGroup() { // a write to a member that has just left would keep it from joining again
+		return plan
+	}
+	if plan.Watched != nil && !c.Observed {
+		plan.Primary, plan.Replicated = c.PrimaryAddr, mayReplicateHeartbeats(c)
+	}
+	for _, i := range c.Under(c.PrimaryAddr) {
+		if !i.Fresh() || c.Intent != nil {
+			continue
+		}
+		getsHeartbeats := plan.Replicated && !isBehindFilter(c, i)
+		if getsHeartbeats || c.Policy.Heartbeat.LagQuery != "" {
+			plan.Replicas = append(plan.Replicas, i)
+		}
+	}
+	return plan
+}
+
+// mayBeBlocked returns a primary whose writes hang, and the replicas for whose applier somebody has
+// waited for a while. These are at most three servers, with the new primary of a recovery first.
+func mayBeBlocked(c *assess.Cluster) (list []*assess.Server) {
+	isSlow := c.Intent != nil && c.Snapshot.TakenAt.Sub(c.RecoveryStart()) > time.Second
+	for _, i := range c.Servers {
+		switch lag, _ := i.Lag(); {
+		case !i.Fresh():
+		case i == c.Primary:
+			if c.Heartbeats.LockedWrites > 0 || c.Heartbeats.Stall != nil || c.RefusesWrites(i) != nil {
+				list = append(list, i)
+			}
+		case i.Channel() == nil || i.Channel().SQL != topology.ThreadYes || i.IsDelayed():
+		case isSlow && i.Addr == c.Intent.To && i.Unapplied() > 0:
+			list = slices.Insert(list, 0, i)
+		case isSlow && i.Unapplied() > 0, max(lag, c.MeasuredLag(i.Addr)) > lagLimit(c):
+			list = append(list, i)
+		}
+	}
+	return list[:min(len(list), 3)]
+}
+
+// mayReplicateHeartbeats says that a heartbeat in the binary log can do no harm.
+func mayReplicateHeartbeats(c *assess.Cluster) bool {
+	if c.RefuseInactive() != nil || c.Downtime(c.PrimaryAddr) != nil {
+		return false // somebody may rely on an idle log
+	}
+	if !c.UsesGTID || c.Primary.GTIDMode != "ON" || !c.Policy.Repair.SaveErrant {
+		return false // an old primary with an extra heartbeat could not rejoin by itself
+	}
+	if len(c.OutsideSources()) > 0 || c.FollowsUpstream() {
+		return false // it could collide with a transaction of that source
+	}
+	return !slices.ContainsFunc(c.Servers, (*assess.Server).CannotLogRows)
+}
+
+// isBehindFilter says that a filter between the primary and a replica may drop the heartbeats.
+func isBehindFilter(c *assess.Cluster, i *assess.Server) bool {
+	for range c.Servers { // a ring has no end
+		source := c.Server(c.SourceOf(i.Addr))
+		switch {
+		case source == nil || !source.WasRead() || i.Channel().Filters != "" || source.BinlogFilters != "":
+			return true
+		case source == c.Primary || !source.IsReplica():
+			return false
+		}
+		i = source
+	}
+	return false
+}
+
+// DescribeStall says what was measured, and what explains it.
+func DescribeStall(c *assess.Cluster, s *model.Stall) string {
+	cause, namesLoad := "Remora has not found the cause", false
+	switch s.Cause {
+	case topology.CauseLock:
+		cause = "a session is holding a lock, possibly for a backup"
+	case topology.CauseAcknowledgement:
+		cause = "commits are waiting for a semi-sync acknowledgement"
+	case topology.CauseLargeTransaction:
+		cause = "a large transaction may be committing"
+	case topology.CauseSchemaChange:
+		cause, namesLoad = "the whole group is waiting for a schema change", true
+	case topology.CauseOverload:
+		cause, namesLoad = "it is overloaded by slow reads, which still finish", true
+	case topology.CauseStorage:
+		cause = "writes hang in their commit, so its disk may be hung or full"
+		if s.IsProven {
+			cause = "it reports that its disk is full or has failed"
+		}
+	default:
+		namesLoad = true
+	}
+	return fmt.Sprintf("primary %s has not committed anything for %s; %s%s%s", c.PrimaryAddr,
+		phrase.Duration(c.Snapshot.TakenAt.Sub(s.Since)), cause, phrase.Colon(s.Error),
+		phrase.When(namesLoad && len(s.Load) > 0, ". It is running %s",
+			phrase.List(xslices.Map(s.Load, model.Load.String))))
+}
+
+// writesThatStall is the answer during a stall.
+func writesThatStall(c *assess.Cluster, s *model.Stall) model.Writes {
+	w := impossible(phrase.Sentence(DescribeStall(c, s)))
+	w = w.Because(s.CauseOn(c.PrimaryAddr))
+	left := c.Policy.Heartbeat.FailoverAfter.D() - c.Snapshot.TakenAt.Sub(s.CountsFrom())
+	switch {
+	case s.Cause == topology.CauseLock:
+		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("find and end the session that holds the "+
+			"lock on %s. A failover would not help", c.PrimaryAddr)}
+	case s.Cause == topology.CauseAcknowledgement:
+		w.Actions = stalledReplicasActions(c)
+	case s.Cause == topology.CauseLargeTransaction:
+		w.Actions = append([]advice.Action{advice.Wait.Now().Saying("writes return when the commit has finished, unless " +
+			"the disk has failed")}, failoverActions(c)...)
+	case s.Cause == topology.CauseOverload:
+		w.Actions = []advice.Action{advice.LimitLoad.On(c.PrimaryAddr)}
+	case s.Cause == topology.CauseSchemaChange:
+		w.Actions = []advice.Action{advice.Wait.Now().Saying("writes return when the schema change has ended. If it waits " +
+			"for a lock, end the holder of that lock. Do not kill the schema change, because the members would differ")}
+	case c.Intent != nil:
+	case left > 0 && c.Primary.GTIDMode == "ON" && !c.IsGroup() && len(HeldBack(c)) == 0:
+		w.Cause += fmt.Sprintf(" Remora will fail over in %s unless a commit succeeds.", phrase.Duration(left))
+		w.Actions = []advice.Action{advice.Wait.Now(), checkDisk(c)}
+	default:
+		w.Actions = append([]advice.Action{checkDisk(c)}, failoverActions(c)...)
+	}
+	return w
+}
+
+// heartbeatProblems are found by the heartbeats.
+var heartbeatProblems = []Problem{
+	{
+		Code: "PrimaryCannotCommit", Priority: Urgent, Recovery: model.KindFailover,
+		Title:  "Primary SUBJECT cannot commit",
+		causes: byStall,
+		match: func(c *assess.Cluster) []hit {
+			return hits(c.CannotCommit(), func() hit { return hitAt(c.PrimaryAddr, DescribeStall(c, c.StallOf())) })
+		},
+	},
+	{
+		Code: "PrimaryCommitsStalled", Priority: Urgent, Title: "Commits are stalled on primary SUBJECT",
+		causes: byStall,
+		match: func(c *assess.Cluster) []hit {
+			s := c.StallOf()
+			return hits(s != nil && s.Cause != topology.CauseAcknowledgement && !c.CannotCommit(), func() hit {
+				return hitAt(c.PrimaryAddr, DescribeStall(c, s))
+			})
+		},
+	},
+	{
+		Code: "HeartbeatUnavailable", Priority: Advice, Title: "Remora cannot write heartbeat rows on SUBJECT",
+		Actions: []advice.Kind{advice.RunDoctor},
+		match: func(c *assess.Cluster) []hit {
+			h := &c.Heartbeats
+			return hits(h.Primary == c.PrimaryAddr && h.Unavailable != "", func() hit {
+				return hitf(c.PrimaryAddr, "Remora cannot write heartbeat rows on %s: %s", c.PrimaryAddr, h.Unavailable)
+			})
+		},
+	},
+}

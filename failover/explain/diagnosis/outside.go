@@ -1,0 +1,60 @@
+package diagnosis
+
+import (
+	"slices"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// outsideProblems concern replication from and to programs outside of the cluster.
+var outsideProblems = []Problem{
+	{
+		Code: "BinlogConsumer", Priority: Advice, Title: "SUBJECT {is|are} reading the binary log",
+		match: func(c *assess.Cluster) []hit {
+			return xslices.Map(c.Consumers, func(a topology.Addr) hit {
+				return hitf(a, "%s is reading the binary log but does not accept MySQL connections", a)
+			})
+		},
+	},
+	{
+		Code: "PrimaryHasOutsideSource", Priority: Advice, Title: "Primary SUBJECT replicates from a server outside the " +
+			"cluster",
+		match: func(c *assess.Cluster) []hit {
+			sources := c.OutsideSources()
+			return hits(len(sources) > 0, func() hit {
+				return hitf(c.PrimaryAddr, "primary %s replicates from %s, outside the cluster; a failover would stop "+
+					"that replication",
+					c.PrimaryAddr, topology.JoinAddrs(sources))
+			})
+		},
+	},
+	{
+		Code: "OutsideSourceStopped", Priority: broken, Title: "Replication from outside the cluster has stopped",
+		match: func(c *assess.Cluster) []hit {
+			last := c.Last
+			if last == nil || !last.Outcome.HasPromoted() || last.Acknowledged != nil || !c.Primary.Fresh() {
+				return nil
+			}
+			stopped := slices.DeleteFunc(slices.Clone(last.Intent.OutsideSources), func(a topology.Addr) bool {
+				return slices.Contains(c.OutsideSources(), a)
+			})
+			return hits(len(stopped) > 0, func() hit {
+				return hitf(c.PrimaryAddr, "replication from %s stopped after %s %s. This replication was configured on "+
+					"the old primary %s, but not on the new primary %s",
+					topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, c.PrimaryAddr)
+			})
+		},
+	},
+}
+
+// DisconnectedConsumers returns the consumers that no instance lists any more.
+func DisconnectedConsumers(c *assess.Cluster) []topology.Addr {
+	if c.Intent != nil || len(c.Consumers) == 0 || !c.Server(c.Snapshot.Route.Writer).Fresh() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.Consumers), func(a topology.Addr) bool {
+		return slices.ContainsFunc(c.Servers, func(i *assess.Server) bool { return i.Lists(a) })
+	})
+}

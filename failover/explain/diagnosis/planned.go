@@ -1,0 +1,120 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// isOutOfService says that Remora or an operator has taken a replica out of service on purpose.
+func isOutOfService(c *assess.Cluster, a topology.Addr) bool {
+	if a == "" || a == c.PrimaryAddr {
+		return false
+	}
+	op := c.OperationOn(a)
+	isWorkedOn := op != nil && op.Current() != nil && op.Current().Instance == a && !op.IsResting()
+	return isWorkedOn || awaitsCopy(c, a) || c.Downtime(a) != nil
+}
+
+// awaitsCopy says that a running rebuild has given up the data of a server.
+func awaitsCopy(c *assess.Cluster, a topology.Addr) bool {
+	op := c.ActiveRejoin(a)
+	return op != nil && op.Kind == model.SiteRebuild && !op.IsResting()
+}
+
+// isLeaving says that a proxy closes on purpose, and that nothing keeps it from doing so.
+func isLeaving(p topology.Proxy) bool { return p.IsLeaving && !p.Hung && !p.LeaseExpired }
+
+// expected are the findings that a stop and a start of a replica cause. A writable or damaged
+// server is a problem during planned work too.
+var expected = []model.Code{"ReplicaDead", "ReplicaUnreadable", "ReplicationStopped", "ReplicaLagging",
+	"SidecarAlone",
+	"LeaderCannotSee", "NewConnectionsFail", "PolicyMismatch", "ReplicaNotAcknowledging", "MemberUnavailable",
+	"MemberNotSynced", assess.CodeCannotConnectToPrimary, assess.CodeGroupReplicaStopped}
+
+// markPlanned marks the findings that planned work explains, and replaces their actions.
+func markPlanned(c *assess.Cluster, list []model.Finding) {
+	for n := range list {
+		x := &list[n]
+		isExpected := slices.Contains(expected, x.Problem()) && isOutOfService(c, x.Instance)
+		lacksReplicas := x.Problem() == "AllMasterReplicasNotReplicating" && lacksOnlyPlanned(c)
+		endsWithCopy := awaitsCopy(c, x.Instance) && x.Priority > Urgent && x.Problem() != "LogInRefused"
+		if isExpected || lacksReplicas || endsWithCopy {
+			x.IsPlanned, x.Actions = true, []advice.Action{awaitWork(c)}
+		}
+	}
+}
+
+// lacksOnlyPlanned says that a server is out of service, and that all others work.
+func lacksOnlyPlanned(c *assess.Cluster) bool {
+	inService := xslices.Filter(c.Others(), func(i *assess.Server) bool { return !isOutOfService(c, i.Addr) })
+	return len(inService) < len(c.Others()) && !slices.ContainsFunc(inService, func(i *assess.Server) bool {
+		return !i.Fresh() || (i.IsReplica() && !i.Replicates())
+	})
+}
+
+// isPlannedObstacle says that a failover lacks only the servers that are out of service.
+func isPlannedObstacle(c *assess.Cluster, no model.Refusal) bool {
+	if no.Rule == model.RuleDurability && len(c.Others()) <= c.Policy.WaitCount {
+		return false // it has too few replicas even with all of them
+	}
+	lacksServers := no.Rule == model.RuleNoCandidate || no.Rule == model.RuleDurability ||
+		no.Rule == model.RuleGroup
+	return isOutOfService(c, no.Subject) || (lacksServers && lacksOnlyPlanned(c))
+}
+
+// unplannedObstacles returns the reasons against a failover that somebody has to remove.
+func unplannedObstacles(c *assess.Cluster, r model.Readiness) []model.Refusal {
+	return xslices.Filter(r.Obstacles, func(no model.Refusal) bool { return !isPlannedObstacle(c, no) })
+}
+
+// awaitWork says what ends the planned work.
+func awaitWork(c *assess.Cluster) advice.Action {
+	for _, i := range c.Others() {
+		switch d := c.Downtime(i.Addr); {
+		case d == nil || c.OperationOn(i.Addr) != nil:
+		case d.IsDrain():
+			return advice.Wait.On(i.Addr).Saying("when the work on %s is done, run `remora server undrain %s %s`", i.Addr,
+				c.Snapshot.Cluster, i.Addr.ShellWord())
+		default:
+			return advice.Wait.On(i.Addr).Saying("when the work on %s is done, run `remora downtime end %s %s`", i.Addr,
+				c.Snapshot.Cluster, i.Addr.ShellWord())
+		}
+	}
+	return advice.Wait.Now().Saying("Remora returns the server to service by itself")
+}
+
+// describeWork says in a few words what is going on on purpose.
+func describeWork(c *assess.Cluster) string {
+	var list []string
+	for n := range c.Operations {
+		if op := &c.Operations[n]; op.State == model.OperationRunning {
+			list = append(list, op.String()+" is running")
+		}
+	}
+	for _, i := range c.Servers {
+		switch d := c.Downtime(i.Addr); {
+		case d == nil || c.OperationOn(i.Addr) != nil:
+		case d.IsDrain():
+			list = append(list, fmt.Sprintf("%s is drained", i.Addr))
+		default:
+			list = append(list, fmt.Sprintf("%s is in downtime", i.Addr))
+		}
+	}
+	if n := len(xslices.Filter(c.Snapshot.Proxies, topology.Proxy.IsStartingAgent)); n > 0 {
+		list = append(list, phrase.Plural(n, "proxy is starting", "proxies are starting"))
+	}
+	if n := len(xslices.Filter(c.Snapshot.Proxies, isLeaving)); n > 0 {
+		list = append(list, phrase.Plural(n, "proxy is leaving", "proxies are leaving"))
+	}
+	if len(list) == 0 {
+		return ""
+	}
+	return list[0] + phrase.When(len(list) > 1, ", and %d more", len(list)-1)
+}

@@ -1,0 +1,65 @@
+package diagnosis
+
+import (
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// intermediateProblems concern replicas that have replicas themselves. They start no recovery:
+// [Repairs] moves the orphans.
+var intermediateProblems = []Problem{
+	{
+		Code: "DeadIntermediateMaster", Priority: broken, Repaired: true,
+		Variants: []model.Code{"DeadIntermediateMasterWithSingleReplica",
+			"DeadIntermediateMasterWithSingleReplicaFailingToConnect", "DeadIntermediateMasterAndSomeReplicas", "DeadIntermediateMasterAndReplicas"},
+		Title: "SUBJECT {is|are} down, so {its|their} replicas cannot replicate",
+		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
+			h := hitf(i.Addr, "intermediate primary %s is dead, leaving %s without a source (reachable replicas: %d)%s",
+				i.Addr, phrase.Count(t.all, "replica"), t.valid, c.DowntimeNote(i.Addr))
+			return withEvidence(c, h, variant{"DeadIntermediateMasterAndReplicas", t.valid == 0},
+				variant{"DeadIntermediateMasterAndSomeReplicas", t.valid < t.all},
+				variant{"DeadIntermediateMasterWithSingleReplicaFailingToConnect", t.all == 1 && t.connecting == 1},
+				variant{"DeadIntermediateMasterWithSingleReplica", t.all == 1}), c.Dead(i.Addr)
+		}),
+	},
+	{
+		Code: "UnreachableIntermediateMaster", Priority: weak,
+		Variants: []model.Code{"UnreachableIntermediateMasterWithLaggingReplicas"},
+		Title:    "Sidecars cannot reach SUBJECT",
+		causes:   byProbes,
+		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
+			h := hitf(i.Addr, "the sidecars cannot reach intermediate primary %s, but %s events from it", i.Addr,
+				ReceiversWords(c.Receivers(i.Addr)))
+			return withEvidence(c, h, variant{"UnreachableIntermediateMasterWithLaggingReplicas", t.allLag()}),
+				i.Reach == topology.Down && t.receiving > 0
+		}),
+	},
+	{
+		Code: "AllIntermediateMasterReplicasNotReplicating", Priority: broken,
+		Variants: []model.Code{"AllIntermediateMasterReplicasFailingToConnectOrDead"},
+		Title:    "No replica of SUBJECT is replicating",
+		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
+			h := hitf(i.Addr, "intermediate primary %s is up, but no reachable replica is replicating from it (%d of %s "+
+				"reachable)%s", i.Addr, t.valid, phrase.Count(t.all, "replica"), c.DowntimeNote(i.Addr))
+			return withEvidence(c, h, variant{"AllIntermediateMasterReplicasFailingToConnectOrDead", t.connecting == t.valid}),
+				i.Fresh() && t.valid > 0 && t.running == 0
+		}),
+	},
+}
+
+// intermediates matches each replica that has replicas other than the primary.
+func intermediates(match func(*assess.Cluster, *assess.Server, tally) (hit, bool)) func(*assess.Cluster) []hit {
+	return func(c *assess.Cluster) (found []hit) {
+		for _, i := range c.Servers {
+			if i == c.Primary || !i.IsReplica() || len(c.Under(i.Addr)) == 0 || i == c.RingPartner() {
+				continue
+			}
+			if h, ok := match(c, i, tallyOf(c, i.Addr)); ok {
+				found = append(found, h)
+			}
+		}
+		return found
+	}
+}

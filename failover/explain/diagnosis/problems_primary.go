@@ -1,0 +1,213 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+func primaryLostTransactions(c *assess.Cluster) []hit {
+	i, lost := c.LostByPrimary()
+	return hits(i != nil, func() hit {
+		return hitf(c.PrimaryAddr, "primary %s restarted and lost %s that %s still has: %s", c.PrimaryAddr,
+			phrase.Count(lost.Count(), "transaction"), i.Addr, assess.ClipSet(lost))
+	})
+}
+
+// MissingHistory returns the transactions that the primary once had, if no failover can restore
+// them.
+func MissingHistory(c *assess.Cluster) gtid.Set {
+	if holder, _ := c.LostByPrimary(); !c.Primary.Fresh() || holder != nil || c.IsResetHarmless() ||
+		c.IsRewritingHistory() {
+		return gtid.Set{}
+	}
+	return c.Primary.Shortened().Union(c.LostUnobserved())
+}
+
+// primaryProblems concern a primary that is unreachable or does not answer.
+var primaryProblems = []Problem{
+	{
+		Code: "DeadMaster", Priority: Urgent, Recovery: model.KindFailover,
+		Variants: []model.Code{"DeadMasterAndSomeReplicas", "DeadMasterAndReplicas", "DeadMasterWithoutReplicas",
+			"DeadCoMaster", "DeadCoMasterAndSomeReplicas"},
+		Title:  "Primary SUBJECT is down",
+		causes: byProbes,
+		match:  deadPrimary,
+	},
+	{
+		Code: "UnreachableMaster", Priority: serious,
+		Variants: []model.Code{"UnreachableMasterWithLaggingReplicas", "UnreachableCoMaster"},
+		Title:    "Sidecars cannot reach primary SUBJECT",
+		causes:   byProbes,
+		match:    unreachable,
+	},
+	{
+		Code: "PrimaryTooManyConnections", Priority: serious,
+		Title: "Primary SUBJECT has reached its connection limit",
+		match: tooManyConnections,
+	},
+	{
+		Code: "PrimaryStuck", Priority: serious, Title: "Remora cannot read the status of primary SUBJECT",
+		causes: byProbes,
+		match: func(c *assess.Cluster) []hit {
+			return hits(isStuck(c) && !outOfConnections(c), func() hit {
+				sentence := fmt.Sprintf("primary %s responds, but no sidecar can query it%s", c.PrimaryAddr, firstProbeError(c))
+				return hitAt(c.PrimaryAddr, sentence, c.ObserverEvidence(c.Primary)...)
+			})
+		},
+	},
+	{
+		Code: "PrimaryLogClosed", Priority: serious, Title: "Primary SUBJECT has stopped writing its binary log",
+		match: func(c *assess.Cluster) []hit {
+			return hits(c.Primary.Fresh() && c.Primary.LogClosed, func() hit {
+				return hitf(c.PrimaryAddr, "primary %s closed its binary log after an error, so replicas are not "+
+					"receiving new writes", c.PrimaryAddr)
+			})
+		},
+	},
+	{
+		Code: assess.CodePrimaryLostTransactions, Priority: Urgent, Recovery: model.KindFailover,
+		Title: "Primary SUBJECT lost transactions when it restarted",
+		match: primaryLostTransactions,
+	},
+	{
+		Code: assess.CodePrimaryHistoryShortened, Priority: serious,
+		Title: "The GTID history of primary SUBJECT was reset",
+		match: func(c *assess.Cluster) []hit {
+			lost := MissingHistory(c)
+			return hits(!lost.Empty(), func() hit {
+				return hitf(c.PrimaryAddr, "the executed GTID set on primary %s is missing %s (%s). It may "+
+					"have crashed, or someone may have restored an older backup or run `RESET MASTER`", c.PrimaryAddr,
+					phrase.Count(lost.Count(), "transaction"), assess.ClipSet(lost))
+			})
+		},
+	},
+	{
+		Code: "DeadReplicationGroupMemberWithReplicas", Priority: serious,
+		Title: "Replicas depend on SUBJECT, which {is|are} down",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				n := len(c.ReplicasOf(i.Addr))
+				return fmt.Sprintf("%s, a member of a %s cluster, is down but is still the source for %s",
+						i.Addr, i.ManagedBy(), phrase.Count(n, "replica")),
+					i.ManagedBy() != "" && n > 0 && c.Dead(i.Addr)
+			})
+		},
+	},
+}
+
+// stillReceives says why an unreachable primary does not count as dead, and when it would.
+func stillReceives(c *assess.Cluster) string {
+	sentence := fmt.Sprintf("%d of %d sidecars cannot reach primary %s, but %s events from it",
+		len(c.ObserversOfFailure(c.Primary)), len(c.Snapshot.Observers), c.PrimaryAddr,
+		ReceiversWords(c.Receivers(c.PrimaryAddr)))
+	for _, r := range c.Receivers(c.PrimaryAddr) {
+		src := r.ChannelTo(c.PrimaryAddr)
+		limit := src.SilenceLimit
+		switch {
+		case limit == 0:
+			sentence += fmt.Sprintf("; %s does not report replication heartbeats, so Remora will not consider the "+
+				"primary dead until the IO thread on %s disconnects", r.Addr, r.Addr)
+		case src.Silence == nil:
+			sentence += fmt.Sprintf("; Remora will consider %s disconnected if it receives no events for %s", r.Addr,
+				phrase.Duration(limit))
+		default:
+			sentence += fmt.Sprintf("; %s last received data %s ago and will count as disconnected if no data arrives "+
+				"for another %s", r.Addr, phrase.Duration(src.Silence.D()), phrase.Duration(limit-src.Silence.D()))
+		}
+	}
+	return sentence
+}
+
+// ReceiversWords returns a part of a sentence: "b:3306 and c:3306 are still receiving".
+func ReceiversWords(list []*assess.Server) string {
+	verb := " is still receiving"
+	if len(list) > 1 {
+		verb = " are still receiving"
+	}
+	return topology.JoinAddrs(assess.Addrs(list)) + verb
+}
+
+func isStuck(c *assess.Cluster) bool { return c.Primary != nil && c.Primary.Reach == topology.Stuck }
+
+// outOfConnections says that a primary has no free connections.
+func outOfConnections(c *assess.Cluster) bool {
+	return slices.ContainsFunc(c.Primary.Views, func(v topology.View) bool {
+		return v.Cause == topology.CauseConnectionLimit
+	})
+}
+
+func firstProbeError(c *assess.Cluster) string {
+	for _, v := range c.Primary.Views {
+		if v.Error != "" && !c.Primary.Fresh() {
+			return ": " + v.Error
+		}
+	}
+	return ""
+}
+
+func tooManyConnections(c *assess.Cluster) []hit {
+	switch {
+	case isStuck(c) && outOfConnections(c):
+		sentence := fmt.Sprintf("primary %s is running but has reached its connection "+
+			"limit%s", c.PrimaryAddr, firstProbeError(c))
+		return []hit{hitAt(c.PrimaryAddr, sentence, c.ObserverEvidence(c.Primary)...)}
+	case c.Primary.Fresh() && c.Primary.MaxConnections > 0 &&
+		c.Primary.Connections >= c.Primary.MaxConnections:
+		b := cmp.Or(c.BlockageOf(c.PrimaryAddr), &model.Blockage{})
+		return []hit{hitf(c.PrimaryAddr, "clients are using %d of %d connections on primary %s, so new connections fail%s",
+			c.Primary.Connections, c.Primary.MaxConnections, c.PrimaryAddr,
+			phrase.When(b.Busiest != "", ". %s", phrase.Capitalize(b.Busiest)))}
+	}
+	return nil
+}
+
+func deadPrimary(c *assess.Cluster) []hit {
+	if !c.Dead(c.PrimaryAddr) {
+		return nil
+	}
+	t, isRing := tallyOf(c, c.PrimaryAddr), c.RingPartner() != nil
+	h, rest := hit{instance: c.PrimaryAddr, isFinal: t.valid+t.stranded == 0}, "no replica is receiving events from it"
+	switch {
+	case t.all == 0:
+		rest = "it has no replica that can be promoted"
+	case h.isFinal:
+		rest = "all of its replicas are unavailable, so no instance can be promoted"
+	case t.valid < t.all:
+		rest += ". Some replicas are also unavailable"
+	default:
+		rest += ", although all replicas are reachable"
+	}
+	h.sentence = fmt.Sprintf("primary %s is dead: %d of %d sidecars cannot reach it, and %s%s", c.PrimaryAddr,
+		len(c.ObserversOfFailure(c.Primary)), len(c.Snapshot.Observers), rest, c.ForeignSourcesNote())
+	return []hit{withEvidence(c, h,
+		variant{"DeadCoMaster", isRing && t.valid == t.all}, variant{"DeadCoMasterAndSomeReplicas", isRing},
+		variant{"DeadMasterWithoutReplicas", t.all == 0}, variant{"DeadMasterAndReplicas", h.isFinal},
+		variant{"DeadMasterAndSomeReplicas", t.valid < t.all})}
+}
+
+func unreachable(c *assess.Cluster) []hit {
+	h := hit{instance: c.PrimaryAddr}
+	switch reach := c.Reach(c.PrimaryAddr); {
+	case reach == topology.Down && !c.Dead(c.PrimaryAddr):
+		h.sentence = stillReceives(c)
+	case reach == topology.Partial:
+		observers, why := c.ObserversOfFailure(c.Primary), "a failover requires a majority of the sidecars to agree"
+		if len(observers) > len(c.Snapshot.Observers)/2 {
+			why = "Remora is waiting for the other sidecars to check the primary"
+		}
+		h.sentence = fmt.Sprintf("%d of %d sidecars (%s) cannot reach primary %s; %s", len(observers),
+			len(c.Snapshot.Observers), phrase.List(observers), c.PrimaryAddr, why)
+	default:
+		return nil
+	}
+	t := tallyOf(c, c.PrimaryAddr)
+	return []hit{withEvidence(c, h, variant{"UnreachableCoMaster", c.RingPartner() != nil},
+		variant{"UnreachableMasterWithLaggingReplicas", t.receiving > 0 && t.allLag()})}
+}

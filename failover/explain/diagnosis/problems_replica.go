@@ -1,0 +1,327 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
+)
+
+// replicaProblems concern single replicas.
+var replicaProblems = []Problem{
+	{
+		Code: "ReplicaIncomplete", Priority: broken, Title: "SUBJECT may be missing rows",
+		Actions: []advice.Kind{advice.Clone, advice.ForceClone},
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				words := i.Trust.Why(assess.Incomplete, assess.Forgotten) // the other reasons have their own findings
+				return words.String(), words != nil
+			})
+		},
+	},
+	{
+		Code: "ReplicaDead", Priority: weak, Title: "SUBJECT {is|are} down",
+		propose: startDeadServer,
+		causes:  byProbes,
+		match: func(c *assess.Cluster) []hit {
+			return withViews(c, each(c.Others(), func(i *assess.Server) (string, bool) {
+				return fmt.Sprintf("%s is down: %d of %d sidecars cannot reach it; %s", i.Addr,
+						len(c.ObserversOfFailure(i)), len(c.Snapshot.Observers), c.LastSeen(i)),
+					i.Reach == topology.Down && i.ReplacedView() == nil
+			}))
+		},
+	},
+	{
+		Code: "ReplicaUnreadable", Priority: broken, Title: "Remora cannot read the status of SUBJECT",
+		causes: byProbes,
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				return fmt.Sprintf("Remora cannot read the status of %s: %s", i.Addr, c.WhyUnreadable(i.Addr)),
+					i.Reach == topology.Stuck && i.ReplacedView() == nil
+			})
+		},
+	},
+	{
+		Code: "ConnectedToWrongPrimary", Priority: broken, Repaired: true,
+		Title: "SUBJECT {replicates|replicate} from the wrong source",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || c.Intent != nil || !i.IsReplica() {
+					return "", false
+				}
+				if source := c.SourceOf(i.Addr); c.LeftBehind(i.Addr, source) {
+					return fmt.Sprintf("replica %s replicates from %s%s", i.Addr, repair.DescribeFormerSource(c, i.Addr, source),
+						repair.WrongSourceReason(c, i)), true
+				}
+				if c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+					return "", false
+				}
+				return fmt.Sprintf("replica %s replicates from %s, which does not replicate from primary %s%s", i.Addr,
+					c.SourceOf(i.Addr), c.PrimaryAddr, repair.WrongSourceReason(c, i)), true
+			})
+		},
+	},
+	{
+		Code: "ReplicationBroken", Priority: broken, Repaired: true, Title: "An error stopped replication on SUBJECT",
+		propose: func(c *assess.Cluster, h hit) []advice.Action {
+			i := c.Server(h.instance)
+			if !needsClone(c, i) {
+				return []advice.Action{repairReplication(c, i)}
+			}
+			return []advice.Action{repairReplication(c, i), advice.Clone.On(i.Addr), advice.ForceClone.On(i.Addr)}
+		},
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				src, stops := i.StoppedChannel()
+				if src == nil || len(stops) == 0 || isStoppedByRecovery(c, i, src) {
+					return "", false
+				}
+				return fmt.Sprintf("replica %s: %s", i.Addr, describeReplicationError(c, i, src, stops)), true
+			})
+		},
+	},
+	{
+		Code: "ReplicationStopped", Priority: weak, Repaired: true, Title: "Replication is stopped on SUBJECT",
+		propose: func(c *assess.Cluster, h hit) []advice.Action {
+			return []advice.Action{repairReplication(c, c.Server(h.instance))}
+		},
+		causes: func(c *assess.Cluster, h hit) []model.Cause {
+			if i := c.Server(h.instance); isStoppedByPerson(i) {
+				return []model.Cause{seenOn(i, topology.CauseStoppedByPerson)}
+			}
+			return nil
+		},
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				src, stops := i.StoppedChannel()
+				if src == nil || len(stops) > 0 || isStoppedByRecovery(c, i, src) {
+					return "", false
+				}
+				words := fmt.Sprintf("replica %s: %s", i.Addr, stoppedWords(src))
+				switch why := repair.WhyNotRestart(c, i, src); {
+				case c.IsUnsettled(i):
+					words += "; Remora is reconfiguring it"
+				case why != nil && c.Intent == nil:
+					words += "; " + why.String()
+				}
+				return words, true
+			})
+		},
+	},
+	{
+		Code: "ReplicaLagging", Priority: weak, Title: "SUBJECT {is|are} lagging",
+		propose: reduceLag,
+		causes: func(c *assess.Cluster, h hit) []model.Cause {
+			if b := c.BlockageOf(h.instance); b != nil && b.IsLocked {
+				return []model.Cause{b.Cause()}
+			}
+			return nil
+		},
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || !i.IsReplica() {
+					return "", false
+				}
+				lag, _ := i.Lag()
+				lag = max(lag, c.MeasuredLag(i.Addr)) - i.Channel().Delay.D()
+				why := c.BlockageOf(i.Addr).DescribeApplier()
+				if lag > c.Policy.Readers.MaxLag.D() && !i.IsDelayed() && !c.Observed && !c.Snapshot.Route.Reads(i.Addr) {
+					why = reason.New(strings.TrimSpace(why.String() +
+						" It gets no reads, and ProxySQL has ended any query that was running there."))
+				}
+				return fmt.Sprintf("replica %s is lagging by %s (lag.max is %s, readers.max_lag is %s)%s", i.Addr,
+					phrase.Duration(lag), c.Policy.Lag.Max, c.Policy.Readers.MaxLag,
+					phrase.When(why != nil, ". %s", strings.TrimSuffix(why.String(), "."))), lag > lagLimit(c)
+			})
+		},
+	},
+	{
+		Code: assess.CodeCannotConnectToSource, Priority: broken, Title: "SUBJECT cannot connect to {its|their} source",
+		propose: func(c *assess.Cluster, h hit) []advice.Action {
+			return []advice.Action{repairConnection(c.Server(h.instance), c.Server(h.instance).Channel())}
+		},
+		causes: shows(topology.CauseNotReceiving),
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				src, source := i.Channel(), c.Server(c.SourceOf(i.Addr))
+				isConnecting := i.Fresh() && src != nil && src.IO == topology.ThreadConnecting
+				if !isConnecting || !source.Fresh() || source.Addr == c.PrimaryAddr {
+					return "", false
+				}
+				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can reach "+
+					"the source%s", i.Addr, source.Addr,
+					phrase.Colon(src.IOError)), true
+			})
+		},
+	},
+	{
+		Code: "SourceHasPurged", Priority: broken, Title: "SUBJECT {needs|need} binary logs that were purged",
+		Actions: []advice.Kind{advice.Clone, advice.ForceClone},
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !c.Primary.Fresh() || !i.Fresh() || !i.IsReplica() {
+					return "", false
+				}
+				gap := i.Below(c.Primary).NotKept()
+				return fmt.Sprintf("replica %s needs %s that primary %s has purged from its binary logs, or never logged: %s",
+					i.Addr, phrase.Count(gap.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(gap)), !gap.Empty()
+			})
+		},
+	},
+	{
+		Code: "ErrantGTIDStructureWarning", Priority: broken, Repaired: true,
+		Title: "SUBJECT {has|have} errant transactions", Actions: divergedActions,
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || !i.IsReplica() || i.MultiSource() ||
+					!c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+					return "", false
+				}
+				extra := i.Errant
+				words := fmt.Sprintf("replica %s has %s that primary %s does not have: %s", i.Addr,
+					phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra))
+				if c.Primary.Fresh() && !i.TakesChanges() {
+					words += "; " + repair.DescribeSavedTransactions(c, i, extra)
+				}
+				if why := repair.WhyNotInject(c, i); c.Policy.Errant == policy.ErrantInject && why != nil {
+					words += "; Remora will not inject empty transactions: " + why.String()
+				}
+				return words, !extra.Empty()
+			})
+		},
+	},
+}
+
+// divergedActions are the ways to make a server with extra transactions a replica again.
+var divergedActions = []advice.Kind{advice.ReviewSaved, advice.Discard, advice.Clone, advice.ForceClone}
+
+// reduceLag proposes what to do about the known reason for the lag of a replica.
+func reduceLag(c *assess.Cluster, h hit) []advice.Action {
+	i, b, t := c.Server(h.instance), c.BlockageOf(h.instance), c.LastTest(h.instance)
+	switch {
+	case b != nil && b.IsLocked:
+		return lockActions(b)
+	case i.SilentFor() != nil:
+		return []advice.Action{repairConnection(i, i.Channel())}
+	case t != nil && t.Rehearsed.HasOneApplier && i.Unapplied() > 1:
+		return []advice.Action{advice.RunDoctor.On(i.Addr).Saying("%s has only one applier thread. Enable parallel "+
+			"replication; the doctor prints the statements", i.Addr)}
+	}
+	return nil
+}
+
+func lagLimit(c *assess.Cluster) time.Duration {
+	return min(c.Policy.Lag.Max, c.Policy.Readers.MaxLag).D()
+}
+
+func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
+	if a := restoreServer(c, c.Server(h.instance)); a.Kind != advice.StartServer {
+		return []advice.Action{a}
+	}
+	note := "If it no longer exists, run `remora forget`"
+	if last := c.Record(h.instance).Handover; last != nil && last.Kind == model.KindFailover &&
+		last.From == h.instance {
+		note = "This old primary must start with `read_only=ON`. Remora then compares it with the new one, and makes it a " +
+			"replica"
+	}
+	return []advice.Action{advice.StartServer.On(h.instance).Saying("%s", note)}
+}
+
+// isStoppedByRecovery says that the open recovery stops this replica. MariaDB reports an error for
+// an IO thread that was stopped while it had no source.
+func isStoppedByRecovery(c *assess.Cluster, i *assess.Server, src *assess.Channel) bool {
+	in := c.Intent
+	if in == nil || src.SQLError != "" {
+		return false
+	}
+	if slices.Contains(in.Regroup, i.Addr) {
+		return true
+	}
+	return in.Kind == model.KindFailover && slices.Contains(in.Replicas, i.Addr) && !i.Record.Held.Any()
+}
+
+// hasWhatThePrimaryLost compares the readings only if the primary is read-only. Otherwise the
+// replica may just have been read later.
+func hasWhatThePrimaryLost(c *assess.Cluster, i *assess.Server) bool {
+	if !c.Primary.Fresh() {
+		return false
+	}
+	if c.Primary.TakesChanges() {
+		return c.HasLostTransactions(i)
+	}
+	return !i.Below(c.Primary).Lost().Empty()
+}
+
+// repairReplication proposes what to do about a stopped replica.
+func repairReplication(c *assess.Cluster, i *assess.Server) advice.Action {
+	switch src, stops := i.StoppedChannel(); {
+	case c.StartMayDeleteLastCopy(i):
+		return advice.Fix.On(i.Addr).Saying("do not start replication on %s until you have copied its relay log files. "+
+			"They may hold the only copy of some transactions, and MariaDB deletes them when replication starts", i.Addr)
+	case hasWhatThePrimaryLost(c, i):
+		return advice.Fix.On(i.Addr).Saying("keep the data of %s, because it has transactions that the primary has lost",
+			i.Addr)
+	case len(stops) == 0:
+		return startReplication(c, i)
+	case !repair.NeedsRepairByHand(c, i, stops) && repair.WhyNotRestart(c, i, src) == nil:
+		return advice.Wait.Now().Saying("Remora is restarting replication")
+	default:
+		return advice.Fix.On(i.Addr).Saying("%s", cmp.Or(stops[0].Advice, "fix the error, and start replication. See "+
+			"docs/how-to/replication.md#replication-that-stopped"))
+	}
+}
+
+// describeStop says which error stopped a channel, in the words of the server.
+func describeStop(src *assess.Channel, stops []assess.Stop) string {
+	words := fmt.Sprintf("%s by %s", stoppedWords(src), stops[0])
+	if src.SQLError != "" && src.SQL == topology.ThreadNo {
+		words += ": " + assess.Gist(src.SQLError)
+	}
+	if src.IOError != "" && src.IO == topology.ThreadNo {
+		words += ". Last_IO_Error: " + strings.TrimSuffix(src.IOError, ".")
+	}
+	return words
+}
+
+// describeReplicationError says which error stopped a channel, and what Remora does about it.
+func describeReplicationError(c *assess.Cluster, i *assess.Server, src *assess.Channel, stops []assess.Stop) string {
+	words := describeStop(src, stops)
+	switch why := repair.WhyNotRestart(c, i, src); {
+	case repair.NeedsRepairByHand(c, i, stops):
+		return words + ". Remora will not restart replication"
+	case c.Intent != nil:
+		return words
+	case why != nil:
+		return words + ". Remora is not restarting replication: " + why.String()
+	}
+	return words + ". Remora is restarting replication"
+}
+
+func stoppedWords(src *assess.Channel) string {
+	switch {
+	case src.SQL == topology.ThreadNo && src.IO == topology.ThreadNo:
+		return "replication is stopped"
+	case src.SQL == topology.ThreadNo:
+		return "its SQL thread is stopped"
+	default:
+		return "its IO thread is stopped"
+	}
+}
+
+// withViews adds the views of the sidecars to each hit, as evidence.
+func withViews(c *assess.Cluster, found []hit) []hit {
+	for n := range found {
+		found[n].evidence = c.ObserverEvidence(c.Server(found[n].instance))
+	}
+	return found
+}

@@ -1,0 +1,146 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
+)
+
+// replicationProblems concern a living primary whose replicas do not replicate.
+var replicationProblems = []Problem{
+	{
+		Code: "AllMasterReplicasNotReplicating", Priority: broken,
+		Variants: []model.Code{"MasterSingleReplicaNotReplicating", "MasterSingleReplicaDead",
+			"AllMasterReplicasNotReplicatingOrDead", "AllCoMasterReplicasNotReplicating"},
+		Title: "No replica of SUBJECT is replicating",
+		match: withoutFollowers,
+	},
+	{
+		Code: assess.CodeCannotConnectToPrimary, Priority: broken, Title: "SUBJECT {is|are} not connected to the primary",
+		propose: func(c *assess.Cluster, h hit) []advice.Action {
+			i := c.Server(h.instance)
+			return []advice.Action{repairConnection(i, i.ChannelTo(c.PrimaryAddr))}
+		},
+		causes: shows(topology.CauseNotReceiving),
+		match: func(c *assess.Cluster) []hit {
+			return each(c.DirectReplicas, func(r *assess.Server) (string, bool) {
+				src := r.ChannelTo(c.PrimaryAddr)
+				isConnecting := c.Primary.Fresh() && r.Fresh() && src.IO == topology.ThreadConnecting
+				if src.IOErrno == 0 && src.IOError == "" {
+					return fmt.Sprintf("replica %s is connecting to primary %s, and has reported no error yet", r.Addr,
+						c.PrimaryAddr), isConnecting
+				}
+				return fmt.Sprintf("replica %s cannot connect to primary %s, although the sidecars can reach the primary%s",
+					r.Addr, c.PrimaryAddr, phrase.Colon(src.IOError)), isConnecting
+			})
+		},
+	},
+}
+
+// semiSyncProblems concern a primary that waits for acknowledgements.
+var semiSyncProblems = []Problem{
+	{
+		Code: repair.BlockedCode, Variants: []model.Code{"LockedSemiSyncMaster"}, Priority: serious, Repaired: true,
+		Title: "Semi-sync is blocking commits on SUBJECT",
+		match: func(c *assess.Cluster) []hit {
+			v := c.Primary.CanCommit()
+			return hits(v.Reason == assess.Blocked, func() hit {
+				return withEvidence(c, hitAt(c.PrimaryAddr, v.Message+"; "+repair.BlockedResolution(c)),
+					variant{"LockedSemiSyncMaster", c.Primary.Commits.LackReplicas()})
+			})
+		},
+	},
+	{
+		Code: "PrimarySemiSyncStalled", Priority: serious, Repaired: true,
+		Title: "Commits on SUBJECT are not being acknowledged",
+		match: func(c *assess.Cluster) []hit {
+			v := c.Primary.CanCommit()
+			return hits(v.Reason == assess.Stalled, func() hit {
+				return withEvidence(c, hitAt(c.PrimaryAddr, v.Message+". "+repair.StalledResolution(c)))
+			})
+		},
+	},
+	{
+		Code: tooFewAcknowledgers, Priority: weak, Variants: []model.Code{"LockedSemiSyncMasterHypothesis"},
+		Title: "SUBJECT has too few semi-sync replicas",
+		match: notEnoughSemiSync,
+	},
+	{
+		Code: "ReplicaNotAcknowledging", Priority: weak, Repaired: true,
+		Title: "SUBJECT {is|are} not acknowledging transactions",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.DirectReplicas, func(r *assess.Server) (string, bool) {
+				return fmt.Sprintf("replica %s is not acknowledging transactions from primary %s, although semi-sync is enabled "+
+						"on both",
+						r.Addr, c.PrimaryAddr),
+					// with semi_sync, Remora sets it: see PolicyMismatch
+					c.Policy.Durability != policy.SemiSync && c.Primary.Fresh() && c.Primary.Commits.IsEnabled &&
+						r.Acknowledges(c.PrimaryAddr).Reason == assess.Inactive
+			})
+		},
+	},
+	{
+		Code: "ReplicaWaitsForAcknowledgement", Priority: broken, Title: "Semi-sync is blocking the applier on SUBJECT",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || !i.IsReplica() {
+					return "", false
+				}
+				s := i.Commits
+				return fmt.Sprintf("replica %s is not applying transactions, because it is also configured as a "+
+						"semi-sync source. Each commit waits for %s, but this replica has %s of its own",
+						i.Addr, phrase.Count(s.Required, "acknowledgement"),
+						phrase.Count(s.Clients, "semi-sync replica")),
+					s.Waiting > 0 && s.LackReplicas()
+			})
+		},
+	},
+}
+
+// notEnoughSemiSync finds a primary that certainly has too few replicas to acknowledge its commits,
+// or whose commits do not wait although semi-sync is on.
+func notEnoughSemiSync(c *assess.Cluster) []hit {
+	if !c.Primary.Fresh() {
+		return nil
+	}
+	s, ready, want := c.Primary.Commits, len(c.Acknowledgers(c.PrimaryAddr)), c.WaitCount(c.Primary)
+	switch v := c.Primary.CanCommit(); {
+	case v.Reason == assess.Blocked: // that has its own finding
+	case v.Reason == assess.WillBlock:
+		return []hit{withEvidence(c, hitAt(c.PrimaryAddr, v.Message), variant{"LockedSemiSyncMasterHypothesis", true})}
+	case c.Policy.Durability == policy.SemiSync && ready < want:
+		return []hit{hitf(c.PrimaryAddr, "%s ready to acknowledge writes on primary %s, but the policy requires %d",
+			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), c.PrimaryAddr, want)}
+	case c.Policy.Durability != policy.SemiSync && s.IsEnabled && !s.Wait:
+		return []hit{hitf(c.PrimaryAddr, "semi-sync is enabled but inactive on primary %s, so replication is "+
+			"asynchronous (acknowledgements required: %d, semi-sync replicas connected: %d)",
+			c.PrimaryAddr, s.Required, s.Clients)}
+	}
+	return nil
+}
+
+const tooFewAcknowledgers = "NotEnoughValidSemiSyncReplicasStructureWarning"
+
+func withoutFollowers(c *assess.Cluster) []hit {
+	t, words := tallyOf(c, c.PrimaryAddr), "none of its replicas is replicating"
+	switch {
+	case !c.Primary.Fresh() || t.running > 0 || (t.valid == 0 && t.all != 1):
+		return nil
+	case t.valid == 0:
+		words = "its only replica is unavailable"
+	case t.all == 1:
+		words = "its only replica is not replicating"
+	case t.valid < t.all:
+		words = "some of its replicas are unavailable and the others are not replicating"
+	}
+	h := hitf(c.PrimaryAddr, "primary %s is reachable, but %s%s", c.PrimaryAddr, words, c.DowntimeNote(c.PrimaryAddr))
+	return []hit{withEvidence(c, h, variant{"AllCoMasterReplicasNotReplicating", c.RingPartner() != nil},
+		variant{"MasterSingleReplicaDead", t.valid == 0}, variant{"MasterSingleReplicaNotReplicating", t.all == 1},
+		variant{"AllMasterReplicasNotReplicatingOrDead", t.valid < t.all})}
+}

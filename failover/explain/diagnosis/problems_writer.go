@@ -1,0 +1,168 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
+)
+
+// writerProblems concern instances that accept writes but should not, or the reverse.
+var writerProblems = []Problem{
+	{
+		Code: "TwoWriters", Priority: Urgent, Repaired: true,
+		Title: "SUBJECT {is|are} writable but {is|are} not the primary",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, c.PrimaryAddr)
+				if h := i.Record.Handover; h != nil && h.From == i.Addr && h.Code == "PrimaryCannotCommit" {
+					words += ". The writable server is the old primary, which was replaced because its commits hung. Attempts " +
+						"to set it read-only may also hang until its disk recovers"
+				}
+				return words, i.IsOpen() && !i.IsReplica()
+			})
+		},
+	},
+	{
+		Code: "NoWriteableMaster", Priority: serious, Repaired: true, Title: "Primary SUBJECT is read-only",
+		causes: shows(topology.CauseReadOnly),
+		match: func(c *assess.Cluster) []hit {
+			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.IsSiteClosed(), func() hit {
+				return hitAt(c.PrimaryAddr, ReadOnlyPrimary(c))
+			})
+		},
+	},
+	{
+		Code: "PrimaryBlocksWrites", Priority: Urgent, Title: "Primary SUBJECT is blocking writes",
+		match: func(c *assess.Cluster) []hit {
+			why := c.RefusesWrites(c.Primary)
+			return hits(c.Intent == nil && why != nil && c.Primary.TakesChanges() &&
+				!c.Primary.HasTooManyConnections(), func() hit {
+				return hitf(c.PrimaryAddr, "clients cannot write to primary %s: %s", c.PrimaryAddr, why)
+			})
+		},
+	},
+	{
+		Code: "LogInRefused", Priority: serious, Title: "Remora cannot log in to SUBJECT",
+		Actions: []advice.Kind{advice.RunDoctor},
+		causes:  byTest,
+		match: func(c *assess.Cluster) []hit {
+			if leaderIsWrong(c, ofServers) {
+				return nil // SidecarLogInRefused
+			}
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				t := c.Tested(i.Addr)
+				if t == nil || t.Login == "" {
+					return "", false
+				}
+				return fmt.Sprintf("Remora cannot promote or reconfigure %s, because it cannot log in to that server: "+
+					"%s", i.Addr,
+					t.Login), true
+			})
+		},
+	},
+	{
+		Code: "ReplicationLogInRefused", Priority: serious, Title: "The replication user cannot log in to SUBJECT",
+		match: func(c *assess.Cluster) []hit {
+			if leaderIsWrong(c, ofReplication) {
+				return nil
+			}
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				t := c.Tested(i.Addr)
+				switch {
+				case t == nil || t.Replication == "":
+					return "", false
+				case i.Addr == c.PrimaryAddr:
+					return fmt.Sprintf("primary %s rejects the replication account, so replicas probably could not log in to "+
+						"a new primary either: %s", i.Addr, t.Replication), true
+				}
+				return fmt.Sprintf("replicas would not be able to connect if %s became the primary, because it "+
+					"rejects the replication account: %s", i.Addr, t.Replication), true
+			})
+		},
+	},
+	{
+		Code: "LeaderLockTaken", Priority: weak, Title: "Another program holds the lock remora.leader on SUBJECT",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				t := c.Tested(i.Addr)
+				if t == nil || t.LockHolder == nil {
+					return "", false
+				}
+				return fmt.Sprintf("%s holds the lock remora.leader on %s", t.LockHolder.Description, i.Addr), true
+			})
+		},
+	},
+	{
+		Code: "NewConnectionsFail", Priority: Advice, Title: "Remora cannot open a new connection to SUBJECT",
+		causes: byTest,
+		propose: func(c *assess.Cluster, h hit) []advice.Action {
+			return []advice.Action{actionOf(c.WhyStepsFail(c.Server(h.instance))[0])}
+		},
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				t := c.Tested(i.Addr)
+				if t == nil || t.Failure == "" || !i.Fresh() || t.Cause.Kind == topology.CauseConnectionLimit {
+					return "", false
+				}
+				return fmt.Sprintf("a new connection to %s failed %s: %s", i.Addr, c.Ago(t.Cause.SeenAt), t.Failure), true
+			})
+		},
+	},
+	{
+		Code: "ReplicaIsWritable", Priority: broken, Repaired: true, Title: "{Replica|Replicas} SUBJECT {is|are} writable",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
+				if c.MayBeForeignPrimary(i) {
+					words += fmt.Sprintf(" and has errant transactions. It may be the primary of another cluster, so Remora "+
+						"leaves it writable. If it belongs to another cluster, exclude %s by adding a rule with `ignore: true` "+
+						"to policy.servers. Otherwise run `SET GLOBAL read_only=1` on the replica", i.Addr)
+				}
+				return words, i.IsOpen() && i.IsReplica()
+			})
+		},
+	},
+	{
+		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true, Title: "SUBJECT {has|have} diverged from the primary",
+		Actions: divergedActions,
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !c.Primary.Fresh() || !i.Fresh() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+					return "", false
+				}
+				mayDiffer := c.Promoting(i.Addr) || i.MultiSource() || i.Record.Cloning != nil
+				if mayDiffer {
+					return "", false
+				}
+				extra := i.Below(c.Primary).Diverged()
+				if c.IsRewritingHistory() {
+					return "", false
+				}
+				if extra.Empty() || (c.IsHarmless(i.Addr, extra) && c.Policy.Rejoin != policy.RejoinManual) {
+					return "", false
+				}
+				words := fmt.Sprintf("%s has %s that primary %s does not have: %s",
+					i.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra))
+				if !i.TakesChanges() {
+					words += "; " + repair.DescribeSavedTransactions(c, i, extra)
+				}
+				return words, true
+			})
+		},
+	},
+}
+
+// ReadOnlyPrimary says that the primary is read-only, and whether Remora changes that.
+func ReadOnlyPrimary(c *assess.Cluster) string {
+	words := fmt.Sprintf("primary %s is read-only (%s), so clients cannot write", c.PrimaryAddr,
+		c.Primary.ReadOnlyWords())
+	if why := repair.WhyNotOpen(c); why != nil {
+		return fmt.Sprintf("%s. Remora will not make the primary writable: %s", words, why)
+	}
+	return words + ". Remora is making the primary writable"
+}

@@ -1,0 +1,491 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/failover/replication/repair"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// NeedsFailover says that the primary is dead, cannot commit, or has lost transactions.
+func NeedsFailover(c *assess.Cluster) bool {
+	holder, _ := c.LostByPrimary()
+	return c.Dead(c.PrimaryAddr) || c.CannotCommit() || holder != nil
+}
+
+// NewID returns the ID of the next recovery.
+func NewID(c *assess.Cluster) string {
+	return cmp.Or(c.NextID, fmt.Sprintf("%s-%d", c.Snapshot.Cluster, c.Snapshot.Route.Epoch))
+}
+
+// NoRoute says why a cluster has no primary yet.
+func NoRoute(c *assess.Cluster) model.Refusal {
+	r := model.Refusal{
+		Rule:   "route",
+		Remedy: "make sure that exactly one instance is writable and that the others replicate from it",
+	}
+	route, refusal := routing.Adopt(c)
+	if refusal != nil {
+		r.Message, r.Remedy, r.Action = refusal.Message, refusal.Remedy, refusal.Action
+	} else {
+		r.Message = fmt.Sprintf("the cluster has no primary yet; Remora is about to route writes to %s", route.Writer)
+		r.Action = new(advice.Wait.Now())
+	}
+	return r
+}
+
+// Possibilities are all values of Possible.
+var Possibilities = []model.Possible{model.WritesPossible, model.WritesPartly, model.WritesImpossible,
+	model.WritesUnknown, model.WritesElsewhere}
+
+// ClientWrites says whether clients can write. Its actions are only proposals.
+func ClientWrites(c *assess.Cluster) model.Writes {
+	w, isDecided := writesOfSite(c)
+	if !isDecided {
+		w = explainWrites(c)
+	}
+	return Complete(c, w)
+}
+
+// mayWriteUnseen says that a proxy which the leader cannot read may still reach a primary which it
+// cannot read either, or which a recovery has not closed yet.
+func mayWriteUnseen(c *assess.Cluster) bool {
+	if c.Primary == nil || c.Primary.HasEnded() {
+		return false
+	}
+	mayCommit := !c.Primary.Fresh() || (c.IsChangingPrimary() && c.Primary.TakesChanges())
+	return mayCommit && slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+		isUnread := p.Silent || p.Hung || p.Seen.IsZero()
+		return isUnread && p.CanConfirm && !p.RoutesNothing()
+	})
+}
+
+// Complete adds to an answer its certainty, who is affected, and since when.
+func Complete(c *assess.Cluster, w model.Writes) model.Writes {
+	if w.Possible == model.WritesImpossible && mayWriteUnseen(c) {
+		w.Certainty = model.CertaintyPossible
+	}
+	if w.Possible == model.WritesPossible {
+		w.SilentAgents = len(xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+			return p.Agent && p.LeaseExpired && !p.IsLeaving && !p.IsStartingAgent()
+		}))
+	}
+	w.CommittedAt = c.SeenCommits().Last
+	w = w.At(c.Snapshot.TakenAt)
+	switch {
+	case w.Possible.IsNormal():
+		return w
+	case w.Affected != "":
+	case w.Possible == model.WritesUnknown:
+		w.Affected = "Perhaps all clients"
+	default:
+		w.Affected = "All clients"
+	}
+	if len(w.Actions) == 0 {
+		w.Actions = []advice.Action{advice.Wait.Now().Saying("Remora is still checking. If this lasts for more than a few " +
+			"seconds, read the logs of the sidecars")}
+	}
+	w.Since = StoppedSince(c, w.Possible)
+	return w
+}
+
+// impossible is the answer if no client can write.
+func impossible(cause string, actions ...advice.Action) model.Writes {
+	return model.Writes{Possible: model.WritesImpossible, Cause: cause, Actions: actions}
+}
+
+// explainWrites returns the answer without its time.
+func explainWrites(c *assess.Cluster) model.Writes {
+	in := c.Intent
+	switch {
+	case c.PrimaryAddr == "":
+		return writesWithoutRoute(c)
+	case in != nil && !in.Regroups() && !c.Routed():
+		return writesDuringRecovery(c).Because(c.ProbeFailures(c.Primary)...)
+	case NeedsFailover(c):
+		return withDuplicateID(c, writesBeforeFailover(c))
+	case !c.Primary.Fresh():
+		return withDuplicateID(c, writesUnread(c).Because(c.ProbeFailures(c.Primary)...))
+	case !c.Primary.TakesChanges():
+		why := repair.WhyNotOpen(c)
+		if why == nil {
+			return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora is making it writable.", c.PrimaryAddr,
+				c.Primary.ReadOnlyWords()), advice.Wait.Now()).Because(seenOn(c.Primary, topology.CauseReadOnly))
+		}
+		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora will not make it writable: %s.", c.PrimaryAddr,
+			c.Primary.ReadOnlyWords(), why), manualOpening(c)...).Because(seenOn(c.Primary, topology.CauseReadOnly))
+	}
+	return WritesToWritable(c)
+}
+
+// writesWithoutRoute is the answer for a cluster whose primary Remora does not know. Remora does
+// not change its proxies, so they may still send writes to a server.
+func writesWithoutRoute(c *assess.Cluster) model.Writes {
+	r := NoRoute(c)
+	w := impossible(phrase.Sentence(r.Message), actionOf(r))
+	if p, ok := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+		i := c.Server(c.Resolve(p.Writer))
+		sendsWrites := p.Writer != "" && (p.Mode == "" || p.Mode == topology.Open)
+		isDown := i != nil && i.Reach == topology.Down
+		isReadOnly := i.Fresh() && !i.TakesChanges()
+		return sendsWrites && !isDown && !isReadOnly
+	}); ok {
+		w.Possible = model.WritesUnknown
+		w.Cause += fmt.Sprintf(" ProxySQL on %s sends writes to %s, but Remora cannot fail over.", p.Node, p.Writer)
+	}
+	return w
+}
+
+// failingStep is a sentence, after a space, about a step that keeps the open recovery from
+// continuing; empty if there is none.
+func failingStep(c *assess.Cluster, stage model.Stage) string {
+	for _, t := range c.RepairAttempts {
+		if !t.Failed() || t.Count < 2 || t.Last.Before(c.RecoveryStart()) {
+			continue
+		}
+		if slices.ContainsFunc(stage, t.AppliesTo) {
+			return " " + phrase.Sentence(fmt.Sprintf("the step %q keeps failing: %s", t.Step, t.Error))
+		}
+	}
+	return ""
+}
+
+// WritesToWritable is the answer for a primary that is not read-only.
+func WritesToWritable(c *assess.Cluster) model.Writes {
+	if w := writesOnServer(c); w.Possible != model.WritesPossible {
+		return w
+	}
+	if w := writesThroughProxies(c); w.Possible != model.WritesPossible {
+		return w
+	}
+	return writesBeforeMeasurement(c)
+}
+
+// writesOnServer says whether a primary that is not read-only commits. Commits that wait also take
+// all connections and keep their locks, so they come first.
+func writesOnServer(c *assess.Cluster) model.Writes {
+	isFull := c.Primary.HasTooManyConnections()
+	w := writesThatWait(c)
+	waits := w.Possible != model.WritesPossible && c.Primary.Commits.Waiting > 0 &&
+		c.Primary.Obstacle == nil
+	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.IsLocked && !waits && c.Primary.Commits.Waiting == 0 {
+		return writesBehindLock(c, b).Because(b.Cause())
+	}
+	if why := c.RefusesWrites(c.Primary); why != nil && !isFull && !waits {
+		return impossible(fmt.Sprintf("Primary %s is not read-only, but applications cannot write: %s.",
+			c.PrimaryAddr, strings.TrimSuffix(why.String(), ".")), advice.Fix.On(c.PrimaryAddr).Saying(
+			"remove this setting or lock on %s. Remora does not do that, and a failover would not help", c.PrimaryAddr)).
+			Because(lockInTest(c)...)
+	}
+	if s := c.StallOf(); s != nil && w.Possible == model.WritesPossible {
+		w = writesThatStall(c, s)
+	}
+	if w.Possible != model.WritesPossible {
+		return withDuplicateID(c, withUnloggedWrites(c, w))
+	}
+	if isFull && !c.Heartbeats.ClientsCommit {
+		return writesWithoutConnections(c).Because(seenOn(c.Primary, topology.CauseConnectionLimit))
+	}
+	return w
+}
+
+// withUnloggedWrites corrects the answer if the only commit that waits may be the heartbeat.
+func withUnloggedWrites(c *assess.Cluster, w model.Writes) model.Writes {
+	if c.Primary.BinlogFilters != "" && c.Primary.Commits.Waiting == 1 && c.RefusesWrites(c.Primary) == nil {
+		w.Possible, w.Affected = model.WritesUnknown, "Clients whose writes go to the binary log"
+		w.Cause += " Writes that are excluded from the primary's binary log are not affected."
+	}
+	return w
+}
+
+// writesBehindLock is the answer if writes wait for a lock. The heartbeats or the proxies show
+// whether that affects all clients.
+func writesBehindLock(c *assess.Cluster, b *model.Blockage) model.Writes {
+	w := impossible(b.DescribeLock(fmt.Sprintf("Writes on primary %s are waiting", c.PrimaryAddr)), lockActions(b)...)
+	if b.Holder == nil {
+		w.Actions = append(w.Actions, advice.Investigate.On(c.PrimaryAddr).Saying("look for a dump or an old transaction "+
+			"in the process list of %s. A failover would not help", c.PrimaryAddr))
+	}
+	if s := c.StallOf(); s == nil && c.RefusesWrites(c.Primary) == nil &&
+		writesThroughProxies(c).Possible != model.WritesImpossible {
+		w.Possible, w.Affected = model.WritesUnknown, "Clients of the locked table, and all others once ProxySQL's "+
+			"pool is full"
+	}
+	return w
+}
+
+// writesWithoutConnections is the answer for a primary at its connection limit. ProxySQL shares its
+// connections, so no client can rely on one. Only the proxies show whether writes still succeed.
+func writesWithoutConnections(c *assess.Cluster) model.Writes {
+	w := impossible(fmt.Sprintf("Primary %s has reached its connection limit%s.", c.PrimaryAddr, firstProbeError(c)),
+		advice.Fix.On(c.PrimaryAddr).Saying("end idle sessions or slow statements on %s, or increase max_connections or "+
+			"max_user_connections. A failover would not help", c.PrimaryAddr))
+	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.Busiest != "" {
+		w.Cause += " " + phrase.Sentence(b.Busiest)
+	}
+	if writesThroughProxies(c).Possible != model.WritesImpossible {
+		w.Possible, w.Affected = model.WritesUnknown, "Probably all clients, because ProxySQL cannot open connections"
+	}
+	return w
+}
+
+// writesBeforeFailover is the answer for a primary that has to be replaced. It says whether an
+// automatic failover will start.
+func writesBeforeFailover(c *assess.Cluster) model.Writes {
+	w := model.Writes{Possible: model.WritesImpossible, Cause: describeDeath(c)}
+	if lost := primaryLostTransactions(c); len(lost) > 0 {
+		w.Cause = phrase.Sentence(lost[0].sentence)
+	} else if c.CannotCommit() {
+		w.Cause, w.Causes = phrase.Sentence(DescribeStall(c, c.StallOf())), byStall(c, hit{})
+	} else if view := c.Primary.ReplacedView(); view != nil {
+		w.Cause = phrase.Sentence(fmt.Sprintf("an unexpected server is responding at the address of primary %s: %s",
+			c.PrimaryAddr, view.Error))
+	}
+	w = w.Because(c.ProbeFailures(c.Primary)...)
+	held := HeldBack(c)
+	if len(held) == 0 {
+		return withUsableCandidate(c, w)
+	}
+	first := MainReason(held)
+	w.Cause += " Remora will not fail over: " + strings.TrimSuffix(first.Message, ".") + "."
+	w.Actions = actionsInsteadOfFailover(c, first, held)
+	return w
+}
+
+// describeDeath says what the sidecars have seen of a dead primary. Only a refused connection shows
+// that its process has ended.
+func describeDeath(c *assess.Cluster) string {
+	switch {
+	case c.Primary.HasEnded():
+		return fmt.Sprintf("Primary %s is dead.", c.PrimaryAddr)
+	case hasUnresolvedName(c.ProbeFailures(c.Primary)):
+		return fmt.Sprintf("The name of primary %s cannot be resolved, and no replica receives from it.", c.PrimaryAddr)
+	}
+	return fmt.Sprintf("Primary %s does not answer, and no replica receives from it.", c.PrimaryAddr)
+}
+
+// actionsInsteadOfFailover proposes what to do about the main refusal of a failover.
+func actionsInsteadOfFailover(c *assess.Cluster, first model.Refusal, held []model.Refusal) []advice.Action {
+	switch {
+	case c.Observed:
+		return []advice.Action{advice.UseOtherTool.Now()}
+	case slices.ContainsFunc(held, func(r model.Refusal) bool { return r.Rule == model.RuleSilentProxy }):
+		nodes := c.ProxiesKeepingRoute()
+		return []advice.Action{advice.CheckSidecar.At(nodes...), advice.ConfirmFenced.At(nodes...)}
+	case first.Action != nil:
+		return append([]advice.Action{*first.Action}, failoverActions(c)...)
+	case first.Rule == model.RuleManual:
+		return append(failoverActions(c), withoutCandidate(c, held)...)
+	case promotion.CheckOf(first.Rule) != "" && first.Rule != model.RuleDurability:
+		return withoutCandidate(c, held)
+	case first.Rule == model.RuleDurability && c.Dead(c.PrimaryAddr):
+		list := startServers(c)
+		if len(list) == 1 { // all replicas are readable
+			list = slices.Insert(list, 0, actionOf(first))
+		}
+		return append(list, failoverActions(c)...)
+	}
+	return append([]advice.Action{actionOf(first)}, failoverActions(c)...)
+}
+
+// startServers proposes to get back a dead primary, or any replica that Remora cannot read.
+func startServers(c *assess.Cluster) (list []advice.Action) {
+	for _, i := range c.Others() {
+		if !i.Fresh() {
+			list = append(list, restoreServer(c, i))
+		}
+	}
+	return append(list, restorePrimary(c)...)
+}
+
+// withUsableCandidate completes the answer if no rule refuses the failover.
+func withUsableCandidate(c *assess.Cluster, w model.Writes) model.Writes {
+	if t := tallyOf(c, c.PrimaryAddr); c.Dead(c.PrimaryAddr) && t.valid+t.stranded == 0 {
+		w.Cause += " Remora will not fail over, because it cannot reach any direct replica to confirm the failure."
+		w.Actions = append(startServers(c), failoverActions(c)...)
+		return w
+	}
+	w.Cause += " Remora is failing over."
+	w.Actions = []advice.Action{advice.Wait.Now().Saying("writes return when the failover has ended")}
+	return w
+}
+
+// MainReason returns the most useful of several refusals.
+func MainReason(held []model.Refusal) model.Refusal {
+	if held[0].Rule == model.RuleAntiFlap && len(held) > 1 { // an acknowledgement alone would not help
+		return MainReason(held[1:])
+	}
+	if held[0].Rule != model.RuleNoCandidate || len(held) == 1 {
+		return held[0]
+	}
+	// An instance that lacks only semi-sync replicas is closest to a promotion without force.
+	for _, r := range held[1:] {
+		isOther := func(o model.Refusal) bool { return o.Subject == r.Subject && o.Rule != r.Rule }
+		if r.Rule == model.RuleDurability && !slices.ContainsFunc(held, isOther) {
+			return r
+		}
+	}
+	return held[1] // why the first instance is not fit
+}
+
+// writesUnread is the answer for a primary that cannot be read but is not dead.
+func writesUnread(c *assess.Cluster) model.Writes {
+	w := model.Writes{Possible: model.WritesUnknown,
+		Cause: fmt.Sprintf("No sidecar can currently read the status of primary %s.", c.PrimaryAddr)}
+	switch {
+	case isStuck(c) && outOfConnections(c):
+		return writesWithoutConnections(c)
+	case isStuck(c):
+		w.Cause = fmt.Sprintf("Primary %s is responding, but Remora cannot query it%s.", c.PrimaryAddr, firstProbeError(c))
+		w.Actions = []advice.Action{stuckPrimaryAction(c)}
+	case hasUnresolvedName(c.ProbeFailures(c.Primary)):
+		w.Cause = fmt.Sprintf("The name of primary %s cannot be resolved%s.", c.PrimaryAddr, firstProbeError(c))
+		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("%s",
+			assess.RemedyFor(topology.CauseNameResolution))}
+	case c.Primary != nil && c.Primary.Reach == topology.Down:
+		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from it.",
+			c.PrimaryAddr, ReceiversWords(c.Receivers(c.PrimaryAddr)))
+		w.Actions = append([]advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("connect to %s from an application "+
+			"host. If that hangs, check the load and the thread pool of the server. Otherwise check the network "+
+			"between it and the sidecars", c.PrimaryAddr)}, failoverActions(c)...)
+	case c.Primary != nil && c.Primary.Reach == topology.Partial:
+		w.Cause = fmt.Sprintf("Primary %s is unreachable from %s, and the other sidecars have not checked it recently.",
+			c.PrimaryAddr, phrase.List(c.ObserversOfFailure(c.Primary)))
+	}
+	return withMeasuredFailure(c, w)
+}
+
+// withMeasuredFailure replaces an unknown answer if a proxy has measured that writes fail. A
+// failover is then the last resort. For a primary that responds, that requires that no proxy can
+// write, and that the cause is neither a connection limit nor the schema.
+func withMeasuredFailure(c *assess.Cluster, w model.Writes) model.Writes {
+	n := slices.IndexFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+		return failureAt(p, c.PrimaryAddr, true) != nil
+	})
+	if n < 0 {
+		return w
+	}
+	p, measured := c.Snapshot.Proxies[n], writesThroughProxies(c)
+	if measured.Possible == model.WritesPossible { // that proxy is not in service
+		return w
+	}
+	// If no sidecar can connect, nothing suggests that the other proxies can write.
+	if measured.Possible != model.WritesPartly || c.Primary == nil || c.Primary.Reach != topology.Down {
+		w.Possible, w.Affected = measured.Possible, measured.Affected
+	}
+	w.Cause += " " + phrase.Sentence(describeProxyFailure(p, failureAt(p, c.PrimaryAddr, true)))
+	if len(w.Actions) == 0 || (isStuck(c) && (w.Possible != model.WritesImpossible ||
+		isSchemaError(failureAt(p, c.PrimaryAddr, true).Errno))) {
+		return w
+	}
+	w.Actions = append(w.Actions, failoverActions(c)...)
+	return w
+}
+
+// proxiesInService leaves out proxies that start or leave, and silent agents, unless no others
+// exist. Agents come and go with their applications, and silent ones have their own finding. Those
+// whose proxies are probably closed remain.
+func proxiesInService(c *assess.Cluster) []topology.Proxy {
+	list := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+		isOnlySilent := p.Agent && p.LeaseExpired && c.WhyClosed(p) == nil
+		return !p.IsStartingAgent() && !p.IsLeaving && !isOnlySilent
+	})
+	if len(list) == 0 {
+		return c.Snapshot.Proxies
+	}
+	return list
+}
+
+// writesThroughProxies is the answer for a primary that commits.
+func writesThroughProxies(c *assess.Cluster) model.Writes {
+	inService := proxiesInService(c)
+	if len(inService) == 0 && c.NeedsProxy {
+		return impossible("Clients of this cluster need ProxySQL, but no ProxySQL is in service.",
+			advice.Investigate.Now().Using("remora node list").Saying("if the sidecars on the ProxySQL hosts are stopped, "+
+				"start one. If the nodes are drained, return one to service"))
+	}
+	w := model.Writes{Possible: model.WritesPossible, Certainty: model.CertaintyPossible}
+	var paths model.ProxyPaths
+	var sentences []string
+	for _, p := range inService {
+		cause, actions := ClosedProxy(c, p)
+		if cause == nil {
+			cause, actions = writerFailure(c, p)
+		}
+		isProbablyClosed := !p.Agent && p.LeaseExpired && c.WhyClosed(p) != nil // an agent may have no clients
+		switch {
+		case cause == nil:
+			paths.Open = append(paths.Open, p.Node)
+			continue
+		case !mayBeOpen(p) && !isReportOutdated(c, p):
+			paths.Closed, w.Certainty = append(paths.Closed, p.Node), model.CertaintyKnown
+		case isProbablyClosed:
+			paths.Closed = append(paths.Closed, p.Node)
+		default:
+			paths.Unknown = append(paths.Unknown, p.Node)
+		}
+		sentences, w.Actions = append(sentences, cause.String()), append(w.Actions, actions...)
+		w = w.Because(proxyCauses(c, p)...)
+	}
+	w.Cause = strings.Join(sentences, " ")
+	w = w.Through(paths)
+	isOnlyUnread := w.Possible == model.WritesUnknown && len(paths.Open) > 0
+	if isOnlyUnread && writesBeforeMeasurement(c).Possible == model.WritesPossible {
+		w.Cause += fmt.Sprintf(" Clients can write through ProxySQL on %s.", others(len(paths.Open)))
+	}
+	return w
+}
+
+// mayBeOpen reports whether Remora cannot read a proxy, and nothing shows that it blocks writes.
+func mayBeOpen(p topology.Proxy) bool {
+	isUnreadable := p.LeaseExpired || p.Seen.IsZero() || p.Hung
+	isOutOfService := p.ProcessEnded || p.CutoffMethod != "" || p.NeverReached
+	return isUnreadable && !isOutOfService
+}
+
+// isReportOutdated says that a proxy may use the writer although its last report does not show it.
+// It may have applied the route since, or have chosen the writer of a group itself.
+func isReportOutdated(c *assess.Cluster, p topology.Proxy) bool {
+	route := c.Snapshot.Route
+	isFaulty := p.Fault() != "" && p.Fault() != topology.SidecarSilent
+	if isFaulty || p.Writer == c.PrimaryAddr {
+		return false
+	}
+	if p.Error == "" && p.Epoch < route.Epoch && p.Seen.Before(route.At) {
+		return true
+	}
+	isFencedNow := p.Mode == topology.Fenced && p.Epoch >= route.Epoch
+	return route.AllowsChoice() && p.CanConfirm && !isFencedNow
+}
+
+func others(n int) string {
+	if n == 1 {
+		return "the other node"
+	}
+	return fmt.Sprintf("the other %d nodes", n)
+}
+
+// HeldBack returns the reasons that prevent an automatic failover, whether the primary is dead or
+// not.
+func HeldBack(c *assess.Cluster) []model.Refusal {
+	if c.PrimaryAddr == "" || c.Intent != nil {
+		return nil
+	}
+	list := promotion.FailoverGuards(c)
+	q := promotion.Criteria{Kind: model.KindFailover}
+	if ch := promotion.Choose(c, q); !ch.Wait {
+		list = append(list, ch.Refusals...)
+	}
+	promotion.CompleteRefusals(c.Snapshot.Cluster, list)
+	return list
+}

@@ -1,0 +1,46 @@
+package diagnosis
+
+import (
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
+)
+
+// unblockPrimary proposes what lets Remora change the read-only primary itself.
+func unblockPrimary(c *assess.Cluster) (list []advice.Action) {
+	switch no := c.RefuseInactive(); {
+	case no != nil && (c.Observed || repair.WhyLeftReadOnly(c) == nil):
+		list = append(list, actionOf(*no))
+	case c.Downtime(c.PrimaryAddr) != nil:
+		list = append(list, advice.EndDowntime.On(c.PrimaryAddr))
+	case c.Primary.IsReplica() && !c.Primary.MultiSource() && c.WhyOthersKeepItReadOnly() == nil:
+		list = append(list, advice.RemoveSource.On(c.PrimaryAddr).Running("STOP REPLICA; RESET REPLICA ALL").
+			Saying("do this only if it should no longer replicate from %s", c.SourceOf(c.PrimaryAddr)))
+	}
+	return list
+}
+
+// manualOpening proposes what to do about a primary that Remora leaves read-only.
+func manualOpening(c *assess.Cluster) []advice.Action {
+	const opens = "Remora then makes the primary writable"
+	list := unblockPrimary(c)
+	for _, i := range c.Others() {
+		switch {
+		case i.Reach == topology.Down && (!i.WasRead() || c.HasMore(i) != nil):
+			list = append(list, advice.StartServer.On(i.Addr).Saying("it may have transactions that the primary lacks"))
+		case i.Reach == topology.Down:
+		case !i.Fresh():
+			list = append(list, advice.Fix.On(i.Addr).Saying("restore the sidecars' access to %s", i.Addr))
+		case i.TakesChanges() && i.IsReplica() && !c.Policy.Repair.WritableReplica:
+			list = append(list, advice.SetReadOnly.On(i.Addr).Running("SET GLOBAL read_only=1").Saying(opens))
+		case i.TakesChanges() && !c.Observed:
+			return append(list, advice.Wait.Now().Saying("Remora is making %s read-only", i.Addr))
+		}
+	}
+	list = append(list, advice.SetWritable.On(c.PrimaryAddr))
+	if c.WhyOthersKeepItReadOnly() != nil && !c.HasOnlyErrantAhead() {
+		list = append(list, failoverActions(c)...) // it keeps what a replica has
+	}
+	return append(list, advice.ForceWritable.On(c.PrimaryAddr))
+}

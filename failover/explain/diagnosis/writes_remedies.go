@@ -1,0 +1,392 @@
+package diagnosis
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/plan"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// The functions of this package only propose actions. decision.Examine drops those that Remora
+// would refuse, and sorts the others.
+
+// actionOf returns the remedy of a refusal as an action.
+func actionOf(no model.Refusal) advice.Action {
+	if no.Action != nil {
+		return *no.Action
+	}
+	a := advice.Fix.Now().Saying("%s", no.Remedy)
+	if no.Subject != "" {
+		a.Instances = []topology.Addr{no.Subject}
+	}
+	return a
+}
+
+// writesDuringRecovery is the answer while the proxies hold writes for the open recovery.
+func writesDuringRecovery(c *assess.Cluster) model.Writes {
+	in, stages := c.Intent, plan.Remaining(c)
+	cause := phrase.Sentence("the " + string(in.Kind) + " from " + string(in.From) + " to " + string(in.To) + " " +
+		in.DescribeState())
+	if c.Dead(in.From) {
+		cause = "Primary " + string(in.From) + " is down. " + cause
+	}
+	if in.IsReversed() {
+		return impossible(cause, reversedActions(c)...)
+	}
+	actions := correctLogIn(c, in.To)
+	if len(stages) == 0 {
+		return impossible(cause, append(actions, advice.Wait.Now())...)
+	}
+	if i := Applying(c, stages[0]); i != nil {
+		wait := advice.Wait.On(i.Addr).Saying("writes return by themselves when %s has applied its relay log", i.Addr)
+		wait.Progress = ProgressOf(c, i)
+		return impossible(cause, slices.Concat(actions, lockActions(c.BlockageOf(i.Addr)), []advice.Action{wait},
+			cancelActions(c))...)
+	}
+	if slices.ContainsFunc(stages[0], func(s model.Step) bool { return s.Act.Info().Executor == model.ByProxies }) {
+		actions = append(BlockingProxyActions(c), actions...)
+	}
+	return impossible(cause+failingStep(c, stages[0]),
+		slices.Concat(actions, waitingActions(c, stages[0][0]), cancelActions(c))...)
+}
+
+// reversedActions proposes what to do while a recovery is cancelled, or reopens its old primary.
+func reversedActions(c *assess.Cluster) []advice.Action {
+	effect, ends := plan.DescribeCancel(c)
+	switch {
+	case c.Intent.CancelledBy == "":
+		return []advice.Action{advice.Wait.Now().Saying("Remora is trying to reopen %s", c.PrimaryAddr)}
+	case ends:
+		return append([]advice.Action{advice.Wait.Now().Saying("%s", effect)}, failoverActions(c)...)
+	}
+	var list []advice.Action
+	for _, i := range c.Servers {
+		if !i.Fresh() {
+			list = append(list, restoreServer(c, i))
+		}
+	}
+	if len(list) == 0 && c.HasLostData().Answer != assess.Yes {
+		list = append(list, advice.Investigate.Now().Saying("%s", effect))
+	}
+	return append(list, failoverActions(c)...)
+}
+
+// cancelActions proposes to cancel a failover if that would restore writes on the old primary.
+func cancelActions(c *assess.Cluster) []advice.Action {
+	if !c.Intent.WasDead || c.WhyNotReopen() != nil {
+		return nil
+	}
+	return []advice.Action{advice.CancelRecovery.On(c.PrimaryAddr)}
+}
+
+// Applying returns the server whose running applier a stage waits for; nil if there is none.
+func Applying(c *assess.Cluster, stage model.Stage) *assess.Server {
+	for _, step := range stage {
+		i := c.Server(step.Target)
+		hasFailed := func(t model.RepairAttempt) bool { return t.AppliesTo(step) && !t.IsTimeout }
+		waitsForApplier := (step.Act == model.Drain || step.Act == model.CatchUp) && !step.OnlyWaits
+		if !waitsForApplier || slices.ContainsFunc(c.StepAttempts, hasFailed) {
+			continue
+		}
+		applierRuns := i.Fresh() && i.Channel() != nil && i.Channel().SQL == topology.ThreadYes
+		if applierRuns && i.Unapplied() > 0 {
+			return i
+		}
+	}
+	return nil
+}
+
+// ProgressOf returns how much of its relay log a server has applied during the open recovery. The
+// end is estimated from the rate so far, unless one transaction takes long.
+func ProgressOf(c *assess.Cluster, i *assess.Server) *advice.Progress {
+	const measured = 2 * time.Second
+	p := advice.Progress{Total: max(c.FirstSeen.Backlog[i.Addr], i.Unapplied())}
+	p.Done = p.Total - i.Unapplied()
+	if took := i.ReadAt.Sub(c.RecoveryStart()); p.Done > 0 && took >= measured &&
+		c.BlockageOf(i.Addr).DescribeApplier() == nil {
+		left := min(took.Seconds()*float64(i.Unapplied())/float64(p.Done), (1000 * time.Hour).Seconds())
+		p.Left = topology.Duration(time.Duration(left+1) * time.Second)
+	}
+	return &p
+}
+
+// lockActions proposes how to end the wait for a lock; nothing if Remora cannot name a session.
+func lockActions(b *model.Blockage) (list []advice.Action) {
+	if b == nil || !b.IsLocked {
+		return nil
+	}
+	if b.Holder != nil && b.Holder.ChangesSchema {
+		list = append(list, advice.Wait.On(b.Instance).Saying("the lock ends with the schema change. A kill discards its "+
+			"work, and its rollback can take long"))
+	}
+	if b.Holder != nil {
+		list = append(list, advice.KillSession.On(b.Instance).Running("KILL %d", b.Holder.ID).
+			Saying("its open transaction is rolled back"))
+	}
+	if b.SchemaChange != nil {
+		list = append(list, advice.KillStatement.On(b.Instance).Running("KILL QUERY %d", b.SchemaChange.ID))
+	}
+	return list
+}
+
+// waitingActions proposes what to do while the open recovery is at a step.
+func waitingActions(c *assess.Cluster, step model.Step) []advice.Action {
+	const usual = 5 * time.Second
+	if c.Snapshot.TakenAt.Sub(c.RecoveryStart()) < usual || !step.OnlyWaits {
+		return []advice.Action{advice.Wait.Now().Saying("writes return when the %s has ended", c.Intent.Kind)}
+	}
+	if nodes := c.ProxiesKeepingRoute(); step.Act == model.CloseProxies && len(nodes) > 0 {
+		return []advice.Action{advice.CheckSidecar.At(nodes...), advice.ConfirmFenced.At(nodes...)}
+	}
+	list := []advice.Action{advice.Fix.Now().Saying("%s", step.Reason)}
+	if step.EndsWithFailover {
+		return append(list, failoverActions(c)...)
+	}
+	ch := promotion.Choose(c, promotion.CurrentRequest(c))
+	if step.Act != model.Drain || len(ch.Refusals) == 0 || !c.Dead(c.PrimaryAddr) || !c.Server(c.Intent.To).Fresh() {
+		return list
+	}
+	// The last candidate was refused after the failover had started.
+	return withoutCandidate(c, ch.Refusals)
+}
+
+// withoutCandidate proposes what to do if the primary has failed, and no replica can be promoted
+// without force.
+func withoutCandidate(c *assess.Cluster, refusals []model.Refusal) []advice.Action {
+	forced, repairs := failoverActions(c), []advice.Action(nil)
+	if len(forced) == 0 {
+		repairs = makePromotable(c, refusals)
+	}
+	switch {
+	case c.Dead(c.PrimaryAddr):
+		return slices.Concat(restorePrimary(c), repairs, forced)
+	case c.CannotCommit():
+		return slices.Concat([]advice.Action{checkDisk(c)}, repairs, forced)
+	case len(forced) > 0: // the primary has lost transactions
+		return forced
+	case len(repairs) == 0:
+		repairs = []advice.Action{actionOf(MainReason(refusals))}
+	}
+	return append(repairs, advice.RestoreBackup.On(c.PrimaryAddr).Saying("restore the lost transactions on %s from a "+
+		"backup", c.PrimaryAddr), advice.ForceWritable.On(c.PrimaryAddr))
+}
+
+func checkDisk(c *assess.Cluster) advice.Action {
+	return advice.Investigate.On(c.PrimaryAddr).Saying("check the disk and the process list of %s", c.PrimaryAddr)
+}
+
+func checkNetwork(from string, to topology.Addr) advice.Action {
+	return advice.Investigate.On(to).Saying("connect from %s to %s, and check which host answers", from, to)
+}
+
+// restorePrimary proposes how to get a dead primary back. If another server responds at its
+// address, only a person can tell whether that is the primary, so there is no command.
+func restorePrimary(c *assess.Cluster) []advice.Action {
+	if hasUnresolvedName(c.ProbeFailures(c.Primary)) {
+		return []advice.Action{restoreServer(c, c.Primary)}
+	}
+	if c.Primary.ReplacedView() == nil {
+		a := c.OnlyWritable()
+		return []advice.Action{advice.StartServer.On(c.PrimaryAddr).Saying("%s", phrase.When(a != "", "If you have "+
+			"promoted %s manually, finish the steps in docs/how-to/emergency.md instead.", a))}
+	}
+	known := c.Primary.Identity
+	return []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("Make sure that %s is the address of the primary. "+
+		"%sSee docs/how-to/servers.md#a-server-was-replaced.", c.PrimaryAddr, phrase.When(known.ServerUUID == "" &&
+		known.ServerID != 0, "If only its server_id has changed, run `SET GLOBAL server_id=%d` there, and correct its "+
+		"option file. ", known.ServerID))}
+}
+
+// failoverActions proposes the failover that `remora failover` would choose. If that command needs
+// the name of a server, it proposes the best one. It proposes nothing if none can be promoted.
+func failoverActions(c *assess.Cluster) []advice.Action {
+	q := promotion.Criteria{Kind: model.KindFailover, Forced: true}
+	ch := promotion.Choose(c, q)
+	for _, x := range ch.All {
+		if !ch.Ok() {
+			q.Target = x.Addr
+			ch = promotion.Choose(c, q)
+		}
+	}
+	if !ch.Ok() || c.Observed || c.Primary.ManagedBy() != "" {
+		return nil
+	}
+	to := ch.Best
+	a, cost := advice.Failover.On(to.Addr), "The most recent transactions may be lost"
+	promotion.DescribeOverridden(c.Snapshot.Cluster, to.Addr, to.Refusals)
+	for _, r := range to.Refusals {
+		cost += ". " + r.Title
+		if promotion.LosesRows(r) { // the first screen may show only the beginning
+			cost = phrase.Sentence(r.Effect) + " " + cost
+		}
+	}
+	switch lacks := c.DescribeMissingDatabases(to.Addr); {
+	case lacks != nil:
+		return []advice.Action{advice.Investigate.On(to.Addr).Saying("check why %s", lacks),
+			a.Saying("do this only if no application needs that data. %s", cost)}
+	case c.Policy.Durability == policy.SemiSync && len(ch.Overridden) == 0 && c.Dead(c.PrimaryAddr):
+		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
+	}
+	return []advice.Action{a.Saying("%s", cost)}
+}
+
+// correctLogIn proposes what to do if the next primary refuses the leader's login, and no other
+// sidecar could take over.
+func correctLogIn(c *assess.Cluster, to topology.Addr) []advice.Action {
+	if c.Server(to) == nil || leaderIsWrong(c, ofServers) {
+		return nil
+	}
+	return xslices.Map(c.WhyStepsFail(c.Server(to)), func(no model.Refusal) advice.Action {
+		return advice.Fix.On(to).Saying("%s %s", phrase.Sentence(no.Message), phrase.Sentence(no.Remedy))
+	})
+}
+
+// makePromotable proposes how to get a candidate if not even a forced failover is possible. It
+// ignores the refusals that force overrides, because their repair would not help.
+func makePromotable(c *assess.Cluster, refusals []model.Refusal) []advice.Action {
+	for _, no := range refusals {
+		if no.Overridable || promotion.CheckOf(no.Rule) == "" {
+			continue
+		}
+		if list := repairWithoutPrimary(c, no); len(list) > 0 {
+			return list
+		}
+	}
+	return nil
+}
+
+// repairWithoutPrimary proposes how to remove the cause of a refusal; nothing if that needs the
+// primary.
+func repairWithoutPrimary(c *assess.Cluster, no model.Refusal) []advice.Action {
+	const relax = "SET GLOBAL gtid_strict_mode=0"
+	i, a := c.Server(no.Subject), advice.Fix.On(no.Subject)
+	switch src := i.Channel(); {
+	case no.Rule == model.RuleLogBin:
+		a = advice.EnableBinlog.On(no.Subject)
+	case !i.Fresh(),
+		slices.Contains([]string{model.RuleClone, model.RulePurged, model.RuleIndirect, model.RuleStopped},
+			no.Rule): // these need the primary
+		return nil
+	case no.Rule == model.RuleForgotten:
+		return restoreHistory(c, i)
+	case no.Rule == model.RuleServerID:
+		a = newServerID(c, i)
+	case no.Rule != model.RuleSQLError || src == nil:
+		a = a.Saying("make %s promotable: %s", no.Subject, no.Remedy)
+	case src.SQLErrno == topology.OutOfOrderGTID && src.IO == topology.ThreadNo:
+		a = advice.RelaxStrictMode.On(no.Subject).Running(relax).Saying("do not start replication there, because " +
+			"MariaDB would delete the relay log")
+	case src.IO == topology.ThreadNo && src.GTID && c.Traits.DropsRelayLog:
+		a = a.Saying("back up the relay log files on %s, because MariaDB deletes them when replication starts. Then fix "+
+			"the replication error, and start the SQL thread", no.Subject)
+	case src.SQLErrno == topology.OutOfOrderGTID:
+		a = advice.RelaxStrictMode.On(no.Subject).Running(relax + "; START SLAVE SQL_THREAD")
+	default:
+		a = a.Saying("fix the replication error on %s, and start its SQL thread", no.Subject)
+	}
+	return []advice.Action{a}
+}
+
+// restoreHistory proposes to give a MySQL replica the GTIDs back that it had applied. An
+// interrupted clone also removes GTIDs, but drops the databases first. So there is no action unless
+// the replica had all databases after the primary failed.
+func restoreHistory(c *assess.Cluster, i *assess.Server) []advice.Action {
+	here, primary := c.LastTest(i.Addr), c.LastTest(c.PrimaryAddr)
+	if !c.Dead(c.PrimaryAddr) || !c.Primary.WasRead() {
+		return nil
+	}
+	knowsDatabases := primary != nil && len(primary.Databases) > 0
+	wasListedSince := here != nil && here.ListedAt.After(c.Primary.ReadAt)
+	isMissing := func(name string) bool { return !slices.Contains(here.Databases, name) }
+	if !knowsDatabases || !wasListedSince || slices.ContainsFunc(primary.Databases, isMissing) {
+		return nil
+	}
+	applied := c.ForgottenToRestore(i)
+	if applied.Empty() {
+		return nil
+	}
+	return []advice.Action{advice.RestoreGTIDs.On(i.Addr).Running(`SET GLOBAL gtid_purged="+%s"`, applied)}
+}
+
+// stuckPrimaryAction proposes what to do about a primary that is alive and cannot be read.
+func stuckPrimaryAction(c *assess.Cluster) advice.Action {
+	const hostIsBlocked = 1129
+	i := slices.IndexFunc(c.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Denied })
+	switch {
+	case i < 0:
+		return advice.Investigate.On(c.PrimaryAddr).Saying("check the load and the error log on %s", c.PrimaryAddr)
+	case c.Primary.Views[i].Errno == hostIsBlocked:
+		return advice.Fix.On(c.PrimaryAddr).Saying("run `mysqladmin flush-hosts` on %s, and raise max_connect_errors",
+			c.PrimaryAddr)
+	}
+	return advice.Fix.On(c.PrimaryAddr).Saying("%s", assess.RemedyFor(c.Primary.Views[i].Cause))
+}
+
+// BlockingProxyActions proposes what to do about the proxies that a recovery cannot fence.
+func BlockingProxyActions(c *assess.Cluster) (list []advice.Action) {
+	for _, p := range c.Snapshot.Proxies {
+		switch {
+		case p.Satisfies(expectedEpoch(c)):
+		case p.NeverReached:
+			_, actions := ClosedProxy(c, p)
+			list = append(list, actions...)
+		case p.Hung && !p.RoutesNothing() && !p.LeaseExpired:
+			list = append(list, advice.RestartProxy.AtProxy(p).Saying("the %s waits for a proxy that does not respond",
+				c.Intent.Kind))
+		}
+	}
+	return list
+}
+
+// ClosedProxy says why a proxy does not send writes to the primary, or may not, and proposes what
+// to do. The cause is nil if it does.
+func ClosedProxy(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, _ []advice.Action) {
+	because := func(format string, actions ...advice.Action) (*reason.Reason, []advice.Action) {
+		return reason.New(strings.Replace(format, "NODE", p.Node, 1)), actions
+	}
+	failure := strings.TrimSuffix(p.Error, ".")
+	switch {
+	case p.Absent: // with their old data, two such nodes would form a second fleet
+		return because("NODE has not joined since the fleet was recovered.", advice.Fix.At(p.Node).Saying("if %s is lost, "+
+			"make sure that its ProxySQL is stopped, and run `remora node remove %[1]s --force`. Otherwise run `remora node "+
+			"reset` there before you start its sidecar", p.Node))
+	case p.ProcessEnded:
+		return because("ProxySQL on NODE is not running.", advice.StartProxy.AtProxy(p))
+	case p.CutoffMethod != "":
+		return because("ProxySQL on NODE stopped responding, so Remora fenced it.", advice.RestartProxy.AtProxy(p))
+	case p.NeverReached:
+		return because("ProxySQL on NODE is not responding: "+failure+".", advice.StartProxy.AtProxy(p).
+			Saying("if it is running, correct proxysql.admin in the sidecar configuration on that host"))
+	case p.Hung:
+		return because("The admin interface of ProxySQL on NODE is not responding, so Remora cannot tell whether that proxy "+
+			"serves clients.", advice.TestProxy.AtProxy(p), advice.RestartProxy.AtProxy(p).Saying("do this only if the query fails"))
+	case p.LeaseExpired && p.SidecarProblem != "":
+		return reason.New(phrase.Sentence(p.DescribeProblem())), []advice.Action{advice.Fix.At(p.Node).
+			Saying("check data_dir and its disk on %s", p.Node)}
+	case p.LeaseExpired:
+		return because("The sidecar on NODE is not reporting"+phrase.When(c.WhyClosed(p) != nil,
+			", and its ProxySQL probably blocks writes, because %s", c.WhyClosed(p))+".", advice.CheckSidecar.AtProxy(p))
+	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr || p.HasOwnWriter):
+		return nil, nil
+	case p.Conflict != "":
+		return because("Remora cannot manage ProxySQL on NODE: "+p.Conflict+".", advice.RemoveConflict.At(p.Node))
+	case p.Seen.IsZero():
+		return because("The sidecar on NODE has not reported to the current leader.")
+	case p.LoginRefused:
+		return because("ProxySQL on NODE rejects Remora's login.", advice.Fix.At(p.Node).
+			Saying("correct proxysql.user and proxysql.password in the sidecar configuration on %s", p.Node))
+	case isReportOutdated(c, p):
+		return because("The sidecar on NODE has not reported the current writer.")
+	}
+	return because("ProxySQL on NODE is not routing writes" + phrase.Colon(failure) + ".")
+}

@@ -1,0 +1,299 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// writesThatWait is the answer if commits are blocked because acknowledgements are missing.
+func writesThatWait(c *assess.Cluster) model.Writes {
+	switch v := c.Primary.CanCommit(); {
+	case v.Answer != assess.No:
+		return model.Writes{Possible: model.WritesPossible}
+	case v.Reason == assess.Stalled:
+		const releaseTime = 10 * time.Second
+		actions := stalledReplicasActions(c)
+		if len(c.Unacknowledged()) > 0 && c.Primary.Commits.Stalled < releaseTime {
+			actions = []advice.Action{waitOrResume(c)} // Remora ends the wait
+		}
+		return impossible(phrase.Sentence(v.Message+". "+repair.StalledResolution(c)),
+			append(actions, replaceWaitingPrimary(c)...)...).Because(seenOn(c.Primary, topology.CauseAcknowledgement))
+	}
+	causes, actions := whyNoAcknowledgement(c)
+	wait := "Commits are waiting for a semi-sync acknowledgement. Waiting does not lose data."
+	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage &&
+		c.Policy.SemiSync.Blocked == policy.BlockedDegrade {
+		wait = phrase.Sentence("commits are waiting for a semi-sync acknowledgement; " + repair.BlockedResolution(c))
+		if c.RefuseInactive() == nil {
+			actions = nil
+		}
+	}
+	if len(actions) == 0 {
+		actions = append(actions, waitOrResume(c))
+	}
+	w := impossible(strings.Join(append(causes, wait), " "),
+		actions...).Because(seenOn(c.Primary, topology.CauseAcknowledgement))
+	for _, i := range c.Others() {
+		if isStoppedByPerson(i) {
+			w = w.Because(seenOn(i, topology.CauseStoppedByPerson))
+		}
+	}
+	if x := c.Primary.Commits; !x.LackReplicas() && x.Stalled == 0 { // an unreadable replica may acknowledge them
+		w.Certainty = model.CertaintyPossible
+	}
+	return w
+}
+
+// isStoppedByPerson says that the record of a replica shows who has stopped it. A thread without an
+// error can also have been stopped by Remora, or never have been started.
+func isStoppedByPerson(i *assess.Server) bool {
+	src, _ := i.StoppedChannel()
+	return src != nil && i.Record.Held.Any()
+}
+
+// waitOrResume is the action if Remora ends a problem itself, unless the cluster is paused or
+// observed.
+func waitOrResume(c *assess.Cluster) advice.Action {
+	if no := c.RefuseInactive(); no != nil {
+		return actionOf(*no)
+	}
+	return advice.Wait.Now().Saying("Remora restores writes by itself")
+}
+
+// whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and proposes what to
+// do.
+func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.Action) {
+	var manual, stopped, away, silent []topology.Addr
+	var repairs, starts []advice.Action
+	for _, i := range c.Others() {
+		switch src, stops := i.StoppedChannel(); {
+		case !i.Fresh():
+			away, starts = append(away, i.Addr), append(starts, restoreServer(c, i))
+		case len(stops) == 0 && c.LeftBehind(i.Addr, c.SourceOf(i.Addr)):
+			silent = append(silent, i.Addr) // starting replication from the old source would not help
+		case len(stops) == 0 && isStoppedByPerson(i):
+			manual, actions = append(manual, i.Addr), append(actions, startReplication(c, i))
+		case src != nil && len(stops) == 0:
+			stopped, actions = append(stopped, i.Addr), append(actions, startReplication(c, i))
+		case src != nil && waitsForEndOfDowntime(c, i):
+			causes = append(causes, fmt.Sprintf("An error stopped replication on %s, which is in downtime.", i.Addr))
+			actions = append(actions, advice.EndDowntime.On(i.Addr))
+		case src != nil:
+			causes = append(causes, phrase.Sentence(fmt.Sprintf("on %s, %s", i.Addr, describeStop(src, stops))))
+			repairs = append(repairs, repairReplication(c, i))
+		case failsToConnect(c, i):
+			causes = append(causes, phrase.Sentence(fmt.Sprintf("%s cannot connect to the primary: %s", i.Addr,
+				i.ChannelTo(c.PrimaryAddr).IOError)))
+			actions = append(actions, repairConnection(i, i.ChannelTo(c.PrimaryAddr)))
+		case !i.Receives(c.PrimaryAddr):
+			silent = append(silent, i.Addr)
+		}
+	}
+	causes = slices.Concat(causes, sentenceAbout(manual, "Replication was stopped manually on %s."),
+		sentenceAbout(stopped, "Replication is stopped on %s."), sentenceAbout(away, "Remora cannot reach %s."),
+		sentenceAbout(silent, "Binary log events from the primary are not reaching %s."))
+	actions = slices.Concat(actions, starts, repairs)
+	if len(silent) > 0 {
+		actions = append(actions, checkNetwork(topology.JoinAddrs(silent), c.PrimaryAddr))
+	}
+	if isReconnecting(c) || len(manual)+len(stopped) > 0 {
+		return causes, actions
+	}
+	actions = append(actions, restoreReplica(c)...)
+	if len(away) == 0 {
+		actions = append(actions, replaceWaitingPrimary(c)...)
+	}
+	return causes, append(actions, releaseDumpThread(c)...)
+}
+
+func failsToConnect(c *assess.Cluster, i *assess.Server) bool {
+	src := i.ChannelTo(c.PrimaryAddr)
+	return src != nil && src.IO == topology.ThreadConnecting && src.IOErrno != 0
+}
+
+// repairConnection proposes what to do about a replica that cannot connect to its running source.
+func repairConnection(i *assess.Server, src *assess.Channel) advice.Action {
+	const accessDenied, unknownHost, tlsFailure = 1045, 2005, 2026
+	switch src.IOErrno {
+	case accessDenied:
+		return advice.Fix.On(i.Addr).Saying("correct the replication account, which %s refuses", src.Source)
+	case unknownHost:
+		return advice.Fix.On(i.Addr).Saying("make the name %s resolvable on the host of the replica", src.Addr.Host())
+	case tlsFailure:
+		return advice.Fix.On(i.Addr).Saying("check the certificates and the TLS settings of the replica and of %s",
+			src.Source)
+	}
+	return advice.Investigate.On(i.Addr).Saying("connect from the host of the replica to %s, and check which host answers",
+		src.Addr)
+}
+
+// startReplication proposes to start a stopped replica. Remora's command needs GTID and a managed
+// cluster.
+func startReplication(c *assess.Cluster, i *assess.Server) advice.Action {
+	if c.Observed || !c.UsesGTID || i.MultiSource() {
+		return advice.StartReplication.On(i.Addr).Running("%s", c.Traits.StartReplica)
+	}
+	return advice.StartReplica.On(i.Addr)
+}
+
+// isReconnecting says that commits have only just begun to wait, and that a replica may end the
+// wait by itself. It is then too early for advice that replaces data or disables semi-sync.
+func isReconnecting(c *assess.Cluster) bool {
+	const reconnectTime = 5 * time.Second
+	s, isMeasured := c.Primary.Commits, c.Primary.GTIDMode == "ON" // see [topology.Stall]
+	return isMeasured && s.Waiting > 0 && s.Stalled < reconnectTime &&
+		slices.ContainsFunc(c.Others(), func(i *assess.Server) bool {
+			src := i.ChannelTo(c.PrimaryAddr)
+			return i.Fresh() && src != nil && src.IO == topology.ThreadConnecting
+		})
+}
+
+// longWait is how long commits wait before the status offers a command that can lose data.
+const longWait = 20 * time.Second
+
+// releaseDumpThread is the last resort if a replica can log in to a MariaDB primary, but gets
+// neither events nor an error. A dump thread that ends can wait forever for the semi-sync ACK
+// receiver, and later connections of its replica wait for that thread (seen on 10.11). Disabling
+// semi-sync ends the wait.
+func releaseDumpThread(c *assess.Cluster) []advice.Action {
+	getsNothing := func(i *assess.Server) bool {
+		src := i.ChannelTo(c.PrimaryAddr)
+		return i.Fresh() && src != nil && src.IO != topology.ThreadNo && src.IOErrno == 0
+	}
+	if s := c.Primary.Commits; !c.Traits.DumpThreadsHang || s.Stalled < longWait || s.Clients > 0 ||
+		!slices.ContainsFunc(c.Others(), getsNothing) {
+		return nil
+	}
+	return []advice.Action{advice.DisableSemiSync.On(c.PrimaryAddr).Running("SET GLOBAL rpl_semi_sync_master_enabled=0")}
+}
+
+// replaceWaitingPrimary is the last resort if commits have waited for a long time, and the replicas
+// are enough to commit without the primary.
+func replaceWaitingPrimary(c *assess.Cluster) []advice.Action {
+	s := c.Primary.Commits
+	if s.Stalled < longWait || len(xslices.Filter(c.Others(), (*assess.Server).Fresh)) <= s.Required {
+		return nil
+	}
+	return failoverActions(c)
+}
+
+// stalledReplicasActions proposes what to do if replicas are connected and do not acknowledge.
+func stalledReplicasActions(c *assess.Cluster) []advice.Action {
+	if list := restoreReplica(c); len(list) > 0 {
+		return list
+	}
+	return []advice.Action{advice.Investigate.Now().Saying("check the disks and relay logs on the replicas")}
+}
+
+// restoreReplica proposes how to get back the replicas that cannot replicate as they are.
+func restoreReplica(c *assess.Cluster) (list []advice.Action) {
+	for _, i := range c.Others() {
+		switch {
+		case !i.Fresh():
+		case i.HasIDOfPrimary():
+			list = append(list, newServerID(c, i))
+		case !needsClone(c, i) || cannotReachPrimary(c, i):
+		case c.KeepsFilteringLog(i.Addr):
+			list = append(list, advice.Fix.On(c.PrimaryAddr).Saying("%s must be rebuilt by cloning, but %s", i.Addr,
+				repair.RemoveLogFilters(c)))
+		case repair.CloneWouldWait(c, i):
+			a := advice.ReleaseForClone.On(c.PrimaryAddr).Running("SET GLOBAL rpl_semi_sync_source_enabled=0").
+				Saying("a replica must be cloned, but a clone cannot start while commits wait")
+			list = append(list, a.Using(fmt.Sprintf("remora pause %s --for 4h --reason clone && %s", c.Snapshot.Cluster,
+				advice.Describe(c.Snapshot.Cluster, c.Traits.Client, a)[0].Command)))
+		default:
+			list = append(list, advice.Clone.On(i.Addr), advice.ForceClone.On(i.Addr))
+		}
+	}
+	return list
+}
+
+// needsClone says that a replica cannot replicate with the data that it has.
+func needsClone(c *assess.Cluster, i *assess.Server) bool {
+	if i.IsDoubted() && i.Trust.Reason != assess.Cloning {
+		return true
+	}
+	if !i.Below(c.Primary).Unavailable().Empty() {
+		return true
+	}
+	src, stops := i.StoppedChannel()
+	return src != nil && len(stops) > 0 && repair.NeedsRepairByHand(c, i, stops)
+}
+
+// cannotReachPrimary says that the IO thread of a replica runs, but gets no answer from the
+// primary. A clone would delete its data, and it still could not acknowledge anything.
+func cannotReachPrimary(c *assess.Cluster, i *assess.Server) bool {
+	src := i.ChannelTo(c.PrimaryAddr)
+	if !i.Fresh() || src == nil || src.IO == topology.ThreadNo || i.Receives(c.PrimaryAddr) {
+		return false
+	}
+	if src.IO == topology.ThreadConnecting || src.SQL == topology.ThreadYes {
+		return true
+	}
+	// With a stopped SQL thread, the relay log may just be full. Other replicas show the difference.
+	return slices.ContainsFunc(c.ReplicasOf(c.PrimaryAddr), func(o *assess.Server) bool {
+		return o.Fresh() && o.ChannelTo(c.PrimaryAddr).SQL == topology.ThreadYes && cannotReachPrimary(c, o)
+	})
+}
+
+// withDuplicateID puts the action first that separates two replicas with one server_id. They
+// disconnect each other, and a MariaDB primary with semi-sync hangs for seconds each time (seen on
+// 10.11). All other symptoms then change every second.
+func withDuplicateID(c *assess.Cluster, w model.Writes) model.Writes {
+	if !c.Traits.DumpThreadsHang || c.Policy.Durability != policy.SemiSync {
+		return w
+	}
+	for _, i := range slices.Backward(c.ReplicasOf(c.PrimaryAddr)) {
+		// The command must not start a thread that somebody has stopped.
+		if src, _ := i.StoppedChannel(); !i.Fresh() || src != nil || c.WouldDisconnect(i, c.PrimaryAddr) == nil {
+			continue
+		}
+		w.Cause += " Two replicas have the same server_id. They disconnect each other, which can make the primary hang."
+		at := 0
+		if c.RefuseInactive() != nil { // the end of the pause comes first
+			at = min(1, len(w.Actions))
+		}
+		w.Actions = slices.Insert(w.Actions, at, newServerID(c, i))
+		return w
+	}
+	return w
+}
+
+// newServerID proposes a server_id of its own for a replica. If starting replication could delete
+// the relay log, it leaves that to the failover.
+func newServerID(c *assess.Cluster, i *assess.Server) advice.Action {
+	id := uint32(1_000_000) // far from the numbers that people choose
+	for _, o := range c.Servers {
+		if o.WasRead() && o.ServerID >= id && o.ServerID < 2_000_000 {
+			id = o.ServerID + 1
+		}
+	}
+	// Remora attaches a server without a source.
+	return advice.ChangeServerID.On(i.Addr).Running("SET GLOBAL server_id=%d%s", id,
+		phrase.When(i.IsReplica() && !c.StartMayDeleteLastCopy(i), "; %s", i.Traits.StartReplica))
+}
+
+// sentenceAbout returns one sentence about some servers, or none if there are no servers.
+func sentenceAbout(servers []topology.Addr, format string) []string {
+	if len(servers) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf(format, topology.JoinAddrs(servers))}
+}
+
+// waitsForEndOfDowntime says that only a downtime keeps Remora from repairing a stopped replica.
+func waitsForEndOfDowntime(c *assess.Cluster, i *assess.Server) bool {
+	_, stops := i.StoppedChannel()
+	return c.Downtime(i.Addr) != nil && !repair.NeedsRepairByHand(c, i, stops)
+}

@@ -1,0 +1,88 @@
+package model
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// Blockage is what the leader has found in the process list of a server whose writes hang, or whose
+// applier is behind. It contains names of tables and accounts, but no values.
+type Blockage struct {
+	Instance topology.Addr `json:"instance"`
+	// At is the time of the reading.
+	At time.Time `json:"at"`
+	// Statement is the first word of the statement that waits or takes long, such as DELETE.
+	Statement string `json:"statement,omitempty"`
+	// Table is the table of that statement. It is omitted if the server does not show it.
+	Table string `json:"table,omitempty"`
+	// For is how long the statement, or the transaction of the applier, has been running.
+	For topology.Duration `json:"for,omitempty"`
+	// IsLocked says that it waits for a lock.
+	IsLocked bool `json:"is_locked,omitempty"`
+	// Holder is the session that holds the lock. It is omitted if several sessions may hold it.
+	Holder *ServerSession `json:"holder,omitempty"`
+	// IsProven says that the server names Holder. Otherwise it is the only session that can be it.
+	IsProven bool `json:"is_proven,omitempty"`
+	// SchemaChange is a statement such as ALTER that waits for the lock, and behind which others wait.
+	SchemaChange *ServerSession `json:"schema_change,omitempty"`
+	// Busiest describes the account with the most running statements.
+	Busiest string `json:"busiest,omitempty"`
+}
+
+// ServerSession is a row of the process list.
+type ServerSession struct {
+	// ID is the connection ID.
+	ID uint64 `json:"id"`
+	// Description names its account and what it does: "session 7 from app@host (idle for 1m3s)".
+	Description string `json:"description"`
+	// ChangesSchema says that it runs a statement such as ALTER, which waits for no lock.
+	ChangesSchema bool `json:"changes_schema,omitempty"`
+}
+
+// Cause returns the statement about the cause of a wait for a lock.
+func (b *Blockage) Cause() Cause {
+	if b.Holder != nil && b.Holder.ChangesSchema && b.IsProven {
+		return CauseOn(b.Instance, topology.CauseSchemaChange, b.At)
+	}
+	return CauseOn(b.Instance, topology.CauseLock, b.At)
+}
+
+// DescribeLock returns sentences about the lock for which `waiter` waits.
+func (b *Blockage) DescribeLock(waiter string) string {
+	text := fmt.Sprintf("%s for a lock%s.", waiter, phrase.When(b.Table != "", " on table %s", b.Table))
+	switch {
+	case b.Holder == nil:
+		text += " The server does not say which session holds it."
+	case b.IsProven:
+		text += fmt.Sprintf(" It is held by %s.", b.Holder.Description)
+	default:
+		text += fmt.Sprintf(" It is probably held by %s.", b.Holder.Description)
+	}
+	if b.SchemaChange != nil {
+		text += fmt.Sprintf(" The writes are queued behind %s.", b.SchemaChange.Description)
+	}
+	return text
+}
+
+// DescribeApplier returns sentences about what delays an applier; nil if it makes progress.
+func (b *Blockage) DescribeApplier() *reason.Reason {
+	const slow = 3 * time.Second
+	switch {
+	case b == nil:
+		return nil
+	case b.IsLocked:
+		return reason.New(b.DescribeLock("Its applier is waiting"))
+	case b.For.D() < slow:
+		return nil
+	}
+	what := "transaction"
+	if b.Statement != "" {
+		what = b.Statement
+	}
+	return reason.Newf("It has worked for %s on one %s%s.", phrase.Duration(b.For.D()), what,
+		phrase.When(b.Table != "", " in %s", b.Table))
+}

@@ -1,0 +1,335 @@
+package model
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// Kind is the kind of a recovery.
+type Kind string
+
+// The kinds.
+const (
+	KindFailover   Kind = "failover"
+	KindSwitchover Kind = "switchover"
+	// KindOutage is an outage of the primary that ended without a failover. It exists in the history
+	// only.
+	KindOutage Kind = "outage"
+	// KindTakeover is the takeover of a site. It exists in the history only.
+	KindTakeover Kind = "takeover"
+	// KindSuppressed is a failover that did not start because the cluster was paused or observed. It
+	// exists in the history only.
+	KindSuppressed Kind = "suppressed"
+)
+
+// Intent is the committed decision to change the primary of a cluster. While it is open, every
+// proxy blocks writes: fenced for a failover, paused for a switchover, which may first regroup
+// replicas. It ends when the route is committed, with To as writer or after a rollback with From.
+// It has many fields because it is one flat JSON document.
+type Intent struct {
+	// ID identifies the recovery for people, as in "main-12".
+	ID string `json:"id"`
+	// Request is the ID of the operator's request. It is empty for an automatic recovery.
+	Request string `json:"request,omitempty"`
+	Cluster string `json:"cluster"`
+	// Kind is the kind of recovery, such as "failover" or "switchover".
+	Kind Kind `json:"kind"`
+	// From is the old primary.
+	From topology.Addr `json:"from"`
+	// To is the instance to promote.
+	To topology.Addr `json:"to"`
+	// Reason says in a sentence why the recovery started.
+	Reason string `json:"reason"`
+	// Code is the finding that caused the recovery.
+	Code Code `json:"code,omitempty"`
+	// Evidence are the observations on which the decision was based.
+	Evidence []string `json:"evidence,omitempty"`
+	// Forced says that an operator overrode refusals; By names who asked.
+	Forced bool   `json:"forced,omitempty"`
+	By     string `json:"by,omitempty"`
+	// Overridden are the codes of the rules that an operator has overridden.
+	Overridden []string `json:"overridden,omitempty"`
+	// Chosen says that an operator named To. No other instance replaces it; one with more
+	// transactions becomes its donor.
+	Chosen bool `json:"chosen,omitempty"`
+	// ByHand says that an operator or the proxies chose To while there was no leader. Nobody knows for
+	// how long writes were impossible.
+	ByHand bool `json:"by_hand,omitempty"`
+	// Replicas are the replicas of From at the time of the decision.
+	Replicas []topology.Addr `json:"replicas,omitempty"`
+	// Stopped are those of Replicas that were stopped or unreadable before the recovery.
+	Stopped []topology.Addr `json:"stopped,omitempty"`
+	// Settings are those that a person had made. Remora restores the ones that the recovery changes.
+	Settings []ServerSettings `json:"settings,omitempty"`
+	// IsInStandby says that the cluster is a standby, so that no client writes to From.
+	IsInStandby bool `json:"is_in_standby,omitempty"`
+	// IsInGroup says that From and To are members of a group, which loses no transaction.
+	IsInGroup bool `json:"is_in_group,omitempty"`
+	// IsFenced says that the proxies of a switchover end the sessions that the pause has left.
+	IsFenced bool `json:"is_fenced,omitempty"`
+	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.
+	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
+	// Strangers are the replicas of From that are not members of the cluster. They keep their source.
+	Strangers Strangers `json:"strangers,omitzero"`
+	// LackingErrant are the instances that may never receive the errant transactions of To. They
+	// count as incomplete once the route is committed.
+	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`
+	// Positions says that the replicas use file and offset instead of GTID. Anchor is the position at
+	// which they follow To. It is nil until that is known, which is before To becomes writable.
+	Positions bool    `json:"positions,omitempty"`
+	Anchor    *Anchor `json:"anchor,omitempty"`
+	// Regroup are replicas that a switchover first moves to To, while the proxies still send writes
+	// to From. It is empty once that has ended. See regroup.go.
+	Regroup []topology.Addr `json:"regroup,omitempty"`
+	// Epoch is the epoch at which the proxies block writes. The ledger sets it.
+	Epoch uint64 `json:"epoch"`
+	// At is the time of the proposal. A switchover that has not passed its point of no return by
+	// Deadline is rolled back.
+	At time.Time `json:"at"`
+	// LastWritable is the last time when clients were seen to write, if they could not write at the
+	// start of the failover.
+	LastWritable time.Time `json:"last_writable,omitzero"`
+	// LastBlocked is the last time at which an outage was still seen. Other kinds do not have it.
+	LastBlocked time.Time `json:"last_blocked,omitzero"`
+	// IsUnconfirmed says of an outage that only the sidecars noticed it. The primary did not restart,
+	// and no proxy reported an error, so clients may have written all the time.
+	IsUnconfirmed bool `json:"is_unconfirmed,omitempty"`
+	// Durability is the durability setting of the policy when the recovery started.
+	Durability policy.Durability `json:"durability,omitempty"`
+	// WasUnsynced says that From did not sync its commits to disk before a failover.
+	WasUnsynced bool `json:"was_unsynced,omitempty"`
+	// FromRun is the last known run of From.
+	FromRun string `json:"from_run,omitempty"`
+	// HasHostSurvived says that only the process of From has ended, so its binary log is whole.
+	HasHostSurvived bool `json:"has_host_survived,omitempty"`
+	// Deadline is when a switchover is rolled back.
+	Deadline time.Time `json:"deadline,omitzero"`
+	// WasDead says that From was dead at the start. Otherwise it is replaced although it answers.
+	WasDead bool `json:"was_dead,omitempty"`
+	// Reopening says whether a failover returns to From. It is omitted if that was never tried.
+	Reopening Reopening `json:"reopening,omitempty"`
+	// CancelledBy is the operator who has cancelled the recovery. Nothing is promoted after that.
+	CancelledBy string `json:"cancelled_by,omitempty"`
+}
+
+// Reopening is the state of a failover's return to its old primary.
+type Reopening string
+
+// The states.
+const (
+	ReopeningStarted   Reopening = "started"
+	ReopeningAbandoned Reopening = "abandoned" // the failover continues, and does not try that again
+)
+
+// Overrides says that a rule does not stop the recovery. A rule that begins to apply later needs
+// another request. A forced intent without a list completes what a person has done by hand.
+func (i *Intent) Overrides(rule string) bool {
+	return i.Forced && (len(i.Overridden) == 0 || slices.Contains(i.Overridden, rule))
+}
+
+// IgnoresHooks says that a failed hook does not stop the recovery.
+func (i *Intent) IgnoresHooks() bool { return i.Forced || slices.Contains(i.Overridden, "hook") }
+
+// AddOverridden adds the rules of refusals to Overridden. Copies of the intent stay unchanged.
+func (i *Intent) AddOverridden(refusals []Refusal) {
+	for _, r := range refusals {
+		if !slices.Contains(i.Overridden, r.Rule) {
+			i.Overridden = append(slices.Clip(i.Overridden), r.Rule)
+		}
+	}
+}
+
+// Continue makes a reversed recovery promote To again.
+func (i *Intent) Continue() {
+	i.CancelledBy = ""
+	if i.Reopening == ReopeningStarted {
+		i.Reopening = ReopeningAbandoned
+	}
+}
+
+// IsReversed says that the recovery no longer promotes To: it is cancelled, or it reopens From.
+func (i *Intent) IsReversed() bool { return i.CancelledBy != "" || i.Reopening == ReopeningStarted }
+
+// DescribeState completes a sentence whose subject is the open recovery: "is in progress".
+func (i *Intent) DescribeState() string {
+	switch {
+	case i.CancelledBy != "":
+		return "was cancelled by " + i.CancelledBy
+	case i.Reopening == ReopeningStarted:
+		return "is being rolled back"
+	}
+	return "is in progress"
+}
+
+// Is says whether an ID is that of the recovery or that of its request.
+func (i *Intent) Is(id string) bool { return id != "" && (i.ID == id || i.Request == id) }
+
+// Mode returns what the proxies do with the writer while the intent blocks writes.
+func (i *Intent) Mode() topology.Mode {
+	if i.Kind == KindSwitchover && !i.IsFenced {
+		return topology.Paused
+	}
+	return topology.Fenced
+}
+
+// Request is the request of an operator for a recovery.
+type Request struct {
+	// ID stays the same if the request is repeated.
+	ID string `json:"id"`
+	// Kind is the kind of recovery, such as "failover" or "switchover".
+	Kind Kind `json:"kind"`
+	// To is the new primary. If it is empty, Remora chooses the best candidate.
+	To topology.Addr `json:"to,omitempty"`
+	// Force overrides the rules that can be overridden.
+	Force  bool   `json:"force,omitempty"`
+	By     string `json:"by,omitempty"`
+	Reason string `json:"reason,omitempty"`
+	// Confirmed limits Force to the rules with these codes, which a person has seen in a dry run. If
+	// it is omitted, there is no limit.
+	Confirmed []string `json:"confirmed,omitzero"`
+	// Timeout is the time limit. With zero, that of the policy applies.
+	Timeout policy.Duration `json:"timeout,omitempty"`
+}
+
+// Recovery is one failover or switchover with its outcome, kept as history.
+type Recovery struct {
+	Intent Intent `json:"intent"`
+	// Outcome says how the recovery ended.
+	Outcome Outcome `json:"outcome"`
+	// To is the primary after the recovery.
+	To topology.Addr `json:"to,omitempty"`
+	// Steps are the executed steps with their results.
+	Steps []StepResult `json:"steps"`
+	// RoutedAt is when the new route was committed.
+	RoutedAt time.Time `json:"routed_at,omitzero"`
+	// EndedAt is when the recovery ended.
+	EndedAt time.Time `json:"ended_at,omitzero"`
+	// WritesHeldAt is when the first proxy held writes, and WritesOpenedAt when the last one opened
+	// for the new primary. Zero: not known.
+	WritesHeldAt time.Time `json:"writes_held_at,omitzero"`
+	// WritesOpenedAt is when the last proxy opened for the new primary.
+	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
+	// CommittedAt is when the first commit on the new primary had succeeded.
+	CommittedAt time.Time `json:"committed_at,omitzero"`
+	// AwaitsCommit says that Remora expects such a commit, and has not seen it yet.
+	AwaitsCommit bool `json:"awaits_commit,omitempty"`
+	// Error describes what went wrong, if anything.
+	Error string `json:"error,omitempty"`
+	// Lost describes the known lost transactions, and the replicas that could not follow.
+	Lost []LostPart `json:"lost,omitempty"`
+	// IsCompared says that the old primary has returned, and that Lost has all that only it had.
+	IsCompared bool `json:"is_compared,omitempty"`
+	// HasNewLoss says that a loss became known after the last acknowledgement.
+	HasNewLoss bool `json:"has_new_loss,omitempty"`
+	// MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
+	// the recovery ended.
+	MissingReplicas []topology.Addr `json:"missing_replicas,omitempty"`
+	// Hooks are the results of its hooks, in their order.
+	Hooks []HookResult `json:"hooks,omitempty"`
+	// PendingHooks are the hooks that still have to run: those that are missing in Hooks.
+	PendingHooks policy.HookPoint `json:"pending_hooks,omitempty"`
+	// Acknowledged is set when an operator has acknowledged the recovery. This ends the anti-flap
+	// period.
+	Acknowledged *Acknowledgement `json:"acknowledged,omitempty"`
+}
+
+// NewPrimaryDied says that the new primary died before the recovery had ended. Its death is a new
+// failure, so the anti-flap period does not apply.
+func (r *Recovery) NewPrimaryDied() bool { return r != nil && r.Outcome.HasPromoted() && r.Error != "" }
+
+// HasReopened says that a failover has ended by reopening its old primary. It accepts nil.
+func (r *Recovery) HasReopened() bool {
+	return r != nil && r.Outcome == RolledBack && r.Intent.Reopening == ReopeningStarted
+}
+
+// IsCancelledWithoutWrites says that a cancelled failover has not made its old primary writable.
+func (r *Recovery) IsCancelledWithoutWrites() bool {
+	return r.Intent.Kind == KindFailover && r.Intent.CancelledBy != "" && !r.HasReopened()
+}
+
+// HookResult is the result of a hook, for the history.
+type HookResult struct {
+	// Hook is the point at which the hook ran, such as "before_failover".
+	Hook policy.HookPoint `json:"hook"`
+	// Number is the position among the hooks of this point, counted from 1.
+	Number int `json:"number"`
+	// Command identifies the command of the hook.
+	Command string `json:"command"`
+	// Started is when the hook started.
+	Started time.Time       `json:"started"`
+	Took    policy.Duration `json:"took"`
+	// Node is the leader that ran it.
+	Node string `json:"node"`
+	// Exit is the exit code; -1 if it did not start or was killed.
+	Exit int `json:"exit"`
+	// Output contains stdout and stderr. The middle of a long text is omitted.
+	Output string `json:"output,omitempty"`
+	// Error is empty if the hook succeeded.
+	Error string `json:"error,omitempty"`
+}
+
+// String returns the name of the hook: "hook before_failover 1".
+func (r HookResult) String() string { return fmt.Sprintf("hook %s %d", r.Hook, r.Number) }
+
+// Acknowledgement says that an operator has seen a recovery.
+type Acknowledgement struct {
+	By string `json:"by"`
+	// Comment is the operator's note.
+	Comment string `json:"comment,omitempty"`
+	// At is the time of the acknowledgement.
+	At time.Time `json:"at"`
+}
+
+// Outcome is the result of a recovery.
+type Outcome string
+
+// The outcomes.
+const (
+	InProgress Outcome = "in progress"
+	Succeeded  Outcome = "succeeded"
+	// NoCommit says that the new primary is routed, but has not committed. Its first commit changes
+	// this to Succeeded.
+	NoCommit   Outcome = "no commit yet"
+	RolledBack Outcome = "rolled back"
+	Aborted    Outcome = "aborted" // stopped before it changed anything
+)
+
+// HasPromoted says that the recovery has ended with another primary.
+func (o Outcome) HasPromoted() bool { return o == Succeeded || o == NoCommit }
+
+// Without GTID positioning, a replica reports its position in the binary log of its source only.
+// Positions in the logs of two servers have no relation. So the replicas of one source can be
+// compared, but none of them can tell where to continue in the log of another one.
+//
+// One position is known in both logs: that of the new primary after it has applied everything and
+// before it accepts writes. This is the anchor. A replica that is at the same position in the log
+// of the old primary continues at the anchor in the log of the new one. No other replica can
+// follow, because Remora cannot find out what it lacks.
+
+// Anchor is one position in the history of a cluster, in the binary logs of the old primary and of
+// the new one.
+type Anchor struct {
+	// Target is the new primary.
+	Target topology.Addr `json:"target"`
+	// Source is a position in the log of the old primary. Target had executed everything before it.
+	Source topology.Coordinates `json:"source"`
+	// At is a position in the log of Target. The old primary never had what follows it.
+	At topology.Coordinates `json:"at"`
+	// Complete says that the log of From ended at Source, and that From accepted no more writes.
+	Complete bool `json:"complete,omitempty"`
+}
+
+// Regroups says that the intent does not block writes yet, because replicas are still being moved.
+func (i *Intent) Regroups() bool { return i != nil && len(i.Regroup) > 0 }
+
+// CodeRestartedUnsynced marks an outage in which the primary may have lost commits.
+const CodeRestartedUnsynced Code = "PrimaryRestartedUnsynced"
+
+// EndsOutage says that clients can write again after an outage of the primary.
+func (s State) EndsOutage() bool {
+	return s == StateHealthy || s == StateNotReady || s == StateDegraded || s == StateMaintenance
+}

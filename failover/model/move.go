@@ -1,0 +1,98 @@
+package model
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// Move is an operator's change of one replica. It never changes the primary, pauses no writes, and
+// delays no failover.
+type Move struct {
+	Instance topology.Addr `json:"instance"`
+	// Action is what to do with the replica.
+	Action MoveAction `json:"action"`
+	// Source is the new source, for the action relocate. For attach it is optional.
+	Source topology.Addr `json:"source,omitempty"`
+}
+
+// MoveAction says what a [Move] does.
+type MoveAction string
+
+// The actions.
+const (
+	MoveRelocate MoveAction = "relocate" // replicate from another source
+	MoveStart    MoveAction = "start"    // start both replication threads
+	MoveStop     MoveAction = "stop"     // stop both replication threads
+	MoveDetach   MoveAction = "detach"   // remove the source
+	MoveAttach   MoveAction = "attach"   // revert detach
+)
+
+// MaxMoves limits the moves of one request.
+const MaxMoves = 1000
+
+// Validate returns an error if the fields of a move do not fit together.
+func (m Move) Validate() error {
+	switch {
+	case m.Instance == "":
+		return errors.New("the request must specify an instance (host:port)")
+	case !slices.Contains([]MoveAction{MoveRelocate, MoveStart, MoveStop, MoveDetach, MoveAttach}, m.Action):
+		return fmt.Errorf("invalid action %.20q; expected relocate, start, stop, detach or attach", m.Action)
+	case m.Action == MoveRelocate && m.Source == "":
+		return errors.New("relocate requires a source (host:port)")
+	case m.Source != "" && m.Action != MoveRelocate && m.Action != MoveAttach:
+		return fmt.Errorf("%s takes no source", m.Action)
+	}
+	return nil
+}
+
+// String says what the move does: "relocate c:3306 below b:3306".
+func (m Move) String() string {
+	if m.Source == "" {
+		return fmt.Sprintf("%s %s", m.Action, m.Instance)
+	}
+	return fmt.Sprintf("%s %s below %s", m.Action, m.Instance, m.Source)
+}
+
+// MoveList is a request for moves with its progress. They run one after the other. The first
+// failure, or a recovery, ends the list.
+type MoveList struct {
+	// ID stays the same if the request is repeated.
+	ID string `json:"id"`
+	By string `json:"by,omitempty"`
+	// At is the time of the request.
+	At time.Time `json:"at"`
+	// Moves run in this order.
+	Moves []Move `json:"moves"`
+	// Done is the number of moves that have succeeded.
+	Done int `json:"done"`
+	// Error says why the next move has failed.
+	Error string `json:"error,omitempty"`
+	// Replicating are the instances whose replication ran before. If their move fails, a repair starts
+	// it again.
+	Replicating []topology.Addr `json:"replicating,omitempty"`
+}
+
+// Current returns the move that is running; nil if there is none.
+func (l *MoveList) Current() *Move {
+	if l == nil || l.Error != "" || l.Done < 0 || l.Done >= len(l.Moves) {
+		return nil
+	}
+	return &l.Moves[l.Done]
+}
+
+// ManualState is the result of a move that repairs must keep. With the action start, they must
+// restore it, because a move was interrupted.
+type ManualState struct {
+	// Action is what the operator did.
+	Action MoveAction `json:"action"`
+	// Source is the source after relocate, or the one before detach.
+	Source topology.Addr `json:"source,omitempty"`
+	By     string        `json:"by,omitempty"`
+}
+
+// IsHold says that the instance must not replicate.
+func (m ManualState) IsHold() bool { return m.Action == MoveStop || m.Action == MoveDetach }

@@ -1,0 +1,290 @@
+package model
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// Record is what the ledger knows about one server. Each fact is recorded when it happens, so that
+// no decision has to infer it from uptimes or from the history of recoveries.
+type Record struct {
+	// Addr is the address that Remora uses for the server.
+	Addr topology.Addr `json:"addr"`
+	// Names are other known addresses of the same server, sorted.
+	Names []topology.Addr `json:"names,omitempty"`
+	// Identity is that of the server that answered at these addresses. It is omitted if none has.
+	Identity topology.Identity `json:"identity,omitzero"`
+	// Version counts the changes of the record.
+	Version uint64 `json:"version,omitempty"`
+
+	// Run is the run of the server that Remora knows. Another run means a restart. For the primary it
+	// is the last run in which the server accepted writes.
+	Run string `json:"run,omitempty"`
+	// RestartedAsPrimary says that the primary has restarted since it got this role.
+	RestartedAsPrimary bool `json:"restarted_as_primary,omitempty"`
+	// Acks says whether the server may have the only other copy of acknowledged commits.
+	Acks Acks `json:"acks,omitzero"`
+
+	// Handover is the last recovery in which the server took part.
+	Handover *Handover `json:"handover,omitempty"`
+	// Source is the source that the server should have, because a recovery could not move it there.
+	Source topology.Addr `json:"source,omitempty"`
+	// StoppedBy is the recovery that may have left replication stopped.
+	StoppedBy string `json:"stopped_by,omitempty"`
+	// Interrupted is a stop of replication that a step has announced, and has not ended yet.
+	Interrupted TemporaryStop `json:"interrupted,omitzero"`
+	// Suspended are settings that the next change of the server's source or role turns on again.
+	Suspended Suspended `json:"suspended,omitzero"`
+	// NeedsSuperReadOnly says that an abandoned promotion may have left super_read_only off.
+	NeedsSuperReadOnly bool `json:"needs_super_read_only,omitempty"`
+	// IsSeparated says that a member has formed its own group beside that of the writer.
+	IsSeparated bool `json:"is_separated,omitempty"`
+	// Held are the replication threads that a person has stopped. An applier with an UNTIL condition
+	// counts as stopped.
+	Held Threads `json:"held,omitzero"`
+	// StartedIdle says that the server has started without replication, so nobody has stopped it.
+	StartedIdle bool `json:"started_idle,omitempty"`
+	// Restore are the earlier values of settings that a recovery has changed for a while.
+	Restore ManualSettings `json:"restore,omitzero"`
+	// ClosedBy is the rolled back recovery whose delayed statement may set the primary read-only.
+	ClosedBy string `json:"closed_by,omitempty"`
+	// Manual is what an operator's last move has left.
+	Manual ManualState `json:"manual,omitzero"`
+	// HasOldPassword says that the server may still use an earlier replication password.
+	HasOldPassword bool `json:"has_old_password,omitempty"`
+	// EventsDue is set from a change of the primary until the scheduled events fit the server's role.
+	EventsDue *EventsDue `json:"events_due,omitempty"`
+
+	// Cloning is a clone to the server that has not ended.
+	Cloning *Cloning `json:"cloning,omitempty"`
+	// Doubts are the reasons why its rows may differ from what its GTID set claims.
+	Doubts []Doubt `json:"doubts,omitempty"`
+	// Errant are transactions that claim to be from the primary, and that the primary did not write.
+	Errant gtid.Set `json:"errant,omitzero"`
+	// WasUnsynced says that the server failed as a primary that did not sync its commits to disk.
+	WasUnsynced bool `json:"was_unsynced,omitempty"`
+}
+
+// EventsDue says that scheduled events may remain to be enabled on a new primary, or to be disabled
+// on an old one.
+type EventsDue struct {
+	// From is the last server on which all events ran. It is empty after a switch of sites.
+	From topology.Addr `json:"from,omitempty"`
+}
+
+// Restart is a start of a server whose effect on acknowledged commits is known.
+type Restart struct {
+	// Run identifies the process, as in [Record.Run].
+	Run string `json:"run,omitempty"`
+	// Discarded is what the start may have removed from the relay log; nil: nothing.
+	Discarded *Bound `json:"discarded,omitempty"`
+}
+
+// Acks records the semi-sync acknowledgements of one server.
+type Acks struct {
+	// May says that the server may acknowledge commits, or may have done so. Remora sets it before it
+	// lets the server acknowledge, and clears it when other servers have all these commits.
+	May bool `json:"may,omitempty"`
+	// Until is set when the server has stopped. It has acknowledged at most these transactions.
+	Until *Bound `json:"until,omitempty"`
+	// Discarded is what a restart may have removed from its relay log.
+	Discarded *Bound `json:"discarded,omitempty"`
+	// Run is a later process than that of the record. Discarded already accounts for its start.
+	Run string `json:"run,omitempty"`
+}
+
+// Bound is an upper limit for the transactions that a server has acknowledged.
+type Bound struct {
+	// Set contains the GTIDs of the transactions.
+	Set gtid.Set `json:"set"`
+	// InFlight is how many further commits may have had a part of their acknowledgements.
+	InFlight int `json:"in_flight,omitempty"`
+}
+
+// IsIn says that a history contains everything within the bound.
+func (b *Bound) IsIn(history gtid.Set) bool {
+	return b != nil && b.InFlight == 0 && history.Contains(b.Set)
+}
+
+// Handover is what a recovery has left for the servers that took part in it.
+type Handover struct {
+	// Recovery is the ID of the recovery.
+	Recovery string `json:"recovery"`
+	// Kind is the kind of recovery, such as "failover" or "switchover".
+	Kind Kind `json:"kind"`
+	// Code is the finding that caused the recovery.
+	Code Code `json:"code,omitempty"`
+	// Epoch is the epoch from which proxies send no writes to From.
+	Epoch uint64 `json:"epoch"`
+	// From is the old primary.
+	From topology.Addr `json:"from"`
+	// To is the server that was to be promoted.
+	To topology.Addr `json:"to"`
+	// EndedAt is when the recovery ended.
+	EndedAt time.Time `json:"ended_at,omitzero"`
+	// Forced says that an operator overrode refusals.
+	Forced bool `json:"forced,omitempty"`
+	// TargetDied says that To died before the replicas had been moved to it.
+	TargetDied bool `json:"target_died,omitempty"`
+	// Positions says that the replicas used file and offset instead of GTID.
+	Positions bool `json:"positions,omitempty"`
+	// Anchor is the position at which replicas without GTID can change between From and To.
+	Anchor *Anchor `json:"anchor,omitempty"`
+	// FromRun is the last known run of From.
+	FromRun string `json:"from_run,omitempty"`
+	// HasHostSurvived says that only the process of From had ended.
+	HasHostSurvived bool `json:"has_host_survived,omitempty"`
+	// AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
+	// primary to correct the recorded loss.
+	AwaitsComparison bool `json:"awaits_comparison,omitempty"`
+}
+
+// Records are the records of a cluster, sorted by address. No method changes the list, because
+// readers of the ledger share it.
+type Records []Record
+
+func (l Records) index(a topology.Addr) int {
+	for n := range l {
+		if l[n].Addr == a || slices.Contains(l[n].Names, a) {
+			return n
+		}
+	}
+	return -1
+}
+
+// Of returns the record of the server with an address or name. Without one, only Addr is set.
+func (l Records) Of(a topology.Addr) Record {
+	if n := l.index(a); n >= 0 {
+		return l[n]
+	}
+	return Record{Addr: a}
+}
+
+// With returns a list in which the record of a server is changed. An empty record is removed.
+func (l Records) With(a topology.Addr, change func(*Record)) Records {
+	before := l.Of(a)
+	r := before
+	if change(&r); reflect.DeepEqual(r, before) {
+		return l
+	}
+	list := slices.DeleteFunc(slices.Clone(l), func(o Record) bool { return o.Addr == before.Addr })
+	if !reflect.DeepEqual(r, Record{Addr: r.Addr, Version: r.Version}) {
+		r.Version = before.Version + 1
+		list = append(list, r)
+	}
+	slices.SortFunc(list, func(x, y Record) int { return cmp.Compare(x.Addr, y.Addr) })
+	return append(Records(nil), list...)
+}
+
+// WithAll applies a change to every record.
+func (l Records) WithAll(change func(*Record)) Records {
+	for _, r := range l {
+		l = l.With(r.Addr, change)
+	}
+	return l
+}
+
+// Doubts lists the doubts about all servers.
+func (l Records) Doubts() (list []Doubt) {
+	for n := range l {
+		for _, x := range l[n].Doubts {
+			x.Instance = l[n].Addr // the server may have another address by now
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// WithDoubts replaces the doubts about all servers.
+func (l Records) WithDoubts(list []Doubt) Records {
+	for _, x := range slices.Concat(l.Doubts(), list) {
+		var own []Doubt
+		for _, o := range list {
+			if l.Of(o.Instance).Addr == l.Of(x.Instance).Addr {
+				own = append(own, o)
+			}
+		}
+		l = l.With(x.Instance, func(r *Record) { r.Doubts = own })
+	}
+	return l
+}
+
+// AfterRecovery returns the records with what an ended recovery has left.
+func (l Records) AfterRecovery(rec *Recovery) Records {
+	in := &rec.Intent
+	h := Handover{Recovery: in.ID, Kind: in.Kind, Code: in.Code, Epoch: in.Epoch, From: in.From, To: in.To,
+		EndedAt: rec.EndedAt, Forced: in.Forced && rec.Outcome.HasPromoted(), TargetDied: rec.NewPrimaryDied(),
+		Positions: in.Positions, Anchor: in.Anchor}
+	l = l.WithAll(func(r *Record) {
+		if r.Source != "" {
+			r.Source = rec.To
+		}
+	})
+	l = l.withEventsDue(rec)
+	var drained []topology.Addr
+	for _, s := range rec.Steps {
+		if s.Step.Act == Drain {
+			drained = append(drained, s.Step.Target)
+		}
+	}
+	for _, a := range slices.Concat(in.Replicas, drained, []topology.Addr{in.From, in.To}) {
+		l = l.With(a, func(r *Record) {
+			r.Handover, r.Source, r.ClosedBy = new(h), "", ""
+			if slices.Contains(rec.MissingReplicas, a) {
+				r.Source = rec.To
+			}
+			if slices.Contains(drained, a) || !slices.Contains(in.Stopped, a) {
+				r.StoppedBy = in.ID
+			}
+		})
+	}
+	for _, s := range in.Settings { // the next reading shows which of them have changed
+		l = l.With(s.Instance, func(r *Record) { r.Held = s.Settings.Stopped })
+	}
+	if rec.Outcome == RolledBack && !in.SettingsOf(in.To).AllowsAdminWrites {
+		l = l.With(in.To, func(r *Record) { r.NeedsSuperReadOnly = true })
+	}
+	l = l.With(rec.To, func(r *Record) {
+		r.StoppedBy, r.Held, r.Restore = "", Threads{}, ManualSettings{SemiSync: in.SettingsOf(in.From).SemiSync}
+	})
+	return l.With(in.From, func(r *Record) {
+		own := h
+		own.FromRun, own.HasHostSurvived = in.FromRun, in.HasHostSurvived
+		own.AwaitsComparison = rec.Outcome.HasPromoted() && (in.Kind == KindFailover || len(rec.Lost) > 0)
+		r.Handover, r.WasUnsynced = &own, r.WasUnsynced || in.WasUnsynced
+		if rec.Outcome == RolledBack {
+			r.ClosedBy = in.ID
+		}
+	})
+}
+
+// withEventsDue marks the servers whose scheduled events a recovery has begun to change.
+func (l Records) withEventsDue(rec *Recovery) Records {
+	in := &rec.Intent
+	if in.IsInGroup || in.IsInStandby || rec.To == "" {
+		return l
+	}
+	wasReopened := slices.ContainsFunc(rec.Steps, func(s StepResult) bool { return s.Step.Act == SetWritable })
+	if rec.To == in.From && !wasReopened {
+		return l
+	}
+	due := cmp.Or(l.Of(in.From).EventsDue, &EventsDue{From: in.From})
+	mark := func(r *Record) { r.EventsDue = due }
+	return l.With(in.From, mark).With(rec.To, mark)
+}
+
+// AcceptedRun returns the run of the server that the record describes.
+func (r *Record) AcceptedRun() Restart { return Restart{Run: r.Run, Discarded: r.Acks.Discarded} }
+
+// MayAcknowledge notes that the server may acknowledge commits in a run.
+func (r *Record) MayAcknowledge(in Restart) {
+	r.Acks.May, r.Acks.Until = true, nil
+	if in.Run != "" && in.Run != r.Run {
+		r.Acks.Run, r.Acks.Discarded = in.Run, cmp.Or(in.Discarded, r.Acks.Discarded)
+	}
+}

@@ -1,0 +1,147 @@
+package model
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// Rescued describes a file in which a sidecar has saved errant transactions as SQL.
+type Rescued struct {
+	Instance topology.Addr `json:"instance"`
+	// Set contains the GTIDs of the transactions.
+	Set gtid.Set `json:"set"`
+	// Node is the sidecar that has the file.
+	Node string `json:"node"`
+	// File is the path of the file on that node.
+	File string `json:"file"`
+	// Transactions is the number of saved transactions.
+	Transactions int `json:"transactions"`
+	// Changes is the number of statements and rows.
+	Changes int `json:"changes"`
+	// Note says what is missing in the file. It is empty if the file is complete.
+	Note string `json:"note,omitempty"`
+	// LacksOnlyUnlogged says that the missing transactions are in no binary log, and were not purged.
+	LacksOnlyUnlogged bool `json:"lacks_only_unlogged,omitempty"`
+	// At is when they were saved.
+	At time.Time `json:"at"`
+	// Heartbeats and Idle count further transactions of the set: Remora's heartbeats, and those that
+	// change no data, such as FLUSH.
+	Heartbeats int `json:"heartbeats,omitempty"`
+	// Idle is the number of further transactions that change no data, such as FLUSH.
+	Idle int `json:"idle,omitempty"`
+	// Irreversible is the number of saved transactions that Remora could not revert, such as DDL.
+	Irreversible int `json:"irreversible,omitempty"`
+	// Data contains the GTIDs of the transactions that change data. It is omitted if it is very large.
+	Data gtid.Set `json:"data,omitzero"`
+	// IsCopy says that an earlier file has the same transactions.
+	IsCopy bool `json:"is_copy,omitempty"`
+	// Obsolete says that the instance no longer has these transactions. It may use their GTIDs again.
+	Obsolete bool `json:"obsolete,omitempty"`
+}
+
+// IsHarmless says that none of the transactions changes data of users.
+func (r Rescued) IsHarmless() bool {
+	return r.IsComplete() && r.Transactions == 0 && r.Heartbeats+r.Idle > 0
+}
+
+// IsComplete says that the file contains all transactions of the set. So the server may lose them.
+func (r Rescued) IsComplete() bool { return r.Note == "" }
+
+// String returns a part of a sentence: "saved as SQL in FILE on NODE".
+func (r Rescued) String() string {
+	words := fmt.Sprintf("saved as SQL in %s on %s (%s with %s%s)", r.File, r.Node,
+		phrase.Count(uint64(r.Transactions), "transaction"), phrase.Count(r.Changes, "change"),
+		phrase.When(r.Heartbeats+r.Idle > 0, "; %d more changed no data of users", r.Heartbeats+r.Idle))
+	if !r.IsComplete() {
+		words = "not all " + words
+		words += "; " + r.Note
+	}
+	return words
+}
+
+// SavedTransaction is the comparison of one saved transaction with the primary.
+type SavedTransaction struct {
+	// GTID identifies the transaction in the file.
+	GTID string `json:"gtid"`
+	// Result is "present", "applies", "conflicts" or "unknown".
+	Result SavedResult `json:"result"`
+	// Changes is the number of its rows and statements.
+	Changes int `json:"changes"`
+	// Table is the table of the first conflict, or else of the first change.
+	Table string `json:"table,omitempty"`
+	// Row is the key of the row on the primary with which it conflicts, such as "`id`=7". It contains
+	// data of users.
+	Row string `json:"row,omitempty"`
+	// Reason explains a conflict, or why the result is unknown.
+	Reason string `json:"reason,omitempty"`
+	// IsReusedID says that the primary has given the AUTO_INCREMENT value of the row to another row.
+	IsReusedID bool `json:"is_reused_id,omitempty"`
+}
+
+// SavedResult says what would happen if a saved transaction were applied after those before it.
+type SavedResult string
+
+// The results.
+const (
+	SavedPresent   SavedResult = "present" // the primary already has its effect
+	SavedApplies   SavedResult = "applies"
+	SavedConflicts SavedResult = "conflicts"
+	SavedUnknown   SavedResult = "unknown"
+)
+
+// Cloning says that Remora is replacing the data of an instance. The old data are deleted first. So
+// the instance counts as empty until the clone has finished, even if it reports GTIDs.
+type Cloning struct {
+	// Donor is the server from which the data is copied.
+	Donor topology.Addr `json:"donor"`
+	// Since is when the clone started.
+	Since time.Time `json:"since"`
+	// AwaitsOperator says that the policy must not repeat the clone. An operator has cancelled it, or
+	// its command may still be running.
+	AwaitsOperator bool `json:"awaits_operator,omitempty"`
+	// IsOutdated says that no copy has begun. A rebuild of the site has given up the data.
+	IsOutdated bool `json:"is_outdated,omitempty"`
+	// IsUnchecked says that the instance was unavailable when its site was rebuilt. It still has its
+	// old data, which may be the only copy of some rows.
+	IsUnchecked bool `json:"is_unchecked,omitempty"`
+}
+
+// HasUncheckedData returns [Cloning.IsUnchecked]; x may be nil.
+func (x *Cloning) HasUncheckedData() bool { return x != nil && x.IsUnchecked }
+
+// RejoinRequest asks to make an instance a replica of the primary again.
+type RejoinRequest struct {
+	Instance topology.Addr `json:"instance"`
+	// Discard reverts the transactions that the primary lacks. Clone replaces all data.
+	Discard bool `json:"discard,omitempty"`
+	// Clone replaces all data of the instance with a copy of another server.
+	Clone bool `json:"clone,omitempty"`
+	// AllowDataLoss continues if the discarded transactions could not be saved as SQL, or not all of
+	// them.
+	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
+	// Restored confirms that the data are complete, because the operator has restored or checked
+	// them. It ends all doubts about the instance, and accepts its present identity.
+	Restored bool `json:"restored,omitempty"`
+	// Donor is the server to copy. If it is empty, Remora chooses one.
+	Donor topology.Addr `json:"donor,omitempty"`
+	By    string        `json:"by,omitempty"`
+}
+
+// Ways counts the requested methods, of which only one is allowed.
+func (r RejoinRequest) Ways() (n int) {
+	for _, asked := range []bool{r.Discard, r.Clone, r.Restored} {
+		if asked {
+			n++
+		}
+	}
+	return n
+}
+
+// ErrDataGone is the error of a failed clone that has deleted the data of the instance, or may
+// have.
+var ErrDataGone = errors.New("the instance's data may have been deleted")

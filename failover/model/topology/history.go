@@ -1,0 +1,243 @@
+package topology
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/gtid"
+)
+
+// History compares each reading of a server with the earlier ones, to find lost transactions. For
+// example, MariaDB discards the relay log when it restarts, and so does MySQL with
+// relay_log_recovery. A server does not report such a loss. The zero value is ready for use. A
+// sidecar needs one History for each server.
+type History struct {
+	last  *State
+	at    time.Time // of last
+	began time.Time // the first reading after the last start of the server
+	// changes are the last sets of received transactions before the current one, the oldest first.
+	changes []gtid.Set
+	// lostBeforeReset is Lost without what has disappeared since the binary logs were reset.
+	lostBeforeReset gtid.Set
+	// resumed is when a server with a LostTail first executed transactions again; zero if it has not.
+	resumed time.Time
+}
+
+// lostTailKeptFor is how long LostTail is still reported after the position of the server has
+// changed. The leader needs this time to record the fact in the ledger.
+const lostTailKeptFor = time.Minute
+
+// settledAfter is the number of changes of the received transactions after which a transaction is
+// no longer in Recent. MariaDB can write a second group of transactions to the binary log while the
+// first one waits for its acknowledgement, but no third one. One more is necessary, because a
+// reading can contain an incomplete group.
+const settledAfter = 3
+
+// Note returns the reading with Lost, Recent, RestartGap and ObservedUptime, which it finds by
+// comparison with the earlier readings. If st is nil or was already noted, it returns the last
+// result.
+func (h *History) Note(st *State, at time.Time) *State {
+	switch {
+	case st == nil:
+		return h.last
+	case h.last != nil && at.Equal(h.at):
+		return h.last
+	case h.last == nil || !h.last.SameServer(st):
+		*h = History{last: st, at: at, began: at}
+		return st
+	}
+	restarted := st.RestartedSince(h.last.Run())
+	if st.Boot == "" || restarted {
+		h.began = at
+	}
+	before, now := h.last.Received(), st.Received()
+	complete := *st
+	complete.ObservedUptime = Duration(at.Sub(h.began))
+	if h.last.IsReplica() == st.IsReplica() { // a promotion discards the rest of the relay log on purpose
+		complete.Lost = st.Lost.Union(h.lost(st))
+	}
+	if !complete.Lost.Empty() && h.last.Lost.Contains(complete.Lost) {
+		complete.LostFor = h.last.LostFor + Duration(at.Sub(h.at))
+	}
+	complete.LostInRestart = !complete.Lost.Empty() && (restarted || h.last.LostInRestart)
+	if !st.LogEmpty || restarted {
+		h.lostBeforeReset = complete.Lost
+	}
+	switch {
+	case !before.Equal(now):
+		h.changes = append(h.changes[max(0, len(h.changes)+1-settledAfter):], before)
+	case st.SemiSync.Waiting == 0:
+		h.changes = nil
+	}
+	complete.UnchangedFor = h.unchangedFor(st, at)
+	if len(h.changes) > 0 {
+		complete.Recent = now.SubtractCertain(h.changes[0])
+	}
+	complete.RestartGap, complete.FormerRun = h.restartGap(restarted, at)
+	complete.LogTruncated, complete.LostTail = h.isTruncated(st), h.noteLostTail(st, at)
+	complete.noteGuarded(h.last, at.Sub(h.at))
+	h.last, h.at = &complete, at
+	return h.last
+}
+
+// restartGap computes [State.RestartGap] and [State.FormerRun].
+func (h *History) restartGap(restarted bool, at time.Time) (Duration, string) {
+	switch since := Duration(at.Sub(h.at)); {
+	case restarted && !h.last.receives():
+		return since, h.last.Run()
+	case !restarted && h.last.RestartGap > 0:
+		return h.last.RestartGap + since, h.last.FormerRun
+	}
+	return 0, ""
+}
+
+// unchangedFor computes [State.UnchangedFor].
+func (h *History) unchangedFor(s *State, at time.Time) Duration {
+	if !s.IsReplica() || !h.last.Received().Equal(s.Received()) {
+		return 0
+	}
+	return h.last.UnchangedFor + Duration(at.Sub(h.at))
+}
+
+// noteLostTail computes [State.LostTail].
+func (h *History) noteLostTail(s *State, at time.Time) gtid.Set {
+	before, restarted := h.last, s.RestartedSince(h.last.Run())
+	if restarted && !before.Executed.Contains(s.Executed) { // it has been cloned or rejoined meanwhile
+		return gtid.Set{}
+	}
+	wasUnsyncedPrimary := before.MayLoseCommits && before.Writable() && !before.IsReplica()
+	if restarted && s.Flavor == "mariadb" && wasUnsyncedPrimary {
+		h.resumed = time.Time{}
+		if before.SemiSync.SourceEnabled { // crash recovery may roll back unacknowledged commits on purpose
+			return before.ReceivedEarlier().Subtract(s.Executed)
+		}
+		return before.Executed.Subtract(s.Executed)
+	}
+	switch {
+	case before.LostTail.Empty():
+	case h.resumed.IsZero() && !s.Executed.Equal(before.Executed):
+		h.resumed = at
+	case !h.resumed.IsZero() && at.Sub(h.resumed) > lostTailKeptFor:
+		return gtid.Set{}
+	}
+	return before.LostTail
+}
+
+// isTruncated computes [State.LogTruncated].
+func (h *History) isTruncated(s *State) bool {
+	return !s.Unlogged.Empty() &&
+		(h.last.LogTruncated || (s.RestartedSince(h.last.Run()) && h.last.Executed.Contains(s.Unlogged)))
+}
+
+// lost returns the transactions that the last reading had, or had lost, and a new one lacks.
+func (h *History) lost(s *State) (lost gtid.Set) {
+	before := h.last
+	if had, now := before.position(before.Received().Union(before.Lost)), s.Received(); !now.Contains(had) {
+		lost = had.SubtractCertain(now)
+	}
+	switch {
+	case s.IsReplica() || s.Upstream != nil || s.Writable() || s.RestartedSince(before.Run()):
+		return lost
+	case s.isRestoredSince(before):
+		return lost
+	case s.LogEmpty, before.LogEmpty && s.Flavor == string(gtid.MariaDB):
+		// A reset removes all GTIDs until the position is set again, but no rows. On MariaDB, the log no
+		// longer looks empty when it has that position.
+		return lost.Union(before.Lost.Intersect(h.lostBeforeReset))
+	}
+	// Without a source it cannot get them back. If it has their GTIDs again, a privileged session has
+	// written other transactions.
+	return lost.Union(before.Lost)
+}
+
+// isRestoredSince says that a MariaDB server has started from a backup, which has no binary log,
+// and has written nothing itself. GTIDs that it gains are the history of that backup.
+func (s *State) isRestoredSince(before *State) bool {
+	hasStartedWithoutLog := s.Flavor == string(gtid.MariaDB) && before.LostInRestart && before.LogEmpty
+	return hasStartedWithoutLog && !s.Executed.Heads().HasServer(s.ServerID)
+}
+
+// noteGuarded sets Unguarded and GuardedFor from the reading before, which is `age` older. Only
+// MariaDB needs them, because it counts a transaction as executed before the acknowledgement.
+func (s *State) noteGuarded(before *State, age time.Duration) {
+	const longestGap = 5 * time.Second // semi-sync may have been off in a longer one
+	waitsInBoth := s.SemiSync.WaitsWithoutLimit() && before.SemiSync.WaitsWithoutLimit()
+	mayHaveChanged := s.RestartedSince(before.Run()) || s.SemiSync.Clients != before.SemiSync.Clients || age > longestGap
+	if s.Flavor != "mariadb" || !waitsInBoth || mayHaveChanged {
+		return
+	}
+	s.Unguarded, s.GuardedFor = before.Unguarded, before.GuardedFor+Duration(age)
+	if before.GuardedFor == 0 {
+		s.Unguarded = before.Received()
+	}
+}
+
+// receives says that the replica was connected to a source.
+func (s *State) receives() bool {
+	return slices.ContainsFunc(s.Sources, func(src Source) bool { return src.IO == ThreadYes })
+}
+
+// withLost adds the lost transactions that another sidecar has found. A sidecar that has just
+// started has no earlier reading, and so finds none.
+func (s *State) withLost(o *State) *State {
+	if o == nil || s == o || o.Lost.Empty() {
+		return s
+	}
+	if !s.SameServer(o) || s.IsReplica() != o.IsReplica() {
+		return s
+	}
+	known := s.Lost.Union(o.Lost.SubtractCertain(s.Received()))
+	hasNoSource := !s.IsReplica() && s.Upstream == nil
+	stayedReadOnly := !s.Writable() && !o.Writable()
+	if s.sameRun(o) && hasNoSource && stayedReadOnly {
+		known = known.Union(o.Lost.Intersect(o.Executed)) // GTIDs that were used again, see [History.lost]
+	}
+	if known.Equal(s.Lost) {
+		return s
+	}
+	complete := *s
+	complete.LostFor = o.LostFor
+	if !s.Lost.Empty() {
+		complete.LostFor = min(s.LostFor, o.LostFor)
+	}
+	complete.Lost, complete.LostInRestart = known, s.LostInRestart || o.LostInRestart || s.RestartedSince(o.Run())
+	return &complete
+}
+
+// withRunHistory adds what another sidecar knows about the same run of the server, from a reading
+// that is `age` older. Otherwise a decision would depend on which sidecar read the server last.
+func (s *State) withRunHistory(o *State, age time.Duration) *State {
+	if o == nil || s.Boot == "" || !s.SameServer(o) || !s.sameRun(o) {
+		return s
+	}
+	uptime := max(s.ObservedUptime, o.ObservedUptime+Duration(age))
+	isTruncated := s.LogTruncated || (o.LogTruncated && !s.Unlogged.Empty())
+	tail := s.LostTail
+	if !o.LostTail.Empty() && age < lostTailKeptFor {
+		tail = tail.Union(o.LostTail)
+	}
+	filters := cmp.Or(s.BinlogFilters, o.BinlogFilters) // only a restart changes them, but their query can fail
+	gap := s.LogGap.Union(o.LogGap.Intersect(s.Executed))
+	knowsSameDamage := isTruncated == s.LogTruncated && tail.Equal(s.LostTail) && gap.Equal(s.LogGap)
+	if knowsSameDamage && uptime == s.ObservedUptime && filters == s.BinlogFilters {
+		return s
+	}
+	complete := *s
+	complete.ObservedUptime, complete.LogTruncated = uptime, isTruncated
+	complete.BinlogFilters, complete.LostTail, complete.LogGap = filters, tail, gap
+	return &complete
+}
+
+// Last returns the newest reading and its time; nil if there is none.
+func (h *History) Last() (*State, time.Time) { return h.last, h.at }
+
+// SameServer says that two readings are from the same server. An address can move to another
+// server.
+func (s *State) SameServer(o *State) bool {
+	return s.Flavor == o.Flavor && s.ServerUUID == o.ServerUUID && s.ServerID == o.ServerID
+}
+
+// ReceivedEarlier returns the transactions that the server had received some readings ago. Its
+// clients may know them to be committed, and its replicas had enough time to receive them.
+func (s *State) ReceivedEarlier() gtid.Set { return s.Received().Subtract(s.Recent) }

@@ -1,0 +1,343 @@
+package decision
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/plan"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/failover/replication/repair"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Decide says which recovery starts now, or why none starts. `findings` are the results of Analyze
+// for the same case. While an intent is open, no second recovery starts. The request of an operator
+// has priority over an automatic failover.
+func Decide(c *assess.Cluster, findings []model.Finding) model.Decision {
+	d := decideByState(c, findings)
+	if in := d.Intent; in != nil && len(in.LackingErrant) > 0 {
+		d.Loss = append(d.Loss, fmt.Sprintf("%s may never receive the errant transactions of %s. Remora will not use "+
+			"such a server for reads or a failover until you clone it", topology.JoinAddrs(in.LackingErrant), in.To))
+	}
+	return CheckOverrides(c, d)
+}
+
+func decideByState(c *assess.Cluster, findings []model.Finding) model.Decision {
+	switch {
+	case c.Intent != nil:
+		return decideOpen(c)
+	case c.PrimaryAddr == "":
+		return decideNoRoute(c)
+	case c.Observed && c.Request != nil:
+		return decideObserved(c)
+	case c.Request != nil && c.Request.Kind == model.KindSwitchover:
+		return decideSwitchover(c)
+	case c.Request != nil:
+		return decideRequestedFailover(c)
+	}
+	if o := c.OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
+		return decideOperatorsChoice(c, o)
+	}
+	for _, x := range findings {
+		if x.Instance == c.PrimaryAddr && (x.Recovery == model.KindFailover || c.Dead(c.PrimaryAddr)) {
+			return decideFailover(c, x)
+		}
+	}
+	return decideIdle(c, findings)
+}
+
+// decideFailover decides about an automatic failover.
+func decideFailover(c *assess.Cluster, why model.Finding) model.Decision {
+	q := promotion.CurrentRequest(c)
+	ch := promotion.Choose(c, q)
+	d := model.Decision{Candidates: ch.List(), Wait: ch.Wait}
+	d.Refusals = append(promotion.FailoverGuards(c), ch.Refusals...)
+	if why.Recovery != model.KindFailover && len(d.Refusals) == 0 {
+		d.Refusals = append(d.Refusals, model.Refusal{Rule: "reported_only", Subject: c.PrimaryAddr,
+			Message: "the finding " + string(why.Code) + " does not trigger an automatic failover",
+			Remedy:  "to replace the primary anyway, run `remora failover " + c.Snapshot.Cluster + "`"})
+	}
+	if ch.Best != nil {
+		d.Loss = ch.ExpectedLoss()
+	}
+	if len(d.Refusals) > 0 {
+		d.Message = fmt.Sprintf("%s: %s; no failover: %s", c.Snapshot.Cluster, why.Message, d.Refusals[0])
+		return d
+	}
+	d.Intent = newIntent(c, model.KindFailover, &ch, why.Message)
+	d.Intent.Code, d.Intent.Evidence = why.Code, slices.Concat(why.Evidence, describeRanking(d.Candidates))
+	d.Message = fmt.Sprintf("%s: %s; failing over to %s", c.Snapshot.Cluster, why.Message, ch.Best.Addr)
+	return d
+}
+
+// decideRequestedFailover decides about an operator's request. The policy need not allow it.
+// Without force, the primary must be dead. With force, the request overrides all overridable rules.
+func decideRequestedFailover(c *assess.Cluster) model.Decision {
+	req, q := c.Request, promotion.CurrentRequest(c)
+	ch := promotion.Choose(c, q)
+	d := model.Decision{Candidates: ch.List(), Refusals: RefuseRepeated(c), Wait: ch.Wait}
+	if req.Kind != model.KindFailover {
+		d.Refusals = append(d.Refusals, model.Refusal{Rule: "request", Message: fmt.Sprintf("unknown request kind %q",
+			req.Kind), Remedy: "request a failover or a switchover"})
+	}
+	if m := c.Primary.ManagedBy(); m != "" {
+		d.Refusals = append(d.Refusals, promotion.FailoverGuards(c)[0])
+	}
+	ofPrimary := refuseReplacing(c)
+	if !req.Force {
+		d.Refusals = append(d.Refusals, ofPrimary...)
+	}
+	d.Refusals = append(d.Refusals, ch.Refusals...)
+	if ch.Best != nil {
+		d.Loss = ch.ExpectedLoss()
+	}
+	if len(d.Refusals) > 0 {
+		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
+		return d
+	}
+	ch.Overridden = slices.Concat(ofPrimary, ch.Overridden)
+	d.Overridden = slices.Concat(ch.Overridden, postponements(c))
+	if len(ch.Overridden) == 0 && keepsAcknowledged(c) {
+		d.Loss = ch.SuspectedLoss()
+	}
+	d.Intent = newIntent(c, model.KindFailover, &ch, RequestReason(c, len(ch.Overridden) > 0))
+	d.Intent.Evidence = slices.Concat(c.ObserverEvidence(c.Primary), c.ReplicaEvidence(c.PrimaryAddr),
+		describeRanking(d.Candidates))
+	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", c.Snapshot.Cluster, c.PrimaryAddr,
+		ch.Best.Addr, byWhom(req))
+	return d
+}
+
+// keepsAcknowledged says that a failover which passes all rules loses no acknowledged transaction.
+func keepsAcknowledged(c *assess.Cluster) bool {
+	return c.Primary.WasRead() && (&rehearsal{Cluster: c}).whyLoss() == nil
+}
+
+// refuseReplacing says why a failover of this primary needs force, whatever the candidate is.
+func refuseReplacing(c *assess.Cluster) []model.Refusal {
+	if holder, _ := c.LostByPrimary(); holder != nil {
+		return c.RefuseUnread()
+	}
+	if diagnosis.NeedsFailover(c) {
+		return nil
+	}
+	return []model.Refusal{{
+		Rule: "alive", Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is not considered dead, because %s",
+			c.PrimaryAddr, signsOfLife(c)),
+		Remedy: "run a switchover, which loses no data, or force the failover", Overridable: true,
+	}}
+}
+
+// postponements are the rules that only postpone an automatic failover. An operator's request
+// overrides them, and still gets every protection of an automatic failover.
+func postponements(c *assess.Cluster) []model.Refusal {
+	return xslices.Filter(promotion.FailoverGuards(c), func(r model.Refusal) bool {
+		return slices.Contains([]string{model.RulePaused, model.RuleDowntime, model.RuleAntiFlap}, r.Rule)
+	})
+}
+
+// describeRanking explains the order of the best candidates, for the history.
+func describeRanking(candidates []model.Candidate) (lines []string) {
+	const shown = 3
+	for n, c := range candidates[:min(shown, len(candidates))] {
+		why := strings.Join(c.Rank, "; ")
+		if !c.Eligible && len(c.Refusals) > 0 {
+			why = "refused, because " + c.Refusals[0].Message
+		}
+		lines = append(lines, fmt.Sprintf("candidate %d was %s%s", n+1, c.Addr, phrase.Colon(why)))
+	}
+	return lines
+}
+
+// signsOfLife says why the primary does not count as dead.
+func signsOfLife(c *assess.Cluster) string {
+	switch receivers := c.Receivers(c.PrimaryAddr); {
+	case c.Primary == nil:
+		return "Remora does not know its status and cannot confirm a failure"
+	case c.Primary.Reach == topology.Up:
+		return "it is responding"
+	case len(receivers) > 0:
+		return diagnosis.ReceiversWords(receivers) + " events from it"
+	default:
+		return fmt.Sprintf("the sidecars have not confirmed that it is down (%s)", c.Primary.Reach.Describe())
+	}
+}
+
+// newIntent returns the intent to commit. The ledger sets its epoch.
+func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason string) *model.Intent {
+	in := &model.Intent{
+		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: kind,
+		From: c.PrimaryAddr, To: ch.Best.Addr, Reason: reason, Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
+		Stopped: c.StoppedReplicas(), At: c.Snapshot.TakenAt, Positions: !c.UsesGTID,
+		IsInStandby: c.Site.State == model.SiteStandby, OutsideSources: c.OutsideSources(), Settings: c.ManualSettings(),
+		Durability: c.Policy.Durability, LackingErrant: c.LackingErrant(ch.Best.Addr),
+		Strangers: c.StrangersOf(c.Primary),
+	}
+	if req := c.Request; req != nil {
+		in.Request, in.Forced, in.By, in.Chosen = req.ID, len(ch.Overridden) > 0, byWhom(req), req.To != ""
+	}
+	if kind == model.KindFailover {
+		in.LastWritable, in.WasUnsynced = lastWritable(c), c.Primary.WasRead() && c.Primary.MayLoseCommits
+		in.WasDead, in.FromRun, in.HasHostSurvived = c.Dead(c.PrimaryAddr), c.Primary.Run(), c.HasHostSurvived()
+	}
+	if kind == model.KindSwitchover {
+		in.Deadline = c.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(c).D())
+		if !in.Forced {
+			in.Regroup = plan.Regroup(c, ch.Best.Server)
+		}
+	}
+	return in
+}
+
+// lastWritable returns the last time at which clients could certainly write before the present
+// outage. It is zero if they still can, or if the outage began before this leader could see it.
+func lastWritable(c *assess.Cluster) time.Time {
+	stopped, lastCommit := c.ObservedWriter.Writes.All, c.SeenCommits().Last
+	hasWorked := !stopped.IsZero() || c.ObservedWriter.Writes.Last.IsNormal()
+	isDead := c.Dead(c.PrimaryAddr) && c.Primary.TakesChanges()
+	isMeasured := c.Heartbeats.Primary == c.PrimaryAddr && !c.Heartbeats.CommittedAt.IsZero()
+	switch {
+	case !isDead && c.StallOf() == nil && stopped.IsZero():
+		return time.Time{}
+	case isDead && !wasBlocked(c, isMeasured):
+		return c.Primary.ReadAt
+	case isMeasured:
+		return earliest(lastCommit, stopped)
+	case c.StallOf() != nil && hasWorked: // an idle primary has no recent commit
+		return c.StallOf().Since.Add(-c.Policy.Heartbeat.Interval.D())
+	}
+	return stopped
+}
+
+// wasBlocked says that writes had already stopped at the last reading of the primary.
+func wasBlocked(c *assess.Cluster, hasHeartbeats bool) bool {
+	stopped, commits := c.ObservedWriter.Writes.All, c.Primary.Commits
+	wasReported := !stopped.IsZero() && stopped.Before(c.Primary.ReadAt)
+	missedHeartbeat := hasHeartbeats && c.Primary.ReadAt.Sub(c.SeenCommits().Last) > 2*c.Policy.Heartbeat.Interval.D()
+	return wasReported || missedHeartbeat || commits.Stalled > 0 || commits.LackReplicas()
+}
+
+// earliest ignores a second time that is zero.
+func earliest(t, other time.Time) time.Time {
+	if !other.IsZero() && other.Before(t) {
+		return other
+	}
+	return t
+}
+
+// RequestReason says who has asked for a recovery, and why.
+func RequestReason(c *assess.Cluster, isForced bool) string {
+	req := c.Request
+	words := fmt.Sprintf("%s asked for a %s", byWhom(req), req.Kind)
+	if isForced {
+		words = fmt.Sprintf("%s forced a %s", byWhom(req), req.Kind)
+	}
+	return words + phrase.Colon(req.Reason)
+}
+
+func byWhom(req *model.Request) string {
+	if req.By == "" {
+		return "an operator"
+	}
+	return req.By
+}
+
+// RefuseRepeated refuses a request that was already executed.
+func RefuseRepeated(c *assess.Cluster) []model.Refusal {
+	last, req := c.Last, c.Request
+	if last == nil || !last.Intent.Is(req.ID) {
+		return nil
+	}
+	return []model.Refusal{{
+		Rule: "repeated", Message: fmt.Sprintf("request %s was already executed (result: %s); %s is the primary", req.ID,
+			last.Outcome,
+			last.To),
+		Remedy: "to run the operation again, send the request with a new ID",
+	}}
+}
+
+// decideOpen never starts anything, because only one recovery runs at a time. A forced failover
+// changes the open one.
+func decideOpen(c *assess.Cluster) model.Decision {
+	in := c.Intent
+	next := "no steps remain"
+	if stages := plan.Remaining(c); len(stages) > 0 {
+		next = "next: " + stages[0].String()
+		if step := stages[0][0]; step.OnlyWaits {
+			next = step.Reason
+		}
+		next += plan.DescribeFailure(c, stages[0])
+		if i := diagnosis.Applying(c, stages[0]); i != nil { // an attempt that times out is no failure
+			next = describeApplying(c, i)
+		}
+	}
+	d := model.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s %s; %s", c.Snapshot.Cluster, in.Kind,
+		in.ID, in.From, in.To, in.DescribeState(), next), Activity: next}
+	if req := c.Request; req != nil && !in.Is(req.ID) {
+		if no := overrideIntent(c, &d); no != nil {
+			d.Refusals = append(d.Refusals, *no)
+			d.Checks = append(d.Checks, model.Check{Name: "no open recovery", Message: no.Message})
+		}
+	}
+	return d
+}
+
+func decideNoRoute(c *assess.Cluster) model.Decision {
+	r := diagnosis.NoRoute(c)
+	return model.Decision{Message: fmt.Sprintf("%s: %s", c.Snapshot.Cluster, r), Refusals: []model.Refusal{r}}
+}
+
+// countReplicating counts the replicas that follow the primary, and those of them that are running.
+func countReplicating(c *assess.Cluster) (under, running int) {
+	for _, i := range c.Servers {
+		if i.Addr == c.PrimaryAddr || !i.IsReplica() || !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+			continue
+		}
+		under++
+		if i.Replicates() {
+			running++
+		}
+	}
+	return under, running
+}
+
+// decideIdle describes a cluster that needs no recovery.
+func decideIdle(c *assess.Cluster, findings []model.Finding) model.Decision {
+	under, running := countReplicating(c)
+	replicate := "is replicating"
+	if running != 1 {
+		replicate = "are replicating"
+	}
+	d := model.Decision{Message: fmt.Sprintf("%s: %s is the primary (epoch %d); %d of %s %s", c.Snapshot.Cluster,
+		c.PrimaryAddr, c.Snapshot.Route.Epoch, running, phrase.Count(under, "replica"), replicate)}
+	w := diagnosis.ClientWrites(c)
+	switch {
+	case !w.Possible.IsNormal():
+		w.Actions = advise(c, w.Actions)
+		d.Message += "; " + w.String()
+	case len(findings) > 0 && findings[0].Priority < diagnosis.Advice:
+		d.Message += "; " + findings[0].Message
+	}
+	d.Wait = slices.ContainsFunc(findings, func(x model.Finding) bool {
+		return x.Problem() == "UnreachableMaster"
+	})
+	if repairs := repair.Repairs(c); len(repairs) > 0 {
+		d.Activity = "repairing: " + model.Stage(repairs).String()
+	} else if d.Wait {
+		d.Activity = "waiting to confirm the failure"
+	}
+	switch {
+	case d.Activity != "":
+		d.Message += "; " + d.Activity
+	case w.Possible.IsNormal():
+		d.Message += "; nothing to do"
+	}
+	return d
+}

@@ -1,0 +1,54 @@
+package decision
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// decideOperatorsChoice completes the failover that an operator has made while there was no leader.
+func decideOperatorsChoice(c *assess.Cluster, o *topology.Override) model.Decision {
+	in := &model.Intent{
+		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: model.KindFailover, From: c.PrimaryAddr, To: o.Primary,
+		Reason: o.String() + " while there was no leader", Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
+		At: c.Snapshot.TakenAt, Positions: !c.UsesGTID, Forced: true, Chosen: true, ByHand: true, By: o.By,
+		Durability: c.Policy.Durability, Settings: c.ManualSettings(),
+	}
+	return model.Decision{Intent: in, Message: fmt.Sprintf("%s: %s; completing that failover", in.Cluster, in.Reason)}
+}
+
+// OverrideToRecord returns an override that can end now, so that its proxy gets the route again;
+// nil if there is none. A proxy that is open for the instance `chosen` keeps its override
+// until that instance is the primary of the route. Overrides that are recorded already are skipped.
+// Of the others, the one after the node `previous` comes first, so that no node can delay another.
+func OverrideToRecord(c *assess.Cluster, chosen topology.Addr, previous string,
+	isRecorded func(*topology.Override) bool) *topology.Override {
+	var first *topology.Override
+	for _, p := range c.Snapshot.Proxies {
+		switch o := p.Override; {
+		case o == nil || c.Snapshot.Route.Epoch == 0 || isRecorded(o) || !canEnd(c, o, chosen):
+		case o.Node > previous:
+			return o
+		case first == nil:
+			first = o
+		}
+	}
+	return first
+}
+
+func canEnd(c *assess.Cluster, o *topology.Override, chosen topology.Addr) bool {
+	primary := c.Resolve(o.Primary)
+	isRouted := c.Intent == nil && primary == c.PrimaryAddr && !c.Snapshot.HasOwnWriters()
+	if o.Mode != topology.Open || c.Observed || isRouted {
+		return true
+	}
+	isUnread := func(a topology.Addr) bool {
+		i := c.Server(a)
+		return i != nil && (i.Reach == topology.Unclear || i.Reach == topology.Partial)
+	}
+	return primary != chosen && !slices.ContainsFunc([]topology.Addr{primary, c.PrimaryAddr}, isUnread)
+}

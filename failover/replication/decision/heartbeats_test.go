@@ -1,0 +1,111 @@
+package decision_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/test/scene"
+)
+
+func TestASwitchoverChecksAccountsAndDirectSessions(t *testing.T) {
+	tested := func(onB []string, sessions ...model.PrivilegedSession) *scene.Builder {
+		b := scene.Three().Ask(model.Request{Kind: model.KindSwitchover, To: scene.At("b")})
+		b.Case.Snapshot.Proxies[0].Users = []string{"app"}
+		b.Case.ServerTests = []model.ServerTest{{Instance: scene.At("a"), At: scene.Noon,
+			Accounts:   []string{"app", "old", "remora"},
+			Privileged: sessions},
+			{Instance: scene.At("b"), At: scene.Noon, Accounts: onB}}
+		return b
+	}
+	all := []string{"app", "remora"}
+	for rule, cases := range map[string][]*scene.Builder{
+		"":                   {tested(all), tested(nil), tested(all, model.PrivilegedSession{User: "dba"})},
+		"users":              {tested([]string{"remora"})},
+		"privileged_session": {tested(all, model.PrivilegedSession{User: "ghost", Active: true})},
+	} {
+		for _, b := range cases {
+			if d := decision.Examine(b.Assessed()).Decision; (d.Intent == nil) != (rule != "") || (rule != "" &&
+				d.Refusals[0].Rule != rule) {
+				t.Errorf("want refusal %q: %s", rule, d.Message)
+			}
+		}
+	}
+}
+
+func TestARestartWithoutSyncedCommitsIsRecordedAsAPossibleLoss(t *testing.T) {
+	for _, unsynced := range []bool{true, false} {
+		b := scene.Three().Change("a", func(st *topology.State) {
+			st.Boot, st.ReadOnly, st.Uptime, st.MayLoseCommits = "2", true, topology.Duration(time.Minute), unsynced
+		})
+		v := decision.Examine(b.Assessed())
+		in, _ := decision.OutageOf(b.Assessed(), &v)
+		if (in != nil && (&model.Recovery{Intent: *in}).Loss().HasLoss) != unsynced {
+			t.Errorf("unsynced: %v, the outage is %+v", unsynced, in)
+		}
+	}
+}
+
+func TestOnlyOneOfTwoReplicasWithTheSameIDIsMoved(t *testing.T) {
+	b := scene.Three().Replica("d")
+	b.Inst("d").State.ServerID = b.Inst("c").State.ServerID
+	v := decision.Examine(assess.Of(&b.Kill("a").
+		Ask(model.Request{Kind: model.KindFailover, Force: true, To: scene.At("b")}).Case))
+	moved := slices.DeleteFunc(slices.Concat(v.Plan...), func(s model.Step) bool { return s.Act != model.Repoint })
+	if len(moved) != 1 {
+		t.Errorf("the plan is %v", v.Plan)
+	}
+}
+
+// A new leader has seen neither the drop nor the databases of the dead primary.
+func TestTheAdviceToForceAFailoverNamesAMissingDatabase(t *testing.T) {
+	for _, holder := range []string{"a", "c"} {
+		b := scene.Primary("a").Replica("b").Replica("c", scene.Gone()).SemiSync(1).Kill("a")
+		b.Case.ServerTests = []model.ServerTest{
+			{Instance: scene.At(holder), Databases: []string{"admin", "mysql", "shop"}},
+			{Instance: scene.At("b"), Databases: []string{"mysql"}},
+		}
+		lacks := `b:3306 lacks "admin" and "shop" of the databases on ` + holder
+		if got := decision.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(got.Actions), lacks) ||
+			!strings.HasSuffix(scene.Actions(got.Actions), "investigate b:3306, failover b:3306") {
+			t.Errorf("%s has it: %+v", holder, got)
+		}
+		b.Ask(model.Request{Kind: model.KindFailover, Force: true, To: scene.At("b")})
+		if loss := decision.Examine(b.Assessed()).Decision.Loss; !strings.Contains(strings.Join(loss, "; "), lacks) {
+			t.Errorf("%s has it, and the expected loss is %q", holder, loss)
+		}
+	}
+}
+
+func TestNoCloneIsAdvisedForAReplicaThatCannotReachThePrimary(t *testing.T) {
+	fullRelayLog := func(b *scene.Builder, i *topology.Instance) {
+		scene.Silent(time.Minute)(b, i)
+		scene.SQLError("broken")(b, i)
+	}
+	for name, tt := range map[string]struct {
+		change scene.Option
+		want   string
+	}{
+		"its relay log may be full": {fullRelayLog, "remora rejoin main b:3306 --clone"},
+		"it receives":               {scene.Silent(0), "remora rejoin main b:3306 --clone"},
+		"it connects":               {scene.Threads(topology.ThreadConnecting, topology.ThreadYes), ""},
+		"it is silent":              {scene.Silent(time.Minute), ""},
+	} {
+		b := scene.Primary("a").Replica("b", scene.Has("0-1-60", "0-1-60"), scene.Beats(time.Second), tt.change).SemiSync(1).
+			Policy(func(p *policy.Policy) { p.Clone.Command = "clone" }).
+			Change("a", func(st *topology.State) {
+				st.LogGap = gtid.MustParse("0-1-(45..90)")
+				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(10*time.Second)
+			})
+		if w := decision.Examine(b.Assessed()).Writes; scene.Commands(w.Actions) != tt.want {
+			t.Errorf("%s: %+v", name, w)
+		}
+	}
+}

@@ -1,0 +1,171 @@
+package decision
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
+)
+
+// decideObserved answers a request that would change the cluster.
+func decideObserved(c *assess.Cluster) model.Decision {
+	r := c.RefuseObserved()
+	return model.Decision{Message: fmt.Sprintf("%s: %s refused: %s", c.Snapshot.Cluster, c.Request.Kind, r),
+		Refusals: []model.Refusal{r}}
+}
+
+// NewPrimary returns the primary that an operator or another tool has promoted. It is empty if the
+// primary of the route is still the only one, or if it is not clear which instance it is.
+func NewPrimary(c *assess.Cluster) topology.Addr {
+	if primary := c.OnlyWritable(); primary != c.PrimaryAddr {
+		return primary
+	}
+	return ""
+}
+
+// PlanManage says what Remora will change when it takes over an observed cluster, and what
+// prevents that. Clients notice nothing if every proxy already sends writes to the primary.
+func PlanManage(c *assess.Cluster) model.ManagePlan {
+	t := PlanTakingProxies(c)
+	if !c.Observed {
+		return t
+	}
+	if c.PrimaryAddr == "" {
+		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
+		return t
+	}
+	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage {
+		t.Warnings = append(t.Warnings, fmt.Sprintf("Remora will enable semi-sync on all replicas, and then on %s. "+
+			"After that, each commit waits for an acknowledgement. The wait is unlimited unless you set "+
+			"semi_sync.timeout.", c.PrimaryAddr))
+	}
+	t.Changes = append(t.Changes, firstServerChanges(c)...)
+	return t
+}
+
+// PlanTakingProxies is the part of [PlanManage] that applies to every kind of cluster.
+func PlanTakingProxies(c *assess.Cluster) model.ManagePlan {
+	t := model.ManagePlan{Changes: []model.ManageChange{}, Refusals: []model.Refusal{}, Warnings: []string{
+		"Stop the tool that currently manages the cluster. Otherwise that tool and Remora may start conflicting " +
+			"failovers.",
+	}}
+	refuse := func(rule, change, format string, args ...any) {
+		t.Refusals = append(t.Refusals, model.Refusal{Rule: rule, Subject: c.PrimaryAddr, Remedy: change,
+			Message: fmt.Sprintf(format, args...)})
+	}
+	switch {
+	case !c.Observed:
+		refuse("mode", "no action is needed", "Remora already manages cluster %s", c.Snapshot.Cluster)
+		return t
+	case c.PrimaryAddr == "":
+		return t
+	case c.Dead(c.PrimaryAddr):
+		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will try to fail over at once.",
+			c.PrimaryAddr))
+	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
+		refuse("primary", "wait until the other tool promotes another instance, or make the primary writable. If the "+
+			"primary is down, start it first",
+			"primary %s is unavailable or read-only", c.PrimaryAddr)
+	}
+	for _, p := range c.Snapshot.Proxies {
+		switch {
+		case p.Seen.IsZero() || p.Silent || p.LeaseExpired:
+			refuse("proxy", "start the sidecar", "the sidecar on %s is not reporting", p.Node)
+		case p.Conflict != "":
+			refuse("proxy", "see docs/reference/proxysql.md#conflicts", "Remora cannot manage the proxy on %s: %s", p.Node,
+				p.Conflict)
+		case p.Error != "":
+			refuse("proxy", "fix the cause of this error, and run `remora manage` "+
+				"again", "the sidecar on %s reports a problem with its proxy: "+
+				"%s", p.Node, p.Error)
+		case p.Mode == topology.Open && p.Writer != c.PrimaryAddr:
+			refuse("proxy", "wait until the other tool updates the proxy's routing",
+				"the proxy on %s sends writes to %s instead of primary %s",
+				p.Node, p.Writer, c.PrimaryAddr)
+		}
+		for _, what := range p.Drift {
+			t.Changes = append(t.Changes, model.ManageChange{Node: p.Node, Description: what})
+		}
+	}
+	return t
+}
+
+// firstServerChanges lists what Remora does first on the servers when it manages the cluster.
+func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
+	for _, step := range repair.Repairs(asActive(c)) {
+		list = append(list, model.ManageChange{Node: string(step.Target),
+			Description: step.String() + phrase.When(step.Reason != "", ", because %s", step.Reason)})
+	}
+	if c.Policy.Heartbeat.Interval > 0 {
+		list = append(list, model.ManageChange{Node: string(c.PrimaryAddr),
+			Description: "write heartbeats, and create the table remora.heartbeat if they need it"})
+	}
+	return list
+}
+
+// PlanRelease says what prevents the release of a cluster. Only the sidecars know
+// the changes in their proxies.
+func PlanRelease(c *assess.Cluster) model.ManagePlan {
+	t := model.ManagePlan{Changes: []model.ManageChange{}, Refusals: []model.Refusal{}}
+	refuse := func(rule, change, format string, args ...any) {
+		t.Refusals = append(t.Refusals, model.Refusal{Rule: rule, Subject: c.PrimaryAddr, Remedy: change,
+			Message: fmt.Sprintf(format, args...)})
+	}
+	switch {
+	case c.Observed:
+		refuse("mode", "no action is needed", "cluster %s is already in observe mode", c.Snapshot.Cluster)
+		return t
+	case c.PrimaryAddr == "":
+		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
+	case c.Intent != nil:
+		refuse("open_intent", "wait for the running recovery to finish", "%s %s is in progress", c.Intent.Kind, c.Intent.ID)
+	case c.IsSiteClosed():
+		refuse("site", "see `remora status`", "the state of this site is %s", c.Site.State)
+	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
+		refuse("primary", "first follow the advice in `remora status` to restore "+
+			"writes", "primary %s is unavailable or read-only",
+			c.PrimaryAddr)
+	}
+	for _, p := range c.Snapshot.Proxies {
+		if fault := p.Fault(); fault != "" && p.Conflict == "" {
+			refuse("proxy", fmt.Sprintf("make sure that the sidecar and ProxySQL on %s are running and responding. To "+
+				"release the cluster while the sidecars are unavailable, see "+
+				"docs/how-to/emergency.md", p.Node), "the proxy on %s cannot be released while its status is "+
+				"\"%s\"", p.Node, fault)
+		}
+	}
+	return t
+}
+
+// Leftovers describes what stays as it is when Remora stops managing a cluster.
+func Leftovers(c *assess.Cluster) []string {
+	list := []string{
+		"After the release, this cluster will have no automatic failover. Start the tool that replaces Remora.",
+		"Remora's accounts and the `remora` database remain on the servers. Replicas stay read-only and keep the " +
+			"replication account and the heartbeat period that Remora configured.",
+	}
+	if c.Primary.Fresh() && c.Primary.Commits.WaitForever {
+		list = append(list, fmt.Sprintf("Semi-sync stays enabled on %s without a timeout, so commits wait until a "+
+			"replica acknowledges them.", c.PrimaryAddr))
+	}
+	return append(list, LeftInStores(c)...)
+}
+
+// LeftInStores is the part of [Leftovers] that applies to every kind of cluster.
+func LeftInStores(c *assess.Cluster) (list []string) {
+	if len(c.Snapshot.Publications) > 0 {
+		list = append(list, "Remora will stop updating this cluster's keys in KV stores such as Consul. It will not "+
+			"delete the existing keys or the generated files.")
+	}
+	return list
+}
+
+// asActive assesses the cluster as if nothing prevented automatic actions.
+func asActive(c *assess.Cluster) *assess.Cluster {
+	return c.With(func(x *model.Case) { x.Paused, x.Observed, x.Request = nil, false, nil })
+}

@@ -1,0 +1,133 @@
+package decision
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
+)
+
+// OutageOf describes an outage of the primary for the history, in case it ends without a failover.
+// It is nil if the primary commits, or if clients write at another site. `why` says why there is no
+// failover.
+func OutageOf(c *assess.Cluster, v *model.Verdict) (in *model.Intent, why string) {
+	if v.Writes.Possible == model.WritesElsewhere {
+		return nil, ""
+	}
+	if in := unsyncedRestart(c); in != nil && !c.IsGroup() && v.State != model.StateWriterDown {
+		return in, "the primary restarted, and its settings are not crash-safe (`sync_binlog` or " +
+			"`innodb_flush_log_at_trx_commit` is not 1)"
+	}
+	if in := commitsStalled(c); in != nil {
+		return in, "the primary resumed committing before a failover started"
+	}
+	if in := blockedBy(c, v, "PrimaryTooManyConnections"); in != nil {
+		in.LastWritable = time.Time{} // heartbeats keep their connection, so they do not show the beginning
+		return in, "a failover does not help against a connection limit"
+	}
+	if in := blockedBy(c, v, "PrimaryStuck", "UnreachableMaster"); in != nil && v.State == model.StateWritesBlocked {
+		return in, "Remora could not confirm that the primary was dead"
+	}
+	primary := c.Snapshot.Route.Writer
+	i := slices.IndexFunc(v.Findings, func(x model.Finding) bool { return x.Instance == primary })
+	if v.State != model.StateWriterDown || i < 0 {
+		return nil, ""
+	}
+	outage := diagnosis.RecoveryForFinding(c, v.Findings[i])
+	in = &outage.Intent
+	in.Kind, in.IsUnconfirmed = model.KindOutage, onlyTimesOut(c)
+	in.LastWritable = lastWritable(c)
+	if len(v.Decision.Refusals) > 0 {
+		return in, diagnosis.RecordOf(c, diagnosis.MainReason(v.Decision.Refusals))
+	}
+	return in, "the primary recovered before a failover started"
+}
+
+// blockedBy returns an outage if no client can write and a finding has one of the codes.
+func blockedBy(c *assess.Cluster, v *model.Verdict, codes ...model.Code) *model.Intent {
+	n := slices.IndexFunc(v.Findings, func(x model.Finding) bool { return slices.Contains(codes, x.Problem()) })
+	if n < 0 || v.Writes.Possible != model.WritesImpossible {
+		return nil
+	}
+	in := diagnosis.RecoveryForFinding(c, v.Findings[n]).Intent
+	in.Kind, in.LastWritable = model.KindOutage, c.SeenCommits().Last
+	return &in
+}
+
+// onlyTimesOut says that the sidecars get no answer from the primary in time, and that nothing else
+// shows a failure. A sidecar without processor time sees the same.
+func onlyTimesOut(c *assess.Cluster) bool {
+	return !slices.ContainsFunc(c.Primary.Views, func(v topology.View) bool {
+		return v.Reach != topology.TimedOut && v.Reach != topology.Unknown
+	}) && !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+		return slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == c.PrimaryAddr })
+	})
+}
+
+// commitsStalled returns the outage of a primary on which no heartbeat commits; otherwise nil.
+func commitsStalled(c *assess.Cluster) *model.Intent {
+	if c.Heartbeats.Stall == nil {
+		return nil
+	}
+	s := c.StallOf()
+	if s == nil {
+		return nil
+	}
+	outage := diagnosis.RecoveryForFinding(c,
+		model.Finding{Code: "PrimaryCommitsStalled", Instance: c.PrimaryAddr, Recovery: model.KindOutage,
+			Message: diagnosis.DescribeStall(c, s)})
+	outage.Intent.LastWritable = lastWritable(c)
+	return &outage.Intent
+}
+
+// unsyncedRestart returns the outage of a primary that is still read-only after a restart and may
+// have lost its last commits; otherwise nil. Nothing shows whether its host has failed.
+func unsyncedRestart(c *assess.Cluster) *model.Intent {
+	i := c.Server(c.Snapshot.Route.Writer)
+	if c.Intent != nil || !i.Fresh() || i.TakesChanges() {
+		return nil
+	}
+	if !i.MayLoseCommits || c.SetReadOnlyManually() != nil {
+		return nil
+	}
+	outage := diagnosis.RecoveryForFinding(c,
+		model.Finding{Code: model.CodeRestartedUnsynced, Instance: i.Addr, Recovery: model.KindOutage,
+			Message: fmt.Sprintf("primary %s restarted; if its host crashed, recent commits may have been lost",
+				i.Addr)})
+	return &outage.Intent
+}
+
+// suppressedActions decides again as if nothing prevented automatic actions. It is nil if that
+// makes no difference.
+func suppressedActions(c *assess.Cluster, v *model.Verdict) *model.Suppressed {
+	if c.RefuseInactive() == nil {
+		return nil
+	}
+	active := asActive(c)
+	s := model.Suppressed{Recovery: Decide(active, v.Findings).Intent}
+	if s.Recovery == nil {
+		s.Repairs = slices.DeleteFunc(repair.Repairs(active), func(step model.Step) bool {
+			return slices.ContainsFunc(v.Repairs, func(x model.Step) bool { return x.String() == step.String() })
+		})
+	}
+	if s.Recovery == nil && len(s.Repairs) == 0 {
+		return nil
+	}
+	return &s
+}
+
+// SuppressedIn describes a suppressed failover for the history. `why` is the reason. It is nil if
+// Remora would start none.
+func SuppressedIn(c *assess.Cluster, v *model.Verdict) (in *model.Intent, why string) {
+	if v.Suppressed == nil || v.Suppressed.Recovery == nil {
+		return nil, ""
+	}
+	would := *v.Suppressed.Recovery
+	would.Kind = model.KindSuppressed
+	return &would, diagnosis.RecordOf(c, *c.RefuseInactive())
+}

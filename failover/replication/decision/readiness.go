@@ -1,0 +1,272 @@
+package decision
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// expiryWarning is how long before its end a certificate or a password causes a warning.
+const expiryWarning = 14 * 24 * time.Hour
+
+// rehearse plans the failover for "the primary dies now", and compares each step with what the
+// tests have found. `blockers` are those of [diagnosis.HeldBack].
+func rehearse(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
+	switch {
+	case c.Intent != nil:
+		return model.NewReadiness(model.ReadinessUnknown, fmt.Sprintf("a %s is in progress", c.Intent.Kind))
+	case c.PrimaryAddr == "":
+		return model.NewReadiness(model.ReadinessUnknown, "the cluster has no primary yet")
+	}
+	x := rehearsal{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended)}
+	isTested := slices.ContainsFunc(c.ServerTests, func(t model.ServerTest) bool {
+		return t.HasProblem() || !t.Rehearsed.At.IsZero()
+	})
+	if isTested && !diagnosis.NeedsFailover(c) {
+		x.tryPlan()
+	}
+	if !c.Observed {
+		x.tryProxies()
+		x.trySidecars()
+	}
+	x.tryHooks()
+	r := x.result()
+	if off, isOff := xslices.Find(blockers, isIntended); isOff && (c.Observed || r.Level != model.NotReady) {
+		r = model.NewReadiness(model.ReadinessOff, off.Message+phrase.When(r.Level != model.ReadinessUnknown,
+			"; otherwise %s", r.Message))
+	}
+	promotion.CompleteRefusals(c.Snapshot.Cluster, x.obstacles)
+	r.Target, r.Obstacles, r.RehearsedAt, r.Warnings = x.target, x.obstacles, x.testedAt,
+		append(x.warnings, expiries(c)...)
+	return r
+}
+
+// isIntended says that an operator has turned automatic failovers off.
+func isIntended(r model.Refusal) bool {
+	return r.Rule == model.RuleManual || r.Rule == model.RulePaused || r.Rule == model.RuleObserved
+}
+
+// rehearsal collects what a failover would meet.
+type rehearsal struct {
+	*assess.Cluster
+	target    topology.Addr
+	testedAt  time.Time // zero: a server of the plan has not been tested
+	obstacles []model.Refusal
+	warnings  []string
+}
+
+// result is the readiness if automatic failovers are on.
+func (x *rehearsal) result() model.Readiness {
+	switch {
+	case len(x.obstacles) > 0:
+		return model.NewReadiness(model.NotReady, diagnosis.MainObstacle(x.obstacles))
+	case x.testedAt.IsZero():
+		return model.NewReadiness(model.ReadinessUnknown, "the rehearsal has not finished")
+	case x.whyLoss() != nil:
+		return model.NewReadiness(model.ReadyWithLoss, x.whyLoss().String())
+	}
+	return model.NewReadiness(model.ReadyWithoutLoss, "")
+}
+
+func (x *rehearsal) add(list ...model.Refusal) {
+	for _, r := range list {
+		if !slices.ContainsFunc(x.obstacles, func(o model.Refusal) bool { return o.Message == r.Message }) {
+			x.obstacles = append(x.obstacles, r)
+		}
+	}
+}
+
+func (x *rehearsal) fail(remedy, format string, args ...any) {
+	x.add(model.Refusal{Rule: "rehearsal", Message: fmt.Sprintf(format, args...), Remedy: remedy})
+}
+
+// tryPlan examines the servers on which the failover has a step.
+func (x *rehearsal) tryPlan() {
+	c := x.Cluster
+	if c.Request != nil {
+		c = c.With(func(input *model.Case) { input.Request = nil })
+	}
+	ch := promotion.Choose(c, promotion.Criteria{Kind: model.KindFailover})
+	if x.add(ch.Refusals...); !ch.Ok() {
+		return
+	}
+	x.target, x.testedAt = ch.Best.Addr, c.Snapshot.TakenAt
+	for _, r := range ch.Unusable(ch.Best) {
+		if t := c.Tested(x.target); r.Rule == model.RuleWrites && t != nil && t.IsLocked {
+			x.warnings = append(x.warnings, fmt.Sprintf("a failover would end sessions on %s: %s", x.target, t.Write))
+		} else {
+			x.add(r)
+		}
+	}
+	x.compareRights()
+	x.findStoppedAppliers()
+	for _, step := range slices.Concat(forecast(c, *newIntent(c, model.KindFailover, &ch, ""))...) {
+		i := c.Server(step.Target)
+		if i == nil || i == c.Primary || step.Act.Info().Executor == model.ByLedger {
+			continue
+		}
+		x.add(c.WhyStepsFail(i)...)
+		if t := cmp.Or(c.LastTest(i.Addr), &model.ServerTest{}); t.Rehearsed.At.Before(x.testedAt) {
+			x.testedAt = t.Rehearsed.At
+		}
+	}
+	if nodes := c.SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
+		x.fail("connect to that server from there", "%s cannot reach %s, which would be promoted", phrase.List(nodes),
+			x.target)
+	}
+}
+
+// findStoppedAppliers warns about replicas that may be the only ones to receive a transaction, and
+// whose applier a failover does not start.
+func (x *rehearsal) findStoppedAppliers() {
+	for _, i := range x.Acknowledgers(x.PrimaryAddr) {
+		if i.Record.Held.Applier && x.Policy.Durability == policy.SemiSync {
+			x.warnings = append(x.warnings, fmt.Sprintf("%s acknowledges commits, but its SQL thread was stopped manually; "+
+				"if only this replica has received the last commit, a failover needs an operator", i.Addr))
+		}
+	}
+}
+
+// compareRights warns about application users whose accounts differ on the future primary.
+func (x *rehearsal) compareRights() {
+	now, then := x.LastTest(x.PrimaryAddr), x.LastTest(x.target)
+	if now == nil || then == nil {
+		return
+	}
+	var users []string
+	for _, p := range x.Snapshot.Proxies {
+		for _, user := range p.Users {
+			a, isOnPrimary := now.Rehearsed.Rights[user]
+			if b, isOnTarget := then.Rehearsed.Rights[user]; isOnPrimary && isOnTarget && a != b &&
+				!slices.Contains(users, user) {
+				users = append(users, user)
+			}
+		}
+	}
+	if len(users) > 0 {
+		x.warnings = append(x.warnings, fmt.Sprintf("the hosts, the password or the write privileges of %s differ on %s, "+
+			"which would be promoted; compare SHOW GRANTS with the primary", phrase.List(users), x.target))
+	}
+}
+
+// tryProxies examines whether each proxy would drop the old primary and use the new one.
+func (x *rehearsal) tryProxies() {
+	for _, p := range x.Snapshot.Proxies {
+		switch {
+		case p.RoutesNothing():
+		case p.OutlastsLease && (p.Silent || p.Hung):
+			if x.WhyNoDurabilityFence() != nil {
+				x.fail(fmt.Sprintf("repair ProxySQL and the sidecar on %s. If that ProxySQL is stopped, run `remora node "+
+					"confirm-fenced %[1]s`", p.Node), "a failover would wait for ProxySQL on %s, which Remora cannot fence",
+					p.Node)
+			}
+		case p.Silent || p.Agent: // among hundreds of agents, one usually has a problem
+		case p.Conflict != "" || p.LoginRefused || p.Error != "":
+			x.fail("see the findings of that node", "Remora cannot update ProxySQL on %s: %s", p.Node,
+				cmp.Or(p.Conflict, p.Error))
+		}
+		if !p.Silent && !p.Agent {
+			x.tryTargetIn(&p)
+		}
+	}
+}
+
+// tryTargetIn examines whether a proxy can connect to the future primary.
+func (x *rehearsal) tryTargetIn(p *topology.Proxy) {
+	if f, ok := xslices.Find(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target }); ok {
+		x.fail("check the accounts and the TLS settings of ProxySQL", "ProxySQL on %s fails to use %s, which would be "+
+			"promoted (error %d)", p.Node, x.target, f.Errno)
+	}
+	if slices.ContainsFunc(p.Rows, func(r topology.Row) bool {
+		return r.Writer && r.MaxConnections == 0 && x.Resolve(r.Name) == x.target
+	}) {
+		x.fail("raise max_connections in mysql_servers", "ProxySQL on %s allows no connection to %s as the writer", p.Node,
+			x.target)
+	}
+}
+
+// trySidecars examines the voters, because the leader may fail together with the primary.
+func (x *rehearsal) trySidecars() {
+	for _, s := range x.Snapshot.Sidecars {
+		if len(s.Problems) > 0 {
+			x.fail("fix the problem on that node", "the sidecar on %s could not lead a failover: %s", s.Node, s.Problems[0])
+		}
+		l := cmp.Or(s.LoginFailures, &topology.LoginFailures{})
+		for _, refused := range []topology.Refusals{l.Servers, l.Replication} {
+			if !s.Leads && refused.Count > 0 && x.Server(refused.First).Fresh() && x.Record(refused.First).Cloning == nil {
+				cause := model.CauseOn(refused.First, refused.Cause, time.Time{}).Quoting(refused.Error)
+				x.add(model.Refusal{Rule: "rehearsal", Causes: []model.Cause{cause}, Remedy: assess.RemedyFor(refused.Cause),
+					Message: fmt.Sprintf("the sidecar on %s cannot log in to %s", s.Node, refused)})
+			}
+		}
+		if l.Proxy != "" && x.NeedsProxy {
+			x.fail("correct proxysql.password on that node", "ProxySQL on %s refuses a new session of its sidecar: %s",
+				s.Node, l.Proxy)
+		}
+	}
+}
+
+// tryHooks examines the hooks that can stop a failover. A rehearsal never runs them.
+func (x *rehearsal) tryHooks() {
+	command := "remora hooks test " + x.Snapshot.Cluster
+	for _, h := range x.BlockingHooks {
+		switch {
+		case h.Error != "":
+			x.fail(fmt.Sprintf("fix the hook and run `%s`, or set `may_fail: true` for it", command),
+				"%s would stop a failover: %s", h.Name, h.Error)
+		case !h.HasSucceeded:
+			x.warnings = append(x.warnings, fmt.Sprintf("%s can stop a failover, and has never succeeded on the leader; "+
+				"run `%s`", h.Name, command))
+		}
+	}
+}
+
+// whyLoss says why a failover can lose acknowledged transactions; nil if it cannot.
+func (x *rehearsal) whyLoss() *reason.Reason {
+	switch {
+	case x.Policy.Durability != policy.SemiSync:
+		return reason.New("the policy sets `durability: async`")
+	case !x.Primary.Commits.Wait:
+		return reason.New("semi-sync is not in effect on the primary")
+	case !x.Primary.Commits.WaitForever || x.Policy.SemiSync.Blocked == policy.BlockedDegrade:
+		return reason.New("commits continue without a replica after a timeout")
+	case !x.TrustsHistories():
+		return reason.New("the `gtid` mode of the policy cannot prove that a replica has every transaction")
+	case x.Primary.BinlogFilters != "" || x.Primary.LogClosed:
+		return reason.New("the primary does not write every transaction to its binary log")
+	case x.Primary.MayLoseCommits:
+		return reason.New("the primary does not sync its commits to disk")
+	}
+	return nil
+}
+
+// expiries names the certificates and the passwords that have expired, or will soon.
+func expiries(c *assess.Cluster) (list []string) {
+	seen := map[string]bool{}
+	for _, t := range c.ServerTests {
+		for _, e := range t.Rehearsed.Expiries {
+			left := e.At.Sub(c.Snapshot.TakenAt)
+			if left < expiryWarning && !seen[e.Subject] && c.Server(t.Instance).Fresh() {
+				seen[e.Subject] = true
+				verb := "expired"
+				if left > 0 {
+					verb = "expires"
+				}
+				list = append(list, fmt.Sprintf("%s %s at %s UTC", e.Subject, verb, e.At.UTC().Format(time.DateTime)))
+			}
+		}
+	}
+	slices.Sort(list)
+	return list
+}

@@ -1,0 +1,166 @@
+package decision
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/replication/plan"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+)
+
+// decideSwitchover answers an operator's request with every precondition, before anything is
+// changed.
+func decideSwitchover(c *assess.Cluster) model.Decision {
+	req, q := c.Request, promotion.CurrentRequest(c)
+	ch := promotion.Choose(c, q)
+	d := model.Decision{Candidates: ch.List(), Refusals: RefuseRepeated(c), Wait: ch.Wait}
+	var overridden []model.Refusal
+	for _, x := range slices.Concat(primaryChecks(c), c.ForeignSources(), ch.Checks(&ch), c.ReplicationAccount(),
+		diagnosis.PrivilegedSessions(c), ProxyChecks(c)) {
+		d.Checks = append(d.Checks, x.Check)
+		switch {
+		case x.OK:
+		case req.Force && x.Refusal.Overridable:
+			overridden = append(overridden, x.Refusal)
+		default:
+			d.Refusals = append(d.Refusals, x.Refusal)
+		}
+	}
+	if len(d.Refusals) == 0 && !ch.Ok() {
+		d.Refusals = ch.Refusals
+	}
+	if len(d.Refusals) > 0 {
+		d.Message = fmt.Sprintf("%s: switchover from %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
+		return d
+	}
+	ch.Overridden, d.Overridden = overridden, overridden
+	d.Intent = newIntent(c, model.KindSwitchover, &ch, RequestReason(c, len(overridden) > 0))
+	d.Message = fmt.Sprintf("%s: switching over from %s to %s, requested by %s, with a timeout of %s",
+		c.Snapshot.Cluster, c.PrimaryAddr, ch.Best.Addr, byWhom(req), plan.SwitchoverTimeout(c))
+	return d
+}
+
+func primaryChecks(c *assess.Cluster) []assess.Precondition {
+	checks := []assess.Precondition{assess.MetCheck("no open recovery", "no recovery is running in cluster %s",
+		c.Snapshot.Cluster)}
+	switch {
+	case c.IsSiteClosed():
+		checks = append(checks, assess.FailedCheck("site", model.Refusal{Rule: "site",
+			Message: fmt.Sprintf("the state of this site is %s", c.Site.State), Remedy: "wait for the end of the site switch"}))
+	case c.Primary.ManagedBy() != "":
+		checks = append(checks, assess.FailedCheck("plain replication", promotion.FailoverGuards(c)[0]))
+	case !c.Primary.Fresh():
+		checks = append(checks, assess.FailedCheck("primary reachable", model.Refusal{
+			Rule: "primary", Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is unavailable (%s)", c.PrimaryAddr,
+				c.Reach(c.PrimaryAddr).Describe()),
+			Remedy: insteadOfSwitchover(c),
+		}))
+	default:
+		checks = append(checks, assess.MetCheck("primary reachable", "primary %s was last seen %s", c.PrimaryAddr,
+			c.Ago(c.Primary.ReadAt)))
+		for _, r := range c.WhyStepsFail(c.Primary) {
+			r.Overridable = true
+			checks = append(checks, assess.FailedCheck("primary accepts new sessions", r))
+		}
+		if c.Primary.TakesChanges() {
+			checks = append(checks, assess.MetCheck("primary writable", "primary %s accepts writes", c.PrimaryAddr))
+		} else {
+			holder, _ := c.LostByPrimary() // only a failover collects the lost transactions
+			checks = append(checks, assess.FailedCheck("primary writable", model.Refusal{
+				Rule: "primary", Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is read-only (%s)", c.PrimaryAddr,
+					c.Primary.ReadOnlyWords()),
+				Remedy: fmt.Sprintf("run `remora status %s` to see whether it is safe to make the primary writable",
+					c.Snapshot.Cluster), Overridable: holder == nil,
+			}))
+		}
+	}
+	return checks
+}
+
+// insteadOfSwitchover says what to do if the primary cannot be read.
+func insteadOfSwitchover(c *assess.Cluster) string {
+	if !c.Dead(c.PrimaryAddr) {
+		return fmt.Sprintf("check `remora status %s`; if the primary is down, run `remora failover %s`", c.Snapshot.Cluster,
+			c.Snapshot.Cluster)
+	}
+	if held := diagnosis.HeldBack(c); len(held) > 0 {
+		r := diagnosis.MainReason(held)
+		return fmt.Sprintf("the primary is dead, so a failover is needed instead. Remora has not started one, "+
+			"because %s; %s", r.Message, r.Remedy)
+	}
+	return fmt.Sprintf("wait for the automatic failover; `remora status %s` shows its progress", c.Snapshot.Cluster)
+}
+
+// ProxyChecks requires that every proxy can pause: it has the current route, and its lease is
+// valid.
+func ProxyChecks(c *assess.Cluster) []assess.Precondition {
+	var behind, hung, lost, off []string
+	for _, p := range c.Snapshot.Proxies {
+		switch {
+		case p.IsSilentAgent():
+			off = append(off, fmt.Sprintf("agent %s is not reporting, so clients of its proxy may get errors", p.Node))
+		case p.Conflict != "":
+			behind = append(behind, fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict))
+		case p.RoutesNothing(): // its writer is fenced after a restart
+			cause, _ := diagnosis.ClosedProxy(c, p)
+			off = append(off, phrase.Clause(cause.String()))
+		case p.SidecarProblem != "": // clients would wait until its lease has expired
+			behind = append(behind, p.DescribeProblem())
+		case p.LeaseExpired:
+			behind, lost = append(behind, fmt.Sprintf("the sidecar on %s is not reporting (last report %s)", p.Node,
+				c.Ago(p.Seen))), append(lost, p.Node)
+		case p.Hung:
+			cause, actions := diagnosis.ClosedProxy(c, p)
+			behind, hung = append(behind, phrase.Clause(cause.String())), append(hung, phrase.Clause(advise(c, actions)[0].Text))
+		case p.Agent && p.Epoch == 0 && p.Error == "": // among hundreds, one is always starting
+			off = append(off, fmt.Sprintf("agent %s is starting", p.Node))
+		case p.Epoch < c.Snapshot.Route.Epoch:
+			behind = append(behind, fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d)%s", p.Node,
+				p.Epoch,
+				c.Snapshot.Route.Epoch, phrase.Colon(p.Error)))
+		}
+	}
+	if len(behind) == 0 {
+		sentence := phrase.Plural(len(c.Snapshot.Proxies), "proxy is", "proxies are")
+		if len(off) > 0 {
+			sentence = fmt.Sprintf("%d of %s", len(c.Snapshot.Proxies)-len(off), sentence)
+		}
+		off = append([]string{fmt.Sprintf("%s at epoch %d", sentence, c.Snapshot.Route.Epoch)}, off...)
+		return []assess.Precondition{assess.MetCheck("proxies", "%s", strings.Join(off, "; "))}
+	}
+	change := fmt.Sprintf("fix the proxy problem that `remora status` shows, or run `remora switchover %s --force`",
+		c.Snapshot.Cluster)
+	if len(hung) > 0 { // --force does not help then
+		change = strings.Join(hung, "; ")
+	} else if len(lost) > 0 {
+		change = fmt.Sprintf("start the sidecar on %s, or run `remora switchover %s --force`. If a host is permanently "+
+			"lost, make sure that its ProxySQL is stopped. Then remove that node, for example with `remora node remove "+
+			"%s --force`",
+			phrase.List(lost), c.Snapshot.Cluster, lost[0])
+	}
+	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.
+	return []assess.Precondition{assess.FailedCheck("proxies",
+		model.Refusal{Rule: "proxies", Message: strings.Join(behind, "; "), Remedy: change, Overridable: len(hung) == 0})}
+}
+
+// RefusePause says why the proxies could not hold writes and move them to another site now; nil if
+// they could.
+func RefusePause(c *assess.Cluster) *model.Refusal {
+	if in := c.Intent; in != nil {
+		return &model.Refusal{Rule: "open_intent", Message: fmt.Sprintf("%s %s is running", in.Kind, in.ID),
+			Remedy: "wait for its end"}
+	}
+	for _, x := range slices.Concat(primaryChecks(c), c.ForeignSources(), diagnosis.PrivilegedSessions(c),
+		ProxyChecks(c)) {
+		if !x.OK {
+			x.Refusal.Remedy = "correct this; see `remora status`"
+			return &x.Refusal
+		}
+	}
+	return nil
+}

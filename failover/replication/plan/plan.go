@@ -1,0 +1,443 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Patience is how long the optional steps of a recovery are tried. Then the recovery continues and
+// leaves them to [Repairs].
+const Patience = 30 * time.Second
+
+// Remaining returns the remaining steps of the open intent; nil if none is open. It finds them by
+// comparing the snapshot with the intent. Execute only the first stage. Then read the servers again
+// and call Remaining again. The later stages are a forecast for operators, and can change.
+//
+// The point of no return is passed when the new primary (To) is writable and has no source. Before
+// that, a switchover is rolled back if its deadline has passed or if To cannot be promoted any
+// more. After that, it is always completed. If the old primary dies during a switchover, see
+// [planner.continuesWithout].
+func Remaining(c *assess.Cluster) []model.Stage {
+	if c.Intent == nil {
+		return nil
+	}
+	p := NewPlanner(c)
+	switch chosen := c.OperatorsChoice(); {
+	case c.Routed():
+		p.target = p.In.To
+		p.afterRoute()
+	case chosen != nil && chosen.Primary == p.In.From:
+		p.target = p.In.To
+		p.rollBack(chosen.String())
+	case chosen != nil && (chosen.Primary != p.In.To || p.In.IsReversed()):
+		p.add(model.Step{Act: model.Retarget, Target: chosen.Primary, Reason: chosen.String()})
+	case p.In.Reopening == model.ReopeningStarted:
+		p.reopenOldPrimary()
+	case p.In.CancelledBy != "":
+		p.cancel()
+	case p.In.Kind == model.KindFailover || (p.hasFailed() && p.continuesWithout()):
+		if p.In.Regroups() {
+			why := fmt.Sprintf("%s has failed, so all proxies must stop sending it writes", p.In.From)
+			p.add(model.Step{Act: model.HoldWrites, Target: p.In.From, Reason: why})
+		}
+		p.takeOver = true
+		p.failover()
+		p.reconsider()
+	default:
+		p.switchover()
+	}
+	return p.guarded()
+}
+
+// Planner builds the stages of one intent.
+type Planner struct {
+	*assess.Cluster
+	In     *model.Intent
+	target topology.Addr // the new primary: in.To, or its replacement
+	// takeOver says that From is dead or given up. So To cannot receive more transactions from it.
+	takeOver      bool
+	isRollingBack bool
+	stages        []model.Stage
+	by            positioning
+}
+
+// NewPlanner returns a planner without stages for the open intent.
+func NewPlanner(c *assess.Cluster) *Planner {
+	p := &Planner{Cluster: c, In: c.Intent}
+	p.by = byPosition{p}
+	if c.UsesGTID {
+		p.by = byGTID{p}
+	}
+	return p
+}
+
+// positioning is how a replica finds its place in the binary log of another server: [byGTID] or
+// [byPosition].
+type positioning interface {
+	// isFree says that a replica can be moved at any time. Otherwise it can be moved only at the
+	// anchor.
+	isFree() bool
+	// gather lets the target of a failover apply all that it can get.
+	gather(ch *promotion.Choice)
+	// handOver closes the old primary and lets the target apply its last transaction.
+	handOver(from, to *assess.Server, wait policy.Duration)
+	// follow returns the step that moves a server to the target; false if that is impossible.
+	follow(i *assess.Server) (model.Step, bool)
+	// goBack returns the step with which a server follows the old primary again; false if none can.
+	goBack(i *assess.Server) (model.Step, bool)
+}
+
+func (p *Planner) add(steps ...model.Step) {
+	if len(steps) > 0 {
+		p.stages = append(p.stages, model.Stage(steps))
+	}
+}
+
+// planned says that an earlier stage contains this act already.
+func (p *Planner) planned(do model.Act, target topology.Addr) bool {
+	for _, stage := range p.stages {
+		for _, step := range stage {
+			if step.Act == do && step.Target == target {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Passed says that the point of no return is passed: To accepts writes. If a majority says that To
+// is down, it never had a client, because its route is not committed. It is given up, and [Repairs]
+// closes it when it returns.
+func (p *Planner) Passed() bool {
+	to := p.Server(p.In.To)
+	if p.In.Regroups() || to == nil || to.Reach == topology.Down {
+		return false
+	}
+	return to.TakesChanges() && !to.IsReplica()
+}
+
+// missing names the proxies that may still send writes to From.
+func (p *Planner) missing() []string {
+	var nodes []string
+	for _, x := range p.Snapshot.Proxies {
+		if !x.Satisfies(p.In.Epoch) && !x.IsOpenedTo(p.In.To) && (p.takeOver || !x.IsSilentAgent()) {
+			nodes = append(nodes, x.Node)
+		}
+	}
+	return nodes
+}
+
+// promote opens the target unless it is open as planned. Before this, the plan has closed From: at
+// every proxy, at the server, or by the durability fence. A wait for the proxies that only the
+// route needs runs at the same time.
+func (p *Planner) promote(proxyWait ...model.Step) {
+	to := p.Server(p.target)
+	plan := p.primarySemiSync(to)
+	isOpen := p.target == p.In.To && to.Fresh() && p.Passed()
+	if isOpen && to.Unmet(plan) == nil && !p.FirstSeen.Unpromoted {
+		return
+	}
+	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
+	if len(proxyWait) == 0 {
+		why += p.describeUnfenced()
+	}
+	if len(p.Snapshot.Proxies) == 0 && p.Policy.Durability == policy.SemiSync && !p.Primary.Fresh() &&
+		p.WhyMayCommit() != nil {
+		why += fmt.Sprintf(". There is no proxy to block client access to %s. The old primary could still commit "+
+			"writes, because %s", p.In.From, p.WhyMayCommit())
+	}
+	step := model.Step{Act: model.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
+		EventsOf: p.In.From, Reason: why}
+	step.BlocksWrites = p.takeOver && p.FailedPromotion(p.target) != nil // no other instance is fit
+	p.add(slices.Concat(proxyWait, []model.Step{step}, p.followBeside(to))...)
+}
+
+// describeUnfenced returns sentences to append to the reason of a step that does not wait for all
+// proxies; otherwise it is empty.
+func (p *Planner) describeUnfenced() string {
+	missing := p.missing()
+	return phrase.When(p.takeOver && len(missing) > 0 && !p.planned(model.CloseProxies, ""),
+		". ProxySQL on %s has not confirmed that it stopped sending writes. The promotion is still safe, because %s has "+
+			"too few semi-sync replicas left to commit transactions", phrase.List(missing), p.In.From)
+}
+
+// followBeside moves replicas while the target is being opened, in a switchover with durability:
+// semi_sync. They acknowledge its first commit, and writes are held until both steps are done. A
+// rollback moves them back, see [ReceiveAgain].
+func (p *Planner) followBeside(to *assess.Server) []model.Step {
+	if p.In.Kind != model.KindSwitchover || p.Policy.Durability != policy.SemiSync || !p.by.isFree() || !to.Fresh() {
+		return nil
+	}
+	var steps []model.Step
+	for _, step := range p.repoints(false) {
+		if i := p.Server(step.Target); step.Act == model.Repoint && step.Target != p.In.From &&
+			(p.planned(model.CatchUp, p.target) || i.Below(to).IsCovered()) {
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
+// primarySemiSync is the semi-sync setting of the new primary; nil leaves it as it is. After a
+// forced promotion without enough replicas, the primary waits for as many as there are, so that it
+// can commit. So does a primary with durability: async, which uses its own settings.
+func (p *Planner) primarySemiSync(to *assess.Server) *model.SemiSyncPlan {
+	others := 0
+	for _, i := range p.Servers {
+		willUseSemiSync := i.CanAcknowledge() && (p.Policy.Durability == policy.SemiSync || i.IsSemiSyncReplica())
+		if willUseSemiSync && p.willFollow(i, to) && !p.staysStopped(i) {
+			others++
+		}
+	}
+	if p.Policy.Durability != policy.SemiSync {
+		return relievedSemiSync(to, others)
+	}
+	n := p.WaitCount(to)
+	if p.In.Forced {
+		n = min(n, others)
+		if n == 0 || (to.WasRead() && to.Commits.HasNoPlugin) {
+			return &model.SemiSyncPlan{}
+		}
+	}
+	return p.SourceSemiSync(n)
+}
+
+// relievedSemiSync disables semi-sync on a primary with durability: async that would wait for more
+// replicas than there are.
+func relievedSemiSync(to *assess.Server, others int) *model.SemiSyncPlan {
+	if !to.WasRead() || !to.Commits.IsEnabled || others >= max(1, to.Commits.Required) {
+		return nil
+	}
+	return to.WithoutWaiting()
+}
+
+// willFollow says that the recovery makes an instance a replica of its target. A failover never
+// relies on the old primary: MySQL reports read_only even while that statement waits for a disk.
+func (p *Planner) willFollow(i, to *assess.Server) bool {
+	if !i.Fresh() || i.Addr == p.target || i.IsLeftAlone() {
+		return false
+	}
+	stepsDown := i.Addr == p.In.From && !p.takeOver
+	if !i.IsReplica() && !p.wasDetached(i) && !stepsDown {
+		return false
+	}
+	if !to.Fresh() { // nothing is known against it
+		return true
+	}
+	return p.mayFollow(i) && i.Below(to).Follows().Answer == assess.Yes && !p.isDuplicate(i)
+}
+
+// isDuplicate says that another replica with the same ID follows the target, or is moved instead.
+func (p *Planner) isDuplicate(i *assess.Server) bool {
+	first, _ := xslices.Find(p.Servers, func(o *assess.Server) bool {
+		return o.Fresh() && o.Addr != p.target && o.SharesID(i) &&
+			p.WouldDisconnect(o, p.target) == nil
+	})
+	return i.ID() != "" && first != i
+}
+
+// commit routes writes to the target. With durability: semi_sync it moves the replicas at the same
+// time if the first commit would wait for one of them.
+func (p *Planner) commit() {
+	steps := []model.Step{{Act: model.CommitRoute, Target: p.target,
+		Reason: fmt.Sprintf("all proxies can now send writes to %s", p.target) + p.describeUnfenced()}}
+	if p.Policy.Durability == policy.SemiSync && !p.Server(p.target).HasEnoughAcknowledgers() {
+		steps = append(steps, markAwaited(p, p.repoints(false))...)
+	}
+	p.add(steps...)
+}
+
+// afterRoute is what remains after the new primary is routed: the other replicas follow it, the
+// delayed ones last. Then the recovery ends.
+func (p *Planner) afterRoute() {
+	since := p.FirstSeen.Route
+	if since.IsZero() {
+		since = p.Snapshot.Route.At
+	}
+	if begun := p.RecoveryStart(); since.Before(begun) {
+		since = begun
+	}
+	patient := !p.Routed() || p.Snapshot.TakenAt.Before(since.Add(Patience))
+	switch to := p.Server(p.In.To); {
+	case p.Routed() && p.Dead(p.In.To):
+		p.add(model.Step{Act: model.Conclude, Target: p.target,
+			Reason: cutShort(p.In) + "; the next failover will choose another primary"})
+		return
+	case p.Routed() && !to.Fresh() && patient:
+		// Check first whether the new primary is alive, so that its death still counts as part of this
+		// recovery.
+		p.add(model.Step{Act: model.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second),
+			OnlyWaits: true, Reason: fmt.Sprintf("%s is unavailable (%s) and may be dead", p.In.To,
+				p.Reach(p.In.To).Describe())})
+	}
+	if patient {
+		p.add(markAwaited(p, p.repoints(false))...)
+		p.add(p.repoints(true)...)
+	}
+	p.add(model.Step{Act: model.Conclude, Target: p.target, Reason: "the recovery is complete"})
+}
+
+// NewPrimaryDeath says at the end of a recovery that its new primary is already dead; empty if it
+// is not. See [Recovery.NewPrimaryDeath].
+func NewPrimaryDeath(c *assess.Cluster) string {
+	if c.Intent != nil && c.Routed() && c.Dead(c.Intent.To) {
+		return cutShort(c.Intent)
+	}
+	return ""
+}
+
+func cutShort(in *model.Intent) string {
+	return fmt.Sprintf("%s died before the %s finished", in.To, in.Kind)
+}
+
+// repoints moves every replica that can follow the target and does not follow it yet. Other
+// replicas stay where they are, and findings name them.
+func (p *Planner) repoints(late bool) []model.Step {
+	var steps []model.Step
+	to := p.Server(p.target)
+	for _, i := range p.Servers {
+		if i.Addr == p.target || !i.Fresh() || i.IsDelayed() != late || !to.WasRead() {
+			continue
+		}
+		dropped := len(p.ProxiesStillWritingTo(i)) == 0 || p.planned(model.CloseProxies, "")
+		returns := dropped && (i.Addr != p.In.From || p.fromReturns(i))
+		switch {
+		case i.Addr == p.In.From && !i.RefusesChanges() && !p.planned(model.SetReadOnly, i.Addr):
+			steps = append(steps, p.closeFrom())
+		case returns && p.needsMove(i) && !p.planned(model.Repoint, i.Addr):
+			if step, may := p.by.follow(i); may {
+				steps = append(steps, step)
+			}
+		}
+	}
+	return steps
+}
+
+// fromReturns says that the old primary becomes a replica now: always after a switchover, after a
+// failover if the policy allows it.
+func (p *Planner) fromReturns(from *assess.Server) bool {
+	return from.ManagedBy() == "" && (p.In.Kind == model.KindSwitchover || p.Policy.Rejoin != policy.RejoinManual)
+}
+
+// needsMove says that an instance must be moved to the target. These are the old primary, its
+// replicas, and moved replicas whose replication did not start.
+func (p *Planner) needsMove(i *assess.Server) bool {
+	if i.IsLeftAlone() || p.staysStopped(i) {
+		return false
+	}
+	if src := i.ChannelTo(p.target); src != nil {
+		return p.needsRestart(i, src)
+	}
+	if i.Addr == p.In.From {
+		return !p.ReplicatesFrom(i.Addr, p.target)
+	}
+	if p.movedTo(i) != "" || p.wasDetached(i) {
+		return true // for an earlier target, which was replaced
+	}
+	if !i.IsReplica() || (p.ReplicatesFrom(i.Addr, p.target) && p.SourceOf(i.Addr) != p.In.From) {
+		return false
+	}
+	source := p.SourceOf(i.Addr)
+	known := p.Server(source)
+	// The replicas of a living replica move with it.
+	return source == p.In.From || (known != nil && (!known.Fresh() || !known.IsReplica()))
+}
+
+// needsRestart says that a replica has the target as its source, but must connect again.
+func (p *Planner) needsRestart(i *assess.Server, src *assess.Channel) bool {
+	plan := p.ReplicaSemiSync(i)
+	lacksSemiSync := plan != nil && plan.Replica && !i.IsSemiSyncReplica()
+	return src.IsIdle() || p.wasAheadOfTarget(i, src) || lacksSemiSync
+}
+
+// wasAheadOfTarget says that a replica stopped because the target had not logged its position, and
+// that the target has it now. Until the promotion, the target cannot have written another history.
+func (p *Planner) wasAheadOfTarget(i *assess.Server, src *assess.Channel) bool {
+	to := p.Server(p.target)
+	isBeforePromotion := p.takeOver && !p.Passed() && !p.Routed()
+	wasRefused := src.GTID && assess.RemedyOf(src.Stops) == assess.AwaitIt
+	if !isBeforePromotion || !wasRefused || !to.Fresh() {
+		return false
+	}
+	return to.HasApplied(i.Received) && i.Below(to).Follows().Answer == assess.Yes
+}
+
+// staysStopped says that the guard lets the recovery neither move nor start a replica.
+func (p *Planner) staysStopped(i *assess.Server) bool {
+	if !i.Record.Held.Any() {
+		return false
+	}
+	_, no := p.check(p.repoint(i.Addr, p.target))
+	return no != nil && no.Rule == model.RuleStoppedManually
+}
+
+// wasDetached says that an instance has lost its source since the recovery began, or that a
+// failover relies on a former primary.
+func (p *Planner) wasDetached(i *assess.Server) bool {
+	wasReplica := slices.Contains(p.In.Replicas, i.Addr)
+	if wasReplica && !i.IsReplica() && i.RefusesChanges() {
+		return true
+	}
+	return p.takeOver && p.Policy.Durability == policy.SemiSync && p.AwaitsRejoin(i)
+}
+
+// movedTo is the other replica under which a recovery has moved this one; empty if it has not.
+func (p *Planner) movedTo(i *assess.Server) topology.Addr {
+	if source := p.SourceOf(i.Addr); slices.Contains(p.In.Replicas, i.Addr) &&
+		slices.Contains(p.In.Replicas, source) {
+		return source
+	}
+	return ""
+}
+
+func (p *Planner) repoint(a, source topology.Addr) model.Step {
+	return model.Step{Act: model.Repoint, Target: a, Source: source,
+		SemiSync: p.ReplicaSemiSync(p.Server(a)),
+		Model:    p.ModelFor(p.Server(a), source), Optional: true,
+		Reason: fmt.Sprintf("%s must replicate from the new primary", a)}
+}
+
+// closeFrom sets the old primary read-only if it answers.
+func (p *Planner) closeFrom() model.Step {
+	return model.Step{Act: model.SetReadOnly, Target: p.In.From, Optional: true,
+		Reason: fmt.Sprintf("%s is up and still writable", p.In.From)}
+}
+
+func (p *Planner) fromOpen() bool {
+	from := p.Server(p.In.From)
+	return from.Fresh() && !from.RefusesChanges()
+}
+
+// eventsOf lists the scheduled events of an instance by its last reading; nil: unknown.
+func eventsOf(p *Planner, a topology.Addr) *topology.Events {
+	if s := p.Server(a); s != nil && s.Events != nil {
+		return s.Events
+	}
+	if due := p.Record(a).EventsDue; due != nil { // it has only just become the primary
+		return p.EventsBefore(due)
+	}
+	return nil
+}
+
+// mayFollow says that a replica can follow the target without losing anything. In the forecast of a
+// switchover, or with a donor, the target will catch up first.
+func (p *Planner) mayFollow(i *assess.Server) bool {
+	to := p.Server(p.target)
+	if i.Below(to).Follows().Answer == assess.No {
+		return false
+	}
+	isSwitchover := !p.takeOver && !p.Routed() && !p.Passed()
+	if isSwitchover || p.planned(model.CatchUp, p.target) {
+		return true
+	}
+	return i.Below(to).IsCovered() && i.OnlyInRelayLog(to).Empty()
+}

@@ -1,0 +1,138 @@
+package plan
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+)
+
+// joinWait limits one attempt to reach the anchor.
+const joinWait = policy.Duration(2e9)
+
+// locate makes the target apply everything and stop, and records its position in both binary logs.
+// This anchor is committed before the target is opened. With a source, that server is closed, and
+// the target must have all of its log.
+func (p byPosition) locate(source topology.Addr, wait policy.Duration) {
+	if p.anchored() {
+		return
+	}
+	why := fmt.Sprintf("%s must apply its relay log, so that Remora can record the binary log position at which the "+
+		"other replicas will start",
+		p.target)
+	if source != "" {
+		why = fmt.Sprintf("%s must apply all transactions from %s, so that Remora can record the binary log position at "+
+			"which the other replicas will start", p.target, source)
+	}
+	p.add(model.Step{Act: model.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
+		Reason: why})
+}
+
+// anchored says that the anchor belongs to the target, and that the target has not moved since.
+func (p byPosition) anchored() bool {
+	an, to := p.In.Anchor, p.Server(p.target)
+	if an == nil || an.Target != p.target || !to.WasRead() {
+		return false
+	}
+	src := to.Channel()
+	return src == nil || (src.IO == topology.ThreadNo && src.SQL == topology.ThreadNo && src.Applied == an.Source)
+}
+
+// awaitFollowers waits, without GTID, for the replicas that commits of the target need. Replicas
+// that are behind cannot follow it. Only the old primary can change that, so the plan rolls back
+// when it answers.
+func awaitFollowers(p *Planner) {
+	an, to := p.In.Anchor, p.Server(p.target)
+	why := fmt.Sprintf("%s would have too few replicas to acknowledge its writes; the policy requires %d",
+		p.target, p.WaitCount(to))
+	waits := p.target
+	for _, i := range p.Servers {
+		src := i.PositionIn(p.In.From)
+		missesAnchor := src != nil && an != nil && src.Applied != an.Source
+		if missesAnchor && i.Addr != p.target && i.Fresh() {
+			why += fmt.Sprintf("; %s: %s", i.Addr, assess.DescribeMissedAnchor(p.In.From, src.Applied, an.Source))
+			waits = i.Addr
+		}
+	}
+	if p.Server(p.In.From).Fresh() {
+		p.stages = nil
+		p.rollBack(why + fmt.Sprintf("; %s answers again", p.In.From))
+		return
+	}
+	step := model.Step{Act: model.CatchUp, Target: waits, Wait: policy.Duration(time.Second), OnlyWaits: true,
+		Reason: why}
+	if waits != p.target && an != nil {
+		step.Position = an.Source
+	}
+	p.add(step)
+}
+
+// byPosition moves replicas without GTID. They can change their source only at the anchor.
+type byPosition struct{ *Planner }
+
+func (byPosition) isFree() bool { return false }
+
+func (p byPosition) gather(*promotion.Choice) { p.locate("", attemptWait) }
+
+func (p byPosition) handOver(from, to *assess.Server, wait policy.Duration) {
+	if !p.anchored() {
+		startReceiver(p.Planner, to, wait)
+	}
+	if !from.Fresh() || !from.RefusesChanges() {
+		p.add(closePrimary(p.Planner, wait))
+	}
+	p.locate(p.In.From, wait)
+}
+
+// follow repoints a server that is at the anchor, or waits until it gets there. A failover does not
+// wait for the old primary; a repair handles it when it returns.
+func (p byPosition) follow(i *assess.Server) (model.Step, bool) {
+	an, isFrom, at, pair := p.In.Anchor, i.Addr == p.In.From, i.PositionIn(p.In.From), i.Below(p.Server(p.target))
+	switch src := i.ChannelTo(p.target); {
+	case !p.anchored():
+		reaches := at != nil && pair.DescribeBehind() == nil
+		return p.repoint(i.Addr, p.target), p.planned(model.Locate, p.target) && ((isFrom && !p.takeOver) || reaches)
+	case src != nil && (!isFrom || an.Complete): // it was repointed already
+		step := p.repoint(i.Addr, src.Addr)
+		step.Act = model.StartReplica
+		return step, true
+	case !pair.IsCovered():
+		return model.Step{}, false
+	case isFrom:
+		return p.RepointAt(i.Addr, p.target, an.At, an.Source), an.Complete && !i.IsReplica()
+	case at == nil || !at.IsSameSource:
+		return model.Step{}, false
+	case at.Applied == an.Source:
+		return p.RepointAt(i.Addr, p.target, an.At, an.Source), true
+	}
+	return p.awaitAnchor(i, at)
+}
+
+// awaitAnchor waits for a replica that is before the anchor; false if it cannot reach it.
+func (p byPosition) awaitAnchor(i *assess.Server, at *assess.Position) (model.Step, bool) {
+	an := p.In.Anchor
+	receives := at.Received.Compare(an.Source) != gtid.Behind || (i.ChannelTo(p.In.From).IO == topology.ThreadYes &&
+		!p.takeOver)
+	comes := receives && at.Applied.Compare(an.Source) == gtid.Behind && !i.IsDelayed() &&
+		!p.planned(model.CatchUp, i.Addr)
+	return model.Step{Act: model.CatchUp, Target: i.Addr, Position: an.Source, Wait: joinWait, Optional: true,
+		Reason: fmt.Sprintf("%s can replicate from %s after reaching position %s in the binary log of %s", i.Addr, p.target,
+			an.Source, p.In.From)}, comes
+}
+
+func (p byPosition) goBack(i *assess.Server) (model.Step, bool) {
+	if src := i.ChannelTo(p.In.From); src != nil {
+		step := p.repoint(i.Addr, src.Addr)
+		step.Act = model.StartReplica
+		return step, true
+	}
+	if an := p.In.Anchor; an != nil && an.Target == i.Addr && i.Addr == p.In.To && !i.IsReplica() {
+		return p.RepointAt(i.Addr, p.In.From, an.Source, an.At), true
+	}
+	return model.Step{}, false
+}

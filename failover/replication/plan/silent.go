@@ -1,0 +1,115 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// endConfirmations makes silent proxies drop the old route before the target opens. Such a proxy
+// keeps its route while a majority of the listed servers confirms it. So the target loses its
+// source, and as many other replicas leave the old primary as are needed to prevent a majority. A
+// restart does not undo that. The leases from earlier confirmations then end within the lease time.
+func (p *Planner) endConfirmations() {
+	nodes, to := p.ProxiesKeepingRoute(), p.Server(p.target)
+	if len(nodes) == 0 || p.WhyMayCommit() == nil {
+		return
+	}
+	hasSource := to.IsReplica() || p.planned(model.Repoint, p.target)
+	isDetached := !hasSource && p.target == p.In.To
+	if isDetached && p.HaveConfirmationsEnded() && len(p.missing()) == 0 {
+		return
+	}
+	wait := model.Step{Act: model.CloseProxies, Mode: topology.Fenced,
+		Reason: fmt.Sprintf("%s, so ProxySQL there may send writes to %s for another %s",
+			p.DescribeSilence(nodes), p.In.From, p.LeaseTime)}
+	why := fmt.Sprintf("%s. ProxySQL there stops sending writes to %s only after half of "+
+		"the servers have left it", p.DescribeSilence(nodes), p.In.From)
+	moves, obstacle := p.preventMajority()
+	if obstacle != nil {
+		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s. Stop ProxySQL on %s, then run `%s`", obstacle,
+			phrase.List(nodes), p.ConfirmFencedCommand())
+		p.add(wait)
+		return
+	}
+	if hasSource && to.TakesChanges() {
+		p.add(model.Step{Act: model.SetReadOnly, Target: p.target,
+			Reason: fmt.Sprintf("%s must not accept writes before it is promoted", p.target)})
+	}
+	if hasSource {
+		p.add(model.Step{Act: model.Detach, Target: p.target, BlocksWrites: true, Reason: why})
+	}
+	for n := range moves {
+		moves[n].Reason = why
+	}
+	p.add(moves...)
+	p.add(wait)
+}
+
+// preventMajority returns the fewest and least harmful steps after which no majority confirms the
+// old route, or says why there are none.
+func (p *Planner) preventMajority() (steps []model.Step, obstacle *reason.Reason) {
+	hasLeft := func(i *assess.Server) bool { return p.willHaveLeft(i, steps) }
+	var options []model.Step
+	for _, i := range p.Servers {
+		if step, ok := p.release(i); ok && slices.Contains(p.EverListed, i.Addr) {
+			options = append(options, step)
+		}
+	}
+	slices.SortStableFunc(options, func(a, b model.Step) int {
+		return cmp.Or(assess.FalseFirst(a.Act == model.Detach, b.Act == model.Detach),
+			cmp.Compare(failingFor(p.Cluster, a.Target), failingFor(p.Cluster, b.Target)),
+			assess.FalseFirst(!a.BlocksWrites, !b.BlocksWrites))
+	})
+	for _, step := range options {
+		if p.Confirmers(hasLeft) != nil && !hasLeft(p.Server(step.Target)) {
+			steps = append(steps, step)
+		}
+	}
+	return steps, p.DescribeConfirmers(hasLeft)
+}
+
+// willHaveLeft says that a server does not replicate from the old primary after the planned stages
+// and further steps.
+func (p *Planner) willHaveLeft(i *assess.Server, steps []model.Step) bool {
+	for range p.Servers { // a ring has no end
+		switch {
+		case i == nil || i.Addr == p.In.From:
+			return false
+		case i.Addr == p.target || p.planned(model.Repoint, i.Addr) || !p.LeftSince(i).IsZero() ||
+			slices.ContainsFunc(steps, func(s model.Step) bool { return s.Target == i.Addr }):
+			return true
+		case !i.Fresh() || !i.IsReplica():
+			return i.Fresh()
+		}
+		i = p.Server(p.SourceOf(i.Addr))
+	}
+	return false
+}
+
+// release returns the optional step with which a replica leaves the old primary for good: it
+// follows the target, or else it loses its source. The result is false if Remora may do neither.
+func (p *Planner) release(i *assess.Server) (model.Step, bool) {
+	isOtherReplica := i.Fresh() && i.IsReplica() && i.Addr != p.In.From && i.Addr != p.target
+	if !isOtherReplica {
+		return model.Step{}, false
+	}
+	if i.IsLeftAlone() || p.staysStopped(i) || p.planned(model.Repoint, i.Addr) {
+		return model.Step{}, false
+	}
+	step, may := p.by.follow(i)
+	if !may {
+		step = model.Step{Act: model.Detach, Target: i.Addr, Reason: fmt.Sprintf(
+			"%s cannot follow %s, and must not return to %s", i.Addr, p.target, p.In.From)}
+		_, no := p.check(step)
+		may = no == nil && !i.Record.Held.Any()
+	}
+	step.Optional, step.BlocksWrites = true, !i.IsDelayed() // BlocksWrites would remove a delay
+	return step, may
+}

@@ -1,0 +1,145 @@
+package promotion
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// changeOf says what ends a refusal that another instance causes.
+func changeOf(q Criteria) string {
+	if q.Open {
+		return "start each unavailable instance. To accept the loss of an instance's transactions instead, set " +
+			"`ignore: true` for that instance in `policy.servers`"
+	}
+	return "start the unavailable instance"
+}
+
+// refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is
+// lost. Each commit was acknowledged by WaitCount replicas. So of n replicas that may have
+// acknowledged, n-WaitCount+1 must be readable: then one of them has every acknowledged
+// transaction. And no received transaction may be left behind.
+//
+// A replica acknowledges what is in its relay log, and a restart may discard that. So after a
+// restart, a position counts only together with what the primary had executed later: see
+// [assess.Cluster.QuorumFor].
+//
+// The check is repeated until the new primary accepts writes, because a replica that alone has some
+// transactions may die or restart after the recovery has started. Only the semi-sync state of the
+// primary is not checked again: closing the primary may have disabled its semi-sync.
+func (ch *Choice) refuseLoss() {
+	if ch.Policy.Durability != policy.SemiSync {
+		ch.awaitMore()
+		return
+	}
+	refuse := func(sentence, change string) {
+		ch.Refusals = append(ch.Refusals, model.Refusal{Rule: "durability", Subject: ch.Best.Addr, Overridable: true,
+			Message: sentence, Remedy: change})
+	}
+	lost := ch.lost
+	if !ch.TrustsHistories() {
+		lost = nil // reported, but no reason for a refusal
+	}
+	start := fmt.Sprintf("start primary %s", ch.PrimaryAddr)
+	if holder, _ := ch.LostByPrimary(); holder != nil {
+		start = fmt.Sprintf("restore the lost transactions on primary %s from a backup", ch.PrimaryAddr)
+	}
+	if ch.Request.Open {
+		start += ". To accept the loss of its transactions instead, set `ignore: true` for the server in `policy.servers`"
+	}
+	change := changeOf(ch.Request)
+	if ch.Unread == ch.PrimaryAddr { // a relay log is lost, and only the primary has it all
+		change = start
+	}
+	command := ""
+	if ch.held != "" && ch.Unread == "" {
+		command = fmt.Sprintf("remora failover %s --to %s", ch.Snapshot.Cluster, ch.held.ShellWord())
+		change = fmt.Sprintf("the SQL thread on %s was stopped manually. If you need its present data, copy them first. "+
+			"Then run `%s`, which applies its relay log", ch.held, command)
+	}
+	for _, sentence := range lost {
+		refuse("acknowledged transactions may be lost: "+sentence, change)
+		ch.Refusals[len(ch.Refusals)-1].Command = command
+	}
+	if words := ch.DescribeLacking(ch.Best.Server, ch.final()); words != nil && !ch.Request.Open {
+		refuse("acknowledged transactions may be lost: "+words.String(), start)
+	}
+	if words := ch.MayHaveReleasedCommits(); words != nil && !ch.Request.Open {
+		refuse("acknowledged transactions may be lost: "+words.String(), start)
+	}
+	ch.refuseUnsure(refuse, start)
+}
+
+// refuseUnsure refuses if too few semi-sync replicas certainly have everything that they
+// acknowledged.
+func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start string) {
+	var donor *assess.Server
+	if ch.Donor != nil {
+		donor = ch.Donor.Server
+	}
+	v := ch.QuorumFor(ch.Best.Server, donor)
+	if v.Strangers != nil && !ch.Request.Open {
+		refuse(v.Strangers.String(), phrase.Clause(catalogue.OfFinding("UnlistedReplicaAcknowledges").Remedy))
+	}
+	if len(v.Known) >= v.Needed {
+		return
+	}
+	if len(v.Unread) > 0 {
+		ch.Unread = v.Unread[0]
+		refuse(fmt.Sprintf("%s cannot be reached and may have the only copy of some acknowledged transactions. Remora "+
+			"can reach %d of %d semi-sync replicas, but needs %d",
+			topology.JoinAddrs(v.Unread), len(v.Known), v.All, v.Needed), changeOf(ch.Request))
+	}
+	if len(v.Unapplied) > 0 {
+		ch.Unread = v.Unapplied[0]
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: the relay log on %s has not been fully "+
+			"applied. Without GTID positioning, Remora cannot tell which transactions the log contains",
+			topology.JoinAddrs(v.Unapplied)),
+			"wait for the relay log to be applied, and start the SQL thread if it is stopped")
+	}
+	if len(v.Restarted) > 0 {
+		ch.Unread = ch.PrimaryAddr
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted, which can discard the relay "+
+			"log, and primary %s (%s) cannot show that nothing is missing. Not counting restarted replicas, Remora can "+
+			"reach %d of %d semi-sync replicas, but needs %d",
+			topology.JoinAddrs(v.Restarted), ch.PrimaryAddr, ch.LastSeen(ch.Primary), len(v.Known), v.All, v.Needed), start)
+	}
+}
+
+// awaitMore gives other servers time to return if the best candidate has just started and lacks
+// transactions that they have. That happens after a power failure: the first server that boots need
+// not have the newest data. With durability: async, Remora waits for nobody if the best candidate
+// kept running.
+func (ch *Choice) awaitMore() {
+	uptime, started := ch.Best.Running()
+	left := ch.Policy.Lag.Wait.D() - uptime
+	if !ch.TrustsHistories() || !ch.Best.Restarted || left <= 0 {
+		return
+	}
+	for _, i := range ch.Servers {
+		isStillAway := i.WasRead() && !i.Fresh() && started.After(i.ReadAt)
+		if !isStillAway || i.ManagedBy() != "" || i.Record.Cloning != nil {
+			continue
+		}
+		if i.Addr != ch.PrimaryAddr && !ch.Related(i.Addr) {
+			continue
+		}
+		rest := ch.final().Missing(i.Holds())
+		if rest.Empty() || ch.final().Contains(i.Holds()) == assess.Yes {
+			continue
+		}
+		ch.Wait = true
+		ch.Refusals = append(ch.Refusals, model.Refusal{
+			Rule: "known_loss", Subject: i.Addr, Overridable: true,
+			Message: fmt.Sprintf("%s has just started and is missing %s that %s had when last seen (%s): %s. "+
+				"Remora will wait up to %s more for %s to come back",
+				ch.Best.Addr, rest.Amount(), i.Addr, ch.Ago(i.ReadAt), rest, phrase.Duration(left), i.Addr),
+			Remedy: fmt.Sprintf("start %s, or wait", i.Addr),
+		})
+	}
+}

@@ -1,0 +1,196 @@
+package promotion
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// Criteria contains the conditions for the selection of a new primary.
+type Criteria struct {
+	Kind   model.Kind
+	Forced bool
+	Target topology.Addr // only this instance may be chosen; empty: the best one
+	Open   bool          // an intent is open: conditions for starting a recovery do not count any more
+	// intent limits Forced to the rules that it overrides. It is nil for a new request.
+	intent *model.Intent
+}
+
+// mayOverride says that force is not limited to other rules.
+func (q Criteria) mayOverride(rule string) bool {
+	return !q.Forced || q.intent == nil || q.intent.Overrides(rule)
+}
+
+// CurrentRequest returns the criteria of the open intent, or else of the operator's request.
+func CurrentRequest(c *assess.Cluster) Criteria {
+	switch in, req := c.Intent, c.Request; {
+	case in != nil:
+		q := Criteria{Kind: in.Kind, Forced: in.Forced, Open: true, intent: in}
+		if in.Chosen {
+			q.Target = in.To
+		}
+		return q
+	case req != nil:
+		return Criteria{Kind: req.Kind, Forced: req.Force, Target: req.To}
+	default:
+		return Criteria{Kind: model.KindFailover}
+	}
+}
+
+// Candidate is an instance with the reasons for and against its promotion.
+type Candidate struct {
+	*assess.Server
+	rule policy.Server
+
+	Counted  assess.History // its progress, without errant transactions if these are tolerated
+	lag      time.Duration  // in applying what has arrived
+	lagKnown bool
+	direct   bool   // replicates directly from the primary
+	resort   int    // 1: is in another data center, 2: in another region, as the last resort
+	lacks    string // a database of the primary that it does not have
+
+	Refusals []model.Refusal
+	// MustBeNamed says that it has errant transactions, and that no operator has named it. They would
+	// replicate to all servers, so force alone does not promote it.
+	MustBeNamed bool
+	comparison
+}
+
+// comparison is the result of comparing a candidate with the others.
+type comparison struct {
+	donor *Candidate      // can send the transactions that only others received; nil if none can or is needed
+	fetch uint64          // transactions to fetch from the donor
+	level int             // how many others received transactions that this one will lack, also with its donor
+	Late  bool            // it lags, and another one does not
+	slow  time.Duration   // its lag if that is more than allowed; otherwise 0
+	lost  []topology.Addr // replicas that could not follow it
+}
+
+// Fits says that no rule forbids the promotion. A forced request overrides some rules.
+func (x *Candidate) Fits(forced bool) bool {
+	if x.MustBeNamed {
+		return false
+	}
+	return !slices.ContainsFunc(x.Refusals, func(r model.Refusal) bool { return !forced || !r.Overridable })
+}
+
+// Refused says whether a rule forbids its promotion.
+func (x *Candidate) Refused(rule string) bool {
+	return slices.ContainsFunc(x.Refusals, func(r model.Refusal) bool { return r.Rule == rule })
+}
+
+// foreign says that its transactions are not from this cluster.
+func (x *Candidate) foreign() bool {
+	return x.Refused(model.RuleNoReplica) || x.Refused(model.RuleMember) || x.Refused(model.RuleFlavor)
+}
+
+// newSelection evaluates every instance but the primary.
+func newSelection(c *assess.Cluster, q Criteria) *selection {
+	s := &selection{Cluster: c, Request: q}
+	for _, i := range c.Servers {
+		if i.Addr != c.PrimaryAddr {
+			s.All = append(s.All, s.candidate(i))
+		}
+	}
+	for _, x := range s.All {
+		x.lost = s.cannotFollow(x)
+	}
+	for _, x := range s.All {
+		x.Refusals = s.refusalsOf(x, eligibility)
+		x.MustBeNamed = x.Refused(model.RuleErrant) && !s.isNamed(x)
+	}
+	return s
+}
+
+// canBeMoved says that an instance can be made a replica of a new primary.
+func canBeMoved(c *assess.Cluster, x *Candidate) bool {
+	return x.Fresh() && x.IsReplica() && c.Related(x.Addr) && x.Record.Cloning == nil
+}
+
+func (s *selection) candidate(i *assess.Server) *Candidate {
+	x := &Candidate{Server: i, rule: s.Policy.Server(i.Addr), Counted: i.Progress()}
+	if s.Request.Forced || s.Policy.ToleratesErrant() {
+		x.Counted = i.ProgressWithoutErrant()
+	}
+	x.lag, x.lagKnown = i.ApplyLag()
+	x.direct = i.ChannelTo(s.PrimaryAddr) != nil
+	// A place that the policy allows only as the last resort lowers the rank.
+	home := s.Policy.Server(s.PrimaryAddr)
+	if Crosses(home.DataCenter, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.LastResort {
+		x.resort = 1
+	}
+	if Crosses(home.Region, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.LastResort {
+		x.resort = 2
+	}
+	return x
+}
+
+// cannotFollow lists the readable replicas that could not replicate from x, or that lack
+// transactions which x has purged. Without GTID, they lack transactions that x has executed.
+func (s *selection) cannotFollow(x *Candidate) []topology.Addr {
+	var lost []topology.Addr
+	for _, o := range s.All {
+		if o != x && canBeMoved(s.Cluster, o) && x.Fresh() && s.whyLost(o, x) != nil {
+			lost = append(lost, o.Addr)
+		}
+	}
+	return lost
+}
+
+// describe lists what determines the rank of a candidate.
+func (s *selection) describe(x *Candidate) model.Candidate {
+	c := model.Candidate{Addr: x.Addr, Eligible: x.Fits(s.Request.Forced), Refusals: x.Refusals}
+	if !c.Eligible {
+		return c
+	}
+	switch {
+	case s.Request.Kind == model.KindSwitchover:
+	case x.donor != nil:
+		c.Rank = append(c.Rank, fmt.Sprintf("will fetch its missing transactions from %s", x.donor.Addr))
+	case x.level == 0:
+		c.Rank = append(c.Rank, "no other instance has received more transactions")
+	default:
+		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.level, "instance")))
+	}
+	c.Rank = append(c.Rank, "promotion rule "+string(x.rule.Promotion))
+	if x.rule.DataCenter != "" {
+		words := "data center " + x.rule.DataCenter
+		if s.Policy.Server(s.PrimaryAddr).DataCenter == x.rule.DataCenter {
+			words += ", the primary's"
+		}
+		c.Rank = append(c.Rank, words)
+	}
+	c.Rank = append(c.Rank, "version "+x.Version)
+	if x.lacks != "" {
+		c.Rank = append(c.Rank, "lacks database "+phrase.Quote(x.lacks))
+	}
+	if len(x.lost) > 0 {
+		c.Rank = append(c.Rank, topology.JoinAddrs(x.lost)+" would not be able to replicate from this candidate")
+	}
+	if x.lagKnown {
+		c.Rank = append(c.Rank, "lag "+phrase.Duration(x.lag))
+	} else {
+		c.Rank = append(c.Rank, "lag unknown")
+	}
+	if x.Backlog() > 0 {
+		c.Rank = append(c.Rank, fmt.Sprintf("%d still to apply", x.Backlog()))
+	}
+	return c
+}
+
+// whyLost says why Remora cannot rely on a replica to follow a candidate; nil if it can. In a
+// switchover, all replicas catch up first.
+func (s *selection) whyLost(o, x *Candidate) *reason.Reason {
+	p := o.Below(x.Server)
+	if v := p.Follows(); v.Answer != assess.Yes || s.Request.Kind == model.KindSwitchover {
+		return v.WhyNot()
+	}
+	return p.DescribeBehind()
+}

@@ -1,0 +1,301 @@
+package promotion
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// Choice is the new primary with its donor and the expected loss, or the reasons why no instance
+// can become the primary.
+type Choice struct {
+	*selection
+	Best     *Candidate      // nil if no candidate is fit
+	Donor    *Candidate      // has received more than best, but is not fit itself; nil if there is none
+	lost     []string        // what would be lost, in sentences
+	Missing  gtid.Set        // the same as a set
+	held     topology.Addr   // an instance that has them, and whose applier a person has stopped
+	Unread   topology.Addr   // the instance that must be readable to know or fetch them; empty: none
+	Refusals []model.Refusal // why best is not promoted
+	Wait     bool            // this can change without an operator
+	// Overridden are the refusals that force has lifted. It is empty if the choice needs no force.
+	Overridden []model.Refusal
+}
+
+// Ok says that the best may be promoted.
+func (ch *Choice) Ok() bool { return ch.Best != nil && len(ch.Refusals) == 0 }
+
+// Choose ranks the candidates and picks one.
+//
+// No received transaction may be lost, even if it is only in a relay log. A candidate that has
+// received less can fetch the rest from a donor. So this does not prevent its promotion. Received
+// transactions form a partial order: if two candidates each have what the other lacks, there is no
+// best one, and Remora refuses instead of ranking them.
+//
+// In a switchover the primary is alive, and all replicas catch up.
+//
+// Force only lifts refusals. If a choice is possible without it, that is the result. Otherwise the
+// candidate wins whose refusals cost least.
+func Choose(c *assess.Cluster, q Criteria) Choice {
+	unforced := q
+	unforced.Forced = false
+	if ch := choose(c, unforced); ch.Ok() || !q.Forced {
+		return ch
+	}
+	return choose(c, q)
+}
+
+func choose(c *assess.Cluster, q Criteria) Choice {
+	s := newSelection(c, q)
+	ch := Choice{selection: s}
+	sources := s.DataSources()
+	if q.Kind != model.KindSwitchover {
+		s.findDonors(sources)
+	}
+	for _, x := range s.All {
+		x.Refusals = append(x.Refusals, s.refusalsOf(x, outdatedness)...)
+		x.lacks = c.MissingDatabase(x.Addr, c.PrimaryAddr)
+	}
+	ch.judgeLag()
+	s.judgeUsability()
+	slices.SortStableFunc(s.All, s.ranking())
+	for _, x := range s.All {
+		if s.Eligible(x) {
+			ch.Best = x
+			break
+		}
+	}
+	if ch.Best == nil {
+		ch.refuseNobody()
+		return ch
+	}
+	ch.Wait = false // the lag of other replicas no longer matters
+	ch.weigh(sources)
+	return ch
+}
+
+// weigh finds the donor of the best candidate, and the transactions that would be lost.
+func (ch *Choice) weigh(sources []*Candidate) {
+	if ch.Request.Kind == model.KindFailover {
+		ch.refuseDivergent(sources)
+		ch.Donor = ch.Best.donor
+		ch.wouldLose()
+		ch.refuseLoss()
+	}
+	if ch.Request.Forced {
+		ch.liftRefusals()
+	}
+}
+
+// judgeLag decides about lag before anything is changed. If a candidate does not lag, the lagging
+// ones are refused; if all of them lag, the policy decides. After a recovery has started, lag
+// refuses nobody any more, but still lowers the rank.
+func (ch *Choice) judgeLag() {
+	inTime := false
+	for _, x := range ch.All {
+		x.judgeDelay(ch.maxLag().D())
+		whole := x.level == 0 || ch.Policy.Durability != policy.SemiSync
+		inTime = inTime || (x.slow == 0 && whole && x.Fits(ch.Request.Forced))
+	}
+	ch.refusesLag = !ch.Request.Open && (inTime || ch.Request.Kind == model.KindSwitchover ||
+		ch.Policy.Lag.IfAllLagging == policy.WhenAllFail)
+	for _, x := range ch.All {
+		x.Late = inTime && x.slow > 0 && x.Fresh()
+		if refusals := ch.refusalsOf(x, lagging); len(refusals) > 0 {
+			ch.Wait = ch.Wait || x.Fits(ch.Request.Forced)
+			x.Refusals = append(x.Refusals, refusals...)
+		}
+	}
+}
+
+var promotionOrder = map[policy.Promotion]int{policy.Must: 0, policy.Prefer: 1, policy.Neutral: 2, policy.PreferNot: 3,
+	policy.MustNot: 4}
+
+// refuseDivergent refuses if two candidates each have what the other lacks.
+func (ch *Choice) refuseDivergent(sources []*Candidate) {
+	if !ch.TrustsHistories() {
+		return
+	}
+	for n, a := range sources {
+		for _, b := range sources[n+1:] {
+			if a.Counted.Compare(b.Counted) == gtid.Divergent {
+				ch.Refusals = append(ch.Refusals, model.Refusal{
+					Rule: "divergent", Subject: a.Addr, Overridable: true, Message: divergence(a, b),
+					Remedy: "run `remora failover`, and choose the new primary with --to. Transactions that exist only on " +
+						"the server that you do not choose will be lost",
+				})
+			}
+		}
+	}
+}
+
+func divergence(a, b *Candidate) string {
+	only := func(x, other *Candidate) assess.History {
+		if part := other.Counted.Missing(x.Counted); !part.Empty() {
+			return part
+		}
+		return x.Counted // positions in different logs cannot be subtracted
+	}
+	return fmt.Sprintf("%s and %s have diverged: only %s has %s, and only %s has %s", a.Addr, b.Addr,
+		a.Addr, only(a, b), b.Addr, only(b, a))
+}
+
+// refuseNobody refuses because no candidate is fit, with the reasons.
+func (ch *Choice) refuseNobody() {
+	if target := ch.Request.Target; target != "" {
+		if x := ch.Find(target); x != nil {
+			ch.Refusals = append(ch.Refusals, x.Refusals...)
+			return
+		}
+		sentence := fmt.Sprintf("%s is not an instance of cluster %s", target, ch.Snapshot.Cluster)
+		switch {
+		case target == ch.PrimaryAddr:
+			sentence = fmt.Sprintf("%s is already the primary", target)
+		case ch.Policy.Server(target).Ignore:
+			sentence = fmt.Sprintf("%s is excluded, because a rule in `policy.servers` sets `ignore: true`", target)
+		}
+		ch.Refusals = append(ch.Refusals, model.Refusal{Rule: "target", Subject: target, Message: sentence,
+			Remedy: "choose one of the primary's replicas"})
+		return
+	}
+	change := "start a replica, or make sure that the sidecars can connect to one"
+	if len(ch.All) > 0 {
+		change = "fix the listed problems on at least one instance"
+	}
+	if ch.Wait {
+		change += "; Remora will check again while the replicas catch up"
+	}
+	ch.Refusals = append(ch.Refusals, model.Refusal{
+		Rule: "no_candidate", Message: fmt.Sprintf("no instance in cluster %s can be promoted",
+			ch.Snapshot.Cluster), Remedy: change,
+	})
+	for _, x := range ch.All {
+		ch.Refusals = append(ch.Refusals, x.Refusals...)
+	}
+}
+
+// Candidates lists all instances but the primary, the best first. Each has the reasons for or
+// against its promotion.
+func Candidates(c *assess.Cluster) []model.Candidate {
+	ch := Choose(c, CurrentRequest(c))
+	return ch.List()
+}
+
+// Eligible says that a candidate can be chosen.
+func (s *selection) Eligible(x *Candidate) bool {
+	return x.Fits(s.Request.Forced) && (s.Request.Target == "" || s.Request.Target == x.Addr)
+}
+
+// Keep returns the choice for a candidate that an earlier decision has selected.
+func (s *selection) Keep(a topology.Addr) Choice {
+	ch := Choice{selection: s, Best: s.Find(a)}
+	if ch.Best != nil && !ch.Best.Fits(s.Request.Forced) {
+		ch.Best = nil
+	}
+	if ch.Best != nil {
+		ch.weigh(s.DataSources())
+	}
+	return ch
+}
+
+func (s *selection) Find(a topology.Addr) *Candidate {
+	for _, x := range s.All {
+		if x.Addr == a {
+			return x
+		}
+	}
+	return nil
+}
+
+// DataSources are the candidates whose transactions count: readable, of this cluster, without
+// filters, and without errant transactions unless these are tolerated.
+func (s *selection) DataSources() []*Candidate {
+	var list []*Candidate
+	for _, x := range s.All {
+		isIncomparable := x.foreign() || x.Refused(model.RulePosition)
+		isIncomplete := x.Refused(model.RuleClone) || x.Refused(model.RuleFilters) || x.Refused(model.RuleForgotten)
+		if !x.Fresh() || isIncomparable || isIncomplete {
+			continue
+		}
+		if !x.Refused(model.RuleErrant) || s.Request.Forced {
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// maxLag is how far a new primary may lag before the recovery starts.
+func (s *selection) maxLag() policy.Duration {
+	if s.Request.Kind == model.KindSwitchover {
+		return s.Policy.Switchover.MaxLag
+	}
+	return s.Policy.Lag.Max
+}
+
+// judgeUsability refuses instances that could be promoted but not used. A switchover can wait
+// until that has changed. A failover takes such an instance if no other one is fit: the
+// promotion removes the causes that it can.
+func (s *selection) judgeUsability() {
+	if s.Request.Open && s.Request.Kind == model.KindSwitchover {
+		return // the promotion itself tests this, and is rolled back after a failure
+	}
+	unusable := map[*Candidate][]model.Refusal{}
+	alternative := false
+	for _, x := range s.All {
+		unusable[x] = s.Unusable(x)
+		alternative = alternative || (len(unusable[x]) == 0 && s.Eligible(x))
+	}
+	for _, x := range s.All {
+		if list := unusable[x]; len(list) > 0 && (s.Request.Kind == model.KindSwitchover || alternative) {
+			x.Refusals = append(x.Refusals, list[0])
+		}
+	}
+}
+
+// Unusable returns what would hinder the use of a candidate as the primary.
+func (s *selection) Unusable(x *Candidate) []model.Refusal { return s.refusalsOf(x, usability) }
+
+// ranking compares two candidates; negative puts a first. Candidates that could take over at once
+// and without a loss come first, then those that the policy prefers.
+func (s *selection) ranking() func(a, b *Candidate) int {
+	home := s.Policy.Server(s.PrimaryAddr).DataCenter
+	series := s.MostCommon(func(x *assess.Server) string { return x.Series })
+	format := s.MostCommon(func(x *assess.Server) string { return x.BinlogFormat })
+	return func(a, b *Candidate) int {
+		return cmp.Or(assess.FalseFirst(!a.Fits(s.Request.Forced), !b.Fits(s.Request.Forced)),
+			s.CompareCosts(a, b),
+			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
+			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),
+			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.level, b.level),
+			assess.FalseFirst(len(s.WhyStepsFail(a.Server)) > 0, len(s.WhyStepsFail(b.Server)) > 0),
+			cmp.Compare(a.slow, b.slow),
+			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),
+			assess.FalseFirst(Crosses(home, a.rule.DataCenter), Crosses(home, b.rule.DataCenter)),
+			cmp.Compare(len(a.lost), len(b.lost)),
+			assess.FalseFirst(a.Series != series, b.Series != series),
+			assess.FalseFirst(a.BinlogFormat != format, b.BinlogFormat != format),
+			assess.FalseFirst(a.lacks != "", b.lacks != ""),
+			assess.FalseFirst(!a.direct, !b.direct),
+			assess.FalseFirst(a.donor != nil, b.donor != nil), // fetching transactions takes time
+			cmp.Compare(a.fetch, b.fetch),
+			cmp.Compare(a.lag, b.lag),
+			assess.FalseFirst(!a.HasAppliedAll(), !b.HasAppliedAll()),
+			cmp.Compare(a.Backlog(), b.Backlog()), // writes wait until it is applied
+			cmp.Compare(a.Addr, b.Addr),
+		)
+	}
+}
+
+func (s *selection) List() []model.Candidate {
+	list := make([]model.Candidate, len(s.All))
+	for i, x := range s.All {
+		list[i] = s.describe(x)
+	}
+	return list
+}

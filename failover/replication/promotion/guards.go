@@ -1,0 +1,101 @@
+package promotion
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/policy"
+)
+
+// FailoverGuards returns the reasons against an automatic failover that do not depend on the
+// candidate.
+func FailoverGuards(c *assess.Cluster) []model.Refusal {
+	var list []model.Refusal
+	if m := c.Primary.ManagedBy(); m != "" {
+		list = append(list, model.Refusal{
+			Rule: "member", Subject: c.PrimaryAddr, Message: fmt.Sprintf("%s is managed by %s, which elects its own primary",
+				c.PrimaryAddr, m),
+			Remedy: "release and remove the cluster, and add it again as a group",
+		})
+	}
+	if r := c.RefuseInactive(); r != nil {
+		list = append(list, *r)
+	}
+	if c.Policy.Failover != policy.Automatic {
+		list = append(list, model.Refusal{
+			Rule: "manual", Subject: c.PrimaryAddr, Message: fmt.Sprintf("automatic failover is off for cluster %s, "+
+				"because the policy sets `failover: %s`", c.Snapshot.Cluster, c.Policy.Failover),
+			Remedy: fmt.Sprintf("if the primary is dead, run `remora failover %s`. To enable automatic failover, set "+
+				"`failover: automatic` in the policy",
+				c.Snapshot.Cluster),
+			Overridable: true,
+		})
+	}
+	if words := DescribeDowntime(c, c.PrimaryAddr); words != nil {
+		list = append(list, model.Refusal{
+			Rule: "downtime", Subject: c.PrimaryAddr, Message: "primary " + words.String(),
+			Remedy: fmt.Sprintf("run `remora downtime end %s %s` to end the downtime, or run `remora failover %s` to "+
+				"fail over now", c.Snapshot.Cluster, c.PrimaryAddr,
+				c.Snapshot.Cluster), Overridable: true, Action: new(advice.EndDowntime.On(c.PrimaryAddr)),
+		})
+	}
+	if holder, _ := c.LostByPrimary(); holder != nil {
+		list = append(list, c.RefuseUnread()...)
+	}
+	if c.CannotCommit() {
+		list = append(list, refuseUnfenced(c)...)
+	}
+	if r := antiFlap(c); r != nil {
+		list = append(list, *r)
+	}
+	if r := c.StoppedByHook(); r != nil {
+		list = append(list, *r)
+	}
+	return list
+}
+
+// antiFlap refuses a second automatic failover soon after the last one. The period starts at its
+// end, and an acknowledgement ends the period. Switchovers do not count. Neither does the death of
+// the new primary before the failover had ended, a rollback that left the primary read-only, or a
+// failover that was cancelled or has reopened the old primary.
+func antiFlap(c *assess.Cluster) *model.Refusal {
+	last := c.Last
+	if last == nil || last.Intent.Kind != model.KindFailover || last.Acknowledged != nil {
+		return nil
+	}
+	isLeftReadOnly := last.Outcome == model.RolledBack && c.Primary.Fresh() && !c.Primary.TakesChanges()
+	if isLeftReadOnly || last.NewPrimaryDied() || last.Intent.IsReversed() {
+		return nil
+	}
+	ended := c.LastRecoveryEnd()
+	until := ended.Add(c.Policy.AntiFlap.D())
+	if !until.After(c.Snapshot.TakenAt) {
+		return nil
+	}
+	return &model.Refusal{
+		Rule: "anti_flap", Subject: c.PrimaryAddr, Overridable: true,
+		Message: fmt.Sprintf("failover %s ended %s, so automatic failover is blocked until %s (anti_flap is %s)",
+			last.Intent.ID, c.Ago(ended), until.UTC().Format("15:04:05 UTC"), c.Policy.AntiFlap),
+		Remedy: fmt.Sprintf("run `remora ack %s` to allow a failover now", c.Snapshot.Cluster),
+		Action: new(advice.Acknowledge.Now()),
+	}
+}
+
+// refuseUnfenced refuses to replace a primary that still answers while a proxy cannot be fenced.
+// Such a primary may not accept read_only, and the failover would wait for that proxy.
+func refuseUnfenced(c *assess.Cluster) []model.Refusal {
+	if c.Policy.Durability == policy.SemiSync && c.Primary.Commits.WaitForever {
+		return nil
+	}
+	var list []model.Refusal
+	for _, p := range c.Snapshot.Proxies {
+		if p.Hung && !p.RoutesNothing() {
+			list = append(list, model.Refusal{Rule: "proxies", Message: fmt.Sprintf("ProxySQL on %s is not responding",
+				p.Node),
+				Remedy: "restart ProxySQL on " + p.Node, Action: new(advice.RestartProxy.AtProxy(p))})
+		}
+	}
+	return list
+}

@@ -1,0 +1,113 @@
+package promotion_test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+)
+
+func TestEachPromotionRuleBelongsToACheck(t *testing.T) {
+	for _, r := range promotion.PromotionRules {
+		if !slices.ContainsFunc(promotion.PromotionChecks,
+			func(q promotion.PromotionCheck) bool { return q.Name == r.Check }) {
+			t.Errorf("rule %s has no check: %q is not in promotionChecks", r.Name, r.Check)
+		}
+	}
+}
+
+func TestEachRuleIsExplainedOnce(t *testing.T) {
+	seen := map[string]bool{}
+	for _, r := range promotion.Rules() {
+		if r.Name == "" || r.Subject().Remedy == "" || !strings.HasSuffix(r.Subject().Meaning, ".") || seen[r.Name] {
+			t.Errorf("rule without name, meaning or action, or a duplicate: %+v", r)
+		}
+		seen[r.Name] = true
+	}
+}
+
+// The test searches the source code for refusals. Each must name a rule from the tables, and must
+// be overridable only if the rule is.
+func TestEachRefusalHasARule(t *testing.T) {
+	rules := map[string]promotion.Rule{}
+	for _, r := range promotion.Rules() {
+		rules[r.Name] = r
+	}
+	check := func(e ast.Expr, overridable bool) {
+		lit, ok := e.(*ast.BasicLit)
+		if !ok || lit.Kind != token.STRING || lit.Value == `""` { // an empty text is a subject
+			return
+		}
+		name, err := strconv.Unquote(lit.Value)
+		if r, known := rules[name]; err != nil || !known || (overridable && !r.Overridable) {
+			t.Errorf("refusal %s (overridable: %t) does not match the tables of rules", lit.Value, overridable)
+		}
+	}
+	found := 0
+	for _, file := range sources(t) {
+		ast.Inspect(file, func(n ast.Node) bool {
+			if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 3 && types.ExprString(call.Fun) == "refuse" {
+				check(call.Args[0], false)
+			}
+			lit, ok := n.(*ast.CompositeLit)
+			if !ok {
+				return true
+			}
+			fields := map[string]ast.Expr{}
+			for _, e := range lit.Elts {
+				if kv, ok := e.(*ast.KeyValueExpr); ok {
+					if key, ok := kv.Key.(*ast.Ident); ok {
+						fields[key.Name] = kv.Value
+					}
+				}
+			}
+			if rule := fields["Rule"]; rule != nil {
+				check(rule, fields["Overridable"] != nil)
+				found++
+			}
+			return true
+		})
+	}
+	if found < 20 {
+		t.Errorf("only %d refusals were found", found)
+	}
+}
+
+func sources(t *testing.T) []*ast.File {
+	t.Helper()
+	names, err := filepath.Glob("../../*/*.go")
+	nested, _ := filepath.Glob("../../*/*/*.go") // only a malformed pattern causes an error
+	names = append(names, nested...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var list []*ast.File
+	for _, n := range names {
+		if strings.HasSuffix(n, "_test.go") {
+			continue
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), n, nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		list = append(list, file)
+	}
+	return list
+}
+
+func TestARefusalNamesTheCommandOfItsRemedy(t *testing.T) {
+	list := []model.Refusal{{Rule: "downtime", Subject: "[::1]:3306"}, {Rule: "paused", Command: "remora resume --all"}}
+	promotion.CompleteRefusals("main", list)
+	if list[0].Title != "[::1]:3306 is in downtime" || list[0].Command != "remora downtime end main '[::1]:3306'" ||
+		list[1].Command != "remora resume --all" {
+		t.Errorf("%#v", list)
+	}
+}

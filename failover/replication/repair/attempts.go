@@ -1,0 +1,48 @@
+package repair
+
+import (
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// IsExhausted says that a step was attempted as often as the policy allows, or cannot succeed. A
+// reconnect has no limit, because its cause is outside of the replica and can end at any time.
+func IsExhausted(c *assess.Cluster, step model.Step) bool {
+	t := c.LastTry(step)
+	if t == nil {
+		return false
+	}
+	return t.Solution != "" || (t.Count >= c.Policy.Repair.Attempts && !step.Reconnect)
+}
+
+// Due says whether a repair may run now. The wait doubles after each attempt, except for the
+// untiring repairs.
+func Due(c *assess.Cluster, step model.Step) bool {
+	t := c.LastTry(step)
+	if t == nil {
+		return true
+	}
+	wait := c.Policy.Repair.Backoff.D()
+	switch {
+	case !step.RetriesForever() && IsExhausted(c, step):
+		return false
+	case step.Reconnect: // a slow attempt to connect must get the time to succeed
+		wait <<= min(t.Count-1, 3)
+	case !step.RetriesForever():
+		wait <<= min(max(0, t.Count-1), 16)
+	}
+	return c.Snapshot.TakenAt.Sub(t.Last) >= wait
+}
+
+// lastsFor returns how long a finding has existed; 0 if it is new.
+func lastsFor(c *assess.Cluster, code model.Code, a topology.Addr) time.Duration {
+	for _, n := range c.ActiveFindings {
+		if n.Code == code && n.Instance == a {
+			return c.Snapshot.TakenAt.Sub(n.Since)
+		}
+	}
+	return 0
+}

@@ -1,0 +1,126 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// heartbeatRepair repoints a replica to its present source, which sets the heartbeat period of the
+// policy and the current password. Only one replica at a time reconnects, and none that
+// commits wait for.
+func heartbeatRepair(c *assess.Cluster) []model.Step {
+	if !c.Primary.Fresh() || !c.Primary.TakesChanges() ||
+		c.Primary.IsReplica() {
+		return nil
+	}
+	for _, r := range c.DirectReplicas {
+		var why *reason.Reason
+		needsPassword := hasOldPassword(c, r) && allReceive(c)
+		if needsPassword {
+			why = reason.Newf("replica %s still has the old replication password", r.Addr)
+		} else if c.Policy.Repair.Heartbeat {
+			why = WrongHeartbeat(c, r)
+		}
+		step := model.Step{Act: model.Repoint, Target: r.Addr, Source: r.ChannelTo(c.PrimaryAddr).Addr,
+			SemiSync: c.ReplicaSemiSync(r), NewPassword: needsPassword, Reason: why.String()}
+		if why != nil && canBeRepointed(c, r) && !IsExhausted(c, step) {
+			return []model.Step{step}
+		}
+	}
+	return indirectPasswordRepair(c)
+}
+
+// indirectPasswordRepair gives the current password to one replica of an intermediate source. That
+// source must be up to date, so that it has the changed account.
+func indirectPasswordRepair(c *assess.Cluster) []model.Step {
+	for _, r := range c.Servers {
+		a, source := r.Addr, c.Server(c.SourceOf(r.Addr))
+		if !hasOldPassword(c, r) || !r.Fresh() {
+			continue
+		}
+		if !source.Fresh() || source == c.Primary || hasOldPassword(c, source) {
+			continue
+		}
+		src := r.Channel()
+		step := model.Step{Act: model.Repoint, Target: a, Source: src.Addr, NewPassword: true,
+			Reason: fmt.Sprintf("replica %s still has the old replication password", a)}
+		if isRepointHarmless(c, r) && allReceive(c) && !IsExhausted(c, step) {
+			return []model.Step{step}
+		}
+	}
+	return nil
+}
+
+// allReceive says that no replica has failed to connect, as it would with a wrong password.
+func allReceive(c *assess.Cluster) bool {
+	return !slices.ContainsFunc(c.Servers, func(r *assess.Server) bool {
+		return r.Fresh() && !hasOldPassword(c, r) &&
+			slices.ContainsFunc(r.Channels, func(src *assess.Channel) bool {
+				return src.IOErrno == topology.AccessDenied && c.Server(src.Source) != nil
+			})
+	})
+}
+
+// WrongHeartbeat says that a replica gets no heartbeats, or less often than the policy requires. It
+// is nil if the interval is correct or unknown.
+func WrongHeartbeat(c *assess.Cluster, r *assess.Server) *reason.Reason {
+	src, want := r.ChannelTo(c.PrimaryAddr), c.Policy.Detection.Heartbeat
+	switch {
+	case !r.Fresh() || r.ManagedBy() != "":
+	case src.Heartbeat.D() >= want.D()+time.Millisecond: // the precision of the servers
+		return reason.Newf(
+			"replica %s has a heartbeat period of %s instead of %s, so Remora will be slower to detect a frozen primary", r.Addr,
+			src.Heartbeat, want)
+	case src.Heartbeat == 0 && r.Traits.ReportsHeartbeat:
+		return reason.Newf(
+			"replica %s has heartbeats disabled, but the policy requires a heartbeat every %s. Without them, Remora "+
+				"detects a frozen primary only when the IO thread times out",
+			r.Addr, want)
+	}
+	return nil
+}
+
+// keepsUp is the maximum lag of a replica that is reconnected only to change a setting.
+const keepsUp = time.Second
+
+// canBeRepointed says that a repoint to the present source is harmless: the replica uses GTID and
+// does not lag, no commit needs its acknowledgement, and its relay log is kept or quickly fetched
+// again. On MariaDB that excludes delayed replicas.
+func canBeRepointed(c *assess.Cluster, r *assess.Server) bool {
+	src := r.ChannelTo(c.PrimaryAddr)
+	lag, known := r.Lag()
+	needed := c.Policy.Durability == policy.SemiSync && len(c.Acknowledgers(c.PrimaryAddr)) <= c.WaitCount(c.Primary)
+	if needed || !r.MayBeMoved() || c.ActiveRejoin(r.Addr) != nil {
+		return false
+	}
+	if !src.GTID || !mayReconnect(c, r) {
+		return false
+	}
+	losesDelayedEvents := r.IsDelayed() && r.Traits.DropsRelayLog
+	return known && lag-src.Delay.D() <= keepsUp && !losesDelayedEvents
+}
+
+// hasOldPassword says that a replica needs the current replication password, and may get it.
+func hasOldPassword(c *assess.Cluster, r *assess.Server) bool {
+	return r.Record.HasOldPassword && !slices.Contains(c.Untrusted, r.Addr)
+}
+
+// isRepointHarmless is [canBeRepointed] for a replica of an intermediate source.
+func isRepointHarmless(c *assess.Cluster, r *assess.Server) bool {
+	if r.IsLeftAlone() || c.Downtime(r.Addr) != nil || c.ActiveRejoin(r.Addr) != nil {
+		return false
+	}
+	src := r.Channel()
+	if !src.GTID || !src.Runs() || !r.Receives(src.Source) {
+		return false
+	}
+	lag, known := r.Lag()
+	return known && lag <= keepsUp && src.Delay == 0
+}

@@ -1,0 +1,59 @@
+package repair
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+)
+
+// injectLimit bounds the empty transactions of one injection.
+const injectLimit = 1000
+
+// injectExtra lets the primary commit empty transactions with the GTIDs of errant ones, so that all
+// histories are equal. The data of the replica still differ.
+func injectExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
+	extra, why := i.Errant, "the policy sets `errant: inject`"
+	if s := c.SavingsOf(i.Addr, extra); c.IsHarmless(i.Addr, extra) && !s.HasHeartbeats() {
+		why = "the replica's binary log shows that no user data was affected"
+	} else if c.Policy.Errant != policy.ErrantInject {
+		return model.Step{}, false
+	}
+	if WhyNotInject(c, i) != nil {
+		return model.Step{}, false
+	}
+	return model.Step{
+		Act: model.Inject, Target: c.PrimaryAddr, Until: extra,
+		Reason: fmt.Sprintf("replica %s has %s (%s) that primary %s did not write; %s", i.Addr,
+			phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra), c.PrimaryAddr, why),
+	}, !extra.Empty()
+}
+
+// WhyNotInject says why errant transactions cannot be injected; nil if they can.
+func WhyNotInject(c *assess.Cluster, i *assess.Server) *reason.Reason {
+	extra := i.Errant
+	switch {
+	case !i.Traits.CanInject:
+		return reason.New("MariaDB orders the transactions in a domain by sequence number, so Remora cannot inject " +
+			"transactions " +
+			"with earlier sequence numbers. Rejoin the replica with --discard to revert the errant transactions, or with " +
+			"--clone to replace all data")
+	case !i.Record.Errant.Empty():
+		return reason.New("the transactions claim to be from the primary, which may need their GTIDs")
+	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
+		return reason.Newf("primary %s is not writable", c.PrimaryAddr)
+	case !c.ReplicatesFrom(i.Addr, c.PrimaryAddr):
+		return reason.Newf("the replica does not replicate from primary %s", c.PrimaryAddr)
+	case c.Downtime(i.Addr) != nil:
+		return promotion.DescribeDowntime(c, i.Addr)
+	case extra.Count() > injectLimit:
+		return reason.Newf("there are %d errant transactions, and the limit is %d", extra.Count(), injectLimit)
+	case c.Policy.Repair.SaveErrant && !c.IsSaved(i.Addr, extra):
+		return reason.New("it has not yet saved all errant transactions as SQL")
+	}
+	return nil
+}

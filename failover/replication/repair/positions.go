@@ -1,0 +1,75 @@
+package repair
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+)
+
+// Without GTID, Remora cannot compare, revert or clone. It moves a replica only at the anchor of
+// the last recovery.
+
+func repointByPosition(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
+	wanted := c.Policy.Rejoin != policy.RejoinManual
+	if i.IsReplica() {
+		wanted = c.Policy.Repair.WrongSource
+	}
+	if !wanted || !c.Primary.Fresh() || c.Downtime(i.Addr) != nil {
+		return model.Step{}, false
+	}
+	step, _ := c.JoinAtAnchor(i)
+	return step, step.Act != ""
+}
+
+// WrongSourceReason completes a finding with the reason why Remora does not move a replica.
+func WrongSourceReason(c *assess.Cluster, i *assess.Server) string {
+	if c.Primary.Fresh() && i.Below(c.Primary).RefusesRows() {
+		return fmt.Sprintf(". Remora cannot repoint the replica, because it uses `binlog_format=STATEMENT` "+
+			"and cannot apply row events from primary %s. Set `binlog_format=ROW` on the replica", c.PrimaryAddr)
+	}
+	if c.HasLastCopyInRelayLog(i) {
+		return ". Remora will not repoint the replica, because its relay log may contain transactions that the primary " +
+			"does not have. " + phrase.Capitalize(guard.KeepRelayLog(c, i))
+	}
+	move := model.Step{Act: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr}
+	if _, no := guard.Check(c, move, guard.Consent{}); no != nil && no.Rule == model.RuleStoppedManually {
+		return ". Replication was stopped manually, so Remora will repoint the replica only after you have started it"
+	}
+	if c.Primary.Fresh() && i.Below(c.Primary).MustApplyFirst() {
+		return ". Remora will repoint the replica when it has applied its relay log, which has transactions that are " +
+			"not in the binary logs of the primary"
+	}
+	if c.UsesGTID {
+		return ""
+	}
+	_, why := c.JoinAtAnchor(i)
+	return phrase.When(why != nil, ". Remora cannot repoint the replica: %s", why)
+}
+
+// Only an instance at the anchor of the last recovery can return, because other positions of two
+// binary logs cannot be compared.
+func rejoinByPosition(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([]model.Step,
+	*model.Refusal) {
+	const change = "restore a backup of the primary manually, and start replication at the position recorded in the backup"
+	if r.Discard || r.Clone {
+		return nil, &model.Refusal{Rule: "position", Subject: i.Addr, Remedy: change, Message: fmt.Sprintf(
+			"%s does not use GTID positioning, so Remora cannot compare it with primary %s. Remora also cannot tell where to start replication after a clone",
+			i.Addr, c.PrimaryAddr)}
+	}
+	step, why := c.JoinAtAnchor(i)
+	switch {
+	case why != nil:
+		return nil, &model.Refusal{Rule: "position", Subject: i.Addr,
+			Message: fmt.Sprintf("%s cannot replicate from primary %s: %s", i.Addr, c.PrimaryAddr, why),
+			Remedy:  change}
+	case step.Act == "":
+		step = model.Step{Act: model.StartReplica, Target: i.Addr, Source: i.Channel().Addr,
+			SemiSync: c.ReplicaSemiSync(i), Reason: fmt.Sprintf("%s can resume replication where it stopped", i.Addr)}
+	}
+	step.Optional = false
+	return []model.Step{step}, nil
+}

@@ -1,0 +1,72 @@
+package repair
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/reason"
+)
+
+// RefuseRebuild says why the data of a standby must not be replaced by a copy of its upstream now.
+func RefuseRebuild(c *assess.Cluster, allowsLoss bool) *model.Refusal {
+	no := func(rule, remedy, format string, args ...any) *model.Refusal {
+		return &model.Refusal{Rule: rule, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+	}
+	source, whyNoSource := c.UpstreamSource()
+	other := cmp.Or(c.OtherSite(), &model.SiteReport{})
+	switch {
+	case !c.IsStandby():
+		return no("site", "run the command at the standby", "this site is not a standby")
+	case c.RefuseInactive() != nil:
+		return c.RefuseInactive()
+	case c.Intent != nil || !c.Primary.Fresh():
+		return no("primary", "start it, or wait until another server has its role",
+			"top server %s is unavailable, or is being changed", c.PrimaryAddr)
+	case source == nil:
+		return no("site", "first restore the connection to the upstream", "%s", whyNoSource)
+	case c.Upstream.Site != "" && other.State != model.SiteActive:
+		return no("site", "run `remora status` at the other site", "site %s does not report that it is active",
+			c.Upstream.Site)
+	case whyNoClone(c, c.Primary) != nil:
+		return no("clone_command", "define that command first; see docs/how-to/servers.md#copy-a-server", "%s",
+			whyNoClone(c, c.Primary))
+	}
+	if why := WhySiteHasLastCopy(c); why != nil && !allowsLoss {
+		return no("last_copy", "back up this site unless Remora saves these transactions, and add --allow-data-loss", "%s",
+			why)
+	}
+	return nil
+}
+
+// WhySiteHasLastCopy names data of a standby that are neither in its upstream nor in a file; nil if
+// Remora knows of none.
+func WhySiteHasLastCopy(c *assess.Cluster) *reason.Reason {
+	for _, i := range c.Servers {
+		isReplaced := (i.Record.Cloning != nil && !i.Record.Cloning.IsUnchecked) || isNewCopy(c, i)
+		if !i.Fresh() || isReplaced {
+			continue
+		}
+		if why := whyOnlyCopy(c, i); why != nil {
+			return reason.Newf("%s may have the only copy of some rows: %s", i.Addr, why)
+		}
+	}
+	return nil
+}
+
+func isNewCopy(c *assess.Cluster, i *assess.Server) bool {
+	return i.Addr == c.NextTopServer() && c.OpenOperation(model.SiteRebuild).Tasks[0].Phase == model.PhaseStarting
+}
+
+func whyOnlyCopy(c *assess.Cluster, i *assess.Server) *reason.Reason {
+	extra, unidentified := c.ExtraOf(i), c.WhyLastCopy(i)
+	if i == c.Primary {
+		extra, unidentified = c.OnlyAtThisSite(), reason.Reported(c.Site.Obstacle)
+	}
+	extra = extra.Union(i.OnlyInUpstreamRelayLog())
+	if !c.IsSaved(i.Addr, extra) {
+		return reason.Newf("the transactions %s are not completely saved", assess.ClipSet(extra))
+	}
+	return unidentified
+}

@@ -1,0 +1,388 @@
+package repair
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// PlanRejoin returns the steps that make an instance a replica again, or a refusal. After the first
+// step that changes data, it is called again for a plain rejoin.
+func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.Refusal) {
+	if r.Restored {
+		c = c.Trusting(r.Instance)
+	}
+	i := c.Server(r.Instance)
+	if no := mayRejoin(c, i, r); no != nil {
+		return nil, no
+	}
+	if i.HasIDOfPrimary() {
+		return nil, &model.Refusal{Rule: "server_id", Subject: i.Addr, Message: i.Trust.Message,
+			Remedy: "first give the instance a unique server_id, both at runtime and in its option file"}
+	}
+	if why := c.WouldDisconnect(i, c.PrimaryAddr); why != nil {
+		return nil, &model.Refusal{Rule: "server_id", Subject: i.Addr, Message: why.String(),
+			Remedy: "give one of the two servers a unique server_id in its option file. On MySQL, also delete its " +
+				"auto.cnf. Then restart that server"}
+	}
+	if i.Trust.Reason == assess.Cloning && !r.Clone {
+		return nil, &model.Refusal{Rule: "clone", Subject: i.Addr, Message: i.Trust.Message,
+			Remedy: "run the rejoin with --clone to copy the data again. If you restored the data yourself, use --restored"}
+	}
+	if no := refuseCloneFromPrimary(c, i); no != nil && r.Clone {
+		return nil, no
+	}
+	consent := guard.Consent{Settings: true, Loss: r.AllowDataLoss}
+	for act, asked := range map[model.Act]bool{model.Clone: r.Clone, model.Discard: r.Discard} {
+		// The last copy of data matters more than the obstacles below.
+		if _, no := guard.Check(c, model.Step{Act: act, Target: i.Addr, Source: c.PrimaryAddr}, consent); asked &&
+			no != nil {
+			return nil, no
+		}
+	}
+	if i.IsDoubted() && !r.Clone {
+		return nil, &model.Refusal{
+			Rule: "incomplete", Subject: i.Addr, Message: i.Trust.Message,
+			Remedy: "rebuild the instance with --clone. If you know that no data is missing, use --restored",
+		}
+	}
+	rejoin := rejoinByPosition
+	if c.UsesGTID {
+		rejoin = rejoinByGTID
+	}
+	steps, no := rejoin(c, i, r)
+	if no != nil {
+		return nil, no
+	}
+	return guard.CheckAll(c, steps, consent)
+}
+
+// refuseCloneFromPrimary refuses a clone that cannot succeed in the current state of the primary.
+func refuseCloneFromPrimary(c *assess.Cluster, i *assess.Server) *model.Refusal {
+	if c.Primary.LogClosed {
+		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
+			Message: fmt.Sprintf("primary %s has closed its binary log, so a copy would miss its next writes", c.PrimaryAddr),
+			Remedy:  "first repair the primary as described in docs/reference/missing-rows.md"}
+	}
+	if c.KeepsFilteringLog(i.Addr) {
+		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
+			Message: fmt.Sprintf("primary %s still has binary log filters (%s), so a copy would miss its next writes",
+				c.PrimaryAddr, c.Primary.BinlogFilters),
+			Remedy: RemoveLogFilters(c)}
+	}
+	if CloneWouldWait(c, i) {
+		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
+			Message: fmt.Sprintf("MySQL cannot clone from primary %s while commits wait for a semi-sync replica",
+				c.PrimaryAddr),
+			Remedy: "start another replica. Alternatively, pause the cluster, and disable semi-sync on the primary for the " +
+				"time of the clone"}
+	}
+	return nil
+}
+
+// RemoveLogFilters says how to make the primary log all databases without a failover.
+func RemoveLogFilters(c *assess.Cluster) string {
+	return fmt.Sprintf("first remove binlog_do_db and binlog_ignore_db from the option file of %s, and restart that "+
+		"server while the cluster is paused", c.PrimaryAddr)
+}
+
+// CloneWouldWait says that MySQL's CLONE would delete the data of an instance and then wait for the
+// commits of the primary, which wait for a replica.
+func CloneWouldWait(c *assess.Cluster, i *assess.Server) bool {
+	return c.Traits.CanClone && c.Policy.Clone.Command == "" && donorFor(c, i) == c.PrimaryAddr &&
+		c.Primary.HasWaitingCommits()
+}
+
+func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([]model.Step, *model.Refusal) {
+	repoint := model.Step{
+		Act: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, SemiSync: c.ReplicaSemiSync(i),
+		Model: c.ModelFor(i, c.PrimaryAddr), Reason: fmt.Sprintf("%s follows primary %s again", i.Addr, c.PrimaryAddr),
+	}
+	extra, pair := c.ExtraOf(i), i.Below(c.Primary)
+	refuse := func(rule, change, format string, args ...any) ([]model.Step, *model.Refusal) {
+		return nil, &model.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: change}
+	}
+	if gone := c.PurgedExtra(i); !gone.Empty() && !(r.Clone && r.AllowDataLoss) {
+		return refuse("last_copy", "back up the instance, because it may have the only copy of some rows. Then "+
+			replaceAllData(c, i)+" --allow-data-loss",
+			"Remora cannot revert or save the errant transactions %s, because %s has purged them from its binary logs",
+			assess.ClipSet(gone), i.Addr)
+	}
+	if _, no := guard.Check(c, repoint, guard.Consent{Settings: true, Loss: r.AllowDataLoss}); no != nil &&
+		no.Rule == model.RuleLastCopy {
+		return nil, no // before Remora changes any data
+	}
+	var steps []model.Step
+	if !extra.Empty() { // also if a file has these GTIDs: only a new one is certain to have this content
+		save := saveStep(c, i, extra)
+		save.Optional = r.AllowDataLoss
+		steps = append(steps, save)
+	}
+	switch {
+	case r.Clone:
+		if no := refuseClone(c, i, r.Donor); no != nil {
+			return nil, no
+		}
+		return append(steps, cloneStep(c, i, r.Donor)), nil
+	case pair.MustApplyFirst():
+		return refuse("purged", assess.AdviseApplying(i), "%s", pair.DescribeUnavailable())
+	case pair.DescribeUnavailable() != nil:
+		return refuse("purged", replaceAllData(c, i), "%s", pair.DescribeUnavailable())
+	case extra.Empty() && !pair.IsContained():
+		return refuse("divergent", replaceAllData(c, i),
+			"%s has transactions that originated on primary %s, but %s no longer has "+
+				"them", i.Addr, c.PrimaryAddr, c.PrimaryAddr)
+	case extra.Empty():
+		return []model.Step{repoint}, nil
+	case !r.Discard:
+		return refuse("divergent", "revert the extra transactions with --discard. If that is not possible, "+
+			replaceAllData(c, i),
+			"%s has %s that primary %s does not have: %s; %s",
+			i.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra),
+			DescribeSavedTransactions(c, i, extra))
+	}
+	return append(steps, model.Step{
+		Act: model.Discard, Target: i.Addr, Until: c.Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", i.Addr,
+			phrase.Count(extra.Count(), "transaction"),
+			c.PrimaryAddr, assess.ClipSet(extra)),
+	}), nil
+}
+
+// HasFailed says why a rejoin would fail as it has before; nil if Remora has seen no such failure.
+// The command still tries, because an operator may have removed the reason.
+func HasFailed(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
+	i := c.Server(r.Instance)
+	if saved := c.SavingsOf(i.Addr, c.ExtraOf(i)); saved.HasGaps() && !r.AllowDataLoss {
+		return &model.Refusal{Rule: "last_copy", Subject: i.Addr,
+			Message: fmt.Sprintf("Remora cannot save or revert all extra transactions of %s", i.Addr),
+			Remedy:  "back up that server. Then " + replaceAllData(c, i) + " --allow-data-loss"}
+	}
+	for _, op := range c.Operations {
+		isSameRevert := r.Discard && op.Discard && op.Instance == i.Addr
+		if isSameRevert && op.State == model.OperationFailed && !op.IsInterrupted {
+			return &model.Refusal{Rule: "divergent", Subject: i.Addr, Remedy: replaceAllData(c, i),
+				Message: fmt.Sprintf("operation %s could not revert the extra transactions: %s", op.ID, op.Message)}
+		}
+	}
+	return nil
+}
+
+// FailsAgain refuses a plain rejoin if replication has stopped with a permanent error, because it
+// would fail with the same error.
+func FailsAgain(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
+	i := c.Server(r.Instance)
+	if r.Ways() > 0 || !i.Fresh() || i.Channel() == nil {
+		return nil
+	}
+	src := i.Channel()
+	stop := assess.NewStop(src.SQLErrno, src.SQLError)
+	if src.SQL != topology.ThreadNo || src.SQLErrno == 0 || stop.Remedy != assess.ByHand {
+		return nil
+	}
+	return &model.Refusal{
+		Rule: "sql_error", Subject: i.Addr,
+		Message: fmt.Sprintf("replication on %s stopped with %s%s", i.Addr, stop, phrase.Colon(src.SQLError)),
+		Remedy: fmt.Sprintf(
+			"to replace all data, run `remora rejoin %s %s --clone`. If you have fixed the cause, use --restored instead",
+			c.Snapshot.Cluster, i.Addr),
+	}
+}
+
+// mayRejoin returns the refusals that apply to every method of a rejoin.
+func mayRejoin(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) *model.Refusal {
+	if c.Observed {
+		no := c.RefuseObserved()
+		return &no
+	}
+	return mayRejoinManaged(c, i, r)
+}
+
+func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) *model.Refusal {
+	no := func(rule, change, format string, args ...any) *model.Refusal {
+		return &model.Refusal{Rule: rule, Subject: r.Instance, Message: fmt.Sprintf(format, args...), Remedy: change}
+	}
+	switch {
+	case r.Ways() > 1:
+		return no("request", "use only one of these options", "--discard, --clone and --restored cannot be combined")
+	case c.Intent != nil:
+		return no("open_intent", "wait for the running recovery to finish", "%s %s from %s to %s is still running",
+			c.Intent.Kind, c.Intent.ID, c.Intent.From, c.Intent.To)
+	case i == nil:
+		return no("target", "choose an instance listed by `remora topology`", "%s is not an instance of cluster %s",
+			r.Instance, c.Snapshot.Cluster)
+	case i.Addr == c.PrimaryAddr:
+		return no("target", "switch over first", "%s is the primary", i.Addr)
+	case !c.Primary.Fresh():
+		return no("primary", "wait until the primary is reachable",
+			"Remora cannot compare the instance with primary %s, which is unavailable (%s)", c.PrimaryAddr, c.Reach(c.PrimaryAddr).Describe())
+	case !i.Fresh() && i.ReplacedView() != nil:
+		return no("replaced", "if you have restored it from a backup of the primary, use --restored",
+			"the identity of the server at %s has changed: %s", i.Addr, i.ReplacedView().Error)
+	case !i.Fresh():
+		return no("stale", "start the instance, and wait until it is reachable", "%s is unavailable (%s)", i.Addr,
+			i.Reach.Describe())
+	case i.ManagedBy() != "":
+		return no("member", "rejoin the instance with the Group Replication or Galera "+
+			"tools", "%s is managed by %s", i.Addr,
+			i.ManagedBy())
+	case i.MultiSource():
+		return no("channels", "remove all replication channels except one, or configure the replica manually",
+			"%s replicates from several sources: %s. Remora does not reconfigure multi-source "+
+				"replicas", i.Addr, i.ChannelNames())
+	case refuseBusy(c, i) != nil:
+		return refuseBusy(c, i)
+	case i.Product != c.Product:
+		return no("flavor", "replace the instance with a server that runs the same database product as the "+
+			"primary", "%s runs %s, but primary %s runs %s",
+			i.Addr, i.Product, c.PrimaryAddr, c.Product)
+	case !i.RefusesChanges():
+		return no("writable", "on the instance, run `SET GLOBAL read_only=1` (MariaDB) or "+
+			"`SET GLOBAL super_read_only=1` (MySQL)",
+			"%s is not fully read-only, so some accounts can still write to it", i.Addr)
+	}
+	if nodes := c.ProxiesStillWritingTo(i); len(nodes) > 0 {
+		return no("left_behind", assess.CloseProxiesAdvice(nodes), "%s. As a replica, %s would commit these writes without "+
+			"a semi-sync acknowledgement", assess.ServedWords(nodes), i.Addr)
+	}
+	isAlive := func(x *assess.Server) bool { return x.Reach != topology.Down } // a dead one cannot be repointed
+	if list := xslices.Filter(c.ReplicasOf(i.Addr), isAlive); (r.Discard || r.Clone) && len(list) > 0 {
+		return no("replicas", "first repoint the instance's replicas to the primary",
+			"%s is still the replication source of %s", i.Addr,
+			topology.JoinAddrs(assess.Addrs(list)))
+	}
+	return nil
+}
+
+// refuseClone says why an instance cannot get a copy. An empty donor lets Remora choose one.
+func refuseClone(c *assess.Cluster, i *assess.Server, donor topology.Addr) *model.Refusal {
+	no := func(rule, remedy, format string, args ...any) *model.Refusal {
+		return &model.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+	}
+	switch d := c.Server(donor); {
+	case whyClone(c, i) == nil:
+		return no("contained", "rejoin it without --clone", "%s does not need to be cloned: it is not empty, it can "+
+			"replicate, and primary %s has all of its transactions", i.Addr, c.PrimaryAddr)
+	case whyNoClone(c, i) != nil:
+		return no("clone_command", replaceAllData(c, i), "%s", whyNoClone(c, i))
+	case donor != "" && (d == nil || (d != c.Primary && !canDonate(c, d, i))):
+		return no("donor", "choose another donor, or let Remora choose", "%s is not a healthy replica with all data and "+
+			"the version of %s", donor, i.Addr)
+	}
+	return nil
+}
+
+// refuseBusy refuses a rejoin beside another operation that replaces data.
+func refuseBusy(c *assess.Cluster, i *assess.Server) *model.Refusal {
+	if c.NextTopServer() != "" {
+		return &model.Refusal{Rule: "site", Subject: i.Addr, Remedy: "wait for the end of the rebuild",
+			Message: fmt.Sprintf("the site is being rebuilt, and %s still has the old data", c.PrimaryAddr)}
+	}
+	if op := c.ActiveRejoin(i.Addr); op != nil {
+		return &model.Refusal{Rule: "busy", Subject: i.Addr, Remedy: "wait for the rejoin to finish",
+			Message: fmt.Sprintf("%s is already running (operation %s)%s", op, op.ID, phrase.Colon(op.Progress.String()))}
+	}
+	return nil
+}
+
+// whyClone returns the reason why an instance needs a clone.
+func whyClone(c *assess.Cluster, i *assess.Server) *reason.Reason {
+	extra := c.ExtraOf(i)
+	src, pair := i.Channel(), i.Below(c.Primary)
+	switch {
+	case i.IsDoubted():
+		return reason.New(i.Trust.Message)
+	case !extra.Empty():
+		return reason.Newf("%s has %s that primary %s does not have", i.Addr, phrase.Count(extra.Count(), "transaction"),
+			c.PrimaryAddr)
+	case i.Executed.Empty():
+		return reason.Newf("%s has no GTID history", i.Addr)
+	case src != nil && len(src.Stops) > 0 && assess.RemedyOf(src.Stops) <= assess.AwaitIt:
+		return reason.Newf("replication on %s stopped with %s", i.Addr, src.Stops[0])
+	case !pair.IsContained():
+		return reason.Newf("the GTID history of %s differs from that of primary %s", i.Addr, c.PrimaryAddr)
+	}
+	return pair.DescribeUnavailable()
+}
+
+// whyNoClone returns the reason why a clone to an instance is impossible; nil if it is possible.
+func whyNoClone(c *assess.Cluster, i *assess.Server) *reason.Reason {
+	return reason.If(c.Policy.Clone.Command == "" && !i.Traits.CanClone,
+		"MariaDB has no built-in clone feature, and the policy for cluster %s has no clone.command", c.Snapshot.Cluster)
+}
+
+// replaceAllData says how an instance gets the data of the primary if nothing else is possible.
+func replaceAllData(c *assess.Cluster, i *assess.Server) string {
+	if whyNoClone(c, i) == nil {
+		return "replace all data with --clone"
+	}
+	return fmt.Sprintf("restore a backup of the primary on this server, and then run `remora rejoin %s %s --restored`. "+
+		"Or set clone.command in the policy and use --clone", c.Snapshot.Cluster, i.Addr.ShellWord())
+}
+
+func cloneStep(c *assess.Cluster, i *assess.Server, donor topology.Addr) model.Step {
+	donor = cmp.Or(donor, donorFor(c, i))
+	return model.Step{
+		Act: model.Clone, Target: i.Addr, Source: donor, Wait: c.Policy.Clone.Timeout,
+		Reason: fmt.Sprintf("%s; all data on the instance will be replaced with a copy from %s", whyClone(c, i), donor),
+	}
+}
+
+// donorFor selects the source of a clone: a healthy replica, preferably in the same data center,
+// otherwise the primary. It skips a donor from which a clone failed recently.
+func donorFor(c *assess.Cluster, i *assess.Server) topology.Addr {
+	best, home := c.PrimaryAddr, c.Policy.Server(i.Addr).DataCenter
+	for _, r := range c.DirectReplicas {
+		switch {
+		case !canDonate(c, r, i) || c.LastTry(model.Step{Act: model.Clone, Target: i.Addr, Source: r.Addr}).Failed():
+		case best == c.PrimaryAddr || (c.Policy.Server(r.Addr).DataCenter == home && c.Policy.Server(best).DataCenter != home):
+			best = r.Addr
+		}
+	}
+	return best
+}
+
+func canDonate(c *assess.Cluster, r, i *assess.Server) bool {
+	op := c.OperationOn(r.Addr)
+	isFree := op == nil || op.Instance == i.Addr
+	return r != i && isFree && c.MayDonate(r) && i.Below(r).CanCopy()
+}
+
+// autoClone clones a diverged instance if the policy allows it and all its transactions are saved,
+// and an instance whose clone was interrupted. An instance with a source outside of the cluster is
+// left alone, and so is one that may have the last copy of rows.
+func autoClone(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
+	if c.Policy.Rejoin != policy.RejoinClone || !needsClone(c, i) {
+		return model.Step{}, false
+	}
+	awaitsOperator := i.Record.Cloning != nil && i.Record.Cloning.AwaitsOperator
+	if awaitsOperator || c.ActiveRejoin(i.Addr) != nil || c.Downtime(i.Addr) != nil {
+		return model.Step{}, false
+	}
+	hasOutsideSource := i.IsReplica() && c.Server(c.SourceOf(i.Addr)) == nil
+	isInUse := hasOutsideSource || !i.RefusesChanges() || len(c.ReplicasOf(i.Addr)) > 0
+	if isInUse || !c.Primary.Fresh() || refuseCloneFromPrimary(c, i) != nil {
+		return model.Step{}, false
+	}
+	return cloneStep(c, i, ""), true
+}
+
+// needsClone says that a clone was interrupted, or that no automatic revert lets a server rejoin.
+func needsClone(c *assess.Cluster, i *assess.Server) bool {
+	if i.Record.Cloning != nil {
+		return true
+	}
+	extra := c.ExtraOf(i)
+	if extra.Empty() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+		return false
+	}
+	return !c.IsHarmless(i.Addr, extra) || IsExhausted(c, model.Step{Act: model.Discard, Target: i.Addr})
+}

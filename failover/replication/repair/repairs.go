@@ -1,0 +1,356 @@
+package repair
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Repairs returns the corrections that the `repair` section of the policy allows. There are none
+// while an intent is open. Repairs set every instance except the routed writer read-only, and let
+// it replicate from the writer if its transactions permit that. They never delete transactions that
+// the writer lacks, and never make another instance writable. Repairs that have failed too often
+// are missing. In an observed cluster there are none. In a paused one, Remora only sets an instance
+// read-only that accepts writes next to the primary. [Due] says whether a repair may run now.
+func Repairs(c *assess.Cluster) []model.Step {
+	if c.Observed {
+		return nil
+	}
+	paused := c.RefuseInactive() != nil
+	return slices.DeleteFunc(WantedRepairs(c), func(s model.Step) bool {
+		return (!s.RetriesForever() && IsExhausted(c, s)) || (paused && !fences(c, s))
+	})
+}
+
+// WantedRepairs returns all repairs that the policy allows, also those that have failed too often.
+func WantedRepairs(c *assess.Cluster) []model.Step {
+	if c.Intent != nil || c.PrimaryAddr == "" {
+		return nil
+	}
+	var steps []model.Step
+	add := func(s model.Step, wanted bool) {
+		if wanted {
+			s.BlocksWrites = commitsWaitFor(c, s)
+			steps = append(steps, s)
+		}
+	}
+	for _, i := range c.Servers {
+		if !i.Fresh() || mayBeMember(c, i) {
+			continue
+		}
+		repairServer(c, i, add)
+	}
+	if next := c.NextTopServer(); next != "" { // the old top server keeps applying
+		steps = append(steps, xslices.Filter(semiSyncRepairs(c), func(s model.Step) bool { return s.Target != next })...)
+	}
+	if c.IsRewritingHistory() {
+		return allowed(c, steps)
+	}
+	settings := semiSyncRepairs(c)
+	if len(settings) == 0 {
+		settings = heartbeatRepair(c)
+	}
+	return allowed(c, slices.Concat(steps, settings, restoreSettings(c)))
+}
+
+func repairServer(c *assess.Cluster, i *assess.Server, add func(step model.Step, wanted bool)) {
+	switch {
+	case i.Addr != c.PrimaryAddr && i.TakesChanges():
+		add(fenceRogueWriter(c, i))
+	case c.NextTopServer() != "" && c.NextTopServer() != i.Addr: // the rebuild waits for these files
+		add(saveExtra(c, i))
+	case c.IsRewritingHistory():
+	case i.Addr == c.PrimaryAddr:
+		add(openPrimary(c))
+		add(breakRing(c))
+		add(primaryEvents(c))
+	// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
+	case c.ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.ActiveRejoin(i.Addr).Current() != nil):
+	case i.MultiSource():
+		step, wanted := moveChannel(c, i)
+		if !wanted {
+			step, wanted = Resume(c, i)
+		}
+		add(step, wanted)
+	case i.Record.Cloning != nil:
+		add(model.Step{Act: model.SetReadOnly, Target: i.Addr,
+			Reason: fmt.Sprintf("%s has incomplete data, and some accounts can still write to it because super_read_only is "+
+				"off",
+				i.Addr)},
+			!i.RefusesChanges())
+		add(autoClone(c, i))
+	default:
+		repairReplica(c, i, add)
+	}
+}
+
+// mayBeMember says that a server is in a group, or may be joining that of the primary.
+func mayBeMember(c *assess.Cluster, i *assess.Server) bool {
+	return i.ManagedBy() != "" || (c.Primary.ManagedBy() != "" && !i.IsReplica())
+}
+
+// allowed returns the steps that the guard allows, and that do not undo an operator's move.
+func allowed(c *assess.Cluster, steps []model.Step) (list []model.Step) {
+	for _, step := range steps {
+		if step, no := guard.Check(c, step, guard.Consent{}); no == nil && !undoesMove(c, step) {
+			list = append(list, step)
+		}
+	}
+	return list
+}
+
+// commitsWaitFor says that commits are blocked, and that a repair connects a replica that could
+// acknowledge them. The first attempt ends no sessions, because it or another replica may be
+// enough. Repairs after a replication error keep their limit of attempts.
+func commitsWaitFor(c *assess.Cluster, s model.Step) bool {
+	connects := s.Act == model.Repoint || s.Act == model.StartReplica
+	if !connects || c.Resolve(s.Source) != c.PrimaryAddr || c.Policy.Durability != policy.SemiSync {
+		return false
+	}
+	if !isBlocked(c) || lastsFor(c, BlockedCode, c.PrimaryAddr) < assess.StalledFor {
+		return false
+	}
+	r, tried := c.Server(s.Target), c.LastTry(s)
+	couldAcknowledge := r.IsReplica() && !r.MultiSource() && r.CanAcknowledge() && !r.HasIDOfPrimary()
+	if !couldAcknowledge || len(r.Channel().Stops) > 0 {
+		return false
+	}
+	return tried.Failed() && tried.Solution == ""
+}
+
+// undoesMove says that a repair would disturb an operator's move, or start a replica that an
+// operator has stopped or detached.
+func undoesMove(c *assess.Cluster, s model.Step) bool {
+	_, starts := s.Starts()
+	connects := starts || s.Act == model.Clone
+	if !connects || s.Target == c.PrimaryAddr {
+		return false
+	}
+	return c.IsMoving(s.Target) || c.Record(s.Target).Manual.IsHold()
+}
+
+// DeadIntermediate returns the dead intermediate primary from which a repair takes a replica; empty
+// for other repairs. The old primary of the last recovery does not count.
+func DeadIntermediate(c *assess.Cluster, s model.Step) topology.Addr {
+	source := c.SourceOf(s.Target)
+	if s.Act != model.Repoint || source == c.PrimaryAddr || !c.Dead(source) || !c.Server(source).IsReplica() {
+		return ""
+	}
+	return source
+}
+
+// Successor returns the source from which the replicas of a dead intermediate primary replicate
+// now; empty if none of them does. isComplete says that no replica with a new source is still
+// starting. A replica that an operator has stopped needs only the new source.
+func Successor(c *assess.Cluster, dead topology.Addr, replicas []topology.Addr) (source topology.Addr,
+	isComplete bool) {
+	isComplete = true
+	for _, a := range replicas {
+		switch {
+		case c.SourceOf(a) == dead || !c.ReplicatesFrom(a, c.PrimaryAddr):
+		case c.Server(a).Replicates() || c.Record(a).Manual.IsHold():
+			source = cmp.Or(source, c.SourceOf(a))
+		default:
+			isComplete = false
+		}
+	}
+	return source, isComplete
+}
+
+// repairReplica adds the repairs of a read-only instance that is not the primary.
+func repairReplica(c *assess.Cluster, i *assess.Server, add func(step model.Step, wanted bool)) {
+	if step, yes := setSuperReadOnly(c, i); yes {
+		add(step, true)
+		return
+	}
+	add(disableEvents(c, i))
+	add(saveExtra(c, i))
+	if nodes := c.ProxiesStillWritingTo(i); len(nodes) > 0 {
+		add(c.KeepWaitingForReplicas(i, nodes))
+		return
+	}
+	add(injectExtra(c, i))
+	repoint := repointByPosition
+	if c.UsesGTID {
+		add(discardHarmless(c, i))
+		add(autoClone(c, i))
+		repoint = repointByGTID
+	}
+	if step, yes := repoint(c, i); yes {
+		add(step, true)
+		return
+	}
+	add(restartStep(c, i))
+	add(reconnectStep(c, i))
+}
+
+// fenceRogueWriter sets an instance read-only that is writable and no replica. The policy cannot
+// prevent this, because there must be one writer.
+func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
+	why := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, c.PrimaryAddr)
+	if !i.Writable() {
+		why = fmt.Sprintf("%s has a channel from the upstream, but %s is the top server", i.Addr, c.PrimaryAddr)
+	}
+	return model.Step{Act: model.SetReadOnly, Target: i.Addr, Reason: why},
+		!i.IsReplica() || (c.Policy.Repair.WritableReplica && !c.MayBeForeignPrimary(i))
+}
+
+// setSuperReadOnly sets super_read_only on a MySQL server that has only read_only, which lets some
+// accounts write. This is necessary before a rejoin that discards or compares transactions: later
+// writes would be overwritten unnoticed.
+func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
+	if i.Record.NeedsSuperReadOnly && !i.RefusesChanges() {
+		return model.Step{Act: model.SetReadOnly, Target: i.Addr,
+			Reason: fmt.Sprintf("super_read_only is off on %s since its promotion was rolled back", i.Addr)}, true
+	}
+	if i.RefusesChanges() || c.Downtime(i.Addr) != nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+		return model.Step{}, false
+	}
+	if i.IsReplica() && c.ExtraOf(i).Empty() { // a repoint is enough
+		return model.Step{}, false
+	}
+	step, wanted := fenceRogueWriter(c, i)
+	step.Reason = fmt.Sprintf("%s must be fully read-only before it can rejoin, but super_read_only "+
+		"is off", i.Addr)
+	return step, wanted
+}
+
+func repointByGTID(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
+	source, why := sourceFor(c, i)
+	step := model.Step{Act: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.ReplicaSemiSync(i),
+		Reason: why.String(), Model: c.ModelFor(i, source)}
+	if i.Replicates() && c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+		step.Undo = i.Channel().Addr
+	}
+	return step, why != nil && c.WouldDisconnect(i, source) == nil
+}
+
+// sourceFor selects the new source of a read-only instance, with the reason; without a reason, the
+// instance is left alone.
+func sourceFor(c *assess.Cluster, i *assess.Server) (source topology.Addr, why *reason.Reason) {
+	if !c.Primary.Fresh() || c.Downtime(i.Addr) != nil || !canFollowPrimary(c, i) {
+		return "", nil
+	}
+	if !i.IsReplica() {
+		return c.PrimaryAddr, reason.If(c.Policy.Rejoin != policy.RejoinManual,
+			"%s has no replication source, and all of its transactions are on primary %s", i.Addr, c.PrimaryAddr)
+	}
+	source = c.SourceOf(i.Addr)
+	known := c.Server(source)
+	switch src := i.ChannelTo(c.PrimaryAddr); {
+	case src != nil && src.NeverConnected && src.SQL == topology.ThreadNo && src.SQLError == "":
+		return c.PrimaryAddr, reason.Newf("%s was repointed to primary %s, but replication was never started",
+			i.Addr, c.PrimaryAddr)
+	case known == nil || source == c.PrimaryAddr:
+		return "", nil // an operator has configured a source outside of the cluster
+	case wrongSource(c, i, known) != nil:
+		return c.PrimaryAddr, reason.If(c.Policy.Repair.WrongSource, "%s replicates from %s", i.Addr,
+			wrongSource(c, i, known))
+	case c.Dead(source) && c.Policy.Failover == policy.Automatic && c.Downtime(source) == nil && c.Policy.Repair.Orphans:
+		return newSourceFor(c, i), reason.Newf("%s replicates from %s, which is dead", i.Addr, source)
+	case couldReleaseCommits(c, i):
+		return c.PrimaryAddr, reason.Newf("commits on primary %s are waiting for a semi-sync acknowledgement, "+
+			"which %s can send once it replicates directly from the primary", c.PrimaryAddr, i.Addr)
+	}
+	return "", nil
+}
+
+// couldReleaseCommits says that commits wait, that a replica at the end of a chain could
+// acknowledge them, and that the policy lets Remora move it.
+func couldReleaseCommits(c *assess.Cluster, i *assess.Server) bool {
+	if !c.Policy.Repair.Orphans || c.Policy.Durability != policy.SemiSync {
+		return false
+	}
+	areCommitsBlocked := lastsFor(c, BlockedCode, c.PrimaryAddr) >= assess.StalledFor
+	return areCommitsBlocked && i.Channel().SQL == topology.ThreadYes && i.Below(c.Primary).WouldAcknowledge()
+}
+
+// canFollowPrimary says that an instance can replicate from the primary: it has no errant
+// transactions and can apply what the primary writes.
+func canFollowPrimary(c *assess.Cluster, i *assess.Server) bool {
+	return i.Below(c.Primary).CanMove() &&
+		(c.RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr))
+}
+
+// wrongSource says what is wrong with the source of a replica. It is nil if the replica
+// replicates from the primary, directly or through a chain that an operator has configured.
+func wrongSource(c *assess.Cluster, i, source *assess.Server) *reason.Reason {
+	switch {
+	case !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !(source.Fresh() && source.IsReplica()):
+		return reason.Newf("%s, which does not replicate from primary %s", source.Addr, c.PrimaryAddr)
+	case c.LeftBehind(i.Addr, source.Addr):
+		return reason.New(DescribeFormerSource(c, i.Addr, source.Addr))
+	}
+	return nil
+}
+
+// DescribeFormerSource names a source that a replica should have left.
+func DescribeFormerSource(c *assess.Cluster, replica, source topology.Addr) string {
+	h := cmp.Or(c.Record(replica).Handover, &model.Handover{})
+	return fmt.Sprintf("%s, but was a direct replica of the primary before the %s at %s UTC", source, h.Kind,
+		h.EndedAt.UTC().Format(time.DateTime))
+}
+
+// newSourceFor selects the new source for a replica of a dead intermediate primary. Usually that is
+// the primary. If the primary is in another data center, it is a replica in the same data center
+// that has all transactions and a binary log.
+func newSourceFor(c *assess.Cluster, orphan *assess.Server) topology.Addr {
+	home := c.Policy.Server(orphan.Addr).DataCenter
+	if !promotion.Crosses(c.Policy.Server(c.PrimaryAddr).DataCenter, home) {
+		return c.PrimaryAddr
+	}
+	for _, i := range c.DirectReplicas {
+		if i == orphan || c.Policy.Server(i.Addr).DataCenter != home {
+			continue
+		}
+		isInService := i.Replicates() && c.Downtime(i.Addr) == nil
+		hasCleanLog := i.LogsReplicated && !i.IsDoubted() && i.Errant.Empty()
+		if !isInService || !hasCleanLog {
+			continue
+		}
+		if orphan.Below(i).IsCovered() && orphan.Below(i).Follows().Answer == assess.Yes {
+			return i.Addr
+		}
+	}
+	return c.PrimaryAddr
+}
+
+// fences says that a repair sets an instance read-only that accepts writes next to the primary. A
+// pause does not prevent that, because there must be one writer.
+func fences(c *assess.Cluster, s model.Step) bool {
+	i := c.Server(s.Target)
+	return s.Act == model.SetReadOnly && i.TakesChanges() && !i.IsReplica()
+}
+
+// moveChannel lets the one channel of a multi-source replica that belongs to the cluster replicate
+// from the primary, if its source is dead or wrong. The other channels are not changed.
+func moveChannel(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
+	inside := xslices.Filter(i.Channels, func(src *assess.Channel) bool { return c.Server(src.Source) != nil })
+	if len(inside) != 1 || !inside[0].GTID || !c.Primary.Fresh() {
+		return model.Step{}, false
+	}
+	isInUse := inside[0].SQL == topology.ThreadYes || i.IsInterrupted(inside[0])
+	if !isInUse || c.Downtime(i.Addr) != nil || i.Below(c.Primary).Follows().Answer != assess.Yes {
+		return model.Step{}, false
+	}
+	old := c.Server(inside[0].Source)
+	if old == c.Primary || !old.WasRead() || i.Below(c.Primary).HasExtraOfCluster() {
+		return model.Step{}, false
+	}
+	isOrphan := c.Dead(old.Addr) && c.Policy.Repair.Orphans && c.Downtime(old.Addr) == nil
+	return model.Step{
+		Act: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, Replaces: inside[0].Addr,
+		Reason: fmt.Sprintf("a replication channel on %s still points to %s, but %s is the primary", i.Addr, old.Addr,
+			c.PrimaryAddr),
+	}, isOrphan || (c.Policy.Repair.WrongSource && wrongSource(c, i, old) != nil)
+}

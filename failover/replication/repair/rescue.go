@@ -1,0 +1,75 @@
+package repair
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+)
+
+// discardHarmless reverts the extra transactions of an old primary if they change no data of users,
+// so that it can rejoin. Usually they are heartbeats that no replica has received.
+func discardHarmless(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
+	extra := c.ExtraOf(i)
+	isLeftToOperator := c.Policy.Rejoin == policy.RejoinManual || c.Downtime(i.Addr) != nil
+	isInUse := i.IsReplica() || !i.RefusesChanges() || len(c.ReplicasOf(i.Addr)) > 0
+	if isLeftToOperator || isInUse || !c.IsHarmless(i.Addr, extra) {
+		return model.Step{}, false
+	}
+	return model.Step{
+		Act: model.Discard, Target: i.Addr, Until: c.Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have (%s); the revert changes no user data", i.Addr,
+			phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra)),
+	}, true
+}
+
+// DescribeSavedTransactions says whether the extra transactions of an instance are saved.
+func DescribeSavedTransactions(c *assess.Cluster, i *assess.Server, set gtid.Set) string {
+	s, subject := c.SavingsOf(i.Addr, set), "these transactions are "
+	if set.Count() == 1 {
+		subject = "this transaction is "
+	}
+	switch {
+	case s.Untried.Empty():
+		return subject + s.String()
+	case s.HasFiles():
+		return fmt.Sprintf("transactions %s are %s; the other transactions are %s", assess.ClipSet(s.Untried),
+			whyUnsaved(c, i), s)
+	default:
+		return subject + whyUnsaved(c, i)
+	}
+}
+
+func whyUnsaved(c *assess.Cluster, i *assess.Server) string {
+	if !c.Policy.Repair.SaveErrant {
+		return "not saved, because repair.save_errant is disabled in the policy"
+	}
+	step, wanted := saveExtra(c, i)
+	if t := c.LastTry(step); wanted && t != nil && t.Error != "" {
+		return "not saved: " + t.Error
+	}
+	return "not saved yet"
+}
+
+// saveExtra returns the step that saves the extra transactions of an instance. Each is saved only
+// once.
+func saveExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
+	set := c.SavingsOf(i.Addr, c.ExtraOf(i)).Untried
+	if !c.Policy.Repair.SaveErrant || set.Empty() {
+		return model.Step{}, false
+	}
+	return saveStep(c, i, set), true
+}
+
+func saveStep(c *assess.Cluster, i *assess.Server, set gtid.Set) model.Step {
+	return model.Step{
+		Act: model.SaveErrant, Target: i.Addr, Until: c.Whole(i, set),
+		Wait: policy.Duration(model.SaveErrant.Info().Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", i.Addr, phrase.Count(set.Count(), "transaction"),
+			c.PrimaryAddr,
+			assess.ClipSet(set)),
+	}
+}

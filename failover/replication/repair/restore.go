@@ -1,0 +1,43 @@
+package repair
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// restoreSettings restores what a person had set before a recovery had to change it.
+func restoreSettings(c *assess.Cluster) (steps []model.Step) {
+	if !c.Primary.Fresh() || !c.Primary.TakesChanges() {
+		return nil
+	}
+	acknowledgers := c.Acknowledgers(c.PrimaryAddr)
+	needed := max(1, c.Primary.Commits.Required)
+	if c.Primary.Record.Restore.SemiSync && len(acknowledgers) >= needed && !c.Primary.Commits.HasNoPlugin {
+		plan := c.Primary.WithoutWaiting()
+		plan.Source, plan.WaitCount = true, needed
+		return []model.Step{{Act: model.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan,
+			Reason: "semi-sync was enabled before the last recovery, and " + readyWords(len(acknowledgers))}}
+	}
+	for _, r := range c.DirectReplicas {
+		others := xslices.Filter(acknowledgers, func(o *assess.Server) bool {
+			return o.Record.Restore == model.ManualSettings{}
+		})
+		if !r.Fresh() || (c.Policy.Durability == policy.SemiSync && len(others) < max(needed, c.WaitCount(c.Primary))) {
+			continue
+		}
+		switch todo, source := r.Record.Restore, r.ChannelTo(c.PrimaryAddr).Addr; {
+		case todo.Delay > 0:
+			steps = append(steps, model.Step{Act: model.Repoint, Target: r.Addr, Source: source, Delay: todo.Delay,
+				Reason: fmt.Sprintf("%s had a replication delay of %s before the last recovery", r.Addr, todo.Delay)})
+		case todo.Stopped.Receiver:
+			steps = append(steps, model.Step{Act: model.StopReceiving, Target: r.Addr, Source: source,
+				Reason: fmt.Sprintf("the IO thread on %s was stopped before the last recovery, and commits no longer "+
+					"need it", r.Addr)})
+		}
+	}
+	return steps
+}

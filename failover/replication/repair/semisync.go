@@ -1,0 +1,227 @@
+package repair
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// semiSyncRepairs configure semi-sync as the policy wants. Replicas come first, one at a time
+// because each reconnects, and then the primary.
+func semiSyncRepairs(c *assess.Cluster) []model.Step {
+	if c.Policy.Durability != policy.SemiSync {
+		return unblockAppliers(c)
+	}
+	if have := c.Unacknowledged(); len(have) > 0 {
+		return []model.Step{{Act: model.ReleaseCommits, Target: c.PrimaryAddr, Until: c.Primary.Executed.Set(),
+			Reason: fmt.Sprintf("commits on primary %s are waiting for acknowledgements, but the transactions are already on %s",
+				c.PrimaryAddr, topology.JoinAddrs(have))}}
+	}
+	isPrimaryInService := c.Primary.Fresh() && c.Primary.TakesChanges() && !c.Primary.IsReplica()
+	if !c.Policy.SemiSync.Manage || !isPrimaryInService || c.Primary.ManagedBy() != "" {
+		return nil
+	}
+	if !c.Primary.Commits.IsEnabled && hasLostConnection(c) {
+		return nil // the same could happen to the next replica
+	}
+	for _, r := range c.DirectReplicas {
+		if why := WhyNoAcknowledgements(c, r); why != nil && mayChangeSemiSync(c, r) {
+			return []model.Step{{Act: model.SetSemiSync, Target: r.Addr, SemiSync: c.ReplicaSemiSync(r),
+				Reason: why.String()}}
+		}
+	}
+	if c.Primary.Commits.HasNoPlugin {
+		return nil // the plugin is missing: see PolicyMismatch
+	}
+	plan, why := sourceAdjustment(c)
+	if c.Primary.Unmet(plan) == nil {
+		return nil
+	}
+	return []model.Step{{Act: model.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan, Reason: why}}
+}
+
+// hasLostConnection says that a replica did not connect again after a change of semi-sync.
+func hasLostConnection(c *assess.Cluster) bool {
+	return slices.ContainsFunc(c.DirectReplicas, func(r *assess.Server) bool {
+		return r.Fresh() && !r.Receives(c.PrimaryAddr) && c.LastTry(model.Step{Act: model.SetSemiSync, Target: r.Addr,
+			SemiSync: c.ReplicaSemiSync(r)}).Failed()
+	})
+}
+
+// unblockAppliers disables the wait for acknowledgements on replicas, because it can block their
+// applier.
+func unblockAppliers(c *assess.Cluster) []model.Step {
+	for _, r := range c.DirectReplicas {
+		plan := c.ReplicaSemiSync(r)
+		if r.Fresh() && r.Unmet(plan) != nil && r.Commits.Waiting > 0 && c.Downtime(r.Addr) == nil {
+			return []model.Step{{Act: model.SetSemiSync, Target: r.Addr, SemiSync: plan,
+				Reason: fmt.Sprintf("replica %s is not applying transactions: it is also configured as a semi-sync source, "+
+					"so its SQL thread waits for acknowledgements", r.Addr)}}
+		}
+	}
+	return nil
+}
+
+// sourceAdjustment is the new semi-sync setting of the primary with the reason; nil if it stays. If
+// enough replicas are ready, commits wait for as many as the policy wants. Otherwise
+// `semi_sync.blocked` decides: `wait` never lowers the number, and `degrade` lowers it after
+// commits were blocked for its patience, and raises it with each replica that returns.
+func sourceAdjustment(c *assess.Cluster) (*model.SemiSyncPlan, string) {
+	have, want, ready := 0, c.WaitCount(c.Primary), len(c.Acknowledgers(c.PrimaryAddr))
+	s := c.Primary.Commits
+	if s.IsEnabled {
+		have = s.Required
+	}
+	attached := min(ready, s.Clients)
+	switch {
+	case !s.IsEnabled && c.IsFirstCatchUp(want):
+		return nil, ""
+	case ready >= want && !isBlocked(c):
+		plan := c.SourceSemiSync(want)
+		return plan, fmt.Sprintf("settings on primary %s do not match the policy: %s. Currently, %s", c.PrimaryAddr,
+			c.Primary.Unmet(plan), readyWords(ready))
+	case c.Primary.IsTopServer && !s.IsEnabled: // no client commits there, and its applier would wait
+		return nil, ""
+	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.IsEnabled && !wasForced(c):
+		return c.SourceSemiSync(want), fmt.Sprintf(
+			"semi-sync is off on primary %s. Remora is turning it on even though commits may block, because "+
+				"`semi_sync.blocked` is set to `wait`. Currently, %s",
+			c.PrimaryAddr, readyWords(ready))
+	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade:
+		return nil, ""
+	case isBlocked(c) && attached < have &&
+		lastsFor(c, BlockedCode, c.PrimaryAddr) >= c.Policy.SemiSync.DegradeAfter.D():
+		change := cmp.Or(phrase.When(attached > 0, "lowering the semi-sync wait count to %d", attached),
+			"turning off semi-sync")
+		why := fmt.Sprintf("commits on primary %s have been blocked for %s, and `semi_sync.blocked` is set to "+
+			"`degrade`. Remora is %s, so committed transactions may be lost if the primary fails",
+			c.PrimaryAddr, c.Policy.SemiSync.DegradeAfter, change)
+		if attached == 0 {
+			return &model.SemiSyncPlan{}, why
+		}
+		return c.SourceSemiSync(attached), why
+	case have < ready && ready < want:
+		return c.SourceSemiSync(ready),
+			fmt.Sprintf("the semi-sync wait count on primary %s is only %d, but %s", c.PrimaryAddr, have,
+				readyWords(ready))
+	}
+	return nil, ""
+}
+
+// wasForced says that an operator forced the promotion of the primary. Then commits may wait for
+// fewer replicas until enough have returned.
+func wasForced(c *assess.Cluster) bool {
+	return c.Promotion() != nil && c.Promotion().Forced
+}
+
+// isNeeded says that a delayed replica still acknowledges, and that commits would be blocked
+// without it.
+func isNeeded(c *assess.Cluster, r *assess.Server) bool {
+	return r.IsDelayed() && r.IsSemiSyncReplica() && len(c.Acknowledgers(c.PrimaryAddr)) < c.WaitCount(c.Primary)
+}
+
+// BlockedCode is the finding that must last for semi_sync.degrade_after before `degrade` takes
+// effect.
+const BlockedCode = "PrimarySemiSyncBlocked"
+
+// BlockedResolution says what Remora will do about blocked commits.
+func BlockedResolution(c *assess.Cluster) string {
+	rest := c.Policy.SemiSync.DegradeAfter.D() - lastsFor(c, BlockedCode, c.PrimaryAddr)
+	switch {
+	case c.Policy.Durability != policy.SemiSync:
+		return "the policy does not require semi-sync. Start the replicas, or disable semi-sync on the primary with " +
+			"`SET GLOBAL rpl_semi_sync_source_enabled=0` (on MariaDB, the variable is rpl_semi_sync_master_enabled)"
+	case !c.Policy.SemiSync.Manage:
+		return "Remora does not manage semi-sync in this cluster. Start the replicas to unblock the commits"
+	case c.Policy.SemiSync.Blocked == policy.BlockedWait:
+		return "writes will wait until the replicas return, because `semi_sync.blocked` is set to `wait`" +
+			phrase.When(c.Traits.ConfirmsOnShutdown,
+				". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful")
+	case c.RefuseInactive() != nil:
+		return "writes are blocked until replicas return. Remora will not degrade semi-sync, because " +
+			c.RefuseInactive().Message
+	case rest > 0:
+		return fmt.Sprintf("Remora will degrade semi-sync in %s so that commits no longer wait for the missing "+
+			"replicas (`semi_sync.blocked` is set to `degrade`)", phrase.Duration(rest))
+	default:
+		return "Remora is about to degrade semi-sync so that commits no longer wait for the missing replicas " +
+			"(`semi_sync.blocked` is set to `degrade`)"
+	}
+}
+
+// WhyNoAcknowledgements says why a replica does not acknowledge what it receives, or waits for
+// acknowledgements itself; nil if its settings match the policy.
+func WhyNoAcknowledgements(c *assess.Cluster, r *assess.Server) *reason.Reason {
+	if !r.Fresh() || r.ManagedBy() != "" || (r.Record.Cloning != nil && !r.Receives(c.PrimaryAddr)) {
+		return nil
+	}
+	plan := c.ReplicaSemiSync(r)
+	if unmet := r.Unmet(plan); unmet != nil && r.IsDelayed() {
+		return reason.Newf(
+			"settings on replica %s do not match the policy: %s. If this delayed replica is the only one to "+
+				"acknowledge a transaction, a failover must wait until the replication delay has passed",
+			r.Addr, unmet)
+	} else if unmet != nil {
+		return reason.Newf("settings on replica %s do not match the policy: %s", r.Addr, unmet)
+	}
+	shouldAcknowledge := plan != nil && plan.Replica
+	primaryWaits := c.Primary.Fresh() && c.Primary.Commits.IsEnabled
+	if shouldAcknowledge && primaryWaits && r.Acknowledges(c.PrimaryAddr).Reason == assess.Inactive {
+		return reason.Newf("replica %s is not acknowledging transactions, because it connected before semi-sync was "+
+			"enabled", r.Addr)
+	}
+	return nil
+}
+
+// mayChangeSemiSync says that neither commits nor the durability fence depend on the present
+// setting of a replica.
+func mayChangeSemiSync(c *assess.Cluster, r *assess.Server) bool {
+	if !mayReconnect(c, r) && !waitsAsSource(c, r) {
+		return false
+	}
+	return !isNeeded(c, r) && len(c.ProxiesStillWritingTo(r)) == 0
+}
+
+// mayReconnect says that a replica can do without its source for a moment.
+func mayReconnect(c *assess.Cluster, r *assess.Server) bool {
+	src := r.ChannelTo(c.PrimaryAddr)
+	if !r.Receives(c.PrimaryAddr) || src.SQL != topology.ThreadYes || c.Downtime(r.Addr) != nil {
+		return false
+	}
+	lag, known := r.Lag()
+	isCurrent := known && lag-src.Delay.D() <= c.Policy.Lag.Max.D()
+	return isCurrent && c.WouldDisconnect(r, c.PrimaryAddr) == nil
+}
+
+// waitsAsSource says that the only wrong setting of a replica is that it waits for acknowledgements
+// itself. That can block its applier, and can be changed without a new connection.
+func waitsAsSource(c *assess.Cluster, r *assess.Server) bool {
+	plan := c.ReplicaSemiSync(r)
+	return c.Downtime(r.Addr) == nil && r.Commits.IsEnabled && plan != nil && !r.MustReconnectFor(plan)
+}
+
+func readyWords(n int) string {
+	return phrase.Plural(n, "replica is ready", "replicas are ready") + " to acknowledge commits"
+}
+
+func isBlocked(c *assess.Cluster) bool { return c.Primary.CanCommit().Reason == assess.Blocked }
+
+// StalledResolution says what Remora will do about commits that wait although enough replicas are
+// connected. The next transaction would release them, but Remora writes none: the server may no
+// longer be the primary. Without semi-sync, commits would be confirmed that no replica has.
+func StalledResolution(c *assess.Cluster) string {
+	have := c.Unacknowledged()
+	if len(have) == 0 {
+		return "Too few replicas have received the transactions. Check whether the replicas can write their " +
+			"relay logs, and whether a large transaction is in progress"
+	}
+	return "The transactions are already on " + topology.JoinAddrs(have) + phrase.When(
+		c.RefuseInactive() == nil && c.Policy.Durability == policy.SemiSync, ", so Remora is unblocking the waiting commits")
+}

@@ -1,0 +1,192 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+)
+
+// around is how long before and after a recovery other events belong to its timeline.
+const around = 10 * time.Minute
+
+// Incident is everything that a report is made from.
+type Incident struct {
+	Recovery model.Recovery
+	Proxies  []string      // the nodes with a ProxySQL
+	Events   []event.Event // all that are kept
+}
+
+// Report is the content of a report. All texts are plain, and all times UTC.
+type Report struct {
+	Title    string
+	Summary  []string // sentences
+	Facts    []Fact
+	Timeline []Entry
+	Evidence []string
+	Manual   []Entry
+	Hooks    []Hook
+}
+
+// Fact is a row of the overview.
+type Fact struct{ Name, Value string }
+
+// Entry is a row of the timeline.
+type Entry struct {
+	At    time.Time
+	Took  string
+	Text  string
+	Error bool
+}
+
+// Clock returns the time of day in UTC with milliseconds.
+func (e Entry) Clock() string { return clock(e.At) }
+
+// Hook is the result of a hook.
+type Hook struct{ Name, Result, Command, Output string }
+
+// lineEnds changes the ends of lines to those of Unix. In Markdown, each of them ends a line.
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+// New collects the content of a report.
+func New(in *Incident) *Report {
+	r, i := &in.Recovery, &in.Recovery.Intent
+	what := string(i.Kind)
+	if i.Forced {
+		what = "forced " + what
+	}
+	out := &Report{Title: fmt.Sprintf("%s of %s on %s", capital(what), i.Cluster, i.At.UTC().Format(time.DateOnly)),
+		Evidence: i.Evidence}
+	out.Summary = in.summary()
+	add := func(name, value string) {
+		if value != "" {
+			out.Facts = append(out.Facts, Fact{name, value})
+		}
+	}
+	add("Recovery", i.ID)
+	add("Started", i.At.UTC().Format("2006-01-02 15:04:05.000")+" UTC by "+cmp.Or(i.By, "Remora"))
+	if !r.EndedAt.IsZero() {
+		add("Ended", fmt.Sprintf("%s UTC, after %s", clock(r.EndedAt), phrase.Duration(r.EndedAt.Sub(i.At))))
+	}
+	add("Outcome", string(r.Outcome))
+	add("Old primary", string(i.From))
+	add("Primary now", string(r.To))
+	add("Writes impossible", in.writes())
+	add("Lost", in.Recovery.DescribeLoss())
+	add("Finding", string(i.Code))
+	if a := r.Acknowledged; a != nil {
+		add("Acknowledged", strings.TrimSuffix(fmt.Sprintf("%s UTC by %s: %s", a.At.UTC().Format(time.DateTime), a.By,
+			a.Comment), ": "))
+	}
+	out.Timeline, out.Manual = in.timeline()
+	for _, h := range r.Hooks {
+		result := "succeeded"
+		if h.Error != "" {
+			result = "failed: " + h.Error
+		}
+		out.Hooks = append(out.Hooks, Hook{Name: h.String(), Command: h.Command, Output: lineEnds.Replace(h.Output),
+			Result: fmt.Sprintf("%s after %s on %s", result, phrase.Duration(h.Took.D()), h.Node)})
+	}
+	return out
+}
+
+// summary answers in a few sentences what happened, who was affected and what was lost.
+func (in *Incident) summary() []string {
+	r, i := &in.Recovery, &in.Recovery.Intent
+	list := []string{fmt.Sprintf("At %s UTC, the %s of cluster %s started. Reason: %s.", clock(i.At), i.Kind, i.Cluster,
+		strings.TrimSuffix(i.Reason, "."))}
+	switch {
+	case i.Kind == model.KindOutage, i.Kind == model.KindSuppressed:
+		list = []string{fmt.Sprintf("At %s UTC, primary %s in cluster %s failed. Reason for not failing over: "+
+			"%s.", clock(i.At),
+			i.From, i.Cluster, strings.TrimSuffix(r.Error, "."))}
+	case r.Outcome.HasPromoted():
+		list = append(list, fmt.Sprintf("Remora promoted %s%s.", r.To,
+			phrase.When(r.Outcome == model.NoCommit, ", but has seen no commit there")))
+	case r.Outcome == model.InProgress:
+		list = append(list, "The recovery is still in progress.")
+	default:
+		list = append(list, fmt.Sprintf("The recovery was %s, and %s is still the primary. Reason: %s.", r.Outcome, r.To,
+			strings.TrimSuffix(r.Error, ".")))
+	}
+	if w := in.writes(); w != "" {
+		list = append(list, "Writes were unavailable for "+w+".")
+	}
+	if lost := in.Recovery.DescribeLoss(); lost != "" {
+		list = append(list, "Lost: "+lost+".")
+	}
+	return list
+}
+
+// writes says how long writes were impossible, and for whom.
+func (in *Incident) writes() string {
+	w := in.Recovery.Interruption()
+	if w == nil {
+		return ""
+	}
+	text := fmt.Sprintf("%s (%s to %s UTC)", w, clock(w.From), clock(w.To))
+	if len(in.Proxies) > 0 {
+		text += " through the proxies on " + strings.Join(in.Proxies, ", ")
+	}
+	return text
+}
+
+// timeline combines the steps with other events of the cluster, and lists what people did.
+func (in *Incident) timeline() (all, manual []Entry) {
+	r, i := &in.Recovery, &in.Recovery.Intent
+	all = append(all, Entry{At: i.At, Text: "Decided: " + i.Reason})
+	for _, s := range r.Steps {
+		e := Entry{At: s.Started, Took: phrase.Duration(s.Took.D()), Text: s.Step.String()}
+		if s.Error != "" {
+			e.Text, e.Error = e.Text+": failed: "+s.Error, true
+		}
+		all = append(all, e)
+	}
+	for _, h := range r.Hooks {
+		all = append(all, Entry{At: h.Started, Took: phrase.Duration(h.Took.D()), Text: h.String(), Error: h.Error != ""})
+	}
+	all = append(all, interruptionEntries(r)...)
+	end := r.EndedAt
+	if end.IsZero() {
+		end = i.At
+	} else {
+		all = append(all, Entry{At: end, Text: "Ended: " + string(r.Outcome)})
+	}
+	for k := range in.Events {
+		x := &in.Events[k]
+		related := x.Recovery != "" && x.Recovery == i.ID
+		near := (x.Cluster == i.Cluster || x.Cluster == "") && x.At.After(i.At.Add(-around)) && x.At.Before(end.Add(around))
+		isOperatorsAction := related && x.By != "" // the record of the recovery has its other events
+		isContext := near && x.Recovery == ""
+		if !isOperatorsAction && !isContext {
+			continue
+		}
+		e := Entry{At: x.At, Text: x.Message}
+		if x.By != "" {
+			e.Text += " By " + x.By + "."
+			manual = append(manual, e)
+		}
+		all = append(all, e)
+	}
+	slices.SortStableFunc(all, func(a, b Entry) int { return a.At.Compare(b.At) })
+	return all, manual
+}
+
+func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
+
+func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
+
+// interruptionEntries says when writes stopped and resumed; nil if that is not known.
+func interruptionEntries(r *model.Recovery) []Entry {
+	w := r.Interruption()
+	if w == nil {
+		return nil
+	}
+	later := phrase.When(w.AtLeast && r.Intent.Kind != model.KindOutage, " at this time or later")
+	return []Entry{{At: w.From, Text: "Writes stopped"}, {At: w.To, Text: "Writes resumed" + later}}
+}

@@ -1,0 +1,479 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/httpapi/orchestrator"
+	"github.com/remora-ha/remora/httpapi/peer"
+)
+
+// examinePatience is how long a follower waits for the leader's answer to GET /v1/doctor.
+const examinePatience = 12 * time.Second
+
+// route is a route of the API with the role that it requires.
+type route struct {
+	pattern string
+	need    access.Role
+	answer  http.HandlerFunc
+}
+
+func (s *server) handler() http.Handler {
+	mux := http.NewServeMux()
+	for _, r := range slices.Concat(s.healthRoutes(), s.sidecarRoutes(s.node), s.fleetRoutes(), s.memberRoutes(),
+		s.clusterRoutes(), s.operationRoutes(),
+		s.tokenRoutes(), s.sessionRoutes(), s.pageRoutes()) {
+		s.needs[r.pattern] = r.need
+		mux.HandleFunc(r.pattern, r.answer)
+	}
+	mux.HandleFunc("/", s.noRoute(mux))
+	own := s.guard(mux)
+	if !s.Orchestrator {
+		return own
+	}
+	translator := s.onOwnHost((&orchestrator.Handler{ReadOnly: s.OrchestratorReadOnly, ClusterOf: s.node.ClusterOf,
+		Write:  s.writeToUser,
+		Client: func(r *http.Request) *api.Client { return s.clientFor(own, r) }}).ServeHTTP)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// The mux would redirect the empty segments that clients send.
+		if r.URL.Path != orchestrator.Prefix && !strings.HasPrefix(r.URL.Path, orchestrator.Prefix+"/") {
+			own.ServeHTTP(w, r)
+			return
+		}
+		r.Body = bounded(w, r, anybody)
+		translator(newTimedWriter(w, s.readTime), r)
+	})
+}
+
+// sidecarRoutes are the requests between sidecars. Only those of agents are forwarded.
+func (s *server) sidecarRoutes(node PeerService) []route {
+	return []route{
+		{"POST /peer/v1/heartbeat", access.Sidecar, handle(s, func(r *http.Request, h peer.Heartbeat) (any, error) {
+			if err := speaksFor(r, h.Node); err != nil {
+				return nil, err
+			}
+			h.ShareTexts()
+			return node.Heartbeat(r.Context(), h)
+		})},
+		{"POST /peer/v1/hello", access.Sidecar, handle(s, func(r *http.Request, h peer.Hello) (any, error) {
+			if err := speaksFor(r, h.Name); err != nil {
+				return nil, err
+			}
+			return node.Hello(r.Context(), h)
+		})},
+		{"GET /peer/v1/definitions", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
+			return node.Definitions(r.Context())
+		})},
+		{"POST /agent/v1/heartbeat", access.Agent, onLeader(s, func(r *http.Request, h peer.AgentHeartbeat) (any, error) {
+			if isLarge(r) {
+				h.Wait = 0 // it would keep its turn
+			}
+			return node.AgentHeartbeat(r.Context(), h)
+		})},
+		{"POST /agent/v1/routes", access.Agent, onLeader(s, func(r *http.Request, q peer.RoutesRequest) (any, error) {
+			callerOf(r).endTurn() // from now on it only waits
+			return node.AwaitRoutes(r.Context(), q)
+		})},
+		{"GET /peer/v1/proxy/release", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
+			return node.PlanRelease(r.Context(), r.URL.Query().Get("cluster"))
+		})},
+		{"POST /peer/v1/probe", access.Sidecar, handle(s, func(r *http.Request, p peer.ProbeRequest) (any, error) {
+			return node.Probe(r.Context(), p)
+		})},
+		{"GET /peer/v1/doctor/node", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
+			return node.ExamineNode(r.Context())
+		})},
+		{"GET /peer/v1/doctor/node/sessions", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
+			return node.PinnedSessions(r.Context())
+		})},
+		{"POST /peer/v1/proxy/prepare", access.Sidecar,
+			handle(s, func(r *http.Request, p peer.PrepareRequest) (any, error) {
+				return nil, node.PrepareProxy(r.Context(), p)
+			})},
+		{"POST /peer/v1/doctor/node/fix", access.Sidecar,
+			handle(s, func(r *http.Request, fix diagnostics.Fix) (any, error) {
+				return nil, node.FixProxy(r.Context(), fix)
+			})},
+	}
+}
+
+// speaksFor returns an error if a message names another node than the certificate of its sender.
+// Without certificates it accepts every name.
+func speaksFor(r *http.Request, name string) error {
+	if id, certified := access.IdentityOf(r.Context()); certified && id.Node != name {
+		return fmt.Errorf("%w: the message claims to be from node %.100q, but the certificate belongs to %s",
+			api.ErrForbidden, name, id.Node)
+	}
+	return nil
+}
+
+// fleetRoutes are the requests about the fleet or about all clusters.
+func (s *server) fleetRoutes() []route {
+	node := s.node
+	return []route{
+		// Without a leader, the node answers with what it knows itself.
+		{"GET /v1/status", access.Read, s.orLocally(s.patience, handle(s, func(*http.Request, none) (any, error) {
+			return node.Status(), nil
+		}))},
+		{"GET /v1/fleet", access.Read, s.orStream(
+			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) {
+				return node.Fleet(r.Context()), nil
+			})),
+			func(*http.Request) (Feed, error) { return node.FollowFleet() },
+			func(r *http.Request) (Message, error) { return message("fleet", node.Fleet(r.Context())) })},
+		{"GET /v1/doctor", access.Read, s.orLocally(examinePatience,
+			handle(s, func(r *http.Request, _ none) (any, error) {
+				return node.Examine(r.Context(), r.URL.Query().Get("cluster"))
+			}))},
+		{"POST /v1/doctor/fix", access.Operate,
+			onLeader(s, func(r *http.Request, q api.FixRequest) (any, error) {
+				return node.ApplyFix(r.Context(), q)
+			})},
+		{"POST /v1/leader/transfer", access.Operate,
+			onLeader(s, func(r *http.Request, q api.LeaderRequest) (any, error) {
+				return node.TransferLeadership(r.Context(), q)
+			})},
+		{"POST /v1/fleet/upgrade", access.Admin, onLeader(s, func(r *http.Request, q api.UpgradeRequest) (any, error) {
+			return node.Upgrade(r.Context(), q)
+		})},
+		{"POST /v1/pause", access.Operate, onCluster(s, node.Pause)},
+		{"POST /v1/resume", access.Operate, s.resume()},
+		{"GET /v1/rescued", access.Read, handle(s, func(*http.Request, none) (any, error) {
+			return s.rescuedFiles(), nil
+		})},
+		// The files contain rows of the database.
+		{"GET /v1/rescued/{id}", access.Operate, s.rescuedFile},
+		{"GET /v1/rescued/{id}/check", access.Operate, s.checkRescued},
+		{"GET /v1/events", access.Read, s.events},
+		{"POST /v1/webhooks/{name}/test", access.Operate,
+			onLeader(s, func(r *http.Request, _ none) (any, error) {
+				return nil, node.TestWebhook(r.Context(), r.PathValue("name"))
+			})},
+		// Every node has the history in its ledger, so a follower can answer without a leader.
+		{"GET /v1/recoveries", access.Read,
+			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) {
+				return selectRecoveries(node, r.URL.Query())
+			}))},
+		{"GET /v1/recoveries/{id}/report", access.Read, s.orLocally(s.patience, s.report)},
+		{"GET /v1/recoveries/{id}", access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
+			rec, err := s.recovery(r)
+			return recordOf(&rec), err
+		})},
+	}
+}
+
+// memberRoutes are the requests about the nodes and the configuration.
+func (s *server) memberRoutes() []route {
+	node := s.node
+	return []route{
+		{"GET /v1/config", access.Read, s.orLocally(s.patience, handle(s, func(*http.Request, none) (any, error) {
+			return node.Config(), nil
+		}))},
+		{"POST /v1/config", access.Admin, onLeader(s, func(r *http.Request, q api.ConfigRequest) (any, error) {
+			return node.Configure(r.Context(), q)
+		})},
+		{"POST /v1/config/reload", access.Admin, handle(s, func(*http.Request, none) (any, error) { return node.Reload() })},
+		{"GET /v1/fleet/backup", access.Admin, onLeader(s, func(r *http.Request, _ none) (any, error) {
+			return node.Backup(r.Context())
+		})},
+		{"GET /v1/nodes", access.Read, onLeader(s, func(*http.Request, none) (any, error) { return node.Nodes() })},
+		{"POST /v1/nodes/{node}/drain", access.Operate, onLeader(s, func(r *http.Request, q api.DrainRequest) (any, error) {
+			return nil, node.DrainNode(r.Context(), r.PathValue("node"), q)
+		})},
+		// These two need the role admin: if the proxy of the node still sends writes, a failover can
+		// lead to two writers.
+		{"POST /v1/nodes/{node}/remove", access.Admin, onLeader(s, func(r *http.Request, q api.RemoveRequest) (any, error) {
+			return nil, node.RemoveNode(r.Context(), r.PathValue("node"), q)
+		})},
+		{"POST /v1/nodes/{node}/confirm-fenced", access.Admin, onLeader(s, func(r *http.Request, _ none) (any, error) {
+			return nil, node.ConfirmFenced(r.Context(), r.PathValue("node"))
+		})},
+	}
+}
+
+// clusterRoutes are the requests about one cluster. Only the leader answers them, except the one
+// for the topology.
+func (s *server) clusterRoutes() []route {
+	node := s.node
+	cluster := func(r *http.Request) (api.ClusterStatus, error) { return node.Cluster(r.PathValue("cluster")) }
+	return []route{
+		{"GET /v1/clusters/{cluster}", access.Read, s.orStream(
+			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) { return cluster(r) })),
+			func(r *http.Request) (Feed, error) { return node.FollowCluster(r.PathValue("cluster")) },
+			func(r *http.Request) (Message, error) {
+				c, err := cluster(r)
+				if err != nil {
+					return Message{}, err
+				}
+				return message("cluster", c)
+			})},
+		{"GET /v1/clusters/{cluster}/snapshot", access.Read,
+			onLeader(s, func(r *http.Request, _ none) (any, error) {
+				return node.Snapshot(r.PathValue("cluster"))
+			})},
+		{"GET /v1/clusters/{cluster}/topology", access.Read, s.orLocally(s.patience, handle(s, s.topology))},
+		{"POST /v1/clusters/{cluster}/switchover", access.Operate, s.recover(model.KindSwitchover)},
+		{"POST /v1/clusters/{cluster}/failover", access.Operate, s.recover(model.KindFailover)},
+		{"POST /v1/clusters/{cluster}/acknowledge", access.Operate,
+			onLeader(s, func(r *http.Request, q api.AcknowledgeRequest) (any, error) {
+				return nil, node.Acknowledge(r.Context(), r.PathValue("cluster"), q)
+			})},
+		{"POST /v1/clusters/{cluster}/downtime", access.Operate,
+			onLeader(s, func(r *http.Request, q api.DowntimeRequest) (any, error) {
+				if q.Instance == "" {
+					return nil, fmt.Errorf("%w: specify the instance (host:port) for the downtime", api.ErrBadInput)
+				}
+				return nil, node.Downtime(r.Context(), r.PathValue("cluster"), q)
+			})},
+		{"POST /v1/clusters/{cluster}/pause", access.Operate, onCluster(s, node.Pause)},
+		{"POST /v1/clusters/{cluster}/resume", access.Operate, s.resume()},
+		{"POST /v1/clusters/{cluster}/manage", access.Operate, onCluster(s, node.Manage)},
+		{"POST /v1/clusters/{cluster}/hook-test", access.Admin, onCluster(s, node.TestHook)},
+		{"POST /v1/clusters/{cluster}/release", access.Operate, onCluster(s, node.Release)},
+		{"POST /v1/clusters/{cluster}/rejoin", access.Operate,
+			onLeader(s, func(r *http.Request, q api.RejoinRequest) (any, error) {
+				if q.Instance == "" {
+					return nil, fmt.Errorf("%w: specify the instance (host:port) to rejoin", api.ErrBadInput)
+				}
+				return node.Rejoin(r.Context(), r.PathValue("cluster"), q)
+			})},
+		{"POST /v1/clusters/{cluster}/cancel", access.Operate, onCluster(s, node.Cancel)},
+		{"POST /v1/clusters/{cluster}/set-writable", access.Operate, onCluster(s, node.SetWritable)},
+		{"GET /v1/clusters/{cluster}/trend", access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
+			return node.Trend(r.PathValue("cluster"))
+		})},
+		{"POST /v1/clusters/{cluster}/moves", access.Operate, onCluster(s, node.Move)},
+		{"POST /v1/clusters/{cluster}/properties", access.Operate,
+			onLeader(s, func(r *http.Request, q api.PropertiesRequest) (any, error) {
+				return nil, node.SetProperties(r.Context(), r.PathValue("cluster"), q)
+			})},
+		{"DELETE /v1/clusters/{cluster}/instances/{instance}", access.Admin,
+			onLeader(s, func(r *http.Request, _ none) (any, error) {
+				a, err := topology.ParseAddr(r.PathValue("instance"))
+				if err != nil {
+					return nil, fmt.Errorf("%w: %w", api.ErrBadInput, err)
+				}
+				return nil, node.Forget(r.Context(), r.PathValue("cluster"), a)
+			})},
+		{"GET /v1/clusters/{cluster}/kv", access.Read, s.kv(false)},
+		{"POST /v1/clusters/{cluster}/kv", access.Operate, s.kv(true)},
+	}
+}
+
+// operationRoutes are the requests about long operations. To resume one, a caller needs the same
+// role as to begin it.
+func (s *server) operationRoutes() []route {
+	const path = "/v1/clusters/{cluster}/operations"
+	roleFor := func(kind model.OperationKind) access.Role {
+		if kind.NeedsAdmin() {
+			return access.Admin
+		}
+		return access.Operate
+	}
+	begin := func(kind model.OperationKind) route {
+		return route{"POST " + path + "/" + string(kind), roleFor(kind),
+			onLeader(s, func(r *http.Request, q api.OperationRequest) (any, error) {
+				q.Kind = kind
+				// A forced takeover closes a site that works, and the caller may have no role there.
+				if kind == model.SiteTakeover && q.Force && !callerOf(r).role.Includes(access.Admin) {
+					return nil, fmt.Errorf("%w: a forced takeover requires the %s role", api.ErrForbidden, access.Admin)
+				}
+				return s.node.BeginOperation(r.Context(), r.PathValue("cluster"), q)
+			})}
+	}
+	return []route{
+		{"GET " + path, access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
+			return s.node.Operations(r.PathValue("cluster"))
+		})},
+		begin(model.AddServer), begin(model.RollingRestart), begin(model.DrainServer),
+		begin(model.UndrainServer), begin(model.ScheduledSwitchover),
+		begin(model.SiteSwitch), begin(model.SiteTakeover), begin(model.SiteRejoin), begin(model.SiteRebuild),
+		{"POST /v1/clusters/{cluster}/site-report", access.Site, onCluster(s, s.node.SiteReport)},
+		{"POST " + path + "/{id}/control", access.Operate,
+			onLeader(s, func(r *http.Request, q api.ControlRequest) (any, error) {
+				list, err := s.node.Operations(r.PathValue("cluster"))
+				if err != nil {
+					return nil, err
+				}
+				if op := list.Find(r.PathValue("id")); op != nil && q.Action != "pause" && q.Action != "cancel" &&
+					!callerOf(r).role.Includes(roleFor(op.Kind)) {
+					return nil, fmt.Errorf("%w: resuming %s requires the %s role", api.ErrForbidden, op, roleFor(op.Kind))
+				}
+				return s.node.ControlOperation(r.Context(), r.PathValue("cluster"), r.PathValue("id"), q)
+			})},
+	}
+}
+
+func (s *server) topology(r *http.Request, _ none) (any, error) {
+	snapshot, alone, err := s.node.Topology(r.PathValue("cluster"))
+	if err != nil {
+		return nil, err
+	}
+	reply := api.TopologyReply{Cluster: snapshot.Cluster, Lines: topology.Lines(&snapshot), Snapshot: snapshot}
+	if alone {
+		reply.Node = s.node.Name()
+	}
+	return reply, nil
+}
+
+func (s *server) recover(kind model.Kind) http.HandlerFunc {
+	return onLeader(s, func(r *http.Request, q api.RecoveryRequest) (any, error) {
+		q.Kind = kind
+		return s.node.Recover(r.Context(), r.PathValue("cluster"), q)
+	})
+}
+
+// onCluster handles a request about a cluster on the leader. Routes for the whole fleet have no
+// cluster in their path.
+func onCluster[In, Out any](s *server, do func(context.Context, string, In) (Out, error)) http.HandlerFunc {
+	return onLeader(s, func(r *http.Request, q In) (any, error) { return do(r.Context(), r.PathValue("cluster"), q) })
+}
+
+func (s *server) resume() http.HandlerFunc {
+	return onLeader(s, func(r *http.Request, q api.ResumeRequest) (any, error) {
+		return nil, s.node.Resume(r.Context(), r.PathValue("cluster"), q)
+	})
+}
+
+func (s *server) kv(submit bool) http.HandlerFunc {
+	return onLeader(s, func(r *http.Request, _ none) (any, error) {
+		stores, err := s.node.KV(r.Context(), r.PathValue("cluster"), submit)
+		return api.KVReply{Cluster: r.PathValue("cluster"), Stores: stores}, err
+	})
+}
+
+// noRoute answers requests for which there is no route: with 405 if the path exists for another
+// method, otherwise with 404.
+func (s *server) noRoute(mux *http.ServeMux) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var allowed []string
+		for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodDelete} {
+			other := r.Clone(r.Context())
+			other.Method = method
+			if _, pattern := mux.Handler(other); strings.HasPrefix(pattern, method+" ") {
+				allowed = append(allowed, method)
+			}
+		}
+		if len(allowed) == 0 {
+			s.fail(w, r, fmt.Errorf("%s %s: %w; docs/reference/api.md lists the routes", r.Method, r.URL.Path, api.ErrNotFound))
+			return
+		}
+		w.Header().Set("Allow", strings.Join(allowed, ", "))
+		s.write(w, http.StatusMethodNotAllowed,
+			api.ErrorReply{Error: fmt.Sprintf("%s %s: method not allowed; use %s", r.Method, r.URL.Path,
+				strings.Join(allowed, ", "))})
+	}
+}
+
+// isInternal says that a role is for requests of Remora's own processes.
+func isInternal(need access.Role) bool { return need == access.Sidecar || need == access.Agent }
+
+// none is the request type of a route without a body.
+type none struct{}
+
+// handle reads the request body into an In, calls do, and sends its result as JSON. A nil result
+// gives status 204.
+func handle[In any](s *server, do func(*http.Request, In) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var in In
+		if _, empty := any(in).(none); !empty {
+			if err := decode(r.Body, !isInternal(s.needs[r.Pattern]), &in); err != nil {
+				s.fail(w, r, fmt.Errorf("%w: invalid JSON body for %s %s: %w", api.ErrBadInput, r.Method, r.URL.Path, err))
+				return
+			}
+			if err := checkTexts(&in); err != nil {
+				s.fail(w, r, err)
+				return
+			}
+		}
+		s.record(r, &in)
+		out, err := do(r, in)
+		switch st, isStatus := out.(api.Status); {
+		case err != nil:
+			s.fail(w, r, err)
+		case out == nil:
+			w.WriteHeader(http.StatusNoContent)
+		case isStatus:
+			s.stream(w, st)
+		case isInternal(s.needs[r.Pattern]):
+			s.write(w, http.StatusOK, out)
+		default:
+			s.writeToUser(w, http.StatusOK, out)
+		}
+	}
+}
+
+// maxText limits a text of a user in bytes. Every sidecar keeps hundreds of them in memory.
+const maxText = 1000
+
+// checkTexts limits what a user can write freely. in points to a request.
+func checkTexts(in any) error {
+	for _, name := range []string{"ID", "Reason", "Comment"} {
+		if text := textField(in, name); text != nil && len(*text) > maxText {
+			return fmt.Errorf("%w: the reason, comment or id is longer than %d bytes", api.ErrBadInput, maxText)
+		}
+	}
+	return nil
+}
+
+// textField returns a string field of the request to which in points; nil if it has none.
+func textField(in any, name string) *string {
+	field := reflect.ValueOf(in).Elem().FieldByName(name)
+	if !field.IsValid() {
+		return nil
+	}
+	text, _ := field.Addr().Interface().(*string)
+	return text
+}
+
+// record writes the name of the caller into the request, and logs requests that change something.
+func (s *server) record(r *http.Request, in any) {
+	by := cmp.Or(textField(in, "By"), new(string))
+	*by = callerOf(r).sign(*by)
+	need := s.needs[r.Pattern]
+	if r.Method != http.MethodGet && r.Method != http.MethodHead && !isInternal(need) && need != access.Site {
+		s.log.Info("operator request", "method", r.Method, "path", fmt.Sprintf("%.200s", r.URL.Path), "by", *by, "address",
+			r.RemoteAddr, "forwarded_by", s.forwardedBy(r))
+	}
+}
+
+// decode reads exactly one JSON value. Requests of users are strict, because a misspelled "dry_run"
+// must not start a switchover. Sidecars may have another version, and send unknown fields.
+func decode(body io.Reader, isStrict bool, in any) error {
+	dec := json.NewDecoder(body)
+	if isStrict {
+		dec.DisallowUnknownFields()
+	}
+	switch err := dec.Decode(in); {
+	case errors.Is(err, io.EOF):
+		return errors.New("it is empty")
+	case err != nil:
+		return err
+	}
+	var tooLarge *http.MaxBytesError
+	if _, err := dec.Token(); errors.As(err, &tooLarge) {
+		return err
+	} else if !errors.Is(err, io.EOF) {
+		return errors.New("something follows it")
+	}
+	if !isStrict {
+		return nil
+	}
+	// Go reads some times that it cannot write to the ledger, such as those with the offset +24:00.
+	_, err := json.Marshal(in)
+	return err
+}

@@ -1,0 +1,99 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/sqltext"
+)
+
+// accountLimit is the number of users above which Remora does not compare them.
+const accountLimit = 1000
+
+// usableAccounts returns the sorted names of the users that can log in; nil if that is unknown.
+func (a *actor) usableAccounts(ctx context.Context) []string {
+	return a.names(ctx, a.session.dialect.Texts().UsableAccounts, accountLimit)
+}
+
+// databases returns the names of the databases, sorted; nil if they cannot be read.
+func (a *actor) databases(ctx context.Context) []string {
+	return a.names(ctx, "SELECT SCHEMA_NAME AS name FROM information_schema.SCHEMATA", model.MaxDatabases)
+}
+
+// names returns the column `name` of a query, sorted; nil after an error, or above the limit.
+func (a *actor) names(ctx context.Context, query string, limit int) (names []string) {
+	query = a.session.dialect.Limited(query+" LIMIT "+strconv.Itoa(limit+1), timeLeft(ctx)/3)
+	rows, err := a.session.QueryOne(ctx, query)
+	if err != nil || len(rows) > limit {
+		return nil
+	}
+	for _, row := range rows {
+		names = append(names, strings.Clone(row["name"]))
+	}
+	slices.Sort(names)
+	return names
+}
+
+// activeFor is how long after its last statement a session counts as active.
+const activeFor = 5 * time.Second
+
+// privilegedSessions returns the sessions of applications that could write to a server after Remora
+// has set it read-only. It is nil for a server that is read-only already.
+func (a *actor) privilegedSessions(ctx context.Context) (list []model.PrivilegedSession) {
+	query := a.session.dialect.Texts().PrivilegedUsers
+	if query == "" {
+		return nil
+	}
+	users, err := a.session.QueryOne(ctx, query)
+	if err != nil || len(users) == 0 {
+		return nil
+	}
+	processes, err := a.processes(ctx, a.session)
+	if err != nil {
+		return nil
+	}
+	for _, p := range applicationSessions(processes, a.keep()) {
+		isPrivileged := func(row sqltext.Row) bool { return strings.HasPrefix(row["grantee"], "'"+p.user+"'@") }
+		if p.user == a.cfg.User || !slices.ContainsFunc(users, isPrivileged) {
+			continue
+		}
+		host, _, _ := net.SplitHostPort(p.host)
+		s := model.PrivilegedSession{User: strings.Clone(p.user), Host: strings.Clone(cmp.Or(host, p.host))}
+		n := slices.IndexFunc(list, func(o model.PrivilegedSession) bool { return o.User == s.User && o.Host == s.Host })
+		if n < 0 {
+			n, list = len(list), append(list, s)
+		}
+		list[n].Active = list[n].Active || p.isActiveTool()
+	}
+	return list
+}
+
+// isActiveTool says that a tool seems to use a session. Root also sends statements when somebody
+// looks at the server, but then it has usually not selected the database of an application.
+func (p process) isActiveTool() bool {
+	isLooking := p.user == "root" &&
+		slices.Contains([]string{"", "mysql", "sys", "information_schema", "performance_schema"}, p.database)
+	return !isLooking && (p.command != "Sleep" || p.age < activeFor)
+}
+
+// SessionUsers returns the users whose sessions a switchover would end on a primary, sorted.
+func (s *Servers) SessionUsers(ctx context.Context, addr topology.Addr) (users []string, err error) {
+	err = s.as(ctx, "read sessions", addr, func(ctx context.Context, a *actor) error {
+		processes, err := a.processes(ctx, a.session)
+		for _, p := range applicationSessions(processes, a.keep()) {
+			if p.user != a.cfg.User {
+				users = append(users, p.user)
+			}
+		}
+		return err
+	})
+	slices.Sort(users)
+	return slices.Compact(users), err
+}

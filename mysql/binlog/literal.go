@@ -1,0 +1,125 @@
+package binlog
+
+import (
+	"encoding/hex"
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/remora-ha/remora/mysql/sqltext"
+)
+
+// literal writes a value of a row as SQL, for a session with utf8mb4 and UTC. exact says that a
+// comparison with the literal finds the value. ok is false if the value cannot be written.
+func literal(v any, col column) (text string, exact, ok bool) {
+	switch v := v.(type) {
+	case nil:
+		return "NULL", true, true
+	case int8, int16, int32, int64, int:
+		return integerLiteral(v, col), true, true
+	case uint8, uint16, uint32, uint64:
+		return fmt.Sprint(v), true, true
+	case float32:
+		return floatLiteral(float64(v)) // as it compares
+	case float64:
+		return floatLiteral(v)
+	case string:
+		return textLiteral(v, col)
+	case []byte:
+		return textLiteral(string(v), col)
+	default:
+		return fmt.Sprintf("/* %T */ NULL", v), false, false
+	}
+}
+
+func floatLiteral(v float64) (text string, exact, ok bool) {
+	if math.IsNaN(v) || math.IsInf(v, 0) {
+		return "NULL", false, false // no server has them
+	}
+	return strconv.FormatFloat(v, 'e', -1, 64), true, true
+}
+
+// integerLiteral restores the values of unsigned columns, which the binary log does not
+// distinguish.
+func integerLiteral(v any, col column) string {
+	var n int64
+	bits := 64
+	switch v := v.(type) {
+	case int8:
+		n, bits = int64(v), 8
+	case int16:
+		n, bits = int64(v), 16
+	case int32:
+		n, bits = int64(v), 32
+		if col.kind == "mediumint" {
+			bits = 24
+		}
+	case int64:
+		n = v
+	case int:
+		n = int64(v)
+	}
+	if n < 0 && (col.unsigned || col.kind == "bit" || col.kind == "set") {
+		return strconv.FormatUint(uint64(n)&(1<<(bits-1)|(1<<(bits-1)-1)), 10)
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+var (
+	decimal = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?$`)
+	// charset matches the names of character sets.
+	charset = regexp.MustCompile(`^[a-z0-9_]+$`)
+)
+
+// binaryMost is the size of the longest BINARY column in bytes.
+const binaryMost = 255
+
+// textLiteral writes bytes by the current type of the column, which may differ from the type in the
+// binary log.
+func textLiteral(s string, col column) (text string, exact, ok bool) {
+	switch col.kind {
+	case "decimal":
+		if decimal.MatchString(s) {
+			return s, true, true
+		}
+	case "date", "datetime", "timestamp", "time", "year":
+		return sqltext.Quote(s), true, true
+	case "json": // MySQL's; MariaDB's is a longtext
+		return sqltext.Quote(s), false, true
+	case "binary":
+		if pad := min(col.octets, binaryMost) - len(s); pad > 0 { // the binary log omits zeros at the end
+			s += strings.Repeat("\x00", pad)
+		}
+		return "X'" + hex.EncodeToString([]byte(s)) + "'", true, true
+	case "varbinary", "tinyblob", "blob", "mediumblob", "longblob",
+		"geometry", "point", "linestring", "polygon", "multipoint", "multilinestring", "multipolygon", "geometrycollection",
+		"geomcollection":
+		return "X'" + hex.EncodeToString([]byte(s)) + "'", true, true
+	case "char", "varchar", "tinytext", "text", "mediumtext", "longtext":
+		switch col.charset {
+		case "utf8", "utf8mb3", "utf8mb4", "ascii":
+			if printable(s) {
+				return sqltext.Quote(s), true, true
+			}
+		}
+		if charset.MatchString(col.charset) {
+			return "_" + col.charset + " X'" + hex.EncodeToString([]byte(s)) + "'", true, true
+		}
+	}
+	// An unknown type, such as uuid or inet6, or an unknown table.
+	if printable(s) {
+		return sqltext.Quote(s), false, false
+	}
+	return "X'" + hex.EncodeToString([]byte(s)) + "'", false, false
+}
+
+// printable says whether a text has only valid, visible characters and line breaks.
+func printable(s string) bool {
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool {
+		return !unicode.IsPrint(r) && r != '\n' && r != '\r' && r != '\t'
+	})
+}

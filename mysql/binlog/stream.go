@@ -1,0 +1,230 @@
+package binlog
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/client"
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/mysql/login"
+	"github.com/remora-ha/remora/mysql/sqltext"
+)
+
+// stream reads binary logs from the beginning of one file to the current end. It does not register
+// as a replica.
+type stream struct {
+	conn   *client.Conn
+	parser *replication.BinlogParser
+	stop   func() bool // detaches the context
+
+	checksums bool          // each event ends with one
+	payload   io.ReadCloser // the compressed transaction that is read; nil if there is none
+	maps      int           // bytes of the table definitions that the parser keeps for this statement
+}
+
+const (
+	dumpNonBlock  = 1 // the stream ends at the end of the logs
+	dumpAnnotated = 2 // MariaDB: also send the statements that changed the rows
+)
+
+// errLogsEnd is returned at the end of the binary logs.
+var errLogsEnd = errors.New("reached the end of the binary logs")
+
+// open connects and requests a file. The end of ctx ends the stream.
+func (l *Logs) open(ctx context.Context, file string) (s *stream, err error) {
+	var (
+		guard *login.Conn
+		stop  = func() bool { return true }
+	)
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		socket, err := (&net.Dialer{KeepAlive: 5 * time.Second}).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		guard = login.New(socket, l.Login)
+		stop = context.AfterFunc(ctx, func() { _ = socket.Close() })
+		return guard, nil
+	}
+	conn, err := l.connect(ctx, dial)
+	if err != nil {
+		stop()
+		if guard != nil {
+			_ = guard.Close()
+			err = cmp.Or(guard.Err(), err)
+		}
+		return nil, err
+	}
+	s = &stream{conn: conn, parser: replication.NewBinlogParser(), stop: stop}
+	s.parser.SetTimestampStringLocation(time.UTC)
+	if err := s.request(l.Flavor, file); err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (l *Logs) connect(ctx context.Context, dial client.Dialer) (conn *client.Conn, err error) {
+	defer recoverMalformed(&err)
+	return client.ConnectWithDialer(ctx, "tcp", l.Login.Server, l.User, l.Login.Password, "", dial,
+		func(c *client.Conn) error {
+			c.UnsetCapability(gomysql.CLIENT_QUERY_ATTRIBUTES) // each statement would have to contain them
+			return nil
+		})
+}
+
+// recoverMalformed converts a panic of the library on malformed packets into an error.
+func recoverMalformed(err *error) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("%w: %v", sqltext.ErrMalformed, r)
+	}
+}
+
+// request sends COM_BINLOG_DUMP. No server has the ID 0; the ID of a replica would end the stream
+// of that replica.
+func (s *stream) request(flavor gtid.Flavor, file string) (err error) {
+	defer recoverMalformed(&err)
+	flags := uint16(dumpNonBlock)
+	setup := []string{"SET @master_binlog_checksum='NONE', @source_binlog_checksum='NONE'"}
+	if flavor == gtid.MariaDB {
+		flags |= dumpAnnotated
+		setup = append(setup, "SET @mariadb_slave_capability=4") // the client supports GTID events
+	}
+	for _, statement := range setup {
+		if err := s.send(gomysql.COM_QUERY, []byte(statement)); err != nil {
+			return err
+		}
+		if _, err := s.packet(nil); err != nil {
+			return err
+		}
+	}
+	const first = 4 // the position of the first event in a file
+	data := binary.LittleEndian.AppendUint32(nil, first)
+	data = binary.LittleEndian.AppendUint16(data, flags)
+	data = binary.LittleEndian.AppendUint32(data, 0)
+	return s.send(gomysql.COM_BINLOG_DUMP, append(data, file...))
+}
+
+func (s *stream) send(command byte, data []byte) error {
+	s.conn.ResetSequence()
+	const header = 4 // bytes
+	return s.conn.WritePacket(append([]byte{header: command}, data...))
+}
+
+func (s *stream) close() {
+	s.stop()
+	s.endPayload()
+	_ = s.conn.Close()
+}
+
+// next returns the next event of the needed types, errLogsEnd at the end.
+func (s *stream) next(needs func(replication.EventType) bool) (event *replication.BinlogEvent, err error) {
+	defer recoverMalformed(&err)
+	for event == nil && err == nil {
+		var data []byte
+		if data, err = s.read(needs); data != nil {
+			event, err = s.decode(data)
+		}
+	}
+	return event, err
+}
+
+// read returns the bytes of the next event, nil if it is not needed.
+func (s *stream) read(needs func(replication.EventType) bool) ([]byte, error) {
+	if s.payload == nil {
+		return s.receive(needs)
+	}
+	data, err := readEvent(s.payload, needs)
+	if errors.Is(err, io.EOF) {
+		s.endPayload()
+		return nil, nil
+	}
+	return data, err
+}
+
+// receive reads one packet and returns the event in it, nil if it is not needed.
+func (s *stream) receive(needs func(replication.EventType) bool) ([]byte, error) {
+	p, err := s.packet(needs)
+	switch {
+	case err != nil:
+		return nil, err
+	case p.status[0] == gomysql.EOF_HEADER:
+		return nil, errLogsEnd
+	case p.status[0] != gomysql.OK_HEADER:
+		return nil, fmt.Errorf("%w: received a packet that is not a binary log event", sqltext.ErrMalformed)
+	}
+	return p.event()
+}
+
+// packet reads one packet. It returns an error packet as an error.
+func (s *stream) packet(needs func(replication.EventType) bool) (*eventPacket, error) {
+	p := newEventPacket(needs)
+	switch err := s.conn.ReadPacketTo(p); {
+	case p.err != nil:
+		_ = s.conn.Close() // the rest of the packet must not be read as the next one
+		return nil, p.err
+	case err != nil:
+		return nil, err
+	case len(p.status) == 0:
+		return nil, fmt.Errorf("%w: an empty packet", sqltext.ErrMalformed)
+	case p.status[0] == gomysql.ERR_HEADER:
+		return nil, s.conn.HandleErrorPacket(append(p.status, p.data...))
+	}
+	return p, nil
+}
+
+// start reads the transactions before the file, which are in one of its first events.
+func (s *stream) start() (gtid.Set, error) {
+	lists := func(t replication.EventType) bool {
+		return t == replication.MARIADB_GTID_LIST_EVENT || t == replication.PREVIOUS_GTIDS_EVENT
+	}
+	for {
+		event, err := s.next(lists)
+		if err != nil {
+			return gtid.Set{}, err
+		}
+		switch event.Header.EventType {
+		case replication.PREVIOUS_GTIDS_EVENT:
+			return previousGTIDs(event.RawData)
+		case replication.MARIADB_GTID_LIST_EVENT:
+			return gtidList(event.RawData)
+		}
+	}
+}
+
+// transactionID returns the GTID of the transaction that an event begins; ok is false for other
+// events.
+func transactionID(event *replication.BinlogEvent) (id gtid.Set, ok bool, err error) {
+	var text string
+	switch e := event.Event.(type) {
+	case *replication.MariadbGTIDEvent:
+		text = fmt.Sprintf("%d-%d-(%d)", e.GTID.DomainID, e.GTID.ServerID, e.GTID.SequenceNumber)
+	case *replication.GTIDEvent:
+		if event.Header.EventType == replication.ANONYMOUS_GTID_EVENT {
+			return gtid.Set{}, true, nil
+		}
+		text = mysqlGTID(e.SID, e.Tag, e.GNO)
+	case *replication.GtidTaggedLogEvent:
+		text = mysqlGTID(e.SID, e.Tag, e.GNO)
+	default:
+		return gtid.Set{}, false, nil
+	}
+	id, err = gtid.Parse(text)
+	return id, true, err
+}
+
+func mysqlGTID(sid []byte, tag string, number int64) string {
+	text := dashed(sid)
+	if tag != "" {
+		text += ":" + tag
+	}
+	return fmt.Sprintf("%s:%d", text, number)
+}

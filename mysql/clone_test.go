@@ -1,0 +1,223 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+func TestMariaDBHasNoClone(t *testing.T) {
+	only(t, lab.MariaDB, "MySQL has")
+	s := alone(t, lab.ServerOptions{})
+	must(t, s.SetWritable(testContext(t), false))
+	err := servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Clone, Target: addr(s),
+		Source: "127.0.0.1:1"})
+	if err == nil || !strings.Contains(err.Error(), "set clone.command") {
+		t.Errorf("%v", err)
+	}
+}
+
+func TestARefusedCloneLeavesReplicationRunning(t *testing.T) {
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	top := startReplication(t, lab.Spec{Servers: 2})
+	leastPrivileges(t, top)
+	donor, target := top.Servers[0], top.Servers[1]
+	unlogged(t, donor, CloneGrants()...)
+	for i, why := range []string{"clone_status", "max_allowed_packet"} {
+		err := servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Clone, Target: addr(target),
+			Source: addr(donor)})
+		if err == nil || !strings.Contains(err.Error(), why) || !strings.Contains(err.Error(), "and then restarted") {
+			t.Errorf("%v", err)
+		}
+		if !look(t, target).SuperReadOnly {
+			t.Error("it is left open")
+		}
+		write(t, donor, i+1)
+		hasWritten(t, target, i+1)
+		unlogged(t, target, CloneGrants()...)
+		must(t, donor.Exec(testContext(t), "SET GLOBAL max_allowed_packet=1048576")) // CLONE requires 2 MB
+	}
+}
+
+// cloneable starts two servers that have only the necessary settings and privileges for a clone.
+func cloneable(t *testing.T) (donor, target *lab.Server) {
+	t.Helper()
+	top := startReplication(t, lab.Spec{Servers: 2})
+	leastPrivileges(t, top)
+	for _, s := range top.Servers {
+		unlogged(t, s, CloneGrants()...)
+	}
+	return top.Servers[0], top.Servers[1]
+}
+
+// After an interrupted clone, the data of the server are gone, although it still reports its GTIDs.
+// The error must say that.
+func TestAnInterruptedClone(t *testing.T) {
+	_, target, _ := interruptClone(t, "context canceled", func(_ *lab.Server, hangUp func()) { hangUp() })
+	restartCrashed(t, target)
+	if st := look(t, target); !st.SuperReadOnly || st.Source().SQL != topology.ThreadNo {
+		t.Errorf("closed %v, sources %+v", st.SuperReadOnly, st.Sources)
+	}
+}
+
+func TestACloneWhoseServerIsKilled(t *testing.T) {
+	donor, target, step := interruptClone(t, "mysqld restarted", func(target *lab.Server, _ func()) {
+		must(t, target.Kill())
+		must(t, target.Start(testContext(t)))
+	})
+	if st := look(t, target); !st.SuperReadOnly || st.Source().SQL != topology.ThreadNo {
+		t.Errorf("closed %v, sources %+v", st.SuperReadOnly, st.Sources)
+	}
+	must(t, donor.Exec(testContext(t), "SET GLOBAL max_allowed_packet=1048576"))
+	if err := servers(t, testConfig()).Do(testContext(t), step); errors.Is(err, model.ErrDataGone) || err == nil ||
+		!strings.Contains(err.Error(), "max_allowed_packet") {
+		t.Errorf("of a clone that is refused: %v", err)
+	}
+}
+
+// interruptClone breaks off a clone while it copies files. The error must contain words.
+func interruptClone(t *testing.T, words string, breakOff func(target *lab.Server, hangUp func())) (donor,
+	target *lab.Server, step model.Step) {
+	t.Helper()
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	donor, target = cloneable(t)
+	write(t, donor, 1)
+	hasWritten(t, target, 1)
+	step = model.Step{Act: model.Clone, Target: addr(target), Source: addr(donor),
+		Wait: topology.Duration(time.Minute)}
+	// In MiB/s, so that the clone takes some time.
+	must(t, target.Exec(testContext(t), "SET GLOBAL clone_max_data_bandwidth=1",
+		"SET GLOBAL clone_autotune_concurrency=0"))
+	ctx, hangUp := context.WithCancel(testContext(t))
+	defer hangUp()
+	ended := make(chan error, 1)
+	go func() { ended <- servers(t, testConfig()).Do(ctx, step) }()
+	must(t, lab.Eventually(testContext(t), "files are copied", 10*time.Millisecond, func() (bool, string) {
+		row, err := target.Row(testContext(t), "SELECT STATE AS state FROM performance_schema.clone_progress"+
+			" WHERE STAGE='FILE COPY'")
+		return row["state"] == "In Progress", fmt.Sprint(row, err)
+	}))
+	breakOff(target, hangUp)
+	if err := <-ended; !errors.Is(err, model.ErrDataGone) || !strings.Contains(err.Error(), words) {
+		t.Errorf("it does not say %q: %v", words, err)
+	}
+	return donor, target, step
+}
+
+// restartCrashed starts a server again that has crashed. MySQL 9.7 sometimes does so when its clone
+// is killed.
+func restartCrashed(t *testing.T, target *lab.Server) {
+	t.Helper()
+	must(t, lab.Eventually(testContext(t), "the server answers", 10*time.Millisecond, func() (bool, string) {
+		if !target.Running() {
+			t.Logf("mysqld has crashed: %s", target.LogTail(50))
+			must(t, target.Start(testContext(t)))
+		}
+		_, err := target.Row(testContext(t), "SELECT 1")
+		return err == nil, fmt.Sprint(err)
+	}))
+}
+
+// Operators create accounts on the primary. A GRANT that fails on a replica would stop its
+// replication.
+func TestGrantsReplicateToServersWithoutThePlugin(t *testing.T) {
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	top := startReplication(t, lab.Spec{Servers: 2})
+	donor, target := top.Servers[0], top.Servers[1]
+	whileOpen(t, target, "UNINSTALL PLUGIN clone")
+	must(t, donor.Exec(testContext(t), slices.Concat(Grants(string(lab.MySQL)), RescueGrants(string(lab.MySQL), true),
+		CloneGrants())...))
+	write(t, donor, 1)
+	hasWritten(t, target, 1)
+}
+
+func TestADivergedMySQLServerIsCloned(t *testing.T) {
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	donor, target := cloneable(t)
+	must(t, target.Exec(testContext(t), "STOP REPLICA", "RESET REPLICA ALL"))
+	whileOpen(t, target, "INSERT INTO lab.writes VALUES (9, 9)")
+	write(t, donor, 1)
+	sv := servers(t, testConfig())
+	step := model.Step{Act: model.Clone, Target: addr(target), Source: addr(donor),
+		Wait: topology.Duration(2 * time.Minute)}
+
+	must(t, target.SetWritable(testContext(t), true))
+	if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "not read-only") {
+		t.Errorf("of a server that accepts writes: %v", err)
+	}
+	must(t, target.SetWritable(testContext(t), false))
+	wrong := step
+	wrong.Source = "127.0.0.1:1"
+	if err := sv.Do(testContext(t), wrong); err == nil || strings.Contains(err.Error(), lab.RemoraUser.Password) {
+		t.Errorf("from nobody: %v", err)
+	}
+	if !look(t, target).SuperReadOnly {
+		t.Error("after an attempt in vain it is open for Remora's like")
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
+	ended, back := target.Ended(), make(chan error, 1)
+	go func() { // restarts mysqld, as systemd does
+		select {
+		case <-ended:
+			back <- target.Start(ctx)
+		case <-ctx.Done():
+			back <- ctx.Err()
+		}
+	}()
+	must(t, sv.Do(ctx, step))
+	must(t, <-back)
+	st := look(t, target)
+	if !st.SuperReadOnly || !covers(look(t, donor), st) {
+		t.Errorf("cloned: closed %v, it stands at %s, its donor at %s", st.SuperReadOnly, st.Executed,
+			look(t, donor).Executed)
+	}
+	must(t, sv.Do(testContext(t), model.Step{Act: model.Repoint, Target: addr(target), Source: addr(donor)}))
+	write(t, donor, 2)
+	hasWritten(t, target, 2)
+	if row, err := target.Row(testContext(t), "SELECT COUNT(*) AS n FROM lab.writes WHERE writer=9"); err != nil ||
+		row["n"] != "0" {
+		t.Errorf("its own row: %v (%v)", row, err)
+	}
+}
+
+func TestADonorThatDiesDuringThePluginInstallation(t *testing.T) {
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	top := startReplication(t, lab.Spec{Servers: 2})
+	donor, target := top.Servers[0], top.Servers[1]
+	must(t, donor.Exec(testContext(t), "UNINSTALL PLUGIN clone"))
+	s := servers(t, testConfig())
+	var once sync.Once
+	s.Confirm = func(context.Context) error {
+		once.Do(func() { must(t, donor.Kill()) })
+		return nil
+	}
+	err := s.Do(testContext(t), model.Step{Act: model.Clone, Target: addr(target), Source: addr(donor)})
+	if err == nil || !strings.Contains(err.Error(), "the clone plugin on the donor") {
+		t.Errorf("%v", err)
+	}
+	if src := look(t, target).Source(); src == nil || src.SQL != topology.ThreadYes {
+		t.Errorf("%+v", src)
+	}
+}
+
+func TestACloneThatWouldEmptyATableIsRefused(t *testing.T) {
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	donor, target := cloneable(t)
+	unlogged(t, donor, "CREATE TABLE lab.plain (id INT) ENGINE=MyISAM")
+	err := servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Clone, Target: addr(target),
+		Source: addr(donor)})
+	if err == nil || errors.Is(err, model.ErrDataGone) || !strings.Contains(err.Error(), "lab.plain (MyISAM)") {
+		t.Errorf("%v", err)
+	}
+}

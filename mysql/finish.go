@@ -1,0 +1,131 @@
+package mysql
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/mysql/client"
+)
+
+const (
+	// finishPoll is the time between two readings of the sessions.
+	finishPoll = 5 * time.Millisecond
+	// idleLeast is the time without a statement after which a session is idle.
+	idleLeast = 30 * time.Millisecond
+	// idleMost limits the wait for that. Sessions that ProxySQL does not move, and those without a
+	// proxy, continue to work.
+	idleMost = 150 * time.Millisecond
+	// readsMost limits the wait for a statement that only reads: read_only does not affect it.
+	readsMost = time.Second
+)
+
+// finish waits, at most for `patience`, until the transactions on a primary have ended, before a
+// planned change sets it read-only. The proxies send no new ones. Unless they are drained, it also
+// waits for sessions that keep their connection to become idle.
+func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bool) error {
+	var working []uint64 // sessions that have worked without a pause since the start
+	for began, first := time.Now(), true; ; first = false {
+		sessions, err := a.working(ctx)
+		if err != nil {
+			return err
+		}
+		moving := false
+		var still []uint64
+		for _, p := range sessions {
+			works := p.isWorking()
+			if works && (first || slices.Contains(working, p.id)) {
+				still = append(still, p.id)
+			}
+			moving = moving || works || p.since < idleLeast
+		}
+		a.isIdle = isDrained && !slices.ContainsFunc(sessions, process.isWorking)
+		working = still
+		if len(working) == 0 && (isDrained || !moving || time.Since(began) > idleMost) {
+			return nil
+		}
+		if time.Since(began) >= patience || !async.Sleep(ctx, finishPoll) {
+			return nil
+		}
+	}
+}
+
+const (
+	// shortMost is the age of a transaction that others can wait for.
+	shortMost = 100 * time.Millisecond
+	shortPoll = 20 * time.Millisecond
+)
+
+// AwaitShortTransactions returns when all transactions and statements of applications on a server
+// are younger than 0.1 s, so that a switchover can pause writes until they end.
+func (s *Servers) AwaitShortTransactions(ctx context.Context, addr topology.Addr) error {
+	return s.as(ctx, "wait for transactions", addr, func(ctx context.Context, a *actor) error {
+		began := map[uint64]time.Time{} // zero: not known, because it was open at the start
+		for first := true; ; first = false {
+			sessions, err := a.working(ctx)
+			if err != nil {
+				return err
+			}
+			now, short := map[uint64]time.Time{}, true
+			for _, p := range sessions {
+				if !p.isWorking() {
+					continue
+				}
+				since, known := began[p.id]
+				if !known && !first {
+					since = time.Now()
+				}
+				now[p.id] = since
+				short = short && time.Since(since) < shortMost
+			}
+			if short {
+				return nil
+			}
+			began = now
+			if !async.Sleep(ctx, shortPoll) {
+				return ctx.Err()
+			}
+		}
+	})
+}
+
+// isWorking says whether a session has a transaction or executes a statement, except a read that
+// takes long.
+func (p process) isWorking() bool {
+	if p.command == "Sleep" {
+		return p.open
+	}
+	return p.statement != "SELECT" || p.since < readsMost
+}
+
+// working lists the sessions of applications with their transactions.
+func (a *actor) working(ctx context.Context) ([]process, error) {
+	d := a.session.dialect
+	query, withTransaction := d.OpenTransactions()
+	a.askAhead(ctx, query, processList, d.Texts().Sessions) // see [actor.sessions]
+	defer a.session.keepAnswers(nil, nil)
+	res, err := a.ask(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	open := withTransaction(res)
+	sessions, err := a.sessions(ctx)
+	for i := range sessions {
+		sessions[i].open = open[sessions[i].id]
+	}
+	return sessions, err
+}
+
+// sessions lists the sessions of applications, with the time since their last statement.
+func (a *actor) sessions(ctx context.Context) ([]process, error) {
+	list, err := a.ask(ctx, a.session.dialect.Texts().Sessions)
+	if (err == nil && len(list) == 0) || client.LacksPrivilege(err) { // MySQL may keep these times off or private
+		list, err = a.processes(ctx, a.session)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return applicationSessions(list, a.keep()), nil
+}

@@ -1,0 +1,92 @@
+package mysql
+
+import (
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// Each privilege with its purpose.
+var mariadbPrivileges = []string{
+	"SLAVE MONITOR",            // SHOW ALL SLAVES STATUS
+	"REPLICATION SLAVE ADMIN",  // STOP, START, RESET SLAVE, CHANGE MASTER, gtid_slave_pos, rpl_semi_sync_slave_enabled
+	"REPLICATION MASTER ADMIN", // SHOW SLAVE HOSTS, rpl_semi_sync_master_enabled
+	"READ_ONLY ADMIN",          // read_only
+	"PROCESS",                  // the sessions of others
+	"CONNECTION ADMIN",         // KILL, and a connection when all are taken
+	"RELOAD",                   // RESET SLAVE
+	"BINLOG MONITOR",           // the filters of the binary log; without GTID also its ends and events
+	"BINLOG ADMIN",             // test writes that are not logged
+}
+
+var mysqlPrivileges = []string{
+	"REPLICATION CLIENT",      // SHOW REPLICA STATUS
+	"REPLICATION SLAVE",       // SHOW REPLICAS
+	"REPLICATION_SLAVE_ADMIN", // STOP, START, RESET REPLICA, CHANGE REPLICATION SOURCE
+	"SYSTEM_VARIABLES_ADMIN",  // semi-sync, super_read_only
+	"PROCESS",
+	"CONNECTION_ADMIN", // KILL, super_read_only, and a connection when all are taken
+	"SYSTEM_USER",      // KILL of root's sessions, and of an SQL thread that waits for the rest of a transaction
+	"RELOAD",           // RESET REPLICA
+}
+
+// groupPrivileges are needed to ask for an election.
+func groupPrivileges(s *topology.State) []string {
+	if s.ManagedBy != topology.GroupReplication {
+		return nil
+	}
+	return []string{"GROUP_REPLICATION_ADMIN"}
+}
+
+// tablePrivileges are the privileges that Remora needs for a table.
+type tablePrivileges struct {
+	name       string // with its schema
+	privileges []string
+}
+
+// heartbeatSchema are the objects of the heartbeat table. Remora works without them, but measures
+// less.
+const heartbeatSchema = "remora.*"
+
+// tablesOf returns the tables that Remora uses.
+func tablesOf(flavor string) []tablePrivileges {
+	tables := []tablePrivileges{
+		{testTable, []string{"SELECT", "INSERT", "DELETE"}}, // test writes
+		{heartbeatSchema, []string{"CREATE", "SELECT", "INSERT", "DELETE"}},
+	}
+	if flavor != string(gtid.MySQL) {
+		return tables
+	}
+	for _, name := range []string{
+		"replication_connection_configuration", "replication_connection_status", // whether a source still sends heartbeats
+		"replication_applier_status_by_worker", // the errors of parallel workers
+		"replication_applier_configuration",    // the checks that a new channel gets
+		"replication_group_members",            // whether the server takes part in Group Replication
+	} {
+		tables = append(tables, tablePrivileges{"performance_schema." + name, []string{"SELECT"}})
+	}
+	return tables
+}
+
+// mysqlTag is the privilege to set GTIDs with tags.
+const mysqlTag = "TRANSACTION_GTID_TAG"
+
+var (
+	mariadbRescue = []string{
+		"REPLICATION SLAVE", // the binary logs' contents
+		"BINLOG MONITOR",    // their names
+		"SELECT",            // the names and types of columns
+	}
+	mysqlRescue = []string{"SELECT"}
+	mysqlClone  = []string{"CLONE_ADMIN", "BACKUP_ADMIN", "INSERT"} // INSERT: on mysql.plugin, to install it
+	// in addition to SELECT; TRIGGER: to read triggers
+	discardPrivileges = []string{"INSERT", "UPDATE", "DELETE", "TRIGGER"}
+)
+
+// The privileges for scheduled events in addition to the basic ones: to read and change
+// them with their
+// definers, and on MariaDB to do it without logging.
+var (
+	mariadbEvents       = []string{"EVENT", "SET USER", "BINLOG ADMIN"}
+	mysqlEvents         = []string{"EVENT", "SET_ANY_DEFINER"}
+	mysqlEventsBefore82 = []string{"EVENT", "SET_USER_ID"}
+)

@@ -1,0 +1,216 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/sqltext"
+)
+
+const transactionAges = "SELECT trx_mysql_thread_id AS id, trx_state AS state," +
+	" TIMESTAMPDIFF(SECOND, trx_started, NOW()) AS age FROM information_schema.INNODB_TRX"
+
+// statementStarts is the process list with enough of each statement to find its table.
+const statementStarts = "SELECT ID AS Id, USER AS User, HOST AS Host, DB AS db, COMMAND AS Command, TIME AS Time," +
+	" STATE AS State, LEFT(INFO, " + dialect.StatementStart + ") AS Info FROM information_schema.PROCESSLIST ORDER BY 1"
+
+// withOwnSession calls act with a new session that changes nothing. It does not take the session
+// that waits for the next step of a recovery.
+func (s *Servers) withOwnSession(ctx context.Context, op string, addr topology.Addr, act func(*actor) error) error {
+	a := &actor{op: op, addr: addr, cfg: s.cfg.current(), lost: &lostStatements{}, refusals: &s.refusals, log: s.log}
+	if err := a.connect(ctx); err != nil {
+		return a.fail(sqltext.Statement{}, err)
+	}
+	defer a.session.Close()
+	if err := s.admit(a); err != nil {
+		return err
+	}
+	return act(a)
+}
+
+// Inspect reads what delays the applier of a replica, or the writes on a primary. It changes
+// nothing, and returns no text of a statement.
+func (s *Servers) Inspect(ctx context.Context, addr topology.Addr, isReplica bool) (b model.Blockage, err error) {
+	inspect := func(a *actor) error {
+		list, err := a.ask(ctx, a.session.limited(ctx, statementStarts))
+		if err != nil {
+			return err
+		}
+		open, _ := a.session.QueryOne(ctx, transactionAges) // the rest is still useful
+		x := inspection{actor: a, list: list, open: open,
+			sessions: lockHolders(list, open, a.cfg.User, a.cfg.ReplicationUser)}
+		b = x.inspect(ctx, isReplica)
+		return nil
+	}
+	// A server without free connections can be read only through the idle session of the heartbeats.
+	if kept := s.kept.take(addr); kept != nil {
+		s.kept.put(addr, kept)
+		err = s.withKeptSession(ctx, addr, inspect)
+	} else {
+		err = s.withOwnSession(ctx, "inspect", addr, inspect)
+	}
+	b.Instance, b.At = addr, time.Now()
+	return b, err
+}
+
+type inspection struct {
+	*actor
+	list, open sqltext.Result
+	sessions   []process // of applications
+}
+
+func (x *inspection) inspect(ctx context.Context, isReplica bool) (b model.Blockage) {
+	line := x.slowestApplier()
+	if !isReplica {
+		line, b.Busiest = x.longestLockWait(), x.busiest()
+	}
+	if line == nil {
+		return b
+	}
+	id := uint64(line.Integer("Id"))
+	b.IsLocked = waitsForLock(line) || x.transaction(line)["state"] == "LOCK WAIT"
+	b.Statement, b.Table = statementKind(line["Info"]), phrase.Clip(x.tableOf(ctx, line), 130)
+	b.For, _ = line.Seconds("Time")
+	if isReplica { // for an applier, Time is the age of the event
+		b.For, _ = x.transaction(line).Seconds("age")
+	}
+	if m := rowChange.FindStringSubmatch(line["State"]); m != nil {
+		b.Statement = strings.Replace(strings.ToUpper(m[1]+m[2]), "WRITE", "INSERT", 1)
+	}
+	if !b.IsLocked {
+		return b
+	}
+	if p, ok := xslices.Find(x.sessions, func(p process) bool { return p.id == id }); ok && changesSchema(line) {
+		b.SchemaChange = describeSession(p)
+	}
+	b.Holder, b.IsProven = x.holder(ctx, id, b.For.D())
+	return b
+}
+
+var (
+	// rowChange matches the state of an applier in a row event, on MariaDB and on MySQL.
+	rowChange = regexp.MustCompile(`^(Write|Update|Delete)_rows_log_event|row changes \((\w+)\)`)
+	// namedTable matches the table of a statement, or of MariaDB's state in a row event. It stops
+	// before the first value or comment.
+	namedTable = regexp.MustCompile("(?is)^(?:\\s*/\\*.*?\\*/)*[^'\"/#-]*?\\b(?:INTO|UPDATE|FROM|TABLE)\\s+" +
+		"((?:`[^`]+`|\\w+)(?:\\.(?:`[^`]+`|\\w+))?)")
+)
+
+func changesSchema(line sqltext.Row) bool {
+	return slices.Contains(schemaStatements, statementKind(line["Info"])) &&
+		strings.Contains(line["State"], "metadata lock")
+}
+
+func describeSession(p process) *model.ServerSession {
+	return &model.ServerSession{ID: p.id, Description: phrase.Clip(p.String(), 200),
+		ChangesSchema: !p.waits && slices.Contains(schemaStatements, statementKind(p.statement))}
+}
+
+func (x *inspection) transaction(line sqltext.Row) sqltext.Row {
+	t, _ := xslices.Find(x.open, func(t sqltext.Row) bool { return t["id"] == line["Id"] })
+	return t
+}
+
+// slowestApplier returns the applier thread that waits for a lock, or else has the oldest
+// transaction.
+func (x *inspection) slowestApplier() (found sqltext.Row) {
+	for _, line := range x.list {
+		switch t := x.transaction(line); {
+		case line["User"] != "system user" || line["Command"] == "Daemon":
+		case waitsForLock(line) || t["state"] == "LOCK WAIT":
+			return line
+		case t != nil && (found == nil || t.Integer("age") > x.transaction(found).Integer("age")):
+			found = line
+		}
+	}
+	return found
+}
+
+// longestLockWait returns the statement that has waited longest for a lock, if writes have waited
+// for seconds too. A schema change comes first, because later statements wait behind it.
+func (x *inspection) longestLockWait() sqltext.Row {
+	waiting := xslices.Filter(x.list, waitsForLock)
+	if !slices.ContainsFunc(waiting, func(line sqltext.Row) bool {
+		return isSlow(line) && writeStatement.MatchString(line["Info"])
+	}) {
+		return nil
+	}
+	return slices.MinFunc(waiting, func(a, b sqltext.Row) int {
+		return cmp.Or(falseFirst(!changesSchema(a), !changesSchema(b)), falseFirst(x.isHeartbeat(a), x.isHeartbeat(b)),
+			b.Integer("Time")-a.Integer("Time"))
+	})
+}
+
+// tableOf returns the table for which a session waits, or on which it works; empty if that is
+// unknown.
+func (x *inspection) tableOf(ctx context.Context, line sqltext.Row) string {
+	if serverLockState.MatchString(line["State"]) {
+		return ""
+	}
+	if rows, _ := x.session.QueryOne(ctx, fmt.Sprintf(dialect.TableOfSession, line.Integer("Id"))); len(rows) > 0 {
+		return rows.First()["name"]
+	}
+	used, _ := x.session.tablesInUse(ctx) // the names in the process list remain
+	for _, text := range []string{line["State"], line["Info"]} {
+		m := namedTable.FindStringSubmatch(text)
+		if m == nil || strings.HasPrefix(text, "Waiting for") {
+			continue
+		}
+		name, database := strings.ReplaceAll(m[1], "`", ""), line["db"]
+		if t, ok := xslices.Find(used, func(t sqltext.Row) bool { return t["Table"] == name }); ok && database == "" {
+			database = t["Database"]
+		}
+		return phrase.When(database != "" && !strings.Contains(name, "."), "%s.", database) + name
+	}
+	return phrase.When(len(used) == 1, "%s.%s", used.First()["Database"], used.First()["Table"])
+}
+
+// holder returns the session that holds the lock for which another one has waited for some time. If the
+// server does not name it, there must be exactly one older transaction or statement.
+func (x *inspection) holder(ctx context.Context, waiter uint64, waited time.Duration) (_ *model.ServerSession, isProven bool) {
+	var named []uint64
+	for _, query := range dialect.LockHolders {
+		named = append(named, sessionIDs(ctx, x.session, fmt.Sprintf(query, waiter))...)
+	}
+	others := xslices.Filter(x.sessions, func(p process) bool { return p.id != waiter && !p.waits })
+	if p, ok := xslices.Find(others, func(p process) bool { return slices.Contains(named, p.id) }); ok {
+		return describeSession(p), true
+	}
+	older := xslices.Filter(others, func(p process) bool {
+		age, _ := x.transaction(sqltext.Row{"Id": strconv.FormatUint(p.id, 10)}).Seconds("age")
+		return (p.open && age.D() >= waited) || (p.command != "Sleep" && p.age >= waited)
+	})
+	if len(older) != 1 || waited == 0 {
+		return nil, false
+	}
+	return describeSession(older[0]), false
+}
+
+// busiest describes the account that runs the most statements; empty if none runs any.
+func (x *inspection) busiest() string {
+	running := map[string][]process{}
+	for _, p := range x.sessions {
+		if p.statement != "" {
+			running[p.user] = append(running[p.user], p)
+		}
+	}
+	if len(running) == 0 {
+		return ""
+	}
+	user := slices.MaxFunc(slices.Sorted(maps.Keys(running)), func(a, b string) int { return len(running[a]) - len(running[b]) })
+	oldest := slices.MaxFunc(running[user], func(a, b process) int { return cmp.Compare(a.age, b.age) })
+	return phrase.Clip(fmt.Sprintf("account %s is running %s. The oldest is %s", user,
+		phrase.Count(len(running[user]), "statement"), oldest), 300)
+}

@@ -1,0 +1,75 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/mysql/client"
+	"github.com/remora-ha/remora/mysql/sqltext"
+)
+
+// tablesInUse lists the tables that a session reads or has locked. A lock can outlast its
+// statement: mysqldump locks all tables of a database on a replica until it has written them.
+// SHOW has no LIMIT clause.
+var tablesInUse = "SET SESSION sql_select_limit=" + strconv.Itoa(tablesTested+1) +
+	";SHOW OPEN TABLES WHERE In_use > 0 AND `Database` NOT IN ('mysql', 'information_schema'," +
+	" 'performance_schema', 'sys');" + usualSelectLimit
+
+const usualSelectLimit = "SET SESSION sql_select_limit=DEFAULT"
+
+func (s *session) tablesInUse(ctx context.Context) (sqltext.Result, error) {
+	used, err := s.QueryOne(ctx, tablesInUse)
+	if client.ErrorNumber(err) != 0 { // the server has skipped the last statement
+		return nil, cmp.Or(s.Exec(ctx, usualSelectLimit), err)
+	}
+	return used, err
+}
+
+// tablesTested limits the tables that a promotion tests.
+const tablesTested = 200
+
+// tableTests returns statements that wait while a session prevents writes to single tables. The
+// servers do not report who locked a table, so an empty DELETE tests it: it waits for a lock, but
+// not for reads from InnoDB.
+func (a *actor) tableTests(ctx context.Context) ([]string, error) {
+	used, err := a.session.tablesInUse(ctx)
+	if err != nil && client.ErrorNumber(err) == 0 {
+		return nil, a.fail(sqltext.Plain("SHOW OPEN TABLES"), err)
+	}
+	if err != nil {
+		a.log.Warn("locked tables not readable", "error", err)
+	}
+	return xslices.Map(used[:min(len(used), tablesTested)], func(table sqltext.Row) string {
+		return "DELETE FROM " + tableName(table) + " WHERE FALSE"
+	}), nil
+}
+
+// hasLockedTable says that a lock on a table makes writes wait. It writes nothing, and gives up
+// after a moment.
+func (a *actor) hasLockedTable(ctx context.Context) bool {
+	used, err := a.session.tablesInUse(ctx)
+	if err != nil || len(used) == 0 {
+		return false
+	}
+	test := []string{"SET SESSION lock_wait_timeout=1"}
+	for _, table := range used[:min(len(used), tablesTested)] {
+		test = append(test, "SELECT 1 FROM "+tableName(table)+" WHERE FALSE FOR UPDATE")
+	}
+	other, err := dial(ctx, a.addr, a.cfg)
+	if err != nil {
+		return false
+	}
+	defer other.Close()
+	bounded, cancel := context.WithTimeout(ctx, min(timeLeft(ctx)/3, time.Second/2))
+	defer cancel()
+	_, err = other.Query(bounded, strings.Join(test, "; "))
+	return client.ErrorNumber(err) == 0 && err != nil && isWaiting(ctx, a.session, other.ID)
+}
+
+func tableName(table sqltext.Row) string {
+	return sqltext.QuoteName(table["Database"]) + "." + sqltext.QuoteName(table["Table"])
+}

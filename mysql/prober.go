@@ -1,0 +1,232 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/client"
+	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/sqltext"
+)
+
+// Prober reads one server over one connection, which it keeps. Its methods may be called
+// concurrently; one probe waits for the other.
+type Prober struct {
+	addr     topology.Addr
+	observer string
+	cfg      *Config
+	onBreak  func()
+	now      func() time.Time
+
+	mu     sync.Mutex
+	closed bool
+	end    context.CancelFunc // of the running probe; nil if there is none
+
+	turn chan struct{} // a lock for the fields below
+
+	session     *session
+	failures    int
+	state       *topology.State
+	stateAt     time.Time
+	took        time.Duration // of the last probe with a round trip
+	events      *eventWatch   // nil without WatchEvents
+	silences    silences
+	stall       topology.Stall
+	log         logCheck
+	gap         logGap
+	lasting     lasting
+	lastLag     topology.LagMemory
+	backlog     topology.Backlog
+	oversizedAt time.Time
+}
+
+// deniedRetry is when a connection that may not read everything is replaced: the account may have
+// more privileges then.
+const deniedRetry = time.Minute
+
+// errClosed is returned by probes after Close.
+var errClosed = fmt.Errorf("probing has been stopped: %w", context.Canceled)
+
+// NewProber returns a prober for the sidecar named observer. The configuration must be complete.
+// The prober connects at the first probe.
+//
+// onBreak is called when the kept connection ends without Close, for example because the server
+// died or ended it. It is called within microseconds, also between probes, by the goroutine that
+// reads the connection, so it must not block. It may be nil. It only says when to probe again. A
+// server that ends each connection causes a call after each probe, so limit the rate of probes.
+func NewProber(addr topology.Addr, cfg *Config, observer string, onBreak func()) *Prober {
+	if onBreak == nil {
+		onBreak = func() {}
+	}
+	p := &Prober{
+		addr: addr, observer: observer, cfg: cfg, onBreak: onBreak, now: time.Now,
+		turn: make(chan struct{}, 1), silences: silences{},
+	}
+	p.turn <- struct{}{}
+	return p
+}
+
+// Probe reads the state of the server. It returns before the deadline of ctx, or without one within
+// Config.ProbeTimeout. If the kept connection is broken, it opens another one in the same call.
+//
+// If the state cannot be read, the view contains the last one. Reach is Unknown if nothing was
+// learned about the server: ctx was cancelled, or there is a local problem, such as no free file
+// descriptors. Failures counts the probes without an answer since the last one.
+func (p *Prober) Probe(ctx context.Context) topology.View { return p.look(ctx, false) }
+
+// Ping checks whether the server answers over the kept connection. The view contains the last
+// state, and StateAt says how old that is. Without a connection, or after an unexpected answer,
+// Ping is a Probe.
+func (p *Prober) Ping(ctx context.Context) topology.View { return p.look(ctx, true) }
+
+// look is Ping if `light` is true, otherwise Probe.
+func (p *Prober) look(ctx context.Context, light bool) topology.View {
+	start := p.now()
+	var cancel context.CancelFunc
+	if _, bounded := ctx.Deadline(); bounded {
+		ctx, cancel = context.WithCancel(ctx)
+	} else {
+		ctx, cancel = context.WithTimeout(ctx, p.cfg.current().ProbeTimeout.D())
+	}
+	defer cancel()
+	select {
+	case <-p.turn:
+		defer p.done()
+	case <-ctx.Done():
+		at := p.now()
+		return topology.View{Observer: p.observer, Instance: p.addr, At: at,
+			Took: topology.Duration(at.Sub(start)), Error: "another probe of this instance is still running"}
+	}
+	p.begin(cancel)
+	defer p.begin(nil)
+	var err error
+	r := p.resultOfStep(ctx)
+	isOfStep := r != nil
+	if !isOfStep {
+		start = p.now()
+		r, err = p.readLimited(ctx, light)
+		p.took = p.now().Sub(start)
+	}
+	v := topology.View{Observer: p.observer, Instance: p.addr, At: p.now(), Reach: client.Reach(err),
+		Cause: client.Classify(err)}
+	if !isOfStep {
+		v.Took = topology.Duration(p.took)
+	}
+	switch {
+	case err == nil:
+		if r != nil && r.State == p.state {
+			p.stateAt = v.At
+		} else if r != nil {
+			p.session.showFirstWorkerError(ctx, r)
+			p.session.discountEndingClients(ctx, r, p.state)
+			p.log.note(v.At, r.State, func() (sqltext.Result, error) { return p.session.readLogEnd(ctx, p.took) })
+			p.gap.note(r.State, r.Logged())
+			p.silences.note(v.At, r)
+			p.lasting.note(v.At, r)
+			p.stall.Note(v.At, r.State)
+			p.lastLag.Note(v.At, r.State)
+			p.backlog.Note(v.At, r.State.Member)
+			r.State.Unread = p.session.failures()
+			if p.events != nil {
+				p.events.note(v.At, r.State)
+			}
+			p.state, p.stateAt = r.State, v.At
+		}
+		v.Error = p.session.missing()
+	case v.Cause == topology.CauseTimeout && errors.Is(err, context.DeadlineExceeded):
+		v.Error = fmt.Sprintf("no response within %v", v.Took.D().Round(time.Millisecond))
+	default:
+		v.Error, v.Errno = topology.ErrorText(err), client.ErrorNumber(err)
+	}
+	switch {
+	case v.Alive():
+		p.failures = 0
+	case v.Reach != topology.Unknown:
+		p.failures++
+	}
+	v.Failures, v.State, v.StateAt = p.failures, p.state, p.stateAt
+	return v
+}
+
+// read uses the kept connection, or a new one if that is missing or not current. It returns nil for
+// a successful ping.
+func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err error) {
+	if p.over() {
+		return nil, errClosed
+	}
+	if s := p.session; s != nil && (!s.isCurrent() || (len(s.denied) > 0 && p.now().Sub(s.opened) > deniedRetry)) {
+		p.drop()
+	}
+	if s := p.session; s != nil {
+		if light {
+			err = s.Ping(ctx)
+		} else {
+			r, err = s.read(ctx)
+		}
+		if err == nil {
+			return r, nil
+		}
+		p.drop()
+		if ctx.Err() != nil || errors.Is(err, errOversized) {
+			return nil, err
+		}
+		// The connection is broken, or the server is shutting down or killed the session. A new
+		// connection shows the reason.
+	}
+	s, err := dial(ctx, p.addr, p.cfg.current())
+	if err != nil {
+		return nil, err
+	}
+	s.opened, s.rare = p.now(), map[string]sqltext.Result{}
+	p.session = s
+	s.OnEnd(p.onBreak)
+	if r, err = s.read(ctx); err != nil {
+		p.drop()
+		return nil, err
+	}
+	s.identify(r.State.ID())
+	return r, nil
+}
+
+// drop closes the kept connection without telling the server.
+func (p *Prober) drop() {
+	p.session.Abandon()
+	p.session = nil
+}
+
+// Close ends the connection. A running probe ends immediately, and learns nothing; neither do later
+// ones.
+func (p *Prober) Close() {
+	p.mu.Lock()
+	p.closed = true
+	if p.end != nil {
+		p.end()
+	}
+	p.mu.Unlock()
+	<-p.turn
+	p.events.close()
+	p.session.Close()
+	p.session = nil
+	p.done()
+}
+
+// begin stores the function that ends the running probe, nil if there is none.
+func (p *Prober) begin(end context.CancelFunc) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.end = end
+}
+
+// over says whether the prober is closed.
+func (p *Prober) over() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.closed
+}
+
+// done ends a probe.
+func (p *Prober) done() { p.turn <- struct{}{} }

@@ -1,0 +1,86 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+var errDeposed = errors.New("another node leads")
+
+// doAsLeader executes a step with a new leader that loses its role after some requests.
+func doAsLeader(t *testing.T, step model.Step, r *model.Record, requests int) (isDone bool) {
+	t.Helper()
+	s := servers(t, testConfig())
+	defer s.Close()
+	s.Confirm = func(context.Context) error {
+		if requests--; requests < 0 {
+			return errDeposed
+		}
+		return nil
+	}
+	step.Suspended = r.Suspended
+	step.Announce = func(c model.Change) error {
+		if requests < 0 {
+			return errDeposed
+		}
+		r.Note(c.ToRecord(&step, r, nil), time.Now())
+		return nil
+	}
+	err := s.Do(testContext(t), step)
+	if !errors.Is(err, errDeposed) {
+		must(t, err)
+	}
+	return err == nil
+}
+
+func TestTemporaryChangesSurviveTheLeader(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 2, Server: lab.ServerOptions{SemiSync: true}})
+	source, replica := top.Servers[0], top.Servers[1]
+	repoint := model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(source)}
+	t.Run("each stop is recorded", func(t *testing.T) {
+		for _, step := range []model.Step{repoint, {Act: model.StartReplica, Reconnect: true},
+			{Act: model.SetSemiSync, SemiSync: &model.SemiSyncPlan{}}} {
+			step.Target, step.Source = repoint.Target, repoint.Source
+			for requests, isDone := 0, false; !isDone; requests++ {
+				detune(t, replica)
+				eventually(t, "the receiver", func() (bool, string) {
+					return look(t, replica).Source().IO == topology.ThreadYes, ""
+				})
+				var r model.Record
+				isDone = doAsLeader(t, step, &r, requests)
+				known := model.RunningThreads(look(t, replica).Source()).With(r.Interrupted.Threads)
+				if !known.Receiver || !known.Applier || (isDone && r.Interrupted.Threads.Any()) {
+					t.Errorf("%s after %d requests: running or recorded: %+v, the record: %+v", step, requests, known, r.Interrupted)
+				}
+			}
+		}
+	})
+	t.Run("threads that a person has just started keep running", func(t *testing.T) {
+		step := repoint
+		step.Delay, step.Limits = topology.Duration(time.Hour), model.Limits{KeepsReceiver: true, KeepsApplier: true}
+		twice(t, servers(t, testConfig()), step)
+		if src := look(t, replica).Source(); src.IO == topology.ThreadNo || src.SQL == topology.ThreadNo {
+			t.Errorf("%+v", src)
+		}
+	})
+	t.Run("the next leader restores the workers", func(t *testing.T) {
+		only(t, lab.MariaDB, "MySQL applies a relay log with its workers")
+		must(t, replica.Exec(testContext(t), "STOP SLAVE", "SET GLOBAL slave_parallel_threads=4"))
+		drain, r := model.Step{Act: model.Drain, Target: addr(replica), BlocksWrites: true}, &model.Record{}
+		wasSuspended := false
+		for requests := 0; !doAsLeader(t, drain, r, requests); requests++ {
+			wasSuspended = wasSuspended || r.Suspended.Workers == 4
+		}
+		row, err := replica.Row(testContext(t), "SELECT @@slave_parallel_threads AS n")
+		must(t, err)
+		if !wasSuspended || row["n"] != "4" || r.Suspended.Workers != 0 {
+			t.Errorf("suspended: %t; it has %s workers, and the record has %+v", wasSuspended, row["n"], r.Suspended)
+		}
+	})
+}

@@ -1,0 +1,170 @@
+package mysql
+
+import (
+	"context"
+	"crypto/sha1" //nolint:gosec // see identifiedBy
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/client"
+	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/login"
+	"github.com/remora-ha/remora/mysql/sqltext"
+)
+
+// ReadState reads a server once. replicaHosts are the hosts from which replicas are connected, also
+// those without report_host. The error is a *login.Refusal if the server asks for the password
+// and is not verified.
+func ReadState(ctx context.Context, addr topology.Addr, cfg *Config) (_ *topology.State, replicaHosts []string,
+	err error) {
+	s, err := dial(ctx, addr, cfg)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer s.Close()
+	r, err := s.read(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	threads, err := s.QueryOne(ctx, "SELECT HOST AS host FROM information_schema.PROCESSLIST "+
+		"WHERE COMMAND LIKE 'Binlog Dump%'")
+	for _, t := range threads {
+		replicaHosts = append(replicaHosts, t["host"][:max(0, strings.LastIndex(t["host"], ":"))])
+	}
+	return r.State, replicaHosts, err
+}
+
+// Certificate returns the TLS certificate that a server presents. It does not verify it, and does
+// not log in.
+func Certificate(ctx context.Context, addr topology.Addr) (cert *x509.Certificate, err error) {
+	conf := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, //nolint:gosec // nothing is sent
+		VerifyConnection: func(s tls.ConnectionState) error {
+			cert = s.PeerCertificates[0]
+			return errors.New("only the certificate is needed")
+		}}
+	if _, err := client.Connect(ctx, "", login.Options{Server: string(addr), TLS: conf}); cert == nil {
+		return nil, fmt.Errorf("read its certificate: %w", err)
+	}
+	return cert, nil
+}
+
+// NewAccounts are Remora's accounts for a cluster that does not have them yet.
+type NewAccounts struct {
+	User, Password                       string
+	ReplicationUser, ReplicationPassword string
+	Host                                 string            // such as %
+	Servers                              []*topology.State // all of them must know each privilege
+
+	validatesPasswords bool // MariaDB then refuses hashes
+}
+
+// Statements returns the statements that create the accounts on the primary. They contain the
+// passwords.
+func (a NewAccounts) Statements() []string {
+	own := sqltext.Quote(a.User) + "@" + sqltext.Quote(a.Host)
+	repl := sqltext.Quote(a.ReplicationUser) + "@" + sqltext.Quote(a.Host)
+	return []string{
+		"CREATE USER " + own + a.identifiedBy(a.Password),
+		"CREATE USER " + repl + a.identifiedBy(a.ReplicationPassword),
+		"GRANT " + strings.Join(a.privileges(), ", ") + " ON *.* TO " + own,
+		"GRANT CREATE ON " + heartbeatSchema + " TO " + own,
+		"GRANT REPLICATION SLAVE ON *.* TO " + repl,
+	}
+}
+
+// identifiedBy gives MariaDB a hash if possible, because it writes the statement to the binary log
+// as it is. The password never expires, because then all logins of a failover would fail.
+func (a NewAccounts) identifiedBy(password string) string {
+	value := sqltext.Quote(password)
+	if a.Servers[0].Flavor == string(gtid.MariaDB) && !a.validatesPasswords {
+		once := sha1.Sum([]byte(password))                       //nolint:gosec // mysql_native_password defines it
+		value = fmt.Sprintf("PASSWORD '*%X'", sha1.Sum(once[:])) //nolint:gosec // the same
+	}
+	return " IDENTIFIED BY " + value + " PASSWORD EXPIRE NEVER"
+}
+
+// privileges leaves out what one of the servers does not know, because such a GRANT would stop
+// replication there.
+func (a NewAccounts) privileges() []string {
+	list := slices.Concat(mariadbPrivileges, mariadbRescue, mariadbEvents)
+	if a.Servers[0].Flavor == string(gtid.MySQL) {
+		var releases []int
+		for _, s := range a.Servers {
+			releases = append(releases, (&dialect.Reading{State: s}).Release())
+		}
+		oldest, newest := slices.Min(releases), slices.Max(releases)
+		list = slices.Concat(mysqlPrivileges, mysqlRescue, mysqlClone, []string{"EVENT"}, groupPrivileges(a.Servers[0]))
+		switch {
+		case oldest >= 80300:
+			list = append(slices.Concat(list, mysqlEvents), mysqlTag)
+		case oldest >= 80200:
+			list = append(list, mysqlEvents...)
+		case newest < 80200:
+			list = append(list, mysqlEventsBefore82...)
+		}
+		if oldest < 80017 {
+			list = slices.DeleteFunc(list, func(p string) bool { return p == "CLONE_ADMIN" || p == "SYSTEM_USER" })
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(append(list, discardPrivileges...))))
+}
+
+// Prepare adapts the statements to the primary. It returns an error if an account with one of the
+// names exists, unless cfg's account may not read the accounts.
+func (a *NewAccounts) Prepare(ctx context.Context, primary topology.Addr, cfg *Config) error {
+	s, err := dial(ctx, primary, cfg)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	plugins, err := s.QueryOne(ctx, "SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_TYPE = 'PASSWORD VALIDATION' "+
+		"AND PLUGIN_STATUS = 'ACTIVE'")
+	a.validatesPasswords = len(plugins) > 0
+	if err != nil {
+		return err
+	}
+	found, err := s.QueryOne(ctx, fmt.Sprintf("SELECT User AS name FROM mysql.user WHERE User IN (%s, %s)",
+		sqltext.Quote(a.User), sqltext.Quote(a.ReplicationUser)))
+	switch {
+	case client.LacksPrivilege(err):
+		return nil
+	case len(found) > 0:
+		return fmt.Errorf("the account %s already exists on %s\nchoose another name with --account",
+			found.First()["name"], primary)
+	}
+	return err
+}
+
+// Create runs the statements. It refuses a server that is read-only or has a source, because the
+// statements would be errant transactions there.
+func (a NewAccounts) Create(ctx context.Context, primary topology.Addr, cfg *Config) error {
+	s, err := dial(ctx, primary, cfg)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	r, err := s.read(ctx)
+	if err != nil {
+		return err
+	}
+	switch {
+	case r.State.ReadOnly || r.State.IsReplica():
+		return fmt.Errorf("%s is not a writable primary", primary)
+	case cfg.PublicKeys != "" && !s.Verified():
+		return fmt.Errorf("%s did not present the certificate that you accepted", primary)
+	}
+	hide := strings.NewReplacer(a.Password, "***", a.ReplicationPassword, "***")
+	for _, statement := range a.Statements() {
+		if err := s.Exec(ctx, statement); err != nil {
+			what, _, _ := strings.Cut(statement, " IDENTIFIED")
+			return fmt.Errorf("%s: %s", what, sqltext.WithoutValues(hide.Replace(err.Error())))
+		}
+	}
+	return nil
+}

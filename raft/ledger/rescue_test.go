@@ -1,0 +1,46 @@
+package ledger
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+)
+
+func TestSavedTransactionsAreRecorded(t *testing.T) {
+	bk := succeeded(t) // a failover from a to b
+	oldHistory := bk.main().Recoveries
+	saved := model.Rescued{Instance: a, Set: gtid.MustParse("0-1-(101..105)"), Node: "n1", File: "/r/x.sql",
+		Transactions: 5, Changes: 7}
+	bk.must(&Rescue{Cluster: "main", Rescued: saved})
+	got := bk.main().Rescued
+	if len(got) != 1 || got[0].File != saved.File || got[0].At.IsZero() {
+		t.Errorf("recorded are %+v", got)
+	}
+	if bk.must(&Rescue{Cluster: "main", Rescued: saved}); got[0].IsCopy || !bk.main().Rescued[1].IsCopy {
+		t.Errorf("only the second file is a copy: %+v", bk.main().Rescued)
+	}
+	found := &CorrectLoss{Cluster: "main", Comparison: model.Comparison{Recovery: bk.main().Last().Intent.ID,
+		Instance: a,
+		Lost:     []model.LostPart{{Set: saved.Set, Precision: model.LossExact}}, IsComplete: true}}
+	if bk.must(found); bk.main().Last().KnownLoss() != 5 || oldHistory[len(oldHistory)-1].KnownLoss() != 0 {
+		t.Errorf("the history says %q, and that of a reader says %q", bk.main().Last().Lost, oldHistory[0].Lost)
+	}
+	bk.refuses(found, RuleDone, "cannot correct the loss: a:3306 was already compared")
+	for range KeptRescues {
+		bk.must(&Rescue{Cluster: "main", Rescued: saved})
+	}
+	if n := len(bk.main().Rescued); n != KeptRescues {
+		t.Errorf("%d are kept", n)
+	}
+	saved.Instance = x
+	bk.refuses(&Rescue{Cluster: "main", Rescued: saved}, RuleUnknown,
+		"cannot record saved transactions: x:3306 is not an instance of cluster main (instances: a:3306, b:3306 and c:3306)")
+	saved.Instance, saved.File = a, ""
+	bk.refuses(&Rescue{Cluster: "main", Rescued: saved}, RuleCommand,
+		"cannot record saved transactions: the GTID set or the file name is missing")
+	if strings.Contains(saved.String(), ";") {
+		t.Errorf("without a note it says %q", saved)
+	}
+}
