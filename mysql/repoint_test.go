@@ -271,7 +271,7 @@ func TestRootCountsAsAToolInTheDatabaseOfAnApplication(t *testing.T) {
 		t.Cleanup(func() { db.Close() })
 		must(t, db.PingContext(testContext(t)))
 		found := s.Test(testContext(t), addr(primary), false).Privileged
-		if slices.ContainsFunc(found, func(x other.PrivilegedSession) bool { return x.Active }) != (database == "lab") {
+		if slices.ContainsFunc(found, func(x model.PrivilegedSession) bool { return x.Active }) != (database == "lab") {
 			t.Errorf("in %q: %#v", database, found)
 		}
 	}

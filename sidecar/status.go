@@ -222,9 +222,9 @@ func InstancesOf(c *model.Case, route topology.Route, now time.Time) (list []api
 	assessed := assess.Of(c)
 	for _, inst := range c.Snapshot.Instances {
 		is := instanceStatus(inst, route, now)
-		is.ServesReads, is.Lag = diagnosis.GetsReads(assessed, inst.Addr), assessed.LagOf(&inst)
+		is.ServesReads, is.Lag = diagnosis.GetsReads(assessed, inst.Addr), assessed.Reads().LagOf(&inst)
 		is.Acknowledges = assessed.Primary.Fresh() && assessed.Primary.Commits.IsEnabled &&
-			slices.Contains(assess.Addrs(assessed.Acknowledgers(route.Writer)), inst.Addr)
+			slices.Contains(assess.Addrs(assessed.SemiSync().Acknowledgers(route.Writer)), inst.Addr)
 		is.Silence = assessed.Server(inst.Addr).SilentFor()
 		is.Unapplied = inst.State.Unapplied()
 		list = append(list, is)

@@ -79,16 +79,6 @@ func (c *Cluster) Under(a topology.Addr) []*Server {
 	})
 }
 
-// Moved lists the replicas of the primary that the open recovery has already moved to the new one,
-// and the new one once it is promoted.
-func (c *Cluster) Moved() []*Server {
-	in := c.Intent
-	if in == nil || c.Routed() || c.Server(in.To) == nil || c.ReplicatesFrom(in.To, c.PrimaryAddr) {
-		return nil
-	}
-	return append(c.Under(in.To), c.Server(in.To))
-}
-
 // largeEvent is how long one event of a transaction may take to arrive. Meanwhile a living primary
 // may answer no sidecar, because its network or threads are busy.
 const largeEvent = 10 * time.Second
@@ -115,15 +105,6 @@ func (c *Cluster) Downtime(a topology.Addr) *model.Downtime {
 		}
 	}
 	return nil
-}
-
-// WaitCount is how many acknowledgements a commit on an instance waits for. On MariaDB it is always
-// one.
-func (c *Cluster) WaitCount(s *Server) int {
-	if s.WasRead() && !s.Traits.HasWaitCount {
-		return 1
-	}
-	return max(c.Policy.WaitCount, 1)
 }
 
 // Promoting says that an instance is the target of the open intent.
@@ -179,7 +160,7 @@ func (c *Cluster) findRoles() {
 	if h := c.Promotion(); h != nil && h.TargetDied {
 		c.Orphans = c.Under(h.From)
 	}
-	c.UsesGTID = !c.WithoutGTIDPositioning()
+	c.UsesGTID = !c.Positions().WithoutGTIDPositioning()
 	if c.Primary.WasRead() {
 		c.Product = c.Primary.Product
 	} else {
@@ -323,4 +304,26 @@ func (c *Cluster) Others() []*Server {
 // Addresses returns those of all instances, including the ones that the policy ignores.
 func (c *Cluster) Addresses() []topology.Addr {
 	return topology.SortAddrs(xslices.Map(c.Snapshot.Instances, func(i topology.Instance) topology.Addr { return i.Addr }))
+}
+
+// LocalTime is a time from the clock of an earlier leader. A time in the future comes from a wrong
+// clock, and becomes zero.
+func (c *Cluster) LocalTime(t time.Time) time.Time {
+	if t.After(c.Snapshot.TakenAt.Add(model.ClockTolerance)) {
+		return time.Time{}
+	}
+	return t
+}
+
+// ModelFor returns another replica for a MySQL server that has no channel; empty if there is none.
+func (c *Cluster) ModelFor(i *Server, source topology.Addr) topology.Addr {
+	if i == nil || i.state == nil || i.IsReplica() || i.state.Flavor != "mysql" {
+		return ""
+	}
+	for _, o := range c.Servers {
+		if o.Addr != source && o.Fresh() && o.IsReplica() && !o.state.IsUnmanaged() {
+			return o.Addr
+		}
+	}
+	return ""
 }

@@ -57,15 +57,6 @@ func (c *Cluster) EventsBefore(due *model.EventsDue) *topology.Events {
 	return nil
 }
 
-// AwaitsEventsOf says that a server has become read-only, and that its events are being listed.
-func (c *Cluster) AwaitsEventsOf(a topology.Addr) bool {
-	i := c.Server(a)
-	if !i.Fresh() || i.TakesChanges() || i.EventsError+i.Unread != "" {
-		return false
-	}
-	return i.Events == nil || !i.Events.ReadOnly
-}
-
 // updateEvents ends the work on the events of a server when nothing is left. From then on, they
 // stay as a person sets them.
 func (c *Cluster) updateEvents(i *Server) {

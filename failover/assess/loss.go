@@ -12,13 +12,14 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // LostTransactions describes the transactions that the new primary lacks at the end of a recovery.
 // Writes of the old primary after its last reading are unknown. With durability: async, this is
 // reported as a possible loss. With semi_sync it is not, because no client knows these transactions
 // to be committed.
-func (c *Cluster) LostTransactions() []model.LostPart {
+func (c Loss) LostTransactions() []model.LostPart {
 	if c.Intent == nil || c.hasOtherCopies() {
 		return nil
 	}
@@ -101,42 +102,9 @@ func (c *Cluster) hasForgottenHistory(i *Server) bool {
 	return !hasCrashed && i.state.LostFor > 0 && i.ReadAt.Add(-i.state.LostFor.D()).Before(from.ReadAt)
 }
 
-// HasHostSurvived says that the host of the primary has refused all connections so soon after its
-// last reading that it cannot have restarted. Its cache then still has all of the binary log.
-func (c *Cluster) HasHostSurvived() bool {
-	const shortestBoot = 5 * time.Second
-	if !c.Primary.WasRead() || c.Primary.Restarted {
-		return false
-	}
-	hasRefused := false
-	for _, v := range c.Primary.Views {
-		after := v.At.Sub(c.Primary.ReadAt)
-		switch {
-		case after < 0:
-		case v.Reach == topology.TimedOut:
-			return false
-		case v.Reach == topology.Refused && after < shortestBoot:
-			hasRefused = true
-		}
-	}
-	return hasRefused
-}
-
-// MissingReplicas returns the replicas of the old primary that do not replicate from the new one at
-// the end of a recovery.
-func (c *Cluster) MissingReplicas(primary topology.Addr) []topology.Addr {
-	var left []topology.Addr
-	for _, a := range c.Intent.Replicas {
-		if i := c.Server(a); a != primary && (!i.Fresh() || i.ChannelTo(primary) == nil) {
-			left = append(left, a)
-		}
-	}
-	return left
-}
-
 // LostDespiteRollback describes what may be lost although the old primary stays the primary: the
 // commits that it had not flushed before a restart. What the replicas lack is no loss then.
-func (c *Cluster) LostDespiteRollback() []model.LostPart {
+func (c Loss) LostDespiteRollback() []model.LostPart {
 	in, from := c.Intent, c.Server(c.Intent.From)
 	if !from.Fresh() || c.IsGroup() {
 		return nil
@@ -190,7 +158,7 @@ func (c *Cluster) handedOver(to *Server) bool {
 // MayHaveReleasedCommits says that only the primary may have commits that it has confirmed; nil
 // if not. When MySQL shuts down, it confirms all commits that wait for an acknowledgement. From
 // outside, a shutdown looks like a crash.
-func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
+func (c Loss) MayHaveReleasedCommits() *reason.Reason {
 	if !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !c.wasTakingChanges() {
 		return nil
 	}
@@ -207,7 +175,7 @@ func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 
 // Comparisons returns what Remora has found on old primaries that have returned, as soon as it has
 // tried to save their extra transactions.
-func (c *Cluster) Comparisons() (list []model.Comparison) {
+func (c Loss) Comparisons() (list []model.Comparison) {
 	if c.Intent != nil || c.IsGroup() || !c.Primary.Fresh() {
 		return nil
 	}
@@ -227,7 +195,7 @@ func (c *Cluster) Comparisons() (list []model.Comparison) {
 				x.Lost = append(x.Lost, savedParts(r, i.logsEveryCommit())...)
 			}
 		}
-		unsaved := c.ExtraOf(i).Subtract(x.Extra)
+		unsaved := c.Divergence().ExtraOf(i).Subtract(x.Extra)
 		if !unsaved.Empty() && c.Policy.Repair.SaveErrant {
 			continue
 		}
@@ -274,8 +242,8 @@ func savedParts(r model.Rescued, isLogWhole bool) (parts []model.LostPart) {
 
 // LostInTakeover returns what the saved files show about the transactions of the primary that the
 // other site has taken over without.
-func (c *Cluster) LostInTakeover() (parts []model.LostPart) {
-	for _, r := range c.SavingsOf(c.PrimaryAddr, c.AheadOfUpstream()).files {
+func (c Loss) LostInTakeover() (parts []model.LostPart) {
+	for _, r := range c.Divergence().SavingsOf(c.PrimaryAddr, c.Sites().AheadOfUpstream()).files {
 		parts = append(parts, savedParts(*r, false)...)
 	}
 	return parts
@@ -297,7 +265,7 @@ func (c *Cluster) hasWholeHistory(i *Server) bool {
 // DescribeLacking says which transactions that clients may know of a candidate lacks, by the last
 // reading of the primary; nil: none. `final` is its history at the promotion. With semi-sync,
 // MariaDB logs a transaction before it is acknowledged, so the newest ones do not count there.
-func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
+func (c Loss) DescribeLacking(best *Server, final History) *reason.Reason {
 	if !c.Primary.WasRead() {
 		return reason.If(!c.Policy.Server(c.PrimaryAddr).Ignore, "no running sidecar has read primary %s, so Remora "+
 			"cannot tell whether its commits waited for a replica", c.PrimaryAddr)
@@ -310,7 +278,7 @@ func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 	}
 	known := c.history(st, told)
 	switch has := final.Contains(known); {
-	case has == Yes || !c.TrustsHistories():
+	case has == Yes || !c.Integrity().TrustsHistories():
 		return nil
 	case has == Unknown:
 		return reason.If(ref != nil && !waits, "semi-sync was off when primary %s was last seen (%s). Without GTID, "+
@@ -340,14 +308,128 @@ func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
 
 // DescribeMissingRows says why the promotion of a server may lose rows of a primary that its GTIDs
 // do not show; nil if nothing suggests that.
-func (c *Cluster) DescribeMissingRows(a, primary topology.Addr) *reason.Reason {
+func (c Loss) DescribeMissingRows(a, primary topology.Addr) *reason.Reason {
 	if x := c.mayLackRowsOf(a, primary); x != nil {
 		return reason.Newf("%s may be missing more rows than the GTID sets show: %s", x.Instance, x.Reason)
 	}
 	return nil
 }
 
-// Running returns how long a server has run, and when it was first read in this run.
-func (s *Server) Running() (uptime time.Duration, firstRead time.Time) {
-	return s.state.Uptime.D(), s.ReadAt.Add(-s.state.ObservedUptime.D())
+// LostByPrimary returns a replica with transactions that the primary wrote and has lost in its
+// restart, and these transactions; nil if there is none. Such a primary is still read-only.
+func (c Loss) LostByPrimary() (*Server, gtid.Set) {
+	isReadOnlyPrimary := c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.Primary.IsReplica()
+	if c.Intent != nil || !isReadOnlyPrimary {
+		return nil, gtid.Set{}
+	}
+	if c.Writability().SetReadOnlyManually() != nil && !hasReusedGTIDs(c.Primary.state) {
+		return nil, gtid.Set{}
+	}
+	for _, i := range c.Under(c.PrimaryAddr) {
+		// The primary may have been opened after its reading, and have written the newest ones then.
+		lost := i.Below(c.Primary).Lost()
+		if i.Fresh() && !lost.Empty() && (!i.ReadAt.After(c.Primary.ReadAt) || !i.state.Recent.Contains(lost)) {
+			return i, lost
+		}
+	}
+	return nil, gtid.Set{}
+}
+
+// LostUnobserved returns the transactions that a writable primary seems to have lost while no
+// sidecar was reading it, for example by `RESET MASTER`. All its readable replicas had them well
+// before the primary was read without them. These replicas skip new transactions.
+func (c Loss) LostUnobserved() (lost gtid.Set) {
+	const longestReading = 2 * time.Second
+	if c.Primary == nil || !c.Primary.TakesChanges() || !c.UsesGTID {
+		return gtid.Set{}
+	}
+	for _, r := range c.DirectReplicas {
+		if !r.Fresh() || r.IsDelayed() || c.hasIDOfPrimary(r) {
+			continue
+		}
+		since := r.ReadAt.Add(-r.state.UnchangedFor.D())
+		if r.state.UnchangedFor == 0 || c.Primary.ReadAt.Sub(since) < longestReading || c.aheadOfPrimary(r).Empty() {
+			return gtid.Set{}
+		}
+		lost = lost.Union(c.aheadOfPrimary(r))
+	}
+	return lost
+}
+
+// HasLostData says whether the old primary of the open recovery has returned read-only without
+// transactions that another server has.
+func (c Loss) HasLostData() Verdict {
+	switch {
+	case !c.Writability().HasReturned() || c.Primary.TakesChanges():
+		return Verdict{Answer: No}
+	case !c.UsesGTID:
+		return verdict(Unknown, Incomplete, "%s has restarted, and without GTID Remora cannot tell whether it lost "+
+			"transactions", c.PrimaryAddr)
+	}
+	if s := c.holderOfLost(); s != nil {
+		return verdict(Yes, Incomplete, "%s has lost transactions that %s still has", c.PrimaryAddr, s.Addr)
+	}
+	return Verdict{Answer: No}
+}
+
+// HasLostTransactions says that an instance has transactions that the primary has lost. It would
+// skip new transactions with the same numbers.
+func (c Loss) HasLostTransactions(i *Server) bool { return !c.lostOn(i).Empty() }
+
+// RefuseUnread refuses to replace a primary that has lost transactions while a replica cannot be
+// read. The primary no longer shows whether that replica has more.
+func (c Loss) RefuseUnread() (list []model.Refusal) {
+	for _, i := range c.Under(c.PrimaryAddr) {
+		if !i.Fresh() {
+			list = append(list, model.Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
+				Message: fmt.Sprintf("%s is unavailable and may have the only copy of some transactions that the primary lost",
+					i.Addr),
+				Remedy: fmt.Sprintf("start %s", i.Addr)})
+		}
+	}
+	return list
+}
+
+// aheadOfPrimary returns the transactions of the primary that a direct replica has and that the
+// primary's last reading lacks. The replica may just have been read later. MySQL sends a
+// transaction before it counts it as executed, so there the result is empty unless it exceeds the
+// number of sessions.
+func (c *Cluster) aheadOfPrimary(r *Server) gtid.Set {
+	st := c.Primary.state
+	if st.Flavor == "mariadb" { // it may remember a deleted domain, or have once used the primary's ID
+		return keepOrigin(r.ChannelTo(c.PrimaryAddr).raw.Received.NewerThan(st.Executed), c.Primary)
+	}
+	ahead := keepOrigin(r.state.Received().Subtract(st.Executed), c.Primary)
+	if st.Connections == 0 || ahead.Count() <= uint64(st.Connections) {
+		return gtid.Set{}
+	}
+	return ahead
+}
+
+// CodePrimaryHistoryShortened is the finding about a primary that lacks GTIDs which it had.
+const CodePrimaryHistoryShortened model.Code = "PrimaryHistoryShortened"
+
+// confirmedLoss is [Loss.LostUnobserved] after later readings have confirmed it. One reading is
+// not enough, because a delayed report makes it seem newer than it is.
+func (c *Cluster) confirmedLoss() gtid.Set {
+	const confirmation = 2 * time.Second
+	for _, x := range c.ActiveFindings {
+		if x.Code == CodePrimaryHistoryShortened && x.Instance == c.PrimaryAddr && c.Primary != nil &&
+			c.Primary.ReadAt.Sub(x.Since) >= confirmation {
+			return c.Loss().LostUnobserved()
+		}
+	}
+	return gtid.Set{}
+}
+
+// CodePrimaryLostTransactions is the finding about a primary that has less than its replicas.
+const CodePrimaryLostTransactions model.Code = "PrimaryLostTransactions"
+
+// holderOfLost returns a server with transactions that the read-only primary wrote and no longer
+// has, by its last reading; nil if there is none.
+func (c *Cluster) holderOfLost() *Server {
+	s, _ := xslices.Find(c.Servers, func(s *Server) bool {
+		return s != c.Primary && s.WasRead() && !s.Below(c.Primary).Lost().Empty()
+	})
+	return s
 }

@@ -3,15 +3,14 @@ package assess
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // IsReader says that an instance is a reader that may stay. A stale one is judged like a new one.
-func (c *Cluster) IsReader(i *Server) bool {
+func (c Reads) IsReader(i *Server) bool {
 	return slices.ContainsFunc(c.Snapshot.Route.Readers, func(r topology.Reader) bool {
 		return r.Addr == i.Addr && !r.Stale
 	})
@@ -27,7 +26,7 @@ func (c *Cluster) isWithdrawn(i *Server) bool {
 // isUsable says that an instance is a replica of the writer that can answer reads. A reader that a
 // new leader has not heard of yet stays. During a recovery only a dead one is removed.
 func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
-	serves := c.IsReader(i)
+	serves := c.Reads().IsReader(i)
 	switch {
 	case i.Reach == topology.Down, c.wouldFailReads(i, writer):
 		return false
@@ -36,10 +35,10 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 	case i.state == nil:
 		return serves
 	case c.IsMember(i):
-		return (!i.Fresh() && serves) || (c.WhyNotInMajority(i) == nil && i.Member().State.Answers())
+		return (!i.Fresh() && serves) || (c.Membership().WhyNotInMajority(i) == nil && i.Member().State.Answers())
 	}
 	return i.IsReplica() && (c.ReplicatesFrom(i.Addr, writer) || c.Related(i.Addr)) &&
-		!c.MayBeForeignPrimary(i)
+		!c.Outsiders().MayBeForeignPrimary(i)
 }
 
 // isStale says that the data of a usable replica are too old, or are no longer updated.
@@ -51,12 +50,12 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 // A replica without a source continues to serve while the primary is dead. While the primary is
 // alive, it serves until its data are older than max_lag.
 func (c *Cluster) isStale(i *Server) bool {
-	serves := c.IsReader(i)
+	serves := c.Reads().IsReader(i)
 	if i.state == nil || (c.Intent != nil && c.Snapshot.Route.Serves(i.Addr)) {
 		return false
 	}
 	if c.IsMember(i) {
-		return i.Fresh() && c.WhyNotSynced(i) != nil
+		return i.Fresh() && c.Membership().WhyNotSynced(i) != nil
 	}
 	src := i.state.Source()
 	if src == nil { // the open recovery has detached it
@@ -77,25 +76,14 @@ func (c *Cluster) isStale(i *Server) bool {
 
 // wouldFailReads says that an instance lacks data or refuses applications.
 func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
-	if i.IsDoubted() || c.DescribeOwnFilters(i) != nil {
+	if i.IsDoubted() || c.Integrity().DescribeOwnFilters(i) != nil {
 		return true
 	}
 	if i.WasRead() && i.state.OfflineMode {
 		return true
 	}
-	lacksAccounts := i != c.Primary && c.CompareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer)) != nil
+	lacksAccounts := i != c.Primary && c.Preflight().CompareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer)) != nil
 	return lacksAccounts
-}
-
-// DescribeOwnFilters says that a replica filters what it receives from the cluster. Remora cannot
-// know whether applications read the data that it leaves out.
-func (c *Cluster) DescribeOwnFilters(i *Server) *reason.Reason {
-	for _, x := range i.Channels {
-		if x.Filters != "" && c.Server(x.Source) != nil {
-			return reason.Newf("%s replicates with filters%s", i.Addr, phrase.Colon(x.Filters))
-		}
-	}
-	return nil
 }
 
 // hasStoppedSource says that replication is stopped on an instance between the primary and a
@@ -106,7 +94,7 @@ func (c *Cluster) hasStoppedSource(i *Server) bool {
 
 // Serves says whether a server can answer the reads of a route to a writer. It is unknown if the
 // server gets no new reads, but may finish the running ones.
-func (c *Cluster) Serves(i *Server, writer topology.Addr) Verdict {
+func (c Reads) Serves(i *Server, writer topology.Addr) Verdict {
 	switch isWithdrawn := c.isWithdrawn(i); {
 	case !c.isUsable(i, writer), isWithdrawn && !c.IsReader(i):
 		return Verdict{Answer: No}
@@ -120,9 +108,10 @@ func (c *Cluster) Serves(i *Server, writer topology.Addr) Verdict {
 	return Verdict{Answer: No, Reason: Stale} // running reads could end while it was leaving
 }
 
-// IsDraining says that a drain waits for the route to withdraw the reads of a server.
-func (c *Cluster) IsDraining() bool {
-	return slices.ContainsFunc(c.Case.Downtime, func(d model.Downtime) bool {
-		return d.IsDrain() && c.Snapshot.Route.Serves(d.Instance)
-	})
+// MeasuredLag returns the lag that the heartbeats or the lag query show; 0 if it was not measured.
+func (c Reads) MeasuredLag(a topology.Addr) time.Duration {
+	if r := c.heartbeatOf(a); r != nil && c.Snapshot.TakenAt.Sub(r.At) < c.Policy.Heartbeat.Interval.D()+measuredFor {
+		return r.Lag.D()
+	}
+	return 0
 }

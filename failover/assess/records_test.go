@@ -148,7 +148,7 @@ func TestADoubtFollowsItsServer(t *testing.T) {
 		t.Errorf("doubts: %+v", b.Case.Records.Doubts())
 	}
 	b.Case.Records = scene.RecordsAfter(&b.Case)
-	if changed := b.Assessed().ChangedRecords(); len(changed) > 0 {
+	if changed := b.Assessed().Updates().ChangedRecords(); len(changed) > 0 {
 		t.Errorf("the records change again: %+v", changed)
 	}
 }

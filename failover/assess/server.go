@@ -327,3 +327,22 @@ func (s *Server) HasIDOfPrimary() bool { return s != nil && s.cluster.hasIDOfPri
 func (s *Server) IsSameProcess(o *Server) bool {
 	return s.state.Boot != "" && s.state.Boot == o.state.Boot && s.state.Machine == o.state.Machine
 }
+
+// CannotApply says that an error keeps a replica from applying its relay log. A stop within an
+// incomplete transaction is no such error, nor is one of a strict mode that is off now.
+func (s *Server) CannotApply() bool {
+	x := s.Channel()
+	hasApplierFailed := x != nil && x.SQL == topology.ThreadNo && x.SQLError != ""
+	if !hasApplierFailed || s.HasAppliedAll() {
+		return false
+	}
+	return !s.cluster.stoppedInTransaction(s) && !s.state.IsPastStrictError(x.raw)
+}
+
+// Unapplied returns how many transactions a server has received and not executed.
+func (s *Server) Unapplied() uint64 { return s.state.Unapplied() }
+
+// Running returns how long a server has run, and when it was first read in this run.
+func (s *Server) Running() (uptime time.Duration, firstRead time.Time) {
+	return s.state.Uptime.D(), s.ReadAt.Add(-s.state.ObservedUptime.D())
+}

@@ -41,7 +41,7 @@ func elects(c *assess.Cluster) bool { return c.Group.Kind == topology.GroupRepli
 
 // inMajority returns the members that are known to be in the majority.
 func inMajority(c *assess.Cluster) []*assess.Server {
-	return xslices.Filter(c.Servers, func(s *assess.Server) bool { return c.WhyNotInMajority(s) == nil })
+	return xslices.Filter(c.Servers, func(s *assess.Server) bool { return c.Membership().WhyNotInMajority(s) == nil })
 }
 
 // elected returns the member that most members of the majority name as their primary; nil if there
@@ -57,13 +57,13 @@ func elected(c *assess.Cluster) *assess.Server {
 
 // refuseMember returns all reasons why a member cannot become the writer.
 func refuseMember(c *assess.Cluster, s *assess.Server, kind model.Kind) (list []model.Refusal) {
-	why := c.WhyNoWriter(s)
+	why := c.Membership().WhyNoWriter(s)
 	if elects(c) {
-		why = c.WhyNotInMajority(s)
+		why = c.Membership().WhyNotInMajority(s)
 	}
 	if why != nil {
 		remedy := seeStatus
-		if c.NeedsConsent(s) {
+		if c.Membership().NeedsConsent(s) {
 			remedy = fmt.Sprintf("stop it, and bring back the other members. To give up their transactions, stop them "+
 				"instead, and run `remora failover %s --to %s`", c.Snapshot.Cluster, s.Addr.ShellWord())
 		}
@@ -76,9 +76,9 @@ func refuseMember(c *assess.Cluster, s *assess.Server, kind model.Kind) (list []
 	if kind == model.KindFailover {
 		return list
 	}
-	add, m, users := adder(&list, s), s.Member(), c.DescribeRefusedUsers(s.Addr)
+	add, m, users := adder(&list, s), s.Member(), c.Preflight().DescribeRefusedUsers(s.Addr)
 	add(users != nil, "users", "correct these accounts", "%s", users)
-	add(m.State != topology.Synced, "group", "wait until it is synced", "%s %s", s.Addr, c.WhyNotSynced(s))
+	add(m.State != topology.Synced, "group", "wait until it is synced", "%s %s", s.Addr, c.Membership().WhyNotSynced(s))
 	add(m.Lag > c.Policy.Switchover.MaxLag, "lag", "wait until it has caught up", "%s is %s behind the group", s.Addr,
 		phrase.Duration(m.Lag.D()))
 	return list
@@ -110,7 +110,7 @@ func refuseByPolicy(c *assess.Cluster, writer topology.Addr, s *assess.Server) (
 // primary still has its role, the choice of a requested failover is Remora's.
 func groupChooses(c *assess.Cluster) bool {
 	isRequested := c.Request != nil || (c.Intent != nil && c.Intent.Forced)
-	keepsPrimary := elected(c) == c.Primary && c.WhyNotInMajority(c.Primary) == nil
+	keepsPrimary := elected(c) == c.Primary && c.Membership().WhyNotInMajority(c.Primary) == nil
 	return elects(c) && (!isRequested || !keepsPrimary)
 }
 
@@ -120,7 +120,8 @@ func candidates(c *assess.Cluster, kind model.Kind, isForced bool) []model.Candi
 	members := xslices.Filter(inOrder(c, c.PrimaryAddr), func(s *assess.Server) bool { return s != c.Primary })
 	slices.SortStableFunc(members, func(a, b *assess.Server) int {
 		return cmp.Or(promotion.CompareRefusals(refuseMember(c, a, kind), refuseMember(c, b, kind)),
-			assess.FalseFirst(a != chosen, b != chosen), assess.FalseFirst(c.WhyNotSynced(a) != nil, c.WhyNotSynced(b) != nil))
+			assess.FalseFirst(a != chosen, b != chosen),
+			assess.FalseFirst(c.Membership().WhyNotSynced(a) != nil, c.Membership().WhyNotSynced(b) != nil))
 	})
 	return xslices.Map(members, func(s *assess.Server) model.Candidate {
 		if list := refuseMember(c, s, kind); len(list) > 0 && !(isForced && list[0].Overridable) {
@@ -167,8 +168,8 @@ func whyReplace(c *assess.Cluster) (model.Kind, string) {
 	switch {
 	case c.Dead(c.PrimaryAddr):
 		return model.KindFailover, fmt.Sprintf("writer %s is dead", c.PrimaryAddr)
-	case c.IsUnusable(c.Primary):
-		return model.KindFailover, fmt.Sprintf("writer %s %s", c.PrimaryAddr, c.WhyNoWriter(c.Primary))
+	case c.Membership().IsUnusable(c.Primary):
+		return model.KindFailover, fmt.Sprintf("writer %s %s", c.PrimaryAddr, c.Membership().WhyNoWriter(c.Primary))
 	// An expelled primary can still see itself in its old view.
 	case elected(c) != nil && elected(c) != c.Primary &&
 		(!c.Primary.Fresh() || c.Primary.Member().View < elected(c).Member().View):
@@ -193,17 +194,17 @@ func Decide(c *assess.Cluster) model.Decision {
 		return follow(c, chosenWithoutLeader(c))
 	case req == nil && kind == "":
 		return model.Decision{Message: fmt.Sprintf("%s: %s is the writer (epoch %d); %d of %s are in the majority", name,
-			c.PrimaryAddr, c.Snapshot.Route.Epoch, len(inMajority(c)), phrase.Count(len(c.Members()), "member"))}
+			c.PrimaryAddr, c.Snapshot.Route.Epoch, len(inMajority(c)), phrase.Count(len(c.Membership().Members()), "member"))}
 	}
 	in := &model.Intent{ID: diagnosis.NewID(c), Cluster: name, Kind: kind, From: c.PrimaryAddr, Reason: why,
-		At: c.Snapshot.TakenAt, IsInGroup: true, Strangers: c.StrangersOf(c.Primary)}
+		At: c.Snapshot.TakenAt, IsInGroup: true, Strangers: c.Outsiders().StrangersOf(c.Primary)}
 	d := model.Decision{Refusals: refuseAutomatic(c, kind)}
 	if req != nil {
 		in.Kind, in.To, in.Request, in.Forced, in.Chosen = req.Kind, req.To, req.ID, req.Force, req.To != ""
 		in.By, in.Reason = cmp.Or(req.By, "an operator"), decision.RequestReason(c, false)
 		d = checkRequest(c, kind)
 	} else if kind == model.KindFailover {
-		in.Code, in.Evidence = codeWriterUnusable, c.ObserverEvidence(c.Primary)
+		in.Code, in.Evidence = codeWriterUnusable, c.Probes().ObserverEvidence(c.Primary)
 	}
 	if in.Kind == model.KindSwitchover {
 		in.Deadline = in.At.Add(plan.SwitchoverTimeout(c).D())
@@ -233,11 +234,11 @@ func lastWritable(c *assess.Cluster) time.Time {
 	switch {
 	case c.Dead(c.PrimaryAddr):
 		return c.Primary.ReadAt
-	case c.WhyNoWriter(c.Primary) != nil:
+	case c.Membership().WhyNoWriter(c.Primary) != nil:
 		return time.Time{}
 	}
 	if w := diagnosis.WritesToWritable(c); w.Possible == model.WritesImpossible || waitsForLock(w) {
-		return c.SeenCommits().Last
+		return c.Writability().SeenCommits().Last
 	}
 	return time.Time{}
 }
@@ -250,10 +251,10 @@ func overriddenBy(c *assess.Cluster, in *model.Intent) []model.Refusal {
 	to := c.Server(in.To)
 	list := refuseMember(c, to, in.Kind)
 	unforced := c.With(func(x *model.Case) { x.Request = nil })
-	if why := unforced.WhyNotInMajority(unforced.Server(in.To)); why != nil {
+	if why := unforced.Membership().WhyNotInMajority(unforced.Server(in.To)); why != nil {
 		list = append(list, *overridable(refuse("divergent", in.To, seeStatus, "%s %s", in.To, why)))
 	}
-	if silent := silentProxies(c); len(silent) > 0 && !elects(c) && !c.IsUnusable(c.Primary) {
+	if silent := silentProxies(c); len(silent) > 0 && !elects(c) && !c.Membership().IsUnusable(c.Primary) {
 		list = append(list, *overridable(refuse(model.RuleSilentProxy, in.To, "first stop that ProxySQL",
 			"ProxySQL on %s would keep writing to %s, and two writers cause deadlocks", phrase.List(silent), in.From)))
 	}
@@ -275,7 +276,7 @@ func postponements(c *assess.Cluster, kind model.Kind) []model.Refusal {
 // refuseAutomatic says why Remora does not replace the writer on its own.
 func refuseAutomatic(c *assess.Cluster, kind model.Kind) []model.Refusal {
 	list := guards(c)
-	if elects(c) && elected(c) == c.Primary && c.WhyNotInMajority(c.Primary) == nil {
+	if elects(c) && elected(c) == c.Primary && c.Membership().WhyNotInMajority(c.Primary) == nil {
 		list = append(list, *refuse("group", c.PrimaryAddr, "correct that, or run `remora switchover`",
 			"%s is still the primary of the group", c.PrimaryAddr))
 	}
@@ -290,16 +291,16 @@ func hasJustRolledBack(c *assess.Cluster) bool {
 	if c.Last == nil || c.Last.Outcome != model.RolledBack {
 		return false
 	}
-	return c.Snapshot.TakenAt.Sub(c.LastRecoveryEnd()) < max(c.Policy.AntiFlap, c.Policy.Switchover.Timeout).D()
+	return c.Snapshot.TakenAt.Sub(c.Activity().LastRecoveryEnd()) < max(c.Policy.AntiFlap, c.Policy.Switchover.Timeout).D()
 }
 
 // checkRequest returns the preconditions of an operator's request, except those of its target.
 func checkRequest(c *assess.Cluster, needed model.Kind) (d model.Decision) {
-	req, why := c.Request, c.WhyNotInMajority(c.Primary)
+	req, why := c.Request, c.Membership().WhyNotInMajority(c.Primary)
 	var checks []assess.Precondition
 	switch {
 	case c.Observed:
-		checks = append(checks, assess.FailedCheck("managed", c.RefuseObserved()))
+		checks = append(checks, assess.FailedCheck("managed", c.Activity().RefuseObserved()))
 	case req.Kind != model.KindSwitchover && needed != model.KindFailover:
 		checks = append(checks, assess.FailedCheck("writer unusable", *overridable(refuse("alive", c.PrimaryAddr,
 			"run a switchover, or force the failover", "%s can still take the writes", c.PrimaryAddr))))
@@ -350,7 +351,7 @@ func decideOpen(c *assess.Cluster) model.Decision {
 func inUse(c *assess.Cluster) *assess.Server {
 	count := func(s *assess.Server) int {
 		return len(xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-			return isOpen(p) && c.Resolve(p.Writer) == s.Addr && c.WhyNoWriter(s) == nil
+			return isOpen(p) && c.Resolve(p.Writer) == s.Addr && c.Membership().WhyNoWriter(s) == nil
 		}))
 	}
 	best := slices.MaxFunc(c.Servers, func(a, b *assess.Server) int {
@@ -367,14 +368,14 @@ func present(c *assess.Cluster) *assess.Server {
 	s := elected(c)
 	if !elects(c) && len(c.Servers) > 0 {
 		s = inUse(c)
-		if s == nil && !c.IsUnusable(c.Primary) {
+		if s == nil && !c.Membership().IsUnusable(c.Primary) {
 			s = c.Primary
 		}
 		if best, _ := choose(c, candidates(c, model.KindFailover, true), ""); s == nil {
 			s = c.Server(best)
 		}
 	}
-	if c.WhyNoWriter(s) != nil {
+	if c.Membership().WhyNoWriter(s) != nil {
 		return nil
 	}
 	return s

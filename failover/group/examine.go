@@ -51,7 +51,7 @@ func readiness(c *assess.Cluster) model.Readiness {
 		return model.NewReadiness(model.ReadinessUnknown, "the writer is being chosen")
 	}
 	to, obstacles := choose(c, candidates(c, model.KindFailover, false), "")
-	if m := c.Primary.Member(); to != "" && m != nil && m.Size < 3 && !c.IsUnusable(c.Primary) {
+	if m := c.Primary.Member(); to != "" && m != nil && m.Size < 3 && !c.Membership().IsUnusable(c.Primary) {
 		obstacles = append(obstacles, *refuse("group", "", "start the missing members, or add an arbitrator",
 			"the group has %s, so it loses its majority if one crashes", phrase.Count(m.Size, "member")))
 	}
@@ -65,8 +65,8 @@ func readiness(c *assess.Cluster) model.Readiness {
 		r = model.NewReadiness(model.NotReady, diagnosis.MainObstacle(obstacles))
 	}
 	r.Target, r.Obstacles = to, obstacles
-	if c.LastTest(to) != nil {
-		r.RehearsedAt = c.LastTest(to).Rehearsed.At
+	if c.Preflight().LastTest(to) != nil {
+		r.RehearsedAt = c.Preflight().LastTest(to).Rehearsed.At
 	}
 	return r
 }
@@ -100,7 +100,7 @@ func writes(c *assess.Cluster) model.Writes {
 		return withOwnWriters(c, impossible(why, advice.Wait.Now()))
 	case !c.Primary.Fresh():
 		return model.Writes{Possible: model.WritesUnknown, Cause: phrase.Sentence(fmt.Sprintf("writer %s %s",
-			c.PrimaryAddr, c.WhyNotInMajority(c.Primary)))}
+			c.PrimaryAddr, c.Membership().WhyNotInMajority(c.Primary)))}
 	case c.Primary.Member().IsThrottled && c.Primary.Member().Stalled >= topology.LongStall:
 		slowest := slices.MaxFunc(inMajority(c), func(a, b *assess.Server) int {
 			return cmp.Compare(a.Member().Queue, b.Member().Queue)
@@ -135,13 +135,13 @@ func withOtherWriter(c *assess.Cluster, w model.Writes) model.Writes {
 // reachesNoMajority says that each member is unreachable, or says that it is outside of a majority.
 func reachesNoMajority(c *assess.Cluster) bool {
 	return len(inMajority(c)) == 0 &&
-		!slices.ContainsFunc(c.Members(), func(s *assess.Server) bool { return !s.Fresh() && !c.Dead(s.Addr) })
+		!slices.ContainsFunc(c.Membership().Members(), func(s *assess.Server) bool { return !s.Fresh() && !c.Dead(s.Addr) })
 }
 
 // possibleMajority returns the members that may run behind a network fault, if they are a majority.
 func possibleMajority(c *assess.Cluster) []topology.Addr {
-	silent := xslices.Filter(c.Members(), func(s *assess.Server) bool { return !s.Fresh() && !s.HasEnded() })
-	if 2*len(silent) <= len(c.Members()) {
+	silent := xslices.Filter(c.Membership().Members(), func(s *assess.Server) bool { return !s.Fresh() && !s.HasEnded() })
+	if 2*len(silent) <= len(c.Membership().Members()) {
 		return nil
 	}
 	return assess.Addrs(silent)
@@ -150,8 +150,8 @@ func possibleMajority(c *assess.Cluster) []topology.Addr {
 // withoutMajority names the most advanced readable member, and the statement that makes it a group.
 func withoutMajority(c *assess.Cluster) (cause string, _ []advice.Action) {
 	const page = "docs/how-to/groups.md#the-group-has-lost-its-majority"
-	readable := xslices.Filter(c.Members(), (*assess.Server).Fresh)
-	down := assess.Addrs(xslices.Filter(c.Members(), func(s *assess.Server) bool { return !s.Fresh() }))
+	readable := xslices.Filter(c.Membership().Members(), (*assess.Server).Fresh)
+	down := assess.Addrs(xslices.Filter(c.Membership().Members(), func(s *assess.Server) bool { return !s.Fresh() }))
 	cause = "the group has no majority"
 	if silent := possibleMajority(c); silent != nil {
 		cause = fmt.Sprintf("Remora reaches no majority of the group. %s may still form one behind a network fault",
@@ -165,7 +165,7 @@ func withoutMajority(c *assess.Cluster) (cause string, _ []advice.Action) {
 			"see %s", page)}
 	}
 	best := slices.MaxFunc(readable, func(a, b *assess.Server) int {
-		return cmp.Compare(c.GroupProgress(a), c.GroupProgress(b))
+		return cmp.Compare(c.Membership().GroupProgress(a), c.Membership().GroupProgress(b))
 	})
 	cause += fmt.Sprintf(". Of the readable members, %s is the most advanced", best.Addr)
 	statement, afterwards := `SET GLOBAL wsrep_provider_options="pc.bootstrap=YES"`, ""
@@ -211,7 +211,7 @@ func each(why func(*assess.Cluster, *assess.Server) *reason.Reason) func(*assess
 		for _, s := range c.Servers {
 			if words := why(c, s); words != nil {
 				list = append(list, diagnosis.Found{Instance: s.Addr, Message: fmt.Sprintf("%s %s", s.Addr, words),
-					Causes: c.ProbeFailures(s)})
+					Causes: c.Probes().ProbeFailures(s)})
 			}
 		}
 		return list
@@ -241,10 +241,10 @@ var Problems = []diagnosis.Problem{
 		Code: codeWriterUnusable, Priority: 1, Recovery: model.KindFailover,
 		Title: "Writer SUBJECT cannot take the writes",
 		Find: each(func(c *assess.Cluster, s *assess.Server) *reason.Reason {
-			if s != c.Primary || !c.IsUnusable(s) {
+			if s != c.Primary || !c.Membership().IsUnusable(s) {
 				return nil
 			}
-			return c.WhyNoWriter(s)
+			return c.Membership().WhyNoWriter(s)
 		}),
 	},
 	{
@@ -264,7 +264,7 @@ var Problems = []diagnosis.Problem{
 			if !c.IsMember(s) || s == c.Primary || s.Reach == topology.Unclear {
 				return nil
 			}
-			return c.WhyNotInMajority(s)
+			return c.Membership().WhyNotInMajority(s)
 		}),
 	},
 	{
@@ -275,18 +275,18 @@ var Problems = []diagnosis.Problem{
 	{
 		Code: "MemberNotSynced", Priority: 4, Title: "SUBJECT {is|are} not synced with the group",
 		Find: each(func(c *assess.Cluster, s *assess.Server) *reason.Reason {
-			if c.WhyNotInMajority(s) != nil {
+			if c.Membership().WhyNotInMajority(s) != nil {
 				return nil
 			}
-			return c.WhyNotSynced(s)
+			return c.Membership().WhyNotSynced(s)
 		}),
 	},
 	{
 		Code: "MemberUnknown", Priority: diagnosis.Advice, Title: "The group has members that Remora does not know",
 		Find: once(func(c *assess.Cluster) *reason.Reason {
 			m := cmp.Or(c.Primary.Member(), &topology.Member{})
-			return reason.If(m.Servers() > len(c.Members()), "the group has %d servers, and Remora knows %d", m.Servers(),
-				len(c.Members()))
+			return reason.If(m.Servers() > len(c.Membership().Members()), "the group has %d servers, and Remora knows %d", m.Servers(),
+				len(c.Membership().Members()))
 		}),
 	},
 }
@@ -299,9 +299,9 @@ func whyNotReplicating(c *assess.Cluster, s *assess.Server) *reason.Reason {
 	switch step, why := move(c, s); {
 	case c.IsMember(s):
 	case !s.Fresh():
-		return c.WhyNotInMajority(s)
+		return c.Membership().WhyNotInMajority(s)
 	case step != nil || why != nil:
-		return reason.Newf("replicates from %s, which %s%s", source.Addr, c.WhyNotInMajority(source),
+		return reason.Newf("replicates from %s, which %s%s", source.Addr, c.Membership().WhyNotInMajority(source),
 			phrase.When(why != nil, ". Remora does not move it, because %s", why))
 	case !s.Replicates():
 		return reason.New("does not replicate" + phrase.Colon(cmp.Or(s.Channel().SQLError, s.Channel().IOError)))
@@ -330,7 +330,7 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 
 // CheckWriter says why a proxy must not be opened for a member, and what an operator should know.
 func CheckWriter(c *assess.Cluster, a topology.Addr) (refusal *reason.Reason, warnings []string) {
-	if why := c.WhyNoWriter(c.Server(a)); why != nil {
+	if why := c.Membership().WhyNoWriter(c.Server(a)); why != nil {
 		return reason.Newf("%s %s", a, why), nil
 	}
 	if !elects(c) {

@@ -251,7 +251,7 @@ func TestWhyAMemberGetsNoReads(t *testing.T) {
 	for _, s := range []topology.MemberState{topology.Synced, topology.Donor, topology.Desynced, topology.CatchingUp,
 		topology.Maintenance, topology.Rejecting, topology.Joining, topology.Outside} {
 		c := assess.Of(&galera(inState("b", s)).Case)
-		if why := c.WhyNotSynced(c.Server(at("b"))).String(); (why == "") != (s == topology.Synced) {
+		if why := c.Membership().WhyNotSynced(c.Server(at("b"))).String(); (why == "") != (s == topology.Synced) {
 			t.Errorf("%s: %q", s, why)
 		}
 	}

@@ -59,7 +59,7 @@ func Links(c *assess.Cluster, writer topology.Addr) []topology.Link {
 	return xslices.Map(inOrder(c, writer), func(s *assess.Server) topology.Link {
 		link := topology.Link{Addr: s.Addr, GroupKind: c.Group.Kind, Group: c.Group.ID}
 		if s.Addr == writer {
-			link.CommitsAlone = c.CommitsAlone(s)
+			link.CommitsAlone = commitsAlone(c, s)
 		} else if !elects(c) {
 			link.IsExcluded = isExcluded(c, writer, s)
 		}
@@ -107,7 +107,7 @@ func OperatorsWriter(c *assess.Cluster) (best topology.Addr) {
 
 // canFollow says that a member can take the writes, and that no change to it has just failed.
 func canFollow(c *assess.Cluster, s *assess.Server) bool {
-	if c.WhyNoWriter(s) != nil {
+	if c.Membership().WhyNoWriter(s) != nil {
 		return false
 	}
 	wasStopped := c.Stopped != nil && c.Stopped.Intent.To == s.Addr
@@ -142,7 +142,7 @@ func follow(c *assess.Cluster, to *assess.Server) model.Decision {
 	if OperatorsWriter(c) == to.Addr {
 		in.Reason = fmt.Sprintf("an operator opened proxies for %s while they had no leader", to.Addr)
 	}
-	if c.WhyNoWriter(c.Primary) == nil {
+	if c.Membership().WhyNoWriter(c.Primary) == nil {
 		in.Kind, in.Deadline = model.KindSwitchover, in.At.Add(plan.SwitchoverTimeout(c).D())
 	}
 	return model.Decision{Intent: in, Message: fmt.Sprintf("%s: %s; the %s starts", in.Cluster, in.Reason, in.Kind)}
@@ -192,4 +192,12 @@ func withOwnWriters(c *assess.Cluster, w model.Writes) model.Writes {
 		w.Cause += fmt.Sprintf(" ProxySQL on %s may have a writer of its own.", phrase.List(nodes))
 	}
 	return w
+}
+
+// commitsAlone says that a server would commit writes that never reach the group.
+func commitsAlone(c *assess.Cluster, s *assess.Server) bool {
+	if !s.IsOpen() || c.Membership().WhyNotInMajority(s) == nil {
+		return false
+	}
+	return s.Member() == nil || s.Member().State.Answers()
 }

@@ -58,12 +58,12 @@ func (p *planner) add(step model.Step, format string, args ...any) {
 
 // HasPassed says that the open recovery can no longer be cancelled. Remora cannot undo an election.
 func HasPassed(c *assess.Cluster) bool {
-	return c.Routed() || (elects(c) && elected(c) != c.Primary) || c.FollowsElection(c.Intent)
+	return c.Routed() || (elects(c) && elected(c) != c.Primary) || c.Membership().FollowsElection(c.Intent)
 }
 
 // DescribeCancel says what happens to writes if the open recovery is cancelled now. It always ends.
 func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
-	if why := c.WhyNoWriter(c.Primary); why != nil {
+	if why := c.Membership().WhyNoWriter(c.Primary); why != nil {
 		return fmt.Sprintf("%s stays the writer, although it %s", c.PrimaryAddr, why), true
 	}
 	return fmt.Sprintf("writes continue on %s", c.PrimaryAddr), true
@@ -71,7 +71,7 @@ func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
 
 // asksForElection says that Group Replication would not elect the target on its own.
 func (p *planner) asksForElection() bool {
-	return elects(p.Cluster) && !p.FollowsElection(p.in)
+	return elects(p.Cluster) && !p.Membership().FollowsElection(p.in)
 }
 
 // target returns the member that becomes the writer, and why it is not that of the intent. It is
@@ -84,12 +84,12 @@ func (p *planner) target() (_ topology.Addr, why string) {
 		return "", fmt.Sprintf("the %s %s", p.in.Kind, p.in.DescribeState())
 	case p.accepts(chosen):
 		return chosen.Addr, fmt.Sprintf("the group has elected %s", chosen.Addr)
-	case isSwitchover && !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()):
+	case isSwitchover && !p.Snapshot.TakenAt.Before(p.Activity().SwitchoverDeadline()):
 		return "", fmt.Sprintf("not done within %s", phrase.Duration(p.in.Deadline.Sub(p.in.At)))
-	case p.FollowsElection(p.in) && chosen == p.Primary && p.WhyNotInMajority(chosen) == nil &&
-		chosen.ReadAt.After(p.RecoveryStart()):
+	case p.Membership().FollowsElection(p.in) && chosen == p.Primary && p.Membership().WhyNotInMajority(chosen) == nil &&
+		chosen.ReadAt.After(p.Activity().RecoveryStart()):
 		return "", fmt.Sprintf("%s is still the primary of the group", p.in.From)
-	case p.keepsFailing(p.in.To) && !p.FollowsElection(p.in):
+	case p.keepsFailing(p.in.To) && !p.Membership().FollowsElection(p.in):
 		return p.nextTarget(), fmt.Sprintf("a step on %s keeps failing", p.in.To)
 	case to != nil && !to.Fresh() && to.Reach != topology.Down: // a new leader has not read it yet
 		return to.Addr, ""
@@ -128,7 +128,7 @@ func (p *planner) nextTarget() topology.Addr {
 			return x.Addr
 		}
 	}
-	if p.WhyNoWriter(p.Primary) == nil {
+	if p.Membership().WhyNoWriter(p.Primary) == nil {
 		return ""
 	}
 	return p.in.To
@@ -160,16 +160,16 @@ func (p *planner) leaveOldWriter() {
 		return
 	}
 	hasBalancers := !p.NeedsProxy || len(p.Snapshot.Publications)+len(p.Snapshot.Files) > 0
-	if hasBalancers && !elects(p.Cluster) && p.Snapshot.TakenAt.Sub(p.RecoveryStart()) < balancerTime {
+	if hasBalancers && !elects(p.Cluster) && p.Snapshot.TakenAt.Sub(p.Activity().RecoveryStart()) < balancerTime {
 		p.add(closing, "load balancers must first stop sending connections to %s", from)
 	}
 	if isSwitchover {
-		left := p.RecoveryStart().Add(p.Policy.Switchover.Drain.D()).Sub(p.Snapshot.TakenAt)
+		left := p.Activity().RecoveryStart().Add(p.Policy.Switchover.Drain.D()).Sub(p.Snapshot.TakenAt)
 		p.add(model.Step{Act: model.AwaitTransactions, Target: from, Wait: p.timeLeft(),
 			Drain: policy.Duration(max(left, time.Millisecond)), ProxiesDrained: len(p.undrained()) == 0 && !hasBalancers},
 			"open transactions on %s may end first", from)
 	}
-	if hasBalancers && p.WhyNotInMajority(p.Primary) == nil && !p.keepsFailing(from) {
+	if hasBalancers && p.Membership().WhyNotInMajority(p.Primary) == nil && !p.keepsFailing(from) {
 		p.add(model.Step{Act: model.EndClients, Target: from},
 			"the clients of load balancers must connect to the new writer")
 	}
@@ -196,7 +196,7 @@ func (p *planner) timeLeft() policy.Duration {
 	if p.in.Kind != model.KindSwitchover {
 		return 0
 	}
-	return policy.Duration(max(p.SwitchoverDeadline().Sub(p.Snapshot.TakenAt), time.Second))
+	return policy.Duration(max(p.Activity().SwitchoverDeadline().Sub(p.Snapshot.TakenAt), time.Second))
 }
 
 // electionTime is how long a planned election may take before Remora ends the sessions that delay
@@ -235,7 +235,7 @@ func newSource(c *assess.Cluster, r *assess.Server) (_ *assess.Server, why *reas
 	if c.IsMember(r) || !r.Fresh() || !c.IsMember(old) {
 		return nil, nil
 	}
-	hasLeftGroup := old.Fresh() && c.WhyNotInMajority(old) != nil
+	hasLeftGroup := old.Fresh() && c.Membership().WhyNotInMajority(old) != nil
 	if !c.Dead(old.Addr) && !hasLeftGroup {
 		return nil, nil
 	}
@@ -256,11 +256,11 @@ func newSource(c *assess.Cluster, r *assess.Server) (_ *assess.Server, why *reas
 // members other than the writer.
 func safeSource(c *assess.Cluster, r, old *assess.Server) (_ *assess.Server, why *reason.Reason) {
 	why = reason.New("no member is synced")
-	for _, s := range slices.SortedStableFunc(slices.Values(c.Members()), func(a, b *assess.Server) int {
+	for _, s := range slices.SortedStableFunc(slices.Values(c.Membership().Members()), func(a, b *assess.Server) int {
 		return assess.FalseFirst(a == c.Primary, b == c.Primary)
 	}) {
 		switch {
-		case c.WhyNotSynced(s) != nil || c.Downtime(s.Addr) != nil:
+		case c.Membership().WhyNotSynced(s) != nil || c.Downtime(s.Addr) != nil:
 		case !s.Member().SharesGTIDs || (old.Member() != nil && !old.Member().SharesGTIDs):
 			why = reason.New("the members give a transaction different GTIDs; set wsrep_gtid_mode = ON on all")
 		case !s.LogsReplicated:
@@ -284,14 +284,14 @@ func move(c *assess.Cluster, r *assess.Server) (_ *model.Step, why *reason.Reaso
 	}
 	old := c.Server(c.SourceOf(r.Addr))
 	step, no := guard.Check(c, model.Step{Act: model.Repoint, Target: r.Addr, Source: source.Addr,
-		Reason: fmt.Sprintf("its source %s %s", old.Addr, c.WhyNotInMajority(old))}, guard.Consent{})
+		Reason: fmt.Sprintf("its source %s %s", old.Addr, c.Membership().WhyNotInMajority(old))}, guard.Consent{})
 	switch {
 	case no != nil:
 		return nil, reason.New(no.Message)
-	case c.RefuseInactive() != nil:
-		return nil, reason.New(c.RefuseInactive().Message)
+	case c.Activity().RefuseInactive() != nil:
+		return nil, reason.New(c.Activity().RefuseInactive().Message)
 	case repair.IsExhausted(c, step):
-		return nil, reason.New("the last attempts have failed" + phrase.Colon(c.LastTry(step).Error))
+		return nil, reason.New("the last attempts have failed" + phrase.Colon(c.Activity().LastTry(step).Error))
 	}
 	return &step, nil
 }
@@ -299,7 +299,7 @@ func move(c *assess.Cluster, r *assess.Server) (_ *model.Step, why *reason.Reaso
 // resume returns the step that starts a replica after an interrupted move; nil if there is none.
 func resume(c *assess.Cluster, r *assess.Server) *model.Step {
 	step, wanted := repair.Resume(c, r)
-	if !wanted || c.RefuseInactive() != nil || c.WhyNotInMajority(c.Server(c.Resolve(step.Source))) != nil {
+	if !wanted || c.Activity().RefuseInactive() != nil || c.Membership().WhyNotInMajority(c.Server(c.Resolve(step.Source))) != nil {
 		return nil
 	}
 	step, no := guard.Check(c, step, guard.Consent{})

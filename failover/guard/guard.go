@@ -21,8 +21,8 @@ type Consent struct {
 	Receiver bool
 	// Settings says that the server becomes the primary, or that an operator's command names it.
 	Settings bool
-	// Loss says that an operator has accepted the loss of what only this server has.
-	Loss bool
+	// AcceptsLoss says that an operator has accepted the loss of what only this server has.
+	AcceptsLoss bool
 }
 
 // check is the examination of one step.

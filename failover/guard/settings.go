@@ -104,7 +104,7 @@ func (k *check) proxies() (*reason.Reason, *model.Refusal) {
 	if k.step.Act != model.Repoint {
 		source = ""
 	}
-	nodes := k.ProxiesClosedBy(k.server, source, isPromoted)
+	nodes := k.Fencing().ProxiesClosedBy(k.server, source, isPromoted)
 	return reason.If(len(nodes) > 0, "makes ProxySQL on %s block writes until its sidecar reports again",
 		phrase.Clip(phrase.List(nodes), 200)), nil
 }

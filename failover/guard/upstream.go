@@ -25,7 +25,7 @@ func (k *check) upstreamLog() (*reason.Reason, *model.Refusal) {
 		return reason.New(message + ", whose transactions exist elsewhere"), nil
 	}
 	message += ", which may have the only copy of " + assess.ClipSet(lost)
-	if k.Loss || k.isFence() {
+	if k.AcceptsLoss || k.isFence() {
 		return reason.New(message), nil
 	}
 	return reason.New(message), k.refuse("last_copy", k.keepUpstreamLog(x),

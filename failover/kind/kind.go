@@ -53,7 +53,7 @@ var replication = Kind{
 	HasPassed:         decision.HasPassed,
 	DescribeCancel:    decision.DescribeCancel,
 	Links:             routing.ReplicationOf,
-	OperatorsPrimary:  (*assess.Cluster).OnlyWritable,
+	OperatorsPrimary:  func(c *assess.Cluster) topology.Addr { return c.Writability().OnlyWritable() },
 	NeedsReports:      func(c *assess.Cluster) bool { return decision.NewPrimary(c) != "" },
 	Leftovers:         decision.Leftovers,
 	CheckRelease:      diagnosis.CheckPrimary,

@@ -88,7 +88,7 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	case c.Intent != nil:
 		return Action{Activity: fmt.Sprintf("waiting for the end of %s %s", c.Intent.Kind, c.Intent.ID)}
 	case c.Observed:
-		return t.blocked(new(c.RefuseObserved()))
+		return t.blocked(new(c.Activity().RefuseObserved()))
 	case op.Kind == model.SiteRebuild:
 		return t.rebuilding()
 	case t.task == nil:
@@ -111,7 +111,7 @@ func (t *turn) scheduled() Action {
 	if t.now.Before(t.op.StartAt) {
 		return Action{Activity: "starts in " + phrase.Duration(t.op.StartAt.Sub(t.now))}
 	}
-	started, no := t.op, t.RefuseInactive()
+	started, no := t.op, t.Activity().RefuseInactive()
 	started.Warnings = nil
 	if no == nil {
 		no = planTasks(t.Cluster, &started)
@@ -262,7 +262,7 @@ func (t *turn) draining() Action {
 			"the reads on %s to end (ProxySQL on %s)", a, phrase.List(nodes))
 	}
 	switch {
-	case t.NeededAcknowledgers() > 0 && t.setsGoal():
+	case t.SemiSync().NeededAcknowledgers() > 0 && t.setsGoal():
 		return t.commit()
 	case !hasReceivers(t.Cluster, t.server, t.task.Goal):
 		return t.await("find out why they are slow", "other replicas to receive the commits that %s has acknowledged", a)
@@ -413,11 +413,11 @@ func (t *turn) catchingUp() Action {
 	if t.setsGoal() {
 		return t.commit()
 	}
-	if behind := t.DescribeBacklog(i, t.task.Goal); behind != nil {
+	if behind := t.Reads().DescribeBacklog(i, t.task.Goal); behind != nil {
 		return t.await("wait, or find out why the replica is slow", "%s to catch up: %s", i.Addr, behind)
 	}
 	no := refuseUntested(t.Cluster, i)
-	test := t.LastTest(i.Addr)
+	test := t.Preflight().LastTest(i.Addr)
 	isCurrent := test != nil && t.Snapshot.TakenAt.Sub(test.At) <= t.now.Sub(t.task.Since)
 	if !isCurrent || (no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter) {
 		a := t.await("see `remora doctor`", "the rehearsal of %s", i.Addr)
@@ -438,8 +438,8 @@ func (t *turn) catchingUp() Action {
 
 // joining is [turn.catchingUp] for a member of a group. Its donor must be synced again too.
 func (t *turn) joining() Action {
-	for _, i := range t.Members() {
-		if why := t.WhyNotSynced(i); why != nil && (i == t.server || t.WhyNotInMajority(i) == nil) {
+	for _, i := range t.Membership().Members() {
+		if why := t.Membership().WhyNotSynced(i); why != nil && (i == t.server || t.Membership().WhyNotInMajority(i) == nil) {
 			return t.await("see the error log of that member", "%s, which %s", i.Addr, why)
 		}
 	}
@@ -480,10 +480,10 @@ func (t *turn) refuseBroken() *model.Refusal {
 
 // refuseUntested returns what the rehearsal has found on the server.
 func refuseUntested(c *assess.Cluster, i *assess.Server) *model.Refusal {
-	if list := c.WhyStepsFail(i); len(list) > 0 {
+	if list := c.Preflight().WhyStepsFail(i); len(list) > 0 {
 		return &list[0]
 	}
-	if why := c.DescribeRefusedUsers(i.Addr); why != nil {
+	if why := c.Preflight().DescribeRefusedUsers(i.Addr); why != nil {
 		return refuse("users", i.Addr, "correct these accounts, or load their authentication plugin", "%s", why)
 	}
 	if i.Unread != "" {
@@ -500,7 +500,7 @@ func (t *turn) refuseUnused() *model.Refusal {
 	switch {
 	case acknowledges && (i.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || mayLackCommits):
 		return refuse("acknowledgements", i.Addr, "see `remora doctor`", "%s does not acknowledge commits yet", i.Addr)
-	case i.IsDelayed() || t.DescribeOwnFilters(i) != nil:
+	case i.IsDelayed() || t.Integrity().DescribeOwnFilters(i) != nil:
 	case !routing.AllSendReads(&t.Snapshot, i.Addr):
 		return refuse("readers", i.Addr, seeStatus, "%s gets no reads yet", i.Addr)
 	}

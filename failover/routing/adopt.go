@@ -18,7 +18,7 @@ import (
 // is. An instance that is neither readable nor down is refused. A dead primary is never adopted:
 // without the ledger, nothing shows how far behind its replicas are, or that it was the last one.
 func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
-	if no := c.RefuseFirstRoute(); no != nil {
+	if no := c.Sites().RefuseFirstRoute(); no != nil {
 		return topology.Route{}, no
 	}
 	var writable, down []topology.Addr
@@ -42,7 +42,7 @@ func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 			c.Snapshot.Cluster)
 	case len(writable) == 0 && !c.Site.State.MayWrite():
 		return refuse("", "start the top server, and add it to the cluster's seeds",
-			"all reachable servers are replicas%s", c.ForeignSourcesNote())
+			"all reachable servers are replicas%s", c.Outsiders().ForeignSourcesNote())
 	case len(writable) == 0:
 		return topology.Route{}, refuseReadOnly(c)
 	case len(writable) > 1 && !c.Site.State.MayWrite():
@@ -64,7 +64,7 @@ func refuse(subject topology.Addr, remedy, format string, args ...any) (topology
 
 // adoptWritable adopts the only writable instance, if the replicas confirm that it is the primary.
 func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Addr) (topology.Route, *model.Refusal) {
-	if c.Server(primary).IsReplica() && !c.ReplicatesFromOutside(primary) {
+	if c.Server(primary).IsReplica() && !c.Outsiders().ReplicatesFromOutside(primary) {
 		return refuse(primary,
 			"if the writable instance is the primary, remove its replication configuration. "+
 				"If its source is the primary, make the source the only writable instance. If the source is missing from this "+
@@ -129,7 +129,7 @@ const rivalsPage = "docs/how-to/emergency.md#several-servers-may-be-the-primary"
 // refuseReadOnly explains what to do if no instance is writable.
 func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 	r := &model.Refusal{Rule: "adopt", Subject: readOnlyPrimary(c),
-		Message: fmt.Sprintf("no instance in cluster %s is writable%s", c.Snapshot.Cluster, c.ForeignSourcesNote()),
+		Message: fmt.Sprintf("no instance in cluster %s is writable%s", c.Snapshot.Cluster, c.Outsiders().ForeignSourcesNote()),
 		Remedy: "run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the " +
 			"cluster's seeds with `remora config apply`"}
 	action := advice.Fix.Now()
@@ -157,12 +157,12 @@ func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 func rivalPrimaries(c *assess.Cluster) []*assess.Server {
 	if slices.ContainsFunc(possiblePrimaries(c), func(i *assess.Server) bool {
 		isKnown := func(src *assess.Channel) bool { return c.Server(src.Source) != nil }
-		return !c.ReplicatesFromOutside(i.Addr) && !slices.ContainsFunc(i.Channels, isKnown)
+		return !c.Outsiders().ReplicatesFromOutside(i.Addr) && !slices.ContainsFunc(i.Channels, isKnown)
 	}) {
 		return nil
 	}
 	return xslices.Filter(possiblePrimaries(c), func(i *assess.Server) bool {
-		return c.ReplicatesFromOutside(i.Addr) || c.ReplicatesFrom(i.Addr, i.Addr)
+		return c.Outsiders().ReplicatesFromOutside(i.Addr) || c.ReplicatesFrom(i.Addr, i.Addr)
 	})
 }
 
@@ -257,7 +257,7 @@ func RefuseUnreadable(c *assess.Cluster, i *assess.Server) *model.Refusal {
 				"set `account` in the cluster's configuration"}
 	}
 	return &model.Refusal{Rule: "adopt", Subject: i.Addr,
-		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, c.WhyUnreadable(i.Addr)),
+		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, c.Probes().WhyUnreadable(i.Addr)),
 		Remedy: "make the instance reachable from the sidecars. To exclude it instead, remove it from the seeds or add " +
 			"a rule with `ignore: true` to policy.servers, and then run `remora config apply`"}
 }

@@ -134,9 +134,9 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 	var list []topology.Reader
 	var serving []topology.Addr
 	for _, i := range c.Servers {
-		v := c.Serves(i, writer)
+		v := c.Reads().Serves(i, writer)
 		isStopped := slices.Contains(stopped, i.Addr)
-		if i.Addr == writer || v.Answer == assess.No || (isStopped && !c.IsReader(i)) {
+		if i.Addr == writer || v.Answer == assess.No || (isStopped && !c.Reads().IsReader(i)) {
 			continue
 		}
 		r := topology.Reader{Addr: i.Addr, Weight: c.Policy.Server(i.Addr).Weight, Stale: v.Reason == assess.Stale,

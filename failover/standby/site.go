@@ -55,7 +55,7 @@ func Next(c *assess.Cluster) *model.Site {
 	if !c.Upstream.IsSet() || c.Observed || c.PrimaryAddr == "" {
 		return nil
 	}
-	t := &turn{Cluster: c, next: c.Site, other: c.OtherSite()}
+	t := &turn{Cluster: c, next: c.Site, other: c.Sites().OtherSite()}
 	switch {
 	case t.isReplaced():
 		t.yield()
@@ -156,10 +156,10 @@ func (t *turn) noteWitnesses() {
 
 func (t *turn) noteSource() {
 	if t.Primary.Fresh() && t.Site.Reverting.Empty() {
-		t.next.Obstacle = phrase.When(t.FollowsUpstream(), "%s", t.WhyNotReplaceChannel())
+		t.next.Obstacle = phrase.When(t.Sites().FollowsUpstream(), "%s", t.Sites().WhyNotReplaceChannel())
 	}
 	x := t.Primary.UpstreamChannel()
-	keepsRole := t.FollowsUpstream() && t.next.State == t.Site.State && t.Intent == nil
+	keepsRole := t.Sites().FollowsUpstream() && t.next.State == t.Site.State && t.Intent == nil
 	isReplicating := t.Primary.Fresh() && x != nil && x.Runs() && !x.NeverConnected
 	if keepsRole && isReplicating {
 		t.next.Source, t.next.Follower, t.next.WasReplaced = x.Addr, t.Primary.Follower(), false
@@ -175,10 +175,10 @@ func (t *turn) noteLoss() {
 	case t.other != nil && t.other.Takeover.Generation == own.Generation && t.other.Takeover.IsCompared:
 		own.IsCompared, own.Lost = true, t.other.Takeover.Lost
 	case !t.Site.WasReplaced:
-	case t.HasDiverged() && t.SavingsOf(t.PrimaryAddr, t.AheadOfUpstream()).Untried.Empty():
-		own.Lost = t.LostInTakeover()
+	case t.Sites().HasDiverged() && t.Divergence().SavingsOf(t.PrimaryAddr, t.Sites().AheadOfUpstream()).Untried.Empty():
+		own.Lost = t.Loss().LostInTakeover()
 		own.IsCompared = len(own.Lost) > 0 || t.showsAllCommits()
-	case !t.next.WasReplaced && t.AheadOfUpstream().Empty(): // it follows without a revert
+	case !t.next.WasReplaced && t.Sites().AheadOfUpstream().Empty(): // it follows without a revert
 		own.IsCompared = t.showsAllCommits()
 	}
 }
@@ -255,7 +255,7 @@ func (t *turn) sealing() {
 		return
 	}
 	isReadOnly := t.Intent == nil && t.Primary.IsClosed() && t.Upstream.StepError == ""
-	if isReadOnly && !t.Primary.IsDoubted() && t.WhyOthersKeepItReadOnly() == nil {
+	if isReadOnly && !t.Primary.IsDoubted() && t.Writability().WhyOthersKeepItReadOnly() == nil {
 		t.enter(model.SiteSealed, "%s is read-only", t.PrimaryAddr)
 		t.next.Final = t.Primary.Executed.Set()
 	}
@@ -275,7 +275,7 @@ func (t *turn) withdrawn() {
 	if !t.isDeclined() || t.Intent != nil {
 		return
 	}
-	if !t.Primary.Fresh() || !t.OnlyAtOtherSite().Empty() {
+	if !t.Primary.Fresh() || !t.Sites().OnlyAtOtherSite().Empty() {
 		return // the other site has been open, which a restore or a restart has hidden
 	}
 	// If the site has only asked, the usual rules decide whether its primary becomes writable.
@@ -321,13 +321,13 @@ func (t *turn) opening() {
 func (t *turn) standby() {
 	t.forward()
 	switch other := t.other; {
-	case t.NextTopServer() != "":
+	case t.Sites().NextTopServer() != "":
 	case !t.Site.Reverting.Empty():
 		if len(holders(t.Cluster)) == 0 && t.Primary.Fresh() {
-			t.next.Reverted, t.next.Reverting, t.next.Obstacle = t.RemovedFrom(t.Primary), gtid.Set{}, ""
+			t.next.Reverted, t.next.Reverting, t.next.Obstacle = t.Sites().RemovedFrom(t.Primary), gtid.Set{}, ""
 		}
-	case t.HasDiverged() && t.Intent == nil && t.RefuseInactive() == nil && t.mayRevert():
-		t.next.Reverting = t.AheadOfUpstream()
+	case t.Sites().HasDiverged() && t.Intent == nil && t.Activity().RefuseInactive() == nil && t.mayRevert():
+		t.next.Reverting = t.Sites().AheadOfUpstream()
 	case t.Upstream.Site == "":
 		t.leaveUpstream()
 	case other != nil && other.State == model.SiteSealed && other.Generation > t.Site.Generation &&
@@ -360,27 +360,27 @@ func (t *turn) forward() {
 // mayRevert says that the transactions that the upstream lacks are saved, and that a takeover or a
 // person has given them up.
 func (t *turn) mayRevert() bool {
-	extra := t.AheadOfUpstream()
-	if !t.IsSaved(t.PrimaryAddr, extra) || t.WhyNotRevert(extra) != nil {
+	extra := t.Sites().AheadOfUpstream()
+	if !t.Divergence().IsSaved(t.PrimaryAddr, extra) || t.Sites().WhyNotRevert(extra) != nil {
 		return false
 	}
 	if op := t.operation(); op != nil && op.Kind == model.SiteRejoin {
 		return true
 	}
-	return t.Policy.Rejoin != policy.RejoinManual && (t.Site.WasReplaced || t.IsHarmless(t.PrimaryAddr, extra))
+	return t.Policy.Rejoin != policy.RejoinManual && (t.Site.WasReplaced || t.Divergence().IsHarmless(t.PrimaryAddr, extra))
 }
 
 // hasAll says that the site has a history, and as many copies of it as each of its commits will
 // get.
 func (t *turn) hasAll(final gtid.Set) bool {
-	if t.Intent != nil || t.RefuseInactive() != nil || final.Empty() {
+	if t.Intent != nil || t.Activity().RefuseInactive() != nil || final.Empty() {
 		return false
 	}
 	if !t.Primary.Fresh() || t.Primary.IsDoubted() || !t.Primary.Executed.Has(final) {
 		return false
 	}
 	copies := xslices.Filter(t.DirectReplicas, func(r *assess.Server) bool { return r.Fresh() && r.Received.Has(final) })
-	return len(copies) >= t.NeededAcknowledgers()
+	return len(copies) >= t.SemiSync().NeededAcknowledgers()
 }
 
 // leaveUpstream is the switch from an upstream without a fleet.
@@ -402,7 +402,7 @@ func (t *turn) leaveUpstream() {
 // what Remora waits for.
 func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why *reason.Reason) {
 	for _, a := range c.Upstream.Addresses {
-		r, ok := xslices.Find(c.ReadableUpstream(), func(r model.UpstreamReading) bool { return r.Addr == a })
+		r, ok := xslices.Find(c.Sites().ReadableUpstream(), func(r model.UpstreamReading) bool { return r.Addr == a })
 		switch {
 		case !ok:
 			return final, reason.Newf("waiting for a reading of %s, which may accept writes", a)
@@ -447,7 +447,7 @@ func Report(c *assess.Cluster) model.SiteReport {
 	s := c.Site
 	r := model.SiteReport{Version: s.Version, State: s.State, Generation: s.Generation, IsTakeover: s.IsTakeover,
 		Declined: s.Declined, Primary: c.PrimaryAddr, Servers: assess.Addrs(c.Servers), IsClosed: c.Primary.IsClosed(),
-		Takeover: s.Takeover, Donors: assess.Addrs(xslices.Filter(c.Servers, c.MayDonate))}
+		Takeover: s.Takeover, Donors: assess.Addrs(xslices.Filter(c.Servers, c.Integrity().MayDonate))}
 	if s.State == model.SiteSealed {
 		r.Executed, r.Events = s.Final, s.Events
 	} else if c.Primary.WasRead() {
@@ -464,8 +464,8 @@ func Report(c *assess.Cluster) model.SiteReport {
 
 // IsChanging says that clients may be waiting for the next transition of either site.
 func IsChanging(c *assess.Cluster) bool {
-	other := c.OtherSite()
-	return c.IsSiteClosed() || (other != nil && other.State == model.SiteSealed) || (&turn{Cluster: c}).operation() != nil
+	other := c.Sites().OtherSite()
+	return c.Sites().IsSiteClosed() || (other != nil && other.State == model.SiteSealed) || (&turn{Cluster: c}).operation() != nil
 }
 
 // IsEndingForwarding says that the site has opened, and that some sessions may still use the other

@@ -37,15 +37,15 @@ func NextStep(c *assess.Cluster) (*model.Step, *model.Refusal) {
 		step = open(c)
 	case mustClose(c):
 		step = closePrimary(c)
-	case c.RefuseInactive() != nil || (!state.MayWrite() && state != model.SiteStandby):
-	case c.NextTopServer() != "":
+	case c.Activity().RefuseInactive() != nil || (!state.MayWrite() && state != model.SiteStandby):
+	case c.Sites().NextTopServer() != "":
 	case !c.Site.Reverting.Empty():
 		step = revert(c)
 	case receivesFromOldSource(c):
 		step = &model.Step{Act: model.LeaveUpstream, Reason: "its source is no longer the primary of the upstream"}
-	case c.HasDiverged():
+	case c.Sites().HasDiverged():
 		step = save(c)
-	case c.AheadOfUpstream().Empty():
+	case c.Sites().AheadOfUpstream().Empty():
 		step = cmp.Or(follow(c), save(c))
 	}
 	if step == nil {
@@ -53,7 +53,7 @@ func NextStep(c *assess.Cluster) (*model.Step, *model.Refusal) {
 	}
 	step.Target = cmp.Or(step.Target, c.PrimaryAddr)
 	checked, no := guard.Check(c, *step, guard.Consent{Settings: step.Act == model.Promote,
-		Loss: acceptsLoss(c.Site)})
+		AcceptsLoss: acceptsLoss(c.Site)})
 	return &checked, no
 }
 
@@ -88,11 +88,11 @@ func closePrimary(c *assess.Cluster) *model.Step {
 func open(c *assess.Cluster) *model.Step {
 	step := &model.Step{Act: model.SetWritable, Events: c.Site.Events, Reason: c.Site.Message}
 	if c.Policy.Durability == policy.SemiSync {
-		step.SemiSync = c.SourceSemiSync(c.WaitCount(c.Primary))
+		step.SemiSync = c.SemiSync().SourceSemiSync(c.SemiSync().WaitCount(c.Primary))
 	}
 	switch x := c.Primary.UpstreamChannel(); {
 	case x == nil:
-		if c.Primary.IsOpen() || (!c.Site.IsTakeover && c.WhyOthersKeepItReadOnly() != nil) {
+		if c.Primary.IsOpen() || (!c.Site.IsTakeover && c.Writability().WhyOthersKeepItReadOnly() != nil) {
 			return nil
 		}
 	case x.IO != topology.ThreadYes && isApplying(c.Primary):
@@ -117,7 +117,7 @@ func isApplying(i *assess.Server) bool {
 // follow gives the primary a running channel from the right source, or removes its channel.
 func follow(c *assess.Cluster) *model.Step {
 	x := c.Primary.UpstreamChannel()
-	if !c.FollowsUpstream() {
+	if !c.Sites().FollowsUpstream() {
 		if x == nil || x.Name != topology.UpstreamChannel || (c.Site.State == "" && c.Upstream.IsSet()) {
 			return nil
 		}
@@ -127,8 +127,8 @@ func follow(c *assess.Cluster) *model.Step {
 		}
 		return step
 	}
-	source, _ := c.UpstreamSource()
-	if c.WhyNotFollow() != nil {
+	source, _ := c.Sites().UpstreamSource()
+	if c.Sites().WhyNotFollow() != nil {
 		return nil
 	}
 	why := fmt.Sprintf("%s is the source in the upstream", source.Addr)
@@ -136,7 +136,7 @@ func follow(c *assess.Cluster) *model.Step {
 	case x == nil || x.Name != topology.UpstreamChannel || x.Addr != source.Addr || x.IsStopped():
 	case x.IOErrno == topology.AccessDenied:
 		why = "the source rejects the account of the channel"
-	case c.KeepsConnecting(c.Primary, x) && c.Primary.HasApplied(x.Received):
+	case c.Probes().KeepsConnecting(c.Primary, x) && c.Primary.HasApplied(x.Received):
 		why = "the channel is still connecting, although the leader can reach the source"
 	case c.Primary.IsSemiSyncReplica():
 		why = "it must not acknowledge the commits of the upstream"
@@ -150,16 +150,16 @@ func follow(c *assess.Cluster) *model.Step {
 // them to wrong rows, and no comparison with the upstream would be final.
 func receivesFromOldSource(c *assess.Cluster) bool {
 	x := c.Primary.UpstreamChannel()
-	if !c.IsStandby() || x == nil || x.IsStopped() || c.AheadOfUpstream().Empty() {
+	if !c.IsStandby() || x == nil || x.IsStopped() || c.Sites().AheadOfUpstream().Empty() {
 		return false
 	}
-	source, _ := c.UpstreamSource()
-	return x.Addr != source.Addr && c.WhyNotReplaceChannel() == nil
+	source, _ := c.Sites().UpstreamSource()
+	return x.Addr != source.Addr && c.Sites().WhyNotReplaceChannel() == nil
 }
 
 // save saves the transactions that the upstream lacks.
 func save(c *assess.Cluster) *model.Step {
-	set := c.SavingsOf(c.PrimaryAddr, c.OnlyAtThisSite()).Untried
+	set := c.Divergence().SavingsOf(c.PrimaryAddr, c.Sites().OnlyAtThisSite()).Untried
 	if set.Empty() || !c.Policy.Repair.SaveErrant {
 		return nil
 	}
@@ -183,7 +183,7 @@ func holders(c *assess.Cluster) []*assess.Server {
 			return false
 		case i.IsReplica():
 			return isPending || !extraOn(c, i).Empty()
-		case i != c.Primary && !c.Site.Reverting.Contains(c.ExtraOf(i)):
+		case i != c.Primary && !c.Site.Reverting.Contains(c.Divergence().ExtraOf(i)):
 			return false // a former primary with later transactions needs `remora rejoin` afterwards
 		}
 		return !extraOn(c, i).Empty()

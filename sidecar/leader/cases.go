@@ -60,7 +60,7 @@ func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (
 	c, unread := ctl.readAll(ctx, nil)
 	ctl.turn.end()
 	step, no := repair.PlanWritable(c, r.AllowDataLoss)
-	no = cmp.Or(c.RefuseInGroup("set-writable", "change read_only yourself"), no)
+	no = cmp.Or(c.Membership().RefuseInGroup("set-writable", "change read_only yourself"), no)
 	if no == nil && unread != "" && !r.AllowDataLoss {
 		no = new(notRead(unread))
 	}

@@ -57,7 +57,7 @@ func (ctl *Controller) begin(ctx context.Context, c *model.Case, dec model.Decis
 func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.Decision) (model.Decision,
 	error) {
 	point := model.HooksBefore(dec.Intent.Kind)
-	if len(c.Policy.Hooks.At(point)) == 0 || c.FollowsElection(dec.Intent) {
+	if len(c.Policy.Hooks.At(point)) == 0 || c.Membership().FollowsElection(dec.Intent) {
 		return dec, ctl.begin(ctx, c.Case, dec, nil)
 	}
 	ctx, stop := ctl.untilTermEnds(ctx)

@@ -23,7 +23,7 @@ func (ctl *Controller) publish(v model.Verdict, c *assess.Cluster) {
 	before, isFirst := ctl.verdict.State, ctl.verdict.Cluster == ""
 	ctl.verdict, ctl.verdictAt = v, c.Snapshot.TakenAt
 	ctl.mu.Unlock()
-	ctl.memory.noteServers(&c.Snapshot, c.NextClaims())
+	ctl.memory.noteServers(&c.Snapshot, c.Updates().NextClaims())
 	if now := (rehearsed{c.PrimaryAddr, c.Policy, xslices.Map(c.Servers, (*assess.Server).Run)}); !reflect.DeepEqual(now,
 		ctl.rehearsed) {
 		ctl.rehearsed = now

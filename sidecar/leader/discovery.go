@@ -74,7 +74,7 @@ func (s *discovery) foreignFound() []topology.Addr {
 // record a server that does not belong to the cluster. It follows sources only until the primary is
 // known, and only for instances with one source. It ignores instances of other clusters, and other
 // names of instances that can be read. A replica that it does not admit is a stranger, see
-// [assess.Cluster.StrangersOf].
+// [assess.Outsiders.StrangersOf].
 func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, recorded bool) {
 	known := s.raft.State().Clusters[s.cluster].Instances
 	rules, seeds := s.cfg.Current().Discovery, s.raft.State().Spec(s.cluster).Seeds
@@ -146,7 +146,7 @@ func (s *discovery) isReleased() bool {
 // sources.
 func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 	for _, i := range c.Snapshot.Instances {
-		if i.State == nil || c.Server(i.Addr) == nil || c.MayBeForeignPrimary(c.Server(i.Addr)) {
+		if i.State == nil || c.Server(i.Addr) == nil || c.Outsiders().MayBeForeignPrimary(c.Server(i.Addr)) {
 			continue
 		}
 		if c.Snapshot.Route.Epoch == 0 {

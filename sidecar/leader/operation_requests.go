@@ -331,9 +331,9 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) *mode
 	hasData := known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty()
 	switch {
 	case c.IsGroup():
-		return c.RefuseInGroup("server add", "let the server join the group, and add it to discovery.allow")
-	case c.RefuseInactive() != nil:
-		return c.RefuseInactive()
+		return c.Membership().RefuseInGroup("server add", "let the server join the group, and add it to discovery.allow")
+	case c.Activity().RefuseInactive() != nil:
+		return c.Activity().RefuseInactive()
 	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:
 		return no("primary", "wait until `remora status` shows a healthy primary", "the primary is unavailable")
 	case (of != "" && of != o.cluster) || slices.Contains(c.Foreign, a) || c.Policy.Server(a).Ignore:

@@ -20,7 +20,7 @@ func (r *recovery) start(ctx context.Context, c *assess.Cluster, step model.Step
 	// A probe can show that a receiver has stopped just before its step ends. The next cycle would
 	// start the move only after the promotion.
 	follows := busy && running.step.Act == model.StopReceiving && step.Act == model.Repoint &&
-		c.HasLeft(c.Server(step.Target))
+		c.Fencing().HasLeft(c.Server(step.Target))
 	if !busy || follows {
 		r.inFlight[step.Target] = own
 	}

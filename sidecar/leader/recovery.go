@@ -234,7 +234,7 @@ func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.S
 	switch step.Act {
 	case model.Retarget:
 		cmd.Retarget = &ledger.Retarget{Cluster: r.cluster, IntentID: id, To: step.Target,
-			LackingErrant: c.LackingErrant(step.Target)}
+			LackingErrant: c.Divergence().LackingErrant(step.Target)}
 	case model.BeginReopening:
 		cmd.Reopen = &ledger.Reopen{Cluster: r.cluster, IntentID: id, State: model.ReopeningStarted}
 	case model.AbandonReopening:
@@ -253,16 +253,16 @@ func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.S
 	case model.RollBack:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: model.RolledBack, To: step.Target, Steps: steps,
-			Error: r.failureReason(c.Intent, step), Lost: c.LostDespiteRollback(),
+			Error: r.failureReason(c.Intent, step), Lost: c.Loss().LostDespiteRollback(),
 			MissingReplicas: c.MissingReplicas(step.Target), PendingHooks: dueHooks(c.Case, model.RolledBack),
 		}
 	case model.Conclude:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: model.Succeeded, To: c.Intent.To, Steps: steps,
-			Lost:            c.LostTransactions(),
+			Lost:            c.Loss().LostTransactions(),
 			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: dueHooks(c.Case, model.Succeeded),
 			Error:       plan.NewPrimaryDeath(c),
-			CommittedAt: c.SeenCommits().First, AwaitsCommit: diagnosis.AwaitsCommit(c),
+			CommittedAt: c.Writability().SeenCommits().First, AwaitsCommit: diagnosis.AwaitsCommit(c),
 		}
 		if diagnosis.HasNoCommit(c) {
 			cmd.Conclude.Outcome = model.NoCommit

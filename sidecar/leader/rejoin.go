@@ -73,7 +73,7 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 	c, unread := ctl.readAll(ctx, nil)
 	r.Instance = c.Snapshot.Resolve(r.Instance)
 	steps, refusal := repair.PlanRejoin(c, r.RejoinRequest)
-	refusal = cmp.Or(c.RefuseInGroup("rejoin", "restart the member, so that the group copies its data"), refusal)
+	refusal = cmp.Or(c.Membership().RefuseInGroup("rejoin", "restart the member, so that the group copies its data"), refusal)
 	refusal = cmp.Or(refusal, repair.FailsAgain(c, r.RejoinRequest))
 	if refusal == nil {
 		op, refusal = operation.Plan(c, model.Order{Kind: model.RejoinServer, Instance: r.Instance, Clone: r.Clone,

@@ -202,7 +202,7 @@ func (s *site) watch(ctx context.Context) {
 			wait /= 5
 		}
 		wanted := c.Upstream.Addresses
-		if c.Site.State == model.SiteActive && !c.FollowsUpstream() {
+		if c.Site.State == model.SiteActive && !c.Sites().FollowsUpstream() {
 			wanted = nil
 			s.note(func(u *model.Upstream) { u.Readings = nil })
 		}

@@ -19,7 +19,7 @@ func (b *Builder) SemiSync(count int) *Builder {
 			b.Ledger(b.Case.Snapshot.Instances[n].Addr, func(r *model.Record) { r.Acks.May = true })
 		} else {
 			st.SemiSync = topology.SemiSync{
-				SourceEnabled: true, SourceActive: true, WaitCount: f.WaitCount(f.Server(b.Case.Snapshot.Instances[n].Addr)),
+				SourceEnabled: true, SourceActive: true, WaitCount: f.SemiSync().WaitCount(f.Server(b.Case.Snapshot.Instances[n].Addr)),
 				Clients: replicas,
 				Timeout: topology.Forever, WaitPoint: model.AfterSync, WaitsWithoutReplicas: true,
 			}

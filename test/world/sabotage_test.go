@@ -50,10 +50,11 @@ const judged = "statement about "
 const twoWriters = "invariant 1:|invariant 7"
 
 var (
-	seeNoErrant = always("failover/assess/errant.go", "i == nil || i.state == nil || i == c.Primary")
+	seeNoErrant = always("failover/assess/divergence_errant.go", "i == nil || i.state == nil || i == c.Primary")
 	// trustLastReading removes the comparison with the last reading of the primary, which often
 	// prevents the same loss.
-	trustLastReading = edit{"failover/replication/promotion/acknowledged.go", "ch.final()); words", "ch.final()); !SABOTAGED && words"}
+	trustLastReading = edit{"failover/replication/promotion/acknowledged.go", "ch.final()); words",
+		"ch.final()); !SABOTAGED && words"}
 	// admitAll removes the check of the server's identity before each act.
 	admitAll = edit{"sidecar/verify.go", "	return func(a topology.Addr, id string) error {\n",
 		"	return func(a topology.Addr, id string) error {\nif SABOTAGED {\nid = \"\"\n}\n"}
@@ -64,7 +65,7 @@ var sabotages = []sabotage{
 	// second edit limits that wait to silent proxies.
 	{"skip the wait for leases", twoWriters, 271, []edit{
 		{"sidecar/heartbeat/evidence.go", "n.Name, left <= 0 && ", "n.Name, SABOTAGED || left <= 0 && "},
-		{"failover/assess/silent.go", "p.Silent || p.Satisfies(epoch)", "p.Silent || !SABOTAGED && p.Satisfies(epoch)"},
+		{"failover/assess/fencing_leases.go", "p.Silent || p.Satisfies(epoch)", "p.Silent || !SABOTAGED && p.Satisfies(epoch)"},
 	}},
 	{"grant a lease without a quorum round", "leases", 4, []edit{
 		prefix("sidecar/heartbeat/receiver.go", "if SABOTAGED {\nverify = context.Context.Err\n}\n",
@@ -102,27 +103,27 @@ var sabotages = []sabotage{
 		skip("failover/replication/plan/plan.go", "p.add(slices.Concat(proxyWait, []model.Step{step}, p.followBeside(to))...)"),
 	}},
 	{"leave replicas acknowledging for the old primary", "invariant 1|invariant 4|invariant 7", 5, []edit{
-		prefix("failover/assess/acks.go", "if SABOTAGED {\nmight, unknown = nil, 0\n}\n",
+		prefix("failover/assess/semisync_quorum.go", "if SABOTAGED {\nmight, unknown = nil, 0\n}\n",
 			"if len(might)+unknown < ref.SemiSync.WaitCount {"),
 		prefix("failover/replication/plan/failover.go", "if SABOTAGED {\nstops = nil\n}\n",
 			"wait := []model.Step{{Act: model.CloseProxies, Mode: p.In.Mode()"),
 		never("failover/replication/plan/failover.go", "!attachReplicas(p)"),
 	}},
 	{"trust a relay log across a restart", "invariant 4", 547, []edit{
-		never("failover/assess/acks.go", "i.state != nil && i.state.Run() != r.Run && !c.acceptRun(i, r)"),
-		prefix("failover/assess/acks.go", "case SABOTAGED && i.Fresh():\nlist = &q.Known\n",
+		never("failover/assess/semisync_quorum.go", "i.state != nil && i.state.Run() != r.Run && !c.acceptRun(i, r)"),
+		prefix("failover/assess/semisync_quorum.go", "case SABOTAGED && i.Fresh():\nlist = &q.Known\n",
 			"case i.state != nil && i.state.Run() != r.Run, "),
 		trustLastReading,
 		skip("failover/model/topology/history.go", "lost = had.SubtractCertain(now)"),
 	}},
 	{"count replicas instead of naming them", "invariant 4", 147, []edit{
-		prefix("failover/assess/acks.go", "if ref := c.reference(); SABOTAGED && ref != nil {\n"+
+		prefix("failover/assess/semisync_quorum.go", "if ref := c.reference(); SABOTAGED && ref != nil {\n"+
 			"q.All, q.Known = ref.SemiSync.Clients, Addrs(xslices.Filter(c.Servers, (*Server).Fresh))\n}\n",
 			"q.Needed = q.All - "),
 	}},
 	// The last readings of the primary and of the replica often prevent this loss too.
 	{"clear \"may acknowledge\" before others have the transactions", "invariant 4", 31, []edit{
-		{"failover/assess/acks.go", "&& isHeld(a.Until)", "&& (isHeld(a.Until) || SABOTAGED && a.Until != nil)"},
+		{"failover/assess/semisync_quorum.go", "&& isHeld(a.Until)", "&& (isHeld(a.Until) || SABOTAGED && a.Until != nil)"},
 		{"failover/replication/promotion/acknowledged.go", "lost := ch.lost\n", "lost := ch.lost\nif SABOTAGED {\nlost = nil\n}\n"},
 		trustLastReading,
 	}},
@@ -164,13 +165,13 @@ var sabotages = []sabotage{
 			"2*confirming > len(r.Replication) && (!SABOTAGED || first == nil)"},
 	}},
 	{"with a silent proxy, change only the new primary", twoWriters, 30, []edit{
-		always("failover/assess/silent.go", "left >= len(may)"),
+		always("failover/assess/fencing_leases.go", "left >= len(may)"),
 	}},
 	{"with a silent proxy, do not wait for its last confirmation", twoWriters, 30, []edit{
-		always("failover/assess/silent.go", "c.Snapshot.TakenAt.Sub(since) >= c.LeaseTime.D()"),
+		always("failover/assess/fencing_leases.go", "c.Snapshot.TakenAt.Sub(since) >= c.LeaseTime.D()"),
 	}},
 	{"with a silent proxy, count a replica that cannot be read", twoWriters, 44, []edit{
-		prefix("failover/assess/silent.go", "case SABOTAGED && s != nil && !s.Fresh():\nleft++\n",
+		prefix("failover/assess/fencing_leases.go", "case SABOTAGED && s != nil && !s.Fresh():\nleft++\n",
 			"case s == nil || s == c.Primary || !hasLeft(s):"),
 	}},
 	{"with a silent proxy, consider only the newest route", twoWriters, 1400, []edit{

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -136,7 +137,7 @@ func Match(c *assess.Cluster, problems []Problem) []model.Finding {
 			if words := promotion.DescribeDowntime(c, h.instance); words != nil {
 				h.sentence += "; " + words.String()
 			}
-			if words := c.DescribeHold(h.instance); words != nil {
+			if words := describeHold(c, h.instance); words != nil {
 				h.sentence += "; " + words.String()
 			}
 			x := model.Finding{
@@ -243,7 +244,7 @@ func (t tally) allLag() bool { return t.lagging > 0 && t.lagging+t.delayed == t.
 func tallyOf(c *assess.Cluster, source topology.Addr) tally {
 	var t tally
 	if source == c.PrimaryAddr {
-		for _, r := range slices.Concat(c.Orphans, c.Moved()) {
+		for _, r := range slices.Concat(c.Orphans, moved(c)) {
 			t.all++
 			if r.Fresh() {
 				t.valid++
@@ -295,8 +296,28 @@ func firstOf(variants ...variant) model.Code {
 // withEvidence adds what the sidecars and the replicas of a server have seen.
 func withEvidence(c *assess.Cluster, h hit, variants ...variant) hit {
 	if s := c.Server(h.instance); !s.Fresh() {
-		h.evidence = c.ObserverEvidence(s)
+		h.evidence = c.Probes().ObserverEvidence(s)
 	}
-	h.evidence, h.variant = append(h.evidence, c.ReplicaEvidence(h.instance)...), firstOf(variants...)
+	h.evidence, h.variant = append(h.evidence, c.Probes().ReplicaEvidence(h.instance)...), firstOf(variants...)
 	return h
+}
+
+// moved lists the replicas of the primary that the open recovery has already moved to the new one,
+// and the new one once it is promoted.
+func moved(c *assess.Cluster) []*assess.Server {
+	in := c.Intent
+	if in == nil || c.Routed() || c.Server(in.To) == nil || c.ReplicatesFrom(in.To, c.PrimaryAddr) {
+		return nil
+	}
+	return append(c.Under(in.To), c.Server(in.To))
+}
+
+// describeHold says that an operator has stopped or detached a replica; nil if not.
+func describeHold(c *assess.Cluster, a topology.Addr) *reason.Reason {
+	m, done, undo := c.Record(a).Manual, "stopped", "remora replica start"
+	if m.Action == model.MoveDetach {
+		done, undo = "detached", "remora replica attach"
+	}
+	return reason.If(m.IsHold(), "the replica was %s%s and will not replicate until you run `%s %s`",
+		done, phrase.When(m.By != "", " by %s", m.By), undo, a.ShellWord())
 }

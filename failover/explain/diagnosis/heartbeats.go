@@ -56,18 +56,18 @@ func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 // mayBeBlocked returns a primary whose writes hang, and the replicas for whose applier somebody has
 // waited for a while. These are at most three servers, with the new primary of a recovery first.
 func mayBeBlocked(c *assess.Cluster) (list []*assess.Server) {
-	isSlow := c.Intent != nil && c.Snapshot.TakenAt.Sub(c.RecoveryStart()) > time.Second
+	isSlow := c.Intent != nil && c.Snapshot.TakenAt.Sub(c.Activity().RecoveryStart()) > time.Second
 	for _, i := range c.Servers {
 		switch lag, _ := i.Lag(); {
 		case !i.Fresh():
 		case i == c.Primary:
-			if c.Heartbeats.LockedWrites > 0 || c.Heartbeats.Stall != nil || c.RefusesWrites(i) != nil {
+			if c.Heartbeats.LockedWrites > 0 || c.Heartbeats.Stall != nil || c.Writability().RefusesWrites(i) != nil {
 				list = append(list, i)
 			}
 		case i.Channel() == nil || i.Channel().SQL != topology.ThreadYes || i.IsDelayed():
 		case isSlow && i.Addr == c.Intent.To && i.Unapplied() > 0:
 			list = slices.Insert(list, 0, i)
-		case isSlow && i.Unapplied() > 0, max(lag, c.MeasuredLag(i.Addr)) > lagLimit(c):
+		case isSlow && i.Unapplied() > 0, max(lag, c.Reads().MeasuredLag(i.Addr)) > lagLimit(c):
 			list = append(list, i)
 		}
 	}
@@ -76,13 +76,13 @@ func mayBeBlocked(c *assess.Cluster) (list []*assess.Server) {
 
 // mayReplicateHeartbeats says that a heartbeat in the binary log can do no harm.
 func mayReplicateHeartbeats(c *assess.Cluster) bool {
-	if c.RefuseInactive() != nil || c.Downtime(c.PrimaryAddr) != nil {
+	if c.Activity().RefuseInactive() != nil || c.Downtime(c.PrimaryAddr) != nil {
 		return false // somebody may rely on an idle log
 	}
 	if !c.UsesGTID || c.Primary.GTIDMode != "ON" || !c.Policy.Repair.SaveErrant {
 		return false // an old primary with an extra heartbeat could not rejoin by itself
 	}
-	if len(c.OutsideSources()) > 0 || c.FollowsUpstream() {
+	if len(c.Outsiders().OutsideSources()) > 0 || c.Sites().FollowsUpstream() {
 		return false // it could collide with a transaction of that source
 	}
 	return !slices.ContainsFunc(c.Servers, (*assess.Server).CannotLogRows)
@@ -167,15 +167,16 @@ var heartbeatProblems = []Problem{
 		Title:  "Primary SUBJECT cannot commit",
 		causes: byStall,
 		match: func(c *assess.Cluster) []hit {
-			return hits(c.CannotCommit(), func() hit { return hitAt(c.PrimaryAddr, DescribeStall(c, c.StallOf())) })
+			return hits(c.Writability().CannotCommit(),
+				func() hit { return hitAt(c.PrimaryAddr, DescribeStall(c, c.Writability().StallOf())) })
 		},
 	},
 	{
 		Code: "PrimaryCommitsStalled", Priority: Urgent, Title: "Commits are stalled on primary SUBJECT",
 		causes: byStall,
 		match: func(c *assess.Cluster) []hit {
-			s := c.StallOf()
-			return hits(s != nil && s.Cause != topology.CauseAcknowledgement && !c.CannotCommit(), func() hit {
+			s := c.Writability().StallOf()
+			return hits(s != nil && s.Cause != topology.CauseAcknowledgement && !c.Writability().CannotCommit(), func() hit {
 				return hitAt(c.PrimaryAddr, DescribeStall(c, s))
 			})
 		},

@@ -17,14 +17,14 @@ func isOutOfService(c *assess.Cluster, a topology.Addr) bool {
 	if a == "" || a == c.PrimaryAddr {
 		return false
 	}
-	op := c.OperationOn(a)
+	op := c.Activity().OperationOn(a)
 	isWorkedOn := op != nil && op.Current() != nil && op.Current().Instance == a && !op.IsResting()
 	return isWorkedOn || awaitsCopy(c, a) || c.Downtime(a) != nil
 }
 
 // awaitsCopy says that a running rebuild has given up the data of a server.
 func awaitsCopy(c *assess.Cluster, a topology.Addr) bool {
-	op := c.ActiveRejoin(a)
+	op := c.Activity().ActiveRejoin(a)
 	return op != nil && op.Kind == model.SiteRebuild && !op.IsResting()
 }
 
@@ -78,7 +78,7 @@ func unplannedObstacles(c *assess.Cluster, r model.Readiness) []model.Refusal {
 func awaitWork(c *assess.Cluster) advice.Action {
 	for _, i := range c.Others() {
 		switch d := c.Downtime(i.Addr); {
-		case d == nil || c.OperationOn(i.Addr) != nil:
+		case d == nil || c.Activity().OperationOn(i.Addr) != nil:
 		case d.IsDrain():
 			return advice.Wait.On(i.Addr).Saying("when the work on %s is done, run `remora server undrain %s %s`", i.Addr,
 				c.Snapshot.Cluster, i.Addr.ShellWord())
@@ -100,7 +100,7 @@ func describeWork(c *assess.Cluster) string {
 	}
 	for _, i := range c.Servers {
 		switch d := c.Downtime(i.Addr); {
-		case d == nil || c.OperationOn(i.Addr) != nil:
+		case d == nil || c.Activity().OperationOn(i.Addr) != nil:
 		case d.IsDrain():
 			list = append(list, fmt.Sprintf("%s is drained", i.Addr))
 		default:

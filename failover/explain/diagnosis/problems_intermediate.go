@@ -17,7 +17,7 @@ var intermediateProblems = []Problem{
 		Title: "SUBJECT {is|are} down, so {its|their} replicas cannot replicate",
 		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
 			h := hitf(i.Addr, "intermediate primary %s is dead, leaving %s without a source (reachable replicas: %d)%s",
-				i.Addr, phrase.Count(t.all, "replica"), t.valid, c.DowntimeNote(i.Addr))
+				i.Addr, phrase.Count(t.all, "replica"), t.valid, downtimeNote(c, i.Addr))
 			return withEvidence(c, h, variant{"DeadIntermediateMasterAndReplicas", t.valid == 0},
 				variant{"DeadIntermediateMasterAndSomeReplicas", t.valid < t.all},
 				variant{"DeadIntermediateMasterWithSingleReplicaFailingToConnect", t.all == 1 && t.connecting == 1},
@@ -42,7 +42,7 @@ var intermediateProblems = []Problem{
 		Title:    "No replica of SUBJECT is replicating",
 		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
 			h := hitf(i.Addr, "intermediate primary %s is up, but no reachable replica is replicating from it (%d of %s "+
-				"reachable)%s", i.Addr, t.valid, phrase.Count(t.all, "replica"), c.DowntimeNote(i.Addr))
+				"reachable)%s", i.Addr, t.valid, phrase.Count(t.all, "replica"), downtimeNote(c, i.Addr))
 			return withEvidence(c, h, variant{"AllIntermediateMasterReplicasFailingToConnectOrDead", t.connecting == t.valid}),
 				i.Fresh() && t.valid > 0 && t.running == 0
 		}),
@@ -62,4 +62,15 @@ func intermediates(match func(*assess.Cluster, *assess.Server, tally) (hit, bool
 		}
 		return found
 	}
+}
+
+// downtimeNote completes a sentence about an instance if all of its replicas are in downtime.
+func downtimeNote(c *assess.Cluster, source topology.Addr) string {
+	replicas := c.ReplicasOf(source)
+	for _, r := range replicas {
+		if c.Downtime(r.Addr) == nil {
+			return ""
+		}
+	}
+	return phrase.When(len(replicas) > 0, "; all replicas of %s are in downtime", source)
 }

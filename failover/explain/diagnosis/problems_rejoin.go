@@ -38,7 +38,7 @@ var rejoinProblems = []Problem{
 				if !needsRejoin || !i.Below(c.Primary).IsCovered() {
 					return "", false
 				}
-				nodes := c.ProxiesStillWritingTo(i)
+				nodes := c.Fencing().ProxiesStillWritingTo(i)
 				return fmt.Sprintf("%s is not a replica of primary %s yet: %s; %s",
 						i.Addr, c.PrimaryAddr, assess.ServedWords(nodes), assess.CloseProxiesAdvice(nodes)),
 					len(nodes) > 0
@@ -54,7 +54,7 @@ var rejoinProblems = []Problem{
 					return op.IsRejoin() && op.Instance == i.Addr && op.State == model.OperationFailed
 				})
 				switch {
-				case c.ActiveRejoin(i.Addr) != nil, hasFailed && op.Kind == model.AddServer: // see OperationStopped
+				case c.Activity().ActiveRejoin(i.Addr) != nil, hasFailed && op.Kind == model.AddServer: // see OperationStopped
 				case i.Record.Cloning != nil:
 					found = append(found, hitf(i.Addr, "%s. Run `remora rejoin` with --clone to clone again, or "+
 						"with --restored if you have restored the data yourself%s",

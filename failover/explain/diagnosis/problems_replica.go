@@ -36,7 +36,7 @@ var replicaProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return withViews(c, each(c.Others(), func(i *assess.Server) (string, bool) {
 				return fmt.Sprintf("%s is down: %d of %d sidecars cannot reach it; %s", i.Addr,
-						len(c.ObserversOfFailure(i)), len(c.Snapshot.Observers), c.LastSeen(i)),
+						len(c.Probes().ObserversOfFailure(i)), len(c.Snapshot.Observers), c.Probes().LastSeen(i)),
 					i.Reach == topology.Down && i.ReplacedView() == nil
 			}))
 		},
@@ -46,7 +46,7 @@ var replicaProblems = []Problem{
 		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				return fmt.Sprintf("Remora cannot read the status of %s: %s", i.Addr, c.WhyUnreadable(i.Addr)),
+				return fmt.Sprintf("Remora cannot read the status of %s: %s", i.Addr, c.Probes().WhyUnreadable(i.Addr)),
 					i.Reach == topology.Stuck && i.ReplacedView() == nil
 			})
 		},
@@ -59,7 +59,7 @@ var replicaProblems = []Problem{
 				if !i.Fresh() || c.Intent != nil || !i.IsReplica() {
 					return "", false
 				}
-				if source := c.SourceOf(i.Addr); c.LeftBehind(i.Addr, source) {
+				if source := c.SourceOf(i.Addr); c.Activity().LeftBehind(i.Addr, source) {
 					return fmt.Sprintf("replica %s replicates from %s%s", i.Addr, repair.DescribeFormerSource(c, i.Addr, source),
 						repair.WrongSourceReason(c, i)), true
 				}
@@ -109,7 +109,7 @@ var replicaProblems = []Problem{
 				}
 				words := fmt.Sprintf("replica %s: %s", i.Addr, stoppedWords(src))
 				switch why := repair.WhyNotRestart(c, i, src); {
-				case c.IsUnsettled(i):
+				case c.Activity().IsUnsettled(i):
 					words += "; Remora is reconfiguring it"
 				case why != nil && c.Intent == nil:
 					words += "; " + why.String()
@@ -122,7 +122,7 @@ var replicaProblems = []Problem{
 		Code: "ReplicaLagging", Priority: weak, Title: "SUBJECT {is|are} lagging",
 		propose: reduceLag,
 		causes: func(c *assess.Cluster, h hit) []model.Cause {
-			if b := c.BlockageOf(h.instance); b != nil && b.IsLocked {
+			if b := c.Writability().BlockageOf(h.instance); b != nil && b.IsLocked {
 				return []model.Cause{b.Cause()}
 			}
 			return nil
@@ -133,8 +133,8 @@ var replicaProblems = []Problem{
 					return "", false
 				}
 				lag, _ := i.Lag()
-				lag = max(lag, c.MeasuredLag(i.Addr)) - i.Channel().Delay.D()
-				why := c.BlockageOf(i.Addr).DescribeApplier()
+				lag = max(lag, c.Reads().MeasuredLag(i.Addr)) - i.Channel().Delay.D()
+				why := c.Writability().BlockageOf(i.Addr).DescribeApplier()
 				if lag > c.Policy.Readers.MaxLag.D() && !i.IsDelayed() && !c.Observed && !c.Snapshot.Route.Reads(i.Addr) {
 					why = reason.New(strings.TrimSpace(why.String() +
 						" It gets no reads, and ProxySQL has ended any query that was running there."))
@@ -207,7 +207,7 @@ var divergedActions = []advice.Kind{advice.ReviewSaved, advice.Discard, advice.C
 
 // reduceLag proposes what to do about the known reason for the lag of a replica.
 func reduceLag(c *assess.Cluster, h hit) []advice.Action {
-	i, b, t := c.Server(h.instance), c.BlockageOf(h.instance), c.LastTest(h.instance)
+	i, b, t := c.Server(h.instance), c.Writability().BlockageOf(h.instance), c.Preflight().LastTest(h.instance)
 	switch {
 	case b != nil && b.IsLocked:
 		return lockActions(b)
@@ -257,7 +257,7 @@ func hasWhatThePrimaryLost(c *assess.Cluster, i *assess.Server) bool {
 		return false
 	}
 	if c.Primary.TakesChanges() {
-		return c.HasLostTransactions(i)
+		return c.Loss().HasLostTransactions(i)
 	}
 	return !i.Below(c.Primary).Lost().Empty()
 }
@@ -265,7 +265,7 @@ func hasWhatThePrimaryLost(c *assess.Cluster, i *assess.Server) bool {
 // repairReplication proposes what to do about a stopped replica.
 func repairReplication(c *assess.Cluster, i *assess.Server) advice.Action {
 	switch src, stops := i.StoppedChannel(); {
-	case c.StartMayDeleteLastCopy(i):
+	case c.Divergence().StartMayDeleteLastCopy(i):
 		return advice.Fix.On(i.Addr).Saying("do not start replication on %s until you have copied its relay log files. "+
 			"They may hold the only copy of some transactions, and MariaDB deletes them when replication starts", i.Addr)
 	case hasWhatThePrimaryLost(c, i):
@@ -321,7 +321,7 @@ func stoppedWords(src *assess.Channel) string {
 // withViews adds the views of the sidecars to each hit, as evidence.
 func withViews(c *assess.Cluster, found []hit) []hit {
 	for n := range found {
-		found[n].evidence = c.ObserverEvidence(c.Server(found[n].instance))
+		found[n].evidence = c.Probes().ObserverEvidence(c.Server(found[n].instance))
 	}
 	return found
 }

@@ -109,7 +109,7 @@ func notEnoughSemiSync(c *assess.Cluster) []hit {
 	if !c.Primary.Fresh() {
 		return nil
 	}
-	s, ready, want := c.Primary.Commits, len(c.Acknowledgers(c.PrimaryAddr)), c.WaitCount(c.Primary)
+	s, ready, want := c.Primary.Commits, len(c.SemiSync().Acknowledgers(c.PrimaryAddr)), c.SemiSync().WaitCount(c.Primary)
 	switch v := c.Primary.CanCommit(); {
 	case v.Reason == assess.Blocked: // that has its own finding
 	case v.Reason == assess.WillBlock:
@@ -139,7 +139,7 @@ func withoutFollowers(c *assess.Cluster) []hit {
 	case t.valid < t.all:
 		words = "some of its replicas are unavailable and the others are not replicating"
 	}
-	h := hitf(c.PrimaryAddr, "primary %s is reachable, but %s%s", c.PrimaryAddr, words, c.DowntimeNote(c.PrimaryAddr))
+	h := hitf(c.PrimaryAddr, "primary %s is reachable, but %s%s", c.PrimaryAddr, words, downtimeNote(c, c.PrimaryAddr))
 	return []hit{withEvidence(c, h, variant{"AllCoMasterReplicasNotReplicating", c.RingPartner() != nil},
 		variant{"MasterSingleReplicaDead", t.valid == 0}, variant{"MasterSingleReplicaNotReplicating", t.all == 1},
 		variant{"AllMasterReplicasNotReplicatingOrDead", t.valid < t.all})}

@@ -73,9 +73,9 @@ var routingProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, i := range c.Servers {
-				if leader := c.LeaderSidecar(); leader != "" && slices.Contains(c.SidecarsCutOff(i), leader) {
+				if leader := leaderSidecar(c); leader != "" && slices.Contains(c.Probes().SidecarsCutOff(i), leader) {
 					sentence := fmt.Sprintf("the leader %s cannot reach %s, but other sidecars can", leader, i.Addr)
-					found = append(found, hitAt(i.Addr, sentence, c.ObserverEvidence(i)...))
+					found = append(found, hitAt(i.Addr, sentence, c.Probes().ObserverEvidence(i)...))
 				}
 			}
 			return found
@@ -268,14 +268,14 @@ func proxies(words func(*assess.Cluster, topology.Proxy) *reason.Reason) func(*a
 func sidecarAlone(c *assess.Cluster) []hit {
 	var found []hit
 	for _, i := range c.Servers {
-		blamers := c.SidecarsCutOff(i)
+		blamers := c.Probes().SidecarsCutOff(i)
 		if len(blamers) == 0 {
 			continue
 		}
 		found = append(found, hitAt(
 			i.Addr,
 			fmt.Sprintf("%s cannot reach %s, but other sidecars can", phrase.List(blamers), i.Addr),
-			c.ObserverEvidence(i)...,
+			c.Probes().ObserverEvidence(i)...,
 		))
 	}
 	return found
@@ -312,4 +312,14 @@ func observing(c *assess.Cluster) int {
 // isNewLeader says that the other sidecars may not have learned yet who leads.
 func isNewLeader(c *assess.Cluster) bool {
 	return c.Snapshot.TakenAt.Sub(c.ObservedWriter.Since) < c.LeaseTime.D()
+}
+
+// leaderSidecar returns the name of the leader; empty if the case does not contain it.
+func leaderSidecar(c *assess.Cluster) string {
+	for _, s := range c.Snapshot.Sidecars {
+		if s.Leads {
+			return s.Node
+		}
+	}
+	return ""
 }

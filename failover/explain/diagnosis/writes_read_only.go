@@ -9,12 +9,12 @@ import (
 
 // unblockPrimary proposes what lets Remora change the read-only primary itself.
 func unblockPrimary(c *assess.Cluster) (list []advice.Action) {
-	switch no := c.RefuseInactive(); {
+	switch no := c.Activity().RefuseInactive(); {
 	case no != nil && (c.Observed || repair.WhyLeftReadOnly(c) == nil):
 		list = append(list, actionOf(*no))
 	case c.Downtime(c.PrimaryAddr) != nil:
 		list = append(list, advice.EndDowntime.On(c.PrimaryAddr))
-	case c.Primary.IsReplica() && !c.Primary.MultiSource() && c.WhyOthersKeepItReadOnly() == nil:
+	case c.Primary.IsReplica() && !c.Primary.MultiSource() && c.Writability().WhyOthersKeepItReadOnly() == nil:
 		list = append(list, advice.RemoveSource.On(c.PrimaryAddr).Running("STOP REPLICA; RESET REPLICA ALL").
 			Saying("do this only if it should no longer replicate from %s", c.SourceOf(c.PrimaryAddr)))
 	}
@@ -27,7 +27,7 @@ func manualOpening(c *assess.Cluster) []advice.Action {
 	list := unblockPrimary(c)
 	for _, i := range c.Others() {
 		switch {
-		case i.Reach == topology.Down && (!i.WasRead() || c.HasMore(i) != nil):
+		case i.Reach == topology.Down && (!i.WasRead() || c.Writability().HasMore(i) != nil):
 			list = append(list, advice.StartServer.On(i.Addr).Saying("it may have transactions that the primary lacks"))
 		case i.Reach == topology.Down:
 		case !i.Fresh():
@@ -39,7 +39,7 @@ func manualOpening(c *assess.Cluster) []advice.Action {
 		}
 	}
 	list = append(list, advice.SetWritable.On(c.PrimaryAddr))
-	if c.WhyOthersKeepItReadOnly() != nil && !c.HasOnlyErrantAhead() {
+	if c.Writability().WhyOthersKeepItReadOnly() != nil && !c.Writability().HasOnlyErrantAhead() {
 		list = append(list, failoverActions(c)...) // it keeps what a replica has
 	}
 	return append(list, advice.ForceWritable.On(c.PrimaryAddr))

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/promotion"
@@ -42,7 +43,7 @@ func decideByState(c *assess.Cluster, findings []model.Finding) model.Decision {
 	case c.Request != nil:
 		return decideRequestedFailover(c)
 	}
-	if o := c.OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
+	if o := c.Writability().OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
 		return decideOperatorsChoice(c, o)
 	}
 	for _, x := range findings {
@@ -108,7 +109,7 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 		d.Loss = ch.SuspectedLoss()
 	}
 	d.Intent = newIntent(c, model.KindFailover, &ch, RequestReason(c, len(ch.Overridden) > 0))
-	d.Intent.Evidence = slices.Concat(c.ObserverEvidence(c.Primary), c.ReplicaEvidence(c.PrimaryAddr),
+	d.Intent.Evidence = slices.Concat(c.Probes().ObserverEvidence(c.Primary), c.Probes().ReplicaEvidence(c.PrimaryAddr),
 		describeRanking(d.Candidates))
 	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", c.Snapshot.Cluster, c.PrimaryAddr,
 		ch.Best.Addr, byWhom(req))
@@ -122,8 +123,8 @@ func keepsAcknowledged(c *assess.Cluster) bool {
 
 // refuseReplacing says why a failover of this primary needs force, whatever the candidate is.
 func refuseReplacing(c *assess.Cluster) []model.Refusal {
-	if holder, _ := c.LostByPrimary(); holder != nil {
-		return c.RefuseUnread()
+	if holder, _ := c.Loss().LostByPrimary(); holder != nil {
+		return c.Loss().RefuseUnread()
 	}
 	if diagnosis.NeedsFailover(c) {
 		return nil
@@ -175,17 +176,17 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 	in := &model.Intent{
 		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: kind,
 		From: c.PrimaryAddr, To: ch.Best.Addr, Reason: reason, Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
-		Stopped: c.StoppedReplicas(), At: c.Snapshot.TakenAt, Positions: !c.UsesGTID,
-		IsInStandby: c.Site.State == model.SiteStandby, OutsideSources: c.OutsideSources(), Settings: c.ManualSettings(),
-		Durability: c.Policy.Durability, LackingErrant: c.LackingErrant(ch.Best.Addr),
-		Strangers: c.StrangersOf(c.Primary),
+		Stopped: stoppedReplicas(c), At: c.Snapshot.TakenAt, Positions: !c.UsesGTID,
+		IsInStandby: c.Site.State == model.SiteStandby, OutsideSources: c.Outsiders().OutsideSources(), Settings: manualSettings(c),
+		Durability: c.Policy.Durability, LackingErrant: c.Divergence().LackingErrant(ch.Best.Addr),
+		Strangers: c.Outsiders().StrangersOf(c.Primary),
 	}
 	if req := c.Request; req != nil {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, len(ch.Overridden) > 0, byWhom(req), req.To != ""
 	}
 	if kind == model.KindFailover {
 		in.LastWritable, in.WasUnsynced = lastWritable(c), c.Primary.WasRead() && c.Primary.MayLoseCommits
-		in.WasDead, in.FromRun, in.HasHostSurvived = c.Dead(c.PrimaryAddr), c.Primary.Run(), c.HasHostSurvived()
+		in.WasDead, in.FromRun, in.HasHostSurvived = c.Dead(c.PrimaryAddr), c.Primary.Run(), hasHostSurvived(c)
 	}
 	if kind == model.KindSwitchover {
 		in.Deadline = c.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(c).D())
@@ -199,19 +200,19 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 // lastWritable returns the last time at which clients could certainly write before the present
 // outage. It is zero if they still can, or if the outage began before this leader could see it.
 func lastWritable(c *assess.Cluster) time.Time {
-	stopped, lastCommit := c.ObservedWriter.Writes.All, c.SeenCommits().Last
+	stopped, lastCommit := c.ObservedWriter.Writes.All, c.Writability().SeenCommits().Last
 	hasWorked := !stopped.IsZero() || c.ObservedWriter.Writes.Last.IsNormal()
 	isDead := c.Dead(c.PrimaryAddr) && c.Primary.TakesChanges()
 	isMeasured := c.Heartbeats.Primary == c.PrimaryAddr && !c.Heartbeats.CommittedAt.IsZero()
 	switch {
-	case !isDead && c.StallOf() == nil && stopped.IsZero():
+	case !isDead && c.Writability().StallOf() == nil && stopped.IsZero():
 		return time.Time{}
 	case isDead && !wasBlocked(c, isMeasured):
 		return c.Primary.ReadAt
 	case isMeasured:
 		return earliest(lastCommit, stopped)
-	case c.StallOf() != nil && hasWorked: // an idle primary has no recent commit
-		return c.StallOf().Since.Add(-c.Policy.Heartbeat.Interval.D())
+	case c.Writability().StallOf() != nil && hasWorked: // an idle primary has no recent commit
+		return c.Writability().StallOf().Since.Add(-c.Policy.Heartbeat.Interval.D())
 	}
 	return stopped
 }
@@ -220,7 +221,7 @@ func lastWritable(c *assess.Cluster) time.Time {
 func wasBlocked(c *assess.Cluster, hasHeartbeats bool) bool {
 	stopped, commits := c.ObservedWriter.Writes.All, c.Primary.Commits
 	wasReported := !stopped.IsZero() && stopped.Before(c.Primary.ReadAt)
-	missedHeartbeat := hasHeartbeats && c.Primary.ReadAt.Sub(c.SeenCommits().Last) > 2*c.Policy.Heartbeat.Interval.D()
+	missedHeartbeat := hasHeartbeats && c.Primary.ReadAt.Sub(c.Writability().SeenCommits().Last) > 2*c.Policy.Heartbeat.Interval.D()
 	return wasReported || missedHeartbeat || commits.Stalled > 0 || commits.LackReplicas()
 }
 
@@ -340,4 +341,54 @@ func decideIdle(c *assess.Cluster, findings []model.Finding) model.Decision {
 		d.Message += "; nothing to do"
 	}
 	return d
+}
+
+// stoppedReplicas lists the replicas of the primary that are unreadable or have a stopped thread.
+func stoppedReplicas(c *assess.Cluster) []topology.Addr {
+	return assess.Addrs(xslices.Filter(c.DirectReplicas, func(r *assess.Server) bool {
+		src, _ := r.StoppedChannel()
+		return r.Record.StoppedBy == "" && (!r.Fresh() || src != nil)
+	}))
+}
+
+// hasHostSurvived says that the host of the primary has refused all connections so soon after its
+// last reading that it cannot have restarted. Its cache then still has all of the binary log.
+func hasHostSurvived(c *assess.Cluster) bool {
+	const shortestBoot = 5 * time.Second
+	if !c.Primary.WasRead() || c.Primary.Restarted {
+		return false
+	}
+	hasRefused := false
+	for _, v := range c.Primary.Views {
+		after := v.At.Sub(c.Primary.ReadAt)
+		switch {
+		case after < 0:
+		case v.Reach == topology.TimedOut:
+			return false
+		case v.Reach == topology.Refused && after < shortestBoot:
+			hasRefused = true
+		}
+	}
+	return hasRefused
+}
+
+// manualSettings returns what a person has set, and a recovery might change.
+func manualSettings(c *assess.Cluster) (list []model.ServerSettings) {
+	for _, i := range c.Servers {
+		s := i.Record.Restore
+		s.Stopped = model.Threads{Receiver: s.Stopped.Receiver || i.Record.Held.Receiver, Applier: i.Record.Held.Applier}
+		s.SemiSync = i == c.Primary && usesOwnSemiSync(c)
+		s.AllowsAdminWrites = i.IsReplica() && !i.TakesChanges() && !i.RefusesChanges()
+		if s != (model.ManualSettings{}) {
+			list = append(list, model.ServerSettings{Instance: i.Addr, Settings: s})
+		}
+	}
+	return list
+}
+
+// usesOwnSemiSync says that a person has enabled semi-sync on the primary, although the policy does
+// not require it. That stays true while Remora has disabled it.
+func usesOwnSemiSync(c *assess.Cluster) bool {
+	return c.Policy.Durability != policy.SemiSync && c.Primary != nil &&
+		(c.Primary.Commits.IsEnabled || c.Primary.Record.Restore.SemiSync)
 }

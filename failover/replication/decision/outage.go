@@ -55,7 +55,7 @@ func blockedBy(c *assess.Cluster, v *model.Verdict, codes ...model.Code) *model.
 		return nil
 	}
 	in := diagnosis.RecoveryForFinding(c, v.Findings[n]).Intent
-	in.Kind, in.LastWritable = model.KindOutage, c.SeenCommits().Last
+	in.Kind, in.LastWritable = model.KindOutage, c.Writability().SeenCommits().Last
 	return &in
 }
 
@@ -74,7 +74,7 @@ func commitsStalled(c *assess.Cluster) *model.Intent {
 	if c.Heartbeats.Stall == nil {
 		return nil
 	}
-	s := c.StallOf()
+	s := c.Writability().StallOf()
 	if s == nil {
 		return nil
 	}
@@ -92,7 +92,7 @@ func unsyncedRestart(c *assess.Cluster) *model.Intent {
 	if c.Intent != nil || !i.Fresh() || i.TakesChanges() {
 		return nil
 	}
-	if !i.MayLoseCommits || c.SetReadOnlyManually() != nil {
+	if !i.MayLoseCommits || c.Writability().SetReadOnlyManually() != nil {
 		return nil
 	}
 	outage := diagnosis.RecoveryForFinding(c,
@@ -105,7 +105,7 @@ func unsyncedRestart(c *assess.Cluster) *model.Intent {
 // suppressedActions decides again as if nothing prevented automatic actions. It is nil if that
 // makes no difference.
 func suppressedActions(c *assess.Cluster, v *model.Verdict) *model.Suppressed {
-	if c.RefuseInactive() == nil {
+	if c.Activity().RefuseInactive() == nil {
 		return nil
 	}
 	active := asActive(c)
@@ -129,5 +129,5 @@ func SuppressedIn(c *assess.Cluster, v *model.Verdict) (in *model.Intent, why st
 	}
 	would := *v.Suppressed.Recovery
 	would.Kind = model.KindSuppressed
-	return &would, diagnosis.RecordOf(c, *c.RefuseInactive())
+	return &would, diagnosis.RecordOf(c, *c.Activity().RefuseInactive())
 }

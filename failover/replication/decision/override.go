@@ -91,7 +91,7 @@ func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 	}
 	changed := *in
 	changed.To, changed.Chosen, changed.By = ch.Best.Addr, req.To != "", byWhom(req)
-	changed.LackingErrant = c.LackingErrant(changed.To)
+	changed.LackingErrant = c.Divergence().LackingErrant(changed.To)
 	changed.Continue()
 	overridden := ch.Overridden
 	changed.Forced = in.Forced || len(overridden) > 0
@@ -115,7 +115,7 @@ func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 
 func refuseOverride(c *assess.Cluster) *model.Refusal {
 	in, req, no := c.Intent, c.Request, RefuseDuringRecovery(c)
-	hasFailed := c.Dead(in.From) || c.HasLostData().Answer == assess.Yes
+	hasFailed := c.Dead(in.From) || c.Loss().HasLostData().Answer == assess.Yes
 	switch {
 	case req.Kind != model.KindFailover || !req.Force || req.To == in.From:
 		return no

@@ -103,7 +103,7 @@ func (x *rehearsal) tryPlan() {
 	}
 	x.target, x.testedAt = ch.Best.Addr, c.Snapshot.TakenAt
 	for _, r := range ch.Unusable(ch.Best) {
-		if t := c.Tested(x.target); r.Rule == model.RuleWrites && t != nil && t.IsLocked {
+		if t := c.Preflight().Tested(x.target); r.Rule == model.RuleWrites && t != nil && t.IsLocked {
 			x.warnings = append(x.warnings, fmt.Sprintf("a failover would end sessions on %s: %s", x.target, t.Write))
 		} else {
 			x.add(r)
@@ -116,12 +116,12 @@ func (x *rehearsal) tryPlan() {
 		if i == nil || i == c.Primary || step.Act.Info().Executor == model.ByLedger {
 			continue
 		}
-		x.add(c.WhyStepsFail(i)...)
-		if t := cmp.Or(c.LastTest(i.Addr), &model.ServerTest{}); t.Rehearsed.At.Before(x.testedAt) {
+		x.add(c.Preflight().WhyStepsFail(i)...)
+		if t := cmp.Or(c.Preflight().LastTest(i.Addr), &model.ServerTest{}); t.Rehearsed.At.Before(x.testedAt) {
 			x.testedAt = t.Rehearsed.At
 		}
 	}
-	if nodes := c.SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
+	if nodes := c.Probes().SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
 		x.fail("connect to that server from there", "%s cannot reach %s, which would be promoted", phrase.List(nodes),
 			x.target)
 	}
@@ -130,7 +130,7 @@ func (x *rehearsal) tryPlan() {
 // findStoppedAppliers warns about replicas that may be the only ones to receive a transaction, and
 // whose applier a failover does not start.
 func (x *rehearsal) findStoppedAppliers() {
-	for _, i := range x.Acknowledgers(x.PrimaryAddr) {
+	for _, i := range x.SemiSync().Acknowledgers(x.PrimaryAddr) {
 		if i.Record.Held.Applier && x.Policy.Durability == policy.SemiSync {
 			x.warnings = append(x.warnings, fmt.Sprintf("%s acknowledges commits, but its SQL thread was stopped manually; "+
 				"if only this replica has received the last commit, a failover needs an operator", i.Addr))
@@ -140,7 +140,7 @@ func (x *rehearsal) findStoppedAppliers() {
 
 // compareRights warns about application users whose accounts differ on the future primary.
 func (x *rehearsal) compareRights() {
-	now, then := x.LastTest(x.PrimaryAddr), x.LastTest(x.target)
+	now, then := x.Preflight().LastTest(x.PrimaryAddr), x.Preflight().LastTest(x.target)
 	if now == nil || then == nil {
 		return
 	}
@@ -166,7 +166,7 @@ func (x *rehearsal) tryProxies() {
 		switch {
 		case p.RoutesNothing():
 		case p.OutlastsLease && (p.Silent || p.Hung):
-			if x.WhyNoDurabilityFence() != nil {
+			if x.Fencing().WhyNoDurabilityFence() != nil {
 				x.fail(fmt.Sprintf("repair ProxySQL and the sidecar on %s. If that ProxySQL is stopped, run `remora node "+
 					"confirm-fenced %[1]s`", p.Node), "a failover would wait for ProxySQL on %s, which Remora cannot fence",
 					p.Node)
@@ -241,7 +241,7 @@ func (x *rehearsal) whyLoss() *reason.Reason {
 		return reason.New("semi-sync is not in effect on the primary")
 	case !x.Primary.Commits.WaitForever || x.Policy.SemiSync.Blocked == policy.BlockedDegrade:
 		return reason.New("commits continue without a replica after a timeout")
-	case !x.TrustsHistories():
+	case !x.Integrity().TrustsHistories():
 		return reason.New("the `gtid` mode of the policy cannot prove that a replica has every transaction")
 	case x.Primary.BinlogFilters != "" || x.Primary.LogClosed:
 		return reason.New("the primary does not write every transaction to its binary log")

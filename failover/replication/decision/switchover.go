@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 )
@@ -20,7 +21,7 @@ func decideSwitchover(c *assess.Cluster) model.Decision {
 	ch := promotion.Choose(c, q)
 	d := model.Decision{Candidates: ch.List(), Refusals: RefuseRepeated(c), Wait: ch.Wait}
 	var overridden []model.Refusal
-	for _, x := range slices.Concat(primaryChecks(c), c.ForeignSources(), ch.Checks(&ch), c.ReplicationAccount(),
+	for _, x := range slices.Concat(primaryChecks(c), foreignSources(c), ch.Checks(&ch), replicationAccount(c),
 		diagnosis.PrivilegedSessions(c), ProxyChecks(c)) {
 		d.Checks = append(d.Checks, x.Check)
 		switch {
@@ -49,7 +50,7 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 	checks := []assess.Precondition{assess.MetCheck("no open recovery", "no recovery is running in cluster %s",
 		c.Snapshot.Cluster)}
 	switch {
-	case c.IsSiteClosed():
+	case c.Sites().IsSiteClosed():
 		checks = append(checks, assess.FailedCheck("site", model.Refusal{Rule: "site",
 			Message: fmt.Sprintf("the state of this site is %s", c.Site.State), Remedy: "wait for the end of the site switch"}))
 	case c.Primary.ManagedBy() != "":
@@ -63,14 +64,14 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 	default:
 		checks = append(checks, assess.MetCheck("primary reachable", "primary %s was last seen %s", c.PrimaryAddr,
 			c.Ago(c.Primary.ReadAt)))
-		for _, r := range c.WhyStepsFail(c.Primary) {
+		for _, r := range c.Preflight().WhyStepsFail(c.Primary) {
 			r.Overridable = true
 			checks = append(checks, assess.FailedCheck("primary accepts new sessions", r))
 		}
 		if c.Primary.TakesChanges() {
 			checks = append(checks, assess.MetCheck("primary writable", "primary %s accepts writes", c.PrimaryAddr))
 		} else {
-			holder, _ := c.LostByPrimary() // only a failover collects the lost transactions
+			holder, _ := c.Loss().LostByPrimary() // only a failover collects the lost transactions
 			checks = append(checks, assess.FailedCheck("primary writable", model.Refusal{
 				Rule: "primary", Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is read-only (%s)", c.PrimaryAddr,
 					c.Primary.ReadOnlyWords()),
@@ -155,7 +156,7 @@ func RefusePause(c *assess.Cluster) *model.Refusal {
 		return &model.Refusal{Rule: "open_intent", Message: fmt.Sprintf("%s %s is running", in.Kind, in.ID),
 			Remedy: "wait for its end"}
 	}
-	for _, x := range slices.Concat(primaryChecks(c), c.ForeignSources(), diagnosis.PrivilegedSessions(c),
+	for _, x := range slices.Concat(primaryChecks(c), foreignSources(c), diagnosis.PrivilegedSessions(c),
 		ProxyChecks(c)) {
 		if !x.OK {
 			x.Refusal.Remedy = "correct this; see `remora status`"
@@ -163,4 +164,55 @@ func RefusePause(c *assess.Cluster) *model.Refusal {
 		}
 	}
 	return nil
+}
+
+// foreignSources checks that a switchover does not end replication from a server outside of the
+// cluster. The new primary does not know that source.
+func foreignSources(c *assess.Cluster) []assess.Precondition {
+	foreign := c.Outsiders().OutsideSources()
+	if x := c.Primary.UpstreamChannel(); x != nil && (c.Sites().WhyNotReplaceChannel() != nil ||
+		!c.Primary.OnlyInUpstreamRelayLog().Empty()) {
+		foreign = append(foreign, x.Addr) // the new primary could not continue where this channel is
+	}
+	if !c.Primary.Fresh() || len(foreign) == 0 {
+		return nil
+	}
+	return []assess.Precondition{assess.FailedCheck("sources of the primary", model.Refusal{
+		Rule: "sources", Subject: c.PrimaryAddr, Overridable: true,
+		Message: fmt.Sprintf("primary %s replicates from %s, outside cluster %s. A switchover would stop that "+
+			"replication",
+			c.PrimaryAddr, topology.JoinAddrs(foreign), c.Snapshot.Cluster),
+		Remedy: "remove the external replication from the primary first. Alternatively, use --force, and then set up " +
+			"that replication on the new primary",
+	})}
+}
+
+// replicationAccount checks, before a switchover, the account with which replicas connect to their
+// new source.
+func replicationAccount(c *assess.Cluster) []assess.Precondition {
+	const name = "replication account"
+	t := c.Preflight().Tested(c.PrimaryAddr)
+	switch {
+	case t == nil || t.Login != "":
+		return []assess.Precondition{assess.MetCheck(name, "the replication account was not tested")}
+	case t.GetsNoPassword:
+		return []assess.Precondition{assess.FailedCheck(name, model.Refusal{
+			Rule: "replication_account", Subject: c.PrimaryAddr, Overridable: true,
+			Message: fmt.Sprintf("primary %s could not become a replica, because Remora sends the replication password "+
+				"only to servers that its configuration file lists", c.PrimaryAddr),
+			Remedy: "add the server to discovery.allow on each voter, and run `remora config reload`",
+		})}
+	case t.Untested != "":
+		return []assess.Precondition{assess.MetCheck(name, "the replication account cannot be tested from the leader: %s", t.Untested)}
+	case t.Replication == "":
+		return []assess.Precondition{assess.MetCheck(name, "primary %s accepts the replication account", c.PrimaryAddr)}
+	}
+	return []assess.Precondition{assess.FailedCheck(name, model.Refusal{
+		Rule: "replication_account", Subject: c.PrimaryAddr, Overridable: true,
+		Message: fmt.Sprintf("primary %s rejects the replication account, so replicas probably could not log in to a "+
+			"new primary either: %s",
+			c.PrimaryAddr, t.Replication),
+		Remedy: "fix the account on the primary, or correct mysql.replication_user and mysql.replication_password on " +
+			"the sidecars",
+	})}
 }

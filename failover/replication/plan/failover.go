@@ -99,13 +99,13 @@ func whyRetarget(p *Planner, kept promotion.Choice) string {
 // that cannot follow by then never can, and every commit would wait. The result says whether the
 // target may be opened.
 func attachReplicas(p *Planner) bool {
-	impatient := !p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
+	impatient := !p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(Patience))
 	if p.Policy.Durability != policy.SemiSync || (impatient && (p.by.isFree() || p.In.Forced)) {
 		return true
 	}
 	attached, acking := countAttached(p)
-	required := max(p.WaitCount(p.Server(p.target))-attached,
-		acking-(p.WaitCount(p.Server(p.In.From))-1))
+	required := max(p.SemiSync().WaitCount(p.Server(p.target))-attached,
+		acking-(p.SemiSync().WaitCount(p.Server(p.In.From))-1))
 	if required <= 0 {
 		return true
 	}
@@ -133,7 +133,7 @@ func attachReplicas(p *Planner) bool {
 			step.Target, p.In.From, p.target)
 		steps = append(steps, step)
 	}
-	if !p.by.isFree() && attached+counted < p.WaitCount(p.Server(p.target)) && !p.In.Forced {
+	if !p.by.isFree() && attached+counted < p.SemiSync().WaitCount(p.Server(p.target)) && !p.In.Forced {
 		awaitFollowers(p)
 		return false
 	}
@@ -153,7 +153,7 @@ func attachBeside(p *Planner) (steps []model.Step) {
 	switch {
 	case last < 0 || slices.ContainsFunc(p.stages[last], isOther):
 	case p.In.Kind != model.KindFailover || !p.by.isFree() || !p.Dead(p.In.From):
-	case last == 0 && p.WhyMayCommit() != nil: // a forecast assumes that the earlier stages establish the fence
+	case last == 0 && p.Fencing().WhyMayCommit() != nil: // a forecast assumes that the earlier stages establish the fence
 	case len(p.Snapshot.Proxies) == 0 ||
 		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.Silent }):
 	default:
@@ -174,7 +174,7 @@ func markAwaited(p *Planner, steps []model.Step) []model.Step {
 	attached, _ := countAttached(p)
 	for n, step := range steps {
 		i := p.Server(step.Target)
-		if attached < p.WaitCount(p.Server(p.target)) && step.Act == model.Repoint &&
+		if attached < p.SemiSync().WaitCount(p.Server(p.target)) && step.Act == model.Repoint &&
 			i.Addr != p.In.From && i.CanAcknowledge() {
 			steps[n].BlocksWrites = true
 			if failingFor(p.Cluster, i.Addr) == 0 {
@@ -243,7 +243,7 @@ func (p *Planner) failover() {
 // the wait for them instead of adding it. The new route still waits, see [proxiesToAwait].
 func (p *Planner) fence() (proxyWait []model.Step) {
 	if len(p.Snapshot.Proxies) == 0 && p.fromOpen() && !p.Passed() &&
-		p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {
+		p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(Patience)) {
 		step := p.closeFrom()
 		step.Optional = false // nothing else stops its clients
 		p.add(step)
@@ -272,5 +272,5 @@ func (p *Planner) mayPromoteBeforeProxies() bool {
 	if !p.takeOver || p.Passed() {
 		return false
 	}
-	return !p.fromOpen() && p.WhyMayCommit() == nil
+	return !p.fromOpen() && p.Fencing().WhyMayCommit() == nil
 }

@@ -14,7 +14,7 @@ import (
 func (p *Planner) check(step model.Step) (model.Step, *model.Refusal) {
 	i, isTarget := p.Server(step.Target), step.Target == p.target && !p.isRollingBack
 	return guard.Check(p.Cluster, step, guard.Consent{Settings: isTarget,
-		Loss: isTarget && p.In.Overrides(model.RuleDurability), Receiver: i != nil && i.Record.Held.Any() &&
+		AcceptsLoss: isTarget && p.In.Overrides(model.RuleDurability), Receiver: i != nil && i.Record.Held.Any() &&
 			p.needsReceiver(i)})
 }
 
@@ -55,7 +55,7 @@ func (p *Planner) needsReceiver(i *assess.Server) bool {
 	if p.Policy.Durability != policy.SemiSync || !i.CanAcknowledge() || to == nil || p.isRollingBack {
 		return false
 	}
-	missing := p.WaitCount(to)
+	missing := p.SemiSync().WaitCount(to)
 	for _, o := range p.Servers {
 		isFailedPrimary := o.Addr == p.In.From && p.takeOver
 		if o == i || isFailedPrimary {

@@ -31,7 +31,7 @@ func Remaining(c *assess.Cluster) []model.Stage {
 		return nil
 	}
 	p := NewPlanner(c)
-	switch chosen := c.OperatorsChoice(); {
+	switch chosen := c.Writability().OperatorsChoice(); {
 	case c.Routed():
 		p.target = p.In.To
 		p.afterRoute()
@@ -151,13 +151,13 @@ func (p *Planner) promote(proxyWait ...model.Step) {
 		why += p.describeUnfenced()
 	}
 	if len(p.Snapshot.Proxies) == 0 && p.Policy.Durability == policy.SemiSync && !p.Primary.Fresh() &&
-		p.WhyMayCommit() != nil {
+		p.Fencing().WhyMayCommit() != nil {
 		why += fmt.Sprintf(". There is no proxy to block client access to %s. The old primary could still commit "+
-			"writes, because %s", p.In.From, p.WhyMayCommit())
+			"writes, because %s", p.In.From, p.Fencing().WhyMayCommit())
 	}
 	step := model.Step{Act: model.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
 		EventsOf: p.In.From, Reason: why}
-	step.BlocksWrites = p.takeOver && p.FailedPromotion(p.target) != nil // no other instance is fit
+	step.BlocksWrites = p.takeOver && p.Activity().FailedPromotion(p.target) != nil // no other instance is fit
 	p.add(slices.Concat(proxyWait, []model.Step{step}, p.followBeside(to))...)
 }
 
@@ -201,14 +201,14 @@ func (p *Planner) primarySemiSync(to *assess.Server) *model.SemiSyncPlan {
 	if p.Policy.Durability != policy.SemiSync {
 		return relievedSemiSync(to, others)
 	}
-	n := p.WaitCount(to)
+	n := p.SemiSync().WaitCount(to)
 	if p.In.Forced {
 		n = min(n, others)
 		if n == 0 || (to.WasRead() && to.Commits.HasNoPlugin) {
 			return &model.SemiSyncPlan{}
 		}
 	}
-	return p.SourceSemiSync(n)
+	return p.SemiSync().SourceSemiSync(n)
 }
 
 // relievedSemiSync disables semi-sync on a primary with durability: async that would wait for more
@@ -240,7 +240,7 @@ func (p *Planner) willFollow(i, to *assess.Server) bool {
 func (p *Planner) isDuplicate(i *assess.Server) bool {
 	first, _ := xslices.Find(p.Servers, func(o *assess.Server) bool {
 		return o.Fresh() && o.Addr != p.target && o.SharesID(i) &&
-			p.WouldDisconnect(o, p.target) == nil
+			p.Probes().WouldDisconnect(o, p.target) == nil
 	})
 	return i.ID() != "" && first != i
 }
@@ -263,7 +263,7 @@ func (p *Planner) afterRoute() {
 	if since.IsZero() {
 		since = p.Snapshot.Route.At
 	}
-	if begun := p.RecoveryStart(); since.Before(begun) {
+	if begun := p.Activity().RecoveryStart(); since.Before(begun) {
 		since = begun
 	}
 	patient := !p.Routed() || p.Snapshot.TakenAt.Before(since.Add(Patience))
@@ -308,7 +308,7 @@ func (p *Planner) repoints(late bool) []model.Step {
 		if i.Addr == p.target || !i.Fresh() || i.IsDelayed() != late || !to.WasRead() {
 			continue
 		}
-		dropped := len(p.ProxiesStillWritingTo(i)) == 0 || p.planned(model.CloseProxies, "")
+		dropped := len(p.Fencing().ProxiesStillWritingTo(i)) == 0 || p.planned(model.CloseProxies, "")
 		returns := dropped && (i.Addr != p.In.From || p.fromReturns(i))
 		switch {
 		case i.Addr == p.In.From && !i.RefusesChanges() && !p.planned(model.SetReadOnly, i.Addr):
@@ -354,7 +354,7 @@ func (p *Planner) needsMove(i *assess.Server) bool {
 
 // needsRestart says that a replica has the target as its source, but must connect again.
 func (p *Planner) needsRestart(i *assess.Server, src *assess.Channel) bool {
-	plan := p.ReplicaSemiSync(i)
+	plan := p.SemiSync().ReplicaSemiSync(i)
 	lacksSemiSync := plan != nil && plan.Replica && !i.IsSemiSyncReplica()
 	return src.IsIdle() || p.wasAheadOfTarget(i, src) || lacksSemiSync
 }
@@ -387,7 +387,7 @@ func (p *Planner) wasDetached(i *assess.Server) bool {
 	if wasReplica && !i.IsReplica() && i.RefusesChanges() {
 		return true
 	}
-	return p.takeOver && p.Policy.Durability == policy.SemiSync && p.AwaitsRejoin(i)
+	return p.takeOver && p.Policy.Durability == policy.SemiSync && p.Activity().AwaitsRejoin(i)
 }
 
 // movedTo is the other replica under which a recovery has moved this one; empty if it has not.
@@ -401,7 +401,7 @@ func (p *Planner) movedTo(i *assess.Server) topology.Addr {
 
 func (p *Planner) repoint(a, source topology.Addr) model.Step {
 	return model.Step{Act: model.Repoint, Target: a, Source: source,
-		SemiSync: p.ReplicaSemiSync(p.Server(a)),
+		SemiSync: p.SemiSync().ReplicaSemiSync(p.Server(a)),
 		Model:    p.ModelFor(p.Server(a), source), Optional: true,
 		Reason: fmt.Sprintf("%s must replicate from the new primary", a)}
 }

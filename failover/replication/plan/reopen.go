@@ -25,11 +25,11 @@ const (
 	reopenInterval = time.Hour
 )
 
-func (p *Planner) age() time.Duration { return p.Snapshot.TakenAt.Sub(p.RecoveryStart()) }
+func (p *Planner) age() time.Duration { return p.Snapshot.TakenAt.Sub(p.Activity().RecoveryStart()) }
 
 // reconsider replaces the plan of a delayed failover if its old primary can take writes now.
 func (p *Planner) reconsider() {
-	if p.isRollingBack || !p.mayReopenItself() || p.WhyNotReopen() != nil || !p.isDelayed() {
+	if p.isRollingBack || !p.mayReopenItself() || p.Writability().WhyNotReopen() != nil || !p.isDelayed() {
 		return
 	}
 	if p.fromOpen() {
@@ -44,7 +44,7 @@ func (p *Planner) reconsider() {
 
 // mayReopenItself says that Remora may choose the old primary without an operator.
 func (p *Planner) mayReopenItself() bool {
-	hasFailedAgain := p.Last.HasReopened() && p.In.At.Sub(p.LastRecoveryEnd()) < reopenInterval
+	hasFailedAgain := p.Last.HasReopened() && p.In.At.Sub(p.Activity().LastRecoveryEnd()) < reopenInterval
 	if !p.In.WasDead || hasFailedAgain {
 		return false
 	}
@@ -66,7 +66,7 @@ func (p *Planner) isDelayed() bool {
 // failureOf returns the error of the last attempt at a step in this epoch; empty if there is none.
 func (p *Planner) failureOf(step model.Step) string {
 	t, _ := xslices.Find(p.StepAttempts, func(t model.RepairAttempt) bool {
-		return t.Step == step.String() && !t.Last.Before(p.RecoveryStart())
+		return t.Step == step.String() && !t.Last.Before(p.Activity().RecoveryStart())
 	})
 	return t.Error
 }
@@ -94,14 +94,14 @@ func (p *Planner) reopenOldPrimary() {
 		p.abandonReopening(failure)
 		return
 	}
-	if why := p.WhyNotReopen(); why != nil {
+	if why := p.Writability().WhyNotReopen(); why != nil {
 		p.delayReopening(why.String())
 		return
 	}
 	switch starts := p.restoreReceivers(); {
 	case len(starts) > 0 && p.age() < attemptWait.D():
 		p.add(starts...)
-	case open.SemiSync != nil && len(p.Acknowledgers(p.In.From)) < p.WaitCount(from):
+	case open.SemiSync != nil && len(p.SemiSync().Acknowledgers(p.In.From)) < p.SemiSync().WaitCount(from):
 		p.delayReopening(fmt.Sprintf("too few semi-sync replicas are connected to %s", p.In.From))
 		return
 	}
@@ -157,8 +157,8 @@ func (p *Planner) cancel() {
 	case p.fromOpen():
 		p.add(model.Step{Act: model.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s must not accept writes while Remora compares it with its replicas", p.In.From)})
-	case p.WhyNotReopen() != nil:
-		p.endReadOnly(p.WhyNotReopen().String())
+	case p.Writability().WhyNotReopen() != nil:
+		p.endReadOnly(p.Writability().WhyNotReopen().String())
 	default:
 		p.add(model.Step{Act: model.BeginReopening, Target: p.In.From, Reason: why})
 	}
@@ -175,7 +175,7 @@ func (p *Planner) whyCancelWaits() *reason.Reason {
 		return reason.Newf("writes stay blocked until Remora can read %s, or knows that it is down", p.In.To)
 	}
 	mayBeDetached := p.isTargetDetached() || !p.Server(p.In.To).Fresh()
-	if lost := p.HasLostData(); lost.Answer == assess.Yes && mayBeDetached {
+	if lost := p.Loss().HasLostData(); lost.Answer == assess.Yes && mayBeDetached {
 		return reason.New(lost.Message + ", so writes stay blocked")
 	}
 	return nil
@@ -200,8 +200,8 @@ func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
 	case p.fromOpen() && p.failureOf(p.closeFrom()) != "":
 		return fmt.Sprintf("writes stay blocked while Remora cannot set %s read-only: %s", p.In.From,
 			p.failureOf(p.closeFrom())), false
-	case c.WhyNotReopen() != nil:
-		return fmt.Sprintf("%s stays read-only, because %s", p.In.From, c.WhyNotReopen()), true
+	case c.Writability().WhyNotReopen() != nil:
+		return fmt.Sprintf("%s stays read-only, because %s", p.In.From, c.Writability().WhyNotReopen()), true
 	}
 	return fmt.Sprintf("writes return to %s if it commits a test write", p.In.From), true
 }

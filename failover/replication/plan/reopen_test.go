@@ -43,7 +43,7 @@ func TestWhenAFailoverReopensItsOldPrimary(t *testing.T) {
 			b := scene.SlowFailover()
 			c.change(b)
 			if step := plan.Remaining(b.Assessed())[0][0]; (step.Act == reopens) != c.isAutomatic {
-				t.Errorf("the next step is %q: %s", step, b.Assessed().WhyNotReopen())
+				t.Errorf("the next step is %q: %s", step, b.Assessed().Writability().WhyNotReopen())
 			}
 			b.Case.Intent.CancelledBy = "ann"
 			if step := plan.Remaining(b.Assessed())[0][0]; step.Act != c.afterCancel {

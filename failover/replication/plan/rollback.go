@@ -37,14 +37,14 @@ func returningSemiSync(p *Planner, from *assess.Server) *model.SemiSyncPlan {
 	if p.Policy.Durability != policy.SemiSync || (from.WasRead() && from.Commits.HasNoPlugin) {
 		return nil // it was open without, and cannot be opened otherwise
 	}
-	return p.SourceSemiSync(p.WaitCount(from))
+	return p.SemiSync().SourceSemiSync(p.SemiSync().WaitCount(from))
 }
 
 // hasDiverged says that a replica has transactions that the old primary lacks. While the old
 // primary accepts writes, a replica that was read later may have more of them, which is no
 // divergence.
 func hasDiverged(p *Planner, i, from *assess.Server) bool {
-	if p.HasLostData().Answer != assess.No && !i.Below(from).Lost().Empty() {
+	if p.Loss().HasLostData().Answer != assess.No && !i.Below(from).Lost().Empty() {
 		return true // a repoint could delete the last copy in its relay log
 	}
 	if p.In.Regroups() {
@@ -82,8 +82,8 @@ func ReceiveAgain(p *Planner) []model.Step {
 func reopen(p *Planner, why string) string {
 	from := p.Server(p.In.From)
 	var obstacle *reason.Reason
-	if p.HasReturned() && (!from.TakesChanges() || !from.StillLost().Empty()) {
-		obstacle = p.WhyOthersKeepItReadOnly()
+	if p.Writability().HasReturned() && (!from.TakesChanges() || !from.StillLost().Empty()) {
+		obstacle = p.Writability().WhyOthersKeepItReadOnly()
 	}
 	plan := returningSemiSync(p, from)
 	switch {
@@ -91,7 +91,7 @@ func reopen(p *Planner, why string) string {
 		return why // it was not closed
 	case !from.Fresh():
 		wait := waitStep(p, fmt.Sprintf("%s is unavailable (%s), and Remora must read it before it accepts writes "+
-			"again. Reason for the rollback: %s", p.In.From, p.WhyUnreadable(p.In.From), why))
+			"again. Reason for the rollback: %s", p.In.From, p.Probes().WhyUnreadable(p.In.From), why))
 		wait.EndsWithFailover = p.Dead(p.In.From)
 		p.add(wait)
 	case obstacle != nil && !from.TakesChanges():
@@ -109,7 +109,9 @@ func reopen(p *Planner, why string) string {
 }
 
 // isPatient says that the recovery is younger than [Patience].
-func isPatient(p *Planner) bool { return p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) }
+func isPatient(p *Planner) bool {
+	return p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(Patience))
+}
 
 // rollBack restores the state before the recovery. It closes the target first, unless that is down,
 // because two instances must never accept writes. Closing the old primary may have disabled its
@@ -134,7 +136,7 @@ func (p *Planner) rollBack(why string) {
 	}
 	why = reopen(p, why)
 	again := ReceiveAgain(p)
-	few := p.Policy.Durability == policy.SemiSync && len(p.Acknowledgers(p.In.From)) < p.WaitCount(from)
+	few := p.Policy.Durability == policy.SemiSync && len(p.SemiSync().Acknowledgers(p.In.From)) < p.SemiSync().WaitCount(from)
 	if len(again) > 0 && (few || p.In.Regroups()) && isPatient(p) {
 		p.add(again...) // its first commit waits for them; or it is open, and the end of the recovery can wait
 		again = nil

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // endConfirmations makes silent proxies drop the old route before the target opens. Such a proxy
@@ -17,24 +19,24 @@ import (
 // source, and as many other replicas leave the old primary as are needed to prevent a majority. A
 // restart does not undo that. The leases from earlier confirmations then end within the lease time.
 func (p *Planner) endConfirmations() {
-	nodes, to := p.ProxiesKeepingRoute(), p.Server(p.target)
-	if len(nodes) == 0 || p.WhyMayCommit() == nil {
+	nodes, to := p.Fencing().ProxiesKeepingRoute(), p.Server(p.target)
+	if len(nodes) == 0 || p.Fencing().WhyMayCommit() == nil {
 		return
 	}
 	hasSource := to.IsReplica() || p.planned(model.Repoint, p.target)
 	isDetached := !hasSource && p.target == p.In.To
-	if isDetached && p.HaveConfirmationsEnded() && len(p.missing()) == 0 {
+	if isDetached && p.Fencing().HaveConfirmationsEnded() && len(p.missing()) == 0 {
 		return
 	}
 	wait := model.Step{Act: model.CloseProxies, Mode: topology.Fenced,
 		Reason: fmt.Sprintf("%s, so ProxySQL there may send writes to %s for another %s",
-			p.DescribeSilence(nodes), p.In.From, p.LeaseTime)}
+			p.Fencing().DescribeSilence(nodes), p.In.From, p.LeaseTime)}
 	why := fmt.Sprintf("%s. ProxySQL there stops sending writes to %s only after half of "+
-		"the servers have left it", p.DescribeSilence(nodes), p.In.From)
+		"the servers have left it", p.Fencing().DescribeSilence(nodes), p.In.From)
 	moves, obstacle := p.preventMajority()
 	if obstacle != nil {
 		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s. Stop ProxySQL on %s, then run `%s`", obstacle,
-			phrase.List(nodes), p.ConfirmFencedCommand())
+			phrase.List(nodes), confirmFencedCommand(p.Cluster))
 		p.add(wait)
 		return
 	}
@@ -68,11 +70,11 @@ func (p *Planner) preventMajority() (steps []model.Step, obstacle *reason.Reason
 			assess.FalseFirst(!a.BlocksWrites, !b.BlocksWrites))
 	})
 	for _, step := range options {
-		if p.Confirmers(hasLeft) != nil && !hasLeft(p.Server(step.Target)) {
+		if p.Fencing().Confirmers(hasLeft) != nil && !hasLeft(p.Server(step.Target)) {
 			steps = append(steps, step)
 		}
 	}
-	return steps, p.DescribeConfirmers(hasLeft)
+	return steps, p.Fencing().DescribeConfirmers(hasLeft)
 }
 
 // willHaveLeft says that a server does not replicate from the old primary after the planned stages
@@ -82,7 +84,7 @@ func (p *Planner) willHaveLeft(i *assess.Server, steps []model.Step) bool {
 		switch {
 		case i == nil || i.Addr == p.In.From:
 			return false
-		case i.Addr == p.target || p.planned(model.Repoint, i.Addr) || !p.LeftSince(i).IsZero() ||
+		case i.Addr == p.target || p.planned(model.Repoint, i.Addr) || !p.Fencing().LeftSince(i).IsZero() ||
 			slices.ContainsFunc(steps, func(s model.Step) bool { return s.Target == i.Addr }):
 			return true
 		case !i.Fresh() || !i.IsReplica():
@@ -112,4 +114,12 @@ func (p *Planner) release(i *assess.Server) (model.Step, bool) {
 	}
 	step.Optional, step.BlocksWrites = true, !i.IsDelayed() // BlocksWrites would remove a delay
 	return step, may
+}
+
+// confirmFencedCommand returns the command with which an operator confirms that all proxies that
+// may keep the old route are stopped; empty if there are none.
+func confirmFencedCommand(c *assess.Cluster) string {
+	return strings.Join(xslices.Map(c.Fencing().ProxiesKeepingRoute(), func(node string) string {
+		return "remora node confirm-fenced " + node
+	}), " && ")
 }

@@ -18,8 +18,8 @@ import (
 // of them remain. A To without a source has already received them, and no later failover would
 // consider it.
 func (p *Planner) hasFailed() bool {
-	return p.Dead(p.In.From) || (p.HasLostData().Answer == assess.Yes &&
-		(len(p.RefuseUnread()) == 0 || p.isTargetDetached()))
+	return p.Dead(p.In.From) || (p.Loss().HasLostData().Answer == assess.Yes &&
+		(len(p.Loss().RefuseUnread()) == 0 || p.isTargetDetached()))
 }
 
 func (p *Planner) isTargetDetached() bool {
@@ -33,11 +33,11 @@ func (p *Planner) isTargetDetached() bool {
 // the deadline to return with its last transactions.
 func (p *Planner) continuesWithout() bool {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
-	hasLost := p.HasLostData().Answer != assess.No
+	hasLost := p.Loss().HasLostData().Answer != assess.No
 	if hasLost && p.isTargetDetached() {
 		return true
 	}
-	hasFinalHistory := !hasLost && from.RefusesChanges() && from.ReadAt.After(p.RecoveryStart())
+	hasFinalHistory := !hasLost && from.RefusesChanges() && from.ReadAt.After(p.Activity().RecoveryStart())
 	handedOver := false
 	if hasFinalHistory && to.Fresh() {
 		handedOver = to.HasApplied(from.Executed) && to.Progress().Contains(from.Executed) != assess.Unknown
@@ -46,15 +46,15 @@ func (p *Planner) continuesWithout() bool {
 		return true
 	}
 	return len(promotion.FailoverGuards(p.Cluster)) == 0 &&
-		(from.HasEnded() || from.Fresh() || !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()))
+		(from.HasEnded() || from.Fresh() || !p.Snapshot.TakenAt.Before(p.Activity().SwitchoverDeadline()))
 }
 
 // giveUp says why the switchover cannot continue; nil if it can.
 func giveUp(p *Planner) *reason.Reason {
-	if v := p.HasLostData(); v.Answer != assess.No {
+	if v := p.Loss().HasLostData(); v.Answer != assess.No {
 		return reason.New(v.Message)
 	}
-	if !p.In.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()) {
+	if !p.In.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(p.Activity().SwitchoverDeadline()) {
 		why := fmt.Sprintf("not done within %s", phrase.Duration(p.In.Deadline.Sub(p.In.At)))
 		if held := promotion.FailoverGuards(p.Cluster); p.Dead(p.In.From) && len(held) > 0 {
 			why += fmt.Sprintf("; %s died, and %s", p.In.From, held[0])
@@ -110,7 +110,7 @@ func pauseWrites(p *Planner) {
 // closePrimary ends the writes at the old primary. Open transactions get the time that the policy
 // allows.
 func closePrimary(p *Planner, wait policy.Duration) model.Step {
-	drain := max(time.Millisecond, p.RecoveryStart().Add(p.Policy.Switchover.Drain.D()).Sub(p.Snapshot.TakenAt))
+	drain := max(time.Millisecond, p.Activity().RecoveryStart().Add(p.Policy.Switchover.Drain.D()).Sub(p.Snapshot.TakenAt))
 	mayStillSend := func(x topology.Proxy) bool { return !x.Drained || x.Epoch < p.In.Epoch }
 	return model.Step{Act: model.SetReadOnly, Target: p.In.From, Wait: wait, Drain: policy.Duration(drain),
 		ProxiesDrained: len(p.Snapshot.Proxies) > 0 && !slices.ContainsFunc(p.Snapshot.Proxies, mayStillSend),
@@ -121,7 +121,7 @@ func closePrimary(p *Planner, wait policy.Duration) model.Step {
 func handOver(p *Planner) {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	left := policy.Duration(0)
-	if d := p.SwitchoverDeadline().Sub(p.Snapshot.TakenAt); !p.In.Deadline.IsZero() && d > 0 {
+	if d := p.Activity().SwitchoverDeadline().Sub(p.Snapshot.TakenAt); !p.In.Deadline.IsZero() && d > 0 {
 		left = policy.Duration(d)
 	}
 	p.by.handOver(from, to, left)
@@ -183,7 +183,7 @@ func (p *Planner) switchover() {
 func (p *Planner) lostByPromotion() *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	wasOpenedLate := p.Passed() && p.FirstSeen.Unpromoted
-	if !wasOpenedLate || p.In.Forced || p.OperatorsChoice() != nil {
+	if !wasOpenedLate || p.In.Forced || p.Writability().OperatorsChoice() != nil {
 		return nil
 	}
 	canGoBack := from.Fresh() && from.RefusesChanges() && !from.IsReplica()

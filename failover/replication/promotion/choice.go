@@ -60,7 +60,7 @@ func choose(c *assess.Cluster, q Criteria) Choice {
 	}
 	for _, x := range s.All {
 		x.Refusals = append(x.Refusals, s.refusalsOf(x, outdatedness)...)
-		x.lacks = c.MissingDatabase(x.Addr, c.PrimaryAddr)
+		x.lacks = c.Integrity().MissingDatabase(x.Addr, c.PrimaryAddr)
 	}
 	ch.judgeLag()
 	s.judgeUsability()
@@ -119,7 +119,7 @@ var promotionOrder = map[policy.Promotion]int{policy.Must: 0, policy.Prefer: 1, 
 
 // refuseDivergent refuses if two candidates each have what the other lacks.
 func (ch *Choice) refuseDivergent(sources []*Candidate) {
-	if !ch.TrustsHistories() {
+	if !ch.Integrity().TrustsHistories() {
 		return
 	}
 	for n, a := range sources {
@@ -273,7 +273,7 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
 			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),
 			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.level, b.level),
-			assess.FalseFirst(len(s.WhyStepsFail(a.Server)) > 0, len(s.WhyStepsFail(b.Server)) > 0),
+			assess.FalseFirst(len(s.Preflight().WhyStepsFail(a.Server)) > 0, len(s.Preflight().WhyStepsFail(b.Server)) > 0),
 			cmp.Compare(a.slow, b.slow),
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),
 			assess.FalseFirst(Crosses(home, a.rule.DataCenter), Crosses(home, b.rule.DataCenter)),

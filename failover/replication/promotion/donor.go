@@ -3,6 +3,7 @@ package promotion
 import (
 	"cmp"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
@@ -90,7 +91,7 @@ func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 		return false
 	}
 	hasFilters := donor.Refused(model.RuleFilters) || donor.Refused(model.RuleBinlogFilters)
-	if hasFilters || s.IsBelowRecordedFilter(donor.Server) {
+	if hasFilters || isBelowRecordedFilter(s.Cluster, donor.Server) {
 		return false
 	}
 	isStoppedWithBacklog := donor.Record.Held.Applier && !donor.HasAppliedAll()
@@ -98,4 +99,11 @@ func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 		return false
 	}
 	return x.Below(donor.Server).FollowsAfterApplying().Answer == assess.Yes
+}
+
+// isBelowRecordedFilter says that a server has missed rows of the primary on their way to it.
+func isBelowRecordedFilter(c *assess.Cluster, s *assess.Server) bool {
+	return slices.ContainsFunc(s.Record.Doubts, func(x model.Doubt) bool {
+		return x.Primary == c.PrimaryAddr && x.Reason == model.SourceWasFiltered
+	})
 }

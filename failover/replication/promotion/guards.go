@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 )
 
@@ -20,7 +21,7 @@ func FailoverGuards(c *assess.Cluster) []model.Refusal {
 			Remedy: "release and remove the cluster, and add it again as a group",
 		})
 	}
-	if r := c.RefuseInactive(); r != nil {
+	if r := c.Activity().RefuseInactive(); r != nil {
 		list = append(list, *r)
 	}
 	if c.Policy.Failover != policy.Automatic {
@@ -41,16 +42,16 @@ func FailoverGuards(c *assess.Cluster) []model.Refusal {
 				c.Snapshot.Cluster), Overridable: true, Action: new(advice.EndDowntime.On(c.PrimaryAddr)),
 		})
 	}
-	if holder, _ := c.LostByPrimary(); holder != nil {
-		list = append(list, c.RefuseUnread()...)
+	if holder, _ := c.Loss().LostByPrimary(); holder != nil {
+		list = append(list, c.Loss().RefuseUnread()...)
 	}
-	if c.CannotCommit() {
+	if c.Writability().CannotCommit() {
 		list = append(list, refuseUnfenced(c)...)
 	}
 	if r := antiFlap(c); r != nil {
 		list = append(list, *r)
 	}
-	if r := c.StoppedByHook(); r != nil {
+	if r := stoppedByHook(c); r != nil {
 		list = append(list, *r)
 	}
 	return list
@@ -69,7 +70,7 @@ func antiFlap(c *assess.Cluster) *model.Refusal {
 	if isLeftReadOnly || last.NewPrimaryDied() || last.Intent.IsReversed() {
 		return nil
 	}
-	ended := c.LastRecoveryEnd()
+	ended := c.Activity().LastRecoveryEnd()
 	until := ended.Add(c.Policy.AntiFlap.D())
 	if !until.After(c.Snapshot.TakenAt) {
 		return nil
@@ -98,4 +99,22 @@ func refuseUnfenced(c *assess.Cluster) []model.Refusal {
 		}
 	}
 	return list
+}
+
+// stoppedByHook prevents an automatic failover for a while after a hook has stopped one.
+func stoppedByHook(c *assess.Cluster) *model.Refusal {
+	last := c.Stopped
+	if last == nil || last.Intent.Kind != model.KindFailover || last.Intent.From != c.PrimaryAddr {
+		return nil
+	}
+	until := c.LocalTime(last.EndedAt).Add(c.Policy.Hooks.Retry.D())
+	if !until.After(c.Snapshot.TakenAt) {
+		return nil
+	}
+	return &model.Refusal{
+		Rule: "hook", Subject: c.PrimaryAddr, Overridable: true,
+		Message: fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, c.Ago(last.EndedAt), last.Error),
+		Remedy: fmt.Sprintf("Remora will retry in %s. To see the hook's output, run `remora recoveries %s`. A forced "+
+			"failover ignores the hook's result", phrase.Duration(until.Sub(c.Snapshot.TakenAt)), last.Intent.ID),
+	}
 }

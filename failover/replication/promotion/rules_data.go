@@ -19,7 +19,7 @@ func sharesServerID(_ *selection, x *Candidate) *reason.Reason { return x.Trust.
 
 func notReplicating(s *selection, x *Candidate) *reason.Reason {
 	switch {
-	case !x.Fresh() || s.MayBeTarget(x.Addr):
+	case !x.Fresh() || s.Activity().MayBeTarget(x.Addr):
 		return nil
 	case !x.IsReplica():
 		return reason.Newf("%s does not replicate", x.Addr)
@@ -30,7 +30,7 @@ func notReplicating(s *selection, x *Candidate) *reason.Reason {
 }
 
 func withoutGTID(s *selection, x *Candidate) *reason.Reason {
-	return reason.If(x.IsReplica() && x.Channel().LacksGTID && !s.MayBeDraining(x.Server),
+	return reason.If(x.IsReplica() && x.Channel().LacksGTID && !s.Positions().MayBeDraining(x.Server),
 		"%s does not use GTID positioning", x.Addr)
 }
 
@@ -166,5 +166,5 @@ func incomparable(s *selection, x *Candidate) *reason.Reason {
 	if !x.Fresh() {
 		return nil
 	}
-	return s.DescribeIncomparable(x.Server)
+	return s.Positions().DescribeIncomparable(x.Server)
 }

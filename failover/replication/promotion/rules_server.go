@@ -13,14 +13,14 @@ import (
 )
 
 func refusesUsers(s *selection, x *Candidate) *reason.Reason {
-	return s.DescribeRefusedUsers(x.Addr)
+	return s.Preflight().DescribeRefusedUsers(x.Addr)
 }
 
 // These promotion rules are about the server itself, its settings, and the policy.
 
 func unread(s *selection, x *Candidate) *reason.Reason {
 	return reason.If(!x.Fresh(), "Remora cannot read the status of %s: %s (%s)", x.Addr,
-		s.WhyUnreadable(x.Addr), s.LastSeen(x.Server))
+		s.Probes().WhyUnreadable(x.Addr), s.Probes().LastSeen(x.Server))
 }
 
 func managedElsewhere(_ *selection, x *Candidate) *reason.Reason {
@@ -34,7 +34,7 @@ func otherFlavor(s *selection, x *Candidate) *reason.Reason {
 }
 
 func beingRejoined(s *selection, x *Candidate) *reason.Reason {
-	op := s.ActiveRejoin(x.Addr)
+	op := s.Activity().ActiveRejoin(x.Addr)
 	return reason.If(op != nil && !op.IsResting(), "Remora is rejoining %s to the cluster", x.Addr)
 }
 
@@ -67,7 +67,9 @@ func withoutLog(_ *selection, x *Candidate) *reason.Reason {
 		"%s does not log replicated transactions, so other servers would not be able to replicate from it", x.Addr)
 }
 
-func logFiltered(s *selection, x *Candidate) *reason.Reason { return s.DescribeBinlogFilters(x.Server) }
+func logFiltered(s *selection, x *Candidate) *reason.Reason {
+	return s.Integrity().DescribeBinlogFilters(x.Server)
+}
 
 func inOtherDataCenter(s *selection, x *Candidate) *reason.Reason {
 	from := s.Policy.Server(s.PrimaryAddr).DataCenter
@@ -103,7 +105,7 @@ func tooFewAcknowledge(s *selection, x *Candidate) *reason.Reason {
 		return nil
 	}
 	replicas, behind := s.acknowledging(x)
-	have, want := len(replicas), s.WaitCount(x.Server)
+	have, want := len(replicas), s.SemiSync().WaitCount(x.Server)
 	return reason.If(have < want,
 		"%s would have too few semi-sync replicas (%d available, %d required)%s",
 		x.Addr, have, want, phrase.Colon(strings.Join(behind, "; ")))
@@ -117,17 +119,19 @@ func withoutPlugin(s *selection, x *Candidate) *reason.Reason {
 // refusesLogIn refuses a switchover for every failure of the rehearsal. In a failover, a failure
 // other than a refused login only lowers the rank, because the candidate may have the most data.
 func refusesLogIn(s *selection, x *Candidate) *reason.Reason {
-	t, list := s.Tested(x.Addr), s.WhyStepsFail(x.Server)
+	t, list := s.Preflight().Tested(x.Addr), s.Preflight().WhyStepsFail(x.Server)
 	if len(list) > 0 && t != nil && (t.Login != "" || s.Request.Kind == model.KindSwitchover) {
 		return reason.New(list[0].Message)
 	}
 	return nil
 }
 
-func fixLogIn(s *selection, x *Candidate) string { return s.WhyStepsFail(x.Server)[0].Remedy }
+func fixLogIn(s *selection, x *Candidate) string {
+	return s.Preflight().WhyStepsFail(x.Server)[0].Remedy
+}
 
 func promotionFailed(s *selection, x *Candidate) *reason.Reason {
-	t := s.FailedPromotion(x.Addr)
+	t := s.Activity().FailedPromotion(x.Addr)
 	if t == nil || !s.Request.Open {
 		return nil
 	}
@@ -135,7 +139,7 @@ func promotionFailed(s *selection, x *Candidate) *reason.Reason {
 }
 
 func refusesReplication(s *selection, x *Candidate) *reason.Reason {
-	t := s.Tested(x.Addr)
+	t := s.Preflight().Tested(x.Addr)
 	if t == nil || t.Replication == "" {
 		return nil
 	}
@@ -144,7 +148,7 @@ func refusesReplication(s *selection, x *Candidate) *reason.Reason {
 }
 
 func refusesApplications(s *selection, x *Candidate) *reason.Reason {
-	why := s.RefusesWrites(x.Server)
+	why := s.Writability().RefusesWrites(x.Server)
 	return reason.If(why != nil, "clients would be unable to write to %s: %s", x.Addr, why)
 }
 
@@ -191,7 +195,7 @@ func (s *selection) couldAcknowledge(o, x *Candidate) bool {
 	if o == x || !o.CanAcknowledge() || o.IsLeftAlone() {
 		return false
 	}
-	wouldBeAttached := canBeMoved(s.Cluster, o) || s.AwaitsRejoin(o.Server)
+	wouldBeAttached := canBeMoved(s.Cluster, o) || s.Activity().AwaitsRejoin(o.Server)
 	return wouldBeAttached && o.Below(x.Server).SharesErrant()
 }
 
@@ -219,8 +223,8 @@ func silentProxy(s *selection, x *Candidate) *reason.Reason {
 	if s.Request.Kind != model.KindFailover || s.Policy.Durability == policy.SemiSync || !x.Fresh() {
 		return nil
 	}
-	return s.DescribeConfirmers(func(o *assess.Server) bool {
-		return o == x.Server || (o.Fresh() && o.MayBeMoved()) || !s.LeftSince(o).IsZero()
+	return s.Fencing().DescribeConfirmers(func(o *assess.Server) bool {
+		return o == x.Server || (o.Fresh() && o.MayBeMoved()) || !s.Fencing().LeftSince(o).IsZero()
 	})
 }
 

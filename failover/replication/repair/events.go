@@ -5,6 +5,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // disableEvents is for the events that a recovery has left, and for an old primary that became
@@ -36,5 +37,14 @@ func enableEvents(c *assess.Cluster) (model.Step, bool) {
 	due := c.Primary.Record.EventsDue
 	return model.Step{Act: model.EnableEvents, Target: c.PrimaryAddr, Events: c.EventsBefore(due),
 			EventsOf: due.From, Reason: fmt.Sprintf("scheduled events are still disabled on primary %s", c.PrimaryAddr)},
-		!c.AwaitsEventsOf(due.From)
+		!awaitsEventsOf(c, due.From)
+}
+
+// awaitsEventsOf says that a server has become read-only, and that its events are being listed.
+func awaitsEventsOf(c *assess.Cluster, a topology.Addr) bool {
+	i := c.Server(a)
+	if !i.Fresh() || i.TakesChanges() || i.EventsError+i.Unread != "" {
+		return false
+	}
+	return i.Events == nil || !i.Events.ReadOnly
 }

@@ -29,7 +29,7 @@ func heartbeatRepair(c *assess.Cluster) []model.Step {
 			why = WrongHeartbeat(c, r)
 		}
 		step := model.Step{Act: model.Repoint, Target: r.Addr, Source: r.ChannelTo(c.PrimaryAddr).Addr,
-			SemiSync: c.ReplicaSemiSync(r), NewPassword: needsPassword, Reason: why.String()}
+			SemiSync: c.SemiSync().ReplicaSemiSync(r), NewPassword: needsPassword, Reason: why.String()}
 		if why != nil && canBeRepointed(c, r) && !IsExhausted(c, step) {
 			return []model.Step{step}
 		}
@@ -96,8 +96,9 @@ const keepsUp = time.Second
 func canBeRepointed(c *assess.Cluster, r *assess.Server) bool {
 	src := r.ChannelTo(c.PrimaryAddr)
 	lag, known := r.Lag()
-	needed := c.Policy.Durability == policy.SemiSync && len(c.Acknowledgers(c.PrimaryAddr)) <= c.WaitCount(c.Primary)
-	if needed || !r.MayBeMoved() || c.ActiveRejoin(r.Addr) != nil {
+	needed := c.Policy.Durability == policy.SemiSync &&
+		len(c.SemiSync().Acknowledgers(c.PrimaryAddr)) <= c.SemiSync().WaitCount(c.Primary)
+	if needed || !r.MayBeMoved() || c.Activity().ActiveRejoin(r.Addr) != nil {
 		return false
 	}
 	if !src.GTID || !mayReconnect(c, r) {
@@ -114,7 +115,7 @@ func hasOldPassword(c *assess.Cluster, r *assess.Server) bool {
 
 // isRepointHarmless is [canBeRepointed] for a replica of an intermediate source.
 func isRepointHarmless(c *assess.Cluster, r *assess.Server) bool {
-	if r.IsLeftAlone() || c.Downtime(r.Addr) != nil || c.ActiveRejoin(r.Addr) != nil {
+	if r.IsLeftAlone() || c.Downtime(r.Addr) != nil || c.Activity().ActiveRejoin(r.Addr) != nil {
 		return false
 	}
 	src := r.Channel()

@@ -28,7 +28,7 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 		return nil, &model.Refusal{Rule: "server_id", Subject: i.Addr, Message: i.Trust.Message,
 			Remedy: "first give the instance a unique server_id, both at runtime and in its option file"}
 	}
-	if why := c.WouldDisconnect(i, c.PrimaryAddr); why != nil {
+	if why := c.Probes().WouldDisconnect(i, c.PrimaryAddr); why != nil {
 		return nil, &model.Refusal{Rule: "server_id", Subject: i.Addr, Message: why.String(),
 			Remedy: "give one of the two servers a unique server_id in its option file. On MySQL, also delete its " +
 				"auto.cnf. Then restart that server"}
@@ -40,7 +40,7 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 	if no := refuseCloneFromPrimary(c, i); no != nil && r.Clone {
 		return nil, no
 	}
-	consent := guard.Consent{Settings: true, Loss: r.AllowDataLoss}
+	consent := guard.Consent{Settings: true, AcceptsLoss: r.AllowDataLoss}
 	for act, asked := range map[model.Act]bool{model.Clone: r.Clone, model.Discard: r.Discard} {
 		// The last copy of data matters more than the obstacles below.
 		if _, no := guard.Check(c, model.Step{Act: act, Target: i.Addr, Source: c.PrimaryAddr}, consent); asked &&
@@ -72,7 +72,7 @@ func refuseCloneFromPrimary(c *assess.Cluster, i *assess.Server) *model.Refusal 
 			Message: fmt.Sprintf("primary %s has closed its binary log, so a copy would miss its next writes", c.PrimaryAddr),
 			Remedy:  "first repair the primary as described in docs/reference/missing-rows.md"}
 	}
-	if c.KeepsFilteringLog(i.Addr) {
+	if c.Integrity().KeepsFilteringLog(i.Addr) {
 		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
 			Message: fmt.Sprintf("primary %s still has binary log filters (%s), so a copy would miss its next writes",
 				c.PrimaryAddr, c.Primary.BinlogFilters),
@@ -103,20 +103,20 @@ func CloneWouldWait(c *assess.Cluster, i *assess.Server) bool {
 
 func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([]model.Step, *model.Refusal) {
 	repoint := model.Step{
-		Act: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, SemiSync: c.ReplicaSemiSync(i),
+		Act: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, SemiSync: c.SemiSync().ReplicaSemiSync(i),
 		Model: c.ModelFor(i, c.PrimaryAddr), Reason: fmt.Sprintf("%s follows primary %s again", i.Addr, c.PrimaryAddr),
 	}
-	extra, pair := c.ExtraOf(i), i.Below(c.Primary)
+	extra, pair := c.Divergence().ExtraOf(i), i.Below(c.Primary)
 	refuse := func(rule, change, format string, args ...any) ([]model.Step, *model.Refusal) {
 		return nil, &model.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: change}
 	}
-	if gone := c.PurgedExtra(i); !gone.Empty() && !(r.Clone && r.AllowDataLoss) {
+	if gone := c.Divergence().PurgedExtra(i); !gone.Empty() && !(r.Clone && r.AllowDataLoss) {
 		return refuse("last_copy", "back up the instance, because it may have the only copy of some rows. Then "+
 			replaceAllData(c, i)+" --allow-data-loss",
 			"Remora cannot revert or save the errant transactions %s, because %s has purged them from its binary logs",
 			assess.ClipSet(gone), i.Addr)
 	}
-	if _, no := guard.Check(c, repoint, guard.Consent{Settings: true, Loss: r.AllowDataLoss}); no != nil &&
+	if _, no := guard.Check(c, repoint, guard.Consent{Settings: true, AcceptsLoss: r.AllowDataLoss}); no != nil &&
 		no.Rule == model.RuleLastCopy {
 		return nil, no // before Remora changes any data
 	}
@@ -150,7 +150,7 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 			DescribeSavedTransactions(c, i, extra))
 	}
 	return append(steps, model.Step{
-		Act: model.Discard, Target: i.Addr, Until: c.Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
+		Act: model.Discard, Target: i.Addr, Until: c.Divergence().Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"),
 			c.PrimaryAddr, assess.ClipSet(extra)),
@@ -161,7 +161,7 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 // The command still tries, because an operator may have removed the reason.
 func HasFailed(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
 	i := c.Server(r.Instance)
-	if saved := c.SavingsOf(i.Addr, c.ExtraOf(i)); saved.HasGaps() && !r.AllowDataLoss {
+	if saved := c.Divergence().SavingsOf(i.Addr, c.Divergence().ExtraOf(i)); saved.HasGaps() && !r.AllowDataLoss {
 		return &model.Refusal{Rule: "last_copy", Subject: i.Addr,
 			Message: fmt.Sprintf("Remora cannot save or revert all extra transactions of %s", i.Addr),
 			Remedy:  "back up that server. Then " + replaceAllData(c, i) + " --allow-data-loss"}
@@ -200,7 +200,7 @@ func FailsAgain(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
 // mayRejoin returns the refusals that apply to every method of a rejoin.
 func mayRejoin(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) *model.Refusal {
 	if c.Observed {
-		no := c.RefuseObserved()
+		no := c.Activity().RefuseObserved()
 		return &no
 	}
 	return mayRejoinManaged(c, i, r)
@@ -249,7 +249,7 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r model.RejoinRequest
 			"`SET GLOBAL super_read_only=1` (MySQL)",
 			"%s is not fully read-only, so some accounts can still write to it", i.Addr)
 	}
-	if nodes := c.ProxiesStillWritingTo(i); len(nodes) > 0 {
+	if nodes := c.Fencing().ProxiesStillWritingTo(i); len(nodes) > 0 {
 		return no("left_behind", assess.CloseProxiesAdvice(nodes), "%s. As a replica, %s would commit these writes without "+
 			"a semi-sync acknowledgement", assess.ServedWords(nodes), i.Addr)
 	}
@@ -282,11 +282,11 @@ func refuseClone(c *assess.Cluster, i *assess.Server, donor topology.Addr) *mode
 
 // refuseBusy refuses a rejoin beside another operation that replaces data.
 func refuseBusy(c *assess.Cluster, i *assess.Server) *model.Refusal {
-	if c.NextTopServer() != "" {
+	if c.Sites().NextTopServer() != "" {
 		return &model.Refusal{Rule: "site", Subject: i.Addr, Remedy: "wait for the end of the rebuild",
 			Message: fmt.Sprintf("the site is being rebuilt, and %s still has the old data", c.PrimaryAddr)}
 	}
-	if op := c.ActiveRejoin(i.Addr); op != nil {
+	if op := c.Activity().ActiveRejoin(i.Addr); op != nil {
 		return &model.Refusal{Rule: "busy", Subject: i.Addr, Remedy: "wait for the rejoin to finish",
 			Message: fmt.Sprintf("%s is already running (operation %s)%s", op, op.ID, phrase.Colon(op.Progress.String()))}
 	}
@@ -295,7 +295,7 @@ func refuseBusy(c *assess.Cluster, i *assess.Server) *model.Refusal {
 
 // whyClone returns the reason why an instance needs a clone.
 func whyClone(c *assess.Cluster, i *assess.Server) *reason.Reason {
-	extra := c.ExtraOf(i)
+	extra := c.Divergence().ExtraOf(i)
 	src, pair := i.Channel(), i.Below(c.Primary)
 	switch {
 	case i.IsDoubted():
@@ -342,7 +342,7 @@ func donorFor(c *assess.Cluster, i *assess.Server) topology.Addr {
 	best, home := c.PrimaryAddr, c.Policy.Server(i.Addr).DataCenter
 	for _, r := range c.DirectReplicas {
 		switch {
-		case !canDonate(c, r, i) || c.LastTry(model.Step{Act: model.Clone, Target: i.Addr, Source: r.Addr}).Failed():
+		case !canDonate(c, r, i) || c.Activity().LastTry(model.Step{Act: model.Clone, Target: i.Addr, Source: r.Addr}).Failed():
 		case best == c.PrimaryAddr || (c.Policy.Server(r.Addr).DataCenter == home && c.Policy.Server(best).DataCenter != home):
 			best = r.Addr
 		}
@@ -351,9 +351,9 @@ func donorFor(c *assess.Cluster, i *assess.Server) topology.Addr {
 }
 
 func canDonate(c *assess.Cluster, r, i *assess.Server) bool {
-	op := c.OperationOn(r.Addr)
+	op := c.Activity().OperationOn(r.Addr)
 	isFree := op == nil || op.Instance == i.Addr
-	return r != i && isFree && c.MayDonate(r) && i.Below(r).CanCopy()
+	return r != i && isFree && c.Integrity().MayDonate(r) && i.Below(r).CanCopy()
 }
 
 // autoClone clones a diverged instance if the policy allows it and all its transactions are saved,
@@ -364,7 +364,7 @@ func autoClone(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 		return model.Step{}, false
 	}
 	awaitsOperator := i.Record.Cloning != nil && i.Record.Cloning.AwaitsOperator
-	if awaitsOperator || c.ActiveRejoin(i.Addr) != nil || c.Downtime(i.Addr) != nil {
+	if awaitsOperator || c.Activity().ActiveRejoin(i.Addr) != nil || c.Downtime(i.Addr) != nil {
 		return model.Step{}, false
 	}
 	hasOutsideSource := i.IsReplica() && c.Server(c.SourceOf(i.Addr)) == nil
@@ -380,9 +380,9 @@ func needsClone(c *assess.Cluster, i *assess.Server) bool {
 	if i.Record.Cloning != nil {
 		return true
 	}
-	extra := c.ExtraOf(i)
+	extra := c.Divergence().ExtraOf(i)
 	if extra.Empty() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 		return false
 	}
-	return !c.IsHarmless(i.Addr, extra) || IsExhausted(c, model.Step{Act: model.Discard, Target: i.Addr})
+	return !c.Divergence().IsHarmless(i.Addr, extra) || IsExhausted(c, model.Step{Act: model.Discard, Target: i.Addr})
 }

@@ -26,7 +26,7 @@ func Repairs(c *assess.Cluster) []model.Step {
 	if c.Observed {
 		return nil
 	}
-	paused := c.RefuseInactive() != nil
+	paused := c.Activity().RefuseInactive() != nil
 	return slices.DeleteFunc(WantedRepairs(c), func(s model.Step) bool {
 		return (!s.RetriesForever() && IsExhausted(c, s)) || (paused && !fences(c, s))
 	})
@@ -50,10 +50,10 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 		}
 		repairServer(c, i, add)
 	}
-	if next := c.NextTopServer(); next != "" { // the old top server keeps applying
+	if next := c.Sites().NextTopServer(); next != "" { // the old top server keeps applying
 		steps = append(steps, xslices.Filter(semiSyncRepairs(c), func(s model.Step) bool { return s.Target != next })...)
 	}
-	if c.IsRewritingHistory() {
+	if c.Sites().IsRewritingHistory() {
 		return allowed(c, steps)
 	}
 	settings := semiSyncRepairs(c)
@@ -67,15 +67,15 @@ func repairServer(c *assess.Cluster, i *assess.Server, add func(step model.Step,
 	switch {
 	case i.Addr != c.PrimaryAddr && i.TakesChanges():
 		add(fenceRogueWriter(c, i))
-	case c.NextTopServer() != "" && c.NextTopServer() != i.Addr: // the rebuild waits for these files
+	case c.Sites().NextTopServer() != "" && c.Sites().NextTopServer() != i.Addr: // the rebuild waits for these files
 		add(saveExtra(c, i))
-	case c.IsRewritingHistory():
+	case c.Sites().IsRewritingHistory():
 	case i.Addr == c.PrimaryAddr:
 		add(openPrimary(c))
 		add(breakRing(c))
 		add(primaryEvents(c))
 	// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
-	case c.ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.ActiveRejoin(i.Addr).Current() != nil):
+	case c.Activity().ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.Activity().ActiveRejoin(i.Addr).Current() != nil):
 	case i.MultiSource():
 		step, wanted := moveChannel(c, i)
 		if !wanted {
@@ -120,7 +120,7 @@ func commitsWaitFor(c *assess.Cluster, s model.Step) bool {
 	if !isBlocked(c) || lastsFor(c, BlockedCode, c.PrimaryAddr) < assess.StalledFor {
 		return false
 	}
-	r, tried := c.Server(s.Target), c.LastTry(s)
+	r, tried := c.Server(s.Target), c.Activity().LastTry(s)
 	couldAcknowledge := r.IsReplica() && !r.MultiSource() && r.CanAcknowledge() && !r.HasIDOfPrimary()
 	if !couldAcknowledge || len(r.Channel().Stops) > 0 {
 		return false
@@ -136,7 +136,7 @@ func undoesMove(c *assess.Cluster, s model.Step) bool {
 	if !connects || s.Target == c.PrimaryAddr {
 		return false
 	}
-	return c.IsMoving(s.Target) || c.Record(s.Target).Manual.IsHold()
+	return c.Activity().IsMoving(s.Target) || c.Record(s.Target).Manual.IsHold()
 }
 
 // DeadIntermediate returns the dead intermediate primary from which a repair takes a replica; empty
@@ -175,8 +175,8 @@ func repairReplica(c *assess.Cluster, i *assess.Server, add func(step model.Step
 	}
 	add(disableEvents(c, i))
 	add(saveExtra(c, i))
-	if nodes := c.ProxiesStillWritingTo(i); len(nodes) > 0 {
-		add(c.KeepWaitingForReplicas(i, nodes))
+	if nodes := c.Fencing().ProxiesStillWritingTo(i); len(nodes) > 0 {
+		add(c.Fencing().KeepWaitingForReplicas(i, nodes))
 		return
 	}
 	add(injectExtra(c, i))
@@ -202,7 +202,7 @@ func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 		why = fmt.Sprintf("%s has a channel from the upstream, but %s is the top server", i.Addr, c.PrimaryAddr)
 	}
 	return model.Step{Act: model.SetReadOnly, Target: i.Addr, Reason: why},
-		!i.IsReplica() || (c.Policy.Repair.WritableReplica && !c.MayBeForeignPrimary(i))
+		!i.IsReplica() || (c.Policy.Repair.WritableReplica && !c.Outsiders().MayBeForeignPrimary(i))
 }
 
 // setSuperReadOnly sets super_read_only on a MySQL server that has only read_only, which lets some
@@ -216,7 +216,7 @@ func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	if i.RefusesChanges() || c.Downtime(i.Addr) != nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 		return model.Step{}, false
 	}
-	if i.IsReplica() && c.ExtraOf(i).Empty() { // a repoint is enough
+	if i.IsReplica() && c.Divergence().ExtraOf(i).Empty() { // a repoint is enough
 		return model.Step{}, false
 	}
 	step, wanted := fenceRogueWriter(c, i)
@@ -227,12 +227,12 @@ func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 
 func repointByGTID(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	source, why := sourceFor(c, i)
-	step := model.Step{Act: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.ReplicaSemiSync(i),
+	step := model.Step{Act: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.SemiSync().ReplicaSemiSync(i),
 		Reason: why.String(), Model: c.ModelFor(i, source)}
 	if i.Replicates() && c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 		step.Undo = i.Channel().Addr
 	}
-	return step, why != nil && c.WouldDisconnect(i, source) == nil
+	return step, why != nil && c.Probes().WouldDisconnect(i, source) == nil
 }
 
 // sourceFor selects the new source of a read-only instance, with the reason; without a reason, the
@@ -279,7 +279,7 @@ func couldReleaseCommits(c *assess.Cluster, i *assess.Server) bool {
 // transactions and can apply what the primary writes.
 func canFollowPrimary(c *assess.Cluster, i *assess.Server) bool {
 	return i.Below(c.Primary).CanMove() &&
-		(c.RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr))
+		(c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr))
 }
 
 // wrongSource says what is wrong with the source of a replica. It is nil if the replica
@@ -288,7 +288,7 @@ func wrongSource(c *assess.Cluster, i, source *assess.Server) *reason.Reason {
 	switch {
 	case !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !(source.Fresh() && source.IsReplica()):
 		return reason.Newf("%s, which does not replicate from primary %s", source.Addr, c.PrimaryAddr)
-	case c.LeftBehind(i.Addr, source.Addr):
+	case c.Activity().LeftBehind(i.Addr, source.Addr):
 		return reason.New(DescribeFormerSource(c, i.Addr, source.Addr))
 	}
 	return nil

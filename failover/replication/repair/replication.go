@@ -21,7 +21,7 @@ func restartStep(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	}
 	stops := src.Stops
 	step := model.Step{Act: model.StartReplica, Target: i.Addr, Source: src.Addr,
-		SemiSync: c.ReplicaSemiSync(i)}
+		SemiSync: c.SemiSync().ReplicaSemiSync(i)}
 	switch why := WhyNotRestart(c, i, src); {
 	case why != nil:
 		return model.Step{}, false
@@ -65,18 +65,18 @@ func reconnectStep(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	if why == nil || src.SQL != topology.ThreadYes || !c.Policy.Repair.BrokenReplication {
 		return model.Step{}, false
 	}
-	if WhyNotRestart(c, i, src) != nil || c.WouldDisconnect(i, c.SourceOf(i.Addr)) != nil {
+	if WhyNotRestart(c, i, src) != nil || c.Probes().WouldDisconnect(i, c.SourceOf(i.Addr)) != nil {
 		return model.Step{}, false
 	}
 	return model.Step{Act: model.StartReplica, Target: i.Addr, Source: src.Addr, Reconnect: true,
-		SemiSync: c.ReplicaSemiSync(i), Reason: why.String()}, true
+		SemiSync: c.SemiSync().ReplicaSemiSync(i), Reason: why.String()}, true
 }
 
 func whyReconnect(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	switch {
-	case c.HasLostConnection(i):
+	case c.Probes().HasLostConnection(i):
 		return reason.Newf("%s is waiting on a replication connection that its source has closed", i.Addr)
-	case c.KeepsConnecting(i, i.Channel()):
+	case c.Probes().KeepsConnecting(i, i.Channel()):
 		return reason.Newf("%s is still connecting to its source, although the sidecars can reach that server", i.Addr)
 	}
 	return nil
@@ -85,7 +85,7 @@ func whyReconnect(c *assess.Cluster, i *assess.Server) *reason.Reason {
 // Reconnect returns the restart of a receiver, if it is needed and allowed. It changes no setting.
 func Reconnect(c *assess.Cluster, i *assess.Server) []model.Step {
 	step, isWanted := reconnectStep(c, i)
-	if !isWanted || i.IsLeftAlone() || c.RefuseInactive() != nil {
+	if !isWanted || i.IsLeftAlone() || c.Activity().RefuseInactive() != nil {
 		return nil
 	}
 	step.SemiSync = nil
@@ -126,7 +126,7 @@ func WhyNotRestart(c *assess.Cluster, i *assess.Server, src *assess.Channel) *re
 
 // describeLeftStopped explains why replication that stopped without an error is not started.
 func describeLeftStopped(c *assess.Cluster, i *assess.Server) string {
-	if c.LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
+	if c.Activity().LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
 		return "the last failover or switchover could not repoint this replica to the primary"
 	}
 	return "it was stopped manually and will stay stopped, because `repair.stopped` is set to `leave`"
@@ -134,7 +134,7 @@ func describeLeftStopped(c *assess.Cluster, i *assess.Server) string {
 
 // describeGrace says when Remora starts replication that somebody stopped a moment ago.
 func describeGrace(c *assess.Cluster) string {
-	if r := c.RefuseInactive(); r != nil {
+	if r := c.Activity().RefuseInactive(); r != nil {
 		return "it was stopped manually; " + r.Message
 	}
 	return fmt.Sprintf("it was stopped manually, so Remora waits for a grace period of %s before restarting it",
@@ -154,7 +154,7 @@ func whyNotFollow(c *assess.Cluster, i, source *assess.Server) *reason.Reason {
 	case i.Below(source).Follows().Answer == assess.No:
 		return i.Below(source).Follows().WhyNot()
 	case i.Channel().IO == topology.ThreadNo:
-		return c.WouldDisconnect(i, source.Addr)
+		return c.Probes().WouldDisconnect(i, source.Addr)
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func wasAheadOfPrimary(c *assess.Cluster, i *assess.Server) bool {
 	if !stoppedByRecovery(c, i) || !c.Primary.Fresh() {
 		return false
 	}
-	if !i.Below(c.Primary).CanMove() || c.HasLostTransactions(i) {
+	if !i.Below(c.Primary).CanMove() || c.Loss().HasLostTransactions(i) {
 		return false
 	}
 	return !IsExhausted(c, model.Step{Act: model.StartReplica, Target: i.Addr, Source: i.Channel().Addr})
@@ -217,7 +217,7 @@ func openPrimary(c *assess.Cluster) (model.Step, bool) {
 // WhyNotOpen says why a read-only writer stays read-only; nil if it becomes writable. A pause
 // comes last, because its end does not remove the other reasons.
 func WhyNotOpen(c *assess.Cluster) *reason.Reason {
-	r := c.RefuseInactive()
+	r := c.Activity().RefuseInactive()
 	if r != nil && c.Observed {
 		return reason.New(r.Message)
 	}
@@ -230,9 +230,9 @@ func WhyNotOpen(c *assess.Cluster) *reason.Reason {
 // WhyLeftReadOnly is WhyNotOpen without a pause. All other instances must be known to be read-only,
 // and must have nothing that the writer may have lost.
 func WhyLeftReadOnly(c *assess.Cluster) *reason.Reason {
-	hand := c.SetReadOnlyManually()
+	hand := c.Writability().SetReadOnlyManually()
 	switch rules := c.Policy.Repair.ReadOnlyPrimary; {
-	case c.IsSiteClosed():
+	case c.Sites().IsSiteClosed():
 		return reason.Newf("the state of this site is %s", c.Site.State)
 	case rules == policy.ReadOnlyNever:
 		return reason.New("`repair.read_only_primary` is set to `never` in the policy")
@@ -245,7 +245,7 @@ func WhyLeftReadOnly(c *assess.Cluster) *reason.Reason {
 	case c.Primary.IsReplica():
 		return reason.Newf("it replicates from %s", c.SourceOf(c.PrimaryAddr))
 	}
-	return c.WhyOthersKeepItReadOnly()
+	return c.Writability().WhyOthersKeepItReadOnly()
 }
 
 // breakRing ends replication of the primary from one of its own replicas, if that is read-only and

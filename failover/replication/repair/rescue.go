@@ -13,14 +13,14 @@ import (
 // discardHarmless reverts the extra transactions of an old primary if they change no data of users,
 // so that it can rejoin. Usually they are heartbeats that no replica has received.
 func discardHarmless(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	extra := c.ExtraOf(i)
+	extra := c.Divergence().ExtraOf(i)
 	isLeftToOperator := c.Policy.Rejoin == policy.RejoinManual || c.Downtime(i.Addr) != nil
 	isInUse := i.IsReplica() || !i.RefusesChanges() || len(c.ReplicasOf(i.Addr)) > 0
-	if isLeftToOperator || isInUse || !c.IsHarmless(i.Addr, extra) {
+	if isLeftToOperator || isInUse || !c.Divergence().IsHarmless(i.Addr, extra) {
 		return model.Step{}, false
 	}
 	return model.Step{
-		Act: model.Discard, Target: i.Addr, Until: c.Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
+		Act: model.Discard, Target: i.Addr, Until: c.Divergence().Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s does not have (%s); the revert changes no user data", i.Addr,
 			phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra)),
 	}, true
@@ -28,7 +28,7 @@ func discardHarmless(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 
 // DescribeSavedTransactions says whether the extra transactions of an instance are saved.
 func DescribeSavedTransactions(c *assess.Cluster, i *assess.Server, set gtid.Set) string {
-	s, subject := c.SavingsOf(i.Addr, set), "these transactions are "
+	s, subject := c.Divergence().SavingsOf(i.Addr, set), "these transactions are "
 	if set.Count() == 1 {
 		subject = "this transaction is "
 	}
@@ -48,7 +48,7 @@ func whyUnsaved(c *assess.Cluster, i *assess.Server) string {
 		return "not saved, because repair.save_errant is disabled in the policy"
 	}
 	step, wanted := saveExtra(c, i)
-	if t := c.LastTry(step); wanted && t != nil && t.Error != "" {
+	if t := c.Activity().LastTry(step); wanted && t != nil && t.Error != "" {
 		return "not saved: " + t.Error
 	}
 	return "not saved yet"
@@ -57,7 +57,7 @@ func whyUnsaved(c *assess.Cluster, i *assess.Server) string {
 // saveExtra returns the step that saves the extra transactions of an instance. Each is saved only
 // once.
 func saveExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	set := c.SavingsOf(i.Addr, c.ExtraOf(i)).Untried
+	set := c.Divergence().SavingsOf(i.Addr, c.Divergence().ExtraOf(i)).Untried
 	if !c.Policy.Repair.SaveErrant || set.Empty() {
 		return model.Step{}, false
 	}
@@ -66,7 +66,7 @@ func saveExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 
 func saveStep(c *assess.Cluster, i *assess.Server, set gtid.Set) model.Step {
 	return model.Step{
-		Act: model.SaveErrant, Target: i.Addr, Until: c.Whole(i, set),
+		Act: model.SaveErrant, Target: i.Addr, Until: c.Divergence().Whole(i, set),
 		Wait: policy.Duration(model.SaveErrant.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", i.Addr, phrase.Count(set.Count(), "transaction"),
 			c.PrimaryAddr,

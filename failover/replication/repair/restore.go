@@ -14,7 +14,7 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 	if !c.Primary.Fresh() || !c.Primary.TakesChanges() {
 		return nil
 	}
-	acknowledgers := c.Acknowledgers(c.PrimaryAddr)
+	acknowledgers := c.SemiSync().Acknowledgers(c.PrimaryAddr)
 	needed := max(1, c.Primary.Commits.Required)
 	if c.Primary.Record.Restore.SemiSync && len(acknowledgers) >= needed && !c.Primary.Commits.HasNoPlugin {
 		plan := c.Primary.WithoutWaiting()
@@ -26,7 +26,7 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 		others := xslices.Filter(acknowledgers, func(o *assess.Server) bool {
 			return o.Record.Restore == model.ManualSettings{}
 		})
-		if !r.Fresh() || (c.Policy.Durability == policy.SemiSync && len(others) < max(needed, c.WaitCount(c.Primary))) {
+		if !r.Fresh() || (c.Policy.Durability == policy.SemiSync && len(others) < max(needed, c.SemiSync().WaitCount(c.Primary))) {
 			continue
 		}
 		switch todo, source := r.Record.Restore, r.ChannelTo(c.PrimaryAddr).Addr; {

@@ -21,14 +21,14 @@ func PlanWritable(c *assess.Cluster, allowsLoss bool) (model.Step, *model.Refusa
 	}
 	step := model.Step{Act: model.SetWritable, Target: c.PrimaryAddr, SemiSync: semiSyncOfPrimary(c),
 		Reason: "no other instance is writable, and none has transactions that the primary may have lost"}
-	if why := c.WhyOthersKeepItReadOnly(); why != nil {
+	if why := c.Writability().WhyOthersKeepItReadOnly(); why != nil {
 		step.Reason = "an operator accepts that " + why.String()
 		if !allowsLoss {
 			return model.Step{}, &model.Refusal{Rule: "last_copy", Subject: c.PrimaryAddr, Message: why.String(),
 				Remedy: "follow the next step of `remora status`. To continue without these transactions, add --allow-data-loss"}
 		}
 	}
-	return guard.Check(c, step, guard.Consent{Settings: true, Loss: allowsLoss})
+	return guard.Check(c, step, guard.Consent{Settings: true, AcceptsLoss: allowsLoss})
 }
 
 func refuseWritable(c *assess.Cluster) *model.Refusal {
@@ -38,15 +38,15 @@ func refuseWritable(c *assess.Cluster) *model.Refusal {
 	const seeStatus = "see `remora status`"
 	switch {
 	case c.Observed:
-		return new(c.RefuseObserved())
+		return new(c.Activity().RefuseObserved())
 	case c.Intent != nil:
 		return no("open_intent", "wait for the running recovery to finish", "%s %s is running", c.Intent.Kind, c.Intent.ID)
-	case c.IsSiteClosed() || c.Site.State == model.SiteStandby:
+	case c.Sites().IsSiteClosed() || c.Site.State == model.SiteStandby:
 		return no("site", "see `remora site --help`", "the state of this site is %s", c.Site.State)
 	case c.PrimaryAddr == "" || c.Snapshot.Route.Mode != topology.Open:
 		return no("route", seeStatus, "the proxies have no primary to send writes to")
 	case !c.Primary.Fresh():
-		return no("stale", seeStatus, "primary %s is unavailable (%s)", c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr))
+		return no("stale", seeStatus, "primary %s is unavailable (%s)", c.PrimaryAddr, c.Probes().WhyUnreadable(c.PrimaryAddr))
 	case c.Primary.TakesChanges():
 		return no("target", seeStatus, "primary %s is already writable", c.PrimaryAddr)
 	case c.Primary.IsReplica() && c.RingPartner() == nil:
@@ -70,5 +70,5 @@ func semiSyncOfPrimary(c *assess.Cluster) *model.SemiSyncPlan {
 	if c.Policy.Durability != policy.SemiSync {
 		return nil
 	}
-	return c.SourceSemiSync(c.WaitCount(c.Primary))
+	return c.SemiSync().SourceSemiSync(c.SemiSync().WaitCount(c.Primary))
 }

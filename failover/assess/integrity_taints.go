@@ -20,7 +20,7 @@ func (c *Cluster) newReasons(i *Server, list []model.Doubt) []model.DoubtReason 
 			reasons = append(reasons, x.Reason)
 		}
 	}
-	recorded, differs := len(reasons), c.RowsMayDiffer(i.Addr, c.PrimaryAddr)
+	recorded, differs := len(reasons), c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr)
 	isUnexplained := differs == nil || differs.Reason == model.HeartbeatsMissing
 	lacking := c.whyLacksRows(i)
 	// Any other damage can also look like skipped transactions.
@@ -67,7 +67,7 @@ func (c *Cluster) whyHasOwnRows(i *Server) model.DoubtReason {
 	switch {
 	case i.Fresh() && c.hasUnloggedRows(i.state):
 		return model.LogWasTruncated
-	case i.Fresh() && hasReusedGTIDs(i.state), c.whyIncomplete() != "" && c.HasLostTransactions(i):
+	case i.Fresh() && hasReusedGTIDs(i.state), c.whyIncomplete() != "" && c.Loss().HasLostTransactions(i):
 		return model.HistoryShortened
 	}
 	return ""
@@ -82,7 +82,7 @@ func (c *Cluster) hasUnloggedRows(st *topology.State) bool {
 
 // whyLacksRows returns the reason why an instance may lack rows; empty if there is none.
 func (c *Cluster) whyLacksRows(i *Server) model.DoubtReason {
-	if reason := c.whyIncomplete(); reason != "" && (reason != model.HistoryShortened || c.HasLostTransactions(i)) {
+	if reason := c.whyIncomplete(); reason != "" && (reason != model.HistoryShortened || c.Loss().HasLostTransactions(i)) {
 		return reason
 	}
 	return c.whySkips(i)
@@ -148,13 +148,9 @@ func (c *Cluster) whyIncomplete() model.DoubtReason {
 	return ""
 }
 
-// HasLostTransactions says that an instance has transactions that the primary has lost. It would
-// skip new transactions with the same numbers.
-func (c *Cluster) HasLostTransactions(i *Server) bool { return !c.lostOn(i).Empty() }
-
 // RowsMayDiffer says that one of two instances may lack rows of the other, though their GTIDs do
 // not show it; nil if nothing suggests that.
-func (c *Cluster) RowsMayDiffer(a, b topology.Addr) *model.Doubt {
+func (c Integrity) RowsMayDiffer(a, b topology.Addr) *model.Doubt {
 	return cmp.Or(c.lacksRowsOf(a, b), c.lacksRowsOf(b, a))
 }
 
@@ -185,7 +181,7 @@ func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *model.Doubt {
 
 // KeepsFilteringLog says that the primary still has the binary log filters because of which an
 // instance lacks rows. A copy of its data would be incomplete again after the next write.
-func (c *Cluster) KeepsFilteringLog(a topology.Addr) bool {
+func (c Integrity) KeepsFilteringLog(a topology.Addr) bool {
 	return c.Primary.state.BinlogFilters != "" && slices.ContainsFunc(c.doubts, func(x model.Doubt) bool {
 		return x.Instance == a && x.Primary == c.PrimaryAddr && x.Reason == model.LogWasFiltered && !x.IsEnded
 	})
@@ -247,7 +243,7 @@ func (c *Cluster) lostOn(i *Server) gtid.Set {
 
 // IsResetHarmless says that measurements have ended every suspicion about the history of the
 // primary.
-func (c *Cluster) IsResetHarmless() bool {
+func (c Integrity) IsResetHarmless() bool {
 	list := xslices.Filter(c.doubts, func(x model.Doubt) bool {
 		return x.Reason == model.HistoryShortened && x.Primary == c.PrimaryAddr
 	})
@@ -273,11 +269,4 @@ func (c *Cluster) doubtAbout(a topology.Addr, doubts []model.Doubt) Verdict {
 	return verdict(Unknown, Incomplete, "the rows on %s may differ from those on primary %s even though the GTIDs match. "+
 		"On %s, %s (detected %s)%s", a, c.PrimaryAddr, x.Origin(), x.Reason, c.Ago(x.Since), phrase.When(x.IsMeasured(),
 		". Remora will use the server again if its heartbeats show that it skips nothing"))
-}
-
-// IsBelowRecordedFilter says that a server has missed rows of the primary on their way to it.
-func (c *Cluster) IsBelowRecordedFilter(s *Server) bool {
-	return slices.ContainsFunc(s.Record.Doubts, func(x model.Doubt) bool {
-		return x.Primary == c.PrimaryAddr && x.Reason == model.SourceWasFiltered
-	})
 }

@@ -13,7 +13,7 @@ import (
 // ExtraOf returns the transactions that a read-only instance has and the primary will never get:
 // the errant ones of a replica, or everything beyond the primary for an instance that does not
 // follow it. Empty if unknown.
-func (c *Cluster) ExtraOf(i *Server) gtid.Set {
+func (c Divergence) ExtraOf(i *Server) gtid.Set {
 	switch {
 	case !c.Primary.Fresh() || !i.Fresh():
 		return gtid.Set{}
@@ -36,7 +36,7 @@ type Savings struct {
 
 // SavingsOf searches the saved files for a set of transactions: complete files first, then newer
 // ones.
-func (c *Cluster) SavingsOf(a topology.Addr, set gtid.Set) Savings {
+func (c Divergence) SavingsOf(a topology.Addr, set gtid.Set) Savings {
 	s := Savings{unsafe: set, Untried: set}
 	for _, whole := range []bool{true, false} {
 		for n := len(c.Rescued) - 1; n >= 0; n-- {
@@ -80,13 +80,13 @@ func (s Savings) HasFiles() bool { return len(s.files) > 0 }
 func (s Savings) HasGaps() bool { return s.Untried.Empty() && !s.unsafe.Empty() }
 
 // IsSaved says that a set of transactions was completely saved, so that the instance may lose them.
-func (c *Cluster) IsSaved(a topology.Addr, set gtid.Set) bool {
+func (c Divergence) IsSaved(a topology.Addr, set gtid.Set) bool {
 	return c.SavingsOf(a, set).unsafe.Empty()
 }
 
 // IsHarmless says that the binary log has proved that a set of transactions changes no data of
 // users.
-func (c *Cluster) IsHarmless(a topology.Addr, set gtid.Set) bool {
+func (c Divergence) IsHarmless(a topology.Addr, set gtid.Set) bool {
 	s := c.SavingsOf(a, set)
 	return !set.Empty() && s.unsafe.Empty() && !slices.ContainsFunc(s.files, func(r *model.Rescued) bool {
 		return !r.IsHarmless()
@@ -97,7 +97,7 @@ func (c *Cluster) IsHarmless(a topology.Addr, set gtid.Set) bool {
 // that replica is promoted. MariaDB sends only what follows the position of a replica in each
 // domain. After the next write of the new primary, no GTID shows the gap any more. A policy that
 // tolerates errant transactions has accepted such differences.
-func (c *Cluster) LackingErrant(candidate topology.Addr) (list []topology.Addr) {
+func (c Divergence) LackingErrant(candidate topology.Addr) (list []topology.Addr) {
 	to := c.Server(candidate)
 	if !to.WasRead() {
 		return nil
@@ -138,22 +138,9 @@ func (s Savings) HasHeartbeats() bool {
 	return slices.ContainsFunc(s.files, func(r *model.Rescued) bool { return r.Heartbeats > 0 })
 }
 
-// ObsoleteRescues returns the files of transactions that their instance no longer has, for example
-// after a discard. These files say nothing about later transactions with the same GTIDs.
-func (c *Cluster) ObsoleteRescues() (files []string) {
-	for n := range c.Rescued {
-		r := &c.Rescued[n]
-		if i := c.Server(r.Instance); !r.Obsolete && i.Fresh() && i.ReadAt.After(r.At) &&
-			!i.state.Executed.Contains(r.Set.Ends()) {
-			files = append(files, r.File)
-		}
-	}
-	return files
-}
-
 // PurgedExtra returns the transactions that only an instance has, and that its binary logs no
 // longer contain.
-func (c *Cluster) PurgedExtra(i *Server) gtid.Set {
+func (c Divergence) PurgedExtra(i *Server) gtid.Set {
 	if !i.Fresh() {
 		return gtid.Set{}
 	}
@@ -163,7 +150,7 @@ func (c *Cluster) PurgedExtra(i *Server) gtid.Set {
 // Whole extends a set to everything that the same servers may have written. MariaDB reports only
 // the last transaction of each server; without strict mode, earlier ones may have numbers between
 // those of the primary. The binary log shows which numbers exist.
-func (c *Cluster) Whole(i *Server, set gtid.Set) gtid.Set {
+func (c Divergence) Whole(i *Server, set gtid.Set) gtid.Set {
 	if i.state.GTIDStrict || !c.Primary.Fresh() {
 		return set
 	}

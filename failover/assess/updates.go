@@ -6,13 +6,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Decisions use the records as they are after the current readings. The leader commits the
-// difference, see [Cluster.ChangedRecords], so that the next leader knows it too.
+// difference, see [Updates.ChangedRecords], so that the next leader knows it too.
 
 // Record returns the current record of a server, which may be ignored or unknown.
 func (c *Cluster) Record(a topology.Addr) *model.Record {
@@ -78,7 +76,7 @@ func (c *Cluster) endOf(h *model.Handover) time.Time {
 	case h == nil:
 		return time.Time{}
 	case last != nil && last.Intent.ID == h.Recovery:
-		return c.LastRecoveryEnd()
+		return c.Activity().LastRecoveryEnd()
 	}
 	return c.LocalTime(h.EndedAt)
 }
@@ -87,12 +85,12 @@ func (c *Cluster) endOf(h *model.Handover) time.Time {
 // records from before the failure. So there are none during a recovery, and only new acknowledgers
 // without a reading of the primary. The readings of the `unsettled` instances may show the middle
 // of a step, and so raise no doubt. For the primary, such a reading counts as none.
-func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []model.Record) {
+func (c Updates) ChangedRecords(unsettled ...topology.Addr) (changed []model.Record) {
 	if c.Intent != nil {
 		return nil
 	}
 	if !c.Primary.Fresh() || slices.Contains(unsettled, c.PrimaryAddr) {
-		for _, i := range c.Acknowledgers(c.PrimaryAddr) {
+		for _, i := range c.SemiSync().Acknowledgers(c.PrimaryAddr) {
 			if r := c.Records.Of(i.Addr); !r.Acks.May || r.Acks.Until != nil {
 				r.MayAcknowledge(i.Record.AcceptedRun())
 				changed = append(changed, r)
@@ -114,33 +112,26 @@ func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []model.Re
 	return changed
 }
 
-// StoppedReplicas lists the replicas of the primary that are unreadable or have a stopped thread.
-func (c *Cluster) StoppedReplicas() []topology.Addr {
-	return Addrs(xslices.Filter(c.DirectReplicas, func(r *Server) bool {
-		src, _ := r.StoppedChannel()
-		return r.Record.StoppedBy == "" && (!r.Fresh() || src != nil)
-	}))
-}
-
-// LeftBehind says that a recovery ended before it had moved a replica to the primary. The replica
-// still replicates from another server of that recovery. Other chains are intended.
-func (c *Cluster) LeftBehind(replica, source topology.Addr) bool {
-	r, h := c.Record(replica), c.Record(source).Handover
-	awaitsMove := r.Source != "" && r.Handover != nil
-	if !awaitsMove || source == c.PrimaryAddr {
-		return false
-	}
-	return h != nil && h.Epoch >= r.Handover.Epoch
-}
-
-// Trusting assesses the cluster as if an operator had confirmed the data of a server.
-func (c *Cluster) Trusting(a topology.Addr) *Cluster {
-	return c.With(func(x *model.Case) {
-		x.Records = c.Records.WithDoubts(model.AfterCopy(c.doubts, a, c.PrimaryAddr)).
-			With(a, func(r *model.Record) { r.Cloning, r.Errant = nil, gtid.Set{} })
-		x.Heartbeats.Replicas, x.ServerTests, x.Claims = nil, nil, nil
-		if t := c.LastTest(c.PrimaryAddr); t != nil { // a restore does not change the binary logs of the primary
-			x.ServerTests = []model.ServerTest{{Instance: t.Instance, At: t.At, Purged: t.Purged}}
+// NextClaims returns what the leader has to remember until the next cycle to find errant
+// transactions.
+func (c Updates) NextClaims() (list []model.Claim) {
+	for _, i := range c.Under(c.PrimaryAddr) {
+		if x := c.claimOf(i); !x.Set.Empty() {
+			list = append(list, x)
 		}
-	})
+	}
+	return list
+}
+
+// ObsoleteRescues returns the files of transactions that their instance no longer has, for example
+// after a discard. These files say nothing about later transactions with the same GTIDs.
+func (c Updates) ObsoleteRescues() (files []string) {
+	for n := range c.Rescued {
+		r := &c.Rescued[n]
+		if i := c.Server(r.Instance); !r.Obsolete && i.Fresh() && i.ReadAt.After(r.At) &&
+			!i.state.Executed.Contains(r.Set.Ends()) {
+			files = append(files, r.File)
+		}
+	}
+	return files
 }

@@ -3,20 +3,18 @@ package assess
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // ProxiesKeepingRoute names the nodes that will not acknowledge a failover, and whose proxies may
 // keep the old route while the servers confirm it. A read-only old primary makes that harmless,
 // unless a late statement of an abandoned reopening can still make it writable.
-func (c *Cluster) ProxiesKeepingRoute() (nodes []string) {
+func (c Fencing) ProxiesKeepingRoute() (nodes []string) {
 	mayOpenLate := c.IsChangingPrimary() && c.Intent.Reopening == model.ReopeningAbandoned
 	if c.Primary.Fresh() && c.Primary.RefusesChanges() && !mayOpenLate {
 		return nil
@@ -37,7 +35,7 @@ func (c *Cluster) ProxiesKeepingRoute() (nodes []string) {
 // replicas for which hasLeft is true no longer confirm it; nil if no majority is possible. A silent
 // proxy may hold any list between [model.Case.Promotable] and [model.Case.EverListed]. The
 // worst one has all servers that may confirm, and as few others as possible.
-func (c *Cluster) Confirmers(hasLeft func(*Server) bool) []topology.Addr {
+func (c Fencing) Confirmers(hasLeft func(*Server) bool) []topology.Addr {
 	may, left := []topology.Addr{c.PrimaryAddr}, 0
 	for _, a := range c.EverListed {
 		switch s := c.Server(c.Resolve(a)); {
@@ -56,7 +54,7 @@ func (c *Cluster) Confirmers(hasLeft func(*Server) bool) []topology.Addr {
 
 // DescribeConfirmers says that a silent proxy could keep its route to the primary after the
 // replicas for which hasLeft is true have left; nil if there is no such proxy.
-func (c *Cluster) DescribeConfirmers(hasLeft func(*Server) bool) *reason.Reason {
+func (c Fencing) DescribeConfirmers(hasLeft func(*Server) bool) *reason.Reason {
 	nodes, may := c.ProxiesKeepingRoute(), c.Confirmers(hasLeft)
 	if len(nodes) == 0 || may == nil {
 		return nil
@@ -70,7 +68,7 @@ func (c *Cluster) DescribeConfirmers(hasLeft func(*Server) bool) *reason.Reason 
 }
 
 // DescribeSilence says why some nodes acknowledge no route.
-func (c *Cluster) DescribeSilence(nodes []string) string {
+func (c Fencing) DescribeSilence(nodes []string) string {
 	for _, p := range c.Snapshot.Proxies {
 		if p.SidecarProblem != "" && slices.Contains(nodes, p.Node) {
 			return "no sidecar can store the new route on " + phrase.List(nodes)
@@ -82,7 +80,7 @@ func (c *Cluster) DescribeSilence(nodes []string) string {
 // HaveConfirmationsEnded says that no proxy has a lease from the servers for the old primary of the
 // open failover: for the lease time, the new primary has had no source, and no majority was
 // possible.
-func (c *Cluster) HaveConfirmationsEnded() bool {
+func (c Fencing) HaveConfirmationsEnded() bool {
 	hasLeft := func(s *Server) bool {
 		since := c.LeftSince(s)
 		return !since.IsZero() && c.Snapshot.TakenAt.Sub(since) >= c.LeaseTime.D()
@@ -93,9 +91,9 @@ func (c *Cluster) HaveConfirmationsEnded() bool {
 
 // LeftSince returns since when the readings during the open recovery show that a server does not
 // replicate from the old primary, not even through others; zero if it may.
-func (c *Cluster) LeftSince(s *Server) (since time.Time) {
+func (c Fencing) LeftSince(s *Server) (since time.Time) {
 	for range c.Servers { // a ring has no end
-		if s == nil || s == c.Primary || c.FirstSeen.Sources[s.Addr].IsZero() || c.IsUnsettled(s) {
+		if s == nil || s == c.Primary || c.FirstSeen.Sources[s.Addr].IsZero() || c.Activity().IsUnsettled(s) {
 			break
 		}
 		if at := c.FirstSeen.Sources[s.Addr]; at.After(since) {
@@ -126,7 +124,7 @@ func (c *Cluster) votes() map[topology.Addr]topology.Vote {
 
 // Contradiction says why the current readings do not confirm the route; nil if they do, or if the
 // route lists no servers.
-func (c *Cluster) Contradiction() *reason.Reason {
+func (c Fencing) Contradiction() *reason.Reason {
 	if len(c.Snapshot.Route.Replication) == 0 {
 		return nil
 	}
@@ -135,7 +133,7 @@ func (c *Cluster) Contradiction() *reason.Reason {
 
 // WhyClosed says why the servers probably do not confirm the route of a proxy whose sidecar is
 // silent; nil if they probably do.
-func (c *Cluster) WhyClosed(p topology.Proxy) *reason.Reason {
+func (c Fencing) WhyClosed(p topology.Proxy) *reason.Reason {
 	if p.Writer != "" && c.Resolve(p.Writer) != c.PrimaryAddr && !c.Snapshot.Route.AllowsChoice() {
 		return reason.Newf("it does not know that %s has replaced %s", c.PrimaryAddr, p.Writer)
 	}
@@ -144,7 +142,7 @@ func (c *Cluster) WhyClosed(p topology.Proxy) *reason.Reason {
 
 // ProxiesClosedBy names the nodes whose proxies depend on the servers now, and would close if a
 // server got another source, or none, or became the primary.
-func (c *Cluster) ProxiesClosedBy(s *Server, source topology.Addr, isPromoted bool) (nodes []string) {
+func (c Fencing) ProxiesClosedBy(s *Server, source topology.Addr, isPromoted bool) (nodes []string) {
 	for _, p := range c.Snapshot.Proxies {
 		dependsOnServers := p.Silent && p.CanConfirm && !p.RoutesNothing()
 		if dependsOnServers && (isPromoted || c.WhyClosed(p) == nil) {
@@ -160,49 +158,4 @@ func (c *Cluster) ProxiesClosedBy(s *Server, source topology.Addr, isPromoted bo
 		return nil
 	}
 	return nodes
-}
-
-// ConfirmFencedCommand returns the command with which an operator confirms that all proxies that
-// may keep the old route are stopped; empty if there are none.
-func (c *Cluster) ConfirmFencedCommand() string {
-	return strings.Join(xslices.Map(c.ProxiesKeepingRoute(), func(node string) string {
-		return "remora node confirm-fenced " + node
-	}), " && ")
-}
-
-// OnlyWritable returns the one instance that accepts writes as a primary. It is empty if there are
-// none or several, or if the primary of the route is neither readable nor down.
-func (c *Cluster) OnlyWritable() (primary topology.Addr) {
-	if c.Primary == nil || (!c.Primary.Fresh() && c.Primary.Reach != topology.Down) {
-		return ""
-	}
-	for _, i := range c.Servers {
-		if !i.Fresh() || !i.TakesChanges() || (i.IsReplica() && !c.ReplicatesFromOutside(i.Addr)) {
-			continue
-		}
-		if primary != "" {
-			return ""
-		}
-		primary = i.Addr
-	}
-	return primary
-}
-
-// OperatorsChoice returns the override with which an operator has opened a proxy for the only
-// writable instance; nil if there is none. Clients may have written there for hours, so that
-// instance stays or becomes the primary.
-func (c *Cluster) OperatorsChoice() *topology.Override {
-	if c.Observed {
-		return nil
-	}
-	for _, p := range c.Snapshot.Proxies {
-		o := p.Override
-		wasOpened := o != nil && o.Mode == topology.Open && o.Primary != ""
-		if wasOpened && !p.Agent && c.Resolve(o.Primary) == c.OnlyWritable() {
-			choice := *o
-			choice.Primary = c.Resolve(o.Primary)
-			return &choice
-		}
-	}
-	return nil
 }

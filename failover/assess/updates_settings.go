@@ -50,7 +50,7 @@ func (c *Cluster) updateTemporary(i *Server, r *model.Record) {
 	}
 	// Until its time limit, the step may still stop the threads that a reading shows running.
 	deadline := c.LocalTime(r.Interrupted.At).Add(model.Repoint.Info().Limit)
-	isOver := i.ReadAt.After(deadline) && !c.IsUnsettled(i)
+	isOver := i.ReadAt.After(deadline) && !c.Activity().IsUnsettled(i)
 	if r.Manual.IsHold() || (isOver && i.InterruptedChannel() == nil) {
 		r.Interrupted = model.TemporaryStop{}
 	}
@@ -90,8 +90,8 @@ func (c *Cluster) mayHaveStopped(i *Server) bool {
 		return t.Instance == i.Addr && t.Failed() && i.Channel().Source != c.PrimaryAddr
 	})
 	wasLeftStopped := hasFailed || r.StoppedBy != "" || i.Channel().NeverConnected
-	isBeingStarted := r.Manual.Action == model.MoveStart || c.IsUnsettled(i)
-	isBeingChanged := r.Cloning != nil || c.IsMoving(i.Addr) || c.ActiveRejoin(i.Addr) != nil
+	isBeingStarted := r.Manual.Action == model.MoveStart || c.Activity().IsUnsettled(i)
+	isBeingChanged := r.Cloning != nil || c.Activity().IsMoving(i.Addr) || c.Activity().ActiveRejoin(i.Addr) != nil
 	return wasLeftStopped || isBeingStarted || isBeingChanged
 }
 
@@ -102,7 +102,7 @@ func (c *Cluster) updateRestore(i *Server, r *model.Record) {
 		!i.ReadAt.After(c.endOf(r.Handover)) {
 		return
 	}
-	if i != c.Primary && c.IsUnsettled(i) { // a step may have announced a change that it has not made yet
+	if i != c.Primary && c.Activity().IsUnsettled(i) { // a step may have announced a change that it has not made yet
 		return
 	}
 	x, todo := i.Channel(), &r.Restore
@@ -119,27 +119,6 @@ func (c *Cluster) updateRestore(i *Server, r *model.Record) {
 	if i == c.Primary || i.IsDelayed() {
 		todo.Delay = 0
 	}
-}
-
-// ManualSettings returns what a person has set, and a recovery might change.
-func (c *Cluster) ManualSettings() (list []model.ServerSettings) {
-	for _, i := range c.Servers {
-		s := i.Record.Restore
-		s.Stopped = model.Threads{Receiver: s.Stopped.Receiver || i.Record.Held.Receiver, Applier: i.Record.Held.Applier}
-		s.SemiSync = i == c.Primary && c.UsesOwnSemiSync()
-		s.AllowsAdminWrites = i.IsReplica() && !i.TakesChanges() && !i.RefusesChanges()
-		if s != (model.ManualSettings{}) {
-			list = append(list, model.ServerSettings{Instance: i.Addr, Settings: s})
-		}
-	}
-	return list
-}
-
-// UsesOwnSemiSync says that a person has enabled semi-sync on the primary, although the policy does
-// not require it. That stays true while Remora has disabled it.
-func (c *Cluster) UsesOwnSemiSync() bool {
-	return c.Policy.Durability != policy.SemiSync && c.Primary != nil &&
-		(c.Primary.Commits.IsEnabled || c.Primary.Record.Restore.SemiSync)
 }
 
 // DescribeChangedSettings says what Remora still has to restore on a server; nil if nothing.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -13,7 +12,7 @@ import (
 // WhyLastCopy returns the reason why an instance may have rows that the primary lacks and that no
 // GTID identifies; nil if there is none. It does not depend on a replication error, because a
 // crash can leave such rows without any symptom.
-func (c *Cluster) WhyLastCopy(i *Server) *reason.Reason {
+func (c Divergence) WhyLastCopy(i *Server) *reason.Reason {
 	isRecorded := func(reason model.DoubtReason) bool {
 		return slices.ContainsFunc(c.doubts, func(x model.Doubt) bool {
 			return x.Instance == i.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(c.doubts, c.PrimaryAddr)
@@ -22,7 +21,7 @@ func (c *Cluster) WhyLastCopy(i *Server) *reason.Reason {
 	switch lacking := c.lacksRowsOf(c.PrimaryAddr, i.Addr); {
 	case i.Record.Cloning.HasUncheckedData():
 		return reason.New("it was unavailable when its site was rebuilt, so Remora has not checked its data")
-	case c.HasLostTransactions(i) || c.mayHoldLostHistory(i):
+	case c.Loss().HasLostTransactions(i) || c.mayHoldLostHistory(i):
 		return reason.New("the primary lost transactions, or a GTID history was reset")
 	case hasReusedGTIDs(i.state):
 		return reason.New("it lost transactions and then reused their GTIDs for new transactions")
@@ -59,7 +58,7 @@ func (c *Cluster) hasUnexplainedRows(i *Server) bool {
 	const duplicateKey, outOfOrder = 1062, topology.OutOfOrderGTID
 	src := i.state.Source()
 	hasConflict := src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder)
-	return hasConflict && c.wasPrimary(i) && c.ExtraOf(i).Empty()
+	return hasConflict && c.wasPrimary(i) && c.Divergence().ExtraOf(i).Empty()
 }
 
 // unknownToSource matches the texts of error 1236 with which MariaDB and MySQL refuse a replica
@@ -70,7 +69,7 @@ var unknownToSource = regexp.MustCompile(`is not in the master's binlog|has more
 // not errant. The error stays visible even after the source has reused their GTIDs.
 func (c *Cluster) wasAheadOfSource(i *Server) bool {
 	src := i.state.Source()
-	return src != nil && unknownToSource.MatchString(src.IOError) && c.ExtraOf(i).Empty()
+	return src != nil && unknownToSource.MatchString(src.IOError) && c.Divergence().ExtraOf(i).Empty()
 }
 
 // mayHoldLostHistory says that a primary of the instance has lost a part of its history. Each
@@ -84,7 +83,7 @@ func (c *Cluster) mayHoldLostHistory(i *Server) bool {
 
 // StartMayDeleteLastCopy says that the primary may be unable to send a stopped replica's relay log
 // again. MariaDB discards the relay log of a GTID replica if both threads were stopped.
-func (c *Cluster) StartMayDeleteLastCopy(i *Server) bool {
+func (c Divergence) StartMayDeleteLastCopy(i *Server) bool {
 	x, _ := i.StoppedChannel()
 	if x == nil || !i.Traits.DropsRelayLog || !x.GTID {
 		return false
@@ -100,25 +99,6 @@ func (c *Cluster) StartMayDeleteLastCopy(i *Server) bool {
 
 // HasLastCopyInRelayLog says that a repoint to the primary would delete transactions that are
 // neither there nor saved. Remora can save only transactions that were applied.
-func (c *Cluster) HasLastCopyInRelayLog(i *Server) bool {
+func (c Divergence) HasLastCopyInRelayLog(i *Server) bool {
 	return c.Primary.Fresh() && c.SourceOf(i.Addr) != c.PrimaryAddr && !i.OnlyInRelayLog(c.Primary).Empty()
-}
-
-// ForgottenToRestore returns the GTIDs that a replica has applied and forgotten, if they would give
-// it a history without gaps. With a gap, all other servers would look diverged.
-func (c *Cluster) ForgottenToRestore(i *Server) gtid.Set {
-	applied := i.Channel().raw.Forgotten
-	restored := i.Executed.set.Union(applied)
-	if missing := c.Primary.Executed.set.Subtract(restored); !missing.Equal(missing.NewerThan(restored)) {
-		return gtid.Set{}
-	}
-	return applied
-}
-
-// MayDonate says that a replica is in service, and has the same rows as the primary.
-func (c *Cluster) MayDonate(r *Server) bool {
-	if !r.Replicates() || c.Downtime(r.Addr) != nil || r.IsDelayed() {
-		return false
-	}
-	return !r.IsDoubted() && r.Channel().Filters == "" && r.Errant.Empty()
 }

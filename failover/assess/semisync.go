@@ -12,7 +12,7 @@ import (
 )
 
 // SourceSemiSync is the setting of a primary that waits for n acknowledgements.
-func (c *Cluster) SourceSemiSync(n int) *model.SemiSyncPlan {
+func (c SemiSync) SourceSemiSync(n int) *model.SemiSyncPlan {
 	plan := &model.SemiSyncPlan{Source: true, WaitCount: n}
 	if c.Policy.SemiSync.Manage {
 		plan.Timeout = policy.Duration(c.Policy.SemiSync.Timeout)
@@ -23,7 +23,7 @@ func (c *Cluster) SourceSemiSync(n int) *model.SemiSyncPlan {
 // ReplicaSemiSync is the semi-sync setting of a replica. It acknowledges if
 // [Server.CanAcknowledge]. With durability: async, only a setting is changed that could stop
 // replication: a replica must not wait for acknowledgements itself.
-func (c *Cluster) ReplicaSemiSync(i *Server) *model.SemiSyncPlan {
+func (c SemiSync) ReplicaSemiSync(i *Server) *model.SemiSyncPlan {
 	if c.needsOwnTransactions(i) {
 		return &model.SemiSyncPlan{Replica: true}
 	}
@@ -36,22 +36,9 @@ func (c *Cluster) ReplicaSemiSync(i *Server) *model.SemiSyncPlan {
 	return &model.SemiSyncPlan{Replica: !i.WasRead() || i.CanAcknowledge()}
 }
 
-// ModelFor returns another replica for a MySQL server that has no channel; empty if there is none.
-func (c *Cluster) ModelFor(i *Server, source topology.Addr) topology.Addr {
-	if i == nil || i.state == nil || i.IsReplica() || i.state.Flavor != "mysql" {
-		return ""
-	}
-	for _, o := range c.Servers {
-		if o.Addr != source && o.Fresh() && o.IsReplica() && !o.state.IsUnmanaged() {
-			return o.Addr
-		}
-	}
-	return ""
-}
-
 // Unacknowledged returns the replicas that already have the transactions of the blocked commits, if
 // there are enough of them. They will not acknowledge these transactions any more.
-func (c *Cluster) Unacknowledged() []topology.Addr {
+func (c SemiSync) Unacknowledged() []topology.Addr {
 	if c.Primary.CanCommit().Reason != Stalled {
 		return nil
 	}
@@ -84,7 +71,7 @@ func (c *Cluster) hasWaiting(r *Server) bool {
 // IsFirstCatchUp says that the primary never had enough replicas: there are too few, or they still
 // receive old transactions. They acknowledge new commits only after that, which may take hours, and
 // waiting would make no commit safer. After a restart of the primary this is unknown, and false.
-func (c *Cluster) IsFirstCatchUp(want int) bool {
+func (c SemiSync) IsFirstCatchUp(want int) bool {
 	filled := 0
 	for _, i := range c.Servers {
 		if i.Addr != c.PrimaryAddr && i.Record.Cloning == nil && c.hasCaughtUpOnce(i) {
@@ -192,7 +179,7 @@ func (s *Server) Acknowledges(source topology.Addr) Verdict {
 }
 
 // Acknowledgers returns the replicas that certainly acknowledge the commits of a source.
-func (c *Cluster) Acknowledgers(source topology.Addr) []*Server {
+func (c SemiSync) Acknowledgers(source topology.Addr) []*Server {
 	return xslices.Filter(c.Servers, func(s *Server) bool { return s.Acknowledges(source).Answer == Yes })
 }
 
@@ -233,4 +220,13 @@ func (s *Server) WithoutWaiting() *model.SemiSyncPlan {
 func (s *Server) HasWaitingCommits() bool {
 	why := s.CanCommit().Reason
 	return why == Blocked || why == Stalled
+}
+
+// WaitCount is how many acknowledgements a commit on an instance waits for. On MariaDB it is always
+// one.
+func (c SemiSync) WaitCount(s *Server) int {
+	if s.WasRead() && !s.Traits.HasWaitCount {
+		return 1
+	}
+	return max(c.Policy.WaitCount, 1)
 }

@@ -82,16 +82,16 @@ func (c *Cluster) IsMember(s *Server) bool {
 }
 
 // Members returns the servers for which [Cluster.IsMember] is true.
-func (c *Cluster) Members() []*Server { return xslices.Filter(c.Servers, c.IsMember) }
+func (c Membership) Members() []*Server { return xslices.Filter(c.Servers, c.IsMember) }
 
 // WhyNotInMajority says why a server is not known to be in the majority of the group; nil if it
 // is. The result continues a sentence that begins with the address.
-func (c *Cluster) WhyNotInMajority(s *Server) *reason.Reason {
+func (c Membership) WhyNotInMajority(s *Server) *reason.Reason {
 	switch {
 	case s == nil:
 		return reason.New("is not a server of the cluster")
 	case !s.Fresh():
-		return reason.Newf("is unavailable (%s)", c.WhyUnreadable(s.Addr))
+		return reason.Newf("is unavailable (%s)", c.Probes().WhyUnreadable(s.Addr))
 	case !c.claimsMajority(s):
 		return s.state.WhyNoWriter(c.Group.ID)
 	case c.isOutnumbered(s):
@@ -99,13 +99,13 @@ func (c *Cluster) WhyNotInMajority(s *Server) *reason.Reason {
 	case c.isAccepted(s):
 		return nil
 	}
-	return c.WhySeparated(s)
+	return c.whySeparated(s)
 }
 
 // NeedsConsent says that a separated member would count as the majority if an operator gave up the
 // transactions of the others.
-func (c *Cluster) NeedsConsent(s *Server) bool {
-	return s.Fresh() && c.WhySeparated(s) != nil && !c.isOutnumbered(s) && !c.isAccepted(s)
+func (c Membership) NeedsConsent(s *Server) bool {
+	return s.Fresh() && c.whySeparated(s) != nil && !c.isOutnumbered(s) && !c.isAccepted(s)
 }
 
 func (c *Cluster) isOfGroup(s *Server) bool {
@@ -133,7 +133,9 @@ func (c *Cluster) isOutnumbered(s *Server) bool {
 	return 2*s.Member().Size <= 1+len(rivals)
 }
 
-func (c *Cluster) hasMostMembers(s *Server) bool { return s.Member().HasMostOf(len(c.Members())) }
+func (c *Cluster) hasMostMembers(s *Server) bool {
+	return s.Member().HasMostOf(len(c.Membership().Members()))
+}
 
 // isWithWriter says that a member is the writer, or in its group.
 func (c *Cluster) isWithWriter(s *Server) bool {
@@ -149,19 +151,19 @@ func (c *Cluster) isAccepted(s *Server) bool {
 	return c.Promoting(s.Addr) && in.Kind == model.KindFailover && in.Forced && in.Chosen
 }
 
-// WhySeparated says why a member that claims a majority may lack transactions of the group; nil
+// whySeparated says why a member that claims a majority may lack transactions of the group; nil
 // if nothing shows that. Its size alone does not: a group also shrinks when members stop cleanly.
-func (c *Cluster) WhySeparated(s *Server) *reason.Reason {
+func (c *Cluster) whySeparated(s *Server) *reason.Reason {
 	if !c.claimsMajority(s) || c.hasMostMembers(s) || c.isWithWriter(s) {
 		return nil
 	}
-	size, has := phrase.Count(s.Member().Size, "member"), c.GroupProgress(s)+s.Member().Queue
+	size, has := phrase.Count(s.Member().Size, "member"), c.Membership().GroupProgress(s)+s.Member().Queue
 	for _, o := range xslices.Filter(c.Servers, c.isOfGroup) {
 		// A member that is still with it may only have been read later.
 		isPeer := c.sees(s, o) || (c.claimsMajority(o) && (c.sees(o, s) || !c.sees(o, o)))
-		if !isPeer && !o.Record.IsSeparated && c.GroupProgress(o) > has {
+		if !isPeer && !o.Record.IsSeparated && c.Membership().GroupProgress(o) > has {
 			return reason.Newf("forms a separate group of %s, and lacks at least %s of %s", size,
-				phrase.Count(c.GroupProgress(o)-has, "transaction"), o.Addr)
+				phrase.Count(c.Membership().GroupProgress(o)-has, "transaction"), o.Addr)
 		}
 	}
 	return reason.If(s.Record.IsSeparated, "has formed a separate group of %s, and lacks what the others have "+
@@ -169,7 +171,7 @@ func (c *Cluster) WhySeparated(s *Server) *reason.Reason {
 }
 
 // GroupProgress counts the transactions of the group that a member has applied.
-func (c *Cluster) GroupProgress(s *Server) uint64 {
+func (c Membership) GroupProgress(s *Server) uint64 {
 	if c.Group.Kind == topology.GroupReplication || s.Member() == nil {
 		return s.Executed.Set().Count()
 	}
@@ -191,8 +193,8 @@ func (c *Cluster) updateSeparated(s *Server, r *model.Record) {
 	}
 }
 
-// WhyNoWriter is [Cluster.WhyNotInMajority] for a member that must accept writes now.
-func (c *Cluster) WhyNoWriter(s *Server) *reason.Reason {
+// WhyNoWriter is [Membership.WhyNotInMajority] for a member that must accept writes now.
+func (c Membership) WhyNoWriter(s *Server) *reason.Reason {
 	if why := c.WhyNotInMajority(s); why != nil {
 		return why
 	}
@@ -202,9 +204,10 @@ func (c *Cluster) WhyNoWriter(s *Server) *reason.Reason {
 // throttledLag is the limit for the lag of a reader during flow control.
 const throttledLag = topology.Duration(2 * time.Second)
 
-// WhyNotSynced is [Cluster.WhyNotInMajority] for a member that must have current data. A reader may
-// lag twice as much as a new one, so that a lag around the limit does not change the route often.
-func (c *Cluster) WhyNotSynced(s *Server) *reason.Reason {
+// WhyNotSynced is [Membership.WhyNotInMajority] for a member that must have current data. A reader
+// may lag twice as much as a new one, so that a lag around the limit does not change the route
+// often.
+func (c Membership) WhyNotSynced(s *Server) *reason.Reason {
 	if why := c.WhyNotInMajority(s); why != nil {
 		return why
 	}
@@ -212,7 +215,7 @@ func (c *Cluster) WhyNotSynced(s *Server) *reason.Reason {
 	if s.Member().IsThrottled { // flow control keeps its queue short, and causal reads wait for it
 		limit = min(limit, throttledLag)
 	}
-	if !c.IsReader(s) {
+	if !c.Reads().IsReader(s) {
 		limit, longestQueue = limit/2, (longestQueue+1)/2
 	}
 	switch m := s.Member(); {
@@ -233,7 +236,7 @@ func (c *Cluster) WhyNotSynced(s *Server) *reason.Reason {
 }
 
 // IsUnusable says that a member is known to be unable to take the writes.
-func (c *Cluster) IsUnusable(s *Server) bool {
+func (c Membership) IsUnusable(s *Server) bool {
 	switch {
 	case s == nil:
 		return false
@@ -254,25 +257,17 @@ func (c *Cluster) isExpelled(s *Server) bool {
 	witnesses := xslices.Filter(c.Servers, func(o *Server) bool {
 		return c.isRival(o, s) && o.Member().View > s.Member().View
 	})
-	return 2*len(witnesses) > len(c.Members())
-}
-
-// CommitsAlone says that a server would commit writes that never reach the group.
-func (c *Cluster) CommitsAlone(s *Server) bool {
-	if !s.IsOpen() || c.WhyNotInMajority(s) == nil {
-		return false
-	}
-	return s.Member() == nil || s.Member().State.Answers()
+	return 2*len(witnesses) > len(c.Membership().Members())
 }
 
 // FollowsElection says that an intent only records what Group Replication decides. Neither a pause
 // nor a hook can stop it.
-func (c *Cluster) FollowsElection(in *model.Intent) bool {
+func (c Membership) FollowsElection(in *model.Intent) bool {
 	return c.Group.Kind == topology.GroupReplication && in.Kind == model.KindFailover && !in.Forced
 }
 
 // RefuseInGroup refuses a command that applies only to replication; nil in other clusters.
-func (c *Cluster) RefuseInGroup(command, instead string) *model.Refusal {
+func (c Membership) RefuseInGroup(command, instead string) *model.Refusal {
 	if !c.IsGroup() {
 		return nil
 	}

@@ -95,17 +95,6 @@ func (c *Cluster) ownTransactions(i *Server) gtid.Set {
 // report makes a reading seem newer than it is.
 const claimSettles = 3 * time.Second
 
-// NextClaims returns what the leader has to remember until the next cycle to find errant
-// transactions.
-func (c *Cluster) NextClaims() (list []model.Claim) {
-	for _, i := range c.Under(c.PrimaryAddr) {
-		if x := c.claimOf(i); !x.Set.Empty() {
-			list = append(list, x)
-		}
-	}
-	return list
-}
-
 // claimOf returns the oldest transactions of a replica that claim to be from the primary, and that
 // no reading of the primary has had since. A primary that has restarted or lost history proves
 // nothing.

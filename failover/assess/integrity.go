@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -27,19 +28,6 @@ func (c *Cluster) hasIDOfPrimary(i *Server) bool {
 // hasSameServerID says that two servers have the same known server_id.
 func hasSameServerID(a, b *topology.State) bool { return a.ServerID != 0 && a.ServerID == b.ServerID }
 
-// WouldDisconnect says which replica would lose its connection if an instance connected to a
-// source; nil if none would. A source keeps one connection for each ID. The two replicas would
-// disconnect each other without end, and MariaDB can hang then.
-func (c *Cluster) WouldDisconnect(i *Server, source topology.Addr) *reason.Reason {
-	for _, r := range c.ReplicasOf(source) {
-		if r != i && r.Fresh() && r.ChannelTo(source).IO != topology.ThreadNo && i.SharesID(r) {
-			return reason.Newf("%s has the same server ID as replica %s, so the two servers would disconnect each other from "+
-				"the source", i.Addr, r.Addr)
-		}
-	}
-	return nil
-}
-
 // relatedDrops is how long after a drop on the primary the same drop on a replica may be
 // its result.
 const relatedDrops = 10 * time.Minute
@@ -48,7 +36,7 @@ const relatedDrops = 10 * time.Minute
 // primary; nil if there is none. This happens when a restore is interrupted. Both servers must
 // have been tested again since, so that a replicated DROP DATABASE does not count.
 func (c *Cluster) describeDroppedDatabase(a topology.Addr) *reason.Reason {
-	here, primary := c.LastTest(a), c.LastTest(c.PrimaryAddr)
+	here, primary := c.Preflight().LastTest(a), c.Preflight().LastTest(c.PrimaryAddr)
 	if here == nil || primary == nil {
 		return nil
 	}
@@ -66,10 +54,10 @@ func (c *Cluster) describeDroppedDatabase(a topology.Addr) *reason.Reason {
 	return nil
 }
 
-// MissingDatabase names a database that `reference` had at its last test and that instance `a` lacks;
-// empty if there is none. If the databases of the reference are unknown, those of all servers count.
-// The difference may be intended, so it justifies no refusal.
-func (c *Cluster) MissingDatabase(a, reference topology.Addr) string {
+// MissingDatabase names a database that `reference` had at its last test and that instance `a`
+// lacks; empty if there is none. If the databases of the reference are unknown, those of all
+// servers count. The difference may be intended, so it justifies no refusal.
+func (c Integrity) MissingDatabase(a, reference topology.Addr) string {
 	if names, _ := c.missingDatabases(a, reference); len(names) > 0 {
 		return names[0]
 	}
@@ -77,8 +65,8 @@ func (c *Cluster) MissingDatabase(a, reference topology.Addr) string {
 }
 
 // DescribeMissingDatabases says which databases of the primary an instance lacks, by the rule of
-// [Cluster.MissingDatabase]; nil if it lacks none.
-func (c *Cluster) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
+// [Integrity.MissingDatabase]; nil if it lacks none.
+func (c Integrity) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
 	const most = 5
 	names, holders := c.missingDatabases(a, c.PrimaryAddr)
 	shown := xslices.Map(names[:min(len(names), most)], phrase.Quote)
@@ -88,14 +76,14 @@ func (c *Cluster) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
 	return reason.If(len(names) > 0, "%s lacks %s of the databases on %s", a, phrase.List(shown), phrase.List(holders))
 }
 
-// missingDatabases returns all names for [Cluster.MissingDatabase], and the instances that have
+// missingDatabases returns all names for [Integrity.MissingDatabase], and the instances that have
 // some.
 func (c *Cluster) missingDatabases(a, reference topology.Addr) (names []string, holders []topology.Addr) {
-	here, references := c.LastTest(a), c.ServerTests
+	here, references := c.Preflight().LastTest(a), c.ServerTests
 	if here == nil || len(here.Databases) == 0 {
 		return nil, nil
 	}
-	if t := c.LastTest(reference); t != nil && len(t.Databases) > 0 {
+	if t := c.Preflight().LastTest(reference); t != nil && len(t.Databases) > 0 {
 		references = []model.ServerTest{*t}
 	}
 	for _, t := range references {
@@ -160,96 +148,6 @@ func hasReusedGTIDs(st *topology.State) bool {
 	return !st.IsReplica() && !st.Lost.Intersect(st.Executed).Empty()
 }
 
-// LostByPrimary returns a replica with transactions that the primary wrote and has lost in its
-// restart, and these transactions; nil if there is none. Such a primary is still read-only.
-func (c *Cluster) LostByPrimary() (*Server, gtid.Set) {
-	isReadOnlyPrimary := c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.Primary.IsReplica()
-	if c.Intent != nil || !isReadOnlyPrimary {
-		return nil, gtid.Set{}
-	}
-	if c.SetReadOnlyManually() != nil && !hasReusedGTIDs(c.Primary.state) {
-		return nil, gtid.Set{}
-	}
-	for _, i := range c.Under(c.PrimaryAddr) {
-		// The primary may have been opened after its reading, and have written the newest ones then.
-		lost := i.Below(c.Primary).Lost()
-		if i.Fresh() && !lost.Empty() && (!i.ReadAt.After(c.Primary.ReadAt) || !i.state.Recent.Contains(lost)) {
-			return i, lost
-		}
-	}
-	return nil, gtid.Set{}
-}
-
-// aheadOfPrimary returns the transactions of the primary that a direct replica has and that the
-// primary's last reading lacks. The replica may just have been read later. MySQL sends a
-// transaction before it counts it as executed, so there the result is empty unless it exceeds the
-// number of sessions.
-func (c *Cluster) aheadOfPrimary(r *Server) gtid.Set {
-	st := c.Primary.state
-	if st.Flavor == "mariadb" { // it may remember a deleted domain, or have once used the primary's ID
-		return keepOrigin(r.ChannelTo(c.PrimaryAddr).raw.Received.NewerThan(st.Executed), c.Primary)
-	}
-	ahead := keepOrigin(r.state.Received().Subtract(st.Executed), c.Primary)
-	if st.Connections == 0 || ahead.Count() <= uint64(st.Connections) {
-		return gtid.Set{}
-	}
-	return ahead
-}
-
-// CodePrimaryHistoryShortened is the finding about a primary that lacks GTIDs which it had.
-const CodePrimaryHistoryShortened model.Code = "PrimaryHistoryShortened"
-
-// confirmedLoss is [Cluster.LostUnobserved] after later readings have confirmed it. One reading is
-// not enough, because a delayed report makes it seem newer than it is.
-func (c *Cluster) confirmedLoss() gtid.Set {
-	const confirmation = 2 * time.Second
-	for _, x := range c.ActiveFindings {
-		if x.Code == CodePrimaryHistoryShortened && x.Instance == c.PrimaryAddr && c.Primary != nil &&
-			c.Primary.ReadAt.Sub(x.Since) >= confirmation {
-			return c.LostUnobserved()
-		}
-	}
-	return gtid.Set{}
-}
-
-// LostUnobserved returns the transactions that a writable primary seems to have lost while no
-// sidecar was reading it, for example by `RESET MASTER`. All its readable replicas had them well
-// before the primary was read without them. These replicas skip new transactions.
-func (c *Cluster) LostUnobserved() (lost gtid.Set) {
-	const longestReading = 2 * time.Second
-	if c.Primary == nil || !c.Primary.TakesChanges() || !c.UsesGTID {
-		return gtid.Set{}
-	}
-	for _, r := range c.DirectReplicas {
-		if !r.Fresh() || r.IsDelayed() || c.hasIDOfPrimary(r) {
-			continue
-		}
-		since := r.ReadAt.Add(-r.state.UnchangedFor.D())
-		if r.state.UnchangedFor == 0 || c.Primary.ReadAt.Sub(since) < longestReading || c.aheadOfPrimary(r).Empty() {
-			return gtid.Set{}
-		}
-		lost = lost.Union(c.aheadOfPrimary(r))
-	}
-	return lost
-}
-
-// CodePrimaryLostTransactions is the finding about a primary that has less than its replicas.
-const CodePrimaryLostTransactions model.Code = "PrimaryLostTransactions"
-
-// RefuseUnread refuses to replace a primary that has lost transactions while a replica cannot be
-// read. The primary no longer shows whether that replica has more.
-func (c *Cluster) RefuseUnread() (list []model.Refusal) {
-	for _, i := range c.Under(c.PrimaryAddr) {
-		if !i.Fresh() {
-			list = append(list, model.Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
-				Message: fmt.Sprintf("%s is unavailable and may have the only copy of some transactions that the primary lost",
-					i.Addr),
-				Remedy: fmt.Sprintf("start %s", i.Addr)})
-		}
-	}
-	return list
-}
-
 // wasPrimary says that an instance has written a part of the history of the cluster.
 func (c *Cluster) wasPrimary(i *Server) bool {
 	h := i.Record.Handover
@@ -287,3 +185,48 @@ func (c *Cluster) trust(s *Server, doubts []model.Doubt) Verdict {
 	}
 	return yes
 }
+
+// DescribeBinlogFilters says that an instance logs less than the primary; nil if it does not.
+func (c Integrity) DescribeBinlogFilters(i *Server) *reason.Reason {
+	if i.state == nil {
+		return nil
+	}
+	own := i.state.BinlogFilters
+	same := c.Primary != nil && c.Primary.state != nil && c.Primary.state.BinlogFilters == own // it never received them
+	return reason.If(own != "" && !same, "%s has binary log filters (%s), so its replicas would be missing data",
+		i.Addr, own)
+}
+
+// DescribeOwnFilters says that a replica filters what it receives from the cluster. Remora cannot
+// know whether applications read the data that it leaves out.
+func (c Integrity) DescribeOwnFilters(i *Server) *reason.Reason {
+	for _, x := range i.Channels {
+		if x.Filters != "" && c.Server(x.Source) != nil {
+			return reason.Newf("%s replicates with filters%s", i.Addr, phrase.Colon(x.Filters))
+		}
+	}
+	return nil
+}
+
+// ForgottenToRestore returns the GTIDs that a replica has applied and forgotten, if they would give
+// it a history without gaps. With a gap, all other servers would look diverged.
+func (c Integrity) ForgottenToRestore(i *Server) gtid.Set {
+	applied := i.Channel().raw.Forgotten
+	restored := i.Executed.set.Union(applied)
+	if missing := c.Primary.Executed.set.Subtract(restored); !missing.Equal(missing.NewerThan(restored)) {
+		return gtid.Set{}
+	}
+	return applied
+}
+
+// MayDonate says that a replica is in service, and has the same rows as the primary.
+func (c Integrity) MayDonate(r *Server) bool {
+	if !r.Replicates() || c.Downtime(r.Addr) != nil || r.IsDelayed() {
+		return false
+	}
+	return !r.IsDoubted() && r.Channel().Filters == "" && r.Errant.Empty()
+}
+
+// TrustsHistories says that histories may refuse a promotion or a move. With gtid: declarative they
+// are only reported.
+func (c Integrity) TrustsHistories() bool { return c.Policy.GTID != policy.GTIDDeclarative }

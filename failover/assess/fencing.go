@@ -6,7 +6,9 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // With the durability fence, a failover does not wait for every proxy. Such a proxy sends writes to
@@ -17,7 +19,7 @@ import (
 
 // ProxiesStillWritingTo names the proxies that may still send writes to an old primary that waits
 // for acknowledgements, or can be configured to.
-func (c *Cluster) ProxiesStillWritingTo(i *Server) (nodes []string) {
+func (c Fencing) ProxiesStillWritingTo(i *Server) (nodes []string) {
 	in := c.lastChange(i)
 	if in == nil || c.Policy.Durability != policy.SemiSync || !c.mayWaitForReplicas(i, in) {
 		return nil
@@ -55,8 +57,8 @@ func (c *Cluster) mayWaitForReplicas(i *Server, in *model.Handover) bool {
 
 // KeepWaitingForReplicas sets semi-sync on an old primary, so that its commits wait without a time
 // limit.
-func (c *Cluster) KeepWaitingForReplicas(i *Server, nodes []string) (model.Step, bool) {
-	plan := c.SourceSemiSync(c.WaitCount(i))
+func (c Fencing) KeepWaitingForReplicas(i *Server, nodes []string) (model.Step, bool) {
+	plan := c.SemiSync().SourceSemiSync(c.SemiSync().WaitCount(i))
 	unmet := plan.Unmet(i.state)
 	return model.Step{
 		Act: model.SetSemiSync, Target: i.Addr, SemiSync: plan,
@@ -100,26 +102,86 @@ func CloseProxiesAdvice(nodes []string) string {
 	return words
 }
 
-// AwaitsRejoin says that a former primary has returned without a source, and that only the lack of
-// a primary keeps Remora from making it a replica. So a failover can count on its acknowledgements.
-func (c *Cluster) AwaitsRejoin(i *Server) bool {
-	h := i.Record.Handover
-	wasReplaced := h != nil && h.From == i.Addr && i.Addr != c.PrimaryAddr
-	hasReturnedReadOnly := i.Fresh() && !i.IsReplica() && i.RefusesChanges()
-	if !wasReplaced || !hasReturnedReadOnly {
+// WhyMayCommit says why the old primary of the open recovery might still report commits to clients;
+// nil if the durability fence holds.
+func (c Fencing) WhyMayCommit() *reason.Reason {
+	return c.whyMayCommit(c.Intent.From, c.HasLeft)
+}
+
+// WhyMayCommitLater is [Fencing.WhyMayCommit] after the replicas have started again that can return
+// to the old primary, see [Fencing.CanReturn].
+func (c Fencing) WhyMayCommitLater() *reason.Reason {
+	return c.whyMayCommit(c.Intent.From, func(s *Server) bool { return c.HasLeft(s) && !c.CanReturn(s) })
+}
+
+// WhyNoDurabilityFence is [Fencing.WhyMayCommit] for a failover that would begin now, after it has
+// stopped the receivers that it can stop.
+func (c Fencing) WhyNoDurabilityFence() *reason.Reason {
+	return c.whyMayCommit(c.PrimaryAddr, func(s *Server) bool { return !s.IsReplica() || s.Channel().SQLError == "" })
+}
+
+// CanReturn says that a start would make a replica acknowledge commits of the old primary. If a
+// person has stopped it before, only its present setting counts, not its option file.
+func (c Fencing) CanReturn(s *Server) bool {
+	oldPrimary := c.Intent.From
+	if s.ChannelTo(oldPrimary) == nil || s.Addr == oldPrimary {
 		return false
 	}
-	if !c.UsesGTID || c.Policy.Rejoin == policy.RejoinManual {
+	if s.IsSemiSyncReplica() {
+		return true
+	}
+	return s.CanAcknowledge() && !s.Record.Held.Receiver
+}
+
+// HasLeft says that an instance was read after the intent, did not receive from the old primary,
+// under any address, and cannot be started by an earlier statement.
+func (c Fencing) HasLeft(i *Server) bool {
+	in := c.Intent
+	if in == nil || i.state == nil || !i.ReadAt.After(c.Activity().RecoveryStart()) || c.Activity().IsUnsettled(i) {
 		return false
 	}
-	isLeftToOperator := c.Downtime(i.Addr) != nil || !i.MayBeMoved() || i.Record.Manual != (model.ManualState{})
-	if isLeftToOperator {
-		return false
+	for _, src := range i.state.Sources {
+		source := c.Resolve(src.Addr)
+		if src.IO != topology.ThreadNo && (source == in.From || c.Server(source) == nil) {
+			return false
+		}
 	}
-	mayLackRows := i.IsDoubted() || i.Record.WasUnsynced
-	mayHaveOwnRows := !i.Errant.Empty() || c.RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil
-	if mayLackRows || mayHaveOwnRows {
-		return false
+	return true
+}
+
+func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *reason.Reason {
+	if c.Policy.Durability != policy.SemiSync {
+		return reason.New("the policy does not require semi-sync")
 	}
-	return len(c.ProxiesStillWritingTo(i)) == 0
+	ref, want := c.reference(), c.SemiSync().WaitCount(c.Primary)
+	if ref == nil {
+		return reason.New("its semi-sync settings are unknown")
+	}
+	switch s := ref.SemiSync; {
+	case !s.SourceEnabled || !s.SourceActive:
+		return reason.New("semi-sync was not active when Remora last checked that server")
+	case !s.Timeout.Endless():
+		return reason.Newf("its semi-sync timeout is %s, after which it falls back to asynchronous replication", s.Timeout)
+	case !s.WaitsWithoutReplicas:
+		return reason.New("it does not wait for acknowledgements when too few replicas are connected")
+	case c.Policy.SemiSync.Manage && c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
+		return reason.New("Remora may have lowered its semi-sync wait count since the last check")
+	case s.WaitCount < want:
+		return reason.Newf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)
+	}
+	// A restart can enable semi-sync, so every server counts that has not certainly left.
+	might := Addrs(xslices.Filter(c.Servers, func(s *Server) bool {
+		return s.Addr != from && (!s.Fresh() || !hasLeft(s))
+	}))
+	unknown := len(xslices.Filter(ref.Replicas, func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }))
+	unknown += c.Outsiders().StrangersOf(c.Primary).Unnamed
+	unknown = max(unknown+ref.SemiSync.Unlisted, ref.SemiSync.Clients-(len(c.Servers)-1))
+	if len(might)+unknown < ref.SemiSync.WaitCount {
+		return nil
+	}
+	words := phrase.When(unknown > 0, "%s", phrase.Plural(unknown, "unknown replica", "unknown replicas"))
+	if len(might) > 0 {
+		words = topology.JoinAddrs(might) + phrase.When(unknown > 0, " and %s", words)
+	}
+	return reason.New(words + " might acknowledge its transactions")
 }

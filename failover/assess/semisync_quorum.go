@@ -7,7 +7,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
-	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -82,7 +81,7 @@ func (c *Cluster) updateAcks(i *Server, r *model.Record) {
 // later one of the primary; nil if neither shows it.
 func (c *Cluster) stoppedAt(i *Server, isPrimaryLater bool) *model.Bound {
 	switch {
-	case c.hasLastWord(i) && i.Record.Cloning == nil && !c.IsUnsettled(i) && !c.hasUnnamedRelayLog(i):
+	case c.hasLastWord(i) && i.Record.Cloning == nil && !c.Activity().IsUnsettled(i) && !c.hasUnnamedRelayLog(i):
 		return &model.Bound{Set: c.boundOf(i.state, i.Received.set.Union(i.state.Lost))}
 	case isPrimaryLater && c.isAbsent(i) && c.canBound(i):
 		return c.primaryBound()
@@ -192,7 +191,7 @@ func (c *Cluster) hasUnnamedRelayLog(i *Server) bool {
 
 // requiredAcknowledgements is how many replicas have acknowledged each commit.
 func (c *Cluster) requiredAcknowledgements() int {
-	k := c.WaitCount(c.Primary)
+	k := c.SemiSync().WaitCount(c.Primary)
 	if ref := c.reference(); ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.WaitCount > 0 {
 		k = min(k, ref.SemiSync.WaitCount) // it may have been degraded
 	}
@@ -216,7 +215,7 @@ type AckQuorum struct {
 
 // QuorumFor says whether the servers with a promoted instance and its donor, which may be nil, have
 // every acknowledged commit. It is the only answer to "who may have acknowledged?".
-func (c *Cluster) QuorumFor(promoted, donor *Server) (q AckQuorum) {
+func (c SemiSync) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 	var has gtid.Set
 	for _, i := range []*Server{promoted, donor} {
 		if i != nil {
@@ -303,10 +302,10 @@ func (c *Cluster) hasLastWord(i *Server) bool {
 // wasStoppedForGood says that the open recovery has stopped a replica, and that a restart of that
 // replica would change nothing: it cannot acknowledge again, or no proxy sends writes any more.
 func (c *Cluster) wasStoppedForGood(i *Server) bool {
-	if !c.HasLeft(i) {
+	if !c.Fencing().HasLeft(i) {
 		return false
 	}
-	return !c.CanReturn(i) || c.Snapshot.WasFencedBefore(i.ReadAt, c.Intent.Epoch)
+	return !c.Fencing().CanReturn(i) || c.Snapshot.WasFencedBefore(i.ReadAt, c.Intent.Epoch)
 }
 
 // wasMovedAway says that a replica has lost its channel to the old primary in the open recovery.
@@ -316,80 +315,12 @@ func (c *Cluster) wasMovedAway(i *Server) bool {
 		return false
 	}
 	wasReadSince := i.WasRead() && i.ReadAt.After(in.At)
-	return wasReadSince && !c.IsUnsettled(i) && i.ChannelTo(c.PrimaryAddr) == nil
-}
-
-// WhyMayCommit says why the old primary of the open recovery might still report commits to clients;
-// nil if the durability fence holds.
-func (c *Cluster) WhyMayCommit() *reason.Reason {
-	return c.whyMayCommit(c.Intent.From, c.HasLeft)
-}
-
-// WhyMayCommitLater is [Cluster.WhyMayCommit] after the replicas have started again that can return
-// to the old primary, see [Cluster.CanReturn].
-func (c *Cluster) WhyMayCommitLater() *reason.Reason {
-	return c.whyMayCommit(c.Intent.From, func(s *Server) bool { return c.HasLeft(s) && !c.CanReturn(s) })
-}
-
-// CanReturn says that a start would make a replica acknowledge commits of the old primary. If a
-// person has stopped it before, only its present setting counts, not its option file.
-func (c *Cluster) CanReturn(s *Server) bool {
-	oldPrimary := c.Intent.From
-	if s.ChannelTo(oldPrimary) == nil || s.Addr == oldPrimary {
-		return false
-	}
-	if s.IsSemiSyncReplica() {
-		return true
-	}
-	return s.CanAcknowledge() && !s.Record.Held.Receiver
-}
-
-// WhyNoDurabilityFence is [Cluster.WhyMayCommit] for a failover that would begin now, after it has
-// stopped the receivers that it can stop.
-func (c *Cluster) WhyNoDurabilityFence() *reason.Reason {
-	return c.whyMayCommit(c.PrimaryAddr, func(s *Server) bool { return !s.IsReplica() || s.Channel().SQLError == "" })
-}
-
-func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *reason.Reason {
-	if c.Policy.Durability != policy.SemiSync {
-		return reason.New("the policy does not require semi-sync")
-	}
-	ref, want := c.reference(), c.WaitCount(c.Primary)
-	if ref == nil {
-		return reason.New("its semi-sync settings are unknown")
-	}
-	switch s := ref.SemiSync; {
-	case !s.SourceEnabled || !s.SourceActive:
-		return reason.New("semi-sync was not active when Remora last checked that server")
-	case !s.Timeout.Endless():
-		return reason.Newf("its semi-sync timeout is %s, after which it falls back to asynchronous replication", s.Timeout)
-	case !s.WaitsWithoutReplicas:
-		return reason.New("it does not wait for acknowledgements when too few replicas are connected")
-	case c.Policy.SemiSync.Manage && c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return reason.New("Remora may have lowered its semi-sync wait count since the last check")
-	case s.WaitCount < want:
-		return reason.Newf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)
-	}
-	// A restart can enable semi-sync, so every server counts that has not certainly left.
-	might := Addrs(xslices.Filter(c.Servers, func(s *Server) bool {
-		return s.Addr != from && (!s.Fresh() || !hasLeft(s))
-	}))
-	unknown := len(xslices.Filter(ref.Replicas, func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }))
-	unknown += c.StrangersOf(c.Primary).Unnamed
-	unknown = max(unknown+ref.SemiSync.Unlisted, ref.SemiSync.Clients-(len(c.Servers)-1))
-	if len(might)+unknown < ref.SemiSync.WaitCount {
-		return nil
-	}
-	words := phrase.When(unknown > 0, "%s", phrase.Plural(unknown, "unknown replica", "unknown replicas"))
-	if len(might) > 0 {
-		words = topology.JoinAddrs(might) + phrase.When(unknown > 0, " and %s", words)
-	}
-	return reason.New(words + " might acknowledge its transactions")
+	return wasReadSince && !c.Activity().IsUnsettled(i) && i.ChannelTo(c.PrimaryAddr) == nil
 }
 
 // NeededAcknowledgers returns for how many replicas a commit on the primary waits, or must wait by
 // the policy; -1 without semi-sync.
-func (c *Cluster) NeededAcknowledgers() int {
+func (c SemiSync) NeededAcknowledgers() int {
 	switch commits := c.Primary.Commits; {
 	case c.IsGroup():
 	case c.Policy.Durability == policy.SemiSync:

@@ -3,12 +3,12 @@ package assess
 import (
 	"time"
 
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // unwatched is how long a restarted primary may have run without a leader, for the leader to assume
@@ -17,7 +17,7 @@ const unwatched = 10 * time.Minute
 
 // SetReadOnlyManually says why somebody may have set the writer read-only; nil if Remora did so,
 // or its configuration at a restart.
-func (c *Cluster) SetReadOnlyManually() *reason.Reason {
+func (c Writability) SetReadOnlyManually() *reason.Reason {
 	r, term := c.Record(c.PrimaryAddr), c.ObservedWriter.Since
 	switch uptime := c.Primary.state.Uptime.D(); {
 	case r.ClosedBy != "" && term.Sub(c.endOf(r.Handover)) < lateFor:
@@ -39,7 +39,7 @@ func (c *Cluster) hasFailedAndReturned(from *Server) bool {
 
 // WhyOthersKeepItReadOnly names an instance that may accept writes or has more than the read-only
 // primary; nil if there is none.
-func (c *Cluster) WhyOthersKeepItReadOnly() *reason.Reason {
+func (c Writability) WhyOthersKeepItReadOnly() *reason.Reason {
 	for _, i := range c.Servers {
 		switch {
 		case i.Addr == c.PrimaryAddr:
@@ -73,7 +73,7 @@ func (c *Cluster) WhyOthersKeepItReadOnly() *reason.Reason {
 // transactions must not block all writes. Without GTID, a replica that receives has no more than
 // the primary, which sends nothing to a replica that asks for a position after the end of its
 // binary log.
-func (c *Cluster) HasMore(i *Server) *reason.Reason {
+func (c Writability) HasMore(i *Server) *reason.Reason {
 	if src := c.channelByPosition(i, c.PrimaryAddr); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
 		return reason.Newf("%s is not replicating from the primary. Without GTIDs, Remora cannot tell whether %s has "+
 			"transactions that the primary does not have",
@@ -124,7 +124,7 @@ func (c *Cluster) lastServed() time.Time {
 
 // HasOnlyErrantAhead says that some replicas have more than the primary, but only what was written
 // on themselves, and that no other instance may accept writes.
-func (c *Cluster) HasOnlyErrantAhead() (found bool) {
+func (c Writability) HasOnlyErrantAhead() (found bool) {
 	if !c.Primary.state.Lost.Empty() {
 		return false
 	}
@@ -142,36 +142,86 @@ func (c *Cluster) HasOnlyErrantAhead() (found bool) {
 	return found
 }
 
-// HasLostData says whether the old primary of the open recovery has returned read-only without
-// transactions that another server has.
-func (c *Cluster) HasLostData() Verdict {
-	switch {
-	case !c.HasReturned() || c.Primary.TakesChanges():
-		return Verdict{Answer: No}
-	case !c.UsesGTID:
-		return verdict(Unknown, Incomplete, "%s has restarted, and without GTID Remora cannot tell whether it lost "+
-			"transactions", c.PrimaryAddr)
-	}
-	if s := c.HolderOfLost(); s != nil {
-		return verdict(Yes, Incomplete, "%s has lost transactions that %s still has", c.PrimaryAddr, s.Addr)
-	}
-	return Verdict{Answer: No}
-}
-
-// HolderOfLost returns a server with transactions that the read-only primary wrote and no longer
-// has, by its last reading; nil if there is none.
-func (c *Cluster) HolderOfLost() *Server {
-	s, _ := xslices.Find(c.Servers, func(s *Server) bool {
-		return s != c.Primary && s.WasRead() && !s.Below(c.Primary).Lost().Empty()
-	})
-	return s
-}
-
 // HasReturned says that the old primary of the open recovery is readable and has restarted.
-func (c *Cluster) HasReturned() bool { return c.Primary.Fresh() && c.hasFailedAndReturned(c.Primary) }
+func (c Writability) HasReturned() bool {
+	return c.Primary.Fresh() && c.hasFailedAndReturned(c.Primary)
+}
 
 // Shortened returns the transactions that a server had at an earlier reading and does not have now.
 func (s *Server) Shortened() gtid.Set { return s.state.Lost }
 
 // StillLost is the part of [Server.Shortened] whose GTIDs the server has not used again.
 func (s *Server) StillLost() gtid.Set { return s.state.Lost.Subtract(s.state.Executed) }
+
+// BlockageOf returns what the leader has recently found in the process list of a server; nil if
+// there is nothing.
+func (c Writability) BlockageOf(a topology.Addr) *model.Blockage {
+	const validFor = 6 * time.Second
+	for n := range c.Heartbeats.Blockages {
+		if b := &c.Heartbeats.Blockages[n]; b.Instance == a && c.Snapshot.TakenAt.Sub(b.At) < validFor {
+			return b
+		}
+	}
+	return nil
+}
+
+// RefusesWrites says why applications cannot write to an instance that is not read-only, or could
+// not if it were the primary.
+func (c Writability) RefusesWrites(i *Server) *reason.Reason {
+	if !i.Fresh() {
+		return nil
+	}
+	if why := i.state.Obstacle(); why != nil {
+		return why
+	}
+	t := c.Preflight().Tested(i.Addr)
+	if t == nil {
+		return nil
+	}
+	// Its promotion removed earlier causes, and a switchover that was rolled back was one itself.
+	isBeforeRecovery := t.At.Before(c.Snapshot.Route.Began()) || (c.Last != nil && t.At.Before(c.Last.EndedAt))
+	if i.Addr == c.PrimaryAddr && isBeforeRecovery {
+		return nil
+	}
+	if t.IsLocked && i.Addr == c.PrimaryAddr && c.SeenCommits().Last.After(t.At) {
+		return nil // the lock has ended since the test
+	}
+	return reason.Reported(t.Write)
+}
+
+// OnlyWritable returns the one instance that accepts writes as a primary. It is empty if there are
+// none or several, or if the primary of the route is neither readable nor down.
+func (c Writability) OnlyWritable() (primary topology.Addr) {
+	if c.Primary == nil || (!c.Primary.Fresh() && c.Primary.Reach != topology.Down) {
+		return ""
+	}
+	for _, i := range c.Servers {
+		if !i.Fresh() || !i.TakesChanges() || (i.IsReplica() && !c.Outsiders().ReplicatesFromOutside(i.Addr)) {
+			continue
+		}
+		if primary != "" {
+			return ""
+		}
+		primary = i.Addr
+	}
+	return primary
+}
+
+// OperatorsChoice returns the override with which an operator has opened a proxy for the only
+// writable instance; nil if there is none. Clients may have written there for hours, so that
+// instance stays or becomes the primary.
+func (c Writability) OperatorsChoice() *topology.Override {
+	if c.Observed {
+		return nil
+	}
+	for _, p := range c.Snapshot.Proxies {
+		o := p.Override
+		wasOpened := o != nil && o.Mode == topology.Open && o.Primary != ""
+		if wasOpened && !p.Agent && c.Resolve(o.Primary) == c.OnlyWritable() {
+			choice := *o
+			choice.Primary = c.Resolve(o.Primary)
+			return &choice
+		}
+	}
+	return nil
+}

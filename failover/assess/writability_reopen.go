@@ -11,11 +11,11 @@ import (
 
 // WhyNotReopen says why the open failover must not make its old primary writable again; nil if it
 // may. The step that does so adds a test write.
-func (c *Cluster) WhyNotReopen() *reason.Reason {
+func (c Writability) WhyNotReopen() *reason.Reason {
 	from := c.Primary
 	switch {
 	case !from.Fresh():
-		return reason.Newf("%s is unavailable (%s)", c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr))
+		return reason.Newf("%s is unavailable (%s)", c.PrimaryAddr, c.Probes().WhyUnreadable(c.PrimaryAddr))
 	case c.Intent.Reopening == model.ReopeningAbandoned:
 		return reason.Newf("an attempt to reopen %s was abandoned", from.Addr)
 	case !c.lossByRestart(from, c.Intent).IsZero():
@@ -59,7 +59,7 @@ func (c *Cluster) whyCommitsWouldWait() *reason.Reason {
 		canReceive := s != c.Primary && s.Fresh() && !s.Record.Held.Receiver
 		return canReceive && s.Below(c.Primary).WouldAcknowledge()
 	})
-	if len(able) < c.WaitCount(c.Primary) {
+	if len(able) < c.SemiSync().WaitCount(c.Primary) {
 		return reason.Newf("too few replicas can acknowledge the commits of %s", c.PrimaryAddr)
 	}
 	return nil

@@ -23,19 +23,11 @@ func (c *Cluster) heartbeatOf(a topology.Addr) *model.ReplicaHeartbeat {
 	return nil
 }
 
-// MeasuredLag returns the lag that the heartbeats or the lag query show; 0 if it was not measured.
-func (c *Cluster) MeasuredLag(a topology.Addr) time.Duration {
-	if r := c.heartbeatOf(a); r != nil && c.Snapshot.TakenAt.Sub(r.At) < c.Policy.Heartbeat.Interval.D()+measuredFor {
-		return r.Lag.D()
-	}
-	return 0
-}
-
 // stallReportedAfter is how long a stall lasts before clients count as unable to write.
 const stallReportedAfter = 3 * time.Second
 
 // StallOf returns the current stall of the primary; nil if it commits, or if that is unknown.
-func (c *Cluster) StallOf() *model.Stall {
+func (c Writability) StallOf() *model.Stall {
 	s := c.Heartbeats.Stall
 	if s == nil || c.IsChangingPrimary() || c.Heartbeats.Primary != c.PrimaryAddr {
 		return nil
@@ -53,7 +45,7 @@ func (c *Cluster) StallOf() *model.Stall {
 
 // CannotCommit says that the primary has to be replaced although it answers. Without GTID, Remora
 // does not see the commits of clients, so it leaves the decision to an operator.
-func (c *Cluster) CannotCommit() bool {
+func (c Writability) CannotCommit() bool {
 	s, limit := c.StallOf(), c.Policy.Heartbeat.FailoverAfter.D()
 	if s == nil || s.IsExcused() || c.Intent != nil {
 		return false
@@ -62,7 +54,7 @@ func (c *Cluster) CannotCommit() bool {
 }
 
 // SeenCommits returns the evidence that the primary commits.
-func (c *Cluster) SeenCommits() model.SeenCommits {
+func (c Writability) SeenCommits() model.SeenCommits {
 	if c.ObservedWriter.Commits.Primary != c.PrimaryAddr {
 		return model.SeenCommits{}
 	}

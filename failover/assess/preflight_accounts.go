@@ -3,9 +3,7 @@ package assess
 import (
 	"maps"
 	"slices"
-	"time"
 
-	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -16,7 +14,7 @@ import (
 // DescribeRefusedUsers names the users of the proxies that can log in to the primary but not to an
 // instance; nil if there are none, or if the accounts were not read. The primary itself is
 // compared with all others.
-func (c *Cluster) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
+func (c Preflight) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
 	if a != c.PrimaryAddr {
 		return c.CompareAccounts(a, c.PrimaryAddr)
 	}
@@ -30,7 +28,7 @@ func (c *Cluster) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
 
 // CompareAccounts names the users of the proxies that can log in to the reference but not to an
 // instance.
-func (c *Cluster) CompareAccounts(a, reference topology.Addr) *reason.Reason {
+func (c Preflight) CompareAccounts(a, reference topology.Addr) *reason.Reason {
 	here, there := c.Tested(a), c.LastTest(reference)
 	if here == nil || len(here.Accounts) == 0 || there == nil {
 		return nil
@@ -44,18 +42,9 @@ func (c *Cluster) CompareAccounts(a, reference topology.Addr) *reason.Reason {
 	}))
 }
 
-// DescribeUsersAtRisk names the users of the proxies that a change of the primary may have locked
-// out. If the accounts of the old primary are unknown, it assumes that all users worked there.
-func (c *Cluster) DescribeUsersAtRisk(from, to topology.Addr) *reason.Reason {
-	if old := c.LastTest(from); old != nil && len(old.Accounts) > 0 {
-		return c.CompareAccounts(to, from)
-	}
-	return c.DescribeUsersWithoutAccount(to)
-}
-
 // DescribeUsersWithoutAccount names the users of the proxies that have no usable account on an
 // instance; nil if there are none, or if that is unknown. Some of them may no longer be in use.
-func (c *Cluster) DescribeUsersWithoutAccount(a topology.Addr) *reason.Reason {
+func (c Preflight) DescribeUsersWithoutAccount(a topology.Addr) *reason.Reason {
 	t := c.Tested(a)
 	// The anonymous account matches every name, for example with PAM.
 	if t == nil || len(t.Accounts) == 0 || t.HasOldAccounts || slices.Contains(t.Accounts, "") {
@@ -77,29 +66,3 @@ func describeRefusal(a topology.Addr, users []string) *reason.Reason {
 	return reason.If(len(users) > 0, "ProxySQL cannot log in as %s on %s. The account may be missing, locked or "+
 		"expired, or its authentication plugin may not be loaded", phrase.Clip(phrase.List(users), maxLength), a)
 }
-
-// BlockageOf returns what the leader has recently found in the process list of a server; nil if
-// there is nothing.
-func (c *Cluster) BlockageOf(a topology.Addr) *model.Blockage {
-	const validFor = 6 * time.Second
-	for n := range c.Heartbeats.Blockages {
-		if b := &c.Heartbeats.Blockages[n]; b.Instance == a && c.Snapshot.TakenAt.Sub(b.At) < validFor {
-			return b
-		}
-	}
-	return nil
-}
-
-// WhyUnreadable says why there is no recent reading of a server, with the server's error if it
-// responds.
-func (c *Cluster) WhyUnreadable(a topology.Addr) string {
-	if i := c.Server(a); i != nil && i.Reach == topology.Stuck {
-		if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Alive() && v.Error != "" }); ok {
-			return v.Error
-		}
-	}
-	return c.Reach(a).Describe()
-}
-
-// Unapplied returns how many transactions a server has received and not executed.
-func (s *Server) Unapplied() uint64 { return s.state.Unapplied() }

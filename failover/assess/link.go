@@ -21,17 +21,6 @@ func FalseFirst(a, b bool) int {
 	}
 }
 
-// DescribeBinlogFilters says that an instance logs less than the primary; nil if it does not.
-func (c *Cluster) DescribeBinlogFilters(i *Server) *reason.Reason {
-	if i.state == nil {
-		return nil
-	}
-	own := i.state.BinlogFilters
-	same := c.Primary != nil && c.Primary.state != nil && c.Primary.state.BinlogFilters == own // it never received them
-	return reason.If(own != "" && !same, "%s has binary log filters (%s), so its replicas would be missing data",
-		i.Addr, own)
-}
-
 // Pair is a replica with a source that it has or could get. Both must have been read.
 type Pair struct{ replica, source *Server }
 
@@ -83,7 +72,7 @@ func (p Pair) follows(fetch Verdict) Verdict {
 
 // IsCovered says whether the source has received everything that the replica has executed.
 func (p Pair) IsCovered() bool {
-	return !p.replica.cluster.TrustsHistories() || p.source.Received.Contains(p.replica.Executed) == Yes
+	return !p.replica.cluster.Integrity().TrustsHistories() || p.source.Received.Contains(p.replica.Executed) == Yes
 }
 
 // CanMove says that a repoint may be tried now.
@@ -186,7 +175,7 @@ func (s *Server) OnlyInRelayLog(keeper *Server) gtid.Set {
 	default:
 		only = dropOrigin(only, c.Primary).Union(only.Intersect(s.Below(c.Primary).Lost()))
 	}
-	if c.IsSaved(s.Addr, only) {
+	if c.Divergence().IsSaved(s.Addr, only) {
 		return gtid.Set{}
 	}
 	return only
@@ -209,8 +198,8 @@ func (p Pair) Lost() gtid.Set {
 		p.source).Subtract(p.replica.Record.Errant)
 }
 
-// StartDeletesRelayLog is [Server.StartDeletesRelayLogOf] for the default channel.
-func (s *Server) StartDeletesRelayLog() bool { return s.StartDeletesRelayLogOf(s.Channel()) }
+// startDeletesRelayLog is [Server.StartDeletesRelayLogOf] for the default channel.
+func (s *Server) startDeletesRelayLog() bool { return s.StartDeletesRelayLogOf(s.Channel()) }
 
 // StartDeletesRelayLogOf says that the start of a thread deletes the relay log of a channel.
 func (s *Server) StartDeletesRelayLogOf(x *Channel) bool {
@@ -228,7 +217,7 @@ func (p Pair) canFetch() Verdict {
 	switch r, from := p.replica, p.source; {
 	case p.lacksAfterMove().Empty():
 		return yes
-	case p.Unavailable().Empty() && r.IsReplica() && !r.StartDeletesRelayLog():
+	case p.Unavailable().Empty() && r.IsReplica() && !r.startDeletesRelayLog():
 		return verdict(No, MustApplyFirst, "%s must first apply its relay log, because %s has some of these "+
 			"transactions only in its tables, not in its binary logs", r.Addr, from.Addr)
 	}

@@ -1,0 +1,166 @@
+package assess
+
+import (
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// IsUnsettled says that the last reading of an instance proves nothing about its replication,
+// because a pending statement may still start that.
+func (c Activity) IsUnsettled(i *Server) bool { return !c.isSettledAt(i.Addr, i.ReadAt) }
+
+// LastRecoveryEnd returns the end of the last recovery; zero if the only known time is from a wrong
+// clock.
+func (c Activity) LastRecoveryEnd() time.Time {
+	if seen := c.FirstSeen.Ended; !seen.IsZero() {
+		return seen
+	}
+	return c.LocalTime(c.Last.EndedAt)
+}
+
+// SwitchoverDeadline is the deadline of the open intent, at most its time limit after this leader
+// saw it.
+func (c Activity) SwitchoverDeadline() time.Time {
+	in := c.Intent
+	if own := c.RecoveryStart().Add(in.Deadline.Sub(in.At)); own.Before(in.Deadline) {
+		return own
+	}
+	return in.Deadline
+}
+
+// RecoveryStart is the start of the open intent or later, so that every newer reading is newer than
+// the intent.
+func (c Activity) RecoveryStart() time.Time {
+	if seen := c.FirstSeen.Intent; !seen.IsZero() {
+		return seen
+	}
+	return c.Intent.At
+}
+
+// LastTry returns the attempts of a step within repair.window of the policy; nil if there were
+// none.
+func (c Activity) LastTry(step model.Step) *model.RepairAttempt {
+	for i := range c.RepairAttempts {
+		if t := &c.RepairAttempts[i]; t.AppliesTo(step) && c.Snapshot.TakenAt.Sub(t.First) < c.Policy.Repair.Window.D() {
+			return t
+		}
+	}
+	return nil
+}
+
+// isSettledAt says that no statement of Remora can start replication on a server after a time.
+func (c *Cluster) isSettledAt(a topology.Addr, t time.Time) bool {
+	return !slices.ContainsFunc(c.PendingStatements, func(u model.PendingStatement) bool {
+		return u.Instance == a && (u.Until.IsZero() || !t.After(u.Until))
+	})
+}
+
+// ActiveRejoin returns the operation that is making an instance a replica; nil if there is none.
+func (c Activity) ActiveRejoin(a topology.Addr) *model.Operation {
+	for n := range c.Operations {
+		if op := &c.Operations[n]; slices.Contains(op.Replaces(), a) {
+			return op
+		}
+	}
+	return nil
+}
+
+// OperationOn returns the open operation that uses an instance; nil if there is none.
+func (c Activity) OperationOn(a topology.Addr) *model.Operation {
+	for n := range c.Operations {
+		if op := &c.Operations[n]; op.Uses(a) {
+			return op
+		}
+	}
+	return nil
+}
+
+// OpenOperation returns the open operation of a kind; nil if there is none.
+func (c Activity) OpenOperation(kind model.OperationKind) *model.Operation {
+	for n := range c.Operations {
+		if op := &c.Operations[n]; op.Kind == kind && op.IsOpen() {
+			return op
+		}
+	}
+	return nil
+}
+
+// IsMoving says that an operator's move is changing an instance.
+func (c Activity) IsMoving(a topology.Addr) bool {
+	m := c.Moves.Current()
+	return m != nil && m.Instance == a
+}
+
+// FailedPromotion is the last attempt of the open intent to promote an instance, if it failed;
+// otherwise nil.
+func (c Activity) FailedPromotion(a topology.Addr) *model.RepairAttempt {
+	if t := c.LastTry(model.Step{Act: model.Promote, Target: a}); t.Failed() && c.Intent != nil &&
+		t.Last.After(c.Intent.At) {
+		return t
+	}
+	return nil
+}
+
+// AwaitsRejoin says that a former primary has returned without a source, and that only the lack of
+// a primary keeps Remora from making it a replica. So a failover can count on its acknowledgements.
+func (c Activity) AwaitsRejoin(i *Server) bool {
+	h := i.Record.Handover
+	wasReplaced := h != nil && h.From == i.Addr && i.Addr != c.PrimaryAddr
+	hasReturnedReadOnly := i.Fresh() && !i.IsReplica() && i.RefusesChanges()
+	if !wasReplaced || !hasReturnedReadOnly {
+		return false
+	}
+	if !c.UsesGTID || c.Policy.Rejoin == policy.RejoinManual {
+		return false
+	}
+	isLeftToOperator := c.Downtime(i.Addr) != nil || !i.MayBeMoved() || i.Record.Manual != (model.ManualState{})
+	if isLeftToOperator {
+		return false
+	}
+	mayLackRows := i.IsDoubted() || i.Record.WasUnsynced
+	mayHaveOwnRows := !i.Errant.Empty() || c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil
+	if mayLackRows || mayHaveOwnRows {
+		return false
+	}
+	return len(c.Fencing().ProxiesStillWritingTo(i)) == 0
+}
+
+// LeftBehind says that a recovery ended before it had moved a replica to the primary. The replica
+// still replicates from another server of that recovery. Other chains are intended.
+func (c Activity) LeftBehind(replica, source topology.Addr) bool {
+	r, h := c.Record(replica), c.Record(source).Handover
+	awaitsMove := r.Source != "" && r.Handover != nil
+	if !awaitsMove || source == c.PrimaryAddr {
+		return false
+	}
+	return h != nil && h.Epoch >= r.Handover.Epoch
+}
+
+// MayBeTarget says that an instance without a source may be the target of the open intent, or an
+// earlier target.
+func (c Activity) MayBeTarget(a topology.Addr) bool {
+	return c.Promoting(a) || (c.Intent != nil && slices.Contains(c.Intent.Replicas, a))
+}
+
+// IsDraining says that a drain waits for the route to withdraw the reads of a server.
+func (c *Cluster) IsDraining() bool {
+	return slices.ContainsFunc(c.Case.Downtime, func(d model.Downtime) bool {
+		return d.IsDrain() && c.Snapshot.Route.Serves(d.Instance)
+	})
+}
+
+// MissingReplicas returns the replicas of the old primary that do not replicate from the new one at
+// the end of a recovery.
+func (c *Cluster) MissingReplicas(primary topology.Addr) []topology.Addr {
+	var left []topology.Addr
+	for _, a := range c.Intent.Replicas {
+		if i := c.Server(a); a != primary && (!i.Fresh() || i.ChannelTo(primary) == nil) {
+			left = append(left, a)
+		}
+	}
+	return left
+}

@@ -1,0 +1,51 @@
+package assess
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// testedFor is how long the result of a test is valid.
+const testedFor = time.Minute
+
+// WhyStepsFail returns what the last rehearsal has found on a server that Remora can read through
+// its old connection.
+func (c Preflight) WhyStepsFail(i *Server) []model.Refusal {
+	t := c.LastTest(i.Addr)
+	if t == nil || !i.Fresh() {
+		return nil
+	}
+	refusal := model.Refusal{Rule: "rehearsal", Subject: i.Addr, Causes: []model.Cause{t.Cause}}
+	switch {
+	case t.Login != "":
+		refusal.Message = fmt.Sprintf("Remora can no longer log in to %s: %s", i.Addr, t.Login)
+		refusal.Remedy = RemedyFor(cmp.Or(t.Cause.Kind, topology.CauseLoginRefused))
+	case t.Failure != "":
+		refusal.Message = fmt.Sprintf("Remora cannot open a new connection to %s: %s", i.Addr, t.Failure)
+		refusal.Remedy = RemedyFor(t.Cause.Kind) + ". Then run `remora doctor`, which tries again"
+	default:
+		return t.Rehearsed.Obstacles
+	}
+	return []model.Refusal{refusal}
+}
+
+// Tested is the last test of an instance; nil without a recent one.
+func (c Preflight) Tested(a topology.Addr) *model.ServerTest {
+	if t := c.LastTest(a); t != nil && c.Snapshot.TakenAt.Sub(t.At) < testedFor {
+		return t
+	}
+	return nil
+}
+
+// LastTest is the last test of an instance, however old it is; nil without one.
+func (c Preflight) LastTest(a topology.Addr) *model.ServerTest {
+	if n := slices.IndexFunc(c.ServerTests, func(t model.ServerTest) bool { return t.Instance == a }); n >= 0 {
+		return &c.ServerTests[n]
+	}
+	return nil
+}

@@ -1,0 +1,255 @@
+package assess
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+var reachWords = map[topology.Reach]string{
+	topology.Unknown:       "not probed",
+	topology.Answered:      "answered",
+	topology.Denied:        "denied access",
+	topology.InvalidAnswer: "sent an invalid response",
+	topology.Refused:       "refused the connection",
+	topology.TimedOut:      "timed out",
+	topology.Replaced:      "has been replaced",
+}
+
+// ObserverEvidence lists what each sidecar saw of an instance, and when.
+func (c Probes) ObserverEvidence(i *Server) []string {
+	if i == nil {
+		return nil
+	}
+	var lines []string
+	for _, v := range i.Views {
+		line := fmt.Sprintf("%s: %s %s %s", v.Observer, i.Addr, reachWords[v.Reach], c.Ago(v.At))
+		if v.Failures > 1 {
+			line += fmt.Sprintf(" (%d times in a row)", v.Failures)
+		}
+		if v.Error != "" && !strings.Contains(v.Error, reachWords[v.Reach]) {
+			line += ": " + v.Error
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// ReplicaEvidence lists what the replicas report about their source.
+func (c Probes) ReplicaEvidence(source topology.Addr) []string {
+	var lines []string
+	for _, r := range c.ReplicasOf(source) {
+		src := r.ChannelTo(source)
+		switch {
+		case !r.Fresh():
+			lines = append(lines, fmt.Sprintf("%s: unavailable (%s), %s", r.Addr, r.Reach.Describe(), c.LastSeen(r)))
+		case src.Silence != nil:
+			lines = append(lines, fmt.Sprintf("%s: Replica_IO_Running=%s, last event %s ago",
+				r.Addr, OrUnknown(src.IO), phrase.Duration(src.Silence.D())))
+		default:
+			lines = append(lines, fmt.Sprintf("%s: Replica_IO_Running=%s", r.Addr, OrUnknown(src.IO)))
+		}
+	}
+	return lines
+}
+
+// OrUnknown returns the state of a thread, or "unknown".
+func OrUnknown(t topology.Thread) string {
+	if t == "" {
+		return "unknown"
+	}
+	return string(t)
+}
+
+// ObserversOfFailure lists the sidecars that consider an instance dead.
+func (c Probes) ObserversOfFailure(i *Server) []string {
+	var names []string
+	for _, v := range i.Views {
+		if c.Snapshot.TakenAt.Sub(v.At) <= c.Policy.Detection.MaxAge.D() && v.Dead(c.Policy.Detection.FailureThreshold) {
+			names = append(names, v.Observer)
+		}
+	}
+	return names
+}
+
+// ClipSet shortens a GTID set for a sentence.
+func ClipSet(set gtid.Set) string {
+	const limit = 120
+	text := set.String()
+	if len(text) <= limit {
+		return text
+	}
+	return text[:limit] + "…"
+}
+
+// Addrs returns the addresses of instances.
+func Addrs(list []*Server) []topology.Addr {
+	names := make([]topology.Addr, len(list))
+	for i, x := range list {
+		names[i] = x.Addr
+	}
+	return names
+}
+
+// Ago says how long before the snapshot something happened.
+func (c *Cluster) Ago(t time.Time) string {
+	if t.IsZero() {
+		return "never"
+	}
+	return phrase.Duration(c.Snapshot.TakenAt.Sub(t)) + " ago"
+}
+
+// LastSeen says when an instance was last read: "last seen 3 s ago" or "never seen".
+func (c Probes) LastSeen(i *Server) string {
+	if i == nil || i.ReadAt.IsZero() {
+		return "never seen"
+	}
+	return "last seen " + c.Ago(i.ReadAt)
+}
+
+// ProbeFailures returns why the current probes of a server have failed, once for each kind.
+func (c Probes) ProbeFailures(i *Server) (list []model.Cause) {
+	if i == nil {
+		return nil
+	}
+	for _, v := range i.Views {
+		isOld := c.Snapshot.TakenAt.Sub(v.At) > c.Policy.Detection.MaxAge.D()
+		if isOld || v.Reach == topology.Answered || v.Reach == topology.Unknown {
+			continue
+		}
+		if v.Reach == topology.Replaced {
+			v.Cause = topology.CauseOtherServer
+		}
+		x := model.CauseOn(i.Addr, v.Cause, v.At).Quoting(v.Error)
+		if !slices.ContainsFunc(list, func(o model.Cause) bool { return o.Kind == x.Kind }) {
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// RemedyFor says what helps against a connection that fails with a class of error.
+func RemedyFor(kind topology.CauseKind) string {
+	switch kind {
+	case topology.CauseLoginRefused:
+		return "fix Remora's account on that server, or correct mysql.user and mysql.password on the sidecars"
+	case topology.CauseTLS:
+		return "compare mysql.tls on the sidecars with the certificate and the TLS settings of that server"
+	case topology.CauseNameResolution:
+		return "check the DNS record, and the name servers that the sidecars use"
+	case topology.CauseConnectionLimit:
+		return "end unneeded sessions on that server, or raise its connection limit"
+	case topology.CauseTimeout:
+		return "log in to that server from the host of a sidecar, and find out what takes long"
+	default:
+		return "fix the cause of that error"
+	}
+}
+
+// lostConnectionAfter is how long a replica may wait for a source that does not list it.
+const lostConnectionAfter = 5 * time.Second
+
+// The findings that report a replica which is not connected to its source.
+const (
+	CodeCannotConnectToPrimary model.Code = "FirstTierReplicaFailingToConnectToMaster"
+	CodeCannotConnectToSource  model.Code = "ReplicaFailingToConnect"
+	CodeGroupReplicaStopped    model.Code = "GroupReplicaStopped"
+	CodeUpstreamStopped        model.Code = "UpstreamStopped"
+)
+
+// connectTime is how long a replica gets to connect to its source without help.
+const connectTime = 3 * time.Second
+
+// SidecarsCutOff names the sidecars that cannot reach an instance which others reach. A probe from
+// before the start of the server says nothing about the network.
+func (c Probes) SidecarsCutOff(i *Server) []string {
+	if i.Reach != topology.Up && i.Reach != topology.Stuck {
+		return nil
+	}
+	var firstRead time.Time
+	if i.WasRead() && i.state.Boot != "" { // otherwise each reading counts as the first
+		_, firstRead = i.Running()
+	}
+	return slices.DeleteFunc(c.ObserversOfFailure(i), func(node string) bool {
+		v, _ := xslices.Find(i.Views, func(v topology.View) bool { return v.Observer == node })
+		return v.At.Before(firstRead)
+	})
+}
+
+// WhyUnreadable says why there is no recent reading of a server, with the server's error if it
+// responds.
+func (c Probes) WhyUnreadable(a topology.Addr) string {
+	if i := c.Server(a); i != nil && i.Reach == topology.Stuck {
+		if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Alive() && v.Error != "" }); ok {
+			return v.Error
+		}
+	}
+	return c.Reach(a).Describe()
+}
+
+// HasLostConnection says that a replica still waits on a connection that its source has closed. The
+// replica notices this only after replica_net_timeout, which is 60 s by default. Silence alone
+// proves nothing, because the source may be sending a large event. The source's list alone proves
+// nothing either: it omits replicas without report_host, and is empty if a privilege is missing.
+func (c Probes) HasLostConnection(i *Server) bool {
+	x, source := i.Channel(), c.Server(c.SourceOf(i.Addr))
+	seemsConnected := i.Fresh() && x != nil && x.IO == topology.ThreadYes
+	if !seemsConnected || x.raw.PartialTransaction {
+		return false
+	}
+	isSilent := x.Silence != nil && x.SilenceLimit != 0 && x.Silence.D() >= max(x.SilenceLimit, lostConnectionAfter)
+	wouldBeListed := source.Fresh() && i.state.ReportedAs != ""
+	if !isSilent || !wouldBeListed {
+		return false
+	}
+	return !slices.ContainsFunc(source.state.Replicas, func(a topology.Addr) bool {
+		listed := c.Server(c.Resolve(a))
+		return a == i.state.ReportedAs || listed == nil || listed == i // an unknown name may be its own
+	})
+}
+
+// KeepsConnecting says that a receiver has had time to connect, and that a new attempt could
+// succeed. An attempt at a former address of the source lasts for replica_net_timeout.
+func (c Probes) KeepsConnecting(i *Server, x *Channel) bool {
+	if x == nil || x.IO != topology.ThreadConnecting || x.IOErrno == topology.AccessDenied {
+		return false
+	}
+	codes := []model.Code{CodeCannotConnectToPrimary, CodeCannotConnectToSource, CodeGroupReplicaStopped,
+		CodeUpstreamStopped}
+	return i.Fresh() && slices.ContainsFunc(c.ActiveFindings, func(f model.ActiveFinding) bool {
+		return f.Instance == i.Addr && slices.Contains(codes, f.Code) && i.ReadAt.Sub(f.Since) >= connectTime
+	})
+}
+
+// WouldDisconnect says which replica would lose its connection if an instance connected to a
+// source; nil if none would. A source keeps one connection for each ID. The two replicas would
+// disconnect each other without end, and MariaDB can hang then.
+func (c Probes) WouldDisconnect(i *Server, source topology.Addr) *reason.Reason {
+	for _, r := range c.ReplicasOf(source) {
+		if r != i && r.Fresh() && r.ChannelTo(source).IO != topology.ThreadNo && i.SharesID(r) {
+			return reason.Newf("%s has the same server ID as replica %s, so the two servers would disconnect each other from "+
+				"the source", i.Addr, r.Addr)
+		}
+	}
+	return nil
+}
+
+// UnreachableBySidecar returns for each sidecar the instances that it cannot reach although other
+// sidecars reach them. Sidecars without such instances are not in the map.
+func (c *Cluster) UnreachableBySidecar() map[string][]topology.Addr {
+	blind := map[string][]topology.Addr{}
+	for _, i := range c.Servers {
+		for _, name := range c.Probes().SidecarsCutOff(i) {
+			blind[name] = append(blind[name], i.Addr)
+		}
+	}
+	return blind
+}
