@@ -171,12 +171,6 @@ func (c *Client) Upgrade(ctx context.Context, r UpgradeRequest) (reply UpgradeRe
 	return reply, c.Do(ctx, http.MethodPost, "/v1/fleet/upgrade", r, &reply)
 }
 
-// Rejoin makes an instance a replica again. It returns when the rejoin has ended, which can take
-// hours for a clone.
-func (c *Client) Rejoin(ctx context.Context, cluster string, r RejoinRequest) (reply RejoinReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "rejoin"), r, &reply)
-}
-
 // Cancel cancels the running recovery of a cluster before its point of no return.
 func (c *Client) Cancel(ctx context.Context, cluster string, r CancelRequest) (reply CancelReply, err error) {
 	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "cancel"), r, &reply)

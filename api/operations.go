@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 )
 
-// OperationRequest asks for a long operation. The answer does not wait for its end.
+// OperationRequest asks for a long operation.
 type OperationRequest struct {
 	// ID is required, except for a dry run. A request with a known ID returns that operation.
 	ID string `json:"id,omitempty"`
@@ -19,6 +19,9 @@ type OperationRequest struct {
 	// while the other site accepts writes.
 	Force  bool `json:"force,omitempty"`
 	DryRun bool `json:"dry_run,omitempty"`
+	// Wait delays the answer until the operation has ended or stopped. Any result except a success is
+	// then an error.
+	Wait bool `json:"wait,omitempty"`
 }
 
 // Login is an account of a database server.

@@ -246,28 +246,6 @@ type RecoveryReply struct {
 	Transactions []string `json:"transactions,omitempty"`
 }
 
-// RejoinRequest asks to make an instance a replica again.
-type RejoinRequest struct {
-	model.RejoinRequest
-	DryRun bool `json:"dry_run,omitempty"`
-	// NoWait returns as soon as the operation has begun.
-	NoWait bool `json:"no_wait,omitempty"`
-}
-
-// RejoinReply is the result of a rejoin or of a dry run.
-type RejoinReply struct {
-	// Operation is the ID of the operation.
-	Operation string `json:"operation,omitempty"`
-	// Plan lists the planned steps of a dry run.
-	Plan []model.Step `json:"plan,omitempty"`
-	// Rows is the number of row changes that a dry run would revert.
-	Rows int `json:"rows,omitempty"`
-	// Steps are the executed steps.
-	Steps []model.StepResult `json:"steps,omitempty"`
-	// Error says why the rejoin failed.
-	Error string `json:"error,omitempty"`
-}
-
 // CancelRequest asks to cancel the running recovery, and to pause the cluster.
 type CancelRequest struct {
 	// Recovery is the ID of the recovery. If it is omitted, any running recovery is cancelled.

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -52,7 +51,7 @@ type fakeNode struct {
 	stored    []topology.Stored
 	forgotten []topology.Addr
 	transfers []api.LeaderRequest
-	rejoins   []api.RejoinRequest
+	rejoins   []api.OperationRequest
 	nodes     []string
 	reports   []diagnostics.Report // the successive answers of Examine; the last one is repeated
 	repairs   []api.FixRequest
@@ -156,13 +155,26 @@ func (n *fakeNode) Manage(_ context.Context, cluster string, r api.ManageRequest
 	}}, n.refused
 }
 
-func (n *fakeNode) Rejoin(_ context.Context, _ string, r api.RejoinRequest) (api.RejoinReply, error) {
+func (n *fakeNode) BeginOperation(_ context.Context, cluster string, r api.OperationRequest) (model.Operation, error) {
 	n.rejoins = append(n.rejoins, r)
-	step := model.Step{Act: model.Discard, Target: r.Instance, Reason: "it holds 5 transactions"}
-	if r.DryRun {
-		return api.RejoinReply{Plan: []model.Step{step}, Rows: 7}, n.refused
+	op := model.Operation{Cluster: cluster, Order: r.Order, State: model.OperationRunning}
+	switch {
+	case !r.DryRun:
+		op.ID = cluster + "-op1"
+	case r.Kind == model.RejoinServer:
+		op.Plan, op.RowsToRevert = []model.Step{{Act: model.Discard, Target: r.Instance, Reason: "it holds 5 transactions"}}, 7
 	}
-	return api.RejoinReply{Steps: []model.StepResult{{Step: step}}}, cmp.Or(n.refused, n.rejoinFails)
+	return op, n.refused
+}
+
+// Operations returns the result of the last request.
+func (n *fakeNode) Operations(cluster string) (model.Operations, error) {
+	op := model.Operation{ID: cluster + "-op1", Cluster: cluster, Order: n.rejoins[len(n.rejoins)-1].Order,
+		State: model.OperationSucceeded}
+	if n.rejoinFails != nil {
+		op.State, op.Message = model.OperationFailed, n.rejoinFails.Error()
+	}
+	return model.Operations{op}, nil
 }
 
 func (n *fakeNode) Forget(_ context.Context, _ string, a topology.Addr) error {
@@ -372,10 +384,6 @@ func (n *fakeNode) Release(_ context.Context, cluster string, r api.ManageReques
 func (n *fakeNode) Upgrade(_ context.Context, r api.UpgradeRequest) (api.UpgradeReply, error) {
 	n.pauses = append(n.pauses, fmt.Sprintf("upgrade: %v", r.DryRun))
 	return api.UpgradeReply{From: 1, To: 2}, n.refused
-}
-
-func (n *fakeNode) Move(_ context.Context, _ string, r api.MoveRequest) (api.MoveReply, error) {
-	return api.MoveReply{Moves: r.Moves}, n.refused
 }
 
 func (n *fakeNode) LastKnownEvents() *ledger.Events { log, _ := n.Events(); return log }

@@ -151,8 +151,22 @@ func (a *app) followOperation(ctx context.Context, f *fleet, cluster, id string)
 }
 
 func (a *app) conclude(op *model.Operation) error {
-	return errors.Join(a.give(op, func(p *page) { viewOperation(p, op) }),
+	return errors.Join(a.give(op, func(p *page) { viewResult(p, op) }),
 		exitIf(op.State != model.OperationSucceeded, exitStopped))
+}
+
+// viewResult shows how an operation has ended. A short one that has succeeded needs no table.
+func viewResult(p *page, op *model.Operation) {
+	switch hasSucceeded := op.State == model.OperationSucceeded; {
+	case hasSucceeded && op.Kind == model.RejoinServer && !op.Clone:
+		p.say(0, plain, "%s: %s is a replica of the primary again", op.Cluster, op.Instance)
+	case hasSucceeded && op.Kind == model.MoveReplicas:
+		for _, m := range op.Moves {
+			p.row(0, cell{"Done:", good}, m)
+		}
+	default:
+		viewOperation(p, op)
+	}
 }
 
 func withoutDigits(text string) string {

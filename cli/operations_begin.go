@@ -24,6 +24,15 @@ type orderOptions struct {
 	noWait, yes        bool
 }
 
+// addTo adds the flags that all operations have.
+func (o *orderOptions) addTo(c *cobra.Command) *cobra.Command {
+	f := c.Flags()
+	f.BoolVar(&o.DryRun, "dry-run", false, "run the checks and show the plan, without changing anything")
+	f.BoolVar(&o.noWait, "no-wait", false, "return as soon as the operation has begun")
+	f.StringVar(&o.Reason, "reason", "", "reason to save in the history")
+	return c
+}
+
 // orderCommand completes a command that begins an operation of a kind.
 func (a *app) orderCommand(c *cobra.Command, kind model.OperationKind, o *orderOptions) *cobra.Command {
 	c.Long += "\n\nThe operation continues if you interrupt this command, or if the leader changes. See\n" +
@@ -32,12 +41,9 @@ func (a *app) orderCommand(c *cobra.Command, kind model.OperationKind, o *orderO
 		o.Kind = kind
 		return a.order(ctx, f, args, o)
 	})
-	f := c.Flags()
-	f.BoolVar(&o.DryRun, "dry-run", false, "run the checks and show the plan, without changing anything")
-	f.BoolVar(&o.noWait, "no-wait", false, "return as soon as the operation has begun")
-	f.StringVar(&o.Reason, "reason", "", "reason to save in the history")
+	f := o.addTo(c).Flags()
 	f.DurationVar((*time.Duration)(&o.Timeout), "phase-timeout", 0,
-		"fail if one phase of a server takes longer (default: 1h, or clone.timeout for an addition)")
+		"fail if one phase of a server takes longer (default: 1h, or clone.timeout for an addition or a rejoin)")
 	if kind == model.DrainServer || kind == model.RollingRestart {
 		f.StringVar(&o.to, "to", "", "switch over to the server at `HOST:PORT` (default: the best candidate)")
 		f.DurationVar((*time.Duration)(&o.EndReadsAfter), "end-reads-after", 0,
@@ -123,9 +129,9 @@ func (a *app) order(ctx context.Context, f *fleet, args []string, o *orderOption
 	}
 	cluster, dry := args[0], r
 	what := fmt.Sprintf("%s in %s", strings.TrimPrefix((&model.Operation{Order: r.Order}).String(), "the "), cluster)
-	dry.DryRun, f.timeout = true, max(f.timeout, 40*time.Second) // the checks may have to list many tables
+	dry.DryRun, f.timeout = true, max(f.timeout, time.Minute) // the checks may list tables or read binary logs
 	plan, err := f.ask(what).BeginOperation(ctx, cluster, dry)
-	view := func(p *page) { viewOperation(p, &plan) }
+	view := func(p *page) { viewOrder(p, &plan, r.DryRun) }
 	switch {
 	case err != nil:
 		return err
@@ -133,7 +139,7 @@ func (a *app) order(ctx context.Context, f *fleet, args []string, o *orderOption
 		return a.give(plan, view)
 	}
 	a.showOnStderr(func(p *page) { view(p); p.gap() })
-	if r.Clone && !o.yes {
+	if (r.Clone || r.Discard || r.Restored) && !o.yes {
 		question := fmt.Sprintf("To continue, type the server's address (%s): ", r.Instance)
 		if err := a.confirm(what, question, string(r.Instance)); err != nil {
 			return err
@@ -153,6 +159,18 @@ func (a *app) order(ctx context.Context, f *fleet, args []string, o *orderOption
 	}
 	f.timeout = a.flags.timeout
 	return a.followOperation(ctx, f, cluster, op.ID)
+}
+
+// viewOrder shows what an operation is going to do.
+func viewOrder(p *page, plan *model.Operation, isDryRun bool) {
+	switch plan.Kind {
+	case model.RejoinServer:
+		viewRejoin(p, plan)
+	case model.MoveReplicas:
+		viewMoves(p, plan, isDryRun)
+	default:
+		viewOperation(p, plan)
+	}
 }
 
 func (a *app) operationRequest(args []string, o *orderOptions) (r api.OperationRequest, err error) {

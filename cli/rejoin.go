@@ -10,14 +10,12 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 func (a *app) rejoinCommand() *cobra.Command {
-	var r api.RejoinRequest
-	var yes bool
-	var wait time.Duration
-	c := &cobra.Command{
+	var o orderOptions
+	c := a.orderCommand(&cobra.Command{
 		Use: "rejoin CLUSTER HOST:PORT", Short: "Make an instance a replica of the primary again",
 		Long: `Makes an instance a replica of the primary. If the instance has transactions that the primary
 does not have, choose one of these options:
@@ -38,85 +36,34 @@ If Remora reports that the instance's data may be incomplete, restore it from a 
 that nothing is missing. Then run this command with --restored to confirm that the data is complete.
 
 Before it changes data, the command shows the steps and asks for confirmation. In scripts, add
---yes. For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: "  remora rejoin main db1:3306 --discard --dry-run",
-		Args: takes("CLUSTER", "HOST:PORT"),
-		RunE: a.online(func(ctx context.Context, f *fleet, args []string) (err error) {
-			r.Instance, err = topology.ParseAddr(args[1])
-			if err != nil {
-				return err
-			}
-			r.By = a.user()
-			f.timeout = max(f.timeout, time.Minute) // the dry run may have to read binary logs
-			return a.rejoin(ctx, f, args[0], r, yes, wait)
-		}),
-	}
+--yes.`,
+		Example: "  remora rejoin main db1:3306 --discard --dry-run",
+		Args:    takes("CLUSTER", "HOST:PORT"),
+	}, model.RejoinServer, &o)
 	flags := c.Flags()
-	flags.BoolVar(&r.Discard, "discard", false, "revert the transactions that the primary does not have")
-	flags.BoolVar(&r.Clone, "clone", false, "replace all data on the instance with a fresh copy")
-	flags.BoolVar(&r.AllowDataLoss, "allow-data-loss", false,
+	flags.BoolVar(&o.Discard, "discard", false, "revert the transactions that the primary does not have")
+	flags.BoolVar(&o.Clone, "clone", false, "replace all data on the instance with a fresh copy")
+	flags.BoolVar(&o.AllowDataLoss, "allow-data-loss", false,
 		"continue even if the instance may have data that Remora cannot save")
-	flags.BoolVar(&r.Restored, "restored", false, "confirm that the instance's data is complete")
-	flags.BoolVar(&r.DryRun, "dry-run", false, "show the steps without changing anything")
-	flags.BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	flags.DurationVar(&wait, "wait", 2*time.Hour, "how long to wait for the result; the rejoin continues even if the "+
-		"wait times out")
+	flags.BoolVar(&o.Restored, "restored", false, "confirm that the instance's data is complete")
+	flags.BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
 	c.MarkFlagsMutuallyExclusive("discard", "clone", "restored")
 	return c
 }
 
-func (a *app) rejoin(ctx context.Context, f *fleet, cluster string, r api.RejoinRequest, yes bool,
-	wait time.Duration) error {
-	what := fmt.Sprintf("rejoin %s in %s", r.Instance, cluster)
-	dry := r
-	dry.DryRun = true
-	plan, err := f.ask(what).Rejoin(ctx, cluster, dry)
-	if err != nil {
-		return err
-	}
-	if r.DryRun || !a.flags.json {
-		if err := a.give(plan, func(p *page) { viewRejoin(p, cluster, r, plan) }); err != nil || r.DryRun {
-			return err
-		}
-	}
-	if (r.Discard || r.Clone || r.Restored) && !yes {
-		question := fmt.Sprintf("To continue, type the instance's address (%s): ", r.Instance)
-		if err := a.confirm(what, question, string(r.Instance)); err != nil {
-			return err
-		}
-	}
-	r.NoWait = r.Clone
-	if !r.NoWait {
-		f.timeout = wait
-	}
-	reply, err := f.askOnce(what, "the rejoin may still be running: check `remora status` for RejoinUnderWay or "+
-		"RejoinFailed before you try again").Rejoin(ctx, cluster, r)
-	switch {
-	case err != nil:
-		return err
-	case r.NoWait:
-		ctx, cancel := context.WithTimeout(ctx, wait)
-		defer cancel()
-		return a.followOperation(ctx, f, cluster, reply.Operation)
-	case a.flags.json:
-		return a.printJSON(reply)
-	}
-	return a.done("%s: %s is a replica of the primary again", cluster, r.Instance)
-}
-
 // viewRejoin shows the steps of a rejoin and their effect on the data.
-func viewRejoin(p *page, cluster string, r api.RejoinRequest, plan api.RejoinReply) {
-	p.row(0, cell{cluster + ":", bold}, fmt.Sprintf("steps to make %s a replica", r.Instance))
-	stages := make([]model.Stage, len(plan.Plan))
-	for n, step := range plan.Plan {
-		stages[n] = model.Stage{step}
+func viewRejoin(p *page, op *model.Operation) {
+	p.row(0, cell{op.Cluster + ":", bold}, fmt.Sprintf("steps to make %s a replica", op.Instance))
+	for _, step := range op.Plan {
 		switch step.Act {
 		case model.Discard:
-			p.say(2, warn, "Remora will revert %s and delete the instance's binary logs.", phrase.Count(plan.Rows, "row change"))
+			p.say(2, warn, "Remora will revert %s and delete the instance's binary logs.",
+				phrase.Count(op.RowsToRevert, "row change"))
 		case model.Clone:
 			p.say(2, warn, "Remora will delete all data on %s and replace it with a copy from %s.", step.Target, step.Source)
 		}
 	}
-	viewPlan(p, stages)
+	viewPlan(p, xslices.Map(op.Plan, func(s model.Step) model.Stage { return model.Stage{s} }))
 }
 
 func (a *app) setWritableCommand() *cobra.Command {

@@ -79,21 +79,8 @@ func leaderStatus(ctx context.Context, f *fleet) (api.Status, error) {
 	}
 }
 
-// moveFlags are the options of all commands that change replicas.
-type moveFlags struct {
-	dryRun bool
-	wait   time.Duration
-}
-
-func (m *moveFlags) addTo(c *cobra.Command) *cobra.Command {
-	c.Flags().BoolVar(&m.dryRun, "dry-run", false, "show the steps without changing anything")
-	c.Flags().DurationVar(&m.wait, "wait", 10*time.Minute, "how long to wait for the result; the change continues "+
-		"even if the wait times out")
-	return c
-}
-
 func (a *app) relocateCommand() *cobra.Command {
-	var flags moveFlags
+	var flags orderOptions
 	var below, replicasOf string
 	c := &cobra.Command{
 		Use: "relocate [REPLICA] --below SOURCE", Short: "Point a replica to a different source",
@@ -124,7 +111,7 @@ changes nothing. See docs/how-to/replicas.md.`,
 			if len(moved) == 0 {
 				return a.done("%s: %s has no replicas to move", from.cluster.Name, from.Addr)
 			}
-			return a.move(ctx, f, from.cluster.Name, flags, xslices.Map(moved, func(i api.InstanceStatus) model.Move {
+			return a.move(ctx, f, from.cluster.Name, &flags, xslices.Map(moved, func(i api.InstanceStatus) model.Move {
 				return model.Move{Instance: i.Addr, Action: model.MoveRelocate, Source: to}
 			}))
 		}),
@@ -136,7 +123,7 @@ changes nothing. See docs/how-to/replicas.md.`,
 
 func (a *app) replicaCommand() *cobra.Command {
 	member := func(action model.MoveAction, short string) *cobra.Command {
-		var flags moveFlags
+		var flags orderOptions
 		return flags.addTo(&cobra.Command{
 			Use: string(action) + " HOST:PORT", Short: short, Args: takes("HOST:PORT"),
 			RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -144,7 +131,7 @@ func (a *app) replicaCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return a.move(ctx, f, found[0].cluster.Name, flags, []model.Move{{Instance: found[0].Addr, Action: action}})
+				return a.move(ctx, f, found[0].cluster.Name, &flags, []model.Move{{Instance: found[0].Addr, Action: action}})
 			}),
 		})
 	}
@@ -155,55 +142,13 @@ func (a *app) replicaCommand() *cobra.Command {
 		member(model.MoveAttach, "Reattach a replica to its old source if possible, otherwise to the primary"))
 }
 
-// move shows the plan for a list of moves, and executes it.
-func (a *app) move(ctx context.Context, f *fleet, cluster string, flags moveFlags, list []model.Move) error {
-	what := list[0].String() + phrase.When(len(list) > 1, ", and %d more", len(list)-1)
-	r := api.MoveRequest{Moves: list, DryRun: true, By: a.user()}
-	plan, err := f.ask(what).Move(ctx, cluster, r)
-	if err != nil {
-		return err
-	}
-	if flags.dryRun || !a.flags.json {
-		if err := a.give(plan, func(p *page) { viewMoves(p, cluster, plan, flags.dryRun) }); err != nil || flags.dryRun {
-			return err
-		}
-	}
-	r.DryRun, r.ID = false, a.newID()
-	reply, err := awaitMoves(ctx, f, what, cluster, r, flags.wait)
-	if err != nil {
-		return err
-	}
-	return a.give(reply, func(p *page) {
-		for _, m := range reply.Moves {
-			p.row(0, cell{"Done:", good}, m)
-		}
-	})
+func (a *app) move(ctx context.Context, f *fleet, cluster string, o *orderOptions, list []model.Move) error {
+	o.Kind, o.Moves = model.MoveReplicas, list
+	return a.order(ctx, f, []string{cluster}, o)
 }
 
-// awaitMoves sends a request until it has a result. The next leader recognises it by its ID.
-func awaitMoves(ctx context.Context, f *fleet, what, cluster string, r api.MoveRequest,
-	wait time.Duration) (api.MoveReply, error) {
-	const electionTime = 15 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	f.timeout = wait
-	for giveUp := time.Now().Add(electionTime); ; {
-		began := time.Now()
-		reply, err := f.askOnce(what, "the change may have been applied anyway; "+
-			"check `remora topology "+cluster+"` and `remora events`").Move(ctx, cluster, r)
-		var unanswered *unansweredError
-		if !errors.As(err, &unanswered) {
-			return reply, err
-		}
-		giveUp = giveUp.Add(time.Since(began))
-		if time.Now().After(giveUp) || !pause(ctx, retryEvery) {
-			return reply, exitWith(exitUnknown, err)
-		}
-		f.nodes = slices.Concat(f.nodes[1:], f.nodes[:1])
-	}
-}
-
-func viewMoves(p *page, cluster string, plan api.MoveReply, isDryRun bool) {
+func viewMoves(p *page, plan *model.Operation, isDryRun bool) {
+	cluster := plan.Cluster
 	what := xslices.Join(plan.Moves, ", ", model.Move.String)
 	switch {
 	case len(plan.Plan) == 0:

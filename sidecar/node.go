@@ -104,15 +104,6 @@ func (s *Sidecar) Cancel(ctx context.Context, cluster string, r api.CancelReques
 	return d.Cancel(ctx, r)
 }
 
-// Rejoin makes an instance a replica again.
-func (s *Sidecar) Rejoin(ctx context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error) {
-	d, err := s.controller(cluster)
-	if err != nil {
-		return api.RejoinReply{}, err
-	}
-	return d.Rejoin(ctx, r)
-}
-
 // SetWritable makes the read-only primary of a cluster writable.
 func (s *Sidecar) SetWritable(ctx context.Context, cluster string, r api.WritableRequest) (api.WritableReply, error) {
 	d, err := s.controller(cluster)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 
@@ -21,6 +22,9 @@ func (s *Sidecar) BeginOperation(ctx context.Context, cluster string, r api.Oper
 	if err != nil {
 		return model.Operation{}, err
 	}
+	if err := s.refuseDetach(cluster, r.Moves); err != nil {
+		return model.Operation{}, err
+	}
 	return ctl.BeginOperation(ctx, r)
 }
 
@@ -30,10 +34,12 @@ var seriesPattern = regexp.MustCompile(`^([1-9]\d?\.\d\d?)?$`)
 func validateOperation(r *api.OperationRequest) error {
 	switch isOfCluster := r.Kind == model.RollingRestart || r.Kind == model.ScheduledSwitchover ||
 		r.Kind.IsOfSite() || r.Kind == model.SiteRebuild; {
-	case usedFields(r) != r.Order || (r.Login != nil && r.Kind != model.AddServer):
+	case !reflect.DeepEqual(usedFields(r), r.Order) || (r.Login != nil && r.Kind != model.AddServer):
 		return fmt.Errorf("the request has a field that does not apply to the operation %q", r.Kind)
 	case r.ID == "" && !r.DryRun:
 		return errors.New("the request requires an id, so that a retry does not start a second operation")
+	case r.Kind == model.MoveReplicas:
+		return validateMoves(r.Moves)
 	case r.Instance == "" && !isOfCluster:
 		return errors.New("the instance (host:port) is missing")
 	case r.Command == "" && r.Kind == model.RollingRestart:
@@ -52,6 +58,11 @@ func usedFields(r *api.OperationRequest) model.Order {
 	switch r.Kind {
 	case model.AddServer:
 		used.Clone, used.Donor = r.Clone, r.Donor
+	case model.RejoinServer:
+		used.Clone, used.Donor, used.Discard = r.Clone, r.Donor, r.Discard
+		used.Restored, used.AllowDataLoss = r.Restored, r.AllowDataLoss
+	case model.MoveReplicas:
+		used.Instance, used.Timeout, used.Moves = "", 0, r.Moves
 	case model.DrainServer:
 		used.To, used.EndReadsAfter = r.To, r.EndReadsAfter
 	case model.RollingRestart:

@@ -13,37 +13,27 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// Move moves, stops, starts, detaches or attaches replicas.
-func (s *Sidecar) Move(ctx context.Context, cluster string, r api.MoveRequest) (api.MoveReply, error) {
-	var invalid error
-	switch {
-	case len(r.Moves) == 0 || len(r.Moves) > model.MaxMoves:
-		invalid = fmt.Errorf("expected 1 to %d moves", model.MaxMoves)
-	case r.ID == "" && !r.DryRun:
-		invalid = errors.New("a request to move replicas requires an id, so that a retry does not repeat the moves")
+func validateMoves(list []model.Move) error {
+	if len(list) == 0 || len(list) > model.MaxMoves {
+		return fmt.Errorf("expected 1 to %d moves", model.MaxMoves)
 	}
-	for _, m := range r.Moves {
-		invalid = cmp.Or(invalid, m.Validate())
-	}
-	if invalid != nil {
-		return api.MoveReply{}, fmt.Errorf("%w: %w", api.ErrBadInput, invalid)
-	}
-	ctl, err := s.controller(cluster)
-	if err != nil {
-		return api.MoveReply{}, err
-	}
-	for _, m := range r.Moves {
+	return cmp.Or(xslices.Map(list, model.Move.Validate)...)
+}
+
+// refuseDetach refuses to detach a replica that Remora could not attach again.
+func (s *Sidecar) refuseDetach(cluster string, list []model.Move) error {
+	for _, m := range list {
 		if missing := s.neededToAttach(cluster, m.Instance); m.Action == model.MoveDetach && missing != "" {
-			return api.MoveReply{}, &api.RefusedError{Message: fmt.Sprintf("cannot detach %s, because "+
-				"Remora would not be able to reattach it. Run "+
-				"`remora replica stop` instead. To allow detaching, %s in each voter's configuration file and run `remora "+
-				"config reload`", m.Instance, missing)}
+			return api.Refusef("cannot detach %s, because Remora would not be able to reattach it. Run `remora replica stop` "+
+				"instead. To allow detaching, %s in each voter's configuration file and run `remora config reload`",
+				m.Instance, missing)
 		}
 	}
-	return ctl.Move(ctx, r)
+	return nil
 }
 
 // neededToAttach says what an operator must configure before Remora can give a server the

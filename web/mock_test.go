@@ -193,7 +193,7 @@ func (m *mock) change(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		write(w, http.StatusOK, dryRun(body))
-	case strings.HasSuffix(path, "/rejoin"), strings.HasSuffix(path, "/moves"):
+	case strings.HasSuffix(path, "/operations/rejoin"), strings.HasSuffix(path, "/operations/move"):
 		write(
 			w,
 			http.StatusOK,

@@ -86,7 +86,7 @@ func TestDraggingMovesAReplicaAndNeverChangesThePrimary(t *testing.T) {
 	p.sees("Dry run: this is possible")
 	p.click("Move db3:3306 below db1:3306")
 	p.until("!document.querySelector('dialog')")
-	if done := m.requests(); !strings.HasPrefix(done, "POST /v1/clusters/orders/moves") ||
+	if done := m.requests(); !strings.HasPrefix(done, "POST /v1/clusters/orders/operations/move") ||
 		!strings.Contains(done, `"source":"db1:3306"`) {
 		t.Errorf("the page sent %s", done)
 	}

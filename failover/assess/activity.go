@@ -91,7 +91,7 @@ func (c Activity) OpenOperation(kind model.OperationKind) *model.Operation {
 
 // IsMoving says that an operator's move is changing an instance.
 func (c Activity) IsMoving(a topology.Addr) bool {
-	m := c.Moves.Current()
+	m := c.Operations.CurrentMove()
 	return m != nil && m.Instance == a
 }
 

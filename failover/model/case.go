@@ -82,8 +82,6 @@ type Case struct {
 	EverListed []topology.Addr `json:"ever_listed,omitempty"`
 	// Untrusted are the instances that get no password, because the leader's file does not list them.
 	Untrusted []topology.Addr `json:"untrusted,omitempty"`
-	// Moves is an operator's last request to change replicas.
-	Moves *MoveList `json:"moves,omitempty"`
 	// Properties are the tags and the other stored properties. Policy.Servers already includes them.
 	Properties []policy.Properties `json:"properties,omitempty"`
 	// FailedQueries are the queries of the policy that have failed.

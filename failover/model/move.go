@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -32,7 +31,7 @@ const (
 )
 
 // MaxMoves limits the moves of one request.
-const MaxMoves = 1000
+const MaxMoves = 200
 
 // Validate returns an error if the fields of a move do not fit together.
 func (m Move) Validate() error {
@@ -57,31 +56,23 @@ func (m Move) String() string {
 	return fmt.Sprintf("%s %s below %s", m.Action, m.Instance, m.Source)
 }
 
-// MoveList is a request for moves with its progress. They run one after the other. The first
-// failure, or a recovery, ends the list.
-type MoveList struct {
-	// ID stays the same if the request is repeated.
-	ID string `json:"id"`
-	By string `json:"by,omitempty"`
-	// At is the time of the request.
-	At time.Time `json:"at"`
-	// Moves run in this order.
-	Moves []Move `json:"moves"`
-	// Done is the number of moves that have succeeded.
-	Done int `json:"done"`
-	// Error says why the next move has failed.
-	Error string `json:"error,omitempty"`
-	// Replicating are the instances whose replication ran before. If their move fails, a repair starts
-	// it again.
-	Replicating []topology.Addr `json:"replicating,omitempty"`
-}
-
-// Current returns the move that is running; nil if there is none.
-func (l *MoveList) Current() *Move {
-	if l == nil || l.Error != "" || l.Done < 0 || l.Done >= len(l.Moves) {
+// CurrentMove returns the move on which the operation works or has stopped; nil if there is none.
+func (o *Operation) CurrentMove() *Move {
+	n := slices.IndexFunc(o.Tasks, func(t Task) bool { return t.Phase == PhaseMoving })
+	if n < 0 || n >= len(o.Moves) {
 		return nil
 	}
-	return &l.Moves[l.Done]
+	return &o.Moves[n]
+}
+
+// CurrentMove returns the move that is running; nil if there is none. At most one runs at a time.
+func (l Operations) CurrentMove() *Move {
+	for n := range l {
+		if l[n].Kind == MoveReplicas && l[n].IsOpen() {
+			return l[n].CurrentMove()
+		}
+	}
+	return nil
 }
 
 // ManualState is the result of a move that repairs must keep. With the action start, they must

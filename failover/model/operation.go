@@ -21,6 +21,7 @@ type OperationKind string
 const (
 	AddServer           OperationKind = "add"
 	RejoinServer        OperationKind = "rejoin"
+	MoveReplicas        OperationKind = "move"
 	DrainServer         OperationKind = "drain"
 	UndrainServer       OperationKind = "undrain"
 	RollingRestart      OperationKind = "rolling_restart"
@@ -63,6 +64,7 @@ const (
 	PhaseReverting  Phase = "reverting"
 	PhaseStarting   Phase = "starting"
 	PhaseAttaching  Phase = "attaching"
+	PhaseMoving     Phase = "moving"
 	PhaseCatchingUp Phase = "catching_up"
 	PhaseDone       Phase = "done"
 )
@@ -88,6 +90,8 @@ type Order struct {
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 	// Restored confirms that the data are complete (rejoin).
 	Restored bool `json:"restored,omitempty"`
+	// Moves run in this order, with one task each. The first failure, or a recovery, ends them (move).
+	Moves []Move `json:"moves,omitempty"`
 	// Command names the entry of `commands` that restarts one server (rolling restart).
 	Command string `json:"command,omitempty"`
 	// Series is the release series to which the command upgrades, such as "8.4".
@@ -140,6 +144,10 @@ type Operation struct {
 	Tasks []Task `json:"tasks"`
 	// Switchover is the request ID of its last switchover.
 	Switchover string `json:"switchover,omitempty"`
+	// Plan lists the expected steps of a rejoin or of moves. Only a dry run has it.
+	Plan []Step `json:"plan,omitempty"`
+	// RowsToRevert counts the row changes that a rejoin would revert. Only a dry run has it.
+	RowsToRevert int `json:"rows_to_revert,omitempty"`
 	// Steps are the last steps that it has executed on servers.
 	Steps []StepResult `json:"steps,omitempty"`
 	// StartedAt is when it started. It is omitted before its scheduled time.
@@ -156,7 +164,7 @@ type Operation struct {
 type Task struct {
 	Instance topology.Addr `json:"instance"`
 	// Phase is waiting, switching, draining, command, copying, reverting, starting, attaching,
-	// catching_up or done.
+	// moving, catching_up or done.
 	Phase Phase `json:"phase"`
 	// Since is when the phase began.
 	Since time.Time `json:"since,omitzero"`
@@ -166,6 +174,12 @@ type Task struct {
 	Run string `json:"run,omitempty"`
 	// Series is the release series of the server before the command.
 	Series string `json:"series,omitempty"`
+	// OldSource is the source of a replica before its move.
+	OldSource topology.Addr `json:"old_source,omitempty"`
+	// WasReplicating says that replication ran before the moves. If they stop, a repair starts it.
+	WasReplicating bool `json:"was_replicating,omitempty"`
+	// StepCount counts the steps that the move has executed.
+	StepCount int `json:"step_count,omitempty"`
 	// Goal contains the transactions that the primary had when the server began to catch up, or
 	// when its reads had ended.
 	Goal gtid.Set `json:"goal,omitzero"`
@@ -221,6 +235,9 @@ func (o *Operation) String() string {
 		return fmt.Sprintf("the addition of %s", o.Instance)
 	case RollingRestart:
 		return cmp.Or(phrase.When(o.Series != "", "the rolling upgrade to %s", o.Series), "the rolling restart")
+	case MoveReplicas:
+		first := xslices.Join(o.Moves[:min(1, len(o.Moves))], "", Move.String)
+		return "the request to " + first + phrase.When(len(o.Moves) > 1, " (and %d more)", len(o.Moves)-1)
 	case ScheduledSwitchover:
 		return "the scheduled switchover"
 	case SiteSwitch, SiteTakeover, SiteRejoin, SiteRebuild:
@@ -342,6 +359,9 @@ func (l Operations) Conflict(o *Operation) *Operation {
 		if x.ID == o.ID || x.Kind == SiteTakeover {
 			continue
 		}
+		if (x.Kind == MoveReplicas) != (o.Kind == MoveReplicas) {
+			continue // another operation may be waiting for this move, and each step is checked anyway
+		}
 		isSameWork := x.IsOpen() && o.Repeats(x)
 		usesServer := x.Uses(o.Instance) || x.Uses(t.Instance)
 		usesDonor := t.Phase == PhaseCopying && x.Uses(t.Donor)
@@ -356,12 +376,28 @@ func (l Operations) Conflict(o *Operation) *Operation {
 const FailureReportedFor = 24 * time.Hour
 
 // Notable returns the operations that are open, and those that have failed or expired recently
-// without a new attempt.
+// without a new attempt. A failed move leaves nothing to do.
 func (l Operations) Notable(now time.Time) Operations {
 	return xslices.Filter(l, func(o Operation) bool {
-		return o.IsOpen() || ((o.State == OperationFailed || o.State == OperationExpired) &&
-			now.Sub(o.ChangedAt) < FailureReportedFor)
+		return o.IsOpen() || (o.AwaitsNewAttempt() && now.Sub(o.ChangedAt) < FailureReportedFor)
 	})
+}
+
+// AwaitsNewAttempt says that the operation has stopped, and that a repeated request replaces it.
+func (o *Operation) AwaitsNewAttempt() bool {
+	return (o.State == OperationFailed || o.State == OperationExpired) && o.Kind != MoveReplicas
+}
+
+// RejoinRequest returns the fields of an order that apply to a rejoin.
+func (o Order) RejoinRequest() RejoinRequest {
+	return RejoinRequest{Instance: o.Instance, Discard: o.Discard, Clone: o.Clone, AllowDataLoss: o.AllowDataLoss,
+		Restored: o.Restored, Donor: o.Donor, By: o.By}
+}
+
+// Order returns the order that begins the rejoin.
+func (r RejoinRequest) Order() Order {
+	return Order{Kind: RejoinServer, Instance: r.Instance, Discard: r.Discard, Clone: r.Clone,
+		AllowDataLoss: r.AllowDataLoss, Restored: r.Restored, Donor: r.Donor, By: r.By}
 }
 
 // NeedsOperator says that the operation has left something for a person to do.

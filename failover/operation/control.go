@@ -25,11 +25,21 @@ func After(op model.Operation, steps []model.StepResult, failure string, now tim
 	case failure != "" && op.IsCancelling && t.Phase == model.PhaseCopying:
 		op.State = model.OperationCancelled
 		return op
+	case failure != "" && t.Phase == model.PhaseMoving:
+		op.State, op.Message = model.OperationFailed, failure
+		return op
+	case failure != "" && hasOnlyTriedToSave(&op, steps):
+		op = failed(op, "the extra transactions were not saved: "+failure)
+		op.Remedy = "to continue without saving the transactions, back up the instance, and repeat the command with " +
+			"--allow-data-loss"
+		return op
 	case failure != "":
 		return failed(op, fmt.Sprintf("%s failed: %s", describeWork(&op), failure))
 	}
 	t.Since = now
 	switch t.Phase {
+	case model.PhaseMoving:
+		t.StepCount++
 	case model.PhaseCommand:
 		t.Phase = model.PhaseStarting
 	case model.PhaseCopying, model.PhaseReverting:
@@ -44,6 +54,10 @@ func After(op model.Operation, steps []model.StepResult, failure string, now tim
 		}
 	}
 	return op
+}
+
+func hasOnlyTriedToSave(op *model.Operation, steps []model.StepResult) bool {
+	return op.Kind == model.RejoinServer && len(steps) == 1 && steps[0].Step.Act == model.SaveErrant
 }
 
 // Reject ends an addition whose server no longer passes the checks of the request.
@@ -110,7 +124,7 @@ func Control(c *assess.Cluster, op model.Operation, signal Signal, by string, no
 		return cancelled(c, op, by+" has cancelled it"), nil
 	case !op.IsOpen() && (!hasFailed || signal == Pause):
 		return op, refuse("ended", "", "start a new operation", "%s has ended: %s", &op, op.State)
-	case op.Kind.IsOfSite() && signal != Cancel:
+	case (op.Kind.IsOfSite() || op.Kind == model.MoveReplicas) && signal != Cancel:
 		return op, refuse("request", "", "cancel it, or repeat the command", "%s cannot be paused or resumed", &op)
 	case signal == Cancel:
 		op.State, op.IsCancelling, op.Message, op.Remedy = model.OperationPaused, true, by+" has cancelled it", ""
@@ -184,5 +198,6 @@ func canCancelAtOnce(op *model.Operation, t *model.Task) bool {
 		return true
 	}
 	isSecondRequest := op.IsOpen() && op.IsCancelling
-	return isSecondRequest && !t.Phase.DependsOnLeader() && t.Phase != model.PhaseDraining
+	needsCleanup := t.Phase.DependsOnLeader() || t.Phase == model.PhaseDraining || t.Phase == model.PhaseMoving
+	return isSecondRequest && !needsCleanup
 }

@@ -33,6 +33,8 @@ type Action struct {
 	IsBlocked bool
 	Change    *model.OperationChange
 
+	// NeedsAllReadings says that Change is valid only if the leader has just read every server.
+	NeedsAllReadings bool
 	// Steps are valid only as long as Primary is the primary. That does not apply to a copy.
 	Steps      []model.Step
 	Primary    topology.Addr
@@ -89,6 +91,8 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 		return Action{Activity: fmt.Sprintf("waiting for the end of %s %s", c.Intent.Kind, c.Intent.ID)}
 	case c.Observed:
 		return t.blocked(new(c.Activity().RefuseObserved()))
+	case op.CurrentMove() != nil:
+		return t.moving()
 	case op.Kind == model.SiteRebuild:
 		return t.rebuilding()
 	case t.task == nil:

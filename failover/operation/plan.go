@@ -1,5 +1,5 @@
 // Package operation decides how long operations proceed: adding, rejoining, draining and undraining
-// a server, a rolling restart, and a scheduled switchover.
+// a server, moving replicas, a rolling restart, and a scheduled switchover.
 //
 // [Plan] checks an order and returns the record for the ledger. [Next] computes the next action
 // from that record and the assessment. [After] applies the result of an action, and [Control] an
@@ -63,6 +63,8 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	op.Tasks = []model.Task{{Instance: cmp.Or(op.Instance, c.PrimaryAddr), Phase: model.PhaseWaiting}}
 	i := c.Server(op.Tasks[0].Instance)
 	switch {
+	case op.Kind == model.MoveReplicas:
+		return planMoves(c, op)
 	case c.Observed:
 		return new(c.Activity().RefuseObserved())
 	case c.PrimaryAddr == "":

@@ -15,7 +15,7 @@ import (
 // new reads if one of the repairs will stop its replication, unless no other reader remains.
 func ReadersOf(c *assess.Cluster, repairs ...model.Step) []topology.Reader {
 	var stopped []topology.Addr
-	if m := c.Moves.Current(); m != nil {
+	if m := c.Operations.CurrentMove(); m != nil {
 		stopped = append(stopped, m.Instance)
 	}
 	for _, s := range repairs {

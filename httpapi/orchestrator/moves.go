@@ -42,9 +42,9 @@ func (c *call) move(cl *cluster, list []model.Move) (*cluster, error) {
 	if len(list) == 0 {
 		return cl, nil
 	}
-	r := api.MoveRequest{ID: rand.Text(), Moves: list, By: by}
+	r := api.OperationRequest{ID: rand.Text(), Order: model.Order{Kind: model.MoveReplicas, Moves: list, By: by}, Wait: true}
 	if err := c.withLeader(func() error {
-		_, err := c.client.Move(c.ctx, cl.name, r)
+		_, err := c.client.BeginOperation(c.ctx, cl.name, r)
 		return err
 	}); err != nil {
 		return nil, err

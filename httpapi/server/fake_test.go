@@ -47,7 +47,6 @@ type fakeNode struct {
 	recoveries  []model.Recovery
 	stored      []topology.Stored
 	transferred api.LeaderReply
-	rejoined    api.RejoinReply
 	report      diagnostics.Report
 	repaired    api.FixReply
 	examined    doctor.Node
@@ -156,10 +155,6 @@ func (*fakeNode) SetWritable(context.Context, string, api.WritableRequest) (api.
 }
 
 func (*fakeNode) Trend(string) (api.Trend, error) { return api.Trend{}, nil }
-
-func (n *fakeNode) Rejoin(_ context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error) {
-	return n.rejoined, n.note(cluster, r)
-}
 
 func (n *fakeNode) Forget(_ context.Context, cluster string, instance topology.Addr) error {
 	return n.note(cluster, instance)
@@ -272,7 +267,7 @@ func leading() *fakeNode {
 	n := &fakeNode{name: "n1", leader: "http://127.0.0.1:1", leads: true}
 	for _, v := range []any{&n.heartbeat, &n.probe, &n.status, &n.fleet, &n.cluster,
 		&n.snapshot, &n.recovery, &n.recoveries,
-		&n.stored, &n.transferred, &n.rejoined, &n.report, &n.repaired, &n.examined} {
+		&n.stored, &n.transferred, &n.report, &n.repaired, &n.examined} {
 		fill(reflect.ValueOf(v).Elem())
 	}
 	return n
@@ -392,10 +387,6 @@ func (n *fakeNode) Release(_ context.Context, cluster string, r api.ManageReques
 
 func (n *fakeNode) Upgrade(_ context.Context, r api.UpgradeRequest) (api.UpgradeReply, error) {
 	return api.UpgradeReply{}, n.note(r)
-}
-
-func (n *fakeNode) Move(_ context.Context, cluster string, r api.MoveRequest) (api.MoveReply, error) {
-	return api.MoveReply{Moves: r.Moves}, n.note(cluster, r)
 }
 
 func (n *fakeNode) BeginOperation(_ context.Context, cluster string, r api.OperationRequest) (model.Operation,

@@ -66,7 +66,7 @@ func TestOrchestratorsAPIHasTheRolesOfTheAPI(t *testing.T) {
 	} {
 		n.asked = nil
 		got := ask(t, serveWith(t, n, c.options, slog.DiscardHandler).URL, http.MethodGet, c.path, "", c.headers)
-		hasMoved := slices.ContainsFunc(n.asked, func(x any) bool { _, ok := x.(api.MoveRequest); return ok })
+		hasMoved := slices.ContainsFunc(n.asked, func(x any) bool { _, ok := x.(api.OperationRequest); return ok })
 		if !strings.Contains(got.body, c.want) || hasMoved != (name == "change") {
 			t.Errorf("%s: moved %t, %d %s", name, hasMoved, got.status, got.body)
 		}

@@ -244,19 +244,11 @@ func (s *server) clusterRoutes() []route {
 		{"POST /v1/clusters/{cluster}/manage", access.Operate, onCluster(s, node.Manage)},
 		{"POST /v1/clusters/{cluster}/hook-test", access.Admin, onCluster(s, node.TestHook)},
 		{"POST /v1/clusters/{cluster}/release", access.Operate, onCluster(s, node.Release)},
-		{"POST /v1/clusters/{cluster}/rejoin", access.Operate,
-			onLeader(s, func(r *http.Request, q api.RejoinRequest) (any, error) {
-				if q.Instance == "" {
-					return nil, fmt.Errorf("%w: specify the instance (host:port) to rejoin", api.ErrBadInput)
-				}
-				return node.Rejoin(r.Context(), r.PathValue("cluster"), q)
-			})},
 		{"POST /v1/clusters/{cluster}/cancel", access.Operate, onCluster(s, node.Cancel)},
 		{"POST /v1/clusters/{cluster}/set-writable", access.Operate, onCluster(s, node.SetWritable)},
 		{"GET /v1/clusters/{cluster}/trend", access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			return node.Trend(r.PathValue("cluster"))
 		})},
-		{"POST /v1/clusters/{cluster}/moves", access.Operate, onCluster(s, node.Move)},
 		{"POST /v1/clusters/{cluster}/properties", access.Operate,
 			onLeader(s, func(r *http.Request, q api.PropertiesRequest) (any, error) {
 				return nil, node.SetProperties(r.Context(), r.PathValue("cluster"), q)
@@ -300,7 +292,7 @@ func (s *server) operationRoutes() []route {
 			return s.node.Operations(r.PathValue("cluster"))
 		})},
 		begin(model.AddServer), begin(model.RollingRestart), begin(model.DrainServer),
-		begin(model.UndrainServer), begin(model.ScheduledSwitchover),
+		begin(model.UndrainServer), begin(model.RejoinServer), begin(model.MoveReplicas), begin(model.ScheduledSwitchover),
 		begin(model.SiteSwitch), begin(model.SiteTakeover), begin(model.SiteRejoin), begin(model.SiteRebuild),
 		{"POST /v1/clusters/{cluster}/site-report", access.Site, onCluster(s, s.node.SiteReport)},
 		{"POST " + path + "/{id}/control", access.Operate,

@@ -208,8 +208,6 @@ type Operations interface {
 	Upgrade(ctx context.Context, r api.UpgradeRequest) (api.UpgradeReply, error)
 	Acknowledge(ctx context.Context, cluster string, r api.AcknowledgeRequest) error
 	Downtime(ctx context.Context, cluster string, r api.DowntimeRequest) error
-	Rejoin(ctx context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error)
-	Move(ctx context.Context, cluster string, r api.MoveRequest) (api.MoveReply, error)
 	BeginOperation(ctx context.Context, cluster string, r api.OperationRequest) (model.Operation, error)
 	Operations(cluster string) (model.Operations, error)
 	ControlOperation(ctx context.Context, cluster, id string, r api.ControlRequest) (model.Operation, error)

@@ -77,11 +77,6 @@ func roundTrips(t *testing.T, n *fakeNode, c *api.Client) {
 	wantAnswer(t, nil, error(nil), c.Downtime(ctx, "main", downtime))
 	downtime.By = signed
 	wantAsked(t, n, "main", downtime)
-	rejoin := filled[api.RejoinRequest]()
-	rejoined, err := c.Rejoin(ctx, "main", rejoin)
-	wantAnswer(t, n.rejoined, rejoined, err)
-	rejoin.By = signed
-	wantAsked(t, n, "main", rejoin)
 	for _, submit := range []bool{false, true} {
 		kv, err := c.KV(ctx, "main", submit)
 		wantAnswer(t, api.KVReply{Cluster: "main", Stores: n.stored}, kv, err)

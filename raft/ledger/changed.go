@@ -54,7 +54,6 @@ func (c *Cluster) sameAs(o *Cluster) bool {
 		c.Recovery == o.Recovery,
 		c.Paused == o.Paused,
 		c.Observed == o.Observed,
-		c.Moves == o.Moves,
 		c.Site == o.Site,
 		sameList(c.Instances, o.Instances),
 		sameList(c.Recoveries, o.Recoveries),

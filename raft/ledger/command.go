@@ -66,8 +66,6 @@ type Command struct {
 	Settle          *Settle          `json:"settle,omitempty" action:"record the stored routes"`
 	RecordOverride  *RecordOverride  `json:"record_override,omitempty" action:"record the change of a proxy"`
 	Release         *Release         `json:"release,omitempty" action:"release the cluster"`
-	BeginMoves      *BeginMoves      `json:"begin_moves,omitempty" action:"change the replicas"`
-	EndMove         *EndMove         `json:"end_move,omitempty" action:"end the move"`
 	BeginOperation  *BeginOperation  `json:"begin_operation,omitempty" action:"start the operation"`
 	UpdateOperation *UpdateOperation `json:"update_operation,omitempty" action:"change the operation"`
 	EndManual       *EndManual       `json:"end_manual,omitempty" action:"record running replicas"`

@@ -67,8 +67,7 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		p.clone,
 		func() any {
 			action := model.MoveAction(p.pick("stop", "start", "detach"))
-			return &BeginMoves{Cluster: p.cluster(), List: model.MoveList{ID: "m",
-				Moves: []model.Move{{Instance: p.addr(), Action: action}}, Replicating: []topology.Addr{p.addr()}}}
+			return beginMoves(p.cluster(), "m", model.Move{Instance: p.addr(), Action: action})
 		},
 		func() any { return &BeginOperation{Operation: p.operation()} },
 		func() any {
@@ -77,7 +76,6 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 			return &UpdateOperation{model.OperationChange{Operation: op, Undrain: p.addr(),
 				Drain: &model.Downtime{Instance: p.addr(), Operation: op.ID}}}
 		},
-		func() any { return &EndMove{Cluster: p.cluster(), ID: "m", Error: p.pick("", "", "it failed")} },
 		func() any { return &EndManual{Cluster: p.cluster(), Instances: []topology.Addr{p.addr()}} },
 		func() any {
 			return &SetProperties{Cluster: p.cluster(), Instance: p.addr(), Tags: map[string]string{p.pick("a", "b"): "1"},

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Found is the first command of a fleet. It has no effect later.
@@ -77,7 +78,8 @@ func (s *State) Recovered(r Recovery) *State {
 		c.Route, c.Promotable, c.EverListed, c.Intent, c.Recovery = topology.Route{}, nil, nil, nil, nil
 		c.Site = s.restoredSite(&c)
 		// What was still to be done may have been done or reverted since.
-		c.Moves, c.Recoveries = nil, slices.Clone(c.Recoveries)
+		c.Operations = xslices.Filter(c.Operations, func(op model.Operation) bool { return op.Kind != model.MoveReplicas })
+		c.Recoveries = slices.Clone(c.Recoveries)
 		for n := range c.Recoveries {
 			c.Recoveries[n].PendingHooks = ""
 		}

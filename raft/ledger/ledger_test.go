@@ -125,14 +125,10 @@ func command(id string, at time.Time, op any) Command {
 		cmd.Decline = op
 	case *RecordHook:
 		cmd.RecordHook = op
-	case *BeginMoves:
-		cmd.BeginMoves = op
 	case *BeginOperation:
 		cmd.BeginOperation = op
 	case *UpdateOperation:
 		cmd.UpdateOperation = op
-	case *EndMove:
-		cmd.EndMove = op
 	case *EndManual:
 		cmd.EndManual = op
 	case *SetProperties:

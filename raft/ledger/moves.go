@@ -3,66 +3,37 @@ package ledger
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// BeginMoves stores a list of moves, which the leader then executes.
-type BeginMoves struct {
-	Cluster string         `json:"cluster"`
-	List    model.MoveList `json:"list"`
-}
-
-func (b *BeginMoves) cluster() string { return b.Cluster }
-
-func (b *BeginMoves) change(_ *State, c *Cluster, e entry) Result {
+// recordMove stores the result of the current move in the record of its replica, if the next
+// version of the operation ends that move.
+func (s *State) recordMove(c *Cluster, e entry, old, next *model.Operation) {
+	m, task := old.CurrentMove(), old.Current()
+	if m == nil || !old.IsOpen() {
+		return
+	}
+	isDone := func(t model.Task) bool { return t.Phase == model.PhaseDone }
 	switch {
-	case c.Observed:
-		return refuse(RuleObserved, "cluster %s is in observe mode", c.Name)
-	case c.Intent != nil:
-		return c.refuseRunning()
-	case c.Moves.Current() != nil:
-		return refuse(RuleInUse, "an earlier request to %s is still running; try again when it has "+
-			"finished", c.Moves.Current())
-	case b.List.ID == "" || len(b.List.Moves) == 0:
-		return refuse(RuleCommand, "the list of replication changes is empty or has no ID")
+	case len(xslices.Filter(next.Tasks, isDone)) > len(xslices.Filter(old.Tasks, isDone)):
+		s.finishMove(c, e, *m, task.OldSource, old.By)
+	case !next.IsOpen():
+		if task.WasReplicating {
+			c.restartAfter(*m)
+		}
+		s.note(e, changed(event.ReplicaChanged, c.Name, m.Instance, old.By, "Could not %s: %s.", m, next.Message))
 	}
-	list := b.List
-	list.At, list.By, list.Done, list.Error = e.at, e.by, 0, ""
-	c.Moves = &list
-	return Result{}
 }
 
-// EndMove records the result of the running move.
-type EndMove struct {
-	Cluster string `json:"cluster"`
-	ID      string `json:"id"`    // of the list
-	Index   int    `json:"index"` // in the list
-	// Source is the source that the replica had before.
-	Source topology.Addr `json:"source,omitempty"`
-	Error  string        `json:"error,omitempty"` // empty: it has succeeded
-}
-
-func (x *EndMove) cluster() string { return x.Cluster }
-
-func (x *EndMove) change(s *State, c *Cluster, e entry) Result {
-	if c.Moves.Current() == nil || c.Moves.ID != x.ID || c.Moves.Done != x.Index {
-		return refuse(RuleDone, "it has already ended")
-	}
-	if x.Error != "" {
-		s.failMove(c, e, x.Error)
-		return Result{}
-	}
-	m, list := *c.Moves.Current(), *c.Moves
-	list.Done++
-	c.Moves = &list
-	state := model.ManualState{Action: m.Action, Source: m.Source, By: list.By}
+func (s *State) finishMove(c *Cluster, e entry, m model.Move, oldSource topology.Addr, by string) {
+	state := model.ManualState{Action: m.Action, Source: m.Source, By: by}
 	if m.Action == model.MoveDetach {
-		state.Source = cmp.Or(x.Source, c.Records.Of(m.Instance).Manual.Source)
+		state.Source = cmp.Or(oldSource, c.Records.Of(m.Instance).Manual.Source)
 	}
 	c.Records = c.Records.With(m.Instance, func(r *model.Record) {
 		r.Manual, r.StoppedBy = state, ""
@@ -77,33 +48,33 @@ func (x *EndMove) change(s *State, c *Cluster, e entry) Result {
 		model.MoveStop: "Stopped replication on %s", model.MoveDetach: "Detached %s",
 		model.MoveAttach: "Attached %s",
 	}[m.Action]
-	s.note(e, changed(event.ReplicaChanged, c.Name, m.Instance, list.By, "%s%s.", fmt.Sprintf(done, m.Instance),
+	s.note(e, changed(event.ReplicaChanged, c.Name, m.Instance, by, "%s%s.", fmt.Sprintf(done, m.Instance),
 		phrase.When(m.Source != "", " below %s", m.Source)))
-	return Result{}
 }
 
-// failMove ends the running list, if there is one.
-func (s *State) failMove(c *Cluster, e entry, why string) {
-	m := c.Moves.Current()
-	if m == nil {
+// restartAfter asks the repairs to start a replica whose move was interrupted, unless an earlier
+// move has stopped it on purpose.
+func (c *Cluster) restartAfter(m model.Move) {
+	if c.Records.Of(m.Instance).Manual.IsHold() && m.Action != model.MoveStart {
 		return
 	}
-	list := *c.Moves
-	list.Error = why
-	c.Moves = &list
-	isHeld := c.Records.Of(m.Instance).Manual.IsHold()
-	if slices.Contains(list.Replicating, m.Instance) && (!isHeld || m.Action == model.MoveStart) {
-		c.Records = c.Records.With(m.Instance, func(r *model.Record) {
-			r.Manual = model.ManualState{Action: model.MoveStart}
-		})
-	}
-	s.note(e, changed(event.ReplicaChanged, c.Name, m.Instance, list.By, "Could not %s: %s.", m, why))
+	c.Records = c.Records.With(m.Instance, func(r *model.Record) { r.Manual = model.ManualState{Action: model.MoveStart} })
 }
 
-// cancelMoves ends the running list because a recovery begins. The recovery builds a new tree, so
+// interruptMoves cancels the operation that moves replicas, if one is open.
+func (s *State) interruptMoves(c *Cluster, e entry, why string) {
+	for _, op := range c.Operations {
+		if op.Kind == model.MoveReplicas && op.IsOpen() {
+			op.State, op.Message = model.OperationCancelled, why
+			s.storeOperation(c, e, op)
+		}
+	}
+}
+
+// cancelMoves ends the running moves because a recovery begins. The recovery builds a new tree, so
 // earlier relocations no longer apply.
 func (s *State) cancelMoves(c *Cluster, e entry) {
-	s.failMove(c, e, fmt.Sprintf("%s %s has cancelled it", c.Intent.Kind, c.Intent.ID))
+	s.interruptMoves(c, e, fmt.Sprintf("%s %s has cancelled it", c.Intent.Kind, c.Intent.ID))
 	c.Records = c.Records.WithAll(func(r *model.Record) {
 		if r.Manual.Action == model.MoveRelocate {
 			endManual(r)

@@ -1,27 +1,38 @@
 package ledger
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 func TestARecoveryCancelsMovesAndKeepsHolds(t *testing.T) {
 	bk := routed(t)
-	list := &BeginMoves{Cluster: "main", List: model.MoveList{ID: "m", Replicating: []topology.Addr{b, c},
-		Moves: []model.Move{{Instance: c, Action: model.MoveStop}, {Instance: b, Action: model.MoveDetach}}}}
-	bk.must(list)
-	bk.refuses(list, RuleInUse,
-		"cannot change the replicas: an earlier request to stop c:3306 is still running; try again when it has finished")
-	bk.must(&EndMove{Cluster: "main", ID: "m"})
-	bk.refuses(&EndMove{Cluster: "main", ID: "m"}, RuleDone, "cannot end the move: it has already ended")
+	list := []model.Move{{Instance: c, Action: model.MoveStop}, {Instance: b, Action: model.MoveDetach}}
+	bk.must(beginMoves("main", "m", list...))
+	bk.refuses(beginMoves("main", "n", list...), RuleInUse,
+		"cannot begin the operation: the request to stop c:3306 (and 1 more) is running (operation main-op1)")
+	op := bk.main().Operations[0]
+	op.Tasks = slices.Clone(op.Tasks)
+	op.Tasks[0].Phase, op.Tasks[1].Phase = model.PhaseDone, model.PhaseMoving
+	bk.must(&UpdateOperation{model.OperationChange{Operation: op}})
 	bk.must(begin("f", model.KindFailover, bk.main().Route.Epoch))
 	want := []model.ManualState{{Action: model.MoveStop}, {Action: model.MoveStart}}
 	got := []model.ManualState{bk.main().Records.Of(c).Manual, bk.main().Records.Of(b).Manual}
-	if diff := cmp.Diff(want, got); diff != "" || bk.main().Moves.Current() != nil {
-		t.Errorf("%+v\n%s", bk.main().Moves, diff)
+	if diff := cmp.Diff(want, got); diff != "" || bk.main().Operations.CurrentMove() != nil {
+		t.Errorf("%+v\n%s", bk.main().Operations, diff)
 	}
+}
+
+func beginMoves(cluster, id string, list ...model.Move) *BeginOperation {
+	op := model.Operation{Cluster: cluster, Request: id, State: model.OperationRunning,
+		Order: model.Order{Kind: model.MoveReplicas, Moves: list}}
+	for _, m := range list {
+		op.Tasks = append(op.Tasks, model.Task{Instance: m.Instance, Phase: model.PhaseWaiting, WasReplicating: true})
+	}
+	op.Tasks[0].Phase = model.PhaseMoving
+	return &BeginOperation{Operation: op}
 }

@@ -51,7 +51,7 @@ func (r *Release) change(s *State, c *Cluster, e entry) Result {
 	case r.Expect != c.Route.Epoch:
 		return c.refuseStale(r.Expect)
 	}
-	s.failMove(c, e, "the cluster was released")
+	s.interruptMoves(c, e, "the cluster was released")
 	c.Observed, c.Records = true, c.Records.WithAll(endManual)
 	c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)
 	s.note(e, observedEvent(c.Name))

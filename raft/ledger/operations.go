@@ -32,6 +32,8 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 		return refuse(RuleCommand, "the operation has ended, or has no request ID or no server")
 	case c.Observed:
 		return refuse(RuleObserved, "cluster %s is in observe mode", c.Name)
+	case op.Kind == model.MoveReplicas && c.Intent != nil:
+		return c.refuseRunning()
 	case other != nil:
 		return refuse(RuleInUse, "%s is %s (operation %s)", other, other.State, other.ID)
 	case op.IsRejoin() && op.Instance == c.Route.Writer:
@@ -54,8 +56,7 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 		c.forgetIdentity(op.Instance)
 	}
 	for _, old := range c.Operations {
-		if slices.Contains([]model.OperationState{model.OperationFailed, model.OperationExpired}, old.State) &&
-			op.Repeats(&old) {
+		if old.AwaitsNewAttempt() && op.Repeats(&old) {
 			old.State, old.Message, old.Remedy = model.OperationCancelled, "operation "+op.ID+" has replaced it", ""
 			s.storeOperation(c, e, old)
 		}
@@ -125,6 +126,10 @@ func (s *State) storeOperation(c *Cluster, e entry, op model.Operation) {
 	old := *stored
 	op.Version, op.ChangedAt, op.Progress = old.Version+1, e.at, model.Progress{}
 	*stored = op
+	if op.Kind == model.MoveReplicas { // each move has its own event
+		s.recordMove(c, e, &old, &op)
+		return
+	}
 	note := func(a topology.Addr, text string) {
 		x := changed(event.OperationChanged, c.Name, a, e.by, "%s (operation %s) %s.", phrase.Capitalize(op.String()), op.ID,
 			text)

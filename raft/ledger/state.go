@@ -76,10 +76,8 @@ type Cluster struct {
 	// Records has one record for each server.
 	Records model.Records `json:"records,omitempty"`
 	// PasswordDigest identifies the replication account.
-	PasswordDigest string `json:"password_digest,omitempty"`
-	// Moves is an operator's last request to change replicas; nil: none.
-	Moves      *model.MoveList     `json:"moves,omitempty"`
-	Properties []policy.Properties `json:"properties,omitempty"` // sorted by instance
+	PasswordDigest string              `json:"password_digest,omitempty"`
+	Properties     []policy.Properties `json:"properties,omitempty"` // sorted by instance
 	// Operations are the open long operations and the last ended ones. OperationCount counts all.
 	Operations     model.Operations `json:"operations,omitempty"`
 	OperationCount uint64           `json:"operation_count,omitempty"`

@@ -81,7 +81,6 @@ type Controller struct {
 	preparer   *preparer
 	heartbeats *heartbeats
 	names      *proxyNames
-	mover      *mover
 	operations *operations
 	site       *site
 	queries    *propertyQueries
@@ -172,7 +171,6 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 	ctl.hooks.detect(ctx, c, v.Findings)
 	ctl.hooks.attachHookResults(ctx)
 	ctl.hooks.startDue(ctx, c)
-	ctl.mover.startDue(ctx)
 	ctl.operations.startDue(ctx)
 	ctl.site.startIfNeeded(ctx, c)
 	ctl.refresher.checkDoubts(ctx, c.Case, &v, !ctl.readersAt.IsZero())

@@ -40,7 +40,7 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []m
 	if ctl.readersAt.IsZero() || !want.SameServers(ctl.pending) {
 		ctl.pending, ctl.readersAt = want, time.Now()
 	}
-	isAwaited := c.Moves.Current() != nil || c.IsDraining() ||
+	isAwaited := c.Operations.CurrentMove() != nil || c.IsDraining() ||
 		slices.ContainsFunc(repairs, func(s model.Step) bool { return routing.MustWithdrawReads(c, s) })
 	isUrgent := lost || isAwaited || want.CommitsAlone()
 	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.isCurrent(ctx, c.Case) {

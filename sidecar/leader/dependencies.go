@@ -214,9 +214,6 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn,
 		background: ctl.background, memory: ctl.memory, handoverReason: t.handoverReason, raft: deps.Ports.Consensus,
 		executor: ctl.executor, beginClone: ctl.operations.beginClone}
-	ctl.mover = &mover{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus,
-		background: ctl.background, repairs: ctl.repairs, executor: ctl.executor, readAll: ctl.readAll, wake: ctl.wake,
-		assessed: ctl.assessed}
 	ctl.recovery = &recovery{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
 		background: ctl.background, memory: ctl.memory, executor: ctl.executor, repairs: ctl.repairs, preparer: ctl.preparer,
 		raft: deps.Ports.Consensus, inFlight: map[topology.Addr]optional{}}

@@ -17,8 +17,8 @@ func TestAStopEndsOnlyIfTheReplicaKeepsReplicating(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStage(t, policy.Hooks{})
 			ctl, _ := s.lead(1)
-			if _, err := ctl.Move(t.Context(), api.MoveRequest{ID: "m",
-				Moves: []model.Move{{Instance: fake.B, Action: model.MoveStop}}}); err != nil {
+			if _, err := ctl.BeginOperation(t.Context(), api.OperationRequest{ID: "m", Wait: true,
+				Order: model.Order{Kind: model.MoveReplicas, Moves: []model.Move{{Instance: fake.B, Action: model.MoveStop}}}}); err != nil {
 				t.Fatal(err)
 			}
 			for _, isStopped := range []bool{false, true} {
@@ -32,4 +32,25 @@ func TestAStopEndsOnlyIfTheReplicaKeepsReplicating(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMovesAreAnOperationThatCanOnlyBeCancelled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, policy.Hooks{})
+		ctl, _ := s.lead(1)
+		r := api.OperationRequest{ID: "m",
+			Order: model.Order{Kind: model.MoveReplicas, Moves: []model.Move{{Instance: fake.B, Action: model.MoveStop}}}}
+		op, err := ctl.BeginOperation(t.Context(), r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ctl.ControlOperation(t.Context(), op.ID, api.ControlRequest{Action: "pause"}); err == nil {
+			t.Error("a move was paused, which could leave its replica stopped")
+		}
+		r.Wait = true
+		again, err := ctl.BeginOperation(t.Context(), r)
+		if err != nil || again.ID != op.ID || len(ctl.Operations()) != 1 {
+			t.Errorf("the repeated request returned %s, %v; the operations are %+v", again.ID, err, ctl.Operations())
+		}
+	})
 }

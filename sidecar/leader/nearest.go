@@ -93,7 +93,7 @@ func (t *Term) isQuiet() bool {
 	state := t.Ports.Consensus.State()
 	for name, ctl := range t.controllers() {
 		v, cl := ctl.LastVerdict(), state.Clusters[name]
-		isChanging := cl.Intent != nil || cl.Moves.Current() != nil
+		isChanging := cl.Intent != nil || cl.Operations.CurrentMove() != nil
 		isChangeDue := v.Decision.Intent != nil || len(v.Repairs) > 0
 		if isChanging || isChangeDue || state.PauseOf(name) != nil {
 			return false

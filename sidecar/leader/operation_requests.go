@@ -34,13 +34,49 @@ func (ctl *Controller) Operations() model.Operations {
 	return operation.WithNextSteps(ctl.operations.withProgress(cl.Operations), cl.Downtimes)
 }
 
-// BeginOperation checks an order, and stores it unless the request is a dry run. It does not wait
-// for the operation. A repeated request returns the operation of the first one.
-func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationRequest) (model.Operation, error) {
-	o := ctl.operations
-	if known := ctl.Operations().Find(r.ID); known != nil && !r.DryRun {
-		return *known, nil
+// BeginOperation checks an order, and stores it unless the request is a dry run. A repeated request
+// returns the operation of the first one. The operation continues if ctx ends or the leader changes.
+func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationRequest) (op model.Operation, err error) {
+	switch known := ctl.Operations().Find(r.ID); {
+	case known != nil && !r.DryRun:
+		op = *known
+	case r.Kind == model.RejoinServer:
+		op, err = ctl.beginRejoin(ctx, r)
+	case r.Kind == model.MoveReplicas:
+		op, err = ctl.beginMoves(ctx, r)
+	default:
+		op, err = ctl.beginAfterRehearsal(ctx, r)
 	}
+	if err != nil || r.DryRun || !r.Wait {
+		return op, err
+	}
+	return ctl.awaitOperation(ctx, op)
+}
+
+// awaitOperation waits until an operation has ended or needs a person. It returns an error unless
+// the operation has succeeded.
+func (ctl *Controller) awaitOperation(ctx context.Context, op model.Operation) (model.Operation, error) {
+	inTerm, cancel := ctl.untilEnd(ctx)
+	defer cancel()
+	err := ctl.operations.awaitLedger(inTerm, func(cl *ledger.Cluster) (bool, error) {
+		op = *cmp.Or(cl.Operations.Find(op.ID), &model.Operation{ID: op.ID, Order: op.Order, Message: "its record was removed"})
+		return !op.IsOpen() || op.IsResting(), nil
+	})
+	switch {
+	case err != nil && ctx.Err() == nil:
+		return op, fmt.Errorf("this node is %w any more; repeat the request with the same id", api.ErrNotLeader)
+	case err != nil:
+		return op, fmt.Errorf("%s: %s continues; see `remora operation show %s`: %w", ctl.cluster, &op, op.ID, err)
+	case op.State != model.OperationSucceeded:
+		return op, fmt.Errorf("%s: %s has stopped (operation %s): %s%s", ctl.cluster, &op, op.ID, op.Message,
+			phrase.When(op.Remedy != "", ". %s", phrase.Sentence(op.Remedy)))
+	}
+	return op, nil
+}
+
+// beginAfterRehearsal is [Controller.BeginOperation] for the kinds that depend on all servers.
+func (ctl *Controller) beginAfterRehearsal(ctx context.Context, r api.OperationRequest) (model.Operation, error) {
+	o := ctl.operations
 	if err := checkStart(r.StartAt, o.now()); err != nil {
 		return model.Operation{}, err
 	}

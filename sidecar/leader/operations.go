@@ -129,10 +129,11 @@ func (o *operations) decide(ctx context.Context, id string) operation.Action {
 		return operation.Action{}
 	}
 	a := operation.Next(c, *op, o.now())
+	beginsDrain := a.Change != nil && a.Change.Drain != nil
 	switch transfer := o.handoverReason(); {
 	case transfer != nil:
 		return operation.Action{Activity: transfer.String()}
-	case unread != "" && (a.HasWork() || (a.Change != nil && a.Change.Drain != nil)):
+	case unread != "" && (a.HasWork() || beginsDrain || a.NeedsAllReadings):
 		return operation.Action{Activity: notRead(unread).Message, IsBlocked: true}
 	case a.Change == nil:
 		return a
@@ -286,7 +287,7 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 			}
 		}
 		o.note(op.ID, func(p *model.Progress) { p.Activity = step.String() })
-		res, err := o.runStep(ctx, step, primary)
+		res, err := o.runStep(ctx, op.ID, step, primary)
 		if errors.Is(err, errRepeat) {
 			return nil, err
 		}
@@ -301,8 +302,9 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 }
 
 // runStep executes one step. A short one runs as a repair, so it does not run together with another
-// repair of the server, and a recovery cancels it.
-func (o *operations) runStep(ctx context.Context, step model.Step, primary topology.Addr) (model.StepResult,
+// repair of the server, and a recovery cancels it. The ID is empty if the step belongs to no
+// operation.
+func (o *operations) runStep(ctx context.Context, id string, step model.Step, primary topology.Addr) (model.StepResult,
 	error) {
 	if step.Act.Info().Executor == model.ByLeader {
 		return o.executor.execute(ctx, step)
@@ -312,7 +314,10 @@ func (o *operations) runStep(ctx context.Context, step model.Step, primary topol
 		return model.StepResult{}, errRepeat
 	}
 	defer o.repairs.finish(running)
-	if o.Ports.Consensus.State().Clusters[o.cluster].Route.Writer != primary {
+	cl := o.Ports.Consensus.State().Clusters[o.cluster]
+	op := cl.Operations.Find(id)
+	wasCancelled := op != nil && !op.IsOpen()
+	if wasCancelled || cl.Route.Writer != primary { // a recovery has run since the step was planned
 		return model.StepResult{}, errRepeat
 	}
 	res, err := o.executor.execute(stepCtx, step)

@@ -281,7 +281,7 @@ func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 		}
 		refused := func(rule string) {
 			t.Helper()
-			_, err := f.Rejoin(context.Background(), rejoin(false, false, false))
+			_, err := f.BeginOperation(context.Background(), rejoin(false, false, false))
 			var no *api.RefusedError
 			if !errors.As(err, &no) || no.Refusals[0].Rule != rule {
 				t.Errorf("the answer is %v, want the refusal %q", err, rule)
@@ -294,7 +294,7 @@ func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 		refused("stale")
 		answers(fake.A, fake.B, fake.C)
 		f.beat()
-		if _, err := f.Rejoin(context.Background(), rejoin(false, false, true)); err != nil {
+		if _, err := f.BeginOperation(context.Background(), rejoin(false, false, true)); err != nil {
 			t.Errorf("b and its primary were read when they were asked for: %v", err)
 		}
 

@@ -3,7 +3,6 @@ package leader
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,47 +16,17 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// Rejoin checks an operator's request, and makes it an operation. Unless the request says
-// otherwise, it waits for the end. The rejoin continues if the operator disconnects or the leader
-// changes.
-func (ctl *Controller) Rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinReply, error) {
-	steps, op, err := ctl.beginRejoin(ctx, r)
-	switch {
-	case err != nil:
-		return api.RejoinReply{}, err
-	case r.DryRun:
-		return ctl.previewRejoin(ctx, steps, r.Donor == "")
-	case r.NoWait:
-		return api.RejoinReply{Operation: op.ID}, nil
+// beginRejoin is [Controller.BeginOperation] for a rejoin.
+func (ctl *Controller) beginRejoin(ctx context.Context, r api.OperationRequest) (model.Operation, error) {
+	steps, op, err := ctl.storeRejoin(ctx, r)
+	if err != nil || !r.DryRun {
+		return op, err
 	}
-	inTerm, cancel := ctl.untilEnd(ctx)
-	defer cancel()
-	if err := ctl.operations.awaitLedger(inTerm, func(cl *ledger.Cluster) (bool, error) {
-		op = *cmp.Or(cl.Operations.Find(op.ID), &model.Operation{ID: op.ID, Message: "its record was removed"})
-		return !op.IsOpen(), nil
-	}); err != nil {
-		return api.RejoinReply{}, fmt.Errorf("%s: the rejoin continues; see `remora operation show %s`: %w", ctl.cluster,
-			op.ID, err)
-	}
-	reply := api.RejoinReply{Operation: op.ID, Steps: op.Steps}
-	if op.State == model.OperationSucceeded {
-		return reply, nil
-	}
-	reply.Error = op.Message
-	switch {
-	case slices.ContainsFunc(op.Steps, func(res model.StepResult) bool { return res.Step.Act != model.SaveErrant }):
-		return reply, fmt.Errorf("%s: the rejoin of %s failed partway and may have changed the server: %s", ctl.cluster,
-			r.Instance, reply.Error)
-	case len(op.Steps) > 0: // only the saving has failed
-		return reply, api.Refusef("%s: %s could not be rejoined: %s. To continue without saving the transactions, "+
-			"back up the instance, and repeat the command with --allow-data-loss", ctl.cluster, r.Instance, reply.Error)
-	default: // the server was not changed
-		return reply, api.Refusef("%s: %s could not be rejoined: %s", ctl.cluster, r.Instance, reply.Error)
-	}
+	return ctl.previewRejoin(ctx, op, steps)
 }
 
-// beginRejoin returns the planned steps, and stores the operation unless the request is a dry run.
-func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (steps []model.Step,
+// storeRejoin returns the planned steps, and stores the operation unless the request is a dry run.
+func (ctl *Controller) storeRejoin(ctx context.Context, r api.OperationRequest) (steps []model.Step,
 	op model.Operation, _ error) {
 	takeTurn := ctl.takeTurnUnlessRecovering
 	if r.Restored && !r.DryRun { // the open recovery may need this server
@@ -72,13 +41,11 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 	}
 	c, unread := ctl.readAll(ctx, nil)
 	r.Instance = c.Snapshot.Resolve(r.Instance)
-	steps, refusal := repair.PlanRejoin(c, r.RejoinRequest)
+	steps, refusal := repair.PlanRejoin(c, r.RejoinRequest())
 	refusal = cmp.Or(c.Membership().RefuseInGroup("rejoin", "restart the member, so that the group copies its data"), refusal)
-	refusal = cmp.Or(refusal, repair.FailsAgain(c, r.RejoinRequest))
+	refusal = cmp.Or(refusal, repair.FailsAgain(c, r.RejoinRequest()))
 	if refusal == nil {
-		op, refusal = operation.Plan(c, model.Order{Kind: model.RejoinServer, Instance: r.Instance, Clone: r.Clone,
-			Discard: r.Discard, Restored: r.Restored, AllowDataLoss: r.AllowDataLoss, Donor: r.Donor, By: r.By},
-			ctl.operations.now())
+		op, refusal = operation.Plan(c, r.Order, ctl.operations.now())
 	}
 	if refusal == nil && unread != "" && !r.DryRun {
 		refusal = new(notRead(unread))
@@ -90,7 +57,7 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 		err = &api.RefusedError{Refusals: []model.Refusal{*refusal},
 			Message: fmt.Sprintf("%s: %s%s cannot be rejoined: %s", ctl.cluster, trusted, r.Instance, refusal)}
 	case !r.DryRun:
-		op.Request = rand.Text()
+		op.Request = r.ID
 		op, err = ctl.operations.begin(ctx, op, nil)
 	}
 	return steps, op, err
@@ -99,7 +66,7 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 // acceptRestored commits that the data of an instance are complete, because an operator confirmed
 // it after an incomplete clone. This is valid even if the instance cannot rejoin now: it may be the
 // last candidate for a promotion.
-func (ctl *Controller) acceptRestored(ctx context.Context, r api.RejoinRequest,
+func (ctl *Controller) acceptRestored(ctx context.Context, r api.OperationRequest,
 	refusal *model.Refusal) (words string,
 	err error) {
 	if !r.Restored || r.DryRun || (refusal != nil &&
@@ -122,25 +89,24 @@ func (ctl *Controller) acceptRestored(ctx context.Context, r api.RejoinRequest,
 	return fmt.Sprintf("the data on %s is now marked as complete, but ", r.Instance), nil
 }
 
-// previewRejoin returns the plan, and checks whether the extra transactions could be reverted.
-func (ctl *Controller) previewRejoin(ctx context.Context, steps []model.Step,
-	mayChoose bool) (api.RejoinReply, error) {
-	steps, err := ctl.readyClone(ctx, steps, mayChoose)
+// previewRejoin adds the plan, and checks whether the extra transactions could be reverted.
+func (ctl *Controller) previewRejoin(ctx context.Context, op model.Operation, steps []model.Step) (model.Operation, error) {
+	steps, err := ctl.readyClone(ctx, steps, op.Donor == "")
 	if err != nil {
-		return api.RejoinReply{}, api.Refusef("%s: %v", ctl.cluster, err)
+		return op, api.Refusef("%s: %v", ctl.cluster, err)
 	}
-	reply := api.RejoinReply{Plan: steps}
+	op.Plan = steps
 	for _, step := range steps {
 		if step.Act != model.Discard || ctl.adapters.Rescuer == nil {
 			continue
 		}
 		found, err := ctl.adapters.Rescuer.Discard(ctx, step.Target, step.Until, true)
 		if err != nil {
-			return reply, api.Refusef("%s: %s cannot be rejoined: %v", ctl.cluster, step.Target, err)
+			return op, api.Refusef("%s: %s cannot be rejoined: %v", ctl.cluster, step.Target, err)
 		}
-		reply.Rows = found.Rows
+		op.RowsToRevert = found.Rows
 	}
-	return reply, nil
+	return op, nil
 }
 
 // readyCloneTime limits the examination of both servers before a clone.

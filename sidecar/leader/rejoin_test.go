@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -72,9 +73,10 @@ func diverged(t *testing.T, change func(*policy.Policy)) *stage {
 	return s
 }
 
-func rejoin(discard, clone, dry bool) api.RejoinRequest {
-	return api.RejoinRequest{RejoinRequest: model.RejoinRequest{Instance: fake.B, Discard: discard, Clone: clone,
-		By: "ann"}, DryRun: dry}
+func rejoin(discard, clone, dry bool) api.OperationRequest {
+	return api.OperationRequest{ID: rand.Text(), Wait: true,
+		Order: model.Order{Kind: model.RejoinServer, Instance: fake.B, Discard: discard, Clone: clone,
+			By: "ann"}, DryRun: dry}
 }
 
 func TestExtraTransactionsAreSavedOnce(t *testing.T) {
@@ -160,17 +162,17 @@ func TestARejoinByDiscard(t *testing.T) {
 		s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
 		d, _ := s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
-		_, err := d.Rejoin(context.Background(), rejoin(false, false, false))
+		_, err := d.BeginOperation(context.Background(), rejoin(false, false, false))
 		var refused *api.RefusedError
 		if !errors.As(err, &refused) || refused.Refusals[0].Rule != "divergent" {
 			t.Errorf("plain: %v", err)
 		}
-		reply, err := d.Rejoin(context.Background(), rejoin(true, false, true))
-		if err != nil || reply.Rows != 6 || model.Stage(reply.Plan).String() !=
+		reply, err := d.BeginOperation(context.Background(), rejoin(true, false, true))
+		if err != nil || reply.RowsToRevert != 6 || model.Stage(reply.Plan).String() !=
 			"save errant transactions of b:3306, revert errant transactions on b:3306" {
 			t.Errorf("dry: %+v, %v", reply, err)
 		}
-		reply, err = d.Rejoin(context.Background(), rejoin(true, false, false))
+		reply, err = d.BeginOperation(context.Background(), rejoin(true, false, false))
 		if err != nil || len(reply.Steps) != 3 {
 			t.Errorf("%+v, %v", reply, err)
 		}
@@ -191,7 +193,7 @@ func TestAReadingDuringADiscardProvesNoLoss(t *testing.T) {
 		s.has[fake.A], s.has[fake.B], s.hasDuringReset = "0-98-50,0-1-100", "0-98-50,0-1-105", "0-98-40,0-1-100"
 		d, _ := s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
-		if _, err := d.Rejoin(context.Background(), rejoin(true, false, false)); err != nil {
+		if _, err := d.BeginOperation(context.Background(), rejoin(true, false, false)); err != nil {
 			t.Error(err)
 		}
 	})
@@ -204,7 +206,7 @@ func TestARejoinWithIncompletelySavedTransactions(t *testing.T) {
 		s.purged = true
 		d, _ := s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
-		_, err := d.Rejoin(context.Background(), rejoin(true, false, false))
+		_, err := d.BeginOperation(context.Background(), rejoin(true, false, false))
 		if err == nil || !strings.Contains(err.Error(), "not all saved as SQL") ||
 			!strings.Contains(err.Error(), "0-1-(101) were not saved") {
 			t.Errorf("it says %v", err)
@@ -216,7 +218,7 @@ func TestARejoinWithIncompletelySavedTransactions(t *testing.T) {
 		}
 		r := rejoin(true, false, false)
 		r.AllowDataLoss = true
-		if _, err := d.Rejoin(context.Background(), r); err != nil {
+		if _, err := d.BeginOperation(context.Background(), r); err != nil {
 			t.Error(err)
 		}
 		s.want("acts", s.done(), read, read, read, "discard 0-1-(101..105)", "repoint b:3306 to a:3306")
@@ -254,11 +256,11 @@ func TestACloneByCommand(t *testing.T) {
 
 		patient, hangUp := context.WithTimeout(context.Background(), time.Minute)
 		defer hangUp()
-		if _, err := d.Rejoin(patient, rejoin(false, true, false)); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := d.BeginOperation(patient, rejoin(false, true, false)); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("error after the client disconnected: %v", err)
 		}
 		found("RejoinUnderWay: the rejoin of b:3306 (operation main-op1) started 1m1s ago: clone b:3306 from a:3306")
-		if _, err := d.Rejoin(context.Background(), rejoin(false, true, false)); err == nil ||
+		if _, err := d.BeginOperation(context.Background(), rejoin(false, true, false)); err == nil ||
 			!strings.Contains(err.Error(), "is already running (operation main-op1)") {
 			t.Errorf("a second one: %v", err)
 		}
@@ -282,13 +284,13 @@ func TestACloneByCommand(t *testing.T) {
 		found("RejoinFailed: the clone from a:3306 to b:3306")
 		found("no space")
 
-		_, err = d.Rejoin(context.Background(), rejoin(false, true, false))
+		_, err = d.BeginOperation(context.Background(), rejoin(false, true, false))
 		if refused := (*api.RefusedError)(nil); err == nil || errors.As(err, &refused) ||
 			!strings.Contains(err.Error(), "failed partway") {
 			t.Errorf("a clone that failed halfway: %v", err)
 		}
 		fails = false
-		if _, err := d.Rejoin(context.Background(), rejoin(false, true, false)); err != nil {
+		if _, err := d.BeginOperation(context.Background(), rejoin(false, true, false)); err != nil {
 			t.Errorf("%v", err)
 		}
 		s.want("commands", s.lines(), "copy a:3306 b:3306", "copy a:3306 b:3306", "copy a:3306 b:3306")
@@ -392,7 +394,7 @@ func TestAClone(t *testing.T) {
 				d, end := s.lead(1)
 				fake.AdvanceTime(5 * time.Second)
 				for _, err = range tc.attempts {
-					if _, failure := d.Rejoin(context.Background(),
+					if _, failure := d.BeginOperation(context.Background(),
 						rejoin(false, true, false)); (failure == nil) != (err == nil) {
 						t.Errorf("%v, want %v", failure, err)
 					}
@@ -424,11 +426,11 @@ func TestAnOperatorConfirmsRestoredData(t *testing.T) {
 				d, _ := s.lead(1)
 				fake.AdvanceTime(5 * time.Second)
 				r := rejoin(false, false, false)
-				if _, err := d.Rejoin(context.Background(), r); err == nil || len(clonings(s.main())) != 1 {
+				if _, err := d.BeginOperation(context.Background(), r); err == nil || len(clonings(s.main())) != 1 {
 					t.Errorf("without a word: %v, recorded are %+v", err, clonings(s.main()))
 				}
 				r.Restored = true
-				_, err := d.Rejoin(context.Background(), r)
+				_, err := d.BeginOperation(context.Background(), r)
 				if (err != nil) != dead || (dead && !strings.Contains(err.Error(), "the data on b:3306 is now marked as complete")) ||
 					len(clonings(s.main())) != 0 {
 					t.Errorf("%v, recorded are %+v", err, clonings(s.main()))
@@ -492,7 +494,7 @@ func TestARejoinIsCheckedAgainBeforeItChangesData(t *testing.T) {
 			s := diverged(t, func(p *policy.Policy) { p.Repair.SaveErrant = false })
 			s.ports.Rescuers["main"] = slowRescuer{s, meanwhile}
 			ctl, _ := s.lead(1)
-			_, err := ctl.Rejoin(t.Context(), rejoin(true, false, false))
+			_, err := ctl.BeginOperation(t.Context(), rejoin(true, false, false))
 			if err == nil || len(s.done()) != 1 {
 				t.Errorf("%s: the steps are %v, and the error is %v", name, s.done(), err)
 			}

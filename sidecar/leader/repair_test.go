@@ -264,12 +264,12 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 		step := checked(model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A})
 		began := time.Now()
 		time.AfterFunc(time.Second, d.repairs.cancelAll)
-		if res, err := d.operations.runStep(context.Background(), step, fake.A); !errors.Is(err, errRepeat) ||
+		if res, err := d.operations.runStep(context.Background(), "", step, fake.A); !errors.Is(err, errRepeat) ||
 			time.Since(began) != time.Second+cancelDelay {
 			t.Errorf("after %s: %+v", time.Since(began), res)
 		}
 		s.begin(t, model.KindFailover)
-		if res, err := d.operations.runStep(context.Background(), step, fake.A); !errors.Is(err, errRepeat) ||
+		if res, err := d.operations.runStep(context.Background(), "", step, fake.A); !errors.Is(err, errRepeat) ||
 			res.Node != "" {
 			t.Errorf("in a recovery: %+v", res)
 		}

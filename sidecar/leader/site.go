@@ -174,7 +174,7 @@ func (s *site) runNextStep(ctx context.Context) bool {
 		err = errors.New(notRead(unread).Message)
 	default:
 		var res model.StepResult
-		res, err = s.operations.runStep(ctx, *step, c.PrimaryAddr)
+		res, err = s.operations.runStep(ctx, "", *step, c.PrimaryAddr)
 		s.Log.Info("site step ended", "step", step.String(), "why", step.Reason, "took", res.Took, "error", res.Error)
 	}
 	s.note(func(u *model.Upstream) {

@@ -59,7 +59,7 @@ func (s *survey) caseOf(cluster string, request *model.Request, rejoining []topo
 			Sidecars: s.sidecars(observers, now),
 		},
 		Operations: cl.Operations.Notable(now),
-		Moves:      cl.Moves, Records: cl.Records, Properties: cl.Properties, NeedsProxy: spec.UsesProxy(),
+		Records:    cl.Records, Properties: cl.Properties, NeedsProxy: spec.UsesProxy(),
 		Policy: spec.Policy.WithProperties(cl.Properties, now).Excluding(spec.Upstream), Intent: cl.Intent,
 		Site: cl.Site, Upstream: model.Upstream{Upstream: spec.Upstream},
 		Last: cl.Last(), Stopped: cl.Stopped(), NextID: cl.NextID(),

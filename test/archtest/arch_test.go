@@ -86,12 +86,12 @@ func TestBrokenRulesAreFound(t *testing.T) {
 		{
 			"a pure package that reads the clock",
 			source{"failover/model", "a.go", imports("time") + "var now = time.Now()"},
-			"failover/model/a.go:3:11: failover uses time.Now, and it is pure",
+			"failover/model/a.go:3:11: failover/model uses time.Now, and it is pure",
 		},
 		{
 			"also under another name",
 			source{"failover/model", "a.go", "package p\nimport t \"time\"\nvar f = t.Sleep"},
-			"failover/model/a.go:3:9: failover uses time.Sleep, and it is pure",
+			"failover/model/a.go:3:9: failover/model uses time.Sleep, and it is pure",
 		},
 		{
 			"a pure package that starts a goroutine",

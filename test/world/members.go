@@ -285,7 +285,8 @@ func (w *World) move(id string, move model.Move) {
 	if p != nil {
 		ctx, cancel := context.WithTimeout(p.ctx, 5*time.Second)
 		defer cancel()
-		_, err := p.sidecar.Move(ctx, Cluster, api.MoveRequest{ID: id, Moves: []model.Move{move}})
+		_, err := p.sidecar.BeginOperation(ctx, Cluster, api.OperationRequest{ID: id, Wait: true,
+			Order: model.Order{Kind: model.MoveReplicas, Moves: []model.Move{move}}})
 		w.event("%s: %v", move, err)
 	}
 }

@@ -114,8 +114,11 @@ func TestCommandsAnswerAtOnceDuringARecovery(t *testing.T) {
 			"switchover":   ask(model.Request{Kind: model.KindSwitchover}),
 			"failover":     ask(model.Request{Kind: model.KindFailover, Force: true, To: a.addr}),
 			"set-writable": func() error { return errOf(s.SetWritable(ctx, Cluster, api.WritableRequest{})) },
-			"rejoin":       func() error { return errOf(s.Rejoin(ctx, Cluster, api.RejoinRequest{})) },
-			"release":      func() error { return errOf(s.Release(ctx, Cluster, api.ManageRequest{})) },
+			"rejoin": func() error {
+				return errOf(s.BeginOperation(ctx, Cluster, api.OperationRequest{ID: "r",
+					Order: model.Order{Kind: model.RejoinServer, Instance: "b:3306"}}))
+			},
+			"release": func() error { return errOf(s.Release(ctx, Cluster, api.ManageRequest{})) },
 		} {
 			began := time.Now()
 			no, _ := errors.AsType[*api.RefusedError](send())

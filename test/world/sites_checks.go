@@ -2,6 +2,7 @@ package world
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -143,7 +144,7 @@ func (w *World) followLastAdvice() {
 		if x.Code == "RejoinFailed" { // a rebuild has left it out
 			r := model.RejoinRequest{Instance: x.Instance, Clone: true, AllowDataLoss: true}
 			_ = w.command("rejoin --clone", func(ctx context.Context, p *process) error {
-				_, err := p.sidecar.Rejoin(ctx, Cluster, api.RejoinRequest{RejoinRequest: r})
+				_, err := p.sidecar.BeginOperation(ctx, Cluster, api.OperationRequest{ID: rand.Text(), Order: r.Order(), Wait: true})
 				return err
 			})
 		}

@@ -2,6 +2,7 @@ package world
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -343,12 +344,13 @@ var commands = map[advice.Kind]func(ctx context.Context, p *process, a advice.Ac
 	},
 	advice.StartReplica: func(ctx context.Context, p *process, a advice.Action, id string) error {
 		move := model.Move{Instance: a.Instance(), Action: model.MoveStart}
-		_, err := p.sidecar.Move(ctx, Cluster, api.MoveRequest{ID: id, Moves: []model.Move{move}})
+		_, err := p.sidecar.BeginOperation(ctx, Cluster, api.OperationRequest{ID: id, Wait: true,
+			Order: model.Order{Kind: model.MoveReplicas, Moves: []model.Move{move}}})
 		return err
 	},
 	advice.Discard: func(ctx context.Context, p *process, a advice.Action, _ string) error {
 		r := model.RejoinRequest{Instance: a.Instance(), Discard: true}
-		_, err := p.sidecar.Rejoin(ctx, Cluster, api.RejoinRequest{RejoinRequest: r})
+		_, err := p.sidecar.BeginOperation(ctx, Cluster, api.OperationRequest{ID: rand.Text(), Order: r.Order(), Wait: true})
 		return err
 	},
 }

@@ -22,12 +22,12 @@ export function MoveDialog({
   const [current] = useState(cluster.instances?.find(({ addr }) => addr === server)?.source);
   const others = (cluster.instances ?? []).map(({ addr }) => addr).filter((addr) => addr !== server);
   const [source, setSource] = useState(below || (others.find((addr) => addr !== current) ?? current ?? ''));
-  const path = clusterPath(cluster.name, 'moves');
+  const path = clusterPath(cluster.name, 'operations', 'move');
   const request = { moves: [{ instance: server, action: 'relocate', source }], by: 'web UI' };
   const dry = useLoad((signal) => post<{ plan?: Step[] }>(path, { ...request, dry_run: true }, signal), [source]);
   const steps = dry.data?.plan ?? [];
   const run = async (): Promise<void> => {
-    await post(path, { ...request, id: newID() }); // a repeated move changes nothing
+    await post(path, { ...request, id: newID(), wait: true }); // a repeated move changes nothing
   };
   return (
     <Dialog

@@ -1,7 +1,7 @@
 // Actions on one server, and the small ones on a cluster.
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { clusterPath, get, now, post, remove } from './api';
+import { clusterPath, get, now, newID, post, remove } from './api';
 import { Choice, Dialog, Failure, Field } from './dialog';
 import { command, plural, time } from './format';
 import type { ClusterStatus as Cluster, Step, ManageReply } from './types';
@@ -154,18 +154,17 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
   );
   const [way, setWay] = useState<Way>(diverged ? '' : 'plain');
   const request = { instance: server, by, ...(way && way !== 'plain' && { [way]: true }) };
-  const path = clusterPath(cluster.name, 'rejoin');
+  const path = clusterPath(cluster.name, 'operations', 'rejoin');
   const dry = useLoad(
     async (signal) =>
-      way ? post<{ plan?: Step[]; rows?: number }>(path, { ...request, dry_run: true }, signal) : undefined,
+      way ? post<{ plan?: Step[]; rows_to_revert?: number }>(path, { ...request, dry_run: true }, signal) : undefined,
     [way],
   );
   const possible = !!way && !dry.loading && !dry.error;
   const run = async (): Promise<JSX.Element> => {
     // A clone takes hours. The findings of the cluster show how far it is.
-    const answer = post<{ error?: string }>(path, request);
+    const answer = post<object>(path, { ...request, id: newID(), wait: true });
     const soon = await Promise.race([answer, new Promise<null>((resolve) => setTimeout(resolve, 5000, null))]);
-    if (soon?.error) throw new Error(soon.error);
     return soon ? (
       <>
         <Name>{server}</Name> is a replica again.
@@ -215,7 +214,7 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
           <>
             <h3 class="st ok">Dry run: this is possible</h3>
             <Steps steps={dry.data?.plan ?? []} />
-            {!!dry.data?.rows && <p>{plural(dry.data.rows, 'row change')} will be reverted.</p>}
+            {!!dry.data?.rows_to_revert && <p>{plural(dry.data.rows_to_revert, 'row change')} will be reverted.</p>}
           </>
         )}
       </div>

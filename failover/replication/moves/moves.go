@@ -20,23 +20,18 @@ import (
 
 // Plan checks a list of moves, each in the tree that the earlier ones leave. It returns the list
 // with the addresses under which Remora knows the instances, and a forecast of the steps.
-func Plan(c *assess.Cluster, asked []model.Move) (list model.MoveList, steps []model.Step,
-	_ *model.Refusal) {
-	next, seen := c, map[topology.Addr]bool{}
+func Plan(c *assess.Cluster, asked []model.Move) (list []model.Move, steps []model.Step, _ *model.Refusal) {
 	for _, m := range asked {
-		m.Instance = next.Resolve(m.Instance)
+		m.Instance = c.Resolve(m.Instance)
 		if m.Source != "" {
-			m.Source = next.Resolve(m.Source)
+			m.Source = c.Resolve(m.Source)
 		}
-		own, refusal := Remaining(next, m)
+		own, refusal := Remaining(c, m)
 		if refusal != nil {
-			return list, nil, refusal
+			return nil, nil, refusal
 		}
-		if !seen[m.Instance] && c.Server(m.Instance).Replicates() {
-			list.Replicating = append(list.Replicating, m.Instance)
-		}
-		seen[m.Instance], list.Moves, steps = true, append(list.Moves, m), append(steps, own...)
-		next = next.After(m, sourceOf(next, m))
+		list, steps = append(list, m), append(steps, own...)
+		c = c.After(m, sourceOf(c, m))
 	}
 	return list, steps, nil
 }
@@ -202,7 +197,7 @@ func otherAcknowledgers(c *assess.Cluster, i *assess.Server) []*assess.Server {
 func EndedStates(c *assess.Cluster) (list []topology.Addr) {
 	for _, r := range c.Records {
 		a := c.Resolve(r.Addr)
-		if r.Manual.Action != "" && r.Manual.Action != model.MoveRelocate && c.Moves.Current() == nil &&
+		if r.Manual.Action != "" && r.Manual.Action != model.MoveRelocate && c.Operations.CurrentMove() == nil &&
 			c.Server(a).Replicates() {
 			list = append(list, a)
 		}
