@@ -91,165 +91,162 @@ func (e *Error) Unwrap() error {
 
 // Status returns the state of the sidecars and the clusters.
 func (c *Client) Status(ctx context.Context) (s Status, err error) {
-	return s, c.Do(ctx, http.MethodGet, "/v1/status", nil, &s)
+	return s, c.call(ctx, GetStatus.at(), nil, &s)
 }
 
 // Fleet returns the overview of all clusters.
 func (c *Client) Fleet(ctx context.Context) (f Fleet, err error) {
-	return f, c.Do(ctx, http.MethodGet, "/v1/fleet", nil, &f)
+	return f, c.call(ctx, GetFleet.at(), nil, &f)
 }
 
 // Cluster returns the status of one cluster.
 func (c *Client) Cluster(ctx context.Context, name string) (s ClusterStatus, err error) {
-	return s, c.Do(ctx, http.MethodGet, "/v1/clusters/"+url.PathEscape(name), nil, &s)
+	return s, c.call(ctx, GetCluster.at(name), nil, &s)
 }
 
 // Topology returns the replication tree of a cluster.
 func (c *Client) Topology(ctx context.Context, cluster string) (t TopologyReply, err error) {
-	return t, c.Do(ctx, http.MethodGet, clusterPath(cluster, "topology"), nil, &t)
+	return t, c.call(ctx, GetTopology.at(cluster), nil, &t)
 }
 
 // Snapshot returns all data on which the leader bases its decisions about a cluster.
 func (c *Client) Snapshot(ctx context.Context, cluster string) (s model.Case, err error) {
-	return s, c.Do(ctx, http.MethodGet, clusterPath(cluster, "snapshot"), nil, &s)
+	return s, c.call(ctx, GetSnapshot.at(cluster), nil, &s)
 }
 
 // Recover requests a switchover or a forced failover, as the kind in the request says.
 func (c *Client) Recover(ctx context.Context, cluster string, r RecoveryRequest) (reply RecoveryReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, string(r.Kind)), r, &reply)
+	endpoint := StartSwitchover
+	if r.Kind == model.KindFailover {
+		endpoint = StartFailover
+	}
+	return reply, c.call(ctx, endpoint.at(cluster), r, &reply)
 }
 
 // Recoveries returns all saved recoveries, the newest first.
 func (c *Client) Recoveries(ctx context.Context) (list []model.Recovery, err error) {
-	return list, c.Do(ctx, http.MethodGet, "/v1/recoveries", nil, &list)
+	return list, c.call(ctx, ListRecoveries.at(), nil, &list)
 }
 
 // Recovery returns the recovery with an ID.
 func (c *Client) Recovery(ctx context.Context, id string) (r model.Recovery, err error) {
-	return r, c.Do(ctx, http.MethodGet, "/v1/recoveries/"+url.PathEscape(id), nil, &r)
+	return r, c.call(ctx, GetRecovery.at(id), nil, &r)
 }
 
 // Report returns the report about a recovery. The format is markdown or html.
 func (c *Client) Report(ctx context.Context, id, format string) (text []byte, err error) {
-	path := "/v1/recoveries/" + url.PathEscape(id) + "/report?format=" + url.QueryEscape(format)
-	return text, c.Do(ctx, http.MethodGet, path, nil, &text)
+	return text, c.call(ctx, GetReport.at(id).withQuery("format="+url.QueryEscape(format)), nil, &text)
 }
 
 // Acknowledge ends the anti-flap period of a cluster.
 func (c *Client) Acknowledge(ctx context.Context, cluster string, r AcknowledgeRequest) error {
-	return c.Do(ctx, http.MethodPost, clusterPath(cluster, "acknowledge"), r, nil)
+	return c.call(ctx, Acknowledge.at(cluster), r, nil)
 }
 
 // Downtime starts or ends the downtime of an instance.
 func (c *Client) Downtime(ctx context.Context, cluster string, r DowntimeRequest) error {
-	return c.Do(ctx, http.MethodPost, clusterPath(cluster, "downtime"), r, nil)
+	return c.call(ctx, SetDowntime.at(cluster), r, nil)
 }
 
 // Pause pauses the automatic actions of a cluster. An empty name means all clusters, also later
 // ones.
 func (c *Client) Pause(ctx context.Context, cluster string, r PauseRequest) (reply PauseReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, pathOrFleet(cluster, "pause"), r, &reply)
+	if cluster == "" {
+		return reply, c.call(ctx, PauseFleet.at(), r, &reply)
+	}
+	return reply, c.call(ctx, PauseCluster.at(cluster), r, &reply)
 }
 
 // Resume ends the pause of a cluster. An empty name means the pause of all clusters.
 func (c *Client) Resume(ctx context.Context, cluster string, r ResumeRequest) error {
-	return c.Do(ctx, http.MethodPost, pathOrFleet(cluster, "resume"), r, nil)
+	if cluster == "" {
+		return c.call(ctx, ResumeFleet.at(), r, nil)
+	}
+	return c.call(ctx, ResumeCluster.at(cluster), r, nil)
 }
 
 // Manage ends the observe mode of a cluster.
 func (c *Client) Manage(ctx context.Context, cluster string, r ManageRequest) (reply ManageReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "manage"), r, &reply)
+	return reply, c.call(ctx, ManageCluster.at(cluster), r, &reply)
 }
 
 // Release returns a cluster to observe mode, and removes Remora's changes from every proxy.
 func (c *Client) Release(ctx context.Context, cluster string, r ManageRequest) (reply ManageReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "release"), r, &reply)
+	return reply, c.call(ctx, ReleaseCluster.at(cluster), r, &reply)
 }
 
 // Upgrade raises the format version of the fleet to the newest that all sidecars support.
 func (c *Client) Upgrade(ctx context.Context, r UpgradeRequest) (reply UpgradeReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/v1/fleet/upgrade", r, &reply)
+	return reply, c.call(ctx, UpgradeFleet.at(), r, &reply)
 }
 
 // Cancel cancels the running recovery of a cluster before its point of no return.
 func (c *Client) Cancel(ctx context.Context, cluster string, r CancelRequest) (reply CancelReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "cancel"), r, &reply)
+	return reply, c.call(ctx, CancelRecovery.at(cluster), r, &reply)
 }
 
 // SetWritable makes the read-only primary of a cluster writable, if that is safe.
 func (c *Client) SetWritable(ctx context.Context, cluster string, r WritableRequest) (reply WritableReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "set-writable"), r, &reply)
+	return reply, c.call(ctx, SetWritable.at(cluster), r, &reply)
 }
 
 // Trend returns the lag and the commit time of a cluster in the last hour.
 func (c *Client) Trend(ctx context.Context, cluster string) (reply Trend, err error) {
-	return reply, c.Do(ctx, http.MethodGet, clusterPath(cluster, "trend"), nil, &reply)
+	return reply, c.call(ctx, GetTrend.at(cluster), nil, &reply)
 }
 
 // Forget removes an instance from a cluster.
 func (c *Client) Forget(ctx context.Context, cluster, instance string) error {
-	return c.Do(ctx, http.MethodDelete, clusterPath(cluster, "instances/"+url.PathEscape(instance)), nil, nil)
+	return c.call(ctx, ForgetServer.at(cluster, instance), nil, nil)
 }
 
 // TransferLeadership makes another sidecar the leader.
 func (c *Client) TransferLeadership(ctx context.Context, r LeaderRequest) (reply LeaderReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/v1/leader/transfer", r, &reply)
+	return reply, c.call(ctx, TransferLeadership.at(), r, &reply)
 }
 
 // ConfirmFenced confirms, for an operator, that the proxy of a silent node sends no writes.
 func (c *Client) ConfirmFenced(ctx context.Context, name string) error {
-	return c.Do(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/confirm-fenced", nil, nil)
+	return c.call(ctx, ConfirmFenced.at(name), nil, nil)
 }
 
 // KV compares the content of all external stores with the route of a cluster. If submit is true,
 // the leader first writes the route to the stores.
 func (c *Client) KV(ctx context.Context, cluster string, submit bool) (r KVReply, err error) {
-	method := http.MethodGet
+	endpoint := CompareKV
 	if submit {
-		method = http.MethodPost
+		endpoint = SubmitKV
 	}
-	return r, c.Do(ctx, method, clusterPath(cluster, "kv"), nil, &r)
+	return r, c.call(ctx, endpoint.at(cluster), nil, &r)
 }
 
 // Examine runs the checks of the doctor for a cluster. An empty name means all clusters.
 func (c *Client) Examine(ctx context.Context, cluster string) (r diagnostics.Report, err error) {
-	path := "/v1/doctor"
+	t := RunDoctor.at()
 	if cluster != "" {
-		path += "?cluster=" + url.QueryEscape(cluster)
+		t = t.withQuery("cluster=" + url.QueryEscape(cluster))
 	}
-	return r, c.Do(ctx, http.MethodGet, path, nil, &r)
+	return r, c.call(ctx, t, nil, &r)
 }
 
 // ApplyFix corrects settings. Each [doctor.Fix] must be in the current report of Examine.
 func (c *Client) ApplyFix(ctx context.Context, r FixRequest) (reply FixReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/v1/doctor/fix", r, &reply)
+	return reply, c.call(ctx, ApplyFix.at(), r, &reply)
 }
 
 // Tokens returns the API tokens without their secrets.
 func (c *Client) Tokens(ctx context.Context) (list []TokenStatus, err error) {
-	return list, c.Do(ctx, http.MethodGet, "/v1/tokens", nil, &list)
+	return list, c.call(ctx, ListTokens.at(), nil, &list)
 }
 
 // CreateToken creates an API token. Only this answer contains its secret.
 func (c *Client) CreateToken(ctx context.Context, r TokenRequest) (reply TokenReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/v1/tokens", r, &reply)
+	return reply, c.call(ctx, CreateToken.at(), r, &reply)
 }
 
 // RevokeToken removes an API token.
 func (c *Client) RevokeToken(ctx context.Context, name string) error {
-	return c.Do(ctx, http.MethodDelete, "/v1/tokens/"+url.PathEscape(name), nil, nil)
-}
-
-// pathOrFleet is the path for a cluster, or that for the fleet if the name is empty.
-func pathOrFleet(cluster, rest string) string {
-	if cluster == "" {
-		return "/v1/" + rest
-	}
-	return clusterPath(cluster, rest)
-}
-
-func clusterPath(cluster, rest string) string {
-	return "/v1/clusters/" + url.PathEscape(cluster) + "/" + rest
+	return c.call(ctx, RevokeToken.at(name), nil, nil)
 }
 
 // Do sends one request with the JSON of in, and decodes the answer into out. Both may be nil. A
@@ -365,5 +362,5 @@ func (c *Client) readStream(ctx context.Context, path string, do func(event stri
 // TestHook runs a hook on the leader. The result says whether the hook has failed.
 func (c *Client) TestHook(ctx context.Context, cluster string, r HookTestRequest) (reply model.HookResult,
 	err error) {
-	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "hook-test"), r, &reply)
+	return reply, c.call(ctx, RunHookTest.at(cluster), r, &reply)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 
@@ -53,19 +52,19 @@ func (q *EventQuery) encode() string {
 
 // Events returns events that the node has recorded.
 func (c *Client) Events(ctx context.Context, q EventQuery) (reply EventsReply, err error) {
-	return reply, c.Do(ctx, http.MethodGet, "/v1/events?"+q.encode(), nil, &reply)
+	return reply, c.call(ctx, ListEvents.at().withQuery(q.encode()), nil, &reply)
 }
 
 // TestWebhook sends a test event to a webhook, and returns the error of the receiver.
 func (c *Client) TestWebhook(ctx context.Context, name string) error {
-	return c.Do(ctx, http.MethodPost, "/v1/webhooks/"+url.PathEscape(name)+"/test", nil, nil)
+	return c.call(ctx, SendTestEvent.at(name), nil, nil)
 }
 
 // FollowEvents calls do for each event after q.After until ctx ends, the connection breaks or do
 // returns an error. If the node no longer has some of the events, missed is true and the event is
 // empty.
 func (c *Client) FollowEvents(ctx context.Context, q EventQuery, do func(x event.Event, missed bool) error) error {
-	return c.readStream(ctx, "/v1/events?"+q.encode(), func(kind string, data []byte) error {
+	return c.readStream(ctx, ListEvents.at().withQuery(q.encode()).path, func(kind string, data []byte) error {
 		if kind == "missed" {
 			return do(event.Event{}, true)
 		}

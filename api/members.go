@@ -3,8 +3,6 @@ package api
 import (
 	"context"
 	"encoding/json"
-	"net/http"
-	"net/url"
 
 	"github.com/remora-ha/remora/failover/model/policy"
 )
@@ -91,35 +89,35 @@ type RemoveRequest struct {
 
 // Config returns the configuration of the clusters. Without a leader it may be outdated.
 func (c *Client) Config(ctx context.Context) (config Config, err error) {
-	return config, c.Do(ctx, http.MethodGet, "/v1/config", nil, &config)
+	return config, c.call(ctx, GetConfig.at(), nil, &config)
 }
 
 // Configure changes the configuration of the clusters. It changes all or none of them.
 func (c *Client) Configure(ctx context.Context, r ConfigRequest) (reply ConfigReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/v1/config", r, &reply)
+	return reply, c.call(ctx, SetConfig.at(), r, &reply)
 }
 
 // Reload makes the node that answers read its file again. An invalid file changes nothing.
 func (c *Client) Reload(ctx context.Context) (reply ReloadReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/v1/config/reload", nil, &reply)
+	return reply, c.call(ctx, ReloadConfig.at(), nil, &reply)
 }
 
 // Nodes lists all voters and agents.
 func (c *Client) Nodes(ctx context.Context) (list NodeList, err error) {
-	return list, c.Do(ctx, http.MethodGet, "/v1/nodes", nil, &list)
+	return list, c.call(ctx, ListNodes.at(), nil, &list)
 }
 
 // DrainNode starts to drain a node. It does not wait; [Client.Nodes] shows the phase.
 func (c *Client) DrainNode(ctx context.Context, node string, r DrainRequest) error {
-	return c.Do(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(node)+"/drain", r, nil)
+	return c.call(ctx, DrainNode.at(node), r, nil)
 }
 
 // RemoveNode removes a node from the fleet.
 func (c *Client) RemoveNode(ctx context.Context, node string, r RemoveRequest) error {
-	return c.Do(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(node)+"/remove", r, nil)
+	return c.call(ctx, RemoveNode.at(node), r, nil)
 }
 
 // Backup returns the ledger for `remora fleet restore`. Its format is not part of the API.
 func (c *Client) Backup(ctx context.Context) (ledger json.RawMessage, err error) {
-	return ledger, c.Do(ctx, http.MethodGet, "/v1/fleet/backup", nil, &ledger)
+	return ledger, c.call(ctx, GetBackup.at(), nil, &ledger)
 }

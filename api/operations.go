@@ -2,8 +2,6 @@ package api
 
 import (
 	"context"
-	"net/http"
-	"net/url"
 
 	"github.com/remora-ha/remora/failover/model"
 )
@@ -42,18 +40,18 @@ type ControlRequest struct {
 // BeginOperation starts or schedules an operation of the kind in the request.
 func (c *Client) BeginOperation(ctx context.Context, cluster string, r OperationRequest) (op model.Operation,
 	err error) {
-	return op, c.Do(ctx, http.MethodPost, clusterPath(cluster, "operations/"+string(r.Kind)), r, &op)
+	return op, c.call(ctx, BeginOperation(r.Kind).at(cluster), r, &op)
 }
 
 // Operations returns the last operations of a cluster, the newest last.
 func (c *Client) Operations(ctx context.Context, cluster string) (list model.Operations, err error) {
-	return list, c.Do(ctx, http.MethodGet, clusterPath(cluster, "operations"), nil, &list)
+	return list, c.call(ctx, ListOperations.at(cluster), nil, &list)
 }
 
 // ControlOperation pauses, resumes or cancels an operation.
 func (c *Client) ControlOperation(ctx context.Context, cluster, id string, r ControlRequest) (op model.Operation,
 	err error) {
-	return op, c.Do(ctx, http.MethodPost, clusterPath(cluster, "operations/"+url.PathEscape(id)+"/control"), r, &op)
+	return op, c.call(ctx, ControlOperation.at(cluster, id), r, &op)
 }
 
 // SiteQuestion asks a fleet for the report of its site.
@@ -67,5 +65,5 @@ func (c *Client) SiteReport(ctx context.Context, cluster string, q SiteQuestion)
 	err error) {
 	small := *c
 	small.most = 1 << 20
-	return reply, small.Do(ctx, http.MethodPost, clusterPath(cluster, "site-report"), q, &reply)
+	return reply, small.call(ctx, AskSite.at(cluster), q, &reply)
 }

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -24,10 +23,10 @@ type PropertiesRequest struct {
 
 // SetProperties changes the tags or the promotion rule of an instance.
 func (c *Client) SetProperties(ctx context.Context, cluster string, r PropertiesRequest) error {
-	return c.Do(ctx, http.MethodPost, clusterPath(cluster, "properties"), r, nil)
+	return c.call(ctx, SetProperties.at(cluster), r, nil)
 }
 
 // Session returns who the caller is. An invalid token gives an empty role.
 func (c *Client) Session(ctx context.Context) (s Session, err error) {
-	return s, c.Do(ctx, http.MethodGet, "/v1/session", nil, &s)
+	return s, c.call(ctx, GetSession.at(), nil, &s)
 }

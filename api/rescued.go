@@ -2,8 +2,6 @@ package api
 
 import (
 	"context"
-	"net/http"
-	"net/url"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -19,12 +17,12 @@ type RescuedFile struct {
 
 // RescuedFiles returns the files of saved transactions, the newest first.
 func (c *Client) RescuedFiles(ctx context.Context) (list []RescuedFile, err error) {
-	return list, c.Do(ctx, http.MethodGet, "/v1/rescued", nil, &list)
+	return list, c.call(ctx, ListRescued.at(), nil, &list)
 }
 
 // Rescued returns the SQL in a file of saved transactions.
 func (c *Client) Rescued(ctx context.Context, id string) (sql []byte, err error) {
-	return sql, c.Do(ctx, http.MethodGet, "/v1/rescued/"+url.PathEscape(id), nil, &sql)
+	return sql, c.call(ctx, GetRescued.at(id), nil, &sql)
 }
 
 // RescuedCheck is the comparison of a file of saved transactions with the primary.
@@ -37,5 +35,5 @@ type RescuedCheck struct {
 
 // CheckRescued compares a file of saved transactions with the primary. It changes nothing.
 func (c *Client) CheckRescued(ctx context.Context, id string) (reply RescuedCheck, err error) {
-	return reply, c.Do(ctx, http.MethodGet, "/v1/rescued/"+url.PathEscape(id)+"/check", nil, &reply)
+	return reply, c.call(ctx, CheckRescued.at(id), nil, &reply)
 }

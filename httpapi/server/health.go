@@ -41,14 +41,14 @@ func (s *server) healthRoutes() []route {
 		})
 	reader := s.instanceHealth("it gets no reads", topology.Route.Serves)
 	return []route{
-		{"GET /health/primary/{instance}", anybody, primary}, {"OPTIONS /health/primary/{instance}", anybody, primary},
-		{"GET /health/reader/{instance}", anybody, reader}, {"OPTIONS /health/reader/{instance}", anybody, reader},
-		{"GET /v1/health", anybody, s.health},
+		{unlisted("GET /health/primary/{instance}", anybody), primary}, {unlisted("OPTIONS /health/primary/{instance}", anybody), primary},
+		{unlisted("GET /health/reader/{instance}", anybody), reader}, {unlisted("OPTIONS /health/reader/{instance}", anybody), reader},
+		{api.GetHealth, s.health},
 		// OPTIONS is the default method of HAProxy's `option httpchk`.
-		{"GET /health/live", anybody, live}, {"OPTIONS /health/live", anybody, live},
-		{"GET /health/ready", anybody, ready}, {"OPTIONS /health/ready", anybody, ready},
-		{"GET /health/leader", anybody, leader}, {"OPTIONS /health/leader", anybody, leader},
-		{"GET /metrics", access.Read, s.Metrics.ServeHTTP},
+		{unlisted("GET /health/live", anybody), live}, {unlisted("OPTIONS /health/live", anybody), live},
+		{unlisted("GET /health/ready", anybody), ready}, {unlisted("OPTIONS /health/ready", anybody), ready},
+		{unlisted("GET /health/leader", anybody), leader}, {unlisted("OPTIONS /health/leader", anybody), leader},
+		{unlisted("GET /metrics", access.Read), s.Metrics.ServeHTTP},
 	}
 }
 

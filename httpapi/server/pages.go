@@ -36,10 +36,10 @@ func (s *server) pageRoutes() []route {
 		return nil
 	}
 	return []route{
-		{"GET /{$}", anybody, s.onOwnHost(func(w http.ResponseWriter, r *http.Request) {
+		{unlisted("GET /{$}", anybody), s.onOwnHost(func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "/ui/", http.StatusFound)
 		})},
-		{"GET /ui/", anybody, s.onOwnHost(func(w http.ResponseWriter, r *http.Request) {
+		{unlisted("GET /ui/", anybody), s.onOwnHost(func(w http.ResponseWriter, r *http.Request) {
 			p, ok := pages[strings.TrimPrefix(r.URL.Path, "/ui/")]
 			if !ok {
 				p = pages["index.html"] // the page reads the path

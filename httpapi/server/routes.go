@@ -20,16 +20,21 @@ import (
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/httpapi/orchestrator"
 	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // examinePatience is how long a follower waits for the leader's answer to GET /v1/doctor.
 const examinePatience = 12 * time.Second
 
-// route is a route of the API with the role that it requires.
+// route is an endpoint with its handler.
 type route struct {
-	pattern string
-	need    access.Role
-	answer  http.HandlerFunc
+	api.Endpoint
+	answer http.HandlerFunc
+}
+
+// unlisted is an endpoint outside of /v1, for sidecars, load balancers and browsers.
+func unlisted(pattern string, need access.Role) api.Endpoint {
+	return api.Endpoint{Pattern: pattern, Role: string(need)}
 }
 
 func (s *server) handler() http.Handler {
@@ -37,8 +42,8 @@ func (s *server) handler() http.Handler {
 	for _, r := range slices.Concat(s.healthRoutes(), s.sidecarRoutes(s.node), s.fleetRoutes(), s.memberRoutes(),
 		s.clusterRoutes(), s.operationRoutes(),
 		s.tokenRoutes(), s.sessionRoutes(), s.pageRoutes()) {
-		s.needs[r.pattern] = r.need
-		mux.HandleFunc(r.pattern, r.answer)
+		s.needs[r.Pattern] = access.Role(r.Role)
+		mux.HandleFunc(r.Pattern, r.answer)
 	}
 	mux.HandleFunc("/", s.noRoute(mux))
 	own := s.guard(mux)
@@ -62,49 +67,49 @@ func (s *server) handler() http.Handler {
 // sidecarRoutes are the requests between sidecars. Only those of agents are forwarded.
 func (s *server) sidecarRoutes(node PeerService) []route {
 	return []route{
-		{"POST /peer/v1/heartbeat", access.Sidecar, handle(s, func(r *http.Request, h peer.Heartbeat) (any, error) {
+		{unlisted("POST /peer/v1/heartbeat", access.Sidecar), handle(s, func(r *http.Request, h peer.Heartbeat) (any, error) {
 			if err := speaksFor(r, h.Node); err != nil {
 				return nil, err
 			}
 			h.ShareTexts()
 			return node.Heartbeat(r.Context(), h)
 		})},
-		{"POST /peer/v1/hello", access.Sidecar, handle(s, func(r *http.Request, h peer.Hello) (any, error) {
+		{unlisted("POST /peer/v1/hello", access.Sidecar), handle(s, func(r *http.Request, h peer.Hello) (any, error) {
 			if err := speaksFor(r, h.Name); err != nil {
 				return nil, err
 			}
 			return node.Hello(r.Context(), h)
 		})},
-		{"GET /peer/v1/definitions", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
+		{unlisted("GET /peer/v1/definitions", access.Sidecar), handle(s, func(r *http.Request, _ none) (any, error) {
 			return node.Definitions(r.Context())
 		})},
-		{"POST /agent/v1/heartbeat", access.Agent, onLeader(s, func(r *http.Request, h peer.AgentHeartbeat) (any, error) {
+		{unlisted("POST /agent/v1/heartbeat", access.Agent), onLeader(s, func(r *http.Request, h peer.AgentHeartbeat) (any, error) {
 			if isLarge(r) {
 				h.Wait = 0 // it would keep its turn
 			}
 			return node.AgentHeartbeat(r.Context(), h)
 		})},
-		{"POST /agent/v1/routes", access.Agent, onLeader(s, func(r *http.Request, q peer.RoutesRequest) (any, error) {
+		{unlisted("POST /agent/v1/routes", access.Agent), onLeader(s, func(r *http.Request, q peer.RoutesRequest) (any, error) {
 			callerOf(r).endTurn() // from now on it only waits
 			return node.AwaitRoutes(r.Context(), q)
 		})},
-		{"GET /peer/v1/proxy/release", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
+		{unlisted("GET /peer/v1/proxy/release", access.Sidecar), handle(s, func(r *http.Request, _ none) (any, error) {
 			return node.PlanRelease(r.Context(), r.URL.Query().Get("cluster"))
 		})},
-		{"POST /peer/v1/probe", access.Sidecar, handle(s, func(r *http.Request, p peer.ProbeRequest) (any, error) {
+		{unlisted("POST /peer/v1/probe", access.Sidecar), handle(s, func(r *http.Request, p peer.ProbeRequest) (any, error) {
 			return node.Probe(r.Context(), p)
 		})},
-		{"GET /peer/v1/doctor/node", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
+		{unlisted("GET /peer/v1/doctor/node", access.Sidecar), handle(s, func(r *http.Request, _ none) (any, error) {
 			return node.ExamineNode(r.Context())
 		})},
-		{"GET /peer/v1/doctor/node/sessions", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {
+		{unlisted("GET /peer/v1/doctor/node/sessions", access.Sidecar), handle(s, func(r *http.Request, _ none) (any, error) {
 			return node.PinnedSessions(r.Context())
 		})},
-		{"POST /peer/v1/proxy/prepare", access.Sidecar,
+		{unlisted("POST /peer/v1/proxy/prepare", access.Sidecar),
 			handle(s, func(r *http.Request, p peer.PrepareRequest) (any, error) {
 				return nil, node.PrepareProxy(r.Context(), p)
 			})},
-		{"POST /peer/v1/doctor/node/fix", access.Sidecar,
+		{unlisted("POST /peer/v1/doctor/node/fix", access.Sidecar),
 			handle(s, func(r *http.Request, fix diagnostics.Fix) (any, error) {
 				return nil, node.FixProxy(r.Context(), fix)
 			})},
@@ -126,50 +131,50 @@ func (s *server) fleetRoutes() []route {
 	node := s.node
 	return []route{
 		// Without a leader, the node answers with what it knows itself.
-		{"GET /v1/status", access.Read, s.orLocally(s.patience, handle(s, func(*http.Request, none) (any, error) {
+		{api.GetStatus, s.orLocally(s.patience, handle(s, func(*http.Request, none) (any, error) {
 			return node.Status(), nil
 		}))},
-		{"GET /v1/fleet", access.Read, s.orStream(
+		{api.GetFleet, s.orStream(
 			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) {
 				return node.Fleet(r.Context()), nil
 			})),
 			func(*http.Request) (Feed, error) { return node.FollowFleet() },
 			func(r *http.Request) (Message, error) { return message("fleet", node.Fleet(r.Context())) })},
-		{"GET /v1/doctor", access.Read, s.orLocally(examinePatience,
+		{api.RunDoctor, s.orLocally(examinePatience,
 			handle(s, func(r *http.Request, _ none) (any, error) {
 				return node.Examine(r.Context(), r.URL.Query().Get("cluster"))
 			}))},
-		{"POST /v1/doctor/fix", access.Operate,
+		{api.ApplyFix,
 			onLeader(s, func(r *http.Request, q api.FixRequest) (any, error) {
 				return node.ApplyFix(r.Context(), q)
 			})},
-		{"POST /v1/leader/transfer", access.Operate,
+		{api.TransferLeadership,
 			onLeader(s, func(r *http.Request, q api.LeaderRequest) (any, error) {
 				return node.TransferLeadership(r.Context(), q)
 			})},
-		{"POST /v1/fleet/upgrade", access.Admin, onLeader(s, func(r *http.Request, q api.UpgradeRequest) (any, error) {
+		{api.UpgradeFleet, onLeader(s, func(r *http.Request, q api.UpgradeRequest) (any, error) {
 			return node.Upgrade(r.Context(), q)
 		})},
-		{"POST /v1/pause", access.Operate, onCluster(s, node.Pause)},
-		{"POST /v1/resume", access.Operate, s.resume()},
-		{"GET /v1/rescued", access.Read, handle(s, func(*http.Request, none) (any, error) {
+		{api.PauseFleet, onCluster(s, node.Pause)},
+		{api.ResumeFleet, s.resume()},
+		{api.ListRescued, handle(s, func(*http.Request, none) (any, error) {
 			return s.rescuedFiles(), nil
 		})},
 		// The files contain rows of the database.
-		{"GET /v1/rescued/{id}", access.Operate, s.rescuedFile},
-		{"GET /v1/rescued/{id}/check", access.Operate, s.checkRescued},
-		{"GET /v1/events", access.Read, s.events},
-		{"POST /v1/webhooks/{name}/test", access.Operate,
+		{api.GetRescued, s.rescuedFile},
+		{api.CheckRescued, s.checkRescued},
+		{api.ListEvents, s.events},
+		{api.SendTestEvent,
 			onLeader(s, func(r *http.Request, _ none) (any, error) {
 				return nil, node.TestWebhook(r.Context(), r.PathValue("name"))
 			})},
 		// Every node has the history in its ledger, so a follower can answer without a leader.
-		{"GET /v1/recoveries", access.Read,
+		{api.ListRecoveries,
 			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) {
 				return selectRecoveries(node, r.URL.Query())
 			}))},
-		{"GET /v1/recoveries/{id}/report", access.Read, s.orLocally(s.patience, s.report)},
-		{"GET /v1/recoveries/{id}", access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
+		{api.GetReport, s.orLocally(s.patience, s.report)},
+		{api.GetRecovery, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			rec, err := s.recovery(r)
 			return recordOf(&rec), err
 		})},
@@ -180,26 +185,26 @@ func (s *server) fleetRoutes() []route {
 func (s *server) memberRoutes() []route {
 	node := s.node
 	return []route{
-		{"GET /v1/config", access.Read, s.orLocally(s.patience, handle(s, func(*http.Request, none) (any, error) {
+		{api.GetConfig, s.orLocally(s.patience, handle(s, func(*http.Request, none) (any, error) {
 			return node.Config(), nil
 		}))},
-		{"POST /v1/config", access.Admin, onLeader(s, func(r *http.Request, q api.ConfigRequest) (any, error) {
+		{api.SetConfig, onLeader(s, func(r *http.Request, q api.ConfigRequest) (any, error) {
 			return node.Configure(r.Context(), q)
 		})},
-		{"POST /v1/config/reload", access.Admin, handle(s, func(*http.Request, none) (any, error) { return node.Reload() })},
-		{"GET /v1/fleet/backup", access.Admin, onLeader(s, func(r *http.Request, _ none) (any, error) {
+		{api.ReloadConfig, handle(s, func(*http.Request, none) (any, error) { return node.Reload() })},
+		{api.GetBackup, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			return node.Backup(r.Context())
 		})},
-		{"GET /v1/nodes", access.Read, onLeader(s, func(*http.Request, none) (any, error) { return node.Nodes() })},
-		{"POST /v1/nodes/{node}/drain", access.Operate, onLeader(s, func(r *http.Request, q api.DrainRequest) (any, error) {
+		{api.ListNodes, onLeader(s, func(*http.Request, none) (any, error) { return node.Nodes() })},
+		{api.DrainNode, onLeader(s, func(r *http.Request, q api.DrainRequest) (any, error) {
 			return nil, node.DrainNode(r.Context(), r.PathValue("node"), q)
 		})},
 		// These two need the role admin: if the proxy of the node still sends writes, a failover can
 		// lead to two writers.
-		{"POST /v1/nodes/{node}/remove", access.Admin, onLeader(s, func(r *http.Request, q api.RemoveRequest) (any, error) {
+		{api.RemoveNode, onLeader(s, func(r *http.Request, q api.RemoveRequest) (any, error) {
 			return nil, node.RemoveNode(r.Context(), r.PathValue("node"), q)
 		})},
-		{"POST /v1/nodes/{node}/confirm-fenced", access.Admin, onLeader(s, func(r *http.Request, _ none) (any, error) {
+		{api.ConfirmFenced, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			return nil, node.ConfirmFenced(r.Context(), r.PathValue("node"))
 		})},
 	}
@@ -211,7 +216,7 @@ func (s *server) clusterRoutes() []route {
 	node := s.node
 	cluster := func(r *http.Request) (api.ClusterStatus, error) { return node.Cluster(r.PathValue("cluster")) }
 	return []route{
-		{"GET /v1/clusters/{cluster}", access.Read, s.orStream(
+		{api.GetCluster, s.orStream(
 			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) { return cluster(r) })),
 			func(r *http.Request) (Feed, error) { return node.FollowCluster(r.PathValue("cluster")) },
 			func(r *http.Request) (Message, error) {
@@ -221,39 +226,39 @@ func (s *server) clusterRoutes() []route {
 				}
 				return message("cluster", c)
 			})},
-		{"GET /v1/clusters/{cluster}/snapshot", access.Read,
+		{api.GetSnapshot,
 			onLeader(s, func(r *http.Request, _ none) (any, error) {
 				return node.Snapshot(r.PathValue("cluster"))
 			})},
-		{"GET /v1/clusters/{cluster}/topology", access.Read, s.orLocally(s.patience, handle(s, s.topology))},
-		{"POST /v1/clusters/{cluster}/switchover", access.Operate, s.recover(model.KindSwitchover)},
-		{"POST /v1/clusters/{cluster}/failover", access.Operate, s.recover(model.KindFailover)},
-		{"POST /v1/clusters/{cluster}/acknowledge", access.Operate,
+		{api.GetTopology, s.orLocally(s.patience, handle(s, s.topology))},
+		{api.StartSwitchover, s.recover(model.KindSwitchover)},
+		{api.StartFailover, s.recover(model.KindFailover)},
+		{api.Acknowledge,
 			onLeader(s, func(r *http.Request, q api.AcknowledgeRequest) (any, error) {
 				return nil, node.Acknowledge(r.Context(), r.PathValue("cluster"), q)
 			})},
-		{"POST /v1/clusters/{cluster}/downtime", access.Operate,
+		{api.SetDowntime,
 			onLeader(s, func(r *http.Request, q api.DowntimeRequest) (any, error) {
 				if q.Instance == "" {
 					return nil, fmt.Errorf("%w: specify the instance (host:port) for the downtime", api.ErrBadInput)
 				}
 				return nil, node.Downtime(r.Context(), r.PathValue("cluster"), q)
 			})},
-		{"POST /v1/clusters/{cluster}/pause", access.Operate, onCluster(s, node.Pause)},
-		{"POST /v1/clusters/{cluster}/resume", access.Operate, s.resume()},
-		{"POST /v1/clusters/{cluster}/manage", access.Operate, onCluster(s, node.Manage)},
-		{"POST /v1/clusters/{cluster}/hook-test", access.Admin, onCluster(s, node.TestHook)},
-		{"POST /v1/clusters/{cluster}/release", access.Operate, onCluster(s, node.Release)},
-		{"POST /v1/clusters/{cluster}/cancel", access.Operate, onCluster(s, node.Cancel)},
-		{"POST /v1/clusters/{cluster}/set-writable", access.Operate, onCluster(s, node.SetWritable)},
-		{"GET /v1/clusters/{cluster}/trend", access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
+		{api.PauseCluster, onCluster(s, node.Pause)},
+		{api.ResumeCluster, s.resume()},
+		{api.ManageCluster, onCluster(s, node.Manage)},
+		{api.RunHookTest, onCluster(s, node.TestHook)},
+		{api.ReleaseCluster, onCluster(s, node.Release)},
+		{api.CancelRecovery, onCluster(s, node.Cancel)},
+		{api.SetWritable, onCluster(s, node.SetWritable)},
+		{api.GetTrend, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			return node.Trend(r.PathValue("cluster"))
 		})},
-		{"POST /v1/clusters/{cluster}/properties", access.Operate,
+		{api.SetProperties,
 			onLeader(s, func(r *http.Request, q api.PropertiesRequest) (any, error) {
 				return nil, node.SetProperties(r.Context(), r.PathValue("cluster"), q)
 			})},
-		{"DELETE /v1/clusters/{cluster}/instances/{instance}", access.Admin,
+		{api.ForgetServer,
 			onLeader(s, func(r *http.Request, _ none) (any, error) {
 				a, err := topology.ParseAddr(r.PathValue("instance"))
 				if err != nil {
@@ -261,23 +266,17 @@ func (s *server) clusterRoutes() []route {
 				}
 				return nil, node.Forget(r.Context(), r.PathValue("cluster"), a)
 			})},
-		{"GET /v1/clusters/{cluster}/kv", access.Read, s.kv(false)},
-		{"POST /v1/clusters/{cluster}/kv", access.Operate, s.kv(true)},
+		{api.CompareKV, s.kv(false)},
+		{api.SubmitKV, s.kv(true)},
 	}
 }
 
 // operationRoutes are the requests about long operations. To resume one, a caller needs the same
 // role as to begin it.
 func (s *server) operationRoutes() []route {
-	const path = "/v1/clusters/{cluster}/operations"
-	roleFor := func(kind model.OperationKind) access.Role {
-		if kind.NeedsAdmin() {
-			return access.Admin
-		}
-		return access.Operate
-	}
+	roleFor := func(kind model.OperationKind) access.Role { return access.Role(api.BeginOperation(kind).Role) }
 	begin := func(kind model.OperationKind) route {
-		return route{"POST " + path + "/" + string(kind), roleFor(kind),
+		return route{api.BeginOperation(kind),
 			onLeader(s, func(r *http.Request, q api.OperationRequest) (any, error) {
 				q.Kind = kind
 				// A forced takeover closes a site that works, and the caller may have no role there.
@@ -287,15 +286,12 @@ func (s *server) operationRoutes() []route {
 				return s.node.BeginOperation(r.Context(), r.PathValue("cluster"), q)
 			})}
 	}
-	return []route{
-		{"GET " + path, access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
+	others := []route{
+		{api.ListOperations, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			return s.node.Operations(r.PathValue("cluster"))
 		})},
-		begin(model.AddServer), begin(model.RollingRestart), begin(model.DrainServer),
-		begin(model.UndrainServer), begin(model.RejoinServer), begin(model.MoveReplicas), begin(model.ScheduledSwitchover),
-		begin(model.SiteSwitch), begin(model.SiteTakeover), begin(model.SiteRejoin), begin(model.SiteRebuild),
-		{"POST /v1/clusters/{cluster}/site-report", access.Site, onCluster(s, s.node.SiteReport)},
-		{"POST " + path + "/{id}/control", access.Operate,
+		{api.AskSite, onCluster(s, s.node.SiteReport)},
+		{api.ControlOperation,
 			onLeader(s, func(r *http.Request, q api.ControlRequest) (any, error) {
 				list, err := s.node.Operations(r.PathValue("cluster"))
 				if err != nil {
@@ -308,6 +304,7 @@ func (s *server) operationRoutes() []route {
 				return s.node.ControlOperation(r.Context(), r.PathValue("cluster"), r.PathValue("id"), q)
 			})},
 	}
+	return append(xslices.Map(api.OperationKinds(), begin), others...)
 }
 
 func (s *server) topology(r *http.Request, _ none) (any, error) {

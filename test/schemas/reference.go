@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/cli"
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
@@ -298,10 +299,10 @@ func routesPage(openAPI []byte) (*page, error) {
 		"field. docs/reference/api.md explains authentication, errors, and the meaning of the answers.")
 	p.heading(2, "Routes")
 	p.table("route", "purpose", "role", "query parameters", "request", "answer")
-	for _, o := range operations {
-		method, route, _ := strings.Cut(o.pattern, " ")
+	for _, o := range api.Endpoints() {
+		method, route, _ := strings.Cut(o.Pattern, " ")
 		d := document.Paths[route][strings.ToLower(method)]
-		p.row("`"+o.pattern+"`", o.summary+".", o.role, strings.ReplaceAll(o.query, " ", ", "), d.RequestBody.String(),
+		p.row("`"+o.Pattern+"`", o.Summary+".", roleOf(o), strings.ReplaceAll(o.Query, " ", ", "), d.RequestBody.String(),
 			d.Responses["200"].String())
 	}
 	p.heading(2, "Types")

@@ -3,6 +3,7 @@
 package schemas
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"fmt"
@@ -139,8 +140,8 @@ func openAPI(r *jsonschema.Reflector) object {
 	}
 	content(api.FleetChange{}) // a message in the stream of /v1/fleet
 	paths := map[string]object{}
-	for _, o := range operations {
-		method, route, _ := strings.Cut(o.pattern, " ")
+	for _, o := range api.Endpoints() {
+		method, route, _ := strings.Cut(o.Pattern, " ")
 		if paths[route] == nil {
 			paths[route] = object{}
 		}
@@ -191,27 +192,29 @@ func describeFields(t reflect.Type, s *jsonschema.Schema) {
 	}
 }
 
-func describe(o operation, content func(any) object) object {
+func describe(o api.Endpoint, content func(any) object) object {
 	responses := object{"default": object{"description": "An error or a refusal", "content": content(api.ErrorReply{})}}
-	if o.reply == nil {
+	if o.Reply == nil {
 		responses["204"] = object{"description": "Success"}
 	} else {
-		responses["200"] = object{"description": "Success", "content": content(o.reply)}
+		responses["200"] = object{"description": "Success", "content": content(o.Reply)}
 	}
 	parameters := []object{}
-	for _, m := range pathParameter.FindAllStringSubmatch(o.pattern, -1) {
+	for _, m := range pathParameter.FindAllStringSubmatch(o.Pattern, -1) {
 		parameters = append(parameters, object{"name": m[1], "in": "path", "required": true,
 			"schema": object{"type": "string"}})
 	}
-	for name := range strings.FieldsSeq(o.query) {
+	for name := range strings.FieldsSeq(o.Query) {
 		parameters = append(parameters, object{"name": name, "in": "query", "schema": object{"type": "string"}})
 	}
-	d := object{"summary": o.summary, "x-role": o.role, "parameters": parameters, "responses": responses}
-	if o.request != nil {
-		d["requestBody"] = object{"content": content(o.request)}
+	d := object{"summary": o.Summary, "x-role": roleOf(o), "parameters": parameters, "responses": responses}
+	if o.Request != nil {
+		d["requestBody"] = object{"content": content(o.Request)}
 	}
-	if o.role == "none" {
+	if o.Role == "" {
 		d["security"] = []object{}
 	}
 	return d
 }
+
+func roleOf(e api.Endpoint) string { return cmp.Or(e.Role, "none") }

@@ -11,6 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	validator "github.com/santhosh-tekuri/jsonschema/v6"
 	"gopkg.in/yaml.v3"
+
+	"github.com/remora-ha/remora/api"
 )
 
 func read(t *testing.T, name string) []byte {
@@ -42,8 +44,8 @@ func TestTheDocumentHasEveryRouteWithItsRole(t *testing.T) {
 		FindAllStringSubmatch(string(read(t, "../../docs/reference/api.md")), -1) {
 		want[m[1]] = m[2]
 	}
-	for _, o := range operations {
-		got[o.pattern] = o.role
+	for _, o := range api.Endpoints() {
+		got[o.Pattern] = roleOf(o)
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
