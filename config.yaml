@@ -132,7 +132,7 @@ lease:
   # After its lease has expired, a sidecar may take this long to stop writes. The value is at most
   # 10m.
   fence_time: 500ms
-  # The sidecar writes its lease to this absolute path, for `remora watchdog`. The default is
+  # The sidecar writes its lease to this absolute path, for `remora proxy watchdog`. The default is
   # $REMORA_LEASE_FILE, which the systemd units set to /run/remora/lease, or a file in data_dir.
   file: ""
 
@@ -422,7 +422,7 @@ policy:
   # With `automatic`, Remora replaces a dead primary. With `manual`, writes fail until somebody runs
   # `remora failover`.
   failover: automatic
-  # After a failover, Remora starts no other automatic failover for this long. `remora ack` and a
+  # After a failover, Remora starts no other automatic failover for this long. `remora recovery ack` and a
   # switchover end this time.
   anti_flap: 10m
   # The leader rehearses a failover at this interval (at least 5s), and after each change.
@@ -566,7 +566,7 @@ policy:
     # These hooks run after it has moved them.
     after_intermediate: []
 
-# With `observe`, Remora only monitors new clusters until you run `remora manage`. With `manage`, it
+# With `observe`, Remora only monitors new clusters until you run `remora cluster manage`. With `manage`, it
 # controls them at once. See docs/how-to/manage.md.
 mode: manage
 

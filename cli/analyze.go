@@ -17,8 +17,8 @@ func (a *app) analyzeCommand() *cobra.Command {
 		Long: `Shows the findings in a snapshot, and explains whether Remora would fail over. It also shows the
 candidates and the planned steps. The command works offline, and the same snapshot always gives the
 same result.`,
-		Example: `  remora snapshot main > main.json
-  remora analyze main.json`, Args: takes("FILE|-"),
+		Example: `  remora cluster snapshot main > main.json
+  remora cluster analyze main.json`, Args: takes("FILE|-"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			name, raw, err := a.document(args[0])
 			if err != nil {

@@ -104,9 +104,31 @@ func (a *app) run(ctx context.Context, args []string) int {
 	root.SetIn(a.in)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
-	err := root.ExecuteContext(ctx)
+	err := suggestNoun(root, args)
+	if err == nil {
+		err = root.ExecuteContext(ctx)
+	}
 	a.report(err)
 	return codeOf(err)
+}
+
+// suggestNoun returns an error with the complete commands if the first argument lacks its noun.
+func suggestNoun(root *cobra.Command, args []string) error {
+	if _, _, err := root.Find(args); err == nil {
+		return nil
+	}
+	var found []string
+	for _, noun := range root.Commands() {
+		for _, verb := range noun.Commands() {
+			if verb.Name() == args[0] || slices.Contains(verb.SuggestFor, args[0]) {
+				found = append(found, "`"+verb.CommandPath()+"`")
+			}
+		}
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	return fmt.Errorf("unknown command %q\ndid you mean %s?", args[0], strings.Join(found, " or "))
 }
 
 // report prints an error to stderr; with --json it also prints a refusal to stdout.
@@ -177,22 +199,14 @@ To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Check the state:", []*cobra.Command{a.statusCommand(), a.topologyCommand(), a.doctorCommand(), a.explainCommand(),
-			a.sqlCommand()}},
-		{"Change the primary:", []*cobra.Command{a.switchoverCommand(), a.failoverCommand(), a.siteCommand(),
-			a.cancelCommand(), a.ackCommand()}},
-		{"Maintenance:", []*cobra.Command{a.pauseCommand(), a.resumeCommand(), a.downtimeCommand(),
-			a.rejoinCommand(), a.setWritableCommand(), a.forgetCommand(), a.relocateCommand(), a.replicaCommand(),
-			a.serverCommand(), a.rollingRestartCommand(), a.operationCommand()}},
-		{"Start or stop using Remora:", []*cobra.Command{a.initCommand(), a.manageCommand(), a.releaseCommand(),
-			a.clusterCommand(), a.importCommand()}},
-		{"In an emergency:", []*cobra.Command{a.proxyCommand()}},
-		{"Investigate an incident:", []*cobra.Command{a.recoveriesCommand(), a.eventsCommand(), a.rescuedCommand(),
-			a.snapshotCommand(), a.analyzeCommand()}},
-		{"Run and manage sidecars:", []*cobra.Command{a.runCommand(), a.superviseCommand(), a.configCommand(),
-			a.secretCommand(),
-			a.tokenCommand(), a.nodeCommand(), a.leaderCommand(), a.fleetCommand(), a.watchdogCommand()}},
-		{"Check integrations:", []*cobra.Command{a.hooksCommand(), a.kvCommand(), a.renderCommand()}},
+		{"Check the state:", []*cobra.Command{a.statusCommand(), a.topologyCommand(), a.eventsCommand(), a.doctorCommand(),
+			a.explainCommand(), a.sqlCommand()}},
+		{"Change the primary, or prevent that:", []*cobra.Command{a.switchoverCommand(), a.failoverCommand(),
+			a.pauseCommand(), a.resumeCommand()}},
+		{"Work on the databases:", []*cobra.Command{a.clusterCommand(), a.serverCommand(), a.replicaCommand(),
+			a.siteCommand(), a.recoveryCommand(), a.operationCommand(), a.rescuedCommand()}},
+		{"Set up and run Remora:", []*cobra.Command{a.initCommand(), a.runCommand(), a.configCommand(), a.fleetCommand(),
+			a.nodeCommand(), a.proxyCommand(), a.secretCommand(), a.tokenCommand(), a.hooksCommand(), a.kvCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
 		for _, c := range g.commands {

@@ -49,7 +49,7 @@ func TestExitCodes(t *testing.T) {
 		"no argument":                {args: "switchover", code: exitError, text: "usage: remora switchover CLUSTER"},
 		"bad flag":                   {args: "status --bogus", code: exitError, text: "run `remora status --help`"},
 		"unknown command":            {args: "statsu", code: exitError, text: "status"},
-		"unknown command below":      {args: "downtime stop", code: exitError, text: "use one of list, begin, end"},
+		"unknown command below":      {args: "recovery stop", code: exitError, text: "use one of list, show, cancel, ack"},
 		"bad address":                {args: "switchover main --to ///", code: exitError, text: "--to"},
 		"bad timeout":                {args: "status --timeout 0s", code: exitError, text: "use a duration such as 5s"},
 		"help topic":                 {args: "help exit-codes", code: exitOK, text: "rolled back"},
@@ -59,17 +59,17 @@ func TestExitCodes(t *testing.T) {
 		"explain a finding":          {args: "explain deadmaster", code: exitOK, text: "Remora starts a failover"},
 		"explain an unknown finding": {args: "explain DeadParrot", code: exitError, text: "help findings"},
 		"version":                    {args: "version", code: exitOK, text: "remora devel"},
-		"recoveries":                 {node: func(n *fakeNode) { n.history = [][]model.Recovery{{failedOver()}} }, args: "recoveries", code: exitOK, text: "main-41"},
-		"no recoveries as JSON":      {args: "recoveries --json", code: exitOK, text: "[]"},
-		"one recovery":               {node: func(n *fakeNode) { n.history = [][]model.Recovery{{failedOver()}} }, args: "recoveries main-41", code: exitOK, text: "alice at"},
+		"recoveries":                 {node: func(n *fakeNode) { n.history = [][]model.Recovery{{failedOver()}} }, args: "recovery list", code: exitOK, text: "main-41"},
+		"no recoveries as JSON":      {args: "recovery list --json", code: exitOK, text: "[]"},
+		"one recovery":               {node: func(n *fakeNode) { n.history = [][]model.Recovery{{failedOver()}} }, args: "recovery show main-41", code: exitOK, text: "alice at"},
 		"hooks":                      {args: "hooks main", code: exitOK, text: "may-fail-over main a"},
 		"hooks of one point":         {args: "hooks main after_failover", code: exitOK, text: "has no matching hooks"},
 		"hooks' environment":         {args: "hooks main before_failover --env", code: exitOK, text: "ORC_FAILED_HOST=a"},
 		"hooks as JSON":              {args: "hooks main before_failover --json", code: exitOK, text: `"REMORA_HOOK=before_failover"`},
 		"unknown hook":               {args: "hooks main before_lunch", code: exitError, text: "valid hooks are on_detection, before_failover"},
-		"start of an ID":             {node: func(n *fakeNode) { n.history = [][]model.Recovery{{failedOver()}} }, args: "recoveries main-4", code: exitOK, text: "Failover of main"},
-		"ambiguous start of an ID":   {node: func(n *fakeNode) { n.history = [][]model.Recovery{{rolledBack(), switchedOver()}} }, args: "recoveries main", code: exitError, text: "main-42, main-43"},
-		"unknown recovery":           {args: "recoveries F9", code: exitError, text: "F9"},
+		"start of an ID":             {node: func(n *fakeNode) { n.history = [][]model.Recovery{{failedOver()}} }, args: "recovery show main-4", code: exitOK, text: "Failover of main"},
+		"ambiguous start of an ID":   {node: func(n *fakeNode) { n.history = [][]model.Recovery{{rolledBack(), switchedOver()}} }, args: "recovery show main", code: exitError, text: "main-42, main-43"},
+		"unknown recovery":           {args: "recovery show F9", code: exitError, text: "F9"},
 		"dry run, possible":          {node: func(n *fakeNode) { n.reply = possible() }, args: "switchover main --dry-run", code: exitOK, text: "Switchover of main is possible: a:3306 → b:3306. 2 checks passed."},
 		"transactions stay open":     {node: func(n *fakeNode) { n.reply = possible() }, args: "switchover main --wait-for-transactions 1ms", code: exitRefused, text: "did not start the switchover of main, because 1 transaction is still open"},
 		"no transactions":            {node: func(n *fakeNode) { n.history = [][]model.Recovery{{switchedOver()}} }, args: "switchover main --wait-for-transactions 1m", code: exitOK, text: "a:3306 → b:3306"},
@@ -88,33 +88,32 @@ func TestExitCodes(t *testing.T) {
 		"forced switchover, no tty": {node: func(n *fakeNode) { n.reply = forced() }, args: "switchover main --force",
 			code: exitRefused, text: "switchover of main: not confirmed, so nothing was changed"},
 		"forced, impossible":                  {node: func(n *fakeNode) { n.reply = refusedDryRun() }, args: "failover main --yes", code: exitRefused, text: "Failover of main is refused"},
-		"acknowledged":                        {args: "ack main --comment seen", code: exitOK, text: "acknowledged by alice"},
-		"nothing to ack":                      {node: refusing, args: "ack main", code: exitRefused, text: "acknowledging all recoveries of main"},
-		"downtime":                            {args: "downtime begin main b --for 1h --reason disks", code: exitOK, text: "b:3306 is in downtime until"},
-		"downtime ends":                       {args: "downtime end main b:3306", code: exitOK, text: "ended the downtime for b:3306"},
-		"no downtime":                         {args: "downtime begin main b:3306 --for 0s", code: exitError, text: "use a duration such as"},
-		"downtimes":                           {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "downtime", code: exitOK, text: "new disks"},
-		"no downtimes":                        {args: "downtime list main", code: exitOK, text: "No instance is in downtime"},
+		"acknowledged":                        {args: "recovery ack main --comment seen", code: exitOK, text: "acknowledged by alice"},
+		"nothing to ack":                      {node: refusing, args: "recovery ack main", code: exitRefused, text: "acknowledging all recoveries of main"},
+		"downtime":                            {args: "server drain --downtime-only main b --for 1h --reason disks", code: exitOK, text: "b:3306 is in downtime until"},
+		"downtime ends":                       {args: "server undrain --downtime-only main b:3306", code: exitOK, text: "ended the downtime for b:3306"},
+		"no downtime":                         {args: "server drain --downtime-only main b:3306 --for 0s", code: exitError, text: "use a duration such as"},
+		"downtimes":                           {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "server list", code: exitOK, text: "new disks"},
 		"show the leader":                     {args: "leader", code: exitOK, text: "r1\n"},
 		"show the leader, there is none":      {node: func(n *fakeNode) { n.leads, n.status = false, alone("r1", "127.0.0.1:1", "127.0.0.1:2") }, args: "leader", code: exitUnhealthy, text: "no leader is responding"},
 		"nodes":                               {args: "node", code: exitOK, text: "2.7.3"},
 		"routes in Consul":                    {args: "kv", code: exitOK},
 		"token without a subcommand":          {args: "token", code: exitOK, text: "No tokens"},
-		"leader":                              {args: "leader transfer r2", code: exitOK, text: "r2 is now the leader (previously r1)"},
-		"best leader":                         {args: "leader transfer", code: exitOK, text: "r3 is now the leader (previously r1)"},
-		"transfer to the leader itself":       {args: "leader transfer r1", code: exitOK, text: "r1 is already the leader"},
-		"rejoin":                              {args: "rejoin main d:3306", code: exitOK, text: "d:3306 is a replica of the primary again"},
-		"rejoin, dry run":                     {args: "rejoin main d:3306 --discard --dry-run", code: exitOK, text: "revert 7 row changes"},
-		"rejoin, not confirmed":               {args: "rejoin main d:3306 --discard", code: exitRefused, text: "add --yes"},
-		"rejoin, confirmed with --yes":        {args: "rejoin main d:3306 --discard --yes", code: exitOK, text: "d:3306 is a replica of the primary again"},
-		"rejoin refused":                      {node: refusing, args: "rejoin main d:3306", code: exitRefused, text: "no candidate is fit"},
-		"relocate":                            {args: "relocate long-name-of-a-host.example --below a", code: exitOK, text: "Done: relocate long-name-of-a-host.example:3306 below a:3306"},
-		"relocate replicas":                   {args: "relocate --replicas-of b --below a --dry-run --json", code: exitOK, text: `"instance": "long-name`},
-		"relocate without a source":           {args: "relocate b", code: exitError, text: "--below SOURCE"},
-		"relocate an unknown server":          {args: "relocate x --below a", code: exitError, text: `instance "x" is not in any cluster`},
+		"leader":                              {args: "fleet transfer-leader r2", code: exitOK, text: "r2 is now the leader (previously r1)"},
+		"best leader":                         {args: "fleet transfer-leader", code: exitOK, text: "r3 is now the leader (previously r1)"},
+		"transfer to the leader itself":       {args: "fleet transfer-leader r1", code: exitOK, text: "r1 is already the leader"},
+		"rejoin":                              {args: "server rejoin main d:3306", code: exitOK, text: "d:3306 is a replica of the primary again"},
+		"rejoin, dry run":                     {args: "server rejoin main d:3306 --discard --dry-run", code: exitOK, text: "revert 7 row changes"},
+		"rejoin, not confirmed":               {args: "server rejoin main d:3306 --discard", code: exitRefused, text: "add --yes"},
+		"rejoin, confirmed with --yes":        {args: "server rejoin main d:3306 --discard --yes", code: exitOK, text: "d:3306 is a replica of the primary again"},
+		"rejoin refused":                      {node: refusing, args: "server rejoin main d:3306", code: exitRefused, text: "no candidate is fit"},
+		"relocate":                            {args: "replica relocate long-name-of-a-host.example --below a", code: exitOK, text: "Done: relocate long-name-of-a-host.example:3306 below a:3306"},
+		"relocate replicas":                   {args: "replica relocate --replicas-of b --below a --dry-run --json", code: exitOK, text: `"instance": "long-name`},
+		"relocate without a source":           {args: "replica relocate b", code: exitError, text: "--below SOURCE"},
+		"relocate an unknown server":          {args: "replica relocate x --below a", code: exitError, text: `instance "x" is not in any cluster`},
 		"stop refused":                        {node: refusing, args: "replica stop b", code: exitRefused, text: "no candidate is fit"},
 		"servers":                             {args: "server", code: exitOK, text: "neutral"},
-		"forgotten":                           {args: "forget main d:3306", code: exitOK, text: "removed d:3306"},
+		"forgotten":                           {args: "server forget main d:3306", code: exitOK, text: "removed d:3306"},
 		"node removed":                        {node: func(n *fakeNode) { n.status.Nodes[2].Role = "silent" }, args: "node remove r3 --force --yes", code: exitOK, text: "Removed r3"},
 		"node removal not confirmed":          {args: "node remove r3", code: exitRefused, text: "add --yes"},
 		"node removal refused":                {node: refusing, args: "node remove r3 --yes", code: exitRefused, text: "no candidate is fit"},
@@ -145,9 +144,9 @@ func TestRequestsContainAllOptions(t *testing.T) {
 	node.history = [][]model.Recovery{{switchedOver(), failedOver()}}
 	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
 	c.run(t, "switchover", "main", "--to", "B", "--timeout", "7s", "--reason", "new kernel").want(t, exitOK)
-	c.run(t, "ack", "main", "main-41", "--comment", "seen").want(t, exitOK)
-	c.run(t, "downtime", "begin", "main", "b:3306", "--for", "30m", "--reason", "disks").want(t, exitOK)
-	c.run(t, "forget", "main", "d:3307").want(t, exitOK)
+	c.run(t, "recovery", "ack", "main", "main-41", "--comment", "seen").want(t, exitOK)
+	c.run(t, "server", "drain", "--downtime-only", "main", "b:3306", "--for", "30m", "--reason", "disks").want(t, exitOK)
+	c.run(t, "server", "forget", "main", "d:3307").want(t, exitOK)
 
 	want := model.Request{ID: "S1", Kind: model.KindSwitchover, To: "b:3306", By: "alice (without login)",
 		Reason: "new kernel", Timeout: ms(7000)}
@@ -218,35 +217,36 @@ func TestARepeatedRequestHasTheSameID(t *testing.T) {
 	}
 }
 
-// A rejoin has no request ID. If a sidecar may have received it, the command must not send it
-// again.
-func TestARejoinIsSentOnce(t *testing.T) {
-	for name, tc := range map[string]struct {
-		fails error
-		says  string
-	}{
-		"its answer is lost":        {nil, "rejoin d:3306 in main: no sidecar responded"},
-		"it failed after the start": {errors.New("the rejoin of d:3306 failed after its start"), "rejoin d:3306 in main: http://r1:3030: the rejoin of d:3306 failed after its start"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			leader := leading()
-			leader.rejoinFails = tc.fails
-			whole, lossy := leader.handler(), loseAnswers(1000, leader.handler())
-			h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if len(leader.rejoins) == 0 || tc.fails != nil {
-					whole.ServeHTTP(w, r)
-					return
-				}
-				lossy.ServeHTTP(w, r)
-			})
-			cli{transport: wire{"r1:3030": h, "r2:3030": h}}.run(t, "rejoin", "main", "d:3306", "--clone", "--yes", "--node",
-				"r1", "--node", "r2").
-				want(t, exitUnknown, tc.says, "check `remora status` for RejoinUnderWay or RejoinFailed before you try again")
-			if len(leader.rejoins) != 2 {
-				t.Errorf("it was sent %d times with its dry run, want 2: %+v", len(leader.rejoins), leader.rejoins)
-			}
-		})
+func TestARepeatedRejoinKeepsItsID(t *testing.T) {
+	leader := leading()
+	whole, lossy := leader.handler(), loseAnswers(1, leader.handler())
+	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if len(leader.rejoins) == 0 { // the dry run
+			whole.ServeHTTP(w, r)
+			return
+		}
+		lossy.ServeHTTP(w, r)
+	})
+	cli{transport: wire{"r1:3030": h, "r2:3030": h}}.
+		run(t, "server", "rejoin", "main", "d:3306", "--clone", "--yes", "--node", "r1", "--node", "r2").want(t, 0)
+	if sent := leader.rejoins; len(sent) != 3 || sent[1].ID == "" || sent[1].ID != sent[2].ID {
+		t.Errorf("want a dry run and two requests with one ID, got %+v", sent)
 	}
+}
+
+func TestAFailedRejoinSaysWhy(t *testing.T) {
+	leader := leading()
+	leader.rejoinFails = errors.New("the disk is full")
+	cli{transport: wire{"r1:3030": leader.handler()}}.
+		run(t, "server", "rejoin", "main", "d:3306", "--node", "r1").want(t, exitStopped, "The disk is full")
+}
+
+func TestAVerbLeadsToItsNoun(t *testing.T) {
+	cli{}.run(t, "rejoin", "main").want(t, 1, "did you mean `remora server rejoin` or `remora site rejoin`?")
+}
+
+func TestADowntimeHasNoDryRun(t *testing.T) {
+	cli{}.run(t, "server", "drain", "main", "d:3306", "--downtime-only", "--dry-run").want(t, 1, "nothing was changed")
 }
 
 // The first attempt has started the switchover, but its answer was lost. So the second attempt is
@@ -366,7 +366,7 @@ func TestNodesAndTokenAreFound(t *testing.T) {
 
 func TestTheErrorContainsTheReasonOfEachNode(t *testing.T) {
 	headless := &fakeNode{name: "r1"}
-	o := cli{transport: wire{"r1:3030": headless.handler()}}.run(t, "snapshot", "main", "--node", "r1", "--node", "r2")
+	o := cli{transport: wire{"r1:3030": headless.handler()}}.run(t, "cluster", "snapshot", "main", "--node", "r1", "--node", "r2")
 	o.want(t, exitError)
 	golden(t, "cli_no_node", o.err)
 }
@@ -374,12 +374,12 @@ func TestTheErrorContainsTheReasonOfEachNode(t *testing.T) {
 func TestAnalyzeReadsTheOutputOfSnapshot(t *testing.T) {
 	node := leading()
 	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
-	snap := c.run(t, "snapshot", "main")
+	snap := c.run(t, "cluster", "snapshot", "main")
 	snap.want(t, exitOK, `"version": 1`)
 	c.in = snap.out
-	c.run(t, "analyze", "-").want(t, exitOK, "Findings")
+	c.run(t, "cluster", "analyze", "-").want(t, exitOK, "Findings")
 	var v model.Verdict
-	if err := json.Unmarshal([]byte(c.run(t, "analyze", "-", "--json").out), &v); err != nil {
+	if err := json.Unmarshal([]byte(c.run(t, "cluster", "analyze", "-", "--json").out), &v); err != nil {
 		t.Error(err)
 	}
 }

@@ -128,7 +128,7 @@ func modeWarnings(current, file map[string]policy.Cluster) (list []string) {
 	for _, name := range slices.Sorted(maps.Keys(file)) {
 		if now, ok := current[name]; ok && now.Mode != file[name].Mode {
 			list = append(list, fmt.Sprintf("cluster %s stays in %s mode, although the file specifies a different "+
-				"mode. To change the mode, run `remora manage` or `remora release`",
+				"mode. To change the mode, run `remora cluster manage` or `remora cluster release`",
 				name, now.Mode))
 		}
 	}
@@ -220,7 +220,7 @@ func (a *app) clusterCommand() *cobra.Command {
 	var yes bool
 	remove := &cobra.Command{
 		Use: "remove CLUSTER", Short: "Stop managing a cluster and remove it from the fleet",
-		Long: "Releases the cluster as `remora release` does, then deletes the cluster and its history from the\n" +
+		Long: "Releases the cluster as `remora cluster release` does, then deletes the cluster and its history from the\n" +
 			"fleet. The proxies continue to send writes to the current primary.", Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			current, err := f.ask("read the fleet's configuration").Config(ctx)
@@ -234,7 +234,9 @@ func (a *app) clusterCommand() *cobra.Command {
 	remove.Flags().BoolVar(&r.DryRun, "dry-run", false, "check whether the cluster can be removed, without changing "+
 		"anything")
 	remove.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-	return group("cluster", "Add or remove a cluster", nil, a.addClusterCommand(), remove)
+	return group("cluster", "Add, manage, release or restart a cluster; make its primary writable", nil,
+		a.addClusterCommand(), remove, a.manageCommand(), a.releaseCommand(), a.setWritableCommand(),
+		a.rollingRestartCommand(), a.snapshotCommand(), a.analyzeCommand())
 }
 
 func (a *app) addClusterCommand() *cobra.Command {
@@ -287,7 +289,7 @@ custom policy, define the cluster in a file and run ` + "`remora config apply`" 
 	fl.IntVar(&spec.Hostgroups.Reader, "reader-hostgroup", 0, "`ID` of the ProxySQL reader hostgroup")
 	fl.StringVar(&spec.Account, "account", "", "`NAME` of the account to use, from mysql.accounts in the configuration")
 	fl.StringVar(&like, "like", "", "use the same policy, account and remove_conflicts as `CLUSTER`")
-	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora manage'")
+	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora cluster manage'")
 	fl.BoolVar(&r.DryRun, "dry-run", false, "check whether the cluster can be added, without adding it")
 	_ = c.MarkFlagRequired("seed") // the flag exists
 	c.MarkFlagsRequiredTogether("writer-hostgroup", "reader-hostgroup")

@@ -26,7 +26,7 @@ func readCase(file string, raw []byte) (*model.Case, error) {
 	}
 	switch {
 	case head.Version == nil:
-		return nil, fmt.Errorf("%s: the \"version\" field is missing; use the output of `remora snapshot`", file)
+		return nil, fmt.Errorf("%s: the \"version\" field is missing; use the output of `remora cluster snapshot`", file)
 	case *head.Version != model.CaseVersion:
 		return nil, fmt.Errorf("%s: the snapshot has format %d, but this binary reads format %d\nuse the Remora version "+
 			"that created the snapshot, or take a new snapshot", file, *head.Version, model.CaseVersion)

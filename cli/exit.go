@@ -38,7 +38,7 @@ const exitHelp = `All commands use these exit codes:
      changed. The output shows the reason and what to do.
   4  The switchover or failover was rolled back. The primary has not changed.
   5  The result is unknown. The operation may still be running. After a switchover or
-     failover, run ` + "`remora recoveries`" + `. After other commands, run ` + "`remora status`" + `.
+     failover, run ` + "`remora recovery list`" + `. After other commands, run ` + "`remora status`" + `.
   6  Some doctor checks could not run. The other checks found no problems.
   7  For ` + "`remora status`" + `: clients can write, but a cluster is not ready for a failover.
   8  A long operation has failed, is paused, or was cancelled. The output shows the next step.`

@@ -246,7 +246,7 @@ func suppressed() model.Recovery {
 
 func refusals() []model.Refusal {
 	return []model.Refusal{
-		{Rule: "anti_flap", Message: "the last failover of main ended 3m ago", Remedy: "acknowledge it with `remora ack main`", Overridable: true},
+		{Rule: "anti_flap", Message: "the last failover of main ended 3m ago", Remedy: "acknowledge it with `remora recovery ack main`", Overridable: true},
 		{Rule: "errant", Subject: "c:3306", Message: "c:3306 has 2 transactions that a:3306 does not have: 0-3-5", Remedy: "rebuild c:3306, or set errant: tolerate"},
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/replication/decision"
 )
 
-// FuzzAnalyze runs `remora analyze` for random documents.
+// FuzzAnalyze runs `remora cluster analyze` for random documents.
 func FuzzAnalyze(f *testing.F) {
 	c := lostPrimary()
 	for _, change := range []func(c *model.Case){

@@ -25,7 +25,7 @@ its servers and its durability. It changes nothing there.
 
 The output shows where to put the passwords. It also lists the hooks that will not run. See
 docs/how-to/from-orchestrator.md.`,
-		Example: "  remora import /etc/orchestrator.conf.json --seed main=db1:3306 --hostgroups main=10/20",
+		Example: "  remora config import /etc/orchestrator.conf.json --seed main=db1:3306 --hostgroups main=10/20",
 		Args:    takes("ORCHESTRATOR.CONF.JSON"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if !isOffline {

@@ -56,7 +56,7 @@ fleet secret, new passwords, and the SQL that creates Remora's accounts. It prom
 that you do not specify with flags.
 
 The command never overwrites a file, and runs the SQL only after you confirm. The cluster starts
-in observe mode, so Remora changes nothing until you run ` + "`remora manage`" + `. Run ` + "`remora init`" + ` on
+in observe mode, so Remora changes nothing until you run ` + "`remora cluster manage`" + `. Run ` + "`remora init`" + ` on
 one ProxySQL host; it prints the commands to run on the other hosts.`,
 		Example: `  remora init
   remora init --server db1:3306 --user root --password-file root.txt \
@@ -267,7 +267,7 @@ func (o *initOptions) nextSteps(nodes []config.Node) []initStep {
 	return []initStep{o.startStep(), others,
 		{"Check what Remora sees.", []string{"sudo remora status" + o.configFlag(), "sudo remora doctor" + o.configFlag()}},
 		{"Stop any other failover tool, and let Remora manage the cluster.",
-			[]string{"sudo remora manage " + o.cluster + o.configFlag()}}}
+			[]string{"sudo remora cluster manage " + o.cluster + o.configFlag()}}}
 }
 
 func (o *initOptions) configFlag() string {
@@ -277,7 +277,7 @@ func (o *initOptions) configFlag() string {
 func (o *initOptions) startStep() initStep {
 	if o.Dir != configDir { // the units do not read it
 		return initStep{"Start the sidecar and its watchdog.",
-			[]string{"remora run" + o.configFlag(), "remora watchdog" + o.configFlag()}}
+			[]string{"remora run" + o.configFlag(), "remora proxy watchdog" + o.configFlag()}}
 	}
 	return initStep{"Start the sidecar and its watchdog.", []string{startServices}}
 }

@@ -29,7 +29,8 @@ need this command only after repairing Consul or ZooKeeper. Remora never overwri
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, true) }),
 	}
-	return group("kv", "Show or update the server addresses in Consul or ZooKeeper", show, show, submit)
+	return group("kv", "Show, update or render the server addresses in Consul or ZooKeeper", show,
+		show, submit, a.renderCommand())
 }
 
 // kv shows the routes in all stores. If submit is true, the leader first writes them again.

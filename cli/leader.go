@@ -9,9 +9,9 @@ import (
 	"github.com/remora-ha/remora/api"
 )
 
-func (a *app) leaderCommand() *cobra.Command {
+func (a *app) leaderCommands() []*cobra.Command {
 	transfer := &cobra.Command{
-		Use: "transfer [NODE]", Short: "Make another sidecar the leader",
+		Use: "transfer-leader [NODE]", Short: "Make another sidecar the leader",
 		Long: `Transfers leadership to NODE, or to the most suitable sidecar if you omit NODE. Run this command
 before maintenance on the leader's host. Clients are not affected.
 
@@ -24,8 +24,7 @@ automatically.`, Args: takes("[NODE]"),
 			if len(args) > 0 {
 				q.To = args[0]
 			}
-			r, err := f.askOnce("transfer leadership", "the transfer may have succeeded; check with `remora leader "+
-				"show`").TransferLeadership(ctx, q)
+			r, err := f.askOnce("transfer leadership", "the transfer may have succeeded; check with `remora fleet leader`").TransferLeadership(ctx, q)
 			switch {
 			case err != nil:
 				return err
@@ -37,7 +36,7 @@ automatically.`, Args: takes("[NODE]"),
 		}),
 	}
 	show := &cobra.Command{
-		Use: "show", Short: "Show the leader", Args: takes(),
+		Use: "leader", Short: "Show the leader", Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			s, err := statusOf(ctx, f)
 			if err != nil {
@@ -50,5 +49,5 @@ automatically.`, Args: takes("[NODE]"),
 			return a.give(map[string]any{"leader": s.Leader, "term": s.Term}, func(p *page) { p.say(0, plain, "%s", s.Leader) })
 		}),
 	}
-	return group("leader", "Show or change the leader", show, show, transfer)
+	return []*cobra.Command{show, transfer}
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,8 +21,8 @@ Before you run this command, stop the tool that currently manages the cluster. R
 only if every proxy already sends writes to the primary, and if the doctor reports no error.
 
 With --dry-run, the command shows what Remora would change in each proxy and on each instance.`,
-		Example: `  remora manage main --dry-run
-  remora manage main`, Args: takes("CLUSTER"),
+		Example: `  remora cluster manage main --dry-run
+  remora cluster manage main`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r.By = a.user()
 			f.timeout = max(f.timeout, releaseTimeout)
@@ -50,7 +51,7 @@ func viewManage(p *page, cluster string, dryRun bool, reply *api.ManageReply) {
 	}
 	viewChanges(p, reply, dryRun)
 	if dryRun && len(reply.Refusals) == 0 {
-		p.say(0, plain, "To continue, run: remora manage %s", cluster)
+		p.say(0, plain, "To continue, run: remora cluster manage %s", cluster)
 	}
 }
 
@@ -62,13 +63,13 @@ func (a *app) releaseCommand() *cobra.Command {
 		Long: `Returns a cluster to observe mode, in which Remora performs no failovers. Clients are not affected.
 
 Remora removes the rows and the query rule that it added to each ProxySQL, both in memory and on
-disk. It restores any ProxySQL settings that ` + "`remora manage`" + ` removed, such as rows in
+disk. It restores any ProxySQL settings that ` + "`remora cluster manage`" + ` removed, such as rows in
 mysql_replication_hostgroups. The current primary stays in the writer hostgroup. From then on,
 ProxySQL accepts writes immediately after a restart, without waiting for its sidecar.
 
-To manage the cluster again, run ` + "`remora manage`" + `.`,
-		Example: `  remora release main --dry-run
-  remora release main`, Args: takes("CLUSTER"),
+To manage the cluster again, run ` + "`remora cluster manage`" + `.`,
+		Example: `  remora cluster release main --dry-run
+  remora cluster release main`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster, what := args[0], "release of "+args[0]
 			f.timeout = max(f.timeout, releaseTimeout)
@@ -113,7 +114,7 @@ func viewRelease(p *page, cluster string, plan *api.ManageReply) {
 	}
 	p.say(0, good, "Remora is ready to release %s. Nothing was changed.", cluster)
 	viewChanges(p, plan, true)
-	p.say(0, plain, "To continue, run: remora release %s", cluster)
+	p.say(0, plain, "To continue, run: remora cluster release %s", cluster)
 }
 
 // viewChanges shows each change once, with all places where it happens.
@@ -171,5 +172,6 @@ upgraded, you can no longer downgrade Remora.`, Args: takes(),
 	}
 	upgrade.Flags().BoolVar(&r.DryRun, "dry-run", false, "show the current and the new format version, without "+
 		"changing anything")
-	return group("fleet", "Back up, recover or upgrade the fleet", nil, append(a.backupCommands(), upgrade)...)
+	return group("fleet", "Show or change the leader; back up, recover or upgrade the sidecars", nil,
+		append(slices.Concat(a.leaderCommands(), a.backupCommands()), upgrade)...)
 }

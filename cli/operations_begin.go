@@ -77,22 +77,34 @@ for this request only.`,
 }
 
 func (a *app) drainServerCommand() *cobra.Command {
-	return a.orderCommand(&cobra.Command{
+	var o orderOptions
+	c := a.orderCommand(&cobra.Command{
 		Use: "drain CLUSTER HOST:PORT", Short: "Take a server out of service, so that it can be stopped",
 		Long: `Returns when the server can be stopped without a client error. It switches over if the server is
 the primary, and waits until the last read has ended. It refuses if the cluster could not commit
 without the server. The server is then in a downtime that lasts until ` + "`remora server undrain`" + `.
-You can repeat the command.`, Args: takes("CLUSTER", "HOST:PORT"),
-	}, model.DrainServer, &orderOptions{})
+You can repeat the command.
+
+During a downtime, Remora does not promote or repair the server, and sends it no new reads.
+--downtime-only begins one at once, without checks and without a switchover. A primary then keeps
+its writes, and gets no automatic failover.`,
+		Example: "  remora server drain main db2:3306\n" +
+			"  remora server drain main db2:3306 --downtime-only --for 2h --reason 'new disks'",
+		SuggestFor: []string{"downtime"}, Args: takes("CLUSTER", "HOST:PORT"),
+	}, model.DrainServer, &o)
+	period := c.Flags().Duration("for", time.Hour, "with --downtime-only: how long the downtime lasts")
+	return a.withDowntimeOnly(c, &o, period, "only begin a downtime, or change its end")
 }
 
 func (a *app) undrainServerCommand() *cobra.Command {
-	return a.orderCommand(&cobra.Command{
+	var o orderOptions
+	c := a.orderCommand(&cobra.Command{
 		Use: "undrain CLUSTER HOST:PORT", Short: "Return a server to service",
 		Long: `Waits until the server runs, ends its drain or downtime, and starts its replication. It returns
 when the server has caught up, has passed a rehearsal, acknowledges commits and serves reads.
 You can repeat the command.`, Args: takes("CLUSTER", "HOST:PORT"),
-	}, model.UndrainServer, &orderOptions{})
+	}, model.UndrainServer, &o)
+	return a.withDowntimeOnly(c, &o, nil, "only end the downtime, even if the server is down")
 }
 
 const atHelp = "start at `TIME`, such as 03:00, \"2027-01-31 03:00\" or 2027-01-31T03:00:00Z; the first two are local"
@@ -107,9 +119,9 @@ failure, and a failover pauses it.
 
 --command names an entry of ` + "`commands`" + ` in the configuration file. The leader runs it for each
 server, with the placeholders {instance}, {instanceHost} and {instancePort}.`,
-		Example: `  remora rolling-restart main --command patch --dry-run
-  remora rolling-restart main --command upgrade --upgrade-to 8.4 --pause-before-switchover
-  remora rolling-restart main --command patch --at 03:00`, Args: takes("CLUSTER"),
+		Example: `  remora cluster rolling-restart main --command patch --dry-run
+  remora cluster rolling-restart main --command upgrade --upgrade-to 8.4 --pause-before-switchover
+  remora cluster rolling-restart main --command patch --at 03:00`, Args: takes("CLUSTER"),
 	}, model.RollingRestart, &o)
 	f := c.Flags()
 	f.StringVar(&o.Command, "command", "", "`NAME` of the command that restarts one server (required)")

@@ -14,7 +14,9 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // confirm asks a question on the terminal. It returns an error unless the user types one of the
@@ -76,67 +78,47 @@ Warning: if the current primary is dead, this command can trigger a failover imm
 	return c
 }
 
-func (a *app) downtimeCommand() *cobra.Command {
-	var period time.Duration
-	var reason string
-	begin := &cobra.Command{
-		Use: "begin CLUSTER HOST:PORT", Short: "Start a downtime period, or change its end time",
-		Long: `Marks an instance as under maintenance. During the downtime, Remora does not promote or repair
-the instance, and routes no new reads to it. If the instance is the primary, Remora does not
-fail over automatically. Run the command again to change the end time.`,
-		Example: "  remora downtime begin main db2:3306 --for 2h --reason 'new disks'",
-		Args:    takes("CLUSTER", "HOST:PORT"),
-		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			if period <= 0 {
+// withDowntimeOnly adds the flag with which a drain or an undrain does only its change of the
+// downtime. A nil period ends the downtime.
+func (a *app) withDowntimeOnly(c *cobra.Command, o *orderOptions, period *time.Duration, help string) *cobra.Command {
+	isDowntimeOnly := c.Flags().Bool("downtime-only", false, help)
+	operate := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if !*isDowntimeOnly && c.Flags().Changed("for") {
+			return errors.New("--for requires --downtime-only; a drain lasts until `remora server undrain`")
+		}
+		if !*isDowntimeOnly {
+			return operate(c, args)
+		}
+		unused := []string{"dry-run", "no-wait", "phase-timeout", "to", "end-reads-after"}
+		if flag, ok := xslices.Find(unused, c.Flags().Changed); ok {
+			return fmt.Errorf("--%s does not apply to --downtime-only; nothing was changed", flag)
+		}
+		return a.online(func(ctx context.Context, f *fleet, args []string) error {
+			if period == nil {
+				return a.setDowntime(ctx, f, args, 0, "")
+			}
+			if *period <= 0 {
 				return fmt.Errorf("invalid --for %s: use a duration such as 30m or 2h", period)
 			}
-			return a.setDowntime(ctx, f, args, topology.Duration(period), reason)
-		}),
+			return a.setDowntime(ctx, f, args, topology.Duration(*period), o.Reason)
+		})(c, args)
 	}
-	begin.Flags().DurationVar(&period, "for", time.Hour, "how long the downtime lasts")
-	begin.Flags().StringVar(&reason, "reason", "", "reason for the downtime")
-	end := &cobra.Command{
-		Use: "end CLUSTER HOST:PORT", Short: "End a downtime period early", Args: takes("CLUSTER", "HOST:PORT"),
-		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			return a.setDowntime(ctx, f, args, 0, "")
-		}),
-	}
-	list := &cobra.Command{
-		Use:   "list [CLUSTER]",
-		Short: "List downtime periods",
-		Args:  takes("[CLUSTER]"),
-		RunE:  a.online(func(ctx context.Context, f *fleet, args []string) error { return a.listDowntimes(ctx, f, args) }),
-	}
-	return group("downtime", "Mark an instance as under maintenance", list, list, begin, end)
+	return c
 }
 
-// clusterDowntime is a downtime with its cluster.
-type clusterDowntime struct {
-	Cluster string `json:"cluster"`
-	model.Downtime
+func downtimeOf(c *api.ClusterStatus, a topology.Addr) *model.Downtime {
+	if d, ok := xslices.Find(c.Downtimes, func(d model.Downtime) bool { return d.Instance == a }); ok {
+		return &d
+	}
+	return nil
 }
 
-func (a *app) listDowntimes(ctx context.Context, f *fleet, args []string) error {
-	s, err := clusterStatus(ctx, f, args...)
-	if err != nil {
-		return err
+func describeDowntime(p *page, d *model.Downtime, now time.Time) string {
+	if d == nil {
+		return ""
 	}
-	list := []clusterDowntime{}
-	for _, c := range s.Clusters {
-		for _, d := range c.Downtimes {
-			list = append(list, clusterDowntime{c.Name, d})
-		}
-	}
-	return a.give(list, func(p *page) {
-		if len(list) == 0 {
-			p.say(0, plain, "No instance is in downtime.")
-		}
-		t := &table{head: []string{"CLUSTER", "INSTANCE", "UNTIL", "BY", "REASON"}}
-		for _, d := range list {
-			t.add(d.Cluster, d.Instance, endOfDowntime(p, &d.Downtime, s.TakenAt), d.By, d.Reason)
-		}
-		p.table(0, t)
-	})
+	return "until " + endOfDowntime(p, d, now) + phrase.When(d.By != "", ", by %s", d.By) + phrase.Colon(d.Reason)
 }
 
 func endOfDowntime(p *page, d *model.Downtime, now time.Time) string {

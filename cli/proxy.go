@@ -60,9 +60,10 @@ primary. See docs/how-to/emergency.md.`,
 		Example: "  remora proxy open main --primary db1:3306",
 	})
 	_ = open.MarkFlagRequired("primary") // the flag exists
-	return group("proxy", "Control this host's ProxySQL manually while there is no leader", nil, open,
+	return group("proxy", "Open or fence this host's ProxySQL in an emergency; run its watchdog", nil,
+		a.watchdogCommand(), a.superviseCommand(), open,
 		command(topology.Fenced, &cobra.Command{
-			Use: "close CLUSTER", Short: "Block writes through this host's ProxySQL",
+			Use: "fence CLUSTER", Short: "Block writes through this host's ProxySQL",
 			Long: `Blocks writes through this host's ProxySQL, and disconnects the sessions that are using the
 primary. Reads from replicas continue.
 
@@ -71,7 +72,7 @@ Use this command when there is no leader. Writes stay blocked until you run
 		}),
 		command(topology.Observed, &cobra.Command{
 			Use: "release CLUSTER", Short: "Remove Remora's changes from this host's ProxySQL",
-			Long: `Works like ` + "`remora release`" + `, but affects only this host and does not need a leader. ProxySQL
+			Long: `Works like ` + "`remora cluster release`" + `, but affects only this host and does not need a leader. ProxySQL
 then sends writes to the writable server, so exactly one server must be writable. At a standby, it
 keeps forwarding or refusing writes.
 
@@ -216,7 +217,7 @@ func leadersObjection(s *api.Status, o *topology.Override) *reason.Reason {
 		return nil // the operator has promoted a server, and the leader will adopt it
 	case slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == o.Node && n.Leased }):
 		return reason.Newf("the leader %s controls this proxy and would revert the change; check `remora status`. To "+
-			"replace the primary, run `remora failover`. To stop managing the cluster, run `remora release`", s.Leader)
+			"replace the primary, run `remora failover`. To stop managing the cluster, run `remora cluster release`", s.Leader)
 	case o.Mode == topology.Open && c.Primary != o.Primary:
 		return reason.Newf("the leader %s reports that the server you specified is not the primary (current "+
 			"primary: %s)", s.Leader, orNobody(c.Primary))

@@ -69,7 +69,7 @@ func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.Recov
 	rec, err := a.follow(bounded, f, id)
 	if err != nil {
 		return exitWith(exitUnknown, fmt.Errorf("the result of the %s of %s is unknown: %w\nthe recovery may still be "+
-			"running; check with `remora recoveries %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
+			"running; check with `remora recovery show %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
 	}
 	return errors.Join(a.give(rec, func(p *page) { viewEnd(p, &rec) }),
 		exitIf(rec.Outcome == model.RolledBack, exitRolledBack), exitIf(rec.Outcome == model.Aborted, exitRefused),
@@ -120,7 +120,7 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 			continue
 		}
 		if doubt {
-			return "", exitWith(exitUnknown, fmt.Errorf("%w\nthe recovery may have started anyway; check `remora recoveries` "+
+			return "", exitWith(exitUnknown, fmt.Errorf("%w\nthe recovery may have started anyway; check `remora recovery list` "+
 				"before you try again", unanswered))
 		}
 		return "", unanswered

@@ -25,8 +25,8 @@ func TestWaitIsATimeLimit(t *testing.T) {
 		"nobody listens":       {wire{}, exitError, "start a sidecar at one of these addresses"},
 		"no leader":            {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader: r1 cannot forward the request"},
 		"it says why it waits": {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader has confirmed the request yet"},
-		"all answers lost":     {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "check `remora recoveries` before you try again"},
-		"it never ends":        {wire{"r1:3030": running.handler()}, exitUnknown, "check with `remora recoveries main-42`"},
+		"all answers lost":     {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "check `remora recovery list` before you try again"},
+		"it never ends":        {wire{"r1:3030": running.handler()}, exitUnknown, "check with `remora recovery show main-42`"},
 		"unknown recovery":     {wire{"r1:3030": leading().handler()}, exitUnknown, "not found"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,34 +13,44 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 )
 
-func (a *app) recoveriesCommand() *cobra.Command {
+func (a *app) recoveryCommand() *cobra.Command {
+	list := &cobra.Command{
+		Use: "list", Short: "List current and past failovers and switchovers", SuggestFor: []string{"history", "recoveries"},
+		Long: `Lists failovers and switchovers, newest first. It also lists primary outages that ended without
+a failover.`, Args: takes(),
+		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
+			list, err := f.ask("recoveries").Recoveries(ctx)
+			if err != nil {
+				return err
+			}
+			return a.give(append([]model.Recovery{}, list...), func(p *page) { viewRecoveries(p, list) })
+		}),
+	}
+	return group("recovery", "List, show, cancel or acknowledge failovers and switchovers", list,
+		list, a.showRecoveryCommand(), a.cancelCommand(), a.ackCommand())
+}
+
+func (a *app) showRecoveryCommand() *cobra.Command {
 	var (
 		verbose bool
 		format  string
 	)
 	c := &cobra.Command{
-		Use: "recoveries [ID]", Short: "Show current and past failovers and switchovers",
-		SuggestFor: []string{"history"},
-		Long: `Lists failovers and switchovers, newest first. It also lists primary outages that ended without
-a failover. To see the details of one recovery, give its ID (such as main-16) or a prefix of the
-ID. The details include the cause, the length of the outage, any lost transactions and the next
-steps.`, Example: `  remora recoveries main-16 --report > incident.md
-  remora recoveries main-16 --report html > incident.html`,
+		Use: "show ID", Short: "Show a failover or a switchover",
+		Long: `Shows the cause of a recovery, the length of the outage, any lost transactions and the next
+steps. Give its ID, such as main-16, or a prefix of the ID.`,
+		Example: `  remora recovery show main-16 --report > incident.md
+  remora recovery show main-16 --report html > incident.html`,
 		Args: func(c *cobra.Command, args []string) error {
 			if format != "" {
 				return takes("ID", "[markdown|html]")(c, args)
 			}
-			return takes("[ID]")(c, args)
+			return takes("ID")(c, args)
 		},
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			list, err := f.ask("recoveries").Recoveries(ctx)
 			if err != nil {
 				return err
-			}
-			if len(args) == 0 {
-				return a.give(append([]model.Recovery{}, list...), func(p *page) {
-					viewRecoveries(p, list)
-				})
 			}
 			r, err := findRecovery(list, args[0])
 			if err != nil {
@@ -57,8 +67,8 @@ steps.`, Example: `  remora recoveries main-16 --report > incident.md
 			return a.give(recoveryOutput{r, sum}, func(p *page) { viewRecovery(p, &r, sum, verbose) })
 		}),
 	}
-	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with an ID: show the recovery's evidence and steps")
-	c.Flags().StringVar(&format, "report", "", "with an ID: print an incident report in markdown or html")
+	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "show the recovery's evidence and steps")
+	c.Flags().StringVar(&format, "report", "", "print an incident report in markdown or html")
 	c.Flags().Lookup("report").NoOptDefVal = "markdown"
 	return c
 }
@@ -95,7 +105,7 @@ func findRecovery(list []model.Recovery, id string) (model.Recovery, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return model.Recovery{}, fmt.Errorf("recovery %q does not exist\nrun `remora recoveries` for a list", id)
+		return model.Recovery{}, fmt.Errorf("recovery %q does not exist\nrun `remora recovery list` for a list", id)
 	}
 	var ids []string
 	for _, r := range found[:min(len(found), 10)] {

@@ -39,7 +39,7 @@ func nowWords(r *model.Recovery, c *api.ClusterStatus) (list []string) {
 	}
 	for _, h := range c.FailoverBlockers {
 		if h.Rule == model.RuleAntiFlap {
-			list = append(list, phrase.Sentence(h.Message)+" To lift this block, run `remora ack "+c.Name+"`.")
+			list = append(list, phrase.Sentence(h.Message)+" To lift this block, run `remora recovery ack "+c.Name+"`.")
 		}
 	}
 	return list

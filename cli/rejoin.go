@@ -37,7 +37,7 @@ that nothing is missing. Then run this command with --restored to confirm that t
 
 Before it changes data, the command shows the steps and asks for confirmation. In scripts, add
 --yes.`,
-		Example: "  remora rejoin main db1:3306 --discard --dry-run",
+		Example: "  remora server rejoin main db1:3306 --discard --dry-run",
 		Args:    takes("CLUSTER", "HOST:PORT"),
 	}, model.RejoinServer, &o)
 	flags := c.Flags()

@@ -16,7 +16,7 @@ import (
 	"github.com/remora-ha/remora/templates"
 )
 
-// renderFlags are the options of `remora render`.
+// renderFlags are the options of `remora kv render`.
 type renderFlags struct {
 	cfg           templates.Config
 	permissions   string
@@ -40,10 +40,10 @@ There are two built-in templates: "` + templates.HAProxy + `" and
 
 Pass the Consul token with --consul-token-file or CONSUL_HTTP_TOKEN.
 The --check and --reload commands run in /bin/sh, with the file's path in $REMORA_FILE.`,
-		Example: `  remora render --template embedded:haproxy.cfg.ctmpl --destination /etc/haproxy/haproxy.cfg \
+		Example: `  remora kv render --template embedded:haproxy.cfg.ctmpl --destination /etc/haproxy/haproxy.cfg \
     --check 'haproxy -c -f "$REMORA_FILE"' --reload 'systemctl reload haproxy' \
     --haproxy-socket /run/haproxy-master.sock
-  remora render --template my.ctmpl --destination my.cfg --dry-run`,
+  remora kv render --template my.ctmpl --destination my.cfg --dry-run`,
 		DisableFlagsInUseLine: true,
 		Args:                  takes(),
 		RunE:                  func(c *cobra.Command, _ []string) error { return a.render(c, &f) },

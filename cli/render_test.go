@@ -22,7 +22,7 @@ func TestRender(t *testing.T) {
 	defer consul.Close()
 	file := filepath.Join(t.TempDir(), "haproxy.cfg")
 	args := []string{
-		"render", "--template", "embedded:haproxy.cfg.ctmpl", "--destination", file, "--consul", strings.TrimPrefix(consul.URL, "http://"),
+		"kv", "render", "--template", "embedded:haproxy.cfg.ctmpl", "--destination", file, "--consul", strings.TrimPrefix(consul.URL, "http://"),
 		"--prefix", "db", "--env", "REMORA_HAPROXY_PORTS=main=7001/7002", "--permissions", "0600",
 	}
 	run := func(more ...string) (code int, out, text string) {
@@ -79,7 +79,7 @@ func TestRenderTakesConsulFromTheEnvironment(t *testing.T) {
 		a := newApp()
 		var o, e strings.Builder
 		a.out, a.err = &o, &e
-		args := append([]string{"render", "--template", "embedded:haproxy.cfg.ctmpl", "--destination",
+		args := append([]string{"kv", "render", "--template", "embedded:haproxy.cfg.ctmpl", "--destination",
 			filepath.Join(t.TempDir(), "haproxy.cfg"), "--dry-run"}, more...)
 		if code := a.run(t.Context(), args); code != exitOK || token.Load() != want {
 			t.Errorf("exit %d with token %v, want %q\n%s", code, token.Load(), want, e.String())

@@ -91,8 +91,8 @@ Remora refuses a move that would create a replication loop or leave too few repl
 acknowledge commits. It also refuses if either server has errant transactions, or if the new source
 runs an incompatible version or has purged binary logs that the replica needs. A refused move
 changes nothing. See docs/how-to/replicas.md.`,
-		Example: "  remora relocate db3:3306 --below db2:3306 --dry-run\n" +
-			"  remora relocate --replicas-of db2:3306 --below db1:3306",
+		Example: "  remora replica relocate db3:3306 --below db2:3306 --dry-run\n" +
+			"  remora replica relocate --replicas-of db2:3306 --below db1:3306",
 		Args: takes("[REPLICA]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if below == "" || (len(args) == 1) == (replicasOf != "") {
@@ -135,7 +135,7 @@ func (a *app) replicaCommand() *cobra.Command {
 			}),
 		})
 	}
-	return group("replica", "Start, stop, detach or attach a replica", nil,
+	return group("replica", "Start, stop, relocate, detach or attach a replica", nil, a.relocateCommand(),
 		member(model.MoveStart, "Start replication"),
 		member(model.MoveStop, "Stop replication; Remora will not restart it automatically"),
 		member(model.MoveDetach, "Detach a replica from its source; the replica stays read-only"),
@@ -182,7 +182,7 @@ func (a *app) setProperties(ctx context.Context, f *fleet, name string, r api.Pr
 
 func (a *app) serverCommand() *cobra.Command {
 	list := &cobra.Command{
-		Use: "list [NAME[=VALUE]]", Short: "List servers with their tags and promotion rules, optionally filtered by tag",
+		Use: "list [NAME[=VALUE]]", Short: "List servers with their tags, promotion rules and downtimes; a tag filters them",
 		Args: takes("[NAME[=VALUE]]"), RunE: a.online(a.listServers),
 	}
 	tag := &cobra.Command{
@@ -223,7 +223,8 @@ the server. To remove the temporary rule, use ` + "`--for 0s`" + `.`,
 		}),
 	}
 	promotion.Flags().DurationVar(&period, "for", time.Hour, "how long the rule applies")
-	return group("server", "Add, drain, list and tag servers", list, list, a.addServerCommand(), a.drainServerCommand(),
+	return group("server", "List, add, drain, rejoin, tag or forget servers", list,
+		list, a.rejoinCommand(), a.forgetCommand(), a.addServerCommand(), a.drainServerCommand(),
 		a.undrainServerCommand(), tag, untag, promotion)
 }
 
@@ -231,6 +232,7 @@ the server. To remove the temporary rule, use ` + "`--for 0s`" + `.`,
 type clusterInstance struct {
 	Cluster string `json:"cluster"`
 	api.InstanceStatus
+	Downtime *model.Downtime `json:"downtime,omitempty"`
 }
 
 func (a *app) listServers(ctx context.Context, f *fleet, args []string) error {
@@ -242,7 +244,7 @@ func (a *app) listServers(ctx context.Context, f *fleet, args []string) error {
 	for _, c := range s.Clusters {
 		for _, i := range c.Instances {
 			if len(args) == 0 || policy.HasTag(i.Tags, args[0]) {
-				list = append(list, clusterInstance{c.Name, i})
+				list = append(list, clusterInstance{c.Name, i, downtimeOf(&c, i.Addr)})
 			}
 		}
 	}
@@ -250,13 +252,13 @@ func (a *app) listServers(ctx context.Context, f *fleet, args []string) error {
 		if len(list) == 0 {
 			p.say(0, plain, "No server matches.")
 		}
-		t := &table{head: []string{"CLUSTER", "INSTANCE", "ALIAS", "DATA CENTER", "REGION", "PROMOTION", "TAGS"}}
+		t := &table{head: []string{"CLUSTER", "INSTANCE", "ALIAS", "DATA CENTER", "REGION", "PROMOTION", "TAGS", "DOWNTIME"}}
 		for _, i := range list {
 			t.add(i.Cluster, i.Addr, i.Alias, i.DataCenter, i.Region, string(cmp.Or(i.Promotion, policy.Neutral))+
 				phrase.When(!i.PromotionUntil.IsZero(), " until %s", p.clock(i.PromotionUntil, s.TakenAt)),
 				xslices.Join(slices.Sorted(maps.Keys(i.Tags)), ", ", func(name string) string {
 					return strings.TrimSuffix(name+"="+i.Tags[name], "=")
-				}))
+				}), describeDowntime(p, i.Downtime, s.TakenAt))
 		}
 		p.table(0, t)
 	})

@@ -58,7 +58,7 @@ others. Because ProxySQL stops when its agent does, the fleet can safely remove 
 stopped sending heartbeats. ProxySQL must run in the foreground.
 
 On SIGTERM, the agent first drains the proxy and leaves the fleet. Then ProxySQL stops.`,
-		Example:               "  remora supervise --config /etc/remora/agent.yaml -- proxysql -f -c /etc/proxysql.cnf",
+		Example:               "  remora proxy supervise --config /etc/remora/agent.yaml -- proxysql -f -c /etc/proxysql.cnf",
 		DisableFlagsInUseLine: true, Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cfg, err := a.sidecarConfig(nil)
@@ -66,7 +66,7 @@ On SIGTERM, the agent first drains the proxy and leaves the fleet. Then ProxySQL
 				return err
 			}
 			if !cfg.IsAgent() || cfg.Lease.File == "" {
-				return fmt.Errorf("`remora supervise` requires `role: agent` and lease.file in %s", cfg.File)
+				return fmt.Errorf("`remora proxy supervise` requires `role: agent` and lease.file in %s", cfg.File)
 			}
 			self, err := os.Executable()
 			if err != nil {
@@ -131,8 +131,8 @@ It shows where secrets are stored, but not their values.`, Args: takes("[FILE]")
 			return a.showConfig(&cfg)
 		},
 	}
-	return group("config", "Check a configuration file, or change the fleet's shared configuration", nil,
-		append([]*cobra.Command{check, show}, a.fleetConfigCommands()...)...)
+	return group("config", "Check or import a configuration file, or change the fleet's shared configuration", nil,
+		append([]*cobra.Command{check, show, a.importCommand()}, a.fleetConfigCommands()...)...)
 }
 
 // sidecarConfig loads the file in the arguments, or else the one that the other commands use.

@@ -135,8 +135,8 @@ func (a *app) snapshotCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "snapshot [CLUSTER]", Short: "Print the cluster state that Remora uses for its decisions, as JSON",
 		Long: `Prints the cluster state as JSON. Remora bases its decisions on this state. Attach the output
-to bug reports: ` + "`remora analyze`" + ` can use it to reproduce a decision on any host.
-The output contains no passwords.`, Example: "  remora snapshot main | remora analyze -", Args: takes("[CLUSTER]"),
+to bug reports: ` + "`remora cluster analyze`" + ` can use it to reproduce a decision on any host.
+The output contains no passwords.`, Example: "  remora cluster snapshot main | remora cluster analyze -", Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster, err := clusterOf(ctx, f, args)
 			if err != nil {

@@ -82,7 +82,7 @@ func viewRefusals(p *page, in int, list []model.Refusal) {
 		hasRemedy[r.Subject] = true
 	}
 	if len(list) > 0 && !slices.ContainsFunc(list, func(r model.Refusal) bool {
-		return !r.Overridable || r.Rule == model.RuleDoctor // its remedy names the flag of `remora manage`
+		return !r.Overridable || r.Rule == model.RuleDoctor // its remedy names the flag of `remora cluster manage`
 	}) {
 		p.say(in, dim, "To override these checks, run `remora switchover CLUSTER --force`. If the primary has failed, "+
 			"run `remora failover CLUSTER` instead. A forced failover can lose transactions.")

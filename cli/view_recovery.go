@@ -179,6 +179,6 @@ func viewEnd(p *page, r *model.Recovery) {
 		p.say(2, bad, "Lost: %s", l)
 	}
 	if r.PendingHooks != "" {
-		p.say(2, plain, "The %s hooks are running. To see their output, run `remora recoveries %s`.", r.PendingHooks, in.ID)
+		p.say(2, plain, "The %s hooks are running. To see their output, run `remora recovery show %s`.", r.PendingHooks, in.ID)
 	}
 }

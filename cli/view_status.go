@@ -61,7 +61,7 @@ func viewAnswer(p *page, s *api.Status) {
 		if loss.Certainty == model.CertaintyKnown {
 			look = bad
 		}
-		p.say(2, look, "! %s See `remora recoveries %s`, then run `remora ack`.", loss.Message, loss.Recovery)
+		p.say(2, look, "! %s See `remora recovery show %s`, then run `remora recovery ack`.", loss.Message, loss.Recovery)
 	}
 	for _, warning := range a.Warnings {
 		p.say(2, warn, "! %s", warning)
@@ -261,7 +261,7 @@ func pauseWords(p *page, c *api.ClusterStatus, now time.Time) string {
 func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
 	p.label("Paused", warn, pauseWords(p, c, now))
 	if c.Observed {
-		p.label("Observed", warn, "This cluster is in observe mode. To let Remora manage it, run: remora manage "+c.Name)
+		p.label("Observed", warn, "This cluster is in observe mode. To let Remora manage it, run: remora cluster manage "+c.Name)
 	}
 	p.label("Skipped", warn, strings.Join(c.Suppressed, "; "))
 }

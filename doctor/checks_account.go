@@ -183,7 +183,7 @@ func (c *Cluster) needs(s *Server) []need {
 			"Remora would not be able to save transactions that exist only on a failed primary."})
 	}
 	list = append(list, need{UseDiscard, diagnostics.Hint,
-		"`remora rejoin --discard` would not be able to revert errant transactions. Grant these privileges now, because a " +
+		"`remora server rejoin --discard` would not be able to revert errant transactions. Grant these privileges now, because a " +
 			"GRANT does not replicate to a server that has already diverged."})
 	if c.Want.Events || strings.EqualFold(s.Variables["event_scheduler"], "ON") {
 		list = append(list, need{UseEvents, diagnostics.Warning,
@@ -196,7 +196,7 @@ func (c *Cluster) needs(s *Server) []need {
 			"the policy sets `rejoin: clone`."})
 	default:
 		list = append(list, need{UseClone, diagnostics.Hint,
-			"`remora rejoin --clone` would not be able to replace a server's data."})
+			"`remora server rejoin --clone` would not be able to replace a server's data."})
 	}
 	return list
 }

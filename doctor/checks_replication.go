@@ -31,8 +31,8 @@ var replicationChecks = []Check{
 					slices.ContainsFunc(list, func(r model.Refusal) bool { return r.Rule == model.RuleNoCandidate }) {
 					n := slices.IndexFunc(list, func(r model.Refusal) bool { return r.Rule == model.RuleNoCandidate })
 					found.at(c.Name, "cluster "+c.Name)(diagnostics.Error,
-						"Run `remora status`. For details on each replica, run `remora snapshot "+c.Name+" | remora "+
-							"analyze -`.",
+						"Run `remora status`. For details on each replica, run `remora cluster snapshot "+c.Name+" | remora "+
+							"cluster analyze -`.",
 						"no replica can be promoted: %s", list[min(n+1, len(list)-1)].Message)
 				}
 			}

@@ -49,7 +49,7 @@ var serverChecks = []Check{
 			}
 			if v, ok := s.Variables["binlog_row_image"]; ok && v != "FULL" {
 				add(diagnostics.Hint, "Also set `binlog_row_image = FULL` in the server's option file.",
-					"binlog_row_image is %s, but `remora rejoin --discard` requires FULL", v).
+					"binlog_row_image is %s, but `remora server rejoin --discard` requires FULL", v).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_row_image = 'FULL'")
 			}
 		}),

@@ -145,13 +145,13 @@ func (h *hit) onProxy(node string, s ...diagnostics.Setting) {
 	h.run(diagnostics.SetProxy, diagnostics.OnProxy, h.fix.Statements()...)
 }
 
-// Refusals returns the errors of a report as reasons against `remora manage`.
+// Refusals returns the errors of a report as reasons against `remora cluster manage`.
 func Refusals(r *diagnostics.Report) (list []model.Refusal) {
 	for _, f := range r.Findings {
 		if f.Severity == diagnostics.Error {
 			list = append(list, model.Refusal{Rule: "doctor", Overridable: true, Title: "The doctor reports an error",
 				Message: fmt.Sprintf("%s (%s)", f.Message, f.Location),
-				Remedy:  "follow the advice of `remora doctor`, or run `remora manage` with --force"})
+				Remedy:  "follow the advice of `remora doctor`, or run `remora cluster manage` with --force"})
 		}
 	}
 	return list

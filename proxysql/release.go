@@ -64,7 +64,7 @@ func (a *Admin) runUndo(ctx context.Context, failed error, statements ...string)
 		failed = a.execAll(ctx, "save settings for a release", append([]string{createUndo}, statements...)...)
 	}
 	if failed != nil {
-		a.log.Warn("cannot save settings for `remora release`", "error", failed)
+		a.log.Warn("cannot save settings for `remora cluster release`", "error", failed)
 	}
 }
 

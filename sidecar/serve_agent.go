@@ -20,7 +20,7 @@ import (
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
-// SupervisedVariable is set to 1 in the environment of an agent that `remora supervise` runs.
+// SupervisedVariable is set to 1 in the environment of an agent that `remora proxy supervise` runs.
 const SupervisedVariable = "REMORA_SUPERVISED"
 
 // serveAgent runs an agent until ctx ends. Then it leaves the fleet, if the file says so.

@@ -75,7 +75,7 @@ func TestARejoinDoesNotChooseWhatHappensToTransactions(t *testing.T) {
 			t.Errorf("%s: the dialog has chosen for the user", code)
 		}
 		p.click("Revert them")
-		p.sees("Dry run: this is possible", "remora rejoin orders db1:3306 --discard")
+		p.sees("Dry run: this is possible", "remora server rejoin orders db1:3306 --discard")
 	}
 }
 

@@ -251,7 +251,7 @@ func TestARefusedFailoverIsNotAnnounced(t *testing.T) {
 	s := partly()
 	c := s.clusters["orders"]
 	c.Findings = []model.Finding{{Code: "DeadMaster", Priority: 1, Message: "dead", Recovery: model.KindFailover}}
-	c.Refusals = []model.Refusal{{Rule: "anti_flap", Message: "too soon", Remedy: "run `remora ack orders`"}}
+	c.Refusals = []model.Refusal{{Rule: "anti_flap", Message: "too soon", Remedy: "run `remora recovery ack orders`"}}
 	s.clusters["orders"] = c
 	open(t, serve(t, s), "/ui/clusters/orders", desktop).sees("Remora will not start a failover now.")
 }

@@ -72,7 +72,7 @@ func TestDraggingMovesAReplicaAndNeverChangesThePrimary(t *testing.T) {
 			const target = box('`+target+`');
 			send(box('db3:3306'), 'dragstart'); send(target, 'dragover'); return send(target, 'drop') || true;
 		})()`)
-		p.sees("Dry run: this is possible", "remora relocate db3:3306 --below "+target)
+		p.sees("Dry run: this is possible", "remora replica relocate db3:3306 --below "+target)
 		p.do(chromedp.KeyEvent(kb.Escape))
 		p.until("!document.querySelector('dialog')")
 	}

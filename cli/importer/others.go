@@ -46,7 +46,7 @@ var others = []struct {
 	{"ServeAgentsHttp", Unsupported, "to clone servers, set policy.clone"},
 	{"GraphiteAddr", Unsupported, "Remora serves metrics for Prometheus"},
 	{"*PseudoGTID* SkipBinlogEventsContaining", Unsupported, "moving replicas requires GTIDs"},
-	{"UnseenInstanceForgetHours", Unsupported, "a dead server stays listed until you run `remora forget`"},
+	{"UnseenInstanceForgetHours", Unsupported, "a dead server stays listed until you run `remora server forget`"},
 	{"SnapshotTopologiesIntervalHours", Unsupported, "run `remora sql --output FILE.db` on a schedule"},
 	{"DetectClusterAliasQuery ClusterNameToAlias", Unsupported, "name each cluster with --seed NAME=HOST:PORT"},
 	{"DataCenterPattern RegionPattern", Unsupported, "use policy.queries, or add one rule to policy.servers for each " +

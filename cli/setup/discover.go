@@ -173,7 +173,7 @@ func (c *Cluster) addReplica(ctx context.Context, addr topology.Addr) error {
 		return err
 	}
 	if top := chain[len(chain)-1]; top != c.Servers[0] && !top.isInGroupOf(c.Servers[0]) {
-		return fmt.Errorf("%s will not receive queries after `remora manage`, because it does not replicate from the "+
+		return fmt.Errorf("%s will not receive queries after `remora cluster manage`, because it does not replicate from the "+
 			"primary %s", addr,
 			c.Servers[0].Addr)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
-// Document is a new configuration file. `remora init` and `remora import` both write one.
+// Document is a new configuration file. `remora init` and `remora config import` both write one.
 type Document struct{ root *yaml.Node }
 
 // NewDocument returns a file that has only a comment.
@@ -54,7 +54,7 @@ func (d Document) Observe(clusters ...NewCluster) {
 		if c.Hostgroups.Writer+c.Hostgroups.Reader > 0 {
 			set(entry, "hostgroups.writer", c.Hostgroups.Writer)
 			set(entry, "hostgroups.reader", c.Hostgroups.Reader)
-			set(entry, "hostgroups.remove_conflicts", true) // also in a proxy that joins after `remora manage`
+			set(entry, "hostgroups.remove_conflicts", true) // also in a proxy that joins after `remora cluster manage`
 		}
 		if c.Found != nil && c.Found.Group == "" {
 			set(entry, "policy.durability", c.Found.Durability())

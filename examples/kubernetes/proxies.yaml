@@ -72,7 +72,7 @@ spec:
       containers:
         - name: proxysql
           image: proxysql/proxysql:3.0.12
-          command: [/opt/remora/usr/bin/remora, supervise, --config, /etc/remora/config.yaml, --]
+          command: [/opt/remora/usr/bin/remora, proxy, supervise, --config, /etc/remora/config.yaml, --]
           args: [proxysql, -f, -c, /etc/remora-secrets/proxysql.cnf, -D, /var/lib/proxysql]
           ports:
             - {name: mysql, containerPort: 6033}

@@ -38,7 +38,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.cluster }} has lost transactions"
-          description: "`remora recoveries` names the file that has them. `remora ack {{ $labels.cluster }}` ends this alert."
+          description: "`remora recovery list` names the file that has them. `remora recovery ack {{ $labels.cluster }}` ends this alert."
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/after-failover.md#after-a-failover
 
       - alert: RemoraLossPossible
@@ -49,8 +49,8 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }} may have lost transactions"
           description: >-
-            `remora recoveries` shows which ones. Remora saves them as SQL when the old primary returns.
-            `remora ack {{ $labels.cluster }}` ends this alert.
+            `remora recovery list` shows which ones. Remora saves them as SQL when the old primary returns.
+            `remora recovery ack {{ $labels.cluster }}` ends this alert.
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/after-failover.md#after-a-failover
 
       # A pause without an end is easily forgotten. With last_over_time, the four hours do not begin

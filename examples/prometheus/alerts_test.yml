@@ -90,7 +90,7 @@ tests:
           - exp_labels: {severity: critical, job: remora, cluster: main}
             exp_annotations:
               summary: main has lost transactions
-              description: "`remora recoveries` names the file that has them. `remora ack main` ends this alert."
+              description: "`remora recovery list` names the file that has them. `remora recovery ack main` ends this alert."
               runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/after-failover.md#after-a-failover
 
   - name: a failover may have lost transactions, and somebody acknowledged it
@@ -107,8 +107,8 @@ tests:
             exp_annotations:
               summary: main may have lost transactions
               description: >-
-                `remora recoveries` shows which ones. Remora saves them as SQL when the old primary returns.
-                `remora ack main` ends this alert.
+                `remora recovery list` shows which ones. Remora saves them as SQL when the old primary returns.
+                `remora recovery ack main` ends this alert.
               runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/after-failover.md#after-a-failover
       - {eval_time: 40s, alertname: RemoraLossPossible}
 

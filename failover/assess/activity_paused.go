@@ -15,7 +15,7 @@ import (
 func (c Activity) RefuseObserved() model.Refusal {
 	return model.Refusal{
 		Rule: "observed", Subject: c.PrimaryAddr, Message: fmt.Sprintf("cluster %s is in observe mode", c.Snapshot.Cluster),
-		Remedy: fmt.Sprintf("stop the other failover tool, then run `remora manage %s`", c.Snapshot.Cluster),
+		Remedy: fmt.Sprintf("stop the other failover tool, then run `remora cluster manage %s`", c.Snapshot.Cluster),
 		Action: new(advice.UseOtherTool.Now()),
 	}
 }

@@ -72,7 +72,7 @@ func (k *check) keepsRelayLog() bool {
 func KeepRelayLog(c *assess.Cluster, i *assess.Server) string {
 	return fmt.Sprintf("if the SQL thread is running, wait until it has applied the transactions, so that Remora can "+
 		"save them. Otherwise copy the relay log files, read them with mysqlbinlog, and then run "+
-		"`remora rejoin %s %s --allow-data-loss`", c.Snapshot.Cluster, i.Addr.ShellWord())
+		"`remora server rejoin %s %s --allow-data-loss`", c.Snapshot.Cluster, i.Addr.ShellWord())
 }
 
 // binaryLog refuses while the primary has lost transactions, and if a repair would delete some that

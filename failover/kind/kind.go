@@ -115,7 +115,7 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 // ID means the open recovery.
 func RefuseCancel(c *assess.Cluster, id string) *model.Refusal {
 	in := c.Intent
-	no := &model.Refusal{Rule: "cannot_cancel", Remedy: "run `remora recoveries` to see the result of the last one"}
+	no := &model.Refusal{Rule: "cannot_cancel", Remedy: "run `remora recovery list` to see the result of the last one"}
 	switch {
 	case in == nil:
 		no.Message = "no recovery is running"

@@ -13,8 +13,8 @@ import (
 // CaseVersion is the version of the JSON format of a [Case].
 const CaseVersion = 1
 
-// Case contains all data on which decisions about a cluster depend. `remora snapshot` writes it,
-// and `remora analyze` reads it. It has many fields because it is one flat JSON document.
+// Case contains all data on which decisions about a cluster depend. `remora cluster snapshot` writes it,
+// and `remora cluster analyze` reads it. It has many fields because it is one flat JSON document.
 type Case struct {
 	// Version is the version of this format.
 	Version  int               `json:"version"`

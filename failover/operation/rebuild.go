@@ -42,7 +42,7 @@ func planRebuild(c *assess.Cluster, op *model.Operation) *model.Refusal {
 		case i == top:
 		case !i.Fresh() || i.MultiSource() || i.IsDelayed():
 			op.Warnings = append(op.Warnings, fmt.Sprintf("%s is unavailable, is delayed or has several sources. It keeps "+
-				"its data, and gets no reads until you run `remora rejoin %s %s --clone%s`.", i.Addr, op.Cluster,
+				"its data, and gets no reads until you run `remora server rejoin %s %s --clone%s`.", i.Addr, op.Cluster,
 				i.Addr.ShellWord(), phrase.When(!i.Fresh(), " --allow-data-loss")))
 		default:
 			op.Tasks = append(op.Tasks, model.Task{Instance: i.Addr, Phase: model.PhaseWaiting, Donor: top.Addr})

@@ -184,7 +184,7 @@ func holders(c *assess.Cluster) []*assess.Server {
 		case i.IsReplica():
 			return isPending || !extraOn(c, i).Empty()
 		case i != c.Primary && !c.Site.Reverting.Contains(c.Divergence().ExtraOf(i)):
-			return false // a former primary with later transactions needs `remora rejoin` afterwards
+			return false // a former primary with later transactions needs `remora server rejoin` afterwards
 		}
 		return !extraOn(c, i).Empty()
 	})

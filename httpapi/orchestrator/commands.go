@@ -72,7 +72,7 @@ var commands = table(map[string]command{
 
 // refusals say why Remora refuses a route, and what to do instead.
 var refusals = table(map[string]string{
-	"snapshot-topologies": "Remora does not store topology snapshots. Run `remora snapshot CLUSTER` or `remora sql " +
+	"snapshot-topologies": "Remora does not store topology snapshots. Run `remora cluster snapshot CLUSTER` or `remora sql " +
 		"--output FILE.db`",
 	"make-co-master": "a cluster can have only one writable server. To change the primary, use " +
 		"graceful-master-takeover",
@@ -80,10 +80,10 @@ var refusals = table(map[string]string{
 		"of its host name. To choose the host name that Remora uses, set report_host on the server",
 	"reset-replica": "the replica would silently leave the cluster. Use detach-replica, which can be undone",
 	"skip-query": "the replica's GTID set would include a transaction that the replica never applied. Fix the cause " +
-		"of the error, or run `remora rejoin CLUSTER HOST:PORT --clone`",
+		"of the error, or run `remora server rejoin CLUSTER HOST:PORT --clone`",
 	"locate-gtid-errant": "Remora saves errant transactions as SQL instead. Run `remora rescued list`",
 	"gtid-errant-reset-master": "the errant row changes would remain on the server. To revert them, run `remora " +
-		"rejoin CLUSTER HOST:PORT --discard`",
+		"server rejoin CLUSTER HOST:PORT --discard`",
 	"gtid-errant-inject-empty": "the policy controls how errant transactions are handled. To inject empty " +
 		"transactions, set `errant: inject` in the policy",
 	"enable-semi-sync-master disable-semi-sync-master enable-semi-sync-replica disable-semi-sync-replica": "the " +
@@ -106,7 +106,7 @@ var refusals = table(map[string]string{
 	"raft-add-peer raft-remove-peer": "to add a node, set `join` in its configuration file. To remove a node, run " +
 		"`remora node remove`",
 	"audit-recovery-steps audit-failure-detection blocked-recoveries": "Remora stores its history in a different " +
-		"format. Run `remora recoveries`, `remora events` or `remora status`",
+		"format. Run `remora recovery list`, `remora events` or `remora status`",
 })
 
 // table returns a map with one entry for each of the names in a key.

@@ -153,7 +153,7 @@ func (c *call) await(id string) (*model.Recovery, error) {
 			return nil, fmt.Errorf("%s %s was %s: %s", rec.Intent.Kind, id, rec.Outcome, rec.Error)
 		}
 		if !async.Sleep(ctx, poll/4) {
-			return nil, fmt.Errorf("the result of recovery %s is not known yet; run `remora recoveries %[1]s`", id)
+			return nil, fmt.Errorf("the result of recovery %s is not known yet; run `remora recovery show %[1]s`", id)
 		}
 	}
 }

@@ -60,7 +60,7 @@ func TestOrchestratorsAPIHasTheRolesOfTheAPI(t *testing.T) {
 		"read-only":           {readOnly, stop, as(access.Admin), "read-only"},
 		"image of a web page": {on, stop, as(access.Admin, "Sec-Fetch-Site", "cross-site"), "browsers cannot"},
 		"old browser":         {on, stop, as(access.Admin, "User-Agent", "Mozilla/5.0"), "browsers cannot"},
-		"refused on purpose":  {on, "/api/skip-query/b/3306", as(access.Admin), "remora rejoin"},
+		"refused on purpose":  {on, "/api/skip-query/b/3306", as(access.Admin), "remora server rejoin"},
 		"already writable":    {on, "/api/set-writeable/a/3306", as(access.Operate), "Nothing to change"},
 		"second writer":       {on, "/api/set-writeable/b/3306", as(access.Admin), "only the primary"},
 	} {

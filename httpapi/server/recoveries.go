@@ -41,6 +41,6 @@ func (s *server) recovery(r *http.Request) (model.Recovery, error) {
 			return rec, nil
 		}
 	}
-	return model.Recovery{}, fmt.Errorf("recovery %.100q: %w; run `remora recoveries` for a list", r.PathValue("id"),
+	return model.Recovery{}, fmt.Errorf("recovery %.100q: %w; run `remora recovery list` for a list", r.PathValue("id"),
 		api.ErrNotFound)
 }

@@ -219,7 +219,7 @@ func TestTheAnswerToABadRequestContainsTheReason(t *testing.T) {
 		"downtime without an instance": {"POST", "/v1/clusters/main/downtime", `{"for": "1h"}`, 400, "bad request: specify the instance (host:port) for the downtime"},
 		"forget a bad address":         {"DELETE", "/v1/clusters/main/instances/db1:x", "", 400, `bad request: address "db1:x": port "x" is not a number from 1 to 65535`},
 		"unknown cluster":              {"GET", "/v1/clusters/none/topology", "", 404, `cluster "none": not found; configured are main`},
-		"unknown recovery":             {"GET", "/v1/recoveries/none", "", 404, "recovery \"none\": not found; run `remora recoveries` for a list"},
+		"unknown recovery":             {"GET", "/v1/recoveries/none", "", 404, "recovery \"none\": not found; run `remora recovery list` for a list"},
 		"unknown route":                {"GET", "/v2/status", "", 404, "GET /v2/status: not found; docs/reference/api.md lists the routes"},
 		"method not allowed":           {"POST", "/v1/status", "", 405, "POST /v1/status: method not allowed; use GET"},
 		"another wrong method":         {"GET", switchover, "", 405, "GET " + switchover + ": method not allowed; use POST"},

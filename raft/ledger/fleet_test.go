@@ -64,8 +64,8 @@ func TestAChangeOfTheConfigurationIsAtomicAndVersioned(t *testing.T) {
 	expectAll(t, do,
 		&Found{Fleet: "g"}, "already exists",
 		put(1, map[string]policy.Cluster{"main": spec(10)}), "", // no change, so no new version
-		put(1, map[string]policy.Cluster{"shop": spec(30), "main": spec(50)}), "remora release main",
-		&Configure{Expect: 1, Remove: []string{"main"}}, "remora release main",
+		put(1, map[string]policy.Cluster{"shop": spec(30), "main": spec(50)}), "remora cluster release main",
+		&Configure{Expect: 1, Remove: []string{"main"}}, "remora cluster release main",
 		put(1, map[string]policy.Cluster{"shop": spec(30)}), "",
 		put(1, map[string]policy.Cluster{"main": slow}), "the fleet is at version 2",
 		&RegisterNode{Node: Node{Name: "n1", ID: "n1/a", Proxy: true}, SpecsVersion: 1}, "",

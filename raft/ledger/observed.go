@@ -60,6 +60,6 @@ func (r *Release) change(s *State, c *Cluster, e entry) Result {
 
 func observedEvent(cluster string) event.Event {
 	return event.Event{Kind: event.Observed, Cluster: cluster,
-		Message: fmt.Sprintf("Remora is observing %s and will not change anything until you run `remora manage %s`.",
+		Message: fmt.Sprintf("Remora is observing %s and will not change anything until you run `remora cluster manage %s`.",
 			cluster, cluster)}
 }

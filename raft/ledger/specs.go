@@ -148,7 +148,7 @@ func (s *State) RefuseChange(d policy.Difference) *reason.Reason {
 		return nil
 	}
 	if !c.Observed {
-		return reason.Newf("Remora manages the hostgroups of cluster %s; run `remora release %[1]s` first", d.Cluster)
+		return reason.Newf("Remora manages the hostgroups of cluster %s; run `remora cluster release %[1]s` first", d.Cluster)
 	}
 	for _, name := range s.NodeNames() {
 		if n := s.Nodes[name]; s.MayRoute(&n, d.Cluster) && !slices.Contains(n.Holds, d.Cluster) {

@@ -265,7 +265,7 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 }
 
 // isStarting says that a sidecar has just started, and still waits for its proxy or its first
-// route. `remora supervise` starts both programs at once.
+// route. `remora proxy supervise` starts both programs at once.
 func (r *report) isStarting(p *topology.Proxy) bool {
 	const startTime = 30 * time.Second
 	isYoung := r.heard.Sub(r.started).Abs() < startTime

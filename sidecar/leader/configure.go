@@ -92,7 +92,7 @@ func (t *Term) manageAgain(ctx context.Context, before *ledger.State, clusters [
 		}
 		if _, err := ctl.Manage(ctx, api.ManageRequest{By: by}, nil); err != nil && t.Ports.Consensus.State().Observes(name) {
 			failed = errors.Join(failed, fmt.Errorf("cluster %s could not be removed and is now in observe mode, "+
-				"without automatic failover; retry the removal, or run `remora manage %[1]s`", name))
+				"without automatic failover; retry the removal, or run `remora cluster manage %[1]s`", name))
 		}
 	}
 	return failed

@@ -71,7 +71,7 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 		r := model.Refusal{
 			Rule: "hook", Subject: dec.Intent.From, Message: hookFailed(results[n-1]), Overridable: true,
 			Remedy: fmt.Sprintf("fix the hook, or set `may_fail: true` for it. To see the hook's output, run `remora "+
-				"recoveries %s`",
+				"recovery show %s`",
 				dec.Intent.ID),
 		}
 		if dec.Intent.Kind == model.KindFailover {

@@ -71,7 +71,7 @@ func TestATakeoverIsAnEventWithItsAuthor(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.want("events", s.events(event.Observed, event.Managed),
-			"observed  Remora is observing main and will not change anything until you run `remora manage main`.",
+			"observed  Remora is observing main and will not change anything until you run `remora cluster manage main`.",
 			"managed ann Remora now manages main. The primary is "+string(fake.A)+".")
 	})
 }

@@ -19,7 +19,7 @@ const fixTimeout = 3 * time.Second
 func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.Facts) error {
 	for name, d := range t.controllers() {
 		if (fix.Proxy != "" || fix.Cluster == name) && d.observes() {
-			return fmt.Errorf("skipped, because cluster %s is in observe mode; run `remora manage %s` first", name, name)
+			return fmt.Errorf("skipped, because cluster %s is in observe mode; run `remora cluster manage %s` first", name, name)
 		}
 	}
 	ctx, stop := t.untilTermEnds(ctx)

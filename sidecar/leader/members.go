@@ -198,7 +198,7 @@ func (t *Term) refuseRemoval(n ledger.Node, r api.RemoveRequest) *reason.Reason 
 	case mayRoute && !isSilent:
 		return reason.Newf("its proxy is in service; run `remora node drain %s` first", n.Name)
 	case n.Name == t.Config.Node:
-		return reason.New("it is the leader; run `remora leader transfer` first")
+		return reason.New("it is the leader; run `remora fleet transfer-leader` first")
 	}
 	return nil
 }

@@ -41,9 +41,9 @@ var (
 	lastRecovery = metric.Gauge("cluster_last_recovery_timestamp_seconds",
 		"End time of the last failover, switchover or outage, by kind.", "cluster", "kind")
 	lostTransactions = metric.Gauge("cluster_lost_transactions",
-		"Number of transactions that are known to have been lost during recoveries. `remora ack` resets this number.", "cluster")
+		"Number of transactions that are known to have been lost during recoveries. `remora recovery ack` resets this number.", "cluster")
 	losses = metric.Gauge("cluster_losses",
-		"Number of recoveries with a known or possible loss. `remora ack` resets this number.", "cluster")
+		"Number of recoveries with a known or possible loss. `remora recovery ack` resets this number.", "cluster")
 
 	instanceUp = metric.Gauge("instance_up",
 		"1 if the sidecars can query the database server, otherwise 0.", "cluster", "address")

@@ -375,7 +375,7 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) *mode
 	case (of != "" && of != o.cluster) || slices.Contains(c.Foreign, a) || c.Policy.Server(a).Ignore:
 		return no("target", "remove it there first", "%s belongs to another cluster, or the policy ignores it", a)
 	case known != nil && (known == c.Primary || known.Addr != a || hasData):
-		return no("target", fmt.Sprintf("to replace its data, run `remora rejoin %s %s --clone`", o.cluster, a.ShellWord()),
+		return no("target", fmt.Sprintf("to replace its data, run `remora server rejoin %s %s --clone`", o.cluster, a.ShellWord()),
 			"%s is already a server of cluster %s", a, o.cluster)
 	case !o.Config.Current().Lists(a):
 		return no("allow", "add it to discovery.allow on each voter, and run `remora config reload`",

@@ -30,9 +30,9 @@ func (d *Dependencies) IsObserved(state *ledger.State, cluster string) bool {
 // ObservedClusters returns the clusters, sorted, that this node would not fence without a
 // lease. The
 // ledger contains them, because a failover must wait for such a proxy. So a sidecar that does not
-// know of `remora manage` can leave its proxy alone.
+// know of `remora cluster manage` can leave its proxy alone.
 //
-// After `remora manage`, a cluster stays in the list until its route is on disk. Before that, the
+// After `remora cluster manage`, a cluster stays in the list until its route is on disk. Before that, the
 // sidecar could restart with an older ledger and observe again.
 func (p *Local) ObservedClusters() (names []string) {
 	if p.Admin == nil {
@@ -52,7 +52,7 @@ func (p *Local) ObservedClusters() (names []string) {
 	return names
 }
 
-// observe reports what ProxySQL does, and what `remora manage` would change there.
+// observe reports what ProxySQL does, and what `remora cluster manage` would change there.
 func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Duration {
 	want.Mode = topology.Open
 	k.isTakingOver = true
@@ -77,7 +77,7 @@ func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Dura
 	return k.untilLook()
 }
 
-// releaseProxy removes Remora's changes from ProxySQL after `remora release`. Then it stores the
+// releaseProxy removes Remora's changes from ProxySQL after `remora cluster release`. Then it stores the
 // route, so that the sidecar and the watchdog leave the cluster alone.
 func (k *reconciler) releaseProxy(ctx context.Context, want topology.Route) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, 2*k.Config.ProxySQL.Timeout.D())

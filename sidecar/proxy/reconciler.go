@@ -336,7 +336,7 @@ var errLeaseEnds = errors.New("the lease expired during the request to ProxySQL"
 func endedByLease(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errLeaseEnds) }
 
 // hostgroups permits the removal of conflicts for the first route after the observe mode, because
-// the operator has requested that with `remora manage`.
+// the operator has requested that with `remora cluster manage`.
 func (k *reconciler) hostgroups() proxysql.Hostgroups {
 	hg := k.groups
 	hg.RemoveConflicts = hg.RemoveConflicts || k.isTakingOver

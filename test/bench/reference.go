@@ -277,7 +277,7 @@ func strikePrimary(fault func(*lab.Server) error) func(context.Context, *install
 func (in *installation) lastRecovery(ctx context.Context) (rec model.Recovery, err error) {
 	err = lab.Eventually(ctx, "the end of the recovery", 100*time.Millisecond, func() (bool, string) {
 		var list []model.Recovery
-		out, err := in.remora(ctx, "recoveries", "--json")
+		out, err := in.remora(ctx, "recovery", "list", "--json")
 		if err = cmp.Or(err, json.Unmarshal(out, &list)); err != nil || len(list) == 0 {
 			return false, fmt.Sprint(err)
 		}

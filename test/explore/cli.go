@@ -72,7 +72,7 @@ func (s status) summary() string {
 	return text
 }
 
-// record is an element of `remora recoveries --json`.
+// record is an element of `remora recovery list --json`.
 type record struct {
 	Intent struct {
 		ID, Kind string
@@ -260,7 +260,7 @@ func pause(ctx context.Context, r *run, _ call) (undo, error) {
 
 func downtime(ctx context.Context, r *run, c call) (undo, error) {
 	target := "main " + addr(c.component)
-	return r.reversible(ctx, "downtime begin "+target+" --reason test", "downtime end "+target), nil
+	return r.reversible(ctx, "server drain --downtime-only "+target+" --reason test", "server undrain --downtime-only "+target), nil
 }
 
 // reversible runs a command. Its undo runs the opposite command until a leader has answered.
@@ -278,7 +278,7 @@ func (r *run) reversible(ctx context.Context, line, opposite string) undo {
 
 // release stays in force if Remora refuses to manage the cluster again.
 func release(ctx context.Context, r *run, _ call) (undo, error) {
-	if out := r.remora(ctx, "release", "main", "--yes"); out.code != 0 && !strings.Contains(out.stderr, "now in observe") {
+	if out := r.remora(ctx, "cluster", "release", "main", "--yes"); out.code != 0 && !strings.Contains(out.stderr, "now in observe") {
 		return nil, fmt.Errorf("exit code %d", out.code)
 	}
 	return func(ctx context.Context) error {
@@ -291,9 +291,9 @@ func release(ctx context.Context, r *run, _ call) (undo, error) {
 
 // manage overrides the errors of the doctor, because other faults may still be in force.
 func (r *run) manage(ctx context.Context) output {
-	out := r.remora(ctx, "manage", "main")
+	out := r.remora(ctx, "cluster", "manage", "main")
 	if out.code == exitRefused && strings.Contains(out.String(), "--force") {
-		return r.remora(ctx, "manage", "main", "--force")
+		return r.remora(ctx, "cluster", "manage", "main", "--force")
 	}
 	return out
 }
@@ -304,7 +304,7 @@ func closeProxy(ctx context.Context, r *run, c call) (undo, error) {
 		r.note("%s$ remora proxy %s", c.Name, strings.Join(args, " "))
 		r.note("%s", r.cliOn(ctx, c.component, commandTimeout, slices.Concat([]string{"proxy"}, args, []string{"--yes"})...))
 	}
-	override(ctx, "close", "main")
+	override(ctx, "fence", "main")
 	return func(ctx context.Context) error {
 		override(ctx, "open", "main", "--primary", addr(r.primary()))
 		return nil

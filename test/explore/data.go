@@ -72,7 +72,7 @@ func (r *run) conclude(ctx context.Context) error {
 	h := r.history()
 	if records, err := r.readRecords(ctx); err == nil {
 		h.records = records
-		r.note("%s", r.cli(ctx, commandTimeout, "recoveries"))
+		r.note("%s", r.cli(ctx, commandTimeout, "recovery", "list"))
 	} else if isWritable {
 		return fmt.Errorf("read the recoveries: %w", err)
 	}

@@ -140,7 +140,7 @@ func expectNext(ctx context.Context, r *run, c call) (undo, error) {
 	s := r.sample(ctx)
 	snapshot := "null"
 	if s.leader != "" {
-		snapshot = r.cli(ctx, commandTimeout, "snapshot").stdout
+		snapshot = r.cli(ctx, commandTimeout, "cluster", "snapshot").stdout
 	}
 	var text bytes.Buffer
 	if err := json.Compact(&text, fmt.Appendf(nil, `{"status": %s, "case": %s}`, s.text, snapshot)); err != nil {
@@ -219,7 +219,7 @@ func expectNoErrors(_ context.Context, r *run, c call) (undo, error) {
 func lead(ctx context.Context, r *run, c call) (undo, error) {
 	return r.eventually(ctx, c.Name+" to lead", func(s status) bool {
 		if s.leader != c.Name {
-			_, _ = command("leader transfer "+c.Name)(ctx, r, call{})
+			_, _ = command("fleet transfer-leader "+c.Name)(ctx, r, call{})
 		}
 		return s.leader == c.Name
 	})

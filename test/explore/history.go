@@ -12,7 +12,7 @@ type history struct {
 	operations     []operation // in the order of their ends
 	samples        []sample
 	episodes       []episode
-	records        []record // `remora recoveries` at the end
+	records        []record // `remora recovery list` at the end
 	// isDurable says that the policy is semi_sync, and hasFastDisks that commits are not synced.
 	isDurable, hasFastDisks bool
 	// commitsAlone says that a replaced writer can still commit.

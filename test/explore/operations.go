@@ -48,7 +48,7 @@ func (r *run) reserve(c *component) *episode {
 }
 
 func rollingRestart(ctx context.Context, r *run, _ call) (undo, error) {
-	return r.beginOperation(ctx, "rolling-restart", "main", "--command", "restart")
+	return r.beginOperation(ctx, "cluster", "rolling-restart", "main", "--command", "restart")
 }
 
 // replaceServer removes a replica, and adds an empty server at its address.
@@ -65,7 +65,7 @@ func replaceServer(ctx context.Context, r *run, c call) (undo, error) {
 	if r.end(ctx, reserved); err != nil {
 		return nil, err
 	}
-	r.remora(ctx, "forget", "main", addr(c.component))
+	r.remora(ctx, "server", "forget", "main", addr(c.component))
 	return r.beginOperation(ctx, "server", "add", "main", addr(c.component), "--user", lab.RootUser.Name,
 		"--password-file", r.secretFile(lab.RootUser.Name))
 }

@@ -366,11 +366,11 @@ func (r *run) runAdvisedCommand(ctx context.Context, args []string, a advice.Act
 	if kind == advice.ConfirmFenced {
 		return errCannot // the scenarios do not stop a proxy for that
 	}
-	if args[0] == "failover" || args[0] == "rejoin" || slices.Contains(args, "--force") || kind == advice.ForceWritable {
+	if args[0] == "failover" || isRejoin(args) || slices.Contains(args, "--force") || kind == advice.ForceWritable {
 		args = append(args, "--yes")
 		defer r.end(ctx, r.beginCommand(args))
 	}
-	if args[0] == "rejoin" && kind != advice.ForceClone {
+	if isRejoin(args) && kind != advice.ForceClone {
 		defer r.guardLastCopies(ctx, args)()
 	}
 	out := r.remora(ctx, args...)
@@ -388,7 +388,7 @@ func (r *run) beginCommand(args []string) *episode {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n := slices.IndexFunc(args, func(arg string) bool { return r.serverAt(arg) != nil }); n >= 0 &&
-		args[0] == "rejoin" {
+		isRejoin(args) {
 		e.target = r.serverAt(args[n])
 	}
 	return e
@@ -398,7 +398,7 @@ func isRejoin(a advice.Action) bool {
 	return a.Kind == advice.Discard || a.Kind == advice.Clone || a.Kind == advice.ForceClone
 }
 
-// followFindings runs `remora rejoin` for each reachable replica for which a finding advises it. It
+// followFindings runs `remora server rejoin` for each reachable replica for which a finding advises it. It
 // reports whether it ran a command.
 func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 	done := map[*component]bool{r.primary(): true, nil: true}
@@ -412,7 +412,7 @@ func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 	return didRun
 }
 
-// advisesRejoin reports whether a finding of a server advises `remora rejoin`, or says why it
+// advisesRejoin reports whether a finding of a server advises `remora server rejoin`, or says why it
 // cannot.
 func (r *run) advisesRejoin(s status, c *component) bool {
 	return slices.ContainsFunc(s.Findings, func(f finding) bool {
@@ -448,3 +448,5 @@ func (r *run) clone(ctx context.Context, donor, target *component) error {
 	return execute(ctx, target, "STOP ALL SLAVES", "RESET SLAVE ALL", "SET @position=@@gtid_binlog_pos", "RESET MASTER",
 		"SET GLOBAL gtid_slave_pos=@position")
 }
+
+func isRejoin(args []string) bool { return len(args) > 1 && args[0] == "server" && args[1] == "rejoin" }

@@ -33,7 +33,7 @@ func (r *run) checkReady(ctx context.Context) bool {
 	if r.hasNoProgress() || !r.clientsWrite(time.Time{}) || r.has(r.primary(), exclusive) {
 		return false
 	}
-	r.cli(ctx, commandTimeout, "ack", "main")
+	r.cli(ctx, commandTimeout, "recovery", "ack", "main")
 	r.cli(ctx, commandTimeout, "switchover", "main", "--dry-run") // it rehearses at once
 	for asked := time.Now(); !r.sample(ctx).isReady(began); {
 		if time.Since(asked) > rehearsalTime || !sleep(ctx, time.Second/2) {

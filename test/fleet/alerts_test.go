@@ -210,6 +210,6 @@ func (p *alerts) losesTransactions(t *testing.T, ctx context.Context, f *fleet.F
 	must(t, primary.Start(ctx))
 	p.fires(t, ctx, "RemoraTransactionsLost", true)
 	p.fires(t, ctx, "RemoraLossPossible", false)
-	remora(t, ctx, f, "", "ack", fleet.Cluster).want(t, 0)
+	remora(t, ctx, f, "", "recovery", "ack", fleet.Cluster).want(t, 0)
 	p.fires(t, ctx, "RemoraTransactionsLost", false)
 }

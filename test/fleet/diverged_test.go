@@ -103,15 +103,15 @@ func heartbeatRows(t *testing.T, ctx context.Context, s *lab.Server) []string {
 // preview, then reverts exactly the extra transactions.
 func rejoinByDiscard(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server, rows int) {
 	t.Helper()
-	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr).
+	remora(t, ctx, f, "", "server", "rejoin", fleet.Cluster, old.Addr).
 		want(t, 3, "3 transactions", "--discard", "--clone", "saved as SQL")
-	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr, "--discard", "--dry-run").
+	remora(t, ctx, f, "", "server", "rejoin", fleet.Cluster, old.Addr, "--discard", "--dry-run").
 		want(t, 0, fmt.Sprintf("revert %d row changes", rows), "revert errant transactions on "+old.Addr)
-	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr, "--discard").want(t, 3, "add --yes")
+	remora(t, ctx, f, "", "server", "rejoin", fleet.Cluster, old.Addr, "--discard").want(t, 3, "add --yes")
 	if row, err := old.Row(ctx, "SELECT COUNT(*) AS n FROM lab.writes WHERE writer=900"); err != nil || row["n"] != "3" {
 		t.Errorf("without --yes its rows are %v (%v)", row, err)
 	}
-	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr, "--discard", "--yes").
+	remora(t, ctx, f, "", "server", "rejoin", fleet.Cluster, old.Addr, "--discard", "--yes").
 		want(t, 0, old.Addr+" is a replica of the primary again")
 	must(t, f.Converged(ctx))
 	primary, err := f.Primary(ctx)
@@ -157,7 +157,9 @@ func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 	leader, err := f.Leader(ctx)
 	must(t, err)
 	first := make(chan output, 1)
-	go func() { first <- remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr, "--clone", "--yes") }()
+	go func() {
+		first <- remora(t, ctx, f, "", "server", "rejoin", fleet.Cluster, old.Addr, "--clone", "--yes")
+	}()
 	eventually(t, ctx, "files are copied", func() (bool, string) {
 		row, err := old.Row(ctx, "SELECT STATE AS state FROM performance_schema.clone_progress WHERE STAGE='FILE COPY'")
 		return row["state"] == "In Progress", fmt.Sprint(row, err)

@@ -65,8 +65,8 @@ func TestFiveServers(t *testing.T) {
 		if text := found(t, ctx, f, "ConnectedToWrongPrimary", late).Message; !strings.Contains(text, "relay log") {
 			t.Errorf("the finding is %q", text)
 		}
-		remora(t, ctx, f, "", "rejoin", fleet.Cluster, late, "--yes").want(t, 3, "only copy")
-		remora(t, ctx, f, "", "rejoin", fleet.Cluster, late, "--allow-data-loss", "--yes").want(t, 0)
+		remora(t, ctx, f, "", "server", "rejoin", fleet.Cluster, late, "--yes").want(t, 3, "only copy")
+		remora(t, ctx, f, "", "server", "rejoin", fleet.Cluster, late, "--allow-data-loss", "--yes").want(t, 0)
 		must(t, f.Converged(ctx))
 		routed(t, ctx, f, promoted.Addr)
 		eventually(t, ctx, "all to follow "+promoted.Name, func() (bool, string) {
@@ -144,7 +144,7 @@ func leadsTo(list []api.InstanceStatus, a, primary topology.Addr) bool {
 func snapshot(t *testing.T, ctx context.Context, f *fleet.Fleet) (c model.Case) {
 	t.Helper()
 	eventually(t, ctx, "a snapshot", func() (bool, string) { // not while a leader is being elected
-		out := remora(t, ctx, f, "", "snapshot", fleet.Cluster)
+		out := remora(t, ctx, f, "", "cluster", "snapshot", fleet.Cluster)
 		return out.code == 0 && json.Unmarshal([]byte(out.stdout), &c) == nil, out.stderr
 	})
 	return c

@@ -257,7 +257,7 @@ func (c *comparison) rows() string {
 }
 
 // TestAGroupComparedWithProxySQLsMonitor needs the real ProxySQL. It also goes from observe mode to
-// `remora manage`, and back with `remora release`.
+// `remora cluster manage`, and back with `remora cluster release`.
 func TestAGroupComparedWithProxySQLsMonitor(t *testing.T) {
 	t.Parallel()
 	suite.Long(t, "it depends on the timeouts of the group")
@@ -272,7 +272,7 @@ func TestAGroupComparedWithProxySQLsMonitor(t *testing.T) {
 	c.start()
 	c.checkInit()
 	c.healthy()
-	c.run("manage", fleet.Cluster, "--dry-run").want(t, 0, "mysql_"+string(kind)+"_hostgroups")
+	c.run("cluster", "manage", fleet.Cluster, "--dry-run").want(t, 0, "mysql_"+string(kind)+"_hostgroups")
 	c.play()
 	if kind == lab.Galera {
 		prefer := []string{fmt.Sprint("UPDATE mysql_servers SET weight = 2000 WHERE port = ", c.after(c.current()).Port),
@@ -286,8 +286,8 @@ func TestAGroupComparedWithProxySQLsMonitor(t *testing.T) {
 	c.healthy()
 	c.calm(2 * time.Second)
 	before := c.rows()
-	c.event("remora manage", false, func(*lab.Server) error { // some clients still use another writer
-		c.run("manage", fleet.Cluster).want(t, 0)
+	c.event("remora cluster manage", false, func(*lab.Server) error { // some clients still use another writer
+		c.run("cluster", "manage", fleet.Cluster).want(t, 0)
 		return nil
 	})
 	c.isNative = false
@@ -297,8 +297,8 @@ func TestAGroupComparedWithProxySQLsMonitor(t *testing.T) {
 	c.play()
 	c.healthy()
 	c.isNative = true
-	c.event("remora release", false, func(*lab.Server) error {
-		c.run("release", fleet.Cluster, "--yes").want(t, 0)
+	c.event("remora cluster release", false, func(*lab.Server) error {
+		c.run("cluster", "release", fleet.Cluster, "--yes").want(t, 0)
 		return nil
 	})
 	if after := c.rows(); after != before {

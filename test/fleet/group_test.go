@@ -111,8 +111,8 @@ func TestAGaleraCluster(t *testing.T) {
 	if out := g.run("doctor"); strings.Contains(out.stdout, "read_only = ON") || !strings.Contains(out.stdout, "crash") {
 		t.Error("the doctor does not know the group")
 	}
-	g.run("set-writable", fleet.Cluster).want(t, 3, "does not apply")
-	g.run("rejoin", fleet.Cluster, first.Addr).want(t, 3, "does not apply")
+	g.run("cluster", "set-writable", fleet.Cluster).want(t, 3, "does not apply")
+	g.run("server", "rejoin", fleet.Cluster, first.Addr).want(t, 3, "does not apply")
 	g.run("switchover", fleet.Cluster, "--to", replica.Addr).want(t, 3, "no member")
 	if g.writer() == first { // the proxies were empty, so any member can be the first writer
 		g.run("switchover", fleet.Cluster).want(t, 0)
@@ -122,7 +122,7 @@ func TestAGaleraCluster(t *testing.T) {
 	r, err := g.ApplyFault(g.ctx, g.load, "kill", (*lab.Server).Kill, nil)
 	must(t, err)
 	fmt.Printf("MEASURED %s, %v\n", g.kind, r)
-	g.run("recoveries", r.Recovery.Intent.ID).want(t, 0)
+	g.run("recovery", "show", r.Recovery.Intent.ID).want(t, 0)
 	if r.From != first || r.Recovery.MayHaveLost() {
 		t.Errorf("the failover is %+v", r.Recovery)
 	}
@@ -153,7 +153,7 @@ func TestPlannedWorkInAGroup(t *testing.T) {
 	g.startLoad()
 	g.healthy()
 	g.harmless("a rolling restart", func() {
-		g.run("rolling-restart", fleet.Cluster, "--command", "restart").want(t, 0, "succeeded")
+		g.run("cluster", "rolling-restart", fleet.Cluster, "--command", "restart").want(t, 0, "succeeded")
 	})
 	g.healthy()
 	old := g.writer()

@@ -59,7 +59,7 @@ hooks:
 		t.Errorf("clients saw what a hook refused: %s", w)
 	}
 	stopped := newest(t, ctx, f)
-	remora(t, ctx, f, "", "recoveries", stopped.Intent.ID).want(t, 0, "aborted", "asked", "not today")
+	remora(t, ctx, f, "", "recovery", "show", stopped.Intent.ID).want(t, 0, "aborted", "asked", "not today")
 	remora(t, ctx, f, "", "hooks", fleet.Cluster, "before_switchover").want(t, 0, "test -e "+file("yes"))
 
 	// A test runs a hook inside the service, and only after a confirmation.

@@ -28,7 +28,7 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// imported is a fleet whose configuration comes from `remora import`.
+// imported is a fleet whose configuration comes from `remora config import`.
 type imported struct {
 	ctx    context.Context
 	binary string
@@ -58,7 +58,7 @@ func importFleet(t *testing.T, ctx context.Context, f *fleet.Fleet, file string,
 	m := &imported{ctx: ctx, binary: f.Binary, apis: f.APIs, ca: filepath.Join(f.Lab.Dir(), "imported-ca.pem"),
 		env: append(f.Env(0)[:3:3], "REMORA_TOKEN="+rand.Text()+rand.Text())}
 	result := filepath.Join(f.Lab.Dir(), "imported.yaml")
-	out := m.run(t, append([]string{"import", file, "--seed", f.DB.Primary().Addr, "--output", result}, args...)...)
+	out := m.run(t, append([]string{"config", "import", file, "--seed", f.DB.Primary().Addr, "--output", result}, args...)...)
 	out.want(t, 0)
 	raw, err := os.ReadFile(result)
 	must(t, err)
@@ -88,7 +88,7 @@ func importFleet(t *testing.T, ctx context.Context, f *fleet.Fleet, file string,
 	m.env = append(m.env, "REMORA_CONFIG="+m.nodes[0].ConfigFile())
 	must(t, os.WriteFile(m.ca, []byte(m.run(t, "secret", "ca").stdout), 0o600))
 	eventually(t, ctx, "the observed cluster", func() (bool, string) {
-		out := m.run(t, "manage", "main", "--dry-run")
+		out := m.run(t, "cluster", "manage", "main", "--dry-run")
 		return out.code == 0, out.stdout + out.stderr
 	})
 	return m, out
@@ -158,7 +158,7 @@ func TestAClusterWithoutProxySQLFailsOver(t *testing.T) {
 	file := filepath.Join(f.Lab.Dir(), "orchestrator.conf.json")
 	must(t, os.WriteFile(file, raw, 0o600))
 	m, _ := importFleet(t, ctx, f, file)
-	m.run(t, "manage", "main").want(t, 0)
+	m.run(t, "cluster", "manage", "main").want(t, 0)
 	first := m.primary(t, f, nil)
 	znode("", first.Addr)
 	m.run(t, "switchover", "main").want(t, 0)
@@ -233,12 +233,12 @@ func TestAMigrationFromOrchestratorAndBack(t *testing.T) {
 	agree()
 
 	theirs.script(t, "disable-global-recoveries").want(t, 0)
-	m.run(t, "manage", "main").want(t, 0)
+	m.run(t, "cluster", "manage", "main").want(t, 0)
 	ours.script(t, "graceful-master-takeover -a main -d "+f.DB.Servers[1].Addr).want(t, 0)
 	primary := m.primary(t, f, f.DB.Servers[0])
 
 	agree()
-	m.run(t, "release", "main", "--yes").want(t, 0)
+	m.run(t, "cluster", "release", "main", "--yes").want(t, 0)
 	for _, p := range m.nodes {
 		must(t, p.Stop(ctx))
 	}

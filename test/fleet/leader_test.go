@@ -36,12 +36,12 @@ func leadershipMoves(t *testing.T, ctx context.Context, f *fleet.Fleet, load *la
 	began := time.Now()
 	first, err := f.Leader(ctx)
 	must(t, err)
-	remora(t, ctx, f, "", "leader", "transfer", first.Name).want(t, 0, first.Name+" is already the leader")
-	remora(t, ctx, f, "", "leader", "transfer", "node9").want(t, 1, "voters (node1, node2, node3)")
-	remora(t, ctx, f, "", "leader", "transfer").want(t, 0, " is now the leader (previously "+first.Name)
+	remora(t, ctx, f, "", "fleet", "transfer-leader", first.Name).want(t, 0, first.Name+" is already the leader")
+	remora(t, ctx, f, "", "fleet", "transfer-leader", "node9").want(t, 1, "voters (node1, node2, node3)")
+	remora(t, ctx, f, "", "fleet", "transfer-leader").want(t, 0, " is now the leader (previously "+first.Name)
 	second := leads(t, ctx, f, first)
 	must(t, f.Converged(ctx)) // a new leader reads the ledger before it answers
-	remora(t, ctx, f, "", "leader", "transfer", first.Name).
+	remora(t, ctx, f, "", "fleet", "transfer-leader", first.Name).
 		want(t, 0, first.Name+" is now the leader (previously "+second.Name)
 	if now := leads(t, ctx, f, second); now != first {
 		t.Errorf("%s leads, want %s", now.Name, first.Name)
@@ -58,7 +58,7 @@ func leadershipMoves(t *testing.T, ctx context.Context, f *fleet.Fleet, load *la
 	if !strings.Contains(hung.Message, first.Name) {
 		t.Errorf("the finding does not name %s: %s", first.Name, hung.Message)
 	}
-	remora(t, ctx, f, "", "leader", "transfer", first.Name).want(t, 3, "is not suitable: its disk")
+	remora(t, ctx, f, "", "fleet", "transfer-leader", first.Name).want(t, 3, "is not suitable: its disk")
 	must(t, f.Converged(ctx))
 
 	// The pipe is read, and gone: the disk answers.

@@ -186,7 +186,7 @@ func changeEverything(t *testing.T, limit time.Duration, disturb func(c *changin
 	c.run("node list", "5 voters", "tolerates the failure of 2 voters")
 	if disturb == nil { // both would prevent the failovers
 		c.run("pause --all --for 1h --reason test")
-		c.run("downtime begin main " + f.DB.Servers[0].Addr + " --for 1h --reason disks")
+		c.run("server drain --downtime-only main " + f.DB.Servers[0].Addr + " --for 1h --reason disks")
 	}
 	c.disturb = disturb
 	c.step("replace a disk", func() {
@@ -239,10 +239,10 @@ func changeEverything(t *testing.T, limit time.Duration, disturb func(c *changin
 	c.disturb = nil
 	c.run("node list", "3 voters")
 	c.run("token list", "oncall")
-	c.run("recoveries", "switchover")
+	c.run("recovery list", "switchover")
 	if disturb == nil {
-		c.run("downtime list", "disks")
-		c.run("downtime end main " + f.DB.Servers[0].Addr)
+		c.run("server list", "disks")
+		c.run("server undrain --downtime-only main " + f.DB.Servers[0].Addr)
 		c.run("resume --all")
 	}
 	c.disturb = disturb

@@ -64,13 +64,13 @@ hooks:
 		}
 	}
 
-	run("relocate", c.Addr, "--below", b.Addr, "--dry-run").want(t, 0, "Nothing was changed")
+	run("replica", "relocate", c.Addr, "--below", b.Addr, "--dry-run").want(t, 0, "Nothing was changed")
 	wantSource(c, a, true)
-	run("relocate", "--replicas-of", a.Addr, "--below", b.Addr).want(t, 0, "Done: relocate "+d.Addr)
+	run("replica", "relocate", "--replicas-of", a.Addr, "--below", b.Addr).want(t, 0, "Done: relocate "+d.Addr)
 	wantSource(c, b, true)
 	wantSource(d, b, true)
-	run("relocate", b.Addr, "--below", c.Addr).want(t, 3, "would replicate from itself")
-	run("relocate", a.Addr, "--below", c.Addr).want(t, 3, "is the primary")
+	run("replica", "relocate", b.Addr, "--below", c.Addr).want(t, 3, "would replicate from itself")
+	run("replica", "relocate", a.Addr, "--below", c.Addr).want(t, 3, "is the primary")
 	run("replica", "stop", b.Addr).want(t, 3, "acknowledge")
 
 	must(t, c.StopReplication(ctx)) // a repair reverts this, but not the next two
@@ -78,7 +78,7 @@ hooks:
 	eventually(t, ctx, "the repair", func() (bool, string) { _, runs := sourceOf(t, ctx, f, c); return runs, "" })
 	wantSource(d, b, false)
 	run("replica", "detach", d.Addr).want(t, 0)
-	run("leader", "transfer").want(t, 0)
+	run("fleet", "transfer-leader").want(t, 0)
 	wantSource(d, nil, false)
 	run("replica", "attach", d.Addr).want(t, 0)
 	wantSource(d, b, true)
@@ -130,7 +130,7 @@ func randomMove(t *testing.T, ctx context.Context, f *fleet.Fleet, r *rand.Rand,
 		time.AfterFunc(time.Duration(r.IntN(400))*time.Millisecond, func() { defer struck.Done(); fault() })
 		defer struck.Wait()
 	}
-	out := remora(t, ctx, f, "", "relocate", s.Addr, "--below", to.Addr, "--json")
+	out := remora(t, ctx, f, "", "replica", "relocate", s.Addr, "--below", to.Addr, "--json")
 	var refused api.ErrorReply
 	switch _ = json.Unmarshal([]byte(out.stdout), &refused); {
 	case fault != nil:

@@ -69,13 +69,13 @@ func takeOver(t *testing.T, ctx context.Context, f *fleet.Fleet, l *lab.Lab, pri
 	began := time.Now()
 	_, err = load.AwaitWrites(ctx, began)
 	must(t, err)
-	out := remora(t, ctx, f, "", "manage", fleet.Cluster, "--dry-run")
+	out := remora(t, ctx, f, "", "cluster", "manage", fleet.Cluster, "--dry-run")
 	out.want(t, 0, "Remora is ready to manage main", "node1")
 	t.Log(out.stdout)
 	if strings.Contains(out.stdout, "(currently ONLINE)") {
 		t.Error("the takeover would withdraw statements from a server that works")
 	}
-	remora(t, ctx, f, "", "manage", fleet.Cluster).want(t, 0, "Remora manages cluster main")
+	remora(t, ctx, f, "", "cluster", "manage", fleet.Cluster).want(t, 0, "Remora manages cluster main")
 	must(t, f.Converged(ctx))
 	routed(t, ctx, f, primary.Addr)
 	outlastLease(ctx, f)

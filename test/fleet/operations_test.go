@@ -191,7 +191,7 @@ func TestARollingUpgrade(t *testing.T) {
 		from, to, series = "mysql-8.0", "mysql-8.4", "8.4"
 	}
 	w := newWorkshop(t, from, to)
-	upgrade := []string{"rolling-restart", fleet.Cluster, "--command", "upgrade", "--upgrade-to", series}
+	upgrade := []string{"cluster", "rolling-restart", fleet.Cluster, "--command", "upgrade", "--upgrade-to", series}
 	if primary := w.DB.Primary(); from.Flavor() == lab.MySQL {
 		must(t, primary.Exec(w.ctx, "CREATE USER old IDENTIFIED WITH mysql_native_password BY 'x'"))
 		w.run(upgrade...).want(t, 3, "mysql_native_password", "old@%")
@@ -218,9 +218,9 @@ func TestARollingRestartThroughItsTroubles(t *testing.T) {
 	w.run("server", "drain", fleet.Cluster, db[2].Addr).want(t, 3, "could acknowledge")
 	must(t, db[1].Restart(w.ctx))
 	w.run("server", "drain", fleet.Cluster, db[1].Addr).want(t, 0)
-	w.run("rolling-restart", fleet.Cluster, "--command", "patch").want(t, 3, "is drained")
+	w.run("cluster", "rolling-restart", fleet.Cluster, "--command", "patch").want(t, 3, "is drained")
 	w.run("server", "undrain", fleet.Cluster, db[1].Addr).want(t, 0)
-	w.run("rolling-restart", fleet.Cluster, "--command", "fence").want(t, 3, "{donorPort}")
+	w.run("cluster", "rolling-restart", fleet.Cluster, "--command", "fence").want(t, 3, "{donorPort}")
 
 	w.during = func(s *lab.Server) error {
 		if s == db[1] {
@@ -228,7 +228,7 @@ func TestARollingRestartThroughItsTroubles(t *testing.T) {
 		}
 		return nil
 	}
-	w.run("rolling-restart", fleet.Cluster, "--command", "patch", "--pause-before-switchover").want(t, 8, "is unknown")
+	w.run("cluster", "rolling-restart", fleet.Cluster, "--command", "patch", "--pause-before-switchover").want(t, 8, "is unknown")
 	eventually(t, w.ctx, "the status to show the restarted server", func() (bool, string) {
 		out := remora(t, w.ctx, w.Fleet, "", "status").stdout
 		return strings.Contains(out, "stopped, drained") && strings.Contains(out, "remora operation show"), out

@@ -25,12 +25,12 @@ func TestAnOutageWithoutAFailoverIsInTheHistory(t *testing.T) {
 		list, err := f.Recoveries(ctx)
 		return err == nil && len(list) > 0, ""
 	})
-	out := remora(t, ctx, f, "", "recoveries")
+	out := remora(t, ctx, f, "", "recovery", "list")
 	out.want(t, 0, "outage", primary.Addr, "no failover", "at most")
 	if n := strings.Count(out.stdout, "outage"); n != 1 {
 		t.Errorf("%d outages, want 1", n)
 	}
-	remora(t, ctx, f, "", "recoveries", newest(t, ctx, f).Intent.ID).want(t, 0, "failover: manual")
+	remora(t, ctx, f, "", "recovery", "show", newest(t, ctx, f).Intent.ID).want(t, 0, "failover: manual")
 	_, err = load.First(ctx, time.Now())
 	must(t, err)
 }

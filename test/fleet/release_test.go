@@ -75,8 +75,8 @@ func TestAUsualSetupIsManagedAndReleased(t *testing.T) {
 	unnoticed("observe mode and manage", func() {
 		run("status", 0, "Observed")
 		run("doctor", 2, "These settings permit a failover")
-		run("manage main --dry-run", 0, "mysql_replication_hostgroups")
-		run("manage main", 0)
+		run("cluster manage main --dry-run", 0, "mysql_replication_hostgroups")
+		run("cluster manage main", 0)
 	})
 	wantOperatorsRows(t, ctx, f)
 
@@ -90,8 +90,8 @@ func TestAUsualSetupIsManagedAndReleased(t *testing.T) {
 	wantOperatorsRows(t, ctx, f)
 
 	unnoticed("the release", func() {
-		run("release main --dry-run", 0, "restore the row of mysql_replication_hostgroups", "Nothing was changed")
-		run("release main --yes", 0, "heartbeat")
+		run("cluster release main --dry-run", 0, "restore the row of mysql_replication_hostgroups", "Nothing was changed")
+		run("cluster release main --yes", 0, "heartbeat")
 	})
 	if c := ledState(t, ctx, f); !c.Observed || c.Writes.Possible != model.WritesPossible {
 		t.Errorf("after the release: %s", c.Message)

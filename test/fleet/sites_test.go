@@ -241,7 +241,7 @@ func TestTwoSites(t *testing.T) {
 	s.run(s.west, "status").want(t, 0, "main: standby", "forwards writes; site other is active")
 	s.run(s.west, "site", "switch", fleet.Cluster).want(t, 3, "at the active site")
 	s.run(s.west, "site", "takeover", fleet.Cluster, "--yes").want(t, 3, "still accepts writes")
-	s.run(s.west, "set-writable", fleet.Cluster).want(t, 3, "standby")
+	s.run(s.west, "cluster", "set-writable", fleet.Cluster).want(t, 3, "standby")
 	var pauses []time.Duration
 	switches := 2
 	if suite.IsLong() {
@@ -346,7 +346,7 @@ func (s *sites) release() {
 	active := s.active()
 	s.newLoad()
 	began := time.Now()
-	s.run(s.other(active), "release", fleet.Cluster, "--yes").want(s.t, 0, "keep forwarding")
+	s.run(s.other(active), "cluster", "release", fleet.Cluster, "--yes").want(s.t, 0, "keep forwarding")
 	s.run(active, "site", "unpair", fleet.Cluster, "--yes").want(s.t, 0)
 	s.await(active, "a cluster without a site", func(c *api.ClusterStatus) bool {
 		return c.Site.State == "" && c.State == model.StateHealthy

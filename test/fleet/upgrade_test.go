@@ -57,7 +57,7 @@ func TestThePreviousBinaryWorksUntilTheFleetIsUpgraded(t *testing.T) {
 	remora(t, ctx, f, "", "switchover", "main").want(t, 0)
 	remora(t, ctx, f, "", "fleet", "upgrade", "--dry-run").want(t, 0, "would be raised from 1 to 2")
 	install(previous, f.Sidecars...)
-	remora(t, ctx, f, "", "recoveries").want(t, 0, "switchover")
+	remora(t, ctx, f, "", "recovery", "list").want(t, 0, "switchover")
 	install(next, f.Sidecars...)
 	remora(t, ctx, f, "", "fleet", "upgrade").want(t, 0, "from 1 to 2")
 	if seen := load.Window(began, time.Now()); len(seen.Failures) > 0 {

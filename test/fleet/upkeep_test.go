@@ -199,11 +199,11 @@ func operator(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load) {
 		t.Errorf("the status is not that of the fleet: %s", out.stdout)
 	}
 	remora(t, ctx, f, "", "topology", fleet.Cluster).want(t, 0, primary.Addr, others[0].Addr, others[1].Addr)
-	kept := remora(t, ctx, f, "", "snapshot", fleet.Cluster)
+	kept := remora(t, ctx, f, "", "cluster", "snapshot", fleet.Cluster)
 	kept.want(t, 0)
-	remora(t, ctx, f, kept.stdout, "analyze", "-").want(t, 0, primary.Addr+" is the primary", "start nothing")
+	remora(t, ctx, f, kept.stdout, "cluster", "analyze", "-").want(t, 0, primary.Addr+" is the primary", "start nothing")
 	last := newest(t, ctx, f).Intent.ID
-	remora(t, ctx, f, "", "recoveries").want(t, 0, last, "failover", "switchover", "rolled back")
+	remora(t, ctx, f, "", "recovery", "list").want(t, 0, last, "failover", "switchover", "rolled back")
 
 	remora(t, ctx, f, "", "failover", fleet.Cluster).want(t, 3, "Expected loss", "not confirmed", "--yes")
 	if now := newest(t, ctx, f); now.Intent.ID != last {
@@ -215,6 +215,6 @@ func operator(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load) {
 	if rec.Outcome != model.Succeeded || !rec.Intent.Forced || string(rec.To) != others[1].Addr {
 		t.Errorf("the failover is recorded as %s to %s, forced: %v", rec.Outcome, rec.To, rec.Intent.Forced)
 	}
-	remora(t, ctx, f, "", "recoveries", rec.Intent.ID, "--verbose").want(t, 0, primary.Addr, others[1].Addr, "promote")
+	remora(t, ctx, f, "", "recovery", "show", rec.Intent.ID, "--verbose").want(t, 0, primary.Addr, others[1].Addr, "promote")
 	routed(t, ctx, f, others[1].Addr)
 }

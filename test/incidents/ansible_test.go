@@ -52,7 +52,7 @@ func TestThePlaybooksUnderSystemd(t *testing.T) {
 	if len(restarted) != 3 || restarted[2] != "db0" {
 		t.Errorf("restarted: %v", restarted)
 	}
-	if out := s.want(0, "remora recoveries", "", 0, "succeeded"); strings.Count(out, "switchover") != 1 {
+	if out := s.want(0, "remora recovery list", "", 0, "succeeded"); strings.Count(out, "switchover") != 1 {
 		t.Errorf("want one switchover:\n%s", out)
 	}
 	s.wantUnnoticed("the playbooks", began)

@@ -60,7 +60,7 @@ func TestAPauseSurvivesAResetOfAllMachines(t *testing.T) {
 	}
 	holdsBackAFailover(t, ctx, f)
 	must(t, primary.Start(ctx))
-	says(t, ctx, f, "status -v", 2, "remora set-writable main")
+	says(t, ctx, f, "status -v", 2, "remora cluster set-writable main")
 	does(t, ctx, f, "resume", fleet.Cluster)
 	clientsWrite(t, ctx, f)
 	if now, err := f.Primary(ctx); err != nil || now != primary {
@@ -157,7 +157,7 @@ func TestAFailingWebhookKeepsItsURLSecret(t *testing.T) {
 // observe it. Clients must write, and the status must not hide that Remora only observes again.
 func TestTheLedgerIsWipedAfterATakeoverAndAPause(t *testing.T) {
 	ctx, f := longReplay(t, fleet.Options{Observe: true})
-	says(t, ctx, f, "manage main", 0, "Remora manages cluster main")
+	says(t, ctx, f, "cluster manage main", 0, "Remora manages cluster main")
 	must(t, f.Converged(ctx))
 	next := f.DB.Servers[1]
 	says(t, ctx, f, "switchover main --to "+next.Addr, 0)
@@ -177,7 +177,7 @@ func TestTheLedgerIsWipedAfterATakeoverAndAPause(t *testing.T) {
 	if !strings.Contains(strings.ToLower(out), "observe") {
 		t.Error("the status does not say that the cluster is only observed")
 	}
-	says(t, ctx, f, "manage main", 0, "Remora manages cluster main")
+	says(t, ctx, f, "cluster manage main", 0, "Remora manages cluster main")
 	must(t, f.Converged(ctx))
 	must(t, next.Kill())
 	clientsWrite(t, ctx, f)

@@ -98,7 +98,7 @@ func TestAServerOfAnotherApplicationIsLeftAlone(t *testing.T) {
 	instances(t, ctx, f, 3)
 	s := f.DB.Servers[2]
 	eventually(t, ctx, "its identity in the ledger", func() (bool, string) {
-		out, _ := remora(t, ctx, f, "snapshot", fleet.Cluster)
+		out, _ := remora(t, ctx, f, "cluster", "snapshot", fleet.Cluster)
 		return strings.Count(out, `"identity"`) == 3, out
 	})
 	must(t, s.Renew(ctx))

@@ -79,11 +79,11 @@ func TestTheMetricsOfAServerEndWithIt(t *testing.T) {
 	ctx, f := longReplay(t, fleet.Options{Nodes: 3, Unencrypted: true, Topology: lab.Spec{Servers: 3}})
 	gone, next := f.DB.Servers[2], f.DB.Servers[1]
 	must(t, gone.Kill())
-	if out, code := remora(t, ctx, f, "forget", fleet.Cluster, gone.Addr); code != 0 {
+	if out, code := remora(t, ctx, f, "server", "forget", fleet.Cluster, gone.Addr); code != 0 {
 		t.Fatalf("the dead replica is not forgotten: exit code %d: %s", code, out)
 	}
 	says(t, ctx, f, "switchover main --to "+next.Addr, 0)
-	does(t, ctx, f, "leader", "transfer")
+	does(t, ctx, f, "fleet", "transfer-leader")
 	eventually(t, ctx, "the metrics of one leader", func() (bool, string) {
 		all := ""
 		for i := range f.Sidecars {
@@ -158,7 +158,7 @@ func TestAReceiverThatHangsDelaysNobodyElse(t *testing.T) {
 		return works.has("recovery_ended"), ""
 	})
 	began := time.Now()
-	does(t, ctx, f, "leader", "transfer")
+	does(t, ctx, f, "fleet", "transfer-leader")
 	t.Logf("the leader changed in %s", time.Since(began))
 	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "after the new leader")
 	eventually(t, ctx, "an event of the next leader", func() (bool, string) { return works.has("paused"), "" })

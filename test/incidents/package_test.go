@@ -52,7 +52,7 @@ func TestThePackageUnderSystemd(t *testing.T) {
 		s.want(i, `for unit in remora remora-watchdog; do cmp /usr/bin/remora /proc/$(systemctl show --value -p MainPID $unit)/exe
 			done; systemctl show -p NRestarts -p User remora; remora version`, "", 0, "NRestarts=0", "User=remora", "1.0.1")
 	}
-	s.want(0, "remora recoveries", "", 0, "switchover")
+	s.want(0, "remora recovery list", "", 0, "switchover")
 	s.wantUnnoticed("the upgrade", began)
 
 	began = time.Now()
@@ -66,7 +66,7 @@ func TestThePackageUnderSystemd(t *testing.T) {
 	s.wantUnnoticed("the crash of a sidecar", began)
 
 	began = time.Now()
-	s.want(0, "remora release main --yes", "", 0)
+	s.want(0, "remora cluster release main --yes", "", 0)
 	for i := range s.hosts {
 		s.want(i, "apt purge remora", "", 0, "remain")
 		s.want(i, "test ! -e /usr/bin/remora -a -e /var/lib/remora/raft.db -a -e /etc/remora/secret", "", 0)

@@ -23,7 +23,7 @@ func TestALeaderWhosePasswordIsRefusedHandsOver(t *testing.T) {
 	must(t, f.Sidecars[2].Restart(ctx))
 	must(t, f.Converged(ctx))
 	eventually(t, ctx, "node3 as the leader", func() (bool, string) {
-		out, code := remora(t, ctx, f, "leader", "transfer", "node3")
+		out, code := remora(t, ctx, f, "fleet", "transfer-leader", "node3")
 		return code == 0, out
 	})
 	must(t, f.DB.Primary().Exec(ctx, "ALTER USER remora3@`%` IDENTIFIED BY 'another'"))

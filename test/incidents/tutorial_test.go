@@ -108,7 +108,7 @@ func (s *site) followTheTutorial() {
 			}
 		}
 	}
-	s.want(0, "remora recoveries", "", 0, "switchover", "succeeded")
+	s.want(0, "remora recovery list", "", 0, "switchover", "succeeded")
 	s.wantUnnoticed("the tutorial", began)
 }
 
@@ -126,7 +126,7 @@ func (s *site) follow(i int, line, page string) {
 		s.want(i, line, "", 1, "already exists")
 	case line == "remora status":
 		s.await(line, "Observed")
-		s.await("remora manage main --dry-run", "") // the reader is slower than the test
+		s.await("remora cluster manage main --dry-run", "") // the reader is slower than the test
 	case line == "remora doctor":
 		eventually(s.t, s.ctx, line, func() (bool, string) { // it cannot tell while a server is slow
 			out, _ := s.run(i, line, "")
@@ -214,9 +214,10 @@ func (s *site) withProcesses() {
 			return nil
 		case args[0] == "systemctl":
 			extendTimeouts(s.t, config)
-			for _, service := range []string{"run", "watchdog"} {
+			for _, command := range [][]string{{"run"}, {"proxy", "watchdog"}} {
+				service := command[len(command)-1]
 				_, err := s.lab.Process(s.ctx, lab.ProcessOptions{Name: s.hosts[i].Name + "-" + service, Path: binary,
-					Args: []string{service, "--config", config}, Env: []string{"STATE_DIRECTORY=" + dir}, Host: s.hosts[i]})
+					Args: append(command, "--config", config), Env: []string{"STATE_DIRECTORY=" + dir}, Host: s.hosts[i]})
 				must(s.t, err)
 			}
 			return nil

@@ -44,7 +44,7 @@ export function MoveDialog({
           Move <Name>{server}</Name> below <Name>{source}</Name>
         </>
       }
-      command={command('remora', 'relocate', server, '--below', source)}>
+      command={command('remora', 'replica', 'relocate', server, '--below', source)}>
       <div>
         <Choice
           legend="New source"

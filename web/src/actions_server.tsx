@@ -24,8 +24,8 @@ export function DowntimeDialog({ cluster, server, close }: ServerProps): JSX.Ele
   const hours = { '1h': 1, '4h': 4, '24h': 24, end: 0 }[length];
   const ends = length === 'end';
   const words = ends
-    ? ['remora', 'downtime', 'end', cluster.name, server]
-    : ['remora', 'downtime', 'begin', cluster.name, server, '--for', length, ...(reason ? ['--reason', reason] : [])];
+    ? ['remora', 'server', 'undrain', '--downtime-only', cluster.name, server]
+    : ['remora', 'server', 'drain', '--downtime-only', cluster.name, server, '--for', length, ...(reason ? ['--reason', reason] : [])];
   const run = (): Promise<void> =>
     post(
       clusterPath(cluster.name, 'downtime'),
@@ -101,7 +101,7 @@ export function ForgetDialog({ cluster, server, close }: ServerProps): JSX.Eleme
           Remove <Name>{server}</Name> from <Name>{cluster.name}</Name>
         </>
       }
-      command={command('remora', 'forget', cluster.name, server)}
+      command={command('remora', 'server', 'forget', cluster.name, server)}
       run={() => remove(clusterPath(cluster.name, 'instances', server))}>
       <div>
         <h3>What changes</h3>
@@ -130,7 +130,7 @@ export function AcknowledgeDialog({ cluster, close }: Props): JSX.Element {
           Allow automatic failover of <Name>{cluster.name}</Name> now
         </>
       }
-      command={command('remora', 'ack', cluster.name, ...(comment ? ['--comment', comment] : []))}
+      command={command('remora', 'recovery', 'ack', cluster.name, ...(comment ? ['--comment', comment] : []))}
       run={() => post(clusterPath(cluster.name, 'acknowledge'), { by, comment })}>
       <div>
         <h3>What changes</h3>
@@ -188,7 +188,7 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
           Make <Name>{server}</Name> a replica of <Name>{cluster.primary}</Name>
         </>
       }
-      command={command('remora', 'rejoin', cluster.name, server, ...(!way || way === 'plain' ? [] : [`--${way}`]))}>
+      command={command('remora', 'server', 'rejoin', cluster.name, server, ...(!way || way === 'plain' ? [] : [`--${way}`]))}>
       <div>
         {diverged && <p class="st warn">{prose(diverged.message)}</p>}
         <Choice
@@ -249,7 +249,7 @@ export function ManageDialog({ cluster, close }: Props): JSX.Element {
           Let Remora control <Name>{cluster.name}</Name>
         </>
       }
-      command={command('remora', 'manage', cluster.name)}
+      command={command('remora', 'cluster', 'manage', cluster.name)}
       run={async () => {
         await post(path, { by });
       }}>

@@ -210,7 +210,7 @@ const Evidence = ({ recovery }: { recovery: Recovery }): JSX.Element => (
       <p class="muted">{recovery.intent.by ? 'None: an operator asked for it.' : 'None was recorded.'}</p>
     )}
     <h3 class="report">Report for the incident review</h3>
-    <Command>{`remora recoveries ${recovery.intent.id} --report`}</Command>
+    <Command>{`remora recovery show ${recovery.intent.id} --report`}</Command>
     <p>
       <a
         href={`/v1/recoveries/${encodeURIComponent(recovery.intent.id)}/report?format=html`}

@@ -172,7 +172,7 @@ var findings = []Subject{
 		Meaning: "The old primary replicated from a server outside the cluster. The new primary does not replicate " +
 			"from that external source.",
 		Remedy: "Set up replication from the external source on the new primary. If you no longer need this " +
-			"replication, run `remora ack`.",
+			"replication, run `remora recovery ack`.",
 	},
 	{
 		Finding: "PartlyUnreadable",
@@ -265,7 +265,7 @@ var findings = []Subject{
 		Finding: "ProxiesDisagree",
 		Meaning: "Each ProxySQL chooses the writer of an observed group alone. Concurrent writes on two members " +
 			"cause deadlocks.",
-		Remedy: "Compare the weights in the proxies, and check that each reaches all members. After `remora manage " +
+		Remedy: "Compare the weights in the proxies, and check that each reaches all members. After `remora cluster manage " +
 			"CLUSTER` the leader decides for all.",
 	},
 	{
@@ -293,7 +293,7 @@ var findings = []Subject{
 		Finding: "ProxyDrift",
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
 		Remedy: "Find and stop the tool that changes these rows. To take the reads from a server, use `remora " +
-			"downtime begin`.",
+			"server drain --downtime-only`.",
 	},
 	{
 		Finding: "QueryFailed",
@@ -305,7 +305,7 @@ var findings = []Subject{
 	{
 		Finding: "RejoinFailed",
 		Meaning: "Remora could not rejoin an instance to the cluster as a replica.",
-		Remedy:  "Fix the cause of the error, and run `remora rejoin` again.",
+		Remedy:  "Fix the cause of the error, and run `remora server rejoin` again.",
 	},
 	{
 		Finding: "RejoinWaits",
@@ -331,7 +331,7 @@ var findings = []Subject{
 	{
 		Finding: "ReplicaDead",
 		Meaning: "A majority of the sidecars cannot reach a replica.",
-		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
+		Remedy:  "Start the replica. If it no longer exists, run `remora server forget`.",
 	},
 	{
 		Finding: "ReplicaFailingToConnect",
@@ -428,7 +428,7 @@ var findings = []Subject{
 			"copy of a commit, so Remora refuses an automatic failover.",
 		Remedy: "Disable semi-sync on the unknown host, and restart its IO thread. Or make it a member: give it a " +
 			"unique report_host, and list it in discovery.allow. If the host is listed in another cluster, run " +
-			"`remora forget` for that cluster. To ignore the host, add a rule with `ignore: true` to " +
+			"`remora server forget` for that cluster. To ignore the host, add a rule with `ignore: true` to " +
 			"policy.servers.",
 	},
 	{
@@ -436,7 +436,7 @@ var findings = []Subject{
 		Meaning: "A replica of the old primary is not a member, so Remora did not move it. It is not connected to " +
 			"the new primary, or to a member that replicates from it.",
 		Remedy: "Check that it has no transactions of the old primary that the new one lacks, and point it to the " +
-			"new primary. If you no longer need it, run `remora ack CLUSTER`.",
+			"new primary. If you no longer need it, run `remora recovery ack CLUSTER`.",
 	},
 	{
 		Finding: "UnnamedReplica",

@@ -22,7 +22,7 @@ var refusals = []Subject{
 	{
 		Rule:    "anti_flap",
 		Meaning: "Automatic failover is blocked for the `anti_flap` period after each failover.",
-		Remedy: "To allow the next automatic failover, run `remora ack CLUSTER`. To fail over now, run `remora " +
+		Remedy: "To allow the next automatic failover, run `remora recovery ack CLUSTER`. To fail over now, run `remora " +
 			"failover CLUSTER`.",
 	},
 	{
@@ -39,7 +39,7 @@ var refusals = []Subject{
 	{
 		Rule:    "clone",
 		Meaning: "A clone to this instance did not finish, so its data is incomplete.",
-		Remedy:  "Run `remora rejoin CLUSTER INSTANCE --clone`.",
+		Remedy:  "Run `remora server rejoin CLUSTER INSTANCE --clone`.",
 	},
 	{
 		Rule:    "clone_command",
@@ -54,7 +54,7 @@ var refusals = []Subject{
 	{
 		Rule:    "contained",
 		Meaning: "The primary already has all of this instance's transactions, so a clone is not needed.",
-		Remedy:  "Run `remora rejoin CLUSTER INSTANCE` without --clone.",
+		Remedy:  "Run `remora server rejoin CLUSTER INSTANCE` without --clone.",
 	},
 	{
 		Rule:    "cycle",
@@ -91,7 +91,7 @@ var refusals = []Subject{
 		Rule: "downtime",
 		Meaning: "The instance is in downtime, so Remora does not promote it. If the primary is in downtime, Remora " +
 			"does not fail over automatically.",
-		Remedy: "Run `remora downtime end CLUSTER INSTANCE`.",
+		Remedy: "Run `remora server undrain --downtime-only CLUSTER INSTANCE`.",
 	},
 	{
 		Rule:    "drained",
@@ -125,7 +125,7 @@ var refusals = []Subject{
 		Rule: "forgotten",
 		Meaning: "Some transactions that the instance applied are missing from its GTID set. The instance's data " +
 			"may have been deleted.",
-		Remedy: "Run `remora rejoin CLUSTER INSTANCE --clone`.",
+		Remedy: "Run `remora server rejoin CLUSTER INSTANCE --clone`.",
 	},
 	{
 		Rule: "group",
@@ -136,7 +136,7 @@ var refusals = []Subject{
 	{
 		Rule:    "hook",
 		Meaning: "A hook stopped the recovery, or the recovery was no longer needed after the hooks ran.",
-		Remedy: "Check the hook's output with `remora recoveries ID`. To fail over despite the hook, run `remora " +
+		Remedy: "Check the hook's output with `remora recovery show ID`. To fail over despite the hook, run `remora " +
 			"failover CLUSTER`.",
 	},
 	{
@@ -216,7 +216,7 @@ var refusals = []Subject{
 	{
 		Rule:    "open_intent",
 		Meaning: "A recovery is already running in this cluster.",
-		Remedy:  "Wait for the running recovery to finish, or cancel it with `remora cancel CLUSTER`.",
+		Remedy:  "Wait for the running recovery to finish, or cancel it with `remora recovery cancel CLUSTER`.",
 	},
 	{
 		Rule: "outdated",

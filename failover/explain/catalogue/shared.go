@@ -141,14 +141,14 @@ var shared = []Subject{
 		Finding: "Observed", Rule: "observed",
 		Meaning: "Another tool manages the cluster. Remora monitors the cluster and reports the actions it would " +
 			"take, but does not change servers, proxies or KV stores.",
-		Remedy: "Stop any other failover tool while the cluster is healthy, then run `remora manage CLUSTER`.",
+		Remedy: "Stop any other failover tool while the cluster is healthy, then run `remora cluster manage CLUSTER`.",
 	},
 	{
 		Finding: "ServerReplaced", Rule: "replaced",
 		Meaning: "The server at the address of a known instance is not the one that Remora saw there before. Remora " +
 			"does not change or use the new server until it becomes a replica in this cluster.",
 		Remedy: "Make the new server a replica of the primary. To stop monitoring the server instead, run `remora " +
-			"forget`. See docs/how-to/servers.md#a-server-was-replaced.",
+			"server forget`. See docs/how-to/servers.md#a-server-was-replaced.",
 	},
 	{
 		Finding: "ReplicationBroken", Rule: "sql_error",
@@ -169,21 +169,21 @@ var shared = []Subject{
 			"statements. If the policy sets `errant: refuse`, the replica is promoted only by `remora failover " +
 			"--to` or `remora switchover --force --to`.",
 		Remedy: "Review the errant transactions first. If Remora has saved them, `remora rescued list` shows them. " +
-			"Then run `remora rejoin CLUSTER INSTANCE --discard --dry-run` to see whether they can be reverted. If " +
+			"Then run `remora server rejoin CLUSTER INSTANCE --discard --dry-run` to see whether they can be reverted. If " +
 			"they cannot, use --clone to replace all data. See docs/how-to/after-failover.md#a-diverged-server.",
 	},
 	{
 		Finding: "ReplicaIncomplete", Rule: "incomplete",
 		Meaning: "The instance may be missing rows that the primary has, even though the instance's GTID set looks " +
 			"complete. Remora does not route reads to the instance and does not promote it.",
-		Remedy: "Run `remora rejoin CLUSTER INSTANCE --clone` to replace its data. See " +
+		Remedy: "Run `remora server rejoin CLUSTER INSTANCE --clone` to replace its data. See " +
 			"docs/reference/missing-rows.md.",
 	},
 	{
 		Finding: "SourceHasPurged", Rule: "purged",
 		Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
 			"purged them, or has never logged them, for example because they were part of a backup.",
-		Remedy: "Run `remora rejoin CLUSTER INSTANCE --clone`. See docs/how-to/after-failover.md#clone-a-server.",
+		Remedy: "Run `remora server rejoin CLUSTER INSTANCE --clone`. See docs/how-to/after-failover.md#clone-a-server.",
 	},
 	{
 		Finding: "ReplicaFiltered", Rule: "filters",

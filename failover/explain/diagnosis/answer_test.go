@@ -28,7 +28,7 @@ func TestTheAnswerNamesAffectedClientsAndACommand(t *testing.T) {
 		"dead, failover is manual": {three().Kill("a").Policy(func(p *policy.Policy) { p.Failover = policy.Manual }),
 			"All clients", "remora failover main --to b:3306"},
 		"dead, in downtime": {three().Kill("a").Downtime("a"), "All clients",
-			"remora downtime end main a:3306; remora failover main --to b:3306"},
+			"remora server undrain --downtime-only main a:3306; remora failover main --to b:3306"},
 		"a proxy ended": {three().Proxy("s2", func(p *topology.Proxy) { p.ProcessEnded = true }),
 			"Clients that use the proxy on s2", "ssh s2 systemctl start proxysql"},
 		"a proxy hangs": {three().Proxy("s2", func(p *topology.Proxy) { p.Hung = true }),
@@ -39,7 +39,7 @@ func TestTheAnswerNamesAffectedClientsAndACommand(t *testing.T) {
 			"Possibly clients that use the proxy on s3", ""},
 		"someone closed the primary": {scene.Primary("a", scene.With(func(st *topology.State) { st.ReadOnly = true })).
 			Replica("b"),
-			"All clients", "remora set-writable main"},
+			"All clients", "remora cluster set-writable main"},
 		"replicas stopped": {blocked, "All clients", "remora replica start b:3306 && remora replica start c:3306"},
 	} {
 		t.Run(name, func(t *testing.T) {

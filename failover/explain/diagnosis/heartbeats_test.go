@@ -287,7 +287,7 @@ func TestTheRemedyIfTheOnlyReplicaReceivesNothing(t *testing.T) {
 		waited              time.Duration
 		command, lastResort string
 	}{
-		{"it needs a gap", "0-1-(45..90)", time.Second, "remora rejoin main b:3306 --clone", ""},
+		{"it needs a gap", "0-1-(45..90)", time.Second, "remora server rejoin main b:3306 --clone", ""},
 		{"the cause is unknown", "", 10 * time.Second, "", ""},
 		{"the cause stays unknown", "", time.Minute, "",
 			"mariadb -h a -P 3306 -e 'SET GLOBAL rpl_semi_sync_master_enabled=0'"},

@@ -83,7 +83,7 @@ func awaitWork(c *assess.Cluster) advice.Action {
 			return advice.Wait.On(i.Addr).Saying("when the work on %s is done, run `remora server undrain %s %s`", i.Addr,
 				c.Snapshot.Cluster, i.Addr.ShellWord())
 		default:
-			return advice.Wait.On(i.Addr).Saying("when the work on %s is done, run `remora downtime end %s %s`", i.Addr,
+			return advice.Wait.On(i.Addr).Saying("when the work on %s is done, run `remora server undrain --downtime-only %s %s`", i.Addr,
 				c.Snapshot.Cluster, i.Addr.ShellWord())
 		}
 	}

@@ -56,7 +56,7 @@ var rejoinProblems = []Problem{
 				switch {
 				case c.Activity().ActiveRejoin(i.Addr) != nil, hasFailed && op.Kind == model.AddServer: // see OperationStopped
 				case i.Record.Cloning != nil:
-					found = append(found, hitf(i.Addr, "%s. Run `remora rejoin` with --clone to clone again, or "+
+					found = append(found, hitf(i.Addr, "%s. Run `remora server rejoin` with --clone to clone again, or "+
 						"with --restored if you have restored the data yourself%s",
 						i.Trust.Message, phrase.When(hasFailed, ". In operation %s, %s", op.ID, op.Message)))
 				case hasFailed && !(i.Fresh() && c.ReplicatesFrom(i.Addr, c.PrimaryAddr)):

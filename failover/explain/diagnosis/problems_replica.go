@@ -228,7 +228,7 @@ func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
 	if a := restoreServer(c, c.Server(h.instance)); a.Kind != advice.StartServer {
 		return []advice.Action{a}
 	}
-	note := "If it no longer exists, run `remora forget`"
+	note := "If it no longer exists, run `remora server forget`"
 	if last := c.Record(h.instance).Handover; last != nil && last.Kind == model.KindFailover &&
 		last.From == h.instance {
 		note = "This old primary must start with `read_only=ON`. Remora then compares it with the new one, and makes it a " +

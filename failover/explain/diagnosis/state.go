@@ -115,7 +115,7 @@ func NextStep(c *assess.Cluster, v *model.Verdict, advise Adviser) (next model.N
 		next.Losses = append(next.Losses, r.Notice(c.Snapshot.Cluster))
 		isKnown := r.Loss().Certainty == model.CertaintyKnown
 		if isKnown || !hasKnownLoss {
-			review = []advice.Action{advice.ReviewLoss.Now().Using("remora recoveries " + r.Intent.ID)}
+			review = []advice.Action{advice.ReviewLoss.Now().Using("remora recovery show " + r.Intent.ID)}
 		}
 		hasKnownLoss = hasKnownLoss || isKnown
 	}

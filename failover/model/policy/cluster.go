@@ -35,7 +35,7 @@ type Mode string
 // The modes.
 const (
 	Manage  Mode = "manage"
-	Observe Mode = "observe" // monitor it and change nothing, until `remora manage`
+	Observe Mode = "observe" // monitor it and change nothing, until `remora cluster manage`
 )
 
 // commands visits the name of each command in a policy. It first copies the lists of hooks.

@@ -157,7 +157,7 @@ func TestADeadOldPrimaryHasItsOwnRemedy(t *testing.T) {
 		}
 	}
 	if !strings.Contains(remedies[scene.At("a")], "read_only=ON") ||
-		!strings.Contains(remedies[scene.At("d")], "remora forget") {
+		!strings.Contains(remedies[scene.At("d")], "remora server forget") {
 		t.Errorf("remedies: %q", remedies)
 	}
 }

@@ -292,10 +292,10 @@ func TestARefusedSwitchoverOfADeadPrimaryNamesTheNextCommand(t *testing.T) {
 		want string
 	}{
 		"the failover will start": {dead(), "`remora status main`"},
-		"soon after a failover":   {dead().Last(ended(time.Minute, model.KindFailover, false)), "`remora ack main`"},
+		"soon after a failover":   {dead().Last(ended(time.Minute, model.KindFailover, false)), "`remora recovery ack main`"},
 		"the policy is manual": {dead().Policy(func(p *policy.Policy) { p.Failover = policy.Manual }),
 			"`remora failover main`"},
-		"the primary is in downtime": {dead().Downtime("a"), "`remora downtime end main a:3306`"},
+		"the primary is in downtime": {dead().Downtime("a"), "`remora server undrain --downtime-only main a:3306`"},
 		"perhaps it is not dead": {scene.Primary("a").Replica("b").Freeze("a", 0).
 			Ask(model.Request{ID: "r1", Kind: model.KindSwitchover}),
 			"`remora failover main`"},
@@ -369,7 +369,7 @@ func TestAStoppedFailoverWaits(t *testing.T) {
 	}
 	d := scene.Decide(dead(stopped(3*time.Second, "main-12")))
 	want := "failover main-12 was stopped 3.0 s ago: hook before_failover 1 failed on s1: it exited with code 3; Remora " +
-		"will retry in 7.0 s. To see the hook's output, run `remora recoveries main-12`. A forced failover ignores the hook's result"
+		"will retry in 7.0 s. To see the hook's output, run `remora recovery show main-12`. A forced failover ignores the hook's result"
 	if d.Intent != nil || !slices.Equal(scene.Refused(d), []string{"hook"}) || d.Refusals[0].String() != want {
 		t.Errorf("%s\nrefused by %v", d.Message, d.Refusals)
 	}

@@ -93,8 +93,8 @@ func TestNoCloneIsAdvisedForAReplicaThatCannotReachThePrimary(t *testing.T) {
 		change scene.Option
 		want   string
 	}{
-		"its relay log may be full": {fullRelayLog, "remora rejoin main b:3306 --clone"},
-		"it receives":               {scene.Silent(0), "remora rejoin main b:3306 --clone"},
+		"its relay log may be full": {fullRelayLog, "remora server rejoin main b:3306 --clone"},
+		"it receives":               {scene.Silent(0), "remora server rejoin main b:3306 --clone"},
 		"it connects":               {scene.Threads(topology.ThreadConnecting, topology.ThreadYes), ""},
 		"it is silent":              {scene.Silent(time.Minute), ""},
 	} {

@@ -80,7 +80,7 @@ func PlanTakingProxies(c *assess.Cluster) model.ManagePlan {
 			refuse("proxy", "see docs/reference/proxysql.md#conflicts", "Remora cannot manage the proxy on %s: %s", p.Node,
 				p.Conflict)
 		case p.Error != "":
-			refuse("proxy", "fix the cause of this error, and run `remora manage` "+
+			refuse("proxy", "fix the cause of this error, and run `remora cluster manage` "+
 				"again", "the sidecar on %s reports a problem with its proxy: "+
 				"%s", p.Node, p.Error)
 		case p.Mode == topology.Open && p.Writer != c.PrimaryAddr:

@@ -45,7 +45,7 @@ func overriddenHooks(c *assess.Cluster) []model.Refusal {
 		no.Message, no.Remedy = "the before_switchover hooks may fail", "omit --force"
 	case last != nil && last.Intent.From == c.PrimaryAddr:
 		no.Message = fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, c.Ago(last.EndedAt), last.Error)
-		no.Remedy = fmt.Sprintf("check the hook's output with `remora recoveries %s`", last.Intent.ID)
+		no.Remedy = fmt.Sprintf("check the hook's output with `remora recovery show %s`", last.Intent.ID)
 	default:
 		return nil
 	}
@@ -63,7 +63,7 @@ func RefuseDuringRecovery(c *assess.Cluster) *model.Refusal {
 		no.Message = fmt.Sprintf("%s %s, but has not ended yet", what, in.DescribeState())
 		no.Remedy = fmt.Sprintf("follow the next step of `remora status %s`", in.Cluster)
 	case !c.IsGroup() && !HasPassed(c):
-		no.Remedy += fmt.Sprintf(", or cancel it with `remora cancel %s`", in.Cluster)
+		no.Remedy += fmt.Sprintf(", or cancel it with `remora recovery cancel %s`", in.Cluster)
 	}
 	return no
 }

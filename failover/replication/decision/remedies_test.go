@@ -39,7 +39,7 @@ func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
 }
 
 func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
-	for command, want := range map[string]string{"": "", "copy {donor}": "remora rejoin main b:3306 --clone"} {
+	for command, want := range map[string]string{"": "", "copy {donor}": "remora server rejoin main b:3306 --clone"} {
 		b := scene.Three().Measured("b", 0, 3).Policy(func(p *policy.Policy) { p.Clone.Command = command })
 		if x := decision.Examine(b.Assessed()).Findings[0]; scene.Commands(x.Actions) != want ||
 			strings.Contains(scene.ActionText(x.Actions), "clone.command") != (want == "") {
@@ -129,7 +129,7 @@ func TestEveryOutageHasAWayForward(t *testing.T) {
 		if len(v.Writes.Actions) == 0 && len(v.Repairs) == 0 {
 			t.Fatalf("no remedy: %+v", v.Writes)
 		}
-		if v.State == model.StateWriterDown && strings.Contains(scene.Commands(v.Writes.Actions), "remora rejoin") {
+		if v.State == model.StateWriterDown && strings.Contains(scene.Commands(v.Writes.Actions), "remora server rejoin") {
 			t.Fatalf("a rejoin needs the primary: %+v", v.Writes)
 		}
 		for _, command := range strings.Split(scene.Commands(v.Writes.Actions), "; ") {
@@ -149,7 +149,7 @@ func TestADivergedServerIsNotSimplyMadeAReplica(t *testing.T) {
 	}).
 		Ask(model.Request{Kind: model.KindSwitchover, To: scene.At("d")})
 	if list := decision.Examine(b.Assessed()).Decision.Refusals; !slices.ContainsFunc(list, func(r model.Refusal) bool {
-		return r.Rule == "no_replica" && strings.Contains(r.Remedy, "remora rejoin main d:3306 --discard --dry-run")
+		return r.Rule == "no_replica" && strings.Contains(r.Remedy, "remora server rejoin main d:3306 --discard --dry-run")
 	}) {
 		t.Error(list)
 	}
@@ -269,7 +269,7 @@ func TestACloneIsTheLastResortIfCommitsWaitAndTheOtherReplicaIsDown(t *testing.T
 }
 
 func TestACloneIsNotAdvisedWhileAnotherReplicaIsOnlyReconnecting(t *testing.T) {
-	const clone = "remora rejoin main b:3306 --clone"
+	const clone = "remora server rejoin main b:3306 --clone"
 	for stalled, want := range map[time.Duration]string{time.Second: "", 5 * time.Second: clone} {
 		b := scene.Primary("a").Replica("b", scene.SQLError("no table"), scene.Threads(topology.ThreadNo, topology.ThreadNo)).
 			Replica("c", scene.Threads(topology.ThreadConnecting, topology.ThreadYes)).

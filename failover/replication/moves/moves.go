@@ -148,7 +148,7 @@ func detach(c *assess.Cluster, i *assess.Server) ([]model.Step, *model.Refusal) 
 		return nil, nil
 	}
 	if below := c.ReplicasOf(i.Addr); len(below) > 0 {
-		return nil, refuse("replicas", i.Addr, fmt.Sprintf("run `remora relocate --replicas-of %s --below %s` first",
+		return nil, refuse("replicas", i.Addr, fmt.Sprintf("run `remora replica relocate --replicas-of %s --below %s` first",
 			i.Addr.ShellWord(), c.PrimaryAddr.ShellWord()), "%s replicates from %s", below[0].Addr, i.Addr)
 	}
 	var others []*assess.Server

@@ -67,7 +67,7 @@ func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
 	case i.TakesChanges():
 		return refuse("writable", a, "make it read-only first", "%s accepts writes", a)
 	case src == nil && !isDetached && (m.Action != model.MoveDetach || !c.Activity().IsMoving(a)):
-		return refuse("no_replica", a, fmt.Sprintf("run `remora rejoin %s %s`", c.Snapshot.Cluster, a.ShellWord()),
+		return refuse("no_replica", a, fmt.Sprintf("run `remora server rejoin %s %s`", c.Snapshot.Cluster, a.ShellWord()),
 			"%s has no replication source and was not detached with `remora replica detach`", a)
 	case src == nil && (m.Action == model.MoveStop || m.Action == model.MoveStart):
 		return refuse("no_replica", a, fmt.Sprintf("run `remora replica attach %s`", a.ShellWord()), "%s is detached", a)
@@ -152,7 +152,7 @@ func refuseIntermediate(c *assess.Cluster, to *assess.Server) *model.Refusal {
 // refuseData says which transactions or rows prevent that an instance gets a new source.
 func refuseData(c *assess.Cluster, i, to *assess.Server) *model.Refusal {
 	rejoin := func(a topology.Addr) string {
-		return fmt.Sprintf("run `remora rejoin %s %s --dry-run` to see your options", c.Snapshot.Cluster, a.ShellWord())
+		return fmt.Sprintf("run `remora server rejoin %s %s --dry-run` to see your options", c.Snapshot.Cluster, a.ShellWord())
 	}
 	for _, x := range []*assess.Server{i, to} {
 		if errant := x.Errant; !errant.Empty() {

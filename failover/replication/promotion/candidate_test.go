@@ -186,7 +186,7 @@ func TestTheAdviceForErrantTransactionsIsDiscardOrClone(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-100", "0-1-100,0-2-101"))
 	c := promotion.Candidates(b.Assessed())[0]
 	advice := c.Refusals[0].Remedy
-	if !strings.Contains(advice, "remora rejoin main b:3306 --discard --dry-run") || !strings.Contains(advice, "--clone") {
+	if !strings.Contains(advice, "remora server rejoin main b:3306 --discard --dry-run") || !strings.Contains(advice, "--clone") {
 		t.Errorf("the advice is %q", advice)
 	}
 	for _, r := range promotion.Rules() {

@@ -37,7 +37,7 @@ func FailoverGuards(c *assess.Cluster) []model.Refusal {
 	if words := DescribeDowntime(c, c.PrimaryAddr); words != nil {
 		list = append(list, model.Refusal{
 			Rule: "downtime", Subject: c.PrimaryAddr, Message: "primary " + words.String(),
-			Remedy: fmt.Sprintf("run `remora downtime end %s %s` to end the downtime, or run `remora failover %s` to "+
+			Remedy: fmt.Sprintf("run `remora server undrain --downtime-only %s %s` to end the downtime, or run `remora failover %s` to "+
 				"fail over now", c.Snapshot.Cluster, c.PrimaryAddr,
 				c.Snapshot.Cluster), Overridable: true, Action: new(advice.EndDowntime.On(c.PrimaryAddr)),
 		})
@@ -79,7 +79,7 @@ func antiFlap(c *assess.Cluster) *model.Refusal {
 		Rule: "anti_flap", Subject: c.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("failover %s ended %s, so automatic failover is blocked until %s (anti_flap is %s)",
 			last.Intent.ID, c.Ago(ended), until.UTC().Format("15:04:05 UTC"), c.Policy.AntiFlap),
-		Remedy: fmt.Sprintf("run `remora ack %s` to allow a failover now", c.Snapshot.Cluster),
+		Remedy: fmt.Sprintf("run `remora recovery ack %s` to allow a failover now", c.Snapshot.Cluster),
 		Action: new(advice.Acknowledge.Now()),
 	}
 }
@@ -114,7 +114,7 @@ func stoppedByHook(c *assess.Cluster) *model.Refusal {
 	return &model.Refusal{
 		Rule: "hook", Subject: c.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, c.Ago(last.EndedAt), last.Error),
-		Remedy: fmt.Sprintf("Remora will retry in %s. To see the hook's output, run `remora recoveries %s`. A forced "+
+		Remedy: fmt.Sprintf("Remora will retry in %s. To see the hook's output, run `remora recovery show %s`. A forced "+
 			"failover ignores the hook's result", phrase.Duration(until.Sub(c.Snapshot.TakenAt)), last.Intent.ID),
 	}
 }

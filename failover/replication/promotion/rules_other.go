@@ -15,14 +15,14 @@ var otherRules = []Rule{
 	},
 	{
 		Name: model.RuleAntiFlap, Overridable: true, Title: "The last failover was too recent",
-		Command: "remora ack CLUSTER",
+		Command: "remora recovery ack CLUSTER",
 	},
 	{
 		Name: model.RuleCloneCommand, Title: "The policy has no clone command",
 	},
 	{
 		Name: model.RuleContained, Title: "SUBJECT does not need a clone",
-		Command: "remora rejoin CLUSTER INSTANCE",
+		Command: "remora server rejoin CLUSTER INSTANCE",
 	},
 	{
 		Name: model.RuleDivergent, Overridable: true, Title: "The servers have diverged",

@@ -231,6 +231,6 @@ func silentProxy(s *selection, x *Candidate) *reason.Reason {
 // rejoinFirst is the remedy for a diverged server, which must not simply be made a replica.
 func rejoinFirst(s *selection, x *Candidate) string {
 	return phrase.When(s.Primary.Fresh() && !x.Errant.Empty(),
-		"run `remora rejoin %s %s --discard --dry-run` to see whether its errant transactions can be reverted",
+		"run `remora server rejoin %s %s --discard --dry-run` to see whether its errant transactions can be reverted",
 		s.Snapshot.Cluster, x.Addr.ShellWord())
 }

@@ -192,7 +192,7 @@ func FailsAgain(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
 		Rule: "sql_error", Subject: i.Addr,
 		Message: fmt.Sprintf("replication on %s stopped with %s%s", i.Addr, stop, phrase.Colon(src.SQLError)),
 		Remedy: fmt.Sprintf(
-			"to replace all data, run `remora rejoin %s %s --clone`. If you have fixed the cause, use --restored instead",
+			"to replace all data, run `remora server rejoin %s %s --clone`. If you have fixed the cause, use --restored instead",
 			c.Snapshot.Cluster, i.Addr),
 	}
 }
@@ -324,7 +324,7 @@ func replaceAllData(c *assess.Cluster, i *assess.Server) string {
 	if whyNoClone(c, i) == nil {
 		return "replace all data with --clone"
 	}
-	return fmt.Sprintf("restore a backup of the primary on this server, and then run `remora rejoin %s %s --restored`. "+
+	return fmt.Sprintf("restore a backup of the primary on this server, and then run `remora server rejoin %s %s --restored`. "+
 		"Or set clone.command in the policy and use --clone", c.Snapshot.Cluster, i.Addr.ShellWord())
 }
 

@@ -13,7 +13,7 @@ steps:
   - and sql db2 STOP REPLICA
   - and restart sidecar1
   - and repair db0
-  - expect-output status -v | exit code 2 | remora set-writable main
+  - expect-output status -v | exit code 2 | remora cluster set-writable main
   - and wait 5s
   - >-
     expect-sql db1,db2 SELECT MAX(event_time) > NOW() - INTERVAL 2 SECOND FROM mysql.general_log WHERE

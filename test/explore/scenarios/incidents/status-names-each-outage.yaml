@@ -6,7 +6,7 @@ steps:
   - and sql db0 SET GLOBAL read_only=1
   - >-
     expect-output status -v | exit code 2 | NOBODY CAN WRITE | someone must have set it read-only | remora
-    set-writable main
+    cluster set-writable main
   - and sql db0 SET GLOBAL read_only=0
   - expect-output status -v | exit code 0 | clients can write | 3 of 3 sidecars report
   - and sql replicas STOP REPLICA
@@ -26,7 +26,7 @@ steps:
   - expect-output status -v | exit code 7 | clients can write | Blocked | automatic failover is blocked until | Last
   - >-
     expect-output recoveries main- | exit code 0 | Failover of main | no acknowledged transaction | is down.
-    After you start it | remora ack main
+    After you start it | remora recovery ack main
   - and kill sidecar2,sidecar3
   - >-
     expect-output status -v | exit code 2 | Only 1 of 3 sidecars is running, but the quorum is 2. | Start the
