@@ -112,12 +112,9 @@ metrics:
 raft:
   # Raft listens on this address. By default it is the `raft` of this node in `nodes`.
   listen: 10.0.0.11:3031 # Example
-  # A follower that hears no leader for this long starts an election.
-  heartbeat: 300ms
-  # An election that takes longer starts again. The value is at least raft.heartbeat.
-  election: 300ms
-  # A leader that reaches no majority for this long steps down. The value is at most raft.heartbeat.
-  lease: 300ms
+  # A follower that hears no leader for this long starts an election. A leader that reaches no
+  # majority for this long steps down.
+  election_timeout: 300ms
 
 # A sidecar lets its ProxySQL route writes only while it has a lease. The leader renews the lease.
 # Without a leader, the database servers confirm the last route. Change these times on one node at a
@@ -126,7 +123,7 @@ lease:
   # A sidecar reports to the leader at this interval.
   heartbeat: 200ms
   # The lease lasts this long without an answer of the leader. The value is at least four
-  # heartbeats, more than twice raft.election, and at most 10m. If a sidecar is silent, a failover
+  # heartbeats, more than twice raft.election_timeout, and at most 10m. If a sidecar is silent, a failover
   # waits for ttl + fence_time. Without a leader, the servers must answer within half of ttl.
   ttl: 2s
   # After its lease has expired, a sidecar may take this long to stop writes. The value is at most
@@ -182,10 +179,6 @@ mysql:
     cert: ""
     # This file contains the key of that certificate.
     key: ""
-  # A replica reconnects to a lost source at this interval, which is rounded to whole seconds.
-  connect_retry: 1s
-  # Running statements may delay read_only for this long before Remora kills them.
-  kill_after: 100ms
   # Remora never kills the sessions of these users, such as that of a backup.
   keep_sessions_of: []
   # If Remora does not know which scheduled events ran on the old primary, `true` enables all of
@@ -205,13 +198,6 @@ discovery:
 sharding:
   # With fewer instances than this, every sidecar monitors all of them.
   min_instances: 100
-  # This many sidecars monitor each primary.
-  primary_observers: 3
-  # This many sidecars monitor each other instance.
-  replica_observers: 1
-  # One of them reads the full state at this interval, which is at most 1m. With 0s, it does so in
-  # each probe.
-  read_interval: 5s
 
 # These keys describe the ProxySQL of this node. A witness does not need them.
 proxysql:
@@ -351,8 +337,6 @@ templates: # Example
     check: [haproxy, -c, -f, "{file}"] # Example
     # This command runs after the file was replaced.
     reload: [systemctl, reload, haproxy] # Example
-    # The check may take this long.
-    check_timeout: 10s
     # The reload may take this long.
     reload_timeout: 10s
     # The template and both commands get these variables. Do not put secrets here.
@@ -516,12 +500,8 @@ policy:
     # If the primary replicates from its own replica, `leave` does nothing, and `break` ends that
     # replication.
     ring: leave
-    # Remora tries one repair this many times within `window`. Then it reports RepairFailing.
-    # The limit does not apply to connecting a replica while commits wait for an acknowledgement.
-    attempts: 5
-    # The attempts are counted within this time.
-    window: 10m
     # Remora waits this long after the first attempt, and twice as long after each further one.
+    # After five attempts in ten minutes, it reports RepairFailing.
     backoff: 2s
   # These keys limit a planned change of the primary.
   switchover:

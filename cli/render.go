@@ -56,8 +56,6 @@ The --check and --reload commands run in /bin/sh, with the file's path in $REMOR
 			"new file)")
 	fl.StringVar(&f.check, "check", "", "validate the new file with `COMMAND`; $REMORA_FILE contains the file's path")
 	fl.StringVar(&f.reload, "reload", "", "run `COMMAND` after the file is replaced")
-	fl.DurationVar(&f.cfg.CheckTimeout, "check-timeout", templates.DefaultCommandTimeout, "timeout for the --check "+
-		"command")
 	fl.DurationVar(&f.cfg.ReloadTimeout, "reload-timeout", templates.DefaultCommandTimeout, "timeout for the --reload "+
 		"command")
 	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix, "read the cluster keys under `PREFIX` in Consul")

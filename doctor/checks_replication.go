@@ -136,7 +136,7 @@ var replicationChecks = []Check{
 			for _, ch := range s.Channels {
 				want := c.Want.ConnectRetry
 				if want > 0 && ch.ConnectRetry.D() > max(want.D(), time.Second) {
-					add(diagnostics.Warning, "", "%sthe connection retry interval is %s, but mysql.connect_retry is %s", of(ch.Name),
+					add(diagnostics.Warning, "", "%sthe connection retry interval is %s, but Remora sets %s", of(ch.Name),
 						ch.ConnectRetry, want).
 						change(s, "CONNECT_RETRY", strconv.Itoa(int(max(want.D(), time.Second)/time.Second)), ch.Name)
 				}

@@ -46,12 +46,12 @@ type Config struct {
 	// ActTimeout bounds the statements that restore a server after a failed act.
 	ActTimeout topology.Duration `yaml:"-" json:"-"`
 	// KillAfter is how long running statements may delay read_only before their sessions are ended.
-	KillAfter topology.Duration `yaml:"kill_after" json:"kill_after"`
+	KillAfter topology.Duration `yaml:"-" json:"kill_after"`
 
 	// Heartbeat and ConnectRetry are set on each replica: the time between heartbeats of an idle
 	// source, and between attempts to connect to a lost one (in whole seconds, at least one).
 	Heartbeat    topology.Duration `yaml:"-" json:"-"`
-	ConnectRetry topology.Duration `yaml:"connect_retry" json:"connect_retry"`
+	ConnectRetry topology.Duration `yaml:"-" json:"connect_retry"`
 
 	// EnableEvents lets a promotion enable all scheduled events if it is not known which of them
 	// ran on the old primary.

@@ -119,7 +119,7 @@ func (e *examiner) expected(route topology.Route) doctor.Cluster {
 	return doctor.Cluster{
 		Name: route.Cluster, Writer: route.Writer, Epoch: route.Epoch, WriterGroup: cfg.Hostgroups.Writer,
 		ReaderGroup: cfg.Hostgroups.Reader, Policy: cfg.Policy, Want: doctor.Want{
-			ConnectRetry: own.ConnectRetry, ReplicationUser: own.ReplicationUser,
+			ConnectRetry: mysql.DefaultConfig().ConnectRetry, ReplicationUser: own.ReplicationUser,
 			ReplicationTLS: own.ReplicationTLS != mysql.TLSOff, Verify: own.ReplicationTLS == mysql.TLSVerify,
 			Files: doctor.ChannelFiles(own.ReplicationTLSFiles), TLS: own.TLS.Mode, Sidecars: len(e.nodes()),
 			Events: own.EnableEvents,

@@ -116,9 +116,9 @@ func (e *examiner) settings() map[string]string {
 	lease, raft, servers := e.cfg.Lease, e.cfg.Raft, current.MySQL
 	parts := map[string]any{
 		"lease": []any{lease.Heartbeat, lease.TTL, lease.FenceTime},
-		"raft":  []any{raft.Heartbeat, raft.Election, raft.Lease},
+		"raft":  []any{raft.ElectionTimeout},
 		"mysql": []any{servers.User, servers.ReplicationUser, servers.TLS.Mode, servers.ReplicationTLS,
-			servers.ReplicationTLSFiles, servers.ConnectRetry, servers.KillAfter, servers.KeepSessionsOf, servers.EnableEvents},
+			servers.ReplicationTLSFiles, servers.KeepSessionsOf, servers.EnableEvents},
 	}
 	var consuls []any // without the addresses, because each node may use its own agent
 	for _, store := range e.cfg.Consul {

@@ -63,7 +63,7 @@ func (g *greeter) hello() peer.Hello {
 func (g *greeter) run(ctx context.Context) {
 	// A fleet that has this node as a member greets it within this time, even if the file of this node
 	// lists no other one.
-	quietUntil := time.Now().Add(g.cfg.Raft.Heartbeat.D())
+	quietUntil := time.Now().Add(g.cfg.Raft.ElectionTimeout.D())
 	if len(g.cfg.Nodes) == 1 {
 		quietUntil = time.Now().Add(g.cfg.Lease.TTL.D())
 	}
@@ -78,7 +78,7 @@ func (g *greeter) run(ctx context.Context) {
 		}
 		replies := g.greetAll(ctx, self)
 		if self.IsEmpty {
-			pause = g.cfg.Raft.Heartbeat.D() / 3
+			pause = g.cfg.Raft.ElectionTimeout.D() / 3
 			g.found(ctx, self, replies, time.Now().After(quietUntil))
 		}
 		async.Sleep(ctx, pause)

@@ -294,7 +294,7 @@ func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger)
 	}
 	ports.Consensus, err = consensus.Start(consensus.Config{
 		Name: cfg.Node, Bind: cfg.Raft.Listen, Advertise: cfg.Self().Raft, Dir: cfg.DataDir, Log: log.With("part", "raft"),
-		Heartbeat: cfg.Raft.Heartbeat.D(), Election: cfg.Raft.Election.D(), Lease: cfg.Raft.Lease.D(),
+		Heartbeat: cfg.Raft.ElectionTimeout.D(), Election: cfg.Raft.ElectionTimeout.D(), Lease: cfg.Raft.ElectionTimeout.D(),
 		Network: access.Network{Fleet: ports.Fleet}, Clock: func() time.Duration { return ports.Clock().Boot },
 	})
 	return err

@@ -4,4 +4,4 @@ policy:
   rejoin: manual
   detection: {interval: 500ms, timeout: 2s, failure_threshold: 3, max_age: 5s, heartbeat: 1s, missed_heartbeats: 4}
 lease: {heartbeat: 500ms, ttl: 10s, fence_time: 1s}
-raft: {heartbeat: 2s, election: 2s, lease: 1s}
+raft: {election_timeout: 2s}

@@ -41,11 +41,11 @@ func (c Activity) RecoveryStart() time.Time {
 	return c.Intent.At
 }
 
-// LastTry returns the attempts of a step within repair.window of the policy; nil if there were
+// LastTry returns the attempts of a step within [policy.RepairWindow]; nil if there were
 // none.
 func (c Activity) LastTry(step model.Step) *model.RepairAttempt {
 	for i := range c.RepairAttempts {
-		if t := &c.RepairAttempts[i]; t.AppliesTo(step) && c.Snapshot.TakenAt.Sub(t.First) < c.Policy.Repair.Window.D() {
+		if t := &c.RepairAttempts[i]; t.AppliesTo(step) && c.Snapshot.TakenAt.Sub(t.First) < policy.RepairWindow {
 			return t
 		}
 	}

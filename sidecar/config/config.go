@@ -104,10 +104,9 @@ type Metrics struct {
 
 // Raft configures the Raft protocol.
 type Raft struct {
-	Listen    string            `yaml:"listen"` // default: the node's own `raft`
-	Heartbeat topology.Duration `yaml:"heartbeat"`
-	Election  topology.Duration `yaml:"election"`
-	Lease     topology.Duration `yaml:"lease"`
+	Listen string `yaml:"listen"` // default: the node's own `raft`
+	// ElectionTimeout is how long a follower waits for its leader, and a leader for a majority.
+	ElectionTimeout topology.Duration `yaml:"election_timeout"`
 }
 
 // Lease configures the leases with which the leader permits sidecars to route writes.
@@ -133,11 +132,7 @@ type MySQL struct {
 	// ReplicationTLS is "off", "on" or "verify". It applies to replicas without TLS options.
 	ReplicationTLS      string                    `yaml:"replication_tls"`
 	ReplicationTLSFiles mysql.ReplicationTLSFiles `yaml:"replication_tls_files"`
-	// interval between attempts of a replica to reconnect
-	ConnectRetry topology.Duration `yaml:"connect_retry"`
-	// KillAfter is how long running statements may delay read_only before Remora kills them.
-	KillAfter      topology.Duration `yaml:"kill_after"`
-	KeepSessionsOf []string          `yaml:"keep_sessions_of"` // users whose sessions Remora never kills
+	KeepSessionsOf      []string                  `yaml:"keep_sessions_of"` // users whose sessions Remora never kills
 	// EnableEvents enables all scheduled events on a new primary if Remora does not know which ones
 	// ran on the old one.
 	EnableEvents bool `yaml:"enable_events"`
@@ -175,8 +170,8 @@ func (c *MySQL) Adapter(d policy.Detection, lists func(topology.Addr) bool) (*my
 	cfg := mysql.Config{
 		User: c.User, Password: password, ReplicationUser: c.ReplicationUser, ReplicationPassword: replication,
 		TLS: c.TLS, PublicKeys: c.PublicKeys, ReplicationTLS: c.ReplicationTLS, ReplicationTLSFiles: c.ReplicationTLSFiles,
-		ConnectRetry: c.ConnectRetry, KillAfter: c.KillAfter, KeepSessionsOf: c.KeepSessionsOf,
-		EnableEvents: c.EnableEvents, Lists: lists,
+		KeepSessionsOf: c.KeepSessionsOf,
+		EnableEvents:   c.EnableEvents, Lists: lists,
 		Heartbeat: d.Heartbeat, ProbeTimeout: d.Timeout,
 	}
 	return cfg.Complete(), nil
@@ -239,10 +234,9 @@ func Default() Config {
 	servers := mysql.DefaultConfig()
 	return Config{
 		API:     API{Orchestrator: OrchestratorOff},
-		Metrics: Metrics{Instances: true}, Raft: Raft{Heartbeat: ms(300), Election: ms(300), Lease: ms(300)},
+		Metrics: Metrics{Instances: true}, Raft: Raft{ElectionTimeout: ms(300)},
 		Lease: Lease{Heartbeat: ms(200), TTL: ms(2000), FenceTime: ms(500)}, MySQL: MySQL{
 			User: "remora", TLS: servers.TLS, ReplicationTLS: servers.ReplicationTLS,
-			ConnectRetry: servers.ConnectRetry, KillAfter: servers.KillAfter,
 		},
 		Sharding: Sharding{MinInstances: 100, PrimaryObservers: 3, ReplicaObservers: 1,
 			ReadInterval: topology.Duration(5 * time.Second)},

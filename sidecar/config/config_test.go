@@ -303,15 +303,13 @@ func TestAPrintedConfigurationCanBeParsed(t *testing.T) {
 func TestTheAdapterPassesAllSettings(t *testing.T) {
 	c := MySQL{User: "u", ReplicationUser: "r", ReplicationTLS: "on",
 		ReplicationTLSFiles: mysql.ReplicationTLSFiles{CA: "ca"},
-		ConnectRetry:        topology.Duration(time.Second), KillAfter: topology.Duration(time.Minute),
-		KeepSessionsOf: []string{"m"},
-		EnableEvents:   true}
+		KeepSessionsOf:      []string{"m"},
+		EnableEvents:        true}
 	got, err := c.Adapter(policy.Detection{Heartbeat: topology.Duration(2 * time.Second)}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got.User != "u" || got.ReplicationUser != "r" || got.ReplicationTLS != "on" || got.ReplicationTLSFiles.CA != "ca" ||
-		got.ConnectRetry != c.ConnectRetry || got.KillAfter != c.KillAfter ||
 		!slices.Equal(got.KeepSessionsOf, c.KeepSessionsOf) || !got.EnableEvents || got.Heartbeat.D() != 2*time.Second {
 		t.Errorf("%+v", got)
 	}

@@ -7,11 +7,14 @@ type Sharding struct {
 	// MinInstances is the number of instances from which the sidecars divide the monitoring. With
 	// fewer, every sidecar probes all of them.
 	MinInstances int `yaml:"min_instances"`
+
+	// The other fields are not in the file. Only tests change them.
+
 	// PrimaryObservers and ReplicaObservers are how many sidecars probe each primary, and each other
 	// instance.
-	PrimaryObservers int `yaml:"primary_observers"`
-	ReplicaObservers int `yaml:"replica_observers"`
+	PrimaryObservers int `yaml:"-" json:"-"`
+	ReplicaObservers int `yaml:"-" json:"-"`
 	// ReadInterval is how often the first of these sidecars reads a healthy instance. Between the
 	// readings it only sends pings. 0: it reads at each detection.interval.
-	ReadInterval topology.Duration `yaml:"read_interval"`
+	ReadInterval topology.Duration `yaml:"-" json:"-"`
 }

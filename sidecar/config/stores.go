@@ -93,7 +93,6 @@ type Template struct {
 	Permissions   string            `yaml:"permissions"` // octal digits; default: unchanged, 0600 for a new file
 	Check         []string          `yaml:"check"`       // a command; {file} is the new file
 	Reload        []string          `yaml:"reload"`
-	CheckTimeout  topology.Duration `yaml:"check_timeout"`
 	ReloadTimeout topology.Duration `yaml:"reload_timeout"`
 	Env           map[string]string `yaml:"env"` // additional environment variables for the template
 	HAProxySocket string            `yaml:"haproxy_socket"`
@@ -179,7 +178,6 @@ func (c *Config) validateTemplate(i int, destinations map[string]string, report 
 			report(at+"."+key, "%q is not an absolute path", path)
 		}
 	}
-	t.CheckTimeout = cmp.Or(t.CheckTimeout, topology.Duration(templates.DefaultCommandTimeout))
 	t.ReloadTimeout = cmp.Or(t.ReloadTimeout, topology.Duration(templates.DefaultCommandTimeout))
 	cfg, err := t.Adapter(c, nil)
 	if err != nil {
@@ -207,7 +205,7 @@ func (t *Template) Adapter(c *Config, log *slog.Logger) (templates.Config, error
 	s, _ := c.ConsulNamed(t.Consul)
 	cfg := templates.Config{
 		Source: t.Source, Destination: t.Destination, Check: t.Check, Reload: t.Reload,
-		CheckTimeout: t.CheckTimeout.D(), ReloadTimeout: t.ReloadTimeout.D(), Prefix: s.Prefix, Env: t.Env,
+		ReloadTimeout: t.ReloadTimeout.D(), Prefix: s.Prefix, Env: t.Env,
 		Socket: t.HAProxySocket, Consul: templates.Consul{Address: s.Addresses[0], TLS: templates.TLS{
 			Enabled: s.TLS != consul.TLS{}, CAFile: s.TLS.CAFile, CertFile: s.TLS.CertFile, KeyFile: s.TLS.KeyFile,
 			ServerName: s.TLS.ServerName, Insecure: s.TLS.Insecure,

@@ -30,7 +30,7 @@ func TestStoresAndTemplatesAreChecked(t *testing.T) {
 	}
 	cfg := parse(t, minimal+east+`templates: [{source: "embedded:haproxy.cfg.ctmpl", destination: /f}]`+"\n")
 	if c := cfg.Consul[0]; c.Prefix != "mysql/master" || c.Timeout == 0 || c.Wait == 0 ||
-		cfg.Templates[0].CheckTimeout == 0 {
+		cfg.Templates[0].ReloadTimeout == 0 {
 		t.Errorf("missing keys have no defaults: %+v, %+v", c, cfg.Templates[0])
 	}
 }

@@ -150,19 +150,8 @@ func isLoopback(host string) bool {
 // validateTimes checks the times that depend on each other.
 func (c *Config) validateTimes(report reportFunc) {
 	r, l := c.Raft, c.Lease
-	for _, d := range []struct {
-		key  string
-		have topology.Duration
-	}{{"heartbeat", r.Heartbeat}, {"election", r.Election}, {"lease", r.Lease}} {
-		if d.have < minRaftTime {
-			report("raft."+d.key, "%s is too short; expected at least %s", d.have, minRaftTime)
-		}
-	}
-	if r.Lease > r.Heartbeat {
-		report("raft.lease", "%s is too long; it must not exceed raft.heartbeat (%s)", r.Lease, r.Heartbeat)
-	}
-	if r.Election < r.Heartbeat {
-		report("raft.election", "%s is too short; it must be at least raft.heartbeat (%s)", r.Election, r.Heartbeat)
+	if r.ElectionTimeout.D() < 5*time.Millisecond {
+		report("raft.election_timeout", "%s is too short; expected at least 5ms", r.ElectionTimeout)
 	}
 	positive(report, "lease.heartbeat", l.Heartbeat)
 	positive(report, "lease.fence_time", l.FenceTime)
@@ -177,9 +166,9 @@ func (c *Config) validateTimes(report reportFunc) {
 	if l.TTL < 4*l.Heartbeat {
 		report("lease.ttl", "%s is too short; the minimum is %s (4 times lease.heartbeat)", l.TTL, 4*l.Heartbeat)
 	}
-	if l.TTL <= 2*r.Election {
+	if l.TTL <= 2*r.ElectionTimeout {
 		report("lease.ttl", "%s is too short, so the lease could expire during an election; use more than twice "+
-			"raft.election (%s)", l.TTL, r.Election)
+			"raft.election_timeout (%s)", l.TTL, r.ElectionTimeout)
 	}
 }
 
@@ -234,8 +223,6 @@ func (c *Config) validateAdapters(report reportFunc) {
 	if err := mysql.CheckPublicKeys(c.MySQL.PublicKeys); err != nil {
 		report("mysql.public_keys", "%v", err)
 	}
-	positive(report, "mysql.connect_retry", c.MySQL.ConnectRetry)
-	positive(report, "mysql.kill_after", c.MySQL.KillAfter)
 	c.validateWatch(report)
 	c.validateDiscovery(report)
 	var level slog.Level
@@ -259,18 +246,6 @@ func (c *Config) validateWatch(report reportFunc) {
 	if w.MinInstances < 0 {
 		report("sharding.min_instances", "%d is negative; use 0 to always enable sharding",
 			w.MinInstances)
-	}
-	if w.PrimaryObservers < 1 {
-		report("sharding.primary_observers", "%d is too low; each primary needs at least 1 sidecar to monitor it, and 3 "+
-			"are recommended", w.PrimaryObservers)
-	}
-	if w.ReplicaObservers < 1 {
-		report("sharding.replica_observers", "%d is too low; each instance needs at least 1 sidecar to monitor it",
-			w.ReplicaObservers)
-	}
-	if every := w.ReadInterval.D(); every < 0 || every > time.Minute {
-		report("sharding.read_interval",
-			"%s is out of range; use a value from 0s to 1m (with 0s, Remora reads the full status at every probe)", every)
 	}
 }
 

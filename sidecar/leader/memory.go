@@ -196,7 +196,7 @@ func findNoticed(list []model.ActiveFinding, n model.ActiveFinding) *model.Activ
 // countAttempt records an attempt at a repair and returns its number within the policy's window.
 // Older attempts are deleted. If the error says what must be done before another attempt can
 // succeed, countAttempt records that too.
-func (m *memory) countAttempt(res model.StepResult, err error, policy policy.Repair) int {
+func (m *memory) countAttempt(res model.StepResult, err error) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	step := res.Step
@@ -204,7 +204,7 @@ func (m *memory) countAttempt(res model.StepResult, err error, policy policy.Rep
 	var kept []model.RepairAttempt
 	for _, old := range m.tries {
 		switch {
-		case res.Started.Sub(old.First) >= policy.Window.D():
+		case res.Started.Sub(old.First) >= policy.RepairWindow:
 		case old.AppliesTo(step):
 			t = old
 		case old.Step == t.Step: // the old attempt was about other transactions, so start to count again

@@ -94,11 +94,10 @@ func TestAPrimaryIsOpenedOnceAfterARestart(t *testing.T) {
 func TestMemoryOfRepairs(t *testing.T) {
 	var m memory
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	policy := policy.Default().Repair
 	try := func(target topology.Addr, after time.Duration, err string) int {
 		step := model.Step{Act: model.StartReplica, Target: target}
 		return m.countAttempt(model.StepResult{Step: step, Started: noon.Add(after), Took: topology.Duration(time.Second),
-			Error: err}, nil, policy)
+			Error: err}, nil)
 	}
 	try("b:3306", 0, "refused")
 	held := m.tries
@@ -116,7 +115,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 	if held[0].Count != 1 {
 		t.Errorf("a list that a case holds has changed: %+v", held)
 	}
-	if n := try("b:3306", policy.Window.D(), ""); n != 1 {
+	if n := try("b:3306", policy.RepairWindow, ""); n != 1 {
 		t.Errorf("the first of a new window is number %d", n)
 	}
 

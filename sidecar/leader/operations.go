@@ -266,7 +266,7 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 			if err != nil {
 				res.Error = topology.ErrorText(err)
 			}
-			o.memory.countAttempt(res, err, o.Ports.Consensus.State().Spec(o.cluster).Policy.Repair)
+			o.memory.countAttempt(res, err)
 		}(time.Now())
 		go func() {
 			defer cancel()

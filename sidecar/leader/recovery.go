@@ -356,7 +356,7 @@ func (r *recovery) record(res model.StepResult) {
 func (r *recovery) countFailedPromotion(res model.StepResult) {
 	if res.Error != "" && (res.Step.Act == model.Promote || (res.Step.Act == model.Detach && res.Step.BlocksWrites)) {
 		res.Step.Act = model.Promote
-		r.memory.countAttempt(res, nil, r.raft.State().Spec(r.cluster).Policy.Repair)
+		r.memory.countAttempt(res, nil)
 	}
 }
 

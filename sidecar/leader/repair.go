@@ -10,7 +10,6 @@ import (
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/repair"
@@ -73,7 +72,7 @@ func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []model
 		case step.Act == model.Clone:
 			r.beginClone(ctx, c, step)
 		default:
-			r.start(ctx, c.Policy.Repair, step)
+			r.start(ctx, step)
 		}
 	}
 }
@@ -92,13 +91,13 @@ func (r *repairs) isPostponed(c *assess.Cluster, step model.Step) bool {
 
 // start runs a repair in the background. It does nothing if another repair conflicts with it,
 // because the end of that one starts the next cycle.
-func (r *repairs) start(ctx context.Context, policy policy.Repair, step model.Step) {
+func (r *repairs) start(ctx context.Context, step model.Step) {
 	ctx, m := r.begin(ctx, step)
 	if m == nil {
 		return
 	}
 	r.background.Go(func() {
-		if failure := r.run(ctx, policy, m); failure == "" && step.Act == model.Repoint {
+		if failure := r.run(ctx, m); failure == "" && step.Act == model.Repoint {
 			r.recorder.Add(event.Event{Kind: event.Rejoin, Cluster: r.cluster, Instance: step.Target,
 				Message: fmt.Sprintf("%s now replicates from %s, because %s.", step.Target, step.Source, step.Reason)})
 		}
@@ -108,13 +107,13 @@ func (r *repairs) start(ctx context.Context, policy policy.Repair, step model.St
 
 // run returns why a repair failed; empty if it succeeded. A cancelled repair does not count as an
 // attempt.
-func (r *repairs) run(ctx context.Context, policy policy.Repair, m *runningRepair) string {
+func (r *repairs) run(ctx context.Context, m *runningRepair) string {
 	res, err := r.executor.execute(ctx, m.step)
 	r.mu.Lock()
 	broken, tried := m.isCancelled && res.Error != "", 0
 	r.mu.Unlock()
 	if !broken {
-		tried = r.memory.countAttempt(res, err, policy)
+		tried = r.memory.countAttempt(res, err)
 	}
 	switch {
 	case broken:

@@ -16,7 +16,7 @@ const (
 	// tickInterval is the time between the ticks at which probes start in a large fleet. A separate
 	// timer for each instance would cost more than the probe.
 	tickInterval = 20 * time.Millisecond
-	// MaxReadingStretch is by which factor a late sidecar may exceed sharding.read_interval.
+	// MaxReadingStretch is by which factor a late sidecar may exceed [config.Sharding.ReadInterval].
 	MaxReadingStretch = 3
 	// wheelSize is the number of slots of the timer wheel. Intervals can be longer than one turn.
 	wheelSize = 64

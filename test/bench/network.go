@@ -57,7 +57,7 @@ func (r *Run) distant(roundTrip time.Duration) fleet.Options {
 	if r.hasReads {
 		opts.Policy += "\ndetection: {timeout: 1s, max_age: 2s}"
 		opts.DefaultTimeouts = true
-		opts.Config, opts.LeaseTTL = "raft: {heartbeat: 1s, election: 1s, lease: 1s}\n", 3*time.Second
+		opts.Config, opts.LeaseTTL = "raft: {election_timeout: 1s}\n", 3*time.Second
 	}
 	return opts
 }

@@ -366,11 +366,11 @@ func (r *run) runAdvisedCommand(ctx context.Context, args []string, a advice.Act
 	if kind == advice.ConfirmFenced {
 		return errCannot // the scenarios do not stop a proxy for that
 	}
-	if args[0] == "failover" || isRejoin(args) || slices.Contains(args, "--force") || kind == advice.ForceWritable {
+	if args[0] == "failover" || isRejoinCommand(args) || slices.Contains(args, "--force") || kind == advice.ForceWritable {
 		args = append(args, "--yes")
 		defer r.end(ctx, r.beginCommand(args))
 	}
-	if isRejoin(args) && kind != advice.ForceClone {
+	if isRejoinCommand(args) && kind != advice.ForceClone {
 		defer r.guardLastCopies(ctx, args)()
 	}
 	out := r.remora(ctx, args...)
@@ -388,7 +388,7 @@ func (r *run) beginCommand(args []string) *episode {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n := slices.IndexFunc(args, func(arg string) bool { return r.serverAt(arg) != nil }); n >= 0 &&
-		isRejoin(args) {
+		isRejoinCommand(args) {
 		e.target = r.serverAt(args[n])
 	}
 	return e
@@ -449,4 +449,6 @@ func (r *run) clone(ctx context.Context, donor, target *component) error {
 		"SET GLOBAL gtid_slave_pos=@position")
 }
 
-func isRejoin(args []string) bool { return len(args) > 1 && args[0] == "server" && args[1] == "rejoin" }
+func isRejoinCommand(args []string) bool {
+	return len(args) > 1 && args[0] == "server" && args[1] == "rejoin"
+}

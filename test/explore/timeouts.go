@@ -31,7 +31,7 @@ func (s *site) timeouts() (t timeouts) {
 	}
 	t.lease, t.proxySQL = "ttl: 5s, fence_time: 2s", "timeout: 3s"
 	if s.env.nodes() > 1 { // a single node cannot lose an election, and would only start later
-		t.raft = "heartbeat: 2s, election: 2s, lease: 2s"
+		t.raft = "election_timeout: 2s"
 	}
 	for _, entry := range []string{"detection: {timeout: 2s, max_age: 3s}", "switchover: {max_lag: 5s, drain: 5s}"} {
 		key, _, _ := strings.Cut(entry, " ")

@@ -10,7 +10,7 @@ import (
 
 // longTimeouts is the part of a configuration with which a stall of a second causes no election and
 // no failed probe. Replicas on a busy machine lag by seconds, which must not refuse a switchover.
-const longTimeouts = `raft: {heartbeat: 1500ms, election: 1500ms, lease: 1500ms}
+const longTimeouts = `raft: {election_timeout: 1500ms}
 policy:
   detection: {timeout: 2s, max_age: 3s}
   switchover: {max_lag: 1m, drain: 5s}

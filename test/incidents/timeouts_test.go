@@ -27,7 +27,7 @@ func extendTimeouts(t *testing.T, file string) {
 		merge(config, section{"proxysql": section{"timeout": "3s"}})
 	}
 	if config["role"] != "agent" {
-		merge(config, section{"raft": section{"heartbeat": "2s", "election": "2s", "lease": "2s"}})
+		merge(config, section{"raft": section{"election_timeout": "2s"}})
 	}
 	if config["clusters"] != nil {
 		merge(config, section{"policy": section{

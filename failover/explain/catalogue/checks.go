@@ -52,7 +52,7 @@ var checks = []Subject{
 	},
 	{
 		Check:   "channel_retry",
-		Meaning: "A replica's retry interval is longer than mysql.connect_retry, or its retry count is too low.",
+		Meaning: "A replica's retry interval is longer than one second, or its retry count is too low.",
 		Why:     "A replica that loses its source must reconnect quickly and keep retrying.",
 		Remedy:  "Run the statements that `remora doctor` prints.",
 	},

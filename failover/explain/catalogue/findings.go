@@ -324,7 +324,7 @@ var findings = []Subject{
 	},
 	{
 		Finding: "RepairFailing",
-		Meaning: "A repair has reached the maximum number of attempts (repair.attempts), or the problem requires " +
+		Meaning: "A repair has reached the maximum number of attempts (five in ten minutes), or the problem requires " +
 			"manual action.",
 		Remedy: "Check the server's error log, and fix the cause.",
 	},

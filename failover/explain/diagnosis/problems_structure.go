@@ -285,10 +285,10 @@ func failing(c *assess.Cluster) []hit {
 		if t.Solution != "" && !step.RetriesForever() {
 			words = fmt.Sprintf("the repair \"%s\" failed: %s. The repair will keep failing until you fix the cause. "+
 				"Remora will retry in %s, or when the server restarts",
-				step, t.Error, phrase.Duration(t.First.Add(c.Policy.Repair.Window.D()).Sub(c.Snapshot.TakenAt)))
+				step, t.Error, phrase.Duration(t.First.Add(policy.RepairWindow).Sub(c.Snapshot.TakenAt)))
 		} else if !step.RetriesForever() {
 			words += fmt.Sprintf("; Remora will retry in %s",
-				phrase.Duration(t.First.Add(c.Policy.Repair.Window.D()).Sub(c.Snapshot.TakenAt)))
+				phrase.Duration(t.First.Add(policy.RepairWindow).Sub(c.Snapshot.TakenAt)))
 		}
 		found = append(found, hitAt(step.Target, words, []string{step.Reason}...))
 	}

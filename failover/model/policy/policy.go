@@ -270,7 +270,7 @@ func Default() Policy {
 			WritableReplica: true, WrongSource: true, Orphans: true, BrokenReplication: true, Heartbeat: true,
 			SaveErrant: true,
 			Stopped:    StoppedLeave, Grace: d(time.Minute), ReadOnlyPrimary: ReadOnlyRestarted, Ring: RingLeave,
-			Attempts: 5, Window: d(10 * time.Minute), Backoff: d(2 * time.Second),
+			Backoff: d(2 * time.Second),
 		},
 		Switchover: Switchover{Timeout: d(10 * time.Second), MaxLag: d(time.Second), Drain: d(2 * time.Second)},
 		Readers:    Readers{MaxLag: d(30 * time.Second), Writer: WriterFallback},

@@ -1,5 +1,7 @@
 package policy
 
+import "time"
+
 // Repair says which problems Remora repairs automatically while no recovery is open. Each problem
 // is also a finding. Independent of these settings, Remora always sets a writable instance
 // read-only if it is neither a replica nor the routed writer.
@@ -22,13 +24,8 @@ type Repair struct {
 	SaveErrant bool       `yaml:"save_errant" json:"save_errant"`
 	Ring       RingRepair `yaml:"ring" json:"ring"`
 	// Heartbeat sets the heartbeat interval of replicas to detection.heartbeat if theirs is longer.
-	Heartbeat bool `yaml:"heartbeat" json:"heartbeat"`
-	// Attempts is the maximum number of attempts of one repair within Window. After that, Remora
-	// waits until Window has passed since the first attempt. The wait between two attempts starts
-	// with Backoff, and doubles each time.
-	Attempts int      `yaml:"attempts" json:"attempts"`
-	Window   Duration `yaml:"window" json:"window"`
-	Backoff  Duration `yaml:"backoff" json:"backoff"`
+	Heartbeat bool     `yaml:"heartbeat" json:"heartbeat"`
+	Backoff   Duration `yaml:"backoff" json:"backoff"`
 }
 
 // StoppedRepair is "start" or "leave".
@@ -68,13 +65,13 @@ func (r *Repair) validate(bad func(key string, value any, allowed string)) {
 	if r.Grace < 0 {
 		bad("repair.grace", r.Grace, "at least 0s")
 	}
-	if r.Attempts < 1 {
-		bad("repair.attempts", r.Attempts, "at least 1")
-	}
-	if r.Backoff <= 0 {
-		bad("repair.backoff", r.Backoff, "more than 0s")
-	}
-	if r.Window <= r.Backoff {
-		bad("repair.window", r.Window, "more than repair.backoff")
+	if r.Backoff <= 0 || r.Backoff.D() >= RepairWindow {
+		bad("repair.backoff", r.Backoff, "more than 0s, and less than 10m")
 	}
 }
+
+// Remora tries a repair at most RepairAttempts times within RepairWindow.
+const (
+	RepairAttempts = 5
+	RepairWindow   = 10 * time.Minute
+)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -15,7 +16,7 @@ func IsExhausted(c *assess.Cluster, step model.Step) bool {
 	if t == nil {
 		return false
 	}
-	return t.Solution != "" || (t.Count >= c.Policy.Repair.Attempts && !step.Reconnect)
+	return t.Solution != "" || (t.Count >= policy.RepairAttempts && !step.Reconnect)
 }
 
 // Due says whether a repair may run now. The wait doubles after each attempt, except for the
