@@ -121,9 +121,9 @@ raft:
 # time.
 lease:
   # A sidecar reports to the leader at this interval.
-  heartbeat: 200ms
+  report_interval: 200ms
   # The lease lasts this long without an answer of the leader. The value is at least four
-  # heartbeats, more than twice raft.election_timeout, and at most 10m. If a sidecar is silent, a failover
+  # such intervals, more than twice raft.election_timeout, and at most 10m. If a sidecar is silent, a failover
   # waits for ttl + fence_time. Without a leader, the servers must answer within half of ttl.
   ttl: 2s
   # After its lease has expired, a sidecar may take this long to stop writes. The value is at most
@@ -389,7 +389,7 @@ policy:
     # Remora does not use older observations as evidence. The value is at least interval + timeout.
     max_age: 1s
     # An idle primary sends a replication heartbeat to its replicas at this interval.
-    heartbeat: 500ms
+    heartbeat_period: 500ms
     # A replica has lost its source after it has missed this many heartbeats. The value is at least
     # 1.
     missed_heartbeats: 2
@@ -409,8 +409,8 @@ policy:
   # After a failover, Remora starts no other automatic failover for this long. `remora recovery ack` and a
   # switchover end this time.
   anti_flap: 10m
-  # The leader rehearses a failover at this interval (at least 5s), and after each change.
-  rehearsal_interval: 1m
+  # The leader runs a preflight of a failover at this interval (at least 5s), and after each change.
+  preflight_interval: 1m
   # These rules give properties to single servers. `clusters.NAME.policy.servers` describes their
   # keys.
   servers: []
@@ -487,8 +487,8 @@ policy:
     orphans: true
     # Remora restarts replication after a temporary error or a lost connection.
     broken_replication: true
-    # Remora sets detection.heartbeat on the replicas. Each of them reconnects once.
-    heartbeat: true
+    # Remora sets detection.heartbeat_period on the replicas. Each of them reconnects once.
+    heartbeat_period: true
     # If somebody has stopped replication, `leave` does nothing, and `start` starts it again.
     stopped: leave
     # With `start`, Remora first waits this long.
@@ -511,7 +511,7 @@ policy:
     max_lag: 1s
     # Running transactions may continue for this long before Remora kills them. The value is less
     # than `timeout`.
-    drain: 2s
+    grace_period: 2s
   # These keys say which servers get reads.
   readers:
     # A replica with more lag or more configured delay gets no reads until its lag is half of this.

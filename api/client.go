@@ -110,7 +110,7 @@ func (c *Client) Topology(ctx context.Context, cluster string) (t TopologyReply,
 }
 
 // Snapshot returns all data on which the leader bases its decisions about a cluster.
-func (c *Client) Snapshot(ctx context.Context, cluster string) (s model.Case, err error) {
+func (c *Client) Snapshot(ctx context.Context, cluster string) (s model.Input, err error) {
 	return s, c.call(ctx, GetSnapshot.at(cluster), nil, &s)
 }
 

@@ -119,7 +119,7 @@ const (
 	ProxyCurrent ProxyState = "current"
 	ProxyBehind  ProxyState = "behind"
 	ProxyOpen    ProxyState = "open"   // without a leader: it sends writes to the last known primaries
-	ProxyClosed  ProxyState = "closed" // without a leader: it blocks the writes of some cluster
+	ProxyFenced  ProxyState = "fenced" // without a leader: it blocks the writes of some cluster
 	ProxyUnknown ProxyState = "unknown"
 	ProxyNone    ProxyState = "none" // the node is a witness
 )

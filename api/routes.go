@@ -59,7 +59,7 @@ var (
 	GetCluster = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}", Role: "read",
 		Summary: "Show a cluster", Reply: ClusterStatus{}})
 	GetSnapshot = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/snapshot", Role: "read",
-		Summary: "Show the input of the decisions", Reply: model.Case{}})
+		Summary: "Show the input of the decisions", Reply: model.Input{}})
 	GetTopology = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/topology", Role: "read",
 		Summary: "Show the replication tree", Reply: TopologyReply{}})
 	CompareKV = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/kv", Role: "read",

@@ -52,9 +52,9 @@ type NodeStatus struct {
 	Version string `json:"version,omitempty"`
 	// Format is the newest format version that it supports.
 	Format int `json:"format,omitempty"`
-	// HeartbeatAge is the time since its last heartbeat. It is omitted if there was none in this
+	// ReportAge is the time since its last report. It is omitted if there was none in this
 	// term.
-	HeartbeatAge *topology.Duration `json:"heartbeat_age,omitempty"`
+	ReportAge *topology.Duration `json:"report_age,omitempty"`
 	// Lease is the time until its lease expires.
 	Lease *topology.Duration `json:"lease,omitempty"`
 	// Leased says that its lease is valid.
@@ -120,7 +120,7 @@ type ClusterStatus struct {
 	Failover policy.FailoverMode `json:"failover"`
 	// Durability is the durability setting of the policy.
 	Durability policy.Durability `json:"durability"`
-	// Readiness is the result of the last rehearsal of a failover.
+	// Readiness is the result of the last preflight of a failover.
 	Readiness model.Readiness `json:"readiness"`
 	// FailoverBlockers are the reasons that would prevent the next automatic failover.
 	FailoverBlockers []model.Refusal `json:"failover_blockers"`
@@ -156,7 +156,7 @@ type InstanceStatus struct {
 	// Member is the state of a member of Galera or Group Replication.
 	Member topology.MemberState `json:"member,omitempty"`
 	// Reach says whether the sidecars can reach the instance.
-	Reach topology.Verdict `json:"reach"`
+	Reach topology.Reachability `json:"reach"`
 	// ReadOnly says that the instance is read-only.
 	ReadOnly bool `json:"read_only"`
 	// Source is the address from which the instance replicates.

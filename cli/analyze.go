@@ -24,12 +24,12 @@ same result.`,
 			if err != nil {
 				return err
 			}
-			c, err := readCase(name, raw)
+			c, err := readInput(name, raw)
 			if err != nil {
 				return err
 			}
 			v := kind.Examine(assess.Of(c))
-			return a.give(v, func(p *page) { viewVerdict(p, &v) })
+			return a.give(v, func(p *page) { viewExamination(p, &v) })
 		},
 	}
 }

@@ -378,7 +378,7 @@ func TestAnalyzeReadsTheOutputOfSnapshot(t *testing.T) {
 	snap.want(t, exitOK, `"version": 1`)
 	c.in = snap.out
 	c.run(t, "cluster", "analyze", "-").want(t, exitOK, "Findings")
-	var v model.Verdict
+	var v model.Examination
 	if err := json.Unmarshal([]byte(c.run(t, "cluster", "analyze", "-", "--json").out), &v); err != nil {
 		t.Error(err)
 	}

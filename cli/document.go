@@ -15,9 +15,9 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 )
 
-// readCase reads a snapshot strictly. It reports all errors at once, each with the file and the
+// readInput reads a snapshot strictly. It reports all errors at once, each with the file and the
 // field.
-func readCase(file string, raw []byte) (*model.Case, error) {
+func readInput(file string, raw []byte) (*model.Input, error) {
 	var head struct {
 		Version *int `json:"version"`
 	}
@@ -27,17 +27,17 @@ func readCase(file string, raw []byte) (*model.Case, error) {
 	switch {
 	case head.Version == nil:
 		return nil, fmt.Errorf("%s: the \"version\" field is missing; use the output of `remora cluster snapshot`", file)
-	case *head.Version != model.CaseVersion:
+	case *head.Version != model.InputVersion:
 		return nil, fmt.Errorf("%s: the snapshot has format %d, but this binary reads format %d\nuse the Remora version "+
-			"that created the snapshot, or take a new snapshot", file, *head.Version, model.CaseVersion)
+			"that created the snapshot, or take a new snapshot", file, *head.Version, model.InputVersion)
 	}
-	if bad := checkFields("", raw, reflect.TypeFor[model.Case]()); len(bad) > 0 {
+	if bad := checkFields("", raw, reflect.TypeFor[model.Input]()); len(bad) > 0 {
 		for i := range bad {
 			bad[i] = fmt.Errorf("%s: %w", file, bad[i])
 		}
 		return nil, errors.Join(bad...)
 	}
-	var c model.Case
+	var c model.Input
 	if err := json.Unmarshal(raw, &c); err != nil {
 		return nil, fmt.Errorf("%s: %w", where(file, raw, err), err)
 	}

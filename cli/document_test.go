@@ -31,7 +31,7 @@ func TestReadCaseNamesFileAndField(t *testing.T) {
 		"text after the object": {`{"version": 1} x`, "case.json:1: "},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := readCase("case.json", []byte(c.doc))
+			_, err := readInput("case.json", []byte(c.doc))
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("error %v, want it to hold %q", err, c.want)
 			}
@@ -39,7 +39,7 @@ func TestReadCaseNamesFileAndField(t *testing.T) {
 	}
 }
 
-// readCase must accept all fields that encoding/json writes.
+// readInput must accept all fields that encoding/json writes.
 func TestReadCaseAcceptsEncodedCases(t *testing.T) {
 	node := leading()
 	want, _ := node.Snapshot("main")
@@ -51,7 +51,7 @@ func TestReadCaseAcceptsEncodedCases(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := readCase("case.json", raw)
+	got, err := readInput("case.json", raw)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,8 +64,8 @@ func TestReadCaseAcceptsEncodedCases(t *testing.T) {
 func FuzzReadCase(f *testing.F) {
 	f.Add([]byte(`{"version": 1, "snapshot": {"cluster": "main"}}`))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		c, err := readCase("case.json", raw)
-		if err == nil && c.Version != model.CaseVersion {
+		c, err := readInput("case.json", raw)
+		if err == nil && c.Version != model.InputVersion {
 			t.Errorf("version %d was read", c.Version)
 		}
 	})

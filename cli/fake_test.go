@@ -72,21 +72,21 @@ func (n *fakeNode) Cluster(name string) (api.ClusterStatus, error) {
 	}
 	return api.ClusterStatus{}, api.ErrNotFound
 }
-func (n *fakeNode) Heartbeat(context.Context, peer.Heartbeat) (peer.HeartbeatReply, error) {
-	return peer.HeartbeatReply{}, nil
+func (n *fakeNode) SubmitReport(context.Context, peer.Report) (peer.ReportReply, error) {
+	return peer.ReportReply{}, nil
 }
 func (n *fakeNode) Probe(context.Context, peer.ProbeRequest) (peer.ProbeReply, error) {
 	return peer.ProbeReply{}, nil
 }
 
-func (n *fakeNode) Snapshot(cluster string) (model.Case, error) {
+func (n *fakeNode) Snapshot(cluster string) (model.Input, error) {
 	if cluster != "main" {
-		return model.Case{}, api.ErrNotFound
+		return model.Input{}, api.ErrNotFound
 	}
 	rules := policy.Default()
 	rules.Hooks.BeforeFailover = []policy.Hook{{Command: "may-fail-over {failureClusterAlias} {failedHost}"}}
-	return model.Case{
-		Version: model.CaseVersion,
+	return model.Input{
+		Version: model.InputVersion,
 		Snapshot: topology.Snapshot{Cluster: cluster, TakenAt: noon, Observers: []string{"r1"},
 			Route: topology.Route{Cluster: cluster, Epoch: 42, Writer: "a:3306", Mode: topology.Open}},
 		Policy: rules,
@@ -162,7 +162,7 @@ func (n *fakeNode) BeginOperation(_ context.Context, cluster string, r api.Opera
 	case !r.DryRun:
 		op.ID = cluster + "-op1"
 	case r.Kind == model.RejoinServer:
-		op.Plan, op.RowsToRevert = []model.Step{{Act: model.Discard, Target: r.Instance, Reason: "it holds 5 transactions"}}, 7
+		op.Plan, op.RowsToRevert = []model.Step{{Kind: model.Discard, Target: r.Instance, Reason: "it holds 5 transactions"}}, 7
 	}
 	return op, n.refused
 }

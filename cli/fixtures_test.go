@@ -25,9 +25,9 @@ func healthyStatus() api.Status {
 	return api.Status{
 		Node: "r1", Version: "0.1.0", Leader: "r1", Term: 4, Index: 120, TakenAt: noon,
 		Nodes: []api.NodeStatus{
-			{Name: "r1", API: "r1:3030", Raft: "r1:3031", Role: "leader", Version: "0.1.0", HeartbeatAge: some(ms(90)), Lease: some(ms(1900)), ProxyVersion: "2.7.3", AppliedEpochs: map[string]uint64{"main": 42}, WriterModes: modes(topology.Open)},
-			{Name: "r2", API: "r2:3030", Raft: "r2:3031", Role: "follower", Version: "0.1.0", HeartbeatAge: some(ms(130)), Lease: some(ms(1870)), ProxyVersion: "2.7.3", AppliedEpochs: map[string]uint64{"main": 42}, WriterModes: modes(topology.Open)},
-			{Name: "r3", API: "r3:3030", Raft: "r3:3031", Role: "follower", Version: "0.1.0", HeartbeatAge: some(ms(60)), Lease: some(ms(1940)), Witness: true},
+			{Name: "r1", API: "r1:3030", Raft: "r1:3031", Role: "leader", Version: "0.1.0", ReportAge: some(ms(90)), Lease: some(ms(1900)), ProxyVersion: "2.7.3", AppliedEpochs: map[string]uint64{"main": 42}, WriterModes: modes(topology.Open)},
+			{Name: "r2", API: "r2:3030", Raft: "r2:3031", Role: "follower", Version: "0.1.0", ReportAge: some(ms(130)), Lease: some(ms(1870)), ProxyVersion: "2.7.3", AppliedEpochs: map[string]uint64{"main": 42}, WriterModes: modes(topology.Open)},
+			{Name: "r3", API: "r3:3030", Raft: "r3:3031", Role: "follower", Version: "0.1.0", ReportAge: some(ms(60)), Lease: some(ms(1940)), Witness: true},
 		},
 		Clusters: []api.ClusterStatus{{
 			Name: "main", State: model.StateHealthy, Epoch: 42, Primary: "a:3306", Mode: topology.Open, Writes: model.Writes{Possible: model.WritesPossible},
@@ -64,7 +64,7 @@ func troubledStatus() api.Status {
 	s := healthyStatus()
 	s.Nodes[0].AppliedEpochs = map[string]uint64{"main": 44, "other": 7}
 	s.Nodes[1].Problems = []string{"ProxyDrift: two rows of hostgroup 10 were repaired", "the admin interface is slow"}
-	s.Nodes[2] = api.NodeStatus{Name: "r3", API: "r3:3030", Role: "silent", HeartbeatAge: some(ms(12_000)), Lease: some(0),
+	s.Nodes[2] = api.NodeStatus{Name: "r3", API: "r3:3030", Role: "silent", ReportAge: some(ms(12_000)), Lease: some(0),
 		ProxyVersion: "2.7.3", AppliedEpochs: map[string]uint64{"main": 41}}
 	c := &s.Clusters[0]
 	c.Message = "failing over from a:3306 to b:3306: waiting for r3's lease"
@@ -143,10 +143,10 @@ func deadPrimary() model.Finding {
 
 func steps() []model.StepResult {
 	return []model.StepResult{
-		{Step: model.Step{Act: model.CloseProxies, Mode: topology.Fenced}, Started: at(20), Took: ms(60), Node: "r1"},
-		{Step: model.Step{Act: model.SetReadOnly, Target: "a:3306", Optional: true}, Started: at(20), Took: ms(5), Node: "r1", Error: "dial tcp a:3306: connection refused"},
-		{Step: model.Step{Act: model.Promote, Target: "b:3306"}, Started: at(85), Took: ms(40), Node: "r1"},
-		{Step: model.Step{Act: model.Repoint, Target: "c:3306", Source: "b:3306"}, Started: at(2600), Took: ms(12), Node: "r2"},
+		{Step: model.Step{Kind: model.FenceProxies, Mode: topology.Fenced}, Started: at(20), Took: ms(60), Node: "r1"},
+		{Step: model.Step{Kind: model.SetReadOnly, Target: "a:3306", Optional: true}, Started: at(20), Took: ms(5), Node: "r1", Error: "dial tcp a:3306: connection refused"},
+		{Step: model.Step{Kind: model.Promote, Target: "b:3306"}, Started: at(85), Took: ms(40), Node: "r1"},
+		{Step: model.Step{Kind: model.Repoint, Target: "c:3306", Source: "b:3306"}, Started: at(2600), Took: ms(12), Node: "r2"},
 	}
 }
 
@@ -180,7 +180,7 @@ func rolledBack() model.Recovery {
 	r := switchedOver()
 	r.Intent.ID, r.Outcome, r.To, r.RoutedAt, r.WritesOpenedAt = "main-43", model.RolledBack, "a:3306", time.Time{},
 		time.Time{}
-	r.Steps = []model.StepResult{{Step: model.Step{Act: model.CatchUp, Target: "b:3306"}, Started: at(40),
+	r.Steps = []model.StepResult{{Step: model.Step{Kind: model.CatchUp, Target: "b:3306"}, Started: at(40),
 		Took: ms(900), Node: "r1", Error: "timed out"}}
 	r.Error = "b:3306 did not catch up within 1s"
 	return r
@@ -285,12 +285,12 @@ func lagging() api.RecoveryReply {
 
 func plan() []model.Stage {
 	return []model.Stage{
-		{{Act: model.CloseProxies, Mode: topology.Paused, Reason: "writes are held while the primary changes"}},
-		{{Act: model.SetReadOnly, Target: "a:3306", Drain: ms(2000), Reason: "a:3306 must stop accepting writes"}},
-		{{Act: model.Promote, Target: "b:3306", Reason: "b:3306 has all that a:3306 executed"}},
+		{{Kind: model.FenceProxies, Mode: topology.Paused, Reason: "writes are held while the primary changes"}},
+		{{Kind: model.SetReadOnly, Target: "a:3306", GracePeriod: ms(2000), Reason: "a:3306 must stop accepting writes"}},
+		{{Kind: model.Promote, Target: "b:3306", Reason: "b:3306 has all that a:3306 executed"}},
 		{
-			{Act: model.Repoint, Target: "a:3306", Source: "b:3306", Reason: "the old primary becomes a replica"},
-			{Act: model.Repoint, Target: "c:3306", Source: "b:3306", Wait: ms(500), Optional: true, Reason: "c:3306 follows"},
+			{Kind: model.Repoint, Target: "a:3306", Source: "b:3306", Reason: "the old primary becomes a replica"},
+			{Kind: model.Repoint, Target: "c:3306", Source: "b:3306", Wait: ms(500), Optional: true, Reason: "c:3306 follows"},
 		},
 	}
 }
@@ -333,12 +333,12 @@ func forced() api.RecoveryReply {
 	}
 }
 
-func verdict() model.Verdict {
+func verdict() model.Examination {
 	f := forced()
 	f.Decision.Refusals, f.Decision.Overridden = refusals()[:1], nil
-	return model.Verdict{
+	return model.Examination{
 		Cluster: "main", Findings: []model.Finding{deadPrimary()}, Decision: f.Decision, Plan: f.Plan,
-		Repairs: []model.Step{{Act: model.SetReadOnly, Target: "d:3306", Reason: "replica d:3306 is writable"}},
+		Repairs: []model.Step{{Kind: model.SetReadOnly, Target: "d:3306", Reason: "replica d:3306 is writable"}},
 	}
 }
 

@@ -15,10 +15,10 @@ import (
 // FuzzAnalyze runs `remora cluster analyze` for random documents.
 func FuzzAnalyze(f *testing.F) {
 	c := lostPrimary()
-	for _, change := range []func(c *model.Case){
-		func(*model.Case) {},
-		func(c *model.Case) { c.Last.EndedAt = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) },
-		func(c *model.Case) { c.Policy = policy.Policy{} },
+	for _, change := range []func(c *model.Input){
+		func(*model.Input) {},
+		func(c *model.Input) { c.Last.EndedAt = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) },
+		func(c *model.Input) { c.Policy = policy.Policy{} },
 	} {
 		next := c
 		last := *c.Last
@@ -31,7 +31,7 @@ func FuzzAnalyze(f *testing.F) {
 		f.Add(raw)
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		c, err := readCase("case.json", raw)
+		c, err := readInput("case.json", raw)
 		if err != nil {
 			return
 		}
@@ -39,13 +39,13 @@ func FuzzAnalyze(f *testing.F) {
 		if _, err := json.Marshal(v); err != nil {
 			t.Fatalf("the answer cannot be written: %v", err)
 		}
-		viewVerdict(&page{zone: time.UTC}, &v)
+		viewExamination(&page{zone: time.UTC}, &v)
 		topology.Lines(&c.Snapshot)
 	})
 }
 
 // lostPrimary returns a cluster whose primary has failed one minute after a failover.
-func lostPrimary() model.Case {
+func lostPrimary() model.Input {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	down := func(a topology.Addr) []topology.View {
 		return []topology.View{{Observer: "n1", Instance: a, At: now, Reach: topology.Refused}}
@@ -59,8 +59,8 @@ func lostPrimary() model.Case {
 		}
 		return st
 	}
-	return model.Case{
-		Version: model.CaseVersion, Policy: policy.Default(),
+	return model.Input{
+		Version: model.InputVersion, Policy: policy.Default(),
 		Snapshot: topology.Snapshot{
 			Cluster: "main", TakenAt: now, Observers: []string{"n1"},
 			Route: topology.Route{Cluster: "main", Epoch: 5, Writer: "a:3306", Mode: topology.Open, At: now.Add(-time.Hour)},

@@ -59,12 +59,12 @@ For a cluster with the name test, write ` + "`remora hooks -- test`.", Example: 
 }
 
 // readHooks returns the case of the cluster in the arguments, and the hook points that they select.
-func readHooks(ctx context.Context, f *fleet, args []string) (model.Case, []policy.HookPoint, error) {
+func readHooks(ctx context.Context, f *fleet, args []string) (model.Input, []policy.HookPoint, error) {
 	points := policy.HookPoints
 	if len(args) > 1 {
 		points = []policy.HookPoint{policy.HookPoint(args[1])}
 		if !slices.Contains(policy.HookPoints, points[0]) {
-			return model.Case{}, nil, fmt.Errorf("unknown hook %q; valid hooks are %s", args[1],
+			return model.Input{}, nil, fmt.Errorf("unknown hook %q; valid hooks are %s", args[1],
 				phrase.List(policy.HookPoints))
 		}
 	}

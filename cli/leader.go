@@ -15,7 +15,7 @@ func (a *app) leaderCommands() []*cobra.Command {
 		Long: `Transfers leadership to NODE, or to the most suitable sidecar if you omit NODE. Run this command
 before maintenance on the leader's host. Clients are not affected.
 
-Remora refuses the transfer during a recovery. It also refuses if NODE is not sending heartbeats, if
+Remora refuses the transfer during a recovery. It also refuses if NODE is not sending reports, if
 NODE's disk is not responding, or if NODE cannot reach an instance that other sidecars can
 reach. If the current leader develops one of these problems, it hands over leadership
 automatically.`, Args: takes("[NODE]"),

@@ -246,14 +246,14 @@ func pathsOf(cluster string, nodes []api.NodeStatus) (p model.ProxyPaths) {
 		case mode == topology.Open:
 			p.Open = append(p.Open, n.Name)
 		default:
-			p.Closed = append(p.Closed, n.Name)
+			p.Blocked = append(p.Blocked, n.Name)
 		}
 	}
 	return p
 }
 
 func describeProxies(p model.ProxyPaths) string {
-	open, closed, unknown := p.Open, p.Closed, p.Unknown
+	open, closed, unknown := p.Open, p.Blocked, p.Unknown
 	return joined(" ",
 		phrase.When(len(open) > 0, "ProxySQL on %s still sends writes to the primary.", phrase.List(open)),
 		phrase.When(len(closed) > 0, "ProxySQL on %s is blocking writes.", phrase.List(closed)),

@@ -184,7 +184,7 @@ a failover.`, Args: takes("NODE"),
 			return a.done("Removed %s from the fleet. If the sidecar on that node is still running, stop it.", name)
 		}),
 	}
-	c.Flags().BoolVar(&r.Force, "force", false, "remove a node that sends no heartbeats; use only if its ProxySQL is "+
+	c.Flags().BoolVar(&r.Force, "force", false, "remove a node that sends no reports; use only if its ProxySQL is "+
 		"stopped")
 	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "check whether the node can be removed, without changing anything")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
@@ -195,7 +195,7 @@ a failover.`, Args: takes("NODE"),
 func (a *app) prepareRemoval(ctx context.Context, f *fleet, name string, force bool) error {
 	n, err := nodeNamed(ctx, f, name)
 	// A node that has just died counts as silent only after its lease.
-	mayHaveJustDied := func() bool { return n.Role != "silent" && n.HeartbeatAge != nil && n.HeartbeatAge.D() > drainPoll }
+	mayHaveJustDied := func() bool { return n.Role != "silent" && n.ReportAge != nil && n.ReportAge.D() > drainPoll }
 	for force && err == nil && mayHaveJustDied() && async.Sleep(ctx, drainPoll) {
 		n, err = nodeNamed(ctx, f, name)
 	}
@@ -213,7 +213,7 @@ func (a *app) prepareRemoval(ctx context.Context, f *fleet, name string, force b
 		return err
 	}
 	a.showOnStderr(func(p *page) { p.say(0, plain, "%s is now the leader.", moved.To) })
-	// The new leader knows which voters are healthy only after their first heartbeats.
+	// The new leader knows which voters are healthy only after their first reports.
 	for began := time.Now(); time.Since(began) < electionTime/2 && async.Sleep(ctx, drainPoll); {
 		if f.ask("").RemoveNode(ctx, name, api.RemoveRequest{DryRun: true}) == nil {
 			break

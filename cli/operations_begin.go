@@ -101,7 +101,7 @@ func (a *app) undrainServerCommand() *cobra.Command {
 	c := a.orderCommand(&cobra.Command{
 		Use: "undrain CLUSTER HOST:PORT", Short: "Return a server to service",
 		Long: `Waits until the server runs, ends its drain or downtime, and starts its replication. It returns
-when the server has caught up, has passed a rehearsal, acknowledges commits and serves reads.
+when the server has caught up, has passed a preflight, acknowledges commits and serves reads.
 You can repeat the command.`, Args: takes("CLUSTER", "HOST:PORT"),
 	}, model.UndrainServer, &o)
 	return a.withDowntimeOnly(c, &o, nil, "only end the downtime, even if the server is down")

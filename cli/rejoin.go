@@ -55,7 +55,7 @@ Before it changes data, the command shows the steps and asks for confirmation. I
 func viewRejoin(p *page, op *model.Operation) {
 	p.row(0, cell{op.Cluster + ":", bold}, fmt.Sprintf("steps to make %s a replica", op.Instance))
 	for _, step := range op.Plan {
-		switch step.Act {
+		switch step.Kind {
 		case model.Discard:
 			p.say(2, warn, "Remora will revert %s and delete the instance's binary logs.",
 				phrase.Count(op.RowsToRevert, "row change"))

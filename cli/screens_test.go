@@ -32,7 +32,7 @@ func TestScreens(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var x struct {
 				Status api.Status
-				Case   *model.Case
+				Case   *model.Input
 			}
 			raw, err := os.ReadFile(file)
 			if err != nil || json.Unmarshal(raw, &x) != nil {
@@ -40,7 +40,7 @@ func TestScreens(t *testing.T) {
 			}
 			if c := &x.Status.Clusters[0]; x.Case != nil {
 				c.Findings, c.FailoverBlockers, x.Status.TakenAt = nil, nil, x.Case.Snapshot.TakenAt
-				sidecar.ShowVerdict(c, x.Case, new(decision.Examine(assess.Of(x.Case))), x.Status.TakenAt)
+				sidecar.ShowExamination(c, x.Case, new(decision.Examine(assess.Of(x.Case))), x.Status.TakenAt)
 				c.Instances = sidecar.InstancesOf(x.Case, x.Case.Snapshot.Route, x.Status.TakenAt)
 			}
 			p := &page{zone: time.UTC}

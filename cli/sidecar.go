@@ -55,7 +55,7 @@ func (a *app) superviseCommand() *cobra.Command {
 		Use: "supervise --config FILE -- PROXYSQL [ARGUMENT...]", Short: "Run an agent and its ProxySQL in one container",
 		Long: `Runs ProxySQL, an agent and the watchdog together. If one of them exits, the command stops the
 others. Because ProxySQL stops when its agent does, the fleet can safely remove an agent that has
-stopped sending heartbeats. ProxySQL must run in the foreground.
+stopped sending reports. ProxySQL must run in the foreground.
 
 On SIGTERM, the agent first drains the proxy and leaves the fleet. Then ProxySQL stops.`,
 		Example:               "  remora proxy supervise --config /etc/remora/agent.yaml -- proxysql -f -c /etc/proxysql.cnf",

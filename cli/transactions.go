@@ -29,7 +29,7 @@ func (a *app) awaitTransactions(ctx context.Context, f *fleet, cluster string, r
 				"did not start the switchover of %s, because %s still open after %s: %s\n"+
 					"to wait longer, increase --wait-for-transactions\n"+
 					"to switch over now, omit --wait-for-transactions; Remora then kills transactions that do not "+
-					"finish within switchover.drain",
+					"finish within switchover.grace_period",
 				cluster, phrase.Plural(len(reply.Transactions), "transaction is", "transactions are"), limit,
 				strings.Join(reply.Transactions, ", ")))
 		}

@@ -190,7 +190,7 @@ func serversInBrief(c *api.ClusterStatus) *table {
 func stateInBrief(c *api.ClusterStatus, i *api.InstanceStatus) (state cell) {
 	switch {
 	case i.Reach != topology.Up:
-		state = cell{cmp.Or(map[topology.Verdict]string{topology.Down: "down", topology.Stuck: "responds with errors",
+		state = cell{cmp.Or(map[topology.Reachability]string{topology.Down: "down", topology.Stuck: "responds with errors",
 			topology.Partial: "partly unreachable"}[i.Reach], "not read yet"), reachTone(i.Reach)}
 		if i.ReadingAge != nil {
 			state.text += " for " + long(i.ReadingAge.D())
@@ -279,8 +279,8 @@ func nodesInBrief(s *api.Status) string {
 		}
 	}
 	text := fmt.Sprintf("%d of %d sidecars report, leader %s", reporting, voters, s.Leader)
-	for _, x := range [][2]string{{"open", "open"}, {"paused", "paused"}, {"closed", "fenced"}} {
-		text += phrase.When(by[x[0]] > 0, " · %s %s", phrase.Plural(by[x[0]], "proxy is", "proxies are"), x[1])
+	for _, x := range []string{"open", "paused", "fenced"} {
+		text += phrase.When(by[x] > 0, " · %s %s", phrase.Plural(by[x], "proxy is", "proxies are"), x)
 	}
 	if a := s.Agents; a != nil {
 		text += fmt.Sprintf(" · %d of %d agents up to date", a.UpToDate, a.Total)

@@ -72,7 +72,7 @@ func viewConfig(p *page, c *config.Config) {
 	fact(p, "API", "listens on %s, %s", c.API.Listen, secretPlace(c.API.Token, "api.token", "no api.token"))
 	fact(p, "raft", "listens on %s, stores its data in %s", c.Raft.Listen, cmp.Or(c.DataDir, "memory only"))
 	fact(p, "lease", "%s, renewed every %s; a sidecar that cannot renew its lease fences its proxy within %s", c.Lease.TTL,
-		c.Lease.Heartbeat, c.Lease.TTL+c.Lease.FenceTime)
+		c.Lease.ReportInterval, c.Lease.TTL+c.Lease.FenceTime)
 	fact(p, "MySQL", "logs in as %s, %s, TLS mode %s; %s", c.MySQL.User,
 		secretPlace(c.MySQL.Password, "password", "without a password"), c.MySQL.TLS.Mode, publicKeys(&c.MySQL))
 	fact(p, "discovery", "%s", cmp.Or(strings.Join(c.Discovery.Allow, ", "),
@@ -168,7 +168,7 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	fact(p, "detection", "probe every %s (timeout %s); a server is considered down after one refused connection or %d "+
 		"consecutive timeouts;", d.Interval, d.Timeout, d.FailureThreshold)
 	fact(p, "", "a source is considered lost after %g missed replication heartbeats (one every %s); sidecar reports "+
-		"expire after %s", d.MissedHeartbeats, d.Heartbeat, d.MaxAge)
+		"expire after %s", d.MissedHeartbeats, d.HeartbeatPeriod, d.MaxAge)
 	fact(p, "failover", "%s; anti-flap period %s", po.Failover, po.AntiFlap)
 	fact(p, "durability", "%s", durability(po))
 	fact(p, "candidates", "maximum lag %s; if all candidates are lagging: %s%s; errant transactions: %s", po.Lag.Max,
@@ -177,7 +177,7 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	fact(p, "rejoin", "%s", po.Rejoin)
 	fact(p, "switchover", "pauses writes for up to %s; allows the candidate to lag by up to %s; "+
 		"kills open transactions after %s",
-		po.Switchover.Timeout, po.Switchover.MaxLag, po.Switchover.Drain)
+		po.Switchover.Timeout, po.Switchover.MaxLag, po.Switchover.GracePeriod)
 	fact(p, "readers", "maximum lag %s; reads on the primary: %s", po.Readers.MaxLag, po.Readers.Writer)
 	fact(p, "hooks", "%s", hookCounts(&po.Hooks))
 	if len(po.Servers) > 0 {

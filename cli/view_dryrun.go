@@ -155,7 +155,7 @@ func clientsNotice(d *model.Decision, plan []model.Stage) string {
 		return "Open transactions are lost. Writes fail or wait until the new primary is writable."
 	}
 	words := "The proxies pause writes"
-	if !slices.ContainsFunc(slices.Concat(plan...), func(s model.Step) bool { return s.Act == model.CloseProxies }) {
+	if !slices.ContainsFunc(slices.Concat(plan...), func(s model.Step) bool { return s.Kind == model.FenceProxies }) {
 		words = "Remora will not pause writes, so they will fail"
 	}
 	if !in.Deadline.IsZero() {
@@ -167,9 +167,9 @@ func clientsNotice(d *model.Decision, plan []model.Stage) string {
 			"switchover is rolled back", in.To)
 	}
 	for _, step := range slices.Concat(plan...) {
-		if step.Drain > 0 {
+		if step.GracePeriod > 0 {
 			return words + fmt.Sprintf(". Remora ends the transactions that have written and are still open after %s. If "+
-				"a write that it cannot undo takes too long, the switchover is rolled back.", phrase.Duration(step.Drain.D()))
+				"a write that it cannot undo takes too long, the switchover is rolled back.", phrase.Duration(step.GracePeriod.D()))
 		}
 	}
 	return words + "."
@@ -180,8 +180,8 @@ func planWords(in *model.Intent, plan []model.Stage) string {
 	var words []string
 	for _, s := range slices.Concat(plan...) {
 		text := s.String()
-		switch s.Act {
-		case model.CloseProxies:
+		switch s.Kind {
+		case model.FenceProxies:
 			text = cmp.Or(map[topology.Mode]string{topology.Paused: "pause writes"}[s.Mode], "block writes in the proxies")
 		case model.HoldWrites:
 			text = "pause writes"
@@ -189,7 +189,7 @@ func planWords(in *model.Intent, plan []model.Stage) string {
 			text = fmt.Sprintf("set %s read-only", s.Target)
 		case model.StopReceiving:
 			text = "stop replication from " + string(in.From)
-		case model.CatchUp, model.Drain:
+		case model.CatchUp, model.ApplyRelayLog:
 			text = fmt.Sprintf("wait until %s has applied all transactions", s.Target)
 		case model.CommitRoute:
 			text = "resume writes in the proxies"

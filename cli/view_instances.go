@@ -112,7 +112,7 @@ func roleTone(role string) tone {
 	}
 }
 
-func reachTone(v topology.Verdict) tone {
+func reachTone(v topology.Reachability) tone {
 	switch v {
 	case topology.Up:
 		return good

@@ -91,8 +91,8 @@ func viewFleet(p *page, s *api.Status) {
 			reporting++
 		}
 		reported := "never"
-		if n.HeartbeatAge != nil {
-			reported = phrase.Duration(n.HeartbeatAge.D()) + " ago"
+		if n.ReportAge != nil {
+			reported = phrase.Duration(n.ReportAge.D()) + " ago"
 		}
 		lease := cell{spanOf(n.Lease), plain}
 		if n.Lease != nil && *n.Lease <= 0 {
@@ -160,7 +160,7 @@ func modeCell(m topology.Mode) cell {
 	case topology.Paused:
 		return cell{"paused", warn}
 	default:
-		return cell{"closed", bad}
+		return cell{"fenced", bad}
 	}
 }
 

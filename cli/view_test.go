@@ -55,8 +55,8 @@ func TestViews(t *testing.T) {
 	switched, back, fail, lags := switchedOver(), rolledBack(), failedOver(), lagging()
 	hooked, stopped, outage := hooked(), stopped(), outage()
 	paused, prevented := pausedStatus(), suppressed()
-	nothing := model.Verdict{Cluster: "main", Decision: model.Decision{Message: "main is well"}}
-	waiting := model.Verdict{Cluster: "main", Decision: model.Decision{Message: "main: all replicas lag",
+	nothing := model.Examination{Cluster: "main", Decision: model.Decision{Message: "main is well"}}
+	waiting := model.Examination{Cluster: "main", Decision: model.Decision{Message: "main: all replicas lag",
 		Wait: true}}
 	tree := api.TopologyReply{
 		Cluster: "main", Lines: []string{"a:3306 [0s,up,10.11,rw]", "+ b:3306 [0s,up,10.11,ro]"},
@@ -96,10 +96,10 @@ func TestViews(t *testing.T) {
 		"dry_run_verbose":        func(p *page) { viewDryRun(p, "main", &possible, &switching, true) },
 		"dry_run_forced":         func(p *page) { viewDryRun(p, "main", &forced, &failing, false) },
 		"dry_run_lagging":        func(p *page) { viewDryRun(p, "main", &lags, &switching, false) },
-		"verdict_failover":       func(p *page) { viewVerdict(p, &verdict) },
-		"verdict_failover_color": func(p *page) { p.color = true; viewVerdict(p, &verdict) },
-		"verdict_nothing":        func(p *page) { viewVerdict(p, &nothing) },
-		"verdict_wait":           func(p *page) { viewVerdict(p, &waiting) },
+		"verdict_failover":       func(p *page) { viewExamination(p, &verdict) },
+		"verdict_failover_color": func(p *page) { p.color = true; viewExamination(p, &verdict) },
+		"verdict_nothing":        func(p *page) { viewExamination(p, &nothing) },
+		"verdict_wait":           func(p *page) { viewExamination(p, &waiting) },
 		"config":                 func(p *page) { c := exampleConfig(t); viewConfig(p, &c) },
 	} {
 		t.Run(name, func(t *testing.T) {

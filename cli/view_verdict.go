@@ -9,8 +9,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 )
 
-// viewVerdict shows the findings and the decision for a snapshot.
-func viewVerdict(p *page, v *model.Verdict) {
+// viewExamination shows the findings and the decision for a snapshot.
+func viewExamination(p *page, v *model.Examination) {
 	p.row(0, cell{"Cluster " + v.Cluster + ":", bold}, strings.TrimPrefix(v.Decision.Message, v.Cluster+": "))
 	p.heading("Findings: %s", cmp.Or(phrase.When(len(v.Findings) > 0, "%d", len(v.Findings)), "none"))
 	viewFindings(p, 2, v.Findings, nil, true)

@@ -33,7 +33,7 @@ func (f *Facts) isNotForGroup(check *Check, h *hit) bool {
 	if slices.Contains(promotionChecks, check.Name) {
 		return true
 	}
-	isAboutChannels := check.Area == areaReplication && check.Name != "paused" && check.Name != "rehearsal"
+	isAboutChannels := check.Area == areaReplication && check.Name != "paused" && check.Name != "preflight"
 	return isAboutChannels && !s.is.IsReplica()
 }
 

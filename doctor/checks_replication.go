@@ -39,13 +39,13 @@ var replicationChecks = []Check{
 		},
 	},
 	{
-		Name: "rehearsal",
+		Name: "preflight",
 		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
 				add := found.at(c.Name, "cluster "+c.Name)
 				for _, r := range c.Readiness.Obstacles {
 					// The check for a candidate reports the others, and anti_flap follows every failover.
-					if r.Rule == model.RuleRehearsal || (c.Readiness.Target != "" && r.Rule != model.RuleAntiFlap) {
+					if r.Rule == model.RulePreflight || (c.Readiness.Target != "" && r.Rule != model.RuleAntiFlap) {
 						add(diagnostics.Error, phrase.Sentence(r.Remedy), "%s", r.Message)
 					}
 				}
@@ -165,7 +165,7 @@ var replicationChecks = []Check{
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			_, text, _ := s.either("replica_net_timeout", "slave_net_timeout")
 			limit, _ := strconv.Atoi(text)
-			want := strconv.FormatFloat(c.Policy.Detection.Heartbeat.D().Seconds(), 'f', -1, 64)
+			want := strconv.FormatFloat(c.Policy.Detection.HeartbeatPeriod.D().Seconds(), 'f', -1, 64)
 			schema, known := s.Variables["performance_schema"]
 			blind := !s.mariadb() && ((known && off(schema)) || len(s.ReadErrors) > 0) // another check reports denied queries
 			if s.is.IsReplica() && !s.mariadb() && known && off(schema) {
@@ -174,12 +174,12 @@ var replicationChecks = []Check{
 			}
 			for _, src := range s.is.Channels {
 				switch timeout := time.Duration(limit) * time.Second; {
-				case src.Heartbeat == 0 && !blind:
+				case src.HeartbeatPeriod == 0 && !blind:
 					add(diagnostics.Error, "", "%sreplication heartbeats are disabled", of(src.Name)).
 						change(s, "HEARTBEAT_PERIOD", want, src.Name)
-				case timeout > 0 && src.Heartbeat.D() >= timeout:
+				case timeout > 0 && src.HeartbeatPeriod.D() >= timeout:
 					add(diagnostics.Error, "", "%sthe heartbeat period of %s is too long, because the replica drops "+
-						"its connection after %s without a heartbeat", of(src.Name), src.Heartbeat, timeout).
+						"its connection after %s without a heartbeat", of(src.Name), src.HeartbeatPeriod, timeout).
 						change(s, "HEARTBEAT_PERIOD", want, src.Name)
 				}
 			}

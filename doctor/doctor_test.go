@@ -95,10 +95,13 @@ var sicknesses = []sick{
 	{"channel_retry", diagnostics.Warning, "b:3306", "retry interval is 1m0s", "", main(1, func(s *Server) { s.Channels[0].ConnectRetry = 60 * second })},
 	{"channel_retry", diagnostics.Error, "y:3306", "after 5 failed attempts", "", shop(1, func(s *Server) { s.Channels[0].Retries = &number5 })},
 	{"channel_failover", diagnostics.Warning, "y:3306", "can change its source automatically", "", shop(1, func(s *Server) { s.Channels[0].AutoFailover = true })},
-	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeats are disabled", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
-	{"channel_heartbeat", diagnostics.Error, "y:3306", "heartbeats are disabled", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
-	{"channel_heartbeat", diagnostics.Error, "y:3306", "performance_schema is OFF", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat, s.Variables["performance_schema"] = 0, "OFF" })},
-	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeat period of 30s", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 30 * second; s.Variables["slave_net_timeout"] = "20" })},
+	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeats are disabled", "", main(1, func(s *Server) { s.State.Sources[0].HeartbeatPeriod = 0 })},
+	{"channel_heartbeat", diagnostics.Error, "y:3306", "heartbeats are disabled", "", shop(1, func(s *Server) { s.State.Sources[0].HeartbeatPeriod = 0 })},
+	{"channel_heartbeat", diagnostics.Error, "y:3306", "performance_schema is OFF", "", shop(1, func(s *Server) { s.State.Sources[0].HeartbeatPeriod, s.Variables["performance_schema"] = 0, "OFF" })},
+	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeat period of 30s", "", main(1, func(s *Server) {
+		s.State.Sources[0].HeartbeatPeriod = 30 * second
+		s.Variables["slave_net_timeout"] = "20"
+	})},
 	{"net_timeout", diagnostics.Warning, "b:3306", "slave_net_timeout is 3600 s", "SET GLOBAL slave_net_timeout = 60", main(1, variable("slave_net_timeout", "3600"))},
 	{"kill_timeout", diagnostics.Hint, "b:3306", "is 5 s", "", main(1, func(s *Server) {
 		s.State.Version, s.Variables["rpl_semi_sync_slave_kill_conn_timeout"] = "11.8.9-MariaDB", "5"
@@ -111,8 +114,8 @@ var sicknesses = []sick{
 	{"candidate", diagnostics.Error, "cluster main", "no replica can be promoted: b lags", "", func(f *Facts) {
 		f.Clusters[0].Readiness.Obstacles = []model.Refusal{{Rule: "no_candidate"}, {Rule: "lag", Message: "b lags"}}
 	}},
-	{"rehearsal", diagnostics.Error, "cluster main", "cannot open a new connection", "", func(f *Facts) {
-		f.Clusters[0].Readiness.Obstacles = []model.Refusal{{Rule: "rehearsal", Remedy: "renew the certificate",
+	{"preflight", diagnostics.Error, "cluster main", "cannot open a new connection", "", func(f *Facts) {
+		f.Clusters[0].Readiness.Obstacles = []model.Refusal{{Rule: "preflight", Remedy: "renew the certificate",
 			Message: "Remora cannot open a new connection to b"}}
 	}},
 	{"own_semi_sync", diagnostics.Warning, "x:3306", "the policy sets `durability: async`", "", func(f *Facts) {

@@ -295,7 +295,7 @@ func (s *Server) either(names ...string) (name, value string, ok bool) {
 
 // assess sets the assessment of each server. The doctor also examines ignored servers.
 func (c *Cluster) assess() {
-	input := model.Case{Policy: c.Policy, Snapshot: topology.Snapshot{Route: topology.Route{Writer: c.Writer}}}
+	input := model.Input{Policy: c.Policy, Snapshot: topology.Snapshot{Route: topology.Route{Writer: c.Writer}}}
 	input.Policy.Servers = nil
 	for _, s := range c.Servers {
 		input.Snapshot.Instances = append(input.Snapshot.Instances, topology.Instance{Addr: s.Addr, State: s.State,

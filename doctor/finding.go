@@ -63,7 +63,7 @@ func Examine(f *Facts) diagnostics.Report {
 		Findings: []diagnostics.Finding{}, Ready: len(f.Clusters) > 0}
 	for _, c := range f.Clusters {
 		c.assess()
-		r.Ready = r.Ready && !c.Readiness.RehearsedAt.IsZero() &&
+		r.Ready = r.Ready && !c.Readiness.PreflightAt.IsZero() &&
 			len(c.Readiness.Obstacles) == 0
 		if c.Readiness.Level != "" {
 			r.Readiness = append(r.Readiness, diagnostics.ClusterReadiness{Cluster: c.Name, Readiness: c.Readiness})

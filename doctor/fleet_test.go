@@ -43,7 +43,7 @@ func well() *Facts {
 	}
 	want := Want{ConnectRetry: second, ReplicationUser: "repl", TLS: "off", Sidecars: 3}
 	main := Cluster{Name: "main", Readiness: model.Readiness{Level: model.ReadyWithoutLoss,
-		RehearsedAt: time.Unix(1, 0)}, Writer: "a:3306",
+		PreflightAt: time.Unix(1, 0)}, Writer: "a:3306",
 		Epoch: 7, WriterGroup: 10, ReaderGroup: 20,
 		Policy: policy.Default(), Want: want}
 	main.Policy.Durability = policy.SemiSync
@@ -54,14 +54,14 @@ func well() *Facts {
 		if i == 0 {
 			s.Variables["read_only"], s.Origins["read_only"] = "OFF", "SQL"
 		} else {
-			s.State.Sources = []topology.Source{{Addr: "a:3306", Heartbeat: second / 2, IO: topology.ThreadYes,
+			s.State.Sources = []topology.Source{{Addr: "a:3306", HeartbeatPeriod: second / 2, IO: topology.ThreadYes,
 				SQL: topology.ThreadYes, GTID: true}}
 			s.Channels = []Channel{{ConnectRetry: second}}
 		}
 		main.Servers = append(main.Servers, s)
 	}
 	shop := Cluster{Name: "shop", Readiness: model.Readiness{Level: model.ReadyWithoutLoss,
-		RehearsedAt: time.Unix(1, 0)}, Writer: "x:3306",
+		PreflightAt: time.Unix(1, 0)}, Writer: "x:3306",
 		Epoch: 8, WriterGroup: 30, ReaderGroup: 40,
 		Policy: policy.Default(), Want: want}
 	for i, addr := range []topology.Addr{"x:3306", "y:3306"} {
@@ -73,7 +73,7 @@ func well() *Facts {
 		s.Plugins = map[string]bool{}
 		if i > 0 {
 			retries := 86400
-			s.State.Sources = []topology.Source{{Addr: "x:3306", Heartbeat: second / 2, IO: topology.ThreadYes,
+			s.State.Sources = []topology.Source{{Addr: "x:3306", HeartbeatPeriod: second / 2, IO: topology.ThreadYes,
 				SQL: topology.ThreadYes, GTID: true}}
 			s.Channels = []Channel{{ConnectRetry: second, Retries: &retries}}
 			s.State.ReadOnly, s.State.SuperReadOnly = true, true

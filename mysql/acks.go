@@ -48,7 +48,7 @@ func (a *actor) endAckWait(ctx context.Context, s *session) error {
 
 // resumeSemiSync enables semi-sync again if endAckWait disabled it and the server did not become
 // read-only: the server remains the primary, and must not confirm transactions that no replica has.
-// It continues after the end of the act, but only while this leader may change servers; otherwise
+// It continues after the end of the step, but only while this leader may change servers; otherwise
 // the next leader decides.
 func (a *actor) resumeSemiSync(ctx context.Context) {
 	on := a.enableAcks
@@ -66,8 +66,8 @@ func (a *actor) resumeSemiSync(ctx context.Context) {
 	a.log.Warn("semi-sync enabled again")
 }
 
-// withNewConnection does something over another connection, because that of the act waits or is
-// broken. It first ends statements that were not answered, and may take longer than the act.
+// withNewConnection does something over another connection, because that of the step waits or is
+// broken. It first ends statements that were not answered, and may take longer than the step.
 func (a *actor) withNewConnection(ctx context.Context, do func(context.Context, *actor) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.allow(withdrawLimit))
 	defer cancel()

@@ -68,26 +68,26 @@ func TestASwitchoverAndBackWithTheLeastPrivileges(t *testing.T) {
 	primary, next, third := top.Servers[0], top.Servers[1], top.Servers[2]
 	for round := range 2 {
 		write(t, primary, round)
-		twice(t, s, model.Step{Act: model.SetReadOnly, Target: addr(primary)})
+		twice(t, s, model.Step{Kind: model.SetReadOnly, Target: addr(primary)})
 		until := look(t, primary).Executed
-		twice(t, s, model.Step{Act: model.CatchUp, Target: addr(next), Until: until})
-		twice(t, s, model.Step{Act: model.Drain, Target: addr(next)})
+		twice(t, s, model.Step{Kind: model.CatchUp, Target: addr(next), Until: until})
+		twice(t, s, model.Step{Kind: model.ApplyRelayLog, Target: addr(next)})
 		if src := look(t, next).Source(); src.IO != topology.ThreadNo {
 			t.Errorf("after Drain the IO thread is %s", src.IO)
 		}
-		twice(t, s, model.Step{Act: model.Promote, Target: addr(next), SemiSync: &model.SemiSyncPlan{Source: true,
+		twice(t, s, model.Step{Kind: model.Promote, Target: addr(next), SemiSync: &model.SemiSyncPlan{Source: true,
 			WaitCount: 1}})
 		st := look(t, next)
 		if !st.Writable() || st.IsReplica() || !st.SemiSync.SourceEnabled || st.SemiSync.ReplicaEnabled {
 			t.Errorf("the promoted server: %+v", st)
 		}
 		for _, replica := range []*lab.Server{third, primary} {
-			twice(t, s, model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(next),
+			twice(t, s, model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(next),
 				SemiSync: &model.SemiSyncPlan{Replica: true}})
 			st := look(t, replica)
 			src := st.Source()
 			if st.Writable() || src == nil || src.Addr != addr(next) || src.IO != topology.ThreadYes || !src.GTID ||
-				src.Heartbeat.D() != 500*time.Millisecond || !st.SemiSync.ReplicaActive || st.SemiSync.SourceEnabled {
+				src.HeartbeatPeriod.D() != 500*time.Millisecond || !st.SemiSync.ReplicaActive || st.SemiSync.SourceEnabled {
 				t.Errorf("the repointed server: %+v, %+v", st, src)
 			}
 		}
@@ -104,11 +104,11 @@ func TestSetReadOnlyUndoneBySetWritable(t *testing.T) {
 	leastPrivileges(t, top)
 	s := servers(t, testConfig())
 	a := addr(top.Primary())
-	twice(t, s, model.Step{Act: model.SetReadOnly, Target: a})
+	twice(t, s, model.Step{Kind: model.SetReadOnly, Target: a})
 	if look(t, top.Primary()).Writable() {
 		t.Error("it is writable")
 	}
-	twice(t, s, model.Step{Act: model.SetWritable, Target: a, SemiSync: &model.SemiSyncPlan{Source: true}})
+	twice(t, s, model.Step{Kind: model.SetWritable, Target: a, SemiSync: &model.SemiSyncPlan{Source: true}})
 	if st := look(t, top.Primary()); !st.Writable() || !st.SemiSync.SourceEnabled {
 		t.Errorf("%+v", st)
 	}
@@ -169,14 +169,14 @@ func drainOfADeadSource(t *testing.T, stop, restart bool, workers int) {
 	if st := look(t, replica); st.HasApplied(written.Heads()) {
 		t.Fatal("the test has nothing to drain")
 	}
-	twice(t, s, model.Step{Act: model.Drain, Target: addr(replica)})
+	twice(t, s, model.Step{Kind: model.ApplyRelayLog, Target: addr(replica)})
 	if st := look(t, replica); !st.HasApplied(written.Heads()) {
 		t.Errorf("it executed %s of %s", st.Executed, written)
 	}
 	if row, err := replica.Row(testContext(t), "SELECT @@GLOBAL."+variable+" AS n"); err != nil || row["n"] != before {
 		t.Errorf("%s was %s and is %s, %v", variable, before, row["n"], err)
 	}
-	twice(t, s, model.Step{Act: model.Promote, Target: addr(replica)})
+	twice(t, s, model.Step{Kind: model.Promote, Target: addr(replica)})
 	hasWritten(t, replica, writes-1)
 }
 
@@ -189,7 +189,7 @@ func TestDrainNamesTheErrorOfTheSQLThread(t *testing.T) {
 		src := look(t, top.Servers[1]).Source()
 		return src.SQL == topology.ThreadNo && src.SQLError != "", src.SQLError
 	})
-	err := s.Do(testContext(t), model.Step{Act: model.Drain, Target: addr(top.Servers[1])})
+	err := s.Do(testContext(t), model.Step{Kind: model.ApplyRelayLog, Target: addr(top.Servers[1])})
 	var failed *Error
 	if !errors.As(err, &failed) || !failed.ServerAnswered || !strings.Contains(err.Error(), "error 1062") {
 		t.Errorf("%v", err)
@@ -209,7 +209,7 @@ func TestDrainIgnoresAnErrorIfEverythingIsApplied(t *testing.T) {
 	})
 	failed := since(t, top.Servers[0], look(t, replica).Executed)
 	whileOpen(t, replica, "SET gtid_next='"+failed.String()+"'", "BEGIN", "COMMIT", "SET gtid_next=AUTOMATIC")
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Drain, Target: addr(replica)}))
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.ApplyRelayLog, Target: addr(replica)}))
 	if src := look(t, replica).Source(); src.IO != topology.ThreadNo {
 		t.Errorf("it still receives: %+v", src)
 	}
@@ -223,7 +223,7 @@ func TestDrainStopsAtTheEndOfItsTime(t *testing.T) {
 		src := look(t, top.Servers[1]).Source()
 		return src.Received.Contains(written.Heads()), src.Received.String()
 	})
-	err := timeOutWhilePolling(t, top.Servers[1], model.Step{Act: model.Drain})
+	err := timeOutWhilePolling(t, top.Servers[1], model.Step{Kind: model.ApplyRelayLog})
 	if err == nil || !strings.Contains(err.Error(), "did not apply its relay log in time") {
 		t.Errorf("%v", err)
 	}
@@ -242,9 +242,9 @@ func TestAFrozenSourceDoesNotDelayActs(t *testing.T) {
 	}
 	must(t, top.Servers[0].Freeze())
 	for _, step := range []model.Step{
-		{Act: model.Drain, Target: addr(top.Servers[1])},
-		{Act: model.Promote, Target: addr(top.Servers[1]), SemiSync: &model.SemiSyncPlan{Source: true}},
-		{Act: model.Repoint, Target: addr(top.Servers[2]), Source: addr(top.Servers[1]),
+		{Kind: model.ApplyRelayLog, Target: addr(top.Servers[1])},
+		{Kind: model.Promote, Target: addr(top.Servers[1]), SemiSync: &model.SemiSyncPlan{Source: true}},
+		{Kind: model.Repoint, Target: addr(top.Servers[2]), Source: addr(top.Servers[1]),
 			SemiSync: &model.SemiSyncPlan{Replica: true}},
 	} {
 		start := time.Now()
@@ -258,7 +258,7 @@ func TestAFrozenSourceDoesNotDelayActs(t *testing.T) {
 
 func TestAnActOfAnotherPackageIsRefused(t *testing.T) {
 	s := servers(t, testConfig())
-	if err := s.Do(testContext(t), model.Step{Act: model.CommitRoute}); !errors.Is(err, ErrNotServerAct) {
+	if err := s.Do(testContext(t), model.Step{Kind: model.CommitRoute}); !errors.Is(err, ErrNotServerStep) {
 		t.Errorf("%v", err)
 	}
 }
@@ -270,7 +270,7 @@ func TestAnErrorSaysWhetherTheServerAnswered(t *testing.T) {
 
 	revoked := in(top.Primary(), "READ_ONLY ADMIN", "SYSTEM_VARIABLES_ADMIN")
 	must(t, top.Primary().Exec(testContext(t), "REVOKE "+revoked+" ON *.* FROM remora@'%'"))
-	err := servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.SetReadOnly, Target: a})
+	err := servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.SetReadOnly, Target: a})
 	if !errors.As(err, &failed) || !failed.ServerAnswered || failed.Op != "set_read_only" || failed.Addr != a ||
 		failed.Statement != in(top.Primary(), "SET GLOBAL read_only=1", "SET GLOBAL super_read_only=1") ||
 		client.ErrorNumber(err) != 1227 || !strings.Contains(err.Error(), revoked) {
@@ -281,14 +281,14 @@ func TestAnErrorSaysWhetherTheServerAnswered(t *testing.T) {
 	start := time.Now()
 	patient := testConfig()
 	patient.MinTimeout = topology.Duration(time.Hour) // only the limit of the step can end the wait
-	err = servers(t, patient).Do(t.Context(), model.Step{Act: model.SetReadOnly, Target: a,
+	err = servers(t, patient).Do(t.Context(), model.Step{Kind: model.SetReadOnly, Target: a,
 		Wait: topology.Duration(200 * time.Millisecond)})
 	suite.Within(t, "a step with a limit of 200 ms", time.Since(start), 10*time.Second)
 	if !errors.As(err, &failed) || failed.ServerAnswered {
 		t.Errorf("not arrived, after %v: %#v: %v", time.Since(start), failed, err)
 	}
 	must(t, top.Primary().Kill())
-	err = servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.SetReadOnly, Target: a})
+	err = servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.SetReadOnly, Target: a})
 	if !errors.As(err, &failed) || failed.ServerAnswered {
 		t.Errorf("nobody there: %#v: %v", failed, err)
 	}
@@ -300,7 +300,7 @@ func TestCloseEndsRunningActs(t *testing.T) {
 	must(t, top.Primary().Freeze())
 	done := make(chan error, 1)
 	go func() {
-		done <- s.Do(t.Context(), model.Step{Act: model.SetReadOnly, Target: addr(top.Primary()),
+		done <- s.Do(t.Context(), model.Step{Kind: model.SetReadOnly, Target: addr(top.Primary()),
 			Wait: topology.Duration(time.Hour)})
 	}()
 	time.AfterFunc(50*time.Millisecond, s.Close)
@@ -316,7 +316,7 @@ func TestCloseEndsRunningActs(t *testing.T) {
 	must(t, top.Primary().Thaw())
 }
 
-// If another leader is elected during an act, the old one must send no further statement. For
+// If another leader is elected during a step, the old one must send no further statement. For
 // example, a promotion that has removed the source must not make the server writable.
 func TestAReplacedLeaderSendsNoFurtherStatement(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2})
@@ -324,7 +324,7 @@ func TestAReplacedLeaderSendsNoFurtherStatement(t *testing.T) {
 	deposed := errors.New("deposed")
 	must(t, top.CaughtUp(testContext(t))) // idle replication is stopped with one statement
 	cfg := testConfig()
-	// On a busy machine, the act could otherwise end sessions, which takes more statements.
+	// On a busy machine, the step could otherwise end sessions, which takes more statements.
 	cfg.KillAfter = topology.Duration(testLimit)
 	// The allowed requests: none; the test write; that and the batch that removes the source.
 	for round, may := range []int{0, 1, 2} {
@@ -336,7 +336,7 @@ func TestAReplacedLeaderSendsNoFurtherStatement(t *testing.T) {
 			}
 			return nil
 		}
-		err := s.Do(testContext(t), model.Step{Act: model.Promote, Target: a})
+		err := s.Do(testContext(t), model.Step{Kind: model.Promote, Target: a})
 		var failed *Error
 		if !errors.As(err, &failed) || failed.ServerAnswered || failed.Statement == "" || !errors.Is(err, deposed) {
 			t.Errorf("after %d statements: %v", may, err)
@@ -350,7 +350,7 @@ func TestAReplacedLeaderSendsNoFurtherStatement(t *testing.T) {
 	}
 	s := servers(t, testConfig())
 	s.Confirm = func(context.Context) error { return deposed }
-	if err := s.Do(testContext(t), model.Step{Act: model.SetReadOnly, Target: addr(top.Servers[0])}); !errors.Is(err,
+	if err := s.Do(testContext(t), model.Step{Kind: model.SetReadOnly, Target: addr(top.Servers[0])}); !errors.Is(err,
 		deposed) {
 		t.Errorf("closing: %v", err)
 	}

@@ -19,7 +19,7 @@ func TestMariaDBHasNoClone(t *testing.T) {
 	only(t, lab.MariaDB, "MySQL has")
 	s := alone(t, lab.ServerOptions{})
 	must(t, s.SetWritable(testContext(t), false))
-	err := servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Clone, Target: addr(s),
+	err := servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Clone, Target: addr(s),
 		Source: "127.0.0.1:1"})
 	if err == nil || !strings.Contains(err.Error(), "set clone.command") {
 		t.Errorf("%v", err)
@@ -33,7 +33,7 @@ func TestARefusedCloneLeavesReplicationRunning(t *testing.T) {
 	donor, target := top.Servers[0], top.Servers[1]
 	unlogged(t, donor, CloneGrants()...)
 	for i, why := range []string{"clone_status", "max_allowed_packet"} {
-		err := servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Clone, Target: addr(target),
+		err := servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Clone, Target: addr(target),
 			Source: addr(donor)})
 		if err == nil || !strings.Contains(err.Error(), why) || !strings.Contains(err.Error(), "and then restarted") {
 			t.Errorf("%v", err)
@@ -92,7 +92,7 @@ func interruptClone(t *testing.T, words string, breakOff func(target *lab.Server
 	donor, target = cloneable(t)
 	write(t, donor, 1)
 	hasWritten(t, target, 1)
-	step = model.Step{Act: model.Clone, Target: addr(target), Source: addr(donor),
+	step = model.Step{Kind: model.Clone, Target: addr(target), Source: addr(donor),
 		Wait: topology.Duration(time.Minute)}
 	// In MiB/s, so that the clone takes some time.
 	must(t, target.Exec(testContext(t), "SET GLOBAL clone_max_data_bandwidth=1",
@@ -147,7 +147,7 @@ func TestADivergedMySQLServerIsCloned(t *testing.T) {
 	whileOpen(t, target, "INSERT INTO lab.writes VALUES (9, 9)")
 	write(t, donor, 1)
 	sv := servers(t, testConfig())
-	step := model.Step{Act: model.Clone, Target: addr(target), Source: addr(donor),
+	step := model.Step{Kind: model.Clone, Target: addr(target), Source: addr(donor),
 		Wait: topology.Duration(2 * time.Minute)}
 
 	must(t, target.SetWritable(testContext(t), true))
@@ -182,7 +182,7 @@ func TestADivergedMySQLServerIsCloned(t *testing.T) {
 		t.Errorf("cloned: closed %v, it stands at %s, its donor at %s", st.SuperReadOnly, st.Executed,
 			look(t, donor).Executed)
 	}
-	must(t, sv.Do(testContext(t), model.Step{Act: model.Repoint, Target: addr(target), Source: addr(donor)}))
+	must(t, sv.Do(testContext(t), model.Step{Kind: model.Repoint, Target: addr(target), Source: addr(donor)}))
 	write(t, donor, 2)
 	hasWritten(t, target, 2)
 	if row, err := target.Row(testContext(t), "SELECT COUNT(*) AS n FROM lab.writes WHERE writer=9"); err != nil ||
@@ -202,7 +202,7 @@ func TestADonorThatDiesDuringThePluginInstallation(t *testing.T) {
 		once.Do(func() { must(t, donor.Kill()) })
 		return nil
 	}
-	err := s.Do(testContext(t), model.Step{Act: model.Clone, Target: addr(target), Source: addr(donor)})
+	err := s.Do(testContext(t), model.Step{Kind: model.Clone, Target: addr(target), Source: addr(donor)})
 	if err == nil || !strings.Contains(err.Error(), "the clone plugin on the donor") {
 		t.Errorf("%v", err)
 	}
@@ -215,7 +215,7 @@ func TestACloneThatWouldEmptyATableIsRefused(t *testing.T) {
 	only(t, lab.MySQL, "MariaDB has no CLONE")
 	donor, target := cloneable(t)
 	unlogged(t, donor, "CREATE TABLE lab.plain (id INT) ENGINE=MyISAM")
-	err := servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Clone, Target: addr(target),
+	err := servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Clone, Target: addr(target),
 		Source: addr(donor)})
 	if err == nil || errors.Is(err, model.ErrDataGone) || !strings.Contains(err.Error(), "lab.plain (MyISAM)") {
 		t.Errorf("%v", err)

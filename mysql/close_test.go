@@ -45,7 +45,7 @@ func TestAReplacedLeaderEndsNoSession(t *testing.T) {
 		}
 		return nil
 	}
-	err := timeOutWhen(t, s, model.Step{Act: model.SetReadOnly, Target: addr(primary)},
+	err := timeOutWhen(t, s, model.Step{Kind: model.SetReadOnly, Target: addr(primary)},
 		func() bool { return asked.Load() > 1 })
 	if err == nil {
 		t.Error("it succeeded")
@@ -65,7 +65,7 @@ func waitingPrimary(t *testing.T) (*lab.Server, <-chan error) {
 	top := bare(t, 2)
 	primary := top.Servers[0]
 	must(t, primary.Exec(testContext(t), "CREATE TABLE lab.held (id INT)"))
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.SetSemiSync, Target: addr(primary),
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.SetSemiSync, Target: addr(primary),
 		SemiSync: &model.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}}))
 	ctx, c, told := testContext(t), sessionOf(t, primary, lab.AppUser), make(chan error, 1)
 	go func() {
@@ -108,7 +108,7 @@ func TestReconnectingClientsDoNotKeepAPrimaryWritable(t *testing.T) {
 			}
 		})
 	}
-	err = servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.SetReadOnly, Target: addr(primary)})
+	err = servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.SetReadOnly, Target: addr(primary)})
 	stop()
 	clients.Wait()
 	must(t, db.Close())
@@ -128,7 +128,7 @@ func TestSemiSyncIsEnabledAgainIfReadOnlyFails(t *testing.T) {
 	primary, told := waitingPrimary(t)
 	cfg, unlock := kept(t, primary)
 	hasEndedTheWait := func() bool { return len(told) > 0 && look(t, primary).SemiSync.Waiting == 0 }
-	if err := timeOutWhen(t, servers(t, cfg), model.Step{Act: model.SetReadOnly, Target: addr(primary)},
+	if err := timeOutWhen(t, servers(t, cfg), model.Step{Kind: model.SetReadOnly, Target: addr(primary)},
 		hasEndedTheWait); err == nil {
 		t.Fatal("it succeeded")
 	}
@@ -175,7 +175,7 @@ func TestAReplacedLeaderDoesNotChangeSemiSync(t *testing.T) {
 				}
 				return nil
 			}
-			err := timeOutWhen(t, s, model.Step{Act: model.SetReadOnly, Target: addr(primary)},
+			err := timeOutWhen(t, s, model.Step{Kind: model.SetReadOnly, Target: addr(primary)},
 				func() bool { return isDeposed.Load() || !look(t, primary).SemiSync.SourceEnabled })
 			if err == nil {
 				t.Fatal("it succeeded")
@@ -196,7 +196,7 @@ func TestTheStatementOfAnInterruptedActIsEnded(t *testing.T) {
 	s := servers(t, cfg)
 	ctx, giveUp := context.WithCancel(testContext(t))
 	ended := make(chan error, 1)
-	go func() { ended <- s.Do(ctx, model.Step{Act: model.SetReadOnly, Target: addr(primary)}) }()
+	go func() { ended <- s.Do(ctx, model.Step{Kind: model.SetReadOnly, Target: addr(primary)}) }()
 	eventually(t, "read_only to wait", func() (bool, string) { return waitingForReadOnly(t, primary), "" })
 	giveUp()
 	if err := <-ended; err == nil {
@@ -218,7 +218,7 @@ func TestAnAbandonedStatementIsEndedBeforeTheNextAct(t *testing.T) {
 	s := servers(t, withShortTimeouts(cfg))
 	ctx, giveUp := context.WithCancel(testContext(t))
 	ended := make(chan error, 1)
-	go func() { ended <- s.Do(ctx, model.Step{Act: model.SetReadOnly, Target: addr(primary)}) }()
+	go func() { ended <- s.Do(ctx, model.Step{Kind: model.SetReadOnly, Target: addr(primary)}) }()
 	eventually(t, "read_only to wait", func() (bool, string) { return waitingForReadOnly(t, primary), "" })
 	must(t, primary.Freeze())
 	giveUp()
@@ -233,7 +233,7 @@ func TestAnAbandonedStatementIsEndedBeforeTheNextAct(t *testing.T) {
 		t.Error("it may yet be executed, and that is not told")
 	}
 	before := time.Now()
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetWritable, Target: addr(primary)}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetWritable, Target: addr(primary)}))
 	if waitingForReadOnly(t, primary) {
 		t.Error("the statement of before still waits")
 	}
@@ -254,7 +254,7 @@ func waitingForReadOnly(t *testing.T, s *lab.Server) bool {
 	return row["n"] != "0"
 }
 
-// An act can send statements over a second connection, such as the one that disables semi-sync. If
+// A step can send statements over a second connection, such as the one that disables semi-sync. If
 // the server executed it late, it would confirm transactions that no replica has.
 func TestStatementsOfASecondConnectionAreEndedBeforeTheNextAct(t *testing.T) {
 	runParallel(t)
@@ -285,7 +285,7 @@ func TestStatementsOfASecondConnectionAreEndedBeforeTheNextAct(t *testing.T) {
 			if isSentAfterTheTimeout := strings.HasSuffix(sent, "=1"); isSentAfterTheTimeout {
 				isStuck = func() bool { return !look(t, primary).SemiSync.SourceEnabled }
 			}
-			err := timeOutWhen(t, s, model.Step{Act: model.SetReadOnly, Target: addr(primary), Wait: actLimit}, isStuck)
+			err := timeOutWhen(t, s, model.Step{Kind: model.SetReadOnly, Target: addr(primary), Wait: actLimit}, isStuck)
 			if err == nil || !isFrozen.Load() {
 				t.Fatalf("it stood still: %t; %v", isFrozen.Load(), err)
 			}
@@ -295,7 +295,7 @@ func TestStatementsOfASecondConnectionAreEndedBeforeTheNextAct(t *testing.T) {
 			}
 			must(t, primary.Thaw())
 			plan := &model.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}
-			must(t, s.Do(testContext(t), model.Step{Act: model.SetWritable, Target: addr(primary), SemiSync: plan}))
+			must(t, s.Do(testContext(t), model.Step{Kind: model.SetWritable, Target: addr(primary), SemiSync: plan}))
 			if _, ok := s.StatementsEnded(addr(primary)); !ok || !look(t, primary).SemiSync.SourceEnabled {
 				t.Errorf("settled %t, left %+v", ok, s.lost.at(addr(primary)))
 			}
@@ -338,7 +338,7 @@ func TestAKilledSessionIsCheckedAtIncreasingIntervals(t *testing.T) {
 	s.lost.add(addr(primary), lostStatement{id, "DO LOAD_FILE"})
 	const polls = 15
 	before, began := asked(), time.Now()
-	err := timeOutWhen(t, s, model.Step{Act: model.SetWritable, Target: addr(primary)},
+	err := timeOutWhen(t, s, model.Step{Kind: model.SetWritable, Target: addr(primary)},
 		func() bool { return asked()-before >= polls })
 	if err == nil || !strings.Contains(err.Error(), "is still running in session") {
 		t.Errorf("%v", err)

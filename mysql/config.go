@@ -43,21 +43,21 @@ type Config struct {
 
 	// ProbeTimeout limits probes whose context has no deadline.
 	ProbeTimeout topology.Duration `yaml:"-" json:"-"`
-	// ActTimeout bounds the statements that restore a server after a failed act.
-	ActTimeout topology.Duration `yaml:"-" json:"-"`
+	// StepTimeout bounds the statements that restore a server after a failed act.
+	StepTimeout topology.Duration `yaml:"-" json:"-"`
 	// KillAfter is how long running statements may delay read_only before their sessions are ended.
 	KillAfter topology.Duration `yaml:"-" json:"kill_after"`
 
-	// Heartbeat and ConnectRetry are set on each replica: the time between heartbeats of an idle
+	// HeartbeatPeriod and ConnectRetry are set on each replica: the time between heartbeats of an idle
 	// source, and between attempts to connect to a lost one (in whole seconds, at least one).
-	Heartbeat    topology.Duration `yaml:"-" json:"-"`
-	ConnectRetry topology.Duration `yaml:"-" json:"connect_retry"`
+	HeartbeatPeriod topology.Duration `yaml:"-" json:"-"`
+	ConnectRetry    topology.Duration `yaml:"-" json:"connect_retry"`
 
 	// EnableEvents lets a promotion enable all scheduled events if it is not known which of them
 	// ran on the old primary.
 	EnableEvents bool `yaml:"enable_events" json:"enable_events"`
 
-	// MinTimeout raises the built-in time limits of acts. Only tests set it, so that their results do
+	// MinTimeout raises the built-in time limits of steps. Only tests set it, so that their results do
 	// not depend on the load of the machine.
 	MinTimeout topology.Duration `yaml:"-" json:"-"`
 
@@ -103,8 +103,8 @@ func DefaultConfig() Config {
 	d := func(d time.Duration) topology.Duration { return topology.Duration(d) }
 	return Config{
 		TLS: TLS{Mode: TLSOff}, ReplicationTLS: TLSOff,
-		ProbeTimeout: d(500 * time.Millisecond), ActTimeout: d(10 * time.Second), KillAfter: d(100 * time.Millisecond),
-		Heartbeat: d(500 * time.Millisecond), ConnectRetry: d(time.Second),
+		ProbeTimeout: d(500 * time.Millisecond), StepTimeout: d(10 * time.Second), KillAfter: d(100 * time.Millisecond),
+		HeartbeatPeriod: d(500 * time.Millisecond), ConnectRetry: d(time.Second),
 	}
 }
 
@@ -119,8 +119,8 @@ func CheckPublicKeys(file string) error {
 func (c Config) Complete() *Config {
 	def := DefaultConfig()
 	for _, v := range []struct{ have, want *topology.Duration }{
-		{&c.ProbeTimeout, &def.ProbeTimeout}, {&c.ActTimeout, &def.ActTimeout}, {&c.KillAfter, &def.KillAfter},
-		{&c.Heartbeat, &def.Heartbeat}, {&c.ConnectRetry, &def.ConnectRetry},
+		{&c.ProbeTimeout, &def.ProbeTimeout}, {&c.StepTimeout, &def.StepTimeout}, {&c.KillAfter, &def.KillAfter},
+		{&c.HeartbeatPeriod, &def.HeartbeatPeriod}, {&c.ConnectRetry, &def.ConnectRetry},
 	} {
 		if *v.have <= 0 {
 			*v.have = *v.want

@@ -51,19 +51,19 @@ func TestEventsThatCanWaitFollowAfterThePromotion(t *testing.T) {
 	must(t, old.Exec(ctx, "CREATE EVENT lab.of_root"+daily+"DO DO 1", "CREATE EVENT lab.off"+daily+"DISABLE DO DO 1"))
 	must(t, top.CaughtUp(ctx))
 
-	must(t, s.Do(ctx, model.Step{Act: model.SetReadOnly, Target: addr(old)}))
+	must(t, s.Do(ctx, model.Step{Kind: model.SetReadOnly, Target: addr(old)}))
 	if old.Flavor() == lab.MariaDB { // root can write in spite of read_only
 		expectEnabled(t, old, "after read_only", many)
 	}
 	outdated := &topology.Events{}
-	must(t, s.Do(ctx, model.Step{Act: model.Promote, Target: addr(next), Events: outdated, EventsOf: addr(old)}))
+	must(t, s.Do(ctx, model.Step{Kind: model.Promote, Target: addr(next), Events: outdated, EventsOf: addr(old)}))
 	expectEnabled(t, next, "after the promotion", 1)
 
-	enable := model.Step{Act: model.EnableEvents, Target: addr(next), Events: look(t, old).Events}
+	enable := model.Step{Kind: model.EnableEvents, Target: addr(next), Events: look(t, old).Events}
 	twice(t, s, enable)
 	expectEnabled(t, next, "after the repair", many+1)
-	must(t, s.Do(ctx, model.Step{Act: model.Repoint, Target: addr(old), Source: addr(next)}))
-	twice(t, s, model.Step{Act: model.DisableEvents, Target: addr(old)})
+	must(t, s.Do(ctx, model.Step{Kind: model.Repoint, Target: addr(old), Source: addr(next)}))
+	twice(t, s, model.Step{Kind: model.DisableEvents, Target: addr(old)})
 	expectEnabled(t, old, "after the repair", 0)
 	if !dialectFor(t, old).IsReadOnly(look(t, old)) {
 		t.Error("the old primary is no longer fully read-only")
@@ -89,7 +89,7 @@ func TestMoreEventsThanAnAnswerHasRowsDoNotStopAPromotion(t *testing.T) {
 	must(t, next.Exec(ctx, "SET STATEMENT sql_log_bin=0, sql_mode='' FOR INSERT INTO mysql.event (db, name, body,"+
 		" body_utf8, definer, execute_at, modified, status, originator, character_set_client, collation_connection,"+
 		" db_collation) VALUES "+strings.Join(rows, ",")))
-	must(t, servers(t, testConfig()).Do(ctx, model.Step{Act: model.Promote, Target: addr(next),
+	must(t, servers(t, testConfig()).Do(ctx, model.Step{Kind: model.Promote, Target: addr(next),
 		Events: &topology.Events{}}))
 	if st := look(t, next); !st.Writable() || st.Events == nil || st.Events.WaitingCount != 16400 {
 		t.Errorf("writable: %t, events: %+v", st.Writable(), st.Events)
@@ -178,7 +178,7 @@ func TestTheListOfLockedTablesHasALimit(t *testing.T) {
 	}
 }
 
-func TestTheRehearsalSendsTheQueriesOfAPromotion(t *testing.T) {
+func TestThePreflightSendsTheQueriesOfAPromotion(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2})
 	ctx, r, s := testContext(t), startRelay(t, top.Servers[1], ""), servers(t, testConfig())
 	sent := func() (statements []string) {
@@ -191,11 +191,11 @@ func TestTheRehearsalSendsTheQueriesOfAPromotion(t *testing.T) {
 	}
 	s.Test(ctx, r.addr, true)
 	rehearsed := strings.Join(sent(), ";")
-	must(t, s.Do(ctx, model.Step{Act: model.Promote, Target: r.addr, Events: &topology.Events{}}))
+	must(t, s.Do(ctx, model.Step{Kind: model.Promote, Target: r.addr, Events: &topology.Events{}}))
 	for _, text := range sent() {
 		readsTable := strings.HasPrefix(text, "SELECT") && strings.Contains(text, " FROM ")
 		if (readsTable || strings.HasPrefix(text, "SHOW")) && !strings.Contains(rehearsed, text) {
-			t.Errorf("the rehearsal lacks %s", text)
+			t.Errorf("the preflight lacks %s", text)
 		}
 	}
 }

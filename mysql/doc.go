@@ -5,12 +5,12 @@
 // before the deadline of its context. The view says whether the server refuses Remora, does not
 // listen or does not answer. If the kept connection breaks, the prober reports it immediately.
 //
-// [Servers] executes the steps of a plan on the servers. Each act is idempotent: it reads the
+// [Servers] executes the steps of a plan on the servers. Each step is idempotent: it reads the
 // state, changes what differs and verifies the result. An error is an [*Error], which contains the
 // act, the server and the statement, and says whether the server answered.
 //
 // The package makes no decisions: whether transactions may be lost, and which server becomes the
-// primary, is decided before an act. It creates no users and does not change configuration files.
+// primary, is decided before a step. It creates no users and does not change configuration files.
 //
 // # Privileges
 //

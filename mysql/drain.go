@@ -24,13 +24,13 @@ const (
 	pollMost  = 50 * time.Millisecond
 )
 
-// drain stops receiving and waits until everything that was received is applied. The IO thread
+// applyRelayLog stops receiving and waits until everything that was received is applied. The IO thread
 // remains stopped, and the server uses GTID positioning as before.
 //
 // It starts stopped SQL threads while the IO thread still runs; [dialect.Dialect.KeepRelayLog]
 // describes what happens if both are stopped. If the SQL thread stopped with an error, see
-// [actor.drainFailed]. It waits only for the default channel if others have failed.
-func (a *actor) drain(ctx context.Context, _ model.Step) error {
+// [actor.applyFailed]. It waits only for the default channel if others have failed.
+func (a *actor) applyRelayLog(ctx context.Context, _ model.Step) error {
 	r, err := a.read(ctx)
 	if err != nil {
 		return err
@@ -42,7 +42,7 @@ func (a *actor) drain(ctx context.Context, _ model.Step) error {
 	}
 	if c := r.DefaultChannel(); c != nil && c.SQL != topology.ThreadYes && c.SQLErrno != 0 &&
 		!r.State.IsPastStrictError(&c.Source) {
-		return a.drainFailed(ctx, r, *c)
+		return a.applyFailed(ctx, r, *c)
 	}
 	if err := a.disableAckWait(ctx, r); err != nil { // such a wait also prevents a stop
 		return err
@@ -60,7 +60,7 @@ func (a *actor) drain(ctx context.Context, _ model.Step) error {
 		}
 	}
 	r, err = a.applied(ctx, r, "apply its relay log", received, func(r *dialect.Reading) bool {
-		isApplying := func(c dialect.Channel) bool { return !r.IsFailedSecondary(&c) && !drained(r.State, &c) }
+		isApplying := func(c dialect.Channel) bool { return !r.IsFailedSecondary(&c) && !hasAppliedRelayLog(r.State, &c) }
 		return !slices.ContainsFunc(r.Channels, isApplying) && r.State.HasApplied(received) && a.workersIdle(ctx, r)
 	})
 	if err != nil {
@@ -69,9 +69,9 @@ func (a *actor) drain(ctx context.Context, _ model.Step) error {
 	return a.restorePositioning(ctx, r)
 }
 
-// drainFailed is drain for a channel whose SQL thread stopped with an error. It changes nothing
+// applyFailed is drain for a channel whose SQL thread stopped with an error. It changes nothing
 // unless everything is applied, so that the relay log is not lost.
-func (a *actor) drainFailed(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
+func (a *actor) applyFailed(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
 	if !c.GTID || r.State.MultiSource() || !r.State.HasApplied(c.Received) {
 		return a.stoppedAtError(c)
 	}
@@ -157,13 +157,13 @@ func (a *actor) restorePositioning(ctx context.Context, r *dialect.Reading) erro
 	return a.restoreSettings(ctx)
 }
 
-// drained says whether a channel whose IO thread is stopped has applied everything.
+// hasAppliedRelayLog says whether a channel whose IO thread is stopped has applied everything.
 //
 // A running SQL thread reports that it waits at the end of the relay log. If it is stopped, all
 // received GTIDs must be executed. The server forgets the received GTIDs when it restarts; then the
 // positions in the source's binary logs must be equal. Without GTID neither is reliable, because a
 // change of the relay log position makes these positions equal.
-func drained(st *topology.State, c *dialect.Channel) bool {
+func hasAppliedRelayLog(st *topology.State, c *dialect.Channel) bool {
 	switch {
 	case c.IO != topology.ThreadNo || !st.HasApplied(c.Received):
 		return false
@@ -207,7 +207,7 @@ func (a *actor) catchUp(ctx context.Context, step model.Step) error {
 // applied waits until done returns true for a state of the server, and returns that state. One
 // statement waits on the server until it has executed `until`, and then reads the state. applied
 // starts stopped SQL threads unless they have an error, and removes what prevents the applier from
-// continuing, as far as the act may do that.
+// continuing, as far as the step may do that.
 func (a *actor) applied(ctx context.Context, r *dialect.Reading, what string, until gtid.Set,
 	done func(*dialect.Reading) bool) (*dialect.Reading, error) {
 	delay, early := pollFirst, false
@@ -262,7 +262,7 @@ func (a *actor) startAppliers(ctx context.Context, r *dialect.Reading) error {
 		switch {
 		case a.op == string(model.CatchUp) && c.IO == topology.ThreadNo && c.IOErrno != 0:
 			return a.failed("its IO thread stopped with error %d: %s", c.IOErrno, c.IOError)
-		case c.SQL == topology.ThreadYes, a.limits.KeepsApplier, a.op == string(model.Drain) && r.IsFailedSecondary(&c):
+		case c.SQL == topology.ThreadYes, a.limits.KeepsApplier, a.op == string(model.ApplyRelayLog) && r.IsFailedSecondary(&c):
 			continue
 		case c.SQLErrno != 0 && !r.State.IsPastStrictError(&c.Source):
 			return a.stoppedAtError(c)

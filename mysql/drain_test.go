@@ -38,7 +38,7 @@ func TestDrained(t *testing.T) {
 		{"stopped after a repoint to the relay log",
 			with(func(c *dialect.Channel) { c.SQL, c.Received, c.GTID = topology.ThreadNo, gtid.Set{}, false }), false},
 	} {
-		if got := drained(st, c.c); got != c.want {
+		if got := hasAppliedRelayLog(st, c.c); got != c.want {
 			t.Errorf("%s: %t", c.name, got)
 		}
 	}

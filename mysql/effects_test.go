@@ -55,10 +55,10 @@ func functionsByName(t *testing.T) map[string][]*ast.FuncDecl {
 	return functions
 }
 
-// The guard judges only the effects that an act declares.
+// The guard judges only the effects that a step declares.
 func TestEachActDeclaresWhatItCanDelete(t *testing.T) {
 	functions := functionsByName(t)
-	entries := map[model.Act]string{model.Discard: "discard", model.Locate: "Locate",
+	entries := map[model.StepKind]string{model.Discard: "discard", model.Locate: "Locate",
 		model.SaveErrant: "SaveTransactions"}
 	for act, f := range acts {
 		entries[act] = filepath.Ext(runtime.FuncForPC(reflect.ValueOf(f).Pointer()).Name())[1:]

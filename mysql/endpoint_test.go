@@ -41,7 +41,7 @@ func TestEndpointsAreReadAndActedOnLikeServers(t *testing.T) {
 	defer p.Close()
 	st := p.Probe(ctx).State
 	if st == nil || st.Source() == nil || st.Source().IO != topology.ThreadYes || st.Writable() ||
-		st.Source().Heartbeat.D() != 500*time.Millisecond ||
+		st.Source().HeartbeatPeriod.D() != 500*time.Millisecond ||
 		!st.HasApplied(st.Source().Received) || st.Executed.Empty() {
 		t.Fatalf("the replica: %+v", st)
 	}
@@ -57,14 +57,14 @@ func TestEndpointsAreReadAndActedOnLikeServers(t *testing.T) {
 	if src := p.Probe(ctx).State.Source(); src.IO != topology.ThreadConnecting || src.IOErrno == 0 {
 		t.Errorf("the replica of a dead source: %+v", src)
 	}
-	do(model.Step{Act: model.StopReceiving, Target: topology.Addr(next.Addr), Source: topology.Addr(primary.Addr)})
-	do(model.Step{Act: model.Drain, Target: topology.Addr(next.Addr)})
-	do(model.Step{Act: model.Promote, Target: topology.Addr(next.Addr)})
-	do(model.Step{Act: model.Repoint, Target: topology.Addr(other.Addr), Source: topology.Addr(next.Addr)})
+	do(model.Step{Kind: model.StopReceiving, Target: topology.Addr(next.Addr), Source: topology.Addr(primary.Addr)})
+	do(model.Step{Kind: model.ApplyRelayLog, Target: topology.Addr(next.Addr)})
+	do(model.Step{Kind: model.Promote, Target: topology.Addr(next.Addr)})
+	do(model.Step{Kind: model.Repoint, Target: topology.Addr(other.Addr), Source: topology.Addr(next.Addr)})
 	primary.Revive()
-	do(model.Step{Act: model.Repoint, Target: topology.Addr(primary.Addr), Source: topology.Addr(next.Addr)})
-	do(model.Step{Act: model.SetReadOnly, Target: topology.Addr(next.Addr)})
-	do(model.Step{Act: model.SetWritable, Target: topology.Addr(next.Addr)})
+	do(model.Step{Kind: model.Repoint, Target: topology.Addr(primary.Addr), Source: topology.Addr(next.Addr)})
+	do(model.Step{Kind: model.SetReadOnly, Target: topology.Addr(next.Addr)})
+	do(model.Step{Kind: model.SetWritable, Target: topology.Addr(next.Addr)})
 	if !next.Writable() || other.Writable() || primary.Source() != next.Addr || other.Source() != next.Addr {
 		t.Errorf("after the failover: writable %t, %s follows %s, %s follows %s", next.Writable(), primary.Addr,
 			primary.Source(), other.Addr, other.Source())

@@ -6,9 +6,9 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// Error is returned by all acts.
+// Error is returned by all steps.
 type Error struct {
-	Op        string        // the act
+	Op        string        // the step
 	Addr      topology.Addr // the instance
 	Statement string        // without passwords; empty if no statement failed
 	// ServerAnswered says that the server answered: with an error, or with an unexpected state. If it

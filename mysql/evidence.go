@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// While clients can write, an act ends only the sessions that are known to block it, see
+// While clients can write, a step ends only the sessions that are known to block it, see
 // [model.Limits].
 
 // lockingTransactions lists the sessions with row locks, which would block an applier.
@@ -27,7 +27,7 @@ func sessionIDs(ctx context.Context, s *session, query string) (ids []uint64) {
 	return ids
 }
 
-// blockers returns those of the sessions that the server names as the reason why the act waits.
+// blockers returns those of the sessions that the server names as the reason why the step waits.
 func (a *actor) blockers(ctx context.Context, helper *session, sessions []process) []process {
 	ids := sessionIDs(ctx, helper, fmt.Sprintf(dialect.LockOwners, a.session.ID))
 	return xslices.Filter(sessions, func(p process) bool { return slices.Contains(ids, p.id) })

@@ -36,7 +36,7 @@ func TestAPlannedReadOnlyEndsOnlyWhatBlocksItAndCanBeUndone(t *testing.T) {
 	s := startReplication(t, lab.Spec{Servers: 1}).Primary()
 	must(t, s.Exec(testContext(t), "CREATE TABLE lab.plain (id INT) ENGINE=MyISAM", "CREATE TABLE lab.three (id INT)",
 		"INSERT INTO lab.three VALUES (1), (2), (3)"))
-	step := model.Step{Act: model.SetReadOnly, Target: addr(s), Drain: topology.Duration(time.Millisecond),
+	step := model.Step{Kind: model.SetReadOnly, Target: addr(s), GracePeriod: topology.Duration(time.Millisecond),
 		Limits: careful}
 	idle, reading, writing := sessionOf(t, s, lab.AppUser), sessionOf(t, s, lab.AppUser), sessionOf(t, s, lab.AppUser)
 	attached, host := sessionOf(t, s, lab.AppUser), ""
@@ -81,7 +81,7 @@ func TestASwitchoverEndsOnlyTheKnownHolderOfALock(t *testing.T) {
 	s := startReplication(t, lab.Spec{Servers: 2}).Servers[1]
 	idle, backup := sessionOf(t, s, lab.AppUser), sessionOf(t, s, lab.RootUser)
 	do(t, backup, "FLUSH LOCAL TABLES WITH READ LOCK")
-	err := servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Promote, Target: addr(s),
+	err := servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(s),
 		Limits: careful})
 	_, backupErr := backup.ExecContext(testContext(t), "SELECT 1")
 	if isKnown := s.Flavor() == lab.MySQL; (err == nil) != isKnown || (backupErr != nil) != isKnown {
@@ -98,10 +98,10 @@ func TestARepointKeepsAStoppedApplierAndSetsADelay(t *testing.T) {
 	if !look(t, s).Source().HasUntil {
 		t.Error("the reading has no UNTIL condition")
 	}
-	step := model.Step{Act: model.Repoint, Target: addr(s), Source: addr(top.Servers[1]),
+	step := model.Step{Kind: model.Repoint, Target: addr(s), Source: addr(top.Servers[1]),
 		Limits: model.Limits{KeepsApplier: true}}
 	twice(t, acts, step)
-	must(t, acts.Do(testContext(t), model.Step{Act: model.StopReceiving, Target: step.Target, Source: step.Source,
+	must(t, acts.Do(testContext(t), model.Step{Kind: model.StopReceiving, Target: step.Target, Source: step.Source,
 		Limits: step.Limits}))
 	if src := look(t, s).Source(); src.Addr != step.Source || src.SQL != topology.ThreadNo {
 		t.Errorf("%+v", src)
@@ -118,7 +118,7 @@ func TestARepointKeepsAStoppedReceiver(t *testing.T) {
 	s, acts := top.Servers[2], servers(t, testConfig())
 	for n, stop := range []string{"STOP REPLICA IO_THREAD", "STOP REPLICA"} {
 		must(t, s.Exec(testContext(t), stop))
-		step := model.Step{Act: model.Repoint, Target: addr(s), Source: addr(top.Servers[1-n]),
+		step := model.Step{Kind: model.Repoint, Target: addr(s), Source: addr(top.Servers[1-n]),
 			Limits: model.Limits{KeepsReceiver: true, KeepsApplier: n == 1}}
 		twice(t, acts, step)
 		if src := look(t, s).Source(); src.Addr != step.Source || src.IO != topology.ThreadNo ||
@@ -134,7 +134,7 @@ func TestAReceiverWithoutAStoredAccountConnectsAgain(t *testing.T) {
 	must(t, s.Exec(testContext(t), "STOP REPLICA", "CHANGE REPLICATION SOURCE TO SOURCE_USER='', SOURCE_PASSWORD=''",
 		fmt.Sprintf("START REPLICA USER='%s' PASSWORD='%s'", lab.ReplUser.Name, lab.ReplUser.Password)))
 	eventually(t, "the receiver", func() (bool, string) { return look(t, s).Source().IO == topology.ThreadYes, "" })
-	step := model.Step{Act: model.SetSemiSync, Target: addr(s), SemiSync: &model.SemiSyncPlan{}}
+	step := model.Step{Kind: model.SetSemiSync, Target: addr(s), SemiSync: &model.SemiSyncPlan{}}
 	without := testConfig()
 	without.ReplicationUser = ""
 	if err := servers(t, without).Do(testContext(t), step); err == nil || look(t, s).Source().IO != topology.ThreadYes {
@@ -146,19 +146,19 @@ func TestAReceiverWithoutAStoredAccountConnectsAgain(t *testing.T) {
 	}
 }
 
-func TestARehearsalFindsWhatOldSessionsDoNotNotice(t *testing.T) {
+func TestAPreflightFindsWhatOldSessionsDoNotNotice(t *testing.T) {
 	s := startReplication(t, lab.Spec{Servers: 1}).Primary()
 	must(t, s.Exec(testContext(t), "REVOKE RELOAD ON *.* FROM remora@'%'", "ALTER USER repl@'%' PASSWORD EXPIRE "+
 		"INTERVAL 3 DAY",
 		"REVOKE REPLICATION SLAVE ON *.* FROM repl@'%'"))
 	found := servers(t, testConfig()).Test(testContext(t), addr(s), true)
-	if text := fmt.Sprint(found.Rehearsed, found.Replication); !strings.Contains(text, "lacks RELOAD") ||
+	if text := fmt.Sprint(found.Preflight, found.Replication); !strings.Contains(text, "lacks RELOAD") ||
 		!strings.Contains(text, "the password of repl") || !strings.Contains(text, "REPLICATION SLAVE") {
 		t.Errorf("%+v", found)
 	}
 	must(t, s.Exec(testContext(t), "ALTER USER repl@'%' ACCOUNT LOCK", "GRANT INSERT ON other.* TO app@'%'"))
 	later := servers(t, testConfig()).Test(testContext(t), addr(s), true)
-	if before, after := found.Rehearsed.Rights, later.Rehearsed.Rights; !strings.Contains(later.Replication, "locked") ||
+	if before, after := found.Preflight.Rights, later.Preflight.Rights; !strings.Contains(later.Replication, "locked") ||
 		before["app"] == after["app"] || before["remora"] != after["remora"] {
 		t.Errorf("%+v", later)
 	}
@@ -178,7 +178,7 @@ func TestARehearsalFindsWhatOldSessionsDoNotNotice(t *testing.T) {
 		acts.Test(testContext(t), addr(s), true)
 	}
 	if found := servers(t, testConfig()).Test(testContext(t), addr(s), true); found.Replication+found.Untested != "" {
-		t.Errorf("the rehearsals have locked the account: %+v", found)
+		t.Errorf("the preflights have locked the account: %+v", found)
 	}
 }
 
@@ -192,7 +192,7 @@ func TestAnEventThatWasChangedAfterTheLastReadingStaysDisabled(t *testing.T) {
 	events := look(t, old).Events
 	must(t, old.Exec(testContext(t), "ALTER EVENT lab.ended DISABLE"))
 	must(t, top.CaughtUp(testContext(t)))
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Promote, Target: addr(next),
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(next),
 		Events: events}))
 	row, err := next.Row(testContext(t), "SELECT GROUP_CONCAT(EVENT_NAME) AS names FROM information_schema.EVENTS"+
 		" WHERE STATUS = 'ENABLED'")

@@ -18,9 +18,9 @@ import (
 )
 
 func (a *actor) setReadOnly(ctx context.Context, step model.Step) error {
-	a.planned = step.Drain > 0
+	a.planned = step.GracePeriod > 0
 	if a.planned {
-		if err := a.finish(ctx, step.Drain.D(), step.ProxiesDrained); err != nil {
+		if err := a.finish(ctx, step.GracePeriod.D(), step.ProxiesAreIdle); err != nil {
 			a.log.Warn("transactions not awaited", "error", err)
 		}
 	}
@@ -173,7 +173,7 @@ func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
 	}
 }
 
-// isReading says that the request of the act has got past its statements.
+// isReading says that the request of the step has got past its statements.
 func (a *actor) isReading(ctx context.Context, helper *session) bool {
 	list, _ := a.processes(ctx, helper) // the next query has the same error
 	return slices.ContainsFunc(list, func(line sqltext.Row) bool {

@@ -49,7 +49,7 @@ func TestSetReadOnlyEndsApplicationSessionsAndNoOthers(t *testing.T) {
 	do(t, busy, "START TRANSACTION")
 	do(t, busy, "INSERT INTO lab.writes VALUES (1, 1)")
 
-	twice(t, servers(t, cfg), model.Step{Act: model.SetReadOnly, Target: addr(primary)})
+	twice(t, servers(t, cfg), model.Step{Kind: model.SetReadOnly, Target: addr(primary)})
 
 	for name, c := range map[string]*sql.Conn{"idle": idle, "in a transaction": busy} {
 		if _, err := c.ExecContext(testContext(t), "COMMIT"); err == nil {
@@ -103,7 +103,7 @@ func TestSetReadOnlyEndsLocksAndLongStatements(t *testing.T) {
 		ended <- err
 	}()
 	start := time.Now()
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.SetReadOnly, Target: addr(primary)}))
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.SetReadOnly, Target: addr(primary)}))
 	t.Logf("it took %v", time.Since(start))
 	if err := <-ended; err == nil { // the session with the lock was ended first, so the write succeeded before read_only
 		if row, err := primary.Row(testContext(t), "SELECT COUNT(*) AS n FROM lab.writes"); err != nil || row["n"] != "1" {
@@ -125,7 +125,7 @@ func TestSetReadOnlyEndsACommitThatWaitsForAnAcknowledgement(t *testing.T) {
 	}()
 	eventually(t, "the commit to wait", func() (bool, string) { return look(t, primary).SemiSync.Waiting == 1, "" })
 	start := time.Now()
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.SetReadOnly, Target: addr(primary)}))
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.SetReadOnly, Target: addr(primary)}))
 	t.Logf("it took %v", time.Since(start))
 	if err := <-ended; err == nil {
 		t.Error("the client was told that its commit is done, and no replica has it")
@@ -141,7 +141,7 @@ func TestSetReadOnlyThatFailsLeavesNothingBehind(t *testing.T) {
 	cfg.KeepSessionsOf = []string{"root"}
 	locker := sessionOf(t, primary, lab.User{Name: "root", Password: lab.RootUser.Password})
 	do(t, locker, "LOCK TABLES lab.writes WRITE")
-	err := timeOutWhen(t, servers(t, cfg), model.Step{Act: model.SetReadOnly, Target: addr(primary)},
+	err := timeOutWhen(t, servers(t, cfg), model.Step{Kind: model.SetReadOnly, Target: addr(primary)},
 		func() bool { return waitingForReadOnly(t, primary) })
 	if err == nil {
 		t.Fatal("it succeeded")
@@ -160,7 +160,7 @@ func TestSetReadOnlyThatFailsLeavesNothingBehind(t *testing.T) {
 	}
 }
 
-// The act takes the connection that is reserved for administrators. If the server is slow, the act
+// The step takes the connection that is reserved for administrators. If the server is slow, the step
 // wants a second one to end sessions. It must not wait for that after the server has answered.
 func TestAServerWithoutAFreeConnectionIsFenced(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 1, Server: lab.ServerOptions{MaxConnections: 10}})
@@ -178,7 +178,7 @@ func TestAServerWithoutAFreeConnectionIsFenced(t *testing.T) {
 	})
 	cfg := testConfig()
 	cfg.KillAfter = topology.Duration(time.Microsecond) // every answer is slow
-	must(t, servers(t, cfg).Do(testContext(t), model.Step{Act: model.SetReadOnly, Target: addr(top.Primary())}))
+	must(t, servers(t, cfg).Do(testContext(t), model.Step{Kind: model.SetReadOnly, Target: addr(top.Primary())}))
 	eventually(t, "a free connection and read_only", func() (bool, string) {
 		isReadOnly, err := top.Primary().Closed(testContext(t))
 		return isReadOnly, fmt.Sprint(err)
@@ -232,7 +232,7 @@ func TestEventsThatAReplicaHasDisabled(t *testing.T) {
 		must(t, err)
 		return row["s"]
 	}
-	twice(t, servers(t, cfg), model.Step{Act: model.Promote, Target: addr(top.Servers[1])})
+	twice(t, servers(t, cfg), model.Step{Kind: model.Promote, Target: addr(top.Servers[1])})
 	if s := state(); strings.Contains(s, "ENABLED") {
 		t.Errorf("not asked for, and yet: %s", s)
 	}
@@ -240,14 +240,14 @@ func TestEventsThatAReplicaHasDisabled(t *testing.T) {
 	// Events are changed before the server becomes writable.
 	closed := func() { must(t, top.Servers[1].Exec(testContext(t), "SET GLOBAL read_only=1")) }
 	closed()
-	twice(t, servers(t, cfg), model.Step{Act: model.Promote, Target: addr(top.Servers[1]),
+	twice(t, servers(t, cfg), model.Step{Kind: model.Promote, Target: addr(top.Servers[1]),
 		Events: &topology.Events{Idle: []string{"lab.off"}}})
 	if s := state(); !strings.Contains(s, "a`b ENABLED") || strings.Contains(s, "off ENABLED") {
 		t.Errorf("one ran on the old primary and one did not: %s", s)
 	}
 	cfg.EnableEvents = true
 	closed()
-	twice(t, servers(t, cfg), model.Step{Act: model.Promote, Target: addr(top.Servers[1])})
+	twice(t, servers(t, cfg), model.Step{Kind: model.Promote, Target: addr(top.Servers[1])})
 	if s := state(); s != "a`b ENABLED owner@%,off ENABLED owner@%" {
 		t.Errorf("%s", s)
 	}
@@ -265,7 +265,7 @@ func TestEventsOfAReadOnlyServerAreDisabled(t *testing.T) {
 	if st := look(t, p); st.Events == nil || !st.Events.Enabled {
 		t.Errorf("before: %+v", st.Events)
 	}
-	twice(t, s, model.Step{Act: model.DisableEvents, Target: addr(p)})
+	twice(t, s, model.Step{Kind: model.DisableEvents, Target: addr(p)})
 	if st := look(t, p); st.Events == nil || st.Events.Enabled {
 		t.Errorf("after: %+v", st.Events)
 	}
@@ -279,8 +279,8 @@ func TestEventsChangeOnlyWhileTheServerIsReadOnly(t *testing.T) {
 	must(t, p.Exec(testContext(t), "CREATE EVENT lab.runs ON SCHEDULE EVERY 1 HOUR DO DELETE FROM lab.writes"+
 		" WHERE writer=99",
 		"SET GLOBAL log_output='TABLE'", "SET GLOBAL general_log=1"))
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetReadOnly, Target: addr(p)}))
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetWritable, Target: addr(p), Events: &topology.Events{}}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetReadOnly, Target: addr(p)}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetWritable, Target: addr(p), Events: &topology.Events{}}))
 	row, err := p.Row(testContext(t), "SELECT GROUP_CONCAT(IF(argument LIKE 'ALTER%', 'event', 'read_only')"+
 		" ORDER BY event_time) AS s"+
 		" FROM mysql.general_log WHERE argument LIKE 'ALTER%EVENT%' OR argument NOT LIKE 'SELECT GROUP%' AND"+
@@ -312,7 +312,7 @@ func TestEventsEndWhenAPrimaryBecomesReadOnly(t *testing.T) {
 	}
 	s := servers(t, testConfig())
 	before := look(t, p)
-	twice(t, s, model.Step{Act: model.SetReadOnly, Target: addr(p)})
+	twice(t, s, model.Step{Kind: model.SetReadOnly, Target: addr(p)})
 	closed := look(t, p)
 	if now := state(); strings.Contains(now, "ENABLED") || !closed.Executed.Equal(before.Executed) {
 		t.Errorf("closed: %s; it had %s and has %s", now, before.Executed, closed.Executed)
@@ -322,7 +322,7 @@ func TestEventsEndWhenAPrimaryBecomesReadOnly(t *testing.T) {
 			t.Errorf("idle events: %+v", st.Events)
 		}
 	}
-	twice(t, s, model.Step{Act: model.SetWritable, Target: addr(p), Events: &topology.Events{}})
+	twice(t, s, model.Step{Kind: model.SetWritable, Target: addr(p), Events: &topology.Events{}})
 	if now := state(); now != "off DISABLED,runs ENABLED" {
 		t.Errorf("opened again: %s", now)
 	}

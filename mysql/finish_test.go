@@ -18,7 +18,7 @@ import (
 
 // plannedClose returns the SetReadOnly step of a switchover.
 func plannedClose(s *lab.Server, drain time.Duration) model.Step {
-	return model.Step{Act: model.SetReadOnly, Target: addr(s), Drain: topology.Duration(drain)}
+	return model.Step{Kind: model.SetReadOnly, Target: addr(s), GracePeriod: topology.Duration(drain)}
 }
 
 func TestAPlannedSetReadOnlyWaitsOnlyForTransactions(t *testing.T) {
@@ -131,9 +131,9 @@ func TestDrainedProxiesDoNotShortenATransaction(t *testing.T) {
 	do(t, direct, "BEGIN")
 	do(t, direct, "INSERT INTO lab.writes VALUES (1, 1)")
 	step, began := plannedClose(primary, 300*time.Millisecond), time.Now()
-	step.ProxiesDrained = true
+	step.ProxiesAreIdle = true
 	must(t, servers(t, testConfig()).Do(testContext(t), step))
-	if took := time.Since(began); took < step.Drain.D() {
+	if took := time.Since(began); took < step.GracePeriod.D() {
 		t.Errorf("the transaction was ended after %s", took)
 	}
 }

@@ -36,19 +36,19 @@ func (s *session) readAgain(ctx context.Context) (*dialect.Reading, error) {
 }
 
 func (a *actor) awaitTransactions(ctx context.Context, step model.Step) error {
-	return a.finish(ctx, step.Drain.D(), step.ProxiesDrained)
+	return a.finish(ctx, step.GracePeriod.D(), step.ProxiesAreIdle)
 }
 
 // endClients ends all sessions of applications. It lets running statements answer first. With a
 // Drain, it ends none if the group elects another primary within that time.
 func (a *actor) endClients(ctx context.Context, step model.Step) error {
-	for began := time.Now(); time.Since(began) < step.Drain.D() && async.Sleep(ctx, pollMost); {
+	for began := time.Now(); time.Since(began) < step.GracePeriod.D() && async.Sleep(ctx, pollMost); {
 		if r, err := a.read(ctx); err == nil && r.State.Member != nil && r.State.Member.Primary != r.State.ServerUUID {
 			return nil
 		}
 	}
 	a.planned = true
-	if step.Drain == 0 { // during an election, the server rejects the queries of endAll
+	if step.GracePeriod == 0 { // during an election, the server rejects the queries of endAll
 		if err := a.endAll(ctx); err != nil {
 			return err
 		}

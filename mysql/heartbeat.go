@@ -137,12 +137,12 @@ func (s *Servers) withKeptSession(ctx context.Context, addr topology.Addr, act f
 }
 
 func (s *Servers) openKept(ctx context.Context, a *actor) error {
-	connecting, cancel := context.WithTimeout(ctx, a.cfg.ActTimeout.D())
+	connecting, cancel := context.WithTimeout(ctx, a.cfg.StepTimeout.D())
 	defer cancel()
 	var err error
 	a.session, err = dial(connecting, a.addr, a.cfg)
 	if err == nil {
-		err = a.session.prepareForActs(connecting)
+		err = a.session.prepareForSteps(connecting)
 	}
 	if err != nil {
 		return a.fail(sqltext.Statement{}, err)

@@ -163,9 +163,9 @@ func TestOneChannelIsMovedAndTheOtherContinues(t *testing.T) {
 	d, s := dialectFor(t, replica), servers(t, testConfig())
 	const outside = topology.Addr("127.0.0.1:1")
 	must(t, replica.Exec(testContext(t), d.SetSource(dialect.SourceOptions{Channel: "billing", Source: outside,
-		User: lab.ReplUser.Name, Password: lab.ReplUser.Password, Heartbeat: time.Second, Retry: time.Second}).SQL,
+		User: lab.ReplUser.Name, Password: lab.ReplUser.Password, HeartbeatPeriod: time.Second, Retry: time.Second}).SQL,
 		d.Start("billing").SQL))
-	twice(t, s, model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(next), Replaces: addr(old)})
+	twice(t, s, model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(next), Replaces: addr(old)})
 	write(t, old, 1)
 	hasWritten(t, replica, 1)
 	got := map[string]topology.Addr{}
@@ -185,7 +185,7 @@ func TestAnEventOfARoleKeepsItsDefiner(t *testing.T) {
 	p := top.Primary()
 	must(t, p.Exec(testContext(t), "CREATE ROLE cleaner",
 		"CREATE DEFINER=cleaner EVENT lab.runs ON SCHEDULE EVERY 1 HOUR DO DELETE FROM lab.writes", "SET GLOBAL read_only=1"))
-	twice(t, servers(t, testConfig()), model.Step{Act: model.DisableEvents, Target: addr(p)})
+	twice(t, servers(t, testConfig()), model.Step{Kind: model.DisableEvents, Target: addr(p)})
 	row, err := p.Row(testContext(t), "SELECT DEFINER AS d, STATUS AS s FROM information_schema.EVENTS")
 	if err != nil || row["d"] != "cleaner@" || row["s"] == "ENABLED" {
 		t.Errorf("%v, %v", row, err)

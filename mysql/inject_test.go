@@ -28,7 +28,7 @@ func TestErrantTransactionsAreInjectedOnThePrimary(t *testing.T) {
 	primary, errant, other := top.Servers[0], top.Servers[1], top.Servers[2]
 	whileOpen(t, errant, "INSERT INTO lab.writes VALUES (9, 1)", "INSERT INTO lab.writes VALUES (9, 2)")
 	extra := look(t, errant).Executed.Subtract(look(t, primary).Executed)
-	step := model.Step{Act: model.Inject, Target: addr(primary), Until: extra}
+	step := model.Step{Kind: model.Inject, Target: addr(primary), Until: extra}
 	sv := servers(t, testConfig())
 	if primary.Flavor() == lab.MariaDB {
 		if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(),

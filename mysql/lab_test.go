@@ -34,11 +34,11 @@ func TestMain(m *testing.M) {
 // busy.
 const testLimit = time.Minute
 
-// actLimit replaces the time limits of acts. It must be less than the minute for which MySQL waits
-// for the rest of a transaction, so that an act that waits for that fails.
+// actLimit replaces the time limits of steps. It must be less than the minute for which MySQL waits
+// for the rest of a transaction, so that a step that waits for that fails.
 const actLimit = topology.Duration(40 * time.Second)
 
-// awaitedLimit replaces actLimit if an act must get some work done, and then wait until its limit.
+// awaitedLimit replaces actLimit if a step must get some work done, and then wait until its limit.
 const awaitedLimit = topology.Duration(5 * time.Second)
 
 func testContext(t *testing.T) context.Context {
@@ -120,11 +120,11 @@ func testConfig() Config {
 	c := DefaultConfig()
 	c.User, c.Password = lab.RemoraUser.Name, lab.RemoraUser.Password
 	c.ReplicationUser, c.ReplicationPassword = lab.ReplUser.Name, lab.ReplUser.Password
-	c.PublicKeys, c.MinTimeout, c.ActTimeout = publicKeys(), actLimit, actLimit
+	c.PublicKeys, c.MinTimeout, c.StepTimeout = publicKeys(), actLimit, actLimit
 	return c
 }
 
-// withShortTimeouts returns cfg with the real time limits, for an act that must reach one of them.
+// withShortTimeouts returns cfg with the real time limits, for a step that must reach one of them.
 func withShortTimeouts(cfg Config) Config {
 	cfg.MinTimeout = 0
 	return cfg
@@ -174,7 +174,7 @@ func look(t *testing.T, s *lab.Server) *topology.State {
 	return v.State
 }
 
-// servers returns the executor of acts.
+// servers returns the executor of steps.
 func servers(t *testing.T, cfg Config) *Servers {
 	t.Helper()
 	s := NewServers(cfg.Complete(), slog.New(slog.NewTextHandler(testLog{t},
@@ -183,7 +183,7 @@ func servers(t *testing.T, cfg Config) *Servers {
 	return s
 }
 
-// twice executes a step two times, because every act must be idempotent.
+// twice executes a step two times, because every step must be idempotent.
 func twice(t *testing.T, s *Servers, step model.Step) {
 	t.Helper()
 	for _, turn := range []string{"first", "second"} {

@@ -26,7 +26,7 @@ func TestADrainDoesNotInventAHistory(t *testing.T) {
 		v := probeWithin(t, p, testLimit)
 		return v.State.Source() != nil && !v.State.Source().Forgotten.Empty(), fmt.Sprintf("%+v", v.State.Source())
 	})
-	err := timeOutWhilePolling(t, next, model.Step{Act: model.Drain})
+	err := timeOutWhilePolling(t, next, model.Step{Kind: model.ApplyRelayLog})
 	if after := look(t, next).Executed; err == nil || !after.Empty() {
 		t.Errorf("it counts %q as executed; the drain returned %v", after, err)
 	}
@@ -64,9 +64,9 @@ func TestReplicasThatReconnectAreNoUnknownClients(t *testing.T) {
 	only(t, lab.MySQL, "MariaDB does not count connections that have ended")
 	top := startReplication(t, lab.Spec{Servers: 2})
 	s, primary, replica := servers(t, testConfig()), top.Servers[0], top.Servers[1]
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetSemiSync, Target: addr(primary),
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetSemiSync, Target: addr(primary),
 		SemiSync: &model.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}}))
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetSemiSync, Target: addr(replica),
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetSemiSync, Target: addr(replica),
 		SemiSync: &model.SemiSyncPlan{Replica: true}}))
 	p, _ := prober(t, addr(primary), testConfig())
 	overcounted := 0

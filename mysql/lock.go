@@ -30,8 +30,8 @@ const (
 	resetSession = "SET SESSION lock_wait_timeout=DEFAULT"
 )
 
-// heldActs are the acts for which clients can be waiting. They share one session for each server.
-var heldActs = []model.Act{model.SetReadOnly, model.StopReceiving, model.Drain, model.CatchUp,
+// heldSteps are the steps for which clients can be waiting. They share one session for each server.
+var heldSteps = []model.StepKind{model.SetReadOnly, model.StopReceiving, model.ApplyRelayLog, model.CatchUp,
 	model.Detach, model.Promote, model.Repoint, model.SetWritable, model.StartReplica}
 
 // Hold opens the session that the next steps on a server use, unless one was opened after
@@ -51,7 +51,7 @@ func (s *Servers) Hold(ctx context.Context, addr topology.Addr, notBefore time.T
 			return nil
 		}
 		s.held.take(addr).Close()
-		err := s.takeOver(ctx, a)
+		err := s.takeLockFromOldLeader(ctx, a)
 		if err == nil && a.session.hasLock {
 			s.held.put(addr, a.session)
 			a.session = nil
@@ -76,9 +76,9 @@ func (s *Servers) takeTurn(ctx context.Context, addr topology.Addr) (end func(),
 	}
 }
 
-// takeOver ends the holder of the lock, and then tries to get it. A session that gets it first, or
+// takeLockFromOldLeader ends the holder of the lock, and then tries to get it. A session that gets it first, or
 // that Remora may not end, is not that of a former leader.
-func (s *Servers) takeOver(ctx context.Context, a *actor) error {
+func (s *Servers) takeLockFromOldLeader(ctx context.Context, a *actor) error {
 	holder, err := s.tryLock(ctx, a)
 	if holder == 0 || err != nil {
 		return err
@@ -121,10 +121,10 @@ func (s *Servers) tryLock(ctx context.Context, a *actor) (holder uint64, err err
 	return 0, nil
 }
 
-// borrow gives an act the session of [Servers.Hold], if there is one. mayLock says that no other
-// act of this leader uses the lock. The caller calls end when the act has returned its session.
+// borrow gives a step the session of [Servers.Hold], if there is one. mayLock says that no other
+// act of this leader uses the lock. The caller calls end when the step has returned its session.
 func (s *Servers) borrow(ctx context.Context, a *actor) (mayLock bool, end func()) {
-	if !slices.Contains(heldActs, model.Act(a.op)) {
+	if !slices.Contains(heldSteps, model.StepKind(a.op)) {
 		return false, func() {}
 	}
 	const replacing = 20 * time.Millisecond // and some round trips: Hold is replacing the session

@@ -101,29 +101,29 @@ func TestTheRequestsOfASwitchoverAndAFailover(t *testing.T) {
 				text, _ := r.texts.Load(before + n + 1)
 				t.Logf("request %d: %.300q", n+1, text)
 			}
-			t.Errorf("%s needs %d requests instead of %d, or it does not end with a reading", step.Act, got, want)
+			t.Errorf("%s needs %d requests instead of %d, or it does not end with a reading", step.Kind, got, want)
 		}
 	}
-	count(old, model.Step{Act: model.SetReadOnly, Drain: topology.Duration(time.Second), ProxiesDrained: true}, 2)
+	count(old, model.Step{Kind: model.SetReadOnly, GracePeriod: topology.Duration(time.Second), ProxiesAreIdle: true}, 2)
 	all := look(t, old).Executed
 	for _, replica := range []*lab.Server{next, other} {
 		eventually(t, "the replica catches up", func() (bool, string) { return look(t, replica).HasApplied(all), "it lags" })
 	}
-	count(next, model.Step{Act: model.CatchUp, Until: all}, 1)
-	count(other, model.Step{Act: model.StopReceiving, Source: addr(old)}, 2)
+	count(next, model.Step{Kind: model.CatchUp, Until: all}, 1)
+	count(other, model.Step{Kind: model.StopReceiving, Source: addr(old)}, 2)
 	reader, err := next.DB().BeginTx(ctx, nil)
 	must(t, err)
 	defer func() { _ = reader.Rollback() }()
 	_, err = reader.ExecContext(ctx, "HANDLER lab.writes OPEN") // a table in use
 	must(t, err)
-	count(next, model.Step{Act: model.Promote, Events: &topology.Events{},
+	count(next, model.Step{Kind: model.Promote, Events: &topology.Events{},
 		SemiSync: &model.SemiSyncPlan{Source: true, Replica: true}}, 4)
 
 	// The replica starts with the second request. Later ones only watch it connect.
 	held := startRelay(t, other, "START ")
 	must(t, s.Hold(ctx, held.addr, time.Now()))
 	before, done := held.requests.Load(), make(chan error)
-	go func() { done <- s.Do(ctx, model.Step{Act: model.Repoint, Target: held.addr, Source: addr(next)}) }()
+	go func() { done <- s.Do(ctx, model.Step{Kind: model.Repoint, Target: held.addr, Source: addr(next)}) }()
 	<-held.holding
 	if got := held.requests.Load() - before; got != 2 {
 		t.Errorf("a replica starts with request %d", got)
@@ -150,7 +150,7 @@ func TestABatchOfAFormerLeaderDoesNotRunLate(t *testing.T) {
 		bounded, cancel := context.WithCancel(ctx)
 		done := make(chan error)
 		go func() {
-			done <- former.Do(bounded, model.Step{Act: model.Repoint, Target: r.addr, Source: addr(top.Servers[2])})
+			done <- former.Do(bounded, model.Step{Kind: model.Repoint, Target: r.addr, Source: addr(top.Servers[2])})
 		}()
 		<-r.holding
 
@@ -161,7 +161,7 @@ func TestABatchOfAFormerLeaderDoesNotRunLate(t *testing.T) {
 		eventually(t, "the batch has left", func() (bool, string) {
 			return r.holds != "" || r.requests.Load() > before, "it has not"
 		})
-		must(t, next.Do(ctx, model.Step{Act: model.CatchUp, Target: addr(replica), Until: look(t, primary).Executed}))
+		must(t, next.Do(ctx, model.Step{Kind: model.CatchUp, Target: addr(replica), Until: look(t, primary).Executed}))
 		cancel()
 		if err := <-done; err == nil {
 			t.Errorf("delayed %s, the step succeeded", delay)
@@ -187,7 +187,7 @@ func TestABatchNeedsTheLockAndALaterQuorumRound(t *testing.T) {
 	must(t, holder.Hold(ctx, addr(replica), time.Now()))
 	checks := 0
 	s.Confirm = func(context.Context) error { checks++; return nil }
-	must(t, s.Do(ctx, model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(top.Servers[2])}))
+	must(t, s.Do(ctx, model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(top.Servers[2])}))
 	if checks < 3 {
 		t.Errorf("%d checks for stop, change and start", checks)
 	}

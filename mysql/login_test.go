@@ -47,7 +47,7 @@ func TestAServerThatAsksForThePasswordIsAlive(t *testing.T) {
 			!strings.Contains(v.Error, "mysql.public_keys") {
 			t.Errorf("tls %s: %s: %s", mode, v.Reach, v.Error)
 		}
-		err := servers(t, cfg).Do(testContext(t), model.Step{Act: model.SetReadOnly, Target: at})
+		err := servers(t, cfg).Do(testContext(t), model.Step{Kind: model.SetReadOnly, Target: at})
 		if err == nil || !strings.Contains(err.Error(), "requires full authentication") {
 			t.Errorf("tls %s: an act ended with %v", mode, err)
 		}
@@ -103,7 +103,7 @@ func TestAnUnverifiedServerGetsNoPassword(t *testing.T) {
 	cfg.ReplicationPassword = "not what replicas have"
 	cfg.Lists = func(topology.Addr) bool { return false }
 	s := servers(t, cfg)
-	step := model.Step{Act: model.Repoint, Target: addr(top.Servers[1]), Source: addr(top.Servers[2])}
+	step := model.Step{Kind: model.Repoint, Target: addr(top.Servers[1]), Source: addr(top.Servers[2])}
 	if err := s.Do(testContext(t), step); err != nil {
 		t.Errorf("a replica does not keep the account that it has: %v", err)
 	}
@@ -111,15 +111,15 @@ func TestAnUnverifiedServerGetsNoPassword(t *testing.T) {
 	if err := s.Do(testContext(t), step); !errors.Is(err, errPasswordNeeded) {
 		t.Errorf("a change of the password that cannot be sent: %v", err)
 	}
-	must(t, s.Do(testContext(t), model.Step{Act: model.Detach, Target: addr(top.Servers[2])}))
-	step = model.Step{Act: model.Repoint, Target: addr(top.Servers[2]), Source: addr(top.Servers[0])}
+	must(t, s.Do(testContext(t), model.Step{Kind: model.Detach, Target: addr(top.Servers[2])}))
+	step = model.Step{Kind: model.Repoint, Target: addr(top.Servers[2]), Source: addr(top.Servers[0])}
 	if err := s.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "discovery.allow") {
 		t.Errorf("a server without an account: %v", err)
 	}
 	if lab.DefaultFlavor() != lab.MySQL {
 		return
 	}
-	step = model.Step{Act: model.Clone, Target: addr(top.Servers[1]), Source: addr(top.Servers[0])}
+	step = model.Step{Kind: model.Clone, Target: addr(top.Servers[1]), Source: addr(top.Servers[0])}
 	if err := s.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "discovery.allow") {
 		t.Errorf("a clone: %v", err)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// withdrawLimit limits the cleanup after an act that failed.
+	// withdrawLimit limits the cleanup after a step that failed.
 	withdrawLimit = 500 * time.Millisecond
 	// strayPoll is the first time between two checks whether a session has ended. It increases,
 	// because a rollback may take hours.
@@ -64,7 +64,7 @@ func (s *lostStatements) remove(a topology.Addr, one lostStatement) {
 	s.ended[a] = time.Now()
 }
 
-// StatementsEnded says whether the server can no longer execute any statement of an act that has
+// StatementsEnded says whether the server can no longer execute any statement of a step that has
 // ended, and since when: the state that was read before may have changed. The time is zero if there
 // was never such a statement.
 func (s *Servers) StatementsEnded(a topology.Addr) (since time.Time, ok bool) {
@@ -74,7 +74,7 @@ func (s *Servers) StatementsEnded(a topology.Addr) (since time.Time, ok bool) {
 }
 
 // noteUnanswered stores a statement that the server has not answered: executed late, it would
-// change the result of the next act.
+// change the result of the next step.
 func (a *actor) noteUnanswered(s *session, st sqltext.Statement, err error) {
 	if err == nil || client.ErrorNumber(err) != 0 {
 		return
@@ -83,8 +83,8 @@ func (a *actor) noteUnanswered(s *session, st sqltext.Statement, err error) {
 	a.lost.add(a.addr, lostStatement{s.ID, st.Redacted})
 }
 
-// cleanUp ends the statements that the act has left on the server, also after its time limit. If
-// the act stopped replication to change a setting, cleanUp starts it again. If that fails, a
+// cleanUp ends the statements that the step has left on the server, also after its time limit. If
+// the step stopped replication to change a setting, cleanUp starts it again. If that fails, a
 // repair does it; see [actor.announce].
 func (a *actor) cleanUp(ctx context.Context) {
 	if !a.hasLost && a.restart == (sqltext.Statement{}) {

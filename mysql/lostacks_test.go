@@ -18,7 +18,7 @@ func TestWhatAReplicaHasAlreadyIsNotAcknowledged(t *testing.T) {
 	leastPrivileges(t, top)
 	s := servers(t, testConfig())
 	primary, middle, last := top.Servers[0], top.Servers[1], top.Servers[2]
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetSemiSync, Target: addr(primary),
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetSemiSync, Target: addr(primary),
 		SemiSync: &model.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}}))
 	done := writing(t, primary, 1)
 	waits(t, primary)
@@ -26,8 +26,8 @@ func TestWhatAReplicaHasAlreadyIsNotAcknowledged(t *testing.T) {
 	hasWritten(t, last, 1)
 
 	acknowledging := &model.SemiSyncPlan{Replica: true}
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetSemiSync, Target: addr(middle), SemiSync: acknowledging}))
-	must(t, s.Do(testContext(t), model.Step{Act: model.Repoint, Target: addr(last), Source: addr(primary),
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetSemiSync, Target: addr(middle), SemiSync: acknowledging}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.Repoint, Target: addr(last), Source: addr(primary),
 		SemiSync: acknowledging}))
 	p, _ := prober(t, addr(primary), testConfig())
 	eventually(t, "commits that stand still beside two semi-sync replicas", func() (bool, string) {

@@ -17,8 +17,8 @@ func TestAPromotedServerContinuesTheNumbers(t *testing.T) {
 	hasWritten(t, next, 1)
 	must(t, next.Exec(testContext(t), "RESET MASTER"))
 	leastPrivileges(t, top)
-	twice(t, servers(t, testConfig()), model.Step{Act: model.Promote, Target: addr(next)})
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Repoint, Target: addr(top.Primary()),
+	twice(t, servers(t, testConfig()), model.Step{Kind: model.Promote, Target: addr(next)})
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Repoint, Target: addr(top.Primary()),
 		Source: addr(next)}))
 	write(t, next, 2)
 	hasWritten(t, top.Primary(), 2)

@@ -18,7 +18,7 @@ import (
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// applierWatch finds what prevents the applier of a replica from continuing, while an act waits for
+// applierWatch finds what prevents the applier of a replica from continuing, while a step waits for
 // it.
 type applierWatch struct {
 	a        *actor
@@ -47,7 +47,7 @@ func (w *applierWatch) check(ctx context.Context, r *dialect.Reading) {
 	defer func() { w.looked = time.Now() }()
 	list, err := w.a.processes(ctx, w.a.session)
 	if err != nil {
-		return // the act gets the same error
+		return // the step gets the same error
 	}
 	open, err := w.a.session.QueryOne(ctx, openTransactions)
 	if err != nil && ctx.Err() == nil {
@@ -228,7 +228,7 @@ func statementKind(text string) string {
 	return ""
 }
 
-// endLockHolders ends sessions while replication or the act waits for a lock, such as that of a
+// endLockHolders ends sessions while replication or the step waits for a lock, such as that of a
 // backup. It works in the background until stop is called.
 func (a *actor) endLockHolders(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)

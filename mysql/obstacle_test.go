@@ -62,12 +62,12 @@ func TestSessionsThatBlockTheNextPrimaryAreEnded(t *testing.T) {
 			eventually(t, "the applier to wait", func() (bool, string) {
 				return n == 3 || hasSession(t, replica, applierWaits), "it does not" // the list shows no row lock
 			})
-			wait := model.Step{Act: model.CatchUp, Until: written}
+			wait := model.Step{Kind: model.CatchUp, Until: written}
 			if err := timeOutWhilePolling(t, replica, wait); err == nil || !strings.Contains(err.Error(),
 				"the SQL thread is blocked (Waiting for ") || !strings.Contains(err.Error(), " from root@") {
 				t.Errorf("a planned change says %v", err)
 			}
-			step := model.Step{Act: model.Drain, Target: addr(replica), BlocksWrites: true}
+			step := model.Step{Kind: model.ApplyRelayLog, Target: addr(replica), BlocksWrites: true}
 			start := time.Now()
 			must(t, s.Do(testContext(t), step))
 			t.Logf("%s took %v", step, time.Since(start))
@@ -75,7 +75,7 @@ func TestSessionsThatBlockTheNextPrimaryAreEnded(t *testing.T) {
 				t.Errorf("it executed %s of %s", st.Executed, written)
 			}
 			if n < 3 {
-				must(t, s.Do(testContext(t), model.Step{Act: model.StartReplica, Target: addr(replica),
+				must(t, s.Do(testContext(t), model.Step{Kind: model.StartReplica, Target: addr(replica),
 					Source: addr(top.Primary())}))
 			}
 		})
@@ -100,7 +100,7 @@ func TestTheNextPrimaryDoesNotWaitForAcknowledgements(t *testing.T) {
 		st := look(t, replica)
 		return st.Source().Received.Contains(written.Heads()) && st.SemiSync.Waiting > 0, fmt.Sprintf("%+v", st.SemiSync)
 	})
-	twice(t, s, model.Step{Act: model.Drain, Target: addr(replica), BlocksWrites: true})
+	twice(t, s, model.Step{Kind: model.ApplyRelayLog, Target: addr(replica), BlocksWrites: true})
 	if st := look(t, replica); !st.HasApplied(written.Heads()) || !st.SemiSync.SourceEnabled {
 		t.Errorf("it executed %s of %s; semi-sync is %+v", st.Executed, written, st.SemiSync)
 	}
@@ -126,7 +126,7 @@ func TestADelayIsRemovedFromTheNextPrimary(t *testing.T) {
 			if stopped {
 				must(t, replica.StopReplication(testContext(t)))
 			}
-			twice(t, s, model.Step{Act: model.Drain, Target: addr(replica), BlocksWrites: true})
+			twice(t, s, model.Step{Kind: model.ApplyRelayLog, Target: addr(replica), BlocksWrites: true})
 			if st := look(t, replica); !st.HasApplied(written.Heads()) || !st.Source().GTID {
 				t.Errorf("it executed %s of %s; positions by GTID: %v", st.Executed, written, st.Source().GTID)
 			}
@@ -182,7 +182,7 @@ func TestALockBehindAnotherStopDoesNotBlockTheNextPrimary(t *testing.T) {
 		}
 		return runs("INFO LIKE 'STOP%'")()
 	})
-	step := model.Step{Act: model.Drain, Target: addr(replica), BlocksWrites: true}
+	step := model.Step{Kind: model.ApplyRelayLog, Target: addr(replica), BlocksWrites: true}
 	must(t, servers(t, testConfig()).Do(testContext(t), step))
 	if st := look(t, replica); !st.HasApplied(written.Heads()) {
 		t.Errorf("it executed %s of %s", st.Executed, written)
@@ -192,7 +192,7 @@ func TestALockBehindAnotherStopDoesNotBlockTheNextPrimary(t *testing.T) {
 // With parallel appliers, MariaDB's STOP SLAVE ignores KILL while it waits for a lock.
 func TestALockBehindACancelledStopDoesNotBlockWrites(t *testing.T) {
 	runParallel(t)
-	for _, act := range []model.Act{model.Drain, model.Repoint} {
+	for _, act := range []model.StepKind{model.ApplyRelayLog, model.Repoint} {
 		t.Run(string(act), func(t *testing.T) {
 			top := startReplication(t, lab.Spec{Servers: 3})
 			leastPrivileges(t, top)
@@ -203,13 +203,13 @@ func TestALockBehindACancelledStopDoesNotBlockWrites(t *testing.T) {
 			write(t, top.Primary(), 1)
 			hasWritten(t, replica, 1)
 			behind(t, top, []string{"FLUSH TABLES WITH READ LOCK"}, "INSERT INTO lab.writes (writer, seq) VALUES (1, 2)")
-			step := model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(top.Servers[2])}
+			step := model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(top.Servers[2])}
 			short, cancel := context.WithTimeout(testContext(t), time.Second)
 			defer cancel()
 			if s.Do(short, step) == nil {
 				t.Skip("the lock does not block a change of the source in this version")
 			}
-			step.Act, step.BlocksWrites, step.Wait = act, true, actLimit
+			step.Kind, step.BlocksWrites, step.Wait = act, true, actLimit
 			must(t, s.Do(testContext(t), step))
 		})
 	}

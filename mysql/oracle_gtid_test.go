@@ -38,10 +38,10 @@ func TestGTIDsWithTags(t *testing.T) {
 	if !until.Contains(gtid.MustParse(uuid + ":billing:1-2")) {
 		t.Fatalf("the tag is not read: %s", until)
 	}
-	must(t, s.Do(testContext(t), model.Step{Act: model.CatchUp, Target: addr(third), Until: until}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.CatchUp, Target: addr(third), Until: until}))
 
 	// Received transactions count, and are applied before a promotion.
-	must(t, s.Do(testContext(t), model.Step{Act: model.CatchUp, Target: addr(next), Until: until}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.CatchUp, Target: addr(next), Until: until}))
 	must(t, next.StopApplier(testContext(t)))
 	tagged(old, "orders", 4)
 	late := gtid.MustParse(uuid + ":orders:1")
@@ -53,9 +53,9 @@ func TestGTIDsWithTags(t *testing.T) {
 	must(t, next.StopReceiver(testContext(t)))
 	tagged(old, "billing", 5) // no other server has it
 	must(t, old.Kill())
-	must(t, s.Do(testContext(t), model.Step{Act: model.Drain, Target: addr(next)}))
-	must(t, s.Do(testContext(t), model.Step{Act: model.Promote, Target: addr(next)}))
-	must(t, s.Do(testContext(t), model.Step{Act: model.Repoint, Target: addr(third), Source: addr(next)}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.ApplyRelayLog, Target: addr(next)}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(next)}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.Repoint, Target: addr(third), Source: addr(next)}))
 	tagged(next, "billing", 6)
 	hasWritten(t, third, 6)
 	if st := look(t, third); !st.Executed.Contains(late) || !covers(look(t, next), st) {
@@ -85,7 +85,7 @@ func TestGTIDsWithTags(t *testing.T) {
 	if err != nil || back.Rows != 1 || !back.From.Equal(st.Executed.Subtract(extra)) {
 		t.Fatalf("%+v, %v", back, err)
 	}
-	twice(t, s, model.Step{Act: model.Repoint, Target: addr(old), Source: addr(next)})
+	twice(t, s, model.Step{Kind: model.Repoint, Target: addr(old), Source: addr(next)})
 	hasWritten(t, old, 6)
 
 	// An errant one with a tag is injected as an empty transaction.
@@ -94,7 +94,7 @@ func TestGTIDsWithTags(t *testing.T) {
 	whileOpen(t, third, "SET SESSION gtid_next='AUTOMATIC:adhoc'", "INSERT INTO lab.writes VALUES (9, 1)",
 		"INSERT INTO lab.writes VALUES (9, 2)",
 		"SET SESSION gtid_next='AUTOMATIC'")
-	twice(t, s, model.Step{Act: model.Inject, Target: addr(next), Until: errant})
+	twice(t, s, model.Step{Kind: model.Inject, Target: addr(next), Until: errant})
 	if !look(t, next).Executed.Contains(errant) {
 		t.Error("the errant ones were not injected")
 	}
@@ -139,8 +139,8 @@ func TestParallelAppliersLeaveNoGaps(t *testing.T) {
 			must(t, replica.Kill())
 			must(t, replica.Start(testContext(t)))
 			t.Logf("after the crash it has %s", look(t, replica).Executed)
-			must(t, s.Do(testContext(t), model.Step{Act: model.Drain, Target: addr(replica)}))
-			must(t, s.Do(testContext(t), model.Step{Act: model.Promote, Target: addr(replica)}))
+			must(t, s.Do(testContext(t), model.Step{Kind: model.ApplyRelayLog, Target: addr(replica)}))
+			must(t, s.Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(replica)}))
 			st := look(t, replica)
 			row, err := replica.Row(testContext(t), "SELECT COUNT(*) AS n FROM lab.writes WHERE writer >= 100")
 			must(t, err)

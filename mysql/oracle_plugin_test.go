@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// An act must check that semi-sync can be set before it changes anything.
+// A step must check that semi-sync can be set before it changes anything.
 func TestActsCheckTheSemiSyncPluginFirst(t *testing.T) {
 	only(t, lab.MySQL, "MariaDB has semi-sync built in")
 	top := startReplication(t, lab.Spec{Servers: 3})
@@ -23,11 +23,11 @@ func TestActsCheckTheSemiSyncPluginFirst(t *testing.T) {
 	s := servers(t, testConfig())
 	acks := &model.SemiSyncPlan{Replica: true}
 	for _, step := range []model.Step{
-		{Act: model.Repoint, Source: addr(top.Servers[2]), SemiSync: acks},
-		{Act: model.Repoint, Source: addr(top.Servers[0]), SemiSync: acks},
-		{Act: model.StartReplica, Source: addr(top.Servers[0]), SemiSync: acks},
-		{Act: model.SetSemiSync, SemiSync: acks},
-		{Act: model.Promote, SemiSync: &model.SemiSyncPlan{Source: true, WaitCount: 1}},
+		{Kind: model.Repoint, Source: addr(top.Servers[2]), SemiSync: acks},
+		{Kind: model.Repoint, Source: addr(top.Servers[0]), SemiSync: acks},
+		{Kind: model.StartReplica, Source: addr(top.Servers[0]), SemiSync: acks},
+		{Kind: model.SetSemiSync, SemiSync: acks},
+		{Kind: model.Promote, SemiSync: &model.SemiSyncPlan{Source: true, WaitCount: 1}},
 	} {
 		step.Target = addr(replica)
 		err := s.Do(testContext(t), step)
@@ -40,6 +40,6 @@ func TestActsCheckTheSemiSyncPluginFirst(t *testing.T) {
 		}
 	}
 	// Without semi-sync, it can replicate.
-	twice(t, s, model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(top.Servers[2]),
+	twice(t, s, model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(top.Servers[2]),
 		SemiSync: &model.SemiSyncPlan{}})
 }

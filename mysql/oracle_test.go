@@ -97,7 +97,7 @@ func TestARepointKeepsEveryOption(t *testing.T) {
 		return all
 	}
 	before := kept()
-	p := dialect.SourceOptions{Channel: channel, Source: "new:3306", Heartbeat: testConfig().Heartbeat.D(),
+	p := dialect.SourceOptions{Channel: channel, Source: "new:3306", HeartbeatPeriod: testConfig().HeartbeatPeriod.D(),
 		Retry: testConfig().ConnectRetry.D()}
 	must(t, s.Exec(testContext(t), dialectFor(t, s).SetSource(p).SQL))
 	p.Source, p.Running = "newer:3306", true // the shorter statement for a running SQL thread must keep all options too
@@ -154,7 +154,7 @@ func TestARepointDisablesTheAutomaticChangeOfTheSource(t *testing.T) {
 	must(t, replica.Exec(testContext(t), strings.Split(strings.Replace(strings.Join(advice.Statements, "; "), "= 0",
 		"= 1", 1), "; ")...))
 	wanders(true)
-	must(t, s.Do(testContext(t), model.Step{Act: model.Repoint, Target: addr(replica),
+	must(t, s.Do(testContext(t), model.Step{Kind: model.Repoint, Target: addr(replica),
 		Source: addr(top.Servers[0])}))
 	wanders(false)
 }
@@ -178,7 +178,7 @@ func TestARepointLetsTheSQLThreadRun(t *testing.T) {
 	}
 	hasWritten(t, replica, 19) // on a busy machine, this can take longer than the repoint waits
 	before := threads()
-	step := model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(top.Servers[1]),
+	step := model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(top.Servers[1]),
 		SemiSync: &model.SemiSyncPlan{Replica: true}}
 	twice(t, s, step)
 	if after := threads(); after != before || before == "" {
@@ -209,7 +209,7 @@ func TestARepointDeletesUnappliedTransactions(t *testing.T) {
 		st := look(t, replica)
 		return st.Received().Contains(all), st.Received().String()
 	})
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Repoint, Target: addr(replica),
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Repoint, Target: addr(replica),
 		Source: addr(behind)}))
 	if st := look(t, replica); st.Received().Contains(all) || st.Source().SQL != topology.ThreadYes ||
 		st.Source().Delay.D() != time.Hour {
@@ -224,20 +224,20 @@ func TestAReplicaWithSeveralSourcesIsNotRepointed(t *testing.T) {
 	replica, second := top.Servers[1], top.Servers[2]
 	s := servers(t, testConfig())
 	p := dialect.SourceOptions{Channel: "billing", Source: addr(second), User: lab.ReplUser.Name,
-		Password:  lab.ReplUser.Password,
-		Heartbeat: testConfig().Heartbeat.D(), Retry: testConfig().ConnectRetry.D(), RequestKey: true}
+		Password:        lab.ReplUser.Password,
+		HeartbeatPeriod: testConfig().HeartbeatPeriod.D(), Retry: testConfig().ConnectRetry.D(), RequestKey: true}
 	must(t, replica.Exec(testContext(t), dialectFor(t, replica).SetSource(p).SQL, "START REPLICA FOR CHANNEL 'billing'"))
 	st := look(t, replica)
 	if !st.MultiSource() || st.Source().Addr != addr(top.Servers[0]) {
 		t.Fatalf("%+v", st.Sources)
 	}
-	err := s.Do(testContext(t), model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(second)})
+	err := s.Do(testContext(t), model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(second)})
 	if err == nil || !strings.Contains(err.Error(), "has several sources") {
 		t.Errorf("%v", err)
 	}
 	// With semi-sync, a failover stops only the IO thread that receives from the old primary. A
 	// rollback starts it again.
-	twice(t, s, model.Step{Act: model.StopReceiving, Target: addr(replica), Source: addr(top.Servers[0])})
+	twice(t, s, model.Step{Kind: model.StopReceiving, Target: addr(replica), Source: addr(top.Servers[0])})
 	running := func(want ...topology.Thread) {
 		t.Helper()
 		var got []topology.Thread
@@ -249,7 +249,7 @@ func TestAReplicaWithSeveralSourcesIsNotRepointed(t *testing.T) {
 		}
 	}
 	running(topology.ThreadNo, topology.ThreadYes)
-	twice(t, s, model.Step{Act: model.StartReplica, Target: addr(replica), Source: addr(top.Servers[0])})
+	twice(t, s, model.Step{Kind: model.StartReplica, Target: addr(replica), Source: addr(top.Servers[0])})
 	running(topology.ThreadYes, topology.ThreadYes)
 }
 
@@ -275,7 +275,7 @@ func TestAGroupReplicationMemberIsRecognised(t *testing.T) {
 	if st.ManagedBy != "group_replication" || st.IsReplica() {
 		t.Errorf("the group's primary: %+v", st)
 	}
-	err = servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Repoint, Target: addr(s),
+	err = servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Repoint, Target: addr(s),
 		Source: "127.0.0.1:1"})
 	if st := look(t, s); err == nil || !strings.Contains(err.Error(), "managed by group_replication") || !st.Writable() ||
 		st.IsReplica() {

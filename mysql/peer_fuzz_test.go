@@ -31,7 +31,7 @@ func FuzzServer(f *testing.F) {
 		fakeserver.Harmless(t, func() {
 			prober.Probe(ctx)
 			servers.Test(ctx, addr, true)
-			_ = servers.Do(ctx, model.Step{Act: model.Promote, Target: addr})
+			_ = servers.Do(ctx, model.Step{Kind: model.Promote, Target: addr})
 			_, _ = servers.WriteHeartbeat(ctx, addr, "main", 1, 0)
 		})
 	})

@@ -74,7 +74,7 @@ type remainder func(topology.Coordinates) (missing string, end bool, err error)
 // read-only.
 func (s *Servers) remainderOfSource(ctx context.Context, step model.Step, at topology.Coordinates) (missing string,
 	end bool, err error) {
-	err = s.as(ctx, string(step.Act), step.Source, func(ctx context.Context, a *actor) error {
+	err = s.as(ctx, string(step.Kind), step.Source, func(ctx context.Context, a *actor) error {
 		r, err := a.read(ctx)
 		switch {
 		case err != nil:

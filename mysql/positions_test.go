@@ -35,7 +35,7 @@ func standsAt(t *testing.T, s *lab.Server) topology.Coordinates {
 // old primary.
 func locate(t *testing.T, s, from *lab.Server) model.Anchor {
 	t.Helper()
-	step := model.Step{Act: model.Locate, Target: addr(s)}
+	step := model.Step{Kind: model.Locate, Target: addr(s)}
 	if from != nil {
 		step.Source = addr(from)
 	}
@@ -107,20 +107,20 @@ func TestASwitchoverByPosition(t *testing.T) {
 	s := servers(t, testConfig())
 
 	// While the old primary is writable, no server can have its complete log.
-	_, err := s.Locate(testContext(t), model.Step{Act: model.Locate, Target: addr(b), Source: addr(a)})
+	_, err := s.Locate(testContext(t), model.Step{Kind: model.Locate, Target: addr(b), Source: addr(a)})
 	if err == nil || !strings.Contains(err.Error(), "the source is still writable") {
 		t.Errorf("the old primary is open: %v", err)
 	}
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetReadOnly, Target: addr(a)}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetReadOnly, Target: addr(a)}))
 	an := locate(t, b, a)
 	if again := locate(t, b, a); again != an || !an.Complete {
 		t.Errorf("located at %+v, then at %+v", an, again)
 	}
-	must(t, s.Do(testContext(t), model.Step{Act: model.CatchUp, Target: addr(c), Position: an.Source}))
-	twice(t, s, model.Step{Act: model.Promote, Target: addr(b)})
+	must(t, s.Do(testContext(t), model.Step{Kind: model.CatchUp, Target: addr(c), Position: an.Source}))
+	twice(t, s, model.Step{Kind: model.Promote, Target: addr(b)})
 	write(t, b, 100)
 	for _, replica := range []*lab.Server{c, a} {
-		twice(t, s, model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(b), Position: an.At,
+		twice(t, s, model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(b), Position: an.At,
 			CurrentPosition: an.Source})
 		hasWritten(t, replica, 100)
 		if src := look(t, replica).Source(); src.GTID {
@@ -161,15 +161,15 @@ func TestAFailoverByPosition(t *testing.T) {
 		t.Errorf("located at %+v, it received up to %s", an, read(b))
 	}
 	s := servers(t, testConfig())
-	must(t, s.Do(testContext(t), model.Step{Act: model.Promote, Target: addr(b)}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(b)}))
 	write(t, b, 100)
-	follow := model.Step{Act: model.Repoint, Target: addr(c), Source: addr(b), Position: an.At,
+	follow := model.Step{Kind: model.Repoint, Target: addr(c), Source: addr(b), Position: an.At,
 		CurrentPosition: an.Source}
 
 	// A replica that is behind is refused with both positions, and stays unchanged.
 	follow.Target = addr(behind)
 	refused(t, follow, "the replica is at "+standsAt(t, behind).String(), "but must be at "+an.Source.String())
-	wait := model.Step{Act: model.CatchUp, Target: addr(behind), Position: an.Source}
+	wait := model.Step{Kind: model.CatchUp, Target: addr(behind), Position: an.Source}
 	want := "applied them up to " + standsAt(t, behind).String() + ", but must be at " + an.Source.String()
 	if err := timeOutWhilePolling(t, behind, wait); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("want %q in: %v", want, err)
@@ -201,7 +201,7 @@ func TestAFailoverByPosition(t *testing.T) {
 	elsewhere(earlier, "after position "+earlier.String(), "cannot be repointed by binlog position")
 	elsewhere(topology.Coordinates{File: an.Source.File, Pos: an.Source.Pos + 1<<20}, "the server has lost transactions")
 	elsewhere(topology.Coordinates{File: "binlog.000099", Pos: 4}, "binlog.000099 is no longer on the server")
-	refused(t, model.Step{Act: model.CatchUp, Target: addr(a), Position: an.Source}, "the server has no source")
+	refused(t, model.Step{Kind: model.CatchUp, Target: addr(a), Position: an.Source}, "the server has no source")
 	twice(t, s, follow)
 	hasWritten(t, a, 100)
 }

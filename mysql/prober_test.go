@@ -42,7 +42,7 @@ func TestAReadingOfAReplicationTopology(t *testing.T) {
 		t.Fatalf("the replica's role: writable %t, source %v", st.Writable(), src)
 	}
 	if src.Addr != addr(primary) || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || !src.GTID ||
-		src.Heartbeat.D() != 500*time.Millisecond || src.Lag == nil || src.Lag.D() > testLimit || src.Filters != "" ||
+		src.HeartbeatPeriod.D() != 500*time.Millisecond || src.Lag == nil || src.Lag.D() > testLimit || src.Filters != "" ||
 		src.Silence != nil {
 		t.Errorf("the replica's source: %+v", src)
 	}

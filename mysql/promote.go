@@ -63,7 +63,7 @@ func (a *actor) promote(ctx context.Context, step model.Step) error {
 	return a.checkWritable(after, step.SemiSync)
 }
 
-// readForPromotion is the first request of a promotion. The rehearsal sends it too.
+// readForPromotion is the first request of a promotion. The preflight sends it too.
 func (a *actor) readForPromotion(ctx context.Context) (*dialect.Reading, error) {
 	return a.read(ctx, tablesInUse, a.session.dialect.Texts().AnyEvent)
 }

@@ -140,7 +140,7 @@ func (a *actor) mayRepoint(r *dialect.Reading, source topology.Addr) error {
 	return nil
 }
 
-// removesDelay says whether the act removes the delay of a channel, because the server will become
+// removesDelay says whether the step removes the delay of a channel, because the server will become
 // the primary.
 func (a *actor) removesDelay(c *dialect.Channel) bool {
 	return a.blocksWrites && c != nil && c.Delay > 0
@@ -207,7 +207,7 @@ func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Chann
 	return a.receives(ctx, step)
 }
 
-// isRunning says that all threads run which the act may start.
+// isRunning says that all threads run which the step may start.
 func (a *actor) isRunning(c *dialect.Channel) bool {
 	return (c.IO != topology.ThreadNo || a.limits.KeepsReceiver) && (c.SQL != topology.ThreadNo || a.limits.KeepsApplier)
 }
@@ -224,7 +224,7 @@ func (a *actor) trySetTimes(ctx context.Context, channel string) {
 func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step model.Step) error {
 	d := a.session.dialect
 	c := r.DefaultChannel()
-	p := dialect.SourceOptions{Source: step.Source, At: step.Position, Heartbeat: a.cfg.Heartbeat.D(),
+	p := dialect.SourceOptions{Source: step.Source, At: step.Position, HeartbeatPeriod: a.cfg.HeartbeatPeriod.D(),
 		Retry: a.cfg.ConnectRetry.D()}
 	if a.removesDelay(c) || step.Delay > 0 {
 		p.Delay = new(step.Delay.D())
@@ -329,7 +329,7 @@ func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dial
 	}
 	d := a.session.dialect
 	alive := c.IO == topology.ThreadYes
-	if !drained(r.State, &c) {
+	if !hasAppliedRelayLog(r.State, &c) {
 		if r, c, err = a.withoutReceiver(ctx, c); err != nil {
 			return false, err
 		}
@@ -343,7 +343,7 @@ func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dial
 			c = *now
 		}
 	}
-	if c.SQL == topology.ThreadYes && !c.PartialTransaction && drained(r.State, &c) && a.workersIdle(ctx, r) {
+	if c.SQL == topology.ThreadYes && !c.PartialTransaction && hasAppliedRelayLog(r.State, &c) && a.workersIdle(ctx, r) {
 		return true, nil
 	}
 	return false, a.queueStopOfBoth(ctx, r, c)

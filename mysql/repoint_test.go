@@ -42,9 +42,9 @@ func TestRepointKeepsTheOptionsOfAReplica(t *testing.T) {
 	must(t, replica.StartReplication(testContext(t)))
 	cfg := testConfig()
 	cfg.ReplicationUser, cfg.ReplicationPassword = "", ""
-	cfg.Heartbeat = topology.Duration(1500 * time.Millisecond)
+	cfg.HeartbeatPeriod = topology.Duration(1500 * time.Millisecond)
 	cfg.ConnectRetry = topology.Duration(2500 * time.Millisecond)
-	twice(t, servers(t, cfg), model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(top.Servers[1])})
+	twice(t, servers(t, cfg), model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(top.Servers[1])})
 	row, err := replica.Row(testContext(t), in(replica, "SHOW ALL SLAVES STATUS", "SHOW REPLICA STATUS"))
 	must(t, err)
 	for name, want := range want {
@@ -54,7 +54,7 @@ func TestRepointKeepsTheOptionsOfAReplica(t *testing.T) {
 	}
 	src := look(t, replica).Source()
 	if src.Filters != "ignore_table=lab.none" || src.Delay.D() != 7*time.Second ||
-		src.Heartbeat.D() != 1500*time.Millisecond {
+		src.HeartbeatPeriod.D() != 1500*time.Millisecond {
 		t.Errorf("the source is read as %+v", src)
 	}
 }
@@ -77,7 +77,7 @@ func TestAReplicaThatWasNeverStartedIsRecognised(t *testing.T) {
 	must(t, replica.Exec(testContext(t), in(replica, "CHANGE MASTER TO MASTER_HOST='127.0.0.1'",
 		"CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1'")))
 	untried(true, "a change of the source")
-	step := model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(top.Primary())}
+	step := model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(top.Primary())}
 	must(t, servers(t, testConfig()).Do(testContext(t), step))
 	untried(false, "a repoint")
 }
@@ -86,7 +86,7 @@ func TestAnOldPrimaryNeedsAnAccount(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2})
 	cfg := testConfig()
 	cfg.ReplicationUser = ""
-	step := model.Step{Act: model.Repoint, Target: addr(top.Servers[0]), Source: addr(top.Servers[1])}
+	step := model.Step{Kind: model.Repoint, Target: addr(top.Servers[0]), Source: addr(top.Servers[1])}
 	if err := servers(t, cfg).Do(testContext(t), step); err == nil || !strings.Contains(err.Error(),
 		"no replication user is configured") {
 		t.Errorf("%v", err)
@@ -96,7 +96,7 @@ func TestAnOldPrimaryNeedsAnAccount(t *testing.T) {
 func TestRepointNamesTheErrorOfTheIOThread(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 3})
 	replica, source := top.Servers[1], top.Servers[2]
-	step := model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(source), Wait: actLimit}
+	step := model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(source), Wait: actLimit}
 
 	cfg := testConfig()
 	cfg.ReplicationPassword = "it's \\ wrong-secret"
@@ -133,16 +133,16 @@ func TestAnOldPrimaryFollowsTheNewOne(t *testing.T) {
 	s := servers(t, testConfig())
 	old, next := top.Servers[0], top.Servers[1]
 	write(t, old, 1)
-	must(t, s.Do(testContext(t), model.Step{Act: model.CatchUp, Target: addr(next), Until: look(t, old).Executed}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.CatchUp, Target: addr(next), Until: look(t, old).Executed}))
 	must(t, old.Kill())
-	must(t, s.Do(testContext(t), model.Step{Act: model.Drain, Target: addr(next)}))
-	must(t, s.Do(testContext(t), model.Step{Act: model.Promote, Target: addr(next)}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.ApplyRelayLog, Target: addr(next)}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(next)}))
 	write(t, next, 2)
 	must(t, old.Start(testContext(t)))
 	if !covers(look(t, next), look(t, old)) {
 		t.Fatal("the old primary has more than the new one")
 	}
-	twice(t, s, model.Step{Act: model.Repoint, Target: addr(old), Source: addr(next)})
+	twice(t, s, model.Step{Kind: model.Repoint, Target: addr(old), Source: addr(next)})
 	hasWritten(t, old, 2)
 }
 
@@ -156,7 +156,7 @@ func TestARepointContinuesAStoppedReplica(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2})
 	leastPrivileges(t, top)
 	s := servers(t, testConfig())
-	step := model.Step{Act: model.Repoint, Target: addr(top.Servers[1]), Source: addr(top.Servers[0])}
+	step := model.Step{Kind: model.Repoint, Target: addr(top.Servers[1]), Source: addr(top.Servers[0])}
 	for what, change := range stops {
 		must(t, change(top.Servers[1], testContext(t)))
 		twice(t, s, step)
@@ -183,7 +183,7 @@ func TestStoppedReplicationIsStarted(t *testing.T) {
 	leastPrivileges(t, top)
 	s := servers(t, testConfig())
 	replica := top.Servers[1]
-	step := model.Step{Act: model.StartReplica, Target: addr(replica), Source: addr(top.Servers[0])}
+	step := model.Step{Kind: model.StartReplica, Target: addr(replica), Source: addr(top.Servers[0])}
 	for what, stop := range stops {
 		must(t, stop(replica, testContext(t)))
 		twice(t, s, step)
@@ -217,9 +217,9 @@ func TestDetachRemovesTheSource(t *testing.T) {
 	leastPrivileges(t, top)
 	s := servers(t, testConfig())
 	a, b := top.Servers[0], top.Servers[1]
-	must(t, s.Do(testContext(t), model.Step{Act: model.Repoint, Target: addr(a), Source: addr(b)}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.Repoint, Target: addr(a), Source: addr(b)}))
 	must(t, a.SetWritable(testContext(t), true))
-	twice(t, s, model.Step{Act: model.Detach, Target: addr(a)})
+	twice(t, s, model.Step{Kind: model.Detach, Target: addr(a)})
 	if st := look(t, a); st.IsReplica() || !st.Writable() {
 		t.Errorf("%+v", st)
 	}
@@ -234,7 +234,7 @@ func TestARepointThatBreaksAReplicaIsUndone(t *testing.T) {
 	cfg := testConfig()
 	cfg.MinTimeout = awaitedLimit
 	err := servers(t, cfg).Do(testContext(t),
-		model.Step{Act: model.Repoint, Target: addr(replica), Source: "127.0.0.1:1", Undo: addr(primary),
+		model.Step{Kind: model.Repoint, Target: addr(replica), Source: "127.0.0.1:1", Undo: addr(primary),
 			Wait: actLimit})
 	if err == nil || !strings.Contains(err.Error(), "repointed the replica back") {
 		t.Fatal(err)
@@ -293,7 +293,7 @@ func TestANewChannelGetsTheChecksOfAnotherReplica(t *testing.T) {
 	must(t, other.Exec(testContext(t), "STOP REPLICA",
 		"CHANGE REPLICATION SOURCE TO PRIVILEGE_CHECKS_USER='applier'@'localhost', REQUIRE_ROW_FORMAT=1"))
 	must(t, old.Exec(testContext(t), "STOP REPLICA", "RESET REPLICA ALL"))
-	twice(t, servers(t, testConfig()), model.Step{Act: model.Repoint, Target: addr(old), Source: addr(primary),
+	twice(t, servers(t, testConfig()), model.Step{Kind: model.Repoint, Target: addr(old), Source: addr(primary),
 		Model: addr(other)})
 	write(t, primary, 2)
 	hasWritten(t, old, 2)

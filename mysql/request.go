@@ -22,7 +22,7 @@ func (a *actor) queue(statements ...sqltext.Statement) {
 	a.queued = append(a.queued, xslices.Filter(statements, func(st sqltext.Statement) bool { return st.SQL != "" })...)
 }
 
-// do sends statements while the act may continue, until one fails. Errors contain the statement.
+// do sends statements while the step may continue, until one fails. Errors contain the statement.
 func (a *actor) do(ctx context.Context, statements ...sqltext.Statement) error {
 	a.queue(statements...)
 	_, _, err := a.flush(ctx, "", nil)
@@ -39,7 +39,7 @@ func (a *actor) read(ctx context.Context, queries ...string) (*dialect.Reading, 
 	return r, a.fail(sqltext.Plain("status query"), err)
 }
 
-// readAfter is [session.readAfter] for an act without queued statements.
+// readAfter is [session.readAfter] for a step without queued statements.
 func (a *actor) readAfter(ctx context.Context, first string, queries ...string) (*dialect.Reading, error) {
 	r, err := a.session.readAfter(ctx, first, queries...)
 	return a.noteReading(r), err
@@ -64,7 +64,7 @@ func (a *actor) flushAndRead(ctx context.Context, b *batch, watch watchFunc, que
 	return a.noteReading(r), a.fail(sqltext.Plain("status query"), err)
 }
 
-// noteReading keeps the reading of a replica as the result of the act.
+// noteReading keeps the reading of a replica as the result of the step.
 func (a *actor) noteReading(r *dialect.Reading) *dialect.Reading {
 	a.result = stepResult{}
 	if r != nil && r.State.IsReplica() {
@@ -80,7 +80,7 @@ func (a *actor) flush(ctx context.Context, queries string, watch watchFunc) (res
 	err error) {
 	statements := a.queued
 	a.queued = nil
-	if a.isStep { // another leader may continue the plan; other acts can have open transactions
+	if a.isStep { // another leader may continue the plan; other steps can have open transactions
 		defer a.session.DiscardIfCancelled()()
 	}
 	for len(statements) > 1 && !a.session.hasLock {
@@ -159,5 +159,5 @@ func (a *actor) allow(limit time.Duration) time.Duration {
 	return max(topology.Allow(limit, a.limits.RoundTrip), a.cfg.MinTimeout.D())
 }
 
-// firstLook is how long a request may take before the act looks for sessions that delay it.
+// firstLook is how long a request may take before the step looks for sessions that delay it.
 func (a *actor) firstLook() time.Duration { return a.cfg.KillAfter.D() + a.limits.RoundTrip.D() }

@@ -88,7 +88,7 @@ func (p *Prober) resultOfStep(ctx context.Context) *dialect.Reading {
 		return nil
 	case r.State == p.state: // the probe before has waited for it
 		return r.Reading
-	case !r.at.After(p.stateAt) || r.State.Run() != p.state.Run() || !r.State.Executed.Contains(p.state.Executed) ||
+	case !r.at.After(p.stateAt) || r.State.BootID() != p.state.BootID() || !r.State.Executed.Contains(p.state.Executed) ||
 		!r.State.Received().Contains(p.state.Received()):
 		return nil
 	}

@@ -50,7 +50,7 @@ func TestSetSemiSyncOnServersThatKeepTheirRoles(t *testing.T) {
 	s := servers(t, testConfig())
 	primary, replica := top.Servers[0], top.Servers[1]
 
-	twice(t, s, model.Step{Act: model.SetSemiSync, Target: addr(replica),
+	twice(t, s, model.Step{Kind: model.SetSemiSync, Target: addr(replica),
 		SemiSync: &model.SemiSyncPlan{Replica: true}})
 	st := look(t, replica)
 	if src := st.Source(); !st.SemiSync.ReplicaActive || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes {
@@ -61,7 +61,7 @@ func TestSetSemiSyncOnServersThatKeepTheirRoles(t *testing.T) {
 		!strings.Contains(unmet, in(primary, "AFTER_COMMIT", "instead of infinite")) {
 		t.Errorf("before it is set: %q", unmet)
 	}
-	twice(t, s, model.Step{Act: model.SetSemiSync, Target: addr(primary), SemiSync: plan})
+	twice(t, s, model.Step{Kind: model.SetSemiSync, Target: addr(primary), SemiSync: plan})
 	have := look(t, primary).SemiSync
 	if !have.WaitsWithoutLimit() || have.WaitPoint != "AFTER_SYNC" {
 		t.Errorf("the primary: %+v", have)
@@ -73,7 +73,7 @@ func TestSetSemiSyncOnServersThatKeepTheirRoles(t *testing.T) {
 	write(t, primary, 1)
 	hasWritten(t, replica, 1)
 
-	twice(t, s, model.Step{Act: model.SetSemiSync, Target: addr(primary),
+	twice(t, s, model.Step{Kind: model.SetSemiSync, Target: addr(primary),
 		SemiSync: &model.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Duration(90 * time.Second)}})
 	if have := look(t, primary).SemiSync; have.WaitsWithoutLimit() || have.Timeout.D() != 90*time.Second {
 		t.Errorf("with a timeout: %+v", have)
@@ -85,15 +85,15 @@ func TestAPrimaryWhoseReplicasStoppedReceivingCommitsNothing(t *testing.T) {
 	s := servers(t, testConfig())
 	primary := top.Servers[0]
 	for _, r := range top.Servers[1:] {
-		must(t, s.Do(testContext(t), model.Step{Act: model.SetSemiSync, Target: addr(r),
+		must(t, s.Do(testContext(t), model.Step{Kind: model.SetSemiSync, Target: addr(r),
 			SemiSync: &model.SemiSyncPlan{Replica: true}}))
 	}
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetSemiSync, Target: addr(primary),
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetSemiSync, Target: addr(primary),
 		SemiSync: &model.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}}))
 	write(t, primary, 1)
 	for _, r := range top.Servers[1:] {
 		hasWritten(t, r, 1) // one replica has acknowledged it, but the other may be late
-		twice(t, s, model.Step{Act: model.StopReceiving, Target: addr(r), Source: addr(primary)})
+		twice(t, s, model.Step{Kind: model.StopReceiving, Target: addr(r), Source: addr(primary)})
 		if src := look(t, r).Source(); src.IO != topology.ThreadNo || src.SQL != topology.ThreadYes || src.IOError != "" {
 			t.Errorf("a replica that was stopped: %+v", src)
 		}
@@ -107,7 +107,7 @@ func TestAPrimaryWhoseReplicasStoppedReceivingCommitsNothing(t *testing.T) {
 	}
 
 	// After a rollback it has its old source again, and the write succeeds.
-	twice(t, s, model.Step{Act: model.Repoint, Target: addr(top.Servers[1]), Source: addr(primary),
+	twice(t, s, model.Step{Kind: model.Repoint, Target: addr(top.Servers[1]), Source: addr(primary),
 		SemiSync: &model.SemiSyncPlan{Replica: true}})
 	must(t, <-done)
 	hasWritten(t, top.Servers[1], 2)
@@ -122,13 +122,13 @@ func TestStopReceivingKeepsUnappliedTransactions(t *testing.T) {
 	eventually(t, "the write in the relay log", func() (bool, string) {
 		return look(t, replica).Received().Contains(look(t, primary).Executed), "not received"
 	})
-	twice(t, s, model.Step{Act: model.StopReceiving, Target: addr(replica), Source: addr(primary)})
+	twice(t, s, model.Step{Kind: model.StopReceiving, Target: addr(replica), Source: addr(primary)})
 	must(t, primary.Kill())
-	twice(t, s, model.Step{Act: model.Drain, Target: addr(replica)})
+	twice(t, s, model.Step{Kind: model.ApplyRelayLog, Target: addr(replica)})
 	hasWritten(t, replica, 7)
 }
 
-// The next act uses the session of StopReceiving. It checks the identity all the same, and logs in
+// The next step uses the session of StopReceiving. It checks the identity all the same, and logs in
 // again if that session has ended.
 func TestTheSessionOfAnActIsKeptForTheNextOne(t *testing.T) {
 	top := bare(t, 2)
@@ -140,7 +140,7 @@ func TestTheSessionOfAnActIsKeptForTheNextOne(t *testing.T) {
 		}
 		return refusal
 	}
-	stop := model.Step{Act: model.StopReceiving, Target: addr(replica), Source: addr(top.Servers[0])}
+	stop := model.Step{Kind: model.StopReceiving, Target: addr(replica), Source: addr(top.Servers[0])}
 	must(t, s.Do(testContext(t), stop))
 	refusal = errors.New("another server")
 	if err := s.Do(testContext(t), stop); !errors.Is(err, refusal) {
@@ -160,7 +160,7 @@ func TestStopReceivingConcernsOneSourceOnly(t *testing.T) {
 	top := bare(t, 2)
 	s := servers(t, testConfig())
 	replica := top.Servers[1]
-	twice(t, s, model.Step{Act: model.StopReceiving, Target: addr(replica), Source: "elsewhere:3306"})
+	twice(t, s, model.Step{Kind: model.StopReceiving, Target: addr(replica), Source: "elsewhere:3306"})
 	if src := look(t, replica).Source(); src.IO != topology.ThreadYes {
 		t.Errorf("it receives from another source, and its IO thread is %s", src.IO)
 	}
@@ -170,11 +170,11 @@ func TestDisablingSemiSyncReleasesWaitingSessions(t *testing.T) {
 	top := bare(t, 2)
 	s := servers(t, testConfig())
 	primary := top.Servers[0]
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetSemiSync, Target: addr(primary),
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetSemiSync, Target: addr(primary),
 		SemiSync: &model.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}}))
 	done := writing(t, primary, 1)
 	waits(t, primary)
-	twice(t, s, model.Step{Act: model.SetSemiSync, Target: addr(primary), SemiSync: &model.SemiSyncPlan{}})
+	twice(t, s, model.Step{Kind: model.SetSemiSync, Target: addr(primary), SemiSync: &model.SemiSyncPlan{}})
 	must(t, <-done)
 	if st := look(t, primary); st.SemiSync.SourceEnabled {
 		t.Errorf("it is on: %+v", st.SemiSync)
@@ -187,7 +187,7 @@ func TestSetReadOnlyConfirmsNoUnacknowledgedCommit(t *testing.T) {
 	top := bare(t, 2)
 	s := servers(t, testConfig())
 	primary := top.Servers[0]
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetSemiSync, Target: addr(primary),
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetSemiSync, Target: addr(primary),
 		SemiSync: &model.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}}))
 	const clients = 12
 	told := make(chan error, clients)
@@ -204,7 +204,7 @@ func TestSetReadOnlyConfirmsNoUnacknowledgedCommit(t *testing.T) {
 			" WHERE INFO LIKE 'INSERT INTO lab.writes%'")
 		return err == nil && row["n"] == fmt.Sprint(clients), fmt.Sprint(row, err)
 	})
-	twice(t, s, model.Step{Act: model.SetReadOnly, Target: addr(primary)})
+	twice(t, s, model.Step{Kind: model.SetReadOnly, Target: addr(primary)})
 	for range clients {
 		if err := <-told; err == nil {
 			t.Error("a client was told that its write is committed, and no replica has it")
@@ -235,9 +235,9 @@ func TestCommitsThatReplicasHaveAreReleased(t *testing.T) {
 		row, err := replica.Row(testContext(t), "SELECT COUNT(*) AS n FROM lab.writes")
 		return err == nil && row["n"] != "0", fmt.Sprint(row, err)
 	})
-	must(t, s.Do(testContext(t), model.Step{Act: model.SetSemiSync, Target: addr(replica),
+	must(t, s.Do(testContext(t), model.Step{Kind: model.SetSemiSync, Target: addr(replica),
 		SemiSync: &model.SemiSyncPlan{Replica: true}}))
-	release := model.Step{Act: model.ReleaseCommits, Target: addr(primary)}
+	release := model.Step{Kind: model.ReleaseCommits, Target: addr(primary)}
 	if look(t, primary).Flavor == "mariadb" { // a KILL would also confirm commits that nobody has checked
 		must(t, s.Do(testContext(t), release))
 		if look(t, primary).SemiSync.Waiting == 0 {
@@ -264,7 +264,7 @@ func TestAReceiverThatAnOperatorIsStoppingIsNotRestarted(t *testing.T) {
 	top := bare(t, 2)
 	s := servers(t, testConfig())
 	replica := top.Servers[1]
-	step := model.Step{Act: model.SetSemiSync, Target: addr(replica),
+	step := model.Step{Kind: model.SetSemiSync, Target: addr(replica),
 		SemiSync: &model.SemiSyncPlan{Replica: true}}
 	for range 20 {
 		twice(t, s, step)
@@ -301,13 +301,13 @@ func TestAReleaseWithoutAnAcknowledgementCanBeRepeated(t *testing.T) {
 		told <- err
 	}()
 	waits(t, primary)
-	release := model.Step{Act: model.ReleaseCommits, Target: addr(primary)}
+	release := model.Step{Kind: model.ReleaseCommits, Target: addr(primary)}
 	short, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if s.Do(short, release) == nil {
 		t.Fatal("the release succeeded without an acknowledgement")
 	}
-	must(t, s.Do(ctx, model.Step{Act: model.SetSemiSync, Target: addr(replica),
+	must(t, s.Do(ctx, model.Step{Kind: model.SetSemiSync, Target: addr(replica),
 		SemiSync: &model.SemiSyncPlan{Replica: true}}))
 	must(t, s.Do(ctx, release))
 	must(t, <-told)
@@ -320,15 +320,15 @@ func TestAnOldPrimaryKeepsNoConnectionOfItsReplicas(t *testing.T) {
 	s := servers(t, testConfig())
 	old, next, lost := top.Servers[0], top.Servers[1], top.Servers[2]
 	asReplica := &model.SemiSyncPlan{Replica: true}
-	twice(t, s, model.Step{Act: model.SetSemiSync, Target: addr(lost), SemiSync: asReplica})
-	twice(t, s, model.Step{Act: model.SetSemiSync, Target: addr(old),
+	twice(t, s, model.Step{Kind: model.SetSemiSync, Target: addr(lost), SemiSync: asReplica})
+	twice(t, s, model.Step{Kind: model.SetSemiSync, Target: addr(old),
 		SemiSync: &model.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}})
 	eventually(t, "a semi-sync client", func() (bool, string) { return look(t, old).SemiSync.Clients == 1, "" })
 	must(t, lost.Freeze())
 	defer func() { must(t, lost.Thaw()) }()
-	must(t, s.Do(testContext(t), model.Step{Act: model.Promote, Target: addr(next)}))
+	must(t, s.Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(next)}))
 
-	twice(t, s, model.Step{Act: model.Repoint, Target: addr(old), Source: addr(next), SemiSync: asReplica})
+	twice(t, s, model.Step{Kind: model.Repoint, Target: addr(old), Source: addr(next), SemiSync: asReplica})
 
 	eventually(t, "no semi-sync client", func() (bool, string) { return look(t, old).SemiSync.Clients == 0, "" })
 }

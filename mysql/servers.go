@@ -62,13 +62,13 @@ func (s *Servers) Close() {
 	s.Release()
 }
 
-// ErrNotServerAct is returned by Do for an act that does not concern a database server.
-var ErrNotServerAct = errors.New("this step does not apply to a database server")
+// ErrNotServerStep is returned by Do for a step that does not concern a database server.
+var ErrNotServerStep = errors.New("this step does not apply to a database server")
 
-// acts are the functions for the acts on a server.
-var acts = map[model.Act]func(*actor, context.Context, model.Step) error{
+// acts are the functions for the steps on a server.
+var acts = map[model.StepKind]func(*actor, context.Context, model.Step) error{
 	model.SetReadOnly:    (*actor).setReadOnly,
-	model.Drain:          (*actor).drain,
+	model.ApplyRelayLog:  (*actor).applyRelayLog,
 	model.CatchUp:        (*actor).catchUp,
 	model.StopReceiving:  (*actor).stopReceiving,
 	model.SetSemiSync:    (*actor).adjustSemiSync,
@@ -93,15 +93,15 @@ var acts = map[model.Act]func(*actor, context.Context, model.Step) error{
 	model.AwaitMember:       (*actor).awaitMember,
 }
 
-// Do executes an act on a server. An act without a function in acts is ErrNotServerAct.
+// Do executes a step on a server. A step without a function in acts is ErrNotServerStep.
 //
 // It returns nil if the server has the desired state, and changes nothing if that was so before. It
 // is limited by ctx and by [model.Step.Limit]. A SetReadOnly that failed takes up to a second
 // more, to restore semi-sync and to end its statements on the server. Errors are of type [*Error].
 func (s *Servers) Do(ctx context.Context, step model.Step) error {
-	act := acts[step.Act]
+	act := acts[step.Kind]
 	if act == nil {
-		return &Error{Op: string(step.Act), Addr: step.Target, Err: ErrNotServerAct}
+		return &Error{Op: string(step.Kind), Addr: step.Target, Err: ErrNotServerStep}
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.limitOf(step))
 	defer cancel()
@@ -122,13 +122,13 @@ func (s *Servers) limitOf(step model.Step) time.Duration {
 // as is forStep for an operation that is not part of a plan.
 func (s *Servers) as(ctx context.Context, op string, addr topology.Addr,
 	act func(context.Context, *actor) error) error {
-	return s.forStep(ctx, model.Step{Act: model.Act(op), Target: addr}, act)
+	return s.forStep(ctx, model.Step{Kind: model.StepKind(op), Target: addr}, act)
 }
 
 // forStep connects to the target of a step and calls act. It ends with Close.
 func (s *Servers) forStep(ctx context.Context, step model.Step,
 	act func(context.Context, *actor) error) (err error) {
-	op, addr := string(step.Act), step.Target
+	op, addr := string(step.Kind), step.Target
 	if s.ctx.Err() != nil {
 		return &Error{Op: op, Addr: addr, Err: errors.New("the sidecar is shutting down")}
 	}
@@ -160,11 +160,11 @@ func (s *Servers) forStep(ctx context.Context, step model.Step,
 			return a.fail(sqltext.Statement{}, err)
 		}
 	}
-	defer func() { s.finishAct(a, mayLock && err == nil && ctx.Err() == nil) }()
+	defer func() { s.finishStep(a, mayLock && err == nil && ctx.Err() == nil) }()
 	if err := s.admit(a); err != nil {
 		return err
 	}
-	if step.Act != model.ReleaseCommits && op != opHold { // a lost statement may be among the waiting commits
+	if step.Kind != model.ReleaseCommits && op != opHold { // a lost statement may be among the waiting commits
 		if err := a.endLostStatements(ctx); err != nil {
 			return err
 		}
@@ -178,9 +178,9 @@ func (s *Servers) forStep(ctx context.Context, step model.Step,
 	return act(ctx, a)
 }
 
-// finishAct closes the session of an act. After one of heldActs has succeeded, it keeps a session
+// finishStep closes the session of a step. After one of heldSteps has succeeded, it keeps a session
 // that has the lock.
-func (s *Servers) finishAct(a *actor, isHeldAct bool) {
+func (s *Servers) finishStep(a *actor, isHeldAct bool) {
 	isReusable := a.session.hasLock && !a.session.isAltered && !a.hasLost && len(a.session.denied) == 0
 	if !isHeldAct || !isReusable {
 		a.session.Close()
@@ -202,7 +202,7 @@ func (s *Servers) admit(a *actor) error {
 	return nil
 }
 
-// actor executes one act on one server. It has many methods because the steps of most acts are
+// actor executes one step on one server. It has many methods because the steps of most acts are
 // parts of others, and all of them use the same session, permission and log.
 type actor struct {
 	op           string
@@ -212,31 +212,31 @@ type actor struct {
 	confirm      func(context.Context) error
 	session      *session
 	lost         *lostStatements
-	isStep       bool                     // the act is a step of a plan
+	isStep       bool                     // the step is a step of a plan
 	hasLost      bool                     // a statement was not answered
 	record       func(model.Change) error // nil outside of a step
 	suspended    model.Suspended
 	refusals     *sync.Map
 	closed       *sync.Map
 	blocksWrites bool // writes wait for the server, so it may end sessions
-	planned      bool // the act is part of a planned change, so commits may finish
+	planned      bool // the step is part of a planned change, so commits may finish
 	limits       model.Limits
 	upstream     model.UpstreamPlan
 	isIdle       bool                // no transaction was open when the proxies had paused
 	enableAcks   sqltext.Statement   // has to be executed if the server does not become read-only
-	restart      sqltext.Statement   // starts the replication that the act has stopped for a setting
+	restart      sqltext.Statement   // starts the replication that the step has stopped for a setting
 	queued       []sqltext.Statement // for the next request
-	result       stepResult          // the last reading, unless the act has changed something since
+	result       stepResult          // the last reading, unless the step has changed something since
 }
 
-// actSession makes an act independent of the server's defaults for new sessions: literals have the
+// actSession makes a step independent of the server's defaults for new sessions: literals have the
 // meaning that Quote assumes, and statements commit. With binlog_format=STATEMENT, InnoDB rejects
 // writes below REPEATABLE READ, including SET GLOBAL gtid_slave_pos.
 const actSession = "SET SESSION sql_mode='', autocommit=1, completion_type=0, sql_safe_updates=0 /*M! ," +
 	" max_statement_time=0 */;SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"
 
-// prepareForActs executes actSession and reads the ID of the server, in one round trip.
-func (s *session) prepareForActs(ctx context.Context) error {
+// prepareForSteps executes actSession and reads the ID of the server, in one round trip.
+func (s *session) prepareForSteps(ctx context.Context) error {
 	res, err := s.QueryOne(ctx, actSession+";"+s.dialect.Texts().ServerID)
 	s.identify(res.First()["id"])
 	return err
@@ -253,12 +253,12 @@ func (a *actor) connect(ctx context.Context) (err error) {
 }
 
 // open is connect for a new session. A [watchFunc] passes its channel, so that the attempts end
-// when the request has its answer: the act itself may use the last connection of the server.
+// when the request has its answer: the step itself may use the last connection of the server.
 func (a *actor) open(ctx context.Context, done <-chan error) (*session, error) {
 	for {
 		s, err := dial(ctx, a.addr, a.cfg)
 		if err == nil {
-			if err = s.prepareForActs(ctx); err == nil {
+			if err = s.prepareForSteps(ctx); err == nil {
 				return s, nil
 			}
 			s.Close()
@@ -272,7 +272,7 @@ func (a *actor) open(ctx context.Context, done <-chan error) (*session, error) {
 	}
 }
 
-// allowed returns an error if the act may not continue.
+// allowed returns an error if the step may not continue.
 func (a *actor) allowed(ctx context.Context) error {
 	if a.confirm == nil {
 		return nil
@@ -288,7 +288,7 @@ func (a *actor) mayReceivePasswords() bool {
 	return a.session.Verified() || a.cfg.lists(a.addr)
 }
 
-// errPasswordNeeded is returned if an act needs a password that the server must not receive.
+// errPasswordNeeded is returned if a step needs a password that the server must not receive.
 var errPasswordNeeded = errors.New("this operation sends a password to the server, but this node's configuration " +
 	"file does not list that server; add it to `discovery.allow` on each voter, and run `remora config reload`")
 

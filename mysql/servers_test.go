@@ -7,7 +7,7 @@ import (
 )
 
 func TestEachActOnServersHasAFunction(t *testing.T) {
-	for act, info := range model.Acts() {
+	for act, info := range model.StepKinds() {
 		if info.Executor == model.ByServers && acts[act] == nil {
 			t.Errorf("%s has no function", act)
 		}

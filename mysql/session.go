@@ -32,14 +32,14 @@ type session struct {
 	group       string // the kind of group that the last reading has shown
 	isRepeating bool   // see readAgain
 
-	// Only for a session of an act:
+	// Only for a session of a step:
 	hasLock   bool                      // it has the leader's lock, see [Servers.Hold]
 	isAltered bool                      // an error has left it unfit for another step
 	prelude   string                    // statements without a result that precede the next reading
 	answers   map[string]sqltext.Result // of the queries that were sent with the last reading
 
 	// Only for a session of a prober:
-	rare     map[string]sqltext.Result // the last results of the rare parts; nil in an act
+	rare     map[string]sqltext.Result // the last results of the rare parts; nil in a step
 	rareAt   time.Time
 	writable bool // when the state was read last
 }

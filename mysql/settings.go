@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// announce records a temporary change. After an error, the act must not make that change.
+// announce records a temporary change. After an error, the step must not make that change.
 func (a *actor) announce(change model.Change) error {
 	if a.record == nil {
 		return nil
@@ -21,12 +21,12 @@ func (a *actor) announce(change model.Change) error {
 	return nil
 }
 
-// announceStop records that the act may stop the running threads of a channel.
+// announceStop records that the step may stop the running threads of a channel.
 func (a *actor) announceStop(c *dialect.Channel) error {
 	return a.announce(model.Change{Channel: c.Channel, Stops: model.RunningThreads(&c.Source)})
 }
 
-// announceRestart is announceStop for an act that starts the channel afterwards. c is nil for a new
+// announceRestart is announceStop for a step that starts the channel afterwards. c is nil for a new
 // channel.
 func (a *actor) announceRestart(c *dialect.Channel) error {
 	var change model.Change
@@ -42,7 +42,7 @@ func (a *actor) announceRestart(c *dialect.Channel) error {
 func (a *actor) noteResumed() { _ = a.announce(model.Change{HasResumed: true}) }
 
 // updateKeptThreads corrects the limits of the step if a person has started a thread since the
-// reading of the guard. The act would otherwise stop that thread, and leave it stopped.
+// reading of the guard. The step would otherwise stop that thread, and leave it stopped.
 func (a *actor) updateKeptThreads(c *dialect.Channel) {
 	if c == nil {
 		return

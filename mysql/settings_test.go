@@ -42,10 +42,10 @@ func doAsLeader(t *testing.T, step model.Step, r *model.Record, requests int) (i
 func TestTemporaryChangesSurviveTheLeader(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2, Server: lab.ServerOptions{SemiSync: true}})
 	source, replica := top.Servers[0], top.Servers[1]
-	repoint := model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(source)}
+	repoint := model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(source)}
 	t.Run("each stop is recorded", func(t *testing.T) {
-		for _, step := range []model.Step{repoint, {Act: model.StartReplica, Reconnect: true},
-			{Act: model.SetSemiSync, SemiSync: &model.SemiSyncPlan{}}} {
+		for _, step := range []model.Step{repoint, {Kind: model.StartReplica, Reconnect: true},
+			{Kind: model.SetSemiSync, SemiSync: &model.SemiSyncPlan{}}} {
 			step.Target, step.Source = repoint.Target, repoint.Source
 			for requests, isDone := 0, false; !isDone; requests++ {
 				detune(t, replica)
@@ -72,7 +72,7 @@ func TestTemporaryChangesSurviveTheLeader(t *testing.T) {
 	t.Run("the next leader restores the workers", func(t *testing.T) {
 		only(t, lab.MariaDB, "MySQL applies a relay log with its workers")
 		must(t, replica.Exec(testContext(t), "STOP SLAVE", "SET GLOBAL slave_parallel_threads=4"))
-		drain, r := model.Step{Act: model.Drain, Target: addr(replica), BlocksWrites: true}, &model.Record{}
+		drain, r := model.Step{Kind: model.ApplyRelayLog, Target: addr(replica), BlocksWrites: true}, &model.Record{}
 		wasSuspended := false
 		for requests := 0; !doAsLeader(t, drain, r, requests); requests++ {
 			wasSuspended = wasSuspended || r.Suspended.Workers == 4

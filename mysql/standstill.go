@@ -26,7 +26,7 @@ func (a *actor) stopReplication(ctx context.Context, r *dialect.Reading) (stood 
 	return stood, nil
 }
 
-// restartReplication starts the stopped channels again after an act that did not begin, and adds
+// restartReplication starts the stopped channels again after a step that did not begin, and adds
 // this to its error. It does not start a channel of which only one thread was running.
 func (a *actor) restartReplication(ctx context.Context, stood []dialect.Channel, why error) error {
 	if len(stood) == 0 {
@@ -56,7 +56,7 @@ func (a *actor) doSeparately(ctx context.Context, statements ...sqltext.Statemen
 	if len(statements) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.cfg.ActTimeout.D())
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.cfg.StepTimeout.D())
 	defer cancel()
 	other := &actor{op: a.op, addr: a.addr, cfg: a.cfg, confirm: a.confirm, lost: a.lost, log: a.log}
 	if err := other.connect(ctx); err != nil {

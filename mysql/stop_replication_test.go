@@ -71,7 +71,7 @@ func TestAPromotionDoesNotWaitForAnIncompleteTransaction(t *testing.T) {
 	primary, replica := top.Servers[0], top.Servers[1]
 	halfway(t, primary, replica, primary.Freeze)
 	start := time.Now()
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Promote, Target: addr(replica)}))
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(replica)}))
 	suite.Within(t, "the step", time.Since(start), 15*time.Second)
 	write(t, replica, 1000)
 }
@@ -97,7 +97,7 @@ func TestAPromotionStopsIdleReplicationWithOneStatement(t *testing.T) {
 		return look(t, replica).HasApplied(until) && strings.Contains(state, "has read all relay log"), state
 	})
 	before := stops()
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Promote, Target: addr(replica)}))
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(replica)}))
 	if after := stops(); after != before+1 {
 		t.Errorf("it was stopped %d times", after-before)
 	}
@@ -108,8 +108,8 @@ func TestAPromotionStopsIdleReplicationWithOneStatement(t *testing.T) {
 
 func TestAnIncompleteTransactionDelaysNothing(t *testing.T) {
 	runParallel(t)
-	for _, step := range []model.Step{{Act: model.Promote}, {Act: model.Repoint}} {
-		t.Run(string(step.Act), func(t *testing.T) {
+	for _, step := range []model.Step{{Kind: model.Promote}, {Kind: model.Repoint}} {
+		t.Run(string(step.Kind), func(t *testing.T) {
 			top := startReplication(t, lab.Spec{Servers: 3, Server: lab.ServerOptions{Appliers: 4}})
 			leastPrivileges(t, top)
 			s := servers(t, testConfig())
@@ -118,17 +118,17 @@ func TestAnIncompleteTransactionDelaysNothing(t *testing.T) {
 			}
 			halfway(t, top.Servers[0], top.Servers[1], func() error { return top.Servers[1].StopReceiver(testContext(t)) })
 			must(t, top.Servers[0].Kill())
-			must(t, s.Do(testContext(t), model.Step{Act: model.Drain, Target: addr(top.Servers[1])}))
+			must(t, s.Do(testContext(t), model.Step{Kind: model.ApplyRelayLog, Target: addr(top.Servers[1])}))
 			step.Target = addr(top.Servers[1])
-			if step.Act == model.Repoint {
-				must(t, s.Do(testContext(t), model.Step{Act: model.Drain, Target: addr(top.Servers[2])}))
-				must(t, s.Do(testContext(t), model.Step{Act: model.Promote, Target: addr(top.Servers[2])}))
+			if step.Kind == model.Repoint {
+				must(t, s.Do(testContext(t), model.Step{Kind: model.ApplyRelayLog, Target: addr(top.Servers[2])}))
+				must(t, s.Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(top.Servers[2])}))
 				step.Source = addr(top.Servers[2])
 			}
 			start := time.Now()
 			must(t, s.Do(testContext(t), step))
 			suite.Within(t, "the step", time.Since(start), 15*time.Second)
-			if step.Act == model.Repoint {
+			if step.Kind == model.Repoint {
 				write(t, top.Servers[2], 1000)
 			} else {
 				write(t, top.Servers[1], 1000)

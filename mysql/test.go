@@ -24,7 +24,7 @@ const lockTest = "SELECT n_rows FROM " + testTable +
 
 // Test checks on a server what a recovery needs, with new sessions: the login, whether a lock
 // prevents writes, and the accounts and sessions of applications. With `replication` it is a
-// rehearsal, which also checks the replication account, privileges and lifetimes. It writes
+// preflight, which also checks the replication account, privileges and lifetimes. It writes
 // nothing.
 func (s *Servers) Test(ctx context.Context, addr topology.Addr, replication bool) model.ServerTest {
 	return s.test(ctx, addr, replication, true)
@@ -42,7 +42,7 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		if replication {
 			passwords := a.passwords(ctx)
 			found.Replication, found.Untested = a.testReplicationAccount(ctx, passwords, writes)
-			found.Rehearsed = a.rehearse(ctx, found.At, passwords)
+			found.Preflight = a.runPreflight(ctx, found.At, passwords)
 		}
 		found.Accounts, found.GetsNoPassword = a.usableAccounts(ctx), !a.mayReceivePasswords()
 		found.LockHolder = a.foreignLockHolder(ctx)
@@ -82,7 +82,7 @@ func refusedLogIn(err error) string {
 	return cause(err).Error()
 }
 
-// cause removes the act and the address from an error.
+// cause removes the step and the address from an error.
 func cause(err error) error {
 	if act, ok := errors.AsType[*Error](err); ok {
 		return act.Err

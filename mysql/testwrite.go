@@ -170,7 +170,7 @@ func (a *actor) awaitCommit(ctx context.Context, done <-chan error) error {
 }
 
 // lockHoldersOf returns the groups of sessions to end, one after the other, while the statement of
-// the act waits for a lock.
+// the step waits for a lock.
 func (a *actor) lockHoldersOf(ctx context.Context, helper *session, list sqltext.Result) [][]process {
 	own := strconv.FormatUint(uint64(a.session.ID), 10)
 	if !slices.ContainsFunc(list, func(line sqltext.Row) bool { return line["Id"] == own && waitsForLock(line) }) {

@@ -44,7 +44,7 @@ func TestAPromotionAdmitsWrites(t *testing.T) {
 				_, err := blocker.ExecContext(testContext(t), statement)
 				must(t, err)
 			}
-			twice(t, servers(t, testConfig()), model.Step{Act: model.Promote, Target: addr(next)})
+			twice(t, servers(t, testConfig()), model.Step{Kind: model.Promote, Target: addr(next)})
 			writesAsApplication(t, next)
 		})
 	}
@@ -64,7 +64,7 @@ func TestAPromotionEndsABackupThatLocksTheInstance(t *testing.T) {
 	must(t, err)
 	cfg := testConfig()
 	cfg.KillAfter = topology.Duration(testLimit) // otherwise the test write could end the backup on a busy machine
-	s, step := servers(t, cfg), model.Step{Act: model.Promote, Target: addr(next)}
+	s, step := servers(t, cfg), model.Step{Kind: model.Promote, Target: addr(next)}
 	if err := s.Do(testContext(t), step); client.ErrorNumber(err) != client.LockedForBackup {
 		t.Errorf("the first attempt: %v", err)
 	}
@@ -99,7 +99,7 @@ func TestAServerThatCannotCommitStaysAReplica(t *testing.T) {
 	must(t, err)
 	cfg := testConfig()
 	cfg.KeepSessionsOf = []string{lab.RootUser.Name}
-	err = servers(t, cfg).Do(testContext(t), model.Step{Act: model.Promote, Target: addr(next)})
+	err = servers(t, cfg).Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(next)})
 	if err == nil || (!strings.Contains(err.Error(), "did not commit") && !strings.Contains(err.Error(), "1205")) {
 		t.Errorf("promoted under a lock: %v", err)
 	}
@@ -190,6 +190,6 @@ func TestAPromotionFreesConnections(t *testing.T) {
 		return v.Reach == topology.Answered && v.State.HasTooManyConnections(), v.Error
 	})
 	p.Close() // only one reserved connection exists
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Promote, Target: addr(next)}))
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(next)}))
 	writesAsApplication(t, next)
 }

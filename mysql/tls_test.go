@@ -116,9 +116,9 @@ func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
 		Server: lab.ServerOptions{ExtraArgs: []string{"--ssl-ca=" + cert, "--ssl-cert=" + cert, "--ssl-key=" + key}}})
 	leastPrivileges(t, top)
 	old, next := top.Servers[0], top.Servers[1]
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.Promote, Target: addr(next)}))
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(next)}))
 	must(t, next.Exec(testContext(t), "ALTER USER '"+lab.ReplUser.Name+"'@'%' REQUIRE X509"))
-	step := model.Step{Act: model.Repoint, Target: addr(old), Source: addr(next)}
+	step := model.Step{Kind: model.Repoint, Target: addr(old), Source: addr(next)}
 
 	cfg := testConfig()
 	cfg.ReplicationTLS, cfg.ReplicationTLSFiles = TLSVerify, ReplicationTLSFiles{CA: cert, Cert: cert, Key: key}
@@ -139,7 +139,7 @@ func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
 		t.Errorf("the doctor reads %+v, %s", found.Channels, found.Error)
 	}
 
-	must(t, servers(t, cfg).Do(testContext(t), model.Step{Act: model.Detach, Target: addr(old)}))
+	must(t, servers(t, cfg).Do(testContext(t), model.Step{Kind: model.Detach, Target: addr(old)}))
 	must(t, old.Kill()) // RESET SLAVE ALL of MariaDB keeps the file names until a restart
 	must(t, old.Start(testContext(t)))
 	cfg.ReplicationTLS, cfg.ReplicationTLSFiles = "on", ReplicationTLSFiles{CA: cert}

@@ -13,8 +13,8 @@ import (
 // hasOtherTimes says whether a channel has other values than a repoint sets for the heartbeat
 // period and the retries. It ignores a period that cannot be read.
 func (a *actor) hasOtherTimes(r *dialect.Reading, c *dialect.Channel) bool {
-	unread := c.Heartbeat == 0 && !r.IsMariaDB()
-	otherBeat := (c.Heartbeat - a.cfg.Heartbeat).D().Abs() >= time.Millisecond // the precision of the servers
+	unread := c.HeartbeatPeriod == 0 && !r.IsMariaDB()
+	otherBeat := (c.HeartbeatPeriod - a.cfg.HeartbeatPeriod).D().Abs() >= time.Millisecond // the precision of the servers
 	givesUp := c.Retries != nil && !r.IsMariaDB() && 0 < *c.Retries && *c.Retries < dialect.SourceRetries
 	return (otherBeat && !unread) || c.ConnectRetry != sqltext.WholeSeconds(a.cfg.ConnectRetry.D()) || givesUp
 }
@@ -45,7 +45,7 @@ func (a *actor) setTimes(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return a.do(ctx, d.SetSource(dialect.SourceOptions{Channel: name, Heartbeat: a.cfg.Heartbeat.D(),
+	return a.do(ctx, d.SetSource(dialect.SourceOptions{Channel: name, HeartbeatPeriod: a.cfg.HeartbeatPeriod.D(),
 		Retry: a.cfg.ConnectRetry.D()}))
 }
 
@@ -71,7 +71,7 @@ func (a *actor) runApplier(ctx context.Context, c *dialect.Channel) error {
 // emptyRelayLog waits until the relay log of c is applied, and stops its SQL thread.
 func (a *actor) emptyRelayLog(ctx context.Context, r *dialect.Reading, c *dialect.Channel) error {
 	name, until := c.Channel, time.Now().Add(connectTimeout)
-	for delay := pollFirst; !drained(r.State, c) || !a.workersIdle(ctx, r); delay = min(2*delay, pollMost) {
+	for delay := pollFirst; !hasAppliedRelayLog(r.State, c) || !a.workersIdle(ctx, r); delay = min(2*delay, pollMost) {
 		if c.Delay > 0 {
 			return a.failed("it is a delayed replica, and `CHANGE MASTER` would discard its relay log")
 		}

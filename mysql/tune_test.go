@@ -30,7 +30,7 @@ func tuned(t *testing.T, replica *lab.Server) (retry, retries string, heartbeat 
 	t.Helper()
 	row, err := replica.Row(testContext(t), in(replica, "SHOW ALL SLAVES STATUS", "SHOW REPLICA STATUS"))
 	must(t, err)
-	return row["Connect_Retry"], row["Source_Retry_Count"], look(t, replica).Source().Heartbeat.D()
+	return row["Connect_Retry"], row["Source_Retry_Count"], look(t, replica).Source().HeartbeatPeriod.D()
 }
 
 // receiver returns an ID of the current connection of a replica to its source.
@@ -49,8 +49,8 @@ func TestAReplicaThatHasItsSourceGetsTheOtherSettings(t *testing.T) {
 	s := servers(t, testConfig())
 	seq := 0
 	running := func(*lab.Server, context.Context) error { return nil }
-	for _, do := range []model.Act{model.Repoint, model.StartReplica} {
-		step := model.Step{Act: do, Target: addr(replica), Source: addr(source)}
+	for _, do := range []model.StepKind{model.Repoint, model.StartReplica} {
+		step := model.Step{Kind: do, Target: addr(replica), Source: addr(source)}
 		for what, stop := range map[string]func(*lab.Server, context.Context) error{
 			"nothing": running, "both threads": stops["both threads"], "the receiver": stops["the receiver"],
 			"the applier": stops["the applier"],
@@ -61,7 +61,7 @@ func TestAReplicaThatHasItsSourceGetsTheOtherSettings(t *testing.T) {
 			write(t, source, seq)
 			must(t, s.Do(testContext(t), step))
 			retry, retries, heartbeat := tuned(t, replica)
-			if retry != "1" || retries != in(replica, "", "86400") || heartbeat != testConfig().Heartbeat.D() {
+			if retry != "1" || retries != in(replica, "", "86400") || heartbeat != testConfig().HeartbeatPeriod.D() {
 				t.Errorf("%s after a stop of %s: tries every %s s, %q times, heartbeat %v", do, what, retry, retries, heartbeat)
 			}
 			hasWritten(t, replica, seq)
@@ -78,13 +78,13 @@ func TestAReplicaThatHasItsSourceGetsTheOtherSettings(t *testing.T) {
 	}
 }
 
-// If an act is interrupted, the replica must still run afterwards. Otherwise it would look to the
+// If a step is interrupted, the replica must still run afterwards. Otherwise it would look to the
 // next leader as if an operator had stopped it.
 func TestInterruptedSettingsLeaveTheReplicaRunning(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2})
 	leastPrivileges(t, top)
 	source, replica := top.Servers[0], top.Servers[1]
-	step := model.Step{Act: model.Repoint, Target: addr(replica), Source: addr(source)}
+	step := model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(source)}
 	for after := 1; ; after++ {
 		detune(t, replica)
 		ctx, cancel := context.WithCancel(testContext(t))
@@ -130,13 +130,13 @@ func TestSettingsKeepTheRelayLog(t *testing.T) {
 	row, err := source.Row(testContext(t), in(source, "SHOW MASTER STATUS", "SHOW BINARY LOG STATUS"))
 	must(t, err)
 	must(t, source.Exec(testContext(t), "PURGE BINARY LOGS TO '"+row["File"]+"'"))
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Act: model.StartReplica, Target: addr(replica),
+	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.StartReplica, Target: addr(replica),
 		Source: addr(source)}))
 	if still, now := received(); !still {
 		t.Errorf("received is %s now", now)
 	}
 	_, _, heartbeat := tuned(t, replica)
-	if want := map[bool]time.Duration{true: testConfig().Heartbeat.D(),
+	if want := map[bool]time.Duration{true: testConfig().HeartbeatPeriod.D(),
 		false: 30 * time.Second}[replica.Flavor() == lab.MySQL]; heartbeat != want {
 		t.Errorf("the heartbeat is %v, want %v", heartbeat, want)
 	}

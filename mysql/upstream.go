@@ -162,7 +162,7 @@ func (a *actor) setUpstream(ctx context.Context, r *dialect.Reading, source topo
 		}
 		a.queue(off)
 	}
-	p := dialect.SourceOptions{Channel: topology.UpstreamChannel, Source: source, Heartbeat: a.cfg.Heartbeat.D(),
+	p := dialect.SourceOptions{Channel: topology.UpstreamChannel, Source: source, HeartbeatPeriod: a.cfg.HeartbeatPeriod.D(),
 		Retry: a.cfg.ConnectRetry.D(), TLS: a.cfg.channelTLS()}
 	p.RequestKey = !p.TLS.On
 	if account, err := a.cfg.upstreamAt(source); err == nil && a.mayReceivePasswords() {

@@ -52,8 +52,8 @@ func (a *Admin) Apply(ctx context.Context, route topology.Route, hg Hostgroups) 
 
 // prepareApply determines from the first read which sessions must end and what others have changed.
 func (a *Admin) prepareApply(t *task) {
-	t.wasDrained = t.state.isDrained && t.route.Mode == topology.Open
-	if !t.wasDrained {
+	t.wasWriterIdle = t.state.isWriterIdle && t.route.Mode == topology.Open
+	if !t.wasWriterIdle {
 		t.addrs = attachedTo(t.state, t.route, t.hg)
 	}
 	if t.state.applied == t.route.Epoch && t.state.epoch == t.route.Epoch {
@@ -114,15 +114,15 @@ func (a *Admin) settle(ctx context.Context, tasks []*task) {
 			return
 		}
 	}
-	hasOpened := func(t *task) bool { return t.written > 0 && t.route.Mode == topology.Open && !t.wasDrained }
+	hasOpened := func(t *task) bool { return t.written > 0 && t.route.Mode == topology.Open && !t.wasWriterIdle }
 	if slices.ContainsFunc(settled, hasOpened) {
 		a.forgetConnections(ctx)
 	}
 	for _, t := range settled {
 		t.state.applied, t.settled = t.route.Epoch, true
-		t.state.isDrained, t.state.attached = false, nil
+		t.state.isWriterIdle, t.state.attached = false, nil
 		if t.route.Mode == topology.Paused {
-			t.state.isDrained, t.state.attached = a.drain(ctx, t.hg, t.route.DrainFor.D())
+			t.state.isWriterIdle, t.state.attached = a.awaitIdleWriter(ctx, t.hg, t.route.IdleWait.D())
 		}
 		if t.route.Mode != topology.Open && t.written > 0 {
 			a.lastReadings[t.cluster] = lastReading{t.subject, t.state, time.Now(), true}
@@ -163,16 +163,16 @@ func (a *Admin) forgetConnections(ctx context.Context) {
 	}
 }
 
-// drainChecks is how often drain looks at least, so that running statements of a few
+// idleChecks is how often drain looks at least, so that running statements of a few
 // milliseconds end.
-const drainChecks = 4
+const idleChecks = 4
 
-// drain waits, up to a limit, until no session has a connection to a server of the writer
+// awaitIdleWriter waits, up to a limit, until no session has a connection to a server of the writer
 // hostgroup. Otherwise it returns the connections that remain, as far as they are known.
-func (a *Admin) drain(ctx context.Context, hg Hostgroups, limit time.Duration) (isDrained bool,
+func (a *Admin) awaitIdleWriter(ctx context.Context, hg Hostgroups, limit time.Duration) (isDrained bool,
 	_ []topology.Connection) {
-	for began, n := time.Now(), 0; n < drainChecks || time.Since(began) < limit; n++ {
-		if n >= drainChecks {
+	for began, n := time.Now(), 0; n < idleChecks || time.Since(began) < limit; n++ {
+		if n >= idleChecks {
 			async.Sleep(ctx, limit/20)
 		}
 		if a.hasManyChanges() { // other clusters are waiting
@@ -267,7 +267,7 @@ func (a *Admin) warn(s *state, cluster string, hg Hostgroups) {
 // describe returns what ProxySQL does according to a state.
 func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []string) topology.Proxy {
 	p := s.proxy(route, hg)
-	p.Conflict, p.Drained, p.Attached = conflict(s.claims, hg, a.cluster), s.isDrained, s.attached
+	p.Conflict, p.IsWriterIdle, p.Attached = conflict(s.claims, hg, a.cluster), s.isWriterIdle, s.attached
 	if p.Conflict != "" {
 		p.Readers = s.readers(hg)
 	}

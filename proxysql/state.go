@@ -12,8 +12,8 @@ import (
 // state is the state of one cluster, read from the admin interface in one statement, so that its
 // parts are consistent.
 type state struct {
-	isDrained bool                  // see [topology.Proxy.Drained]
-	attached  []topology.Connection // see [topology.Proxy.Attached]
+	isWriterIdle bool                  // see [topology.Proxy.IsWriterIdle]
+	attached     []topology.Connection // see [topology.Proxy.Attached]
 
 	hasTable bool // remora_epoch exists: ProxySQL has not restarted since the last epoch
 	epoch    uint64

@@ -115,16 +115,16 @@ func (gs guards) update(want []row) statement {
 			weights[r.Hostgroup] += match + strconv.Itoa(r.Weight)
 		}
 	}
-	set := "status = " + caseOf(groups, statuses, "'"+string(offlineHard)+"'")
+	set := "status = " + inputOf(groups, statuses, "'"+string(offlineHard)+"'")
 	if len(weights) > 0 {
-		set += ", weight = " + caseOf(groups, weights, "weight")
+		set += ", weight = " + inputOf(groups, weights, "weight")
 	}
 	return statement{"update servers",
 		fmt.Sprintf("UPDATE mysql_servers SET %s WHERE hostgroup_id IN (%s)", set, gs.held(false))}
 }
 
-// caseOf returns an SQL expression whose value depends on hostgroup and server.
-func caseOf(groups []int, whens map[int]string, otherwise string) string {
+// inputOf returns an SQL expression whose value depends on hostgroup and server.
+func inputOf(groups []int, whens map[int]string, otherwise string) string {
 	var all strings.Builder
 	for _, hostgroup := range groups {
 		if whens[hostgroup] != "" {

@@ -49,9 +49,9 @@ type task struct {
 	written int      // number of executed plans
 	settled bool     // the route was read back
 	drift   []string // changes by other tools
-	// wasDrained says that the route ends a pause in which the old writer had no sessions left. The
+	// wasWriterIdle says that the route ends a pause in which the old writer had no sessions left. The
 	// reading that showed this has also closed its idle connections.
-	wasDrained bool
+	wasWriterIdle bool
 
 	// The following fields belong to tasks that end sessions.
 	addrs []topology.Addr // servers whose sessions must end; "": all

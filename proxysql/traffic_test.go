@@ -87,7 +87,7 @@ func TestAPausedProxyIsDrainedOnlyWithoutConnections(t *testing.T) {
 	s := database(t)
 	onProxies(t, func(t *testing.T, b *bench) {
 		r := topology.Route{Cluster: "main", Epoch: 1, Writer: topology.Addr(s.Addr), Mode: topology.Open}
-		if b.apply(t, r).Drained {
+		if b.apply(t, r).IsWriterIdle {
 			t.Error("an open proxy is drained")
 		}
 		db, err := sql.Open("mysql", b.DSN(lab.AppUser, "lab"))
@@ -97,8 +97,8 @@ func TestAPausedProxyIsDrainedOnlyWithoutConnections(t *testing.T) {
 		must(t, err)
 		r.Epoch, r.Mode = 2, topology.Paused
 		p := b.apply(t, r)
-		if p.Drained || len(p.Attached) != 1 {
-			t.Fatalf("during a transaction: drained %v, attached %v", p.Drained, p.Attached)
+		if p.IsWriterIdle || len(p.Attached) != 1 {
+			t.Fatalf("during a transaction: drained %v, attached %v", p.IsWriterIdle, p.Attached)
 		}
 		row, err := s.Row(within(t), fmt.Sprintf("SELECT USER, HOST FROM information_schema.PROCESSLIST "+
 			"WHERE HOST LIKE '%%:%d'", p.Attached[0].Port))
@@ -106,7 +106,7 @@ func TestAPausedProxyIsDrainedOnlyWithoutConnections(t *testing.T) {
 			t.Errorf("the server does not have the connection %v: %v", p.Attached[0], err)
 		}
 		must(t, tx.Commit())
-		eventually(t, "a drained proxy", func() (bool, string) { return b.apply(t, r).Drained, "it is not" })
+		eventually(t, "a drained proxy", func() (bool, string) { return b.apply(t, r).IsWriterIdle, "it is not" })
 	})
 }
 
@@ -133,7 +133,7 @@ func TestAnOldWriterKeepsNoConnections(t *testing.T) {
 					must(t, tx.Commit())
 				}
 				r.Epoch, r.Mode = 2, topology.Paused
-				eventually(t, "the pause", func() (bool, string) { return b.apply(t, r).Drained == isDrained, name })
+				eventually(t, "the pause", func() (bool, string) { return b.apply(t, r).IsWriterIdle == isDrained, name })
 				r.Epoch, r.Mode, r.Writer = 3, topology.Open, "db2:3306"
 				b.apply(t, r)
 				eventually(t, "no connections", func() (bool, string) {

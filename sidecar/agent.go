@@ -17,8 +17,8 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/lease"
+	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
 // Voters are the voters of a fleet as an agent reaches them. addr is the host:port of an API.
@@ -26,7 +26,7 @@ type Voters func(addr string) Voter
 
 // Voter answers the requests of agents.
 type Voter interface {
-	AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error)
+	SubmitAgentReport(ctx context.Context, h peer.AgentReport) (peer.AgentReply, error)
 	AwaitRoutes(ctx context.Context, r peer.RoutesRequest) (peer.Routes, error)
 }
 
@@ -61,7 +61,7 @@ type Agent struct {
 	reloader      *reloader
 	alive         atomic.Pointer[time.Time]
 	quietUntil    atomic.Pointer[time.Time] // see [peer.Routes.Quiet]
-	isNextInReply atomic.Bool               // see [peer.Routes.NextInReply]; until the next heartbeat has ended
+	isNextInReply atomic.Bool               // see [peer.Routes.NextInReply]; until the next report has ended
 	hasLeft       chan struct{}
 
 	mu       sync.Mutex
@@ -71,7 +71,7 @@ type Agent struct {
 	next  int
 	// received and prepared are the IDs of requests to prepare a switchover, by cluster.
 	received, prepared map[string]string
-	// isLed is notified after each successful heartbeat.
+	// isLed is notified after each successful report.
 	isLed async.Signal
 }
 
@@ -110,11 +110,11 @@ func (a *Agent) Name() string { return a.cfg.Node }
 func (a *Agent) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	a.start(ctx, &loops, &a.ports, func(_, _ *ledger.State, _ []string) {})
-	sender := &heartbeat.Sender{
+	sender := &reporting.Sender{
 		Config: &a.cfg, Started: a.local.Started, Lease: a.lease, Proxies: &a.local.States.Changed, Log: a.log,
 		Leader: func() (string, bool) { return a.target(), true }, Alive: func() { noteAlive(&a.alive) },
 		QuietUntil: a.quietUntil.Load,
-		Describe: func() peer.Heartbeat {
+		Describe: func() peer.Report {
 			h := a.describe()
 			h.Version, h.Notices = a.version, a.reloader.notices()
 			if trouble := a.diskHealth.trouble(time.Now()); trouble != "" {
@@ -131,13 +131,13 @@ func (a *Agent) Run(ctx context.Context) {
 			}
 			return h
 		},
-		Send: func(beat context.Context, addr string, h peer.Heartbeat) (peer.HeartbeatReply, error) {
+		Send: func(beat context.Context, addr string, h peer.Report) (peer.ReportReply, error) {
 			reply, err := a.send(beat, addr, h)
 			if err == nil && reply.Lease > 0 {
 				err = a.take(ctx, &loops, reply.Routes)
 				a.isLed.Notify()
 			}
-			return reply.HeartbeatReply, err
+			return reply.ReportReply, err
 		},
 	}
 	loops.Go(func() { sender.Run(ctx) })
@@ -186,14 +186,14 @@ func (a *Agent) position(ids *map[string]string) peer.Position {
 	return peer.Position{Secret: a.identity.Secret, Fleet: state.Fleet, Index: state.Index, Prepared: maps.Clone(*ids)}
 }
 
-// send sends a heartbeat, and chooses the voter for the next one.
-func (a *Agent) send(ctx context.Context, addr string, h peer.Heartbeat) (peer.AgentReply, error) {
+// send sends a report, and chooses the voter for the next one.
+func (a *Agent) send(ctx context.Context, addr string, h peer.Report) (peer.AgentReply, error) {
 	select {
 	case <-a.hasLeft:
 		return peer.AgentReply{}, nil
 	default:
 	}
-	report := peer.AgentHeartbeat{Position: a.position(&a.prepared), Heartbeat: h, Clusters: a.identity.Clusters,
+	report := peer.AgentReport{Position: a.position(&a.prepared), Report: h, Clusters: a.identity.Clusters,
 		Leaves: h.IsDrained && a.isStopping.Load()}
 	isNextInReply := a.isNextInReply.Load()
 	if isNextInReply { // the reply must still renew the lease in its first half
@@ -202,7 +202,7 @@ func (a *Agent) send(ctx context.Context, addr string, h peer.Heartbeat) (peer.A
 	if a.IsSupervised {
 		report.RemoveAfter = a.cfg.Agent.ConfirmFor + SupervisionTime
 	}
-	reply, err := a.voters(addr).AgentHeartbeat(ctx, report)
+	reply, err := a.voters(addr).SubmitAgentReport(ctx, report)
 	if isNextInReply {
 		a.isNextInReply.Store(false)
 	}
@@ -245,7 +245,7 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 			err = a.take(ctx, loops, routes)
 		} else if time.Since(failedAt) > interval && async.Sleep(ctx, interval/10) {
 			failedAt = time.Now()
-			a.local.States.Changed.Notify() // the heartbeat tells the leader that this agent still runs
+			a.local.States.Changed.Notify() // the report tells the leader that this agent still runs
 		}
 		needsReply, isCalm = err != nil || a.isNextInReply.Load(), !concernsRecovery(routes)
 	}
@@ -265,7 +265,7 @@ func concernsRecovery(r peer.Routes) bool {
 const leaderRetry = 20 * time.Second
 
 // returnToLeader sends the next requests directly to the leader again, because forwarding doubles
-// their cost. It returns false if the leader does not answer. No heartbeat is used for this test:
+// their cost. It returns false if the leader does not answer. No report is used for this test:
 // its timeout would cost the lease.
 func (a *Agent) returnToLeader(ctx context.Context) bool {
 	a.mu.Lock()
@@ -286,7 +286,7 @@ func (a *Agent) returnToLeader(ctx context.Context) bool {
 	return true
 }
 
-// askForRoutes sends one request. It gives up when the heartbeats go to another voter, because the
+// askForRoutes sends one request. It gives up when the reports go to another voter, because the
 // old one may never answer.
 func (a *Agent) askForRoutes(ctx context.Context, led <-chan struct{}) (peer.Routes, error) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -348,7 +348,7 @@ func (a *Agent) prepare(ctx context.Context, cluster, id string) {
 	a.mu.Lock()
 	a.prepared = withEntry(a.prepared, cluster, id)
 	a.mu.Unlock()
-	a.local.States.Changed.Notify() // sends a heartbeat
+	a.local.States.Changed.Notify() // sends a report
 }
 
 func withEntry(m map[string]string, key, value string) map[string]string {

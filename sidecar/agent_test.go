@@ -18,14 +18,14 @@ import (
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/lease"
+	"github.com/remora-ha/remora/sidecar/reporting"
 	"github.com/remora-ha/remora/test/fake"
 )
 
 // agentFleet connects agents to the receiver of a leader, in virtual time.
 type agentFleet struct {
-	*heartbeat.Receiver
+	*reporting.Receiver
 	t       *testing.T
 	raft    *fake.Raft
 	names   []string
@@ -48,8 +48,8 @@ func newAgentFleet(t *testing.T, agents int) *agentFleet {
 	f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 		Addrs: []topology.Addr{fake.A, fake.B}}})
 	f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}})
-	f.Receiver = &heartbeat.Receiver{Config: &cfg, Consensus: f.raft, Proposer: consensus.Proposer{Raft: f.raft},
-		Evidence: heartbeat.NewEvidence(cfg.Lease, clock().Boot), Clock: clock, Log: log}
+	f.Receiver = &reporting.Receiver{Config: &cfg, Consensus: f.raft, Proposer: consensus.Proposer{Raft: f.raft},
+		Evidence: reporting.NewEvidence(cfg.Lease, clock().Boot), Clock: clock, Log: log}
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	for i := range agents {
@@ -97,7 +97,7 @@ func (f voterAt) connect(ctx context.Context) (_ context.Context, ok bool) {
 	return ctx, !time.Now().Before(f.downUntil)
 }
 
-func (f voterAt) AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error) {
+func (f voterAt) SubmitAgentReport(ctx context.Context, h peer.AgentReport) (peer.AgentReply, error) {
 	if ctx, ok := f.connect(ctx); ok {
 		return f.ReceiveAgent(ctx, h, nil)
 	}
@@ -218,7 +218,7 @@ func TestAnAgentUsesAFollowerOnlyWhileItCannotReachTheLeader(t *testing.T) {
 		f := newAgentFleet(t, 3)
 		f.isLeaderCutOff.Store(true)
 		fake.AdvanceTime(10 * time.Second)
-		f.wantReports(time.Minute) // its attempts to return cost no heartbeat
+		f.wantReports(time.Minute) // its attempts to return cost no report
 		f.isLeaderCutOff.Store(false)
 		f.wantReports(35 * time.Second)
 		f.forwarded.Store(0)

@@ -129,7 +129,7 @@ func (d *Direct) Clusters(name string) ([]string, error) {
 
 // Read reads the servers of a cluster and this host's proxy. The route of the snapshot is the last
 // that the sidecar has stored.
-func (d *Direct) Read(ctx context.Context, cluster string) model.Case {
+func (d *Direct) Read(ctx context.Context, cluster string) model.Input {
 	cfg, route := d.specs.Clusters[cluster], d.store.Routes[cluster]
 	known, views := d.probeAll(ctx, cluster, slices.Concat(route.Instances, cfg.Seeds))
 	now := time.Now()
@@ -147,7 +147,7 @@ func (d *Direct) Read(ctx context.Context, cluster string) model.Case {
 		p.Node, p.Writer, p.Override, p.Drift = d.cfg.Node, s.Resolve(p.Writer), d.store.Overrides.Of(cluster), nil
 		s.Proxies = []topology.Proxy{p}
 	}
-	return model.Case{Version: model.CaseVersion, Snapshot: s, Policy: cfg.Policy}
+	return model.Input{Version: model.InputVersion, Snapshot: s, Policy: cfg.Policy}
 }
 
 // probeAll reads some servers, then the servers that they report, and so on.
@@ -180,8 +180,8 @@ func (d *Direct) probeAll(ctx context.Context, cluster string, next []topology.A
 }
 
 // readAll reads several clusters at the same time.
-func (d *Direct) readAll(ctx context.Context, clusters []string) []model.Case {
-	cases, limit := make([]model.Case, len(clusters)), make(async.Limit, maxExaminations)
+func (d *Direct) readAll(ctx context.Context, clusters []string) []model.Input {
+	cases, limit := make([]model.Input, len(clusters)), make(async.Limit, maxExaminations)
 	var reading sync.WaitGroup
 	for n, name := range clusters {
 		reading.Go(func() {

@@ -88,9 +88,9 @@ func (e *examiner) facts(ctx context.Context, cluster string) (*doctor.Facts, er
 	}
 	for i := range f.Clusters {
 		if c, ctl := &f.Clusters[i], controllerOf(e.leading(), f.Clusters[i].Name); ctl != nil {
-			c.Readiness = ctl.LastVerdict().Readiness
+			c.Readiness = ctl.LastExamination().Readiness
 			if len(f.Clusters) <= maxExaminations { // not thousands at once
-				asking.Go(func() { c.Readiness = ctl.Rehearse(ctx) })
+				asking.Go(func() { c.Readiness = ctl.RunPreflight(ctx) })
 			}
 		}
 	}

@@ -115,7 +115,7 @@ func (e *examiner) settings() map[string]string {
 	current := e.cfg.Current()
 	lease, raft, servers := e.cfg.Lease, e.cfg.Raft, current.MySQL
 	parts := map[string]any{
-		"lease": []any{lease.Heartbeat, lease.TTL, lease.FenceTime},
+		"lease": []any{lease.ReportInterval, lease.TTL, lease.FenceTime},
 		"raft":  []any{raft.ElectionTimeout},
 		"mysql": []any{servers.User, servers.ReplicationUser, servers.TLS.Mode, servers.ReplicationTLS,
 			servers.ReplicationTLSFiles, servers.KeepSessionsOf, servers.EnableEvents},

@@ -15,7 +15,7 @@ func TestADowntimeLastsAsLongAsWasAskedFor(t *testing.T) {
 	f, term := leadingNode(t)
 	truth := time.Now().Add(-24 * time.Hour)
 	for i, node := range []string{"n2", "n3"} {
-		term.Evidence.Add(peer.Heartbeat{Node: node, ID: node, Proxy: true, Seq: uint64(i) + 1, Started: truth,
+		term.Evidence.Add(peer.Report{Node: node, ID: node, Proxy: true, Seq: uint64(i) + 1, Started: truth,
 			Clock: truth}, time.Now())
 	}
 	if err := f.Downtime(t.Context(), "main", api.DowntimeRequest{Instance: fake.A, For: 3600e9}); err != nil {
@@ -25,7 +25,7 @@ func TestADowntimeLastsAsLongAsWasAskedFor(t *testing.T) {
 	if left := until.Sub(truth); left.Round(time.Minute) != time.Hour {
 		t.Errorf("for the others it lasts %s", left)
 	}
-	if left := time.Until(term.Controller("main").CaseOf(nil).Downtime[0].Until); left.Round(time.Minute) != time.Hour {
+	if left := time.Until(term.Controller("main").InputOf(nil).Downtime[0].Until); left.Round(time.Minute) != time.Hour {
 		t.Errorf("for this leader it lasts %s", left)
 	}
 }

@@ -180,11 +180,11 @@ func TestAFrozenProxyIsCutOffWithinTheFenceTimeOfALostLease(t *testing.T) {
 			f.peer.Set(false)
 			p.Freeze(true)
 			lease := f.cfg.Lease
-			after(lease.TTL.D() - lease.Heartbeat.D() - time.Millisecond)
+			after(lease.TTL.D() - lease.ReportInterval.D() - time.Millisecond)
 			if f.made() != "" {
 				t.Errorf("while the lease holds: %s", f.made())
 			}
-			after(lease.Heartbeat.D() + lease.FenceTime.D()*3/4)
+			after(lease.ReportInterval.D() + lease.FenceTime.D()*3/4)
 			if !f.proxy.Called("cut main from a:3306 and b:3306") {
 				t.Errorf("the fence time is nearly over: %s", f.made())
 			}

@@ -30,7 +30,7 @@ func TestAProxyIsClosedInTheFenceTimeWheneverItFreezes(t *testing.T) {
 							l.takes = lease.FenceTime.D() / 2 // the longest time that the configuration allows
 							after(phase * proxy.CheckInterval / phases)
 							f.peer.Set(false)
-							after(lease.Heartbeat.D()) // the last answer may still renew the lease
+							after(lease.ReportInterval.D()) // the last answer may still renew the lease
 							until, _ := f.lease.Expiry()
 							over := func() time.Duration { return f.lease.Clock().Boot - until }
 							after(-before - over())

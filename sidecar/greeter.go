@@ -250,7 +250,7 @@ func (g *greeter) answer(ctx context.Context, h peer.Hello) (peer.HelloReply, er
 }
 
 // runsElsewhere says that a member greets from a new address, but still answers at its known one.
-// Its heartbeats do not show this if it has just started or is slow.
+// Its reports do not show this if it has just started or is slow.
 func (g *greeter) runsElsewhere(ctx context.Context, known *ledger.Node, h peer.Hello) bool {
 	if known.ID != h.ID || known.API == h.API {
 		return false

@@ -90,11 +90,11 @@ func leadWith(t *testing.T, views map[string]topology.Reach, change func(*config
 		for seq := uint64(1); ctx.Err() == nil; seq++ {
 			for _, node := range []string{"n2", "n3"} {
 				now := time.Now()
-				h := peer.Heartbeat{Node: node, ID: node, Proxy: true, Seq: seq}
+				h := peer.Report{Node: node, ID: node, Proxy: true, Seq: seq}
 				for _, a := range []topology.Addr{fake.A, fake.B} {
 					h.Views = append(h.Views, peer.Age(l.view(node, a), now))
 				}
-				_, _ = l.Heartbeat(ctx, h) // fails after the end of the term
+				_, _ = l.SubmitReport(ctx, h) // fails after the end of the term
 			}
 			async.Sleep(ctx, 200*time.Millisecond)
 		}
@@ -258,7 +258,7 @@ func TestNoRecoveryStartsDuringALeadershipTransfer(t *testing.T) {
 		synctest.Wait()
 		l.seen.Store(&map[string]topology.Reach{"n1": topology.Refused, "n2": topology.Refused, "n3": topology.Refused})
 		<-time.After(time.Second)
-		sentence := term.Controller("main").LastVerdict().Decision.Message
+		sentence := term.Controller("main").LastExamination().Decision.Message
 		if !strings.Contains(sentence, "failing over to b:3306") || !strings.Contains(sentence, "to n2") ||
 			l.raft.State().Clusters["main"].Intent != nil {
 			t.Errorf("with %q the ledger has the intent %+v", sentence, l.raft.State().Clusters["main"].Intent)
@@ -267,7 +267,7 @@ func TestNoRecoveryStartsDuringALeadershipTransfer(t *testing.T) {
 		<-asked
 		<-time.After(time.Second)
 		if l.raft.State().Clusters["main"].Intent == nil {
-			t.Errorf("nothing is begun when the leadership stays: %s", term.Controller("main").LastVerdict().Decision.Message)
+			t.Errorf("nothing is begun when the leadership stays: %s", term.Controller("main").LastExamination().Decision.Message)
 		}
 		end()
 		<-l.ran

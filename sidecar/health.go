@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// hungAfter is how long the loop that sends heartbeats may take for one of them.
+// hungAfter is how long the loop that sends reports may take for one of them.
 const hungAfter = 15 * time.Second
 
 // Health says whether this process works, and whether clients can use the ProxySQL of this node:
@@ -16,7 +16,7 @@ const hungAfter = 15 * time.Second
 // token to read the errors.
 func (s *Sidecar) Health() (alive, ready error) { return hung(&s.alive), s.unready() }
 
-// noteAlive records that the loop that sends heartbeats works. systemd restarts a sidecar whose
+// noteAlive records that the loop that sends reports works. systemd restarts a sidecar whose
 // loop hangs. An error is harmless because the next notification follows soon.
 func noteAlive(alive *atomic.Pointer[time.Time]) {
 	alive.Store(new(time.Now()))

@@ -25,7 +25,7 @@ func TestANodeIsReadyWhileItHasALeaseAndServesItsProxy(t *testing.T) {
 		long := time.Now().Add(-time.Minute)
 		f.alive.Store(&long)
 		if alive, _ := f.Health(); alive == nil {
-			t.Error("a node that sent no heartbeat for a minute is alive")
+			t.Error("a node that sent no report for a minute is alive")
 		}
 	})
 }

@@ -85,7 +85,7 @@ func (s *Sidecar) writesWithoutLeader(status *api.ClusterStatus) model.Writes {
 		paths.Open = []string{s.cfg.Node}
 		w.Cause += fmt.Sprintf(" ProxySQL on %s still sends writes to %s.", s.cfg.Node, p.Writer)
 	default:
-		paths.Closed = []string{s.cfg.Node}
+		paths.Blocked = []string{s.cfg.Node}
 		w.Cause += fmt.Sprintf(" ProxySQL on %s is blocking writes.", s.cfg.Node)
 	}
 	return w.Through(paths).At(time.Now())

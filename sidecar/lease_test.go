@@ -56,7 +56,7 @@ func TestAJumpFencesUntilTheNextLease(t *testing.T) {
 					t.Error("the fence time is over and sessions were not ended")
 				}
 				f.peer.Set(true)
-				after(f.cfg.Lease.Heartbeat.D() + time.Millisecond)
+				after(f.cfg.Lease.ReportInterval.D() + time.Millisecond)
 				if f.proxy.Routes() != topology.Open {
 					t.Errorf("the proxy is %s with the next lease", f.proxy.Routes())
 				}

@@ -113,7 +113,7 @@ func (p *passwords) adapter(cluster string, spec policy.Cluster) *mysql.Config {
 	known, ok := p.adapters.Load(key)
 	if !ok {
 		own := *p.accounts[key.account]
-		own.Heartbeat, own.ProbeTimeout = key.Heartbeat, key.Timeout
+		own.HeartbeatPeriod, own.ProbeTimeout = key.HeartbeatPeriod, key.Timeout
 		if a := p.accounts[cmp.Or(key.upstream, key.account)]; a != nil {
 			own.Upstream = new(*a)
 			own.Upstream.User, own.Upstream.Password = a.ReplicationUser, a.ReplicationPassword

@@ -33,7 +33,7 @@ func (s *Sidecar) foundFleet(ctx context.Context) {
 		}
 		if _, err := (consensus.Proposer{Raft: s.ports.Consensus}).Commit(ctx, ledger.Command{Found: found}); err != nil {
 			s.log.Warn("fleet not started", "error", err)
-			async.Sleep(ctx, s.cfg.Lease.Heartbeat.D())
+			async.Sleep(ctx, s.cfg.Lease.ReportInterval.D())
 		}
 	}
 }
@@ -100,7 +100,7 @@ func (s *Sidecar) ConfirmFenced(ctx context.Context, name string) error {
 		return err
 	}
 	if !t.Evidence.SetFenced(name, s.ports.Clock().Boot) {
-		return api.Refusef("cannot mark %s as fenced: its sidecar recently sent a heartbeat. "+
+		return api.Refusef("cannot mark %s as fenced: its sidecar recently sent a report. "+
 			"Stop the sidecar and its ProxySQL, and try again after the lease expires", name)
 	}
 	s.log.Warn("operator marked a proxy as fenced", "node", name)
@@ -111,11 +111,11 @@ func (s *Sidecar) ConfirmFenced(ctx context.Context, name string) error {
 	return nil
 }
 
-// AgentHeartbeat receives the heartbeat of an agent. Only the leader accepts it.
-func (s *Sidecar) AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error) {
+// SubmitAgentReport receives the report of an agent. Only the leader accepts it.
+func (s *Sidecar) SubmitAgentReport(ctx context.Context, h peer.AgentReport) (peer.AgentReply, error) {
 	t := s.leading()
 	if t == nil {
-		return peer.AgentReply{}, s.errFollower("accept the heartbeat")
+		return peer.AgentReply{}, s.errFollower("accept the report")
 	}
 	return t.Receiver.ReceiveAgent(ctx, h, t.Ended())
 }

@@ -27,7 +27,7 @@ func (f follower) lead() *leader.Term {
 func TestAnUnknownNodeGetsNoLease(t *testing.T) {
 	f := newFollower()
 	f.lead()
-	reply, err := f.Heartbeat(t.Context(), peer.Heartbeat{Node: "n9", ID: "n9", Proxy: true, Seq: 1, Started: time.Now()})
+	reply, err := f.SubmitReport(t.Context(), peer.Report{Node: "n9", ID: "n9", Proxy: true, Seq: 1, Started: time.Now()})
 	if !errors.Is(err, api.ErrBadInput) || reply.Lease != 0 {
 		t.Errorf("%+v, %v", reply, err)
 	}
@@ -36,7 +36,7 @@ func TestAnUnknownNodeGetsNoLease(t *testing.T) {
 	}
 }
 
-// The leader has no heartbeat of n2, as after a restart of n2.
+// The leader has no report of n2, as after a restart of n2.
 func TestACopyOfANodeIsRefusedWhileTheOriginalAnswers(t *testing.T) {
 	for name, c := range map[string]struct {
 		atOldAddress peer.Hello
@@ -59,10 +59,10 @@ func TestACopyOfANodeIsRefusedWhileTheOriginalAnswers(t *testing.T) {
 			if err != nil || strings.Contains(reply.Refused, "already running") != c.isRefused {
 				t.Errorf("%s: %q, %v", name, reply.Refused, err)
 			}
-			_, err = f.Heartbeat(t.Context(), peer.Heartbeat{Node: "n2", ID: "n2/a", API: "copy:1", Seq: 1,
+			_, err = f.SubmitReport(t.Context(), peer.Report{Node: "n2", ID: "n2/a", API: "copy:1", Seq: 1,
 				Started: time.Now()})
 			if (err != nil) != c.isRefused {
-				t.Errorf("%s: its heartbeat: %v", name, err)
+				t.Errorf("%s: its report: %v", name, err)
 			}
 			sender := newFollower()
 			if sender.greeter.noteReply(reply); sender.mustClose(sender.raft.State()) != c.isRefused {
@@ -82,7 +82,7 @@ func TestAFailoverWaitsForTheLeasesOfSilentNodes(t *testing.T) {
 		f.begin(t, model.KindFailover)
 		term := f.lead()
 		waits := func() (names []string) {
-			for _, p := range term.Controller("main").CaseOf(nil).Snapshot.Proxies {
+			for _, p := range term.Controller("main").InputOf(nil).Snapshot.Proxies {
 				if !p.Satisfies(f.raft.State().Clusters["main"].Intent.Epoch) {
 					names = append(names, p.Node)
 				}
@@ -138,9 +138,9 @@ func TestTheEndOfALeaseClosesNoProxyThatHung(t *testing.T) {
 		f := newFollower()
 		f.routed(t)
 		term := f.lead()
-		beat := peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Now(),
+		beat := peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Now(),
 			Proxies: map[string]topology.Proxy{"main": {Epoch: 1, Hung: true}}}
-		if _, err := f.Heartbeat(context.Background(), beat); err != nil {
+		if _, err := f.SubmitReport(context.Background(), beat); err != nil {
 			t.Fatal(err)
 		}
 		over := func() bool {
@@ -161,15 +161,15 @@ func TestTheEndOfALeaseClosesNoProxyThatHung(t *testing.T) {
 			t.Errorf("an operator's word does not count: %v", err)
 		}
 		beat.Seq, beat.Proxies = 2, map[string]topology.Proxy{"main": {Epoch: 1, Hung: true}}
-		if _, err := f.Heartbeat(context.Background(), beat); err != nil {
+		if _, err := f.SubmitReport(context.Background(), beat); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(time.Minute)
 		if over() {
-			t.Error("the node still counts as fenced after a new heartbeat")
+			t.Error("the node still counts as fenced after a new report")
 		}
 		beat.Seq, beat.Proxies = 3, map[string]topology.Proxy{"main": {Epoch: 1}}
-		if _, err := f.Heartbeat(context.Background(), beat); err != nil {
+		if _, err := f.SubmitReport(context.Background(), beat); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(time.Minute)
@@ -191,7 +191,7 @@ func TestTwoVotersCanSwapTheirAddresses(t *testing.T) {
 		<-time.After(time.Minute)
 		for name, host := range swapped {
 			err := term.Admit(t.Context(), peer.Hello{Name: name, ID: name + "/a", API: host + ":1", Raft: host + ":2"})
-			_, noLease := f.Heartbeat(t.Context(), peer.Heartbeat{Node: name, ID: name + "/a", API: host + ":1", Seq: 1,
+			_, noLease := f.SubmitReport(t.Context(), peer.Report{Node: name, ID: name + "/a", API: host + ":1", Seq: 1,
 				Started: time.Now()})
 			if err != nil || noLease != nil {
 				t.Errorf("%s: %v, %v", name, err, noLease)

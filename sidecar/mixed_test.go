@@ -18,25 +18,25 @@ import (
 	"github.com/remora-ha/remora/test/fake"
 )
 
-// heartbeats sends the heartbeats of n3.
+// reports sends the reports of n3.
 type heartbeats struct {
 	f follower
-	h peer.Heartbeat
+	h peer.Report
 }
 
 func beatsOf(f follower) *heartbeats {
-	return &heartbeats{f, peer.Heartbeat{
+	return &heartbeats{f, peer.Report{
 		Node: "n3", ID: "n3", SpecsVersion: f.Specs().Version, Started: time.Now(), Index: f.raft.State().Index, Proxy: true, TTL: f.cfg.Lease.TTL, FenceTime: f.cfg.Lease.FenceTime,
 	}}
 }
 
 func (b *heartbeats) send() error {
 	b.h.Seq++
-	_, err := b.f.Heartbeat(context.Background(), b.h)
+	_, err := b.f.SubmitReport(context.Background(), b.h)
 	return err
 }
 
-// granted sends heartbeats for some time and returns whether the last one got a lease.
+// granted sends reports for some time and returns whether the last one got a lease.
 func (b *heartbeats) granted(d time.Duration) bool {
 	var err error
 	for range d / (200 * time.Millisecond) {
@@ -47,7 +47,7 @@ func (b *heartbeats) granted(d time.Duration) bool {
 }
 
 func (f follower) proxyOf(node string) *topology.Proxy {
-	list := f.leading().Controller("main").CaseOf(nil).Snapshot.Proxies
+	list := f.leading().Controller("main").InputOf(nil).Snapshot.Proxies
 	if i := slices.IndexFunc(list, func(p topology.Proxy) bool { return p.Node == node }); i >= 0 {
 		return &list[i]
 	}
@@ -152,7 +152,7 @@ func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
 					b.h.Index = f.raft.State().Index
 				}
 				lease := f.cfg.Lease
-				b.granted(2*lease.TTL.D() + lease.FenceTime.D() + 2*lease.Heartbeat.D())
+				b.granted(2*lease.TTL.D() + lease.FenceTime.D() + 2*lease.ReportInterval.D())
 				var refused *api.RefusedError
 				if err := b.send(); !errors.As(err, &refused) || !strings.Contains(err.Error(),
 					"failover i1 of cluster main is waiting for the proxy on ") {
@@ -193,7 +193,7 @@ func TestANodeThatDoesNotHearOfAFailoverGetsNoLease(t *testing.T) {
 			f.raft.MustApply(t, ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1",
 				Outcome: model.Succeeded, To: fake.B}})
 			lease := f.cfg.Lease
-			b.granted(2*lease.TTL.D() + lease.FenceTime.D() + 2*lease.Heartbeat.D())
+			b.granted(2*lease.TTL.D() + lease.FenceTime.D() + 2*lease.ReportInterval.D())
 			var refused *api.RefusedError
 			err := b.send()
 			withheld := errors.As(err, &refused) && strings.Contains(err.Error(),
@@ -219,18 +219,18 @@ func TestAShortProblemDoesNotEndALease(t *testing.T) {
 		b.h.Index = f.raft.State().Index
 		f.begin(t, model.KindFailover)
 		for range 5 { // the node is behind several times, but always for less than the TTL
-			if !b.granted(f.cfg.Lease.TTL.D() - f.cfg.Lease.Heartbeat.D()) {
+			if !b.granted(f.cfg.Lease.TTL.D() - f.cfg.Lease.ReportInterval.D()) {
 				t.Fatal("a node that was behind for less than the TTL gets no lease")
 			}
 			b.h.Index = f.raft.State().Index
-			b.granted(f.cfg.Lease.Heartbeat.D())
+			b.granted(f.cfg.Lease.ReportInterval.D())
 			f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 				Addrs: []topology.Addr{topology.Addr(time.Now().Format("150405.000") + ":1")}}})
 		}
 		b.h.Problems = []string{"its disk is not writable"}
 		b.granted(time.Second) // the next test of the disk succeeds
 		b.h.Problems, b.h.Index = nil, f.raft.State().Index
-		if f.proxyOf("n3").LeaseExpired || !b.granted(f.cfg.Lease.Heartbeat.D()) {
+		if f.proxyOf("n3").LeaseExpired || !b.granted(f.cfg.Lease.ReportInterval.D()) {
 			t.Error("a trouble of a second ended its lease")
 		}
 	})

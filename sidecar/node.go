@@ -73,12 +73,12 @@ func errNoCluster(specs *ledger.Specs, name string) error {
 }
 
 // Snapshot returns all data on which a decision about the cluster depends.
-func (s *Sidecar) Snapshot(cluster string) (model.Case, error) {
+func (s *Sidecar) Snapshot(cluster string) (model.Input, error) {
 	d, err := s.controller(cluster)
 	if err != nil {
-		return model.Case{}, err
+		return model.Input{}, err
 	}
-	return d.WithLeaderState(d.CaseOf(nil)), nil
+	return d.WithLeaderState(d.InputOf(nil)), nil
 }
 
 // Recover starts a switchover or a forced failover.
@@ -186,7 +186,7 @@ func (s *Sidecar) submit(ctx context.Context, cluster string, cmd ledger.Command
 	}
 	if _, ok := s.ports.Consensus.State().Clusters[cluster]; !ok {
 		return api.Refusef("nothing was changed, because cluster %s has no primary yet; %s",
-			cluster, d.LastVerdict().Decision.Message)
+			cluster, d.LastExamination().Decision.Message)
 	}
 	return s.commit(ctx, "update cluster "+cluster, cmd)
 }

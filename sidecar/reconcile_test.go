@@ -78,7 +78,7 @@ func TestAClusterThatWasNeverRoutedIsNotFenced(t *testing.T) {
 func TestALeaseOfANewerLedgerRoutesNothing(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f follower, after func(time.Duration)) {
 		f.behind(3)        // the leader has entries that this node does not have
-		after(time.Second) // the answer to a heartbeat reports them
+		after(time.Second) // the answer to a report reports them
 		f.routed(t)
 		after(time.Second)
 		if f.proxy.Called("apply") {
@@ -136,7 +136,7 @@ func TestALedgerThatIsNotTheNewestOpensNothing(t *testing.T) {
 		f.opened(t, after)
 		f.begin(t, model.KindFailover)
 		f.behind(2)
-		after(f.cfg.Lease.Heartbeat.D())
+		after(f.cfg.Lease.ReportInterval.D())
 		f.raft.MustApply(t, ledger.Command{CommitRoute: &ledger.CommitRoute{Cluster: "main", IntentID: "i1", Writer: fake.B}})
 		after(f.cfg.Lease.TTL.D() / 2)
 		if f.proxy.Routes() != topology.Fenced {
@@ -155,7 +155,7 @@ func TestAProxyThatComesBackIsClosedUntilTheLedgerIsTheNewest(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f follower, after func(time.Duration)) {
 		f.opened(t, after)
 		f.behind(1)
-		after(f.cfg.Lease.Heartbeat.D())
+		after(f.cfg.Lease.ReportInterval.D())
 		f.proxy.Mu.Lock()
 		f.proxy.Now = topology.Proxy{Writer: fake.A, Mode: topology.Open}
 		f.proxy.Mu.Unlock()
@@ -183,11 +183,11 @@ func TestALostLeaseFencesSoftlyThenHardWithinTheFenceTime(t *testing.T) {
 		f.proxy.Mu.Unlock()
 		f.peer.Set(false)
 		lease := f.cfg.Lease
-		after(lease.TTL.D() - lease.Heartbeat.D() - 10*time.Millisecond)
+		after(lease.TTL.D() - lease.ReportInterval.D() - 10*time.Millisecond)
 		if f.proxy.Called("fence soft") {
 			t.Error("fenced while the lease still held")
 		}
-		after(lease.Heartbeat.D() + 20*time.Millisecond)
+		after(lease.ReportInterval.D() + 20*time.Millisecond)
 		if !f.proxy.Called("fence soft") {
 			t.Error("the lease ran out and the proxy was not fenced")
 		}

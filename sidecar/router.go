@@ -117,7 +117,7 @@ func (r *router) start(ctx context.Context, loops *sync.WaitGroup, ports *Ports,
 		loops.Go(func() { r.diskHealth.test(ctx, ports.Disk, r.local.Acknowledged, r.logger) })
 	}
 	if r.leaseFile != nil {
-		loops.Go(func() { r.leaseFile.Keep(ctx, r.config.Lease.Heartbeat.D(), r.logger) })
+		loops.Go(func() { r.leaseFile.Keep(ctx, r.config.Lease.ReportInterval.D(), r.logger) })
 	}
 	if ports.Proxy != nil {
 		loops.Go(func() { r.local.Run(ctx, ports.ProxyConnectionLost) })
@@ -152,7 +152,7 @@ func (r *router) followLedger(ctx context.Context, note func(before, after *ledg
 func (r *router) storedSpecs() *ledger.Specs { return r.stored.Load().Specs }
 
 func (r *router) setStored(stored *proxy.StoredSpecs) {
-	r.proxied.Store(stored.Specs.WithProxy()) // first, because a heartbeat with the new version must include it
+	r.proxied.Store(stored.Specs.WithProxy()) // first, because a report with the new version must include it
 	r.stored.Store(stored)
 }
 
@@ -262,10 +262,10 @@ func (r *router) close() {
 	}
 }
 
-// describe returns the part of a heartbeat that concerns the proxy.
-func (r *router) describe() peer.Heartbeat {
+// describe returns the part of a report that concerns the proxy.
+func (r *router) describe() peer.Report {
 	state, stored := r.ledger.State(), r.stored.Load()
-	h := peer.Heartbeat{
+	h := peer.Report{
 		Index: state.Index, LedgerVersion: ledger.Version, Proxy: r.local.Admin != nil, Proxies: r.local.States.All(),
 		Acknowledged: r.local.Acknowledged.All(), Holds: r.local.ObservedClusters(),
 	}

@@ -107,7 +107,7 @@ func TestASidecarWatchesARequestedInstanceForAWhile(t *testing.T) {
 	})
 }
 
-// If the leader cannot connect to a sidecar, the answers to heartbeats say which instances the
+// If the leader cannot connect to a sidecar, the answers to reports say which instances the
 // sidecar must read.
 func TestTheAnswerToAHeartbeatRequestsReadings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -1,6 +1,6 @@
 // Package sidecar is one Remora process. It connects the components and runs their loops:
 //
-//   - Package monitor probes the instances, and package heartbeat reports the results to the
+//   - Package monitor probes the instances, and package report reports the results to the
 //     leader.
 //   - Package proxy configures this node's ProxySQL as the ledger says.
 //   - Package leader makes and executes the decisions while this node is the leader.
@@ -33,11 +33,11 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/events"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/sidecar/publish"
+	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
 // Sidecar is the process of one node. Create it with New and run it with Run.
@@ -49,7 +49,7 @@ type Sidecar struct {
 	version  string
 	started  time.Time
 	observer *monitor.Monitor
-	sender   *heartbeat.Sender
+	sender   *reporting.Sender
 	// rendering writes the files of this node that are made from templates.
 	rendering *publish.Renderers
 	tests     *leader.Accounts
@@ -59,7 +59,7 @@ type Sidecar struct {
 	endings      leader.RecoveryEnds
 	// counters count what happens until this process ends.
 	counters *leader.Counters
-	alive    atomic.Pointer[time.Time] // end of the last heartbeat; nil before the first
+	alive    atomic.Pointer[time.Time] // end of the last report; nil before the first
 
 	webhooks   *events.Webhooks
 	reloader   *reloader
@@ -122,9 +122,9 @@ func (s *Sidecar) build() {
 	}
 	s.rendering = &publish.Renderers{Config: &s.cfg, Ledger: s.ports.Consensus, Lease: s.lease, LedgerChanged: &s.agreed,
 		Specs: s.storedSpecs, List: s.ports.Renderers, Log: s.log}
-	s.sender = &heartbeat.Sender{
+	s.sender = &reporting.Sender{
 		Config: &s.cfg, Started: s.started, Lease: s.lease, Monitor: s.observer, Proxies: &s.local.States.Changed,
-		Leader: s.ports.Consensus.Leader, Describe: s.describeNode, Send: s.sendHeartbeat, Log: s.log,
+		Leader: s.ports.Consensus.Leader, Describe: s.describeNode, Send: s.sendReport, Log: s.log,
 		Alive: func() { noteAlive(&s.alive) }, IsPausing: s.local.States.IsPausing,
 	}
 }
@@ -188,12 +188,12 @@ func (s *Sidecar) notices() []string {
 	return list
 }
 
-// sendHeartbeat sends a heartbeat to the leader, which may be this node.
-func (s *Sidecar) sendHeartbeat(ctx context.Context, leader string, h peer.Heartbeat) (peer.HeartbeatReply, error) {
+// sendReport sends a report to the leader, which may be this node.
+func (s *Sidecar) sendReport(ctx context.Context, leader string, h peer.Report) (peer.ReportReply, error) {
 	if leader == s.cfg.Node {
-		return s.Heartbeat(ctx, h)
+		return s.SubmitReport(ctx, h)
 	}
-	return s.peer(leader).Heartbeat(ctx, h)
+	return s.peer(leader).SubmitReport(ctx, h)
 }
 
 // Run runs all loops until ctx ends, then closes the ports. ProxySQL continues to route writes
@@ -305,8 +305,8 @@ func (s *Sidecar) errFollower(what string) error {
 		cmp.Or(leader, "unknown"))
 }
 
-// describeNode returns what this node reports about itself in a heartbeat.
-func (s *Sidecar) describeNode() peer.Heartbeat {
+// describeNode returns what this node reports about itself in a report.
+func (s *Sidecar) describeNode() peer.Report {
 	h, self := s.describe(), s.cfg.Self()
 	h.ID, h.Raft, h.API, h.Version = s.ports.Consensus.ID(), self.Raft, self.API, s.version
 	h.Files, h.Problems, h.LoginFailures = s.rendering.Files(), s.troubles(), s.tests.LoginFailures()

@@ -79,9 +79,9 @@ func controllerOf(t *leader.Term, cluster string) *leader.Controller {
 func (s *Sidecar) clusterDetails(name string, t *leader.Term) api.ClusterStatus {
 	cs := s.clusterStatus(name, s.ports.Consensus.LastKnown().Clusters[name], t)
 	if ctl := controllerOf(t, name); ctl != nil {
-		cs.Proxies = ctl.CaseOf(nil).Snapshot.Proxies
+		cs.Proxies = ctl.InputOf(nil).Snapshot.Proxies
 		if cs.Recovery != nil {
-			cs.Plan = ctl.LastVerdict().Plan
+			cs.Plan = ctl.LastExamination().Plan
 		}
 	}
 	return cs
@@ -102,7 +102,7 @@ func (s *Sidecar) Fleet(ctx context.Context) api.Fleet {
 			n.ProxyState = api.ProxyOpen
 		}
 		if slices.ContainsFunc(modes, func(m topology.Mode) bool { return m != topology.Open }) {
-			n.ProxyState = api.ProxyClosed
+			n.ProxyState = api.ProxyFenced
 		}
 	}
 	for i := range st.Clusters {
@@ -160,7 +160,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		Operations: cl.Operations.Notable(now),
 	}
 	var warnings []string
-	c := model.Case{Snapshot: topology.Snapshot{Route: cl.Route}}
+	c := model.Input{Snapshot: topology.Snapshot{Route: cl.Route}}
 	if ctl := controllerOf(t, name); ctl == nil {
 		cs.State, cs.Readiness = model.StateUnknown, model.NewReadiness(model.ReadinessUnknown,
 			"only the leader knows")
@@ -182,9 +182,9 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		cs.Message = name + ": " + cs.Writes.Cause
 		cs.Next = model.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
 	} else {
-		c = ctl.WithHeartbeats(ctl.CaseOf(nil))
+		c = ctl.WithHeartbeats(ctl.InputOf(nil))
 		cs.Operations = ctl.Operations().Notable(now)
-		warnings = ShowVerdict(&cs, &c, new(ctl.VerdictFor(c)), now)
+		warnings = ShowExamination(&cs, &c, new(ctl.ExaminationFor(c)), now)
 	}
 	var open *model.Intent
 	if cs.Recovery != nil {
@@ -204,12 +204,12 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	return cs
 }
 
-// ShowVerdict copies the leader's verdict to a status, and returns its warnings.
-func ShowVerdict(cs *api.ClusterStatus, c *model.Case, v *model.Verdict, now time.Time) []string {
+// ShowExamination copies the leader's verdict to a status, and returns its warnings.
+func ShowExamination(cs *api.ClusterStatus, c *model.Input, v *model.Examination, now time.Time) []string {
 	cs.Message, cs.Refusals, cs.Activity = v.Decision.Message, v.Decision.Refusals, v.Decision.Activity
 	cs.Findings, cs.Next = append(cs.Findings, v.Findings...), v.Next
 	cs.State, cs.Writes, cs.FailoverBlockers = v.State, v.Writes, append(cs.FailoverBlockers, v.Blockers...)
-	if c.Heartbeats.CommittedAt.IsZero() { // only a heartbeat that hangs starts a new cycle in a large fleet
+	if c.Heartbeats.CommittedAt.IsZero() { // only a report that hangs starts a new cycle in a large fleet
 		cs.Writes = v.Writes.At(now)
 	}
 	cs.Downtimes, cs.Readiness, cs.Site = running(c.Downtime, now), v.Readiness, v.Site
@@ -217,8 +217,8 @@ func ShowVerdict(cs *api.ClusterStatus, c *model.Case, v *model.Verdict, now tim
 	return v.Warnings
 }
 
-// InstancesOf returns the status of each server of a case.
-func InstancesOf(c *model.Case, route topology.Route, now time.Time) (list []api.InstanceStatus) {
+// InstancesOf returns the status of each server of an input.
+func InstancesOf(c *model.Input, route topology.Route, now time.Time) (list []api.InstanceStatus) {
 	assessed := assess.Of(c)
 	for _, inst := range c.Snapshot.Instances {
 		is := instanceStatus(inst, route, now)
@@ -259,7 +259,7 @@ func (s *Sidecar) Topology(cluster string) (snapshot topology.Snapshot, alone bo
 	if err != nil {
 		return snapshot, false, err
 	}
-	return d.CaseOf(nil).Snapshot, false, nil
+	return d.InputOf(nil).Snapshot, false, nil
 }
 
 // lastRecovery returns the newest ended recovery without its details; nil if there is none.

@@ -32,7 +32,7 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 		f.observer.Sharing.Store(true)
 		evidence := f.lead().Evidence
 		for _, node := range []string{"n2", "n3"} {
-			h := peer.Heartbeat{Node: node, ID: node, Proxy: true, Seq: 1, Started: f.started, ProbeGroup: "all"}
+			h := peer.Report{Node: node, ID: node, Proxy: true, Seq: 1, Started: f.started, ProbeGroup: "all"}
 			for _, a := range []topology.Addr{fake.A, fake.B} {
 				h.Views = append(h.Views, peer.Age(fake.HealthyView(node, a, fake.A, time.Now()), time.Now()))
 			}
@@ -41,7 +41,7 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 		fake.AdvanceTime(300 * time.Millisecond)
 		then := time.Now()
 		fake.AdvanceTime(200 * time.Millisecond)
-		evidence.Add(peer.Heartbeat{
+		evidence.Add(peer.Report{
 			Node: "n3", ID: "n3", Proxy: true, Seq: 2, Since: 1, Started: f.started, ProbeGroup: "all",
 			Unchanged: []peer.UnchangedView{{Instance: fake.A, Age: time.Since(then)}},
 		}, time.Now())

@@ -23,7 +23,7 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 		f.leaseFile = lease.NewFile(&f.cfg, f.lease, f.storedSpecs, f.observer.Instances, "b1")
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { f.leaseFile.Keep(ctx, f.cfg.Lease.Heartbeat.D(), f.log); close(done) }()
+		go func() { f.leaseFile.Keep(ctx, f.cfg.Lease.ReportInterval.D(), f.log); close(done) }()
 		synctest.Wait()
 		var last lease.Record
 		asked := f.lease.Ask()
@@ -33,7 +33,7 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 			}
 			<-time.After(time.Duration(i%7) * 30 * time.Millisecond)
 			if i%9 != 8 { // otherwise there is no new lease
-				reply := peer.HeartbeatReply{Lease: f.cfg.Lease.TTL}
+				reply := peer.ReportReply{Lease: f.cfg.Lease.TTL}
 				f.lease.Renew(asked, reply)
 				f.lease.Renew(lease.Request{At: asked.At - time.Second}, reply) // an older answer arrives late
 			}
@@ -54,7 +54,7 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 			}
 			last = n
 		}
-		if left := f.lease.Left(); left-(last.UntilBoottimeNs-clock().Boot) > f.cfg.Lease.Heartbeat.D()+210*time.Millisecond {
+		if left := f.lease.Left(); left-(last.UntilBoottimeNs-clock().Boot) > f.cfg.Lease.ReportInterval.D()+210*time.Millisecond {
 			t.Errorf("the file lags behind: %s of %s", last.UntilBoottimeNs-clock().Boot, left)
 		}
 		stop()

@@ -197,7 +197,7 @@ func (m *mock) change(w http.ResponseWriter, r *http.Request) {
 		write(
 			w,
 			http.StatusOK,
-			map[string]any{"plan": []model.Step{{Act: model.Repoint, Reason: "db1:3306 follows primary db2:3306 again"}}},
+			map[string]any{"plan": []model.Step{{Kind: model.Repoint, Reason: "db1:3306 follows primary db2:3306 again"}}},
 		)
 	case strings.HasSuffix(path, "/manage"):
 		write(
@@ -234,8 +234,8 @@ func dryRun(request map[string]any) any {
 			"checks": []model.Check{{Name: "primary reachable", OK: true, Message: "primary db2:3306 was read 61ms ago"},
 				{Name: "lag", OK: true, Message: to + " has applied everything"}},
 		},
-		"plan": []model.Stage{{{Act: model.CloseProxies, Reason: "the proxies pause writes"}},
-			{{Act: model.Promote, Target: "db3:3306", Reason: to + " becomes the primary"}}},
+		"plan": []model.Stage{{{Kind: model.FenceProxies, Reason: "the proxies pause writes"}},
+			{{Kind: model.Promote, Target: "db3:3306", Reason: to + " becomes the primary"}}},
 	}
 	if dry, _ := request["dry_run"].(bool); !dry {
 		reply["recovery"] = "orders-16"

@@ -59,7 +59,7 @@ func pastFailover() api.RecoveryRecord {
 				460,
 				18,
 				model.Step{
-					Act:    model.CloseProxies,
+					Kind:   model.FenceProxies,
 					Mode:   topology.Fenced,
 					Reason: "a proxy may still send writes to db1:3306",
 				},
@@ -68,7 +68,7 @@ func pastFailover() api.RecoveryRecord {
 				460,
 				31,
 				model.Step{
-					Act:    model.StopReceiving,
+					Kind:   model.StopReceiving,
 					Target: "db2:3306",
 					Source: "db1:3306",
 					Reason: "it acknowledges nothing more",
@@ -77,14 +77,14 @@ func pastFailover() api.RecoveryRecord {
 			step(
 				491,
 				164,
-				model.Step{Act: model.Drain, Target: "db2:3306", Reason: "db2:3306 must apply its relay log"},
+				model.Step{Kind: model.ApplyRelayLog, Target: "db2:3306", Reason: "db2:3306 must apply its relay log"},
 			),
-			step(655, 31, model.Step{Act: model.Promote, Target: "db2:3306", Reason: "db2:3306 becomes the primary"}),
-			step(760, 21, model.Step{Act: model.CommitRoute, Target: "db2:3306", Reason: "proxies send writes to it"}),
+			step(655, 31, model.Step{Kind: model.Promote, Target: "db2:3306", Reason: "db2:3306 becomes the primary"}),
+			step(760, 21, model.Step{Kind: model.CommitRoute, Target: "db2:3306", Reason: "proxies send writes to it"}),
 			step(
 				900,
 				174,
-				model.Step{Act: model.Repoint, Target: "db4:3306", Source: "db2:3306", Reason: "it follows the new primary"},
+				model.Step{Kind: model.Repoint, Target: "db4:3306", Source: "db2:3306", Reason: "it follows the new primary"},
 			),
 		},
 		Hooks: []model.HookResult{{Hook: "after_failover", Number: 1, Command: "notify.sh", Started: at(1100),

@@ -105,7 +105,7 @@ func allHealthy() *state {
 	for n, role := range []string{"leader", "follower", "follower"} {
 		s.fleet.Nodes = append(s.fleet.Nodes, api.NodeStatus{ProxyState: api.ProxyCurrent,
 			Name: fmt.Sprintf("node%d", n+1), API: fmt.Sprintf("10.0.0.1%d:3030", n+1), Role: role, Version: "0.1.0",
-			HeartbeatAge: lasting(84 * time.Millisecond), Leased: true, ProxyVersion: "2.7.2"})
+			ReportAge: lasting(84 * time.Millisecond), Leased: true, ProxyVersion: "2.7.2"})
 	}
 	s.fleet.Availability = model.Availability{Possible: model.WritesPossible,
 		Headline: "Clients can write in all 5 clusters"}
@@ -249,9 +249,9 @@ func acting() *state {
 		open.Steps[i].Started = ago(time.Duration(400-100*i) * time.Millisecond)
 	}
 	c.Recovery = &open
-	c.Plan = []model.Stage{{{Act: model.Promote, Target: "db3:3306", Reason: "db3:3306 becomes the primary"}},
-		{{Act: model.CommitRoute, Target: "db3:3306", Reason: "proxies send writes to it"}},
-		{{Act: model.Repoint, Target: "db4:3306", Source: "db3:3306", Reason: "it follows the new primary"}}}
+	c.Plan = []model.Stage{{{Kind: model.Promote, Target: "db3:3306", Reason: "db3:3306 becomes the primary"}},
+		{{Kind: model.CommitRoute, Target: "db3:3306", Reason: "proxies send writes to it"}},
+		{{Kind: model.Repoint, Target: "db4:3306", Source: "db3:3306", Reason: "it follows the new primary"}}}
 	c.Availability = model.Availability{
 		Possible: model.WritesImpossible,
 		Headline: "Clients of orders cannot write",

@@ -52,9 +52,9 @@ type Report struct {
 	Sidecars int `json:"sidecars"`
 	// Checks is the number of checks in the catalogue.
 	Checks int `json:"checks"`
-	// Ready says that the rehearsal of each cluster has found no obstacle. Only the leader knows that.
+	// Ready says that the preflight of each cluster has found no obstacle. Only the leader knows that.
 	Ready bool `json:"ready"`
-	// Readiness contains the results of these rehearsals.
+	// Readiness contains the results of these preflights.
 	Readiness []ClusterReadiness `json:"readiness,omitempty"`
 	// Paused are the clusters in which Remora starts no failover, because somebody paused them.
 	Paused []string `json:"paused,omitempty"`
@@ -86,6 +86,6 @@ func (r Report) Fixes() []Fix {
 // ClusterReadiness says whether a cluster is ready for a failover.
 type ClusterReadiness struct {
 	Cluster string `json:"cluster"`
-	// Readiness is the result of the rehearsal.
+	// Readiness is the result of the preflight.
 	Readiness model.Readiness `json:"readiness"`
 }

@@ -92,7 +92,7 @@ spec:
           readinessProbe:
             httpGet: {path: /health/ready, port: 3030, scheme: HTTPS}
             periodSeconds: 2
-          resources: # without a CPU limit, because a throttled voter misses heartbeats
+          resources: # without a CPU limit, because a throttled voter misses reports
             requests: {cpu: 250m, memory: 128Mi}
             limits: {memory: 512Mi}
           securityContext:

@@ -85,7 +85,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A failover of {{ $labels.cluster }} may soon be impossible"
-          description: "`remora status {{ $labels.cluster }}` shows the warnings of the rehearsal."
+          description: "`remora status {{ $labels.cluster }}` shows the warnings of the preflight."
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md#warnings
 
       # Priority 5 is advice, see `remora help findings`. A downtime, a pause and a drained node silence

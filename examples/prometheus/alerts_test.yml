@@ -178,7 +178,7 @@ tests:
           - exp_labels: {severity: warning, job: remora, cluster: main}
             exp_annotations:
               summary: A failover of main may soon be impossible
-              description: "`remora status main` shows the warnings of the rehearsal."
+              description: "`remora status main` shows the warnings of the preflight."
               runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md#warnings
 
   - name: a finding that is more than advice

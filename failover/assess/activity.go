@@ -9,9 +9,9 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// IsUnsettled says that the last reading of an instance proves nothing about its replication,
+// HasPendingStatement says that the last reading of an instance proves nothing about its replication,
 // because a pending statement may still start that.
-func (c Activity) IsUnsettled(i *Server) bool { return !c.isSettledAt(i.Addr, i.ReadAt) }
+func (c Activity) HasPendingStatement(i *Server) bool { return !c.isSettledAt(i.Addr, i.ReadAt) }
 
 // LastRecoveryEnd returns the end of the last recovery; zero if the only known time is from a wrong
 // clock.
@@ -98,7 +98,7 @@ func (c Activity) IsMoving(a topology.Addr) bool {
 // FailedPromotion is the last attempt of the open intent to promote an instance, if it failed;
 // otherwise nil.
 func (c Activity) FailedPromotion(a topology.Addr) *model.RepairAttempt {
-	if t := c.LastTry(model.Step{Act: model.Promote, Target: a}); t.Failed() && c.Intent != nil &&
+	if t := c.LastTry(model.Step{Kind: model.Promote, Target: a}); t.Failed() && c.Intent != nil &&
 		t.Last.After(c.Intent.At) {
 		return t
 	}
@@ -108,7 +108,7 @@ func (c Activity) FailedPromotion(a topology.Addr) *model.RepairAttempt {
 // AwaitsRejoin says that a former primary has returned without a source, and that only the lack of
 // a primary keeps Remora from making it a replica. So a failover can count on its acknowledgements.
 func (c Activity) AwaitsRejoin(i *Server) bool {
-	h := i.Record.Handover
+	h := i.Record.PrimaryChange
 	wasReplaced := h != nil && h.From == i.Addr && i.Addr != c.PrimaryAddr
 	hasReturnedReadOnly := i.Fresh() && !i.IsReplica() && i.RefusesChanges()
 	if !wasReplaced || !hasReturnedReadOnly {
@@ -121,7 +121,7 @@ func (c Activity) AwaitsRejoin(i *Server) bool {
 	if isLeftToOperator {
 		return false
 	}
-	mayLackRows := i.IsDoubted() || i.Record.WasUnsynced
+	mayLackRows := i.IsTainted() || i.Record.WasUnsynced
 	mayHaveOwnRows := !i.Errant.Empty() || c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil
 	if mayLackRows || mayHaveOwnRows {
 		return false
@@ -132,23 +132,23 @@ func (c Activity) AwaitsRejoin(i *Server) bool {
 // LeftBehind says that a recovery ended before it had moved a replica to the primary. The replica
 // still replicates from another server of that recovery. Other chains are intended.
 func (c Activity) LeftBehind(replica, source topology.Addr) bool {
-	r, h := c.Record(replica), c.Record(source).Handover
-	awaitsMove := r.Source != "" && r.Handover != nil
+	r, h := c.Record(replica), c.Record(source).PrimaryChange
+	awaitsMove := r.Source != "" && r.PrimaryChange != nil
 	if !awaitsMove || source == c.PrimaryAddr {
 		return false
 	}
-	return h != nil && h.Epoch >= r.Handover.Epoch
+	return h != nil && h.Epoch >= r.PrimaryChange.Epoch
 }
 
 // MayBeTarget says that an instance without a source may be the target of the open intent, or an
 // earlier target.
 func (c Activity) MayBeTarget(a topology.Addr) bool {
-	return c.Promoting(a) || (c.Intent != nil && slices.Contains(c.Intent.Replicas, a))
+	return c.IsBeingPromoted(a) || (c.Intent != nil && slices.Contains(c.Intent.Replicas, a))
 }
 
 // IsDraining says that a drain waits for the route to withdraw the reads of a server.
 func (c *Cluster) IsDraining() bool {
-	return slices.ContainsFunc(c.Case.Downtime, func(d model.Downtime) bool {
+	return slices.ContainsFunc(c.Input.Downtime, func(d model.Downtime) bool {
 		return d.IsDrain() && c.Snapshot.Route.Serves(d.Instance)
 	})
 }

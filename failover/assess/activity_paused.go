@@ -35,7 +35,7 @@ func (c Activity) RefuseInactive() *model.Refusal {
 	ofFleet := slices.ContainsFunc(p.All(), func(p *model.Paused) bool { return p.Fleet })
 	change, command := "", resume
 	switch {
-	case !c.Dead(c.PrimaryAddr): // `remora failover` would replace a primary that works
+	case !c.IsDead(c.PrimaryAddr): // `remora failover` would replace a primary that works
 		change = fmt.Sprintf("when the maintenance is finished, run `%s`", resume)
 	case ofFleet:
 		command = "remora failover " + c.Snapshot.Cluster

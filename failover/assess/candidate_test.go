@@ -34,7 +34,7 @@ func TestErrantTransactions(t *testing.T) {
 			scene.Primary("a", mysql(a), scene.Has("", a+":1-100,"+x+":1-50")).Replica("b", mysql(b)), ""},
 		{"without a reading of the primary: what only it has", scene.Primary("a", mysql(a), old, scene.Has("", a+":1-100")).
 			Replica("b", mysql(b), scene.Has(a+":1-100", a+":1-100,"+b+":1-2")).Replica("c", mysql(x)), b + ":1-2"},
-		{"without it, from elsewhere: the benefit of the doubt", scene.Primary("a", mysql(a), old, scene.Has("", a+":1-100")).
+		{"without it, from elsewhere: the benefit of the taint", scene.Primary("a", mysql(a), old, scene.Has("", a+":1-100")).
 			Replica("b", mysql(b), scene.Has(a+":1-100", a+":1-100,"+x+":7")).Replica("c", mysql("c")), ""},
 		{"a reading from before other readers were routed, or a roll-back",
 			scene.Rerouted(scene.Primary("a", mysql(a), old, scene.Has("", a+":1-100")).

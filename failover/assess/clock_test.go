@@ -32,7 +32,7 @@ func TestARouteWithAWrongClockDoesNotKeepAPrimaryReadOnly(t *testing.T) {
 	b.Case.ObservedWriter = model.ObservedWriter{Since: scene.Noon.Add(-time.Hour)}
 	b.Inst("a").State.ReadOnly = true
 	b.Inst("a").State.Boot = "2"
-	if why := b.Assessed().Writability().SetReadOnlyManually().String(); why != "" {
+	if why := b.Assessed().Writability().WhyReadOnlyOnPurpose().String(); why != "" {
 		t.Error(why)
 	}
 }

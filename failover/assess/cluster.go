@@ -15,7 +15,7 @@ import (
 // replicates from one of them, or did so from the last primary or when the intent was decided.
 func (c *Cluster) Related(a topology.Addr) bool {
 	orphan := func(o *Server) bool { return o.Addr == a }
-	if c.ReplicatesFrom(a, c.PrimaryAddr) || c.Promoting(a) || slices.ContainsFunc(c.Orphans, orphan) {
+	if c.ReplicatesFrom(a, c.PrimaryAddr) || c.IsBeingPromoted(a) || slices.ContainsFunc(c.Orphans, orphan) {
 		return true
 	}
 	in := c.Intent
@@ -26,11 +26,11 @@ func (c *Cluster) Related(a topology.Addr) bool {
 		func(r topology.Addr) bool { return a == r || c.ReplicatesFrom(a, r) })
 }
 
-// Cluster is the assessment of a case. It never changes, and all its lists are sorted, so that
-// their order in the case does not matter.
+// Cluster is the assessment of an input. It never changes, and all its lists are sorted, so that
+// their order in the input does not matter.
 type Cluster struct {
 	// Case is the input. Decisions use all of it except the instances of its snapshot.
-	*model.Case
+	*model.Input
 	// Site is the record of the site. It is the zero value for a cluster without an upstream.
 	Site  model.Site
 	Group Group
@@ -52,18 +52,18 @@ type Cluster struct {
 	Product string
 	Traits  Traits
 
-	doubts   []model.Doubt     // those in the ledger, about all servers
+	taints   []model.Taint     // those in the ledger, about all servers
 	snapshot topology.Snapshot // without ignored instances
 }
 
-// Routed says that the route of the open intent is committed: its To is the writer.
-func (c *Cluster) Routed() bool {
+// IsNewRouteCommitted says that the route of the open intent is committed: its To is the writer.
+func (c *Cluster) IsNewRouteCommitted() bool {
 	in := c.Intent
 	return in != nil && c.Snapshot.Route.Writer == in.To && c.Snapshot.Route.Epoch > in.Epoch
 }
 
 // IsChangingPrimary says that a recovery is open and has not committed its route yet.
-func (c *Cluster) IsChangingPrimary() bool { return c.Intent != nil && !c.Routed() }
+func (c *Cluster) IsChangingPrimary() bool { return c.Intent != nil && !c.IsNewRouteCommitted() }
 
 // ReplicasOf lists the instances that replicate directly from a, on any channel, by their last
 // reading.
@@ -88,43 +88,43 @@ func (c *Cluster) Receivers(source topology.Addr) []*Server {
 	return xslices.Filter(c.ReplicasOf(source), func(r *Server) bool { return r.Receives(source) })
 }
 
-// Dead is the only definition of a dead instance: a majority of all sidecars cannot reach it, none
+// IsDead is the only definition of a dead instance: a majority of all sidecars cannot reach it, none
 // can, and no replica still receives from it. So a frozen server is dead once its replicas receive
 // no heartbeats. A server that only the sidecars cannot reach is not dead, except in a group, where
 // another writer loses nothing.
-func (c *Cluster) Dead(a topology.Addr) bool {
+func (c *Cluster) IsDead(a topology.Addr) bool {
 	i := c.Server(a)
 	return i != nil && i.Reach == topology.Down && (c.IsMember(i) || len(c.Receivers(a)) == 0)
 }
 
 // Downtime is the current downtime of an instance; nil without one.
 func (c *Cluster) Downtime(a topology.Addr) *model.Downtime {
-	for i := range c.Case.Downtime {
-		if d := &c.Case.Downtime[i]; d.Instance == a && d.Lasts(c.Snapshot.TakenAt) {
+	for i := range c.Input.Downtime {
+		if d := &c.Input.Downtime[i]; d.Instance == a && d.Lasts(c.Snapshot.TakenAt) {
 			return d
 		}
 	}
 	return nil
 }
 
-// Promoting says that an instance is the target of the open intent.
-func (c *Cluster) Promoting(a topology.Addr) bool { return c.Intent != nil && c.Intent.To == a }
+// IsBeingPromoted says that an instance is the target of the open intent.
+func (c *Cluster) IsBeingPromoted(a topology.Addr) bool { return c.Intent != nil && c.Intent.To == a }
 
 // Promotion returns the recovery that has promoted the primary; nil if there was none, or if
 // another one was rolled back since.
-func (c *Cluster) Promotion() *model.Handover {
-	if h := c.Record(c.PrimaryAddr).Handover; h != nil && h.To == c.PrimaryAddr {
+func (c *Cluster) Promotion() *model.PrimaryChange {
+	if h := c.Record(c.PrimaryAddr).PrimaryChange; h != nil && h.To == c.PrimaryAddr {
 		return h
 	}
 	return nil
 }
 
-// Of assesses a case, which it does not change.
-func Of(input *model.Case) *Cluster {
+// Of assesses an input, which it does not change.
+func Of(input *model.Input) *Cluster {
 	sorted := *input
 	sorted.Snapshot = input.Snapshot.Sorted()
-	c := &Cluster{Case: &sorted, Site: *cmp.Or(input.Site, &model.Site{}), snapshot: sorted.Snapshot,
-		doubts: input.Records.Doubts()}
+	c := &Cluster{Input: &sorted, Site: *cmp.Or(input.Site, &model.Site{}), snapshot: sorted.Snapshot,
+		taints: input.Records.Taints()}
 	c.snapshot.Instances = make([]topology.Instance, 0, len(sorted.Snapshot.Instances))
 	for n, i := range sorted.Snapshot.Instances {
 		isTwice := n > 0 && sorted.Snapshot.Instances[n-1].Addr == i.Addr // only possible in an edited snapshot
@@ -142,9 +142,9 @@ func Of(input *model.Case) *Cluster {
 	c.addHistories()
 	c.updateRecords()
 	for _, s := range c.Servers {
-		s.Trust = yes
+		s.Integrity = yes
 		if !c.IsGroup() { // GTIDs do not show what a member has
-			s.Errant, s.Trust = c.errant(s), c.trust(s, c.doubts)
+			s.Errant, s.Integrity = c.errant(s), c.integrityOf(s, c.taints)
 		}
 	}
 	return c
@@ -174,10 +174,10 @@ func (c *Cluster) findRoles() {
 	}
 }
 
-// With assesses a changed copy of the case, such as the one after a proposed intent. `change` must
+// With assesses a changed copy of the input, such as the one after a proposed intent. `change` must
 // replace lists and not change their elements.
-func (c *Cluster) With(change func(*model.Case)) *Cluster {
-	changed := *c.Case
+func (c *Cluster) With(change func(*model.Input)) *Cluster {
+	changed := *c.Input
 	change(&changed)
 	return Of(&changed)
 }
@@ -246,15 +246,15 @@ func (c *Cluster) RingPartner() *Server {
 
 // silenceLimit computes [Channel.SilenceLimit].
 func (c *Cluster) silenceLimit(src *topology.Source) time.Duration {
-	limit := time.Duration(max(c.Policy.Detection.MissedHeartbeats, 1) * float64(src.Heartbeat))
+	limit := time.Duration(max(c.Policy.Detection.MissedHeartbeats, 1) * float64(src.HeartbeatPeriod))
 	if limit > 0 && src.PartialTransaction {
 		return max(limit, largeEvent)
 	}
 	return limit
 }
 
-// reference returns the last reading of the primary since it got this role; nil if there is none.
-func (c *Cluster) reference() *topology.State {
+// primaryReading returns the last reading of the primary since it got this role; nil if there is none.
+func (c *Cluster) primaryReading() *topology.State {
 	since := c.Snapshot.Route.Began()
 	if seen := c.FirstSeen.Route; !seen.IsZero() && seen.Before(since) {
 		since = seen // the clock of the earlier leader was ahead
@@ -265,11 +265,13 @@ func (c *Cluster) reference() *topology.State {
 	return c.Primary.state
 }
 
-// wasTakingChanges says that the primary took changes in its [Cluster.reference].
-func (c *Cluster) wasTakingChanges() bool { return c.reference() != nil && c.Primary.TakesChanges() }
+// wasTakingChanges says that the primary took changes in its [Cluster.primaryReading].
+func (c *Cluster) wasTakingChanges() bool {
+	return c.primaryReading() != nil && c.Primary.TakesChanges()
+}
 
 // Reach says whether the sidecars can reach an instance.
-func (c *Cluster) Reach(a topology.Addr) topology.Verdict {
+func (c *Cluster) Reach(a topology.Addr) topology.Reachability {
 	if s := c.Server(a); s != nil {
 		return s.Reach
 	}
@@ -297,7 +299,7 @@ func (c *Cluster) MostCommon(value func(*Server) string) string {
 // open intent.
 func (c *Cluster) Others() []*Server {
 	return xslices.Filter(c.Servers, func(s *Server) bool {
-		return c.PrimaryAddr != "" && s != c.Primary && !c.Promoting(s.Addr)
+		return c.PrimaryAddr != "" && s != c.Primary && !c.IsBeingPromoted(s.Addr)
 	})
 }
 

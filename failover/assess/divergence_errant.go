@@ -69,13 +69,13 @@ func (c *Cluster) errant(i *Server) gtid.Set {
 	if i == nil || i.state == nil || i == c.Primary {
 		return gtid.Set{}
 	}
-	return i.Record.Errant.Subtract(c.reference().Received()).Union(c.ownTransactions(i))
+	return i.Record.Errant.Subtract(c.primaryReading().Received()).Union(c.ownTransactions(i))
 }
 
 // ownTransactions are the errant transactions that do not claim the origin of the primary.
 func (c *Cluster) ownTransactions(i *Server) gtid.Set {
 	st := i.state
-	if ref := c.reference(); ref != nil {
+	if ref := c.primaryReading(); ref != nil {
 		return dropOrigin(beyond(st, ref.Executed), c.Primary)
 	}
 	others, compared := gtid.Set{}, false
@@ -99,7 +99,7 @@ const claimSettles = 3 * time.Second
 // no reading of the primary has had since. A primary that has restarted or lost history proves
 // nothing.
 func (c *Cluster) claimOf(i *Server) model.Claim {
-	ref := c.reference()
+	ref := c.primaryReading()
 	isPrimaryInService := c.Intent == nil && c.Primary.Fresh() && c.wasTakingChanges()
 	if !isPrimaryInService || !i.Fresh() || c.hasIDOfPrimary(i) {
 		return model.Claim{}
@@ -108,11 +108,11 @@ func (c *Cluster) claimOf(i *Server) model.Claim {
 		Subtract(c.Records.Of(i.Addr).Errant)
 	for _, x := range c.Claims {
 		x.Set = x.Set.Intersect(set)
-		if x.Instance == i.Addr && !ref.RestartedSince(x.Run) && !x.Set.Empty() {
+		if x.Instance == i.Addr && !ref.RestartedSince(x.BootID) && !x.Set.Empty() {
 			return x
 		}
 	}
-	return model.Claim{Instance: i.Addr, Set: set, Since: i.ReadAt, Run: ref.Run(), Uptime: ref.Uptime}
+	return model.Claim{Instance: i.Addr, Set: set, Since: i.ReadAt, BootID: ref.BootID(), Uptime: ref.Uptime}
 }
 
 // updateErrant records the transactions of a replica that later readings of the primary lack. They
@@ -124,7 +124,7 @@ func (c *Cluster) updateErrant(i *Server, r *model.Record) {
 	if !slices.ContainsFunc(c.Claims, func(x model.Claim) bool { return x.Instance == i.Addr }) {
 		return
 	}
-	x, ref := c.claimOf(i), c.reference()
+	x, ref := c.claimOf(i), c.primaryReading()
 	if x.Set.Empty() || c.Primary.ReadAt.Sub(x.Since) < claimSettles || (ref.Uptime-x.Uptime).D() < claimSettles {
 		return
 	}
@@ -137,7 +137,7 @@ func (c *Cluster) updateErrant(i *Server, r *model.Record) {
 // neverSent returns the part of a claim that cannot have come from the primary. What an independent
 // replica has too, the primary has sent and lost.
 func (c *Cluster) neverSent(i *Server, x model.Claim) gtid.Set {
-	ref := c.reference()
+	ref := c.primaryReading()
 	others := xslices.Filter(c.Under(c.PrimaryAddr), func(o *Server) bool {
 		return o != i && o.Fresh() && !o.IsDelayed() && !c.ReplicatesFrom(o.Addr, i.Addr)
 	})

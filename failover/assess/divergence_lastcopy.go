@@ -13,9 +13,9 @@ import (
 // GTID identifies; nil if there is none. It does not depend on a replication error, because a
 // crash can leave such rows without any symptom.
 func (c Divergence) WhyLastCopy(i *Server) *reason.Reason {
-	isRecorded := func(reason model.DoubtReason) bool {
-		return slices.ContainsFunc(c.doubts, func(x model.Doubt) bool {
-			return x.Instance == i.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(c.doubts, c.PrimaryAddr)
+	isRecorded := func(reason model.TaintReason) bool {
+		return slices.ContainsFunc(c.taints, func(x model.Taint) bool {
+			return x.Instance == i.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(c.taints, c.PrimaryAddr)
 		})
 	}
 	switch lacking := c.lacksRowsOf(c.PrimaryAddr, i.Addr); {
@@ -75,7 +75,7 @@ func (c *Cluster) wasAheadOfSource(i *Server) bool {
 // mayHoldLostHistory says that a primary of the instance has lost a part of its history. Each
 // replica may have kept another part, so a failover to one of them does not change this.
 func (c *Cluster) mayHoldLostHistory(i *Server) bool {
-	return slices.ContainsFunc(c.doubts, func(x model.Doubt) bool {
+	return slices.ContainsFunc(c.taints, func(x model.Taint) bool {
 		return x.Instance == i.Addr && !x.IsEnded &&
 			(x.Reason == model.HistoryShortened || x.Reason == model.PrimaryLogWasTruncated)
 	})

@@ -5,7 +5,7 @@
 //
 //   - [Cluster]: Which servers exist, and who replicates from whom?
 //   - [Server]: What does one server say about itself?
-//   - [Pair]: Can this replica follow that source?
+//   - [Link]: Can this replica follow that source?
 //   - [History]: Does one set of transactions contain another?
 //   - [SemiSync]: Who acknowledges commits, and who may have acknowledged earlier ones?
 //   - [Fencing]: Can an old primary still get or commit writes?

@@ -26,7 +26,7 @@ func (c Fencing) ProxiesStillWritingTo(i *Server) (nodes []string) {
 	}
 	// The promotion contradicts the old route, but a lease from before that may not have ended.
 	isRecent := in.Kind == model.KindFailover &&
-		(in != i.Record.Handover || c.Snapshot.TakenAt.Sub(c.endOf(in)) < c.LeaseTime.D())
+		(in != i.Record.PrimaryChange || c.Snapshot.TakenAt.Sub(c.endOf(in)) < c.LeaseTime.D())
 	for _, x := range c.Snapshot.Proxies {
 		if x.IsSilentAgent() && in.Kind == model.KindSwitchover && i.Fresh() && i.RefusesChanges() {
 			continue
@@ -45,7 +45,7 @@ func (c Fencing) ProxiesStillWritingTo(i *Server) (nodes []string) {
 // mayWaitForReplicas says that an instance is an old primary that waits for acknowledgements. The
 // one of the last change may also be set to wait, because a restart after a crash restores its
 // configuration.
-func (c *Cluster) mayWaitForReplicas(i *Server, in *model.Handover) bool {
+func (c *Cluster) mayWaitForReplicas(i *Server, in *model.PrimaryChange) bool {
 	switch {
 	case i.state == nil || (i.IsReplica() && i.Addr != in.From):
 		return false
@@ -61,7 +61,7 @@ func (c Fencing) KeepWaitingForReplicas(i *Server, nodes []string) (model.Step, 
 	plan := c.SemiSync().SourceSemiSync(c.SemiSync().WaitCount(i))
 	unmet := plan.Unmet(i.state)
 	return model.Step{
-		Act: model.SetSemiSync, Target: i.Addr, SemiSync: plan,
+		Kind: model.SetSemiSync, Target: i.Addr, SemiSync: plan,
 		Reason: fmt.Sprintf("%s. If %s becomes writable, it could commit these writes without a semi-sync "+
 			"acknowledgement, because %s",
 			ServedWords(nodes),
@@ -72,11 +72,11 @@ func (c Fencing) KeepWaitingForReplicas(i *Server, nodes []string) (model.Step, 
 
 // lastChange is the newest change of the primary for which proxies had to drop a server; nil
 // without one.
-func (c *Cluster) lastChange(i *Server) *model.Handover {
+func (c *Cluster) lastChange(i *Server) *model.PrimaryChange {
 	if in := c.Intent; in != nil && !in.Regroups() {
-		return &model.Handover{Kind: in.Kind, Epoch: in.Epoch, From: in.From, To: in.To}
+		return &model.PrimaryChange{Kind: in.Kind, Epoch: in.Epoch, From: in.From, To: in.To}
 	}
-	return i.Record.Handover
+	return i.Record.PrimaryChange
 }
 
 // ServedWords says that the proxies of some nodes may still send writes to an old primary.
@@ -87,9 +87,9 @@ func ServedWords(nodes []string) string {
 	return fmt.Sprintf("the proxies on %s may still send writes to the old primary", phrase.List(nodes))
 }
 
-// CloseProxiesAdvice returns what an operator can do so that the proxies of these nodes no longer
+// FenceProxiesAdvice returns what an operator can do so that the proxies of these nodes no longer
 // send writes to the old primary.
-func CloseProxiesAdvice(nodes []string) string {
+func FenceProxiesAdvice(nodes []string) string {
 	words := "wait until each proxy has switched to the new primary or its sidecar's lease has expired. Stop any " +
 		"proxy that is not responding. If you stop a proxy whose sidecar is not reporting, also run"
 	if len(nodes) == 1 {
@@ -137,7 +137,7 @@ func (c Fencing) CanReturn(s *Server) bool {
 // under any address, and cannot be started by an earlier statement.
 func (c Fencing) HasLeft(i *Server) bool {
 	in := c.Intent
-	if in == nil || i.state == nil || !i.ReadAt.After(c.Activity().RecoveryStart()) || c.Activity().IsUnsettled(i) {
+	if in == nil || i.state == nil || !i.ReadAt.After(c.Activity().RecoveryStart()) || c.Activity().HasPendingStatement(i) {
 		return false
 	}
 	for _, src := range i.state.Sources {
@@ -153,7 +153,7 @@ func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *
 	if c.Policy.Durability != policy.SemiSync {
 		return reason.New("the policy does not require semi-sync")
 	}
-	ref, want := c.reference(), c.SemiSync().WaitCount(c.Primary)
+	ref, want := c.primaryReading(), c.SemiSync().WaitCount(c.Primary)
 	if ref == nil {
 		return reason.New("its semi-sync settings are unknown")
 	}

@@ -33,7 +33,7 @@ func (c Fencing) ProxiesKeepingRoute() (nodes []string) {
 
 // Confirmers returns the servers that could still be a majority for a route to the primary, if the
 // replicas for which hasLeft is true no longer confirm it; nil if no majority is possible. A silent
-// proxy may hold any list between [model.Case.Promotable] and [model.Case.EverListed]. The
+// proxy may hold any list between [model.Input.Promotable] and [model.Input.EverListed]. The
 // worst one has all servers that may confirm, and as few others as possible.
 func (c Fencing) Confirmers(hasLeft func(*Server) bool) []topology.Addr {
 	may, left := []topology.Addr{c.PrimaryAddr}, 0
@@ -93,7 +93,7 @@ func (c Fencing) HaveConfirmationsEnded() bool {
 // replicate from the old primary, not even through others; zero if it may.
 func (c Fencing) LeftSince(s *Server) (since time.Time) {
 	for range c.Servers { // a ring has no end
-		if s == nil || s == c.Primary || c.FirstSeen.Sources[s.Addr].IsZero() || c.Activity().IsUnsettled(s) {
+		if s == nil || s == c.Primary || c.FirstSeen.Sources[s.Addr].IsZero() || c.Activity().HasPendingStatement(s) {
 			break
 		}
 		if at := c.FirstSeen.Sources[s.Addr]; at.After(since) {
@@ -131,21 +131,21 @@ func (c Fencing) Contradiction() *reason.Reason {
 	return c.Snapshot.Route.Contradiction(c.votes())
 }
 
-// WhyClosed says why the servers probably do not confirm the route of a proxy whose sidecar is
+// WhyFenced says why the servers probably do not confirm the route of a proxy whose sidecar is
 // silent; nil if they probably do.
-func (c Fencing) WhyClosed(p topology.Proxy) *reason.Reason {
+func (c Fencing) WhyFenced(p topology.Proxy) *reason.Reason {
 	if p.Writer != "" && c.Resolve(p.Writer) != c.PrimaryAddr && !c.Snapshot.Route.AllowsChoice() {
 		return reason.Newf("it does not know that %s has replaced %s", c.PrimaryAddr, p.Writer)
 	}
 	return c.Contradiction()
 }
 
-// ProxiesClosedBy names the nodes whose proxies depend on the servers now, and would close if a
+// ProxiesFencedBy names the nodes whose proxies depend on the servers now, and would close if a
 // server got another source, or none, or became the primary.
-func (c Fencing) ProxiesClosedBy(s *Server, source topology.Addr, isPromoted bool) (nodes []string) {
+func (c Fencing) ProxiesFencedBy(s *Server, source topology.Addr, isPromoted bool) (nodes []string) {
 	for _, p := range c.Snapshot.Proxies {
 		dependsOnServers := p.Silent && p.CanConfirm && !p.RoutesNothing()
-		if dependsOnServers && (isPromoted || c.WhyClosed(p) == nil) {
+		if dependsOnServers && (isPromoted || c.WhyFenced(p) == nil) {
 			nodes = append(nodes, p.Node)
 		}
 	}

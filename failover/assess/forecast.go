@@ -24,7 +24,7 @@ func (c *Cluster) After(m model.Move, source topology.Addr) *Cluster {
 		st.Sources = nil
 	}
 	st.SemiSync.ReplicaActive = st.SemiSync.ReplicaEnabled
-	return c.With(func(x *model.Case) {
+	return c.With(func(x *model.Input) {
 		x.Snapshot.Instances = slices.Clone(x.Snapshot.Instances)
 		x.Snapshot.Instance(m.Instance).State = &st
 		x.Records = x.Records.With(m.Instance, func(r *model.Record) {
@@ -35,7 +35,7 @@ func (c *Cluster) After(m model.Move, source topology.Addr) *Cluster {
 
 // WithNewServer assesses the cluster as it is after the ledger has recorded an addition.
 func (c *Cluster) WithNewServer(i topology.Instance, isCopied bool) *Cluster {
-	return c.With(func(x *model.Case) {
+	return c.With(func(x *model.Input) {
 		x.Snapshot.Instances = append(xslices.Filter(x.Snapshot.Instances, func(o topology.Instance) bool {
 			return o.Addr != i.Addr
 		}), i)
@@ -47,8 +47,8 @@ func (c *Cluster) WithNewServer(i topology.Instance, isCopied bool) *Cluster {
 
 // Trusting assesses the cluster as if an operator had confirmed the data of a server.
 func (c *Cluster) Trusting(a topology.Addr) *Cluster {
-	return c.With(func(x *model.Case) {
-		x.Records = c.Records.WithDoubts(model.AfterCopy(c.doubts, a, c.PrimaryAddr)).
+	return c.With(func(x *model.Input) {
+		x.Records = c.Records.WithTaints(model.AfterCopy(c.taints, a, c.PrimaryAddr)).
 			With(a, func(r *model.Record) { r.Cloning, r.Errant = nil, gtid.Set{} })
 		x.Heartbeats.Replicas, x.ServerTests, x.Claims = nil, nil, nil
 		if t := c.Preflight().LastTest(c.PrimaryAddr); t != nil { // a restore does not change the binary logs of the primary

@@ -49,11 +49,11 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 
 // A new leader has no measurements, and a dead primary writes no heartbeats.
 func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
-	list, changed := scene.DoubtsAfter(&scene.Three().Measured("b", 0, 3).Measured("c", time.Minute, 1).Case)
+	list, changed := scene.TaintsAfter(&scene.Three().Measured("b", 0, 3).Measured("c", time.Minute, 1).Case)
 	if !changed || len(list) != 1 || list[0].Instance != scene.At("b") {
 		t.Fatalf("recorded: %+v", list)
 	}
-	recorded := func(c *model.Case) { c.Records = c.Records.WithDoubts(list) }
+	recorded := func(c *model.Input) { c.Records = c.Records.WithTaints(list) }
 	if v := decision.Examine(assess.Of(&scene.Primary("a").Replica("b").With(recorded).Kill("a").Case)); len(v.Plan) > 0 {
 		t.Errorf("the replica is promoted: %s", v.Decision.Message)
 	}
@@ -68,7 +68,7 @@ func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
 			Policy(func(p *policy.Policy) { p.Heartbeat.LagQuery = "SELECT 0" }), true},
 		"it was repaired": {scene.Three().Measured("b", 0, 0), false},
 	} {
-		now, changed := scene.DoubtsAfter(&tt.b.With(recorded).Case)
+		now, changed := scene.TaintsAfter(&tt.b.With(recorded).Case)
 		if changed == tt.stays || (len(now) == 1) != tt.stays {
 			t.Errorf("%s: %+v", name, now)
 		}

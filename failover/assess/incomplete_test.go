@@ -23,7 +23,7 @@ func TestReplicasAreCompleteWithoutLostTransactions(t *testing.T) {
 // The replica has skipped transactions whose GTIDs it has, so nobody can save or count them.
 func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Kill("a").Begin()
-	b.Case.Records = b.Case.Records.WithDoubts([]model.Doubt{{Instance: scene.At("b"), Primary: scene.At("a"),
+	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
 		Reason: model.HistoryShortened}})
 	r := model.Recovery{Intent: *b.Case.Intent, Outcome: model.Succeeded,
 		Lost: append(b.Assessed().Loss().LostTransactions(),
@@ -34,11 +34,11 @@ func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T)
 }
 
 func TestACloneDoesNotEndTheLossWhileThePrimaryLogsTooLittle(t *testing.T) {
-	for reason, isLoss := range map[model.DoubtReason]bool{
+	for reason, isLoss := range map[model.TaintReason]bool{
 		model.LogWasFiltered: true, model.LogWasClosed: true, model.HistoryShortened: false,
 	} {
 		b := scene.Primary("a").Replica("b").Kill("a").Begin()
-		b.Case.Records = b.Case.Records.WithDoubts([]model.Doubt{{Instance: scene.At("b"), Primary: scene.At("a"),
+		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
 			Reason:  reason,
 			IsEnded: true}})
 		lost := b.Assessed().Loss().LostTransactions()

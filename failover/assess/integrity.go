@@ -150,15 +150,15 @@ func hasReusedGTIDs(st *topology.State) bool {
 
 // wasPrimary says that an instance has written a part of the history of the cluster.
 func (c *Cluster) wasPrimary(i *Server) bool {
-	h := i.Record.Handover
+	h := i.Record.PrimaryChange
 	return (h != nil && h.From == i.Addr) || !keepOrigin(c.Primary.state.Executed, i).Empty()
 }
 
-// trust is the only answer to whether a server lacks data that its history claims. The reasons that
+// integrityOf is the only answer to whether a server lacks data that its history claims. The reasons that
 // no operator can override come first.
-func (c *Cluster) trust(s *Server, doubts []model.Doubt) Verdict {
+func (c *Cluster) integrityOf(s *Server, taints []model.Taint) Verdict {
 	a, h, x := s.Addr, c.heartbeatOf(s.Addr), s.Record.Cloning
-	switch doubt := c.doubtAbout(a, doubts); {
+	switch taint := c.taintOf(a, taints); {
 	case x != nil && x.IsOutdated:
 		return verdict(No, Cloning, "%s still has its data from before the rebuild of the site", a)
 	case x != nil:
@@ -172,8 +172,8 @@ func (c *Cluster) trust(s *Server, doubts []model.Doubt) Verdict {
 	case c.hasIDOfPrimary(s):
 		return verdict(No, SameID, "%s has the same server_id as primary %s, so it skips the primary's transactions", a,
 			c.PrimaryAddr)
-	case doubt.Reason != "":
-		return doubt
+	case taint.Reason != "":
+		return taint
 	case !s.WasRead():
 		return Verdict{}
 	case h != nil && h.Missing > 0:
@@ -224,7 +224,7 @@ func (c Integrity) MayDonate(r *Server) bool {
 	if !r.Replicates() || c.Downtime(r.Addr) != nil || r.IsDelayed() {
 		return false
 	}
-	return !r.IsDoubted() && r.Channel().Filters == "" && r.Errant.Empty()
+	return !r.IsTainted() && r.Channel().Filters == "" && r.Errant.Empty()
 }
 
 // TrustsHistories says that histories may refuse a promotion or a move. With gtid: declarative they

@@ -13,8 +13,8 @@ import (
 
 // newReasons returns what the list does not yet say about an instance. An earlier reason must not
 // hide a later one, because each has other consequences.
-func (c *Cluster) newReasons(i *Server, list []model.Doubt) []model.DoubtReason {
-	var reasons []model.DoubtReason
+func (c *Cluster) newReasons(i *Server, list []model.Taint) []model.TaintReason {
+	var reasons []model.TaintReason
 	for _, x := range list {
 		if x.Instance == i.Addr && x.Primary == c.PrimaryAddr && x.Reason != model.HeartbeatsMissing {
 			reasons = append(reasons, x.Reason)
@@ -45,25 +45,25 @@ func (c *Cluster) lacksHeartbeats(i *Server) bool {
 	if h == nil || h.Missing == 0 || h.Lag != 0 {
 		return false
 	}
-	isMeasurementValid := i.Fresh() && !i.state.RestartedSince(h.Run)
+	isMeasurementValid := i.Fresh() && !i.state.RestartedSince(h.BootID)
 	return isMeasurementValid && c.ReplicatesFrom(i.Addr, c.PrimaryAddr)
 }
 
-// hasAllHeartbeats says that a measurement ends a doubt: the replica has caught up with a complete
+// hasAllHeartbeats says that a measurement ends a taint: the replica has caught up with a complete
 // primary, and lacks nothing.
-func (c *Cluster) hasAllHeartbeats(x *model.Doubt) bool {
+func (c *Cluster) hasAllHeartbeats(x *model.Taint) bool {
 	h := c.heartbeatOf(x.Instance)
 	if h == nil || c.Policy.Heartbeat.LagQuery != "" { // a lag query does not count heartbeats
 		return false
 	}
 	hasAll := h.Missing == 0 && h.Lag == 0
-	isPrimaryComplete := c.lacksRowsOf(c.PrimaryAddr, x.Instance) == nil && !x.Affects(c.doubts, c.PrimaryAddr)
+	isPrimaryComplete := c.lacksRowsOf(c.PrimaryAddr, x.Instance) == nil && !x.Affects(c.taints, c.PrimaryAddr)
 	return hasAll && isPrimaryComplete
 }
 
 // whyHasOwnRows returns the reason why an instance may have rows that the primary lacks; empty if
 // there is none.
-func (c *Cluster) whyHasOwnRows(i *Server) model.DoubtReason {
+func (c *Cluster) whyHasOwnRows(i *Server) model.TaintReason {
 	switch {
 	case i.Fresh() && c.hasUnloggedRows(i.state):
 		return model.LogWasTruncated
@@ -81,7 +81,7 @@ func (c *Cluster) hasUnloggedRows(st *topology.State) bool {
 }
 
 // whyLacksRows returns the reason why an instance may lack rows; empty if there is none.
-func (c *Cluster) whyLacksRows(i *Server) model.DoubtReason {
+func (c *Cluster) whyLacksRows(i *Server) model.TaintReason {
 	if reason := c.whyIncomplete(); reason != "" && (reason != model.HistoryShortened || c.Loss().HasLostTransactions(i)) {
 		return reason
 	}
@@ -90,7 +90,7 @@ func (c *Cluster) whyLacksRows(i *Server) model.DoubtReason {
 
 // whySkips returns the reason why an instance cannot get all transactions of the primary; empty if
 // it can. A reading from the time when it was the primary shows nothing.
-func (c *Cluster) whySkips(i *Server) model.DoubtReason {
+func (c *Cluster) whySkips(i *Server) model.TaintReason {
 	if i.Fresh() && i.ReadAt.After(c.LocalTime(c.Snapshot.Route.Began())) &&
 		skipsOwnTransactions(c.Primary, i) {
 		return model.OwnTransactionsSkipped
@@ -134,7 +134,7 @@ func (c *Cluster) isBelowFilter(i *Server) bool {
 
 // whyIncomplete returns the reason why the replicas miss writes of the primary; empty if they do
 // not.
-func (c *Cluster) whyIncomplete() model.DoubtReason {
+func (c *Cluster) whyIncomplete() model.TaintReason {
 	switch st := c.Primary.state; {
 	case !c.Primary.TakesChanges():
 		return ""
@@ -150,14 +150,14 @@ func (c *Cluster) whyIncomplete() model.DoubtReason {
 
 // RowsMayDiffer says that one of two instances may lack rows of the other, though their GTIDs do
 // not show it; nil if nothing suggests that.
-func (c Integrity) RowsMayDiffer(a, b topology.Addr) *model.Doubt {
+func (c Integrity) RowsMayDiffer(a, b topology.Addr) *model.Taint {
 	return cmp.Or(c.lacksRowsOf(a, b), c.lacksRowsOf(b, a))
 }
 
-// lacksRowsOf returns a doubt by which instance `a` may lack rows that `b` has; nil if there is
+// lacksRowsOf returns a taint by which instance `a` may lack rows that `b` has; nil if there is
 // none.
-func (c *Cluster) lacksRowsOf(a, b topology.Addr) *model.Doubt {
-	if list := model.RowsLacking(c.doubts, a, b); len(list) > 0 {
+func (c *Cluster) lacksRowsOf(a, b topology.Addr) *model.Taint {
+	if list := model.RowsLacking(c.taints, a, b); len(list) > 0 {
 		return &list[0]
 	}
 	return nil
@@ -166,14 +166,14 @@ func (c *Cluster) lacksRowsOf(a, b topology.Addr) *model.Doubt {
 // mayLackRowsOf says why the promotion of an instance may lose rows of the primary that its GTIDs
 // do not show; nil if nothing suggests that. A clone does not help while the primary continues to
 // write rows that it does not log.
-func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *model.Doubt {
-	for n, x := range c.doubts {
+func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *model.Taint {
+	for n, x := range c.taints {
 		if x.Instance != a || x.Primary != primary {
 			continue
 		}
 		switch x.Reason {
 		case model.LogWasFiltered, model.LogWasClosed, model.SourceWasFiltered:
-			return &c.doubts[n]
+			return &c.taints[n]
 		}
 	}
 	return c.lacksRowsOf(a, primary)
@@ -182,14 +182,14 @@ func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *model.Doubt {
 // KeepsFilteringLog says that the primary still has the binary log filters because of which an
 // instance lacks rows. A copy of its data would be incomplete again after the next write.
 func (c Integrity) KeepsFilteringLog(a topology.Addr) bool {
-	return c.Primary.state.BinlogFilters != "" && slices.ContainsFunc(c.doubts, func(x model.Doubt) bool {
+	return c.Primary.state.BinlogFilters != "" && slices.ContainsFunc(c.taints, func(x model.Taint) bool {
 		return x.Instance == a && x.Primary == c.PrimaryAddr && x.Reason == model.LogWasFiltered && !x.IsEnded
 	})
 }
 
-// remainingDoubts returns the recorded doubts after the current measurements.
-func (c *Cluster) remainingDoubts() (list []model.Doubt) {
-	for _, x := range c.doubts {
+// remainingTaints returns the recorded taints after the current measurements.
+func (c *Cluster) remainingTaints() (list []model.Taint) {
+	for _, x := range c.taints {
 		i := c.Server(x.Instance)
 		switch {
 		case x.IsEnded && (c.whyIncomplete()+c.whySkips(i) == "" || x.Primary != c.PrimaryAddr):
@@ -203,17 +203,17 @@ func (c *Cluster) remainingDoubts() (list []model.Doubt) {
 	return list
 }
 
-// updatedDoubts returns the doubts after the current readings, which must include one of the
+// updatedTaints returns the taints after the current readings, which must include one of the
 // primary. The ledger has to store them, because the next leader cannot find them out from the
 // servers.
-func (c *Cluster) updatedDoubts(unsettled []topology.Addr) (list []model.Doubt) {
-	list = c.remainingDoubts()
+func (c *Cluster) updatedTaints(unsettled []topology.Addr) (list []model.Taint) {
+	list = c.remainingTaints()
 	for _, i := range c.Servers {
 		if i == c.Primary || i.state == nil || slices.Contains(unsettled, i.Addr) {
 			continue
 		}
 		for _, reason := range c.newReasons(i, list) {
-			x := model.Doubt{Instance: i.Addr, Primary: c.PrimaryAddr, Since: c.Snapshot.TakenAt, Reason: reason}
+			x := model.Taint{Instance: i.Addr, Primary: c.PrimaryAddr, Since: c.Snapshot.TakenAt, Reason: reason}
 			if st := c.Primary.state; reason == model.HistoryShortened && !st.LostInRestart && !hasReusedGTIDs(i.state) {
 				x.Lost = c.lostOn(i)
 			}
@@ -226,7 +226,7 @@ func (c *Cluster) updatedDoubts(unsettled []topology.Addr) (list []model.Doubt) 
 // skipsNothing says that a measurement ends a suspicion. The replica has all heartbeats, including
 // one that was written after the primary lost its GTIDs and before it had used them all again. A
 // replica that skips these GTIDs would lack that heartbeat.
-func (c *Cluster) skipsNothing(x *model.Doubt) bool {
+func (c *Cluster) skipsNothing(x *model.Taint) bool {
 	if x.Lost.Empty() || x.Primary != c.PrimaryAddr || !c.hasAllHeartbeats(x) {
 		return false
 	}
@@ -244,16 +244,16 @@ func (c *Cluster) lostOn(i *Server) gtid.Set {
 // IsResetHarmless says that measurements have ended every suspicion about the history of the
 // primary.
 func (c Integrity) IsResetHarmless() bool {
-	list := xslices.Filter(c.doubts, func(x model.Doubt) bool {
+	list := xslices.Filter(c.taints, func(x model.Taint) bool {
 		return x.Reason == model.HistoryShortened && x.Primary == c.PrimaryAddr
 	})
-	return len(list) > 0 && !slices.ContainsFunc(list, func(x model.Doubt) bool { return !x.IsEnded })
+	return len(list) > 0 && !slices.ContainsFunc(list, func(x model.Taint) bool { return !x.IsEnded })
 }
 
-// doubtAbout is the verdict of the recorded doubts about a server; the zero value if there are
+// taintOf is the verdict of the recorded taints about a server; the zero value if there are
 // none.
-func (c *Cluster) doubtAbout(a topology.Addr, doubts []model.Doubt) Verdict {
-	list := slices.Concat(model.RowsLacking(doubts, a, c.PrimaryAddr), model.RowsLacking(doubts, c.PrimaryAddr, a))
+func (c *Cluster) taintOf(a topology.Addr, taints []model.Taint) Verdict {
+	list := slices.Concat(model.RowsLacking(taints, a, c.PrimaryAddr), model.RowsLacking(taints, c.PrimaryAddr, a))
 	if len(list) == 0 {
 		return Verdict{}
 	}

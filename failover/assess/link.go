@@ -21,26 +21,26 @@ func FalseFirst(a, b bool) int {
 	}
 }
 
-// Pair is a replica with a source that it has or could get. Both must have been read.
-type Pair struct{ replica, source *Server }
+// Link is a replica with a source that it has or could get. Both must have been read.
+type Link struct{ replica, source *Server }
 
 // Below pairs the server with a source.
-func (s *Server) Below(source *Server) Pair { return Pair{s, source} }
+func (s *Server) Below(source *Server) Link { return Link{s, source} }
 
 // Follows says whether the replica could replicate from the source, once that has its transactions.
 // It is unknown for an older release series: that often works, so Remora tries it, but does not
 // rely on it.
-func (p Pair) Follows() Verdict { return p.follows(p.canFetch()) }
+func (p Link) Follows() Verdict { return p.follows(p.canFetch()) }
 
-// FollowsAfterApplying is [Pair.Follows] for a replica that applies its relay log first.
-func (p Pair) FollowsAfterApplying() Verdict {
+// FollowsAfterApplying is [Link.Follows] for a replica that applies its relay log first.
+func (p Link) FollowsAfterApplying() Verdict {
 	if p.Unavailable().Empty() {
 		return p.follows(yes)
 	}
 	return p.Follows()
 }
 
-func (p Pair) follows(fetch Verdict) Verdict {
+func (p Link) follows(fetch Verdict) Verdict {
 	c, r, from := p.replica.cluster, p.replica, p.source
 	incompatible := func(a Answer, why Reason) Verdict {
 		return verdict(a, why, "%s (%s, binlog_format %s) cannot replicate from %s (%s, binlog_format %s)", r.Addr,
@@ -62,8 +62,8 @@ func (p Pair) follows(fetch Verdict) Verdict {
 			"replication, because a replica skips events that have its own server_id", r.Addr)
 	case hasReusedGTIDs(r.state):
 		return verdict(No, ReusedGTIDs, "%s lost transactions and then reused their GTIDs", r.Addr)
-	case r.Trust.Reason == Forgotten:
-		return r.Trust
+	case r.Integrity.Reason == Forgotten:
+		return r.Integrity
 	case p.IsOlder():
 		return incompatible(Unknown, Older)
 	}
@@ -71,19 +71,19 @@ func (p Pair) follows(fetch Verdict) Verdict {
 }
 
 // IsCovered says whether the source has received everything that the replica has executed.
-func (p Pair) IsCovered() bool {
+func (p Link) IsCovered() bool {
 	return !p.replica.cluster.Integrity().TrustsHistories() || p.source.Received.Contains(p.replica.Executed) == Yes
 }
 
 // CanMove says that a repoint may be tried now.
-func (p Pair) CanMove() bool { return p.IsCovered() && p.Follows().Answer != No }
+func (p Link) CanMove() bool { return p.IsCovered() && p.Follows().Answer != No }
 
 // WouldAcknowledge says that the replica would acknowledge the commits of the source after a move.
-func (p Pair) WouldAcknowledge() bool { return p.replica.CanAcknowledge() && p.Follows().Answer == Yes }
+func (p Link) WouldAcknowledge() bool { return p.replica.CanAcknowledge() && p.Follows().Answer == Yes }
 
 // IsOlder says that the replica runs an older release series. A replica that follows the primary
 // can follow every server that is not newer than the primary.
-func (p Pair) IsOlder() bool {
+func (p Link) IsOlder() bool {
 	primary := p.replica.cluster.Primary
 	return (!primary.WasRead() || primary.IsOlderThan(p.source)) && p.replica.IsOlderThan(p.source)
 }
@@ -97,7 +97,7 @@ func (s *Server) IsOlderThan(o *Server) bool {
 
 // CanCopy says that the files of the source would work on the replica. MySQL's CLONE needs the same
 // release before 8.0.37, and the same series since (MySQL manual, "Clone Plugin Limitations").
-func (p Pair) CanCopy() bool {
+func (p Link) CanCopy() bool {
 	release := func(s *Server) (n int) {
 		_, _ = fmt.Sscanf(s.Version, "8.0.%d", &n) // 0 in other series
 		return n
@@ -108,7 +108,7 @@ func (p Pair) CanCopy() bool {
 
 // RefusesRows says that the replica stops at the first row that the source logs. With MIXED, that
 // is the first statement that is not deterministic, unless the primary has that format too.
-func (p Pair) RefusesRows() bool {
+func (p Link) RefusesRows() bool {
 	primary := p.replica.cluster.Primary
 	logsRows := p.source.BinlogFormat == "ROW" ||
 		(p.source.BinlogFormat == "MIXED" && primary.WasRead() && primary.BinlogFormat == "STATEMENT")
@@ -120,35 +120,35 @@ func (p Pair) RefusesRows() bool {
 func (s *Server) CannotLogRows() bool { return s.Product == "mysql" && s.BinlogFormat == "STATEMENT" }
 
 // IsCompatible says that the replica can apply what the source would log.
-func (p Pair) IsCompatible() bool {
+func (p Link) IsCompatible() bool {
 	return p.replica.Product == p.source.Product && !p.IsOlder() && !p.RefusesRows()
 }
 
 // Unavailable returns the transactions that the replica has not received, and that the source has
 // purged or never logged.
-func (p Pair) Unavailable() gtid.Set {
+func (p Link) Unavailable() gtid.Set {
 	return p.replica.cluster.unavailable(p.source, p.replica.Received.set)
 }
 
-// NotKept is [Pair.Unavailable] for a report: it does not depend on the gtid mode.
-func (p Pair) NotKept() gtid.Set {
+// NotKept is [Link.Unavailable] for a report: it does not depend on the gtid mode.
+func (p Link) NotKept() gtid.Set {
 	return p.source.state.Purged.Subtract(p.replica.Received.set).Union(p.Unavailable())
 }
 
 // lacksAfterMove is Unavailable without a relay log from another source, which a move discards.
-func (p Pair) lacksAfterMove() gtid.Set {
+func (p Link) lacksAfterMove() gtid.Set {
 	if x := p.replica.Channel(); x != nil && x.Source == p.source.Addr {
 		return p.Unavailable()
 	}
 	return p.replica.cluster.unavailable(p.source, p.replica.Executed.set)
 }
 
-// Diverged is the part of [Pair.Extra] that the source will not get from an upstream either.
-func (p Pair) Diverged() gtid.Set { return p.replica.cluster.withoutRelayed(p.Extra()) }
+// Diverged is the part of [Link.Extra] that the source will not get from an upstream either.
+func (p Link) Diverged() gtid.Set { return p.replica.cluster.withoutRelayed(p.Extra()) }
 
 // Extra returns the transactions that the replica has executed and the source has never received.
 // It does not depend on the gtid mode.
-func (p Pair) Extra() gtid.Set {
+func (p Link) Extra() gtid.Set {
 	if p.IsContained() {
 		return gtid.Set{}
 	}
@@ -182,7 +182,7 @@ func (s *Server) OnlyInRelayLog(keeper *Server) gtid.Set {
 }
 
 // Ahead returns all that the replica has and the source lacks, except writes of the primary.
-func (p Pair) Ahead() gtid.Set {
+func (p Link) Ahead() gtid.Set {
 	extra := beyond(p.replica.state, p.source.Received.set)
 	if primary := p.replica.cluster.Primary; primary.WasRead() {
 		return dropOrigin(extra, primary)
@@ -192,7 +192,7 @@ func (p Pair) Ahead() gtid.Set {
 
 // Lost returns the transactions that a read-only source wrote, that it no longer has, and that the
 // replica has. They include those whose GTIDs it has used again.
-func (p Pair) Lost() gtid.Set {
+func (p Link) Lost() gtid.Set {
 	r, from := p.replica.state, p.source.state
 	return keepOrigin(beyond(r, from.Executed).Union(r.Received().Intersect(from.Lost)),
 		p.source).Subtract(p.replica.Record.Errant)
@@ -208,12 +208,12 @@ func (s *Server) StartDeletesRelayLogOf(x *Channel) bool {
 
 // DescribeUnavailable says that the source cannot send what the replica needs after a move; nil
 // if it can.
-func (p Pair) DescribeUnavailable() *reason.Reason { return p.canFetch().WhyNot() }
+func (p Link) DescribeUnavailable() *reason.Reason { return p.canFetch().WhyNot() }
 
 // MustApplyFirst says that the replica can follow the source once it has applied its relay log.
-func (p Pair) MustApplyFirst() bool { return p.canFetch().Reason == MustApplyFirst }
+func (p Link) MustApplyFirst() bool { return p.canFetch().Reason == MustApplyFirst }
 
-func (p Pair) canFetch() Verdict {
+func (p Link) canFetch() Verdict {
 	switch r, from := p.replica, p.source; {
 	case p.lacksAfterMove().Empty():
 		return yes
@@ -227,18 +227,18 @@ func (p Pair) canFetch() Verdict {
 
 // IsContained says that the source has received all that the replica has executed, whatever the
 // gtid mode is.
-func (p Pair) IsContained() bool {
+func (p Link) IsContained() bool {
 	return p.source.Received.Contains(exact(p.replica.state, p.replica.Executed.set)) == Yes
 }
 
 // IsAhead says that the replica has received transactions of other servers that the source lacks.
-func (p Pair) IsAhead() bool {
+func (p Link) IsAhead() bool {
 	return !p.source.HasApplied(whole(dropOrigin(p.replica.Received.set, p.replica)))
 }
 
 // HasExtraOfCluster says that a multi-source replica has transactions which a server of the cluster
 // wrote and the source lacks.
-func (p Pair) HasExtraOfCluster() bool {
+func (p Link) HasExtraOfCluster() bool {
 	extra := beyond(p.replica.state, p.source.Executed.set)
 	return slices.ContainsFunc(p.replica.cluster.Servers, func(o *Server) bool {
 		return o != p.replica && o.WasRead() && !keepOrigin(extra, o).Empty()
@@ -246,4 +246,4 @@ func (p Pair) HasExtraOfCluster() bool {
 }
 
 // SharesErrant says that the source has the errant transactions of the replica, if there are any.
-func (p Pair) SharesErrant() bool { return p.source.Executed.Contains(whole(p.replica.Errant)) == Yes }
+func (p Link) SharesErrant() bool { return p.source.Executed.Contains(whole(p.replica.Errant)) == Yes }

@@ -98,7 +98,7 @@ func (c *Cluster) discardedTransactions(to *Server) []model.LostPart {
 // list them.
 func (c *Cluster) hasForgottenHistory(i *Server) bool {
 	from := c.Server(c.Intent.From)
-	hasCrashed := i.state.LostInRestart || from.state.LostInRestart || from.RestartedSince(c.Intent.FromRun)
+	hasCrashed := i.state.LostInRestart || from.state.LostInRestart || from.RestartedSince(c.Intent.FromBootID)
 	return !hasCrashed && i.state.LostFor > 0 && i.ReadAt.Add(-i.state.LostFor.D()).Before(from.ReadAt)
 }
 
@@ -162,7 +162,7 @@ func (c Loss) MayHaveReleasedCommits() *reason.Reason {
 	if !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !c.wasTakingChanges() {
 		return nil
 	}
-	semiSync := c.reference().SemiSync
+	semiSync := c.primaryReading().SemiSync
 	lackedReplicas := semiSync.Waiting > 0 && semiSync.Clients < semiSync.WaitCount
 	wereCommitsWaiting := semiSync.SourceActive && (semiSync.Stalled != 0 || lackedReplicas)
 	if !wereCommitsWaiting {
@@ -180,7 +180,7 @@ func (c Loss) Comparisons() (list []model.Comparison) {
 		return nil
 	}
 	for _, i := range c.Servers {
-		h := i.Record.Handover
+		h := i.Record.PrimaryChange
 		hasFinalHistory := i.Fresh() && i.RefusesChanges() && i.Record.Cloning == nil
 		if h == nil || !h.AwaitsComparison || !hasFinalHistory {
 			continue
@@ -217,8 +217,8 @@ func (s *Server) hasAsItsOwn(set gtid.Set) bool {
 // logsEveryCommit says that the binary log of an old primary has each transaction that succeeded.
 // It has neither restarted nor given up its log.
 func (s *Server) logsEveryCommit() bool {
-	h := s.Record.Handover
-	return h.FromRun != "" && !s.RestartedSince(h.FromRun) && !s.LogClosed
+	h := s.Record.PrimaryChange
+	return h.FromBootID != "" && !s.RestartedSince(h.FromBootID) && !s.LogClosed
 }
 
 // savedParts returns the loss that a file shows, if any. MariaDB uses up the GTID of a commit that
@@ -252,14 +252,14 @@ func (c Loss) LostInTakeover() (parts []model.LostPart) {
 // hasWholeHistory says that the GTID set of an old primary shows everything that it has committed.
 // It does not after a crash of its host without synced commits, or after its data were replaced.
 func (c *Cluster) hasWholeHistory(i *Server) bool {
-	st, h := i.state, i.Record.Handover
+	st, h := i.state, i.Record.PrimaryChange
 	if i == c.Primary || st.GTIDMode != "ON" || st.IsReplica() || st.Executed.Empty() {
 		return false
 	}
 	mayHaveLostTail := c.wasUnsynced(i) && !h.HasHostSurvived && !i.logsEveryCommit()
 	hasShrunk := !st.Lost.Empty() || !st.Executed.Contains(i.Identity.History)
 	isCopy := !keepOrigin(st.Executed.Subtract(i.Identity.History), c.Primary).Empty()
-	return !mayHaveLostTail && !hasShrunk && !isCopy && len(i.Record.Doubts) == 0
+	return !mayHaveLostTail && !hasShrunk && !isCopy && len(i.Record.Taints) == 0
 }
 
 // DescribeLacking says which transactions that clients may know of a candidate lacks, by the last
@@ -270,7 +270,7 @@ func (c Loss) DescribeLacking(best *Server, final History) *reason.Reason {
 		return reason.If(!c.Policy.Server(c.PrimaryAddr).Ignore, "no running sidecar has read primary %s, so Remora "+
 			"cannot tell whether its commits waited for a replica", c.PrimaryAddr)
 	}
-	st, ref := c.Primary.state, c.reference()
+	st, ref := c.Primary.state, c.primaryReading()
 	waits := ref != nil && c.Primary.Commits.Wait
 	told := st.Received()
 	if (waits && st.Flavor == "mariadb") || c.Primary.Fresh() {
@@ -322,7 +322,7 @@ func (c Loss) LostByPrimary() (*Server, gtid.Set) {
 	if c.Intent != nil || !isReadOnlyPrimary {
 		return nil, gtid.Set{}
 	}
-	if c.Writability().SetReadOnlyManually() != nil && !hasReusedGTIDs(c.Primary.state) {
+	if c.Writability().WhyReadOnlyOnPurpose() != nil && !hasReusedGTIDs(c.Primary.state) {
 		return nil, gtid.Set{}
 	}
 	for _, i := range c.Under(c.PrimaryAddr) {

@@ -28,7 +28,7 @@ func (c *Cluster) IsGroup() bool { return c.Group.Kind != "" }
 func (c *Cluster) findGroup() Group {
 	var g Group
 	route, member := c.Snapshot.Route, c.Primary
-	if l, ok := xslices.Find(route.Replication, func(l topology.Link) bool { return l.Addr == route.Writer }); ok {
+	if l, ok := xslices.Find(route.Replication, func(l topology.ListedServer) bool { return l.Addr == route.Writer }); ok {
 		g, member = (Group{l.GroupKind, l.Group}), nil
 		if g.Kind == "" {
 			return g
@@ -148,7 +148,7 @@ func (c *Cluster) isAccepted(s *Server) bool {
 		return c.Resolve(r.To) == s.Addr
 	}
 	in := c.Intent
-	return c.Promoting(s.Addr) && in.Kind == model.KindFailover && in.Forced && in.Chosen
+	return c.IsBeingPromoted(s.Addr) && in.Kind == model.KindFailover && in.Forced && in.Chosen
 }
 
 // whySeparated says why a member that claims a majority may lack transactions of the group; nil
@@ -240,7 +240,7 @@ func (c Membership) IsUnusable(s *Server) bool {
 	switch {
 	case s == nil:
 		return false
-	case c.Dead(s.Addr):
+	case c.IsDead(s.Addr):
 		return true
 	case s.Fresh():
 		return c.WhyNoWriter(s) != nil

@@ -97,7 +97,7 @@ func (c Outsiders) MayBeForeignPrimary(i *Server) bool {
 	if !isWritableReplica || i.Addr == c.PrimaryAddr || c.Snapshot.Route.Reads(i.Addr) {
 		return false
 	}
-	if h := i.Record.Handover; h != nil && (h.From == i.Addr || h.To == i.Addr) {
+	if h := i.Record.PrimaryChange; h != nil && (h.From == i.Addr || h.To == i.Addr) {
 		return false
 	}
 	stranger := func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }

@@ -18,14 +18,14 @@ func (c Positions) WithoutGTIDPositioning() bool {
 	}
 	replicas := 0
 	for _, i := range c.Servers {
-		if src := i.state.Source(); src != nil && !c.mayBeDrained(i, src) {
+		if src := i.state.Source(); src != nil && !c.mayLackGTIDAfterRecovery(i, src) {
 			if src.GTID {
 				return false
 			}
 			replicas++
 		}
 	}
-	switch h := c.Record(c.PrimaryAddr).Handover; {
+	switch h := c.Record(c.PrimaryAddr).PrimaryChange; {
 	case replicas > 0:
 		return true
 	case h != nil && h.Positions:
@@ -35,10 +35,10 @@ func (c Positions) WithoutGTIDPositioning() bool {
 	}
 }
 
-// mayBeDrained says that a channel may lack GTID positioning only because a recovery has applied
+// mayLackGTIDAfterRecovery says that a channel may lack GTID positioning only because a recovery has applied
 // its relay log. On MariaDB, that disables GTID until the next repoint.
-func (c *Cluster) mayBeDrained(i *Server, src *topology.Source) bool {
-	h := i.Record.Handover
+func (c *Cluster) mayLackGTIDAfterRecovery(i *Server, src *topology.Source) bool {
+	h := i.Record.PrimaryChange
 	wasInGTIDRecovery := h != nil && !h.Positions
 	isStoppedWithoutGTID := !src.GTID && src.IO == topology.ThreadNo
 	return wasInGTIDRecovery && isStoppedWithoutGTID && i.state.Flavor == "mariadb"
@@ -70,7 +70,7 @@ func (c *Cluster) sameSource(src *topology.Source, source topology.Addr) bool {
 // at position `stands`.
 func (c Positions) RepointAt(a, source topology.Addr, at, stands topology.Coordinates) model.Step {
 	return model.Step{
-		Act: model.Repoint, Target: a, Source: source, Position: at, CurrentPosition: stands,
+		Kind: model.Repoint, Target: a, Source: source, Position: at, CurrentPosition: stands,
 		SemiSync: c.SemiSync().ReplicaSemiSync(c.Server(a)), Optional: true,
 		Reason: fmt.Sprintf("the replication position of %s corresponds to %[3]s in the binary log of %[2]s", a, source, at),
 	}
@@ -138,8 +138,8 @@ func (c *Cluster) replicasLeftOut(in *model.Intent) []string {
 
 // lastAnchor is the last recovery in which the primary took part, if that has an anchor in its log;
 // otherwise nil.
-func (c *Cluster) lastAnchor() *model.Handover {
-	h := c.Record(c.PrimaryAddr).Handover
+func (c *Cluster) lastAnchor() *model.PrimaryChange {
+	h := c.Record(c.PrimaryAddr).PrimaryChange
 	if h == nil || h.Anchor == nil || (c.PrimaryAddr != h.Anchor.Target && c.PrimaryAddr != h.From) {
 		return nil
 	}
@@ -226,7 +226,7 @@ func (c Positions) DescribeIncomparable(s *Server) *reason.Reason {
 
 // DescribeBehind says that the replica certainly lacks events that the source has applied, and
 // cannot fetch them without GTID; nil if it does not.
-func (p Pair) DescribeBehind() *reason.Reason {
+func (p Link) DescribeBehind() *reason.Reason {
 	c := p.replica.cluster
 	at := p.source.PositionIn(c.PrimaryAddr)
 	if at == nil || c.heldLog(p.replica).Compare(at.Applied) != gtid.Behind {
@@ -236,10 +236,10 @@ func (p Pair) DescribeBehind() *reason.Reason {
 		"missing events cannot be fetched", p.replica.Addr, p.replica.Progress(), p.source.Addr, at.Applied)
 }
 
-// MayBeDraining says that a step of the open recovery may have disabled GTID positioning on a
+// MayHaveDisabledGTID says that a step of the open recovery may have disabled GTID positioning on a
 // replica, which MariaDB needs to apply a relay log without a source. The replica applies
 // everything before it is promoted, so its position is known by then.
-func (c Positions) MayBeDraining(i *Server) bool {
+func (c Positions) MayHaveDisabledGTID(i *Server) bool {
 	in, src := c.Intent, i.state.Source()
 	isInGTIDRecovery := in != nil && !in.Positions && slices.Contains(in.Replicas, i.Addr)
 	return isInGTIDRecovery && src != nil && src.IO == topology.ThreadNo

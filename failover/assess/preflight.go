@@ -13,14 +13,14 @@ import (
 // testedFor is how long the result of a test is valid.
 const testedFor = time.Minute
 
-// WhyStepsFail returns what the last rehearsal has found on a server that Remora can read through
+// WhyStepsFail returns what the last preflight has found on a server that Remora can read through
 // its old connection.
 func (c Preflight) WhyStepsFail(i *Server) []model.Refusal {
 	t := c.LastTest(i.Addr)
 	if t == nil || !i.Fresh() {
 		return nil
 	}
-	refusal := model.Refusal{Rule: "rehearsal", Subject: i.Addr, Causes: []model.Cause{t.Cause}}
+	refusal := model.Refusal{Rule: "preflight", Subject: i.Addr, Causes: []model.Cause{t.Cause}}
 	switch {
 	case t.Login != "":
 		refusal.Message = fmt.Sprintf("Remora can no longer log in to %s: %s", i.Addr, t.Login)
@@ -29,7 +29,7 @@ func (c Preflight) WhyStepsFail(i *Server) []model.Refusal {
 		refusal.Message = fmt.Sprintf("Remora cannot open a new connection to %s: %s", i.Addr, t.Failure)
 		refusal.Remedy = RemedyFor(t.Cause.Kind) + ". Then run `remora doctor`, which tries again"
 	default:
-		return t.Rehearsed.Obstacles
+		return t.Preflight.Obstacles
 	}
 	return []model.Refusal{refusal}
 }

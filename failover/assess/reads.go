@@ -76,7 +76,7 @@ func (c *Cluster) isStale(i *Server) bool {
 
 // wouldFailReads says that an instance lacks data or refuses applications.
 func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
-	if i.IsDoubted() || c.Integrity().DescribeOwnFilters(i) != nil {
+	if i.IsTainted() || c.Integrity().DescribeOwnFilters(i) != nil {
 		return true
 	}
 	if i.WasRead() && i.state.OfflineMode {

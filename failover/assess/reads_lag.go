@@ -69,7 +69,7 @@ func (s *Server) Lag() (time.Duration, bool) {
 	if !isDisconnectedForUnknownTime || !isPrimaryAlive {
 		return max(lag, s.Disconnected()), known
 	}
-	if src.Silence != nil && src.Heartbeat > 0 {
+	if src.Silence != nil && src.HeartbeatPeriod > 0 {
 		return max(lag, src.Silence.D()), false
 	}
 	return lag, false

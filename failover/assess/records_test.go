@@ -41,7 +41,7 @@ func TestAFailoverNeedsTheServersThatMayHaveAcknowledged(t *testing.T) {
 			Change("d", off).Recorded().Kill("a", "d"), "d"},
 		"its receiver has restarted since": {four(scene.Delay(time.Hour)).OnMySQL().Lists("b", "c").Change("d", inactive).
 			Recorded().Kill("a", "d"), ""},
-		"Remora has just let it acknowledge": {dies(four(stopped).Lists("b", "c"), "d").With(func(c *model.Case) {
+		"Remora has just let it acknowledge": {dies(four(stopped).Lists("b", "c"), "d").With(func(c *model.Input) {
 			c.PendingStatements = []model.PendingStatement{{Instance: scene.At("d")}}
 		}).Recorded().Kill("a"), "d"},
 		"the ledger has missed it, but the primary lists it": {dies(four().Lists("b", "c", "d"), "d").
@@ -99,7 +99,7 @@ func TestATransactionThatClaimsThePrimaryIsErrant(t *testing.T) {
 		t.Errorf("%s: %v", v.Decision.Message, v.Plan)
 	}
 	b = later(three()).Recorded().Change("a", scene.Executed(claimed)).Recorded()
-	if list := b.Case.Records.Doubts(); len(list) != 1 || list[0].Reason != model.GTIDWasClaimed {
+	if list := b.Case.Records.Taints(); len(list) != 1 || list[0].Reason != model.GTIDWasClaimed {
 		t.Errorf("after the primary has used the GTID: %+v", list)
 	}
 }
@@ -138,14 +138,14 @@ func TestAMeasurementEndsASuspicion(t *testing.T) {
 	}
 }
 
-// A doubt belongs to the record that has it, also after the server has got another address.
-func TestADoubtFollowsItsServer(t *testing.T) {
+// A taint belongs to the record that has it, also after the server has got another address.
+func TestATaintFollowsItsServer(t *testing.T) {
 	b := scene.Three().Ledger(scene.At("b"), func(r *model.Record) {
-		r.Doubts = []model.Doubt{{Instance: scene.At("c"), Primary: scene.At("a"), Reason: model.LogWasClosed,
+		r.Taints = []model.Taint{{Instance: scene.At("c"), Primary: scene.At("a"), Reason: model.LogWasClosed,
 			Since: scene.Noon}}
 	})
-	if c := b.Assessed(); !c.Server(scene.At("b")).IsDoubted() || c.Server(scene.At("c")).IsDoubted() {
-		t.Errorf("doubts: %+v", b.Case.Records.Doubts())
+	if c := b.Assessed(); !c.Server(scene.At("b")).IsTainted() || c.Server(scene.At("c")).IsTainted() {
+		t.Errorf("taints: %+v", b.Case.Records.Taints())
 	}
 	b.Case.Records = scene.RecordsAfter(&b.Case)
 	if changed := b.Assessed().Updates().ChangedRecords(); len(changed) > 0 {
@@ -212,7 +212,7 @@ func TestAnAcknowledgerIsRecordedWhileThePrimaryCannotBeRead(t *testing.T) {
 func TestAServerThatStartsWithoutReplicationIsNotStoppedByAPerson(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Threads(topology.ThreadNo, topology.ThreadNo))
 	b.Inst("b").State.Boot = "second"
-	b.Ledger(scene.At("b"), func(r *model.Record) { r.Run = "first" })
+	b.Ledger(scene.At("b"), func(r *model.Record) { r.BootID = "first" })
 	for range 2 { // also after the ledger knows the new run
 		if held := b.Assessed().Record(scene.At("b")).Held; held.Any() {
 			t.Fatalf("%+v", held)

@@ -46,10 +46,10 @@ func TestAResetThatNoSidecarHasSeen(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			v := decision.Examine(tt.b.Assessed())
-			if recorded, _ := scene.DoubtsAfter(&tt.b.Case); len(recorded) > 0 {
+			if recorded, _ := scene.TaintsAfter(&tt.b.Case); len(recorded) > 0 {
 				t.Errorf("after one reading, the ledger records %v", recorded)
 			}
-			recorded, _ := scene.DoubtsAfter(&tt.b.Noticed("PrimaryHistoryShortened", "a", time.Minute).Case)
+			recorded, _ := scene.TaintsAfter(&tt.b.Noticed("PrimaryHistoryShortened", "a", time.Minute).Case)
 			if scene.HasFinding(&v, "PrimaryHistoryShortened") != tt.want || (len(recorded) > 0) != tt.want {
 				t.Errorf("the findings are %q, and the ledger records %v", scene.Codes(tt.b), recorded)
 			}
@@ -69,9 +69,9 @@ func TestHowLongAReplicaHasReceivedNothing(t *testing.T) {
 }
 
 // Remora reverts transactions with two statements, and between them the server has no GTIDs.
-func TestAReadingInTheMiddleOfARevertOfThePrimaryRaisesNoDoubt(t *testing.T) {
+func TestAReadingInTheMiddleOfARevertOfThePrimaryRaisesNoTaint(t *testing.T) {
 	c := scene.Three().Change("a", func(st *topology.State) { st.Lost, st.Executed = st.Executed, gtid.Set{} }).Assessed()
-	if records := c.Updates().ChangedRecords(); len(records) == 0 || len(records[0].Doubts) == 0 {
+	if records := c.Updates().ChangedRecords(); len(records) == 0 || len(records[0].Taints) == 0 {
 		t.Errorf("after a reset by somebody else, the ledger records %+v", records)
 	}
 	if records := c.Updates().ChangedRecords(c.PrimaryAddr); len(records) > 0 {

@@ -43,9 +43,9 @@ func (c SemiSync) Unacknowledged() []topology.Addr {
 		return nil
 	}
 	// Errant transactions from before the promotion are older than any waiting commit.
-	recent := xslices.Filter(c.doubts, func(x model.Doubt) bool { return x.Reason != model.ErrantWasPromoted })
+	recent := xslices.Filter(c.taints, func(x model.Taint) bool { return x.Reason != model.ErrantWasPromoted })
 	have := Addrs(xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(r *Server) bool {
-		return c.hasWaiting(r) && c.trust(r, recent).Answer == Yes
+		return c.hasWaiting(r) && c.integrityOf(r, recent).Answer == Yes
 	}))
 	if len(have) < c.Primary.Commits.Required {
 		return nil

@@ -21,7 +21,7 @@ import (
 
 // isListed says that the last reading of the primary names a server as a connected replica.
 func (c *Cluster) isListed(i *Server) bool {
-	ref := c.reference()
+	ref := c.primaryReading()
 	return ref != nil && ref.SemiSync.Clients > 0 &&
 		slices.ContainsFunc(ref.Replicas, func(a topology.Addr) bool { return c.Resolve(a) == i.Addr })
 }
@@ -30,7 +30,7 @@ func (c *Cluster) isListed(i *Server) bool {
 // of replicas proves that if Remora knows all names in it. Otherwise every client must be another
 // replica that says so itself.
 func (c *Cluster) isAbsent(i *Server) bool {
-	ref := c.reference()
+	ref := c.primaryReading()
 	if ref == nil || c.isListed(i) {
 		return false
 	}
@@ -46,7 +46,7 @@ func (c *Cluster) isAbsent(i *Server) bool {
 // primaryBound returns what replicas can have acknowledged until the last reading of the primary.
 // MySQL does not count a commit as executed while it still waits for a second acknowledgement.
 func (c *Cluster) primaryBound() *model.Bound {
-	ref := c.reference()
+	ref := c.primaryReading()
 	b := &model.Bound{Set: c.boundOf(ref, ref.Received())}
 	if s := ref.SemiSync; s.WaitCount > 1 && s.Waiting > 0 {
 		b.InFlight = max(ref.Connections, s.Waiting)
@@ -56,13 +56,13 @@ func (c *Cluster) primaryBound() *model.Bound {
 
 // updateAcks applies the readings of a server and of the primary to the record of the server.
 func (c *Cluster) updateAcks(i *Server, r *model.Record) {
-	isNew, a := r.Run == "", &r.Acks
-	r.Run, a.Run = cmp.Or(a.Run, r.Run), "" // that run was accepted when the server began to acknowledge
-	if i.state != nil && i.state.Run() != r.Run && !c.acceptRun(i, r) {
+	isNew, a := r.BootID == "", &r.Acks
+	r.BootID, a.BootID = cmp.Or(a.BootID, r.BootID), "" // that run was accepted when the server began to acknowledge
+	if i.state != nil && i.state.BootID() != r.BootID && !c.acceptBootID(i, r) {
 		a.May, a.Until = true, nil
 		return
 	}
-	isPrimaryLater := c.reference() != nil &&
+	isPrimaryLater := c.primaryReading() != nil &&
 		(c.Primary.ReadAt.After(i.ReadAt) || (r.Cloning != nil && c.Primary.ReadAt.After(r.Cloning.Since)))
 	isAcknowledging := i.Fresh() && r.Cloning == nil && i.Acknowledges(c.PrimaryAddr).Answer != No
 	switch until := c.stoppedAt(i, isPrimaryLater); {
@@ -81,7 +81,7 @@ func (c *Cluster) updateAcks(i *Server, r *model.Record) {
 // later one of the primary; nil if neither shows it.
 func (c *Cluster) stoppedAt(i *Server, isPrimaryLater bool) *model.Bound {
 	switch {
-	case c.hasLastWord(i) && i.Record.Cloning == nil && !c.Activity().IsUnsettled(i) && !c.hasUnnamedRelayLog(i):
+	case c.ackPositionIsFinal(i) && i.Record.Cloning == nil && !c.Activity().HasPendingStatement(i) && !c.hasUnnamedRelayLog(i):
 		return &model.Bound{Set: c.boundOf(i.state, i.Received.set.Union(i.state.Lost))}
 	case isPrimaryLater && c.isAbsent(i) && c.canBound(i):
 		return c.primaryBound()
@@ -94,7 +94,7 @@ func (c *Cluster) stoppedAt(i *Server, isPrimaryLater bool) *model.Bound {
 func (c *Cluster) mayAcknowledgeUnread(i *Server, isPrimaryLater, isNew bool) bool {
 	isListed := isPrimaryLater && c.isListed(i)
 	if i.state == nil {
-		return isListed || isNew || c.reference() == nil
+		return isListed || isNew || c.primaryReading() == nil
 	}
 	if isListed && i.state.UsesSemiSync() {
 		return true
@@ -103,15 +103,15 @@ func (c *Cluster) mayAcknowledgeUnread(i *Server, isPrimaryLater, isNew bool) bo
 	return ownReadingDecides && i.Acknowledges(c.PrimaryAddr).Answer != No
 }
 
-// acceptRun records a new run of a server, together with what its restart may have discarded. It is
+// acceptBootID records a new run of a server, together with what its restart may have discarded. It is
 // false while nothing limits that: the primary has not been read since the restart.
-func (c *Cluster) acceptRun(i *Server, r *model.Record) bool {
-	st, a, ref := i.state, &r.Acks, c.reference()
+func (c *Cluster) acceptBootID(i *Server, r *model.Record) bool {
+	st, a, ref := i.state, &r.Acks, c.primaryReading()
 	isIndirect := i.IsReplica() && i.ChannelTo(c.PrimaryAddr) == nil && c.Server(i.Channel().Source) != nil
 	switch {
 	case c.Policy.Server(c.PrimaryAddr).Ignore:
 	case !a.May && (c.isAbsent(i) || isIndirect || c.Policy.Durability != policy.SemiSync):
-	case ref != nil && st.RestartGap > 0 && st.FormerRun == r.Run &&
+	case ref != nil && st.RestartGap > 0 && st.FormerBootID == r.BootID &&
 		i.ReadAt.Add(-st.RestartGap.D()).After(c.Primary.ReadAt): // it was read while idle, so Lost is complete
 	case ref != nil && c.Primary.ReadAt.After(i.ReadAt.Add(-st.ObservedUptime.D())):
 		a.May, a.Discarded = true, c.primaryBound()
@@ -120,14 +120,14 @@ func (c *Cluster) acceptRun(i *Server, r *model.Record) bool {
 	default:
 		return false
 	}
-	r.Run = st.Run()
+	r.BootID = st.BootID()
 	return true
 }
 
 // updatedBound replaces a bound that could never be reached: the commits in flight have ended, or
 // the primary accepts writes without a part of it.
 func (c *Cluster) updatedBound(b *model.Bound) *model.Bound {
-	switch ref := c.reference(); {
+	switch ref := c.primaryReading(); {
 	case b == nil || !c.wasTakingChanges():
 		return b
 	case !ref.Received().Contains(b.Set):
@@ -164,7 +164,7 @@ func (s *Server) keepsAcknowledging() bool {
 	if !isRecorded || !s.Fresh() {
 		return false
 	}
-	hasRestarted := r.Run != s.state.Run()
+	hasRestarted := r.BootID != s.state.BootID()
 	return !hasRestarted && r.Cloning == nil
 }
 
@@ -192,7 +192,7 @@ func (c *Cluster) hasUnnamedRelayLog(i *Server) bool {
 // requiredAcknowledgements is how many replicas have acknowledged each commit.
 func (c *Cluster) requiredAcknowledgements() int {
 	k := c.SemiSync().WaitCount(c.Primary)
-	if ref := c.reference(); ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.WaitCount > 0 {
+	if ref := c.primaryReading(); ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.WaitCount > 0 {
 		k = min(k, ref.SemiSync.WaitCount) // it may have been degraded
 	}
 	return k
@@ -228,19 +228,19 @@ func (c SemiSync) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 		switch {
 		case !r.Acks.May:
 			continue
-		case i.state != nil && i.state.Run() != r.Run, r.Acks.Discarded != nil && !isIn(r.Acks.Discarded):
+		case i.state != nil && i.state.BootID() != r.BootID, r.Acks.Discarded != nil && !isIn(r.Acks.Discarded):
 			list = &q.Restarted
 		case isIn(r.Acks.Until):
 			list = &q.Known
 		case r.Cloning != nil: // what it acknowledged is gone with its data
 		case i != promoted && c.hasUnnamedRelayLog(i):
 			list = &q.Unapplied
-		case c.hasLastWord(i):
+		case c.ackPositionIsFinal(i):
 			list = &q.Known
 		}
 		*list = append(*list, i.Addr)
 		q.All++
-		if list != &q.Known && i != promoted && !c.hasLastWord(i) {
+		if list != &q.Known && i != promoted && !c.ackPositionIsFinal(i) {
 			q.Unseen = append(q.Unseen, i.Addr)
 		}
 	}
@@ -252,7 +252,7 @@ func (c SemiSync) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 // describeStrangers names semi-sync clients that belong to another cluster or cannot be discovered,
 // if there are more than `spare`; otherwise it is nil.
 func (c *Cluster) describeStrangers(spare int) *reason.Reason {
-	ref := c.reference()
+	ref := c.primaryReading()
 	if ref == nil {
 		return nil
 	}
@@ -284,18 +284,18 @@ func (c *Cluster) describeStrangers(spare int) *reason.Reason {
 // mayHaveDiscarded says that a replica may have lost acknowledged commits that no other one has.
 func (c *Cluster) mayHaveDiscarded(i *Server) bool {
 	r := i.Record
-	return !i.state.Lost.Empty() || i.state.Run() != r.Run || r.Acks.Discarded != nil
+	return !i.state.Lost.Empty() || i.state.BootID() != r.BootID || r.Acks.Discarded != nil
 }
 
 // canBound says that the last reading of the primary contains all that a server has acknowledged,
 // if it was absent then: Remora has not started it since, and the primary has lost nothing.
 func (c *Cluster) canBound(i *Server) bool {
-	ref := c.reference()
+	ref := c.primaryReading()
 	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && (c.wasTakingChanges() || (!ref.MayLoseCommits && ref.Lost.Empty()))
 }
 
-// hasLastWord says that a server cannot have acknowledged a client's commit since it was read.
-func (c *Cluster) hasLastWord(i *Server) bool {
+// ackPositionIsFinal says that a server cannot have acknowledged a client's commit since it was read.
+func (c *Cluster) ackPositionIsFinal(i *Server) bool {
 	return i.Fresh() || c.wasStoppedForGood(i) || c.wasMovedAway(i)
 }
 
@@ -315,7 +315,7 @@ func (c *Cluster) wasMovedAway(i *Server) bool {
 		return false
 	}
 	wasReadSince := i.WasRead() && i.ReadAt.After(in.At)
-	return wasReadSince && !c.Activity().IsUnsettled(i) && i.ChannelTo(c.PrimaryAddr) == nil
+	return wasReadSince && !c.Activity().HasPendingStatement(i) && i.ChannelTo(c.PrimaryAddr) == nil
 }
 
 // NeededAcknowledgers returns for how many replicas a commit on the primary waits, or must wait by

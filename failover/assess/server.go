@@ -20,7 +20,7 @@ import (
 type Server struct {
 	Addr     topology.Addr
 	Identity topology.Identity
-	Reach    topology.Verdict
+	Reach    topology.Reachability
 	ReadAt   time.Time
 	Views    []topology.View
 	// Record is the record of the ledger, after the current readings were applied to it.
@@ -37,9 +37,9 @@ type Server struct {
 	// IsTopServer says that the transactions of an upstream enter a standby here, or may. After a
 	// failover, that is also true for the former top server until its channel is removed.
 	IsTopServer bool
-	// Trust says whether the server has the rows that its history claims. It is no if rows are
+	// Integrity says whether the server has the rows that its history claims. It is no if rows are
 	// certainly missing, and unknown if they may be.
-	Trust Verdict
+	Integrity Verdict
 	// Executed and Received are its transactions, without and with those in its relay logs.
 	Executed, Received History
 	// Errant are the transactions that exist only on this server or on its replicas.
@@ -88,8 +88,8 @@ type Channel struct {
 	// ChoosesSource says that MySQL changes the source itself.
 	ChoosesSource bool
 	// HasUntil says that a person has told the applier where to stop.
-	HasUntil         bool
-	Delay, Heartbeat topology.Duration
+	HasUntil               bool
+	Delay, HeartbeatPeriod topology.Duration
 	// Silence is the time since the last event; nil: unknown. The source counts as silent after
 	// SilenceLimit. That is 0 without heartbeats, because an idle source is silent too.
 	Silence      *topology.Duration
@@ -109,7 +109,7 @@ func (c *Cluster) newServer(i *topology.Instance) *Server {
 	if st == nil {
 		return s
 	}
-	s.Restarted, s.Traits, s.Commits = s.RestartedSince(s.Record.Run), traitsOf(st.Flavor), commitsOf(st.SemiSync)
+	s.Restarted, s.Traits, s.Commits = s.RestartedSince(s.Record.BootID), traitsOf(st.Flavor), commitsOf(st.SemiSync)
 	s.Settings = Settings{Product: st.Flavor, Version: st.Version, ServerID: st.ServerID, ServerUUID: st.ServerUUID,
 		BinlogFormat: st.BinlogFormat, BinlogFilters: st.BinlogFilters, GTIDMode: st.GTIDMode,
 		LogBin: st.LogBin, GTIDStrict: st.GTIDStrict, SuperReadOnly: st.SuperReadOnly, ReportedAs: st.ReportedAs,
@@ -133,7 +133,7 @@ func (c *Cluster) newChannel(src *topology.Source) *Channel {
 	return &Channel{Name: src.Channel, Addr: src.Addr, Source: c.snapshot.SourceOfChannel(src),
 		IO: src.IO, SQL: src.SQL, IOError: src.IOError, SQLError: src.SQLError, Filters: src.Filters, IOErrno: src.IOErrno,
 		SQLErrno: src.SQLErrno, Stops: stoppedBy(src), GTID: src.GTID, NeverConnected: src.NeverConnected, Delay: src.Delay,
-		Heartbeat: src.Heartbeat, Silence: src.Silence, SilenceLimit: c.silenceLimit(src), Applied: src.AppliedTo,
+		HeartbeatPeriod: src.HeartbeatPeriod, Silence: src.Silence, SilenceLimit: c.silenceLimit(src), Applied: src.AppliedTo,
 		HasUntil: src.HasUntil, ChoosesSource: src.AutoFailover, raw: src}
 }
 
@@ -143,12 +143,12 @@ func (s *Server) Fresh() bool { return s.WasRead() && s.Reach == topology.Up }
 // WasRead says that there is a reading, however old it is.
 func (s *Server) WasRead() bool { return s != nil && s.state != nil }
 
-// Run identifies the run of the server.
-func (s *Server) Run() string {
+// BootID identifies the run of the server.
+func (s *Server) BootID() string {
 	if !s.WasRead() {
 		return ""
 	}
-	return s.state.Run()
+	return s.state.BootID()
 }
 
 // RestartedSince says that the server is in another run than a known one.
@@ -203,8 +203,8 @@ func (s *Server) MayBeMoved() bool { return !s.IsLeftAlone() && !s.Record.Held.A
 // IsDelayed says that a replica has a configured delay.
 func (s *Server) IsDelayed() bool { return s.IsReplica() && s.Channel().Delay > 0 }
 
-// IsDoubted says that something suggests that the server lacks data, see [Server.Trust].
-func (s *Server) IsDoubted() bool { return s != nil && s.Trust.Reason != "" }
+// IsTainted says that something suggests that the server lacks data, see [Server.Integrity].
+func (s *Server) IsTainted() bool { return s != nil && s.Integrity.Reason != "" }
 
 // HasTooManyConnections says that the server has reached its maximum number of connections.
 func (s *Server) HasTooManyConnections() bool { return s != nil && s.state.HasTooManyConnections() }

@@ -14,7 +14,7 @@ import (
 // isNewSite says that the ledger does not know the role of the site yet.
 func (c *Cluster) isNewSite() bool {
 	hasRole := c.Upstream.IsSet() && c.Upstream.Role != policy.RoleWritable
-	return hasRole && c.Case.Site == nil && c.Snapshot.Route.Epoch == 0
+	return hasRole && c.Input.Site == nil && c.Snapshot.Route.Epoch == 0
 }
 
 // firstSite returns the record with which a new ledger begins. The role in the file may be older

@@ -22,8 +22,8 @@ func (c Sites) FollowsUpstream() bool {
 	return c.Upstream.IsSet() && (c.Upstream.Role == policy.RoleWritable || c.Site.State == model.SiteStandby)
 }
 
-// IsSiteClosed says that the site is between its roles, so that its primary gets no writes.
-func (c Sites) IsSiteClosed() bool {
+// IsChangingRole says that the site is between its roles, so that its primary gets no writes.
+func (c Sites) IsChangingRole() bool {
 	return c.Site.State != "" && c.Site.State != model.SiteActive && c.Site.State != model.SiteStandby
 }
 
@@ -65,7 +65,7 @@ func (c *Cluster) isTopServer(s *Server) bool {
 
 // relaysUpstream says that the transactions of the upstream enter the cluster at a server.
 func (c *Cluster) relaysUpstream(s *Server) bool {
-	leads := s.Addr == c.Snapshot.Route.Writer || (c.Promoting(s.Addr) && !s.IsReplica())
+	leads := s.Addr == c.Snapshot.Route.Writer || (c.IsBeingPromoted(s.Addr) && !s.IsReplica())
 	return leads && (c.Sites().FollowsUpstream() || c.Site.State == model.SiteOpening)
 }
 
@@ -101,8 +101,8 @@ func (c *Cluster) withoutRelayed(set gtid.Set) gtid.Set {
 	return filterSet(set, func(entry string) bool { return slices.Contains(local, originOf(entry)) })
 }
 
-// IsClosed says that a current reading shows that clients cannot write to a server.
-func (s *Server) IsClosed() bool { return s.Fresh() && isFullyReadOnly(s.state) }
+// IsReadOnly says that a current reading shows that clients cannot write to a server.
+func (s *Server) IsReadOnly() bool { return s.Fresh() && isFullyReadOnly(s.state) }
 
 // IsOpen says that a current reading shows that clients can write to a server.
 func (s *Server) IsOpen() bool { return s.Fresh() && s.state.Writable() }
@@ -238,7 +238,7 @@ func (c Sites) OnlyAtOtherSite() gtid.Set {
 		return gtid.Set{}
 	}
 	extra := other.Executed.SubtractLinear(c.Primary.state.Executed)
-	if c.Primary.IsClosed() && !c.Site.State.MayWrite() {
+	if c.Primary.IsReadOnly() && !c.Site.State.MayWrite() {
 		return extra
 	}
 	return dropOrigin(extra, c.Primary)
@@ -256,7 +256,7 @@ func (c *Cluster) sharedDomain(source *model.UpstreamReading) gtid.Set {
 
 // isUpstreamHeld says that a person has stopped the primary's channel from the upstream.
 func (c *Cluster) isUpstreamHeld(x *Channel) bool {
-	hasRun := !x.NeverConnected && c.Site.Follower == c.Primary.Follower()
+	hasRun := !x.NeverConnected && c.Site.ChannelBoot == c.Primary.AddrAndBootID()
 	return hasRun && x.IsStoppedManually() && !c.Primary.IsInterrupted(x)
 }
 
@@ -266,8 +266,8 @@ func (c Sites) WhyNotFollow() *reason.Reason {
 	source, why := c.UpstreamSource()
 	x := c.Primary.UpstreamChannel()
 	switch {
-	case c.Primary.IsDoubted():
-		return reason.New(c.Primary.Trust.Message)
+	case c.Primary.IsTainted():
+		return reason.New(c.Primary.Integrity.Message)
 	case x != nil && x.SQLErrno != 0:
 		return reason.Newf("its SQL thread has stopped with error %d: %s", x.SQLErrno, x.SQLError)
 	case x != nil && c.isUpstreamHeld(x):
@@ -326,8 +326,8 @@ func (s *Server) OnlyInUpstreamRelayLog() gtid.Set {
 	return only
 }
 
-// Follower identifies a run of a server, see [model.Site.Follower].
-func (s *Server) Follower() string { return fmt.Sprint(s.Addr, " ", s.Run()) }
+// AddrAndBootID identifies a run of a server, see [model.Site.ChannelBoot].
+func (s *Server) AddrAndBootID() string { return fmt.Sprint(s.Addr, " ", s.BootID()) }
 
 // CodeStandbyDiverged is the finding for [Sites.AheadOfUpstream].
 const CodeStandbyDiverged model.Code = "UpstreamDiverged"
@@ -359,7 +359,7 @@ func (c Sites) WhyNotRevert(extra gtid.Set) *reason.Reason {
 func (c Sites) NeedsNewCopy() bool {
 	x := c.Primary.UpstreamChannel()
 	isRefused := x != nil && x.isRefused()
-	return c.IsStandby() && (isRefused || c.Site.Obstacle != "" || c.Primary.IsDoubted())
+	return c.IsStandby() && (isRefused || c.Site.Obstacle != "" || c.Primary.IsTainted())
 }
 
 // isRefused says that the source cannot continue at the position of the channel.

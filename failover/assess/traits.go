@@ -19,14 +19,14 @@ type Traits struct {
 	// DropsRelayLog says that the relay log is deleted if both threads were stopped. A drain
 	// therefore disables GTID positioning for a while.
 	DropsRelayLog bool
-	// ReportsHeartbeat says that a heartbeat period of 0 means "disabled", and not "unknown".
-	ReportsHeartbeat bool
+	// ReportsHeartbeatPeriod says that a heartbeat period of 0 means "disabled", and not "unknown".
+	ReportsHeartbeatPeriod bool
 }
 
 func traitsOf(flavor string) Traits {
 	if flavor == "mariadb" {
 		return Traits{Client: "mariadb", StartReplica: "START SLAVE", KillEndsWaits: true, DumpThreadsHang: true,
-			DropsRelayLog: true, ReportsHeartbeat: true}
+			DropsRelayLog: true, ReportsHeartbeatPeriod: true}
 	}
 	return Traits{Client: "mysql", StartReplica: "START REPLICA", CanClone: true, CanInject: true, HasWaitCount: true,
 		ConfirmsOnShutdown: true}

@@ -32,7 +32,7 @@ func (c *Cluster) updateRecords() {
 			c.updateRestore(s, r)
 			continue
 		}
-		r.RestartedAsPrimary, r.ClosedBy = false, ""
+		r.RestartedAsPrimary, r.SetReadOnlyBy = false, ""
 		c.updateAcks(s, r)
 		c.updateReplication(s, r)
 		c.updateHeld(s, r)
@@ -50,9 +50,9 @@ func (c *Cluster) updatePrimary(r *model.Record) {
 	r.Acks, r.Source, r.StoppedBy, r.Held, r.StartedIdle = model.Acks{}, "", "", model.Threads{}, false
 	r.RestartedAsPrimary = r.RestartedAsPrimary || c.Primary.Restarted
 	if c.Primary.Fresh() && c.Primary.TakesChanges() {
-		r.Run = c.Primary.state.Run()
-		if c.Primary.ReadAt.Sub(c.endOf(r.Handover)) > lateFor {
-			r.ClosedBy = ""
+		r.BootID = c.Primary.state.BootID()
+		if c.Primary.ReadAt.Sub(c.endOf(r.PrimaryChange)) > lateFor {
+			r.SetReadOnlyBy = ""
 		}
 	}
 }
@@ -65,13 +65,13 @@ func (c *Cluster) updateReplication(i *Server, r *model.Record) {
 	if i.Fresh() && c.SourceOf(i.Addr) == r.Source {
 		r.Source = ""
 	}
-	if i.Restarted || (i.Replicates() && i.ReadAt.Sub(c.endOf(r.Handover)) > settleTime) {
+	if i.Restarted || (i.Replicates() && i.ReadAt.Sub(c.endOf(r.PrimaryChange)) > settleTime) {
 		r.StoppedBy = ""
 	}
 }
 
 // endOf returns the end of a recovery on the clock of this leader; zero if that is unknown.
-func (c *Cluster) endOf(h *model.Handover) time.Time {
+func (c *Cluster) endOf(h *model.PrimaryChange) time.Time {
 	switch last := c.Last; {
 	case h == nil:
 		return time.Time{}
@@ -84,7 +84,7 @@ func (c *Cluster) endOf(h *model.Handover) time.Time {
 // ChangedRecords returns the records that differ from those in the ledger. A failover needs the
 // records from before the failure. So there are none during a recovery, and only new acknowledgers
 // without a reading of the primary. The readings of the `unsettled` instances may show the middle
-// of a step, and so raise no doubt. For the primary, such a reading counts as none.
+// of a step, and so raise no taint. For the primary, such a reading counts as none.
 func (c Updates) ChangedRecords(unsettled ...topology.Addr) (changed []model.Record) {
 	if c.Intent != nil {
 		return nil
@@ -92,19 +92,19 @@ func (c Updates) ChangedRecords(unsettled ...topology.Addr) (changed []model.Rec
 	if !c.Primary.Fresh() || slices.Contains(unsettled, c.PrimaryAddr) {
 		for _, i := range c.SemiSync().Acknowledgers(c.PrimaryAddr) {
 			if r := c.Records.Of(i.Addr); !r.Acks.May || r.Acks.Until != nil {
-				r.MayAcknowledge(i.Record.AcceptedRun())
+				r.MayAcknowledge(i.Record.AcceptedBootID())
 				changed = append(changed, r)
 			}
 		}
 		return changed
 	}
-	doubts := c.Records
+	taints := c.Records
 	if !c.IsGroup() {
-		doubts = c.Records.WithDoubts(c.updatedDoubts(unsettled))
+		taints = c.Records.WithTaints(c.updatedTaints(unsettled))
 	}
 	for _, i := range c.Servers {
 		r := *i.Record
-		r.Doubts = doubts.Of(i.Addr).Doubts
+		r.Taints = taints.Of(i.Addr).Taints
 		if !reflect.DeepEqual(r, c.Records.Of(i.Addr)) {
 			changed = append(changed, r)
 		}

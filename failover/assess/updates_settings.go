@@ -45,12 +45,12 @@ func (c *Cluster) updateTemporary(i *Server, r *model.Record) {
 	if i.Restarted {
 		r.Suspended = model.Suspended{}
 	}
-	if i == c.Primary || (i.RefusesChanges() && i.ReadAt.After(c.endOf(r.Handover))) {
+	if i == c.Primary || (i.RefusesChanges() && i.ReadAt.After(c.endOf(r.PrimaryChange))) {
 		r.NeedsSuperReadOnly = false
 	}
 	// Until its time limit, the step may still stop the threads that a reading shows running.
 	deadline := c.LocalTime(r.Interrupted.At).Add(model.Repoint.Info().Limit)
-	isOver := i.ReadAt.After(deadline) && !c.Activity().IsUnsettled(i)
+	isOver := i.ReadAt.After(deadline) && !c.Activity().HasPendingStatement(i)
 	if r.Manual.IsHold() || (isOver && i.InterruptedChannel() == nil) {
 		r.Interrupted = model.TemporaryStop{}
 	}
@@ -90,7 +90,7 @@ func (c *Cluster) mayHaveStopped(i *Server) bool {
 		return t.Instance == i.Addr && t.Failed() && i.Channel().Source != c.PrimaryAddr
 	})
 	wasLeftStopped := hasFailed || r.StoppedBy != "" || i.Channel().NeverConnected
-	isBeingStarted := r.Manual.Action == model.MoveStart || c.Activity().IsUnsettled(i)
+	isBeingStarted := r.Manual.Action == model.MoveStart || c.Activity().HasPendingStatement(i)
 	isBeingChanged := r.Cloning != nil || c.Activity().IsMoving(i.Addr) || c.Activity().ActiveRejoin(i.Addr) != nil
 	return wasLeftStopped || isBeingStarted || isBeingChanged
 }
@@ -99,10 +99,10 @@ func (c *Cluster) mayHaveStopped(i *Server) bool {
 // configuration of the server applies.
 func (c *Cluster) updateRestore(i *Server, r *model.Record) {
 	if !i.Fresh() || c.Intent != nil || r.Restore == (model.ManualSettings{}) ||
-		!i.ReadAt.After(c.endOf(r.Handover)) {
+		!i.ReadAt.After(c.endOf(r.PrimaryChange)) {
 		return
 	}
-	if i != c.Primary && c.Activity().IsUnsettled(i) { // a step may have announced a change that it has not made yet
+	if i != c.Primary && c.Activity().HasPendingStatement(i) { // a step may have announced a change that it has not made yet
 		return
 	}
 	x, todo := i.Channel(), &r.Restore

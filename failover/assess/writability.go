@@ -15,12 +15,12 @@ import (
 // that nobody has changed read_only. It covers a power failure of the whole fleet.
 const unwatched = 10 * time.Minute
 
-// SetReadOnlyManually says why somebody may have set the writer read-only; nil if Remora did so,
+// WhyReadOnlyOnPurpose says why somebody may have set the writer read-only; nil if Remora did so,
 // or its configuration at a restart.
-func (c Writability) SetReadOnlyManually() *reason.Reason {
+func (c Writability) WhyReadOnlyOnPurpose() *reason.Reason {
 	r, term := c.Record(c.PrimaryAddr), c.ObservedWriter.Since
 	switch uptime := c.Primary.state.Uptime.D(); {
-	case r.ClosedBy != "" && term.Sub(c.endOf(r.Handover)) < lateFor:
+	case r.SetReadOnlyBy != "" && term.Sub(c.endOf(r.PrimaryChange)) < lateFor:
 		return nil
 	case !c.Primary.Restarted:
 		return reason.New("this server has not restarted since it was last writable, so someone must have set it read-only")

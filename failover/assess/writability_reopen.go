@@ -40,7 +40,7 @@ func (c Writability) WhyNotReopen() *reason.Reason {
 // removes the source first, so a read-only server that still has one was not opened.
 func (c *Cluster) mayHaveBeenOpened(s *Server) bool {
 	isUntouched := s.IsReplica() && !s.TakesChanges()
-	if c.Promoting(s.Addr) {
+	if c.IsBeingPromoted(s.Addr) {
 		return !s.Fresh() || !isUntouched
 	}
 	return slices.Contains(c.Intent.Replicas, s.Addr) && s.WasRead() && !isUntouched

@@ -166,7 +166,7 @@ func guards(c *assess.Cluster) []model.Refusal {
 // whyReplace says why the writer must be replaced, and how; empty if it stays.
 func whyReplace(c *assess.Cluster) (model.Kind, string) {
 	switch {
-	case c.Dead(c.PrimaryAddr):
+	case c.IsDead(c.PrimaryAddr):
 		return model.KindFailover, fmt.Sprintf("writer %s is dead", c.PrimaryAddr)
 	case c.Membership().IsUnusable(c.Primary):
 		return model.KindFailover, fmt.Sprintf("writer %s %s", c.PrimaryAddr, c.Membership().WhyNoWriter(c.Primary))
@@ -232,7 +232,7 @@ func Decide(c *assess.Cluster) model.Decision {
 // lastWritable returns [model.Intent.LastWritable].
 func lastWritable(c *assess.Cluster) time.Time {
 	switch {
-	case c.Dead(c.PrimaryAddr):
+	case c.IsDead(c.PrimaryAddr):
 		return c.Primary.ReadAt
 	case c.Membership().WhyNoWriter(c.Primary) != nil:
 		return time.Time{}
@@ -250,7 +250,7 @@ func overriddenBy(c *assess.Cluster, in *model.Intent) []model.Refusal {
 	}
 	to := c.Server(in.To)
 	list := refuseMember(c, to, in.Kind)
-	unforced := c.With(func(x *model.Case) { x.Request = nil })
+	unforced := c.With(func(x *model.Input) { x.Request = nil })
 	if why := unforced.Membership().WhyNotInMajority(unforced.Server(in.To)); why != nil {
 		list = append(list, *overridable(refuse("divergent", in.To, seeStatus, "%s %s", in.To, why)))
 	}
@@ -334,7 +334,7 @@ func decideOpen(c *assess.Cluster) model.Decision {
 		d.Activity)
 	switch {
 	case req == nil || in.Is(req.ID):
-	case req.Kind != model.KindFailover || !req.Force || in.Kind != model.KindFailover || c.Routed():
+	case req.Kind != model.KindFailover || !req.Force || in.Kind != model.KindFailover || c.IsNewRouteCommitted():
 		d.Refusals = append(d.Refusals, *refuse("open_intent", in.To, "wait for its end", "%s %s is running", in.Kind, in.ID))
 	default:
 		in.To, d.Refusals = choose(c, candidates(c, in.Kind, true), req.To)

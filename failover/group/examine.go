@@ -18,8 +18,8 @@ import (
 )
 
 // Examine is [decision.Examine] for a group.
-func Examine(c *assess.Cluster) model.Verdict {
-	v := model.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.Match(c, problems), Repairs: Repairs(c),
+func Examine(c *assess.Cluster) model.Examination {
+	v := model.Examination{Cluster: c.Snapshot.Cluster, Findings: diagnosis.Match(c, problems), Repairs: Repairs(c),
 		Writes: diagnosis.Complete(c, writes(c)), Decision: Decide(c), Readiness: readiness(c)}
 	if c.Intent == nil && c.PrimaryAddr != "" {
 		v.Blockers = append(guards(c), v.Readiness.Obstacles...)
@@ -66,7 +66,7 @@ func readiness(c *assess.Cluster) model.Readiness {
 	}
 	r.Target, r.Obstacles = to, obstacles
 	if c.Preflight().LastTest(to) != nil {
-		r.RehearsedAt = c.Preflight().LastTest(to).Rehearsed.At
+		r.PreflightAt = c.Preflight().LastTest(to).Preflight.At
 	}
 	return r
 }
@@ -93,7 +93,7 @@ func writes(c *assess.Cluster) model.Writes {
 		w.Possible = model.WritesUnknown // Remora does not change the proxies yet
 		return w
 	case kind == model.KindFailover:
-		if d := Decide(c.With(func(x *model.Case) { x.Request = nil })); len(d.Refusals) > 0 {
+		if d := Decide(c.With(func(x *model.Input) { x.Request = nil })); len(d.Refusals) > 0 {
 			no := diagnosis.MainReason(d.Refusals)
 			return withOwnWriters(c, impossible(fmt.Sprintf("%s. Remora does not replace it: %s", why, no.Message), remedy(no)))
 		}
@@ -110,7 +110,7 @@ func writes(c *assess.Cluster) model.Writes {
 				"Another writer would not help", slowest.Addr)).
 			Because(model.CauseOn(c.PrimaryAddr, topology.CauseFlowControl, c.Primary.ReadAt))
 	case c.Observed && len(disagreement(c)) > 0: // each proxy has a writer of its own
-		return diagnosis.WritesToWritable(c.With(func(x *model.Case) { x.Snapshot.Proxies, x.NeedsProxy = nil, false }))
+		return diagnosis.WritesToWritable(c.With(func(x *model.Input) { x.Snapshot.Proxies, x.NeedsProxy = nil, false }))
 	}
 	return withOwnWriters(c, withOtherWriter(c, diagnosis.WritesToWritable(c)))
 }
@@ -126,7 +126,7 @@ func withOtherWriter(c *assess.Cluster, w model.Writes) model.Writes {
 		return w
 	}
 	request := &model.Request{ID: "advice", Kind: model.KindSwitchover}
-	if in := Decide(c.With(func(x *model.Case) { x.Request = request })).Intent; in != nil {
+	if in := Decide(c.With(func(x *model.Input) { x.Request = request })).Intent; in != nil {
 		w.Actions = slices.Insert(w.Actions, 0, advice.Switchover.On(in.To))
 	}
 	return w
@@ -135,7 +135,7 @@ func withOtherWriter(c *assess.Cluster, w model.Writes) model.Writes {
 // reachesNoMajority says that each member is unreachable, or says that it is outside of a majority.
 func reachesNoMajority(c *assess.Cluster) bool {
 	return len(inMajority(c)) == 0 &&
-		!slices.ContainsFunc(c.Membership().Members(), func(s *assess.Server) bool { return !s.Fresh() && !c.Dead(s.Addr) })
+		!slices.ContainsFunc(c.Membership().Members(), func(s *assess.Server) bool { return !s.Fresh() && !c.IsDead(s.Addr) })
 }
 
 // possibleMajority returns the members that may run behind a network fault, if they are a majority.
@@ -310,7 +310,7 @@ func whyNotReplicating(c *assess.Cluster, s *assess.Server) *reason.Reason {
 }
 
 // DirectWrites returns the writer of this host's proxy, and whether its clients can write. One host
-// has read the case without any sidecar.
+// has read the input without any sidecar.
 func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 	w := model.Writes{Possible: model.WritesImpossible, Affected: "Clients that use the proxy on this host"}
 	writer := cmp.Or(present(c), &assess.Server{Addr: c.PrimaryAddr}).Addr

@@ -22,13 +22,13 @@ var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 func at(name string) topology.Addr { return topology.Addr(name + ":3306") }
 
 // build is a healthy group of a, b and c. Three proxies send writes to a, under epoch 12.
-type build struct{ model.Case }
+type build struct{ model.Input }
 
 func newGroup(kind string) *build {
-	b := &build{model.Case{Version: model.CaseVersion, Policy: policy.Default()}}
+	b := &build{model.Input{Version: model.InputVersion, Policy: policy.Default()}}
 	b.Snapshot = topology.Snapshot{Cluster: "main", TakenAt: noon, Observers: []string{"s1", "s2", "s3"},
 		Route: topology.Route{Cluster: "main", Epoch: 12, Writer: at("a"), Mode: topology.Open, At: noon.Add(-time.Hour),
-			Replication: []topology.Link{{Addr: at("a"), GroupKind: kind, Group: "g"}}}}
+			Replication: []topology.ListedServer{{Addr: at("a"), GroupKind: kind, Group: "g"}}}}
 	for _, node := range b.Snapshot.Observers {
 		b.Snapshot.Proxies = append(b.Snapshot.Proxies,
 			topology.Proxy{Node: node, Seen: noon, Epoch: 12, Writer: at("a"), Mode: topology.Open, CanConfirm: true})
@@ -73,7 +73,7 @@ func (b *build) elect(primary string) {
 	}
 }
 
-func (b *build) verdict() model.Verdict { return group.Examine(assess.Of(&b.Case)) }
+func (b *build) verdict() model.Examination { return group.Examine(assess.Of(&b.Input)) }
 
 // decided is "KIND TARGET", "refused RULE" or "stays".
 func (b *build) decided() string {
@@ -189,7 +189,7 @@ func TestWhoIsTheWriter(t *testing.T) {
 		}), "stays"},
 		"frozen, with a replica": {galera(kill("a"), func(b *build) {
 			b.add("d").Sources = []topology.Source{{Addr: at("a"), IO: topology.ThreadYes, SQL: topology.ThreadYes,
-				Heartbeat: topology.Duration(time.Minute), Silence: new(topology.Duration(time.Second))}}
+				HeartbeatPeriod: topology.Duration(time.Minute), Silence: new(topology.Duration(time.Second))}}
 		}), "failover b"},
 		"after a hook has stopped the failover":    {galera(kill("a"), stoppedByHook), "refused hook"},
 		"no hook stops an election":                {electing(kill("a"), stoppedByHook, func(b *build) { b.elect("c") }), "failover c"},
@@ -209,13 +209,13 @@ func TestTheStepsOfAChange(t *testing.T) {
 	report := func(change func(*topology.Proxy)) func(*build) {
 		return func(b *build) {
 			for n := range b.Snapshot.Proxies {
-				b.Snapshot.Proxies[n].Epoch, b.Snapshot.Proxies[n].Drained = 13, true
+				b.Snapshot.Proxies[n].Epoch, b.Snapshot.Proxies[n].IsWriterIdle = 13, true
 			}
 			change(&b.Snapshot.Proxies[0])
 		}
 	}
 	drained := report(func(*topology.Proxy) {})
-	pinned := report(func(p *topology.Proxy) { p.Drained = false })
+	pinned := report(func(p *topology.Proxy) { p.IsWriterIdle = false })
 	silent := report(func(p *topology.Proxy) { p.Epoch, p.Silent, p.LeaseExpired = 12, true, true })
 	const end = "await_member commit_route conclude"
 	for name, tt := range map[string]struct {
@@ -223,7 +223,7 @@ func TestTheStepsOfAChange(t *testing.T) {
 		then func(*build)
 		want string
 	}{
-		"the proxies come first":    {galera(kill("a")), func(*build) {}, "close_proxies"},
+		"the proxies come first":    {galera(kill("a")), func(*build) {}, "fence_proxies"},
 		"a failover":                {galera(kill("a")), drained, end},
 		"a pinned session":          {galera(switchover("")), pinned, "await_transactions fence_writes " + end},
 		"a silent sidecar":          {galera(kill("a")), silent, end},
@@ -240,7 +240,7 @@ func TestTheStepsOfAChange(t *testing.T) {
 		in.Epoch = 13
 		tt.b.Intent, tt.b.Request, tt.b.NeedsProxy = in, nil, true
 		tt.then(tt.b)
-		got := xslices.Join(tt.b.verdict().Plan, " ", func(s model.Stage) string { return string(s[0].Act) })
+		got := xslices.Join(tt.b.verdict().Plan, " ", func(s model.Stage) string { return string(s[0].Kind) })
 		if !strings.HasPrefix(got, tt.want) {
 			t.Errorf("%s: %s, want %s", name, got, tt.want)
 		}
@@ -250,7 +250,7 @@ func TestTheStepsOfAChange(t *testing.T) {
 func TestWhyAMemberGetsNoReads(t *testing.T) {
 	for _, s := range []topology.MemberState{topology.Synced, topology.Donor, topology.Desynced, topology.CatchingUp,
 		topology.Maintenance, topology.Rejecting, topology.Joining, topology.Outside} {
-		c := assess.Of(&galera(inState("b", s)).Case)
+		c := assess.Of(&galera(inState("b", s)).Input)
 		if why := c.Membership().WhyNotSynced(c.Server(at("b"))).String(); (why == "") != (s == topology.Synced) {
 			t.Errorf("%s: %q", s, why)
 		}
@@ -332,7 +332,7 @@ func TestAReplicaThatKeepsConnectingToAMemberIsRestarted(t *testing.T) {
 }
 
 func TestAWriterThatCommitsAloneGetsNothing(t *testing.T) {
-	route := topology.Route{Writer: at("a"), Replication: group.Links(assess.Of(&galera().Case), at("a"))}
+	route := topology.Route{Writer: at("a"), Replication: group.Links(assess.Of(&galera().Input), at("a"))}
 	for name, change := range map[string]func(*topology.State){
 		"healthy":        func(*topology.State) {},
 		"without Galera": func(s *topology.State) { s.Member, s.ManagedBy = nil, "" },
@@ -340,7 +340,7 @@ func TestAWriterThatCommitsAloneGetsNothing(t *testing.T) {
 		"another UUID":   func(s *topology.State) { s.Member.Group = "other" },
 	} {
 		b := galera(func(b *build) { change(b.Snapshot.State(at("a"))) })
-		c, view := assess.Of(&b.Case), topology.View{Reach: topology.Answered, State: b.Snapshot.State(at("a"))}
+		c, view := assess.Of(&b.Input), topology.View{Reach: topology.Answered, State: b.Snapshot.State(at("a"))}
 		isFenced, vote := group.Links(c, at("a"))[0].CommitsAlone, route.VoteOf(route.Replication[0], view)
 		if want := name != "healthy"; isFenced != want || (vote.Against != nil) != want ||
 			diagnosis.PlanHeartbeat(c).Primary != "" {
@@ -353,7 +353,7 @@ func TestAdoptKeepsTheWriterOfMostProxies(t *testing.T) {
 	b := galera(func(b *build) {
 		b.Observed, b.Snapshot.Proxies[1].Writer, b.Snapshot.Proxies[2].Writer = true, at("c"), at("c")
 	})
-	if route, no := group.Adopt(assess.Of(&b.Case)); no != nil || route.Writer != at("c") ||
+	if route, no := group.Adopt(assess.Of(&b.Input)); no != nil || route.Writer != at("c") ||
 		!slices.ContainsFunc(b.verdict().Findings, func(f model.Finding) bool { return f.Code == "ProxiesDisagree" }) {
 		t.Errorf("%+v, %v, %v", route, no, b.verdict().Findings)
 	}
@@ -407,7 +407,7 @@ func TestTheFindingsAboutMembersAndWriters(t *testing.T) {
 // group was healthy.
 func (b *build) chosenByProxy() string {
 	route := b.Snapshot.Route
-	route.Replication, route.Readers = group.Links(assess.Of(&b.Case), at("a")), []topology.Reader{{Addr: at("c")}}
+	route.Replication, route.Readers = group.Links(assess.Of(&b.Input), at("a")), []topology.Reader{{Addr: at("c")}}
 	votes := map[topology.Addr]topology.Vote{}
 	for _, l := range route.Replication {
 		i := b.Snapshot.Instance(l.Addr)

@@ -55,9 +55,9 @@ func weightOf(c *assess.Cluster, s *assess.Server) int {
 
 // Links returns the members for the route to a writer. A proxy may choose only those that the
 // leader could choose on its own.
-func Links(c *assess.Cluster, writer topology.Addr) []topology.Link {
-	return xslices.Map(inOrder(c, writer), func(s *assess.Server) topology.Link {
-		link := topology.Link{Addr: s.Addr, GroupKind: c.Group.Kind, Group: c.Group.ID}
+func Links(c *assess.Cluster, writer topology.Addr) []topology.ListedServer {
+	return xslices.Map(inOrder(c, writer), func(s *assess.Server) topology.ListedServer {
+		link := topology.ListedServer{Addr: s.Addr, GroupKind: c.Group.Kind, Group: c.Group.ID}
 		if s.Addr == writer {
 			link.CommitsAlone = commitsAlone(c, s)
 		} else if !elects(c) {

@@ -32,33 +32,33 @@ func Remaining(c *assess.Cluster) []model.Stage {
 		return nil
 	}
 	p := &planner{Cluster: c, in: c.Intent}
-	if !c.Routed() {
+	if !c.IsNewRouteCommitted() {
 		to, why := p.target()
 		switch {
 		case to == "":
-			p.add(model.Step{Act: model.RollBack, Target: p.in.From}, "%s", why)
+			p.add(model.Step{Kind: model.RollBack, Target: p.in.From}, "%s", why)
 			return p.stages
 		case to != p.in.To:
-			p.add(model.Step{Act: model.Retarget, Target: to}, "%s", why)
+			p.add(model.Step{Kind: model.Retarget, Target: to}, "%s", why)
 		}
 		p.leaveOldWriter()
 		p.openNewWriter(to)
 	}
-	p.add(model.Step{Act: model.Conclude, Target: p.in.To}, "the %s is complete", p.in.Kind)
+	p.add(model.Step{Kind: model.Conclude, Target: p.in.To}, "the %s is complete", p.in.Kind)
 	return p.stages
 }
 
 func (p *planner) add(step model.Step, format string, args ...any) {
 	step.Reason = fmt.Sprintf(format, args...)
 	if !slices.Contains(p.DoneSteps, step.String()) {
-		step, _ = guard.Check(p.Cluster, step, guard.Consent{}) // it refuses none of these acts
+		step, _ = guard.Check(p.Cluster, step, guard.Consent{}) // it refuses none of these steps
 		p.stages = append(p.stages, model.Stage{step})
 	}
 }
 
 // HasPassed says that the open recovery can no longer be cancelled. Remora cannot undo an election.
 func HasPassed(c *assess.Cluster) bool {
-	return c.Routed() || (elects(c) && elected(c) != c.Primary) || c.Membership().FollowsElection(c.Intent)
+	return c.IsNewRouteCommitted() || (elects(c) && elected(c) != c.Primary) || c.Membership().FollowsElection(c.Intent)
 }
 
 // DescribeCancel says what happens to writes if the open recovery is cancelled now. It always ends.
@@ -107,7 +107,7 @@ func (p *planner) target() (_ topology.Addr, why string) {
 // accepts says that the group has elected a new primary, and that no operator insists on another
 // one.
 func (p *planner) accepts(chosen *assess.Server) bool {
-	if chosen == nil || chosen == p.Primary || p.Dead(chosen.Addr) {
+	if chosen == nil || chosen == p.Primary || p.IsDead(chosen.Addr) {
 		return false
 	}
 	operatorInsists := p.in.Forced && p.in.Chosen && p.in.Kind != model.KindSwitchover
@@ -151,7 +151,7 @@ func (p *planner) leaveOldWriter() {
 	if elects(p.Cluster) && !isSwitchover {
 		return
 	}
-	closing := model.Step{Act: model.CloseProxies, Mode: p.in.Mode()}
+	closing := model.Step{Kind: model.FenceProxies, Mode: p.in.Mode()}
 	if behind := p.nodes(func(x topology.Proxy) bool { return !x.Satisfies(p.in.Epoch) }); len(behind) > 0 {
 		p.add(closing, "ProxySQL on %s must first stop sending writes to %s", phrase.List(behind), from)
 	}
@@ -164,29 +164,29 @@ func (p *planner) leaveOldWriter() {
 		p.add(closing, "load balancers must first stop sending connections to %s", from)
 	}
 	if isSwitchover {
-		left := p.Activity().RecoveryStart().Add(p.Policy.Switchover.Drain.D()).Sub(p.Snapshot.TakenAt)
-		p.add(model.Step{Act: model.AwaitTransactions, Target: from, Wait: p.timeLeft(),
-			Drain: policy.Duration(max(left, time.Millisecond)), ProxiesDrained: len(p.undrained()) == 0 && !hasBalancers},
+		left := p.Activity().RecoveryStart().Add(p.Policy.Switchover.GracePeriod.D()).Sub(p.Snapshot.TakenAt)
+		p.add(model.Step{Kind: model.AwaitTransactions, Target: from, Wait: p.timeLeft(),
+			GracePeriod: policy.Duration(max(left, time.Millisecond)), ProxiesAreIdle: len(p.busyProxies()) == 0 && !hasBalancers},
 			"open transactions on %s may end first", from)
 	}
 	if hasBalancers && p.Membership().WhyNotInMajority(p.Primary) == nil && !p.keepsFailing(from) {
-		p.add(model.Step{Act: model.EndClients, Target: from},
+		p.add(model.Step{Kind: model.EndClients, Target: from},
 			"the clients of load balancers must connect to the new writer")
 	}
 	p.fenceSessions()
 }
 
-func (p *planner) undrained() []string {
+func (p *planner) busyProxies() []string {
 	return p.nodes(func(x topology.Proxy) bool {
-		return !x.RoutesNothing() && !x.LeaseExpired && (!x.Drained || x.Epoch < p.in.Epoch)
+		return !x.RoutesNothing() && !x.LeaseExpired && (!x.IsWriterIdle || x.Epoch < p.in.Epoch)
 	})
 }
 
 // fenceSessions ends the sessions that a pause lets keep their connection. Galera would accept
 // their writes, and Group Replication may wait for them.
 func (p *planner) fenceSessions() {
-	if nodes := p.undrained(); len(nodes) > 0 && p.in.Mode() == topology.Paused {
-		p.add(model.Step{Act: model.FenceWrites, Target: p.in.From},
+	if nodes := p.busyProxies(); len(nodes) > 0 && p.in.Mode() == topology.Paused {
+		p.add(model.Step{Kind: model.FenceWrites, Target: p.in.From},
 			"sessions on %s may still have a connection to %s", phrase.List(nodes), p.in.From)
 	}
 }
@@ -207,9 +207,9 @@ const electionTime = policy.Duration(2 * time.Second)
 // table, and rejects all queries meanwhile.
 func (p *planner) elect(to topology.Addr) {
 	n := len(p.stages)
-	p.add(model.Step{Act: model.ElectPrimary, Target: to, Wait: p.timeLeft()}, "the group must elect %s", to)
+	p.add(model.Step{Kind: model.ElectPrimary, Target: to, Wait: p.timeLeft()}, "the group must elect %s", to)
 	if len(p.stages) > n && elected(p.Cluster) == p.Primary && p.Primary.Fresh() {
-		p.add(model.Step{Act: model.EndClients, Target: p.in.From, Drain: electionTime},
+		p.add(model.Step{Kind: model.EndClients, Target: p.in.From, GracePeriod: electionTime},
 			"only if they delay the election for %s", phrase.Duration(electionTime.D()))
 		p.stages = append(p.stages[:n], slices.Concat(p.stages[n:]...))
 	}
@@ -219,12 +219,12 @@ func (p *planner) openNewWriter(to topology.Addr) {
 	if p.asksForElection() && elected(p.Cluster) != p.Server(to) {
 		p.elect(to)
 	}
-	await := model.Step{Act: model.AwaitMember, Target: to, Source: p.in.From, Wait: p.timeLeft()}
+	await := model.Step{Kind: model.AwaitMember, Target: to, Source: p.in.From, Wait: p.timeLeft()}
 	if p.Primary != nil {
 		await.SourceID = p.Primary.ID()
 	}
 	p.add(await, "waiting until the group can commit, and %s has applied its queue", to)
-	p.add(model.Step{Act: model.CommitRoute, Target: to}, "all proxies can now send writes to %s", to)
+	p.add(model.Step{Kind: model.CommitRoute, Target: to}, "all proxies can now send writes to %s", to)
 }
 
 // newSource returns the member to which a replica moves, or why there is none. Both are empty if
@@ -236,7 +236,7 @@ func newSource(c *assess.Cluster, r *assess.Server) (_ *assess.Server, why *reas
 		return nil, nil
 	}
 	hasLeftGroup := old.Fresh() && c.Membership().WhyNotInMajority(old) != nil
-	if !c.Dead(old.Addr) && !hasLeftGroup {
+	if !c.IsDead(old.Addr) && !hasLeftGroup {
 		return nil, nil
 	}
 	switch {
@@ -283,7 +283,7 @@ func move(c *assess.Cluster, r *assess.Server) (_ *model.Step, why *reason.Reaso
 		return nil, why
 	}
 	old := c.Server(c.SourceOf(r.Addr))
-	step, no := guard.Check(c, model.Step{Act: model.Repoint, Target: r.Addr, Source: source.Addr,
+	step, no := guard.Check(c, model.Step{Kind: model.Repoint, Target: r.Addr, Source: source.Addr,
 		Reason: fmt.Sprintf("its source %s %s", old.Addr, c.Membership().WhyNotInMajority(old))}, guard.Consent{})
 	switch {
 	case no != nil:

@@ -20,7 +20,7 @@ func TestAMemberThatWasBootstrappedAloneNeverBecomesTheWriter(t *testing.T) {
 		m := b.member("c")
 		m.Size, m.Peers, m.Applied = 1, []topology.Addr{at("c")}, 100
 	})
-	if c := assess.Of(&b.Case); b.decided() != "stays" || c.Membership().WhyNotInMajority(c.Server(at("c"))) == nil {
+	if c := assess.Of(&b.Input); b.decided() != "stays" || c.Membership().WhyNotInMajority(c.Server(at("c"))) == nil {
 		t.Fatalf("before the crash: %s", b.decided())
 	}
 	b.kill("a")
@@ -42,7 +42,7 @@ func view(applied uint64, names ...string) func(*build) {
 
 // recorded commits the records, as the leader does.
 func recorded(b *build) {
-	for _, changed := range assess.Of(&b.Case).Updates().ChangedRecords() {
+	for _, changed := range assess.Of(&b.Input).Updates().ChangedRecords() {
 		b.Records = b.Records.With(changed.Addr, func(r *model.Record) { *r = changed })
 	}
 }

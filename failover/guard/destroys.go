@@ -18,7 +18,7 @@ func (k *check) relayLog() (*reason.Reason, *model.Refusal) {
 	if !i.IsReplica() || i.HasAppliedAll() || i.Record.Cloning != nil || k.keepsRelayLog() {
 		return nil, nil
 	}
-	if k.step.Act == model.Discard {
+	if k.step.Kind == model.Discard {
 		keeper = k.Primary
 	}
 	if source := k.Server(k.SourceOf(i.Addr)); keeper == nil && source.Fresh() {
@@ -31,7 +31,7 @@ func (k *check) relayLog() (*reason.Reason, *model.Refusal) {
 	if x := k.selectedChannel(); x != nil {
 		only = only.Subtract(only.SubtractLinear(x.Received.Set()))
 	}
-	if k.step.Act == model.StopReplica && (only.Empty() || !i.Traits.DropsRelayLog) {
+	if k.step.Kind == model.StopReplica && (only.Empty() || !i.Traits.DropsRelayLog) {
 		return nil, nil
 	}
 	if only.Empty() {
@@ -49,16 +49,16 @@ func (k *check) relayLog() (*reason.Reason, *model.Refusal) {
 // selectedChannel returns the only channel of a multi-source replica that the step changes, or nil.
 func (k *check) selectedChannel() *assess.Channel {
 	source := k.step.Replaces
-	if k.step.Act == model.StartReplica && k.server.MultiSource() {
+	if k.step.Kind == model.StartReplica && k.server.MultiSource() {
 		source = k.step.Source
 	}
 	x, _ := xslices.Find(k.server.Channels, func(x *assess.Channel) bool { return x.Addr == source })
 	return x
 }
 
-// keepsRelayLog says that an act that can delete a relay log does not in the present state.
+// keepsRelayLog says that a step that can delete a relay log does not in the present state.
 func (k *check) keepsRelayLog() bool {
-	switch k.step.Act {
+	switch k.step.Kind {
 	case model.StartReplica:
 		return !k.server.StartDeletesRelayLogOf(cmp.Or(k.selectedChannel(), k.server.Channel()))
 	case model.SetWritable: // only the top server of a standby loses its sources
@@ -110,7 +110,7 @@ func (k *check) rows() (*reason.Reason, *model.Refusal) {
 // isOutage says that writes are down, and not because Remora has paused them.
 func (k *check) isOutage() bool {
 	if in := k.Intent; in != nil {
-		return in.Kind == model.KindFailover || k.Dead(in.From) || k.Server(in.From).HasWaitingCommits()
+		return in.Kind == model.KindFailover || k.IsDead(in.From) || k.Server(in.From).HasWaitingCommits()
 	}
 	return k.step.BlocksWrites
 }
@@ -118,16 +118,16 @@ func (k *check) isOutage() bool {
 // sessions decides which sessions a step may end.
 func (k *check) sessions() (*reason.Reason, *model.Refusal) {
 	i, limits := k.server, &k.step.Limits
-	if k.step.Act == model.SetReadOnly {
+	if k.step.Kind == model.SetReadOnly {
 		return reason.New(k.clients()), nil
 	}
-	if k.step.Act == model.EndClients {
+	if k.step.Kind == model.EndClients {
 		return reason.Newf("ends all sessions of applications on %s%s", i.Addr,
-			phrase.When(k.step.Drain > 0, ", if they delay the election")), nil
+			phrase.When(k.step.GracePeriod > 0, ", if they delay the election")), nil
 	}
 	limits.NeedsEvidence, limits.KeepsClients = !k.isOutage(), i.IsReplica()
 	switch {
-	case !k.step.BlocksWrites && k.step.Act != model.Promote:
+	case !k.step.BlocksWrites && k.step.Kind != model.Promote:
 		return nil, nil
 	case limits.NeedsEvidence:
 		return reason.Newf("ends a session on %s only if the server shows that its lock blocks this step", i.Addr), nil
@@ -140,7 +140,7 @@ func (k *check) sessions() (*reason.Reason, *model.Refusal) {
 func (k *check) clients() string {
 	i, limits := k.server, &k.step.Limits
 	isSwitchover := k.Intent != nil && i.Addr == k.Intent.From && !k.isOutage()
-	isSiteSwitch := k.Intent == nil && k.step.Drain > 0
+	isSiteSwitch := k.Intent == nil && k.step.GracePeriod > 0
 	isPlanned := isSwitchover || isSiteSwitch
 	if !isPlanned && (k.Intent != nil || (i.TakesChanges() && !i.IsReplica())) {
 		return fmt.Sprintf("ends all sessions of applications on %s", i.Addr)
@@ -170,7 +170,7 @@ func (k *check) connection() (*reason.Reason, *model.Refusal) {
 		return nil, nil
 	}
 	writesDependOnIt := k.Intent != nil || k.step.BlocksWrites || k.Primary.HasWaitingCommits()
-	keepsConnection := k.step.Act == model.SetSemiSync && !i.MustReconnectFor(k.step.SemiSync)
+	keepsConnection := k.step.Kind == model.SetSemiSync && !i.MustReconnectFor(k.step.SemiSync)
 	if writesDependOnIt || keepsConnection || k.step.NewPassword {
 		return nil, nil
 	}

@@ -49,7 +49,7 @@ var rules = map[model.EffectKind]func(*check) (message *reason.Reason, no *model
 	model.SetsChannel:        (*check).channel,
 	model.ChangesSemiSync:    (*check).semiSync,
 	model.EnablesWrites:      (*check).writes,
-	model.ClosesProxies:      (*check).proxies,
+	model.FencesProxies:      (*check).proxies,
 }
 
 // Check returns the step with its effects and its limits, and the reason why it must not run now.
@@ -57,9 +57,9 @@ func Check(c *assess.Cluster, step model.Step, consent Consent) (model.Step, *mo
 	k := &check{Cluster: c, Consent: consent, step: step, server: c.Server(step.Target)}
 	k.step.Effects, k.step.Limits = nil, model.Limits{RoundTrip: k.server.RoundTrip()}
 	record := c.Record(step.Target)
-	k.step.Limits.Restart = record.AcceptedRun()
+	k.step.Limits.Restart = record.AcceptedBootID()
 	var refusal *model.Refusal
-	for _, kind := range step.Act.Info().Effects {
+	for _, kind := range step.Kind.Info().Effects {
 		if !k.server.WasRead() { // only steps that wait or fence are planned for it
 			break
 		}

@@ -20,8 +20,8 @@ import (
 
 func TestEveryEffectOfAnActHasARule(t *testing.T) {
 	c := scene.Three().Assessed()
-	for act, info := range model.Acts() {
-		step, _ := guard.Check(c, model.Step{Act: act, Target: scene.At("b"), Source: scene.At("a")}, guard.Consent{})
+	for act, info := range model.StepKinds() {
+		step, _ := guard.Check(c, model.Step{Kind: act, Target: scene.At("b"), Source: scene.At("a")}, guard.Consent{})
 		for _, e := range step.Effects {
 			if !slices.Contains(info.Effects, e.Kind) {
 				t.Errorf("%s has the undeclared effect %s", act, e.Kind)
@@ -58,7 +58,7 @@ func TestARecoveryLeavesWhatAPersonHasStopped(t *testing.T) {
 			isMoved := false
 			for _, step := range scene.StepsOn(t, b.Rule("b", policy.ServerRule{Promotion: policy.Prefer}).Kill("a").Begin(),
 				"c") {
-				if isMoved = isMoved || step.Act == model.Repoint; !step.Limits.KeepsApplier {
+				if isMoved = isMoved || step.Kind == model.Repoint; !step.Limits.KeepsApplier {
 					t.Errorf("%s: %s may start the applier", name, step)
 				}
 			}
@@ -93,7 +93,7 @@ func TestAFailoverKeepsTheLastCopyInARelayLog(t *testing.T) {
 		if next := plan.Remaining(b.Assessed())[0]; strings.Contains(next.String(), "repoint c:3306") {
 			t.Errorf("%s: the plan deletes the relay log", name)
 		}
-		if _, no := guard.Check(b.Assessed(), model.Step{Act: model.Repoint, Target: scene.At("c"),
+		if _, no := guard.Check(b.Assessed(), model.Step{Kind: model.Repoint, Target: scene.At("c"),
 			Source: scene.At("b")},
 			guard.Consent{Settings: true}); no == nil || no.Rule != "last_copy" {
 			t.Errorf("%s: the guard says %v", name, no)
@@ -125,8 +125,8 @@ func TestSessionsEndWithoutEvidenceOnlyInAnOutage(t *testing.T) {
 		b := scene.Three().Ask(*request)
 		b.Case.NeedsProxy = true
 		for _, step := range slices.Concat(decision.Examine(b.Assessed()).Plan...) {
-			if (step.Act == model.Promote && step.Limits.NeedsEvidence != want) ||
-				(step.Act == model.SetReadOnly && (step.Limits.NeedsEvidence != want || step.Limits.KeepsClients != want)) {
+			if (step.Kind == model.Promote && step.Limits.NeedsEvidence != want) ||
+				(step.Kind == model.SetReadOnly && (step.Limits.NeedsEvidence != want || step.Limits.KeepsClients != want)) {
 				t.Errorf("%s: %s has the limits %+v", request.Kind, step, step.Limits)
 			}
 		}
@@ -138,7 +138,7 @@ func TestSessionsEndWithoutEvidenceOnlyInAnOutage(t *testing.T) {
 }
 
 func TestAStepSaysThatItClosesASilentProxy(t *testing.T) {
-	detach := model.Step{Act: model.Detach, Target: scene.At("b")}
+	detach := model.Step{Kind: model.Detach, Target: scene.At("b")}
 	for name, c := range map[string]struct {
 		b    *scene.Builder
 		step model.Step
@@ -147,10 +147,10 @@ func TestAStepSaysThatItClosesASilentProxy(t *testing.T) {
 		"a majority remains": {scene.Three().Confirming(), detach, false},
 		"the last replica":   {scene.Three().Confirming().Kill("c"), detach, true},
 		"a clone": {scene.Three().Confirming().Kill("c"),
-			model.Step{Act: model.Clone, Target: scene.At("b"), Source: scene.At("a")}, true},
-		"a move": {scene.Three().Confirming(), model.Step{Act: model.Repoint, Target: scene.At("b"),
+			model.Step{Kind: model.Clone, Target: scene.At("b"), Source: scene.At("a")}, true},
+		"a move": {scene.Three().Confirming(), model.Step{Kind: model.Repoint, Target: scene.At("b"),
 			Source: scene.At("c")}, false},
-		"a promotion": {scene.Three().Confirming(), model.Step{Act: model.Promote, Target: scene.At("b")}, true},
+		"a promotion": {scene.Three().Confirming(), model.Step{Kind: model.Promote, Target: scene.At("b")}, true},
 		"all report":  {scene.Three().Kill("c"), detach, false},
 	} {
 		step, _ := guard.Check(c.b.Assessed(), c.step, guard.Consent{})
@@ -164,7 +164,7 @@ func TestTheGuardSeesEachChannelOfAReplica(t *testing.T) {
 	b := scene.Primary("a").Replica("c", scene.AlsoFrom("x"))
 	b.Inst("c").State.Executed = b.Inst("a").State.Executed
 	for name, isRefused := range map[string]bool{"x": true, "a": false} {
-		step := model.Step{Act: model.Repoint, Target: scene.At("c"), Source: scene.At("a"), Replaces: scene.At(name)}
+		step := model.Step{Kind: model.Repoint, Target: scene.At("c"), Source: scene.At("a"), Replaces: scene.At(name)}
 		if _, no := guard.Check(b.Assessed(), step, guard.Consent{}); (no != nil) != isRefused {
 			t.Errorf("the channel from %s: %v", name, no)
 		}

@@ -47,7 +47,7 @@ func (k *check) applier() (*reason.Reason, *model.Refusal) {
 	}
 	k.step.Limits.KeepsApplier = true
 	runsUntil := i.Channel().SQL != topology.ThreadNo
-	switch act := k.step.Act; {
+	switch act := k.step.Kind; {
 	case act == model.StopReceiving, k.step.OnlyWaits:
 		return nil, nil
 	case act == model.Repoint && runsUntil && k.Receiver:
@@ -79,9 +79,9 @@ func (k *check) channel() (*reason.Reason, *model.Refusal) {
 func (k *check) semiSync() (*reason.Reason, *model.Refusal) {
 	i, plan := k.server, k.step.SemiSync
 	waits := (i.Commits.IsEnabled && plan == nil) || (plan != nil && plan.Source)
-	setsPrimary := k.step.Act == model.Promote || (i == k.Primary && k.step.Act == model.SetSemiSync)
+	setsPrimary := k.step.Kind == model.Promote || (i == k.Primary && k.step.Kind == model.SetSemiSync)
 	switch {
-	case k.step.Act == model.Promote && !waits && k.Intent != nil && k.Intent.SettingsOf(k.Intent.From).SemiSync:
+	case k.step.Kind == model.Promote && !waits && k.Intent != nil && k.Intent.SettingsOf(k.Intent.From).SemiSync:
 		return reason.Newf("opens %s without semi-sync; Remora enables it as soon as a replica can acknowledge",
 			i.Addr), nil
 	case setsPrimary && !waits && k.Policy.Durability == policy.SemiSync:
@@ -97,21 +97,21 @@ func (k *check) writes() (*reason.Reason, *model.Refusal) {
 
 // proxies reports a step after which the servers no longer confirm the route of a silent sidecar.
 func (k *check) proxies() (*reason.Reason, *model.Refusal) {
-	isPromoted, source := k.step.Act == model.Promote, k.step.Source
+	isPromoted, source := k.step.Kind == model.Promote, k.step.Source
 	if k.Intent != nil && !isPromoted {
 		return nil, nil // the promotion reports it for the whole recovery
 	}
-	if k.step.Act != model.Repoint {
+	if k.step.Kind != model.Repoint {
 		source = ""
 	}
-	nodes := k.Fencing().ProxiesClosedBy(k.server, source, isPromoted)
+	nodes := k.Fencing().ProxiesFencedBy(k.server, source, isPromoted)
 	return reason.If(len(nodes) > 0, "makes ProxySQL on %s block writes until its sidecar reports again",
 		phrase.Clip(phrase.List(nodes), 200)), nil
 }
 
 // canRepointWhileStopped says that a repair only changes the source, and deletes no relay log.
 func (k *check) canRepointWhileStopped() bool {
-	isPlainRepoint := k.Intent == nil && k.step.Act == model.Repoint && k.step.Replaces == ""
+	isPlainRepoint := k.Intent == nil && k.step.Kind == model.Repoint && k.step.Replaces == ""
 	if !isPlainRepoint || !k.UsesGTID {
 		return false
 	}

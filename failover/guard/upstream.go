@@ -34,7 +34,7 @@ func (k *check) upstreamLog() (*reason.Reason, *model.Refusal) {
 }
 
 func (k *check) keepsUpstreamLog(x *assess.Channel) bool {
-	switch k.step.Act {
+	switch k.step.Kind {
 	case model.StopUpstream:
 		return x.SQL == topology.ThreadYes || !k.server.Traits.DropsRelayLog
 	case model.Promote: // a standby keeps the channel of its top server
@@ -52,13 +52,13 @@ func (k *check) opensSite() bool {
 
 // isFence says that the step closes a server, and cannot wait until that has applied its relay log.
 func (k *check) isFence() bool {
-	if k.step.Act != model.SetReadOnly {
+	if k.step.Kind != model.SetReadOnly {
 		return false
 	}
 	if in := k.Intent; in != nil {
 		return in.Forced || k.isOutage()
 	}
-	return !k.server.IsClosed()
+	return !k.server.IsReadOnly()
 }
 
 // keepUpstreamLog says how to apply the relay log, and how to give it up.
@@ -86,7 +86,7 @@ func RefuseOpening(c *assess.Cluster) *model.Refusal {
 	}
 	site := c.Site
 	site.State = model.SiteOpening
-	opening := c.With(func(x *model.Case) { x.Site = &site })
-	_, no := Check(opening, model.Step{Act: model.Promote, Target: c.PrimaryAddr}, Consent{Settings: true})
+	opening := c.With(func(x *model.Input) { x.Site = &site })
+	_, no := Check(opening, model.Step{Kind: model.Promote, Target: c.PrimaryAddr}, Consent{Settings: true})
 	return no
 }

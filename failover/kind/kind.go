@@ -21,7 +21,7 @@ import (
 // Kind contains the decisions that differ between the kinds. See the functions of the same names in
 // the packages decision, routing and diagnosis.
 type Kind struct {
-	Examine      func(*assess.Cluster) model.Verdict
+	Examine      func(*assess.Cluster) model.Examination
 	Adopt        func(*assess.Cluster) (topology.Route, *model.Refusal)
 	NewPrimary   func(*assess.Cluster) topology.Addr
 	PlanManage   func(*assess.Cluster) model.ManagePlan
@@ -32,7 +32,7 @@ type Kind struct {
 	// then ends by itself.
 	DescribeCancel func(*assess.Cluster) (effect string, ends bool)
 	// Links returns the servers that the route to a writer lists.
-	Links func(c *assess.Cluster, writer topology.Addr) []topology.Link
+	Links func(c *assess.Cluster, writer topology.Addr) []topology.ListedServer
 	// OperatorsPrimary returns the instance for which `remora proxy open` has a lasting effect.
 	OperatorsPrimary func(*assess.Cluster) topology.Addr
 	// NeedsReports says that a new leader must first hear what has happened without one.
@@ -101,7 +101,7 @@ func Of(c *assess.Cluster) *Kind {
 }
 
 // Examine returns all results for a cluster.
-func Examine(c *assess.Cluster) model.Verdict { return Of(c).Examine(c) }
+func Examine(c *assess.Cluster) model.Examination { return Of(c).Examine(c) }
 
 // DirectWrites returns the primary of a cluster that one host has read, and whether the clients of
 // that host can write.

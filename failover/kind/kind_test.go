@@ -14,7 +14,7 @@ func TestTheRouteDeterminesTheKindOfACluster(t *testing.T) {
 	if Of(b.Assessed()) != &replication {
 		t.Error("a primary with replicas is treated as a group")
 	}
-	b.Case.Snapshot.Route.Replication = []topology.Link{
+	b.Case.Snapshot.Route.Replication = []topology.ListedServer{
 		{Addr: scene.At("a"), GroupKind: topology.GroupReplication, Group: "g"},
 	}
 	if Of(b.Assessed()) != &groups {

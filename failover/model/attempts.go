@@ -79,6 +79,6 @@ func (t *RepairAttempt) Failed() bool { return t != nil && t.Error != "" }
 // RetriesForever are repairs that are repeated without limit: they make instances read-only, and
 // release blocked writes that must not wait.
 func (s Step) RetriesForever() bool {
-	disablesSemiSync := s.Act == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})
-	return s.Act == SetReadOnly || s.BlocksWrites || disablesSemiSync
+	disablesSemiSync := s.Kind == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})
+	return s.Kind == SetReadOnly || s.BlocksWrites || disablesSemiSync
 }

@@ -37,7 +37,7 @@ type Availability struct {
 	Activity string `json:"activity,omitempty"`
 	// Recovery is the ID of the open recovery.
 	Recovery string `json:"recovery,omitempty"`
-	// Warnings are those of [Verdict], also if clients can write.
+	// Warnings are those of [Examination], also if clients can write.
 	Warnings []string `json:"warnings,omitempty"`
 	// Losses are the losses of transactions that nobody has acknowledged.
 	Losses []LossNotice `json:"losses,omitempty"`

@@ -60,7 +60,7 @@ func (c Change) ToRecord(step *Step, r *Record, in *Intent) Change {
 	}
 	c.StartsReceiver = c.StartsReceiver && held.Receiver
 	switch {
-	case c.Channel == topology.UpstreamChannel, step.Act == FollowUpstream:
+	case c.Channel == topology.UpstreamChannel, step.Kind == FollowUpstream:
 	case in != nil:
 		c.Stops = c.Stops.Among(held) // a person has started them since that reading
 	case !restarts:

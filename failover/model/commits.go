@@ -42,7 +42,7 @@ func (s *SeenCommits) Note(snapshot *topology.Snapshot, h *Heartbeats) {
 	}
 	switch {
 	case s.readAt.IsZero() || i.State.RestartedSince(s.run):
-		s.Since, s.run, s.count = cmp.Or(s.Since, i.ReadAt), i.State.Run(), all
+		s.Since, s.run, s.count = cmp.Or(s.Since, i.ReadAt), i.State.BootID(), all
 	case committed > s.count:
 		s.add(s.readAt, i.ReadAt)
 		s.count = committed

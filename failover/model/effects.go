@@ -6,7 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// EffectKind is something that an act destroys, or a setting of a person that it changes.
+// EffectKind is something that a step destroys, or a setting of a person that it changes.
 type EffectKind string
 
 // The effects that destroy something.
@@ -28,8 +28,8 @@ const (
 	SetsChannel     EffectKind = "sets_channel" // the account, the heartbeat period and the retries
 	ChangesSemiSync EffectKind = "changes_semi_sync"
 	EnablesWrites   EffectKind = "enables_writes" // turns off offline_mode and transaction_read_only
-	// ClosesProxies says that the servers no longer confirm the route of a silent sidecar.
-	ClosesProxies EffectKind = "closes_proxies"
+	// FencesProxies says that the servers no longer confirm the route of a silent sidecar.
+	FencesProxies EffectKind = "closes_proxies"
 )
 
 // Effect is what a step will do in the present state of its server.

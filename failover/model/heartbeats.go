@@ -56,8 +56,8 @@ type ReplicaHeartbeat struct {
 	Instance topology.Addr `json:"instance"`
 	// At is the time of the measurement.
 	At time.Time `json:"at"`
-	// Run is the run of the replica at that time.
-	Run string `json:"run,omitempty"`
+	// BootID is the run of the replica at that time.
+	BootID string `json:"boot_id,omitempty"`
 	// Written is when the leader began to write the heartbeat that the replica was compared with.
 	Written time.Time `json:"written,omitzero"`
 	// Lag is the measured lag.

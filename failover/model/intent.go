@@ -102,8 +102,8 @@ type Intent struct {
 	Durability policy.Durability `json:"durability,omitempty"`
 	// WasUnsynced says that From did not sync its commits to disk before a failover.
 	WasUnsynced bool `json:"was_unsynced,omitempty"`
-	// FromRun is the last known run of From.
-	FromRun string `json:"from_run,omitempty"`
+	// FromBootID is the last known run of From.
+	FromBootID string `json:"from_boot_id,omitempty"`
 	// HasHostSurvived says that only the process of From has ended, so its binary log is whole.
 	HasHostSurvived bool `json:"has_host_survived,omitempty"`
 	// Deadline is when a switchover is rolled back.

@@ -68,7 +68,7 @@ func (r *Recovery) lastWritable() time.Time {
 	if r.Intent.followsFailure() || !r.Intent.LastWritable.IsZero() {
 		return r.Intent.LastWritable
 	}
-	if n := slices.IndexFunc(r.Steps, func(s StepResult) bool { return s.Step.Act == HoldWrites }); n >= 0 {
+	if n := slices.IndexFunc(r.Steps, func(s StepResult) bool { return s.Step.Kind == HoldWrites }); n >= 0 {
 		return r.Steps[n].Started
 	}
 	return r.Intent.At

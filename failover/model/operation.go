@@ -170,8 +170,8 @@ type Task struct {
 	Since time.Time `json:"since,omitzero"`
 	// Donor is the server from which it gets a copy.
 	Donor topology.Addr `json:"donor,omitempty"`
-	// Run is the run of the server before the command.
-	Run string `json:"run,omitempty"`
+	// BootID is the run of the server before the command.
+	BootID string `json:"boot_id,omitempty"`
 	// Series is the release series of the server before the command.
 	Series string `json:"series,omitempty"`
 	// OldSource is the source of a replica before its move.

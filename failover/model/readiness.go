@@ -22,7 +22,7 @@ const (
 // ReadinessLevels are all values of ReadinessLevel.
 var ReadinessLevels = []ReadinessLevel{ReadyWithoutLoss, ReadyWithLoss, NotReady, ReadinessOff, ReadinessUnknown}
 
-// Readiness is the result of the rehearsal of a failover. It never prevents a real one.
+// Readiness is the result of the preflight of a failover. It never prevents a real one.
 type Readiness struct {
 	// Level says whether a failover would work, and whether it can lose transactions.
 	Level ReadinessLevel `json:"level"`
@@ -34,8 +34,8 @@ type Readiness struct {
 	Obstacles []Refusal `json:"obstacles,omitempty"`
 	// Warnings name what may become an obstacle, such as a certificate that expires soon.
 	Warnings []string `json:"warnings,omitempty"`
-	// RehearsedAt is when the oldest test on a server began. It is omitted if a test is missing.
-	RehearsedAt time.Time `json:"rehearsed_at,omitzero"`
+	// PreflightAt is when the oldest test on a server began. It is omitted if a test is missing.
+	PreflightAt time.Time `json:"preflight_at,omitzero"`
 }
 
 // NewReadiness returns a readiness with the words of its level, and the reason if there is one.

@@ -22,16 +22,16 @@ type Record struct {
 	// Version counts the changes of the record.
 	Version uint64 `json:"version,omitempty"`
 
-	// Run is the run of the server that Remora knows. Another run means a restart. For the primary it
+	// BootID is the run of the server that Remora knows. Another run means a restart. For the primary it
 	// is the last run in which the server accepted writes.
-	Run string `json:"run,omitempty"`
+	BootID string `json:"boot_id,omitempty"`
 	// RestartedAsPrimary says that the primary has restarted since it got this role.
 	RestartedAsPrimary bool `json:"restarted_as_primary,omitempty"`
 	// Acks says whether the server may have the only other copy of acknowledged commits.
 	Acks Acks `json:"acks,omitzero"`
 
-	// Handover is the last recovery in which the server took part.
-	Handover *Handover `json:"handover,omitempty"`
+	// PrimaryChange is the last recovery in which the server took part.
+	PrimaryChange *PrimaryChange `json:"primary_change,omitempty"`
 	// Source is the source that the server should have, because a recovery could not move it there.
 	Source topology.Addr `json:"source,omitempty"`
 	// StoppedBy is the recovery that may have left replication stopped.
@@ -51,8 +51,8 @@ type Record struct {
 	StartedIdle bool `json:"started_idle,omitempty"`
 	// Restore are the earlier values of settings that a recovery has changed for a while.
 	Restore ManualSettings `json:"restore,omitzero"`
-	// ClosedBy is the rolled back recovery whose delayed statement may set the primary read-only.
-	ClosedBy string `json:"closed_by,omitempty"`
+	// SetReadOnlyBy is the rolled back recovery whose delayed statement may set the primary read-only.
+	SetReadOnlyBy string `json:"set_read_only_by,omitempty"`
 	// Manual is what an operator's last move has left.
 	Manual ManualState `json:"manual,omitzero"`
 	// HasOldPassword says that the server may still use an earlier replication password.
@@ -62,8 +62,8 @@ type Record struct {
 
 	// Cloning is a clone to the server that has not ended.
 	Cloning *Cloning `json:"cloning,omitempty"`
-	// Doubts are the reasons why its rows may differ from what its GTID set claims.
-	Doubts []Doubt `json:"doubts,omitempty"`
+	// Taints are the reasons why its rows may differ from what its GTID set claims.
+	Taints []Taint `json:"taints,omitempty"`
 	// Errant are transactions that claim to be from the primary, and that the primary did not write.
 	Errant gtid.Set `json:"errant,omitzero"`
 	// WasUnsynced says that the server failed as a primary that did not sync its commits to disk.
@@ -79,8 +79,8 @@ type EventsDue struct {
 
 // Restart is a start of a server whose effect on acknowledged commits is known.
 type Restart struct {
-	// Run identifies the process, as in [Record.Run].
-	Run string `json:"run,omitempty"`
+	// BootID identifies the process, as in [Record.BootID].
+	BootID string `json:"boot_id,omitempty"`
 	// Discarded is what the start may have removed from the relay log; nil: nothing.
 	Discarded *Bound `json:"discarded,omitempty"`
 }
@@ -94,8 +94,8 @@ type Acks struct {
 	Until *Bound `json:"until,omitempty"`
 	// Discarded is what a restart may have removed from its relay log.
 	Discarded *Bound `json:"discarded,omitempty"`
-	// Run is a later process than that of the record. Discarded already accounts for its start.
-	Run string `json:"run,omitempty"`
+	// BootID is a later process than that of the record. Discarded already accounts for its start.
+	BootID string `json:"boot_id,omitempty"`
 }
 
 // Bound is an upper limit for the transactions that a server has acknowledged.
@@ -111,8 +111,8 @@ func (b *Bound) IsIn(history gtid.Set) bool {
 	return b != nil && b.InFlight == 0 && history.Contains(b.Set)
 }
 
-// Handover is what a recovery has left for the servers that took part in it.
-type Handover struct {
+// PrimaryChange is what a recovery has left for the servers that took part in it.
+type PrimaryChange struct {
 	// Recovery is the ID of the recovery.
 	Recovery string `json:"recovery"`
 	// Kind is the kind of recovery, such as "failover" or "switchover".
@@ -135,8 +135,8 @@ type Handover struct {
 	Positions bool `json:"positions,omitempty"`
 	// Anchor is the position at which replicas without GTID can change between From and To.
 	Anchor *Anchor `json:"anchor,omitempty"`
-	// FromRun is the last known run of From.
-	FromRun string `json:"from_run,omitempty"`
+	// FromBootID is the last known run of From.
+	FromBootID string `json:"from_boot_id,omitempty"`
 	// HasHostSurvived says that only the process of From had ended.
 	HasHostSurvived bool `json:"has_host_survived,omitempty"`
 	// AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
@@ -189,10 +189,10 @@ func (l Records) WithAll(change func(*Record)) Records {
 	return l
 }
 
-// Doubts lists the doubts about all servers.
-func (l Records) Doubts() (list []Doubt) {
+// Taints lists the taints about all servers.
+func (l Records) Taints() (list []Taint) {
 	for n := range l {
-		for _, x := range l[n].Doubts {
+		for _, x := range l[n].Taints {
 			x.Instance = l[n].Addr // the server may have another address by now
 			list = append(list, x)
 		}
@@ -200,16 +200,16 @@ func (l Records) Doubts() (list []Doubt) {
 	return list
 }
 
-// WithDoubts replaces the doubts about all servers.
-func (l Records) WithDoubts(list []Doubt) Records {
-	for _, x := range slices.Concat(l.Doubts(), list) {
-		var own []Doubt
+// WithTaints replaces the taints about all servers.
+func (l Records) WithTaints(list []Taint) Records {
+	for _, x := range slices.Concat(l.Taints(), list) {
+		var own []Taint
 		for _, o := range list {
 			if l.Of(o.Instance).Addr == l.Of(x.Instance).Addr {
 				own = append(own, o)
 			}
 		}
-		l = l.With(x.Instance, func(r *Record) { r.Doubts = own })
+		l = l.With(x.Instance, func(r *Record) { r.Taints = own })
 	}
 	return l
 }
@@ -217,7 +217,7 @@ func (l Records) WithDoubts(list []Doubt) Records {
 // AfterRecovery returns the records with what an ended recovery has left.
 func (l Records) AfterRecovery(rec *Recovery) Records {
 	in := &rec.Intent
-	h := Handover{Recovery: in.ID, Kind: in.Kind, Code: in.Code, Epoch: in.Epoch, From: in.From, To: in.To,
+	h := PrimaryChange{Recovery: in.ID, Kind: in.Kind, Code: in.Code, Epoch: in.Epoch, From: in.From, To: in.To,
 		EndedAt: rec.EndedAt, Forced: in.Forced && rec.Outcome.HasPromoted(), TargetDied: rec.NewPrimaryDied(),
 		Positions: in.Positions, Anchor: in.Anchor}
 	l = l.WithAll(func(r *Record) {
@@ -228,13 +228,13 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 	l = l.withEventsDue(rec)
 	var drained []topology.Addr
 	for _, s := range rec.Steps {
-		if s.Step.Act == Drain {
+		if s.Step.Kind == ApplyRelayLog {
 			drained = append(drained, s.Step.Target)
 		}
 	}
 	for _, a := range slices.Concat(in.Replicas, drained, []topology.Addr{in.From, in.To}) {
 		l = l.With(a, func(r *Record) {
-			r.Handover, r.Source, r.ClosedBy = new(h), "", ""
+			r.PrimaryChange, r.Source, r.SetReadOnlyBy = new(h), "", ""
 			if slices.Contains(rec.MissingReplicas, a) {
 				r.Source = rec.To
 			}
@@ -254,11 +254,11 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 	})
 	return l.With(in.From, func(r *Record) {
 		own := h
-		own.FromRun, own.HasHostSurvived = in.FromRun, in.HasHostSurvived
+		own.FromBootID, own.HasHostSurvived = in.FromBootID, in.HasHostSurvived
 		own.AwaitsComparison = rec.Outcome.HasPromoted() && (in.Kind == KindFailover || len(rec.Lost) > 0)
-		r.Handover, r.WasUnsynced = &own, r.WasUnsynced || in.WasUnsynced
+		r.PrimaryChange, r.WasUnsynced = &own, r.WasUnsynced || in.WasUnsynced
 		if rec.Outcome == RolledBack {
-			r.ClosedBy = in.ID
+			r.SetReadOnlyBy = in.ID
 		}
 	})
 }
@@ -269,7 +269,7 @@ func (l Records) withEventsDue(rec *Recovery) Records {
 	if in.IsInGroup || in.IsInStandby || rec.To == "" {
 		return l
 	}
-	wasReopened := slices.ContainsFunc(rec.Steps, func(s StepResult) bool { return s.Step.Act == SetWritable })
+	wasReopened := slices.ContainsFunc(rec.Steps, func(s StepResult) bool { return s.Step.Kind == SetWritable })
 	if rec.To == in.From && !wasReopened {
 		return l
 	}
@@ -278,13 +278,15 @@ func (l Records) withEventsDue(rec *Recovery) Records {
 	return l.With(in.From, mark).With(rec.To, mark)
 }
 
-// AcceptedRun returns the run of the server that the record describes.
-func (r *Record) AcceptedRun() Restart { return Restart{Run: r.Run, Discarded: r.Acks.Discarded} }
+// AcceptedBootID returns the run of the server that the record describes.
+func (r *Record) AcceptedBootID() Restart {
+	return Restart{BootID: r.BootID, Discarded: r.Acks.Discarded}
+}
 
 // MayAcknowledge notes that the server may acknowledge commits in a run.
 func (r *Record) MayAcknowledge(in Restart) {
 	r.Acks.May, r.Acks.Until = true, nil
-	if in.Run != "" && in.Run != r.Run {
-		r.Acks.Run, r.Acks.Discarded = in.Run, cmp.Or(in.Discarded, r.Acks.Discarded)
+	if in.BootID != "" && in.BootID != r.BootID {
+		r.Acks.BootID, r.Acks.Discarded = in.BootID, cmp.Or(in.Discarded, r.Acks.Discarded)
 	}
 }

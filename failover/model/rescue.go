@@ -125,7 +125,7 @@ type RejoinRequest struct {
 	// them.
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 	// Restored confirms that the data are complete, because the operator has restored or checked
-	// them. It ends all doubts about the instance, and accepts its present identity.
+	// them. It ends all taints about the instance, and accepts its present identity.
 	Restored bool `json:"restored,omitempty"`
 	// Donor is the server to copy. If it is empty, Remora chooses one.
 	Donor topology.Addr `json:"donor,omitempty"`

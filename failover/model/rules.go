@@ -34,7 +34,7 @@ const (
 	RulePosition         = "position"
 	RuleProxies          = "proxies"
 	RulePurged           = "purged"
-	RuleRehearsal        = "rehearsal"
+	RulePreflight        = "preflight"
 	RuleRequest          = "request"
 	RuleServerID         = "server_id"
 	RuleSilentProxy      = "silent_proxy"

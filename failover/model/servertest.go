@@ -23,8 +23,8 @@ type ServerTest struct {
 	Failure string `json:"failure,omitempty"`
 	// Cause classifies Login or Failure.
 	Cause Cause `json:"cause,omitzero"`
-	// Rehearsed is the part of the test that runs at the interval of rehearsals.
-	Rehearsed Rehearsed `json:"rehearsed,omitzero"`
+	// Preflight is the part of the test that runs at the interval of preflights.
+	Preflight Preflight `json:"preflight,omitzero"`
 	// Replication is the reason why it refuses a login of the replication account.
 	Replication string `json:"replication,omitempty"`
 	// Untested is the reason why the leader could not test the replication account.
@@ -79,11 +79,11 @@ func (t *ServerTest) CompareDatabases(before *ServerTest, ended time.Time) {
 
 // HasProblem says that a test has failed.
 func (t *ServerTest) HasProblem() bool {
-	return t.Login+t.Failure+t.Replication+t.Untested+t.Write != "" || len(t.Rehearsed.Obstacles) > 0
+	return t.Login+t.Failure+t.Replication+t.Untested+t.Write != "" || len(t.Preflight.Obstacles) > 0
 }
 
-// Rehearsed is what a rehearsal has found on one server.
-type Rehearsed struct {
+// Preflight is what a preflight has found on one server.
+type Preflight struct {
 	// At is when it began.
 	At time.Time `json:"at"`
 	// Obstacles are the reasons why a step would fail on the server.

@@ -71,8 +71,8 @@ type Site struct {
 	Holds bool `json:"holds,omitempty"`
 	// Source is the last server of the upstream that the primary has followed.
 	Source topology.Addr `json:"source,omitempty"`
-	// Follower identifies the run of the primary in which it did so.
-	Follower string `json:"follower,omitempty"`
+	// ChannelBoot identifies the run of the primary in which it did so.
+	ChannelBoot string `json:"channel_boot,omitempty"`
 	// Obstacle says why Remora must not replace the channel from the upstream. It stays known after
 	// the channel is gone, until a person has started another one.
 	Obstacle string `json:"obstacle,omitempty"`
@@ -81,8 +81,8 @@ type Site struct {
 	// Reverted are those that reverts and rebuilds have removed.
 	Reverted gtid.Set `json:"reverted,omitzero"`
 	Takeover Takeover `json:"takeover,omitzero"`
-	// Witnesses identify the sidecar processes that have run while the site was active.
-	Witnesses []string `json:"witnesses,omitempty"`
+	// SidecarProcesses identify the sidecar processes that have run while the site was active.
+	SidecarProcesses []string `json:"sidecar_processes,omitempty"`
 }
 
 // Takeover is what a site knows about the last takeover by either site. The ledger copies it to the
@@ -154,9 +154,9 @@ type SiteReport struct {
 	Events *topology.Events `json:"events,omitempty"`
 	// IsOpen says that the site accepts writes, and that none of its proxies forwards new ones.
 	IsOpen bool `json:"is_open,omitempty"`
-	// IsClosed says that Primary is read-only.
-	IsClosed bool     `json:"is_closed,omitempty"`
-	Takeover Takeover `json:"takeover,omitzero"`
+	// IsReadOnly says that Primary is read-only.
+	IsReadOnly bool     `json:"is_read_only,omitempty"`
+	Takeover   Takeover `json:"takeover,omitzero"`
 	// Obstacle says why a standby could not become active in a site switch now.
 	Obstacle string `json:"obstacle,omitempty"`
 }

@@ -19,11 +19,11 @@ func TestWritesThroughProxies(t *testing.T) {
 	}{
 		{model.WritesPossible, model.ProxyPaths{Open: one}, model.WritesPossible},
 		{model.WritesPossible, model.ProxyPaths{Open: one, Unknown: one}, model.WritesUnknown},
-		{model.WritesPossible, model.ProxyPaths{Open: one, Closed: one}, model.WritesPartly},
-		{model.WritesPossible, model.ProxyPaths{Closed: one, Unknown: one}, model.WritesPartly},
-		{model.WritesUnknown, model.ProxyPaths{Closed: one}, model.WritesImpossible},
+		{model.WritesPossible, model.ProxyPaths{Open: one, Blocked: one}, model.WritesPartly},
+		{model.WritesPossible, model.ProxyPaths{Blocked: one, Unknown: one}, model.WritesPartly},
+		{model.WritesUnknown, model.ProxyPaths{Blocked: one}, model.WritesImpossible},
 		{model.WritesUnknown, model.ProxyPaths{Open: one}, model.WritesUnknown},
-		{model.WritesImpossible, model.ProxyPaths{Open: one, Closed: one}, model.WritesImpossible},
+		{model.WritesImpossible, model.ProxyPaths{Open: one, Blocked: one}, model.WritesImpossible},
 	} {
 		if got := (model.Writes{Possible: tt.primary}).Through(tt.paths).Possible; got != tt.want {
 			t.Errorf("%+v: got %s", tt, got)

@@ -13,8 +13,8 @@ import (
 // Step is one remaining action. A plan is data: one place executes it, and only [Remaining] says
 // whether a step is done.
 type Step struct {
-	// Act is what the step does.
-	Act Act `json:"act"`
+	// Kind is what the step does.
+	Kind StepKind `json:"kind"`
 	// Target is the instance that the step changes.
 	Target topology.Addr `json:"target,omitempty"`
 	// Source is the new source for Repoint, and the old primary for Locate. For StopReceiving it is
@@ -33,13 +33,13 @@ type Step struct {
 	CurrentPosition topology.Coordinates `json:"current_position,omitzero"`
 	// Wait is how long the step may take. With zero, the default of the executor applies.
 	Wait policy.Duration `json:"wait,omitempty"`
-	// Drain is how long open transactions may continue before SetReadOnly ends them. 0: it ends them
+	// GracePeriod is how long open transactions may continue before SetReadOnly ends them. 0: it ends them
 	// at once. It is also how long AwaitTransactions waits.
-	Drain policy.Duration `json:"drain,omitempty"`
-	// ProxiesDrained says that no proxy can send another statement, so SetReadOnly need not wait until
+	GracePeriod policy.Duration `json:"grace_period,omitempty"`
+	// ProxiesAreIdle says that no proxy can send another statement, so SetReadOnly need not wait until
 	// the sessions are idle.
-	ProxiesDrained bool `json:"-"`
-	// Mode is what the proxies must acknowledge for CloseProxies.
+	ProxiesAreIdle bool `json:"-"`
+	// Mode is what the proxies must acknowledge for FenceProxies.
 	Mode topology.Mode `json:"mode,omitempty"`
 	// Reconnect makes StartReplica restart a running IO thread.
 	Reconnect bool `json:"-"`
@@ -50,8 +50,8 @@ type Step struct {
 	// SemiSync says how to set semi-sync on Target (Promote, Repoint, SetSemiSync).
 	SemiSync *SemiSyncPlan `json:"semi_sync,omitempty"`
 	// BlocksWrites says that writes wait for Target, which becomes the primary or has to acknowledge
-	// (CatchUp, Drain, Locate, Promote, Repoint, StartReplica). Then sessions are ended that block its
-	// applier or the stop of replication. Drain and Repoint also remove its replication delay.
+	// (CatchUp, ApplyRelayLog, Locate, Promote, Repoint, StartReplica). Then sessions are ended that block its
+	// applier or the stop of replication. ApplyRelayLog and Repoint also remove its replication delay.
 	BlocksWrites bool `json:"blocks_writes,omitempty"`
 	// Events are those of the old primary (Promote), of which the disabled ones stay disabled; nil:
 	// unknown. With SetWritable, the events are enabled again that were enabled before. The history
@@ -119,7 +119,7 @@ func (s Step) String() string {
 	}
 	return strings.NewReplacer(
 		"TARGET", string(s.Target), "SOURCE", string(s.Source), "MODE", string(s.Mode), "SETTINGS", s.SemiSync.String(),
-	).Replace(s.Act.Info().Name)
+	).Replace(s.Kind.Info().Name)
 }
 
 // Limit returns the time limit of the step.
@@ -127,13 +127,13 @@ func (s Step) Limit() time.Duration {
 	if s.Wait > 0 {
 		return s.Wait.D()
 	}
-	return topology.Allow(s.Act.Info().Limit, s.Limits.RoundTrip)
+	return topology.Allow(s.Kind.Info().Limit, s.Limits.RoundTrip)
 }
 
 // Starts says whether the step can start replication on its target, and from which source. An empty
 // source is the previous one of the target. see [ReplicationStart].
 func (s Step) Starts() (source topology.Addr, starts bool) {
-	switch s.Act.Info().Starts {
+	switch s.Kind.Info().Starts {
 	case StartsFromSource:
 		return s.Source, true
 	case StartsAfterMove:

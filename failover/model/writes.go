@@ -7,18 +7,18 @@ import (
 )
 
 // ProxyPaths sorts the nodes by whether their proxies send writes to the primary.
-type ProxyPaths struct{ Open, Closed, Unknown []string }
+type ProxyPaths struct{ Open, Blocked, Unknown []string }
 
 // Through answers "Can clients write?" from w, the answer for the primary alone, and the proxies.
 // The leader, a sidecar without one, direct mode and all kinds of clusters use it.
 func (w Writes) Through(p ProxyPaths) Writes {
 	switch {
 	case w.Possible == WritesImpossible || w.Possible == WritesElsewhere:
-	case len(p.Closed) > 0 && len(p.Open)+len(p.Unknown) == 0:
+	case len(p.Blocked) > 0 && len(p.Open)+len(p.Unknown) == 0:
 		w.Possible, w.Affected = WritesImpossible, ""
-	case len(p.Closed) > 0:
+	case len(p.Blocked) > 0:
 		w.Possible = WritesPartly
-		w.Affected = "Clients that use the proxy on " + phrase.List(p.Closed) +
+		w.Affected = "Clients that use the proxy on " + phrase.List(p.Blocked) +
 			phrase.When(len(p.Unknown) > 0, ", and possibly on %s", phrase.List(p.Unknown))
 	case len(p.Unknown) > 0 && w.Possible == WritesPossible:
 		w.Possible, w.Affected = WritesUnknown, "Possibly clients that use the proxy on "+phrase.List(p.Unknown)

@@ -57,7 +57,7 @@ func After(op model.Operation, steps []model.StepResult, failure string, now tim
 }
 
 func hasOnlyTriedToSave(op *model.Operation, steps []model.StepResult) bool {
-	return op.Kind == model.RejoinServer && len(steps) == 1 && steps[0].Step.Act == model.SaveErrant
+	return op.Kind == model.RejoinServer && len(steps) == 1 && steps[0].Step.Kind == model.SaveErrant
 }
 
 // Reject ends an addition whose server no longer passes the checks of the request.
@@ -150,14 +150,14 @@ func resume(c *assess.Cluster, op model.Operation, repeats bool, now time.Time) 
 	*model.Refusal) {
 	t, hasFailed := cmp.Or(op.Current(), &model.Task{}), op.State == model.OperationFailed
 	switch i := c.Server(t.Instance); {
-	case repeats && (!hasFailed || op.Command == "" || t.Run == ""):
+	case repeats && (!hasFailed || op.Command == "" || t.BootID == ""):
 		return op, refuse("request", "", "resume without --repeat", "%s has not stopped after its command", &op)
 	case c.Operations.Conflict(&op) != nil:
 		return op, refuseConflict(c.Operations.Conflict(&op))
 	case !hasFailed:
 	case repeats:
 		t.Phase = model.PhaseDraining
-	case t.Phase == model.PhaseCommand && i.Fresh() && !i.RestartedSince(t.Run):
+	case t.Phase == model.PhaseCommand && i.Fresh() && !i.RestartedSince(t.BootID):
 		return op, refuse("request", i.Addr, "to run the command again, add --repeat. Or restart the server yourself first",
 			"%s has not restarted since the command began", i.Addr)
 	case t.Phase == model.PhaseCommand:

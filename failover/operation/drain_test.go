@@ -15,8 +15,8 @@ import (
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // healthy is the primary a with the replicas b and c.
-func healthy() *model.Case {
-	x := &model.Case{Version: model.CaseVersion, Policy: policy.Default()}
+func healthy() *model.Input {
+	x := &model.Input{Version: model.InputVersion, Policy: policy.Default()}
 	x.Snapshot = topology.Snapshot{Cluster: "main", TakenAt: noon, Observers: []string{"s1"},
 		Route:   topology.Route{Cluster: "main", Epoch: 12, Writer: "a:3306", Mode: topology.Open, At: noon.Add(-time.Hour)},
 		Proxies: []topology.Proxy{{Node: "s1", Seen: noon, Epoch: 12, Writer: "a:3306", Mode: topology.Open}}}
@@ -30,7 +30,7 @@ func healthy() *model.Case {
 		}
 		x.Snapshot.Instances = append(x.Snapshot.Instances,
 			topology.Instance{Addr: a, Reach: topology.Up, ReadAt: noon, State: st})
-		x.Records = x.Records.With(a, func(r *model.Record) { r.Run = "1" })
+		x.Records = x.Records.With(a, func(r *model.Record) { r.BootID = "1" })
 	}
 	return x
 }
@@ -94,7 +94,7 @@ func TestACommandThatRestartsNothingIsReported(t *testing.T) {
 		x, since := healthy(), noon.Add(-waited)
 		op := model.Operation{ID: "main-op1", Cluster: "main", State: model.OperationRunning, StartedAt: since,
 			Order: model.Order{Kind: model.RollingRestart, Command: "restart", Timeout: policy.Duration(time.Hour)},
-			Tasks: []model.Task{{Instance: "b:3306", Phase: model.PhaseStarting, Run: "1", Since: since}}}
+			Tasks: []model.Task{{Instance: "b:3306", Phase: model.PhaseStarting, BootID: "1", Since: since}}}
 		x.Operations = model.Operations{op}
 		change := operation.Next(assess.Of(x), op, noon).Change
 		if hasFailed := change != nil && change.Operation.State == model.OperationFailed; hasFailed != wantsFailure {

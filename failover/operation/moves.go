@@ -47,7 +47,7 @@ func beginNextMove(c *assess.Cluster, op *model.Operation, now time.Time) {
 }
 
 // moving returns one step of the current move. The rest is planned again from newer readings.
-func (t *turn) moving() Action {
+func (t *decider) moving() Action {
 	steps, no := moves.Remaining(t.Cluster, *t.op.CurrentMove())
 	blockedSince := t.op.Progress.BlockedSince
 	hasWaitedEnough := !blockedSince.IsZero() && t.now.Sub(blockedSince) > movePatience
@@ -74,14 +74,14 @@ func (t *turn) moving() Action {
 
 // mayStillGetReads delays the first step for a moment. ProxySQL would end running reads when
 // replication stops.
-func (t *turn) mayStillGetReads() bool {
+func (t *decider) mayStillGetReads() bool {
 	if t.task.StepCount > 0 || t.now.Sub(t.task.Since).Abs() >= 2*routing.WithdrawalWait {
 		return false
 	}
-	return routing.AwaitsWithdrawal(t.Cluster, model.Step{Act: model.StopReplica, Target: t.task.Instance})
+	return routing.AwaitsWithdrawal(t.Cluster, model.Step{Kind: model.StopReplica, Target: t.task.Instance})
 }
 
-func (t *turn) failMove(why string) Action {
+func (t *decider) failMove(why string) Action {
 	t.op.State, t.op.Message = model.OperationFailed, why
 	return t.commit()
 }

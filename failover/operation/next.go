@@ -20,7 +20,7 @@ import (
 const (
 	// patience is how long a problem may prevent progress before the operation fails.
 	patience = time.Minute
-	// retestAfter is the age from which a failed rehearsal of a server is repeated.
+	// retestAfter is the age from which a failed preflight of a server is repeated.
 	retestAfter = 5 * time.Second
 )
 
@@ -41,15 +41,15 @@ type Action struct {
 	Switchover *model.Request
 	// Restart is the server for which the command of the operation runs.
 	Restart topology.Addr
-	// Rehearse is a server to test. That has no result.
-	Rehearse topology.Addr
+	// Preflight is a server to test. That has no result.
+	Preflight topology.Addr
 }
 
 // HasWork says that the action changes a server.
 func (a *Action) HasWork() bool { return len(a.Steps) > 0 || a.Switchover != nil || a.Restart != "" }
 
-// turn is one decision about an operation.
-type turn struct {
+// decider is one decision about an operation.
+type decider struct {
 	*assess.Cluster
 	op     model.Operation
 	task   *model.Task
@@ -59,21 +59,21 @@ type turn struct {
 
 // phases continue a task. The leader does the work of a phase directly after it has committed that
 // phase. So if it finds a task in a phase that depends on the leader, the work was interrupted.
-var phases = map[model.Phase]func(*turn) Action{
-	model.PhaseSwitching:  (*turn).switching,
-	model.PhaseDraining:   (*turn).draining,
-	model.PhaseCommand:    (*turn).interrupted,
-	model.PhaseCopying:    (*turn).interrupted,
-	model.PhaseReverting:  (*turn).interrupted,
-	model.PhaseStarting:   (*turn).starting,
-	model.PhaseAttaching:  (*turn).attaching,
-	model.PhaseCatchingUp: (*turn).catchingUp,
+var phases = map[model.Phase]func(*decider) Action{
+	model.PhaseSwitching:  (*decider).switching,
+	model.PhaseDraining:   (*decider).draining,
+	model.PhaseCommand:    (*decider).interrupted,
+	model.PhaseCopying:    (*decider).interrupted,
+	model.PhaseReverting:  (*decider).interrupted,
+	model.PhaseStarting:   (*decider).starting,
+	model.PhaseAttaching:  (*decider).attaching,
+	model.PhaseCatchingUp: (*decider).catchingUp,
 }
 
 // Next returns the next action of an open operation. `now` is the time of the fleet.
 func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	op.Tasks = slices.Clone(op.Tasks)
-	t := &turn{Cluster: c, op: op, now: now}
+	t := &decider{Cluster: c, op: op, now: now}
 	t.task = t.op.Current()
 	if t.task != nil {
 		t.server = c.Server(t.task.Instance)
@@ -83,9 +83,9 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 		return t.ofSite()
 	case op.StartedAt.IsZero() && !op.IsCancelling:
 		return t.scheduled()
-	case t.task != nil && t.task.Phase.DependsOnLeader() && (!op.IsCancelling || t.completes()):
+	case t.task != nil && t.task.Phase.DependsOnLeader() && (!op.IsCancelling || t.mustFinishCurrentServer()):
 		return t.interrupted()
-	case op.State == model.OperationPaused && !t.completes():
+	case op.State == model.OperationPaused && !t.mustFinishCurrentServer():
 		return t.paused()
 	case c.Intent != nil:
 		return Action{Activity: fmt.Sprintf("waiting for the end of %s %s", c.Intent.Kind, c.Intent.ID)}
@@ -104,14 +104,14 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	return phases[t.task.Phase](t)
 }
 
-// completes says that a rolling restart has stopped a server, or may have. It returns that server
+// mustFinishCurrentServer says that a rolling restart has stopped a server, or may have. It returns that server
 // to service even if it is paused.
-func (t *turn) completes() bool {
+func (t *decider) mustFinishCurrentServer() bool {
 	return t.op.Kind == model.RollingRestart && t.task != nil && t.task.Phase != model.PhaseSwitching &&
 		t.task.Phase != model.PhaseDraining
 }
 
-func (t *turn) scheduled() Action {
+func (t *decider) scheduled() Action {
 	if t.now.Before(t.op.StartAt) {
 		return Action{Activity: "starts in " + phrase.Duration(t.op.StartAt.Sub(t.now))}
 	}
@@ -140,7 +140,7 @@ func (t *turn) scheduled() Action {
 }
 
 // paused gives up a task that has stopped nothing yet, and ends an operation that is cancelled.
-func (t *turn) paused() Action {
+func (t *decider) paused() Action {
 	switch {
 	case t.canWithdraw():
 		return t.withdraw()
@@ -153,9 +153,9 @@ func (t *turn) paused() Action {
 
 // withdraw returns a server to service that this operation has drained, and that was not stopped.
 // If the command was about to be repeated, the server may be half upgraded, and stays drained.
-func (t *turn) withdraw() Action {
+func (t *decider) withdraw() Action {
 	d := t.Downtime(t.task.Instance)
-	if t.task.Run != "" && d != nil {
+	if t.task.BootID != "" && d != nil {
 		t.task.Phase = model.PhaseCommand
 		t.op = failed(t.op, "the command was not repeated"+phrase.Colon(t.op.Message))
 		if t.op.IsCancelling {
@@ -163,7 +163,7 @@ func (t *turn) withdraw() Action {
 		}
 		return t.commit()
 	}
-	t.task.Run = ""
+	t.task.BootID = ""
 	a := t.enter(model.PhaseWaiting)
 	if isDrainOf(&t.op, d) {
 		a.Change.Undrain = d.Instance
@@ -172,7 +172,7 @@ func (t *turn) withdraw() Action {
 }
 
 // begin starts the next task. The primary comes last, whichever server that is by now.
-func (t *turn) begin() Action {
+func (t *decider) begin() Action {
 	for n := range t.op.Tasks {
 		if x := &t.op.Tasks[n]; x.Phase == model.PhaseWaiting && (t.task == nil || t.task.Instance == t.PrimaryAddr) {
 			t.task = x
@@ -198,7 +198,7 @@ func (t *turn) begin() Action {
 	return t.drain()
 }
 
-func (t *turn) drain() Action {
+func (t *decider) drain() Action {
 	switch no := t.refuseStop(); {
 	case no != nil:
 		return t.blocked(no)
@@ -214,7 +214,7 @@ func (t *turn) drain() Action {
 }
 
 // refuseStop says why the server must not be stopped now.
-func (t *turn) refuseStop() *model.Refusal {
+func (t *decider) refuseStop() *model.Refusal {
 	if t.op.Kind == model.RollingRestart {
 		if no := refuseUnhealthy(t.Cluster, &t.op, t.server); no != nil {
 			return no
@@ -223,7 +223,7 @@ func (t *turn) refuseStop() *model.Refusal {
 	return refuseDrain(t.Cluster, t.server)
 }
 
-func (t *turn) switchOver() Action {
+func (t *decider) switchOver() Action {
 	if no := refuseSwitchover(t.Cluster, &t.op); no != nil {
 		return t.blocked(no)
 	}
@@ -238,7 +238,7 @@ func (t *turn) switchOver() Action {
 }
 
 // switching repeats the request until the primary has changed. Its ID prevents a second switchover.
-func (t *turn) switching() Action {
+func (t *decider) switching() Action {
 	switch {
 	case t.server != t.Primary && t.op.Kind == model.ScheduledSwitchover &&
 		cmp.Or(t.op.To, t.PrimaryAddr) == t.PrimaryAddr:
@@ -252,7 +252,7 @@ func (t *turn) switching() Action {
 	return Action{Activity: fmt.Sprintf("switching over from %s", t.PrimaryAddr), Switchover: switchoverRequest(&t.op)}
 }
 
-func (t *turn) draining() Action {
+func (t *decider) draining() Action {
 	a := t.server.Addr
 	if t.server == t.Primary || t.Downtime(a) == nil {
 		return t.withdraw()
@@ -273,7 +273,7 @@ func (t *turn) draining() Action {
 	case t.op.Kind == model.DrainServer:
 		return t.finishDrain()
 	}
-	t.task.Run = cmp.Or(t.server.Run(), t.server.Record.Run)
+	t.task.BootID = cmp.Or(t.server.BootID(), t.server.Record.BootID)
 	action := t.enter(model.PhaseCommand)
 	action.Activity, action.Restart = fmt.Sprintf("running the command %q for %s", t.op.Command, a), a
 	return action
@@ -281,7 +281,7 @@ func (t *turn) draining() Action {
 
 // finishDrain takes over the drain of another operation, which would otherwise end it when it is
 // resumed.
-func (t *turn) finishDrain() Action {
+func (t *decider) finishDrain() Action {
 	a := t.enter(model.PhaseDone)
 	if d := *t.Downtime(t.server.Addr); d.IsDrain() && !isDrainOf(&t.op, &d) {
 		d.Operation, d.By, d.Reason = t.op.ID, t.op.By, cmp.Or(t.op.Reason, t.op.String())
@@ -292,7 +292,7 @@ func (t *turn) finishDrain() Action {
 
 // interrupted repeats only MySQL's CLONE. The result of a user's command is unknown, and the
 // command may even be running still.
-func (t *turn) interrupted() Action {
+func (t *decider) interrupted() Action {
 	if t.task.Phase == model.PhaseCopying && t.Policy.Clone.Command == "" {
 		return t.enter(model.PhaseWaiting)
 	}
@@ -309,10 +309,10 @@ func wasStoppedBefore(i *assess.Server, drain *model.Downtime) bool {
 	return i.Record.Held.Any()
 }
 
-func (t *turn) starting() Action {
+func (t *decider) starting() Action {
 	i, d := t.server, t.Downtime(t.server.Addr)
 	const stopTime = time.Minute // a command may only ask a service manager for the restart
-	isInSameRun := t.task.Run != "" && i.Fresh() && !i.RestartedSince(t.task.Run)
+	isInSameRun := t.task.BootID != "" && i.Fresh() && !i.RestartedSince(t.task.BootID)
 	switch {
 	case t.op.Kind == model.RollingRestart && d != nil && !isDrainOf(&t.op, d):
 		return t.blocked(refuseDrained(t.Cluster, i))
@@ -345,7 +345,7 @@ func (t *turn) starting() Action {
 }
 
 // replaceData begins an addition or a rejoin.
-func (t *turn) replaceData() Action {
+func (t *decider) replaceData() Action {
 	if !t.op.Clone && !t.op.Discard {
 		return t.enter(model.PhaseAttaching)
 	}
@@ -357,8 +357,8 @@ func (t *turn) replaceData() Action {
 		return t.blocked(no)
 	}
 	last := steps[len(steps)-1]
-	phase, changesData := map[model.Act]model.Phase{model.Clone: model.PhaseCopying,
-		model.Discard: model.PhaseReverting}[last.Act]
+	phase, changesData := map[model.StepKind]model.Phase{model.Clone: model.PhaseCopying,
+		model.Discard: model.PhaseReverting}[last.Kind]
 	if !changesData {
 		return t.enter(model.PhaseAttaching)
 	}
@@ -373,7 +373,7 @@ func (t *turn) replaceData() Action {
 
 // attaching starts replication. The source is chosen only now, because the primary may have
 // changed.
-func (t *turn) attaching() Action {
+func (t *decider) attaching() Action {
 	var steps []model.Step
 	var no *model.Refusal
 	switch i := t.server; {
@@ -400,7 +400,7 @@ func (t *turn) attaching() Action {
 
 // catchingUp waits until a replica does everything that the policy expects of it. The usual rules
 // give it reads and let it acknowledge.
-func (t *turn) catchingUp() Action {
+func (t *decider) catchingUp() Action {
 	i := t.server
 	if i == t.Primary {
 		return t.enter(model.PhaseDone)
@@ -424,12 +424,12 @@ func (t *turn) catchingUp() Action {
 	test := t.Preflight().LastTest(i.Addr)
 	isCurrent := test != nil && t.Snapshot.TakenAt.Sub(test.At) <= t.now.Sub(t.task.Since)
 	if !isCurrent || (no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter) {
-		a := t.await("see `remora doctor`", "the rehearsal of %s", i.Addr)
+		a := t.await("see `remora doctor`", "the preflight of %s", i.Addr)
 		if isCurrent {
 			a = t.blocked(no)
 		}
 		if a.Change == nil {
-			a.Rehearse = i.Addr
+			a.Preflight = i.Addr
 		}
 		return a
 	}
@@ -441,7 +441,7 @@ func (t *turn) catchingUp() Action {
 }
 
 // joining is [turn.catchingUp] for a member of a group. Its donor must be synced again too.
-func (t *turn) joining() Action {
+func (t *decider) joining() Action {
 	for _, i := range t.Membership().Members() {
 		if why := t.Membership().WhyNotSynced(i); why != nil && (i == t.server || t.Membership().WhyNotInMajority(i) == nil) {
 			return t.await("see the error log of that member", "%s, which %s", i.Addr, why)
@@ -454,7 +454,7 @@ func (t *turn) joining() Action {
 }
 
 // setsGoal notes what the primary has now, unless the task has a goal.
-func (t *turn) setsGoal() bool {
+func (t *decider) setsGoal() bool {
 	if !t.task.Goal.Empty() || t.Primary.Executed.Empty() {
 		return false
 	}
@@ -464,7 +464,7 @@ func (t *turn) setsGoal() bool {
 
 const seeStatus = "see `remora status`"
 
-func (t *turn) refuseBroken() *model.Refusal {
+func (t *decider) refuseBroken() *model.Refusal {
 	switch i := t.server; {
 	case !t.Primary.Fresh():
 		return refuse("primary", t.PrimaryAddr, seeStatus, "primary %s is unavailable", t.PrimaryAddr)
@@ -472,8 +472,8 @@ func (t *turn) refuseBroken() *model.Refusal {
 		return refuse("stale", i.Addr, "start the server", "%s is unavailable (%s)", i.Addr, i.Reach.Describe())
 	case i.Writable():
 		return refuse("writable", i.Addr, "set read_only in its option file", "%s is writable", i.Addr)
-	case i.IsDoubted():
-		return refuse("incomplete", i.Addr, seeStatus, "%s", i.Trust.Message)
+	case i.IsTainted():
+		return refuse("incomplete", i.Addr, seeStatus, "%s", i.Integrity.Message)
 	case !i.Replicates() || !t.ReplicatesFrom(i.Addr, t.PrimaryAddr):
 		x := cmp.Or(i.Channel(), &assess.Channel{})
 		return refuse("stopped", i.Addr, seeStatus, "%s does not replicate%s", i.Addr, phrase.Colon(cmp.Or(x.SQLError,
@@ -482,7 +482,7 @@ func (t *turn) refuseBroken() *model.Refusal {
 	return nil
 }
 
-// refuseUntested returns what the rehearsal has found on the server.
+// refuseUntested returns what the preflight has found on the server.
 func refuseUntested(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	if list := c.Preflight().WhyStepsFail(i); len(list) > 0 {
 		return &list[0]
@@ -491,13 +491,13 @@ func refuseUntested(c *assess.Cluster, i *assess.Server) *model.Refusal {
 		return refuse("users", i.Addr, "correct these accounts, or load their authentication plugin", "%s", why)
 	}
 	if i.Unread != "" {
-		return refuse("rehearsal", i.Addr, "after an upgrade of MariaDB, run mariadb-upgrade", "%s", i.Unread)
+		return refuse("preflight", i.Addr, "after an upgrade of MariaDB, run mariadb-upgrade", "%s", i.Unread)
 	}
 	return nil
 }
 
 // refuseUnused says that the server does not yet acknowledge or serve reads, although it should.
-func (t *turn) refuseUnused() *model.Refusal {
+func (t *decider) refuseUnused() *model.Refusal {
 	i := t.server
 	acknowledges := t.Policy.Durability == policy.SemiSync && i.CanAcknowledge() && i.ChannelTo(t.PrimaryAddr) != nil
 	mayLackCommits := i.Record.Acks.Discarded != nil && !t.Primary.IsTopServer // the upstream has those of a standby
@@ -511,17 +511,17 @@ func (t *turn) refuseUnused() *model.Refusal {
 	return nil
 }
 
-func (t *turn) commit() Action {
+func (t *decider) commit() Action {
 	return Action{Change: &model.OperationChange{Operation: t.op}}
 }
 
-func (t *turn) enter(phase model.Phase) Action {
+func (t *decider) enter(phase model.Phase) Action {
 	t.task.Phase, t.task.Since, t.task.Goal = phase, t.now, gtid.Set{}
 	return t.commit()
 }
 
 // await waits for something that takes time, until the timeout of the phase.
-func (t *turn) await(remedy, format string, args ...any) Action {
+func (t *decider) await(remedy, format string, args ...any) Action {
 	what := fmt.Sprintf(format, args...)
 	if t.now.Sub(t.task.Since) > t.op.Timeout.D() {
 		return t.fail(refuse("timeout", t.task.Instance, remedy, "Remora waited %s for %s", t.op.Timeout, what))
@@ -530,14 +530,14 @@ func (t *turn) await(remedy, format string, args ...any) Action {
 }
 
 // blocked waits a moment for the end of a problem, such as missing readings after an election.
-func (t *turn) blocked(no *model.Refusal) Action {
+func (t *decider) blocked(no *model.Refusal) Action {
 	if since := t.op.Progress.BlockedSince; !since.IsZero() && t.now.Sub(since) > patience {
 		return t.fail(no)
 	}
 	return Action{Activity: no.Message + phrase.When(no.Remedy != "", "; if that lasts, %s", no.Remedy), IsBlocked: true}
 }
 
-func (t *turn) fail(no *model.Refusal) Action {
+func (t *decider) fail(no *model.Refusal) Action {
 	t.op.State, t.op.Message = model.OperationFailed, no.Message
 	t.op.Remedy = fmt.Sprintf("%s. Then %s", no.Remedy, resumeCommand(&t.op))
 	if t.task != nil && t.task.Phase == model.PhaseDraining {
@@ -547,7 +547,7 @@ func (t *turn) fail(no *model.Refusal) Action {
 }
 
 // canWithdraw says that the current task has not stopped its server, and runs no switchover.
-func (t *turn) canWithdraw() bool {
+func (t *decider) canWithdraw() bool {
 	if t.task == nil {
 		return false
 	}

@@ -21,7 +21,7 @@ import (
 
 // drawIncompleteCase returns a random case in which some servers were never read, as after a change
 // of the leader.
-func drawIncompleteCase(t *rapid.T) *model.Case {
+func drawIncompleteCase(t *rapid.T) *model.Input {
 	b := scene.DrawCase(t)
 	b.Case.Request = nil
 	if scene.OneOf(t, "is healthy", false, true) {
@@ -41,13 +41,13 @@ func drawIncompleteCase(t *rapid.T) *model.Case {
 }
 
 // withReplicaX returns a healthy case with one more replica, x:3306, after a change of its reading.
-func withReplicaX(change func(*topology.State)) *model.Case {
+func withReplicaX(change func(*topology.State)) *model.Input {
 	ownHost := scene.With(func(st *topology.State) { st.Machine = "x" })
 	return &scene.Primary("a").Replica("b").Replica("x", ownHost, scene.With(change)).Case
 }
 
 // drawOperation adds an operation in any state to a case, and may drain its server.
-func drawOperation(t *rapid.T, c *model.Case) model.Operation {
+func drawOperation(t *rapid.T, c *model.Input) model.Operation {
 	a := scene.OneOf[topology.Addr](t, "server", "a:3306", "b:3306", "b:3306", "c:3306", "z:3306")
 	now := c.Snapshot.TakenAt
 	op := model.Operation{ID: "main-op1", StartedAt: now, Order: model.Order{Timeout: policy.Duration(time.Hour),
@@ -83,7 +83,7 @@ func drawOperation(t *rapid.T, c *model.Case) model.Operation {
 
 // drawDrainedRestart adds a rolling restart that has drained its server. drawOperation alone leads
 // to a restart in only one of about 400 cases.
-func drawDrainedRestart(t *rapid.T, c *model.Case) model.Operation {
+func drawDrainedRestart(t *rapid.T, c *model.Input) model.Operation {
 	a := scene.At(scene.OneOf(t, "server", "b", "c", "b", "a"))
 	now := c.Snapshot.TakenAt
 	op := model.Operation{ID: "main-op1", StartedAt: now, State: model.OperationRunning,
@@ -99,7 +99,7 @@ func drawDrainedRestart(t *rapid.T, c *model.Case) model.Operation {
 // No decision fails for a server without a reading, and no server is stopped that clients need.
 func TestOperationsInAnyState(t *testing.T) {
 	restarts := 0
-	check := func(t *rapid.T, input *model.Case, draw func(*rapid.T, *model.Case) model.Operation) {
+	check := func(t *rapid.T, input *model.Input, draw func(*rapid.T, *model.Input) model.Operation) {
 		now, before := input.Snapshot.TakenAt, assess.Of(input)
 		with := *input
 		op := draw(t, &with)

@@ -95,7 +95,7 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	return nil
 }
 
-func isClone(s model.Step) bool { return s.Act == model.Clone }
+func isClone(s model.Step) bool { return s.Kind == model.Clone }
 
 // planRestarts puts each replica before its source, because an older server may be unable to follow
 // a newer one.
@@ -171,7 +171,7 @@ func RefuseAfterSaving(c *assess.Cluster, op *model.Operation, saved model.Step)
 
 // without assesses the cluster without an operation, which would otherwise refuse its own steps.
 func without(c *assess.Cluster, op *model.Operation) *assess.Cluster {
-	return c.With(func(x *model.Case) {
+	return c.With(func(x *model.Input) {
 		x.Operations = xslices.Filter(x.Operations, func(o model.Operation) bool { return o.ID != op.ID })
 	})
 }
@@ -193,8 +193,8 @@ func refuseUnhealthy(c *assess.Cluster, op *model.Operation, next *assess.Server
 			return refuse("stale", i.Addr, remedy, "%s is unavailable (%s)", i.Addr, i.Reach.Describe())
 		case c.Activity().OperationOn(i.Addr) != nil:
 			return refuseConflict(c.Activity().OperationOn(i.Addr))
-		case i.IsDoubted():
-			return refuse("incomplete", i.Addr, remedy, "%s", i.Trust.Message)
+		case i.IsTainted():
+			return refuse("incomplete", i.Addr, remedy, "%s", i.Integrity.Message)
 		case c.IsMember(i):
 			if why := c.Membership().WhyNotSynced(i); why != nil {
 				return refuse("group", i.Addr, remedy, "%s %s", i.Addr, why)
@@ -288,7 +288,7 @@ func switchoverRequest(op *model.Operation) *model.Request {
 func refuseSwitchover(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	r := switchoverRequest(op)
 	r.ID = ""
-	d := kind.Examine(c.With(func(x *model.Case) { x.Request = r })).Decision
+	d := kind.Examine(c.With(func(x *model.Input) { x.Request = r })).Decision
 	switch {
 	case d.Intent == nil && len(d.Refusals) > 0:
 		return &d.Refusals[0]

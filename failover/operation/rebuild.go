@@ -94,7 +94,7 @@ func rebuildWarnings(c *assess.Cluster, top *assess.Server) []string {
 }
 
 // rebuilding continues a rebuild.
-func (t *turn) rebuilding() Action {
+func (t *decider) rebuilding() Action {
 	n := slices.IndexFunc(t.op.Tasks, func(x model.Task) bool { return x.Phase != model.PhaseDone })
 	if n < 0 {
 		return t.begin()
@@ -118,7 +118,7 @@ func (t *turn) rebuilding() Action {
 	return phases[t.task.Phase](t)
 }
 
-func (t *turn) copyUpstream() Action {
+func (t *decider) copyUpstream() Action {
 	if no := repair.RefuseRebuild(t.Cluster, t.op.AllowDataLoss); no != nil {
 		return t.blocked(no)
 	}
@@ -130,7 +130,7 @@ func (t *turn) copyUpstream() Action {
 	return t.copy()
 }
 
-func (t *turn) copyTop() Action {
+func (t *decider) copyTop() Action {
 	switch {
 	case t.server.Record.Cloning == nil: // it has got a copy meanwhile
 		return t.enter(model.PhaseAttaching)
@@ -146,23 +146,23 @@ func (t *turn) copyTop() Action {
 
 // hasUncheckedData says that the server of the task was unavailable during the checks, or has been
 // written since.
-func (t *turn) hasUncheckedData() bool {
+func (t *decider) hasUncheckedData() bool {
 	known := t.Primary.Executed.Set().Union(t.Site.Reverted)
 	return t.server.Fresh() && (t.server.Record.Cloning.HasUncheckedData() || !known.Contains(t.server.Executed.Set()))
 }
 
 // copy replaces the data of the server of the task. Its replicas must not follow it meanwhile.
-func (t *turn) copy() Action {
+func (t *decider) copy() Action {
 	i := t.server
 	if !i.Fresh() {
 		return t.blocked(refuse("stale", i.Addr, "start the server", "%s is unavailable (%s)", i.Addr, i.Reach.Describe()))
 	}
 	var steps []model.Step
 	for _, r := range xslices.Filter(t.ReplicasOf(i.Addr), (*assess.Server).Fresh) {
-		steps = append(steps, model.Step{Act: model.StopReceiving, Target: r.Addr, Source: r.ChannelTo(i.Addr).Addr})
+		steps = append(steps, model.Step{Kind: model.StopReceiving, Target: r.Addr, Source: r.ChannelTo(i.Addr).Addr})
 	}
-	steps = append(steps, model.Step{Act: model.SetReadOnly, Target: i.Addr},
-		model.Step{Act: model.Clone, Target: i.Addr, Source: t.task.Donor, Wait: t.op.Timeout})
+	steps = append(steps, model.Step{Kind: model.SetReadOnly, Target: i.Addr},
+		model.Step{Kind: model.Clone, Target: i.Addr, Source: t.task.Donor, Wait: t.op.Timeout})
 	a := t.run(steps)
 	if a.HasWork() {
 		a.Change = t.enter(model.PhaseCopying).Change
@@ -172,7 +172,7 @@ func (t *turn) copy() Action {
 
 // run lets the guard check steps. [repair.RefuseRebuild] has already looked for the last copy of
 // data, in the whole site.
-func (t *turn) run(steps []model.Step) Action {
+func (t *decider) run(steps []model.Step) Action {
 	for n := range steps {
 		steps[n].Reason = "the site is being rebuilt"
 	}
@@ -184,25 +184,25 @@ func (t *turn) run(steps []model.Step) Action {
 }
 
 // afterCopy removes the channels that a copy has inherited from its donor.
-func (t *turn) afterCopy(isTop bool) Action {
+func (t *decider) afterCopy(isTop bool) Action {
 	i := t.server
 	switch {
 	case !i.Fresh() || i.ReadAt.Before(t.LocalTime(t.task.Since)):
 		return t.await("start the server", "%s to start", i.Addr)
-	case !i.IsClosed() || i.UpstreamChannel() != nil:
-		return t.run([]model.Step{{Act: model.SetReadOnly, Target: i.Addr}})
+	case !i.IsReadOnly() || i.UpstreamChannel() != nil:
+		return t.run([]model.Step{{Kind: model.SetReadOnly, Target: i.Addr}})
 	case !isTop:
 		return t.enter(model.PhaseAttaching)
 	case i.IsReplica():
-		return t.run([]model.Step{{Act: model.Detach, Target: i.Addr}})
+		return t.run([]model.Step{{Kind: model.Detach, Target: i.Addr}})
 	case i.Commits.IsEnabled: // its applier would wait for a replica
-		return t.run([]model.Step{{Act: model.SetSemiSync, Target: i.Addr, SemiSync: &model.SemiSyncPlan{}}})
+		return t.run([]model.Step{{Kind: model.SetSemiSync, Target: i.Addr, SemiSync: &model.SemiSyncPlan{}}})
 	}
 	return t.becomeTop()
 }
 
 // becomeTop repeats the checks, because the upstream may have lost transactions during the copy.
-func (t *turn) becomeTop() Action {
+func (t *decider) becomeTop() Action {
 	if no := repair.RefuseRebuild(t.Cluster, t.op.AllowDataLoss); no != nil {
 		return t.blocked(no)
 	}
@@ -230,7 +230,7 @@ func (t *turn) becomeTop() Action {
 }
 
 // followingUpstream waits until the new top server has all that the old one may have had.
-func (t *turn) followingUpstream() Action {
+func (t *decider) followingUpstream() Action {
 	source, _ := t.Sites().UpstreamSource()
 	x := t.Primary.UpstreamChannel()
 	switch {

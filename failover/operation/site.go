@@ -181,7 +181,7 @@ func planTakeover(c *assess.Cluster, op *model.Operation, site *model.Site, isFo
 	site.Takeover = model.Takeover{Generation: site.Generation, To: c.PrimaryAddr,
 		From: cmp.Or(c.Upstream.Report, &model.SiteReport{Primary: site.Source}).Primary}
 	site.IsTakeover, site.WasReplaced, site.Forward, site.Holds = true, false, nil, false
-	site.Witnesses, site.Reverting, site.DiscardsRelayLog = standby.Witnesses(c), gtid.Set{}, discardsRelayLog
+	site.SidecarProcesses, site.Reverting, site.DiscardsRelayLog = standby.SidecarProcesses(c), gtid.Set{}, discardsRelayLog
 	return nil
 }
 
@@ -218,8 +218,8 @@ func dataGaps(c *assess.Cluster) (list []*model.Refusal) {
 		list = append(list, refuse("incomplete", c.PrimaryAddr, seeStatus, "%s may lack data: %s", c.PrimaryAddr,
 			c.Site.Obstacle))
 	}
-	if c.Primary.IsDoubted() {
-		list = append(list, refuse("incomplete", c.PrimaryAddr, seeStatus, "%s", c.Primary.Trust.Message))
+	if c.Primary.IsTainted() {
+		list = append(list, refuse("incomplete", c.PrimaryAddr, seeStatus, "%s", c.Primary.Integrity.Message))
 	}
 	return list
 }
@@ -279,7 +279,7 @@ func refuseSiteRejoin(c *assess.Cluster, op *model.Operation) *model.Refusal {
 }
 
 // ofSite reports the progress of an operation of the site, and ends it.
-func (t *turn) ofSite() Action {
+func (t *decider) ofSite() Action {
 	site, x := t.Site, t.Primary.UpstreamChannel()
 	isOwn, leaves := site.Operation == t.op.ID, t.op.Kind == model.SiteSwitch && t.Upstream.Site != ""
 	isFollowing := site.State == model.SiteStandby && x != nil && x.Runs() && t.Sites().AheadOfUpstream().Empty()
@@ -300,7 +300,7 @@ func (t *turn) ofSite() Action {
 }
 
 // untilFollowing waits for the channel of a standby. hasLeft says that it has just been active.
-func (t *turn) untilFollowing(hasLeft bool) Action {
+func (t *decider) untilFollowing(hasLeft bool) Action {
 	isLate := t.now.Sub(t.op.StartedAt) > t.op.Timeout.D()
 	isReverted := t.op.Kind == model.SiteRejoin && t.Sites().OnlyAtThisSite().Empty() && !t.Sites().IsRewritingHistory()
 	switch {
@@ -314,7 +314,7 @@ func (t *turn) untilFollowing(hasLeft bool) Action {
 	return Action{Activity: standby.Activity(t.Cluster)}
 }
 
-func (t *turn) endOfSite(why string) Action {
+func (t *decider) endOfSite(why string) Action {
 	t.op.State = model.OperationCancelled
 	if !t.op.IsCancelling {
 		t.op.State, t.op.Message = model.OperationFailed, why

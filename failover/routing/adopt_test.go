@@ -45,7 +45,7 @@ func TestAdopt(t *testing.T) {
 			Rule("x", policy.ServerRule{Ignore: true}), scene.At("a"), ""},
 		{"the primary replicates from an unknown server", scene.Primary("a", scene.Feeds("x")).Replica("b"), "",
 			"a:3306 is writable, but it replicates from x:3306"},
-		{"the login is refused", scene.Primary("a").With(func(c *model.Case) {
+		{"the login is refused", scene.Primary("a").With(func(c *model.Input) {
 			i := &c.Snapshot.Instances[0]
 			i.Reach, i.Views[0].Reach, i.Views[0].Error = topology.Unclear, topology.Denied, "Error 1045"
 		}), "", "a:3306 rejects Remora's login: Error 1045"},

@@ -32,7 +32,7 @@ func uninterruptedReaders(c *assess.Cluster, writer topology.Addr, stopped ...to
 	var connecting []topology.Addr
 	for _, r := range c.Snapshot.Route.Readers {
 		src := c.Server(r.Addr).Channel()
-		if r.Leaving && src != nil && src.IO != topology.ThreadYes && !c.Dead(writer) {
+		if r.Leaving && src != nil && src.IO != topology.ThreadYes && !c.IsDead(writer) {
 			connecting = append(connecting, r.Addr)
 		}
 	}
@@ -49,10 +49,10 @@ func isServing(r topology.Reader) bool { return !r.Leaving }
 // interruptsReplica says that a repair stops replication on a working replica for a moment.
 // ProxySQL would shun it then, and end the reads that are running there.
 func interruptsReplica(c *assess.Cluster, s model.Step) bool {
-	if s.Undo != "" || s.Act == model.StopReplica {
+	if s.Undo != "" || s.Kind == model.StopReplica {
 		return true
 	}
-	return s.Act == model.SetSemiSync && s.Target != c.PrimaryAddr && c.Server(s.Target).MustReconnectFor(s.SemiSync)
+	return s.Kind == model.SetSemiSync && s.Target != c.PrimaryAddr && c.Server(s.Target).MustReconnectFor(s.SemiSync)
 }
 
 // WithdrawalWait is how long a repair waits for the proxies to stop sending reads to its target.

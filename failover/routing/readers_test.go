@@ -20,7 +20,7 @@ import (
 // A new leader has no views of some instances yet. They must keep their reads.
 func TestAReaderWithoutAReadingKeepsItsReads(t *testing.T) {
 	for _, x := range []struct {
-		reach  topology.Verdict
+		reach  topology.Reachability
 		serves bool
 		want   int
 	}{{topology.Unclear, true, 1}, {topology.Partial, true, 1}, {topology.Down, true, 0}, {topology.Unclear, false, 0}} {
@@ -220,7 +220,7 @@ func TestTheRouteOfAFailoverKeepsTheReadersThatMove(t *testing.T) {
 	want := topology.Route{Cluster: "main", Writer: scene.At("b"), Mode: topology.Open, At: scene.Noon,
 		Readers: []topology.Reader{{Addr: scene.At("c")}}, Instances: []topology.Addr{scene.At("a"), scene.At("b"),
 			scene.At("c")},
-		Replication: []topology.Link{{Addr: scene.At("b"), ID: "2", Source: scene.At("a")}}} // a person has stopped c
+		Replication: []topology.ListedServer{{Addr: scene.At("b"), ID: "2", Source: scene.At("a")}}} // a person has stopped c
 	if diff := cmp.Diff(want, r); diff != "" {
 		t.Error(diff)
 	}

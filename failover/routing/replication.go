@@ -21,12 +21,12 @@ func AllStored(c *assess.Cluster, epoch uint64) bool {
 //
 // While a sidecar is behind, no server is left out that the current route lists. The leader does
 // not know which routes that sidecar gets, so the move of such a server would no longer count.
-func ReplicationOf(c *assess.Cluster, writer topology.Addr) (list []topology.Link) {
+func ReplicationOf(c *assess.Cluster, writer topology.Addr) (list []topology.ListedServer) {
 	isBehind := !AllStored(c, c.Snapshot.Route.Epoch) || slices.ContainsFunc(c.Snapshot.Proxies,
 		func(p topology.Proxy) bool { return p.Silent })
 	before := c.Snapshot.Route.Listed()
 	for _, i := range c.Servers {
-		link := topology.Link{Addr: i.Addr, ID: i.ID(), Source: writer}
+		link := topology.ListedServer{Addr: i.Addr, ID: i.ID(), Source: writer}
 		switch {
 		case i.Addr == writer:
 			link.Source = sourceOf(i)

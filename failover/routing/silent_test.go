@@ -17,7 +17,7 @@ func TestTheServersThatConfirmARoute(t *testing.T) {
 			b.Case.Snapshot.Proxies[n].StoredEpoch = scene.RouteEpoch
 		}
 		for _, name := range names {
-			b.Case.Snapshot.Route.Replication = append(b.Case.Snapshot.Route.Replication, topology.Link{Addr: scene.At(name)})
+			b.Case.Snapshot.Route.Replication = append(b.Case.Snapshot.Route.Replication, topology.ListedServer{Addr: scene.At(name)})
 		}
 		return b
 	}
@@ -45,7 +45,7 @@ func TestTheServersThatConfirmARoute(t *testing.T) {
 // The leader can fail during this failover or the next one, and its proxy is silent then.
 func TestAFailoverListsANewReplica(t *testing.T) {
 	b := scene.Three().Kill("a")
-	b.Case.Snapshot.Route.Replication = []topology.Link{{Addr: scene.At("a")}, {Addr: scene.At("b")}}
+	b.Case.Snapshot.Route.Replication = []topology.ListedServer{{Addr: scene.At("a")}, {Addr: scene.At("b")}}
 	if listed := routing.RouteTo(b.Begin().Assessed(), scene.At("b")).Listed(); !slices.Contains(listed, scene.At("c")) {
 		t.Errorf("the new route lists %v", listed)
 	}

@@ -100,7 +100,7 @@ func (s *site) record() model.Site { return *cmp.Or(s.cluster().Site, &model.Sit
 func (s *site) assessed() *assess.Cluster {
 	cl, spec, reading := s.cluster(), s.state.Spec("main"), s.server
 	s.upstream.Upstream = spec.Upstream
-	return assess.Of(&model.Case{Policy: spec.Policy.Excluding(spec.Upstream), Site: cl.Site, Upstream: s.upstream,
+	return assess.Of(&model.Input{Policy: spec.Policy.Excluding(spec.Upstream), Site: cl.Site, Upstream: s.upstream,
 		Operations: cl.Operations, Records: cl.Records, Rescued: cl.Rescued, ActiveFindings: s.findings,
 		LeaseTime: policy.Duration(2 * time.Second), NeedsProxy: true,
 		Snapshot: topology.Snapshot{Cluster: "main", TakenAt: s.now, Observers: []string{"n"}, Route: cl.Desired(),
@@ -140,7 +140,7 @@ func (s *site) examine() {
 		}
 		s.findings = append(s.findings, active)
 	}
-	if standby.IsUnwitnessed(c) {
+	if standby.MayHaveMissedTakeover(c) {
 		return
 	}
 	s.commit(ledger.Command{UpdateRecords: &ledger.UpdateRecords{Cluster: "main",
@@ -159,7 +159,7 @@ func (s *site) examine() {
 func (s *site) execute(step model.Step) {
 	s.log("%s", step)
 	st, plan := &s.server, standby.PlanFor(s.state.Spec("main").Upstream, s.cluster().Site)
-	switch act := step.Act; {
+	switch act := step.Kind; {
 	case act == model.SetReadOnly:
 		st.ReadOnly, st.SuperReadOnly, st.Upstream = true, true, nil
 	case (act == model.Promote || act == model.SetWritable) && plan.Standby != "":

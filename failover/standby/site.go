@@ -30,23 +30,23 @@ const (
 	closedFor = 500 * time.Millisecond
 )
 
-// turn is one decision about a site.
-type turn struct {
+// decider is one decision about a site.
+type decider struct {
 	*assess.Cluster
 	next  model.Site
 	other *model.SiteReport // nil if it does not report
 }
 
-var states = map[model.SiteState]func(*turn){
-	"":                  func(t *turn) { t.enter(model.SiteActive, "the cluster has an upstream now") },
-	model.SiteActive:    (*turn).active,
-	model.SitePausing:   (*turn).pausing,
-	model.SiteSealing:   (*turn).sealing,
-	model.SiteSealed:    (*turn).sealed,
-	model.SiteWithdrawn: (*turn).withdrawn,
-	model.SiteAsking:    (*turn).asking,
-	model.SiteStandby:   (*turn).standby,
-	model.SiteOpening:   (*turn).opening,
+var states = map[model.SiteState]func(*decider){
+	"":                  func(t *decider) { t.enter(model.SiteActive, "the cluster has an upstream now") },
+	model.SiteActive:    (*decider).active,
+	model.SitePausing:   (*decider).pausing,
+	model.SiteSealing:   (*decider).sealing,
+	model.SiteSealed:    (*decider).sealed,
+	model.SiteWithdrawn: (*decider).withdrawn,
+	model.SiteAsking:    (*decider).asking,
+	model.SiteStandby:   (*decider).standby,
+	model.SiteOpening:   (*decider).opening,
 }
 
 // Next returns the next record of the site; nil if it stays as it is. No step of [NextStep] may be
@@ -55,15 +55,15 @@ func Next(c *assess.Cluster) *model.Site {
 	if !c.Upstream.IsSet() || c.Observed || c.PrimaryAddr == "" {
 		return nil
 	}
-	t := &turn{Cluster: c, next: c.Site, other: c.Sites().OtherSite()}
+	t := &decider{Cluster: c, next: c.Site, other: c.Sites().OtherSite()}
 	switch {
 	case t.isReplaced():
 		t.yield()
-	case IsUnwitnessed(c):
+	case MayHaveMissedTakeover(c):
 		t.afterRestart()
 	default:
 		states[c.Site.State](t)
-		t.noteWitnesses()
+		t.noteSidecarProcesses()
 		t.noteSource()
 		t.noteLoss()
 	}
@@ -73,16 +73,16 @@ func Next(c *assess.Cluster) *model.Site {
 	return &t.next
 }
 
-func (t *turn) enter(state model.SiteState, format string, args ...any) {
+func (t *decider) enter(state model.SiteState, format string, args ...any) {
 	t.next.State, t.next.Message, t.next.Holds = state, fmt.Sprintf(format, args...), false
 }
 
 // lasted is the time since the state began.
-func (t *turn) lasted() time.Duration { return t.Snapshot.TakenAt.Sub(t.LocalTime(t.Site.Since)) }
+func (t *decider) lasted() time.Duration { return t.Snapshot.TakenAt.Sub(t.LocalTime(t.Site.Since)) }
 
 // isReplaced says that the other site has the right to accept writes, and that this one is no
 // standby yet.
-func (t *turn) isReplaced() bool {
+func (t *decider) isReplaced() bool {
 	own, other := t.Site, t.other
 	if other == nil || own.State == model.SiteStandby || other.State == model.SiteStandby {
 		return false
@@ -93,7 +93,7 @@ func (t *turn) isReplaced() bool {
 	return other.State.MayWrite() && !own.State.MayWrite()
 }
 
-func (t *turn) yield() {
+func (t *decider) yield() {
 	if t.Site.State == model.SiteSealed && !t.other.IsOpen && !t.other.IsTakeover && t.lasted() < t.timeout() {
 		return // a second route would delay the writes that the proxies hold
 	}
@@ -102,19 +102,19 @@ func (t *turn) yield() {
 		event = "has taken over"
 	}
 	t.enter(model.SiteStandby, "the other site %s in generation %d", event, t.other.Generation)
-	t.next.WasReplaced, t.next.IsTakeover, t.next.Follower = t.other.IsTakeover, false, ""
+	t.next.WasReplaced, t.next.IsTakeover, t.next.ChannelBoot = t.other.IsTakeover, false, ""
 	if t.other.IsTakeover {
 		t.next.Takeover = model.Takeover{Generation: t.other.Generation, To: t.other.Primary}
-		if len(t.Site.Witnesses) > 0 { // a new ledger does not know whether the servers were rebuilt
+		if len(t.Site.SidecarProcesses) > 0 { // a new ledger does not know whether the servers were rebuilt
 			t.next.Takeover.From = t.PrimaryAddr
 		}
 	}
-	t.next.Final, t.next.Witnesses, t.next.Forward = gtid.Set{}, nil, nil
+	t.next.Final, t.next.SidecarProcesses, t.next.Forward = gtid.Set{}, nil, nil
 	t.forward()
 }
 
-// Witnesses identifies the sidecar processes that are running.
-func Witnesses(c *assess.Cluster) (list []string) {
+// SidecarProcesses identifies the sidecar processes that are running.
+func SidecarProcesses(c *assess.Cluster) (list []string) {
 	for _, s := range c.Snapshot.Sidecars {
 		if !s.Started.IsZero() {
 			list = append(list, fmt.Sprint(s.Node, " ", s.Started.UnixMilli()))
@@ -123,38 +123,38 @@ func Witnesses(c *assess.Cluster) (list []string) {
 	return list
 }
 
-// IsUnwitnessed says that all sidecars of an active site have restarted, so that it may have missed
+// MayHaveMissedTakeover says that all sidecars of an active site have restarted, so that it may have missed
 // a takeover. The leader must change nothing until [Next] has decided about that.
-func IsUnwitnessed(c *assess.Cluster) bool {
+func MayHaveMissedTakeover(c *assess.Cluster) bool {
 	isActiveSite := c.Upstream.Site != "" && !c.Observed && c.Site.State.MayWrite()
-	if !isActiveSite || len(c.Site.Witnesses) == 0 {
+	if !isActiveSite || len(c.Site.SidecarProcesses) == 0 {
 		return false
 	}
-	isRecorded := func(process string) bool { return slices.Contains(c.Site.Witnesses, process) }
-	return !slices.ContainsFunc(Witnesses(c), isRecorded)
+	isRecorded := func(process string) bool { return slices.Contains(c.Site.SidecarProcesses, process) }
+	return !slices.ContainsFunc(SidecarProcesses(c), isRecorded)
 }
 
 // afterRestart keeps a site open whose primary has accepted writes all the time.
-func (t *turn) afterRestart() {
+func (t *decider) afterRestart() {
 	switch {
-	case 2*len(Witnesses(t.Cluster)) <= len(t.Snapshot.Observers), t.Reach(t.PrimaryAddr) == topology.Unclear:
+	case 2*len(SidecarProcesses(t.Cluster)) <= len(t.Snapshot.Observers), t.Reach(t.PrimaryAddr) == topology.Unclear:
 	case t.Primary.IsOpen() && !t.Primary.Restarted:
-		t.next.Witnesses = Witnesses(t.Cluster)
+		t.next.SidecarProcesses = SidecarProcesses(t.Cluster)
 	default:
 		t.enter(model.SiteAsking, "all sidecars have restarted, and the primary has not stayed writable")
 		t.next.Operation, t.next.Forward = "", nil
 	}
 }
 
-func (t *turn) noteWitnesses() {
-	now := Witnesses(t.Cluster)
-	isNew := func(w string) bool { return !slices.Contains(t.next.Witnesses, w) }
+func (t *decider) noteSidecarProcesses() {
+	now := SidecarProcesses(t.Cluster)
+	isNew := func(w string) bool { return !slices.Contains(t.next.SidecarProcesses, w) }
 	if t.Upstream.Site != "" && t.next.State.MayWrite() && slices.ContainsFunc(now, isNew) {
-		t.next.Witnesses = now
+		t.next.SidecarProcesses = now
 	}
 }
 
-func (t *turn) noteSource() {
+func (t *decider) noteSource() {
 	if t.Primary.Fresh() && t.Site.Reverting.Empty() {
 		t.next.Obstacle = phrase.When(t.Sites().FollowsUpstream(), "%s", t.Sites().WhyNotReplaceChannel())
 	}
@@ -162,13 +162,13 @@ func (t *turn) noteSource() {
 	keepsRole := t.Sites().FollowsUpstream() && t.next.State == t.Site.State && t.Intent == nil
 	isReplicating := t.Primary.Fresh() && x != nil && x.Runs() && !x.NeverConnected
 	if keepsRole && isReplicating {
-		t.next.Source, t.next.Follower, t.next.WasReplaced = x.Addr, t.Primary.Follower(), false
+		t.next.Source, t.next.ChannelBoot, t.next.WasReplaced = x.Addr, t.Primary.AddrAndBootID(), false
 	}
 }
 
 // noteLoss completes the record of a takeover. The replaced site finds the loss, and the other one
 // learns it from the report.
-func (t *turn) noteLoss() {
+func (t *decider) noteLoss() {
 	own := &t.next.Takeover
 	switch {
 	case own.Generation == 0 || own.IsCompared:
@@ -184,11 +184,11 @@ func (t *turn) noteLoss() {
 }
 
 // showsAllCommits says that the primary can prove that a takeover has lost nothing.
-func (t *turn) showsAllCommits() bool {
+func (t *decider) showsAllCommits() bool {
 	return t.PrimaryAddr == t.next.Takeover.From && !t.Primary.MayLoseCommits
 }
 
-func (t *turn) active() {
+func (t *decider) active() {
 	if t.other != nil && t.other.State == model.SiteStandby {
 		t.next.Generation = max(t.Site.Generation, t.other.Generation) // this ledger is a new one
 	}
@@ -198,7 +198,7 @@ func (t *turn) active() {
 }
 
 // operation returns the operation that has changed the record last, if it is still running.
-func (t *turn) operation() *model.Operation {
+func (t *decider) operation() *model.Operation {
 	if op := t.Operations.Find(t.Site.Operation); op != nil && op.State == model.OperationRunning {
 		return op
 	}
@@ -206,7 +206,7 @@ func (t *turn) operation() *model.Operation {
 }
 
 // timeout limits the time for which the proxies hold writes.
-func (t *turn) timeout() time.Duration {
+func (t *decider) timeout() time.Duration {
 	if op := t.operation(); op != nil && op.SwitchoverTimeout > 0 {
 		return op.SwitchoverTimeout.D()
 	}
@@ -214,7 +214,7 @@ func (t *turn) timeout() time.Duration {
 }
 
 // whyGiveUp says why a switch that holds writes must not continue; nil if it may.
-func (t *turn) whyGiveUp() *reason.Reason {
+func (t *decider) whyGiveUp() *reason.Reason {
 	switch op := t.operation(); {
 	case op == nil:
 		return reason.New("the switch was stopped")
@@ -236,7 +236,7 @@ func ProxiesBehind(c *assess.Cluster) (nodes []string) {
 	return nodes
 }
 
-func (t *turn) pausing() {
+func (t *decider) pausing() {
 	switch why := t.whyGiveUp(); {
 	case t.Intent != nil:
 		t.enter(model.SiteActive, "%s %s has stopped the switch", t.Intent.Kind, t.Intent.ID)
@@ -249,19 +249,19 @@ func (t *turn) pausing() {
 	}
 }
 
-func (t *turn) sealing() {
+func (t *decider) sealing() {
 	if why := t.whyGiveUp(); why != nil {
 		t.enter(model.SiteWithdrawn, "%s", why)
 		return
 	}
-	isReadOnly := t.Intent == nil && t.Primary.IsClosed() && t.Upstream.StepError == ""
-	if isReadOnly && !t.Primary.IsDoubted() && t.Writability().WhyOthersKeepItReadOnly() == nil {
+	isReadOnly := t.Intent == nil && t.Primary.IsReadOnly() && t.Upstream.StepError == ""
+	if isReadOnly && !t.Primary.IsTainted() && t.Writability().WhyOthersKeepItReadOnly() == nil {
 		t.enter(model.SiteSealed, "%s is read-only", t.PrimaryAddr)
 		t.next.Final = t.Primary.Executed.Set()
 	}
 }
 
-func (t *turn) sealed() {
+func (t *decider) sealed() {
 	if why := t.whyGiveUp(); why != nil {
 		t.enter(model.SiteWithdrawn, "%s", why)
 	} else if t.Primary.Fresh() && !t.Site.Final.Contains(t.Primary.Executed.Set().Heads()) {
@@ -271,7 +271,7 @@ func (t *turn) sealed() {
 
 // withdrawn waits until the other site has recorded the withdrawal as a standby. It can then no
 // longer accept the seal. No timeout replaces that.
-func (t *turn) withdrawn() {
+func (t *decider) withdrawn() {
 	if !t.isDeclined() || t.Intent != nil {
 		return
 	}
@@ -287,18 +287,18 @@ func (t *turn) withdrawn() {
 	}
 }
 
-func (t *turn) isDeclined() bool {
+func (t *decider) isDeclined() bool {
 	isStandby := t.other != nil && t.other.State == model.SiteStandby
-	return isStandby && t.other.IsClosed && t.other.Declined >= t.Site.Generation
+	return isStandby && t.other.IsReadOnly && t.other.Declined >= t.Site.Generation
 }
 
 // asking withdraws a seal that this ledger may not know of. That is the next generation of the
 // standby, because a switch begins only if both sites have the same one.
-func (t *turn) asking() {
+func (t *decider) asking() {
 	switch follows := t.Primary.UpstreamChannel() != nil; {
 	case t.Upstream.Site == "" && t.Primary.IsOpen() && !follows: // without a fleet, only the primary knows
 		t.enter(model.SiteActive, "%s has left its upstream", t.PrimaryAddr)
-	case t.Upstream.Site == "" && t.Primary.IsClosed() && follows:
+	case t.Upstream.Site == "" && t.Primary.IsReadOnly() && follows:
 		t.enter(model.SiteStandby, "%s still follows its upstream", t.PrimaryAddr)
 	case t.other == nil:
 	case t.other.State == model.SiteStandby:
@@ -311,14 +311,14 @@ func (t *turn) asking() {
 	}
 }
 
-func (t *turn) opening() {
+func (t *decider) opening() {
 	if t.Intent == nil && t.Primary.IsOpen() && t.Primary.UpstreamChannel() == nil {
-		t.next.State, t.next.Holds, t.next.Source, t.next.Follower = model.SiteActive, false, "", ""
+		t.next.State, t.next.Holds, t.next.Source, t.next.ChannelBoot = model.SiteActive, false, "", ""
 		t.next.DiscardsRelayLog = false
 	}
 }
 
-func (t *turn) standby() {
+func (t *decider) standby() {
 	t.forward()
 	switch other := t.other; {
 	case t.Sites().NextTopServer() != "":
@@ -340,7 +340,7 @@ func (t *turn) standby() {
 // forward records the generation of the other site, which declines a withdrawn seal, and decides
 // where the proxies send writes. They begin to forward only after the other site has stopped doing
 // so.
-func (t *turn) forward() {
+func (t *decider) forward() {
 	other, forwards := t.other, t.Upstream.Site == "" || t.next.Forward != nil
 	if other != nil {
 		if other.State.MayWrite() || other.State == model.SiteWithdrawn {
@@ -359,7 +359,7 @@ func (t *turn) forward() {
 
 // mayRevert says that the transactions that the upstream lacks are saved, and that a takeover or a
 // person has given them up.
-func (t *turn) mayRevert() bool {
+func (t *decider) mayRevert() bool {
 	extra := t.Sites().AheadOfUpstream()
 	if !t.Divergence().IsSaved(t.PrimaryAddr, extra) || t.Sites().WhyNotRevert(extra) != nil {
 		return false
@@ -372,11 +372,11 @@ func (t *turn) mayRevert() bool {
 
 // hasAll says that the site has a history, and as many copies of it as each of its commits will
 // get.
-func (t *turn) hasAll(final gtid.Set) bool {
+func (t *decider) hasAll(final gtid.Set) bool {
 	if t.Intent != nil || t.Activity().RefuseInactive() != nil || final.Empty() {
 		return false
 	}
-	if !t.Primary.Fresh() || t.Primary.IsDoubted() || !t.Primary.Executed.Has(final) {
+	if !t.Primary.Fresh() || t.Primary.IsTainted() || !t.Primary.Executed.Has(final) {
 		return false
 	}
 	copies := xslices.Filter(t.DirectReplicas, func(r *assess.Server) bool { return r.Fresh() && r.Received.Has(final) })
@@ -384,7 +384,7 @@ func (t *turn) hasAll(final gtid.Set) bool {
 }
 
 // leaveUpstream is the switch from an upstream without a fleet.
-func (t *turn) leaveUpstream() {
+func (t *decider) leaveUpstream() {
 	op := t.operation()
 	if op == nil || op.Kind != model.SiteSwitch {
 		t.next.Holds = false
@@ -446,7 +446,7 @@ func Activity(c *assess.Cluster) string {
 func Report(c *assess.Cluster) model.SiteReport {
 	s := c.Site
 	r := model.SiteReport{Version: s.Version, State: s.State, Generation: s.Generation, IsTakeover: s.IsTakeover,
-		Declined: s.Declined, Primary: c.PrimaryAddr, Servers: assess.Addrs(c.Servers), IsClosed: c.Primary.IsClosed(),
+		Declined: s.Declined, Primary: c.PrimaryAddr, Servers: assess.Addrs(c.Servers), IsReadOnly: c.Primary.IsReadOnly(),
 		Takeover: s.Takeover, Donors: assess.Addrs(xslices.Filter(c.Servers, c.Integrity().MayDonate))}
 	if s.State == model.SiteSealed {
 		r.Executed, r.Events = s.Final, s.Events
@@ -465,7 +465,7 @@ func Report(c *assess.Cluster) model.SiteReport {
 // IsChanging says that clients may be waiting for the next transition of either site.
 func IsChanging(c *assess.Cluster) bool {
 	other := c.Sites().OtherSite()
-	return c.Sites().IsSiteClosed() || (other != nil && other.State == model.SiteSealed) || (&turn{Cluster: c}).operation() != nil
+	return c.Sites().IsChangingRole() || (other != nil && other.State == model.SiteSealed) || (&decider{Cluster: c}).operation() != nil
 }
 
 // IsEndingForwarding says that the site has opened, and that some sessions may still use the other

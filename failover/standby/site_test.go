@@ -139,7 +139,7 @@ func TestAChannelThatKeepsConnectingIsRestarted(t *testing.T) {
 		t.Errorf("at first, the step is %v", step)
 	}
 	c.ActiveFindings = []model.ActiveFinding{{Code: decision.Examine(c).Findings[0].Code, Instance: c.PrimaryAddr}}
-	if step, no := standby.NextStep(c); step == nil || no != nil || step.Act != model.FollowUpstream {
+	if step, no := standby.NextStep(c); step == nil || no != nil || step.Kind != model.FollowUpstream {
 		t.Errorf("later, the step is %v: %v", step, no)
 	}
 }
@@ -180,7 +180,7 @@ func TestTheLag(t *testing.T) {
 	after(time.Second, 0)
 	w.isCut = true
 	after(time.Minute, time.Minute)
-	if lag.Note(assess.Of(&model.Case{})) != nil {
+	if lag.Note(assess.Of(&model.Input{})) != nil {
 		t.Error("a cluster without an upstream has a lag")
 	}
 }
@@ -239,11 +239,11 @@ func TestANewLedgerFindsItsRole(t *testing.T) {
 		if !tc.follows {
 			west.server.Upstream = nil
 		}
-		c := west.assessed().With(func(x *model.Case) {
+		c := west.assessed().With(func(x *model.Input) {
 			x.Site, x.Snapshot.Route, x.Upstream.Role, x.Upstream.Report = nil, topology.Route{}, tc.role, nil
 		})
 		wantRefusal(t, c.Sites().RefuseFirstRoute(), "is asking site east")
-		c = c.With(func(x *model.Case) {
+		c = c.With(func(x *model.Input) {
 			x.Upstream.ReportError = "timeout"
 			if tc.other != "" {
 				x.Upstream.Report = &model.SiteReport{State: tc.other, Generation: 1}
@@ -264,7 +264,7 @@ func TestAStandbyThatReportsNoObstacleAcceptsASeal(t *testing.T) {
 	replica := west.server
 	replica.ServerUUID, replica.Upstream = "00000000-0000-0000-0000-000000000003", nil
 	replica.Sources = []topology.Source{{Addr: west.addr(), GTID: true}}
-	c := west.assessed().With(func(x *model.Case) {
+	c := west.assessed().With(func(x *model.Input) {
 		x.Policy.Durability = policy.Async
 		x.Snapshot.Instances = append(slices.Clone(x.Snapshot.Instances),
 			topology.Instance{Addr: "replica:3306", Reach: topology.Down, State: &replica})
@@ -291,7 +291,7 @@ func TestARebuildKeepsTheLastCopy(t *testing.T) {
 	if w.settle(); rebuild(west, false) != nil {
 		t.Errorf("after saving: %v", rebuild(west, false))
 	}
-	c := west.assessed().With(func(x *model.Case) {
+	c := west.assessed().With(func(x *model.Input) {
 		missed := west.server
 		missed.ServerUUID, missed.Upstream = "00000000-0000-0000-0000-000000000003", nil
 		x.Snapshot.Instances = append(slices.Clone(x.Snapshot.Instances),
@@ -302,7 +302,7 @@ func TestARebuildKeepsTheLastCopy(t *testing.T) {
 	})
 	_, no := operation.Plan(c, model.Order{Kind: model.SiteRebuild}, w.now)
 	wantRefusal(t, no, "missed:3306 may have the only copy")
-	c = c.With(func(x *model.Case) {
+	c = c.With(func(x *model.Input) {
 		x.Operations = model.Operations{{ID: "main-op1", Order: model.Order{Kind: model.SiteRebuild},
 			State: model.OperationRunning, Tasks: []model.Task{{Instance: "next:3306", Phase: model.PhaseCopying}}}}
 	})
@@ -319,8 +319,8 @@ func TestARevertFirstStopsTheUpstream(t *testing.T) {
 	west.server.Executed = west.server.Executed.Union(extra)
 	site := west.record()
 	site.Reverting = extra
-	step, no := standby.NextStep(west.assessed().With(func(x *model.Case) { x.Site = &site }))
-	if step == nil || no != nil || step.Act != model.StopUpstream {
+	step, no := standby.NextStep(west.assessed().With(func(x *model.Input) { x.Site = &site }))
+	if step == nil || no != nil || step.Kind != model.StopUpstream {
 		t.Errorf("the step is %v: %v", step, no)
 	}
 }

@@ -28,7 +28,7 @@ func PlanFor(u policy.Upstream, site *model.Site) *model.UpstreamPlan {
 // NextStep returns what a server must do for the state of the site; nil if there is nothing. The
 // guard has checked the step, or refuses it.
 func NextStep(c *assess.Cluster) (*model.Step, *model.Refusal) {
-	if c.Intent != nil || c.Observed || !c.Primary.Fresh() || IsUnwitnessed(c) {
+	if c.Intent != nil || c.Observed || !c.Primary.Fresh() || MayHaveMissedTakeover(c) {
 		return nil, nil
 	}
 	var step *model.Step
@@ -36,13 +36,13 @@ func NextStep(c *assess.Cluster) (*model.Step, *model.Refusal) {
 	case state == model.SiteOpening:
 		step = open(c)
 	case mustClose(c):
-		step = closePrimary(c)
+		step = setPrimaryReadOnly(c)
 	case c.Activity().RefuseInactive() != nil || (!state.MayWrite() && state != model.SiteStandby):
 	case c.Sites().NextTopServer() != "":
 	case !c.Site.Reverting.Empty():
 		step = revert(c)
 	case receivesFromOldSource(c):
-		step = &model.Step{Act: model.LeaveUpstream, Reason: "its source is no longer the primary of the upstream"}
+		step = &model.Step{Kind: model.LeaveUpstream, Reason: "its source is no longer the primary of the upstream"}
 	case c.Sites().HasDiverged():
 		step = save(c)
 	case c.Sites().AheadOfUpstream().Empty():
@@ -52,7 +52,7 @@ func NextStep(c *assess.Cluster) (*model.Step, *model.Refusal) {
 		return nil, nil
 	}
 	step.Target = cmp.Or(step.Target, c.PrimaryAddr)
-	checked, no := guard.Check(c, *step, guard.Consent{Settings: step.Act == model.Promote,
+	checked, no := guard.Check(c, *step, guard.Consent{Settings: step.Kind == model.Promote,
 		AcceptsLoss: acceptsLoss(c.Site)})
 	return &checked, no
 }
@@ -66,27 +66,27 @@ func acceptsLoss(site model.Site) bool {
 func mustClose(c *assess.Cluster) bool {
 	switch c.Site.State {
 	case model.SiteSealing:
-		return !c.Primary.IsClosed() || c.Upstream.StepError != ""
+		return !c.Primary.IsReadOnly() || c.Upstream.StepError != ""
 	case model.SiteSealed, model.SiteStandby:
-		return !c.Primary.IsClosed()
+		return !c.Primary.IsReadOnly()
 	default:
 		return false
 	}
 }
 
-func closePrimary(c *assess.Cluster) *model.Step {
-	step := &model.Step{Act: model.SetReadOnly, Reason: fmt.Sprintf("the site is %s", c.Site.State)}
+func setPrimaryReadOnly(c *assess.Cluster) *model.Step {
+	step := &model.Step{Kind: model.SetReadOnly, Reason: fmt.Sprintf("the site is %s", c.Site.State)}
 	if c.Site.State == model.SiteSealing {
-		mayStillSend := func(p topology.Proxy) bool { return !p.Drained }
-		step.Drain = max(c.Policy.Switchover.Drain, policy.Duration(time.Millisecond))
-		step.ProxiesDrained = len(c.Snapshot.Proxies) > 0 && !slices.ContainsFunc(c.Snapshot.Proxies, mayStillSend)
+		mayStillSend := func(p topology.Proxy) bool { return !p.IsWriterIdle }
+		step.GracePeriod = max(c.Policy.Switchover.GracePeriod, policy.Duration(time.Millisecond))
+		step.ProxiesAreIdle = len(c.Snapshot.Proxies) > 0 && !slices.ContainsFunc(c.Snapshot.Proxies, mayStillSend)
 	}
 	return step
 }
 
 // open makes the primary writable. After a takeover, it first applies all that it has received.
 func open(c *assess.Cluster) *model.Step {
-	step := &model.Step{Act: model.SetWritable, Events: c.Site.Events, Reason: c.Site.Message}
+	step := &model.Step{Kind: model.SetWritable, Events: c.Site.Events, Reason: c.Site.Message}
 	if c.Policy.Durability == policy.SemiSync {
 		step.SemiSync = c.SemiSync().SourceSemiSync(c.SemiSync().WaitCount(c.Primary))
 	}
@@ -100,11 +100,11 @@ func open(c *assess.Cluster) *model.Step {
 		// next start.
 		return nil
 	case c.Site.IsTakeover && x.IO != topology.ThreadNo:
-		return &model.Step{Act: model.StopUpstream, Reason: c.Site.Message}
+		return &model.Step{Kind: model.StopUpstream, Reason: c.Site.Message}
 	case isApplying(c.Primary):
 		return nil
 	default:
-		step.Act, step.BlocksWrites = model.Promote, true
+		step.Kind, step.BlocksWrites = model.Promote, true
 	}
 	return step
 }
@@ -121,9 +121,9 @@ func follow(c *assess.Cluster) *model.Step {
 		if x == nil || x.Name != topology.UpstreamChannel || (c.Site.State == "" && c.Upstream.IsSet()) {
 			return nil
 		}
-		step := &model.Step{Act: model.LeaveUpstream, Reason: "the cluster follows no upstream"}
+		step := &model.Step{Kind: model.LeaveUpstream, Reason: "the cluster follows no upstream"}
 		if x.IO == topology.ThreadYes && isApplying(c.Primary) {
-			step.Act = model.StopUpstream
+			step.Kind = model.StopUpstream
 		}
 		return step
 	}
@@ -143,7 +143,7 @@ func follow(c *assess.Cluster) *model.Step {
 	default:
 		return nil
 	}
-	return &model.Step{Act: model.FollowUpstream, Source: source.Addr, Reason: why}
+	return &model.Step{Kind: model.FollowUpstream, Source: source.Addr, Reason: why}
 }
 
 // receivesFromOldSource says that a diverged top server could get more transactions. It would apply
@@ -163,7 +163,7 @@ func save(c *assess.Cluster) *model.Step {
 	if set.Empty() || !c.Policy.Repair.SaveErrant {
 		return nil
 	}
-	return &model.Step{Act: model.SaveErrant, Until: set, Reason: "the upstream lacks " + assess.ClipSet(set)}
+	return &model.Step{Kind: model.SaveErrant, Until: set, Reason: "the upstream lacks " + assess.ClipSet(set)}
 }
 
 // extraOn returns the part of the transactions to revert that a server has.
@@ -206,20 +206,20 @@ func revert(c *assess.Cluster) *model.Step {
 	// those transactions later, because the revert deletes its binary logs.
 	if x := c.Primary.UpstreamChannel(); x != nil && x.SQL == topology.ThreadYes {
 		if x.IO != topology.ThreadNo {
-			return &model.Step{Act: model.StopUpstream, Reason: "a revert begins"}
+			return &model.Step{Kind: model.StopUpstream, Reason: "a revert begins"}
 		}
 		if isApplying(c.Primary) || isCatchingUp(c, list) {
 			return nil
 		}
 	}
 	i := list[0]
-	step := &model.Step{Act: model.Discard, Target: i.Addr, Until: extraOn(c, i),
+	step := &model.Step{Kind: model.Discard, Target: i.Addr, Until: extraOn(c, i),
 		Reason: "the upstream lacks " + assess.ClipSet(c.Site.Reverting)}
 	switch {
 	case i.IsReplica():
-		step.Act, step.Until = model.Detach, gtid.Set{}
+		step.Kind, step.Until = model.Detach, gtid.Set{}
 	case i.UpstreamChannel() != nil:
-		step.Act, step.Until = model.LeaveUpstream, gtid.Set{}
+		step.Kind, step.Until = model.LeaveUpstream, gtid.Set{}
 	}
 	return step
 }

@@ -34,7 +34,7 @@ func TestATakeoverKeepsTheLastCopyInARelayLog(t *testing.T) {
 	}
 	x.SQL, x.SQLErrno, x.SQLError = topology.ThreadNo, 1205, "Lock wait timeout exceeded"
 	c := west.assessed()
-	if step, no := standby.NextStep(c); step != nil && step.Act == model.Promote && no == nil {
+	if step, no := standby.NextStep(c); step != nil && step.Kind == model.Promote && no == nil {
 		t.Errorf("%q deletes the only copy of %s; the guard allows it with the effects %v", step,
 			c.Primary.OnlyInUpstreamRelayLog(), step.Effects)
 	}
@@ -102,9 +102,9 @@ func TestNoStepDeletesTheLastCopyFromTheUpstream(t *testing.T) {
 		}
 		for upstreamHas, isRefused := range map[string]bool{"0-1-6": true, "0-1-7": false} {
 			west.upstream.Readings[0].Executed = gtid.MustParse(upstreamHas)
-			for _, act := range []model.Act{model.FollowUpstream, model.StopUpstream, model.LeaveUpstream,
+			for _, act := range []model.StepKind{model.FollowUpstream, model.StopUpstream, model.LeaveUpstream,
 				model.SetReadOnly, model.Repoint} {
-				_, no := guard.Check(west.assessed(), model.Step{Act: act, Target: west.addr()}, guard.Consent{})
+				_, no := guard.Check(west.assessed(), model.Step{Kind: act, Target: west.addr()}, guard.Consent{})
 				if (no != nil) != isRefused {
 					t.Errorf("%s on channel %q, if the upstream has %s: %v", act, channel, upstreamHas, no)
 				}

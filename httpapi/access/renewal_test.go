@@ -111,7 +111,7 @@ func TestRemovedAuthorityEndsConnections(t *testing.T) {
 	source.mu.Lock()
 	source.next = time.Time{}
 	source.mu.Unlock()
-	m[0].Notices() // each heartbeat calls Notices
+	m[0].Notices() // each report calls Notices
 	_ = c.SetDeadline(time.Now().Add(5 * time.Second))
 	if _, err := c.Read(make([]byte, 1)); os.IsTimeout(err) {
 		t.Error("the connection is still open")
@@ -141,7 +141,7 @@ func TestExpiringCertificateIsLogged(t *testing.T) {
 }
 
 // If the disk with the certificates hangs, other nodes must still reach this one, and it must still
-// send heartbeats.
+// send reports.
 func TestCertificatesOnAHungDiskStayInUse(t *testing.T) {
 	ca := newTestCA(t)
 	files := ca.files("n1")

@@ -27,7 +27,7 @@ type cluster struct {
 }
 
 func (c *call) load(name string) (*cluster, error) {
-	var snapshot model.Case
+	var snapshot model.Input
 	if err := c.withLeader(func() (err error) {
 		snapshot, err = c.client.Snapshot(c.ctx, name)
 		return err

@@ -93,7 +93,7 @@ func (c *call) recover() (any, error) {
 	if in := cl.Intent; in != nil && in.From == i.addr && in.Kind == model.KindFailover {
 		return successor(c.await(in.ID))
 	}
-	if i.addr != cl.PrimaryAddr || !cl.Dead(i.addr) {
+	if i.addr != cl.PrimaryAddr || !cl.IsDead(i.addr) {
 		return nil, fmt.Errorf("nothing to recover: %s is not the primary, or Remora does not consider it dead", i.addr)
 	}
 	r := model.Request{Kind: model.KindFailover}

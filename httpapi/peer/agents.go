@@ -29,15 +29,15 @@ type Position struct {
 	Secret string `json:"secret"`
 	Fleet  string `json:"fleet,omitempty"`
 	Index  uint64 `json:"index,omitempty"`
-	// Prepared are IDs from [Routes.Prepare], by cluster. In a heartbeat they are the completed
+	// Prepared are IDs from [Routes.Prepare], by cluster. In a report they are the completed
 	// requests, otherwise the received ones.
 	Prepared map[string]string `json:"prepared,omitempty"`
 }
 
-// AgentHeartbeat registers an agent, reports its proxy and renews its lease.
-type AgentHeartbeat struct {
-	Position  Position  `json:"position"`
-	Heartbeat Heartbeat `json:"heartbeat"`
+// AgentReport registers an agent, reports its proxy and renews its lease.
+type AgentReport struct {
+	Position Position `json:"position"`
+	Report   Report   `json:"report"`
 	// Clusters and RemoveAfter are those of [ledger.Node].
 	Clusters    []string          `json:"clusters,omitempty"`
 	RemoveAfter topology.Duration `json:"remove_after,omitempty"`
@@ -50,7 +50,7 @@ type AgentHeartbeat struct {
 
 // AgentReply is the leader's answer.
 type AgentReply struct {
-	HeartbeatReply
+	ReportReply
 	Routes Routes `json:"routes"`
 	// Voters are the addresses of the voters' APIs, the leader's first.
 	Voters []string `json:"voters,omitempty"`
@@ -69,7 +69,7 @@ type Routes struct {
 	// Quiet is how long the agent should wait with its next requests after it has these routes.
 	// Meanwhile the leader sends them to the other agents, whose clients are waiting.
 	Quiet topology.Duration `json:"quiet,omitempty"`
-	// NextInReply says that the next routes come in the reply to the heartbeat that acknowledges
+	// NextInReply says that the next routes come in the reply to the report that acknowledges
 	// these. That saves one request of each agent while writes are paused.
 	NextInReply bool   `json:"next_in_reply,omitempty"`
 	Fleet       string `json:"fleet"`

@@ -13,9 +13,9 @@ import (
 // Client adds the requests between sidecars to the client of the public API.
 type Client struct{ *api.Client }
 
-// Heartbeat sends the observations of this node to the leader.
-func (c Client) Heartbeat(ctx context.Context, h Heartbeat) (reply HeartbeatReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/heartbeat", h, &reply)
+// SubmitReport sends the observations of this node to the leader.
+func (c Client) SubmitReport(ctx context.Context, h Report) (reply ReportReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/report", h, &reply)
 }
 
 // Probe asks the node to read the state of instances immediately.
@@ -60,9 +60,9 @@ func (c Client) Definitions(ctx context.Context) (keys []string, err error) {
 	return keys, c.Do(ctx, http.MethodGet, "/peer/v1/definitions", nil, &keys)
 }
 
-// AgentHeartbeat sends the report of an agent to the leader. A follower forwards it.
-func (c Client) AgentHeartbeat(ctx context.Context, h AgentHeartbeat) (reply AgentReply, err error) {
-	return reply, c.Do(ctx, http.MethodPost, "/agent/v1/heartbeat", h, &reply)
+// SubmitAgentReport sends the report of an agent to the leader. A follower forwards it.
+func (c Client) SubmitAgentReport(ctx context.Context, h AgentReport) (reply AgentReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, "/agent/v1/report", h, &reply)
 }
 
 // AwaitRoutes waits until the leader has new routes for an agent. A follower forwards the request.

@@ -22,7 +22,7 @@ func incident() *Incident {
 				Reason: "primary a:3306 is dead", Code: "DeadMaster", Evidence: []string{"n1: <script>alert(1)</script> | refused"},
 				At: at, LastWritable: after(-300)},
 			Outcome: model.Succeeded, To: "b:3306", RoutedAt: after(500), EndedAt: after(900), WritesOpenedAt: after(600),
-			Steps: []model.StepResult{{Step: model.Step{Act: model.Promote, Target: "b:3306"}, Started: after(100),
+			Steps: []model.StepResult{{Step: model.Step{Kind: model.Promote, Target: "b:3306"}, Started: after(100),
 				Took: topology.Duration(40 * time.Millisecond), Node: "n1"}},
 			Hooks: []model.HookResult{{Hook: policy.OnFailure, Number: 1, Command: "page", Exit: 1, Output: "no\nnetwork",
 				Error: "exit code 1", Started: after(950), Node: "n1"}},

@@ -152,7 +152,7 @@ func TestTheFirstTokenClosesTheAPIForUsers(t *testing.T) {
 	if _, err := open.Status(t.Context()); !errors.Is(err, api.ErrUnauthorized) {
 		t.Errorf("a user without a token: %v", err)
 	}
-	if _, err := (peer.Client{Client: open}).Heartbeat(t.Context(), peer.Heartbeat{Node: "n2"}); err != nil {
+	if _, err := (peer.Client{Client: open}).SubmitReport(t.Context(), peer.Report{Node: "n2"}); err != nil {
 		t.Errorf("a sidecar: %v", err)
 	}
 	if _, err := client(t, s, first.Token).CreateToken(t.Context(),
@@ -164,14 +164,14 @@ func TestTheFirstTokenClosesTheAPIForUsers(t *testing.T) {
 func TestASidecarCannotUseTheNameOfAnother(t *testing.T) {
 	n := leading()
 	c := api.NewClient(certified(t, "n2", n, Options{Token: "secret"}), "secret", &http.Transport{DisableKeepAlives: true})
-	if _, err := (peer.Client{Client: c}).Heartbeat(t.Context(), peer.Heartbeat{Node: "n2"}); err != nil {
+	if _, err := (peer.Client{Client: c}).SubmitReport(t.Context(), peer.Report{Node: "n2"}); err != nil {
 		t.Error(err)
 	}
 	n.requests()
-	if _, err := (peer.Client{Client: c}).Heartbeat(t.Context(), peer.Heartbeat{Node: "n3"}); !errors.Is(err,
+	if _, err := (peer.Client{Client: c}).SubmitReport(t.Context(), peer.Report{Node: "n3"}); !errors.Is(err,
 		api.ErrForbidden) ||
 		!strings.Contains(err.Error(), `claims to be from node "n3", but the certificate belongs to n2`) {
-		t.Errorf("a heartbeat in another's name: %v", err)
+		t.Errorf("a report in another's name: %v", err)
 	}
 	wantAsked(t, n)
 }
@@ -301,7 +301,7 @@ func TestARefusalDoesNotWaitForTheBody(t *testing.T) {
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
-	_, _ = conn.Write([]byte("POST /peer/v1/heartbeat HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 100000\r\n\r\n{"))
+	_, _ = conn.Write([]byte("POST /peer/v1/report HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 100000\r\n\r\n{"))
 	head := make([]byte, len("HTTP/1.1 401"))
 	if _, err := conn.Read(head); err != nil || string(head) != "HTTP/1.1 401" {
 		t.Errorf("%s, %v", head, err)

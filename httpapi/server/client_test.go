@@ -237,11 +237,11 @@ func TestConfirmedViewsAreEncodedAsOneText(t *testing.T) {
 		{{Instance: "a:3306", Age: 0}},
 		{{Instance: "a:3306", Age: 1500 * time.Microsecond}, {Instance: "[::1]:3306", Age: time.Hour}},
 	} {
-		raw, err := json.Marshal(peer.Heartbeat{Node: "n1", Unchanged: c})
+		raw, err := json.Marshal(peer.Report{Node: "n1", Unchanged: c})
 		if err != nil {
 			t.Fatal(err)
 		}
-		var h peer.Heartbeat
+		var h peer.Report
 		if err := json.Unmarshal(raw, &h); err != nil || !slices.Equal(h.Unchanged, c) {
 			t.Errorf("%v travels as %s and arrives as %v: %v", c, raw, h.Unchanged, err)
 		}
@@ -262,7 +262,7 @@ func TestConfirmedViewsAreEncodedAsOneText(t *testing.T) {
 func TestViewsShareTheirTexts(t *testing.T) {
 	var views []topology.View
 	for range 2 {
-		var h peer.Heartbeat
+		var h peer.Report
 		const text = `{"views":[{"instance":"b:3306",
 			"state":{"version":"8.4.3","replicas":["c:3306"],"sources":[{"addr":"a:3306"}]}}]}`
 		if err := json.Unmarshal([]byte(text), &h); err != nil {

@@ -36,13 +36,13 @@ type fakeNode struct {
 
 	hangs, unready error // returned by Health
 
-	heartbeat   peer.HeartbeatReply
+	heartbeat   peer.ReportReply
 	probe       peer.ProbeReply
 	status      api.Status
 	fleet       api.Fleet
 	cluster     api.ClusterStatus
 	feed        Feed
-	snapshot    model.Case
+	snapshot    model.Input
 	recovery    api.RecoveryReply
 	recoveries  []model.Recovery
 	stored      []topology.Stored
@@ -99,7 +99,7 @@ func (n *fakeNode) FollowCluster(name string) (Feed, error) {
 	return n.feed, n.note("follow cluster", name)
 }
 
-func (n *fakeNode) Heartbeat(_ context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error) {
+func (n *fakeNode) SubmitReport(_ context.Context, h peer.Report) (peer.ReportReply, error) {
 	return n.heartbeat, n.note(h)
 }
 
@@ -108,9 +108,9 @@ func (n *fakeNode) Probe(_ context.Context, r peer.ProbeRequest) (peer.ProbeRepl
 }
 
 // Snapshot knows only the cluster main.
-func (n *fakeNode) Snapshot(cluster string) (model.Case, error) {
+func (n *fakeNode) Snapshot(cluster string) (model.Input, error) {
 	if cluster != "main" {
-		return model.Case{}, fmt.Errorf("cluster %q: %w; configured are main", cluster, api.ErrNotFound)
+		return model.Input{}, fmt.Errorf("cluster %q: %w; configured are main", cluster, api.ErrNotFound)
 	}
 	return n.snapshot, n.note("snapshot")
 }
@@ -190,7 +190,7 @@ func (n *fakeNode) Hello(_ context.Context, h peer.Hello) (peer.HelloReply, erro
 	return peer.HelloReply{}, n.note(h)
 }
 
-func (n *fakeNode) AgentHeartbeat(_ context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error) {
+func (n *fakeNode) SubmitAgentReport(_ context.Context, h peer.AgentReport) (peer.AgentReply, error) {
 	return peer.AgentReply{}, n.note(h)
 }
 

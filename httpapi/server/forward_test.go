@@ -102,16 +102,16 @@ func TestARequestIsForwardedOnce(t *testing.T) {
 	wantAsked(t, a)
 }
 
-// Followers do not forward requests between sidecars. For example, the error for a heartbeat tells
+// Followers do not forward requests between sidecars. For example, the error for a report tells
 // the sender that this node is not the leader.
 func TestAFollowerAnswersSidecarsItself(t *testing.T) {
 	n := leading()
 	follower := leading()
 	follower.leads, follower.leader, follower.err = false, serve(t, n, "").URL, api.ErrNotLeader
 	c := client(t, serve(t, follower, ""), "")
-	if _, err := (peer.Client{Client: c}).Heartbeat(t.Context(), peer.Heartbeat{Node: "n3"}); !errors.Is(err,
+	if _, err := (peer.Client{Client: c}).SubmitReport(t.Context(), peer.Report{Node: "n3"}); !errors.Is(err,
 		api.ErrNoLeader) {
-		t.Errorf("heartbeat: %v", err)
+		t.Errorf("report: %v", err)
 	}
 	if _, err := (peer.Client{Client: c}).Probe(t.Context(), peer.ProbeRequest{Cluster: "main"}); err == nil {
 		t.Error("probe: no error")
@@ -126,7 +126,7 @@ func TestAFollowerAnswersSidecarsItself(t *testing.T) {
 	wantAnswer(t, nil, error(nil), (peer.Client{Client: c}).PrepareProxy(t.Context(),
 		peer.PrepareRequest{Cluster: "main"}))
 	wantAsked(t, n)
-	wantAsked(t, follower, peer.Heartbeat{Node: "n3"}, peer.ProbeRequest{Cluster: "main"}, "node", "sessions", fix,
+	wantAsked(t, follower, peer.Report{Node: "n3"}, peer.ProbeRequest{Cluster: "main"}, "node", "sessions", fix,
 		peer.PrepareRequest{Cluster: "main"})
 }
 

@@ -51,7 +51,7 @@ func (s *server) guard(mux *http.ServeMux) http.Handler {
 
 const (
 	// maxLogin limits the body of a login in bytes, because everybody can send it. maxBody is for
-	// other requests of users, and maxMessage for those of sidecars, such as the heartbeat of a large
+	// other requests of users, and maxMessage for those of sidecars, such as the report of a large
 	// fleet.
 	maxLogin   = 4 << 10
 	maxBody    = 1 << 20

@@ -80,7 +80,7 @@ func TestHeartbeatsAndOperatorsDoNotWaitForReaders(t *testing.T) {
 		s.turns <- struct{}{}
 	}
 	c := client(t, web, "")
-	if _, err := (peer.Client{Client: c}).Heartbeat(t.Context(), peer.Heartbeat{Node: "n2"}); err != nil {
+	if _, err := (peer.Client{Client: c}).SubmitReport(t.Context(), peer.Report{Node: "n2"}); err != nil {
 		t.Error(err)
 	}
 	if got := ask(t, web.URL, "POST", "/v1/clusters/main/acknowledge", `{"by": "ana"}`, nil); got.status != 204 {
@@ -106,7 +106,7 @@ func TestHeartbeatsAndOperatorsDoNotWaitForReaders(t *testing.T) {
 
 func TestLargeRequestsOfAgentsTakeTurns(t *testing.T) {
 	s := newServer(leading(), Options{}, slog.New(slog.DiscardHandler))
-	for _, path := range []string{"/agent/v1/heartbeat", "/agent/v1/routes"} {
+	for _, path := range []string{"/agent/v1/report", "/agent/v1/routes"} {
 		r := httptest.NewRequestWithContext(t.Context(), "POST", path, bytes.NewReader(make([]byte, smallAgentBody+1)))
 		s.serveAgent(httptest.NewRecorder(), r, caller{}, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			before := len(s.agentTurns)

@@ -17,10 +17,10 @@ func TestHealthChecksAnswerWithAStatusCode(t *testing.T) {
 		node                *fakeNode
 		live, ready, leader int
 	}{
-		"leader":   {leading(), 200, 200, 200},
-		"follower": {follower(), 200, 200, 503},
-		"hangs":    {hangs, 503, 200, 503},
-		"no lease": {unready, 200, 503, 503},
+		"leader":       {leading(), 200, 200, 200},
+		"channel_boot": {follower(), 200, 200, 503},
+		"hangs":        {hangs, 503, 200, 503},
+		"no lease":     {unready, 200, 503, 503},
 	} {
 		base := serve(t, tc.node, "secret").URL
 		for path, want := range map[string]int{"live": tc.live, "ready": tc.ready, "leader": tc.leader} {

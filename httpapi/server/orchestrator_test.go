@@ -26,7 +26,7 @@ func withCluster() *fakeNode {
 		return topology.Instance{Addr: a, Reach: topology.Up,
 			State: &topology.State{ReadOnly: sources != nil, Sources: sources}}
 	}
-	n.snapshot = model.Case{Policy: policy.Default(), Snapshot: topology.Snapshot{Cluster: "main",
+	n.snapshot = model.Input{Policy: policy.Default(), Snapshot: topology.Snapshot{Cluster: "main",
 		Route: topology.Route{Cluster: "main", Epoch: 3, Writer: "a:3306", Mode: topology.Open,
 			Readers: []topology.Reader{{Addr: "b:3306"}}},
 		Instances: []topology.Instance{instance("a:3306"), instance("b:3306", topology.Source{Addr: "a:3306"})}}}

@@ -67,12 +67,12 @@ func (s *server) handler() http.Handler {
 // sidecarRoutes are the requests between sidecars. Only those of agents are forwarded.
 func (s *server) sidecarRoutes(node PeerService) []route {
 	return []route{
-		{unlisted("POST /peer/v1/heartbeat", access.Sidecar), handle(s, func(r *http.Request, h peer.Heartbeat) (any, error) {
+		{unlisted("POST /peer/v1/report", access.Sidecar), handle(s, func(r *http.Request, h peer.Report) (any, error) {
 			if err := speaksFor(r, h.Node); err != nil {
 				return nil, err
 			}
 			h.ShareTexts()
-			return node.Heartbeat(r.Context(), h)
+			return node.SubmitReport(r.Context(), h)
 		})},
 		{unlisted("POST /peer/v1/hello", access.Sidecar), handle(s, func(r *http.Request, h peer.Hello) (any, error) {
 			if err := speaksFor(r, h.Name); err != nil {
@@ -83,11 +83,11 @@ func (s *server) sidecarRoutes(node PeerService) []route {
 		{unlisted("GET /peer/v1/definitions", access.Sidecar), handle(s, func(r *http.Request, _ none) (any, error) {
 			return node.Definitions(r.Context())
 		})},
-		{unlisted("POST /agent/v1/heartbeat", access.Agent), onLeader(s, func(r *http.Request, h peer.AgentHeartbeat) (any, error) {
+		{unlisted("POST /agent/v1/report", access.Agent), onLeader(s, func(r *http.Request, h peer.AgentReport) (any, error) {
 			if isLarge(r) {
 				h.Wait = 0 // it would keep its turn
 			}
-			return node.AgentHeartbeat(r.Context(), h)
+			return node.SubmitAgentReport(r.Context(), h)
 		})},
 		{unlisted("POST /agent/v1/routes", access.Agent), onLeader(s, func(r *http.Request, q peer.RoutesRequest) (any, error) {
 			callerOf(r).endTurn() // from now on it only waits

@@ -147,11 +147,11 @@ type Node interface {
 
 // PeerService answers the requests of other sidecars.
 type PeerService interface {
-	// Heartbeat processes the heartbeat of another sidecar. Only the leader can do that.
-	Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error)
+	// SubmitReport processes the report of another sidecar. Only the leader can do that.
+	SubmitReport(ctx context.Context, h peer.Report) (peer.ReportReply, error)
 	Hello(ctx context.Context, h peer.Hello) (peer.HelloReply, error)
 	Definitions(ctx context.Context) ([]string, error)
-	AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error)
+	SubmitAgentReport(ctx context.Context, h peer.AgentReport) (peer.AgentReply, error)
 	AwaitRoutes(ctx context.Context, r peer.RoutesRequest) (peer.Routes, error)
 	PlanRelease(ctx context.Context, cluster string) ([]string, error)
 	Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error)
@@ -182,7 +182,7 @@ type Queries interface {
 	FollowFleet() (Feed, error)
 	Cluster(name string) (api.ClusterStatus, error)
 	FollowCluster(name string) (Feed, error)
-	Snapshot(cluster string) (model.Case, error)
+	Snapshot(cluster string) (model.Input, error)
 	// Topology returns a snapshot of the instances of a cluster. If alone is true, it contains only
 	// the observations of this node.
 	Topology(cluster string) (s topology.Snapshot, alone bool, err error)
@@ -301,7 +301,7 @@ type server struct {
 	readTime time.Duration // how long a client may take to read a part of an answer
 	streams  streamCounts
 	sessions sessions
-	// turns limits how many requests of users use the CPU, so that heartbeats do not wait for them.
+	// turns limits how many requests of users use the CPU, so that reports do not wait for them.
 	turns, changeTurns async.Limit
 	agentTurns         async.Limit  // for large requests of agents
 	waiting            sync.Map     // by the name of a caller: a chan struct{} with its requests that wait for turns

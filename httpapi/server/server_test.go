@@ -34,8 +34,8 @@ func TestAllFieldsOfMessagesArrive(t *testing.T) {
 	})
 	c := client(t, leader, "secret")
 	t.Run("between sidecars", func(t *testing.T) {
-		h, p := filled[peer.Heartbeat](), filled[peer.ProbeRequest]()
-		reply, err := (peer.Client{Client: c}).Heartbeat(t.Context(), h)
+		h, p := filled[peer.Report](), filled[peer.ProbeRequest]()
+		reply, err := (peer.Client{Client: c}).SubmitReport(t.Context(), h)
 		wantAnswer(t, n.heartbeat, reply, err)
 		wantAsked(t, n, h)
 		probed, err := (peer.Client{Client: c}).Probe(t.Context(), p)
@@ -154,7 +154,7 @@ func TestRequestsNeedTheToken(t *testing.T) {
 	s := serve(t, n, "hunter2")
 	for _, header := range []string{"", "hunter2", "Bearer", "Bearer ", "Bearer hunter", "Bearer hunter22",
 		"Bearer Hunter2", "Basic hunter2", "Bearer  hunter2"} {
-		for _, path := range []string{"/v1/status", "/peer/v1/heartbeat", "/v1/nothing", "/v1/health/",
+		for _, path := range []string{"/v1/status", "/peer/v1/report", "/v1/nothing", "/v1/health/",
 			"/v1/health/../status", "/"} {
 			res := ask(t, s.URL, http.MethodGet, path, "", map[string]string{"Authorization": header})
 			if res.status != http.StatusUnauthorized || res.header.Get("WWW-Authenticate") != "Bearer" ||
@@ -247,7 +247,7 @@ func TestTheAnswerToABadRequestContainsTheReason(t *testing.T) {
 func TestUnknownFieldsOfNewerSidecarsAreIgnored(t *testing.T) {
 	n := leading()
 	s := serve(t, n, "")
-	for path, body := range map[string]string{"/peer/v1/heartbeat": `{"node": "n2", "mood": "good"}`,
+	for path, body := range map[string]string{"/peer/v1/report": `{"node": "n2", "mood": "good"}`,
 		"/peer/v1/probe": `{"cluster": "main", "mood": "good"}`} {
 		if res := ask(t, s.URL, http.MethodPost, path, body, nil); res.status != http.StatusOK {
 			t.Errorf("%s: %d %s", path, res.status, res.body)

@@ -6,7 +6,7 @@ import (
 )
 
 // Limit limits how many goroutines work at the same time. The others wait outside of the queue of
-// the Go scheduler, so that they do not delay Raft and the heartbeats. A nil Limit has no limit.
+// the Go scheduler, so that they do not delay Raft and the reports. A nil Limit has no limit.
 type Limit chan struct{}
 
 // turnTime is the longest duration of a turn. Longer work waits for a server that does not answer,

@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// Channel is a replication channel, with the details that the acts need.
+// Channel is a replication channel, with the details that the steps need.
 type Channel struct {
 	topology.Source
 	Activity        string // changes with everything that arrives from the source

@@ -138,17 +138,17 @@ const EndlessTimeout = "1000000000000000000"
 
 // SourceOptions are the options of CHANGE REPLICATION SOURCE.
 type SourceOptions struct {
-	Channel        string
-	Source         topology.Addr        // empty: set only heartbeat and retry
-	User, Password string               // empty user: keep the account
-	At             topology.Coordinates // the position in the source's binary log; zero: use GTID
-	Heartbeat      time.Duration
-	Retry          time.Duration
-	TLS            *TLS           // nil: keep the options
-	RequestKey     bool           // the connection is not encrypted, so the replica needs the public key of the source
-	Delay          *time.Duration // nil: keep the delay
-	Checks         ApplierChecks  // of a new channel (MySQL)
-	Running        bool           // the SQL thread runs: only options of the receiver can be changed
+	Channel         string
+	Source          topology.Addr        // empty: set only heartbeat and retry
+	User, Password  string               // empty user: keep the account
+	At              topology.Coordinates // the position in the source's binary log; zero: use GTID
+	HeartbeatPeriod time.Duration
+	Retry           time.Duration
+	TLS             *TLS           // nil: keep the options
+	RequestKey      bool           // the connection is not encrypted, so the replica needs the public key of the source
+	Delay           *time.Duration // nil: keep the delay
+	Checks          ApplierChecks  // of a new channel (MySQL)
+	Running         bool           // the SQL thread runs: only options of the receiver can be changed
 }
 
 // errTooOld is returned for a server before the first supported release.

@@ -93,8 +93,8 @@ func TestAReplicaOfMariaDB(t *testing.T) {
 			Addr: "db2.example:3306", IO: topology.ThreadConnecting, SQL: topology.ThreadYes, IOError: "error connecting",
 			IOErrno:  2003,
 			Received: gtid.MustParse("0-2-120"), Delay: *second(60), GTID: true,
-			Filters:   "ignore_table=a.b,a.c wild_do_table=x.%",
-			Heartbeat: topology.Duration(500 * time.Millisecond),
+			Filters:         "ignore_table=a.b,a.c wild_do_table=x.%",
+			HeartbeatPeriod: topology.Duration(500 * time.Millisecond),
 		}, {
 			Channel: "third", IO: topology.ThreadNo, SQL: topology.ThreadNo, NeverConnected: true, Lag: second(7),
 		}},
@@ -206,7 +206,7 @@ func TestAPrimaryAndAReplicaOfMySQL(t *testing.T) {
 	})
 	must(t, err)
 	src, c := r.State.Source(), r.DefaultChannel()
-	if src.Addr != "db1:3306" || src.IO != topology.ThreadYes || !src.GTID || src.Heartbeat.D() != 1500*time.Millisecond ||
+	if src.Addr != "db1:3306" || src.IO != topology.ThreadYes || !src.GTID || src.HeartbeatPeriod.D() != 1500*time.Millisecond ||
 		!src.Received.Equal(gtid.MustParse(uuids+":4-7")) || src.Lag.D() != 250*time.Millisecond || !c.TLS.On ||
 		!c.AppliedAll() || !strings.Contains(c.Activity, " 42 ") {
 		t.Errorf("%+v", c)
@@ -218,7 +218,7 @@ func TestAPrimaryAndAReplicaOfMySQL(t *testing.T) {
 
 func TestAStatementWithAPasswordIsNotShown(t *testing.T) {
 	p := SourceOptions{Channel: "c'1", Source: "db1:3307", User: "re'pl", Password: `s\e'cret`,
-		Heartbeat: 500 * time.Millisecond, Retry: 1200 * time.Millisecond, TLS: &TLS{On: true}, RequestKey: true}
+		HeartbeatPeriod: 500 * time.Millisecond, Retry: 1200 * time.Millisecond, TLS: &TLS{On: true}, RequestKey: true}
 	for _, c := range []struct {
 		d         Dialect
 		sql, show string

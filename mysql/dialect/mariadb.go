@@ -230,7 +230,7 @@ func (mariadb) SetSource(o SourceOptions) sqltext.Statement {
 	if o.Delay != nil {
 		b.Add("MASTER_DELAY=%d, ", int(o.Delay.Seconds()))
 	}
-	b.Add("MASTER_CONNECT_RETRY=%d, MASTER_HEARTBEAT_PERIOD=%.3f", sqltext.WholeSeconds(o.Retry), o.Heartbeat.Seconds())
+	b.Add("MASTER_CONNECT_RETRY=%d, MASTER_HEARTBEAT_PERIOD=%.3f", sqltext.WholeSeconds(o.Retry), o.HeartbeatPeriod.Seconds())
 	if o.TLS != nil {
 		b.Add("%s", o.TLS.clause("MASTER"))
 	}

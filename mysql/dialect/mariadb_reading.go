@@ -109,7 +109,7 @@ func mariadbChannel(line sqltext.Row) (*Channel, error) {
 	c.GTID = line["Using_Gtid"] == "Slave_Pos" || line["Using_Gtid"] == "Current_Pos"
 	c.addPositions(line, oldColumns)
 	c.noteMissingRelayLog(line)
-	c.Heartbeat, _ = line.Seconds("Slave_heartbeat_period")
+	c.HeartbeatPeriod, _ = line.Seconds("Slave_heartbeat_period")
 	c.Activity = strings.Join([]string{c.SourceLog, c.ReadPosition, line["Gtid_IO_Pos"],
 		line["Slave_received_heartbeats"]}, " ")
 	return c, nil

@@ -205,7 +205,7 @@ func (m *mysql) SetSource(o SourceOptions) sqltext.Statement {
 		m.addSource(&b, o)
 	}
 	b.Add("%s_CONNECT_RETRY=%d, %s_RETRY_COUNT=%d, %s_HEARTBEAT_PERIOD=%.3f",
-		m.source, sqltext.WholeSeconds(o.Retry), m.source, SourceRetries, m.source, o.Heartbeat.Seconds())
+		m.source, sqltext.WholeSeconds(o.Retry), m.source, SourceRetries, m.source, o.HeartbeatPeriod.Seconds())
 	if o.RequestKey {
 		// caching_sha2_password sends no password in clear text: the replica encrypts it with the
 		// key of the source.

@@ -156,7 +156,7 @@ func mysqlChannel(line sqltext.Row, words columnWords, heartbeats sqltext.Result
 	activity := []string{c.SourceLog, c.ReadPosition, line["Retrieved_Gtid_Set"]}
 	for _, beat := range heartbeats {
 		if beat["channel"] == c.Channel {
-			c.Heartbeat, _ = beat.Seconds("period")
+			c.HeartbeatPeriod, _ = beat.Seconds("period")
 			activity = append(activity, beat["beats"], beat["last"], beat["queued"])
 			c.PartialTransaction = beat["queueing"] != ""
 			c.AutoFailover = beat.On("auto_failover")

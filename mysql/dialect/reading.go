@@ -55,7 +55,7 @@ func (r *Reading) find(match func(Channel) bool) *Channel {
 }
 
 // IsFailedSecondary says whether an error stopped a channel other than the default one. A promotion
-// removes all channels, so no act waits for this one.
+// removes all channels, so no step waits for this one.
 func (r *Reading) IsFailedSecondary(c *Channel) bool {
 	return c.SQL == topology.ThreadNo && c.SQLErrno != 0 && c.Channel != r.DefaultChannel().Channel
 }

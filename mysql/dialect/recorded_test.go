@@ -90,7 +90,7 @@ func TestRecordedReplicas(t *testing.T) {
 		}
 		if src.Addr != c.source || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || !src.GTID ||
 			src.Filters != c.filters ||
-			src.Heartbeat != 0 || src.Channel != "" || (src.Lag != nil) != c.lag || src.NeverConnected || r.State.MultiSource() {
+			src.HeartbeatPeriod != 0 || src.Channel != "" || (src.Lag != nil) != c.lag || src.NeverConnected || r.State.MultiSource() {
 			t.Errorf("%s: %+v", c.file, src)
 		}
 		if ch.ReadPosition != c.position || ch.AppliedPosition != c.position || ch.User != "repl" || ch.TLS.On != c.tls ||

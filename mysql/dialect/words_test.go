@@ -203,7 +203,7 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	before, after := d.RevertSession()
 	from("RevertSession", append(before, after...)...)
 	from("ResetBinlogs", d.ResetBinlogs(st.Executed))
-	pace := SourceOptions{Channel: channelName, Heartbeat: 500 * time.Millisecond, Retry: time.Second}
+	pace := SourceOptions{Channel: channelName, HeartbeatPeriod: 500 * time.Millisecond, Retry: time.Second}
 	p := pace
 	p.Source = "127.0.0.1:1"
 	full := p

@@ -77,7 +77,7 @@ func TestFullDisk(t *testing.T) {
 			c.start()
 			leader, _ := c.leader()
 			for (leader.cfg.Name == "n1") != (who == "leader") {
-				to := map[string]string{"leader": "n1", "follower": "n2"}[who]
+				to := map[string]string{"leader": "n1", "channel_boot": "n2"}[who]
 				if err := leader.TransferLeadership(bounded(t), to); err != nil {
 					t.Fatal(err)
 				}

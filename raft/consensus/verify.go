@@ -40,8 +40,8 @@ func (n *Node) Verify(ctx context.Context) error {
 }
 
 // Confirm is [Node.Verify] with a shared quorum round. It returns at once if a majority has
-// answered messages that were sent within two thirds of Config.Heartbeat, which Raft's heartbeats
-// usually ensure. These followers vote for no other node during Config.Heartbeat, unless they
+// answered messages that were sent within two thirds of Config.HeartbeatPeriod, which Raft's heartbeats
+// usually ensure. These followers vote for no other node during Config.HeartbeatPeriod, unless they
 // restart or the leadership is transferred. So Confirm limits what a former leader does, but proves
 // nothing.
 func (n *Node) Confirm(ctx context.Context) error {

@@ -37,7 +37,7 @@ func (d *EndClone) change(_ *State, c *Cluster, _ entry) Result {
 		}
 	})
 	if !d.Unchanged {
-		c.Records = c.Records.WithDoubts(c.afterClone(d.Instance))
+		c.Records = c.Records.WithTaints(c.afterClone(d.Instance))
 	}
 	if d.IsRestored && d.Instance != c.Route.Writer {
 		c.forgetIdentity(d.Instance)

@@ -123,8 +123,8 @@ type SetRoute struct {
 	Writer  topology.Addr     `json:"writer,omitempty"`
 	Readers []topology.Reader `json:"readers,omitempty"`
 	// Replication and Rows are those of [topology.Route]. If they are nil, the route keeps its own.
-	Replication []topology.Link `json:"replication,omitempty"`
-	Rows        []topology.Row  `json:"rows,omitzero"`
+	Replication []topology.ListedServer `json:"replication,omitempty"`
+	Rows        []topology.Row          `json:"rows,omitzero"`
 	// Site is the record with which a site begins. Only the first route has one.
 	Site model.Site `json:"site,omitzero"`
 }
@@ -213,13 +213,13 @@ type Abort struct {
 // CommitRoute sets the route to the new primary of the intent, so that all proxies send writes to
 // it. It is the point of no return. The leader can repeat it with other readers until Conclude.
 type CommitRoute struct {
-	Cluster     string             `json:"cluster"`
-	IntentID    string             `json:"intent_id"`
-	Writer      topology.Addr      `json:"writer"`
-	Readers     []topology.Reader  `json:"readers,omitempty"`
-	Steps       []model.StepResult `json:"steps,omitempty"` // executed steps that are not recorded yet
-	Run         string             `json:"run,omitempty"`   // of the writer
-	Replication []topology.Link    `json:"replication,omitempty"`
+	Cluster     string                  `json:"cluster"`
+	IntentID    string                  `json:"intent_id"`
+	Writer      topology.Addr           `json:"writer"`
+	Readers     []topology.Reader       `json:"readers,omitempty"`
+	Steps       []model.StepResult      `json:"steps,omitempty"`   // executed steps that are not recorded yet
+	BootID      string                  `json:"boot_id,omitempty"` // of the writer
+	Replication []topology.ListedServer `json:"replication,omitempty"`
 }
 
 // Conclude ends the open intent. The outcome must be Succeeded after CommitRoute, and RolledBack

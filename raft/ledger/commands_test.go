@@ -84,7 +84,7 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		func() any {
 			cluster, addr := p.cluster(), p.addr()
 			r := p.s.Clusters[cluster].Records.Of(addr)
-			r.Doubts = []model.Doubt{{Instance: addr, Primary: p.addr(), Reason: model.HistoryShortened}}
+			r.Taints = []model.Taint{{Instance: addr, Primary: p.addr(), Reason: model.HistoryShortened}}
 			return &UpdateRecords{Cluster: cluster, Records: []model.Record{r}}
 		},
 		func() any {
@@ -197,7 +197,7 @@ func (p *randomLog) setRoute() any {
 	cluster := p.cluster()
 	return &SetRoute{Cluster: cluster, Expect: p.expect(cluster),
 		Writer: mostly(p, p.s.Clusters[cluster].Route.Writer, p.addr), Readers: p.assignment(),
-		Replication: []topology.Link{{Addr: p.addr()}, {Addr: p.addr()}}}
+		Replication: []topology.ListedServer{{Addr: p.addr()}, {Addr: p.addr()}}}
 }
 
 func (p *randomLog) begin() any {

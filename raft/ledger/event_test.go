@@ -31,7 +31,7 @@ func TestARecoveryIsRecordedInOrder(t *testing.T) {
 	in.Appeared = []Finding{{Cluster: "main", Code: "DeadMaster", Instance: a, Message: "The primary is dead."}}
 	bk.must(in)
 	step := func(after time.Duration) model.StepResult {
-		return model.StepResult{Step: model.Step{Act: model.Promote, Target: b}, Started: epochZero.Add(after)}
+		return model.StepResult{Step: model.Step{Kind: model.Promote, Target: b}, Started: epochZero.Add(after)}
 	}
 	bk.must(&CommitRoute{Cluster: "main", IntentID: "i1", Writer: b, Steps: []model.StepResult{step(2), step(1)}})
 	bk.must(&Conclude{Cluster: "main", IntentID: "i1", Outcome: model.Succeeded,

@@ -136,7 +136,7 @@ func TestARecoveredFleetTrustsNoRoute(t *testing.T) {
 		t.Errorf("%s", text(t, next))
 	}
 	res := next.Apply(next.Index+1, Command{ID: "x", SetRoute: &SetRoute{Cluster: "main", Writer: b,
-		Replication: []topology.Link{{Addr: b}, {Addr: a, Source: b}}}})
+		Replication: []topology.ListedServer{{Addr: b}, {Addr: a, Source: b}}}})
 	if res.Epoch < epochGap || len(next.Clusters["main"].Promotable) > 0 {
 		t.Errorf("epoch %d; a silent proxy is assumed to know %v", res.Epoch, next.Clusters["main"].Promotable)
 	}

@@ -56,11 +56,11 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 		return refuse(RuleInUse, "an operation is using %s; see `remora operation list`", f.Addr)
 	}
 	c.Instances = slices.Concat(c.Instances[:i], c.Instances[i+1:])
-	c.Records = c.Records.WithDoubts(c.withoutDataOf(f.Addr, c.Records.Doubts()))
+	c.Records = c.Records.WithTaints(c.withoutDataOf(f.Addr, c.Records.Taints()))
 	c.dropName(f.Addr)
 	// The instance may return with incomplete data.
 	c.Records = c.Records.With(f.Addr, func(r *model.Record) {
-		*r = model.Record{Addr: r.Addr, Version: r.Version, Cloning: r.Cloning, Doubts: r.Doubts}
+		*r = model.Record{Addr: r.Addr, Version: r.Version, Cloning: r.Cloning, Taints: r.Taints}
 	})
 	c.Properties = withoutProperties(c.Properties, f.Addr)
 	c.Downtimes = without(c.Downtimes, f.Addr)

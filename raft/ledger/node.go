@@ -24,7 +24,7 @@ type Node struct {
 	API        string    `json:"api,omitempty"`  // host:port of its HTTP API
 	Proxy      bool      `json:"proxy"`          // it manages a ProxySQL, for which recoveries must wait
 	Since      time.Time `json:"since"`          // time of the first registration
-	// TTL and FenceTime are lease settings of the sidecar, and 0 before its first heartbeat.
+	// TTL and FenceTime are lease settings of the sidecar, and 0 before its first report.
 	// The leader
 	// uses them instead of its own, because operators change one file after the other.
 	TTL       topology.Duration `json:"ttl,omitempty"`

@@ -45,12 +45,12 @@ func (c Cluster) Server(a topology.Addr) (r model.Record, ok bool) {
 
 // mergeRecords unites the records of two addresses of one server.
 func mergeRecords(r, o model.Record) model.Record {
-	if r.Run == "" {
+	if r.BootID == "" {
 		r, o = o, r
 	}
-	r.Doubts, r.Errant = slices.Concat(r.Doubts, o.Doubts), r.Errant.Union(o.Errant)
-	r.Cloning, r.Manual, r.Handover = cmp.Or(r.Cloning, o.Cloning), cmp.Or(r.Manual, o.Manual),
-		cmp.Or(r.Handover, o.Handover)
+	r.Taints, r.Errant = slices.Concat(r.Taints, o.Taints), r.Errant.Union(o.Errant)
+	r.Cloning, r.Manual, r.PrimaryChange = cmp.Or(r.Cloning, o.Cloning), cmp.Or(r.Manual, o.Manual),
+		cmp.Or(r.PrimaryChange, o.PrimaryChange)
 	r.HasOldPassword = r.HasOldPassword || o.HasOldPassword
 	r.Interrupted, r.Suspended = cmp.Or(r.Interrupted, o.Interrupted), cmp.Or(r.Suspended, o.Suspended)
 	if o.Acks.May {
@@ -134,13 +134,13 @@ func (x *CorrectLoss) cluster() string { return x.Cluster }
 
 func (x *CorrectLoss) change(s *State, c *Cluster, e entry) Result {
 	a, id := x.Comparison.Instance, x.Comparison.Recovery
-	h := c.Records.Of(a).Handover
+	h := c.Records.Of(a).PrimaryChange
 	if h == nil || h.Recovery != id || !h.AwaitsComparison {
 		return refuse(RuleDone, "%s was already compared", a)
 	}
 	done := *h
 	done.AwaitsComparison = false
-	c.Records = c.Records.With(a, func(r *model.Record) { r.Handover = &done })
+	c.Records = c.Records.With(a, func(r *model.Record) { r.PrimaryChange = &done })
 	c.Recoveries = slices.Clone(c.Recoveries)
 	if rec := c.Ended(id); rec != nil {
 		before := rec.Loss().Summary

@@ -172,8 +172,8 @@ func (r *CommitRoute) change(s *State, c *Cluster, e entry) Result {
 	rec := *c.Recovery
 	if !c.Routed() {
 		rec.RoutedAt = latest(e.at, rec.Intent.At)
-		c.Records = c.Records.WithDoubts(c.afterPromotion(rec.RoutedAt)).With(r.Writer, func(x *model.Record) {
-			x.Run, x.RestartedAsPrimary, x.Acks, x.Errant = r.Run, false, model.Acks{}, gtid.Set{}
+		c.Records = c.Records.WithTaints(c.afterPromotion(rec.RoutedAt)).With(r.Writer, func(x *model.Record) {
+			x.BootID, x.RestartedAsPrimary, x.Acks, x.Errant = r.BootID, false, model.Acks{}, gtid.Set{}
 		})
 	}
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, r.Steps...)

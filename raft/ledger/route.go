@@ -65,7 +65,7 @@ func (c Cluster) HasRecorded(o *topology.Override) bool {
 }
 
 // setRoute commits a route. Without `replication`, a route to the same writer keeps its list.
-func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, replication []topology.Link, e entry) {
+func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, replication []topology.ListedServer, e entry) {
 	old, since := c.Route, e.at
 	if writer == old.Writer {
 		since = old.Began()
@@ -74,7 +74,7 @@ func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, repl
 		}
 	}
 	c.Route = topology.Route{Cluster: c.Name, Epoch: e.epoch, Writer: writer, Mode: topology.Open, Readers: readers,
-		Replication: append([]topology.Link(nil), replication...), Rows: old.Rows, At: e.at, Since: since}
+		Replication: append([]topology.ListedServer(nil), replication...), Rows: old.Rows, At: e.at, Since: since}
 	if c.Route.CommitsAlone() {
 		c.Route.Mode = topology.Fenced
 	}

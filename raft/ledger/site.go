@@ -140,9 +140,9 @@ func (s *State) replaceTop(c *Cluster, e entry, top *model.NewTopServer) Result 
 	if refusal.IsRefused() {
 		return refusal
 	}
-	c.setRoute(top.Instance, readers, []topology.Link{{Addr: top.Instance}}, e)
+	c.setRoute(top.Instance, readers, []topology.ListedServer{{Addr: top.Instance}}, e)
 	site := *c.Site
-	site.Follower, site.Obstacle, site.WasReplaced = "", "", false
+	site.ChannelBoot, site.Obstacle, site.WasReplaced = "", "", false
 	site.Reverting, site.Reverted = gtid.Set{}, top.Dropped
 	return s.setSite(c, e, site)
 }

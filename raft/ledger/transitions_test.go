@@ -83,7 +83,7 @@ func TestSinceChangesOnlyWithTheWriter(t *testing.T) {
 // The history of a recovery contains the steps that all its leaders reported.
 func TestHistory(t *testing.T) {
 	step := func(node string) model.StepResult {
-		return model.StepResult{Step: model.Step{Act: model.Promote, Target: b, Reason: "test"}, Node: node}
+		return model.StepResult{Step: model.Step{Kind: model.Promote, Target: b, Reason: "test"}, Node: node}
 	}
 	bk := failingOver(t)
 	bk.must(&Retarget{Cluster: "main", IntentID: "f", To: c})

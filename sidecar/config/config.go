@@ -111,9 +111,9 @@ type Raft struct {
 
 // Lease configures the leases with which the leader permits sidecars to route writes.
 type Lease struct {
-	Heartbeat topology.Duration `yaml:"heartbeat"`  // interval between the reports of a sidecar
-	TTL       topology.Duration `yaml:"ttl"`        // how long the leader or the servers permit a sidecar to route
-	FenceTime topology.Duration `yaml:"fence_time"` // time limit for fencing
+	ReportInterval topology.Duration `yaml:"report_interval"` // interval between the reports of a sidecar
+	TTL            topology.Duration `yaml:"ttl"`             // how long the leader or the servers permit a sidecar to route
+	FenceTime      topology.Duration `yaml:"fence_time"`      // time limit for fencing
 	// File contains the lease for `remora proxy watchdog`; "": not written.
 	File string `yaml:"file"`
 }
@@ -172,7 +172,7 @@ func (c *MySQL) Adapter(d policy.Detection, lists func(topology.Addr) bool) (*my
 		TLS: c.TLS, PublicKeys: c.PublicKeys, ReplicationTLS: c.ReplicationTLS, ReplicationTLSFiles: c.ReplicationTLSFiles,
 		KeepSessionsOf: c.KeepSessionsOf,
 		EnableEvents:   c.EnableEvents, Lists: lists,
-		Heartbeat: d.Heartbeat, ProbeTimeout: d.Timeout,
+		HeartbeatPeriod: d.HeartbeatPeriod, ProbeTimeout: d.Timeout,
 	}
 	return cfg.Complete(), nil
 }
@@ -235,7 +235,7 @@ func Default() Config {
 	return Config{
 		API:     API{Orchestrator: OrchestratorOff},
 		Metrics: Metrics{Instances: true}, Raft: Raft{ElectionTimeout: ms(300)},
-		Lease: Lease{Heartbeat: ms(200), TTL: ms(2000), FenceTime: ms(500)}, MySQL: MySQL{
+		Lease: Lease{ReportInterval: ms(200), TTL: ms(2000), FenceTime: ms(500)}, MySQL: MySQL{
 			User: "remora", TLS: servers.TLS, ReplicationTLS: servers.ReplicationTLS,
 		},
 		Sharding: Sharding{MinInstances: 100, PrimaryObservers: 3, ReplicaObservers: 1,

@@ -305,12 +305,12 @@ func TestTheAdapterPassesAllSettings(t *testing.T) {
 		ReplicationTLSFiles: mysql.ReplicationTLSFiles{CA: "ca"},
 		KeepSessionsOf:      []string{"m"},
 		EnableEvents:        true}
-	got, err := c.Adapter(policy.Detection{Heartbeat: topology.Duration(2 * time.Second)}, nil)
+	got, err := c.Adapter(policy.Detection{HeartbeatPeriod: topology.Duration(2 * time.Second)}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got.User != "u" || got.ReplicationUser != "r" || got.ReplicationTLS != "on" || got.ReplicationTLSFiles.CA != "ca" ||
-		!slices.Equal(got.KeepSessionsOf, c.KeepSessionsOf) || !got.EnableEvents || got.Heartbeat.D() != 2*time.Second {
+		!slices.Equal(got.KeepSessionsOf, c.KeepSessionsOf) || !got.EnableEvents || got.HeartbeatPeriod.D() != 2*time.Second {
 		t.Errorf("%+v", got)
 	}
 }

@@ -153,7 +153,7 @@ func (c *Config) validateTimes(report reportFunc) {
 	if r.ElectionTimeout.D() < 5*time.Millisecond {
 		report("raft.election_timeout", "%s is too short; expected at least 5ms", r.ElectionTimeout)
 	}
-	positive(report, "lease.heartbeat", l.Heartbeat)
+	positive(report, "lease.report_interval", l.ReportInterval)
 	positive(report, "lease.fence_time", l.FenceTime)
 	for key, d := range map[string]topology.Duration{"lease.ttl": l.TTL, "lease.fence_time": l.FenceTime} {
 		if d > LongestLease {
@@ -163,8 +163,8 @@ func (c *Config) validateTimes(report reportFunc) {
 	if l.File != "" && !filepath.IsAbs(l.File) {
 		report("lease.file", "%q is not an absolute path", l.File)
 	}
-	if l.TTL < 4*l.Heartbeat {
-		report("lease.ttl", "%s is too short; the minimum is %s (4 times lease.heartbeat)", l.TTL, 4*l.Heartbeat)
+	if l.TTL < 4*l.ReportInterval {
+		report("lease.ttl", "%s is too short; the minimum is %s (4 times lease.report_interval)", l.TTL, 4*l.ReportInterval)
 	}
 	if l.TTL <= 2*r.ElectionTimeout {
 		report("lease.ttl", "%s is too short, so the lease could expire during an election; use more than twice "+

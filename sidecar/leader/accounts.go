@@ -103,7 +103,7 @@ func (t *Accounts) probeHasLoggedIn(a topology.Addr, own []topology.View) bool {
 		if own[0].State == nil {
 			return wasDenied
 		}
-		before, _ := t.runs.Swap(a, own[0].State.Run())
+		before, _ := t.runs.Swap(a, own[0].State.BootID())
 		run, _ := before.(string)
 		return wasDenied || own[0].State.RestartedSince(run)
 	}
@@ -123,7 +123,7 @@ func (t *Accounts) of(s *topology.Snapshot) []model.ServerTest {
 	return list
 }
 
-// accountDue says whether it is time to rehearse on a server, which tests the replication account.
+// accountDue says whether it is time to run the preflight on a server, which tests the replication account.
 func (t *Accounts) accountDue(a topology.Addr, now time.Time, interval time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -131,13 +131,13 @@ func (t *Accounts) accountDue(a topology.Addr, now time.Time, interval time.Dura
 		return r.retry(now)
 	}
 	tested, ok := t.accounts[a]
-	if len(t.last[a].Rehearsed.Obstacles) > 0 {
+	if len(t.last[a].Preflight.Obstacles) > 0 {
 		interval = min(interval, testAgain)
 	}
 	return !ok || now.Sub(tested) >= interval
 }
 
-// outdate makes the next tests of servers rehearsals, because their cluster has changed.
+// outdate makes the next tests of servers preflights, because their cluster has changed.
 func (t *Accounts) outdate(servers []topology.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -184,14 +184,14 @@ func (t *Accounts) keep(now model.ServerTest, account, writes bool) (changed boo
 		t.accounts[now.Instance] = now.At
 		note(t.refusedReplication, now.Instance, now.Replication, now.At)
 	} else {
-		now.Replication, now.Untested, now.Rehearsed = before.Replication, before.Untested, before.Rehearsed
+		now.Replication, now.Untested, now.Preflight = before.Replication, before.Untested, before.Preflight
 	}
 	t.last[now.Instance] = now
 	// only requests need these
 	before.Instance, before.At, before.Privileged = now.Instance, now.At, now.Privileged
 	before.HasReadLogs, before.Cause = now.HasReadLogs, now.Cause
-	if !before.Rehearsed.At.IsZero() {
-		before.Rehearsed.At = now.Rehearsed.At
+	if !before.Preflight.At.IsZero() {
+		before.Preflight.At = now.Preflight.At
 	}
 	before.ListedAt, before.Databases, before.Dropped = now.ListedAt, now.Databases, now.Dropped // no hurry
 	return !reflect.DeepEqual(before, now)
@@ -316,7 +316,7 @@ func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o t
 		return
 	}
 	if t.IsLeader() {
-		interval = t.Ledger.State().Spec(cluster).Policy.RehearsalInterval.D()
+		interval = t.Ledger.State().Spec(cluster).Policy.PreflightInterval.D()
 	}
 	if o.writes {
 		test = tester.Test

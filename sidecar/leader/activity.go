@@ -55,14 +55,14 @@ func (a *activity) loadFactor() int32 { return max(1, a.active.Load()/activeAtOn
 
 // askInterval is the minimum time between two requests to other sidecars to read the same cluster.
 func (a *activity) askInterval() time.Duration {
-	return min(askAgain, askEvery*time.Duration(max(a.suspected.Load()/doubtsAtOnce, a.loadFactor())))
+	return min(askAgain, askEvery*time.Duration(max(a.suspected.Load()/suspectsAtOnce, a.loadFactor())))
 }
 
-// missing is how long a node may send no heartbeats before the others watch its share of the
-// instances. Under high load heartbeats come late everywhere. If the others then logged in to
-// thousands of instances, even more heartbeats would come late.
+// missing is how long a node may send no reports before the others watch its share of the
+// instances. Under high load reports come late everywhere. If the others then logged in to
+// thousands of instances, even more reports would come late.
 func (a *activity) missing(heartbeat time.Duration) time.Duration {
-	beats := monitor.MissedHeartbeats * heartbeat
+	beats := monitor.MissedReports * heartbeat
 	return max(beats, min(maxUnreadFor, beats*time.Duration(a.loadFactor())))
 }
 

@@ -79,7 +79,7 @@ func confirming(t *testing.T, f *Term) (begin func() (end func()), beat func(seq
 	}
 	beat = func(seq uint64) {
 		for _, node := range f.Config.Nodes[1:] {
-			h := peer.Heartbeat{Node: node.Name, Seq: seq, Since: seq - 1, Started: time.Unix(1, 0), ProbeGroup: "x"}
+			h := peer.Report{Node: node.Name, Seq: seq, Since: seq - 1, Started: time.Unix(1, 0), ProbeGroup: "x"}
 			for a := range f.Evidence.Nodes[node.Name].Views {
 				h.Unchanged = append(h.Unchanged, peer.UnchangedView{Instance: a})
 			}
@@ -114,10 +114,10 @@ func TestAHeartbeatAfterAnAnswer(t *testing.T) {
 				f.Evidence.Views("c0000", peer.ProbeReply{Node: node, Views: []peer.AgedView{peer.Age(answer, time.Now())}},
 					time.Now())
 				fake.AdvanceTime(100 * time.Millisecond)
-				f.Evidence.Add(peer.Heartbeat{Node: node, ID: node, Proxy: true, Seq: 2, Since: 1, Started: time.Unix(1, 0),
+				f.Evidence.Add(peer.Report{Node: node, ID: node, Proxy: true, Seq: 2, Since: 1, Started: time.Unix(1, 0),
 					ProbeGroup: "x",
 					Unchanged:  []peer.UnchangedView{{Instance: a}}}, time.Now())
-				c := f.Controller("c0000").refresher.caseOf(nil)
+				c := f.Controller("c0000").refresher.inputOf(nil)
 				i, want := c.Snapshot.Instance(a), answer.At
 				if blip {
 					want = told
@@ -236,10 +236,10 @@ func TestARequestedReadingStartsACycle(t *testing.T) {
 				f.beat(fake.A, fake.B, fake.C)
 				fake.AdvanceTime(2 * time.Second)
 				f.seq++
-				f.Evidence.Add(peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq, Since: f.seq - 1,
+				f.Evidence.Add(peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq, Since: f.seq - 1,
 					Started: time.Unix(1, 0), ProbeGroup: "all",
 					Unchanged: []peer.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}}, time.Now())
-				c := f.refresher.caseOf(nil)
+				c := f.refresher.inputOf(nil)
 				if f.refresher.isCurrent(context.Background(), &c) {
 					t.Error("readings of 2 s ago are current")
 				}

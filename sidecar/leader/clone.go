@@ -85,7 +85,7 @@ func (d *dataCloner) clone(ctx context.Context, step model.Step) error {
 // may, or if there is none. The command copies all data and accounts, and may use passwords.
 func whyNoCloneCommand(cfg *config.Config, spec policy.Cluster, step model.Step) *reason.Reason {
 	for _, a := range []topology.Addr{step.Target, step.Source} {
-		if step.Act == model.Clone && spec.Policy.Clone.Command != "" && !cfg.Lists(a) {
+		if step.Kind == model.Clone && spec.Policy.Clone.Command != "" && !cfg.Lists(a) {
 			return reason.Newf("the configuration file on %s does not list %s; add it to discovery.allow on each voter, and "+
 				"run `remora config reload`", cfg.Node, a)
 		}
@@ -115,7 +115,7 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 	ctx, cancel := context.WithTimeout(ctx, readsWithdrawn)
 	defer cancel()
 	for {
-		c := d.refresher.caseOf(nil)
+		c := d.refresher.inputOf(nil)
 		nodes, _ := routing.NodesStillReading(&c.Snapshot, a)
 		switch {
 		case c.Intent != nil:

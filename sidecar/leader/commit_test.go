@@ -44,13 +44,13 @@ func TestAClusterWithUnrecordedInstancesIsNotAdopted(t *testing.T) {
 		d := f.newTerm(1).Controller("main")
 		v := fake.HealthyView("n2", fake.A, fake.A, time.Now())
 		v.State.Sources, v.State.ReadOnly = nil, false
-		d.Evidence.Add(peer.Heartbeat{Node: "n2", ID: "n2", Proxy: true, Seq: 1, Started: time.Unix(1, 0),
+		d.Evidence.Add(peer.Report{Node: "n2", ID: "n2", Proxy: true, Seq: 1, Started: time.Unix(1, 0),
 			Views: []peer.AgedView{peer.Age(v, time.Now())}}, time.Now())
 		if d.cycle(context.Background(), true) || raft.routes > 0 {
 			t.Errorf("%d routes were committed to a ledger that knows no instance", raft.routes)
 		}
-		if d.LastVerdict().Decision.Message == "" || d.refresher.idle.isIdle {
-			t.Errorf("the cluster was not examined, or counts as idle: %q", d.LastVerdict().Decision.Message)
+		if d.LastExamination().Decision.Message == "" || d.refresher.idle.isIdle {
+			t.Errorf("the cluster was not examined, or counts as idle: %q", d.LastExamination().Decision.Message)
 		}
 		d.background.Wait()
 	})
@@ -63,7 +63,7 @@ func TestOnlyRoutedInstancesAreRecordedAsIncomplete(t *testing.T) {
 		f.setTerm(f.newTerm(1))
 		f.routed(t)
 		d := f.leading().Controller("main")
-		c := d.refresher.caseOf(nil)
+		c := d.refresher.inputOf(nil)
 		for i := range c.Snapshot.Instances {
 			inst := &c.Snapshot.Instances[i]
 			inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{LogBin: true}, c.Snapshot.TakenAt
@@ -107,7 +107,7 @@ func TestARecoveryContinuesOnlyWhenTheOutcomeOfItsLastCommitIsKnown(t *testing.T
 		epoch := raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}}).Epoch
 		raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{Expect: epoch,
 			Intent: model.Intent{ID: "main-1", Cluster: "main", Kind: model.KindFailover, From: fake.A, To: fake.B}}})
-		c := &model.Case{Intent: raft.State().Clusters["main"].Intent}
+		c := &model.Input{Intent: raft.State().Clusters["main"].Intent}
 		r := &recovery{cluster: "main", proposer: consensus.Proposer{Raft: raft}, memory: &memory{},
 			repairs: &repairs{}} // no executor
 		rollback := ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: c.Intent.ID,

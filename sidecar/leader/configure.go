@@ -207,7 +207,7 @@ const passwordRetry = 5 * time.Second
 
 // recordPassword commits that the replication password has changed, so that the replicas get it. It
 // waits until all voters have the new password and the primary accepts it.
-func (ctl *Controller) recordPassword(ctx context.Context, c *model.Case) {
+func (ctl *Controller) recordPassword(ctx context.Context, c *model.Input) {
 	if ctl.Ports.Passwords == nil || c.Observed || time.Since(ctl.passwordTestedAt) < passwordRetry {
 		return
 	}

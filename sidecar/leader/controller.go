@@ -40,22 +40,22 @@ const (
 type Controller struct {
 	Dependencies
 	termState
-	cluster    string
-	turn       turn
-	background *sync.WaitGroup // goroutines that run in parallel to the cycle
-	memory     *memory
-	job        async.Job
-	adapters   Adapters
-	rehearsed  rehearsed
+	cluster       string
+	turn          turn
+	background    *sync.WaitGroup // goroutines that run in parallel to the cycle
+	memory        *memory
+	job           async.Job
+	adapters      Adapters
+	lastPreflight preflightInputs
 	// passwordTestedAt is when a new replication password was last tested.
 	passwordTestedAt time.Time
 	// replicatesSince is since when replicas with a manual state have been seen replicating.
 	replicatesSince map[topology.Addr]time.Time
 
-	mu        sync.Mutex
-	verdict   model.Verdict // of the last cycle, for the status
-	verdictAt time.Time
-	Examined  async.Signal // notifies after each cycle
+	mu            sync.Mutex
+	examination   model.Examination // of the last cycle, for the status
+	examinationAt time.Time
+	Examined      async.Signal // notifies after each cycle
 
 	sentence       string         // describes the last decision
 	loggedSentence string         // the last logged sentence, without durations
@@ -173,38 +173,38 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 	ctl.hooks.startDue(ctx, c)
 	ctl.operations.startDue(ctx)
 	ctl.site.startIfNeeded(ctx, c)
-	ctl.refresher.checkDoubts(ctx, c.Case, &v, !ctl.readersAt.IsZero())
-	if standby.IsUnwitnessed(c) {
+	ctl.refresher.checkSuspects(ctx, c.Input, &v, !ctl.readersAt.IsZero())
+	if standby.MayHaveMissedTakeover(c) {
 		return false
 	}
 	state := ctl.stateOf(ctx, c, &v, found, transfer != nil)
-	return state == stateTakingOver || ctl.act(ctx, state, c, &v)
+	return state == stateLockingServers || ctl.act(ctx, state, c, &v)
 }
 
 // cycleState names what a cluster needs from its controller.
 type cycleState int
 
 const (
-	stateOutdated    cycleState = iota // a change is due, but the readings are too old for it
-	stateTakingOver                    // a change is due, but the readings are older than the takeover of a server
-	stateRecovering                    // a recovery is open
-	stateDiscovering                   // there is no route, and found instances must be recorded first
-	stateUnadopted                     // there is no route
-	stateUninformed                    // a sidecar may still report that it has another writer
-	stateHandingOver                   // a recovery is due, and the next leader starts it
-	stateFailed                        // a recovery is due
-	stateInDoubt                       // some sidecars cannot reach the primary
-	stateRunning                       // at most repairs and changes of the read replicas are due
+	stateOutdated       cycleState = iota // a change is due, but the readings are too old for it
+	stateLockingServers                   // a change is due, but the readings are older than the takeover of a server
+	stateRecovering                       // a recovery is open
+	stateDiscovering                      // there is no route, and found instances must be recorded first
+	stateUnadopted                        // there is no route
+	stateUninformed                       // a sidecar may still report that it has another writer
+	stateHandingOver                      // a recovery is due, and the next leader starts it
+	stateFailed                           // a recovery is due
+	statePrimarySuspect                   // some sidecars cannot reach the primary
+	stateRunning                          // at most repairs and changes of the read replicas are due
 )
 
 // stateOf determines the state of the cluster. If readings are too old, it requests new ones.
-func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.Verdict, hasNewInstances,
+func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.Examination, hasNewInstances,
 	isHandingOver bool) cycleState {
 	switch {
-	case willChange(c.Case, v) && !ctl.refresher.isCurrent(ctx, c.Case):
+	case willChange(c.Input, v) && !ctl.refresher.isCurrent(ctx, c.Input):
 		return stateOutdated
-	case !ctl.takeOver(ctx, c.Case, v):
-		return stateTakingOver
+	case !ctl.lockServers(ctx, c.Input, v):
+		return stateLockingServers
 	case c.Intent != nil:
 		return stateRecovering
 	case c.Snapshot.Route.Epoch == 0 && hasNewInstances:
@@ -218,14 +218,14 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.
 		return stateHandingOver
 	case v.Decision.Intent != nil:
 		return stateFailed
-	case ctl.refresher.inDoubt(c.Case):
-		return stateInDoubt
+	case ctl.refresher.isPrimarySuspect(c.Input):
+		return statePrimarySuspect
 	}
 	return stateRunning
 }
 
 // act does what a state requires. It returns whether the next cycle must follow at once.
-func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Cluster, v *model.Verdict) bool {
+func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Cluster, v *model.Examination) bool {
 	// With a route and no open recovery, the ledger gets the facts first that decisions depend on.
 	if state > stateUnadopted && (ctl.recordFacts(ctx, c) || ctl.follow(ctx, c)) {
 		return true
@@ -233,12 +233,12 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 	switch state {
 	case stateOutdated:
 		ctl.refresher.expectAnswer()
-		return ctl.refresher.readAgain(ctx, c.Case) // otherwise the answers start the next cycle
+		return ctl.refresher.readAgain(ctx, c.Input) // otherwise the answers start the next cycle
 	case stateRecovering:
-		if c.Routed() {
+		if c.IsNewRouteCommitted() {
 			ctl.heartbeats.follow(c.PrimaryAddr)
 		}
-		if ctl.isCostly(c.Case) && onlyAwaitsProxies(c, v.Plan) {
+		if ctl.isCostly(c.Input) && onlyAwaitsProxies(c, v.Plan) {
 			ctl.awaitedEpoch = max(c.Intent.Epoch, c.Snapshot.Route.Epoch)
 		}
 		return ctl.recovery.advance(ctx, ctl.testNewPrimary(ctx, c, v.Plan), v.Plan)
@@ -246,12 +246,12 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		ctl.refresher.expectAnswer()
 	case stateUnadopted:
 		return ctl.adopt(ctx, c)
-	case stateHandingOver, stateTakingOver:
+	case stateHandingOver, stateLockingServers:
 	case stateFailed:
 		_, err := ctl.launch(ctx, c, v.Decision)
 		return err == nil
-	case stateInDoubt:
-		ctl.refresher.askAll(ctx, c.Case)
+	case statePrimarySuspect:
+		ctl.refresher.askAll(ctx, c.Input)
 		return hasAnsweredSinceFailures(c.Snapshot.Instance(c.Snapshot.Route.Writer)) && ctl.maintain(ctx, c, v)
 	case stateRunning:
 		return ctl.maintain(ctx, c, v)
@@ -276,29 +276,29 @@ func hasAnsweredSinceFailures(server *topology.Instance) bool {
 
 // maintain starts repairs and updates the read replicas of a cluster whose primary is running. It
 // returns whether the next cycle must follow at once.
-func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model.Verdict) bool {
-	ctl.discovery.identify(ctx, c.Case)
+func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model.Examination) bool {
+	ctl.discovery.identify(ctx, c.Input)
 	ctl.discovery.forgetConsumers(ctx, c)
-	ctl.recordPassword(ctx, c.Case)
-	ctl.queries.startDue(ctx, c.Case)
-	ctl.keepSessions(ctx, c.Case, v)
+	ctl.recordPassword(ctx, c.Input)
+	ctl.queries.startDue(ctx, c.Input)
+	ctl.keepSessions(ctx, c.Input, v)
 	repairs := ctl.hooks.gateRepairs(ctx, c, v)
 	ctl.repairs.startAll(ctx, c, repairs)
 	return ctl.route(ctx, c, repairs) || ctl.settle(ctx, c) || ctl.endManualStates(ctx, c)
 }
 
-// takeOver returns false if the readings of servers that will change are older than their takeover.
-func (ctl *Controller) takeOver(ctx context.Context, c *model.Case, v *model.Verdict) bool {
+// lockServers returns false if the readings of servers that will change are older than their takeover.
+func (ctl *Controller) lockServers(ctx context.Context, c *model.Input, v *model.Examination) bool {
 	if c.Intent != nil || v.Decision.Intent != nil {
-		return ctl.sessions.takeOver(ctx, c)
+		return ctl.sessions.lockServers(ctx, c)
 	}
 	return len(v.Repairs) == 0 ||
-		ctl.sessions.takeOver(ctx, c, xslices.Map(v.Repairs, func(s model.Step) topology.Addr { return s.Target })...)
+		ctl.sessions.lockServers(ctx, c, xslices.Map(v.Repairs, func(s model.Step) topology.Addr { return s.Target })...)
 }
 
 // keepSessions keeps the sessions for steps. The leader of a large fleet cannot have one on each
 // server, so it opens them before a change.
-func (ctl *Controller) keepSessions(ctx context.Context, c *model.Case, v *model.Verdict) {
+func (ctl *Controller) keepSessions(ctx context.Context, c *model.Input, v *model.Examination) {
 	if !c.Observed && !ctl.survey.shared() {
 		ctl.sessions.keep(ctx, c)
 	} else if len(v.Repairs) == 0 {
@@ -306,17 +306,17 @@ func (ctl *Controller) keepSessions(ctx context.Context, c *model.Case, v *model
 	}
 }
 
-// examine collects the case and examines it; ok is false if ctx or the cluster ended first. In a
+// examine collects the input and examines it; ok is false if ctx or the cluster ended first. In a
 // large fleet only a few clusters are examined at the same time. Those without a route have their
 // own limit, see [refresher.takeTurn].
-func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cluster, v model.Verdict, ok bool) {
+func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cluster, v model.Examination, ok bool) {
 	do := func() {
 		began := time.Now()
 		c = ctl.assessed()
 		if ok = c.Policy.Detection.Interval != 0; ok { // otherwise the cluster has just been removed
 			v = kind.Examine(c)
 		}
-		if ctl.isCostly(c.Case) {
+		if ctl.isCostly(c.Input) {
 			ctl.restUntil = time.Now().Add(min(IdleCycle/2, restFactor*time.Since(began)))
 		}
 	}
@@ -329,18 +329,18 @@ func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cl
 }
 
 // isCostly says that the leader cannot examine the cluster after each report.
-func (ctl *Controller) isCostly(c *model.Case) bool {
+func (ctl *Controller) isCostly(c *model.Input) bool {
 	return len(c.Snapshot.Proxies) > manyProxies || ctl.survey.shared()
 }
 
 // onlyAwaitsProxies says that the leader has nothing to do in the next stage.
 func onlyAwaitsProxies(c *assess.Cluster, stages []model.Stage) bool {
-	isOwn := func(s model.Step) bool { return s.Act.Info().Executor != model.ByProxies }
+	isOwn := func(s model.Step) bool { return s.Kind.Info().Executor != model.ByProxies }
 	return len(stages) > 0 && (!slices.ContainsFunc(stages[0], isOwn) || diagnosis.AwaitsWritableProxy(c, stages[0]))
 }
 
 // willChange says whether the cycle is about to change something.
-func willChange(c *model.Case, v *model.Verdict) bool {
+func willChange(c *model.Input, v *model.Examination) bool {
 	return c.Intent != nil || c.Snapshot.Route.Epoch == 0 || v.Decision.Intent != nil || len(v.Repairs) > 0
 }
 
@@ -356,10 +356,10 @@ func (ctl *Controller) adopt(ctx context.Context, c *assess.Cluster) bool {
 	}
 	site := c.Site
 	c = ctl.testReaders(ctx, c, route)
-	ctl.names.find(ctx, c.Case)
+	ctl.names.find(ctx, c.Input)
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: ctl.cluster, Writer: route.Writer, Readers: routing.RouteTo(c, route.Writer).Readers,
-		Replication: route.Replication, Rows: ctl.names.rows(c.Case), Site: site,
+		Replication: route.Replication, Rows: ctl.names.rows(c.Input), Site: site,
 	}})
 	if err != nil {
 		ctl.Log.Warn("primary not adopted", "primary", route.Writer, "error", err)
@@ -386,13 +386,13 @@ func (ctl *Controller) testReaders(ctx context.Context, c *assess.Cluster, route
 }
 
 func (ctl *Controller) withNewTests(c *assess.Cluster) *assess.Cluster {
-	return c.With(func(x *model.Case) { x.ServerTests = ctl.Tests.of(&c.Snapshot) })
+	return c.With(func(x *model.Input) { x.ServerTests = ctl.Tests.of(&c.Snapshot) })
 }
 
 // testNewPrimary updates the test of the new primary before a failover is concluded, so that its
 // record says whether clients can use that server. Clients do not wait for this.
 func (ctl *Controller) testNewPrimary(ctx context.Context, c *assess.Cluster, plan []model.Stage) *assess.Cluster {
-	concludesFailover := c.Intent.Kind == model.KindFailover && len(plan) > 0 && plan[0][0].Act == model.Conclude
+	concludesFailover := c.Intent.Kind == model.KindFailover && len(plan) > 0 && plan[0][0].Kind == model.Conclude
 	isLargeFleet := ctl.Tests.Observer.Sharing.Load()
 	if !concludesFailover || isLargeFleet || ctl.testedRecovery == c.Intent.ID {
 		return c

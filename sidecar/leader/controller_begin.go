@@ -17,7 +17,7 @@ import (
 
 // begin commits the intent of a recovery after a quorum round. The results are those of the hooks
 // that ran before it.
-func (ctl *Controller) begin(ctx context.Context, c *model.Case, dec model.Decision,
+func (ctl *Controller) begin(ctx context.Context, c *model.Input, dec model.Decision,
 	results []model.HookResult) error {
 	// During a recovery, a server with a new identity would count as foreign.
 	if slices.ContainsFunc(c.Snapshot.Instances, func(i topology.Instance) bool {
@@ -58,7 +58,7 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 	error) {
 	point := model.HooksBefore(dec.Intent.Kind)
 	if len(c.Policy.Hooks.At(point)) == 0 || c.Membership().FollowsElection(dec.Intent) {
-		return dec, ctl.begin(ctx, c.Case, dec, nil)
+		return dec, ctl.begin(ctx, c.Input, dec, nil)
 	}
 	ctx, stop := ctl.untilTermEnds(ctx)
 	defer stop()
@@ -67,7 +67,7 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 	if err != nil {
 		return dec, err
 	}
-	if n := len(results); n > 0 && stopsRecovery(c.Case, results[n-1]) && !dec.Intent.IgnoresHooks() {
+	if n := len(results); n > 0 && stopsRecovery(c.Input, results[n-1]) && !dec.Intent.IgnoresHooks() {
 		r := model.Refusal{
 			Rule: "hook", Subject: dec.Intent.From, Message: hookFailed(results[n-1]), Overridable: true,
 			Remedy: fmt.Sprintf("fix the hook, or set `may_fail: true` for it. To see the hook's output, run `remora "+
@@ -77,13 +77,13 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 		if dec.Intent.Kind == model.KindFailover {
 			r.Remedy += fmt.Sprintf(". The next `remora failover %s` overrides the hook", ctl.cluster)
 		}
-		return dec, ctl.decline(ctx, c.Case, dec.Intent, results, r)
+		return dec, ctl.decline(ctx, c.Input, dec.Intent, results, r)
 	}
-	if ctl.hooks.pauseOf(c.Case) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
+	if ctl.hooks.pauseOf(c.Input) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
 		r := model.Refusal{Rule: "paused", Subject: dec.Intent.From,
 			Message: "the cluster was paused while the hooks were running",
 			Remedy:  "when the maintenance is finished, run the resume command that `remora status` shows"}
-		return dec, ctl.decline(ctx, c.Case, dec.Intent, results, r)
+		return dec, ctl.decline(ctx, c.Input, dec.Intent, results, r)
 	}
 	now, unread := ctl.readAll(ctx, c.Request)
 	v := kind.Examine(now)
@@ -93,16 +93,16 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 			Message: "the situation changed while the hooks were running: " + v.Decision.Message,
 			Remedy:  "check `remora status`; repeat the request if it is still needed",
 		}
-		return v.Decision, ctl.decline(ctx, now.Case, dec.Intent, results, r)
+		return v.Decision, ctl.decline(ctx, now.Input, dec.Intent, results, r)
 	}
 	if unread != "" {
-		return v.Decision, ctl.decline(ctx, now.Case, dec.Intent, results, notRead(unread))
+		return v.Decision, ctl.decline(ctx, now.Input, dec.Intent, results, notRead(unread))
 	}
-	return v.Decision, ctl.begin(ctx, now.Case, v.Decision, results)
+	return v.Decision, ctl.begin(ctx, now.Input, v.Decision, results)
 }
 
 // decline records in the history that a recovery did not start. Its error is the refusal.
-func (ctl *Controller) decline(ctx context.Context, c *model.Case, in *model.Intent,
+func (ctl *Controller) decline(ctx context.Context, c *model.Input, in *model.Intent,
 	results []model.HookResult, r model.Refusal) error {
 	cmd := ledger.Decline{Intent: *in, Error: r.Message, Hooks: results}
 	switch {

@@ -17,20 +17,20 @@ import (
 )
 
 // publish stores the verdict for the status and logs what has changed.
-func (ctl *Controller) publish(v model.Verdict, c *assess.Cluster) {
+func (ctl *Controller) publish(v model.Examination, c *assess.Cluster) {
 	ctl.unreachable.note(ctl.cluster, c.UnreachableBySidecar())
 	ctl.mu.Lock()
-	before, isFirst := ctl.verdict.State, ctl.verdict.Cluster == ""
-	ctl.verdict, ctl.verdictAt = v, c.Snapshot.TakenAt
+	before, isFirst := ctl.examination.State, ctl.examination.Cluster == ""
+	ctl.examination, ctl.examinationAt = v, c.Snapshot.TakenAt
 	ctl.mu.Unlock()
 	ctl.memory.noteServers(&c.Snapshot, c.Updates().NextClaims())
-	if now := (rehearsed{c.PrimaryAddr, c.Policy, xslices.Map(c.Servers, (*assess.Server).Run)}); !reflect.DeepEqual(now,
-		ctl.rehearsed) {
-		ctl.rehearsed = now
+	if now := (preflightInputs{c.PrimaryAddr, c.Policy, xslices.Map(c.Servers, (*assess.Server).BootID)}); !reflect.DeepEqual(now,
+		ctl.lastPreflight) {
+		ctl.lastPreflight = now
 		ctl.Tests.outdate(c.Addresses())
 	}
 	ctl.memory.noteWrites(v.Writes.Possible, c.Snapshot.TakenAt)
-	ctl.Overview.Set(overview.Of(c.Case, &v))
+	ctl.Overview.Set(overview.Of(c.Input, &v))
 	ctl.Examined.Notify()
 	appeared, gone := ctl.memory.updateFindings(v.Findings, c.Snapshot.TakenAt)
 	if isFirst || len(appeared)+len(gone) > 0 {
@@ -53,8 +53,8 @@ func (ctl *Controller) publish(v model.Verdict, c *assess.Cluster) {
 	}
 }
 
-// rehearsed is what must stay the same between two rehearsals.
-type rehearsed struct {
+// preflightInputs is what must stay the same between two preflights.
+type preflightInputs struct {
 	primary topology.Addr
 	policy  policy.Policy
 	runs    []string
@@ -84,23 +84,23 @@ func (ctl *Controller) logSentence(sentence string) {
 // setSentence replaces the sentence in the status until the next cycle.
 func (ctl *Controller) setSentence(sentence string) {
 	ctl.mu.Lock()
-	ctl.verdict.Decision.Message = sentence
+	ctl.examination.Decision.Message = sentence
 	ctl.mu.Unlock()
 	ctl.logSentence(sentence)
 }
 
-// LastVerdict returns the result of the last cycle.
-func (ctl *Controller) LastVerdict() model.Verdict {
+// LastExamination returns the result of the last cycle.
+func (ctl *Controller) LastExamination() model.Examination {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
-	return ctl.verdict
+	return ctl.examination
 }
 
-// VerdictFor returns the verdict to show beside the readings of a case. A step of a recovery can
-// delay the next cycle by seconds, so the case is then examined again.
-func (ctl *Controller) VerdictFor(c model.Case) model.Verdict {
+// ExaminationFor returns the verdict to show beside the readings of an input. A step of a recovery can
+// delay the next cycle by seconds, so the input is then examined again.
+func (ctl *Controller) ExaminationFor(c model.Input) model.Examination {
 	ctl.mu.Lock()
-	v, age := ctl.verdict, time.Since(ctl.verdictAt)
+	v, age := ctl.examination, time.Since(ctl.examinationAt)
 	ctl.mu.Unlock()
 	if c.Intent == nil || age < IdleCycle {
 		return v

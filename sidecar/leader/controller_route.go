@@ -25,7 +25,7 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []m
 	if !c.Snapshot.Instance(cl.Route.Writer).Fresh() {
 		return false
 	}
-	ctl.names.findSoon(ctx, c.Case)
+	ctl.names.findSoon(ctx, c.Input)
 	want := ctl.wantedRoute(c, repairs)
 	// Sidecars acknowledged a newer epoch than the ledger has, so the ledger lost some. They ignore a
 	// route unless its epoch is higher.
@@ -43,7 +43,7 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []m
 	isAwaited := c.Operations.CurrentMove() != nil || c.IsDraining() ||
 		slices.ContainsFunc(repairs, func(s model.Step) bool { return routing.MustWithdrawReads(c, s) })
 	isUrgent := lost || isAwaited || want.CommitsAlone()
-	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.isCurrent(ctx, c.Case) {
+	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.isCurrent(ctx, c.Input) {
 		return false
 	}
 	ctl.readersAt = time.Time{}
@@ -94,7 +94,7 @@ func (ctl *Controller) AwaitEndOfReads(ctx context.Context, a topology.Addr) {
 
 // wantedRoute returns the servers that the route should have now.
 func (ctl *Controller) wantedRoute(c *assess.Cluster, repairs []model.Step) topology.Route {
-	return topology.Route{Readers: routing.ReadersOf(c, repairs...), Rows: ctl.names.rows(c.Case),
+	return topology.Route{Readers: routing.ReadersOf(c, repairs...), Rows: ctl.names.rows(c.Input),
 		Replication: kind.Of(c).Links(c, c.Snapshot.Route.Writer)}
 }
 

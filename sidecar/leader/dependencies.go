@@ -15,11 +15,11 @@ import (
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/events"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/sidecar/overview"
 	"github.com/remora-ha/remora/sidecar/publish"
+	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
 // Dependencies is what a leader needs in every term.
@@ -80,8 +80,8 @@ type Ports struct {
 // termState is what the controllers of a term share.
 type termState struct {
 	Proposer    consensus.Proposer
-	Evidence    *heartbeat.Evidence
-	Receiver    *heartbeat.Receiver
+	Evidence    *reporting.Evidence
+	Receiver    *reporting.Receiver
 	Overview    *overview.Overview
 	Recorder    *events.Recorder
 	survey      *survey
@@ -171,8 +171,8 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	deps.Log = deps.Log.With("cluster", cluster)
 	ctl := &Controller{
 		Dependencies: deps, termState: t, cluster: cluster, turn: make(turn, 1), background: &sync.WaitGroup{},
-		adapters: deps.Ports.Adapters(cluster),
-		verdict:  overview.Unexamined, memory: &memory{watch: model.ObservedWriter{Since: time.Now()}},
+		adapters:    deps.Ports.Adapters(cluster),
+		examination: overview.Unexamined, memory: &memory{watch: model.ObservedWriter{Since: time.Now()}},
 	}
 	ctl.refresher = &refresher{cluster: cluster, cfg: deps.Config, observer: deps.Observer, evidence: t.Evidence,
 		survey: t.survey, activity: t.activity, wake: ctl.wake, background: ctl.background, memory: ctl.memory,
@@ -205,12 +205,12 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.executor = &executor{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
 		proposer: t.Proposer, observes: ctl.observes, raft: deps.Ports.Consensus, servers: ctl.adapters.Servers,
 		locator: ctl.adapters.Locator, endedAt: map[start]time.Time{}, resetAt: map[topology.Addr]time.Time{},
-		leaderActs: map[model.Act]leaderAct{model.SaveErrant: extra.rescue, model.Discard: extra.discard,
+		leaderSteps: map[model.StepKind]leaderStep{model.SaveErrant: extra.rescue, model.Discard: extra.discard,
 			model.Clone: cloner.clone}}
 	ctl.sessions = &sessions{servers: ctl.adapters.Servers, log: deps.Log, began: time.Now(), background: ctl.background,
-		read: ctl.executor.read, of: map[topology.Addr]takeover{}}
+		read: ctl.executor.read, of: map[topology.Addr]lockAttempt{}}
 	ctl.executor.setPassword = ctl.setPassword
-	ctl.executor.leaderActs[model.Locate] = ctl.executor.locate
+	ctl.executor.leaderSteps[model.Locate] = ctl.executor.locate
 	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn,
 		background: ctl.background, memory: ctl.memory, handoverReason: t.handoverReason, raft: deps.Ports.Consensus,
 		executor: ctl.executor, beginClone: ctl.operations.beginClone}

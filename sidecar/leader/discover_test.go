@@ -21,7 +21,7 @@ func TestTheNumberOfDiscoveredInstancesIsLimited(t *testing.T) {
 		defer f.background.Wait()
 		f.beat(fake.A, fake.B, fake.C)
 		for round := range 3 {
-			c := f.refresher.caseOf(nil)
+			c := f.refresher.inputOf(nil)
 			for i := range maxInstances {
 				st := c.Snapshot.Instance(fake.B).State
 				st.Replicas = append(st.Replicas, topology.Addr(fmt.Sprintf("x%d-%d:3306", round, i)))
@@ -71,7 +71,7 @@ func TestWhoIsDiscovered(t *testing.T) {
 				f.cfg.Discovery.Allow = []string{"*"}
 				defer f.background.Wait()
 				f.beat(fake.A, fake.B, fake.C)
-				c := f.refresher.caseOf(nil)
+				c := f.refresher.inputOf(nil)
 				tc.change(c.Snapshot.Instance(tc.at).State)
 				if !tc.routed {
 					c.Snapshot.Route = topology.Route{Cluster: "main"}

@@ -15,8 +15,8 @@ import (
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/monitor"
+	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
 // maxNotAllowed limits how many servers that discovery.allow rejects are remembered and logged. A
@@ -30,7 +30,7 @@ type discovery struct {
 	log      *slog.Logger
 	observer *monitor.Monitor
 	proposer consensus.Proposer
-	evidence *heartbeat.Evidence
+	evidence *reporting.Evidence
 	raft     Consensus
 
 	mu         sync.Mutex
@@ -166,14 +166,14 @@ func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 
 // separateConsumers moves the addresses at which no server has ever answered from the snapshot to
 // the consumers. Programs that read the binary log register like replicas.
-func separateConsumers(c *model.Case, cl *ledger.Cluster, seeds []topology.Addr) {
+func separateConsumers(c *model.Input, cl *ledger.Cluster, seeds []topology.Addr) {
 	c.Snapshot.Instances = slices.DeleteFunc(c.Snapshot.Instances, func(i topology.Instance) bool {
 		if i.State != nil || i.Reach != topology.Down || cl.Route.Epoch == 0 || len(cl.Records) == 0 {
 			return false
 		}
 		_, identified := cl.Server(i.Addr)
 		r := cl.Records.Of(i.Addr)
-		wasPrimary := r.Handover != nil && r.Handover.From == i.Addr
+		wasPrimary := r.PrimaryChange != nil && r.PrimaryChange.From == i.Addr
 		isRecordedServer := identified || wasPrimary || r.Cloning != nil
 		isRouted := i.Addr == cl.Route.Writer || cl.Route.Reads(i.Addr)
 		if isRecordedServer || isRouted || slices.Contains(seeds, i.Addr) {

@@ -50,7 +50,7 @@ func TestAServerThatIsNotAllowedIsNotDiscovered(t *testing.T) {
 		f.cfg.Discovery.Allow = []string{"10.0.4.0/24"}
 		defer f.background.Wait()
 		f.beat(fake.A, fake.B, fake.C)
-		c := f.refresher.caseOf(nil)
+		c := f.refresher.inputOf(nil)
 		replicas := &c.Snapshot.Instance(fake.A).State.Replicas
 		*replicas = append(*replicas, "10.0.4.7:3306", "10.0.5.7:3306")
 		f.discovery.discover(context.Background(), assess.Of(&c))
@@ -84,7 +84,7 @@ func TestAnEmptyListAdmitsServersOnlyUntilTheClusterIsManaged(t *testing.T) {
 			f := newSharedFixture(t, unchanged)
 			defer f.background.Wait()
 			f.beat(fake.A, fake.B, fake.C)
-			c := f.refresher.caseOf(nil)
+			c := f.refresher.inputOf(nil)
 			c.Snapshot.Route.Epoch, c.Observed = tt.epoch, tt.isObserved
 			c.Snapshot.State(fake.A).Replicas = []topology.Addr{fake.B, fake.C, "warehouse:3306"}
 			f.discovery.discover(t.Context(), assess.Of(&c))

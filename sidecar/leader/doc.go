@@ -2,7 +2,7 @@
 // ends when it loses the leadership. It has one [Controller] for each cluster.
 //
 // A controller repeats one cycle, see Controller.cycle: it collects what all sidecars reported
-// ([Controller.CaseOf]), lets package failover examine it, and executes the decision. Each
+// ([Controller.InputOf]), lets package failover examine it, and executes the decision. Each
 // component of a controller has one task:
 //
 //   - refresher requests new readings of instances before a change, and schedules the next cycle

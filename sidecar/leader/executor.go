@@ -17,8 +17,8 @@ import (
 	"github.com/remora-ha/remora/sidecar/monitor"
 )
 
-// leaderAct executes an action that the leader itself performs.
-type leaderAct func(context.Context, model.Step) error
+// leaderStep executes an action that the leader itself performs.
+type leaderStep func(context.Context, model.Step) error
 
 // executor executes single steps.
 type executor struct {
@@ -32,8 +32,8 @@ type executor struct {
 	servers  Servers
 	locator  Locator
 
-	leaderActs  map[model.Act]leaderAct
-	setPassword leaderAct
+	leaderSteps map[model.StepKind]leaderStep
+	setPassword leaderStep
 
 	mu      sync.Mutex
 	endedAt map[start]time.Time // when the last step ended that may have started replication
@@ -86,7 +86,7 @@ func (e *executor) perform(ctx context.Context, step model.Step) error {
 	if err := e.recordAcknowledger(ctx, step); err != nil {
 		return err
 	}
-	if step.Act == model.Discard {
+	if step.Kind == model.Discard {
 		e.noteReset(step.Target, time.Time{})
 		defer func() { e.noteReset(step.Target, time.Now()) }()
 	}
@@ -96,7 +96,7 @@ func (e *executor) perform(ctx context.Context, step model.Step) error {
 	step.Announce = func(change model.Change) error {
 		return e.recordChange(ctx, &step, state.Clusters[e.cluster].Intent, change)
 	}
-	if act := e.leaderActs[step.Act]; act != nil {
+	if act := e.leaderSteps[step.Kind]; act != nil {
 		return act(ctx, step)
 	}
 	if step.NewPassword {

@@ -38,7 +38,7 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 	}
 	// A fix runs as a repair. So it does not run together with another repair of the server, and a
 	// recovery cancels it.
-	ctx, m, err := d.repairs.beginExclusive(ctx, model.Step{Act: "apply_fix", Target: fix.Server})
+	ctx, m, err := d.repairs.beginExclusive(ctx, model.Step{Kind: "apply_fix", Target: fix.Server})
 	if err != nil {
 		return fmt.Errorf("not sent: %w", err)
 	}

@@ -129,8 +129,8 @@ func (n *node) Recover(ctx context.Context, cluster string, r api.RecoveryReques
 	return n.leading().Controller(cluster).Recover(ctx, r)
 }
 
-// Heartbeat receives the heartbeat of a sidecar.
-func (n *node) Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error) {
+// SubmitReport receives the heartbeat of a sidecar.
+func (n *node) SubmitReport(ctx context.Context, h peer.Report) (peer.ReportReply, error) {
 	return n.leading().Receiver.Receive(ctx, h)
 }
 

@@ -53,11 +53,11 @@ func (t *Term) Upgrade(ctx context.Context, r api.UpgradeRequest) (api.UpgradeRe
 	reply := api.UpgradeReply{From: state.Version, To: ledger.Version}
 	members := xslices.Map(state.NodesWith(ledger.Voter, ledger.Joining, ledger.Agent),
 		func(n ledger.Node) string { return n.Name })
-	// A node may have been restarted with another release since its last heartbeat.
+	// A node may have been restarted with another release since its last report.
 	asked, limit := time.Now(), t.Config.Lease.TTL.D()
 	isOutdated := func(name string) bool {
 		said, _ := t.Evidence.Node(name)
-		return said.LastHeartbeat.Before(asked)
+		return said.LastReport.Before(asked)
 	}
 	for slices.ContainsFunc(members, isOutdated) && time.Since(asked) < limit && async.Sleep(ctx, IdleCycle) {
 		continue

@@ -38,8 +38,8 @@ const (
 // fitness says how suitable a node is as the leader.
 type fitness struct {
 	node        string
-	heard       bool            // it sent a heartbeat within lease.ttl
-	isDeaf      bool            // it leads, and the heartbeats of most voters do not arrive
+	heard       bool            // it sent a report within lease.ttl
+	isDeaf      bool            // it leads, and the reports of most voters do not arrive
 	trouble     []string        // problems that it reports about itself
 	unreachable []topology.Addr // instances that it cannot reach but others can
 	undefined   int             // commands and accounts that its file lacks
@@ -133,7 +133,7 @@ func (t *Term) fitnesses() (self fitness, others []fitness) {
 			missing++
 		}
 		others = append(others, fitness{
-			node: n.Name, heard: ok && now.Sub(said.LastHeartbeat) < t.Config.Lease.TTL.D(), trouble: said.Trouble,
+			node: n.Name, heard: ok && now.Sub(said.LastReport) < t.Config.Lease.TTL.D(), trouble: said.Trouble,
 			unreachable: blind[n.Name], logIns: said.LoginFailures, undefined: said.Undefined,
 		})
 	}
@@ -256,7 +256,7 @@ func (t *Term) handOver(ctx context.Context, self fitness, to string) {
 		*t.NextHandover = time.Now().Add(handoverRetry)
 		return
 	}
-	// Raft itself hangs with the disk, but still sends heartbeats. These prevent the others from
+	// Raft itself hangs with the disk, but still sends reports. These prevent the others from
 	// electing a new leader.
 	t.Log.Error("leadership transfer failed, stopping Raft", "to", to, "error", err)
 	// Close disconnects this node at once, but may return an error because the disk still hangs.

@@ -123,7 +123,7 @@ func (h *heartbeats) run(ctx context.Context) {
 			async.Sleep(ctx, h.period())
 			continue
 		}
-		seen := h.survey.caseOf(h.cluster, nil, nil, nil)
+		seen := h.survey.inputOf(h.cluster, nil, nil, nil)
 		seen.Heartbeats = h.now
 		c := assess.Of(&seen)
 		plan := diagnosis.PlanHeartbeat(c)
@@ -196,7 +196,7 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 	list := slices.DeleteFunc(slices.Clone(h.now.Replicas), func(r model.ReplicaHeartbeat) bool {
 		// A restart can replace the data.
 		i := c.Server(r.Instance)
-		return i == nil || (i.Fresh() && i.RestartedSince(r.Run))
+		return i == nil || (i.Fresh() && i.RestartedSince(r.BootID))
 	})
 	h.behind = map[topology.Addr]bool{}
 	for n, r := range found {
@@ -216,7 +216,7 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 // set and the table one after the other.
 func (h *heartbeats) readReplica(ctx context.Context, i *assess.Server, query string) (r *model.ReplicaHeartbeat,
 	behind bool) {
-	r = &model.ReplicaHeartbeat{Instance: i.Addr, At: time.Now(), Run: i.Run(), Written: h.beganAt}
+	r = &model.ReplicaHeartbeat{Instance: i.Addr, At: time.Now(), BootID: i.BootID(), Written: h.beganAt}
 	if query != "" {
 		lag, err := h.servers.QueryLag(ctx, i.Addr, query)
 		r.Lag = topology.Duration(lag)

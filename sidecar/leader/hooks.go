@@ -22,7 +22,7 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/events"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
+	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
 const (
@@ -40,7 +40,7 @@ type hookRunner struct {
 	log        *slog.Logger
 	counters   *Counters
 	proposer   consensus.Proposer
-	evidence   *heartbeat.Evidence
+	evidence   *reporting.Evidence
 	background *sync.WaitGroup
 	raft       Consensus
 	commands   Commands
@@ -55,7 +55,7 @@ type hookRunner struct {
 }
 
 // stopsRecovery says whether the failure of a hook stops the recovery.
-func stopsRecovery(c *model.Case, r model.HookResult) bool {
+func stopsRecovery(c *model.Input, r model.HookResult) bool {
 	return r.Error != "" && !c.Policy.Hooks.At(r.Hook)[r.Number-1].MayFail
 }
 
@@ -85,16 +85,16 @@ func (h *hookRunner) before(ctx context.Context, c *assess.Cluster, p policy.Hoo
 		}
 		h.background.Go(func() { _ = h.noteRun(ctx, c, r) }) // without it, the warning stays
 		results = append(results, r)
-		if (stopsRecovery(c.Case, r) && !in.IgnoresHooks()) || h.pauseOf(c.Case) != nil {
+		if (stopsRecovery(c.Input, r) && !in.IgnoresHooks()) || h.pauseOf(c.Input) != nil {
 			break
 		}
 	}
 	return results, nil
 }
 
-// pauseOf returns a pause that prevents the recovery of a case; nil if there is none. It may have
+// pauseOf returns a pause that prevents the recovery of an input; nil if there is none. It may have
 // begun while a hook ran. The next hook must not start then, because it may fence a host.
-func (h *hookRunner) pauseOf(c *model.Case) *model.Paused {
+func (h *hookRunner) pauseOf(c *model.Input) *model.Paused {
 	if c.Request != nil {
 		return nil
 	}
@@ -142,7 +142,7 @@ func errUndefined(cfg *config.Config, command string) error {
 
 // isRepeated says whether a hook stopped the same automatic recovery shortly before. The hooks on
 // failure run only for the first attempt.
-func isRepeated(c *model.Case, in *model.Intent) bool {
+func isRepeated(c *model.Input, in *model.Intent) bool {
 	last := c.Stopped
 	areAutomatic := in.By == "" && last != nil && last.Intent.By == ""
 	return areAutomatic && last.Intent.From == in.From &&
@@ -151,7 +151,7 @@ func isRepeated(c *model.Case, in *model.Intent) bool {
 
 // dueHooks returns which hooks must run after a recovery with this outcome; empty if there are
 // none.
-func dueHooks(c *model.Case, o model.Outcome) policy.HookPoint {
+func dueHooks(c *model.Input, o model.Outcome) policy.HookPoint {
 	p := model.HooksAfter(c.Intent.Kind, o)
 	if len(c.Policy.Hooks.At(p)) == 0 {
 		return ""

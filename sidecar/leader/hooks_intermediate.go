@@ -32,7 +32,7 @@ const replicaStartTime = 10 * time.Second
 
 // gateRepairs runs the hooks around the repair of an intermediate primary's replicas. It returns
 // the repairs that may start now.
-func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *model.Verdict) []model.Step {
+func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *model.Examination) []model.Step {
 	if len(c.Policy.Hooks.BeforeIntermediate)+len(c.Policy.Hooks.AfterIntermediate) == 0 {
 		return v.Repairs
 	}
@@ -98,7 +98,7 @@ func (h *hookRunner) runAll(ctx context.Context, c *assess.Cluster, p policy.Hoo
 		if r.Error != "" {
 			x.Title, x.Message = "A hook failed", hookFailed(r)+"."
 		}
-		if h.recorder.Add(x); p == policy.BeforeIntermediate && stopsRecovery(c.Case, r) {
+		if h.recorder.Add(x); p == policy.BeforeIntermediate && stopsRecovery(c.Input, r) {
 			return false
 		}
 	}

@@ -41,7 +41,7 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 		if s.main().Intent != nil || s.main().Route.Writer != fake.A {
 			t.Error("an intent was begun")
 		}
-		if said := d.LastVerdict().Decision.Message; !strings.Contains(said,
+		if said := d.LastExamination().Decision.Message; !strings.Contains(said,
 			`hook before_failover 1 failed on n1: it exited with code 3; its last output was "before a said no"`) {
 			t.Errorf("the cluster's sentence is %s", said)
 		}
@@ -56,7 +56,7 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 		fake.AdvanceTime(15 * time.Second)
 		last := s.main().Last()
 		if last == nil || last.Outcome != model.Succeeded || s.main().Route.Writer != fake.B {
-			t.Fatalf("no failover when the hook agrees: %s", d.LastVerdict().Decision.Message)
+			t.Fatalf("no failover when the hook agrees: %s", d.LastExamination().Decision.Message)
 		}
 		s.want("history", s.history()[len(s.history())-1:],
 			last.Intent.ID+" succeeded, before_failover 1: 0 ok, after_failover 1: 0 ok")

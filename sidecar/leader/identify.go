@@ -32,7 +32,7 @@ func members(cl *ledger.Cluster) topology.Members {
 
 // identify records the identity of the server at each address. So Remora notices when another
 // server gets the address later.
-func (s *discovery) identify(ctx context.Context, c *model.Case) {
+func (s *discovery) identify(ctx context.Context, c *model.Input) {
 	if c.Intent != nil {
 		return
 	}
@@ -91,7 +91,7 @@ func noteServer(cl *ledger.Cluster, i *topology.Instance) (x model.Record, chang
 
 // resolveNames replaces the other names of instances in requests, downtimes and rules by their
 // addresses, because an operator may use any name of a server.
-func resolveNames(c *model.Case) {
+func resolveNames(c *model.Input) {
 	s := &c.Snapshot
 	if !slices.ContainsFunc(s.Instances, func(i topology.Instance) bool { return len(i.Names) > 0 }) {
 		return

@@ -48,7 +48,7 @@ func TestNewDataChangeTheRecordedIdentity(t *testing.T) {
 // An operator may use any name of a server in a request, a downtime or a rule.
 func TestOtherNamesOfAServer(t *testing.T) {
 	const name = topology.Addr("db-b.example.org:3306")
-	c := model.Case{
+	c := model.Input{
 		Snapshot: topology.Snapshot{Instances: []topology.Instance{{Addr: fake.A},
 			{Addr: fake.B, Names: []topology.Addr{name}}}},
 		Request: &model.Request{To: name}, Downtime: []model.Downtime{{Instance: name}},

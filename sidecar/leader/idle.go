@@ -37,7 +37,7 @@ type idleState struct {
 }
 
 // idleStateOf says whether the leader may examine the cluster less often after a cycle.
-func (f *refresher) idleStateOf(c *model.Case, v *model.Verdict, mayIdle bool) idleState {
+func (f *refresher) idleStateOf(c *model.Input, v *model.Examination, mayIdle bool) idleState {
 	isRecoveryDue := v.Decision.Intent != nil || v.Decision.Wait ||
 		slices.ContainsFunc(v.Findings, func(f model.Finding) bool { return f.Recovery != "" })
 	if !mayIdle || c.Intent != nil || isRecoveryDue {

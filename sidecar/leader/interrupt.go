@@ -27,8 +27,8 @@ type interruptibleWaits struct {
 
 // during returns the context for a stage. Call end after the stage.
 func (w *interruptibleWaits) during(ctx context.Context, steps []model.Step) (_ context.Context, end func()) {
-	waits := []model.Act{model.Drain, model.CatchUp, model.Locate}
-	if slices.ContainsFunc(steps, func(s model.Step) bool { return !slices.Contains(waits, s.Act) }) {
+	waits := []model.StepKind{model.ApplyRelayLog, model.CatchUp, model.Locate}
+	if slices.ContainsFunc(steps, func(s model.Step) bool { return !slices.Contains(waits, s.Kind) }) {
 		return ctx, func() {}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -16,7 +16,7 @@ import (
 
 // proxy simulates a ProxySQL of n1 that applies each route after a delay.
 func (s *stage) proxy(ctx context.Context, delay time.Duration) {
-	h := peer.Heartbeat{
+	h := peer.Report{
 		Node: "n1", ID: "n1", Started: time.Now(), Proxy: true, TTL: s.cfg.Lease.TTL, FenceTime: s.cfg.Lease.FenceTime,
 	}
 	for ctx.Err() == nil {
@@ -28,7 +28,7 @@ func (s *stage) proxy(ctx context.Context, delay time.Duration) {
 					LedgerEpoch: r.Epoch}}
 			}
 			h.Seq, h.Index = h.Seq+1, s.raft.State().Index
-			if _, err := s.Heartbeat(ctx, h); err != nil && ctx.Err() == nil {
+			if _, err := s.SubmitReport(ctx, h); err != nil && ctx.Err() == nil {
 				s.t.Error(err)
 			}
 		}

@@ -17,10 +17,10 @@ import (
 func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 	f := newFixture()
 	f.setTerm(f.newTerm(1))
-	beat := peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Now(),
+	beat := peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Now(),
 		Acknowledged: map[string]uint64{"main": 90}}
 	for range 2 {
-		if _, err := f.Heartbeat(t.Context(), beat); err != nil {
+		if _, err := f.SubmitReport(t.Context(), beat); err != nil {
 			t.Fatal(err)
 		}
 		beat.Seq++
@@ -30,11 +30,11 @@ func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 		t.Errorf("the next epoch is %d", epoch)
 	}
 	beat.Acknowledged = map[string]uint64{"main": 400} // from a node that joins later
-	if _, err := f.Heartbeat(t.Context(), beat); err != nil {
+	if _, err := f.SubmitReport(t.Context(), beat); err != nil {
 		t.Fatal(err)
 	}
 	d := f.leading().Controller("main")
-	c := d.refresher.caseOf(nil)
+	c := d.refresher.inputOf(nil)
 	for i := range c.Snapshot.Instances {
 		inst := &c.Snapshot.Instances[i]
 		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.TakenAt
@@ -52,7 +52,7 @@ func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
 		Addrs: []topology.Addr{fake.A, fake.B}}})
 	f.setTerm(f.newTerm(1))
 	d := f.leading().Controller("main")
-	c := d.refresher.caseOf(nil)
+	c := d.refresher.inputOf(nil)
 	for i := range c.Snapshot.Instances {
 		inst := &c.Snapshot.Instances[i]
 		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.TakenAt
@@ -67,7 +67,7 @@ func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
 		if d.adopt(t.Context(), assess.Of(&c)) {
 			t.Errorf("a route was committed after %d of %d registrations", i, len(f.cfg.Nodes))
 		}
-		if _, err := f.Heartbeat(t.Context(), peer.Heartbeat{Node: n.Name, ID: n.Name, TTL: f.cfg.Lease.TTL, Seq: 1,
+		if _, err := f.SubmitReport(t.Context(), peer.Report{Node: n.Name, ID: n.Name, TTL: f.cfg.Lease.TTL, Seq: 1,
 			Started: time.Now()}); err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/raft/ledger"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
+	"github.com/remora-ha/remora/sidecar/reporting"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -22,7 +22,7 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 		d := f.newTerm(1).Controller("main")
 		e, fresh := d.Evidence, d.Config.Clusters["main"].Policy.Detection.MaxAge.D()
 		beat := func(seq uint64, views ...topology.View) {
-			h := peer.Heartbeat{Node: "n2", ID: "n2", Proxy: true, Seq: seq, Started: time.Unix(1, 0), ProbeGroup: "x"}
+			h := peer.Report{Node: "n2", ID: "n2", Proxy: true, Seq: seq, Started: time.Unix(1, 0), ProbeGroup: "x"}
 			for _, v := range views {
 				h.Views = append(h.Views, peer.Age(v, time.Now()))
 			}
@@ -42,9 +42,9 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 			t.Error("a cycle is skipped although there is a finding")
 		}
 		looked()
-		e.Add(peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x"},
+		e.Add(peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x"},
 			time.Now())
-		<-time.After(heartbeat.LivenessInterval)
+		<-time.After(reporting.LivenessInterval)
 		if d.refresher.isUnchanged(time.Now()) {
 			t.Error("a cycle is skipped although another sidecar reports")
 		}
@@ -77,11 +77,11 @@ func TestAClusterThatWaitsForAReadingIsNotIdle(t *testing.T) {
 		read.State.Sources, read.State.ReadOnly = nil, false
 		aged := peer.Age(read, time.Now())
 		aged.StateAge = topology.Duration(5 * time.Second)
-		d.Evidence.Add(peer.Heartbeat{Node: "n2", ID: "n2", Proxy: true, Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x",
+		d.Evidence.Add(peer.Report{Node: "n2", ID: "n2", Proxy: true, Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x",
 			Views: []peer.AgedView{aged}}, time.Now())
 		d.cycle(context.Background(), true)
 		if d.refresher.idle.isIdle || !d.refresher.active.isSet {
-			t.Errorf("the cluster is idle for %s: %s", d.refresher.nextCycle(), d.LastVerdict().Decision.Message)
+			t.Errorf("the cluster is idle for %s: %s", d.refresher.nextCycle(), d.LastExamination().Decision.Message)
 		}
 		d.background.Wait()
 	})

@@ -24,7 +24,7 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 			want []topology.Addr
 		}{{"n2", nil}, {"n3", []topology.Addr{fake.A, fake.C}}, {"n3", nil}} {
 			f.seq++
-			reply, err := f.Heartbeat(context.Background(), peer.Heartbeat{Node: x.node, ID: x.node, Seq: f.seq,
+			reply, err := f.SubmitReport(context.Background(), peer.Report{Node: x.node, ID: x.node, Seq: f.seq,
 				Started:    time.Unix(1, 0),
 				ProbeGroup: "all"})
 			if err != nil || !slices.Equal(reply.ProbeNow, x.want) {
@@ -34,7 +34,7 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 		f.survey.ask(context.Background(), "main", []topology.Addr{fake.A}, time.Second)
 		fake.AdvanceTime(askAgain)
 		f.seq++
-		if reply, err := f.Heartbeat(context.Background(), peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq,
+		if reply, err := f.SubmitReport(context.Background(), peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq,
 			Started:    time.Unix(1, 0),
 			ProbeGroup: "all"}); err != nil || len(reply.ProbeNow) > 0 {
 			t.Errorf("long after the question it is asked for %v, %v", reply.ProbeNow, err)
@@ -55,11 +55,11 @@ func TestTheIntervalOfRequestsIsLimited(t *testing.T) {
 // forever.
 func TestALateNodeKeepsItsShareUnderHighLoad(t *testing.T) {
 	f := newFixture()
-	term, beats := f.newTerm(1), monitor.MissedHeartbeats*f.cfg.Lease.Heartbeat.D()
+	term, beats := f.newTerm(1), monitor.MissedReports*f.cfg.Lease.ReportInterval.D()
 	for active, want := range map[int32]time.Duration{0: beats, activeAtOnce: beats, 3 * activeAtOnce: 3 * beats,
 		100_000: maxUnreadFor} {
 		term.activity.active.Store(active)
-		if got := term.activity.missing(f.cfg.Lease.Heartbeat.D()); got != want {
+		if got := term.activity.missing(f.cfg.Lease.ReportInterval.D()); got != want {
 			t.Errorf("with %d clusters where something goes on a node is missing after %s, want %s", active, got, want)
 		}
 	}

@@ -108,7 +108,7 @@ func (t *Term) Admit(ctx context.Context, h peer.Hello) error {
 	if why := t.refuseAdmission(h, state); why != nil {
 		return &api.RefusedError{Message: why.String()}
 	}
-	// Its first heartbeat registers its proxy. So a node that never completes its start delays
+	// Its first report registers its proxy. So a node that never completes its start delays
 	// nothing.
 	n.Name, n.ID, n.Raft, n.API, n.Role = h.Name, h.ID, h.Raft, h.API, ledger.Joining
 	_, err := t.Proposer.Commit(ctx, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: n}})

@@ -46,8 +46,8 @@ type seenSource struct {
 	since time.Time
 }
 
-// remember adds the memory to a case.
-func (m *memory) remember(c *model.Case, now time.Time) {
+// remember adds the memory to an input.
+func (m *memory) remember(c *model.Input, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.watch.Commits.Note(&c.Snapshot, &c.Heartbeats)
@@ -75,10 +75,10 @@ func (m *memory) triedRepairs() []model.RepairAttempt {
 	return m.tries
 }
 
-// noteSeen adds to a case when this leader first saw its intent and its route. Call it after they
+// noteSeen adds to an input when this leader first saw its intent and its route. Call it after they
 // were read from the ledger: then every later reading of a server is also later than their commit.
 // A case with an older epoch than the last one gets no time. The caller holds m.mu.
-func (m *memory) noteSeen(c *model.Case, now time.Time) {
+func (m *memory) noteSeen(c *model.Input, now time.Time) {
 	if in := c.Intent; in != nil {
 		if in.Epoch > m.intent {
 			m.intent, m.seen.Intent, m.sources = in.Epoch, now, map[topology.Addr]seenSource{}
@@ -97,9 +97,9 @@ func (m *memory) noteSeen(c *model.Case, now time.Time) {
 	}
 }
 
-// noteSources adds to a case since when each server has had its source during the open intent. The
+// noteSources adds to an input since when each server has had its source during the open intent. The
 // caller holds m.mu.
-func (m *memory) noteSources(c *model.Case, now time.Time) {
+func (m *memory) noteSources(c *model.Input, now time.Time) {
 	in := c.Intent
 	if in == nil || in.Epoch != m.intent {
 		return
@@ -213,7 +213,7 @@ func (m *memory) countAttempt(res model.StepResult, err error) int {
 		}
 	}
 	t.Count++
-	if step.Act.Info().InParts && res.Error == "" {
+	if step.Kind.Info().InParts && res.Error == "" {
 		t.Count = 0
 	}
 	// The pause before the next attempt starts at the end of this one.
@@ -230,11 +230,11 @@ func (m *memory) countAttempt(res model.StepResult, err error) int {
 func (m *memory) noteAttempt(res model.StepResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if res.Step.Act == model.Promote && res.Error == "" {
+	if res.Step.Kind == model.Promote && res.Error == "" {
 		m.promoted = fmt.Sprint(m.intent, res.Step.Target)
 	}
 	t := model.RepairAttempt{Step: res.Step.String(), Instance: res.Step.Target, First: res.Started}
-	if res.Error == "" && res.Step.Act.Info().Executor == model.ByServers && !slices.Contains(m.done, t.Step) {
+	if res.Error == "" && res.Step.Kind.Info().Executor == model.ByServers && !slices.Contains(m.done, t.Step) {
 		m.done = append(slices.Clip(m.done), t.Step)
 	}
 	kept := slices.Clone(m.attempts)
@@ -276,7 +276,7 @@ func (m *memory) noteServers(s *topology.Snapshot, claims []model.Claim) {
 	m.claims, m.runs = claims, map[topology.Addr]string{}
 	for _, i := range s.Instances {
 		if i.State != nil {
-			m.runs[i.Addr] = i.State.Run()
+			m.runs[i.Addr] = i.State.BootID()
 		}
 	}
 	if w := s.Instance(s.Route.Writer); w.Fresh() && w.State.Writable() {

@@ -10,8 +10,8 @@ import (
 
 func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	of := func(intent, route uint64) *model.Case {
-		c := &model.Case{Snapshot: topology.Snapshot{Route: topology.Route{Epoch: route}}}
+	of := func(intent, route uint64) *model.Input {
+		c := &model.Input{Snapshot: topology.Snapshot{Route: topology.Route{Epoch: route}}}
 		if intent > 0 {
 			c.Intent = &model.Intent{Epoch: intent}
 		}
@@ -20,7 +20,7 @@ func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
 	at := func(seconds int) time.Time { return noon.Add(time.Duration(seconds) * time.Second) }
 	var m memory
 	for n, step := range []struct {
-		c    *model.Case
+		c    *model.Input
 		want model.FirstSeen
 	}{
 		{of(0, 5), model.FirstSeen{Route: at(0)}},
@@ -41,7 +41,7 @@ func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
 func TestAPromotionIsRepeatedUntilThisLeaderHasDoneIt(t *testing.T) {
 	m, to := &memory{}, topology.Addr("b:3306")
 	isUnpromoted := func(writer topology.Addr) bool {
-		c := model.Case{Intent: &model.Intent{Epoch: 7, To: to}}
+		c := model.Input{Intent: &model.Intent{Epoch: 7, To: to}}
 		c.Snapshot.Route.Writer = writer
 		m.remember(&c, time.Now())
 		return c.FirstSeen.Unpromoted
@@ -49,7 +49,7 @@ func TestAPromotionIsRepeatedUntilThisLeaderHasDoneIt(t *testing.T) {
 	if !isUnpromoted("a:3306") || isUnpromoted(to) {
 		t.Error("want a promotion before the route is committed, and none afterwards")
 	}
-	m.noteAttempt(model.StepResult{Step: model.Step{Act: model.Promote, Target: to}})
+	m.noteAttempt(model.StepResult{Step: model.Step{Kind: model.Promote, Target: to}})
 	if isUnpromoted("a:3306") {
 		t.Error("the promotion is repeated")
 	}

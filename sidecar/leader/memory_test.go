@@ -47,7 +47,7 @@ func TestMemoryOfFindings(t *testing.T) {
 
 func TestMemoryOfTheWriter(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	look := func(m *memory, writer topology.Addr, reach topology.Verdict, readOnly bool) topology.Addr {
+	look := func(m *memory, writer topology.Addr, reach topology.Reachability, readOnly bool) topology.Addr {
 		m.noteServers(&topology.Snapshot{Route: topology.Route{Writer: writer}, Instances: []topology.Instance{
 			{Addr: writer, Reach: reach, ReadAt: noon, State: &topology.State{ReadOnly: readOnly}},
 		}}, nil)
@@ -83,7 +83,7 @@ func TestAPrimaryIsOpenedOnceAfterARestart(t *testing.T) {
 		s.mu.Unlock()
 		fake.AdvanceTime(time.Minute)
 		s.want("acts", s.done(), "set a:3306 writable")
-		if f := d.LastVerdict().Findings; !slices.ContainsFunc(f, func(f model.Finding) bool {
+		if f := d.LastExamination().Findings; !slices.ContainsFunc(f, func(f model.Finding) bool {
 			return f.Code == "NoWriteableMaster" && strings.Contains(f.Message, "has not restarted since it was last writable")
 		}) {
 			t.Errorf("found %v", f)
@@ -95,7 +95,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 	var m memory
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	try := func(target topology.Addr, after time.Duration, err string) int {
-		step := model.Step{Act: model.StartReplica, Target: target}
+		step := model.Step{Kind: model.StartReplica, Target: target}
 		return m.countAttempt(model.StepResult{Step: step, Started: noon.Add(after), Took: topology.Duration(time.Second),
 			Error: err}, nil)
 	}

@@ -35,9 +35,9 @@ var (
 	failoverBlocked  = metric.Gauge("cluster_failover_blocked",
 		"1 if a rule would block a failover right now. `remora help refusals` explains the rules.", "cluster", "rule")
 	readiness = metric.Gauge("cluster_readiness",
-		"1 for the result of the last rehearsal of a failover, 0 for the other levels.", "cluster", "level")
+		"1 for the result of the last preflight of a failover, 0 for the other levels.", "cluster", "level")
 	readinessWarnings = metric.Gauge("cluster_readiness_warnings",
-		"Number of warnings of the rehearsal, such as a certificate that expires within two weeks.", "cluster")
+		"Number of warnings of the preflight, such as a certificate that expires within two weeks.", "cluster")
 	lastRecovery = metric.Gauge("cluster_last_recovery_timestamp_seconds",
 		"End time of the last failover, switchover or outage, by kind.", "cluster", "kind")
 	lostTransactions = metric.Gauge("cluster_lost_transactions",
@@ -50,7 +50,7 @@ var (
 	voterTolerance = metric.Gauge("fleet_failure_tolerance",
 		"Number of voters that can fail before failovers become impossible.")
 	agentsTotal   = metric.Gauge("fleet_agents", "Number of registered agents. Absent if there are none.")
-	agentsCurrent = metric.Gauge("fleet_agents_up_to_date", "Number of agents that are sending heartbeats and have "+
+	agentsCurrent = metric.Gauge("fleet_agents_up_to_date", "Number of agents that are sending reports and have "+
 		"the latest routes.")
 	instancePrimary = metric.Gauge("instance_primary", "1 for the primary of the cluster.", "cluster", "address")
 	instanceLag     = metric.Gauge("instance_lag_seconds",
@@ -96,7 +96,7 @@ func Metrics(current func() *Term) metric.Collector {
 // sendMetrics sends the state of a cluster. The answers are those of the last cycle, as in the
 // status.
 func (ctl *Controller) sendMetrics(send metric.Send, history []model.Recovery) {
-	v, c := ctl.LastVerdict(), ctl.CaseOf(nil)
+	v, c := ctl.LastExamination(), ctl.InputOf(nil)
 	sendRecoveries(send, ctl.cluster, history)
 	for _, p := range diagnosis.Possibilities {
 		send(clusterWrites, metric.Bool(p == v.Writes.Possible), ctl.cluster, string(p))

@@ -19,7 +19,7 @@ import (
 // readPatience is how long a request waits for a server that is slow to answer.
 const readPatience = 2 * time.Second
 
-// beginMoves is [Controller.BeginOperation] for moves. They need no rehearsal.
+// beginMoves is [Controller.BeginOperation] for moves. They need no preflight.
 func (ctl *Controller) beginMoves(ctx context.Context, r api.OperationRequest) (model.Operation, error) {
 	for began := time.Now(); ; {
 		c, unread := ctl.readAll(ctx, nil)

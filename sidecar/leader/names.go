@@ -34,14 +34,14 @@ type proxyNames struct {
 }
 
 // rows returns the rows that the route should have.
-func (p *proxyNames) rows(c *model.Case) []topology.Row {
+func (p *proxyNames) rows(c *model.Input) []topology.Row {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return routing.RowsOf(&c.Snapshot, p.found)
 }
 
 // findSoon runs find in the background if the names have changed or their result is old.
-func (p *proxyNames) findSoon(ctx context.Context, c *model.Case) {
+func (p *proxyNames) findSoon(ctx context.Context, c *model.Input) {
 	names := routing.UnknownNames(&c.Snapshot)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -56,7 +56,7 @@ func (p *proxyNames) findSoon(ctx context.Context, c *model.Case) {
 }
 
 // find reads the servers at the unknown names that discovery.allow permits.
-func (p *proxyNames) find(ctx context.Context, c *model.Case) {
+func (p *proxyNames) find(ctx context.Context, c *model.Input) {
 	ctx, cancel := context.WithTimeout(ctx, 2*c.Policy.Detection.Timeout.D())
 	defer cancel()
 	var reading sync.WaitGroup

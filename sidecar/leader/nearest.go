@@ -92,7 +92,7 @@ func (t *Term) roundTrips() map[string]time.Duration {
 func (t *Term) isQuiet() bool {
 	state := t.Ports.Consensus.State()
 	for name, ctl := range t.controllers() {
-		v, cl := ctl.LastVerdict(), state.Clusters[name]
+		v, cl := ctl.LastExamination(), state.Clusters[name]
 		isChanging := cl.Intent != nil || cl.Operations.CurrentMove() != nil
 		isChangeDue := v.Decision.Intent != nil || len(v.Repairs) > 0
 		if isChanging || isChangeDue || state.PauseOf(name) != nil {

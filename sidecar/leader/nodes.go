@@ -19,11 +19,11 @@ func NodeStatusOf(n *ledger.Node) api.NodeStatus {
 		Membership: string(n.Role), Phase: string(n.Phase)}
 }
 
-// DescribeNode returns the status of a node and the states of its proxy from its last heartbeat.
+// DescribeNode returns the status of a node and the states of its proxy from its last report.
 func (t *Term) DescribeNode(n *ledger.Node) (api.NodeStatus, map[string]topology.Proxy) {
 	ns := NodeStatusOf(n)
 	said, ok := t.Evidence.Node(n.Name)
-	heard := topology.Duration(max(0, time.Since(said.LastHeartbeat).Round(time.Millisecond)))
+	heard := topology.Duration(max(0, time.Since(said.LastReport).Round(time.Millisecond)))
 	switch {
 	case !ok:
 		ns.Role = "silent"
@@ -39,7 +39,7 @@ func (t *Term) DescribeNode(n *ledger.Node) (api.NodeStatus, map[string]topology
 	}
 	left := topology.Duration(max(0, t.Evidence.Leases.Left(n.Name, t.Ports.Clock().Boot)-t.Config.Lease.FenceTime.D()).
 		Round(time.Millisecond))
-	ns.HeartbeatAge, ns.Lease, ns.Leased = &heard, &left, left > 0
+	ns.ReportAge, ns.Lease, ns.Leased = &heard, &left, left > 0
 	ns.Problems, ns.Notices, ns.Sharded, ns.Version = said.Trouble, said.Notices, said.Shares, said.Version
 	ns.Format = said.Format
 	return ns, said.Proxies
@@ -85,7 +85,7 @@ func (t *Term) describeFleet() api.Fleet {
 	f := api.Fleet{Node: t.Config.Node, Leader: t.Config.Node, Term: t.number, TakenAt: time.Now(), Agents: agents}
 	for i := range nodes {
 		n, proxies := t.DescribeNode(&nodes[i])
-		n.HeartbeatAge, n.Lease = nil, nil
+		n.ReportAge, n.Lease = nil, nil
 		for _, p := range proxies {
 			n.ProxyVersion = p.Version
 			if n.ProxyVersion != "" {

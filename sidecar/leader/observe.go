@@ -121,7 +121,7 @@ func (ctl *Controller) planReleases(ctx context.Context) (changes []model.Manage
 	ctx, cancel := context.WithTimeout(ctx, manageTimeout)
 	defer cancel()
 	changes = []model.ManageChange{}
-	for _, p := range ctl.CaseOf(nil).Snapshot.Proxies {
+	for _, p := range ctl.InputOf(nil).Snapshot.Proxies {
 		if p.Agent || (p.Fault() != "" && p.Conflict == "") {
 			continue // the leader cannot ask an agent, and the plan refuses a faulty proxy
 		}
@@ -141,7 +141,7 @@ func (ctl *Controller) planReleases(ctx context.Context) (changes []model.Manage
 // with it. Otherwise `manage` soon after a failover would withdraw reads from working replicas.
 func (ctl *Controller) awaitReaders(ctx context.Context) {
 	for began := time.Now(); ctx.Err() == nil && time.Since(began) < manageTimeout; async.Sleep(ctx, IdleCycle) {
-		c := ctl.CaseOf(nil)
+		c := ctl.InputOf(nil)
 		behind := slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return p.LedgerEpoch < c.Snapshot.Route.Epoch
 		})
@@ -158,7 +158,7 @@ const manageTimeout = 10 * time.Second
 func (ctl *Controller) awaitProxies(ctx context.Context, isDone func(topology.Proxy) bool) (behind []string) {
 	for began := time.Now(); ; async.Sleep(ctx, IdleCycle) {
 		behind = nil
-		for _, p := range ctl.CaseOf(nil).Snapshot.Proxies {
+		for _, p := range ctl.InputOf(nil).Snapshot.Proxies {
 			if !isDone(p) {
 				behind = append(behind, p.Node)
 			}

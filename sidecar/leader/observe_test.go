@@ -37,7 +37,7 @@ func TestAnObservedClusterIsFollowedAndNotChanged(t *testing.T) {
 		}
 		s.set(fake.A, true)
 		fake.AdvanceTime(10 * time.Second)
-		if got := ctl.LastVerdict().Suppressed.Actions(); len(got) != 1 || !strings.HasPrefix(got[0], "failover from a") {
+		if got := ctl.LastExamination().Suppressed.Actions(); len(got) != 1 || !strings.HasPrefix(got[0], "failover from a") {
 			t.Errorf("suppressed: %q", got)
 		}
 		s.mu.Lock() // another tool promotes b
@@ -102,12 +102,12 @@ func TestAClusterThatWasTakenOverIsNotObservedAgainWithANewLedger(t *testing.T) 
 	synctest.Test(t, func(t *testing.T) {
 		s := newObservingStage(t)
 		s.lead(1)
-		h := peer.Heartbeat{Node: "n1", ID: "n1", Seq: 1, Started: time.Now(), Proxy: true,
+		h := peer.Report{Node: "n1", ID: "n1", Seq: 1, Started: time.Now(), Proxy: true,
 			Acknowledged: map[string]uint64{"main": 9}}
 		s.leading().Evidence.Add(h, time.Now()) // the report is stored before its registration is committed
 		fake.AdvanceTime(200 * time.Millisecond)
 		h.Seq++
-		if _, err := s.Heartbeat(t.Context(), h); err != nil {
+		if _, err := s.SubmitReport(t.Context(), h); err != nil {
 			t.Fatal(err)
 		}
 		fake.AdvanceTime(10 * time.Second)

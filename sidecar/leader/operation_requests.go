@@ -45,7 +45,7 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 	case r.Kind == model.MoveReplicas:
 		op, err = ctl.beginMoves(ctx, r)
 	default:
-		op, err = ctl.beginAfterRehearsal(ctx, r)
+		op, err = ctl.beginAfterPreflight(ctx, r)
 	}
 	if err != nil || r.DryRun || !r.Wait {
 		return op, err
@@ -74,8 +74,8 @@ func (ctl *Controller) awaitOperation(ctx context.Context, op model.Operation) (
 	return op, nil
 }
 
-// beginAfterRehearsal is [Controller.BeginOperation] for the kinds that depend on all servers.
-func (ctl *Controller) beginAfterRehearsal(ctx context.Context, r api.OperationRequest) (model.Operation, error) {
+// beginAfterPreflight is [Controller.BeginOperation] for the kinds that depend on all servers.
+func (ctl *Controller) beginAfterPreflight(ctx context.Context, r api.OperationRequest) (model.Operation, error) {
 	o := ctl.operations
 	if err := checkStart(r.StartAt, o.now()); err != nil {
 		return model.Operation{}, err
@@ -215,7 +215,7 @@ func (o *operations) checkCopies(ctx context.Context, op *model.Operation) []mod
 					o.Config.Node, t.Donor),
 				Remedy: "add it to discovery.allow on each voter, and run `remora config reload`"}}
 		}
-		step := model.Step{Act: model.Clone, Target: t.Instance, Source: t.Donor}
+		step := model.Step{Kind: model.Clone, Target: t.Instance, Source: t.Donor}
 		if _, err := o.readyClone(ctx, []model.Step{step}, false); err != nil {
 			return []model.Refusal{{Rule: "clone", Subject: t.Instance, Message: err.Error(),
 				Remedy: "see docs/how-to/servers.md#copy-a-server"}}
@@ -319,7 +319,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	case !needsCopy:
 		return op, nil, nil
 	}
-	step := model.Step{Act: model.Clone, Target: r.Instance, Source: op.Tasks[0].Donor}
+	step := model.Step{Kind: model.Clone, Target: r.Instance, Source: op.Tasks[0].Donor}
 	if why := whyNoCloneCommand(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != nil {
 		return op, nil, []model.Refusal{{Rule: "command", Message: why.String(), Remedy: "then try again"}}
 	}

@@ -107,8 +107,8 @@ func (o *operations) advance(ctx context.Context, id string) bool {
 	switch {
 	case a.HasWork():
 		o.work(ctx, id, &a)
-	case a.Rehearse != "":
-		o.Tests.test(ctx, o.cluster, a.Rehearse, true)
+	case a.Preflight != "":
+		o.Tests.test(ctx, o.cluster, a.Preflight, true)
 		fallthrough
 	case a.Change == nil:
 		async.Sleep(ctx, operationPoll)
@@ -260,7 +260,7 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 	primary topology.Addr) (results []model.StepResult, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if clone, ok := xslices.Find(steps, func(s model.Step) bool { return s.Act == model.Clone }); ok {
+	if clone, ok := xslices.Find(steps, func(s model.Step) bool { return s.Kind == model.Clone }); ok {
 		defer func(began time.Time) { // the policy waits before its next attempt, and prefers another donor
 			res := model.StepResult{Step: clone, Started: began, Took: topology.Duration(time.Since(began))}
 			if err != nil {
@@ -280,7 +280,7 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 		}
 	}
 	for n, step := range steps {
-		if n > 0 && steps[n-1].Act == model.SaveErrant {
+		if n > 0 && steps[n-1].Kind == model.SaveErrant {
 			c, _ := o.readAll(ctx, nil)
 			if no := operation.RefuseAfterSaving(c, op, steps[n-1]); no != nil {
 				return nil, fmt.Errorf("nothing was changed, because %s", no)
@@ -306,7 +306,7 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 // operation.
 func (o *operations) runStep(ctx context.Context, id string, step model.Step, primary topology.Addr) (model.StepResult,
 	error) {
-	if step.Act.Info().Executor == model.ByLeader {
+	if step.Kind.Info().Executor == model.ByLeader {
 		return o.executor.execute(ctx, step)
 	}
 	stepCtx, running, err := o.repairs.beginExclusive(ctx, step)

@@ -49,7 +49,7 @@ func (ctl *Controller) answerDuringRecovery(r api.RecoveryRequest) (reply api.Re
 	if known := findRecovery(ctl.Ports.Consensus.State().Clusters[ctl.cluster], r.ID); known != nil {
 		return api.RecoveryReply{Recovery: known.Intent.ID}, true, nil
 	}
-	c := assess.Of(new(ctl.WithLeaderState(ctl.CaseOf(&r.Request))))
+	c := assess.Of(new(ctl.WithLeaderState(ctl.InputOf(&r.Request))))
 	if c.Intent == nil {
 		return reply, false, nil
 	}

@@ -19,14 +19,14 @@ func (r *recovery) start(ctx context.Context, c *assess.Cluster, step model.Step
 	running, busy := r.inFlight[step.Target]
 	// A probe can show that a receiver has stopped just before its step ends. The next cycle would
 	// start the move only after the promotion.
-	follows := busy && running.step.Act == model.StopReceiving && step.Act == model.Repoint &&
+	follows := busy && running.step.Kind == model.StopReceiving && step.Kind == model.Repoint &&
 		c.Fencing().HasLeft(c.Server(step.Target))
 	if !busy || follows {
 		r.inFlight[step.Target] = own
 	}
 	r.mu.Unlock()
 	if busy && !follows {
-		if step.BlocksWrites && running.step.Act == step.Act && !running.step.BlocksWrites {
+		if step.BlocksWrites && running.step.Kind == step.Kind && !running.step.BlocksWrites {
 			running.cancel() // it may wait for a lock, which only the new step ends
 		}
 		cancel()

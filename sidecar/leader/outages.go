@@ -28,7 +28,7 @@ type outages struct {
 }
 
 // note follows the state of the primary. It commits an outage when clients can write again.
-func (o *outages) note(ctx context.Context, c *assess.Cluster, v *model.Verdict) {
+func (o *outages) note(ctx context.Context, c *assess.Cluster, v *model.Examination) {
 	o.noteSuppressed(ctx, c, v)
 	in, why := decision.OutageOf(c, v)
 	switch {
@@ -38,7 +38,7 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *model.Verdict)
 		o.open = &ledger.Decline{Intent: *in, Error: why}
 		o.run = ""
 		if c.Primary.WasRead() {
-			o.run = c.Primary.Run()
+			o.run = c.Primary.BootID()
 		}
 	case in != nil && hidesLoss(in, &o.open.Intent):
 	case in != nil: // the first finding of a new leader may be incomplete
@@ -51,8 +51,8 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *model.Verdict)
 				"%s returned with older data, without %s", c.PrimaryAddr, assess.ClipSet(lost))}}
 		}
 		o.open.Intent.IsUnconfirmed = o.open.Intent.IsUnconfirmed && !c.Primary.RestartedSince(o.run)
-		if !isRepeated(c.Case, &o.open.Intent) { // otherwise the history has the failover that a hook stopped
-			o.record(ctx, c.Case, o.open)
+		if !isRepeated(c.Input, &o.open.Intent) { // otherwise the history has the failover that a hook stopped
+			o.record(ctx, c.Input, o.open)
 		}
 		o.open = nil
 	}
@@ -63,7 +63,7 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *model.Verdict)
 
 // record commits an outage. If the last one ended shortly before, both become one entry. Otherwise
 // a server that crashes again and again would remove older recoveries from the history.
-func (o *outages) record(ctx context.Context, c *model.Case, cmd *ledger.Decline) {
+func (o *outages) record(ctx context.Context, c *model.Input, cmd *ledger.Decline) {
 	if last := o.lastOf(&cmd.Intent); last != nil && repeats(&cmd.Intent, last) {
 		cmd.Intent.IsUnconfirmed = cmd.Intent.IsUnconfirmed && last.Intent.IsUnconfirmed
 		cmd.Replaces, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.LastWritable
@@ -103,7 +103,7 @@ func (o *outages) lastOf(in *model.Intent) *model.Recovery {
 }
 
 // noteSuppressed records once for each outage which failover Remora would have started.
-func (o *outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *model.Verdict) {
+func (o *outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *model.Examination) {
 	in, why := decision.SuppressedIn(c, v)
 	if in == nil {
 		o.suppressed = o.suppressed && v.State == model.StateWriterDown
@@ -126,7 +126,7 @@ func (o *outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *mode
 	o.log.Warn("failover suppressed", "from", in.From, "to", in.To, "reason", why)
 }
 
-func haveWritesReturned(c *assess.Cluster, v *model.Verdict) bool {
+func haveWritesReturned(c *assess.Cluster, v *model.Examination) bool {
 	if v.Writes.Possible == model.WritesElsewhere {
 		return true
 	}

@@ -182,6 +182,6 @@ type Consensus interface {
 
 // Peer is another sidecar.
 type Peer interface {
-	Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error)
+	SubmitReport(ctx context.Context, h peer.Report) (peer.ReportReply, error)
 	Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error)
 }

@@ -79,7 +79,7 @@ func (p *preparer) prepareProxies(ctx context.Context) {
 
 // withdrawReads commits a route in which the replicas that a switchover moves first get no new
 // reads, and waits for the proxies. It returns the current epoch. The next route restores them.
-func (p *preparer) withdrawReads(ctx context.Context, c *model.Case, in *model.Intent) uint64 {
+func (p *preparer) withdrawReads(ctx context.Context, c *model.Input, in *model.Intent) uint64 {
 	route := c.Snapshot.Route
 	readers := routing.ReadersWithout(route, in.Regroup)
 	if slices.Equal(readers, route.Readers) {
@@ -118,31 +118,31 @@ func (p *preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 // awaitBegun waits for transactions that MariaDB does not report, because they have executed no
 // statement yet. It returns the step with the time that is left for the others.
 func (p *preparer) awaitBegun(ctx context.Context, step model.Step) model.Step {
-	if (step.Act != model.SetReadOnly && step.Act != model.AwaitTransactions) || step.Drain <= 0 ||
-		step.ProxiesDrained {
+	if (step.Kind != model.SetReadOnly && step.Kind != model.AwaitTransactions) || step.GracePeriod <= 0 ||
+		step.ProxiesAreIdle {
 		return step
 	}
-	c := p.refresher.caseOf(nil)
+	c := p.refresher.inputOf(nil)
 	if from := c.Snapshot.Instance(step.Target); !from.Fresh() || from.State.Flavor != string(gtid.MariaDB) {
 		return step
 	}
-	mayStillSend := func(x topology.Proxy) bool { return !x.Agent && (!x.Drained || x.Epoch <= c.Snapshot.Route.Epoch) }
+	mayStillSend := func(x topology.Proxy) bool { return !x.Agent && (!x.IsWriterIdle || x.Epoch <= c.Snapshot.Route.Epoch) }
 	if !slices.ContainsFunc(c.Snapshot.Proxies, mayStillSend) {
 		return step // agents have waited before they acknowledged the pause
 	}
 	began := time.Now()
-	bounded, cancel := context.WithTimeout(ctx, step.Drain.D())
+	bounded, cancel := context.WithTimeout(ctx, step.GracePeriod.D())
 	defer cancel()
-	p.askProxies(bounded, peer.PrepareRequest{Cluster: p.cluster, Transactions: step.Drain})
-	step.Drain = max(step.Drain-topology.Duration(time.Since(began)), topology.Duration(time.Millisecond))
+	p.askProxies(bounded, peer.PrepareRequest{Cluster: p.cluster, Transactions: step.GracePeriod})
+	step.GracePeriod = max(step.GracePeriod-topology.Duration(time.Since(began)), topology.Duration(time.Millisecond))
 	return step
 }
 
 // awaitReady waits for proxies and replicas that are behind, if nothing else prevents the
 // switchover. This is normal for a moment after another switchover or a large statement.
-func (p *preparer) awaitReady(ctx context.Context, r *model.Request) model.Case {
+func (p *preparer) awaitReady(ctx context.Context, r *model.Request) model.Input {
 	for began := time.Now(); ; async.Sleep(ctx, behindPoll) {
-		c := p.refresher.caseOf(r)
+		c := p.refresher.inputOf(r)
 		refusals := kind.Examine(assess.Of(&c)).Decision.Refusals
 		lasting := func(f model.Refusal) bool {
 			return f.Rule != model.RuleProxies && (f.Rule != model.RuleLag || !mayCatchUp(&c, f.Subject))
@@ -154,7 +154,7 @@ func (p *preparer) awaitReady(ctx context.Context, r *model.Request) model.Case 
 }
 
 // mayCatchUp says that the lag of a replica may be short enough after maxBehind.
-func mayCatchUp(c *model.Case, a topology.Addr) bool {
+func mayCatchUp(c *model.Input, a topology.Addr) bool {
 	i := c.Snapshot.Instance(a)
 	if i == nil {
 		return false
@@ -165,13 +165,13 @@ func mayCatchUp(c *model.Case, a topology.Addr) bool {
 
 // awaitShortTransactions waits for the end of long transactions on the primary before writes are
 // paused. Otherwise all other sessions would have to wait for them too. It waits at most for the
-// policy's switchover.drain. After the pause, the remaining transactions get the same time before
+// policy's switchover.grace_period. After the pause, the remaining transactions get the same time before
 // Remora ends their sessions.
 func (p *preparer) awaitShortTransactions(ctx context.Context, in *model.Intent) {
 	if in.Kind != model.KindSwitchover || p.tester == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.raft.State().Spec(p.cluster).Policy.Switchover.Drain.D())
+	ctx, cancel := context.WithTimeout(ctx, p.raft.State().Spec(p.cluster).Policy.Switchover.GracePeriod.D())
 	defer cancel()
 	if err := p.tester.AwaitShortTransactions(ctx, in.From); err != nil {
 		p.log.Info("pausing writes despite a long transaction", "instance", in.From, "reason", err)

@@ -34,12 +34,12 @@ func TestASwitchoverWaitsForProxiesThatFollowTheLastOne(t *testing.T) {
 				s := newStageWith(t, policy.Hooks{}, proxied)
 				s.cfg.Nodes = append(s.cfg.Nodes, config.Node{Name: "n3", API: "n3:1"})
 				d, _ := s.lead(1)
-				h := peer.Heartbeat{Node: "n3", ID: "n3", Started: time.Now(), Proxy: true, TTL: s.cfg.Lease.TTL,
+				h := peer.Report{Node: "n3", ID: "n3", Started: time.Now(), Proxy: true, TTL: s.cfg.Lease.TTL,
 					FenceTime: s.cfg.Lease.FenceTime}
 				acknowledge := func(epoch uint64) {
 					h.Seq++
 					h.Index, h.Proxies = s.raft.State().Index, map[string]topology.Proxy{"main": {Node: "n3", Epoch: epoch}}
-					if _, err := s.Heartbeat(context.Background(), h); err != nil {
+					if _, err := s.SubmitReport(context.Background(), h); err != nil {
 						t.Error(err)
 					}
 				}
@@ -123,7 +123,7 @@ func TestWritesAreNotPausedDuringALongTransaction(t *testing.T) {
 				}
 				fake.AdvanceTime(10 * time.Second)
 				s.want("the history", s.history(), "main-2 succeeded")
-				drain := s.cfg.Clusters["main"].Policy.Switchover.Drain.D()
+				drain := s.cfg.Clusters["main"].Policy.Switchover.GracePeriod.D()
 				if waited := primary.quiet.Sub(asked); waited < min(long, drain) || waited > drain+time.Second {
 					t.Errorf("it waited for %s", waited)
 				}
@@ -131,7 +131,7 @@ func TestWritesAreNotPausedDuringALongTransaction(t *testing.T) {
 					t.Errorf("the sessions were opened at %s, not between the request and the pause", held)
 				}
 				for _, step := range s.main().Recoveries[0].Steps {
-					if step.Step.Act == model.SetReadOnly && step.Started.Before(primary.quiet) {
+					if step.Step.Kind == model.SetReadOnly && step.Started.Before(primary.quiet) {
 						t.Errorf("writes were stopped %s too early", primary.quiet.Sub(step.Started))
 					}
 				}

@@ -53,7 +53,7 @@ func (q *propertyQueries) failures() []model.FailedQuery {
 }
 
 // startDue starts the queries if it is time.
-func (q *propertyQueries) startDue(ctx context.Context, c *model.Case) {
+func (q *propertyQueries) startDue(ctx context.Context, c *model.Input) {
 	state := q.raft.State()
 	hasResults := len(q.failures()) > 0 || slices.ContainsFunc(state.Clusters[q.cluster].Properties,
 		func(p policy.Properties) bool { return p.Queried != policy.Queried{} })

@@ -35,7 +35,7 @@ func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) boo
 	return len(changed) > 0 && ctl.commit(ctx, "server records not updated",
 		ledger.Command{UpdateRecords: &ledger.UpdateRecords{Cluster: ctl.cluster, Records: changed}}) &&
 		slices.ContainsFunc(changed, func(r model.Record) bool {
-			return !reflect.DeepEqual(r.Doubts, c.Records.Of(r.Addr).Doubts)
+			return !reflect.DeepEqual(r.Taints, c.Records.Of(r.Addr).Taints)
 		})
 }
 

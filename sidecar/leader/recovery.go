@@ -21,7 +21,7 @@ import (
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
+	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
 const (
@@ -40,7 +40,7 @@ type recovery struct {
 	cfg        *config.Config
 	log        *slog.Logger
 	proposer   consensus.Proposer
-	evidence   *heartbeat.Evidence
+	evidence   *reporting.Evidence
 	background *sync.WaitGroup
 	memory     *memory
 
@@ -87,11 +87,11 @@ func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []mode
 		r.endOptionalSteps(ctx)
 		return true // one of these steps may have just set the old primary read-only
 	}
-	return r.isOutdated(c.Case) || r.executeStage(ctx, c, stages[0])
+	return r.isOutdated(c.Input) || r.executeStage(ctx, c, stages[0])
 }
 
-// isOutdated says that an optional step has ended after the case was collected.
-func (r *recovery) isOutdated(c *model.Case) bool {
+// isOutdated says that an optional step has ended after the input was collected.
+func (r *recovery) isOutdated(c *model.Input) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.optionalEnd.After(c.Snapshot.TakenAt)
@@ -103,7 +103,7 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage mo
 	waiting := false
 	for _, step := range stage {
 		switch {
-		case step.Act.Info().Executor == model.ByProxies:
+		case step.Kind.Info().Executor == model.ByProxies:
 			waiting = true
 			r.startProxyWait(step)
 		case step.Optional:
@@ -119,7 +119,7 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage mo
 		return false // the answer of a proxy, or the end of an optional step, starts the next cycle
 	}
 	if !r.runStage(ctx, c, now) {
-		r.abort(ctx, c.Case)
+		r.abort(ctx, c.Input)
 	} else if !slices.ContainsFunc(now, func(s model.Step) bool { return s.OnlyWaits }) {
 		return true
 	}
@@ -135,7 +135,7 @@ func (r *recovery) awaitsMove(steps []model.Step) bool {
 	for _, o := range r.inFlight {
 		if o.step.BlocksWrites && slices.ContainsFunc(steps, func(s model.Step) bool {
 			return s.Target != o.step.Source ||
-				!slices.Contains([]model.Act{model.Promote, model.CommitRoute, model.Conclude}, s.Act)
+				!slices.Contains([]model.StepKind{model.Promote, model.CommitRoute, model.Conclude}, s.Kind)
 		}) {
 			return true
 		}
@@ -146,8 +146,8 @@ func (r *recovery) awaitsMove(steps []model.Step) bool {
 // changesDirection says that a stage returns to the old primary, or gives that up. The optional
 // steps of the other direction must end first.
 func changesDirection(stage model.Stage) bool {
-	acts := []model.Act{model.SetWritable, model.RollBack, model.BeginReopening, model.AbandonReopening}
-	return slices.ContainsFunc(stage, func(s model.Step) bool { return slices.Contains(acts, s.Act) })
+	acts := []model.StepKind{model.SetWritable, model.RollBack, model.BeginReopening, model.AbandonReopening}
+	return slices.ContainsFunc(stage, func(s model.Step) bool { return slices.Contains(acts, s.Kind) })
 }
 
 // runStage executes steps in parallel and returns whether none has failed.
@@ -157,11 +157,11 @@ func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []mode
 	results := make([]model.StepResult, len(steps))
 	var running sync.WaitGroup
 	for i, step := range steps {
-		if step.Act == model.SetReadOnly && step.Drain > 0 { // the target usually has all transactions by now
+		if step.Kind == model.SetReadOnly && step.GracePeriod > 0 { // the target usually has all transactions by now
 			running.Go(func() { r.executor.read(ctx, c.Intent.To) })
 		}
 		running.Go(func() {
-			if step.Act.Info().Executor == model.ByLedger {
+			if step.Kind.Info().Executor == model.ByLedger {
 				results[i] = r.commitStep(ctx, c, step)
 			} else {
 				results[i] = r.act(ctx, step, alsoToRead(c.Intent, step)...)
@@ -183,7 +183,7 @@ func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []mode
 // alsoToRead returns other instances that must be read after a step because the next decision
 // needs them.
 func alsoToRead(in *model.Intent, step model.Step) []topology.Addr {
-	if step.Act == model.Repoint && in.Positions { // commits on the new primary waited for this replica
+	if step.Kind == model.Repoint && in.Positions { // commits on the new primary waited for this replica
 		return []topology.Addr{step.Source}
 	}
 	return nil
@@ -207,7 +207,7 @@ func (r *recovery) act(ctx context.Context, step model.Step, also ...topology.Ad
 // commitStep commits a step of the plan that changes the ledger.
 func (r *recovery) commitStep(ctx context.Context, c *assess.Cluster, step model.Step) model.StepResult {
 	res := model.StepResult{Step: step, Started: time.Now(), Node: r.cfg.Node}
-	switch step.Act {
+	switch step.Kind {
 	case model.Conclude:
 		r.endOptionalSteps(ctx)
 	case model.HoldWrites:
@@ -231,7 +231,7 @@ func (r *recovery) commitStep(ctx context.Context, c *assess.Cluster, step model
 // commandOf returns the ledger command for a step; an empty command for steps that change servers.
 func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.StepResult) (cmd ledger.Command) {
 	id := c.Intent.ID
-	switch step.Act {
+	switch step.Kind {
 	case model.Retarget:
 		cmd.Retarget = &ledger.Retarget{Cluster: r.cluster, IntentID: id, To: step.Target,
 			LackingErrant: c.Divergence().LackingErrant(step.Target)}
@@ -248,19 +248,19 @@ func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.S
 		cmd.CommitRoute = &ledger.CommitRoute{Cluster: r.cluster, IntentID: id, Writer: step.Target,
 			Readers: route.Readers, Replication: kind.Of(c).Links(c, step.Target), Steps: steps}
 		if st := c.Snapshot.State(step.Target); st != nil {
-			cmd.CommitRoute.Run = st.Run()
+			cmd.CommitRoute.BootID = st.BootID()
 		}
 	case model.RollBack:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: model.RolledBack, To: step.Target, Steps: steps,
 			Error: r.failureReason(c.Intent, step), Lost: c.Loss().LostDespiteRollback(),
-			MissingReplicas: c.MissingReplicas(step.Target), PendingHooks: dueHooks(c.Case, model.RolledBack),
+			MissingReplicas: c.MissingReplicas(step.Target), PendingHooks: dueHooks(c.Input, model.RolledBack),
 		}
 	case model.Conclude:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: model.Succeeded, To: c.Intent.To, Steps: steps,
 			Lost:            c.Loss().LostTransactions(),
-			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: dueHooks(c.Case, model.Succeeded),
+			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: dueHooks(c.Input, model.Succeeded),
 			Error:       plan.NewPrimaryDeath(c),
 			CommittedAt: c.Writability().SeenCommits().First, AwaitsCommit: diagnosis.AwaitsCommit(c),
 		}
@@ -287,7 +287,7 @@ func (r *recovery) failureReason(in *model.Intent, step model.Step) string {
 
 // abort ends a switchover at its first failure. Before the point of no return a rollback is
 // harmless, and clients wait meanwhile.
-func (r *recovery) abort(ctx context.Context, c *model.Case) {
+func (r *recovery) abort(ctx context.Context, c *model.Input) {
 	routed := c.Snapshot.Route.Writer == c.Intent.To
 	if c.Intent.Kind != model.KindSwitchover || !c.Snapshot.TakenAt.Before(c.Intent.Deadline) || routed {
 		return
@@ -354,8 +354,8 @@ func (r *recovery) record(res model.StepResult) {
 
 // countFailedPromotion lets the next plan choose another candidate.
 func (r *recovery) countFailedPromotion(res model.StepResult) {
-	if res.Error != "" && (res.Step.Act == model.Promote || (res.Step.Act == model.Detach && res.Step.BlocksWrites)) {
-		res.Step.Act = model.Promote
+	if res.Error != "" && (res.Step.Kind == model.Promote || (res.Step.Kind == model.Detach && res.Step.BlocksWrites)) {
+		res.Step.Kind = model.Promote
 		r.memory.countAttempt(res, nil)
 	}
 }

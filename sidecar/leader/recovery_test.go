@@ -25,7 +25,7 @@ func TestARecoveryWaitsAMomentForOptionalSteps(t *testing.T) {
 			f := newFixture()
 			f.ports.Servers = map[string]Servers{"main": fake.SlowServers(took)}
 			d := f.newTerm(1).Controller("main")
-			d.recovery.start(context.Background(), nil, checked(model.Step{Act: model.Repoint, Target: fake.B,
+			d.recovery.start(context.Background(), nil, checked(model.Step{Kind: model.Repoint, Target: fake.B,
 				Source:   fake.A,
 				Optional: true}))
 			began := time.Now()
@@ -79,8 +79,8 @@ func TestASwitchoverDoesNotWaitForACompleteTarget(t *testing.T) {
 }
 
 // stalled returns a failover by positions whose target has no source, so nobody knows its position.
-func stalled() *model.Case {
-	c := &model.Case{Version: model.CaseVersion, Policy: policy.Default()}
+func stalled() *model.Input {
+	c := &model.Input{Version: model.InputVersion, Policy: policy.Default()}
 	c.Snapshot = topology.Snapshot{
 		Cluster: "main", TakenAt: time.Now(), Route: topology.Route{Cluster: "main", Epoch: 1, Writer: fake.A, Mode: topology.Open},
 		Instances: []topology.Instance{
@@ -98,12 +98,12 @@ func TestEachActHasItsExecutor(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
 		s.begin(t, model.KindFailover)
-		c := d.WithLeaderState(d.refresher.caseOf(nil))
-		for act, info := range model.Acts() {
-			if byLeader := d.executor.leaderActs[act] != nil; byLeader != (info.Executor == model.ByLeader) {
+		c := d.WithLeaderState(d.refresher.inputOf(nil))
+		for act, info := range model.StepKinds() {
+			if byLeader := d.executor.leaderSteps[act] != nil; byLeader != (info.Executor == model.ByLeader) {
 				t.Errorf("%s: its executor is %s, and the leader has a function for it: %t", act, info.Executor, byLeader)
 			}
-			committed := d.recovery.commandOf(assess.Of(&c), model.Step{Act: act, Target: fake.B}, nil) != ledger.Command{}
+			committed := d.recovery.commandOf(assess.Of(&c), model.Step{Kind: act, Target: fake.B}, nil) != ledger.Command{}
 			if committed != (info.Executor == model.ByLedger) {
 				t.Errorf("%s: its executor is %s, and the ledger has a command for it: %t", act, info.Executor, committed)
 			}
@@ -112,13 +112,13 @@ func TestEachActHasItsExecutor(t *testing.T) {
 }
 
 func TestOnlyTheOpeningOfTheTargetOverlapsWithAMove(t *testing.T) {
-	move := model.Step{Act: model.Repoint, Target: fake.A, Source: fake.B, Optional: true, BlocksWrites: true}
+	move := model.Step{Kind: model.Repoint, Target: fake.A, Source: fake.B, Optional: true, BlocksWrites: true}
 	for target, want := range map[topology.Addr]int{fake.B: 2, fake.A: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStage(t, policy.Hooks{})
 			d, _ := s.lead(1)
 			d.recovery.executeStage(t.Context(), assess.Of(stalled()), model.Stage{
-				checked(model.Step{Act: model.Promote, Target: target}), checked(move)})
+				checked(model.Step{Kind: model.Promote, Target: target}), checked(move)})
 			if fake.AdvanceTime(time.Millisecond / 2); target == fake.A {
 				fake.AdvanceTime(time.Millisecond)
 			}
@@ -140,7 +140,7 @@ func TestAStepThatTheGuardHasNotAllowedIsNotExecuted(t *testing.T) {
 		s := withDetachedReplica(t)
 		s.answer()
 		d := s.newTerm(1).Controller("main")
-		res := d.recovery.act(t.Context(), model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A})
+		res := d.recovery.act(t.Context(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		if !strings.Contains(res.Error, "the guard has not allowed") || len(s.done()) > 0 {
 			t.Errorf("the result is %+v", res)
 		}

@@ -11,13 +11,13 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
+	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
 const (
-	// askAgain is the interval between two requests to all sidecars to read an instance in doubt. It
+	// askAgain is the interval between two requests to all sidecars to read a suspect instance. It
 	// is shorter than TemporaryProbeTime, so the sidecars watch the instance all the time.
 	askAgain = monitor.TemporaryProbeTime / 2
 	// unreadFor is how long an instance may have no reading before all sidecars must read it, because
@@ -25,18 +25,18 @@ const (
 	// maxUnreadFor.
 	unreadFor    = 2 * time.Second
 	maxUnreadFor = 30 * time.Second
-	// doubtsAtOnce is for how many clusters all sidecars are asked every askEvery. If more primaries
-	// are in doubt, the interval is longer. The first request is sent at once, and makes the sidecars
+	// suspectsAtOnce is for how many clusters all sidecars are asked every askEvery. If more primaries
+	// are suspect, the interval is longer. The first request is sent at once, and makes the sidecars
 	// watch the cluster.
-	doubtsAtOnce = 10
+	suspectsAtOnce = 10
 	// inquiriesAtOnce is for how many instances per second all sidecars are asked when no failure is
 	// known, for example if some sidecars cannot read an instance, or nobody has read it since the
 	// term began. More requests would keep the sidecars from reading their own share.
 	inquiriesAtOnce = 10
 )
 
-// doubt is an instance that not all of its observers can read.
-type doubt struct {
+// suspect is an instance that not all of its observers can read.
+type suspect struct {
 	since time.Time
 	first time.Time // when all sidecars were first asked to read it
 	asked time.Time // when they were last asked
@@ -48,7 +48,7 @@ type refresher struct {
 	cluster    string
 	cfg        *config.Config
 	observer   *monitor.Monitor
-	evidence   *heartbeat.Evidence
+	evidence   *reporting.Evidence
 	survey     *survey
 	activity   *activity
 	wake       func()
@@ -57,8 +57,8 @@ type refresher struct {
 	hasRoute   func() bool
 	clock      lease.Clock
 
-	mu     sync.Mutex
-	doubts map[topology.Addr]doubt // only if sidecars share the instances
+	mu       sync.Mutex
+	suspects map[topology.Addr]suspect // only if sidecars share the instances
 
 	asked      time.Time // when other sidecars were last asked to read the cluster
 	looked     time.Time // when this node last started to watch the whole cluster itself
@@ -69,21 +69,21 @@ type refresher struct {
 	idle       idleState // as of the last cycle
 }
 
-// caseOf returns all data on which a decision about the cluster depends.
-func (f *refresher) caseOf(request *model.Request) model.Case {
+// inputOf returns all data on which a decision about the cluster depends.
+func (f *refresher) inputOf(request *model.Request) model.Input {
 	state := f.survey.ledger.State()
 	detection := state.Spec(f.cluster).Policy.Detection
-	return f.survey.caseOf(f.cluster, request, f.memory.newIdentities(state.Clusters[f.cluster].Operations),
+	return f.survey.inputOf(f.cluster, request, f.memory.newIdentities(state.Clusters[f.cluster].Operations),
 		f.waited(time.Now(), &detection))
 }
 
-// checkDoubts updates the state of the refresher after an examination. In a large fleet it also
-// asks all sidecars to read instances in doubt, and makes cycles of idle clusters rare. A cluster
+// checkSuspects updates the state of the refresher after an examination. In a large fleet it also
+// asks all sidecars to read suspect instances, and makes cycles of idle clusters rare. A cluster
 // whose read replicas will change soon (otherReaders) is not idle.
-func (f *refresher) checkDoubts(ctx context.Context, c *model.Case, v *model.Verdict, otherReaders bool) {
-	shared, inDoubt := f.survey.shared(), f.inDoubt(c)
+func (f *refresher) checkSuspects(ctx context.Context, c *model.Input, v *model.Examination, otherReaders bool) {
+	shared, inDoubt := f.survey.shared(), f.isPrimarySuspect(c)
 	if shared {
-		f.askAboutDoubts(ctx, c)
+		f.askAboutSuspects(ctx, c)
 		f.refreshStale(ctx, c)
 	}
 	if now := c.Snapshot.TakenAt; shared && (c.Intent != nil || v.Decision.Intent != nil) &&
@@ -101,12 +101,12 @@ func (f *refresher) checkDoubts(ctx context.Context, c *model.Case, v *model.Ver
 // maxReadingAge is the maximum age of the last reading of an instance that answers. Normal delays
 // between reading and reporting are shorter.
 func (f *refresher) maxReadingAge() time.Duration {
-	return monitor.MaxReadingStretch*f.cfg.Sharding.ReadInterval.D() + heartbeat.FullViewInterval + 2*time.Second
+	return monitor.MaxReadingStretch*f.cfg.Sharding.ReadInterval.D() + reporting.FullViewInterval + 2*time.Second
 }
 
 // refreshStale requests a reading of instances that answer but that nobody reads. This happens if
 // the sidecars disagree about who must read an instance.
-func (f *refresher) refreshStale(ctx context.Context, c *model.Case) {
+func (f *refresher) refreshStale(ctx context.Context, c *model.Input) {
 	for n := range c.Snapshot.Instances {
 		if i := &c.Snapshot.Instances[n]; i.Fresh() && c.Snapshot.TakenAt.Sub(i.ReadAt) > f.maxReadingAge() {
 			f.askReaders(ctx, c)
@@ -115,8 +115,8 @@ func (f *refresher) refreshStale(ctx context.Context, c *model.Case) {
 	}
 }
 
-// isDoubtful says whether a sidecar recently failed to read an instance, or nobody reports it.
-func isDoubtful(i *topology.Instance, taken time.Time, fresh time.Duration) bool {
+// isSuspect says whether a sidecar recently failed to read an instance, or nobody reports it.
+func isSuspect(i *topology.Instance, taken time.Time, fresh time.Duration) bool {
 	return i.Reach == topology.Unclear || slices.ContainsFunc(i.Views, func(v topology.View) bool {
 		return v.Reach != topology.Unknown && v.Reach != topology.Answered && taken.Sub(v.At) <= fresh
 	})
@@ -127,20 +127,20 @@ func refused(i *topology.Instance) bool {
 	return slices.ContainsFunc(i.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
 }
 
-// askAboutDoubts asks all sidecars to read the instances that their observers cannot read. If
+// askAboutSuspects asks all sidecars to read the instances that their observers cannot read. If
 // another sidecar can read such an instance, the problem is the observer's.
-func (f *refresher) askAboutDoubts(ctx context.Context, c *model.Case) {
+func (f *refresher) askAboutSuspects(ctx context.Context, c *model.Input) {
 	now, fresh, load := c.Snapshot.TakenAt, c.Policy.Detection.MaxAge.D(), f.activity.loadFactor()
 	delay := min(maxUnreadFor, unreadFor*time.Duration(load))
 	var ask []topology.Addr
 	f.mu.Lock()
-	doubts := map[topology.Addr]doubt{}
+	suspects := map[topology.Addr]suspect{}
 	for n := range c.Snapshot.Instances {
 		i := &c.Snapshot.Instances[n]
-		if !isDoubtful(i, now, fresh) {
+		if !isSuspect(i, now, fresh) {
 			continue
 		}
-		x, ok := f.doubts[i.Addr]
+		x, ok := f.suspects[i.Addr]
 		if !ok {
 			x.since = now
 		}
@@ -156,22 +156,22 @@ func (f *refresher) askAboutDoubts(ctx context.Context, c *model.Case) {
 			}
 			ask = append(ask, i.Addr)
 		}
-		doubts[i.Addr] = x
+		suspects[i.Addr] = x
 	}
-	f.doubts = doubts
+	f.suspects = suspects
 	f.mu.Unlock()
 	if len(ask) > 0 {
 		f.background.Go(func() { f.survey.ask(ctx, f.cluster, ask, c.Policy.Detection.Timeout.D()) })
 	}
 }
 
-// waited returns the instances in doubt for which the other sidecars had enough time to answer.
+// waited returns the suspect instances for which the other sidecars had enough time to answer.
 // Decisions no longer wait for their views.
 func (f *refresher) waited(now time.Time, p *policy.Detection) map[topology.Addr]bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	list := map[topology.Addr]bool{}
-	for a, x := range f.doubts {
+	for a, x := range f.suspects {
 		if !x.first.IsZero() && now.Sub(x.first) > p.Timeout.D() && now.Sub(x.since) > p.MaxAge.D()+p.Timeout.D() {
 			list[a] = true
 		}
@@ -182,7 +182,7 @@ func (f *refresher) waited(now time.Time, p *policy.Detection) map[topology.Addr
 // isCurrent says whether all instances that can be read have just been read. If not, it requests
 // new readings, except for a cluster without a route, see [refresher.readAgain]. The usual readers
 // of an instance are enough if somebody can read it.
-func (f *refresher) isCurrent(ctx context.Context, c *model.Case) bool {
+func (f *refresher) isCurrent(ctx context.Context, c *model.Input) bool {
 	switch a := f.unread(c); {
 	case a == "":
 		f.reread = false
@@ -199,7 +199,7 @@ func (f *refresher) isCurrent(ctx context.Context, c *model.Case) bool {
 // askReaders asks the last reader of each instance to read it again. If that was already tried
 // without success, it asks all sidecars that can reach the instance. Afterwards it starts a cycle
 // itself, because a reading without changes does not start one.
-func (f *refresher) askReaders(ctx context.Context, c *model.Case) {
+func (f *refresher) askReaders(ctx context.Context, c *model.Input) {
 	if time.Since(f.asked) < f.activity.askInterval() {
 		return
 	}
@@ -228,7 +228,7 @@ func (f *refresher) takeTurn(ctx context.Context) (end func()) {
 // returns false if it did not: the cluster has a route, some sidecars have not tried yet to read an
 // instance, or everything was read a moment ago or in this turn. Otherwise an instance that nobody
 // can read again would keep other clusters waiting.
-func (f *refresher) readAgain(ctx context.Context, c *model.Case) bool {
+func (f *refresher) readAgain(ctx context.Context, c *model.Input) bool {
 	if c.Snapshot.Route.Epoch != 0 || f.readInTurn || f.unseen(c) != "" || time.Since(f.asked) < f.activity.askInterval() {
 		return false
 	}
@@ -240,16 +240,16 @@ func (f *refresher) readAgain(ctx context.Context, c *model.Case) bool {
 	return true
 }
 
-// observersToAsk returns which instances each sidecar must read when the primary is in doubt.
+// observersToAsk returns which instances each sidecar must read when the primary is suspect.
 //
-// All sidecars must read an instance in doubt, except those that did so within the probe interval
+// All sidecars must read a suspect instance, except those that did so within the probe interval
 // or were just asked. Other instances are read only by the sidecars that already reach them.
 // Logging in to each replica from everywhere would cost more than the rest of a failover.
-func (f *refresher) observersToAsk(c *model.Case) map[string][]topology.Addr {
+func (f *refresher) observersToAsk(c *model.Input) map[string][]topology.Addr {
 	of, now, p := readersOf(c, true), c.Snapshot.TakenAt, &c.Policy.Detection
 	for n := range c.Snapshot.Instances {
 		i := &c.Snapshot.Instances[n]
-		if !isDoubtful(i, now, p.MaxAge.D()) {
+		if !isSuspect(i, now, p.MaxAge.D()) {
 			continue
 		}
 		for _, node := range c.Snapshot.Observers {
@@ -266,7 +266,7 @@ func (f *refresher) observersToAsk(c *model.Case) map[string][]topology.Addr {
 
 // readersOf returns which instances each sidecar read last. If everybody is true, it returns the
 // instances that each sidecar can reach.
-func readersOf(c *model.Case, everybody bool) map[string][]topology.Addr {
+func readersOf(c *model.Input, everybody bool) map[string][]topology.Addr {
 	of := map[string][]topology.Addr{}
 	for n := range c.Snapshot.Instances {
 		i := &c.Snapshot.Instances[n]
@@ -289,11 +289,11 @@ func readersOf(c *model.Case, everybody bool) map[string][]topology.Addr {
 
 // unread returns an instance about which the leader may know more in a moment; "" if there is none.
 //
-// In a large fleet, heartbeats only confirm most readings, so an instance that answers may not have
+// In a large fleet, reports only confirm most readings, so an instance that answers may not have
 // been read completely for a while. If the observers of an instance are lost or cannot reach it,
 // the other sidecars may be able to read it. The leader must wait for them before it ignores the
 // instance.
-func (f *refresher) unread(c *model.Case) topology.Addr {
+func (f *refresher) unread(c *model.Input) topology.Addr {
 	if a := f.unseen(c); a != "" {
 		return a
 	}
@@ -307,7 +307,7 @@ func (f *refresher) unread(c *model.Case) topology.Addr {
 
 // unseen returns an instance that nobody could read so far while some sidecars have not tried yet;
 // "" if there is none.
-func (f *refresher) unseen(c *model.Case) topology.Addr {
+func (f *refresher) unseen(c *model.Input) topology.Addr {
 	now := c.Snapshot.TakenAt
 	await, waited := f.evidence.SharingNodes(now, c.Policy.Detection.MaxAge.D()), f.waited(now, &c.Policy.Detection)
 	for n := range c.Snapshot.Instances {
@@ -328,21 +328,21 @@ func seenByAll(i *topology.Instance, sidecars []string) bool {
 	})
 }
 
-// inDoubt says whether somebody has a problem with the primary. Then all sidecars must read the
+// isPrimarySuspect says whether somebody has a problem with the primary. Then all sidecars must read the
 // cluster now and not at their next probe interval.
-func (f *refresher) inDoubt(c *model.Case) bool {
+func (f *refresher) isPrimarySuspect(c *model.Input) bool {
 	primary := c.Snapshot.Instance(c.Snapshot.Route.Writer)
 	if primary == nil {
 		return false
 	}
 	switch {
 	case primary.Reach == topology.Unclear && f.survey.shared():
-		return false // normal for all clusters when a term begins; askAboutDoubts handles it
+		return false // normal for all clusters when a term begins; askAboutSuspects handles it
 	case primary.Reach != topology.Up, refused(primary):
 		return true
 	case f.activity.loadFactor() >= overload:
 		// A sidecar reads the primary. The timeouts of others are probably caused by the load, and
-		// requests to all sidecars would cause more of them. askAboutDoubts limits its requests.
+		// requests to all sidecars would cause more of them. askAboutSuspects limits its requests.
 		return false
 	}
 	return slices.ContainsFunc(primary.Views, func(v topology.View) bool { return v.Reach == topology.TimedOut })
@@ -350,7 +350,7 @@ func (f *refresher) inDoubt(c *model.Case) bool {
 
 // askAll asks all sidecars to read the cluster now. If they share the instances, it asks only those
 // that can report something new.
-func (f *refresher) askAll(ctx context.Context, c *model.Case) {
+func (f *refresher) askAll(ctx context.Context, c *model.Input) {
 	if time.Since(f.asked) < f.activity.askInterval() {
 		return
 	}

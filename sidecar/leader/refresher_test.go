@@ -89,7 +89,7 @@ func (f *sharedFixture) beat(seen ...topology.Addr) {
 	f.t.Helper()
 	f.seq++
 	for _, node := range []string{"n2", "n3"} {
-		h := peer.Heartbeat{Node: node, ID: node, Proxy: true, Seq: f.seq, Started: time.Unix(1, 0), ProbeGroup: "all"}
+		h := peer.Report{Node: node, ID: node, Proxy: true, Seq: f.seq, Started: time.Unix(1, 0), ProbeGroup: "all"}
 		for _, a := range seen {
 			h.Views = append(h.Views, peer.Age(f.view(node, a), time.Now()))
 		}
@@ -165,7 +165,7 @@ func TestAFailoverWaitsForReadingsOfAllReplicas(t *testing.T) {
 		f.dies()
 		in := f.cycles(5*time.Second, fake.A, fake.B)
 		if in == nil || in.To != fake.C {
-			t.Fatalf("c was asked for: %t; the intent is %+v; %s", f.wasAsked(fake.C), in, f.LastVerdict().Decision.Message)
+			t.Fatalf("c was asked for: %t; the intent is %+v; %s", f.wasAsked(fake.C), in, f.LastExamination().Decision.Message)
 		}
 	})
 }
@@ -178,7 +178,7 @@ func TestWhoIsAskedWhenAPrimaryIsInDoubt(t *testing.T) {
 		view := func(node string, reach topology.Reach, ago time.Duration) topology.View {
 			return topology.View{Observer: node, Reach: reach, At: now.Add(-ago), StateAt: now.Add(-ago)}
 		}
-		c := model.Case{Policy: f.node.cfg.Clusters["main"].Policy,
+		c := model.Input{Policy: f.node.cfg.Clusters["main"].Policy,
 			Snapshot: topology.Snapshot{TakenAt: now, Observers: []string{"n1", "n2", "n3"}, Instances: []topology.Instance{
 				{Addr: fake.A, Reach: topology.Partial, Views: []topology.View{view("n2", topology.Refused, 0)}},
 				{Addr: fake.B, Reach: topology.Up, Views: []topology.View{view("n2", topology.Answered, 0)}},
@@ -239,7 +239,7 @@ func TestAFailoverDoesNotWaitForeverForAReading(t *testing.T) {
 		}
 		in := f.cycles(2*time.Second, fake.A, fake.B)
 		if in == nil || in.To != fake.B {
-			t.Errorf("c cannot be read, and the intent is %+v: %s", in, f.LastVerdict().Decision.Message)
+			t.Errorf("c cannot be read, and the intent is %+v: %s", in, f.LastExamination().Decision.Message)
 		}
 	})
 }
@@ -302,7 +302,7 @@ func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 		fake.AdvanceTime(2 * time.Second)
 		f.seq++
 		again := []peer.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}
-		f.Evidence.Add(peer.Heartbeat{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq, Since: f.seq - 1,
+		f.Evidence.Add(peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq, Since: f.seq - 1,
 			Started: time.Unix(1, 0), ProbeGroup: "all",
 			Unchanged: again}, time.Now())
 		refused("unread")
@@ -330,11 +330,11 @@ func TestTimeoutsUnderHighLoad(t *testing.T) {
 				began := time.Now()
 				for !f.wasAsked(fake.C) && time.Since(began) <= tc.by {
 					f.beat(fake.A, fake.B)
-					c := f.refresher.caseOf(nil)
+					c := f.refresher.inputOf(nil)
 					i := c.Snapshot.Instance(fake.C)
 					i.Reach, i.Views = topology.Partial, []topology.View{{Observer: "n2", Instance: fake.C, At: time.Now(),
 						Reach: tc.reach, Failures: 2}}
-					f.refresher.askAboutDoubts(context.Background(), &c)
+					f.refresher.askAboutSuspects(context.Background(), &c)
 					fake.AdvanceTime(IdleCycle)
 				}
 				if took := time.Since(began); !f.wasAsked(fake.C) || took <= tc.at {
@@ -350,7 +350,7 @@ func TestTimeoutsUnderHighLoad(t *testing.T) {
 func TestAPrimaryThatAnswersIsNotInDoubtUnderOverload(t *testing.T) {
 	for name, tc := range map[string]struct {
 		active  int32
-		primary topology.Verdict
+		primary topology.Reachability
 		other   topology.Reach // the view of one observer
 		want    bool
 	}{
@@ -363,10 +363,10 @@ func TestAPrimaryThatAnswersIsNotInDoubtUnderOverload(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newSharedFixture(t, unchanged)
 				f.term.activity.active.Store(tc.active)
-				c := f.refresher.caseOf(nil)
+				c := f.refresher.inputOf(nil)
 				i := c.Snapshot.Instance(fake.A)
 				i.Reach, i.Views = tc.primary, []topology.View{{Observer: "n2", Instance: fake.A, Reach: tc.other}}
-				if got := f.refresher.inDoubt(&c); got != tc.want {
+				if got := f.refresher.isPrimarySuspect(&c); got != tc.want {
 					t.Errorf("in doubt: %t, want %t", got, tc.want)
 				}
 			})
@@ -378,7 +378,7 @@ func TestAPrimaryThatAnswersIsNotInDoubtUnderOverload(t *testing.T) {
 func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newSharedFixture(t, unchanged)
-		tell := func(h peer.Heartbeat) (asked bool) {
+		tell := func(h peer.Report) (asked bool) {
 			f.seq++
 			h.Node, h.Seq, h.Since, h.Started, h.ProbeGroup = "n2", f.seq, f.seq-1, time.Unix(1, 0), "all"
 			f.Evidence.Add(h, time.Now())
@@ -388,7 +388,7 @@ func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
 			synctest.Wait()
 			return f.wasAsked(fake.A)
 		}
-		var whole, confirmed peer.Heartbeat
+		var whole, confirmed peer.Report
 		for _, a := range []topology.Addr{fake.A, fake.B, fake.C} {
 			v := f.view("n2", a)
 			v.State.Executed = gtid.Set{} // the same for all, as in a healthy cluster
@@ -406,7 +406,7 @@ func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
 		asked := tell(whole)
 		for read := time.Now(); time.Since(read) < f.refresher.maxReadingAge() && !asked; fake.AdvanceTime(time.Second) {
 			if asked = tell(confirmed); asked {
-				t.Errorf("it was asked for after %s: %s", time.Since(read), f.LastVerdict().Decision.Message)
+				t.Errorf("it was asked for after %s: %s", time.Since(read), f.LastExamination().Decision.Message)
 			}
 		}
 		fake.AdvanceTime(time.Second)
@@ -430,7 +430,7 @@ func TestAFailoverNeedsNewReadingsAfterItsHooks(t *testing.T) {
 		list := f.raft.State().Clusters["main"].Recoveries
 		if len(list) != 1 || !strings.Contains(list[0].Error, "c:3306 is unknown") ||
 			f.raft.State().Clusters["main"].Intent != nil {
-			t.Errorf("history %+v, sentence %s", list, f.LastVerdict().Decision.Message)
+			t.Errorf("history %+v, sentence %s", list, f.LastExamination().Decision.Message)
 		}
 	})
 }

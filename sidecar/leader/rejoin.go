@@ -97,7 +97,7 @@ func (ctl *Controller) previewRejoin(ctx context.Context, op model.Operation, st
 	}
 	op.Plan = steps
 	for _, step := range steps {
-		if step.Act != model.Discard || ctl.adapters.Rescuer == nil {
+		if step.Kind != model.Discard || ctl.adapters.Rescuer == nil {
 			continue
 		}
 		found, err := ctl.adapters.Rescuer.Discard(ctx, step.Target, step.Until, true)
@@ -129,7 +129,7 @@ func (ctl *Controller) readyClone(ctx context.Context, steps []model.Step, mayCh
 	defer cancel()
 	steps = slices.Clone(steps)
 	for n, step := range steps {
-		if step.Act != model.Clone {
+		if step.Kind != model.Clone {
 			continue
 		}
 		target, donor := ctl.adapters.Examiner.Examine(ctx, step.Target), ctl.adapters.Examiner.ExamineDonor(ctx, step.Source)

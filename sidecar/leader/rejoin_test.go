@@ -105,7 +105,7 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 			!strings.Contains(got[0].Note, "purged") {
 			t.Errorf("recorded is %+v", got)
 		}
-		if said := d.LastVerdict().Findings[0].Message; !strings.Contains(said, files[0]) {
+		if said := d.LastExamination().Findings[0].Message; !strings.Contains(said, files[0]) {
 			t.Errorf("the finding says %q", said)
 		}
 		end()
@@ -180,7 +180,7 @@ func TestARejoinByDiscard(t *testing.T) {
 		s.want("acts", s.done(), "read 0-1-(101..105) of b:3306", "read 0-1-(101..105) of b:3306",
 			"discard 0-1-(101..105)", "repoint b:3306 to a:3306")
 		fake.AdvanceTime(time.Second)
-		if f := d.LastVerdict().Findings; len(f) > 0 {
+		if f := d.LastExamination().Findings; len(f) > 0 {
 			t.Errorf("found afterwards: %v", f)
 		}
 	})
@@ -246,7 +246,7 @@ func TestACloneByCommand(t *testing.T) {
 			t.Helper()
 			fake.AdvanceTime(time.Second)
 			var said []string
-			for _, f := range d.LastVerdict().Findings {
+			for _, f := range d.LastExamination().Findings {
 				said = append(said, string(f.Code)+": "+f.Message)
 			}
 			if !strings.Contains(strings.Join(said, "\n"), want) {
@@ -297,7 +297,7 @@ func TestACloneByCommand(t *testing.T) {
 		const saved = "read 0-1-(101..105) of b:3306" // by a repair, and before each attempt
 		s.want("acts", s.done(), saved, saved, saved, saved, "repoint b:3306 to a:3306")
 		fake.AdvanceTime(time.Second)
-		if f := d.LastVerdict().Findings; len(f) > 0 {
+		if f := d.LastExamination().Findings; len(f) > 0 {
 			t.Errorf("found afterwards: %v", f)
 		}
 	})
@@ -309,7 +309,7 @@ func TestACloneCommandRunsOnlyForListedServers(t *testing.T) {
 	cfg := &config.Config{Clusters: map[string]policy.Cluster{"main": spec}}
 	for step, isAllowed := range map[[2]topology.Addr]bool{{fake.B, fake.A}: true, {fake.C, fake.A}: false,
 		{fake.B, fake.C}: false} {
-		why := whyNoCloneCommand(cfg, spec, model.Step{Act: model.Clone, Target: step[0], Source: step[1]}).String()
+		why := whyNoCloneCommand(cfg, spec, model.Step{Kind: model.Clone, Target: step[0], Source: step[1]}).String()
 		if (why == "") != isAllowed {
 			t.Errorf("%v: %q", step, why)
 		}
@@ -380,7 +380,7 @@ func TestAClone(t *testing.T) {
 				s.mysql = true
 				var err error
 				s.also = func(step model.Step) error {
-					if step.Act != model.Clone {
+					if step.Kind != model.Clone {
 						return nil
 					}
 					if got := clonings(s.main()); len(got) != 1 || got[0] != fake.B {
@@ -402,10 +402,10 @@ func TestAClone(t *testing.T) {
 				end()
 				d, _ = s.lead(2)
 				fake.AdvanceTime(5 * time.Second)
-				told := slices.ContainsFunc(d.LastVerdict().Findings,
+				told := slices.ContainsFunc(d.LastExamination().Findings,
 					func(f model.Finding) bool { return f.Code == "RejoinFailed" })
 				if whole := len(clonings(s.main())) == 0; whole != tc.whole || told != (err != nil) {
-					t.Errorf("recorded are %+v, the next leader finds %v", clonings(s.main()), d.LastVerdict().Findings)
+					t.Errorf("recorded are %+v, the next leader finds %v", clonings(s.main()), d.LastExamination().Findings)
 				}
 			})
 		})
@@ -453,7 +453,7 @@ func TestNoCloneStartsWithoutAPrimary(t *testing.T) {
 		fake.AdvanceTime(5 * time.Second)
 		s.set(fake.A, true)
 		fake.AdvanceTime(2 * time.Second)
-		err := d.executor.leaderActs[model.Clone](context.Background(), model.Step{Act: model.Clone, Target: fake.B,
+		err := d.executor.leaderSteps[model.Clone](context.Background(), model.Step{Kind: model.Clone, Target: fake.B,
 			Source: fake.A})
 		if err == nil || !strings.Contains(err.Error(), "nothing was changed") || len(clonings(s.main())) != 0 {
 			t.Errorf("%v, recorded are %+v", err, clonings(s.main()))

@@ -15,7 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/sidecar/events"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
+	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
 // runningRepair is a running repair. Repairs run in parallel to the cycle, so that a server that
@@ -31,7 +31,7 @@ type runningRepair struct {
 type repairs struct {
 	cluster        string
 	log            *slog.Logger
-	evidence       *heartbeat.Evidence
+	evidence       *reporting.Evidence
 	recorder       *events.Recorder
 	turn           turn
 	background     *sync.WaitGroup
@@ -53,13 +53,13 @@ func (m *runningRepair) conflictsWith(step model.Step) bool {
 	switch {
 	case m.step.String() == step.String():
 		return true
-	case m.step.Act.Info().LongRunning || step.Act.Info().LongRunning:
+	case m.step.Kind.Info().LongRunning || step.Kind.Info().LongRunning:
 		return false
-	case m.step.Act == model.EnableEvents: // writes may wait for another repair of the primary
+	case m.step.Kind == model.EnableEvents: // writes may wait for another repair of the primary
 		return false
 	}
 	bothMoveWorkingReplicas := m.step.Undo != "" && step.Undo != ""
-	bothChangeSemiSync := m.step.Act == model.SetSemiSync && step.Act == model.SetSemiSync
+	bothChangeSemiSync := m.step.Kind == model.SetSemiSync && step.Kind == model.SetSemiSync
 	return m.step.Target == step.Target || bothMoveWorkingReplicas || bothChangeSemiSync
 }
 
@@ -69,7 +69,7 @@ func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []model
 		// A repair counts its attempt before it ends. In this order, one of the first two checks sees it.
 		switch {
 		case r.isRunning(step) || r.isPostponed(c, step) || routing.AwaitsWithdrawal(c, step) || r.handoverReason() != nil:
-		case step.Act == model.Clone:
+		case step.Kind == model.Clone:
 			r.beginClone(ctx, c, step)
 		default:
 			r.start(ctx, step)
@@ -84,9 +84,9 @@ func (r *repairs) isRunning(step model.Step) bool {
 }
 
 // isPostponed says whether a repair must wait after earlier attempts. It uses the current attempts,
-// because the case may be older than the end of the last one.
+// because the input may be older than the end of the last one.
 func (r *repairs) isPostponed(c *assess.Cluster, step model.Step) bool {
-	return !repair.Due(c.With(func(x *model.Case) { x.RepairAttempts = r.memory.triedRepairs() }), step)
+	return !repair.Due(c.With(func(x *model.Input) { x.RepairAttempts = r.memory.triedRepairs() }), step)
 }
 
 // start runs a repair in the background. It does nothing if another repair conflicts with it,
@@ -97,7 +97,7 @@ func (r *repairs) start(ctx context.Context, step model.Step) {
 		return
 	}
 	r.background.Go(func() {
-		if failure := r.run(ctx, m); failure == "" && step.Act == model.Repoint {
+		if failure := r.run(ctx, m); failure == "" && step.Kind == model.Repoint {
 			r.recorder.Add(event.Event{Kind: event.Rejoin, Cluster: r.cluster, Instance: step.Target,
 				Message: fmt.Sprintf("%s now replicates from %s, because %s.", step.Target, step.Source, step.Reason)})
 		}
@@ -156,7 +156,7 @@ func (r *repairs) cancelAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range r.running {
-		if !m.step.Act.Info().LongRunning {
+		if !m.step.Kind.Info().LongRunning {
 			m.isCancelled = true
 			m.cancel()
 		}
@@ -177,7 +177,7 @@ func (r *repairs) awaitEndAt(ctx context.Context, a topology.Addr) error {
 func (r *repairs) awaitEnd(ctx context.Context, a topology.Addr) error {
 	r.mu.Lock()
 	under := slices.DeleteFunc(slices.Clone(r.running), func(m *runningRepair) bool {
-		return m.step.Act.Info().LongRunning || (a != "" && m.step.Target != a)
+		return m.step.Kind.Info().LongRunning || (a != "" && m.step.Target != a)
 	})
 	r.mu.Unlock()
 	for _, m := range under {

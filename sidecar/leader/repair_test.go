@@ -106,7 +106,7 @@ func TestAFailoverDoesNotWaitForARepair(t *testing.T) {
 		began := time.Now()
 		for s.main().Route.Writer != fake.B {
 			if fake.AdvanceTime(10 * time.Millisecond); time.Since(began) > 2*time.Second {
-				t.Fatalf("no failover after %s: %s", time.Since(began), d.LastVerdict().Decision.Message)
+				t.Fatalf("no failover after %s: %s", time.Since(began), d.LastExamination().Decision.Message)
 			}
 		}
 		s.answer()
@@ -135,7 +135,7 @@ func TestASwitchoverDoesNotWaitForARepair(t *testing.T) {
 		}
 		for s.main().Route.Writer != fake.B {
 			if fake.AdvanceTime(10 * time.Millisecond); time.Since(began) > 2*time.Second {
-				t.Fatalf("no switchover after %s: %s", time.Since(began), d.LastVerdict().Decision.Message)
+				t.Fatalf("no switchover after %s: %s", time.Since(began), d.LastExamination().Decision.Message)
 			}
 		}
 	})
@@ -147,21 +147,21 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
-		_, m := d.repairs.begin(context.Background(), model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A})
+		_, m := d.repairs.begin(context.Background(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		d.repairs.cancelAll()
-		res := d.recovery.act(context.Background(), model.Step{Act: model.SetReadOnly, Target: fake.C,
+		res := d.recovery.act(context.Background(), model.Step{Kind: model.SetReadOnly, Target: fake.C,
 			Wait: policy.Duration(time.Second)})
 		if !strings.Contains(res.Error, `the repair "repoint c:3306 to a:3306" was cancelled but has not stopped`) ||
 			res.Took.D() != time.Second {
 			t.Errorf("%+v", res)
 		}
-		if res := d.recovery.act(context.Background(), checked(model.Step{Act: model.SetReadOnly,
+		if res := d.recovery.act(context.Background(), checked(model.Step{Kind: model.SetReadOnly,
 			Target: fake.B})); res.Error != "" {
 			t.Errorf("on another server: %s", res.Error)
 		}
 		d.repairs.finish(m)
 		s.answer()
-		if res := d.recovery.act(context.Background(), checked(model.Step{Act: model.SetReadOnly,
+		if res := d.recovery.act(context.Background(), checked(model.Step{Kind: model.SetReadOnly,
 			Target: fake.C})); res.Error != "" {
 			t.Errorf("when it has ended: %s", res.Error)
 		}
@@ -169,8 +169,8 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 }
 
 func TestConflictingRepairs(t *testing.T) {
-	step := func(do model.Act, a topology.Addr) model.Step {
-		return model.Step{Act: do, Target: a, SemiSync: &model.SemiSyncPlan{Replica: true}}
+	step := func(do model.StepKind, a topology.Addr) model.Step {
+		return model.Step{Kind: do, Target: a, SemiSync: &model.SemiSyncPlan{Replica: true}}
 	}
 	for _, tt := range []struct {
 		a, b model.Step
@@ -197,9 +197,9 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 		term := s.newTerm(1)
 		s.setTerm(term)
 		d := term.Controller("main")
-		ctx, m := d.repairs.begin(context.Background(), model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A})
+		ctx, m := d.repairs.begin(context.Background(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		// A long step, for which the transfer does not wait.
-		_, saving := d.repairs.begin(context.Background(), model.Step{Act: model.SaveErrant, Target: fake.C})
+		_, saving := d.repairs.begin(context.Background(), model.Step{Kind: model.SaveErrant, Target: fake.C})
 		defer d.repairs.finish(saving)
 		var ended time.Time
 		go func() {
@@ -225,8 +225,8 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 func TestARecoveryDoesNotCancelSavingTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := withDetachedReplica(t).newTerm(1).Controller("main")
-		saving, _ := d.repairs.begin(context.Background(), model.Step{Act: model.SaveErrant, Target: fake.C})
-		start, _ := d.repairs.begin(context.Background(), model.Step{Act: model.StartReplica, Target: fake.C})
+		saving, _ := d.repairs.begin(context.Background(), model.Step{Kind: model.SaveErrant, Target: fake.C})
+		start, _ := d.repairs.begin(context.Background(), model.Step{Kind: model.StartReplica, Target: fake.C})
 		d.repairs.cancelAll()
 		if saving.Err() != nil || start.Err() == nil {
 			t.Errorf("the saving: %v; the start: %v", saving.Err(), start.Err())
@@ -243,8 +243,8 @@ func TestARepairThatHasJustEndedIsNotRepeated(t *testing.T) {
 		d := s.newTerm(1).Controller("main")
 		ended, stop := d.Evidence.Changed.Watch("main")
 		defer stop()
-		c := d.WithLeaderState(d.refresher.caseOf(nil))
-		step := checked(model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A})
+		c := d.WithLeaderState(d.refresher.inputOf(nil))
+		step := checked(model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		for range 2 {
 			d.repairs.startAll(context.Background(), assess.Of(&c), []model.Step{step})
 			d.background.Wait()
@@ -261,7 +261,7 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
-		step := checked(model.Step{Act: model.Repoint, Target: fake.C, Source: fake.A})
+		step := checked(model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		began := time.Now()
 		time.AfterFunc(time.Second, d.repairs.cancelAll)
 		if res, err := d.operations.runStep(context.Background(), "", step, fake.A); !errors.Is(err, errRepeat) ||

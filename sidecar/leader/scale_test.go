@@ -57,7 +57,7 @@ func fleetOf(tb testing.TB, clusters int) *Term {
 func (t *Term) beats(tb testing.TB, now time.Time) {
 	tb.Helper()
 	for _, node := range t.Config.Nodes[1:] {
-		h := peer.Heartbeat{Node: node.Name, Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x"}
+		h := peer.Report{Node: node.Name, Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x"}
 		own := monitor.Share{Node: node.Name}
 		own.SetNodes([]string{"n2", "n3", "n4", "n5"})
 		for _, cl := range t.Ports.Consensus.State().Clusters {
@@ -90,7 +90,7 @@ func BenchmarkCycle(b *testing.B) {
 		all[i%len(all)].cycle(context.Background(), true)
 		i++
 	}
-	if v := all[0].LastVerdict(); v.Decision.Intent != nil || len(v.Repairs) > 0 {
+	if v := all[0].LastExamination(); v.Decision.Intent != nil || len(v.Repairs) > 0 {
 		b.Error(v.Decision.Message, v.Findings)
 	}
 }

@@ -32,24 +32,24 @@ type sessions struct {
 	read       func(context.Context, ...topology.Addr) (ok bool)
 
 	mu sync.Mutex
-	of map[topology.Addr]takeover
+	of map[topology.Addr]lockAttempt
 }
 
-// takeover is the state of one server in this term.
-type takeover struct {
+// lockAttempt is the state of one server in this term.
+type lockAttempt struct {
 	triedAt time.Time // when the last attempt began
 	running int       // attempts
 	failed  bool      // an attempt has failed, and none has succeeded
 	doneAt  time.Time // when the server had been read after the first success
 }
 
-func (s *sessions) at(a topology.Addr) takeover {
+func (s *sessions) at(a topology.Addr) lockAttempt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.of[a]
 }
 
-func (s *sessions) update(a topology.Addr, change func(*takeover)) {
+func (s *sessions) update(a topology.Addr, change func(*lockAttempt)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.of[a]
@@ -58,17 +58,17 @@ func (s *sessions) update(a topology.Addr, change func(*takeover)) {
 }
 
 // readable returns the servers on which steps could run now.
-func (s *sessions) readable(c *model.Case) []topology.Instance {
+func (s *sessions) readable(c *model.Input) []topology.Instance {
 	if s.servers == nil || c.Observed || c.Snapshot.Route.Epoch == 0 {
 		return nil
 	}
 	return xslices.Filter(c.Snapshot.Instances, func(i topology.Instance) bool { return i.Fresh() })
 }
 
-// takeOver waits for the first attempt on each readable server, or only on some. It returns false
-// if the case is older than that: a batch of a former leader may have changed a server after its
+// lockServers waits for the first attempt on each readable server, or only on some. It returns false
+// if the input is older than that: a batch of a former leader may have changed a server after its
 // reading.
-func (s *sessions) takeOver(ctx context.Context, c *model.Case, only ...topology.Addr) (isCurrent bool) {
+func (s *sessions) lockServers(ctx context.Context, c *model.Input, only ...topology.Addr) (isCurrent bool) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	isCurrent = true
@@ -89,32 +89,32 @@ func (s *sessions) takeOver(ctx context.Context, c *model.Case, only ...topology
 	return isCurrent
 }
 
-// keep replaces the session of a server after each rehearsal, which has shown that a login works.
+// keep replaces the session of a server after each preflight, which has shown that a login works.
 // So the session has the present privileges of the account.
-func (s *sessions) keep(ctx context.Context, c *model.Case) {
+func (s *sessions) keep(ctx context.Context, c *model.Input) {
 	for _, i := range s.readable(c) {
-		if at := rehearsedAt(c, i.Addr); at.After(s.at(i.Addr).triedAt) && at.After(s.began) {
+		if at := preflightAt(c, i.Addr); at.After(s.at(i.Addr).triedAt) && at.After(s.began) {
 			s.start(ctx, s.background, &i, at)
 		}
 	}
 }
 
 // renew waits for the sessions of a switchover, so that clients do not.
-func (s *sessions) renew(ctx context.Context, c *model.Case) {
+func (s *sessions) renew(ctx context.Context, c *model.Input) {
 	var running sync.WaitGroup
 	for _, i := range s.readable(c) {
-		s.start(ctx, &running, &i, slices.MaxFunc([]time.Time{s.began, rehearsedAt(c, i.Addr)}, time.Time.Compare))
+		s.start(ctx, &running, &i, slices.MaxFunc([]time.Time{s.began, preflightAt(c, i.Addr)}, time.Time.Compare))
 	}
 	running.Wait()
 }
 
-// rehearsedAt returns when the last rehearsal on a server began; zero if a login has failed since.
-func rehearsedAt(c *model.Case, a topology.Addr) time.Time {
+// preflightAt returns when the last preflight on a server began; zero if a login has failed since.
+func preflightAt(c *model.Input, a topology.Addr) time.Time {
 	test, _ := xslices.Find(c.ServerTests, func(t model.ServerTest) bool { return t.Instance == a })
 	if test.Login+test.Failure != "" {
 		return time.Time{}
 	}
-	return test.Rehearsed.At
+	return test.Preflight.At
 }
 
 func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, i *topology.Instance, notBefore time.Time) {
@@ -122,24 +122,24 @@ func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, i *topolo
 	if running == s.background {
 		limit = backgroundLimit
 	}
-	s.update(a, func(t *takeover) { t.triedAt, t.running = time.Now(), t.running+1 })
+	s.update(a, func(t *lockAttempt) { t.triedAt, t.running = time.Now(), t.running+1 })
 	running.Go(func() {
-		defer s.update(a, func(t *takeover) { t.running-- })
+		defer s.update(a, func(t *lockAttempt) { t.running-- })
 		bounded, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		switch err := s.servers.Hold(bounded, a, notBefore); {
 		case !s.at(a).doneAt.IsZero() || ctx.Err() != nil: // without a session, the next step logs in
 		case err == nil && s.read(ctx, a):
-			s.update(a, func(t *takeover) { t.failed, t.doneAt = false, time.Now() })
+			s.update(a, func(t *lockAttempt) { t.failed, t.doneAt = false, time.Now() })
 		default:
 			s.log.Warn("server not taken over", "instance", a, "error", cmp.Or(err, errors.New("its status is unavailable")))
-			s.update(a, func(t *takeover) { t.failed = t.doneAt.IsZero() })
+			s.update(a, func(t *lockAttempt) { t.failed = t.doneAt.IsZero() })
 		}
 	})
 }
 
 // mayRunOldBatch says that a batch of a former leader may still change a server after the readings
-// of a case.
+// of an input.
 func (s *sessions) mayRunOldBatch(a topology.Addr) bool { return s.at(a).failed }
 
 // release closes the idle sessions.

@@ -26,10 +26,10 @@ func TestReadingsCountOnlyAfterTheTakeoverOfTheirServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		servers, readings := &refusingServers{refusal: errors.New("too many connections")}, 0
 		s := &sessions{servers: servers, log: slog.New(slog.DiscardHandler), background: &sync.WaitGroup{},
-			read: func(context.Context, ...topology.Addr) bool { readings++; return true }, of: map[topology.Addr]takeover{}}
+			read: func(context.Context, ...topology.Addr) bool { readings++; return true }, of: map[topology.Addr]lockAttempt{}}
 		isCurrent := func(age time.Duration) bool {
 			defer s.background.Wait()
-			return s.takeOver(t.Context(), &model.Case{Snapshot: topology.Snapshot{
+			return s.lockServers(t.Context(), &model.Input{Snapshot: topology.Snapshot{
 				TakenAt: time.Now().Add(-age), Route: topology.Route{Epoch: 1},
 				Instances: []topology.Instance{{Addr: fake.A, Reach: topology.Up, State: &topology.State{}}}}})
 		}

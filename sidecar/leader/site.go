@@ -47,8 +47,8 @@ type site struct {
 	known model.Upstream // without the configuration
 }
 
-// facts adds to a case what this leader knows about the upstream.
-func (s *site) facts(c *model.Case) {
+// facts adds to an input what this leader knows about the upstream.
+func (s *site) facts(c *model.Input) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.known.Upstream = c.Upstream.Upstream

@@ -115,7 +115,7 @@ func (s *stage) probe(a topology.Addr) topology.View {
 	}
 	if src := s.source[a]; src != "" {
 		one := topology.Source{Addr: src, IO: topology.ThreadYes, SQL: topology.ThreadYes, GTID: true, Received: st.Executed,
-			Heartbeat: topology.Duration(500 * time.Millisecond), Lag: &lag, Silence: &zero}
+			HeartbeatPeriod: topology.Duration(500 * time.Millisecond), Lag: &lag, Silence: &zero}
 		switch {
 		case s.stopped[a]:
 			one.IO, one.SQL, one.Silence, one.Lag = topology.ThreadNo, topology.ThreadNo, nil, nil
@@ -141,12 +141,12 @@ func (s *stage) Do(ctx context.Context, step model.Step) error {
 			return err
 		}
 	}
-	switch step.Act {
+	switch step.Kind {
 	case model.SetReadOnly:
 		s.open[step.Target] = false
 	case model.StopReplica:
 		s.stopped[step.Target] = true
-	case model.Drain:
+	case model.ApplyRelayLog:
 		s.idle[step.Target] = true
 	case model.SetWritable:
 		s.open[step.Target] = true

@@ -13,9 +13,9 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
+	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
 // MaxParallelRequests limits the simultaneous requests to other nodes.
@@ -26,7 +26,7 @@ type survey struct {
 	cfg      *config.Config
 	ledger   Consensus
 	observer *monitor.Monitor
-	evidence *heartbeat.Evidence
+	evidence *reporting.Evidence
 	activity *activity
 	clock    lease.Clock
 	peer     func(name string) Peer
@@ -38,11 +38,11 @@ type survey struct {
 	log          *slog.Logger
 }
 
-// caseOf returns all data on which a decision about the cluster depends. The data of the instances
+// inputOf returns all data on which a decision about the cluster depends. The data of the instances
 // in rejoining are being changed at an operator's request. For the instances in waited, the
 // decision no longer waits for more views.
-func (s *survey) caseOf(cluster string, request *model.Request, rejoining []topology.Addr,
-	waited map[topology.Addr]bool) model.Case {
+func (s *survey) inputOf(cluster string, request *model.Request, rejoining []topology.Addr,
+	waited map[topology.Addr]bool) model.Input {
 	now := time.Now()
 	state := s.ledger.State()
 	cl := state.Clusters[cluster]
@@ -50,8 +50,8 @@ func (s *survey) caseOf(cluster string, request *model.Request, rejoining []topo
 
 	route := cl.Route
 	route.Cluster, route.Instances = cluster, cl.Instances
-	c := model.Case{
-		Version: model.CaseVersion, Snapshot: topology.Snapshot{
+	c := model.Input{
+		Version: model.InputVersion, Snapshot: topology.Snapshot{
 			Cluster: cluster, TakenAt: now, Observers: observers, Route: route,
 			Instances:    s.instances(state, cluster, observers, now, rejoining, waited),
 			Proxies:      s.evidence.Proxies(cluster, state, s.clock().Boot),
@@ -97,7 +97,7 @@ func (s *survey) instances(state *ledger.State, cluster string, observers []stri
 	})
 }
 
-// sidecars returns this sidecar and the ones that sent a heartbeat within lease.ttl.
+// sidecars returns this sidecar and the ones that sent a report within lease.ttl.
 func (s *survey) sidecars(voters []string, now time.Time) []topology.Sidecar {
 	list := make([]topology.Sidecar, 0, len(voters))
 	for _, name := range voters {
@@ -106,7 +106,7 @@ func (s *survey) sidecars(voters []string, now time.Time) []topology.Sidecar {
 		if leads {
 			said.Trouble, said.LoginFailures = s.troubles(), s.tests.LoginFailures()
 		}
-		if leads || (ok && now.Sub(said.LastHeartbeat) < s.cfg.Lease.TTL.D()) {
+		if leads || (ok && now.Sub(said.LastReport) < s.cfg.Lease.TTL.D()) {
 			list = append(list, topology.Sidecar{Node: name, Leads: leads, ProbeGroup: said.Shares, Problems: said.Trouble,
 				LoginFailures: said.LoginFailures, Started: said.Started})
 		}
@@ -129,7 +129,7 @@ func (s *survey) ask(ctx context.Context, cluster string, addrs []topology.Addr,
 
 // askEach makes each sidecar read its own list of instances now. It waits only for the readings of
 // this node; the returned function waits for the others. Each answer is stored as soon as it
-// arrives. If a sidecar does not answer, the reply to its next heartbeat repeats the request,
+// arrives. If a sidecar does not answer, the reply to its next report repeats the request,
 // unless again is true because the instances only need a newer reading.
 func (s *survey) askEach(ctx context.Context, cluster string, of map[string][]topology.Addr, again bool,
 	bound time.Duration) (wait func()) {
@@ -141,8 +141,8 @@ func (s *survey) askEach(ctx context.Context, cluster string, of map[string][]to
 		asked := time.Now()
 		if !again {
 			s.evidence.NoteRequest(name, addrs, asked)
-			if s.activity.suspected.Load() > doubtsAtOnce {
-				continue // one reply to a heartbeat carries the requests of all clusters
+			if s.activity.suspected.Load() > suspectsAtOnce {
+				continue // one reply to a report carries the requests of all clusters
 			}
 		}
 		others.Go(func() {
@@ -160,7 +160,7 @@ func (s *survey) askEach(ctx context.Context, cluster string, of map[string][]to
 				return
 			}
 			s.evidence.Answered(name, addrs, asked)
-			s.evidence.Views(cluster, heartbeat.CheckReply(name, addrs, reply), time.Now())
+			s.evidence.Views(cluster, reporting.CheckReply(name, addrs, reply), time.Now())
 		})
 	}
 	bounded, cancel := context.WithTimeout(ctx, bound)

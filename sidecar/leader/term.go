@@ -14,9 +14,9 @@ import (
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
-	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/overview"
 	"github.com/remora-ha/remora/sidecar/publish"
+	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
 // Term is one period in which this node is the leader. Its data are lost when it ends. Everything
@@ -36,7 +36,7 @@ func New(deps Dependencies, number uint64) *Term {
 	t := &Term{Dependencies: deps, number: number, admitting: make(turn, 1)}
 	t.termState = termState{
 		Proposer: consensus.Proposer{Raft: deps.Ports.Consensus},
-		Evidence: heartbeat.NewEvidence(deps.Config.Lease, deps.Ports.Clock().Boot),
+		Evidence: reporting.NewEvidence(deps.Config.Lease, deps.Ports.Clock().Boot),
 		activity: newActivity(), handover: &atomic.Pointer[string]{}, ended: make(chan struct{}),
 		unreachable: &unreachableInstances{of: map[string]map[string][]topology.Addr{}},
 	}
@@ -50,11 +50,11 @@ func New(deps Dependencies, number uint64) *Term {
 		troubles: deps.Problems, publications: t.publications, asking: make(async.Limit, MaxParallelRequests),
 		log: deps.Log,
 	}
-	t.Receiver = &heartbeat.Receiver{
+	t.Receiver = &reporting.Receiver{
 		Config: deps.Config, Term: number, Consensus: deps.Ports.Consensus, Proposer: t.Proposer, Evidence: t.Evidence,
 		Clock:     deps.Ports.Clock,
 		ClusterOf: deps.Observer.ClusterOf, Log: deps.Log,
-		TakeoverDelay: func() time.Duration { return t.activity.missing(deps.Config.Lease.Heartbeat.D()) },
+		NewLeaderDelay: func() time.Duration { return t.activity.missing(deps.Config.Lease.ReportInterval.D()) },
 	}
 	controllers := map[string]*Controller{}
 	for name := range deps.Ports.Consensus.State().Specs.Clusters {
@@ -62,7 +62,7 @@ func New(deps Dependencies, number uint64) *Term {
 	}
 	t.current.Store(&controllers)
 	for _, store := range deps.Ports.Stores {
-		caseOf := func(cluster string) model.Case { return t.survey.caseOf(cluster, nil, nil, nil) }
+		caseOf := func(cluster string) model.Input { return t.survey.inputOf(cluster, nil, nil, nil) }
 		t.Stores = append(t.Stores, publish.New(deps.Ports.Consensus, deps.LedgerChanged, caseOf, store,
 			deps.Log))
 	}

@@ -38,7 +38,7 @@ func TestAConfirmationLastsOnlyAsLongAsTheLeaderWaits(t *testing.T) {
 				State:     func() *ledger.State { return state }, Log: slog.New(slog.DiscardHandler),
 				Stored: func(string) topology.Route {
 					return topology.Route{Cluster: "main", Epoch: 5, Writer: "a:1", Mode: topology.Open,
-						Replication: []topology.Link{{Addr: "a:1"}}, LeaseTTL: topology.Duration(c.stored)}
+						Replication: []topology.ListedServer{{Addr: "a:1"}}, LeaseTTL: topology.Duration(c.stored)}
 				}}
 			go k.Run(t.Context())
 			synctest.Wait()
@@ -73,7 +73,7 @@ func TestAConfirmationDoesNotWaitForAMinority(t *testing.T) {
 		defer cancel()
 		began := time.Now()
 		_, err := c.Confirm(ctx, topology.Route{Writer: "a:1", Mode: topology.Open,
-			Replication: []topology.Link{{Addr: "a:1"}, {Addr: "b:1"}, {Addr: "c:1"}}})
+			Replication: []topology.ListedServer{{Addr: "a:1"}, {Addr: "b:1"}, {Addr: "c:1"}}})
 		if err != nil || time.Since(began) > 0 {
 			t.Errorf("after %s: %v", time.Since(began), err)
 		}
@@ -99,7 +99,7 @@ func TestARouteIsNeverConfirmedAfterItsWriterWasAReplica(t *testing.T) {
 	primary := &topology.State{ReadOnly: true, Sources: []topology.Source{{Addr: "b:1"}}}
 	c := NewConfirmer(func(string, topology.Addr) Prober { return probed{primary} })
 	defer c.Disconnect()
-	route := topology.Route{Epoch: 5, Writer: "a:1", Mode: topology.Open, Replication: []topology.Link{{Addr: "a:1"}}}
+	route := topology.Route{Epoch: 5, Writer: "a:1", Mode: topology.Open, Replication: []topology.ListedServer{{Addr: "a:1"}}}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	_, asReplica := c.Confirm(ctx, route)

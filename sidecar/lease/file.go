@@ -36,7 +36,7 @@ type Record struct {
 	TTLNs           time.Duration              `json:"ttl_ns"`            // the duration of a lease
 	FenceTimeNs     time.Duration              `json:"fence_time_ns"`     // the time limit for fencing after the end
 	// the interval at which a running sidecar writes the file
-	HeartbeatNs time.Duration `json:"heartbeat_ns"`
+	ReportIntervalNs time.Duration `json:"report_interval_ns"`
 	// At is when the file was written. It shows whether a clock jumped since then.
 	At Instant `json:"at,omitzero"`
 }
@@ -114,10 +114,10 @@ func NewFile(cfg *config.Config, l *Holder, specs func() *ledger.Specs,
 	servers func(cluster string) []topology.Addr, boot string) *File {
 	return &File{Save: SaveTo(cfg.Lease.File), Lease: l, Servers: servers, Specs: specs,
 		Record: Record{Node: cfg.Node, TTLNs: cfg.Lease.TTL.D(), FenceTimeNs: cfg.Lease.FenceTime.D(), BootID: boot,
-			HeartbeatNs: cfg.Lease.Heartbeat.D()}}
+			ReportIntervalNs: cfg.Lease.ReportInterval.D()}}
 }
 
-// Keep writes the file once per heartbeat until ctx ends. It first waits for a lease, for as
+// Keep writes the file once per report until ctx ends. It first waits for a lease, for as
 // long as the file of the previous process may still be valid.
 func (f *File) Keep(ctx context.Context, heartbeat time.Duration, log *slog.Logger) {
 	renewed, stop := f.Lease.renewed.Watch()

@@ -9,8 +9,8 @@ import (
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
-// maxMissedHeartbeats is the number of missed heartbeats after which a sidecar counts as silent.
-const maxMissedHeartbeats = 2
+// maxMissedReports is the number of missed reports after which a sidecar counts as silent.
+const maxMissedReports = 2
 
 // Grantor records the leases that the leader granted, and estimates those that earlier leaders
 // granted. All times are readings of [Instant.Boot]. It is safe for concurrent use.
@@ -112,18 +112,18 @@ func (g *Grantor) MayHaveEarlierLease(now time.Duration) bool {
 	return now < g.earlierUntil+g.fence
 }
 
-// MissedHeartbeats says whether a node has missed several heartbeats.
-func (g *Grantor) MissedHeartbeats(name string, now time.Duration) bool {
+// HasMissedReports says whether a node has missed several reports.
+func (g *Grantor) HasMissedReports(name string, now time.Duration) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	interval := g.lease.Heartbeat.D()
+	interval := g.lease.ReportInterval.D()
 	if peer.IsAgent(name) {
 		interval = AgentInterval(g.lease)
 	}
-	return now-max(g.termStart, g.node(name).lastGrant) > maxMissedHeartbeats*interval
+	return now-max(g.termStart, g.node(name).lastGrant) > maxMissedReports*interval
 }
 
-// AgentInterval is the time between two heartbeats of an agent. Agents report no servers, so they
+// AgentInterval is the time between two reports of an agent. Agents report no servers, so they
 // only have to renew their leases before half of the time is over.
 func AgentInterval(l config.Lease) time.Duration { return l.TTL.D() / 3 }
 

@@ -85,7 +85,7 @@ func (l *Holder) Ask() Request {
 
 // Renew processes the leader's answer to a request. It ignores the answer if a clock jumped after
 // the request.
-func (l *Holder) Renew(asked Request, reply peer.HeartbeatReply) {
+func (l *Holder) Renew(asked Request, reply peer.ReportReply) {
 	ttl := min(reply.Lease, config.LongestLease).D()
 	if ttl <= 0 {
 		return

@@ -56,7 +56,7 @@ func TestAJumpOfAClockEndsTheLease(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newTestClock()
 				l := NewHolder(m.now)
-				grant := peer.HeartbeatReply{Lease: topology.Duration(2 * time.Second), Index: 7}
+				grant := peer.ReportReply{Lease: topology.Duration(2 * time.Second), Index: 7}
 				l.Renew(l.Ask(), grant)
 				if left := l.Left(); left != 2*time.Second || l.index != 7 {
 					t.Fatalf("%s left at index %d", left, l.index)
@@ -88,7 +88,7 @@ func TestTheLedgerMustReachTheStartOfTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := NewHolder(newTestClock().now)
 		grant := func(index uint64) {
-			l.Renew(l.Ask(), peer.HeartbeatReply{Lease: topology.Duration(time.Second), Index: index})
+			l.Renew(l.Ask(), peer.ReportReply{Lease: topology.Duration(time.Second), Index: index})
 		}
 		for _, step := range []struct {
 			name  string
@@ -109,7 +109,7 @@ func TestTheLedgerMustReachTheStartOfTheLease(t *testing.T) {
 			}
 		}
 		current := func(has uint64) bool { _, enough := l.LedgerIsCurrent(has); return enough }
-		for current(12) { // at each heartbeat the leader's ledger grows, but this node's does not
+		for current(12) { // at each report the leader's ledger grows, but this node's does not
 			<-time.After(100 * time.Millisecond)
 			if l.index != 12 {
 				t.Fatalf("a renewed lease requires index %d, want 12", l.index)
@@ -124,7 +124,7 @@ func TestTheLedgerMustReachTheStartOfTheLease(t *testing.T) {
 		}
 		asked := l.Ask() // the answer arrives after the end of the lease
 		<-time.After(time.Second)
-		l.Renew(asked, peer.HeartbeatReply{Lease: topology.Duration(2 * time.Second), Index: 40})
+		l.Renew(asked, peer.ReportReply{Lease: topology.Duration(2 * time.Second), Index: 40})
 		if l.index != 40 {
 			t.Errorf("after an answer that arrived too late, the ledger must reach %d, want 40", l.index)
 		}
@@ -166,7 +166,7 @@ func TestALeaseNeverEndsEarlierAtTheGrantor(t *testing.T) {
 				<-time.After(30 * time.Millisecond)
 				e.Grant("n1", grantor.now().Boot)
 				<-time.After(30 * time.Millisecond)
-				l.Renew(asked, peer.HeartbeatReply{Lease: ttl})
+				l.Renew(asked, peer.ReportReply{Lease: ttl})
 				<-time.After(time.Second)
 				suspendedClock(holder, grantor).suspended += time.Second
 				if held := l.Left(); held > time.Until(until) {
@@ -191,7 +191,7 @@ func TestALeaseNeverEndsEarlierAtTheGrantor(t *testing.T) {
 func TestEachLostLeaseIsCountedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := NewHolder(GoClock())
-		renew := func() { l.Renew(l.Ask(), peer.HeartbeatReply{Lease: topology.Duration(time.Second)}) }
+		renew := func() { l.Renew(l.Ask(), peer.ReportReply{Lease: topology.Duration(time.Second)}) }
 		want := func(n int) {
 			t.Helper()
 			if l.Left(); l.lost() != n {

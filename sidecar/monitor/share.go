@@ -16,9 +16,9 @@ const (
 	// forever is the maxReadingAge of instances that another sidecar reads: this sidecar only pings
 	// them.
 	forever = time.Duration(math.MaxInt64)
-	// MissedHeartbeats is the number of missed heartbeats after which other sidecars take over the
+	// MissedReports is the number of missed reports after which other sidecars take over the
 	// share of a sidecar.
-	MissedHeartbeats = 5
+	MissedReports = 5
 	// shareInterval limits how often a sidecar computes its share, even if the ledger changes all the
 	// time.
 	shareInterval = time.Second

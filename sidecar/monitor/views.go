@@ -23,7 +23,7 @@ func differs(a, b *topology.State) bool {
 	if a == nil || b == nil {
 		return a != b
 	}
-	if b.RestartedSince(a.Run()) || a.Lost.Empty() != b.Lost.Empty() {
+	if b.RestartedSince(a.BootID()) || a.Lost.Empty() != b.Lost.Empty() {
 		return true
 	}
 	sameWritability := a.ReadOnly == b.ReadOnly && a.SuperReadOnly == b.SuperReadOnly &&

@@ -29,7 +29,7 @@ type Proxy struct {
 }
 
 // Of returns the overview of a cluster after an examination.
-func Of(c *model.Case, v *model.Verdict) Cluster {
+func Of(c *model.Input, v *model.Examination) Cluster {
 	s := &c.Snapshot
 	x := Cluster{Answer: model.AvailabilityOf(s.Cluster, v.Writes, v.Decision.Activity, c.Intent)}
 	x.Answer.Work = v.Next.Work
@@ -104,7 +104,7 @@ func stateOf(p *topology.Proxy, epoch uint64) api.ProxyState {
 }
 
 // Unexamined is what a leader knows about a cluster before its first examination.
-var Unexamined = model.Verdict{State: model.StateUnknown, Writes: model.Writes{
+var Unexamined = model.Examination{State: model.StateUnknown, Writes: model.Writes{
 	Possible: model.WritesUnknown, Cause: "The leader was just elected and has not checked the cluster yet."}}
 
 // unexamined is the overview of a cluster before the first examination of a term.

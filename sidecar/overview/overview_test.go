@@ -20,13 +20,13 @@ import (
 
 // examined is a healthy cluster, or one with a problem.
 func examined(name, cause string) Cluster {
-	c := model.Case{Snapshot: topology.Snapshot{Cluster: name, Route: topology.Route{Writer: "a:3306", Epoch: 7},
+	c := model.Input{Snapshot: topology.Snapshot{Cluster: name, Route: topology.Route{Writer: "a:3306", Epoch: 7},
 		Instances: []topology.Instance{{Addr: "a:3306"}, {Addr: "b:3306", Reach: topology.Up, State: &topology.State{
 			Sources: []topology.Source{{Addr: "a:3306", IO: topology.ThreadYes, SQL: topology.ThreadYes}}}}},
 		Proxies: []topology.Proxy{{Node: "n1", Epoch: 7, Seen: time.Unix(1, 0)},
 			{Node: "n2", Epoch: 7, Seen: time.Unix(1, 0)}},
 	}}
-	v := model.Verdict{State: model.StateHealthy, Writes: model.Writes{Possible: model.WritesPossible}}
+	v := model.Examination{State: model.StateHealthy, Writes: model.Writes{Possible: model.WritesPossible}}
 	if cause != "" {
 		v.State, v.Writes = model.StateWriterDown, model.Writes{Possible: model.WritesImpossible, Cause: cause}
 		c.Snapshot.Proxies[1].Epoch = 6
@@ -73,9 +73,9 @@ func next[T any](t *testing.T, f server.Feed, after uint64, wait time.Duration) 
 }
 
 func TestTheRowNamesTheDataCenterOfThePrimary(t *testing.T) {
-	c := model.Case{Snapshot: topology.Snapshot{Cluster: "main", Route: topology.Route{Writer: "a:3306"}}}
+	c := model.Input{Snapshot: topology.Snapshot{Cluster: "main", Route: topology.Route{Writer: "a:3306"}}}
 	c.Policy.Servers = []policy.ServerRule{{Match: "a:*", DataCenter: "east"}}
-	if got := Of(&c, &model.Verdict{}).Row.DataCenter; got != "east" {
+	if got := Of(&c, &model.Examination{}).Row.DataCenter; got != "east" {
 		t.Errorf("the row names data center %q", got)
 	}
 }

@@ -27,7 +27,7 @@ const (
 	LedgerCheckInterval = 20 * time.Millisecond
 	// closedCheckDelay is the shortest time between pausing or fencing a writer and the next check.
 	closedCheckDelay = 250 * time.Millisecond
-	// driftShown is how long a reverted change is reported. It spans several heartbeats and cycles of
+	// driftShown is how long a reverted change is reported. It spans several reports and cycles of
 	// the leader, so that the change always becomes a finding and an event.
 	driftShown = 5 * time.Second
 	// retryProxy is the delay before Remora repeats a failed request to ProxySQL.
@@ -139,9 +139,9 @@ type reconciler struct {
 	cluster string
 	// phase defines when within each second ProxySQL is checked. It is the same for all clusters.
 	phase time.Time
-	// groups and drainLimit are the hostgroups and switchover.drain of the cluster.
-	groups     proxysql.Hostgroups
-	drainLimit time.Duration
+	// groups and gracePeriod are the hostgroups and switchover.grace_period of the cluster.
+	groups      proxysql.Hostgroups
+	gracePeriod time.Duration
 
 	route                  topology.Route // last applied
 	applied                bool
@@ -217,7 +217,7 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	if !ok { // this loop is about to end
 		return CheckInterval
 	}
-	k.groups, k.drainLimit = spec.Hostgroups, spec.Policy.Switchover.Drain.D()
+	k.groups, k.gracePeriod = spec.Hostgroups, spec.Policy.Switchover.GracePeriod.D()
 	mustClose, isObserved := k.MustClose(state), k.IsObserved(state, k.cluster)
 	if mustClose && !isObserved && want.Mode != topology.Observed {
 		return k.close(ctx)
@@ -368,7 +368,7 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 		return retryProxy
 	}
 	if k.Config.IsAgent() && want.Mode == topology.Paused { // the leader asks only voters to do this
-		_ = k.AwaitTransactions(whole, k.cluster, k.drainLimit) // the old primary waits for them as well
+		_ = k.AwaitTransactions(whole, k.cluster, k.gracePeriod) // the old primary waits for them as well
 	}
 	hasChanged := k.applied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route)
 	if hasChanged || want.Agreed != nil {
@@ -394,7 +394,7 @@ func (k *reconciler) beginPause(want *topology.Route) (end func()) {
 		return func() {}
 	}
 	k.pausedEpoch = want.Epoch
-	want.DrainFor = topology.Duration(min(3*k.RoundTrip(want.Writer), k.Config.ProxySQL.Timeout.D()))
+	want.IdleWait = topology.Duration(min(3*k.RoundTrip(want.Writer), k.Config.ProxySQL.Timeout.D()))
 	k.States.pausing.Add(1)
 	return func() {
 		k.States.pausing.Add(-1)

@@ -187,14 +187,14 @@ func (w *Watchdog) left(g *guarded) time.Duration {
 
 // isSidecarSilent says that the sidecar has missed two writes of its file.
 func (w *Watchdog) isSidecarSilent() bool {
-	return w.stale != nil || w.Clock().Boot-w.record.At.Boot > 2*w.record.HeartbeatNs
+	return w.stale != nil || w.Clock().Boot-w.record.At.Boot > 2*w.record.ReportIntervalNs
 }
 
 // ttl returns the duration of a lease. The leader knows only that of the sidecar.
 func (w *Watchdog) ttl() time.Duration { return cmp.Or(w.record.TTLNs, w.TTL) }
 
 // writers returns the writer hostgroups by cluster. The names in the file have priority. The file
-// can be a heartbeat older than the proxy, but a sidecar stores a route before it opens it.
+// can be a report older than the proxy, but a sidecar stores a route before it opens it.
 func (w *Watchdog) writers() map[string]int {
 	writers := maps.Clone(w.record.WriterHostgroups)
 	if writers == nil {

@@ -37,7 +37,7 @@ type watchdogTest struct {
 const watchdogInterval = 250 * time.Millisecond
 
 var storedRoute = topology.Route{Cluster: "main", Epoch: 7, Writer: fake.A, Mode: topology.Open,
-	Replication: []topology.Link{{Addr: fake.A}, {Addr: fake.B, Source: fake.A}}}
+	Replication: []topology.ListedServer{{Addr: fake.A}, {Addr: fake.B, Source: fake.A}}}
 
 // listedServers are the servers of storedRoute.
 type listedServers struct {
@@ -95,7 +95,7 @@ func (g watchdogTest) writeLease(t *testing.T, left time.Duration) {
 		Specs: func() *ledger.Specs {
 			return &ledger.Specs{Clusters: map[string]policy.Cluster{"main": {Hostgroups: topology.Hostgroups{Writer: 10}}}}
 		},
-		Record: lease.Record{BootID: "b1", HeartbeatNs: time.Second / 2}}
+		Record: lease.Record{BootID: "b1", ReportIntervalNs: time.Second / 2}}
 	f.Lease.Until, f.Lease.TTL = g.Clock().Boot+left, max(left, 0)
 	if err := f.Write(); err != nil {
 		t.Fatal(err)
@@ -476,7 +476,7 @@ func TestWatchdogGuardsAnOpenRouteThatTheFileLacks(t *testing.T) {
 	for _, observed := range [][]int{{10}, nil} {
 		testWatchdog(t, func(t *testing.T, g watchdogTest) {
 			g.store.Specs.Clusters = map[string]policy.Cluster{"main": {Hostgroups: topology.Hostgroups{Writer: 10}}}
-			record := lease.Record{BootID: "b1", HeartbeatNs: time.Second / 2, At: g.Clock(), ObservedHostgroups: observed}
+			record := lease.Record{BootID: "b1", ReportIntervalNs: time.Second / 2, At: g.Clock(), ObservedHostgroups: observed}
 			g.ReadLease = func() (lease.Record, error) { return record, nil }
 			if err := g.after(t, 3*time.Second); err != nil || g.fake.Now.Mode != topology.Fenced {
 				t.Errorf("observed %v: %v, %v", observed, g.fake.Calls, err)
@@ -553,7 +553,7 @@ func TestALoginThatTakesMoreThanHalfALeaseCausesNoFence(t *testing.T) {
 		})
 		g.writeLease(t, 2*time.Second)
 		record, err := g.ReadLease()
-		record.HeartbeatNs = 200 * time.Millisecond
+		record.ReportIntervalNs = 200 * time.Millisecond
 		g.ReadLease = func() (lease.Record, error) { return record, err }
 		if _, _ = g.runFor(t, time.Minute, WatchdogConfig{}); g.fences() != 0 {
 			t.Errorf("fenced although the servers are healthy:\n%s", g.log)

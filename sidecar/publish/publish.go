@@ -29,11 +29,11 @@ const (
 // waits for it. An old leader that does not know its successor cannot overwrite newer routes,
 // because the store contains their epoch.
 type Publisher struct {
-	ledger Ledger
-	agreed *async.Signals // notified when the ledger changes, by cluster
-	caseOf func(cluster string) model.Case
-	began  time.Time // start of the term as leader
-	log    *slog.Logger
+	ledger  Ledger
+	agreed  *async.Signals // notified when the ledger changes, by cluster
+	inputOf func(cluster string) model.Input
+	began   time.Time // start of the term as leader
+	log     *slog.Logger
 
 	Store Store
 	wake  async.Signal
@@ -56,9 +56,9 @@ type publication struct {
 }
 
 // New returns the Publisher of a store.
-func New(ledger Ledger, agreed *async.Signals, caseOf func(cluster string) model.Case, store Store,
+func New(ledger Ledger, agreed *async.Signals, caseOf func(cluster string) model.Input, store Store,
 	log *slog.Logger) *Publisher {
-	return &Publisher{ledger: ledger, agreed: agreed, caseOf: caseOf, began: time.Now(), log: log, Store: store,
+	return &Publisher{ledger: ledger, agreed: agreed, inputOf: caseOf, began: time.Now(), log: log, Store: store,
 		known: map[string]*publication{}}
 }
 
@@ -130,7 +130,7 @@ func (p *Publisher) Document(cluster string) (topology.Document, bool) {
 		return topology.Document{}, false
 	}
 	route.Cluster = cluster
-	c := p.caseOf(cluster)
+	c := p.inputOf(cluster)
 	return topology.NewDocument(route, func(a topology.Addr) (string, topology.LagState) {
 		return c.Policy.Server(a).DataCenter, p.of(cluster).lagOf(c.Snapshot.Instance(a), c.Policy.Lag.Max)
 	}), true
@@ -321,7 +321,7 @@ func (p *Publisher) register(ctx context.Context, cluster string) {
 	if p.ledger.State().Observes(cluster) {
 		return
 	}
-	c := p.caseOf(cluster)
+	c := p.inputOf(cluster)
 	var services []consul.Service
 	for _, i := range c.Snapshot.Instances {
 		services = append(services, service(cluster, &i, c.Snapshot.Route))

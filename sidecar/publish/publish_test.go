@@ -47,10 +47,10 @@ func runPublisher(t *testing.T, agents []*fake.Store,
 		}
 		cfg := config.Config{Clusters: map[string]config.Cluster{"main": {Policy: policy.Default()}}}
 		l, agreed := testLedger{fake.NewRaft("n1")}, &async.Signals{}
-		caseOf := func(string) model.Case {
+		caseOf := func(string) model.Input {
 			cl := l.State().Clusters["main"]
 			instances := topology.Merge(time.Now(), cl.Instances, []string{"n1"}, nil, topology.MergeOptions{})
-			return model.Case{Policy: policy.Default(), Snapshot: topology.Snapshot{Cluster: "main", Route: cl.Route,
+			return model.Input{Policy: policy.Default(), Snapshot: topology.Snapshot{Cluster: "main", Route: cl.Route,
 				Instances: instances}}
 		}
 		l.Follow(&cfg)

@@ -137,7 +137,7 @@ func (p *Renderers) send(ctx context.Context, r Renderer, route topology.Route, 
 		last.since = time.Now()
 	}
 	a := templates.Assignment{Cluster: route.Cluster, Epoch: route.Epoch, Drains: route.Mode == topology.Paused &&
-		time.Since(last.since) < p.Specs().Clusters[route.Cluster].Policy.Switchover.Drain.D()}
+		time.Since(last.since) < p.Specs().Clusters[route.Cluster].Policy.Switchover.GracePeriod.D()}
 	since := time.Since(last.at)
 	isNew := route.Epoch != last.epoch || a.Drains != last.drains
 	isDueAgain := since >= ResendInterval || (last.failed && since >= retryEvery)

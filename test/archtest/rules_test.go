@@ -163,7 +163,7 @@ var rules = []rule{
 			"httpapi/access internal/async internal/atomicfile raft/consensus internal/dial " +
 			"doctor internal/hooks internal/host kv/consul raft/ledger " +
 			"kv/zookeeper internal/metric mysql httpapi/peer httpapi/server proxysql sidecar/config " +
-			"sidecar/events sidecar/heartbeat sidecar/leader sidecar/lease sidecar/monitor " +
+			"sidecar/events sidecar/reporting sidecar/leader sidecar/lease sidecar/monitor " +
 			"sidecar/proxy sidecar/publish templates web github.com/prometheus/client_golang " +
 			"github.com/prometheus/client_model",
 		tests: "failover/replication/decision internal/process test/fake test/lab github.com/go-sql-driver/mysql",
@@ -180,7 +180,7 @@ var rules = []rule{
 		tests:   "test/fake test/fakeserver",
 	},
 	{
-		pkg: "sidecar/heartbeat",
+		pkg: "sidecar/reporting",
 		imports: model + "api internal/async raft/consensus raft/ledger httpapi/peer sidecar/config " +
 			"sidecar/lease sidecar/monitor",
 		tests: "test/fake",
@@ -193,7 +193,7 @@ var rules = []rule{
 			"internal/atomicfile raft/consensus doctor internal/hooks internal/host " +
 			"raft/ledger raft/membership internal/metric mysql httpapi/peer sidecar/config " +
 			"sidecar/events " +
-			"sidecar/heartbeat sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +
+			"sidecar/reporting sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +
 			"github.com/prometheus/client_golang",
 		tests: "proxysql test/fake github.com/prometheus/common",
 	},

@@ -151,7 +151,7 @@ func TestAKillIsMeasured(t *testing.T) {
 	// while it waits for them. But a replica that it stops is stopped before the promotion.
 	needed := []string{"detect", "promote", "route"}
 	for _, s := range r.Recoveries[0].Steps {
-		if s.Step.Act == model.StopReceiving {
+		if s.Step.Kind == model.StopReceiving {
 			needed = append(needed, "fence")
 			break
 		}

@@ -32,7 +32,7 @@ type phase struct {
 func phasesOf(rec model.Recovery, seen lab.Interval) []phase {
 	var first, paused, fenced, closed, prepared, promoting, promoted, routed time.Time
 	for _, s := range rec.Steps {
-		if s.Step.Act == model.HoldWrites {
+		if s.Step.Kind == model.HoldWrites {
 			paused = s.Started.Add(s.Took.D())
 		}
 	}
@@ -42,7 +42,7 @@ func phasesOf(rec model.Recovery, seen lab.Interval) []phase {
 			continue // clients noticed nothing of it
 		}
 		first = earliest(first, s.Started)
-		switch s.Step.Act {
+		switch s.Step.Kind {
 		case model.Promote:
 			promoting, promoted = earliest(promoting, s.Started), latest(promoted, end)
 		case model.CommitRoute:
@@ -54,14 +54,14 @@ func phasesOf(rec model.Recovery, seen lab.Interval) []phase {
 		if s.Started.Before(paused) || (!promoting.IsZero() && !s.Started.Before(promoting)) {
 			continue
 		}
-		switch s.Step.Act {
-		case model.CloseProxies, model.StopReceiving:
+		switch s.Step.Kind {
+		case model.FenceProxies, model.StopReceiving:
 			if promoting.IsZero() || !end.After(promoting) { // otherwise only the route waited for it
 				fenced = latest(fenced, end)
 			}
 		case model.SetReadOnly:
 			closed = latest(closed, end)
-		case model.CatchUp, model.Drain, model.Repoint:
+		case model.CatchUp, model.ApplyRelayLog, model.Repoint:
 			prepared = earliest(prepared, s.Started)
 		}
 	}

@@ -15,7 +15,7 @@ func record(blow time.Time, decided int, steps ...step) model.Recovery {
 	rec := model.Recovery{Intent: model.Intent{At: at(decided)}}
 	for _, s := range steps {
 		rec.Steps = append(rec.Steps, model.StepResult{
-			Step: model.Step{Act: s.do}, Started: at(s.from),
+			Step: model.Step{Kind: s.do}, Started: at(s.from),
 			Took: policy.Duration(s.to-s.from) * policy.Duration(time.Millisecond),
 		})
 	}
@@ -23,7 +23,7 @@ func record(blow time.Time, decided int, steps ...step) model.Recovery {
 }
 
 type step struct {
-	do       model.Act
+	do       model.StepKind
 	from, to int
 }
 
@@ -37,14 +37,14 @@ func TestPhasesAddUpToTheOutage(t *testing.T) {
 		want []int
 	}{
 		{
-			"a failover", record(blow, 20, step{model.StopReceiving, 30, 60}, step{model.CloseProxies, 30, 70},
-				step{model.Drain, 75, 90}, step{model.Promote, 91, 120}, step{model.CommitRoute, 121, 130},
+			"a failover", record(blow, 20, step{model.StopReceiving, 30, 60}, step{model.FenceProxies, 30, 70},
+				step{model.ApplyRelayLog, 75, 90}, step{model.Promote, 91, 120}, step{model.CommitRoute, 121, 130},
 				step{model.Repoint, 121, 200}),
 			0, 150, []int{20, 10, 40, 0, 5, 16, 29, 10, 20},
 		},
 		{
 			"a switchover, whose clients waited from a while after its decision",
-			record(blow, 0, step{model.CloseProxies, 5, 30}, step{model.SetReadOnly, 31, 40},
+			record(blow, 0, step{model.FenceProxies, 5, 30}, step{model.SetReadOnly, 31, 40},
 				step{model.CatchUp, 41, 50},
 				step{model.Promote, 51, 60}, step{model.CommitRoute, 60, 70}, step{model.SetReadOnly, 90, 95}),
 			10, 100, []int{0, 0, 20, 10, 1, 10, 9, 10, 30},
@@ -53,7 +53,7 @@ func TestPhasesAddUpToTheOutage(t *testing.T) {
 			"a switchover that regrouped before",
 			record(blow, 0, step{model.StopReceiving, 5, 30}, step{model.Repoint, 31, 100},
 				step{model.HoldWrites, 90, 95},
-				step{model.CloseProxies, 100, 120},
+				step{model.FenceProxies, 100, 120},
 				step{model.SetReadOnly, 121, 130}, step{model.CatchUp, 132, 140}, step{model.Promote, 141, 160},
 				step{model.CommitRoute, 161, 170}),
 			98, 200, []int{0, 2, 20, 10, 2, 9, 19, 10, 30},

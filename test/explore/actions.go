@@ -258,7 +258,7 @@ func init() { // some of the functions read the table
 			expectRefusal},
 		"expect-same-rows": {"the server has exactly the rows of the primary", server, "", 0, false, expects,
 			expectSameRows},
-		"expect-readiness":   {"the rehearsal has this result", 0, "a level of readiness", 0, false, expects, expectReadiness},
+		"expect-readiness":   {"the preflight has this result", 0, "a level of readiness", 0, false, expects, expectReadiness},
 		"expect-operation":   {"the newest operation succeeds without help", 0, "", 0, false, expects, expectOperation},
 		"expect-no-loss":     {"the primary has all acknowledged rows", 0, "", 0, false, expects, expectNoLoss},
 		"expect-no-errors":   {"no write through this node has failed", sidecar, "", 0, false, expects, expectNoErrors},

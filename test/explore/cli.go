@@ -29,10 +29,10 @@ type status struct {
 
 	Instances []instance
 	Blockers  []any `json:"failover_blockers"`
-	// Readiness is nil in a version without rehearsals.
+	// Readiness is nil in a version without preflights.
 	Readiness *struct {
 		Level       string
-		RehearsedAt time.Time `json:"rehearsed_at"`
+		PreflightAt time.Time `json:"preflight_at"`
 	}
 	primary  int // the number of the server
 	Findings []finding

@@ -11,11 +11,11 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// rehearsalTime is how long the operator waits for a rehearsal that says "ready".
-const rehearsalTime = 4 * time.Second
+// preflightTime is how long the operator waits for a preflight that says "ready".
+const preflightTime = 4 * time.Second
 
-// isReady reports whether the status promises a failover, by a rehearsal that began after a time. A
-// version without rehearsals promises one if it shows no blocker.
+// isReady reports whether the status promises a failover, by a preflight that began after a time. A
+// version without preflights promises one if it shows no blocker.
 func (s status) isReady(after time.Time) bool {
 	switch {
 	case s.leader == "" || s.Writes.Possible != "yes":
@@ -23,7 +23,7 @@ func (s status) isReady(after time.Time) bool {
 	case s.Readiness == nil:
 		return len(s.Blockers) == 0
 	}
-	return strings.HasPrefix(s.Readiness.Level, "ready") && s.Readiness.RehearsedAt.After(after)
+	return strings.HasPrefix(s.Readiness.Level, "ready") && s.Readiness.PreflightAt.After(after)
 }
 
 // checkReady kills the primary if Remora says that it is ready for that. Writes must then return
@@ -34,9 +34,9 @@ func (r *run) checkReady(ctx context.Context) bool {
 		return false
 	}
 	r.cli(ctx, commandTimeout, "recovery", "ack", "main")
-	r.cli(ctx, commandTimeout, "switchover", "main", "--dry-run") // it rehearses at once
+	r.cli(ctx, commandTimeout, "switchover", "main", "--dry-run") // it runs the preflight at once
 	for asked := time.Now(); !r.sample(ctx).isReady(began); {
-		if time.Since(asked) > rehearsalTime || !sleep(ctx, time.Second/2) {
+		if time.Since(asked) > preflightTime || !sleep(ctx, time.Second/2) {
 			return false
 		}
 	}

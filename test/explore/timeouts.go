@@ -33,7 +33,7 @@ func (s *site) timeouts() (t timeouts) {
 	if s.env.nodes() > 1 { // a single node cannot lose an election, and would only start later
 		t.raft = "election_timeout: 2s"
 	}
-	for _, entry := range []string{"detection: {timeout: 2s, max_age: 3s}", "switchover: {max_lag: 5s, drain: 5s}"} {
+	for _, entry := range []string{"detection: {timeout: 2s, max_age: 3s}", "switchover: {max_lag: 5s, grace_period: 5s}"} {
 		key, _, _ := strings.Cut(entry, " ")
 		if isSetByScenario := strings.Contains(s.env.Policy, key); !isSetByScenario {
 			t.policy = append(t.policy, entry)

@@ -11,13 +11,13 @@ import (
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
-// Peer is a leader that answers heartbeats. It grants leases while Grant is true, and otherwise
+// Peer is a leader that answers reports. It grants leases while Grant is true, and otherwise
 // returns an error.
 type Peer struct {
 	Mu                sync.Mutex
 	GrantsLease       bool
 	Index             func() uint64
-	Heartbeats        []peer.Heartbeat
+	Heartbeats        []peer.Report
 	ProbeGroupMembers []string // the sidecars that share the instances
 	ask               []topology.Addr
 }
@@ -42,14 +42,14 @@ func (p *Peer) Set(grant bool) {
 	p.GrantsLease = grant
 }
 
-func (p *Peer) Heartbeat(_ context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error) {
+func (p *Peer) SubmitReport(_ context.Context, h peer.Report) (peer.ReportReply, error) {
 	p.Mu.Lock()
 	defer p.Mu.Unlock()
 	p.Heartbeats = append(p.Heartbeats, h)
 	if !p.GrantsLease {
-		return peer.HeartbeatReply{}, errors.New("cut off")
+		return peer.ReportReply{}, errors.New("cut off")
 	}
-	return peer.HeartbeatReply{Leader: "n2", Index: p.Index(), Lease: config.Default().Lease.TTL,
+	return peer.ReportReply{Leader: "n2", Index: p.Index(), Lease: config.Default().Lease.TTL,
 		ProbeGroupMembers: p.ProbeGroupMembers, ProbeNow: p.ask}, nil
 }
 
@@ -60,6 +60,6 @@ func (p *Peer) Probe(context.Context, peer.ProbeRequest) (peer.ProbeReply, error
 // SilentPeer is a peer that returns an error for each request.
 type SilentPeer struct{}
 
-func (SilentPeer) Heartbeat(context.Context, peer.Heartbeat) (peer.HeartbeatReply, error) {
-	return peer.HeartbeatReply{}, errors.New("it does not lead")
+func (SilentPeer) SubmitReport(context.Context, peer.Report) (peer.ReportReply, error) {
+	return peer.ReportReply{}, errors.New("it does not lead")
 }

@@ -23,8 +23,8 @@ func HealthyView(node string, a, primary topology.Addr, now time.Time) topology.
 	if a != primary {
 		st.ReadOnly, st.SuperReadOnly = true, true
 		st.Sources = []topology.Source{{Addr: primary, IO: topology.ThreadYes, SQL: topology.ThreadYes, GTID: true,
-			Received:  st.Executed,
-			Heartbeat: topology.Duration(500 * time.Millisecond), Lag: &zero, Silence: &zero}}
+			Received:        st.Executed,
+			HeartbeatPeriod: topology.Duration(500 * time.Millisecond), Lag: &zero, Silence: &zero}}
 	}
 	return topology.View{Observer: node, Instance: a, At: now, Reach: topology.Answered, State: st, StateAt: now}
 }

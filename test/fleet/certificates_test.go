@@ -180,7 +180,7 @@ func TestTheAuthorityIsReplacedUnderLoad(t *testing.T) {
 			return false, err.Error()
 		}
 		missed := slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool {
-			return n.Name == "node3" && (n.HeartbeatAge == nil || n.HeartbeatAge.D() > 2*time.Second)
+			return n.Name == "node3" && (n.ReportAge == nil || n.ReportAge.D() > 2*time.Second)
 		})
 		return missed, fmt.Sprintf("%+v", s.Nodes)
 	})

@@ -62,7 +62,7 @@ func (f *Fleet) unwell(s api.Status) string {
 			continue
 		}
 		// A report from a process that has ended since proves nothing.
-		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && (n.HeartbeatAge == nil || n.HeartbeatAge.D() > recently) {
+		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && (n.ReportAge == nil || n.ReportAge.D() > recently) {
 			return n.Name + " is not heard"
 		}
 		if f.Sidecars[i].Running() && !f.Sidecars[i].Frozen() && f.Proxies[i].Running() &&

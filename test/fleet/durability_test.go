@@ -20,7 +20,7 @@ import (
 // promotion is the step that opened the new primary.
 func promotion(t *testing.T, r model.Recovery) model.Step {
 	t.Helper()
-	i := slices.IndexFunc(r.Steps, func(s model.StepResult) bool { return s.Step.Act == model.Promote })
+	i := slices.IndexFunc(r.Steps, func(s model.StepResult) bool { return s.Step.Kind == model.Promote })
 	if i < 0 {
 		t.Fatalf("nobody was promoted: %+v", r)
 	}
@@ -54,7 +54,7 @@ func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 			must(t, err)
 			why := "" // the promotion need not wait for the proxies, so only the route shows the result
 			for _, s := range r.Recovery.Steps {
-				if s.Step.Act == model.CommitRoute {
+				if s.Step.Kind == model.CommitRoute {
 					why = s.Step.Reason
 				}
 			}

@@ -141,7 +141,7 @@ func leadsTo(list []api.InstanceStatus, a, primary topology.Addr) bool {
 }
 
 // snapshot is all that a decision about the cluster depends on.
-func snapshot(t *testing.T, ctx context.Context, f *fleet.Fleet) (c model.Case) {
+func snapshot(t *testing.T, ctx context.Context, f *fleet.Fleet) (c model.Input) {
 	t.Helper()
 	eventually(t, ctx, "a snapshot", func() (bool, string) { // not while a leader is being elected
 		out := remora(t, ctx, f, "", "cluster", "snapshot", fleet.Cluster)

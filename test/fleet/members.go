@@ -44,7 +44,7 @@ func (f *Fleet) AwaitVote(ctx context.Context, i int) error {
 	return lab.Eventually(ctx, nodeName(i)+" votes", 20*time.Millisecond, func() (bool, string) {
 		s, err := f.Status(ctx)
 		n, _ := xslices.Find(s.Nodes, func(n api.NodeStatus) bool { return n.Name == nodeName(i) })
-		return n.Membership == "voter" && n.Leased && n.HeartbeatAge.D() < recently/2,
+		return n.Membership == "voter" && n.Leased && n.ReportAge.D() < recently/2,
 			fmt.Sprintf("%+v, %v\n%s", n, err, f.Sidecars[i].LogTail(5))
 	})
 }

@@ -175,7 +175,7 @@ func keptOut(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server,
 	// No step is left for it, and the earlier steps did not make it a replica.
 	c := snapshot(t, ctx, f)
 	for _, step := range repair.Repairs(assess.Of(&c)) {
-		if step.Act != model.SetReadOnly && step.Act != model.SaveErrant { // the snapshot may be older than that
+		if step.Kind != model.SetReadOnly && step.Kind != model.SaveErrant { // the snapshot may be older than that
 			t.Errorf("it is not left alone: %s, for %s", step, step.Reason)
 		}
 	}

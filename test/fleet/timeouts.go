@@ -13,7 +13,7 @@ import (
 const longTimeouts = `raft: {election_timeout: 1500ms}
 policy:
   detection: {timeout: 2s, max_age: 3s}
-  switchover: {max_lag: 1m, drain: 5s}
+  switchover: {max_lag: 1m, grace_period: 5s}
 `
 
 // hasLongTimeouts reports whether the fleet belongs to a test whose result must not depend on the

@@ -34,7 +34,7 @@ var attacks = []attack{
 	{"endless HTTP header", endless("GET /v1/status HTTP/1.1\r\nHost: remora\r\n", "X-Filler: 0123456789\r\n")},
 	{"large HTTP header", once("POST /health/live HTTP/1.1\r\nHost: remora\r\nContent-Length: 9\r\nX-Filler: " +
 		strings.Repeat("x", 1000<<10) + "\r\n\r\n")},
-	{"endless HTTP body", endless("POST /peer/v1/heartbeat HTTP/1.1\r\nHost: remora\r\nContent-Length: 1099511627776\r\n\r\n",
+	{"endless HTTP body", endless("POST /peer/v1/report HTTP/1.1\r\nHost: remora\r\nContent-Length: 1099511627776\r\n\r\n",
 		string(make([]byte, 4<<10)))},
 	{"TLS without a certificate", tlsWithoutCertificate},
 	{"TLS with a forged chain", tlsWithForgedChain},

@@ -65,7 +65,7 @@ bool is_sure, is_outvoted, one_receives, one_may_return, one_unread;
 	source[s] != NONE && (NO_CHAIN || in_some[source[s]] && source[source[s]] == 0 && !writable[source[s]])))
 #define is_fenced (v_reported || granted == 0 && is_outvoted && (outvoted_for >= LEASE || NO_WAIT))
 #define may_commit (!SEMI || one_receives || one_unread)
-#define is_closed (fresh[0] && !v_writable[0])
+#define is_read_only (fresh[0] && !v_writable[0])
 
 /* The assessment of the readings. */
 inline assess() {
@@ -140,17 +140,17 @@ inline failover(r) {
 inline switchover(r) {
 	if
 	:: r == 0 && v_writable[0] && (v_reported || AGENT) -> step(CLOSE, 0)
-	:: r == target && v_source[r] != NONE && (is_closed && v_has[r] == v_has[0] || NO_CLOSE) -> step(DETACH, r)
-	:: r == target && is_detached(r) && !passed && (is_closed && v_has[r] == v_has[0] || NO_CLOSE) -> step(OPEN, r)
-	:: r != 0 && r != target && v_source[r] == 0 && is_closed && v_has[r] != RELAYED -> step(MOVE, r)
-	:: r == target && passed && (is_closed && (v_has[r] == v_has[0] || NO_COMPARE) || NO_CLOSE) -> commit()
+	:: r == target && v_source[r] != NONE && (is_read_only && v_has[r] == v_has[0] || NO_CLOSE) -> step(DETACH, r)
+	:: r == target && is_detached(r) && !passed && (is_read_only && v_has[r] == v_has[0] || NO_CLOSE) -> step(OPEN, r)
+	:: r != 0 && r != target && v_source[r] == 0 && is_read_only && v_has[r] != RELAYED -> step(MOVE, r)
+	:: r == target && passed && (is_read_only && (v_has[r] == v_has[0] || NO_COMPARE) || NO_CLOSE) -> commit()
 	:: else
 	fi
 }
 
 /* A switchover is rolled back after its deadline, unless the new primary is open and has all transactions. */
 #define rolls_back (SWITCHOVER && fresh[target] && \
-	(is_overdue && !passed || passed && is_closed && v_has[target] < v_has[0] && !NO_COMPARE))
+	(is_overdue && !passed || passed && is_read_only && v_has[target] < v_has[0] && !NO_COMPARE))
 
 inline roll_back(r) {
 	if
@@ -168,7 +168,7 @@ inline turn(state) {
 	for (i : 0 .. N - 1) { expire(i) }
 }
 
-#define may_reopen (is_closed && v_has[0] >= most && fresh[target] && !v_writable[target] && v_source[target] != NONE)
+#define may_reopen (is_read_only && v_has[0] >= most && fresh[target] && !v_writable[target] && v_source[target] != NONE)
 
 inline reconsider() {
 	if

@@ -9,7 +9,7 @@
 
 mtype = { is_active, pausing, sealing, sealed, withdrawn, asking, standby, opening };
 
-typedef Report { mtype state; byte generation, declined, history; bool is_closed };
+typedef Report { mtype state; byte generation, declined, history; bool is_read_only };
 
 mtype state[2];
 byte generation[2], declined[2], final[2];
@@ -37,10 +37,10 @@ end:	do
 		assert(!REACH || s == 0);
 		has[s] = has[s] | (1 << s); acknowledged = acknowledged | (1 << s) }
 	:: d_step { state[s] == standby && !writable[s] && !lacks(has[other], has[s]) -> has[s] = has[other] }
-	:: d_step { sent[s].state = state[s]; sent[s].generation = generation[s]; sent[s].is_closed = !writable[s];
+	:: d_step { sent[s].state = state[s]; sent[s].generation = generation[s]; sent[s].is_read_only = !writable[s];
 		sent[s].declined = declined[s]; sent[s].history = (state[s] == sealed -> final[s] : has[s]) }
 	:: d_step { heard[s].state = sent[other].state; heard[s].generation = sent[other].generation;
-		heard[s].declined = sent[other].declined; heard[s].is_closed = sent[other].is_closed; heard[s].history = sent[other].history }
+		heard[s].declined = sent[other].declined; heard[s].is_read_only = sent[other].is_read_only; heard[s].history = sent[other].history }
 
 	/* The steps on the servers. A repair or a failover can open a server whenever the state allows it. */
 	:: d_step { may_write(state[s]) -> writable[s] = true }
@@ -54,7 +54,7 @@ end:	do
 	:: d_step { in(sealing) && !writable[s] -> state[s] = sealed; final[s] = has[s] }
 	:: d_step { in(sealing) || in(sealed) -> state[s] = withdrawn }
 	:: d_step { in(withdrawn) && (TIMEOUT || heard[s].state == standby && heard[s].declined >= generation[s] &&
-		heard[s].is_closed && (NO_RECHECK || !lacks(has[s], heard[s].history))) -> state[s] = opening }
+		heard[s].is_read_only && (NO_RECHECK || !lacks(has[s], heard[s].history))) -> state[s] = opening }
 	:: d_step { is_replaced -> state[s] = standby }
 
 	/* The site that takes them. */

@@ -181,7 +181,7 @@ func (in *install) config(i int, encrypted bool, nodes, clusters string) string 
 	}
 	// These do not affect the measured values. An election on the overloaded host would distort the
 	// figures.
-	const raft = "raft: {election_timeout: 2s}\nlease: {heartbeat: 500ms, ttl: 10s}\n"
+	const raft = "raft: {election_timeout: 2s}\nlease: {report_interval: 500ms, ttl: 10s}\n"
 	maxAge := "max_age"
 	if in.opts.Early {
 		maxAge = "fresh"

@@ -106,8 +106,8 @@ func (in *install) phases(ctx context.Context, r *Report, struck time.Time) erro
 	for _, rec := range list {
 		decided, routed = append(decided, rec.Intent.At.Sub(struck)), append(routed, rec.RoutedAt.Sub(struck))
 		for _, step := range rec.Steps {
-			switch end := step.Started.Add(step.Took.D()).Sub(struck); step.Step.Act {
-			case model.CloseProxies:
+			switch end := step.Started.Add(step.Took.D()).Sub(struck); step.Step.Kind {
+			case model.FenceProxies:
 				closed = append(closed, end)
 			case model.Promote:
 				opened = append(opened, end)

@@ -18,14 +18,14 @@ var Noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 const RouteEpoch = 12
 
 // Builder creates a case. Its methods change the case in place.
-type Builder struct{ Case model.Case }
+type Builder struct{ Case model.Input }
 
 // At returns the address of a server.
 func At(name string) topology.Addr { return topology.Addr(name + ":3306") }
 
 // Primary starts a case with a writable primary.
 func Primary(name string, opts ...Option) *Builder {
-	b := &Builder{Case: model.Case{Version: model.CaseVersion, Policy: policy.Default()}}
+	b := &Builder{Case: model.Input{Version: model.InputVersion, Policy: policy.Default()}}
 	b.Case.Snapshot = topology.Snapshot{Cluster: "main", TakenAt: Noon, Observers: []string{"s1", "s2", "s3"}}
 	b.Case.Snapshot.Route = topology.Route{Cluster: "main", Epoch: RouteEpoch, Writer: At(name), Mode: topology.Open,
 		At: Noon.Add(-time.Hour)}
@@ -56,7 +56,7 @@ func (b *Builder) Replica(name string, opts ...Option) *Builder {
 	st.Executed = all
 	st.Sources = []topology.Source{{
 		Addr: writer, IO: topology.ThreadYes, SQL: topology.ThreadYes, Received: all, Lag: &zero, GTID: true,
-		Heartbeat: b.Case.Policy.Detection.Heartbeat, Silence: &zero,
+		HeartbeatPeriod: b.Case.Policy.Detection.HeartbeatPeriod, Silence: &zero,
 	}}
 	return b.add(name, st, opts)
 }
@@ -73,7 +73,7 @@ func (b *Builder) add(name string, st *topology.State, opts []Option) *Builder {
 	for _, o := range b.Case.Snapshot.Observers {
 		i.Views = append(i.Views, topology.View{Observer: o, Instance: i.Addr, At: Noon, Reach: topology.Answered})
 	}
-	b.Ledger(i.Addr, func(r *model.Record) { r.Run = "1" })
+	b.Ledger(i.Addr, func(r *model.Record) { r.BootID = "1" })
 	for _, opt := range opts {
 		opt(b, &i)
 	}
@@ -132,7 +132,7 @@ func (b *Builder) Change(name string, change func(*topology.State)) *Builder {
 func Three() *Builder { return Primary("a").Replica("b").Replica("c") }
 
 // With changes the case.
-func (b *Builder) With(change func(*model.Case)) *Builder { change(&b.Case); return b }
+func (b *Builder) With(change func(*model.Input)) *Builder { change(&b.Case); return b }
 
 // Repair changes the repair policy.
 func (b *Builder) Repair(change func(*policy.Repair)) *Builder {

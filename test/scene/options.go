@@ -87,7 +87,7 @@ func Silent(d time.Duration) Option {
 
 // Beats sets the heartbeat period of a replica.
 func Beats(every time.Duration) Option {
-	return func(_ *Builder, i *topology.Instance) { Source(i).Heartbeat = topology.Duration(every) }
+	return func(_ *Builder, i *topology.Instance) { Source(i).HeartbeatPeriod = topology.Duration(every) }
 }
 
 // Logs sets the binlog format.
@@ -137,7 +137,7 @@ func AlsoFrom(name string) Option {
 		zero := topology.Duration(0)
 		st.Sources = append(st.Sources, topology.Source{
 			Channel: "billing", Addr: At(name), IO: topology.ThreadYes, SQL: topology.ThreadYes, GTID: true,
-			Received: gtid.MustParse("7-9-30"), Lag: &zero, Heartbeat: st.Sources[0].Heartbeat, Silence: &zero,
+			Received: gtid.MustParse("7-9-30"), Lag: &zero, HeartbeatPeriod: st.Sources[0].HeartbeatPeriod, Silence: &zero,
 		})
 		st.Executed = st.Executed.Union(gtid.MustParse("7-9-30"))
 	})

@@ -73,7 +73,7 @@ func (b *Builder) SilentProxy(listed ...string) *Builder {
 
 // Confirming lists a with its replicas b and c in the route, which the proxy of s2 has too.
 func (b *Builder) Confirming() *Builder {
-	b.Case.Snapshot.Route.Replication = []topology.Link{{Addr: At("a")}, {Addr: At("b"), Source: At("a")},
+	b.Case.Snapshot.Route.Replication = []topology.ListedServer{{Addr: At("a")}, {Addr: At("b"), Source: At("a")},
 		{Addr: At("c"), Source: At("a")}}
 	return b.SilentProxy("a", "b", "c")
 }

@@ -19,12 +19,12 @@ func (b *Builder) Ledger(a topology.Addr, change func(*model.Record)) *Builder {
 }
 
 // EndRecovery adds an ended recovery to a case, as the ledger does.
-func EndRecovery(c *model.Case, r *model.Recovery) {
+func EndRecovery(c *model.Input, r *model.Recovery) {
 	c.Last, c.Records = r, c.Records.AfterRecovery(r)
 }
 
 // RecordsAfter returns the records after the leader has committed what the readings show.
-func RecordsAfter(c *model.Case) model.Records {
+func RecordsAfter(c *model.Input) model.Records {
 	list := c.Records
 	for _, x := range assess.Of(c).Updates().ChangedRecords() {
 		list = list.With(x.Addr, func(r *model.Record) { *r = x })
@@ -32,10 +32,10 @@ func RecordsAfter(c *model.Case) model.Records {
 	return list
 }
 
-// DoubtsAfter returns the doubts of [recordsAfter], and whether they have changed.
-func DoubtsAfter(c *model.Case) (list []model.Doubt, changed bool) {
-	list = RecordsAfter(c).Doubts()
-	return list, !reflect.DeepEqual(list, c.Records.Doubts())
+// TaintsAfter returns the taints of [recordsAfter], and whether they have changed.
+func TaintsAfter(c *model.Input) (list []model.Taint, changed bool) {
+	list = RecordsAfter(c).Taints()
+	return list, !reflect.DeepEqual(list, c.Records.Taints())
 }
 
 // Downtime gives a server a downtime of one hour.
@@ -59,8 +59,8 @@ func (b *Builder) Measured(name string, lag time.Duration, missing uint64) *Buil
 // Record saves the incomplete instances in the case, as the ledger does.
 func (b *Builder) Record(t *testing.T, want ...string) *Builder {
 	t.Helper()
-	list, changed := DoubtsAfter(&b.Case)
-	b.Case.Records = b.Case.Records.WithDoubts(list)
+	list, changed := TaintsAfter(&b.Case)
+	b.Case.Records = b.Case.Records.WithTaints(list)
 	var got []string
 	for _, x := range list {
 		if !x.IsEnded {
@@ -70,15 +70,15 @@ func (b *Builder) Record(t *testing.T, want ...string) *Builder {
 	if strings.Join(got, " ") != strings.Join(want, " ") {
 		t.Errorf("recorded are %v, want %v", got, want)
 	}
-	if _, again := DoubtsAfter(&b.Case); changed && again {
+	if _, again := TaintsAfter(&b.Case); changed && again {
 		t.Error("it is recorded again and again")
 	}
 	return b
 }
 
 // LogsStartAt sets the position up to which a server has purged its binary logs.
-func LogsStartAt(name, position string) func(*model.Case) {
-	return func(c *model.Case) {
+func LogsStartAt(name, position string) func(*model.Input) {
+	return func(c *model.Input) {
 		c.ServerTests = []model.ServerTest{{Instance: At(name), At: Noon, Purged: gtid.MustParse(position)}}
 	}
 }

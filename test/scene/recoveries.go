@@ -95,7 +95,7 @@ func (b *Builder) Ends(t *testing.T, want topology.Addr, after string) {
 }
 
 // Until executes the plan stage by stage until an act is done.
-func (b *Builder) Until(t *testing.T, do model.Act) *Builder {
+func (b *Builder) Until(t *testing.T, do model.StepKind) *Builder {
 	t.Helper()
 	for range 20 {
 		stages := plan.Remaining(b.Assessed())
@@ -103,7 +103,7 @@ func (b *Builder) Until(t *testing.T, do model.Act) *Builder {
 			t.Fatalf("the plan has no %s", do)
 		}
 		b.Perform(stages[0])
-		if slices.ContainsFunc(stages[0], func(s model.Step) bool { return s.Act == do }) {
+		if slices.ContainsFunc(stages[0], func(s model.Step) bool { return s.Kind == do }) {
 			return b
 		}
 	}
@@ -128,7 +128,7 @@ func StepsOn(t *testing.T, b *Builder, name string) (steps []model.Step) {
 			if !step.Limits.IsChecked {
 				t.Errorf("the guard has not allowed %s", step)
 			}
-			if step.Act == model.Conclude {
+			if step.Kind == model.Conclude {
 				return steps
 			}
 			if step.Target == At(name) {
@@ -156,7 +156,7 @@ func (b *Builder) Commit() bool {
 // SlowFailover waits for the relay log of b. The old primary has returned with all transactions.
 func SlowFailover() *Builder {
 	b := Primary("a").Replica("b", Has("0-1-100", "0-1-10"), Lag(10*time.Minute)).Kill("a").Begin()
-	b.Effect(model.Step{Act: model.CloseProxies, Mode: topology.Fenced})
+	b.Effect(model.Step{Kind: model.FenceProxies, Mode: topology.Fenced})
 	b.Pass(6 * time.Second)
 	now, a := b.Case.Snapshot.TakenAt, b.Inst("a")
 	Source(b.Inst("b")).IO = topology.ThreadNo

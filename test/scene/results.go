@@ -97,7 +97,7 @@ func (b *Builder) Forcing(to topology.Addr) model.Decision {
 }
 
 // HasFinding says whether a verdict contains a finding with this code.
-func HasFinding(v *model.Verdict, code model.Code) bool {
+func HasFinding(v *model.Examination, code model.Code) bool {
 	return slices.ContainsFunc(v.Findings, func(x model.Finding) bool { return x.Code == code })
 }
 

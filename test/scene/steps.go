@@ -17,16 +17,16 @@ func delayOf(st *topology.State) topology.Duration {
 // Effect applies the effect of a step to the simulated cluster.
 func (b *Builder) Effect(s model.Step) {
 	i := b.Case.Snapshot.Instance(s.Target)
-	if i != nil && s.Act != model.CommitRoute && s.Act != model.Retarget && s.Act != model.HoldWrites &&
-		s.Act != model.Conclude && s.Act != model.RollBack {
+	if i != nil && s.Kind != model.CommitRoute && s.Kind != model.Retarget && s.Kind != model.HoldWrites &&
+		s.Kind != model.Conclude && s.Kind != model.RollBack {
 		b.Case.Snapshot.TakenAt = b.Case.Snapshot.TakenAt.Add(time.Millisecond)
 		i.Reach, i.ReadAt = topology.Up, b.Case.Snapshot.TakenAt // the step succeeded, so the server answers
 	}
 	if i != nil && refuses(i.State, s.SemiSync) {
 		return
 	}
-	switch s.Act {
-	case model.CloseProxies:
+	switch s.Kind {
+	case model.FenceProxies:
 		for n := range b.Case.Snapshot.Proxies {
 			p := &b.Case.Snapshot.Proxies[n]
 			p.Epoch, p.Mode = max(p.Epoch, b.Case.Intent.Epoch), s.Mode
@@ -47,7 +47,7 @@ func (b *Builder) Effect(s model.Step) {
 		i.State.Sources = nil
 	case model.CatchUp:
 		b.catchUp(i, s)
-	case model.Drain:
+	case model.ApplyRelayLog:
 		i.State.Executed = i.State.Received()
 		for n := range i.State.Sources {
 			src := &i.State.Sources[n]
@@ -79,7 +79,7 @@ func (b *Builder) Effect(s model.Step) {
 			p := &b.Case.Snapshot.Proxies[n]
 			p.Epoch, p.Writer, p.Mode = b.Case.Snapshot.Route.Epoch, s.Target, topology.Open
 		}
-		if s.Act == model.RollBack {
+		if s.Kind == model.RollBack {
 			b.Case.Intent = nil
 		}
 	case model.Conclude:

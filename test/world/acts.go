@@ -63,15 +63,15 @@ func (a acts) delay(s *server, step model.Step, by time.Duration) {
 			return
 		}
 		w.mu.Lock()
-		isEnded := s.holder != a.p || step.Act == model.SetWritable
+		isEnded := s.holder != a.p || step.Kind == model.SetWritable
 		w.mu.Unlock()
 		if isEnded {
 			w.event("the delayed batch %q has no session", step)
 			return
 		}
 		w.checks.batchArrives(a.p, step, sent)
-		if step.Act == model.Promote {
-			step.Act = model.Detach
+		if step.Kind == model.Promote {
+			step.Kind = model.Detach
 		}
 		ctx, cancel := context.WithTimeout(w.ctx, step.Limit())
 		defer cancel()
@@ -138,10 +138,10 @@ func (a acts) announce(ctx context.Context, s *server, step model.Step) error {
 	running := model.Threads{Receiver: s.source != "" && !s.followsUpstream() && s.io != topology.ThreadNo}
 	s.w.mu.Unlock()
 	change := model.Change{Stops: running}
-	switch step.Act {
+	switch step.Kind {
 	case model.Repoint, model.StartReplica:
 		change.StartsReceiver = !running.Receiver && !step.Limits.KeepsReceiver
-	case model.SetSemiSync, model.StopReceiving, model.Drain:
+	case model.SetSemiSync, model.StopReceiving, model.ApplyRelayLog:
 	default:
 		return nil
 	}
@@ -156,25 +156,25 @@ func (a acts) act(ctx context.Context, s *server, step model.Step) error {
 	s.w.mu.Lock()
 	up, fault := s.up, s.fault
 	s.w.mu.Unlock()
-	do := serverActs[step.Act]
+	do := serverActs[step.Kind]
 	switch {
 	case !up:
 		return errRefused
 	case fault != "":
 		return fmt.Errorf("the server %s", fault)
 	case do == nil:
-		s.w.fail("the simulation has no function for the act %q: add it to serverActs", step.Act)
-		return fmt.Errorf("unknown act %q", step.Act)
+		s.w.fail("the simulation has no function for the act %q: add it to serverActs", step.Kind)
+		return fmt.Errorf("unknown act %q", step.Kind)
 	}
 	return do(s, ctx, step)
 }
 
 // serverActs are the functions for the acts on a server. Clone and Inject are missing, because no
 // simulated policy uses them.
-var serverActs = map[model.Act]func(*server, context.Context, model.Step) error{
+var serverActs = map[model.StepKind]func(*server, context.Context, model.Step) error{
 	model.SetReadOnly:    (*server).setReadOnly,
 	model.CatchUp:        (*server).catchUp,
-	model.Drain:          (*server).drain,
+	model.ApplyRelayLog:  (*server).drain,
 	model.Promote:        (*server).promote,
 	model.SetWritable:    (*server).open,
 	model.Repoint:        (*server).repoint,
@@ -244,8 +244,8 @@ func (s *server) await(ctx context.Context, done func() (bool, error)) error {
 const killAfter = 100 * time.Millisecond
 
 func (s *server) setReadOnly(ctx context.Context, step model.Step) error {
-	if step.Drain > 0 {
-		bounded, cancel := context.WithTimeout(ctx, step.Drain.D())
+	if step.GracePeriod > 0 {
+		bounded, cancel := context.WithTimeout(ctx, step.GracePeriod.D())
 		err := s.await(bounded, func() (bool, error) { return len(s.commits) == 0, nil })
 		cancel()
 		if err != nil && bounded.Err() == nil {

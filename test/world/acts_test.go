@@ -9,9 +9,9 @@ import (
 
 func TestTheSimulationKnowsEachActOnServers(t *testing.T) {
 	// No simulated policy clones or injects, and no simulated cluster is a site.
-	unused := []model.Act{model.Clone, model.Inject, model.FollowUpstream, model.StopUpstream,
+	unused := []model.StepKind{model.Clone, model.Inject, model.FollowUpstream, model.StopUpstream,
 		model.LeaveUpstream}
-	for act, info := range model.Acts() {
+	for act, info := range model.StepKinds() {
 		if info.Executor == model.ByServers && !slices.Contains(unused, act) && serverActs[act] == nil {
 			t.Errorf("%s has no function in serverActs", act)
 		}

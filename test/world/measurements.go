@@ -128,7 +128,7 @@ func (m measurements) Login(ctx context.Context, a topology.Addr, _ bool) model.
 	err := m.p.connect(ctx, m.p.node.w.serverNamed(string(a)))
 	if err == nil {
 		err = m.query(ctx, a, func(s *server) {
-			found.Rehearsed.At, found.Databases = found.At, []string{"shop"}
+			found.Preflight.At, found.Databases = found.At, []string{"shop"}
 			if s.lock != nil {
 				found.Write, found.IsLocked = "a global read lock is blocking writes", true
 			}

@@ -73,9 +73,9 @@ func (n *node) startAgent(p *process, cfg config.Config, ports sidecar.Ports) (e
 	return nil
 }
 
-// AgentHeartbeat implements sidecar.Voter. A follower does not forward it here.
-func (c peerClient) AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error) {
-	reply, err := call(ctx, c, func(p *process) (peer.AgentReply, error) { return p.sidecar.AgentHeartbeat(ctx, h) })
+// SubmitAgentReport implements sidecar.Voter. A follower does not forward it here.
+func (c peerClient) SubmitAgentReport(ctx context.Context, h peer.AgentReport) (peer.AgentReply, error) {
+	reply, err := call(ctx, c, func(p *process) (peer.AgentReply, error) { return p.sidecar.SubmitAgentReport(ctx, h) })
 	if err = cmp.Or(err, c.from.enter(ctx)); err == nil && reply.Lease > 0 && !h.Leaves {
 		c.from.mu.Lock()
 		defer c.from.mu.Unlock()

@@ -56,13 +56,13 @@ func call[T any](ctx context.Context, c peerClient, answer func(*process) (T, er
 	return reply, nil
 }
 
-// Heartbeat implements sidecar.Peer.
-func (c peerClient) Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error) {
-	reply, err := call(ctx, c, func(p *process) (peer.HeartbeatReply, error) {
+// SubmitReport implements sidecar.Peer.
+func (c peerClient) SubmitReport(ctx context.Context, h peer.Report) (peer.ReportReply, error) {
+	reply, err := call(ctx, c, func(p *process) (peer.ReportReply, error) {
 		p.mu.Lock()
 		before := p.round
 		p.mu.Unlock()
-		reply, err := p.sidecar.Heartbeat(ctx, h)
+		reply, err := p.sidecar.SubmitReport(ctx, h)
 		if err == nil && reply.Lease > 0 {
 			p.mu.Lock()
 			asked := p.round > before
@@ -72,10 +72,10 @@ func (c peerClient) Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.Heart
 		return reply, err
 	})
 	if err != nil {
-		return peer.HeartbeatReply{}, err
+		return peer.ReportReply{}, err
 	}
 	if err := c.from.enter(ctx); err != nil {
-		return peer.HeartbeatReply{}, err
+		return peer.ReportReply{}, err
 	}
 	if reply.Lease > 0 {
 		c.from.mu.Lock()

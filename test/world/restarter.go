@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/internal/hooks"
 )
 
-// restarter gives a sidecar what a rolling restart needs: a command, and rehearsals that pass.
+// restarter gives a sidecar what a rolling restart needs: a command, and preflights that pass.
 type restarter struct{ p *process }
 
 // Run implements leader.Commands. The command line is the address of a server.
@@ -22,7 +22,7 @@ func (r restarter) Run(ctx context.Context, c hooks.Command) hooks.Result {
 
 // Test implements leader.Tester.
 func (restarter) Test(_ context.Context, a topology.Addr, _ bool) model.ServerTest {
-	return model.ServerTest{Instance: a, At: time.Now(), Rehearsed: model.Rehearsed{At: time.Now()}}
+	return model.ServerTest{Instance: a, At: time.Now(), Preflight: model.Preflight{At: time.Now()}}
 }
 
 // Login implements leader.Tester.

@@ -64,11 +64,11 @@ var sabotages = []sabotage{
 	// The wait for a proxy that may confirm its route also outlasts a lease from the leader. The
 	// second edit limits that wait to silent proxies.
 	{"skip the wait for leases", twoWriters, 271, []edit{
-		{"sidecar/heartbeat/evidence.go", "n.Name, left <= 0 && ", "n.Name, SABOTAGED || left <= 0 && "},
+		{"sidecar/reporting/evidence.go", "n.Name, left <= 0 && ", "n.Name, SABOTAGED || left <= 0 && "},
 		{"failover/assess/fencing_leases.go", "p.Silent || p.Satisfies(epoch)", "p.Silent || !SABOTAGED && p.Satisfies(epoch)"},
 	}},
 	{"grant a lease without a quorum round", "leases", 4, []edit{
-		prefix("sidecar/heartbeat/receiver.go", "if SABOTAGED {\nverify = context.Context.Err\n}\n",
+		prefix("sidecar/reporting/receiver.go", "if SABOTAGED {\nverify = context.Context.Err\n}\n",
 			"if err := verify(ctx); err != nil {"),
 	}},
 	{"acknowledge before fencing", twoWriters, 59, []edit{
@@ -106,11 +106,11 @@ var sabotages = []sabotage{
 		prefix("failover/assess/semisync_quorum.go", "if SABOTAGED {\nmight, unknown = nil, 0\n}\n",
 			"if len(might)+unknown < ref.SemiSync.WaitCount {"),
 		prefix("failover/replication/plan/failover.go", "if SABOTAGED {\nstops = nil\n}\n",
-			"wait := []model.Step{{Act: model.CloseProxies, Mode: p.In.Mode()"),
+			"wait := []model.Step{{Act: model.FenceProxies, Mode: p.In.Mode()"),
 		never("failover/replication/plan/failover.go", "!attachReplicas(p)"),
 	}},
 	{"trust a relay log across a restart", "invariant 4", 547, []edit{
-		never("failover/assess/semisync_quorum.go", "i.state != nil && i.state.Run() != r.Run && !c.acceptRun(i, r)"),
+		never("failover/assess/semisync_quorum.go", "i.state != nil && i.state.Run() != r.Run && !c.acceptBootID(i, r)"),
 		prefix("failover/assess/semisync_quorum.go", "case SABOTAGED && i.Fresh():\nlist = &q.Known\n",
 			"case i.state != nil && i.state.Run() != r.Run, "),
 		trustLastReading,

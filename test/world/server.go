@@ -391,7 +391,7 @@ func (s *server) mariaDBState() *topology.State {
 	src := topology.Source{
 		Addr: s.source, IO: s.io, SQL: topology.ThreadNo, NeverConnected: s.untried, GTID: !s.byFile,
 		IOError: s.ioError, IOErrno: errno(s.ioError), SQLError: s.sqlError, SQLErrno: errno(s.sqlError),
-		Heartbeat: topology.Duration(s.w.timing.Beat),
+		HeartbeatPeriod: topology.Duration(s.w.timing.Beat),
 	}
 	if s.sql {
 		src.SQL = topology.ThreadYes

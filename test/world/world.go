@@ -229,11 +229,11 @@ func (w *World) config(name string) config.Config {
 	for _, n := range nodeNames {
 		cfg.Nodes = append(cfg.Nodes, config.Node{Name: n, Raft: raftAddr(n), API: apiAddr(n)})
 	}
-	cfg.Lease.Heartbeat, cfg.Lease.TTL, cfg.Lease.FenceTime = d(500*time.Millisecond), d(leaseTTL), d(fenceTime)
+	cfg.Lease.ReportInterval, cfg.Lease.TTL, cfg.Lease.FenceTime = d(500*time.Millisecond), d(leaseTTL), d(fenceTime)
 	p := policy.Default()
 	p.Detection.Interval, p.Detection.Timeout, p.Detection.MaxAge = d(500*time.Millisecond), d(500*time.Millisecond),
 		d(1500*time.Millisecond)
-	p.Detection.Heartbeat = d(w.timing.Beat)
+	p.Detection.HeartbeatPeriod = d(w.timing.Beat)
 	p.AntiFlap = 0
 	p.Lag.Wait = d(20 * time.Second)
 	p.Repair.Stopped, p.Repair.Grace, p.Repair.ReadOnlyPrimary = policy.StoppedStart, d(time.Second), policy.ReadOnlyAlways

@@ -17,7 +17,7 @@ const proxies: Record<string, [Tone, string]> = {
   behind: ['bad', 'Behind'],
   none: ['ok', 'No proxy'],
   open: ['ok', 'Sends writes'],
-  closed: ['bad', 'Blocks writes'],
+  fenced: ['bad', 'Blocks writes'],
 };
 const unknown: [Tone, string] = ['unknown', 'Not known'];
 const sidecarOf = (node: Node): [Tone, string] =>

@@ -1,4 +1,4 @@
-// Whether Remora would fail over: the result of the rehearsal, a pause, and the observe mode.
+// Whether Remora would fail over: the result of the preflight, a pause, and the observe mode.
 import type { JSX } from 'preact';
 import { capital, time } from './format';
 import type { ClusterStatus as Cluster, Paused as Pause } from './types';
@@ -6,7 +6,7 @@ import { Name, Status, type Tone, marked, prose } from './ui';
 
 const tones: Record<string, Tone> = { ready: 'ok', ready_with_loss: 'info', not_ready: 'warn', off: 'paused' };
 
-/** The result of the last rehearsal of a failover. */
+/** The result of the last preflight of a failover. */
 export function Readiness({ cluster: { readiness } }: { cluster: Cluster }): JSX.Element | null {
   if (!readiness?.level) return null;
   const [, level, reason] = /^([^:]*):? ?(.*)$/s.exec(readiness.message)!;

@@ -5,7 +5,7 @@ import type { RecoveryRecord as Recovery, Step, StepResult } from './types';
 import { Name, Section, prose } from './ui';
 
 const acts: Record<string, string> = {
-  close_proxies: 'Stop writes on the proxies',
+  fence_proxies: 'Stop writes on the proxies',
   hold_writes: 'Pause writes',
   set_read_only: 'Set TARGET read-only',
   stop_receiving: 'Stop replication on TARGET',
@@ -38,7 +38,7 @@ const acts: Record<string, string> = {
 };
 
 /** The reason of these steps describes the state before them. It matters only if they took long. */
-const routine = ['close_proxies', 'hold_writes', 'commit_route', 'repoint', 'conclude'];
+const routine = ['fence_proxies', 'hold_writes', 'commit_route', 'repoint', 'conclude'];
 
 /** What a step does: "Promote db2:3306". */
 export const stepName = (step: Step): string =>

@@ -3469,7 +3469,7 @@ export interface components {
             failover: string;
             /** @description Durability is the durability setting of the policy. */
             durability: string;
-            /** @description Readiness is the result of the last rehearsal of a failover. */
+            /** @description Readiness is the result of the last preflight of a failover. */
             readiness: components["schemas"]["Readiness"];
             failover_blockers: components["schemas"]["Refusal"][] | null;
             /** @description Last is the last ended recovery, without its steps. */
@@ -3587,7 +3587,7 @@ export interface components {
         DoctorClusterReadiness: {
             /** @description Cluster is the name of the cluster. */
             cluster: string;
-            /** @description Readiness is the result of the rehearsal. */
+            /** @description Readiness is the result of the preflight. */
             readiness: components["schemas"]["Readiness"];
         };
         /** @description Finding is what a check found in one place. */
@@ -3648,9 +3648,9 @@ export interface components {
             sidecars: number;
             /** @description Checks is the number of checks in the catalogue. */
             checks: number;
-            /** @description Ready says that the rehearsal of each cluster has found no obstacle. Only the leader knows that. */
+            /** @description Ready says that the preflight of each cluster has found no obstacle. Only the leader knows that. */
             ready: boolean;
-            /** @description Readiness contains the results of these rehearsals. */
+            /** @description Readiness contains the results of these preflights. */
             readiness?: components["schemas"]["DoctorClusterReadiness"][];
             /** @description Paused are the clusters in which Remora starts no failover, because somebody paused them. */
             paused?: string[];
@@ -3937,7 +3937,7 @@ export interface components {
             /** @description Anchor is the position at which replicas without GTID can change between From and To. */
             anchor?: components["schemas"]["Anchor"];
             /** @description FromRun is the last known run of From. */
-            from_run?: string;
+            from_boot_id?: string;
             /** @description HasHostSurvived says that only the process of From had ended. */
             has_host_survived?: boolean;
             /**
@@ -4167,7 +4167,7 @@ export interface components {
             /** @description WasUnsynced says that From did not sync its commits to disk before a failover. */
             was_unsynced?: boolean;
             /** @description FromRun is the last known run of From. */
-            from_run?: string;
+            from_boot_id?: string;
             /** @description HasHostSurvived says that only the process of From has ended, so its binary log is whole. */
             has_host_survived?: boolean;
             /**
@@ -4429,7 +4429,7 @@ export interface components {
              * @description HeartbeatAge is the time since its last heartbeat. It is omitted if there was none in this
              *     term.
              */
-            heartbeat_age?: string;
+            report_age?: string;
             /** @description Lease is the time until its lease expires. */
             lease?: string;
             /** @description Leased says that its lease is valid. */
@@ -4726,8 +4726,8 @@ export interface components {
             readers: components["schemas"]["PolicyReaders"];
             /** @description This setting is described in docs/reference/configuration.md. */
             hooks: components["schemas"]["PolicyHooks"];
-            /** @description RehearsalInterval is the time between two rehearsals of a failover. */
-            rehearsal_interval: string;
+            /** @description PreflightInterval is the time between two preflights of a failover. */
+            preflight_interval: string;
         };
         /** @description ClonePolicy says how Remora replaces all data of an instance. */
         PolicyClonePolicy: {
@@ -4934,7 +4934,7 @@ export interface components {
             save_errant: boolean;
             /** @description This setting is described in docs/reference/configuration.md. */
             ring: string;
-            /** @description Heartbeat sets the heartbeat interval of replicas to detection.heartbeat if theirs is longer. */
+            /** @description Heartbeat sets the heartbeat interval of replicas to detection.heartbeat_period if theirs is longer. */
             heartbeat: boolean;
             /**
              * @description Attempts is the maximum number of attempts of one repair within Window. After that, Remora
@@ -5079,7 +5079,7 @@ export interface components {
             /** @description Total is the number of proxies. */
             total: number;
         };
-        /** @description Readiness is the result of the rehearsal of a failover. */
+        /** @description Readiness is the result of the preflight of a failover. */
         Readiness: {
             /** @description Level says whether a failover would work, and whether it can lose transactions. */
             level: string;
@@ -5095,7 +5095,7 @@ export interface components {
              * Format: date-time
              * @description RehearsedAt is when the oldest test on a server began. It is omitted if a test is missing.
              */
-            rehearsed_at?: string;
+            preflight_at?: string;
         };
         /** @description Records are the records of a cluster, sorted by address. */
         Records: components["schemas"]["ServerRecord"][];
@@ -5293,7 +5293,7 @@ export interface components {
             /** @description Effect says what happens because the refusal is overridden. Other refusals do not have it. */
             effect?: string;
         };
-        /** @description Rehearsed is what a rehearsal has found on one server. */
+        /** @description Rehearsed is what a preflight has found on one server. */
         Rehearsed: {
             /**
              * Format: date-time
@@ -5677,7 +5677,7 @@ export interface components {
             /** @description Restore are the earlier values of settings that a recovery has changed for a while. */
             restore?: components["schemas"]["ManualSettings"];
             /** @description ClosedBy is the rolled back recovery whose delayed statement may set the primary read-only. */
-            closed_by?: string;
+            set_read_only_by?: string;
             /** @description Manual is what an operator's last move has left. */
             manual?: components["schemas"]["ManualState"];
             /** @description HasOldPassword says that the server may still use an earlier replication password. */
@@ -5730,7 +5730,7 @@ export interface components {
             failure?: string;
             /** @description Cause classifies Login or Failure. */
             cause?: components["schemas"]["Cause"];
-            /** @description Rehearsed is the part of the test that runs at the interval of rehearsals. */
+            /** @description Rehearsed is the part of the test that runs at the interval of preflights. */
             rehearsed?: components["schemas"]["Rehearsed"];
             /** @description Replication is the reason why it refuses a login of the replication account. */
             replication?: string;
@@ -5878,7 +5878,7 @@ export interface components {
             /** @description IsOpen says that the site accepts writes, and that none of its proxies forwards new ones. */
             is_open?: boolean;
             /** @description IsClosed says that Primary is read-only. */
-            is_closed?: boolean;
+            is_read_only?: boolean;
             /** @description See the description of Takeover. */
             takeover?: components["schemas"]["Takeover"];
             /** @description Obstacle says why a standby could not become active in a site switch now. */
@@ -6996,7 +6996,7 @@ export interface components {
              */
             restart_gap?: string;
             /** @description FormerRun is the run of the server at that last reading. It is set together with RestartGap. */
-            former_run?: string;
+            former_boot_id?: string;
             /** @description LostFor is the time since Lost last grew. */
             lost_for?: string;
             /** @description LostInRestart says that a restart has removed a part of Lost. So its rows may be gone too. */

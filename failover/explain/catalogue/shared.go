@@ -105,7 +105,7 @@ var shared = []Subject{
 			"authentication plugin is not loaded, load the plugin.",
 	},
 	{
-		Finding: "NewConnectionsFail", Check: "rehearsal", Rule: "rehearsal",
+		Finding: "NewConnectionsFail", Check: "preflight", Rule: "preflight",
 		Meaning: "Remora has tried what a failover needs, such as a new connection, and it has failed or may fail " +
 			"soon. Open connections can still work, and Remora still attempts a real failover.",
 		Why:    "A failover depends on new connections, on hooks and on every proxy. The probes test none of them.",

@@ -125,8 +125,8 @@ func Explain(code model.Code) (Problem, bool) {
 	return xslices.Find(allProblems, func(p Problem) bool { return p.Code == code || slices.Contains(p.Variants, code) })
 }
 
-// Analyze compares the catalogue with the case. The most urgent finding comes first. The order of
-// the lists in the case does not matter. The actions are only proposals.
+// Analyze compares the catalogue with the input. The most urgent finding comes first. The order of
+// the lists in the input does not matter. The actions are only proposals.
 func Analyze(c *assess.Cluster) []model.Finding { return Match(c, allProblems) }
 
 // Match is [Analyze] with other problems.
@@ -251,7 +251,7 @@ func tallyOf(c *assess.Cluster, source topology.Addr) tally {
 			}
 		}
 		for _, r := range c.Under(source) {
-			if from := c.SourceOf(r.Addr); from != source && r.Fresh() && c.Dead(from) {
+			if from := c.SourceOf(r.Addr); from != source && r.Fresh() && c.IsDead(from) {
 				t.stranded++
 			}
 		}
@@ -306,7 +306,7 @@ func withEvidence(c *assess.Cluster, h hit, variants ...variant) hit {
 // and the new one once it is promoted.
 func moved(c *assess.Cluster) []*assess.Server {
 	in := c.Intent
-	if in == nil || c.Routed() || c.Server(in.To) == nil || c.ReplicatesFrom(in.To, c.PrimaryAddr) {
+	if in == nil || c.IsNewRouteCommitted() || c.Server(in.To) == nil || c.ReplicatesFrom(in.To, c.PrimaryAddr) {
 		return nil
 	}
 	return append(c.Under(in.To), c.Server(in.To))

@@ -40,7 +40,7 @@ var clientProblems = []Problem{
 				if i == c.Primary {
 					words = usersLeftBehind(c)
 				}
-				return words.String(), words != nil && c.PrimaryAddr != "" && !c.Promoting(i.Addr)
+				return words.String(), words != nil && c.PrimaryAddr != "" && !c.IsBeingPromoted(i.Addr)
 			})
 		},
 	},
@@ -180,7 +180,7 @@ func switchBack(c *assess.Cluster) (list []advice.Action, holders string) {
 // GetsReads says that a proxy sends reads to an instance, and can use it.
 func GetsReads(c *assess.Cluster, a topology.Addr) bool {
 	// A server that is shutting down refuses new connections, but still answers on the existing ones.
-	if i := c.Server(a); i != nil && i.Reach == topology.Down && c.Dead(a) {
+	if i := c.Server(a); i != nil && i.Reach == topology.Down && c.IsDead(a) {
 		return false
 	}
 	isRouted := c.Snapshot.Route.Serves(a)

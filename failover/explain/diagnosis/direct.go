@@ -79,7 +79,7 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 
 // ThroughOwnProxy says whether the clients of this host's proxy can write to a server.
 func ThroughOwnProxy(c *assess.Cluster, primary topology.Addr) model.Writes {
-	w := LocalWrites(c.With(func(x *model.Case) { x.Snapshot.Route.Writer = primary }))
+	w := LocalWrites(c.With(func(x *model.Input) { x.Snapshot.Route.Writer = primary }))
 	p := topology.Proxy{Node: "this host"}
 	if len(c.Snapshot.Proxies) > 0 {
 		p = c.Snapshot.Proxies[0]
@@ -99,12 +99,12 @@ func ThroughOwnProxy(c *assess.Cluster, primary topology.Addr) model.Writes {
 		w.Cause += " Remora cannot confirm that the last known topology is still valid, because " + why.String() + "."
 	}
 	w.Actions = []advice.Action{startFleet, advice.OpenProxy.On(primary)}
-	return w.Through(model.ProxyPaths{Closed: []string{p.Node}, Unknown: []string{"the other nodes"}})
+	return w.Through(model.ProxyPaths{Blocked: []string{p.Node}, Unknown: []string{"the other nodes"}})
 }
 
 // DirectRoute returns a route for a proxy whose sidecar has stored none.
 func DirectRoute(c *assess.Cluster, primary topology.Addr) topology.Route {
-	route := routing.RouteTo(c.With(func(x *model.Case) { x.Snapshot.Route.Writer = primary }), primary)
+	route := routing.RouteTo(c.With(func(x *model.Input) { x.Snapshot.Route.Writer = primary }), primary)
 	route.Rows = routing.RowsOf(&c.Snapshot, nil)
 	return route
 }

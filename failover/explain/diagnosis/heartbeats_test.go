@@ -27,7 +27,7 @@ func stalls(b *scene.Builder, d time.Duration, cause topology.CauseKind) *scene.
 
 func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 	const force = "remora failover main --to b:3306"
-	hung := func(c *model.Case) { c.Snapshot.Proxies[0].Hung = true }
+	hung := func(c *model.Input) { c.Snapshot.Proxies[0].Hung = true }
 	tests := []struct {
 		name      string
 		b         *scene.Builder
@@ -57,7 +57,7 @@ func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 		{"an old measurement", stalls(scene.Three(), time.Hour, topology.CauseStorage).Pass(time.Minute),
 			model.WritesPossible, false, ""},
 		{"that of another primary", stalls(scene.Three(), time.Hour, topology.CauseStorage).
-			With(func(c *model.Case) { c.Heartbeats.Primary = scene.At("b") }), model.WritesPossible, false, ""},
+			With(func(c *model.Input) { c.Heartbeats.Primary = scene.At("b") }), model.WritesPossible, false, ""},
 	}
 	for _, tt := range tests {
 		v := decision.Examine(tt.b.Assessed())
@@ -82,12 +82,12 @@ func TestWhatTheLeaderMeasures(t *testing.T) {
 		{"a read-only primary", scene.Primary("a", scene.With(func(st *topology.State) { st.ReadOnly = true })).Replica("b"),
 			"", nil},
 		{"in a recovery", scene.Three().Kill("a").Begin(), "", nil},
-		{"observed", scene.Three().With(func(c *model.Case) { c.Observed = true }), "watch", nil},
-		{"observed, with a lag query", scene.Three().With(func(c *model.Case) {
+		{"observed", scene.Three().With(func(c *model.Input) { c.Observed = true }), "watch", nil},
+		{"observed, with a lag query", scene.Three().With(func(c *model.Input) {
 			c.Observed, c.Policy.Heartbeat.LagQuery = true, "SELECT 1"
 		}), "watch", []topology.Addr{scene.At("b"), scene.At("c")}},
 		{"turned off", scene.Three().Policy(func(p *policy.Policy) { p.Heartbeat.Interval = 0 }), "", nil},
-		{"paused", scene.Three().With(func(c *model.Case) { c.Paused = &model.Paused{By: "ann"} }), "test", nil},
+		{"paused", scene.Three().With(func(c *model.Input) { c.Paused = &model.Paused{By: "ann"} }), "test", nil},
 		{"a replica refuses rows", scene.Primary("a").Replica("b", scene.Logs("STATEMENT")).OnMySQL(), "test", nil},
 	}
 	for _, tt := range tests {
@@ -166,7 +166,7 @@ func TestWarnings(t *testing.T) {
 			Precision: model.LossEstimated}}}
 	for want, b := range map[string]*scene.Builder{
 		"": scene.Three(),
-		"Cluster main may have lost about 4": scene.Three().With(func(c *model.Case) {
+		"Cluster main may have lost about 4": scene.Three().With(func(c *model.Input) {
 			c.Losses = []model.Recovery{lost}
 		}),
 		"c:3306 of main is dead":          scene.Three().Kill("c"),

@@ -19,11 +19,11 @@ func TestAPrimaryWithAClosedBinaryLogIsReported(t *testing.T) {
 		t.Errorf("found are %v", found)
 	}
 	b.Record(t, "b")
-	b.Case.Records.Of(scene.At("b")).Doubts[0].IsEnded = true // the log is still closed, but it must not be recorded again
+	b.Case.Records.Of(scene.At("b")).Taints[0].IsEnded = true // the log is still closed, but it must not be recorded again
 	b.Record(t)
 	b.Change("a", func(st *topology.State) { st.LogClosed = false }).Record(t)
-	if len(b.Case.Records.Doubts()) != 0 {
-		t.Errorf("what is over stays recorded: %v", b.Case.Records.Doubts())
+	if len(b.Case.Records.Taints()) != 0 {
+		t.Errorf("what is over stays recorded: %v", b.Case.Records.Taints())
 	}
 }
 

@@ -68,19 +68,19 @@ const moveDelay = 100 * time.Millisecond
 // commit without them. The end also waits for the first commit.
 func AwaitsWritableProxy(c *assess.Cluster, next model.Stage) bool {
 	var limit time.Duration
-	switch isOther := func(s model.Step) bool { return s.Act != model.Repoint }; {
-	case next[0].Act == model.Conclude:
+	switch isOther := func(s model.Step) bool { return s.Kind != model.Repoint }; {
+	case next[0].Kind == model.Conclude:
 		limit = model.OpeningTime
-	case c.Routed() && !slices.ContainsFunc(next, isOther) &&
+	case c.IsNewRouteCommitted() && !slices.ContainsFunc(next, isOther) &&
 		c.Server(c.Intent.To).HasEnoughAcknowledgers():
 		limit = moveDelay
 	default:
 		return false
 	}
-	if c.Dead(c.Intent.To) || c.Snapshot.TakenAt.Sub(c.FirstSeen.Route) >= limit {
+	if c.IsDead(c.Intent.To) || c.Snapshot.TakenAt.Sub(c.FirstSeen.Route) >= limit {
 		return false
 	}
-	if next[0].Act == model.Conclude && AwaitsCommit(c) && !HasNoCommit(c) {
+	if next[0].Kind == model.Conclude && AwaitsCommit(c) && !HasNoCommit(c) {
 		return true
 	}
 	return slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {

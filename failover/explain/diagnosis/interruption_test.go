@@ -33,7 +33,7 @@ func TestTheRecoveryEndsAfterTheProxiesHaveOpened(t *testing.T) {
 		Epoch: 11,
 		At:    scene.Noon.Add(-time.Second)}
 	b.Case.FirstSeen.Route = scene.Noon.Add(-100 * time.Millisecond)
-	end := model.Stage{{Act: model.Conclude}}
+	end := model.Stage{{Kind: model.Conclude}}
 	proxies := b.Case.Snapshot.Proxies
 	for i := range proxies {
 		proxies[i].WritesHeldAt, proxies[i].WritesOpenedAt = scene.Noon.Add(-time.Duration(500+i)*time.Millisecond),
@@ -47,7 +47,7 @@ func TestTheRecoveryEndsAfterTheProxiesHaveOpened(t *testing.T) {
 	proxies[1].Mode = topology.Paused
 	if _, opened := diagnosis.WriteInterruption(b.Assessed()); !opened.IsZero() ||
 		!diagnosis.AwaitsWritableProxy(b.Assessed(), end) ||
-		diagnosis.AwaitsWritableProxy(b.Assessed(), model.Stage{{Act: model.Repoint}}) {
+		diagnosis.AwaitsWritableProxy(b.Assessed(), model.Stage{{Kind: model.Repoint}}) {
 		t.Errorf("one is closed: opened %s", opened)
 	}
 	proxies[1].Silent = true
@@ -75,7 +75,7 @@ func TestMovesWaitForTheProxiesOnlyIfNoCommitNeedsThem(t *testing.T) {
 		b.Case.Intent = &model.Intent{ID: "main-11", Kind: model.KindSwitchover, From: scene.At("a"), To: scene.At("b"),
 			Epoch: b.Case.Snapshot.Route.Epoch - 1, At: scene.Noon.Add(-time.Second)}
 		b.Case.FirstSeen.Route, b.Case.Snapshot.Proxies[1].Mode = scene.Noon.Add(-c.routed), topology.Paused
-		if got := diagnosis.AwaitsWritableProxy(b.Assessed(), model.Stage{{Act: model.Repoint}}); got != c.waits {
+		if got := diagnosis.AwaitsWritableProxy(b.Assessed(), model.Stage{{Kind: model.Repoint}}); got != c.waits {
 			t.Errorf("%s: the move waits: %v", name, got)
 		}
 	}

@@ -21,7 +21,7 @@ var intermediateProblems = []Problem{
 			return withEvidence(c, h, variant{"DeadIntermediateMasterAndReplicas", t.valid == 0},
 				variant{"DeadIntermediateMasterAndSomeReplicas", t.valid < t.all},
 				variant{"DeadIntermediateMasterWithSingleReplicaFailingToConnect", t.all == 1 && t.connecting == 1},
-				variant{"DeadIntermediateMasterWithSingleReplica", t.all == 1}), c.Dead(i.Addr)
+				variant{"DeadIntermediateMasterWithSingleReplica", t.all == 1}), c.IsDead(i.Addr)
 		}),
 	},
 	{

@@ -96,7 +96,7 @@ var primaryProblems = []Problem{
 				n := len(c.ReplicasOf(i.Addr))
 				return fmt.Sprintf("%s, a member of a %s cluster, is down but is still the source for %s",
 						i.Addr, i.ManagedBy(), phrase.Count(n, "replica")),
-					i.ManagedBy() != "" && n > 0 && c.Dead(i.Addr)
+					i.ManagedBy() != "" && n > 0 && c.IsDead(i.Addr)
 			})
 		},
 	},
@@ -169,7 +169,7 @@ func tooManyConnections(c *assess.Cluster) []hit {
 }
 
 func deadPrimary(c *assess.Cluster) []hit {
-	if !c.Dead(c.PrimaryAddr) {
+	if !c.IsDead(c.PrimaryAddr) {
 		return nil
 	}
 	t, isRing := tallyOf(c, c.PrimaryAddr), c.RingPartner() != nil
@@ -195,7 +195,7 @@ func deadPrimary(c *assess.Cluster) []hit {
 func unreachable(c *assess.Cluster) []hit {
 	h := hit{instance: c.PrimaryAddr}
 	switch reach := c.Reach(c.PrimaryAddr); {
-	case reach == topology.Down && !c.Dead(c.PrimaryAddr):
+	case reach == topology.Down && !c.IsDead(c.PrimaryAddr):
 		h.sentence = stillReceives(c)
 	case reach == topology.Partial:
 		observers, why := c.Probes().ObserversOfFailure(c.Primary), "a failover requires a majority of the sidecars to agree"

@@ -40,7 +40,7 @@ var rejoinProblems = []Problem{
 				}
 				nodes := c.Fencing().ProxiesStillWritingTo(i)
 				return fmt.Sprintf("%s is not a replica of primary %s yet: %s; %s",
-						i.Addr, c.PrimaryAddr, assess.ServedWords(nodes), assess.CloseProxiesAdvice(nodes)),
+						i.Addr, c.PrimaryAddr, assess.ServedWords(nodes), assess.FenceProxiesAdvice(nodes)),
 					len(nodes) > 0
 			})
 		},
@@ -58,7 +58,7 @@ var rejoinProblems = []Problem{
 				case i.Record.Cloning != nil:
 					found = append(found, hitf(i.Addr, "%s. Run `remora server rejoin` with --clone to clone again, or "+
 						"with --restored if you have restored the data yourself%s",
-						i.Trust.Message, phrase.When(hasFailed, ". In operation %s, %s", op.ID, op.Message)))
+						i.Integrity.Message, phrase.When(hasFailed, ". In operation %s, %s", op.ID, op.Message)))
 				case hasFailed && !(i.Fresh() && c.ReplicatesFrom(i.Addr, c.PrimaryAddr)):
 					found = append(found, hitf(i.Addr, "%s failed %s: %s", &op, c.Ago(op.ChangedAt), op.Message))
 				}

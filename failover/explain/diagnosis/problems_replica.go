@@ -24,7 +24,7 @@ var replicaProblems = []Problem{
 		Actions: []advice.Kind{advice.Clone, advice.ForceClone},
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				words := i.Trust.Why(assess.Incomplete, assess.Forgotten) // the other reasons have their own findings
+				words := i.Integrity.Why(assess.Incomplete, assess.Forgotten) // the other reasons have their own findings
 				return words.String(), words != nil
 			})
 		},
@@ -109,7 +109,7 @@ var replicaProblems = []Problem{
 				}
 				words := fmt.Sprintf("replica %s: %s", i.Addr, stoppedWords(src))
 				switch why := repair.WhyNotRestart(c, i, src); {
-				case c.Activity().IsUnsettled(i):
+				case c.Activity().HasPendingStatement(i):
 					words += "; Remora is reconfiguring it"
 				case why != nil && c.Intent == nil:
 					words += "; " + why.String()
@@ -213,7 +213,7 @@ func reduceLag(c *assess.Cluster, h hit) []advice.Action {
 		return lockActions(b)
 	case i.SilentFor() != nil:
 		return []advice.Action{repairConnection(i, i.Channel())}
-	case t != nil && t.Rehearsed.HasOneApplier && i.Unapplied() > 1:
+	case t != nil && t.Preflight.HasOneApplier && i.Unapplied() > 1:
 		return []advice.Action{advice.RunDoctor.On(i.Addr).Saying("%s has only one applier thread. Enable parallel "+
 			"replication; the doctor prints the statements", i.Addr)}
 	}
@@ -229,7 +229,7 @@ func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
 		return []advice.Action{a}
 	}
 	note := "If it no longer exists, run `remora server forget`"
-	if last := c.Record(h.instance).Handover; last != nil && last.Kind == model.KindFailover &&
+	if last := c.Record(h.instance).PrimaryChange; last != nil && last.Kind == model.KindFailover &&
 		last.From == h.instance {
 		note = "This old primary must start with `read_only=ON`. Remora then compares it with the new one, and makes it a " +
 			"replica"

@@ -212,7 +212,7 @@ var routingProblems = []Problem{
 
 func proxyActions(c *assess.Cluster, h hit) []advice.Action {
 	p, _ := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == h.node })
-	_, actions := ClosedProxy(c, p)
+	_, actions := WhyProxyBlocks(c, p)
 	return actions
 }
 
@@ -237,7 +237,7 @@ func isApplying(c *assess.Cluster, p topology.Proxy) bool {
 	if c.FirstSeen.Intent.After(since) {
 		since = c.FirstSeen.Intent
 	}
-	if p.Agent { // it may get the epoch only with its next heartbeat
+	if p.Agent { // it may get the epoch only with its next report
 		since = since.Add(max(applyTime, c.LeaseTime.D()/3))
 	}
 	isFaulty := p.Error != "" || p.RoutesNothing() || p.Hung || p.LeaseExpired
@@ -314,7 +314,7 @@ func isNewLeader(c *assess.Cluster) bool {
 	return c.Snapshot.TakenAt.Sub(c.ObservedWriter.Since) < c.LeaseTime.D()
 }
 
-// leaderSidecar returns the name of the leader; empty if the case does not contain it.
+// leaderSidecar returns the name of the leader; empty if the input does not contain it.
 func leaderSidecar(c *assess.Cluster) string {
 	for _, s := range c.Snapshot.Sidecars {
 		if s.Leads {

@@ -223,9 +223,9 @@ func policyMismatch(c *assess.Cluster) []hit {
 		if r.IsDelayed() {
 			continue // it is not promoted, and a new period could delete its relay log
 		}
-		if slow := repair.WrongHeartbeat(c, r); slow != nil {
+		if slow := repair.WrongHeartbeatPeriod(c, r); slow != nil {
 			add(r.Addr, "%s", slow)
-		} else if r.Fresh() && r.ManagedBy() == "" && r.ChannelTo(c.PrimaryAddr).Heartbeat == 0 {
+		} else if r.Fresh() && r.ManagedBy() == "" && r.ChannelTo(c.PrimaryAddr).HeartbeatPeriod == 0 {
 			add(r.Addr, "Remora does not see replication heartbeats on replica %s, so detecting a hung primary will take "+
 				"longer; run `remora doctor`", r.Addr)
 		}

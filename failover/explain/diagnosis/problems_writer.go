@@ -19,7 +19,7 @@ var writerProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, c.PrimaryAddr)
-				if h := i.Record.Handover; h != nil && h.From == i.Addr && h.Code == "PrimaryCannotCommit" {
+				if h := i.Record.PrimaryChange; h != nil && h.From == i.Addr && h.Code == "PrimaryCannotCommit" {
 					words += ". The writable server is the old primary, which was replaced because its commits hung. Attempts " +
 						"to set it read-only may also hang until its disk recovers"
 				}
@@ -31,7 +31,7 @@ var writerProblems = []Problem{
 		Code: "NoWriteableMaster", Priority: serious, Repaired: true, Title: "Primary SUBJECT is read-only",
 		causes: shows(topology.CauseReadOnly),
 		match: func(c *assess.Cluster) []hit {
-			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.Sites().IsSiteClosed(), func() hit {
+			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.Sites().IsChangingRole(), func() hit {
 				return hitAt(c.PrimaryAddr, ReadOnlyPrimary(c))
 			})
 		},
@@ -135,7 +135,7 @@ var writerProblems = []Problem{
 				if !c.Primary.Fresh() || !i.Fresh() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 					return "", false
 				}
-				mayDiffer := c.Promoting(i.Addr) || i.MultiSource() || i.Record.Cloning != nil
+				mayDiffer := c.IsBeingPromoted(i.Addr) || i.MultiSource() || i.Record.Cloning != nil
 				if mayDiffer {
 					return "", false
 				}

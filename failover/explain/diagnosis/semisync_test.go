@@ -64,9 +64,9 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 		}
 		return b
 	}
-	marked := func(reason model.DoubtReason) *scene.Builder {
+	marked := func(reason model.TaintReason) *scene.Builder {
 		b := behind("c")(stalledFrom(assess.StalledFor))
-		b.Case.Records = b.Case.Records.WithDoubts([]model.Doubt{{Instance: scene.At("c"), Primary: scene.At("a"),
+		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("c"), Primary: scene.At("a"),
 			Reason: reason}})
 		return b
 	}

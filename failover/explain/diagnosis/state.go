@@ -15,7 +15,7 @@ import (
 )
 
 // StateOf computes the state of a cluster from its findings and whether clients can write.
-func StateOf(c *assess.Cluster, v *model.Verdict) model.State {
+func StateOf(c *assess.Cluster, v *model.Examination) model.State {
 	switch in := c.Intent; {
 	case in != nil && in.Kind == model.KindSwitchover:
 		return model.StateSwitchingOver
@@ -23,7 +23,7 @@ func StateOf(c *assess.Cluster, v *model.Verdict) model.State {
 		return model.StateFailingOver
 	case c.PrimaryAddr == "":
 		return model.StateUnadopted
-	case c.Dead(c.PrimaryAddr):
+	case c.IsDead(c.PrimaryAddr):
 		return model.StateWriterDown
 	}
 	isPlanned := func(x model.Finding) bool { return x.IsPlanned }
@@ -74,12 +74,12 @@ func StoppedSince(c *assess.Cluster, p model.Possible) time.Time {
 		return s.Some
 	case !s.All.IsZero():
 		return s.All
-	case in != nil && !c.Routed(): // an earlier leader began the recovery
+	case in != nil && !c.IsNewRouteCommitted(): // an earlier leader began the recovery
 		if held, _ := WriteInterruption(c); in.LastWritable.IsZero() {
 			return held
 		}
 		return c.LocalTime(in.LastWritable)
-	case c.Dead(c.PrimaryAddr) && c.Primary.TakesChanges():
+	case c.IsDead(c.PrimaryAddr) && c.Primary.TakesChanges():
 		return c.Primary.ReadAt
 	}
 	return time.Time{}
@@ -87,7 +87,7 @@ func StoppedSince(c *assess.Cluster, p model.Possible) time.Time {
 
 // Warnings returns what an operator must see even if clients can write: dead servers, and what
 // prevents the next failover.
-func Warnings(c *assess.Cluster, v *model.Verdict) (list []string) {
+func Warnings(c *assess.Cluster, v *model.Examination) (list []string) {
 	for _, x := range v.Findings {
 		if x.Code == "ReplicaDead" && !x.IsPlanned {
 			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Instance, c.Snapshot.Cluster))
@@ -107,7 +107,7 @@ func Warnings(c *assess.Cluster, v *model.Verdict) (list []string) {
 type Adviser func(*assess.Cluster, []advice.Action) []advice.Action
 
 // NextStep selects the most urgent problem. The actions of the verdict must have passed `advise`.
-func NextStep(c *assess.Cluster, v *model.Verdict, advise Adviser) (next model.NextStep) {
+func NextStep(c *assess.Cluster, v *model.Examination, advise Adviser) (next model.NextStep) {
 	var review []advice.Action
 	hasKnownLoss := false
 	for n := range c.Losses {

@@ -14,8 +14,8 @@ import (
 	"github.com/remora-ha/remora/test/scene"
 )
 
-func committed(ago time.Duration) func(*model.Case) {
-	return func(c *model.Case) {
+func committed(ago time.Duration) func(*model.Input) {
+	return func(c *model.Input) {
 		c.ObservedWriter.Commits = model.SeenCommits{Primary: scene.At("a"), Last: c.Snapshot.TakenAt.Add(-ago)}
 	}
 }

@@ -82,7 +82,7 @@ var upstreamProblems = []Problem{
 				if !i.Fresh() || i.UpstreamChannel() == nil {
 					return "", false
 				}
-				_, no := guard.Check(c, model.Step{Act: model.SetReadOnly, Target: i.Addr}, guard.Consent{})
+				_, no := guard.Check(c, model.Step{Kind: model.SetReadOnly, Target: i.Addr}, guard.Consent{})
 				if no == nil {
 					return "", false
 				}

@@ -20,7 +20,7 @@ import (
 // NeedsFailover says that the primary is dead, cannot commit, or has lost transactions.
 func NeedsFailover(c *assess.Cluster) bool {
 	holder, _ := c.Loss().LostByPrimary()
-	return c.Dead(c.PrimaryAddr) || c.Writability().CannotCommit() || holder != nil
+	return c.IsDead(c.PrimaryAddr) || c.Writability().CannotCommit() || holder != nil
 }
 
 // NewID returns the ID of the next recovery.
@@ -110,7 +110,7 @@ func explainWrites(c *assess.Cluster) model.Writes {
 	switch {
 	case c.PrimaryAddr == "":
 		return writesWithoutRoute(c)
-	case in != nil && !in.Regroups() && !c.Routed():
+	case in != nil && !in.Regroups() && !c.IsNewRouteCommitted():
 		return writesDuringRecovery(c).Because(c.Probes().ProbeFailures(c.Primary)...)
 	case NeedsFailover(c):
 		return withDuplicateID(c, writesBeforeFailover(c))
@@ -288,7 +288,7 @@ func actionsInsteadOfFailover(c *assess.Cluster, first model.Refusal, held []mod
 		return append(failoverActions(c), withoutCandidate(c, held)...)
 	case promotion.CheckOf(first.Rule) != "" && first.Rule != model.RuleDurability:
 		return withoutCandidate(c, held)
-	case first.Rule == model.RuleDurability && c.Dead(c.PrimaryAddr):
+	case first.Rule == model.RuleDurability && c.IsDead(c.PrimaryAddr):
 		list := startServers(c)
 		if len(list) == 1 { // all replicas are readable
 			list = slices.Insert(list, 0, actionOf(first))
@@ -310,7 +310,7 @@ func startServers(c *assess.Cluster) (list []advice.Action) {
 
 // withUsableCandidate completes the answer if no rule refuses the failover.
 func withUsableCandidate(c *assess.Cluster, w model.Writes) model.Writes {
-	if t := tallyOf(c, c.PrimaryAddr); c.Dead(c.PrimaryAddr) && t.valid+t.stranded == 0 {
+	if t := tallyOf(c, c.PrimaryAddr); c.IsDead(c.PrimaryAddr) && t.valid+t.stranded == 0 {
 		w.Cause += " Remora will not fail over, because it cannot reach any direct replica to confirm the failure."
 		w.Actions = append(startServers(c), failoverActions(c)...)
 		return w
@@ -397,7 +397,7 @@ func withMeasuredFailure(c *assess.Cluster, w model.Writes) model.Writes {
 // whose proxies are probably closed remain.
 func proxiesInService(c *assess.Cluster) []topology.Proxy {
 	list := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		isOnlySilent := p.Agent && p.LeaseExpired && c.Fencing().WhyClosed(p) == nil
+		isOnlySilent := p.Agent && p.LeaseExpired && c.Fencing().WhyFenced(p) == nil
 		return !p.IsStartingAgent() && !p.IsLeaving && !isOnlySilent
 	})
 	if len(list) == 0 {
@@ -418,19 +418,19 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 	var paths model.ProxyPaths
 	var sentences []string
 	for _, p := range inService {
-		cause, actions := ClosedProxy(c, p)
+		cause, actions := WhyProxyBlocks(c, p)
 		if cause == nil {
 			cause, actions = writerFailure(c, p)
 		}
-		isProbablyClosed := !p.Agent && p.LeaseExpired && c.Fencing().WhyClosed(p) != nil // an agent may have no clients
+		isProbablyClosed := !p.Agent && p.LeaseExpired && c.Fencing().WhyFenced(p) != nil // an agent may have no clients
 		switch {
 		case cause == nil:
 			paths.Open = append(paths.Open, p.Node)
 			continue
 		case !mayBeOpen(p) && !isReportOutdated(c, p):
-			paths.Closed, w.Certainty = append(paths.Closed, p.Node), model.CertaintyKnown
+			paths.Blocked, w.Certainty = append(paths.Blocked, p.Node), model.CertaintyKnown
 		case isProbablyClosed:
-			paths.Closed = append(paths.Closed, p.Node)
+			paths.Blocked = append(paths.Blocked, p.Node)
 		default:
 			paths.Unknown = append(paths.Unknown, p.Node)
 		}

@@ -37,7 +37,7 @@ func writesDuringRecovery(c *assess.Cluster) model.Writes {
 	in, stages := c.Intent, plan.Remaining(c)
 	cause := phrase.Sentence("the " + string(in.Kind) + " from " + string(in.From) + " to " + string(in.To) + " " +
 		in.DescribeState())
-	if c.Dead(in.From) {
+	if c.IsDead(in.From) {
 		cause = "Primary " + string(in.From) + " is down. " + cause
 	}
 	if in.IsReversed() {
@@ -53,7 +53,7 @@ func writesDuringRecovery(c *assess.Cluster) model.Writes {
 		return impossible(cause, slices.Concat(actions, lockActions(c.Writability().BlockageOf(i.Addr)), []advice.Action{wait},
 			cancelActions(c))...)
 	}
-	if slices.ContainsFunc(stages[0], func(s model.Step) bool { return s.Act.Info().Executor == model.ByProxies }) {
+	if slices.ContainsFunc(stages[0], func(s model.Step) bool { return s.Kind.Info().Executor == model.ByProxies }) {
 		actions = append(BlockingProxyActions(c), actions...)
 	}
 	return impossible(cause+failingStep(c, stages[0]),
@@ -94,7 +94,7 @@ func Applying(c *assess.Cluster, stage model.Stage) *assess.Server {
 	for _, step := range stage {
 		i := c.Server(step.Target)
 		hasFailed := func(t model.RepairAttempt) bool { return t.AppliesTo(step) && !t.IsTimeout }
-		waitsForApplier := (step.Act == model.Drain || step.Act == model.CatchUp) && !step.OnlyWaits
+		waitsForApplier := (step.Kind == model.ApplyRelayLog || step.Kind == model.CatchUp) && !step.OnlyWaits
 		if !waitsForApplier || slices.ContainsFunc(c.StepAttempts, hasFailed) {
 			continue
 		}
@@ -145,7 +145,7 @@ func waitingActions(c *assess.Cluster, step model.Step) []advice.Action {
 	if c.Snapshot.TakenAt.Sub(c.Activity().RecoveryStart()) < usual || !step.OnlyWaits {
 		return []advice.Action{advice.Wait.Now().Saying("writes return when the %s has ended", c.Intent.Kind)}
 	}
-	if nodes := c.Fencing().ProxiesKeepingRoute(); step.Act == model.CloseProxies && len(nodes) > 0 {
+	if nodes := c.Fencing().ProxiesKeepingRoute(); step.Kind == model.FenceProxies && len(nodes) > 0 {
 		return []advice.Action{advice.CheckSidecar.At(nodes...), advice.ConfirmFenced.At(nodes...)}
 	}
 	list := []advice.Action{advice.Fix.Now().Saying("%s", step.Reason)}
@@ -153,7 +153,7 @@ func waitingActions(c *assess.Cluster, step model.Step) []advice.Action {
 		return append(list, failoverActions(c)...)
 	}
 	ch := promotion.Choose(c, promotion.CurrentRequest(c))
-	if step.Act != model.Drain || len(ch.Refusals) == 0 || !c.Dead(c.PrimaryAddr) || !c.Server(c.Intent.To).Fresh() {
+	if step.Kind != model.ApplyRelayLog || len(ch.Refusals) == 0 || !c.IsDead(c.PrimaryAddr) || !c.Server(c.Intent.To).Fresh() {
 		return list
 	}
 	// The last candidate was refused after the failover had started.
@@ -168,7 +168,7 @@ func withoutCandidate(c *assess.Cluster, refusals []model.Refusal) []advice.Acti
 		repairs = makePromotable(c, refusals)
 	}
 	switch {
-	case c.Dead(c.PrimaryAddr):
+	case c.IsDead(c.PrimaryAddr):
 		return slices.Concat(restorePrimary(c), repairs, forced)
 	case c.Writability().CannotCommit():
 		return slices.Concat([]advice.Action{checkDisk(c)}, repairs, forced)
@@ -234,7 +234,7 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 	case lacks != nil:
 		return []advice.Action{advice.Investigate.On(to.Addr).Saying("check why %s", lacks),
 			a.Saying("do this only if no application needs that data. %s", cost)}
-	case c.Policy.Durability == policy.SemiSync && len(ch.Overridden) == 0 && c.Dead(c.PrimaryAddr):
+	case c.Policy.Durability == policy.SemiSync && len(ch.Overridden) == 0 && c.IsDead(c.PrimaryAddr):
 		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
 	}
 	return []advice.Action{a.Saying("%s", cost)}
@@ -302,7 +302,7 @@ func repairWithoutPrimary(c *assess.Cluster, no model.Refusal) []advice.Action {
 // the replica had all databases after the primary failed.
 func restoreHistory(c *assess.Cluster, i *assess.Server) []advice.Action {
 	here, primary := c.Preflight().LastTest(i.Addr), c.Preflight().LastTest(c.PrimaryAddr)
-	if !c.Dead(c.PrimaryAddr) || !c.Primary.WasRead() {
+	if !c.IsDead(c.PrimaryAddr) || !c.Primary.WasRead() {
 		return nil
 	}
 	knowsDatabases := primary != nil && len(primary.Databases) > 0
@@ -338,7 +338,7 @@ func BlockingProxyActions(c *assess.Cluster) (list []advice.Action) {
 		switch {
 		case p.Satisfies(expectedEpoch(c)):
 		case p.NeverReached:
-			_, actions := ClosedProxy(c, p)
+			_, actions := WhyProxyBlocks(c, p)
 			list = append(list, actions...)
 		case p.Hung && !p.RoutesNothing() && !p.LeaseExpired:
 			list = append(list, advice.RestartProxy.AtProxy(p).Saying("the %s waits for a proxy that does not respond",
@@ -348,9 +348,9 @@ func BlockingProxyActions(c *assess.Cluster) (list []advice.Action) {
 	return list
 }
 
-// ClosedProxy says why a proxy does not send writes to the primary, or may not, and proposes what
+// WhyProxyBlocks says why a proxy does not send writes to the primary, or may not, and proposes what
 // to do. The cause is nil if it does.
-func ClosedProxy(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, _ []advice.Action) {
+func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, _ []advice.Action) {
 	because := func(format string, actions ...advice.Action) (*reason.Reason, []advice.Action) {
 		return reason.New(strings.Replace(format, "NODE", p.Node, 1)), actions
 	}
@@ -374,8 +374,8 @@ func ClosedProxy(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, _ [
 		return reason.New(phrase.Sentence(p.DescribeProblem())), []advice.Action{advice.Fix.At(p.Node).
 			Saying("check data_dir and its disk on %s", p.Node)}
 	case p.LeaseExpired:
-		return because("The sidecar on NODE is not reporting"+phrase.When(c.Fencing().WhyClosed(p) != nil,
-			", and its ProxySQL probably blocks writes, because %s", c.Fencing().WhyClosed(p))+".", advice.CheckSidecar.AtProxy(p))
+		return because("The sidecar on NODE is not reporting"+phrase.When(c.Fencing().WhyFenced(p) != nil,
+			", and its ProxySQL probably blocks writes, because %s", c.Fencing().WhyFenced(p))+".", advice.CheckSidecar.AtProxy(p))
 	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr || p.HasOwnWriter):
 		return nil, nil
 	case p.Conflict != "":

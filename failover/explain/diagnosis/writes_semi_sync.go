@@ -221,7 +221,7 @@ func restoreReplica(c *assess.Cluster) (list []advice.Action) {
 
 // needsClone says that a replica cannot replicate with the data that it has.
 func needsClone(c *assess.Cluster, i *assess.Server) bool {
-	if i.IsDoubted() && i.Trust.Reason != assess.Cloning {
+	if i.IsTainted() && i.Integrity.Reason != assess.Cloning {
 		return true
 	}
 	if !i.Below(c.Primary).Unavailable().Empty() {

@@ -39,10 +39,10 @@ func TestWrites(t *testing.T) {
 		action string // "-": no action
 	}{
 		"all is well": {three(), model.WritesPossible, "", ""},
-		"a table is locked": {three().With(func(c *model.Case) {
+		"a table is locked": {three().With(func(c *model.Input) {
 			c.Heartbeats = model.Heartbeats{Primary: scene.At("a"), LockedWrites: 2}
 		}), model.WritesUnknown, "blocking 2 writes", "investigate a:3306"},
-		"a heartbeat hangs": {three().With(func(c *model.Case) {
+		"a heartbeat hangs": {three().With(func(c *model.Input) {
 			c.Heartbeats = model.Heartbeats{Primary: scene.At("a"), Unexplained: "access denied"}
 		}), model.WritesUnknown, "access denied", "investigate a:3306"},
 		"one node is cut off": {three().Unreachable("a", "s2"), model.WritesUnknown, "unreachable from s2",

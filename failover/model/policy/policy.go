@@ -33,8 +33,8 @@ type Policy struct {
 	Switchover Switchover     `yaml:"switchover" json:"switchover"`
 	Readers    Readers        `yaml:"readers" json:"readers"`
 	Hooks      Hooks          `yaml:"hooks" json:"hooks"`
-	// RehearsalInterval is the time between two rehearsals of a failover.
-	RehearsalInterval Duration `yaml:"rehearsal_interval" json:"rehearsal_interval"`
+	// PreflightInterval is the time between two preflights of a failover.
+	PreflightInterval Duration `yaml:"preflight_interval" json:"preflight_interval"`
 }
 
 // Duration has the text format of [topology.Duration], such as "250ms".
@@ -51,9 +51,9 @@ type Detection struct {
 	FailureThreshold int `yaml:"failure_threshold" json:"failure_threshold"`
 	// MaxAge is the age at which a view is ignored.
 	MaxAge Duration `yaml:"max_age" json:"max_age"`
-	// Heartbeat is the interval at which an idle source sends replication heartbeats. Remora sets it
+	// HeartbeatPeriod is the interval at which an idle source sends replication heartbeats. Remora sets it
 	// on the replicas.
-	Heartbeat Duration `yaml:"heartbeat" json:"heartbeat"`
+	HeartbeatPeriod Duration `yaml:"heartbeat_period" json:"heartbeat_period"`
 	// MissedHeartbeats is the number of heartbeat intervals without an event after which a replica's
 	// source counts as silent.
 	MissedHeartbeats float64 `yaml:"missed_heartbeats" json:"missed_heartbeats"`
@@ -227,8 +227,8 @@ type Switchover struct {
 	Timeout Duration `yaml:"timeout" json:"timeout"`
 	// MaxLag is the highest lag of the candidate at which writes are paused.
 	MaxLag Duration `yaml:"max_lag" json:"max_lag"`
-	// Drain is how long open transactions may continue. Then Remora ends their sessions.
-	Drain Duration `yaml:"drain" json:"drain"`
+	// GracePeriod is how long open transactions may continue. Then Remora ends their sessions.
+	GracePeriod Duration `yaml:"grace_period" json:"grace_period"`
 }
 
 // Readers says which instances get reads.
@@ -257,9 +257,9 @@ func Default() Policy {
 	return Policy{
 		Detection: Detection{
 			Interval: d(250 * time.Millisecond), Timeout: d(500 * time.Millisecond), FailureThreshold: 2,
-			MaxAge: d(time.Second), Heartbeat: d(500 * time.Millisecond), MissedHeartbeats: 2,
+			MaxAge: d(time.Second), HeartbeatPeriod: d(500 * time.Millisecond), MissedHeartbeats: 2,
 		}, Heartbeat: Heartbeat{Interval: d(time.Second), FailoverAfter: d(30 * time.Second)},
-		RehearsalInterval: d(time.Minute),
+		PreflightInterval: d(time.Minute),
 		Failover:          Automatic, AntiFlap: d(10 * time.Minute), DataCenter: DataCenter{Cross: LastResort,
 			CrossRegion: Forbid},
 		Lag:        Lag{Max: d(10 * time.Second), IfAllLagging: WhenAllWait, Wait: d(time.Minute)},
@@ -267,12 +267,12 @@ func Default() Policy {
 		SemiSync: SemiSyncPolicy{Manage: true, Timeout: Infinite, Blocked: BlockedWait, DegradeAfter: d(10 * time.Second)},
 		GTID:     GTIDStrict, Errant: ErrantRefuse, Rejoin: RejoinAuto,
 		Clone: ClonePolicy{Timeout: d(2 * time.Hour)}, Repair: Repair{
-			WritableReplica: true, WrongSource: true, Orphans: true, BrokenReplication: true, Heartbeat: true,
+			WritableReplica: true, WrongSource: true, Orphans: true, BrokenReplication: true, HeartbeatPeriod: true,
 			SaveErrant: true,
 			Stopped:    StoppedLeave, Grace: d(time.Minute), ReadOnlyPrimary: ReadOnlyRestarted, Ring: RingLeave,
 			Backoff: d(2 * time.Second),
 		},
-		Switchover: Switchover{Timeout: d(10 * time.Second), MaxLag: d(time.Second), Drain: d(2 * time.Second)},
+		Switchover: Switchover{Timeout: d(10 * time.Second), MaxLag: d(time.Second), GracePeriod: d(2 * time.Second)},
 		Readers:    Readers{MaxLag: d(30 * time.Second), Writer: WriterFallback},
 		Hooks:      Hooks{Timeout: d(10 * time.Second), Retry: d(10 * time.Second)},
 	}

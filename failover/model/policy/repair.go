@@ -23,9 +23,9 @@ type Repair struct {
 	// SaveErrant saves errant transactions as SQL.
 	SaveErrant bool       `yaml:"save_errant" json:"save_errant"`
 	Ring       RingRepair `yaml:"ring" json:"ring"`
-	// Heartbeat sets the heartbeat interval of replicas to detection.heartbeat if theirs is longer.
-	Heartbeat bool     `yaml:"heartbeat" json:"heartbeat"`
-	Backoff   Duration `yaml:"backoff" json:"backoff"`
+	// HeartbeatPeriod sets the heartbeat interval of replicas to detection.heartbeat_period if theirs is longer.
+	HeartbeatPeriod bool     `yaml:"heartbeat_period" json:"heartbeat_period"`
+	Backoff         Duration `yaml:"backoff" json:"backoff"`
 }
 
 // StoppedRepair is "start" or "leave".

@@ -35,8 +35,8 @@ func (p *Policy) Validate() error {
 	oneOf(bad, "gtid", p.GTID, GTIDStrict, GTIDLastExecuted, GTIDDeclarative)
 	oneOf(bad, "errant", p.Errant, ErrantRefuse, ErrantTolerate, ErrantInject)
 	oneOf(bad, "rejoin", p.Rejoin, RejoinAuto, RejoinManual, RejoinClone)
-	if p.RehearsalInterval.D() < 5*time.Second {
-		bad("rehearsal_interval", p.RehearsalInterval, "at least 5s")
+	if p.PreflightInterval.D() < 5*time.Second {
+		bad("preflight_interval", p.PreflightInterval, "at least 5s")
 	}
 	p.Heartbeat.validate(bad)
 	p.validateStatements(bad)
@@ -51,12 +51,12 @@ func (p *Policy) Validate() error {
 	notNegative("anti_flap", p.AntiFlap)
 	notNegative("lag.max", p.Lag.Max)
 	notNegative("switchover.max_lag", p.Switchover.MaxLag)
-	notNegative("switchover.drain", p.Switchover.Drain)
+	notNegative("switchover.grace_period", p.Switchover.GracePeriod)
 	positive("lag.wait", p.Lag.Wait)
 	positive("switchover.timeout", p.Switchover.Timeout)
 	positive("readers.max_lag", p.Readers.MaxLag)
-	if p.Switchover.Timeout > 0 && p.Switchover.Drain >= p.Switchover.Timeout {
-		bad("switchover.drain", p.Switchover.Drain,
+	if p.Switchover.Timeout > 0 && p.Switchover.GracePeriod >= p.Switchover.Timeout {
+		bad("switchover.grace_period", p.Switchover.GracePeriod,
 			fmt.Sprintf("less than switchover.timeout (%s); otherwise no time is left for the switchover", p.Switchover.Timeout))
 	}
 	if p.WaitCount < 1 {
@@ -77,7 +77,7 @@ func (d *Detection) validate(bad func(key string, value any, allowed string)) {
 	}
 	notTooShort("detection.interval", d.Interval)
 	notTooShort("detection.timeout", d.Timeout)
-	notTooShort("detection.heartbeat", d.Heartbeat)
+	notTooShort("detection.heartbeat_period", d.HeartbeatPeriod)
 	if d.FailureThreshold < 1 {
 		bad("detection.failure_threshold", d.FailureThreshold, "at least 1")
 	}

@@ -23,14 +23,14 @@ func TestTheDefaultPolicyIsValid(t *testing.T) {
 func TestValidateReportsEachInvalidKey(t *testing.T) {
 	p := policy.Default()
 	p.Failover, p.Lag.IfAllLagging, p.Detection.MissedHeartbeats, p.WaitCount = "maybe", "hope", 0.5, 0
-	p.Detection.MaxAge, p.Switchover.Drain = 1, p.Switchover.Timeout
+	p.Detection.MaxAge, p.Switchover.GracePeriod = 1, p.Switchover.Timeout
 	p.Servers = []policy.ServerRule{{Match: "db-*"}, {Match: "[", Promotion: "love", Weight: -1}}
 	want := []string{
 		`detection.missed_heartbeats: invalid value 0.5; expected at least 1, because an idle replica receives nothing between two replication heartbeats`,
 		`detection.max_age: invalid value 1ns; expected at least detection.interval + detection.timeout (750ms); otherwise slow responses would always be discarded as too old`,
 		`failover: invalid value "maybe"; expected automatic, manual`,
 		`lag.if_all_lagging: invalid value "hope"; expected wait, fail, promote`,
-		`switchover.drain: invalid value 10s; expected less than switchover.timeout (10s); otherwise no time is left for the switchover`,
+		`switchover.grace_period: invalid value 10s; expected less than switchover.timeout (10s); otherwise no time is left for the switchover`,
 		`wait_count: invalid value 0; expected at least 1`,
 		`servers[1].match: invalid value "["; expected a glob pattern for host or host:port, such as db-*.example.org`,
 		`servers[1].promotion: invalid value "love"; expected must, prefer, neutral, prefer_not, must_not`,

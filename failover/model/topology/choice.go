@@ -28,7 +28,7 @@ func (r Route) AllowsChoice() bool { return len(r.Replication) > 0 && r.Replicat
 
 // CommitsAlone says that the writer accepts writes outside of its group.
 func (r Route) CommitsAlone() bool {
-	return slices.ContainsFunc(r.Replication, func(l Link) bool { return l.CommitsAlone })
+	return slices.ContainsFunc(r.Replication, func(l ListedServer) bool { return l.CommitsAlone })
 }
 
 // HasOwnWriter says that a proxy has chosen another writer than the ledger has at this epoch.
@@ -55,7 +55,7 @@ func (r Route) Keeping(own Route) Route {
 	return r
 }
 
-func (r Route) voteOfMember(l Link, s *State) (vote Vote) {
+func (r Route) voteOfMember(l ListedServer, s *State) (vote Vote) {
 	why, m := s.WhyNoWriter(l.Group), s.Member
 	switch {
 	case m == nil || m.State == Outside || m.Group != l.Group:

@@ -7,8 +7,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/reason"
 )
 
-// Link is the place of one server in the replication topology of a route.
-type Link struct {
+// ListedServer is the place of one server in the replication topology of a route.
+type ListedServer struct {
 	Addr Addr `json:"addr"`
 	// ID is the identity of the server. It is empty if that is unknown.
 	ID string `json:"id,omitempty"`
@@ -46,7 +46,7 @@ func (r Route) IsConfirmable() bool {
 
 // Lists says that r.Replication contains a server.
 func (r Route) Lists(a Addr) bool {
-	return slices.ContainsFunc(r.Replication, func(l Link) bool { return l.Addr == a })
+	return slices.ContainsFunc(r.Replication, func(l ListedServer) bool { return l.Addr == a })
 }
 
 // Vote is what one listed server contributes to the confirmation of a route.
@@ -64,7 +64,7 @@ type Vote struct {
 }
 
 // VoteOf returns the vote of a listed server from a probe.
-func (r Route) VoteOf(l Link, v View) Vote {
+func (r Route) VoteOf(l ListedServer, v View) Vote {
 	against := func(format string, args ...any) Vote { return Vote{Against: reason.Newf(format, args...)} }
 	if v.Reach != Answered || v.State == nil {
 		vote := against("%s cannot be read: %s", l.Addr, cmp.Or(v.Error, "no response"))

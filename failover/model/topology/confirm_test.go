@@ -6,7 +6,7 @@ import (
 )
 
 func TestAMajorityWithThePrimaryConfirmsARoute(t *testing.T) {
-	route := Route{Writer: "a", Mode: Open, Replication: []Link{
+	route := Route{Writer: "a", Mode: Open, Replication: []ListedServer{
 		{Addr: "a", ID: "1"}, {Addr: "b", Source: "a.example", Parent: "a"}, {Addr: "c", Source: "a"}}}
 	primary := View{Reach: Answered, State: &State{ServerID: 1}}
 	replica := func(source Addr) View {
@@ -53,7 +53,7 @@ func TestAMajorityWithThePrimaryConfirmsARoute(t *testing.T) {
 }
 
 func TestOnlyAnOpenRouteThatListsItsWriterIsConfirmable(t *testing.T) {
-	listed := []Link{{Addr: "a:1"}}
+	listed := []ListedServer{{Addr: "a:1"}}
 	for _, r := range []Route{{Writer: "a:1", Mode: Open}, {Writer: "b:1", Mode: Open, Replication: listed},
 		{Writer: "a:1", Mode: Paused, Replication: listed}, {Writer: "a:1", Mode: Fenced, Replication: listed},
 		{Writer: "a:1", Mode: Observed, Replication: listed}} {

@@ -47,7 +47,7 @@ func (h *History) Note(st *State, at time.Time) *State {
 		*h = History{last: st, at: at, began: at}
 		return st
 	}
-	restarted := st.RestartedSince(h.last.Run())
+	restarted := st.RestartedSince(h.last.BootID())
 	if st.Boot == "" || restarted {
 		h.began = at
 	}
@@ -74,20 +74,20 @@ func (h *History) Note(st *State, at time.Time) *State {
 	if len(h.changes) > 0 {
 		complete.Recent = now.SubtractCertain(h.changes[0])
 	}
-	complete.RestartGap, complete.FormerRun = h.restartGap(restarted, at)
+	complete.RestartGap, complete.FormerBootID = h.restartGap(restarted, at)
 	complete.LogTruncated, complete.LostTail = h.isTruncated(st), h.noteLostTail(st, at)
 	complete.noteGuarded(h.last, at.Sub(h.at))
 	h.last, h.at = &complete, at
 	return h.last
 }
 
-// restartGap computes [State.RestartGap] and [State.FormerRun].
+// restartGap computes [State.RestartGap] and [State.FormerBootID].
 func (h *History) restartGap(restarted bool, at time.Time) (Duration, string) {
 	switch since := Duration(at.Sub(h.at)); {
 	case restarted && !h.last.receives():
-		return since, h.last.Run()
+		return since, h.last.BootID()
 	case !restarted && h.last.RestartGap > 0:
-		return h.last.RestartGap + since, h.last.FormerRun
+		return h.last.RestartGap + since, h.last.FormerBootID
 	}
 	return 0, ""
 }
@@ -102,7 +102,7 @@ func (h *History) unchangedFor(s *State, at time.Time) Duration {
 
 // noteLostTail computes [State.LostTail].
 func (h *History) noteLostTail(s *State, at time.Time) gtid.Set {
-	before, restarted := h.last, s.RestartedSince(h.last.Run())
+	before, restarted := h.last, s.RestartedSince(h.last.BootID())
 	if restarted && !before.Executed.Contains(s.Executed) { // it has been cloned or rejoined meanwhile
 		return gtid.Set{}
 	}
@@ -127,7 +127,7 @@ func (h *History) noteLostTail(s *State, at time.Time) gtid.Set {
 // isTruncated computes [State.LogTruncated].
 func (h *History) isTruncated(s *State) bool {
 	return !s.Unlogged.Empty() &&
-		(h.last.LogTruncated || (s.RestartedSince(h.last.Run()) && h.last.Executed.Contains(s.Unlogged)))
+		(h.last.LogTruncated || (s.RestartedSince(h.last.BootID()) && h.last.Executed.Contains(s.Unlogged)))
 }
 
 // lost returns the transactions that the last reading had, or had lost, and a new one lacks.
@@ -137,7 +137,7 @@ func (h *History) lost(s *State) (lost gtid.Set) {
 		lost = had.SubtractCertain(now)
 	}
 	switch {
-	case s.IsReplica() || s.Upstream != nil || s.Writable() || s.RestartedSince(before.Run()):
+	case s.IsReplica() || s.Upstream != nil || s.Writable() || s.RestartedSince(before.BootID()):
 		return lost
 	case s.isRestoredSince(before):
 		return lost
@@ -163,7 +163,7 @@ func (s *State) isRestoredSince(before *State) bool {
 func (s *State) noteGuarded(before *State, age time.Duration) {
 	const longestGap = 5 * time.Second // semi-sync may have been off in a longer one
 	waitsInBoth := s.SemiSync.WaitsWithoutLimit() && before.SemiSync.WaitsWithoutLimit()
-	mayHaveChanged := s.RestartedSince(before.Run()) || s.SemiSync.Clients != before.SemiSync.Clients || age > longestGap
+	mayHaveChanged := s.RestartedSince(before.BootID()) || s.SemiSync.Clients != before.SemiSync.Clients || age > longestGap
 	if s.Flavor != "mariadb" || !waitsInBoth || mayHaveChanged {
 		return
 	}
@@ -190,7 +190,7 @@ func (s *State) withLost(o *State) *State {
 	known := s.Lost.Union(o.Lost.SubtractCertain(s.Received()))
 	hasNoSource := !s.IsReplica() && s.Upstream == nil
 	stayedReadOnly := !s.Writable() && !o.Writable()
-	if s.sameRun(o) && hasNoSource && stayedReadOnly {
+	if s.sameBoot(o) && hasNoSource && stayedReadOnly {
 		known = known.Union(o.Lost.Intersect(o.Executed)) // GTIDs that were used again, see [History.lost]
 	}
 	if known.Equal(s.Lost) {
@@ -201,14 +201,14 @@ func (s *State) withLost(o *State) *State {
 	if !s.Lost.Empty() {
 		complete.LostFor = min(s.LostFor, o.LostFor)
 	}
-	complete.Lost, complete.LostInRestart = known, s.LostInRestart || o.LostInRestart || s.RestartedSince(o.Run())
+	complete.Lost, complete.LostInRestart = known, s.LostInRestart || o.LostInRestart || s.RestartedSince(o.BootID())
 	return &complete
 }
 
-// withRunHistory adds what another sidecar knows about the same run of the server, from a reading
+// withBootHistory adds what another sidecar knows about the same run of the server, from a reading
 // that is `age` older. Otherwise a decision would depend on which sidecar read the server last.
-func (s *State) withRunHistory(o *State, age time.Duration) *State {
-	if o == nil || s.Boot == "" || !s.SameServer(o) || !s.sameRun(o) {
+func (s *State) withBootHistory(o *State, age time.Duration) *State {
+	if o == nil || s.Boot == "" || !s.SameServer(o) || !s.sameBoot(o) {
 		return s
 	}
 	uptime := max(s.ObservedUptime, o.ObservedUptime+Duration(age))

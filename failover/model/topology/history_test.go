@@ -132,7 +132,7 @@ func TestARestartIsHarmlessOnlyIfTheReplicaWasReadBetweenItsLastTransactionAndTh
 				zero.Add(time.Duration(r.at*1e9)))
 		}
 		st, at := h.Last()
-		if got := st.RestartGap > 0 && st.FormerRun == "a" && at.Add(-st.RestartGap.D()).After(zero); got != tt.harmless {
+		if got := st.RestartGap > 0 && st.FormerBootID == "a" && at.Add(-st.RestartGap.D()).After(zero); got != tt.harmless {
 			t.Errorf("%s: harmless: %t", name, got)
 		}
 	}

@@ -119,13 +119,13 @@ func (i *Instance) started() time.Time { return i.ReadAt.Add(-i.State.Uptime.D()
 // the same time.
 func ranAtTheSameTime(a, b *Instance) bool {
 	hasBootID := func(i *Instance) bool { return i.State != nil && i.State.Boot != "" }
-	if !hasBootID(a) || !hasBootID(b) || a.State.sameRun(b.State) {
+	if !hasBootID(a) || !hasBootID(b) || a.State.sameBoot(b.State) {
 		return false
 	}
 	return a.ReadAt.After(b.started()) && b.ReadAt.After(a.started())
 }
 
-func (s *State) sameRun(o *State) bool { return s.Machine == o.Machine && s.Boot == o.Boot }
+func (s *State) sameBoot(o *State) bool { return s.Machine == o.Machine && s.Boot == o.Boot }
 
 // sameServer says whether two addresses with the same ID belong to the same server. Such a server
 // has two names, has restarted between the two readings, or has moved to another machine with its

@@ -113,7 +113,7 @@ func TestAnotherServerAtTheAddressOfAnInstance(t *testing.T) {
 		m     Members
 		views []View
 		at    Addr
-		want  Verdict
+		want  Reachability
 	}{
 		{"the same server", maria, []View{primary, seen(b, 2, "m2", "y", "0-1-1100")}, b, Up},
 		{"the same server in another container", maria, []View{primary, seen(b, 2, "m9", "y", "0-1-1001")}, b, Up},

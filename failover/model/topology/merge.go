@@ -100,7 +100,7 @@ func mergeOne(taken time.Time, addr Addr, observers []string, of map[string]View
 	}
 	for _, observer := range names {
 		v := of[observer]
-		inst.State = inst.State.withLost(v.State).withRunHistory(v.State, inst.ReadAt.Sub(v.StateAt))
+		inst.State = inst.State.withLost(v.State).withBootHistory(v.State, inst.ReadAt.Sub(v.StateAt))
 	}
 	inst.State = withLastLag(inst.State, inst.ReadAt, of)
 	inst.State = withEvents(inst.State, inst.ReadAt, names, of)

@@ -29,7 +29,7 @@ func TestMergeVerdicts(t *testing.T) {
 	tests := []struct {
 		name  string
 		views []View
-		want  Verdict
+		want  Reachability
 	}{
 		{"no views", nil, Unclear},
 		{"one answer is enough", []View{saw("s1", Answered, 0, 0)}, Up},
@@ -155,7 +155,7 @@ func TestAnInstanceIsDownOnlyAfterAllHaveTried(t *testing.T) {
 		views  []View
 		await  []string
 		waited map[Addr]bool
-		want   Verdict
+		want   Reachability
 	}{
 		{"all sidecars monitor all instances", dead, nil, nil, Down},
 		{"the third has not tried yet", dead, []string{"s1", "s2", "s3"}, nil, Partial},

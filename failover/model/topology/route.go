@@ -29,7 +29,7 @@ type Route struct {
 	// Replication lists the writer and the replicas that could replace it, sorted by address. Without
 	// a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction]. For a
 	// group, it lists the members in the order in which they become the writer.
-	Replication []Link `json:"replication,omitempty"`
+	Replication []ListedServer `json:"replication,omitempty"`
 	// Successor is the member of a group to which a change leads while the route is closed.
 	Successor Addr `json:"successor,omitempty"`
 	// Agreed is what the ledger has at this epoch, if a proxy without a leader has chosen among the
@@ -38,8 +38,8 @@ type Route struct {
 	// LeaseTTL is the last lease.ttl that a leader has granted to the sidecar that stores this route.
 	// A confirmation never lasts longer. It is 0 in the ledger.
 	LeaseTTL Duration `json:"lease_ttl,omitempty"`
-	// DrainFor is how long the proxy waits for running statements when it applies a pause.
-	DrainFor Duration `json:"-"`
+	// IdleWait is how long the proxy waits for running statements when it applies a pause.
+	IdleWait Duration `json:"-"`
 	// NeedsLeader says that the servers cannot confirm this copy of the route, because its node is
 	// drained or is an agent. Only a stored route has it.
 	NeedsLeader bool `json:"needs_leader,omitempty"`

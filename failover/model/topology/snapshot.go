@@ -86,7 +86,7 @@ type Instance struct {
 	// Identity is the identity that the ledger has recorded.
 	Identity Identity `json:"identity,omitzero"`
 	// Reach says whether the sidecars can reach the instance.
-	Reach Verdict `json:"reach"`
+	Reach Reachability `json:"reach"`
 	// State is the newest reading, or nil. ReadAt is its time. For an instance that is down, it is
 	// the last reading before the failure.
 	State *State `json:"state,omitempty"`
@@ -96,21 +96,21 @@ type Instance struct {
 	Views []View `json:"views,omitempty"`
 }
 
-// Verdict says whether the sidecars can reach an instance. [Merge] explains the values.
-type Verdict string
+// Reachability says whether the sidecars can reach an instance. [Merge] explains the values.
+type Reachability string
 
 // The verdicts.
 const (
-	Up      Verdict = "up"      // at least one sidecar has read its state recently
-	Stuck   Verdict = "stuck"   // it answers only with errors, such as too many connections
-	Down    Verdict = "down"    // a majority of all sidecars cannot reach it, and none can
-	Partial Verdict = "partial" // some sidecars cannot reach it, but too few for Down
-	Unclear Verdict = "unknown" // no recent views
+	Up      Reachability = "up"      // at least one sidecar has read its state recently
+	Stuck   Reachability = "stuck"   // it answers only with errors, such as too many connections
+	Down    Reachability = "down"    // a majority of all sidecars cannot reach it, and none can
+	Partial Reachability = "partial" // some sidecars cannot reach it, but too few for Down
+	Unclear Reachability = "unknown" // no recent views
 )
 
 // Describe returns the reason for a verdict, as a clause for messages.
-func (v Verdict) Describe() string {
-	return cmp.Or(map[Verdict]string{Stuck: "it responds only with errors", Down: "no sidecar can reach it",
+func (v Reachability) Describe() string {
+	return cmp.Or(map[Reachability]string{Stuck: "it responds only with errors", Down: "no sidecar can reach it",
 		Partial: "some sidecars cannot reach it"}[v], "no sidecar has read its status recently")
 }
 
@@ -138,9 +138,9 @@ type Proxy struct {
 	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
 	// FencedAt is the time of the first report at its epoch since which no write can pass the proxy.
 	FencedAt time.Time `json:"fenced_at,omitzero"`
-	// Drained says that no session had a connection to the writer when the proxy had paused it. So no
+	// IsWriterIdle says that no session had a connection to the writer when the proxy had paused it. So no
 	// further statement can arrive there. False also means unknown.
-	Drained bool `json:"drained,omitempty"`
+	IsWriterIdle bool `json:"is_writer_idle,omitempty"`
 	// Attached are the connections to the writer that sessions still had at that time, at most
 	// MaxAttached. Such a session is in a transaction, or has a state that ProxySQL cannot move.
 	Attached []Connection `json:"attached,omitempty"`
@@ -192,7 +192,7 @@ type Proxy struct {
 	Override *Override `json:"override,omitempty"`
 	// Rows are the rows that have other settings than the defaults, or whose name is no instance.
 	Rows []Row `json:"rows,omitempty"`
-	// Silent says that several heartbeats of the sidecar are missing. The proxy may still route
+	// Silent says that several reports of the sidecar are missing. The proxy may still route
 	// writes, because the lease of the sidecar may still be valid.
 	Silent bool `json:"silent,omitempty"`
 	// Error says why the proxy does not have the newest epoch, or has not saved it.

@@ -102,8 +102,8 @@ type State struct {
 	// that. Then Lost contains everything that the restart discarded. The value is the time between
 	// that reading and this one.
 	RestartGap Duration `json:"restart_gap,omitempty"`
-	// FormerRun is the run of the server at that last reading. It is set together with RestartGap.
-	FormerRun string `json:"former_run,omitempty"`
+	// FormerBootID is the run of the server at that last reading. It is set together with RestartGap.
+	FormerBootID string `json:"former_boot_id,omitempty"`
 	// LostFor is the time since Lost last grew.
 	LostFor Duration `json:"lost_for,omitempty"`
 	// LostInRestart says that a restart has removed a part of Lost. So its rows may be gone too.
@@ -235,9 +235,9 @@ type Source struct {
 	// server_id on MariaDB. Empty before the first connection.
 	SourceID string `json:"source_id,omitempty"`
 
-	// Heartbeat is the interval at which an idle source sends heartbeats. 0: none or unknown. Then
+	// HeartbeatPeriod is the interval at which an idle source sends heartbeats. 0: none or unknown. Then
 	// Silence does not show that the source has failed.
-	Heartbeat Duration `json:"heartbeat,omitempty"`
+	HeartbeatPeriod Duration `json:"heartbeat_period,omitempty"`
 	// Silence is the time since the last event or heartbeat from the source. Nil: the sidecar does
 	// not know it yet.
 	Silence *Duration `json:"silence,omitempty"`
@@ -404,13 +404,13 @@ func (s *State) IsPastStrictError(src *Source) bool {
 	return src.SQLErrno == OutOfOrderGTID && !s.GTIDStrict
 }
 
-// Run identifies the run of the server. It is the end of Boot: the start time that the server keeps
+// BootID identifies the run of the server. It is the end of Boot: the start time that the server keeps
 // for UUID_SHORT(), which no change of its clock affects. It is empty if that is unknown.
-func (s *State) Run() string { return s.Boot[strings.LastIndexByte(s.Boot, '-')+1:] }
+func (s *State) BootID() string { return s.Boot[strings.LastIndexByte(s.Boot, '-')+1:] }
 
 // RestartedSince is the only definition of a restart: the reading is from another run than the
 // known one. It is false if no run is known.
-func (s *State) RestartedSince(run string) bool { return s != nil && run != "" && s.Run() != run }
+func (s *State) RestartedSince(run string) bool { return s != nil && run != "" && s.BootID() != run }
 
 // UsesSemiSync says that a replica acknowledges what it receives, or will when it connects. A
 // running IO thread keeps the setting with which it started (MySQL's semisync_replica.cc).

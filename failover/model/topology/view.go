@@ -46,7 +46,7 @@ type View struct {
 }
 
 // Allow returns the time limit for work on a server: its limit on loopback, and 30 round trips. The
-// longest sequences, a rehearsal and the handshake of a replica, need fewer.
+// longest sequences, a preflight and the handshake of a replica, need fewer.
 func Allow(limit time.Duration, roundTrip Duration) time.Duration { return limit + 30*roundTrip.D() }
 
 // RoundTrip returns the longest round trip from a sidecar to the instance; zero if none is known.

@@ -16,7 +16,7 @@ import (
 
 // addAdvice replaces all proposals in a verdict with actions that an operator can follow now. While
 // clients cannot write, the findings of the primary have the actions that restore writes.
-func addAdvice(c *assess.Cluster, v *model.Verdict) {
+func addAdvice(c *assess.Cluster, v *model.Examination) {
 	v.Writes.Actions = advise(c, v.Writes.Actions)
 	for n := range v.Findings {
 		switch x := &v.Findings[n]; {
@@ -77,7 +77,7 @@ func dryRun(c *assess.Cluster, a advice.Action) (no *model.Refusal) {
 
 func refusalOf(c *assess.Cluster, r model.Request) *model.Refusal {
 	r.ID = "advice"
-	d := decideByState(c.With(func(x *model.Case) { x.Request = &r }), nil)
+	d := decideByState(c.With(func(x *model.Input) { x.Request = &r }), nil)
 	if d.Intent != nil {
 		return nil
 	}

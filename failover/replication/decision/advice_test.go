@@ -19,8 +19,8 @@ import (
 	"github.com/remora-ha/remora/test/scene"
 )
 
-func blockedBy(b model.Blockage) func(*model.Case) {
-	return func(c *model.Case) {
+func blockedBy(b model.Blockage) func(*model.Input) {
+	return func(c *model.Input) {
 		b.At = c.Snapshot.TakenAt
 		c.Heartbeats.Blockages = []model.Blockage{b}
 	}

@@ -11,7 +11,7 @@ import (
 
 // benchmarkExamine calls Examine for 3,000 clusters, as a leader does after a change of all
 // clusters.
-func benchmarkExamine(b *testing.B, c *model.Case, wanted bool) {
+func benchmarkExamine(b *testing.B, c *model.Input, wanted bool) {
 	const clusters = 3000
 	b.ReportAllocs()
 	for b.Loop() {

@@ -47,7 +47,7 @@ func decideByState(c *assess.Cluster, findings []model.Finding) model.Decision {
 		return decideOperatorsChoice(c, o)
 	}
 	for _, x := range findings {
-		if x.Instance == c.PrimaryAddr && (x.Recovery == model.KindFailover || c.Dead(c.PrimaryAddr)) {
+		if x.Instance == c.PrimaryAddr && (x.Recovery == model.KindFailover || c.IsDead(c.PrimaryAddr)) {
 			return decideFailover(c, x)
 		}
 	}
@@ -118,7 +118,7 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 
 // keepsAcknowledged says that a failover which passes all rules loses no acknowledged transaction.
 func keepsAcknowledged(c *assess.Cluster) bool {
-	return c.Primary.WasRead() && (&rehearsal{Cluster: c}).whyLoss() == nil
+	return c.Primary.WasRead() && (&preflight{Cluster: c}).whyLoss() == nil
 }
 
 // refuseReplacing says why a failover of this primary needs force, whatever the candidate is.
@@ -186,7 +186,7 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 	}
 	if kind == model.KindFailover {
 		in.LastWritable, in.WasUnsynced = lastWritable(c), c.Primary.WasRead() && c.Primary.MayLoseCommits
-		in.WasDead, in.FromRun, in.HasHostSurvived = c.Dead(c.PrimaryAddr), c.Primary.Run(), hasHostSurvived(c)
+		in.WasDead, in.FromBootID, in.HasHostSurvived = c.IsDead(c.PrimaryAddr), c.Primary.BootID(), hasHostSurvived(c)
 	}
 	if kind == model.KindSwitchover {
 		in.Deadline = c.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(c).D())
@@ -202,7 +202,7 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 func lastWritable(c *assess.Cluster) time.Time {
 	stopped, lastCommit := c.ObservedWriter.Writes.All, c.Writability().SeenCommits().Last
 	hasWorked := !stopped.IsZero() || c.ObservedWriter.Writes.Last.IsNormal()
-	isDead := c.Dead(c.PrimaryAddr) && c.Primary.TakesChanges()
+	isDead := c.IsDead(c.PrimaryAddr) && c.Primary.TakesChanges()
 	isMeasured := c.Heartbeats.Primary == c.PrimaryAddr && !c.Heartbeats.CommittedAt.IsZero()
 	switch {
 	case !isDead && c.Writability().StallOf() == nil && stopped.IsZero():

@@ -405,7 +405,7 @@ func TestAnotherServerIsNeitherChangedNorUsed(t *testing.T) {
 	b = scene.Primary("a").Replica("b").Replica("c").Kill("a").Replaced("a").Begin()
 	for _, stage := range plan.Remaining(b.Assessed()) {
 		for _, step := range stage {
-			if step.Target == scene.At("a") && step.Act != model.CommitRoute {
+			if step.Target == scene.At("a") && step.Kind != model.CommitRoute {
 				t.Errorf("the failover includes %s", step)
 			}
 		}

@@ -10,14 +10,14 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Examine returns all results for a case: findings, decision, the steps of the open or proposed
+// Examine returns all results for an input: findings, decision, the steps of the open or proposed
 // intent, and repairs.
-func Examine(c *assess.Cluster) model.Verdict {
-	v := model.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.Analyze(c),
+func Examine(c *assess.Cluster) model.Examination {
+	v := model.Examination{Cluster: c.Snapshot.Cluster, Findings: diagnosis.Analyze(c),
 		Repairs: repair.Repairs(c)}
 	v.Writes, v.Blockers = diagnosis.ClientWrites(c), diagnosis.HeldBack(c)
 	v.Site = diagnosis.DescribeSite(c)
-	v.Readiness = rehearse(c, v.Blockers)
+	v.Readiness = runPreflight(c, v.Blockers)
 	v.State = diagnosis.StateOf(c, &v)
 	v.Blockers = append(xslices.Filter(v.Blockers, isIntended), v.Readiness.Obstacles...)
 	v.Warnings = diagnosis.Warnings(c, &v)
@@ -54,5 +54,5 @@ func Proposing(c *assess.Cluster, proposed *model.Intent) *assess.Cluster {
 			in.Epoch = max(in.Epoch, p.Epoch+1)
 		}
 	}
-	return c.With(func(x *model.Case) { x.Intent, x.Request = &in, nil })
+	return c.With(func(x *model.Input) { x.Intent, x.Request = &in, nil })
 }

@@ -79,7 +79,7 @@ func TestTranscripts(t *testing.T) {
 
 func fenced(b *scene.Builder) *scene.Builder { b.Perform(plan.Remaining(b.Assessed())[0]); return b }
 
-func transcript(c *model.Case) string {
+func transcript(c *model.Input) string {
 	var w strings.Builder
 	v := decision.Examine(assess.Of(c))
 	for _, l := range topology.Lines(&c.Snapshot) {

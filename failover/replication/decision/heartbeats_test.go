@@ -58,7 +58,7 @@ func TestOnlyOneOfTwoReplicasWithTheSameIDIsMoved(t *testing.T) {
 	b.Inst("d").State.ServerID = b.Inst("c").State.ServerID
 	v := decision.Examine(assess.Of(&b.Kill("a").
 		Ask(model.Request{Kind: model.KindFailover, Force: true, To: scene.At("b")}).Case))
-	moved := slices.DeleteFunc(slices.Concat(v.Plan...), func(s model.Step) bool { return s.Act != model.Repoint })
+	moved := slices.DeleteFunc(slices.Concat(v.Plan...), func(s model.Step) bool { return s.Kind != model.Repoint })
 	if len(moved) != 1 {
 		t.Errorf("the plan is %v", v.Plan)
 	}

@@ -65,7 +65,7 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 	}
 	b.Returns("a")
 	for _, s := range repair.Repairs(b.Assessed()) {
-		if s.Act == model.Repoint && s.Target == scene.At("a") {
+		if s.Kind == model.Repoint && s.Target == scene.At("a") {
 			t.Errorf("it would %s: %s", s, s.Reason)
 		}
 	}

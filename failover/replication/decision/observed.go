@@ -64,7 +64,7 @@ func PlanTakingProxies(c *assess.Cluster) model.ManagePlan {
 		return t
 	case c.PrimaryAddr == "":
 		return t
-	case c.Dead(c.PrimaryAddr):
+	case c.IsDead(c.PrimaryAddr):
 		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will try to fail over at once.",
 			c.PrimaryAddr))
 	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
@@ -124,7 +124,7 @@ func PlanRelease(c *assess.Cluster) model.ManagePlan {
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
 	case c.Intent != nil:
 		refuse("open_intent", "wait for the running recovery to finish", "%s %s is in progress", c.Intent.Kind, c.Intent.ID)
-	case c.Sites().IsSiteClosed():
+	case c.Sites().IsChangingRole():
 		refuse("site", "see `remora status`", "the state of this site is %s", c.Site.State)
 	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
 		refuse("primary", "first follow the advice in `remora status` to restore "+
@@ -167,5 +167,5 @@ func LeftInStores(c *assess.Cluster) (list []string) {
 
 // asActive assesses the cluster as if nothing prevented automatic actions.
 func asActive(c *assess.Cluster) *assess.Cluster {
-	return c.With(func(x *model.Case) { x.Paused, x.Observed, x.Request = nil, false, nil })
+	return c.With(func(x *model.Input) { x.Paused, x.Observed, x.Request = nil, false, nil })
 }

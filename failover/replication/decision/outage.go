@@ -15,7 +15,7 @@ import (
 // OutageOf describes an outage of the primary for the history, in case it ends without a failover.
 // It is nil if the primary commits, or if clients write at another site. `why` says why there is no
 // failover.
-func OutageOf(c *assess.Cluster, v *model.Verdict) (in *model.Intent, why string) {
+func OutageOf(c *assess.Cluster, v *model.Examination) (in *model.Intent, why string) {
 	if v.Writes.Possible == model.WritesElsewhere {
 		return nil, ""
 	}
@@ -49,7 +49,7 @@ func OutageOf(c *assess.Cluster, v *model.Verdict) (in *model.Intent, why string
 }
 
 // blockedBy returns an outage if no client can write and a finding has one of the codes.
-func blockedBy(c *assess.Cluster, v *model.Verdict, codes ...model.Code) *model.Intent {
+func blockedBy(c *assess.Cluster, v *model.Examination, codes ...model.Code) *model.Intent {
 	n := slices.IndexFunc(v.Findings, func(x model.Finding) bool { return slices.Contains(codes, x.Problem()) })
 	if n < 0 || v.Writes.Possible != model.WritesImpossible {
 		return nil
@@ -92,7 +92,7 @@ func unsyncedRestart(c *assess.Cluster) *model.Intent {
 	if c.Intent != nil || !i.Fresh() || i.TakesChanges() {
 		return nil
 	}
-	if !i.MayLoseCommits || c.Writability().SetReadOnlyManually() != nil {
+	if !i.MayLoseCommits || c.Writability().WhyReadOnlyOnPurpose() != nil {
 		return nil
 	}
 	outage := diagnosis.RecoveryForFinding(c,
@@ -104,7 +104,7 @@ func unsyncedRestart(c *assess.Cluster) *model.Intent {
 
 // suppressedActions decides again as if nothing prevented automatic actions. It is nil if that
 // makes no difference.
-func suppressedActions(c *assess.Cluster, v *model.Verdict) *model.Suppressed {
+func suppressedActions(c *assess.Cluster, v *model.Examination) *model.Suppressed {
 	if c.Activity().RefuseInactive() == nil {
 		return nil
 	}
@@ -123,7 +123,7 @@ func suppressedActions(c *assess.Cluster, v *model.Verdict) *model.Suppressed {
 
 // SuppressedIn describes a suppressed failover for the history. `why` is the reason. It is nil if
 // Remora would start none.
-func SuppressedIn(c *assess.Cluster, v *model.Verdict) (in *model.Intent, why string) {
+func SuppressedIn(c *assess.Cluster, v *model.Examination) (in *model.Intent, why string) {
 	if v.Suppressed == nil || v.Suppressed.Recovery == nil {
 		return nil, ""
 	}

@@ -69,7 +69,9 @@ func RefuseDuringRecovery(c *assess.Cluster) *model.Refusal {
 }
 
 // HasPassed says that the open recovery has passed its point of no return.
-func HasPassed(c *assess.Cluster) bool { return c.Routed() || plan.NewPlanner(c).Passed() }
+func HasPassed(c *assess.Cluster) bool {
+	return c.IsNewRouteCommitted() || plan.NewPlanner(c).IsPastPointOfNoReturn()
+}
 
 // DescribeCancel is [plan.DescribeCancel].
 func DescribeCancel(c *assess.Cluster) (effect string, ends bool) { return plan.DescribeCancel(c) }
@@ -115,7 +117,7 @@ func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 
 func refuseOverride(c *assess.Cluster) *model.Refusal {
 	in, req, no := c.Intent, c.Request, RefuseDuringRecovery(c)
-	hasFailed := c.Dead(in.From) || c.Loss().HasLostData().Answer == assess.Yes
+	hasFailed := c.IsDead(in.From) || c.Loss().HasLostData().Answer == assess.Yes
 	switch {
 	case req.Kind != model.KindFailover || !req.Force || req.To == in.From:
 		return no

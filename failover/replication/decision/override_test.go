@@ -20,7 +20,7 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 	named.To = scene.At("c")
 	open := func() *scene.Builder { return scene.Primary("a").Replica("b").Replica("c").Kill("a").Begin() }
 	opened := open()
-	for plan.Remaining(assess.Of(&opened.Case))[0][0].Act != model.CommitRoute {
+	for plan.Remaining(assess.Of(&opened.Case))[0][0].Kind != model.CommitRoute {
 		opened.Effect(plan.Remaining(assess.Of(&opened.Case))[0][0])
 	}
 	waits := scene.Primary("a").Replica("b", scene.Has("0-1-99", "0-1-99")).Replica("c").SemiSync(1).Kill("a").Begin()
@@ -84,7 +84,7 @@ func TestOverridingOneRuleAcceptsNoLaterLoss(t *testing.T) {
 		SemiSync(1).Kill("a")
 	b.Ask(model.Request{ID: "r0", Kind: model.KindFailover, Force: true, To: scene.At("b")}).Begin().Kill("b")
 	for _, step := range slices.Concat(decision.Examine(b.Assessed()).Plan...) {
-		if step.Act == model.Promote {
+		if step.Kind == model.Promote {
 			t.Errorf("%s, although only b has an acknowledged transaction", step)
 		}
 	}

@@ -140,7 +140,7 @@ func TestAPausePreventsRepairsExceptFencing(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Orphan("c").Orphan("d").Paused(0)
 	b.Inst("d").State.ReadOnly = false
 	v := decision.Examine(b.Assessed())
-	if len(v.Repairs) != 1 || v.Repairs[0].Act != model.SetReadOnly || v.Repairs[0].Target != scene.At("d") {
+	if len(v.Repairs) != 1 || v.Repairs[0].Kind != model.SetReadOnly || v.Repairs[0].Target != scene.At("d") {
 		t.Errorf("repairs: %v", v.Repairs)
 	}
 	if got := v.Suppressed.Actions(); len(got) == 0 || !strings.Contains(strings.Join(got, "; "), "c:3306") {

@@ -70,7 +70,7 @@ func TestACaseSurvivesJSON(t *testing.T) {
 		if scene.OneOf(t, "begin", false, true) {
 			b.Commit()
 		}
-		var read model.Case
+		var read model.Input
 		if err := json.NewDecoder(strings.NewReader(scene.ToJSON(b.Case))).Decode(&read); err != nil {
 			t.Fatal(err)
 		}

@@ -20,18 +20,18 @@ import (
 // expiryWarning is how long before its end a certificate or a password causes a warning.
 const expiryWarning = 14 * 24 * time.Hour
 
-// rehearse plans the failover for "the primary dies now", and compares each step with what the
+// runPreflight plans the failover for "the primary dies now", and compares each step with what the
 // tests have found. `blockers` are those of [diagnosis.HeldBack].
-func rehearse(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
+func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	switch {
 	case c.Intent != nil:
 		return model.NewReadiness(model.ReadinessUnknown, fmt.Sprintf("a %s is in progress", c.Intent.Kind))
 	case c.PrimaryAddr == "":
 		return model.NewReadiness(model.ReadinessUnknown, "the cluster has no primary yet")
 	}
-	x := rehearsal{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended)}
+	x := preflight{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended)}
 	isTested := slices.ContainsFunc(c.ServerTests, func(t model.ServerTest) bool {
-		return t.HasProblem() || !t.Rehearsed.At.IsZero()
+		return t.HasProblem() || !t.Preflight.At.IsZero()
 	})
 	if isTested && !diagnosis.NeedsFailover(c) {
 		x.tryPlan()
@@ -47,7 +47,7 @@ func rehearse(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 			"; otherwise %s", r.Message))
 	}
 	promotion.CompleteRefusals(c.Snapshot.Cluster, x.obstacles)
-	r.Target, r.Obstacles, r.RehearsedAt, r.Warnings = x.target, x.obstacles, x.testedAt,
+	r.Target, r.Obstacles, r.PreflightAt, r.Warnings = x.target, x.obstacles, x.testedAt,
 		append(x.warnings, expiries(c)...)
 	return r
 }
@@ -57,8 +57,8 @@ func isIntended(r model.Refusal) bool {
 	return r.Rule == model.RuleManual || r.Rule == model.RulePaused || r.Rule == model.RuleObserved
 }
 
-// rehearsal collects what a failover would meet.
-type rehearsal struct {
+// preflight collects what a failover would meet.
+type preflight struct {
 	*assess.Cluster
 	target    topology.Addr
 	testedAt  time.Time // zero: a server of the plan has not been tested
@@ -67,19 +67,19 @@ type rehearsal struct {
 }
 
 // result is the readiness if automatic failovers are on.
-func (x *rehearsal) result() model.Readiness {
+func (x *preflight) result() model.Readiness {
 	switch {
 	case len(x.obstacles) > 0:
 		return model.NewReadiness(model.NotReady, diagnosis.MainObstacle(x.obstacles))
 	case x.testedAt.IsZero():
-		return model.NewReadiness(model.ReadinessUnknown, "the rehearsal has not finished")
+		return model.NewReadiness(model.ReadinessUnknown, "the preflight has not finished")
 	case x.whyLoss() != nil:
 		return model.NewReadiness(model.ReadyWithLoss, x.whyLoss().String())
 	}
 	return model.NewReadiness(model.ReadyWithoutLoss, "")
 }
 
-func (x *rehearsal) add(list ...model.Refusal) {
+func (x *preflight) add(list ...model.Refusal) {
 	for _, r := range list {
 		if !slices.ContainsFunc(x.obstacles, func(o model.Refusal) bool { return o.Message == r.Message }) {
 			x.obstacles = append(x.obstacles, r)
@@ -87,15 +87,15 @@ func (x *rehearsal) add(list ...model.Refusal) {
 	}
 }
 
-func (x *rehearsal) fail(remedy, format string, args ...any) {
-	x.add(model.Refusal{Rule: "rehearsal", Message: fmt.Sprintf(format, args...), Remedy: remedy})
+func (x *preflight) fail(remedy, format string, args ...any) {
+	x.add(model.Refusal{Rule: "preflight", Message: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
 // tryPlan examines the servers on which the failover has a step.
-func (x *rehearsal) tryPlan() {
+func (x *preflight) tryPlan() {
 	c := x.Cluster
 	if c.Request != nil {
-		c = c.With(func(input *model.Case) { input.Request = nil })
+		c = c.With(func(input *model.Input) { input.Request = nil })
 	}
 	ch := promotion.Choose(c, promotion.Criteria{Kind: model.KindFailover})
 	if x.add(ch.Refusals...); !ch.Ok() {
@@ -113,12 +113,12 @@ func (x *rehearsal) tryPlan() {
 	x.findStoppedAppliers()
 	for _, step := range slices.Concat(forecast(c, *newIntent(c, model.KindFailover, &ch, ""))...) {
 		i := c.Server(step.Target)
-		if i == nil || i == c.Primary || step.Act.Info().Executor == model.ByLedger {
+		if i == nil || i == c.Primary || step.Kind.Info().Executor == model.ByLedger {
 			continue
 		}
 		x.add(c.Preflight().WhyStepsFail(i)...)
-		if t := cmp.Or(c.Preflight().LastTest(i.Addr), &model.ServerTest{}); t.Rehearsed.At.Before(x.testedAt) {
-			x.testedAt = t.Rehearsed.At
+		if t := cmp.Or(c.Preflight().LastTest(i.Addr), &model.ServerTest{}); t.Preflight.At.Before(x.testedAt) {
+			x.testedAt = t.Preflight.At
 		}
 	}
 	if nodes := c.Probes().SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
@@ -129,7 +129,7 @@ func (x *rehearsal) tryPlan() {
 
 // findStoppedAppliers warns about replicas that may be the only ones to receive a transaction, and
 // whose applier a failover does not start.
-func (x *rehearsal) findStoppedAppliers() {
+func (x *preflight) findStoppedAppliers() {
 	for _, i := range x.SemiSync().Acknowledgers(x.PrimaryAddr) {
 		if i.Record.Held.Applier && x.Policy.Durability == policy.SemiSync {
 			x.warnings = append(x.warnings, fmt.Sprintf("%s acknowledges commits, but its SQL thread was stopped manually; "+
@@ -139,7 +139,7 @@ func (x *rehearsal) findStoppedAppliers() {
 }
 
 // compareRights warns about application users whose accounts differ on the future primary.
-func (x *rehearsal) compareRights() {
+func (x *preflight) compareRights() {
 	now, then := x.Preflight().LastTest(x.PrimaryAddr), x.Preflight().LastTest(x.target)
 	if now == nil || then == nil {
 		return
@@ -147,8 +147,8 @@ func (x *rehearsal) compareRights() {
 	var users []string
 	for _, p := range x.Snapshot.Proxies {
 		for _, user := range p.Users {
-			a, isOnPrimary := now.Rehearsed.Rights[user]
-			if b, isOnTarget := then.Rehearsed.Rights[user]; isOnPrimary && isOnTarget && a != b &&
+			a, isOnPrimary := now.Preflight.Rights[user]
+			if b, isOnTarget := then.Preflight.Rights[user]; isOnPrimary && isOnTarget && a != b &&
 				!slices.Contains(users, user) {
 				users = append(users, user)
 			}
@@ -161,7 +161,7 @@ func (x *rehearsal) compareRights() {
 }
 
 // tryProxies examines whether each proxy would drop the old primary and use the new one.
-func (x *rehearsal) tryProxies() {
+func (x *preflight) tryProxies() {
 	for _, p := range x.Snapshot.Proxies {
 		switch {
 		case p.RoutesNothing():
@@ -183,7 +183,7 @@ func (x *rehearsal) tryProxies() {
 }
 
 // tryTargetIn examines whether a proxy can connect to the future primary.
-func (x *rehearsal) tryTargetIn(p *topology.Proxy) {
+func (x *preflight) tryTargetIn(p *topology.Proxy) {
 	if f, ok := xslices.Find(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target }); ok {
 		x.fail("check the accounts and the TLS settings of ProxySQL", "ProxySQL on %s fails to use %s, which would be "+
 			"promoted (error %d)", p.Node, x.target, f.Errno)
@@ -197,7 +197,7 @@ func (x *rehearsal) tryTargetIn(p *topology.Proxy) {
 }
 
 // trySidecars examines the voters, because the leader may fail together with the primary.
-func (x *rehearsal) trySidecars() {
+func (x *preflight) trySidecars() {
 	for _, s := range x.Snapshot.Sidecars {
 		if len(s.Problems) > 0 {
 			x.fail("fix the problem on that node", "the sidecar on %s could not lead a failover: %s", s.Node, s.Problems[0])
@@ -206,7 +206,7 @@ func (x *rehearsal) trySidecars() {
 		for _, refused := range []topology.Refusals{l.Servers, l.Replication} {
 			if !s.Leads && refused.Count > 0 && x.Server(refused.First).Fresh() && x.Record(refused.First).Cloning == nil {
 				cause := model.CauseOn(refused.First, refused.Cause, time.Time{}).Quoting(refused.Error)
-				x.add(model.Refusal{Rule: "rehearsal", Causes: []model.Cause{cause}, Remedy: assess.RemedyFor(refused.Cause),
+				x.add(model.Refusal{Rule: "preflight", Causes: []model.Cause{cause}, Remedy: assess.RemedyFor(refused.Cause),
 					Message: fmt.Sprintf("the sidecar on %s cannot log in to %s", s.Node, refused)})
 			}
 		}
@@ -217,8 +217,8 @@ func (x *rehearsal) trySidecars() {
 	}
 }
 
-// tryHooks examines the hooks that can stop a failover. A rehearsal never runs them.
-func (x *rehearsal) tryHooks() {
+// tryHooks examines the hooks that can stop a failover. A preflight never runs them.
+func (x *preflight) tryHooks() {
 	command := "remora hooks test " + x.Snapshot.Cluster
 	for _, h := range x.BlockingHooks {
 		switch {
@@ -233,7 +233,7 @@ func (x *rehearsal) tryHooks() {
 }
 
 // whyLoss says why a failover can lose acknowledged transactions; nil if it cannot.
-func (x *rehearsal) whyLoss() *reason.Reason {
+func (x *preflight) whyLoss() *reason.Reason {
 	switch {
 	case x.Policy.Durability != policy.SemiSync:
 		return reason.New("the policy sets `durability: async`")
@@ -255,7 +255,7 @@ func (x *rehearsal) whyLoss() *reason.Reason {
 func expiries(c *assess.Cluster) (list []string) {
 	seen := map[string]bool{}
 	for _, t := range c.ServerTests {
-		for _, e := range t.Rehearsed.Expiries {
+		for _, e := range t.Preflight.Expiries {
 			left := e.At.Sub(c.Snapshot.TakenAt)
 			if left < expiryWarning && !seen[e.Subject] && c.Server(t.Instance).Fresh() {
 				seen[e.Subject] = true

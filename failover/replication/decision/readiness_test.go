@@ -16,7 +16,7 @@ import (
 func TestReadiness(t *testing.T) {
 	tested := func(name string, found model.ServerTest) func(*scene.Builder) {
 		return func(b *scene.Builder) {
-			found.Instance, found.At, found.Rehearsed.At = scene.At(name), scene.Noon, scene.Noon
+			found.Instance, found.At, found.Preflight.At = scene.At(name), scene.Noon, scene.Noon
 			b.Case.ServerTests[strings.Index("abc", name)] = found
 		}
 	}
@@ -25,7 +25,7 @@ func TestReadiness(t *testing.T) {
 		return func(b *scene.Builder) { tested("b", found)(b); tested("c", found)(b) }
 	}
 	expires := func(in time.Duration) func(*scene.Builder) {
-		return tested("b", model.ServerTest{Rehearsed: model.Rehearsed{
+		return tested("b", model.ServerTest{Preflight: model.Preflight{
 			Expiries: []model.Expiry{{Subject: "the password of repl", At: scene.Noon.Add(in)}}}})
 	}
 	unfenced := func(b *scene.Builder) {
@@ -60,7 +60,7 @@ func TestReadiness(t *testing.T) {
 
 		"an acknowledger does not apply": {func(b *scene.Builder) {
 			b.Replica("d", scene.Threads(topology.ThreadYes, topology.ThreadNo)).SemiSync(1).
-				Tested("d", model.ServerTest{Rehearsed: model.Rehearsed{At: scene.Noon}})
+				Tested("d", model.ServerTest{Preflight: model.Preflight{At: scene.Noon}})
 		},
 			model.ReadyWithoutLoss, "", 1},
 		"a backup locks both replicas": {both(model.ServerTest{Write: "a lock", IsLocked: true}),
@@ -69,7 +69,7 @@ func TestReadiness(t *testing.T) {
 		"an application has other rights": {func(b *scene.Builder) {
 			b.Case.Snapshot.Proxies[0].Users = []string{"app"}
 			for n := range b.Case.ServerTests {
-				b.Case.ServerTests[n].Rehearsed.Rights = map[string]uint16{"app": uint16(min(n, 1)), "other": uint16(n)}
+				b.Case.ServerTests[n].Preflight.Rights = map[string]uint16{"app": uint16(min(n, 1)), "other": uint16(n)}
 			}
 		}, model.ReadyWithoutLoss, "", 1},
 		"a proxy allows no connection": {func(b *scene.Builder) {
@@ -87,7 +87,7 @@ func TestReadiness(t *testing.T) {
 	} {
 		b := scene.Three().SemiSync(1)
 		for _, server := range []string{"a", "b", "c"} {
-			b.Tested(server, model.ServerTest{Rehearsed: model.Rehearsed{At: scene.Noon}})
+			b.Tested(server, model.ServerTest{Preflight: model.Preflight{At: scene.Noon}})
 		}
 		tt.change(b)
 		if r := decision.Examine(b.Assessed()).Readiness; r.Level != tt.want || !strings.Contains(r.Message, tt.words) ||
@@ -97,7 +97,7 @@ func TestReadiness(t *testing.T) {
 	}
 }
 
-func TestAFailedRehearsalPreventsNoFailover(t *testing.T) {
+func TestAFailedPreflightPreventsNoFailover(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Tested("b", model.ServerTest{Failure: "x509: certificate has expired"}).
 		Kill("a")
 	if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil {

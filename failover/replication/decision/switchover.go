@@ -50,7 +50,7 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 	checks := []assess.Precondition{assess.MetCheck("no open recovery", "no recovery is running in cluster %s",
 		c.Snapshot.Cluster)}
 	switch {
-	case c.Sites().IsSiteClosed():
+	case c.Sites().IsChangingRole():
 		checks = append(checks, assess.FailedCheck("site", model.Refusal{Rule: "site",
 			Message: fmt.Sprintf("the state of this site is %s", c.Site.State), Remedy: "wait for the end of the site switch"}))
 	case c.Primary.ManagedBy() != "":
@@ -85,7 +85,7 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 
 // insteadOfSwitchover says what to do if the primary cannot be read.
 func insteadOfSwitchover(c *assess.Cluster) string {
-	if !c.Dead(c.PrimaryAddr) {
+	if !c.IsDead(c.PrimaryAddr) {
 		return fmt.Sprintf("check `remora status %s`; if the primary is down, run `remora failover %s`", c.Snapshot.Cluster,
 			c.Snapshot.Cluster)
 	}
@@ -108,7 +108,7 @@ func ProxyChecks(c *assess.Cluster) []assess.Precondition {
 		case p.Conflict != "":
 			behind = append(behind, fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict))
 		case p.RoutesNothing(): // its writer is fenced after a restart
-			cause, _ := diagnosis.ClosedProxy(c, p)
+			cause, _ := diagnosis.WhyProxyBlocks(c, p)
 			off = append(off, phrase.Clause(cause.String()))
 		case p.SidecarProblem != "": // clients would wait until its lease has expired
 			behind = append(behind, p.DescribeProblem())
@@ -116,7 +116,7 @@ func ProxyChecks(c *assess.Cluster) []assess.Precondition {
 			behind, lost = append(behind, fmt.Sprintf("the sidecar on %s is not reporting (last report %s)", p.Node,
 				c.Ago(p.Seen))), append(lost, p.Node)
 		case p.Hung:
-			cause, actions := diagnosis.ClosedProxy(c, p)
+			cause, actions := diagnosis.WhyProxyBlocks(c, p)
 			behind, hung = append(behind, phrase.Clause(cause.String())), append(hung, phrase.Clause(advise(c, actions)[0].Text))
 		case p.Agent && p.Epoch == 0 && p.Error == "": // among hundreds, one is always starting
 			off = append(off, fmt.Sprintf("agent %s is starting", p.Node))

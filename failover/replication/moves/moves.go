@@ -44,7 +44,7 @@ func sourceOf(c *assess.Cluster, m model.Move) topology.Addr {
 	last := cmp.Or(c.SourceOf(m.Instance), c.Record(m.Instance).Manual.Source)
 	// The primary may have changed while the replica was stopped or detached. A source that is only
 	// slow to answer stays the source.
-	if c.Server(last).WasRead() && !c.Dead(last) && c.ReplicatesFrom(last, c.PrimaryAddr) {
+	if c.Server(last).WasRead() && !c.IsDead(last) && c.ReplicatesFrom(last, c.PrimaryAddr) {
 		return last
 	}
 	return c.PrimaryAddr
@@ -80,7 +80,7 @@ func stepsOf(c *assess.Cluster, m model.Move) ([]model.Step, *model.Refusal) {
 }
 
 func stop(i *assess.Server) model.Step {
-	return model.Step{Act: model.StopReplica, Target: i.Addr, Reason: fmt.Sprintf("%s stops replicating", i.Addr)}
+	return model.Step{Kind: model.StopReplica, Target: i.Addr, Reason: fmt.Sprintf("%s stops replicating", i.Addr)}
 }
 
 // acknowledges says that a replica may have the only copy of acknowledged transactions apart from
@@ -112,7 +112,7 @@ func copyRelayLog(c *assess.Cluster, i *assess.Server) (steps []model.Step) {
 			needed--
 			continue
 		}
-		steps = append(steps, model.Step{Act: model.CatchUp, Target: o.Addr, Until: src.Received.Set(),
+		steps = append(steps, model.Step{Kind: model.CatchUp, Target: o.Addr, Until: src.Received.Set(),
 			Wait: c.Policy.Lag.Max + margin, Reason: fmt.Sprintf("%s must apply the transactions that %s has "+
 				"acknowledged", o.Addr, i.Addr)})
 	}
@@ -126,7 +126,7 @@ func handOver(c *assess.Cluster, i *assess.Server, others ...*assess.Server) (st
 	switch isRunning := src != nil && (src.IO != topology.ThreadNo ||
 		(src.SQL == topology.ThreadYes && !i.HasApplied(src.Received))); {
 	case isRunning && acknowledges(c, i):
-		steps = append(steps, model.Step{Act: model.Drain, Target: i.Addr, Wait: c.Policy.Lag.Max + margin,
+		steps = append(steps, model.Step{Kind: model.ApplyRelayLog, Target: i.Addr, Wait: c.Policy.Lag.Max + margin,
 			Reason: fmt.Sprintf("%s must stop its IO thread and apply the transactions that it has acknowledged", i.Addr)})
 	case isRunning:
 		steps = append(steps, stop(i))
@@ -135,7 +135,7 @@ func handOver(c *assess.Cluster, i *assess.Server, others ...*assess.Server) (st
 	}
 	for _, o := range others {
 		if len(steps) > 0 || !o.HasApplied(i.Executed) {
-			steps = append(steps, model.Step{Act: model.CatchUp, Target: o.Addr, Until: i.Executed.Set(),
+			steps = append(steps, model.Step{Kind: model.CatchUp, Target: o.Addr, Until: i.Executed.Set(),
 				Wait: c.Policy.Lag.Max + margin, Reason: fmt.Sprintf("%s must apply all transactions that %s has "+
 					"executed", o.Addr, i.Addr)})
 		}
@@ -156,7 +156,7 @@ func detach(c *assess.Cluster, i *assess.Server) ([]model.Step, *model.Refusal) 
 		others = otherAcknowledgers(c, i)
 		others = others[:min(len(others), c.SemiSync().WaitCount(c.Primary))]
 	}
-	return append(handOver(c, i, others...), model.Step{Act: model.Detach, Target: i.Addr,
+	return append(handOver(c, i, others...), model.Step{Kind: model.Detach, Target: i.Addr,
 			Reason: fmt.Sprintf("%s will no longer have a replication source and will stay read-only", i.Addr)}),
 		cmp.Or(refuseLastAcknowledger(c, i), refuseDetach(c, i), refuseLag(c, i, acknowledges(c, i)))
 }
@@ -170,10 +170,10 @@ func follow(c *assess.Cluster, i *assess.Server, source topology.Addr) ([]model.
 	if refusal := refuseSource(c, i, source); refusal != nil {
 		return nil, refusal
 	}
-	step := model.Step{Act: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.SemiSync().ReplicaSemiSync(i),
+	step := model.Step{Kind: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.SemiSync().ReplicaSemiSync(i),
 		Model: c.ModelFor(i, source), Reason: fmt.Sprintf("%s replicates from %s", i.Addr, source)}
 	if old == source && src.GTID {
-		step.Act, step.Source = model.StartReplica, src.Addr
+		step.Kind, step.Source = model.StartReplica, src.Addr
 		return []model.Step{step}, nil
 	}
 	if src != nil && c.Server(old).Fresh() && !i.Record.Manual.IsHold() {

@@ -81,7 +81,7 @@ func TestMovesHaveStepsOrARefusal(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, steps, refusal := moves.Plan(assess.Of(&c.b.Case), movesOf(c.moves))
-			got := xslices.Join(steps, ", ", func(s model.Step) string { return string(s.Act) + " " + s.Target.Host() })
+			got := xslices.Join(steps, ", ", func(s model.Step) string { return string(s.Kind) + " " + s.Target.Host() })
 			if refusal != nil {
 				got = refusal.Rule
 			}

@@ -160,8 +160,8 @@ func refuseData(c *assess.Cluster, i, to *assess.Server) *model.Refusal {
 				assess.ClipSet(errant))
 		}
 	}
-	if to.IsDoubted() {
-		return refuse("incomplete", to.Addr, otherSource, "%s", to.Trust.Message)
+	if to.IsTainted() {
+		return refuse("incomplete", to.Addr, otherSource, "%s", to.Integrity.Message)
 	}
 	if src := i.Channel(); src != nil && src.SQLErrno != 0 {
 		return refuse("sql_error", i.Addr, "correct the error first", "the SQL thread on %s stopped with error %d", i.Addr,

@@ -16,7 +16,7 @@ func TestAReplicaThatRestartsInARecoveryIsNotPromoted(t *testing.T) {
 	b := acknowledge(scene.Primary("a").Replica("b").Replica("c").SemiSync(1).Kill("a").Begin())
 	b.Pass(10*time.Second).Restart(time.Second, "b", "c")
 	stage := plan.Remaining(b.Assessed())[0]
-	if stage[0].Act != model.CatchUp || stage[0].Target != scene.At("a") || !stage[0].OnlyWaits {
+	if stage[0].Kind != model.CatchUp || stage[0].Target != scene.At("a") || !stage[0].OnlyWaits {
 		t.Errorf("the next stage is %s: %s", stage, stage[0].Reason)
 	}
 }
@@ -32,7 +32,7 @@ func TestAnOpenFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 		t.Errorf("the next stage is %s: %s", stage, stage[0].Reason)
 	}
 	b.Restart(2*time.Minute, "c")
-	if stage := plan.Remaining(b.Assessed())[0]; stage[0].Act != model.Promote {
+	if stage := plan.Remaining(b.Assessed())[0]; stage[0].Kind != model.Promote {
 		t.Errorf("then the next stage is %s: %s", stage, stage[0].Reason)
 	}
 }
@@ -50,7 +50,7 @@ func TestAMySQLReplicaWithoutGTIDPositioningIsDrainedOnce(t *testing.T) {
 	}
 	for _, stage := range plan.Remaining(b.Assessed()) {
 		for _, step := range stage {
-			if step.Act == model.Drain {
+			if step.Kind == model.ApplyRelayLog {
 				t.Errorf("it is drained again: %s", step)
 			}
 		}

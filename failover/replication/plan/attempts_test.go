@@ -19,9 +19,9 @@ import (
 
 // halfDone contains the states that an interrupted act can leave on a server: one for each pair of
 // statements. Acts that are not in the map change everything with one statement, or nothing.
-var halfDone = map[model.Act][]func(*topology.State, model.Step){
+var halfDone = map[model.StepKind][]func(*topology.State, model.Step){
 	model.StopReceiving: {scene.StopBoth},
-	model.Drain: {
+	model.ApplyRelayLog: {
 		func(st *topology.State, _ model.Step) { st.Sources[0].IO = topology.ThreadNo },
 		scene.StopBoth,
 		// MariaDB applies the relay log of two stopped threads without GTID positioning
@@ -102,7 +102,7 @@ func TestNoStepBlocksTheNextOne(t *testing.T) {
 				if !left {
 					return
 				}
-				for k, half := range halfDone[step.Act] {
+				for k, half := range halfDone[step.Kind] {
 					b := begin()
 					step, _ := stepNumber(t, b, n)
 					if i := b.Case.Snapshot.Instance(step.Target); len(i.State.Sources) > 0 {
@@ -134,7 +134,7 @@ func stepNumber(t *testing.T, b *scene.Builder, n int) (next model.Step, left bo
 }
 
 func TestABlockedTargetIsReplaced(t *testing.T) {
-	drain := model.Step{Act: model.Drain, Target: scene.At("b")}
+	drain := model.Step{Kind: model.ApplyRelayLog, Target: scene.At("b")}
 	begin := func(opts ...scene.Option) *scene.Builder {
 		return scene.Primary("a").Replica("b", scene.Has("0-1-100", "0-1-95")).Replica("c", opts...).
 			Rule("b", policy.ServerRule{Promotion: policy.Prefer}).Kill("a").Begin()
@@ -194,7 +194,7 @@ func TestWithAsyncANewPrimaryDoesNotWaitForMissingReplicas(t *testing.T) {
 		c.b.Kill("a").Rule("b", policy.ServerRule{Promotion: policy.Must}).Begin()
 		for _, stage := range plan.Remaining(assess.Of(&c.b.Case)) {
 			for _, step := range stage {
-				if step.Act == model.Promote && step.SemiSync.String() != c.want {
+				if step.Kind == model.Promote && step.SemiSync.String() != c.want {
 					t.Errorf("%s: semi-sync of the new primary is %s, want %s", c.name, step.SemiSync, c.want)
 				}
 			}

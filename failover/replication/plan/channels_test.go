@@ -14,7 +14,7 @@ func TestARollbackStartsTheStoppedChannelAgain(t *testing.T) {
 	scene.Source(b.Inst("c")).IO = topology.ThreadNo
 	p := plan.NewPlanner(b.Assessed())
 	steps := plan.ReceiveAgain(p)
-	if len(steps) != 1 || steps[0].Target != scene.At("c") || steps[0].Act != model.StartReplica ||
+	if len(steps) != 1 || steps[0].Target != scene.At("c") || steps[0].Kind != model.StartReplica ||
 		steps[0].Source != scene.At("a") {
 		t.Errorf("%+v", steps)
 	}

@@ -29,7 +29,7 @@ func TestDeadlinesUseTheClockOfTheLeader(t *testing.T) {
 	}
 	timeout := policy.Default().Switchover.Timeout.D()
 	b := begun().Pass(timeout - time.Millisecond)
-	if got := plan.Remaining(b.Assessed())[0][0].Act; got != model.CloseProxies {
+	if got := plan.Remaining(b.Assessed())[0][0].Kind; got != model.FenceProxies {
 		t.Errorf("before its time the plan is %s", got)
 	}
 	expectPlan(t, plan.Remaining(assess.Of(&begun().Pass(timeout).Case)), "roll back to a:3306")
@@ -41,11 +41,11 @@ func TestDeadlinesUseTheClockOfTheLeader(t *testing.T) {
 
 func TestReadingsUseTheClockOfTheLeader(t *testing.T) {
 	b := stopReceivers(acknowledge(behind(stale())), "b", "c").Pass(plan.Grace)
-	if first := plan.Remaining(b.Assessed())[0]; first[0].Act == model.CloseProxies {
+	if first := plan.Remaining(b.Assessed())[0]; first[0].Kind == model.FenceProxies {
 		t.Errorf("it waits: %s", first[0].Reason)
 	}
 	b.Case.FirstSeen.Intent = b.Case.Snapshot.TakenAt // the leader has seen the intent only now, so no reading is newer
-	if first := plan.Remaining(b.Assessed())[0]; first[0].Act != model.CloseProxies {
+	if first := plan.Remaining(b.Assessed())[0]; first[0].Kind != model.FenceProxies {
 		t.Errorf("it goes on: %s", first)
 	}
 }

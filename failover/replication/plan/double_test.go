@@ -58,7 +58,7 @@ func TestAFailureDuringARecovery(t *testing.T) {
 			[]string{"proxies: writer fenced", "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
 				"repoint d:3306 to c:3306", "finish"}},
 		{"the candidate dies when the proxies are closed", func(t *testing.T) *scene.Builder {
-			return four().Until(t, model.CloseProxies).Kill("b")
+			return four().Until(t, model.FenceProxies).Kill("b")
 		},
 			[]string{"choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
 				"repoint d:3306 to c:3306", "finish"}},
@@ -76,7 +76,7 @@ func TestAFailureDuringARecovery(t *testing.T) {
 		{"another replica dies", func(t *testing.T) *scene.Builder { return four().Until(t, model.Promote).Kill("c") },
 			[]string{"route writes to b:3306", "repoint d:3306 to b:3306", "finish"}},
 		{"all other replicas die", func(t *testing.T) *scene.Builder {
-			return four().Until(t, model.CloseProxies).Kill("c", "d")
+			return four().Until(t, model.FenceProxies).Kill("c", "d")
 		},
 			[]string{"promote b:3306", "route writes to b:3306", "finish"}},
 		{"the new primary dies when it is routed", func(t *testing.T) *scene.Builder {
@@ -89,7 +89,7 @@ func TestAFailureDuringARecovery(t *testing.T) {
 			return b
 		}, []string{"wait for b:3306 to catch up", "repoint c:3306 to b:3306, repoint d:3306 to b:3306", "finish"}},
 		{"the old primary comes back before the promotion", func(t *testing.T) *scene.Builder {
-			return four().Until(t, model.CloseProxies).Returns("a", scene.Writable())
+			return four().Until(t, model.FenceProxies).Returns("a", scene.Writable())
 		}, []string{"apply the relay log on b:3306, set a:3306 read-only", "promote b:3306", "route writes to b:3306",
 			"repoint a:3306 to b:3306, repoint c:3306 to b:3306, repoint d:3306 to b:3306", "finish"}},
 		{"the old primary comes back after it", func(t *testing.T) *scene.Builder {
@@ -97,29 +97,29 @@ func TestAFailureDuringARecovery(t *testing.T) {
 		}, []string{"route writes to b:3306",
 			"set a:3306 read-only, repoint c:3306 to b:3306, repoint d:3306 to b:3306", "finish"}},
 		{"the old primary comes back when all candidates are dead", func(t *testing.T) *scene.Builder {
-			return four().Until(t, model.CloseProxies).Kill("b", "c", "d").Returns("a", scene.Writable())
+			return four().Until(t, model.FenceProxies).Kill("b", "c", "d").Returns("a", scene.Writable())
 		}, []string{"roll back to a:3306"}},
 		// With semi_sync, transactions that only one server received may be acknowledged. So the plan
 		// waits for it.
 		{"the donor is not read for a while", func(t *testing.T) *scene.Builder {
-			return makeUnread(donorAlone().Until(t, model.CloseProxies), "c")
+			return makeUnread(donorAlone().Until(t, model.FenceProxies), "c")
 		}, []string{"wait for c:3306 to catch up"}},
 		{"the donor is not read for a while, and comes back", func(t *testing.T) *scene.Builder {
-			return makeUnread(donorAlone().Until(t, model.CloseProxies), "c").Returns("c")
+			return makeUnread(donorAlone().Until(t, model.FenceProxies), "c").Returns("c")
 		}, []string{"repoint b:3306 to c:3306", "wait for b:3306 to catch up", "apply the relay log on b:3306",
 			"promote b:3306, repoint c:3306 to b:3306, repoint d:3306 to b:3306", "route writes to b:3306", "finish"}},
 		{"the donor dies", func(t *testing.T) *scene.Builder {
-			return donorAlone().Until(t, model.CloseProxies).Kill("c")
+			return donorAlone().Until(t, model.FenceProxies).Kill("c")
 		},
 			[]string{"wait for c:3306 to catch up"}},
 		{"the donor dies, and the old primary comes back", func(t *testing.T) *scene.Builder {
-			return donorAlone().Until(t, model.CloseProxies).Kill("c").Returns("a", scene.Writable())
+			return donorAlone().Until(t, model.FenceProxies).Kill("c").Returns("a", scene.Writable())
 		}, []string{"repoint b:3306 to a:3306, repoint d:3306 to a:3306", "roll back to a:3306"}},
 		{"the candidate that alone has everything restarts", func(t *testing.T) *scene.Builder {
-			return aheadAlone().Until(t, model.CloseProxies).Kill("c")
+			return aheadAlone().Until(t, model.FenceProxies).Kill("c")
 		}, []string{"wait for c:3306 to catch up"}},
 		{"the candidate that alone has everything is forgotten", func(t *testing.T) *scene.Builder {
-			return aheadAlone().Until(t, model.CloseProxies).Kill("c").Rule("c", policy.ServerRule{Ignore: true})
+			return aheadAlone().Until(t, model.FenceProxies).Kill("c").Rule("c", policy.ServerRule{Ignore: true})
 		}, []string{"choose b:3306 as the new primary", "promote b:3306, repoint d:3306 to b:3306",
 			"route writes to b:3306", "finish"}},
 		{"the candidate dies when others were moved to it", func(t *testing.T) *scene.Builder {
@@ -134,11 +134,11 @@ func TestAFailureDuringARecovery(t *testing.T) {
 		}, []string{"wait for d:3306 to catch up"}},
 		{"the same dies when it was stopped, and a proxy was still open", func(t *testing.T) *scene.Builder {
 			return died(scene.Primary("a").Replica("b").Replica("c").Replica("d").SemiSync(1).Kill("a").Begin().
-				Until(t, model.CloseProxies), "d")
+				Until(t, model.FenceProxies), "d")
 		}, []string{"wait for d:3306 to catch up"}},
 		{"the same dies when it was stopped, and read after the fence", func(t *testing.T) *scene.Builder {
 			b := scene.Primary("a").Replica("b").Replica("c").Replica("d").SemiSync(1).Kill("a").Begin()
-			return died(fencedAt(b, b.Case.Snapshot.TakenAt).Until(t, model.CloseProxies), "d")
+			return died(fencedAt(b, b.Case.Snapshot.TakenAt).Until(t, model.FenceProxies), "d")
 		}, []string{"repoint c:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish"}},
 		{"the candidate of a switchover dies", func(t *testing.T) *scene.Builder {
 			return scene.Primary("a").Replica("b").Replica("c").Ask(model.Request{ID: "s", Kind: model.KindSwitchover,
@@ -181,7 +181,7 @@ func TestTheNewPrimaryDiesBeforeTheFailoverHasEnded(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := scene.Primary("a").Replica("b").Replica("c").Replica("d").Kill("a").Begin().Until(t, model.CommitRoute)
 			if moved {
-				b.Effect(model.Step{Act: model.Repoint, Target: scene.At("c"), Source: scene.At("b")})
+				b.Effect(model.Step{Kind: model.Repoint, Target: scene.At("c"), Source: scene.At("b")})
 			}
 			b.Pass(time.Second).Kill("b")
 			if words := plan.NewPrimaryDeath(b.Assessed()); words != "b:3306 died before the failover finished" {

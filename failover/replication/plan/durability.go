@@ -38,12 +38,12 @@ func isEarly(p *Planner) bool {
 // keeps receiving, because a stop could discard its relay log. A replica that is unsettled is
 // always stopped, which also ends statements that could start it.
 func stopSteps(p *Planner) []model.Step {
-	if p.Policy.Durability != policy.SemiSync || p.Passed() || (isEarly(p) && p.Server(p.In.From).Fresh()) {
+	if p.Policy.Durability != policy.SemiSync || p.IsPastPointOfNoReturn() || (isEarly(p) && p.Server(p.In.From).Fresh()) {
 		return nil
 	}
 	var steps []model.Step
 	for _, i := range p.Servers {
-		if step, may := stopStep(p, i); may && (receivesFromOld(p, i) || p.Activity().IsUnsettled(i)) {
+		if step, may := stopStep(p, i); may && (receivesFromOld(p, i) || p.Activity().HasPendingStatement(i)) {
 			steps = append(steps, step)
 		}
 	}
@@ -70,7 +70,7 @@ func stopStep(p *Planner, i *assess.Server) (model.Step, bool) {
 		return model.Step{}, false
 	}
 	return model.Step{
-		Act: model.StopReceiving, Target: i.Addr, Source: source, Optional: true,
+		Kind: model.StopReceiving, Target: i.Addr, Source: source, Optional: true,
 		Reason: fmt.Sprintf("%s must stop acknowledging writes from %s", i.Addr, p.In.From),
 	}, true
 }
@@ -79,7 +79,7 @@ func stopStep(p *Planner, i *assess.Server) (model.Step, bool) {
 // fence these are only the proxies that report, and only for a short time.
 func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	missing := p.missing()
-	if p.takeOver && !p.Primary.Fresh() && (p.Policy.Durability != policy.SemiSync || !isEarly(p)) {
+	if p.replacesFailedPrimary && !p.Primary.Fresh() && (p.Policy.Durability != policy.SemiSync || !isEarly(p)) {
 		// The old primary sends nothing more, so both waits for a silent proxy can run at the same
 		// time, see [Planner.endConfirmations].
 		silent := p.Fencing().ProxiesKeepingRoute()
@@ -89,7 +89,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 		return nil, ""
 	}
 	words := fmt.Sprintf("ProxySQL on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)
-	if p.Policy.Durability != policy.SemiSync || !p.takeOver {
+	if p.Policy.Durability != policy.SemiSync || !p.replacesFailedPrimary {
 		return missing, words
 	}
 	if why := p.Fencing().WhyMayCommit(); why != nil {
@@ -114,7 +114,7 @@ func (p *Planner) secureFence() {
 	if len(open) == 0 && !p.Fencing().HaveConfirmationsEnded() {
 		open = p.Fencing().ProxiesKeepingRoute()
 	}
-	if p.Policy.Durability != policy.SemiSync || !p.Passed() || len(open) == 0 || p.Fencing().WhyMayCommit() != nil {
+	if p.Policy.Durability != policy.SemiSync || !p.IsPastPointOfNoReturn() || len(open) == 0 || p.Fencing().WhyMayCommit() != nil {
 		return // without the durability fence, earlier stages wait for the proxies
 	}
 	stopped := xslices.Filter(p.Servers, p.Fencing().CanReturn)
@@ -126,17 +126,17 @@ func (p *Planner) secureFence() {
 	var steps []model.Step
 	for _, i := range stopped {
 		switch step, ok := p.release(i); {
-		case ok && (isUrgent || step.Act != model.Detach):
+		case ok && (isUrgent || step.Kind != model.Detach):
 			step.BlocksWrites = step.BlocksWrites && isUrgent
 			steps = append(steps, step)
 		case !ok && i.Record.Held.Receiver:
-			steps = append(steps, model.Step{Act: model.SetSemiSync, Target: i.Addr, Optional: true,
+			steps = append(steps, model.Step{Kind: model.SetSemiSync, Target: i.Addr, Optional: true,
 				SemiSync: &model.SemiSyncPlan{}, Reason: fmt.Sprintf(
 					"%s stays stopped, and must not acknowledge writes from %s when somebody starts it", i.Addr, p.In.From)})
 		}
 	}
 	if len(p.stages) == 0 {
-		p.add(model.Step{Act: model.CloseProxies, Mode: p.In.Mode(), Reason: fmt.Sprintf(
+		p.add(model.Step{Kind: model.FenceProxies, Mode: p.In.Mode(), Reason: fmt.Sprintf(
 			"ProxySQL on %s may still send writes to %s, and %s would acknowledge them after a restart",
 			phrase.List(open), p.In.From, stopped[0].Addr)})
 	}
@@ -149,7 +149,7 @@ func (p *Planner) secureFence() {
 // undoes the promotion: the target has no transaction of its own, so the next plan can treat it as
 // a candidate again. The result says that the route must wait.
 func fenceAgain(p *Planner, ch *promotion.Choice) bool {
-	if p.Policy.Durability != policy.SemiSync || !p.Passed() || p.In.Overrides(model.RuleDurability) ||
+	if p.Policy.Durability != policy.SemiSync || !p.IsPastPointOfNoReturn() || p.In.Overrides(model.RuleDurability) ||
 		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.IsOpenedTo(p.target) }) {
 		return false
 	}
@@ -164,7 +164,7 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 		}
 	}
 	if why := whyTargetMayLack(p, ch); why != nil {
-		steps = append(steps, model.Step{Act: model.SetReadOnly, Target: p.target,
+		steps = append(steps, model.Step{Kind: model.SetReadOnly, Target: p.target,
 			Reason: why.String() + ", so the promotion is repeated"})
 	}
 	if len(steps) > 0 {

@@ -52,7 +52,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 				return
 			}
 			for _, s := range stages[0] {
-				if s.Act == model.Promote || s.Act == model.CommitRoute {
+				if s.Kind == model.Promote || s.Kind == model.CommitRoute {
 					might := 0
 					for _, yes := range receives {
 						if yes {
@@ -66,7 +66,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 						}
 					}
 				}
-				if s.Act == model.CloseProxies {
+				if s.Kind == model.FenceProxies {
 					acknowledge(b)
 					p := b.ProxyOf("s2")
 					p.Epoch, p.Mode = scene.RouteEpoch, topology.Open
@@ -76,11 +76,11 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 					continue
 				}
 				b.Effect(s)
-				if s.Act == model.StopReceiving || s.Act == model.Drain || s.Act == model.Repoint ||
-					s.Act == model.Promote {
+				if s.Kind == model.StopReceiving || s.Kind == model.ApplyRelayLog || s.Kind == model.Repoint ||
+					s.Kind == model.Promote {
 					receives[s.Target] = false
 				}
-				if b.Case.Intent == nil || s.Act == model.CommitRoute {
+				if b.Case.Intent == nil || s.Kind == model.CommitRoute {
 					return
 				}
 			}
@@ -129,13 +129,13 @@ func TestUnderSemiSyncNobodyIsPromotedWithoutAllThatWasReceived(t *testing.T) {
 			}
 			for _, s := range stages[0] {
 				i := b.Case.Snapshot.Instance(s.Target)
-				if s.Act == model.Promote {
+				if s.Kind == model.Promote {
 					promoted++
 					if had := b.Case.Snapshot.State(s.Target).Received(); !had.Contains(all) {
 						t.Fatalf("%s with %s, and %s was received", s, had, all)
 					}
 				}
-				if i != nil && !i.Fresh() && s.Act != model.Retarget && s.Act != model.CommitRoute {
+				if i != nil && !i.Fresh() && s.Kind != model.Retarget && s.Kind != model.CommitRoute {
 					waited++
 					continue // the step fails, because the server does not answer
 				}
@@ -160,4 +160,4 @@ func TestUnderSemiSyncNobodyIsPromotedWithoutAllThatWasReceived(t *testing.T) {
 	}
 }
 
-func isRouted(b *scene.Builder) bool { return b.Assessed().Routed() }
+func isRouted(b *scene.Builder) bool { return b.Assessed().IsNewRouteCommitted() }

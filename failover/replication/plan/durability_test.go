@@ -48,7 +48,7 @@ func fencedAt(b *scene.Builder, t time.Time) *scene.Builder {
 // stopReceivers has the effect of StopReceiving on replicas.
 func stopReceivers(b *scene.Builder, names ...string) *scene.Builder {
 	for _, name := range names {
-		b.Effect(model.Step{Act: model.StopReceiving, Target: scene.At(name), Source: scene.At("a")})
+		b.Effect(model.Step{Kind: model.StopReceiving, Target: scene.At(name), Source: scene.At("a")})
 	}
 	return b
 }
@@ -67,7 +67,7 @@ func TestTheDurabilityFenceReplacesTheWaitForASilentProxy(t *testing.T) {
 	}
 	for b.Case.Intent != nil {
 		stage := plan.Remaining(b.Assessed())[0]
-		if stage[0].Act == model.CloseProxies {
+		if stage[0].Kind == model.FenceProxies {
 			t.Fatalf("it waits: %s", stage[0].Reason)
 		}
 		b.Perform(stage)
@@ -190,18 +190,18 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 					t.Errorf("the plan is %v", stages)
 				}
 				promote(b, "b").Effect(stages[0][2])
-				if next := plan.Remaining(b.Assessed())[0]; len(next) != 1 || next[0].Act != model.CloseProxies {
+				if next := plan.Remaining(b.Assessed())[0]; len(next) != 1 || next[0].Kind != model.FenceProxies {
 					t.Errorf("after the promotion, the next stage is %v", next)
 				}
 				route := plan.Remaining(assess.Of(&b.Pass(plan.Grace).Case))[0][0]
-				if route.Act != model.CommitRoute || !strings.Contains(route.Reason, "s2 has not confirmed") {
+				if route.Kind != model.CommitRoute || !strings.Contains(route.Reason, "s2 has not confirmed") {
 					t.Errorf("after the time limit, the next step is %s: %s", route, route.Reason)
 				}
 			}
 			switch {
-			case tt.why == "" && first.Act == model.CloseProxies:
+			case tt.why == "" && first.Kind == model.FenceProxies:
 				t.Errorf("it waits: %s", first.Reason)
-			case tt.why != "" && (first.Act != model.CloseProxies || !strings.Contains(first.Reason, tt.why)):
+			case tt.why != "" && (first.Kind != model.FenceProxies || !strings.Contains(first.Reason, tt.why)):
 				t.Errorf("%s: %q, which does not say %q", first, first.Reason, tt.why)
 			}
 		})
@@ -239,7 +239,7 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 		later  = func(b *scene.Builder) { b.Pass(plan.Patience / 2) }
 		dies   = func(b *scene.Builder) { died(b, "d") }
 		moved  = func(b *scene.Builder) {
-			b.Effect(model.Step{Act: model.Repoint, Target: scene.At("d"), Source: scene.At("b")})
+			b.Effect(model.Step{Kind: model.Repoint, Target: scene.At("d"), Source: scene.At("b")})
 		}
 		read     = func(b *scene.Builder) { fencedAt(b, b.Inst("d").ReadAt.Add(-time.Nanosecond)) }
 		tolerant = func(b *scene.Builder) {
@@ -283,7 +283,7 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := promote(stopReceivers(acknowledge(stale(func(b *scene.Builder) { b.Replica("d").SemiSync(1) })),
 				"b", "c", "d"), "b")
-			b.Effect(model.Step{Act: model.Repoint, Target: scene.At("c"), Source: scene.At("b")})
+			b.Effect(model.Step{Kind: model.Repoint, Target: scene.At("c"), Source: scene.At("b")})
 			b.Pass(plan.Grace).ProxyOf("s2").Silent = false
 			b.Case.LeaseTime = topology.Duration(scene.LeaseTime)
 			for _, change := range tt.changes {
@@ -322,7 +322,7 @@ func TestReplicasThatMayStillStartAreStopped(t *testing.T) {
 		t.Errorf("of one that is frozen the first stage is %s", first)
 	}
 	b.ProxyOf("s2").LeaseExpired = true
-	if first := plan.Remaining(b.Assessed())[0]; first[0].Act == model.CloseProxies {
+	if first := plan.Remaining(b.Assessed())[0]; first[0].Kind == model.FenceProxies {
 		t.Errorf("it is waited for longer than the lease: %s", first[0].Reason)
 	}
 }

@@ -21,13 +21,13 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 	switch {
 	case relief != nil && settled:
 		p.target = relief.Addr
-		p.add(model.Step{Act: model.Retarget, Target: p.target,
+		p.add(model.Step{Kind: model.Retarget, Target: p.target,
 			Reason: fmt.Sprintf("%s cannot be promoted right now, and %s has received all the same transactions",
 				p.In.To, p.target)})
 		return true
 	case ch.Ok() && ch.Best.Addr != p.In.To && settled && p.isBetter(ch.Best, kept):
 		p.target = ch.Best.Addr
-		p.add(model.Step{Act: model.Retarget, Target: p.target, Reason: whyRetarget(p, kept)})
+		p.add(model.Step{Kind: model.Retarget, Target: p.target, Reason: whyRetarget(p, kept)})
 		return true
 	case kept.Ok():
 		return true
@@ -55,7 +55,7 @@ func isTargetKnown(p *Planner) bool {
 
 // awaitCandidate lets the target apply what it received while no instance can be promoted.
 func awaitCandidate(p *Planner, why string) {
-	p.add(model.Step{Act: model.Drain, Target: p.In.To, Wait: attemptWait, OnlyWaits: true, Reason: why})
+	p.add(model.Step{Kind: model.ApplyRelayLog, Target: p.In.To, Wait: attemptWait, OnlyWaits: true, Reason: why})
 }
 
 // awaitLost waits for the only thing that prevents a loss: that another instance becomes readable,
@@ -65,7 +65,7 @@ func awaitLost(p *Planner, ch *promotion.Choice) model.Step {
 	if ch.Unread != "" {
 		target = ch.Unread
 	}
-	return model.Step{Act: model.CatchUp, Target: target, Until: ch.Missing, Wait: policy.Duration(time.Second),
+	return model.Step{Kind: model.CatchUp, Target: target, Until: ch.Missing, Wait: policy.Duration(time.Second),
 		OnlyWaits: true, Reason: ch.Refusals[0].String(), EndsWithFailover: true}
 }
 
@@ -112,7 +112,7 @@ func attachReplicas(p *Planner) bool {
 	var stops, steps []model.Step
 	counted := 0
 	for _, step := range p.repoints(false) {
-		if step.Act == model.SetReadOnly || step.Target == p.In.From {
+		if step.Kind == model.SetReadOnly || step.Target == p.In.From {
 			continue
 		}
 		if !p.Server(step.Target).CanAcknowledge() {
@@ -147,12 +147,12 @@ func attachReplicas(p *Planner) bool {
 // hold without them, and all proxies must report: the route still waits for them.
 func attachBeside(p *Planner) (steps []model.Step) {
 	isOther := func(s model.Step) bool { // also a second attempt, which may fail like the first
-		return s.Act != model.Repoint || s.Source != p.target || p.SourceOf(s.Target) != p.In.From
+		return s.Kind != model.Repoint || s.Source != p.target || p.SourceOf(s.Target) != p.In.From
 	}
 	last := len(p.stages) - 1
 	switch {
 	case last < 0 || slices.ContainsFunc(p.stages[last], isOther):
-	case p.In.Kind != model.KindFailover || !p.by.isFree() || !p.Dead(p.In.From):
+	case p.In.Kind != model.KindFailover || !p.by.isFree() || !p.IsDead(p.In.From):
 	case last == 0 && p.Fencing().WhyMayCommit() != nil: // a forecast assumes that the earlier stages establish the fence
 	case len(p.Snapshot.Proxies) == 0 ||
 		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.Silent }):
@@ -168,13 +168,13 @@ func attachBeside(p *Planner) (steps []model.Step) {
 // markAwaited sets BlocksWrites in the moves for which the commits of a promoted target still wait,
 // see [attachBeside].
 func markAwaited(p *Planner, steps []model.Step) []model.Step {
-	if p.Policy.Durability != policy.SemiSync || !p.Passed() || p.In.Kind != model.KindFailover {
+	if p.Policy.Durability != policy.SemiSync || !p.IsPastPointOfNoReturn() || p.In.Kind != model.KindFailover {
 		return steps
 	}
 	attached, _ := countAttached(p)
 	for n, step := range steps {
 		i := p.Server(step.Target)
-		if attached < p.SemiSync().WaitCount(p.Server(p.target)) && step.Act == model.Repoint &&
+		if attached < p.SemiSync().WaitCount(p.Server(p.target)) && step.Kind == model.Repoint &&
 			i.Addr != p.In.From && i.CanAcknowledge() {
 			steps[n].BlocksWrites = true
 			if failingFor(p.Cluster, i.Addr) == 0 {
@@ -214,10 +214,10 @@ func (p *Planner) failover() {
 	}
 	ch := promotion.Choose(p.Cluster, q)
 	p.target = p.In.To
-	if fenceAgain(p, &ch) || (!p.Passed() && !chooseTarget(p, &ch)) {
+	if fenceAgain(p, &ch) || (!p.IsPastPointOfNoReturn() && !chooseTarget(p, &ch)) {
 		return
 	}
-	if !p.Passed() {
+	if !p.IsPastPointOfNoReturn() {
 		p.by.gather(&ch)
 		if !attachReplicas(p) {
 			return
@@ -229,8 +229,8 @@ func (p *Planner) failover() {
 	if p.promote(proxyWait...); len(beside) > 0 {
 		p.stages[next] = append(p.stages[next], beside...)
 	}
-	if len(p.stages) > 0 && p.fromOpen() && !p.planned(model.SetReadOnly, p.In.From) {
-		p.stages[0] = append(p.stages[0], p.closeFrom())
+	if len(p.stages) > 0 && p.isOldPrimaryWritable() && !p.planned(model.SetReadOnly, p.In.From) {
+		p.stages[0] = append(p.stages[0], p.setOldPrimaryReadOnly())
 	}
 	p.secureFence()
 	p.commit()
@@ -242,16 +242,16 @@ func (p *Planner) failover() {
 // commit nothing, so the promotion can run while the proxies are still closing. fence then returns
 // the wait for them instead of adding it. The new route still waits, see [proxiesToAwait].
 func (p *Planner) fence() (proxyWait []model.Step) {
-	if len(p.Snapshot.Proxies) == 0 && p.fromOpen() && !p.Passed() &&
+	if len(p.Snapshot.Proxies) == 0 && p.isOldPrimaryWritable() && !p.IsPastPointOfNoReturn() &&
 		p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(Patience)) {
-		step := p.closeFrom()
+		step := p.setOldPrimaryReadOnly()
 		step.Optional = false // nothing else stops its clients
 		p.add(step)
 		return nil
 	}
 	awaited, why := proxiesToAwait(p)
 	stops := stopSteps(p)
-	wait := []model.Step{{Act: model.CloseProxies, Mode: p.In.Mode(), Reason: why}}
+	wait := []model.Step{{Kind: model.FenceProxies, Mode: p.In.Mode(), Reason: why}}
 	switch {
 	case len(awaited) > 0 && len(stops) == 0 && p.mayPromoteBeforeProxies():
 		return wait
@@ -260,8 +260,8 @@ func (p *Planner) fence() (proxyWait []model.Step) {
 	case isEarly(p):
 		p.add(stops...) // a replica is not moved while it is being stopped
 	}
-	if len(p.stages) > 0 && p.fromOpen() {
-		p.stages[0] = append(p.stages[0], p.closeFrom())
+	if len(p.stages) > 0 && p.isOldPrimaryWritable() {
+		p.stages[0] = append(p.stages[0], p.setOldPrimaryReadOnly())
 	}
 	return nil
 }
@@ -269,8 +269,8 @@ func (p *Planner) fence() (proxyWait []model.Step) {
 // mayPromoteBeforeProxies says that the durability fence holds in a failover that has not opened
 // its target yet.
 func (p *Planner) mayPromoteBeforeProxies() bool {
-	if !p.takeOver || p.Passed() {
+	if !p.replacesFailedPrimary || p.IsPastPointOfNoReturn() {
 		return false
 	}
-	return !p.fromOpen() && p.Fencing().WhyMayCommit() == nil
+	return !p.isOldPrimaryWritable() && p.Fencing().WhyMayCommit() == nil
 }

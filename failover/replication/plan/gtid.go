@@ -25,7 +25,7 @@ func (p byGTID) follow(i *assess.Server) (model.Step, bool) {
 func (p byGTID) goBack(i *assess.Server) (model.Step, bool) {
 	step := p.repoint(i.Addr, p.In.From)
 	if src := i.ChannelTo(p.In.From); src != nil && i.IsLeftAlone() {
-		step.Act, step.Source = model.StartReplica, src.Addr // only this channel
+		step.Kind, step.Source = model.StartReplica, src.Addr // only this channel
 	}
 	return step, true
 }
@@ -35,22 +35,22 @@ func (p byGTID) gather(ch *promotion.Choice) {
 	x := ch.Find(p.target)
 	donor := donorOf(p.Planner, ch, x)
 	if donor == nil {
-		if !isDrained(p.Planner, x) {
-			drainCandidate(p.Planner, x)
+		if !hasAppliedRelayLog(p.Planner, x) {
+			applyOnCandidate(p.Planner, x)
 		}
 		return
 	}
 	wait := min(max(donorWait(p.Planner), policy.Duration(time.Second)), attemptWait)
 	var donorDrain []model.Step // a donor sends only what it has applied
 	if !donor.HasAppliedAll() {
-		donorDrain = []model.Step{{Act: model.Drain, Target: donor.Addr, Wait: wait, BlocksWrites: true,
+		donorDrain = []model.Step{{Kind: model.ApplyRelayLog, Target: donor.Addr, Wait: wait, BlocksWrites: true,
 			Reason: fmt.Sprintf("%s must apply its relay log before it can send the missing transactions to "+
 				"%s", donor.Addr, p.target)}}
 	}
 	src := x.ChannelTo(donor.Addr)
 	if src == nil || src.IO == topology.ThreadNo || src.Delay > 0 { // no other step would start its IO thread
 		if !x.HasAppliedAll() {
-			drainCandidate(p.Planner, x) // a repoint may discard its relay log, and the donor may die
+			applyOnCandidate(p.Planner, x) // a repoint may discard its relay log, and the donor may die
 		}
 		// MariaDB stops a replica with error 1236 if its source has not logged its position yet.
 		if !donor.HasApplied(x.Received) {
@@ -63,14 +63,14 @@ func (p byGTID) gather(ch *promotion.Choice) {
 		p.add(step)
 	}
 	p.add(append(donorDrain, model.Step{
-		Act: model.CatchUp, Target: p.target, Until: donor.Received.Set(), Wait: wait, BlocksWrites: true,
+		Kind: model.CatchUp, Target: p.target, Until: donor.Received.Set(), Wait: wait, BlocksWrites: true,
 		Reason: fmt.Sprintf("%s must fetch the transactions that only %s has", p.target, donor.Addr),
 	})...)
-	drainCandidate(p.Planner, x)
+	applyOnCandidate(p.Planner, x)
 }
 
-func drainCandidate(p *Planner, x *promotion.Candidate) {
-	p.add(model.Step{Act: model.Drain, Target: x.Addr, Wait: attemptWait, BlocksWrites: true,
+func applyOnCandidate(p *Planner, x *promotion.Candidate) {
+	p.add(model.Step{Kind: model.ApplyRelayLog, Target: x.Addr, Wait: attemptWait, BlocksWrites: true,
 		Reason: fmt.Sprintf("%s must apply its relay log", x.Addr)})
 }
 
@@ -92,10 +92,10 @@ func donorWait(p *Planner) policy.Duration {
 	return policy.Duration(p.Activity().RecoveryStart().Add(p.Policy.Lag.Max.D()).Sub(p.Snapshot.TakenAt))
 }
 
-// isDrained says that the relay log of the target is empty and nothing more arrives. An IO thread
+// hasAppliedRelayLog says that the relay log of the target is empty and nothing more arrives. An IO thread
 // that cannot connect to a dead source receives nothing. With durability: semi_sync that is not
 // sufficient, because the replica would acknowledge what it receives after all.
-func isDrained(p *Planner, x *promotion.Candidate) bool {
+func hasAppliedRelayLog(p *Planner, x *promotion.Candidate) bool {
 	src := x.Channel()
 	if src == nil {
 		return true
@@ -123,8 +123,8 @@ func (p byGTID) handOver(from, to *assess.Server, left policy.Duration) {
 	}
 	startReceiver(p.Planner, to, left)
 	if !shut {
-		p.add(closePrimary(p.Planner, left))
+		p.add(setPrimaryReadOnly(p.Planner, left))
 	}
-	p.add(model.Step{Act: model.CatchUp, Target: p.In.To, Until: until, Wait: left,
+	p.add(model.Step{Kind: model.CatchUp, Target: p.In.To, Until: until, Wait: left,
 		Reason: fmt.Sprintf("%s must apply all transactions from %s", p.In.To, p.In.From)})
 }

@@ -27,7 +27,7 @@ func (p *Planner) guarded() (stages []model.Stage) {
 		var checked model.Stage
 		for _, step := range stage {
 			step, no := p.check(step)
-			if step.Act == model.Drain {
+			if step.Kind == model.ApplyRelayLog {
 				drained = append(drained, step.Target)
 			} else if slices.Contains(drained, step.Target) { // by then, it has applied its relay log
 				step.Effects = slices.DeleteFunc(step.Effects, func(e model.Effect) bool {
@@ -57,7 +57,7 @@ func (p *Planner) needsReceiver(i *assess.Server) bool {
 	}
 	missing := p.SemiSync().WaitCount(to)
 	for _, o := range p.Servers {
-		isFailedPrimary := o.Addr == p.In.From && p.takeOver
+		isFailedPrimary := o.Addr == p.In.From && p.replacesFailedPrimary
 		if o == i || isFailedPrimary {
 			continue
 		}

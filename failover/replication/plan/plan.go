@@ -32,14 +32,14 @@ func Remaining(c *assess.Cluster) []model.Stage {
 	}
 	p := NewPlanner(c)
 	switch chosen := c.Writability().OperatorsChoice(); {
-	case c.Routed():
+	case c.IsNewRouteCommitted():
 		p.target = p.In.To
 		p.afterRoute()
 	case chosen != nil && chosen.Primary == p.In.From:
 		p.target = p.In.To
 		p.rollBack(chosen.String())
 	case chosen != nil && (chosen.Primary != p.In.To || p.In.IsReversed()):
-		p.add(model.Step{Act: model.Retarget, Target: chosen.Primary, Reason: chosen.String()})
+		p.add(model.Step{Kind: model.Retarget, Target: chosen.Primary, Reason: chosen.String()})
 	case p.In.Reopening == model.ReopeningStarted:
 		p.reopenOldPrimary()
 	case p.In.CancelledBy != "":
@@ -47,9 +47,9 @@ func Remaining(c *assess.Cluster) []model.Stage {
 	case p.In.Kind == model.KindFailover || (p.hasFailed() && p.continuesWithout()):
 		if p.In.Regroups() {
 			why := fmt.Sprintf("%s has failed, so all proxies must stop sending it writes", p.In.From)
-			p.add(model.Step{Act: model.HoldWrites, Target: p.In.From, Reason: why})
+			p.add(model.Step{Kind: model.HoldWrites, Target: p.In.From, Reason: why})
 		}
-		p.takeOver = true
+		p.replacesFailedPrimary = true
 		p.failover()
 		p.reconsider()
 	default:
@@ -63,11 +63,11 @@ type Planner struct {
 	*assess.Cluster
 	In     *model.Intent
 	target topology.Addr // the new primary: in.To, or its replacement
-	// takeOver says that From is dead or given up. So To cannot receive more transactions from it.
-	takeOver      bool
-	isRollingBack bool
-	stages        []model.Stage
-	by            positioning
+	// replacesFailedPrimary says that From is dead or given up. So To cannot receive more transactions from it.
+	replacesFailedPrimary bool
+	isRollingBack         bool
+	stages                []model.Stage
+	by                    positioning
 }
 
 // NewPlanner returns a planner without stages for the open intent.
@@ -102,11 +102,11 @@ func (p *Planner) add(steps ...model.Step) {
 	}
 }
 
-// planned says that an earlier stage contains this act already.
-func (p *Planner) planned(do model.Act, target topology.Addr) bool {
+// planned says that an earlier stage contains this step already.
+func (p *Planner) planned(do model.StepKind, target topology.Addr) bool {
 	for _, stage := range p.stages {
 		for _, step := range stage {
-			if step.Act == do && step.Target == target {
+			if step.Kind == do && step.Target == target {
 				return true
 			}
 		}
@@ -114,10 +114,10 @@ func (p *Planner) planned(do model.Act, target topology.Addr) bool {
 	return false
 }
 
-// Passed says that the point of no return is passed: To accepts writes. If a majority says that To
+// IsPastPointOfNoReturn says that the point of no return is passed: To accepts writes. If a majority says that To
 // is down, it never had a client, because its route is not committed. It is given up, and [Repairs]
 // closes it when it returns.
-func (p *Planner) Passed() bool {
+func (p *Planner) IsPastPointOfNoReturn() bool {
 	to := p.Server(p.In.To)
 	if p.In.Regroups() || to == nil || to.Reach == topology.Down {
 		return false
@@ -129,7 +129,7 @@ func (p *Planner) Passed() bool {
 func (p *Planner) missing() []string {
 	var nodes []string
 	for _, x := range p.Snapshot.Proxies {
-		if !x.Satisfies(p.In.Epoch) && !x.IsOpenedTo(p.In.To) && (p.takeOver || !x.IsSilentAgent()) {
+		if !x.Satisfies(p.In.Epoch) && !x.IsOpenedTo(p.In.To) && (p.replacesFailedPrimary || !x.IsSilentAgent()) {
 			nodes = append(nodes, x.Node)
 		}
 	}
@@ -142,7 +142,7 @@ func (p *Planner) missing() []string {
 func (p *Planner) promote(proxyWait ...model.Step) {
 	to := p.Server(p.target)
 	plan := p.primarySemiSync(to)
-	isOpen := p.target == p.In.To && to.Fresh() && p.Passed()
+	isOpen := p.target == p.In.To && to.Fresh() && p.IsPastPointOfNoReturn()
 	if isOpen && to.Unmet(plan) == nil && !p.FirstSeen.Unpromoted {
 		return
 	}
@@ -155,9 +155,9 @@ func (p *Planner) promote(proxyWait ...model.Step) {
 		why += fmt.Sprintf(". There is no proxy to block client access to %s. The old primary could still commit "+
 			"writes, because %s", p.In.From, p.Fencing().WhyMayCommit())
 	}
-	step := model.Step{Act: model.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
+	step := model.Step{Kind: model.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
 		EventsOf: p.In.From, Reason: why}
-	step.BlocksWrites = p.takeOver && p.Activity().FailedPromotion(p.target) != nil // no other instance is fit
+	step.BlocksWrites = p.replacesFailedPrimary && p.Activity().FailedPromotion(p.target) != nil // no other instance is fit
 	p.add(slices.Concat(proxyWait, []model.Step{step}, p.followBeside(to))...)
 }
 
@@ -165,7 +165,7 @@ func (p *Planner) promote(proxyWait ...model.Step) {
 // proxies; otherwise it is empty.
 func (p *Planner) describeUnfenced() string {
 	missing := p.missing()
-	return phrase.When(p.takeOver && len(missing) > 0 && !p.planned(model.CloseProxies, ""),
+	return phrase.When(p.replacesFailedPrimary && len(missing) > 0 && !p.planned(model.FenceProxies, ""),
 		". ProxySQL on %s has not confirmed that it stopped sending writes. The promotion is still safe, because %s has "+
 			"too few semi-sync replicas left to commit transactions", phrase.List(missing), p.In.From)
 }
@@ -179,7 +179,7 @@ func (p *Planner) followBeside(to *assess.Server) []model.Step {
 	}
 	var steps []model.Step
 	for _, step := range p.repoints(false) {
-		if i := p.Server(step.Target); step.Act == model.Repoint && step.Target != p.In.From &&
+		if i := p.Server(step.Target); step.Kind == model.Repoint && step.Target != p.In.From &&
 			(p.planned(model.CatchUp, p.target) || i.Below(to).IsCovered()) {
 			steps = append(steps, step)
 		}
@@ -226,7 +226,7 @@ func (p *Planner) willFollow(i, to *assess.Server) bool {
 	if !i.Fresh() || i.Addr == p.target || i.IsLeftAlone() {
 		return false
 	}
-	stepsDown := i.Addr == p.In.From && !p.takeOver
+	stepsDown := i.Addr == p.In.From && !p.replacesFailedPrimary
 	if !i.IsReplica() && !p.wasDetached(i) && !stepsDown {
 		return false
 	}
@@ -248,7 +248,7 @@ func (p *Planner) isDuplicate(i *assess.Server) bool {
 // commit routes writes to the target. With durability: semi_sync it moves the replicas at the same
 // time if the first commit would wait for one of them.
 func (p *Planner) commit() {
-	steps := []model.Step{{Act: model.CommitRoute, Target: p.target,
+	steps := []model.Step{{Kind: model.CommitRoute, Target: p.target,
 		Reason: fmt.Sprintf("all proxies can now send writes to %s", p.target) + p.describeUnfenced()}}
 	if p.Policy.Durability == policy.SemiSync && !p.Server(p.target).HasEnoughAcknowledgers() {
 		steps = append(steps, markAwaited(p, p.repoints(false))...)
@@ -266,16 +266,16 @@ func (p *Planner) afterRoute() {
 	if begun := p.Activity().RecoveryStart(); since.Before(begun) {
 		since = begun
 	}
-	patient := !p.Routed() || p.Snapshot.TakenAt.Before(since.Add(Patience))
+	patient := !p.IsNewRouteCommitted() || p.Snapshot.TakenAt.Before(since.Add(Patience))
 	switch to := p.Server(p.In.To); {
-	case p.Routed() && p.Dead(p.In.To):
-		p.add(model.Step{Act: model.Conclude, Target: p.target,
+	case p.IsNewRouteCommitted() && p.IsDead(p.In.To):
+		p.add(model.Step{Kind: model.Conclude, Target: p.target,
 			Reason: cutShort(p.In) + "; the next failover will choose another primary"})
 		return
-	case p.Routed() && !to.Fresh() && patient:
+	case p.IsNewRouteCommitted() && !to.Fresh() && patient:
 		// Check first whether the new primary is alive, so that its death still counts as part of this
 		// recovery.
-		p.add(model.Step{Act: model.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second),
+		p.add(model.Step{Kind: model.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second),
 			OnlyWaits: true, Reason: fmt.Sprintf("%s is unavailable (%s) and may be dead", p.In.To,
 				p.Reach(p.In.To).Describe())})
 	}
@@ -283,13 +283,13 @@ func (p *Planner) afterRoute() {
 		p.add(markAwaited(p, p.repoints(false))...)
 		p.add(p.repoints(true)...)
 	}
-	p.add(model.Step{Act: model.Conclude, Target: p.target, Reason: "the recovery is complete"})
+	p.add(model.Step{Kind: model.Conclude, Target: p.target, Reason: "the recovery is complete"})
 }
 
 // NewPrimaryDeath says at the end of a recovery that its new primary is already dead; empty if it
 // is not. See [Recovery.NewPrimaryDeath].
 func NewPrimaryDeath(c *assess.Cluster) string {
-	if c.Intent != nil && c.Routed() && c.Dead(c.Intent.To) {
+	if c.Intent != nil && c.IsNewRouteCommitted() && c.IsDead(c.Intent.To) {
 		return cutShort(c.Intent)
 	}
 	return ""
@@ -308,11 +308,11 @@ func (p *Planner) repoints(late bool) []model.Step {
 		if i.Addr == p.target || !i.Fresh() || i.IsDelayed() != late || !to.WasRead() {
 			continue
 		}
-		dropped := len(p.Fencing().ProxiesStillWritingTo(i)) == 0 || p.planned(model.CloseProxies, "")
+		dropped := len(p.Fencing().ProxiesStillWritingTo(i)) == 0 || p.planned(model.FenceProxies, "")
 		returns := dropped && (i.Addr != p.In.From || p.fromReturns(i))
 		switch {
 		case i.Addr == p.In.From && !i.RefusesChanges() && !p.planned(model.SetReadOnly, i.Addr):
-			steps = append(steps, p.closeFrom())
+			steps = append(steps, p.setOldPrimaryReadOnly())
 		case returns && p.needsMove(i) && !p.planned(model.Repoint, i.Addr):
 			if step, may := p.by.follow(i); may {
 				steps = append(steps, step)
@@ -363,7 +363,7 @@ func (p *Planner) needsRestart(i *assess.Server, src *assess.Channel) bool {
 // that the target has it now. Until the promotion, the target cannot have written another history.
 func (p *Planner) wasAheadOfTarget(i *assess.Server, src *assess.Channel) bool {
 	to := p.Server(p.target)
-	isBeforePromotion := p.takeOver && !p.Passed() && !p.Routed()
+	isBeforePromotion := p.replacesFailedPrimary && !p.IsPastPointOfNoReturn() && !p.IsNewRouteCommitted()
 	wasRefused := src.GTID && assess.RemedyOf(src.Stops) == assess.AwaitIt
 	if !isBeforePromotion || !wasRefused || !to.Fresh() {
 		return false
@@ -387,7 +387,7 @@ func (p *Planner) wasDetached(i *assess.Server) bool {
 	if wasReplica && !i.IsReplica() && i.RefusesChanges() {
 		return true
 	}
-	return p.takeOver && p.Policy.Durability == policy.SemiSync && p.Activity().AwaitsRejoin(i)
+	return p.replacesFailedPrimary && p.Policy.Durability == policy.SemiSync && p.Activity().AwaitsRejoin(i)
 }
 
 // movedTo is the other replica under which a recovery has moved this one; empty if it has not.
@@ -400,19 +400,19 @@ func (p *Planner) movedTo(i *assess.Server) topology.Addr {
 }
 
 func (p *Planner) repoint(a, source topology.Addr) model.Step {
-	return model.Step{Act: model.Repoint, Target: a, Source: source,
+	return model.Step{Kind: model.Repoint, Target: a, Source: source,
 		SemiSync: p.SemiSync().ReplicaSemiSync(p.Server(a)),
 		Model:    p.ModelFor(p.Server(a), source), Optional: true,
 		Reason: fmt.Sprintf("%s must replicate from the new primary", a)}
 }
 
-// closeFrom sets the old primary read-only if it answers.
-func (p *Planner) closeFrom() model.Step {
-	return model.Step{Act: model.SetReadOnly, Target: p.In.From, Optional: true,
+// setOldPrimaryReadOnly sets the old primary read-only if it answers.
+func (p *Planner) setOldPrimaryReadOnly() model.Step {
+	return model.Step{Kind: model.SetReadOnly, Target: p.In.From, Optional: true,
 		Reason: fmt.Sprintf("%s is up and still writable", p.In.From)}
 }
 
-func (p *Planner) fromOpen() bool {
+func (p *Planner) isOldPrimaryWritable() bool {
 	from := p.Server(p.In.From)
 	return from.Fresh() && !from.RefusesChanges()
 }
@@ -435,7 +435,7 @@ func (p *Planner) mayFollow(i *assess.Server) bool {
 	if i.Below(to).Follows().Answer == assess.No {
 		return false
 	}
-	isSwitchover := !p.takeOver && !p.Routed() && !p.Passed()
+	isSwitchover := !p.replacesFailedPrimary && !p.IsNewRouteCommitted() && !p.IsPastPointOfNoReturn()
 	if isSwitchover || p.planned(model.CatchUp, p.target) {
 		return true
 	}

@@ -184,7 +184,7 @@ func TestASwitchoverStartsTheStoppedTarget(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			halt(tt.b, "")
 			if tt.closed {
-				tt.b.Effect(model.Step{Act: model.SetReadOnly, Target: scene.At("a")})
+				tt.b.Effect(model.Step{Kind: model.SetReadOnly, Target: scene.At("a")})
 			}
 			expectPlan(t, plan.Remaining(tt.b.Assessed()), append(tt.want, rest...)...)
 			interrupt(t, tt.b)
@@ -222,7 +222,7 @@ func TestNothingIsPromotedWhileAProxyDoesNotHold(t *testing.T) {
 		b.Case.Snapshot.Proxies[n].Epoch = b.Case.Intent.Epoch
 	}
 	stages := plan.Remaining(b.Assessed())
-	if stages[0][0].Act != model.CloseProxies ||
+	if stages[0][0].Kind != model.FenceProxies ||
 		stages[0][0].Reason != "ProxySQL on s3 must first stop sending writes to a:3306" {
 		t.Errorf("the first stage is %s: %s", stages[0], stages[0][0].Reason)
 	}
@@ -349,7 +349,7 @@ func TestAWritableReplicaIsNotPromotedYet(t *testing.T) {
 		"finish")
 }
 
-func fencedCase(b *scene.Builder) *model.Case {
+func fencedCase(b *scene.Builder) *model.Input {
 	b.Perform(plan.Remaining(b.Assessed())[0])
 	return &b.Case
 }
@@ -377,7 +377,7 @@ func interrupt(t *testing.T, b *scene.Builder) {
 		if stages == nil {
 			return
 		}
-		if step := stages[0][0]; step.Act == model.Promote {
+		if step := stages[0][0]; step.Kind == model.Promote {
 			b.CutShort(t, step)
 		}
 		b.Perform(stages[0])
@@ -396,14 +396,14 @@ func interruptSteps(t *testing.T, b *scene.Builder) {
 			return
 		}
 		step := stages[0][0]
-		if step.Act == model.Promote {
+		if step.Kind == model.Promote {
 			b.CutShort(t, step)
 		}
 		b.Effect(step)
 		b.OneWriter(t)
 		for _, again := range plan.Remaining(b.Assessed()) {
 			for _, s := range again {
-				if s.String() == step.String() && step.Act != model.SetReadOnly && step.Act != model.Repoint {
+				if s.String() == step.String() && step.Kind != model.SetReadOnly && step.Kind != model.Repoint {
 					t.Errorf("%s is planned again after it was done", step)
 				}
 			}
@@ -416,16 +416,16 @@ func interruptSteps(t *testing.T, b *scene.Builder) {
 func TestASwitchoverSkipsTheWaitForIdleSessionsOnlyIfAllProxiesAreDrained(t *testing.T) {
 	for drained := range 4 {
 		b := scene.Primary("a").Replica("b").Replica("c").Ask(model.Request{Kind: model.KindSwitchover}).Begin().
-			Until(t, model.CloseProxies)
+			Until(t, model.FenceProxies)
 		b.Case.NeedsProxy = true
 		for n := range 3 {
 			p := &b.Case.Snapshot.Proxies[n]
-			p.Drained = n < drained
-			if !p.Drained {
+			p.IsWriterIdle = n < drained
+			if !p.IsWriterIdle {
 				p.Attached = []topology.Connection{{User: "app", Port: 40000 + n}}
 			}
 		}
-		if step := firstStep(b); step.Act != model.SetReadOnly || step.ProxiesDrained != (drained == 3) ||
+		if step := firstStep(b); step.Kind != model.SetReadOnly || step.ProxiesAreIdle != (drained == 3) ||
 			len(step.Limits.Attached) != 3-drained {
 			t.Errorf("%d drained proxies: %+v", drained, step)
 		}
@@ -433,7 +433,7 @@ func TestASwitchoverSkipsTheWaitForIdleSessionsOnlyIfAllProxiesAreDrained(t *tes
 		old := &b.Case.Snapshot.Proxies[2]
 		old.Epoch, old.Agent, old.Silent = 1, true, true
 		if drained < 3 {
-			if step := firstStep(b); step.Act != model.SetReadOnly || len(step.Limits.Attached) != 2-drained {
+			if step := firstStep(b); step.Kind != model.SetReadOnly || len(step.Limits.Attached) != 2-drained {
 				t.Errorf("%d drained proxies and an old report: %+v", drained, step)
 			}
 		}
@@ -458,8 +458,8 @@ func TestARecoveryLeavesAStoppedReplicaAloneUnlessCommitsNeedIt(t *testing.T) {
 		"no other replica acknowledges": {cluster().SemiSync(1).Kill("a"), true},
 	} {
 		steps := slices.Concat(decision.Examine(assess.Of(&c.b.Case)).Plan...)
-		has := func(act model.Act, name string) bool {
-			return slices.ContainsFunc(steps, func(s model.Step) bool { return s.Act == act && s.Target == scene.At(name) })
+		has := func(act model.StepKind, name string) bool {
+			return slices.ContainsFunc(steps, func(s model.Step) bool { return s.Kind == act && s.Target == scene.At(name) })
 		}
 		if !has(model.Promote, "b") || has(model.Repoint, "c") != c.isStarted {
 			t.Errorf("%s: %v", name, steps)
@@ -470,7 +470,7 @@ func TestARecoveryLeavesAStoppedReplicaAloneUnlessCommitsNeedIt(t *testing.T) {
 func TestWithoutProxiesAForcedFailoverFirstClosesTheOldPrimary(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Ask(model.Request{ID: "r", Kind: model.KindFailover, Force: true})
 	b.Case.Snapshot.Proxies = nil
-	if first := decision.Examine(b.Assessed()).Plan[0]; len(first) != 1 || first[0].Act != model.SetReadOnly ||
+	if first := decision.Examine(b.Assessed()).Plan[0]; len(first) != 1 || first[0].Kind != model.SetReadOnly ||
 		first[0].Optional {
 		t.Error(first)
 	}

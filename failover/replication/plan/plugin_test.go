@@ -17,7 +17,7 @@ func TestAFailoverDoesNotWaitForReplicasThatCannotAcknowledge(t *testing.T) {
 		ChangeSemiSync("c", scene.NoReplicaPlugin).Kill("a").Begin()
 	stopReceivers(acknowledge(b), "b", "c", "d").ProxyOf("s2").Silent = true // otherwise it would wait for no replica
 	for _, stage := range plan.Remaining(b.Assessed()) {
-		if stage[0].Act != model.Repoint {
+		if stage[0].Kind != model.Repoint {
 			continue
 		}
 		for _, s := range stage {
@@ -39,7 +39,7 @@ func TestAForcedPromotionDoesNotWaitForReplicasThatAreNotMoved(t *testing.T) {
 		promoted := false
 		for _, stage := range plan.Remaining(b.Assessed()) {
 			for _, s := range stage {
-				if s.Act == model.Promote {
+				if s.Kind == model.Promote {
 					if promoted = true; s.SemiSync == nil || *s.SemiSync != (model.SemiSyncPlan{}) {
 						t.Errorf("%s: it is to wait for %s, which is not moved: %s", name, scene.At("c"), s.SemiSync)
 					}
@@ -58,7 +58,7 @@ func TestGaleraAndGroupReplicationMembersAreNotChanged(t *testing.T) {
 	touched := func(steps []model.Step) bool {
 		return slices.ContainsFunc(steps, func(s model.Step) bool {
 			return s.Target == scene.At("c") &&
-				s.Act != model.StopReceiving
+				s.Kind != model.StopReceiving
 		})
 	}
 	for _, durability := range []policy.Durability{policy.Async, policy.SemiSync} {
@@ -84,7 +84,7 @@ func TestGaleraAndGroupReplicationMembersAreNotChanged(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("d").Replica("c", member).SemiSync(1).Kill("a").Begin()
 	scene.Source(b.Inst("c")).IO = topology.ThreadNo
 	p := plan.NewPlanner(b.Assessed())
-	if steps := plan.ReceiveAgain(p); len(steps) != 1 || steps[0].Act != model.StartReplica {
+	if steps := plan.ReceiveAgain(p); len(steps) != 1 || steps[0].Kind != model.StartReplica {
 		t.Errorf("a roll-back does not start its channel where it stands: %v", steps)
 	}
 }

@@ -29,7 +29,7 @@ func (p byPosition) locate(source topology.Addr, wait policy.Duration) {
 		why = fmt.Sprintf("%s must apply all transactions from %s, so that Remora can record the binary log position at "+
 			"which the other replicas will start", p.target, source)
 	}
-	p.add(model.Step{Act: model.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
+	p.add(model.Step{Kind: model.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
 		Reason: why})
 }
 
@@ -64,7 +64,7 @@ func awaitFollowers(p *Planner) {
 		p.rollBack(why + fmt.Sprintf("; %s answers again", p.In.From))
 		return
 	}
-	step := model.Step{Act: model.CatchUp, Target: waits, Wait: policy.Duration(time.Second), OnlyWaits: true,
+	step := model.Step{Kind: model.CatchUp, Target: waits, Wait: policy.Duration(time.Second), OnlyWaits: true,
 		Reason: why}
 	if waits != p.target && an != nil {
 		step.Position = an.Source
@@ -84,7 +84,7 @@ func (p byPosition) handOver(from, to *assess.Server, wait policy.Duration) {
 		startReceiver(p.Planner, to, wait)
 	}
 	if !from.Fresh() || !from.RefusesChanges() {
-		p.add(closePrimary(p.Planner, wait))
+		p.add(setPrimaryReadOnly(p.Planner, wait))
 	}
 	p.locate(p.In.From, wait)
 }
@@ -96,10 +96,10 @@ func (p byPosition) follow(i *assess.Server) (model.Step, bool) {
 	switch src := i.ChannelTo(p.target); {
 	case !p.anchored():
 		reaches := at != nil && pair.DescribeBehind() == nil
-		return p.repoint(i.Addr, p.target), p.planned(model.Locate, p.target) && ((isFrom && !p.takeOver) || reaches)
+		return p.repoint(i.Addr, p.target), p.planned(model.Locate, p.target) && ((isFrom && !p.replacesFailedPrimary) || reaches)
 	case src != nil && (!isFrom || an.Complete): // it was repointed already
 		step := p.repoint(i.Addr, src.Addr)
-		step.Act = model.StartReplica
+		step.Kind = model.StartReplica
 		return step, true
 	case !pair.IsCovered():
 		return model.Step{}, false
@@ -117,10 +117,10 @@ func (p byPosition) follow(i *assess.Server) (model.Step, bool) {
 func (p byPosition) awaitAnchor(i *assess.Server, at *assess.Position) (model.Step, bool) {
 	an := p.In.Anchor
 	receives := at.Received.Compare(an.Source) != gtid.Behind || (i.ChannelTo(p.In.From).IO == topology.ThreadYes &&
-		!p.takeOver)
+		!p.replacesFailedPrimary)
 	comes := receives && at.Applied.Compare(an.Source) == gtid.Behind && !i.IsDelayed() &&
 		!p.planned(model.CatchUp, i.Addr)
-	return model.Step{Act: model.CatchUp, Target: i.Addr, Position: an.Source, Wait: joinWait, Optional: true,
+	return model.Step{Kind: model.CatchUp, Target: i.Addr, Position: an.Source, Wait: joinWait, Optional: true,
 		Reason: fmt.Sprintf("%s can replicate from %s after reaching position %s in the binary log of %s", i.Addr, p.target,
 			an.Source, p.In.From)}, comes
 }
@@ -128,7 +128,7 @@ func (p byPosition) awaitAnchor(i *assess.Server, at *assess.Position) (model.St
 func (p byPosition) goBack(i *assess.Server) (model.Step, bool) {
 	if src := i.ChannelTo(p.In.From); src != nil {
 		step := p.repoint(i.Addr, src.Addr)
-		step.Act = model.StartReplica
+		step.Kind = model.StartReplica
 		return step, true
 	}
 	if an := p.In.Anchor; an != nil && an.Target == i.Addr && i.Addr == p.In.To && !i.IsReplica() {

@@ -85,15 +85,15 @@ func TestPositionsAreNeverGuessed(t *testing.T) {
 			}
 			for _, s := range stages[0] {
 				switch an, i := b.Case.Intent.Anchor, b.Case.Snapshot.Instance(s.Target); {
-				case s.Act == model.Promote && (an == nil || an.Target != s.Target):
+				case s.Kind == model.Promote && (an == nil || an.Target != s.Target):
 					t.Fatalf("%s before it is known where it stands", s)
-				case s.Act == model.Promote && semiSync && an.Source.Pos < most:
+				case s.Kind == model.Promote && semiSync && an.Source.Pos < most:
 					t.Fatalf("%s at %s, and somebody received up to %d", s, an.Source, most)
-				case s.Act == model.Repoint && (s.Position != an.At || s.CurrentPosition != an.Source):
+				case s.Kind == model.Repoint && (s.Position != an.At || s.CurrentPosition != an.Source):
 					t.Fatalf("%s at %s from %s", s, s.Position, s.CurrentPosition)
-				case s.Act == model.Repoint && i.State.IsReplica() && scene.Source(i).AppliedTo != an.Source:
+				case s.Kind == model.Repoint && i.State.IsReplica() && scene.Source(i).AppliedTo != an.Source:
 					t.Fatalf("%s, which stands at %s and not at %s", s, scene.Source(i).AppliedTo, an.Source)
-				case s.Act == model.Promote:
+				case s.Kind == model.Promote:
 					promoted++
 					if scene.OneOf(t, "cut short", true, false) {
 						b.CutShort(t, s)

@@ -54,7 +54,7 @@ func checkFirst(b *scene.Builder, t *rapid.T, s model.Stage) {
 	in := b.Case.Intent
 	from := b.Inst("a")
 	for _, step := range s {
-		if step.Act != model.Promote && step.Act != model.CommitRoute {
+		if step.Kind != model.Promote && step.Kind != model.CommitRoute {
 			continue
 		}
 		for _, p := range b.Case.Snapshot.Proxies {
@@ -62,7 +62,7 @@ func checkFirst(b *scene.Builder, t *rapid.T, s model.Stage) {
 				t.Fatalf("%s while the proxy of %s does not hold", s, p.Node)
 			}
 		}
-		if step.Act == model.Promote && in.Kind == model.KindSwitchover && from.Reach == topology.Up &&
+		if step.Kind == model.Promote && in.Kind == model.KindSwitchover && from.Reach == topology.Up &&
 			from.State.Writable() {
 			t.Fatalf("%s while %s is writable", s, from.Addr)
 		}

@@ -126,7 +126,7 @@ func regroupFails(p *Planner) *reason.Reason {
 // writes. Replicas that were not moved in time are moved during the promotion.
 func gatherFollowers(p *Planner) {
 	unmoved, unready := replicasToMove(p), whyNotReady(p)
-	hold := model.Step{Act: model.HoldWrites, Target: p.In.From,
+	hold := model.Step{Kind: model.HoldWrites, Target: p.In.From,
 		Reason: fmt.Sprintf("enough replicas now replicate from %s, so writes to %s can be paused", p.In.To, p.In.From)}
 	if len(unmoved) > 0 && regroupOver(p) {
 		hold.Reason = fmt.Sprintf(
@@ -168,9 +168,9 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []model.Step) {
 	case old == nil || r.IsLeftAlone() || hasFailed(old):
 		return nil, []model.Step{waitStep(p, fmt.Sprintf("the replication status of %s changed after Remora selected it "+
 			"for repointing", a))}, nil
-	case old.IO != topology.ThreadNo || p.Activity().IsUnsettled(r):
+	case old.IO != topology.ThreadNo || p.Activity().HasPendingStatement(r):
 		stop = []model.Step{{
-			Act: model.StopReceiving, Target: a, Source: old.Addr, Optional: true,
+			Kind: model.StopReceiving, Target: a, Source: old.Addr, Optional: true,
 			Reason: fmt.Sprintf("%s will replicate from %s and stop acknowledging writes from %s", a, p.In.To, p.In.From),
 		}}
 	}
@@ -189,7 +189,7 @@ func levelReplicas(r, to *assess.Server) []model.Step {
 		behind = r.Addr
 	}
 	return []model.Step{{
-		Act: model.CatchUp, Target: behind, Until: all.Set(), Wait: policy.Duration(time.Second), Optional: true,
+		Kind: model.CatchUp, Target: behind, Until: all.Set(), Wait: policy.Duration(time.Second), Optional: true,
 		Reason: fmt.Sprintf("before %[1]s can be repointed, the transactions that it has received must be applied on "+
 			"both %[1]s and %[2]s", r.Addr, to.Addr),
 	}}
@@ -197,7 +197,7 @@ func levelReplicas(r, to *assess.Server) []model.Step {
 
 // waitStep returns a step that only waits for a change outside of this plan.
 func waitStep(p *Planner, why string) model.Step {
-	return model.Step{Act: model.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second), OnlyWaits: true,
+	return model.Step{Kind: model.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second), OnlyWaits: true,
 		Reason: why}
 }
 

@@ -202,7 +202,7 @@ func TestTheRegroupingCanFail(t *testing.T) {
 			plan := plan.Remaining(tt.b.Assessed())
 			expectPlan(t, plan, tt.want...)
 			for _, step := range slices.Concat(plan...) {
-				if step.Act == model.RollBack && !strings.Contains(step.Reason, tt.why) {
+				if step.Kind == model.RollBack && !strings.Contains(step.Reason, tt.why) {
 					t.Errorf("the reason is %q, want %q", step.Reason, tt.why)
 				}
 			}
@@ -221,11 +221,11 @@ func TestReplicasThatWereNotMovedInTimeMoveDuringThePromotion(t *testing.T) {
 		}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			if step := firstStep(b); step.Act == model.HoldWrites {
+			if step := firstStep(b); step.Kind == model.HoldWrites {
 				t.Fatal("it is not waited for")
 			}
 			b.Pass(policy.Default().Switchover.Timeout.D() / 2)
-			if step := firstStep(b); step.Act != model.HoldWrites ||
+			if step := firstStep(b); step.Kind != model.HoldWrites ||
 				!strings.Contains(step.Reason, "could not repoint c:3306 to b:3306 in time") {
 				t.Errorf("after half of the time the next is %s: %s", step, step.Reason)
 			}

@@ -32,14 +32,14 @@ func (p *Planner) reconsider() {
 	if p.isRollingBack || !p.mayReopenItself() || p.Writability().WhyNotReopen() != nil || !p.isDelayed() {
 		return
 	}
-	if p.fromOpen() {
+	if p.isOldPrimaryWritable() {
 		if !p.planned(model.SetReadOnly, p.In.From) {
-			p.stages[0] = append(p.stages[0], p.closeFrom())
+			p.stages[0] = append(p.stages[0], p.setOldPrimaryReadOnly())
 		}
 		return
 	}
 	p.stages = nil
-	p.add(model.Step{Act: model.BeginReopening, Target: p.In.From, Reason: p.whyReversed()})
+	p.add(model.Step{Kind: model.BeginReopening, Target: p.In.From, Reason: p.whyReversed()})
 }
 
 // mayReopenItself says that Remora may choose the old primary without an operator.
@@ -59,7 +59,7 @@ func (p *Planner) isDelayed() bool {
 		return false
 	}
 	return slices.ContainsFunc(stages[0], func(s model.Step) bool {
-		return s.OnlyWaits || s.Act == model.CloseProxies || p.failureOf(s) != ""
+		return s.OnlyWaits || s.Kind == model.FenceProxies || p.failureOf(s) != ""
 	})
 }
 
@@ -82,11 +82,11 @@ func (p *Planner) whyReversed() string {
 func (p *Planner) reopenOldPrimary() {
 	p.target, p.isRollingBack = p.In.To, true
 	from := p.Server(p.In.From)
-	open := model.Step{Act: model.SetWritable, Target: p.In.From, SemiSync: returningSemiSync(p, from),
+	open := model.Step{Kind: model.SetWritable, Target: p.In.From, SemiSync: returningSemiSync(p, from),
 		Events: &topology.Events{}, TestsCommit: true, BlocksWrites: true, Reason: p.whyReversed()}
-	end := model.Step{Act: model.RollBack, Target: p.In.From, Reason: p.whyReversed()}
+	end := model.Step{Kind: model.RollBack, Target: p.In.From, Reason: p.whyReversed()}
 	isOpen := from.Fresh() && from.TakesChanges() && from.Unmet(open.SemiSync) == nil
-	if isOpen && from.StillLost().Empty() && !p.Passed() {
+	if isOpen && from.StillLost().Empty() && !p.IsPastPointOfNoReturn() {
 		p.add(end)
 		return
 	}
@@ -115,7 +115,7 @@ func (p *Planner) restoreReceivers() []model.Step {
 	steps := slices.Concat(ReceiveAgain(p), followAgain(p, p.Server(p.In.From), p.Server(p.In.To)))
 	for n, step := range steps {
 		if src := p.Server(step.Target).ChannelTo(p.In.From); src != nil && !src.LacksGTID {
-			steps[n].Act, steps[n].Source = model.StartReplica, src.Addr
+			steps[n].Kind, steps[n].Source = model.StartReplica, src.Addr
 		}
 	}
 	return xslices.Filter(steps, func(step model.Step) bool {
@@ -126,7 +126,7 @@ func (p *Planner) restoreReceivers() []model.Step {
 
 // delayReopening waits for the end of an obstacle, until the time limit or the next crash.
 func (p *Planner) delayReopening(why string) {
-	if p.Dead(p.In.From) || p.age() >= topology.Allow(reopenLimit, p.Primary.RoundTrip()) {
+	if p.IsDead(p.In.From) || p.age() >= topology.Allow(reopenLimit, p.Primary.RoundTrip()) {
 		p.abandonReopening(why)
 		return
 	}
@@ -134,40 +134,40 @@ func (p *Planner) delayReopening(why string) {
 }
 
 func (p *Planner) abandonReopening(why string) {
-	p.add(model.Step{Act: model.AbandonReopening, Target: p.In.From, Reason: why})
+	p.add(model.Step{Kind: model.AbandonReopening, Target: p.In.From, Reason: why})
 }
 
 // idle is a wait that sends nothing to a server, while the proxies keep blocking writes.
 func (p *Planner) idle(why string) model.Step {
-	return model.Step{Act: model.CloseProxies, Mode: p.In.Mode(), OnlyWaits: true, Reason: why}
+	return model.Step{Kind: model.FenceProxies, Mode: p.In.Mode(), OnlyWaits: true, Reason: why}
 }
 
 // cancel plans the end of a recovery that an operator has cancelled.
 func (p *Planner) cancel() {
 	p.target, p.isRollingBack = p.In.To, true
 	switch why, stays := p.whyReversed(), p.whyCancelWaits(); {
-	case p.Passed():
-		p.add(model.Step{Act: model.SetReadOnly, Target: p.In.To, Reason: why})
+	case p.IsPastPointOfNoReturn():
+		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.To, Reason: why})
 	case stays != nil:
 		wait := p.idle(stays.String())
 		wait.EndsWithFailover = true
 		p.add(wait)
 	case p.In.Kind == model.KindSwitchover:
 		p.rollBack(why)
-	case p.fromOpen():
-		p.add(model.Step{Act: model.SetReadOnly, Target: p.In.From,
+	case p.isOldPrimaryWritable():
+		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s must not accept writes while Remora compares it with its replicas", p.In.From)})
 	case p.Writability().WhyNotReopen() != nil:
 		p.endReadOnly(p.Writability().WhyNotReopen().String())
 	default:
-		p.add(model.Step{Act: model.BeginReopening, Target: p.In.From, Reason: why})
+		p.add(model.Step{Kind: model.BeginReopening, Target: p.In.From, Reason: why})
 	}
 }
 
 // whyCancelWaits says why a cancelled recovery must stay open; nil if it can end. Its end would
 // route writes to the old primary, and no later failover would consider a target without a source.
 func (p *Planner) whyCancelWaits() *reason.Reason {
-	isAway := p.Dead(p.In.From) || (p.In.Kind == model.KindFailover && !p.Primary.Fresh())
+	isAway := p.IsDead(p.In.From) || (p.In.Kind == model.KindFailover && !p.Primary.Fresh())
 	if isAway && !p.In.Regroups() {
 		return reason.Newf("writes stay blocked until %s returns, or until you continue the failover", p.In.From)
 	}
@@ -183,7 +183,7 @@ func (p *Planner) whyCancelWaits() *reason.Reason {
 
 // endReadOnly ends a cancelled failover without making any server writable.
 func (p *Planner) endReadOnly(obstacle string) {
-	end := model.Step{Act: model.RollBack, Target: p.In.From,
+	end := model.Step{Kind: model.RollBack, Target: p.In.From,
 		Reason: fmt.Sprintf("%s. %s stays read-only, because %s", p.whyReversed(), p.In.From, obstacle)}
 	p.add(append([]model.Step{end}, p.restoreReceivers()...)...)
 }
@@ -197,9 +197,9 @@ func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
 		return stays.String(), false
 	case p.In.Kind == model.KindSwitchover:
 		return fmt.Sprintf("Remora rolls back to %s", p.In.From), true
-	case p.fromOpen() && p.failureOf(p.closeFrom()) != "":
+	case p.isOldPrimaryWritable() && p.failureOf(p.setOldPrimaryReadOnly()) != "":
 		return fmt.Sprintf("writes stay blocked while Remora cannot set %s read-only: %s", p.In.From,
-			p.failureOf(p.closeFrom())), false
+			p.failureOf(p.setOldPrimaryReadOnly())), false
 	case c.Writability().WhyNotReopen() != nil:
 		return fmt.Sprintf("%s stays read-only, because %s", p.In.From, c.Writability().WhyNotReopen()), true
 	}

@@ -13,11 +13,11 @@ import (
 )
 
 func TestWhenAFailoverReopensItsOldPrimary(t *testing.T) {
-	const reopens, waits, staysClosed = model.BeginReopening, model.CloseProxies, model.RollBack
+	const reopens, waits, staysClosed = model.BeginReopening, model.FenceProxies, model.RollBack
 	for name, c := range map[string]struct {
 		change      func(*scene.Builder)
 		isAutomatic bool
-		afterCancel model.Act
+		afterCancel model.StepKind
 	}{
 		"it is complete":        {func(*scene.Builder) {}, true, reopens},
 		"no step has timed out": {func(b *scene.Builder) { b.Case.StepAttempts = nil }, false, reopens},
@@ -42,11 +42,11 @@ func TestWhenAFailoverReopensItsOldPrimary(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := scene.SlowFailover()
 			c.change(b)
-			if step := plan.Remaining(b.Assessed())[0][0]; (step.Act == reopens) != c.isAutomatic {
+			if step := plan.Remaining(b.Assessed())[0][0]; (step.Kind == reopens) != c.isAutomatic {
 				t.Errorf("the next step is %q: %s", step, b.Assessed().Writability().WhyNotReopen())
 			}
 			b.Case.Intent.CancelledBy = "ann"
-			if step := plan.Remaining(b.Assessed())[0][0]; step.Act != c.afterCancel {
+			if step := plan.Remaining(b.Assessed())[0][0]; step.Kind != c.afterCancel {
 				t.Errorf("after a cancellation, the next step is %q: %s", step, step.Reason)
 			}
 		})
@@ -65,7 +65,7 @@ func TestAFailoverDoesNotReturnToATargetThatWasTooSlow(t *testing.T) {
 	b := scene.SlowFailover().Kill("a").Replica("c", scene.Has("0-1-100", "0-1-10"), scene.Lag(10*time.Minute))
 	scene.Lag(0)(b, b.Inst("b"))
 	b.Case.Intent.To = scene.At("c")
-	if step := plan.Remaining(b.Assessed())[0][0]; step.Act == model.Retarget {
+	if step := plan.Remaining(b.Assessed())[0][0]; step.Kind == model.Retarget {
 		t.Error(step.Reason)
 	}
 }

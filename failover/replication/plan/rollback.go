@@ -92,18 +92,18 @@ func reopen(p *Planner, why string) string {
 	case !from.Fresh():
 		wait := waitStep(p, fmt.Sprintf("%s is unavailable (%s), and Remora must read it before it accepts writes "+
 			"again. Reason for the rollback: %s", p.In.From, p.Probes().WhyUnreadable(p.In.From), why))
-		wait.EndsWithFailover = p.Dead(p.In.From)
+		wait.EndsWithFailover = p.IsDead(p.In.From)
 		p.add(wait)
 	case obstacle != nil && !from.TakesChanges():
 		return fmt.Sprintf("%s. %s stays read-only after its restart, because %s", why, p.In.From, obstacle)
 	case obstacle != nil && !p.In.Regroups():
-		p.add(model.Step{Act: model.SetReadOnly, Target: p.In.From,
+		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s has lost transactions and must not accept writes, because %s", p.In.From, obstacle)})
 		return why
 	case from.TakesChanges() && (from.Unmet(plan) == nil || !isPatient(p)):
 		return why
 	}
-	p.add(model.Step{Act: model.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
+	p.add(model.Step{Kind: model.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
 		Reason: fmt.Sprintf("%s must be writable again. Reason for the rollback: %s", p.In.From, why)})
 	return why
 }
@@ -121,16 +121,16 @@ func (p *Planner) rollBack(why string) {
 	p.isRollingBack = true
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.TakesChanges()) {
-		p.add(model.Step{Act: model.SetReadOnly, Target: p.In.To,
+		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.To,
 			Reason: fmt.Sprintf("%s must not accept writes. Reason for the rollback: %s", p.In.To, why)})
 	}
 	if movedUnder(p, from, to) {
-		p.add(model.Step{Act: model.Detach, Target: p.In.From,
+		p.add(model.Step{Kind: model.Detach, Target: p.In.From,
 			Reason: fmt.Sprintf("%s must stop replicating from %s. Reason for the rollback: %s", p.In.From, p.In.To, why)})
 	}
-	if !from.Fresh() && !p.Dead(p.In.From) && !p.In.Regroups() && !isPatient(p) {
+	if !from.Fresh() && !p.IsDead(p.In.From) && !p.In.Regroups() && !isPatient(p) {
 		// It may still serve clients. Repairs do the rest when it can be read.
-		p.add(model.Step{Act: model.RollBack, Target: p.In.From,
+		p.add(model.Step{Kind: model.RollBack, Target: p.In.From,
 			Reason: fmt.Sprintf("%s. Remora cannot read %s, which may still be read-only", why, p.In.From)})
 		return
 	}
@@ -141,7 +141,7 @@ func (p *Planner) rollBack(why string) {
 		p.add(again...) // its first commit waits for them; or it is open, and the end of the recovery can wait
 		again = nil
 	}
-	steps := []model.Step{{Act: model.RollBack, Target: p.In.From,
+	steps := []model.Step{{Kind: model.RollBack, Target: p.In.From,
 		Reason: why}}
 	steps = append(steps, again...)
 	p.add(append(steps, followAgain(p, from, to)...)...)

@@ -74,7 +74,7 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 	})
 	t.Run("the old primary was made its replica, and it cannot be read since", func(t *testing.T) {
 		b := scene.LateSwitchover(3)
-		b.Perform(model.Stage{{Act: model.Repoint, Target: scene.At("a"), Source: scene.At("b")}})
+		b.Perform(model.Stage{{Kind: model.Repoint, Target: scene.At("a"), Source: scene.At("b")}})
 		b.Inst("b").Reach = topology.Unclear
 		expectPlan(t, plan.Remaining(b.Assessed()), "set b:3306 read-only", "detach a:3306", "set a:3306 writable",
 			"roll back to a:3306")
@@ -183,7 +183,7 @@ func TestARollbackRestoresTheSemiSyncOfTheOldPrimary(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c").SemiSync(1).
 		Ask(model.Request{ID: "s", Kind: model.KindSwitchover,
 			To: scene.At("b")}).
-		Begin().Until(t, model.CloseProxies).Kill("b")
+		Begin().Until(t, model.FenceProxies).Kill("b")
 	expectPlan(t, plan.Remaining(b.Assessed()), "repoint c:3306 to a:3306", "roll back to a:3306")
 	b.ChangeSemiSync("a", func(s *topology.SemiSync) { s.SourceEnabled, s.SourceActive = false, false })
 	expectPlan(t, plan.Remaining(b.Assessed()), "set a:3306 writable", "repoint c:3306 to a:3306", "roll back to a:3306")

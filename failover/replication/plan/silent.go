@@ -28,7 +28,7 @@ func (p *Planner) endConfirmations() {
 	if isDetached && p.Fencing().HaveConfirmationsEnded() && len(p.missing()) == 0 {
 		return
 	}
-	wait := model.Step{Act: model.CloseProxies, Mode: topology.Fenced,
+	wait := model.Step{Kind: model.FenceProxies, Mode: topology.Fenced,
 		Reason: fmt.Sprintf("%s, so ProxySQL there may send writes to %s for another %s",
 			p.Fencing().DescribeSilence(nodes), p.In.From, p.LeaseTime)}
 	why := fmt.Sprintf("%s. ProxySQL there stops sending writes to %s only after half of "+
@@ -41,11 +41,11 @@ func (p *Planner) endConfirmations() {
 		return
 	}
 	if hasSource && to.TakesChanges() {
-		p.add(model.Step{Act: model.SetReadOnly, Target: p.target,
+		p.add(model.Step{Kind: model.SetReadOnly, Target: p.target,
 			Reason: fmt.Sprintf("%s must not accept writes before it is promoted", p.target)})
 	}
 	if hasSource {
-		p.add(model.Step{Act: model.Detach, Target: p.target, BlocksWrites: true, Reason: why})
+		p.add(model.Step{Kind: model.Detach, Target: p.target, BlocksWrites: true, Reason: why})
 	}
 	for n := range moves {
 		moves[n].Reason = why
@@ -65,7 +65,7 @@ func (p *Planner) preventMajority() (steps []model.Step, obstacle *reason.Reason
 		}
 	}
 	slices.SortStableFunc(options, func(a, b model.Step) int {
-		return cmp.Or(assess.FalseFirst(a.Act == model.Detach, b.Act == model.Detach),
+		return cmp.Or(assess.FalseFirst(a.Kind == model.Detach, b.Kind == model.Detach),
 			cmp.Compare(failingFor(p.Cluster, a.Target), failingFor(p.Cluster, b.Target)),
 			assess.FalseFirst(!a.BlocksWrites, !b.BlocksWrites))
 	})
@@ -107,7 +107,7 @@ func (p *Planner) release(i *assess.Server) (model.Step, bool) {
 	}
 	step, may := p.by.follow(i)
 	if !may {
-		step = model.Step{Act: model.Detach, Target: i.Addr, Reason: fmt.Sprintf(
+		step = model.Step{Kind: model.Detach, Target: i.Addr, Reason: fmt.Sprintf(
 			"%s cannot follow %s, and must not return to %s", i.Addr, p.target, p.In.From)}
 		_, no := p.check(step)
 		may = no == nil && !i.Record.Held.Any()

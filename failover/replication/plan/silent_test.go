@@ -18,11 +18,11 @@ func TestASilentProxyMustNoticeThePromotion(t *testing.T) {
 	b := acknowledge(scene.Three().SilentProxy("a", "b", "c").Kill("a").Begin()).Until(t, model.Repoint)
 	b.Case.FirstSeen.Sources = map[topology.Addr]time.Time{
 		scene.At("b"): b.Case.Snapshot.TakenAt.Add(-time.Second), scene.At("c"): b.Case.Snapshot.TakenAt}
-	if first := firstStep(b.Pass(scene.LeaseTime - time.Millisecond)); first.Act != model.CloseProxies ||
+	if first := firstStep(b.Pass(scene.LeaseTime - time.Millisecond)); first.Kind != model.FenceProxies ||
 		!strings.Contains(first.Reason, "no sidecar is reporting from s2") {
 		t.Errorf("before its last confirmation has expired: %s (%s)", first, first.Reason)
 	}
-	if first := firstStep(b.Pass(time.Millisecond)); first.Act != model.Promote {
+	if first := firstStep(b.Pass(time.Millisecond)); first.Kind != model.Promote {
 		t.Errorf("afterwards: %s (%s)", first, first.Reason)
 	}
 }
@@ -77,10 +77,10 @@ func TestAFailoverPreventsAMajorityForTheOldRoute(t *testing.T) {
 		}
 		var stages []string
 		for _, stage := range plan.Remaining(acknowledge(c.b.Begin()).Assessed()) {
-			if stage[0].Act == model.CloseProxies {
+			if stage[0].Kind == model.FenceProxies {
 				break
 			}
-			if stage[0].Act != model.Drain {
+			if stage[0].Kind != model.ApplyRelayLog {
 				stages = append(stages, strings.Join(xslices.Map(stage, model.Step.String), ", "))
 			}
 		}

@@ -18,7 +18,7 @@ import (
 // of them remain. A To without a source has already received them, and no later failover would
 // consider it.
 func (p *Planner) hasFailed() bool {
-	return p.Dead(p.In.From) || (p.Loss().HasLostData().Answer == assess.Yes &&
+	return p.IsDead(p.In.From) || (p.Loss().HasLostData().Answer == assess.Yes &&
 		(len(p.Loss().RefuseUnread()) == 0 || p.isTargetDetached()))
 }
 
@@ -42,7 +42,7 @@ func (p *Planner) continuesWithout() bool {
 	if hasFinalHistory && to.Fresh() {
 		handedOver = to.HasApplied(from.Executed) && to.Progress().Contains(from.Executed) != assess.Unknown
 	}
-	if p.Policy.Durability == policy.SemiSync || p.In.Forced || p.Passed() || handedOver {
+	if p.Policy.Durability == policy.SemiSync || p.In.Forced || p.IsPastPointOfNoReturn() || handedOver {
 		return true
 	}
 	return len(promotion.FailoverGuards(p.Cluster)) == 0 &&
@@ -56,7 +56,7 @@ func giveUp(p *Planner) *reason.Reason {
 	}
 	if !p.In.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(p.Activity().SwitchoverDeadline()) {
 		why := fmt.Sprintf("not done within %s", phrase.Duration(p.In.Deadline.Sub(p.In.At)))
-		if held := promotion.FailoverGuards(p.Cluster); p.Dead(p.In.From) && len(held) > 0 {
+		if held := promotion.FailoverGuards(p.Cluster); p.IsDead(p.In.From) && len(held) > 0 {
 			why += fmt.Sprintf("; %s died, and %s", p.In.From, held[0])
 		}
 		return reason.New(why)
@@ -68,7 +68,7 @@ func giveUp(p *Planner) *reason.Reason {
 		}
 	}
 	switch silent := silentSidecars(p); {
-	case len(silent) > 0 && p.fromOpen() && !p.In.Forced:
+	case len(silent) > 0 && p.isOldPrimaryWritable() && !p.In.Forced:
 		return reason.Newf("Remora cannot pause writes in ProxySQL on %s, because its sidecar's lease has expired. "+
 			"Writes through that ProxySQL would fail once %s is read-only", phrase.List(silent), p.In.From)
 	case to == nil:
@@ -102,18 +102,18 @@ func silentSidecars(p *Planner) []string {
 // pauseWrites waits until every proxy holds its writes.
 func pauseWrites(p *Planner) {
 	if missing := p.missing(); len(missing) > 0 {
-		p.add(model.Step{Act: model.CloseProxies, Mode: topology.Paused,
+		p.add(model.Step{Kind: model.FenceProxies, Mode: topology.Paused,
 			Reason: fmt.Sprintf("ProxySQL on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)})
 	}
 }
 
-// closePrimary ends the writes at the old primary. Open transactions get the time that the policy
+// setPrimaryReadOnly ends the writes at the old primary. Open transactions get the time that the policy
 // allows.
-func closePrimary(p *Planner, wait policy.Duration) model.Step {
-	drain := max(time.Millisecond, p.Activity().RecoveryStart().Add(p.Policy.Switchover.Drain.D()).Sub(p.Snapshot.TakenAt))
-	mayStillSend := func(x topology.Proxy) bool { return !x.Drained || x.Epoch < p.In.Epoch }
-	return model.Step{Act: model.SetReadOnly, Target: p.In.From, Wait: wait, Drain: policy.Duration(drain),
-		ProxiesDrained: len(p.Snapshot.Proxies) > 0 && !slices.ContainsFunc(p.Snapshot.Proxies, mayStillSend),
+func setPrimaryReadOnly(p *Planner, wait policy.Duration) model.Step {
+	drain := max(time.Millisecond, p.Activity().RecoveryStart().Add(p.Policy.Switchover.GracePeriod.D()).Sub(p.Snapshot.TakenAt))
+	mayStillSend := func(x topology.Proxy) bool { return !x.IsWriterIdle || x.Epoch < p.In.Epoch }
+	return model.Step{Kind: model.SetReadOnly, Target: p.In.From, Wait: wait, GracePeriod: policy.Duration(drain),
+		ProxiesAreIdle: len(p.Snapshot.Proxies) > 0 && !slices.ContainsFunc(p.Snapshot.Proxies, mayStillSend),
 		Reason:         fmt.Sprintf("%s must stop accepting writes", p.In.From)}
 }
 
@@ -134,7 +134,7 @@ func startReceiver(p *Planner, to *assess.Server, wait policy.Duration) {
 	if !to.Fresh() || src == nil || !src.IsIdle() {
 		return
 	}
-	p.add(model.Step{Act: model.StartReplica, Target: to.Addr, Source: src.Addr, Wait: wait,
+	p.add(model.Step{Kind: model.StartReplica, Target: to.Addr, Source: src.Addr, Wait: wait,
 		Reason: fmt.Sprintf("%s must start its IO thread to receive all transactions from %s", to.Addr, p.In.From)})
 }
 
@@ -154,7 +154,7 @@ func (p *Planner) switchover() {
 		p.rollBack(why.String())
 		return
 	}
-	if !p.Passed() {
+	if !p.IsPastPointOfNoReturn() {
 		if why := giveUp(p); why != nil {
 			p.rollBack(why.String())
 			return
@@ -166,8 +166,8 @@ func (p *Planner) switchover() {
 		handOver(p)
 	} else {
 		p.fence()
-		if p.fromOpen() {
-			step := p.closeFrom()
+		if p.isOldPrimaryWritable() {
+			step := p.setOldPrimaryReadOnly()
 			step.Optional = false
 			p.add(step)
 		}
@@ -182,7 +182,7 @@ func (p *Planner) switchover() {
 // clients yet, so the rollback can go on.
 func (p *Planner) lostByPromotion() *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
-	wasOpenedLate := p.Passed() && p.FirstSeen.Unpromoted
+	wasOpenedLate := p.IsPastPointOfNoReturn() && p.FirstSeen.Unpromoted
 	if !wasOpenedLate || p.In.Forced || p.Writability().OperatorsChoice() != nil {
 		return nil
 	}

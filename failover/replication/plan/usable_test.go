@@ -43,7 +43,7 @@ func TestTheNewPrimaryGetsTheEventsOfTheOldOne(t *testing.T) {
 	})).Replica("b").Kill("a").Begin()
 	for _, stage := range plan.Remaining(b.Assessed()) {
 		for _, step := range stage {
-			if step.Act == model.Promote && (step.Events == nil || len(step.Events.Idle) != 1) {
+			if step.Kind == model.Promote && (step.Events == nil || len(step.Events.Idle) != 1) {
 				t.Errorf("%s: %+v", step, step.Events)
 			}
 		}
@@ -64,7 +64,7 @@ func TestOnlyARepeatedPromotionEndsABackup(t *testing.T) {
 		acknowledge(tt.b)
 		for _, stage := range plan.Remaining(tt.b.Assessed()) {
 			for _, step := range stage {
-				if step.Act == model.Promote && step.BlocksWrites != tt.want {
+				if step.Kind == model.Promote && step.BlocksWrites != tt.want {
 					t.Errorf("%s: %t", tt.name, step.BlocksWrites)
 				}
 			}

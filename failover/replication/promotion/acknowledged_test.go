@@ -96,7 +96,7 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 }
 
 func idleRestart(run string) func(*topology.State) {
-	return func(st *topology.State) { st.RestartGap, st.FormerRun = topology.Duration(20*time.Second), run }
+	return func(st *topology.State) { st.RestartGap, st.FormerBootID = topology.Duration(20*time.Second), run }
 }
 
 func running(st *topology.State) { st.ObservedUptime = topology.Duration(time.Second) }

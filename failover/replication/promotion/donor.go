@@ -103,7 +103,7 @@ func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 
 // isBelowRecordedFilter says that a server has missed rows of the primary on their way to it.
 func isBelowRecordedFilter(c *assess.Cluster, s *assess.Server) bool {
-	return slices.ContainsFunc(s.Record.Doubts, func(x model.Doubt) bool {
+	return slices.ContainsFunc(s.Record.Taints, func(x model.Taint) bool {
 		return x.Primary == c.PrimaryAddr && x.Reason == model.SourceWasFiltered
 	})
 }

@@ -127,7 +127,7 @@ func (s *selection) isNamed(x *Candidate) bool {
 	if s.Request.Target == x.Addr {
 		return true
 	}
-	return s.Promoting(x.Addr) && s.Intent.Chosen
+	return s.IsBeingPromoted(x.Addr) && s.Intent.Chosen
 }
 
 // nameErrant is the remedy for errant transactions if a forced request does not name the server.

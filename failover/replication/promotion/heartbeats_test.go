@@ -92,7 +92,7 @@ func TestAReplicaThatCouldNeverFollowDoesNotCountAsAcknowledging(t *testing.T) {
 		plan := decision.Examine(assess.Of(&b.Kill("a").Ask(model.Request{Kind: model.KindFailover, Force: true,
 			To: scene.At("b")}).Case)).Plan
 		i := slices.IndexFunc(slices.Concat(plan...), func(s model.Step) bool {
-			return s.Act == model.Promote &&
+			return s.Kind == model.Promote &&
 				!s.SemiSync.Source
 		})
 		if i < 0 {
@@ -105,7 +105,7 @@ func TestAForcedFailoverDoesNotRelyOnAcknowledgementsOfTheOldPrimary(t *testing.
 	b := scene.Primary("a").Replica("b").SemiSync(1).Change("a", func(st *topology.State) { st.ReadOnly = true }).
 		Ask(model.Request{Kind: model.KindFailover, Force: true, To: scene.At("b")})
 	steps := slices.Concat(decision.Examine(b.Assessed()).Plan...)
-	if !slices.ContainsFunc(steps, func(s model.Step) bool { return s.Act == model.Promote && !s.SemiSync.Source }) {
+	if !slices.ContainsFunc(steps, func(s model.Step) bool { return s.Kind == model.Promote && !s.SemiSync.Source }) {
 		t.Errorf("commits would wait: %v", steps)
 	}
 }

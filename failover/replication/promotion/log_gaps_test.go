@@ -28,7 +28,7 @@ func TestNoReplicaIsMovedAcrossAGapInTheBinaryLog(t *testing.T) {
 			Change("b", func(st *topology.State) { st.LogGap = gtid.MustParse(tt.gap) })
 		v := decision.Examine(assess.Of(&b.Ask(model.Request{Kind: model.KindFailover, Force: true,
 			To: scene.At("b")}).Case))
-		isMove := func(s model.Step) bool { return s.Act == model.Repoint && s.Target == scene.At("c") }
+		isMove := func(s model.Step) bool { return s.Kind == model.Repoint && s.Target == scene.At("c") }
 		if len(v.Plan) == 0 || slices.ContainsFunc(slices.Concat(v.Plan...), isMove) != tt.isMoved {
 			t.Errorf("gap %s, replica at %s: the plan is %v", tt.gap, tt.position, v.Plan)
 		}
@@ -42,7 +42,7 @@ func TestNoMySQLReplicaLosesARelayLogThatItCannotFetchAgain(t *testing.T) {
 		b.Inst("c").State.Sources[0].Received = b.Inst("b").State.Executed
 		v := decision.Examine(assess.Of(&b.Kill("a").
 			Ask(model.Request{Kind: model.KindFailover, Force: true, To: scene.At("b")}).Case))
-		isMove := func(s model.Step) bool { return s.Act == model.Repoint && s.Target == scene.At("c") }
+		isMove := func(s model.Step) bool { return s.Kind == model.Repoint && s.Target == scene.At("c") }
 		if len(v.Plan) == 0 || slices.ContainsFunc(slices.Concat(v.Plan...), isMove) != isMoved {
 			t.Errorf("it has applied %s: the plan is %v", executed, v.Plan)
 		}

@@ -37,7 +37,7 @@ func TestWithoutTheSourcePluginNoInstanceIsPromoted(t *testing.T) {
 	b.Ask(model.Request{ID: "r", Kind: model.KindFailover, Force: true}).Begin()
 	for _, stage := range plan.Remaining(b.Assessed()) {
 		for _, s := range stage {
-			if s.Act == model.Promote && (s.SemiSync == nil || *s.SemiSync != (model.SemiSyncPlan{})) {
+			if s.Kind == model.Promote && (s.SemiSync == nil || *s.SemiSync != (model.SemiSyncPlan{})) {
 				t.Errorf("forced, it is to be promoted with what it does not have: %s", s.SemiSync)
 			}
 		}
@@ -70,7 +70,7 @@ func TestAReplicaWithoutThePluginDoesNotCountForAcknowledgements(t *testing.T) {
 	follows := false
 	for _, stage := range plan.Remaining(b.Assessed()) {
 		for _, s := range stage {
-			if s.Act == model.Repoint && s.Target == scene.At("d") {
+			if s.Kind == model.Repoint && s.Target == scene.At("d") {
 				follows = !s.SemiSync.Replica
 			}
 		}

@@ -81,7 +81,7 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 		b.Perform(plan.Remaining(b.Assessed())[0])
 	}
 	first := plan.Remaining(b.Assessed())[0]
-	if first[0].Act != model.CatchUp || !strings.Contains(first[0].Reason,
+	if first[0].Kind != model.CatchUp || !strings.Contains(first[0].Reason,
 		"b:3306: the replica is at position binlog.000007:90 in the binary log of a:3306. Without GTID, a replica can be repointed only if it has stopped exactly at position binlog.000007:100") {
 		t.Errorf("it goes on with %s: %s", first, first[0].Reason)
 	}

@@ -11,9 +11,11 @@ import (
 	"github.com/remora-ha/remora/failover/model/reason"
 )
 
-func hasForgotten(_ *selection, x *Candidate) *reason.Reason { return x.Trust.Why(assess.Forgotten) }
+func hasForgotten(_ *selection, x *Candidate) *reason.Reason {
+	return x.Integrity.Why(assess.Forgotten)
+}
 
-func sharesServerID(_ *selection, x *Candidate) *reason.Reason { return x.Trust.Why(assess.SameID) }
+func sharesServerID(_ *selection, x *Candidate) *reason.Reason { return x.Integrity.Why(assess.SameID) }
 
 // These promotion rules are about replication and the data of an instance.
 
@@ -30,7 +32,7 @@ func notReplicating(s *selection, x *Candidate) *reason.Reason {
 }
 
 func withoutGTID(s *selection, x *Candidate) *reason.Reason {
-	return reason.If(x.IsReplica() && x.Channel().LacksGTID && !s.Positions().MayBeDraining(x.Server),
+	return reason.If(x.IsReplica() && x.Channel().LacksGTID && !s.Positions().MayHaveDisabledGTID(x.Server),
 		"%s does not use GTID positioning", x.Addr)
 }
 
@@ -49,7 +51,7 @@ func cannotApply(_ *selection, x *Candidate) *reason.Reason {
 
 // applierHeld refuses a promotion that would apply transactions although a person has stopped that.
 func applierHeld(s *selection, x *Candidate) *reason.Reason {
-	if !x.Record.Held.Applier || s.Request.Target == x.Addr || s.Promoting(x.Addr) {
+	if !x.Record.Held.Applier || s.Request.Target == x.Addr || s.IsBeingPromoted(x.Addr) {
 		return nil
 	}
 	hasAllOfPrimary := x.WasRead() && s.Primary.WasRead() && x.HasApplied(s.Primary.Executed)
@@ -82,9 +84,13 @@ func hasErrant(s *selection, x *Candidate) *reason.Reason {
 		x.Addr, phrase.Count(x.Errant.Count(), "transaction"), s.PrimaryAddr, assess.ClipSet(x.Errant))
 }
 
-func cloneUnfinished(_ *selection, x *Candidate) *reason.Reason { return x.Trust.Why(assess.Cloning) }
+func cloneUnfinished(_ *selection, x *Candidate) *reason.Reason {
+	return x.Integrity.Why(assess.Cloning)
+}
 
-func mayLackRows(_ *selection, x *Candidate) *reason.Reason { return x.Trust.Why(assess.Incomplete) }
+func mayLackRows(_ *selection, x *Candidate) *reason.Reason {
+	return x.Integrity.Why(assess.Incomplete)
+}
 
 func receivedNothing(s *selection, x *Candidate) *reason.Reason {
 	executed := s.Primary.WasRead() && !s.Primary.Executed.Empty()

@@ -116,7 +116,7 @@ var otherRules = []Rule{
 		Name: "writable", Title: "SUBJECT is writable",
 	},
 	{
-		Name: model.RuleRehearsal, Title: "A step of a failover would fail",
+		Name: model.RulePreflight, Title: "A step of a failover would fail",
 	},
 	{
 		Name: model.RuleDoctor, Overridable: true, Title: "The doctor reports an error",

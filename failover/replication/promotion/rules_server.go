@@ -116,7 +116,7 @@ func withoutPlugin(s *selection, x *Candidate) *reason.Reason {
 		"%s does not have the rpl_semi_sync_source plugin, but the policy requires semi-sync", x.Addr)
 }
 
-// refusesLogIn refuses a switchover for every failure of the rehearsal. In a failover, a failure
+// refusesLogIn refuses a switchover for every failure of the preflight. In a failover, a failure
 // other than a refused login only lowers the rank, because the candidate may have the most data.
 func refusesLogIn(s *selection, x *Candidate) *reason.Reason {
 	t, list := s.Preflight().Tested(x.Addr), s.Preflight().WhyStepsFail(x.Server)

@@ -62,7 +62,7 @@ func TestADelayedReplicaDoesNotCountForAcknowledgements(t *testing.T) {
 		Kill("a").Begin().Until(t, model.CommitRoute)
 	for _, stage := range plan.Remaining(b.Assessed()) {
 		for _, s := range stage {
-			if s.Act == model.Repoint && s.Target == scene.At("d") && s.SemiSync.Replica {
+			if s.Kind == model.Repoint && s.Target == scene.At("d") && s.SemiSync.Replica {
 				t.Errorf("%s as one that acknowledges", s)
 			}
 		}

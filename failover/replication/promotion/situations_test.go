@@ -91,10 +91,10 @@ func TestWhichInstanceIsPromoted(t *testing.T) {
 			got := d.Intent.To.Host()
 			tt.b.Case.Intent = d.Intent
 			for _, stage := range plan.Remaining(tt.b.Assessed()) {
-				if stage[0].Act == model.Promote {
+				if stage[0].Kind == model.Promote {
 					break
 				}
-				if stage[0].Act == model.Repoint {
+				if stage[0].Kind == model.Repoint {
 					got += " from " + stage[0].Source.Host()
 				}
 			}

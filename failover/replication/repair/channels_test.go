@@ -18,7 +18,7 @@ func TestRepairsDoNotChangeAReplicaWithSeveralSources(t *testing.T) {
 	touched := func(steps []model.Step) bool {
 		return slices.ContainsFunc(steps, func(s model.Step) bool {
 			return s.Target == scene.At("c") &&
-				s.Act != model.StopReceiving
+				s.Kind != model.StopReceiving
 		})
 	}
 	for name, b := range map[string]*scene.Builder{
@@ -65,7 +65,7 @@ func TestOnlyTheChannelOfTheClusterIsMoved(t *testing.T) {
 		steps := slices.DeleteFunc(repair.Repairs(assess.Of(&tc.b.Case)), func(s model.Step) bool {
 			return s.Target != scene.At("c")
 		})
-		moves := len(steps) == 1 && steps[0].Act == model.Repoint && steps[0].Source == scene.At("a") &&
+		moves := len(steps) == 1 && steps[0].Kind == model.Repoint && steps[0].Source == scene.At("a") &&
 			steps[0].Replaces == scene.At("d")
 		if moves != tc.moves || (!moves && len(steps) > 0) {
 			t.Errorf("%s: %+v", name, steps)

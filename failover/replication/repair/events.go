@@ -13,7 +13,7 @@ import (
 func disableEvents(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	isAlone := i != c.Primary && i.RefusesChanges() && !i.IsReplica()
 	isDue := c.EventsLeft(i).ToDisable || (isAlone && i.Events != nil && i.Events.Enabled)
-	return model.Step{Act: model.DisableEvents, Target: i.Addr,
+	return model.Step{Kind: model.DisableEvents, Target: i.Addr,
 			Reason: fmt.Sprintf("scheduled events are enabled on %s, which does not take the writes", i.Addr)},
 		isDue && c.Downtime(i.Addr) == nil
 }
@@ -35,7 +35,7 @@ func enableEvents(c *assess.Cluster) (model.Step, bool) {
 		return model.Step{}, false
 	}
 	due := c.Primary.Record.EventsDue
-	return model.Step{Act: model.EnableEvents, Target: c.PrimaryAddr, Events: c.EventsBefore(due),
+	return model.Step{Kind: model.EnableEvents, Target: c.PrimaryAddr, Events: c.EventsBefore(due),
 			EventsOf: due.From, Reason: fmt.Sprintf("scheduled events are still disabled on primary %s", c.PrimaryAddr)},
 		!awaitsEventsOf(c, due.From)
 }

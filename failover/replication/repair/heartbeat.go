@@ -12,10 +12,10 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// heartbeatRepair repoints a replica to its present source, which sets the heartbeat period of the
+// heartbeatPeriodRepair repoints a replica to its present source, which sets the heartbeat period of the
 // policy and the current password. Only one replica at a time reconnects, and none that
 // commits wait for.
-func heartbeatRepair(c *assess.Cluster) []model.Step {
+func heartbeatPeriodRepair(c *assess.Cluster) []model.Step {
 	if !c.Primary.Fresh() || !c.Primary.TakesChanges() ||
 		c.Primary.IsReplica() {
 		return nil
@@ -25,10 +25,10 @@ func heartbeatRepair(c *assess.Cluster) []model.Step {
 		needsPassword := hasOldPassword(c, r) && allReceive(c)
 		if needsPassword {
 			why = reason.Newf("replica %s still has the old replication password", r.Addr)
-		} else if c.Policy.Repair.Heartbeat {
-			why = WrongHeartbeat(c, r)
+		} else if c.Policy.Repair.HeartbeatPeriod {
+			why = WrongHeartbeatPeriod(c, r)
 		}
-		step := model.Step{Act: model.Repoint, Target: r.Addr, Source: r.ChannelTo(c.PrimaryAddr).Addr,
+		step := model.Step{Kind: model.Repoint, Target: r.Addr, Source: r.ChannelTo(c.PrimaryAddr).Addr,
 			SemiSync: c.SemiSync().ReplicaSemiSync(r), NewPassword: needsPassword, Reason: why.String()}
 		if why != nil && canBeRepointed(c, r) && !IsExhausted(c, step) {
 			return []model.Step{step}
@@ -49,7 +49,7 @@ func indirectPasswordRepair(c *assess.Cluster) []model.Step {
 			continue
 		}
 		src := r.Channel()
-		step := model.Step{Act: model.Repoint, Target: a, Source: src.Addr, NewPassword: true,
+		step := model.Step{Kind: model.Repoint, Target: a, Source: src.Addr, NewPassword: true,
 			Reason: fmt.Sprintf("replica %s still has the old replication password", a)}
 		if isRepointHarmless(c, r) && allReceive(c) && !IsExhausted(c, step) {
 			return []model.Step{step}
@@ -68,17 +68,17 @@ func allReceive(c *assess.Cluster) bool {
 	})
 }
 
-// WrongHeartbeat says that a replica gets no heartbeats, or less often than the policy requires. It
+// WrongHeartbeatPeriod says that a replica gets no heartbeats, or less often than the policy requires. It
 // is nil if the interval is correct or unknown.
-func WrongHeartbeat(c *assess.Cluster, r *assess.Server) *reason.Reason {
-	src, want := r.ChannelTo(c.PrimaryAddr), c.Policy.Detection.Heartbeat
+func WrongHeartbeatPeriod(c *assess.Cluster, r *assess.Server) *reason.Reason {
+	src, want := r.ChannelTo(c.PrimaryAddr), c.Policy.Detection.HeartbeatPeriod
 	switch {
 	case !r.Fresh() || r.ManagedBy() != "":
-	case src.Heartbeat.D() >= want.D()+time.Millisecond: // the precision of the servers
+	case src.HeartbeatPeriod.D() >= want.D()+time.Millisecond: // the precision of the servers
 		return reason.Newf(
 			"replica %s has a heartbeat period of %s instead of %s, so Remora will be slower to detect a frozen primary", r.Addr,
-			src.Heartbeat, want)
-	case src.Heartbeat == 0 && r.Traits.ReportsHeartbeat:
+			src.HeartbeatPeriod, want)
+	case src.HeartbeatPeriod == 0 && r.Traits.ReportsHeartbeatPeriod:
 		return reason.Newf(
 			"replica %s has heartbeats disabled, but the policy requires a heartbeat every %s. Without them, Remora "+
 				"detects a frozen primary only when the IO thread times out",

@@ -34,7 +34,7 @@ func TestAServerThatHasLostItsOwnTransactions(t *testing.T) {
 			MySQLHistories(map[string]string{"a": "a:1-95", "b": "a:1-100,b:1-10", "c": "a:1-100,b:1-10"}), true, ""},
 	}
 	for _, tt := range tests {
-		list, _ := scene.DoubtsAfter(&tt.b.Case)
+		list, _ := scene.TaintsAfter(&tt.b.Case)
 		steps := repair.Repairs(tt.b.Assessed())
 		if (len(list) == 1) != tt.incomplete || model.Stage(steps).String() != tt.repair ||
 			(len(steps) > 0 && (steps[0].SemiSync == nil || !steps[0].SemiSync.Replica)) {
@@ -122,8 +122,8 @@ func TestAServerIsNotConnectedNextToAReplicaWithItsID(t *testing.T) {
 
 func TestRepairsOfHeartbeats(t *testing.T) {
 	slow, off := scene.Beats(30*time.Second), scene.Beats(0)
-	oldPassword := func(names ...string) func(*model.Case) {
-		return func(c *model.Case) {
+	oldPassword := func(names ...string) func(*model.Input) {
+		return func(c *model.Input) {
 			for _, name := range names {
 				c.Records = c.Records.With(scene.At(name), func(r *model.Record) { r.HasOldPassword = true })
 			}
@@ -154,7 +154,7 @@ func TestRepairsOfHeartbeats(t *testing.T) {
 			scene.Primary("a", scene.With(func(st *topology.State) { st.ReportedAs = scene.At("a2") })).
 				Replica("b", slow, scene.Under("a2")), "repoint b:3306 to a2:3306"},
 		{"the policy does not repair heartbeats", scene.Primary("a").Replica("b", slow).
-			Repair(func(r *policy.Repair) { r.Heartbeat = false }), ""},
+			Repair(func(r *policy.Repair) { r.HeartbeatPeriod = false }), ""},
 		{"not in downtime", scene.Primary("a").Replica("b", slow).Downtime("b"), ""},
 		{"not while the primary is in doubt", scene.Primary("a").Replica("b", slow).Freeze("a", time.Second), ""},
 		{"not while the replica lags", scene.Primary("a").Replica("b", slow, scene.Lag(2*time.Second)), ""},

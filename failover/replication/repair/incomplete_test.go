@@ -22,7 +22,7 @@ func TestAServerThatReusedLostGTIDsIsNotCloned(t *testing.T) {
 		Change("b", func(st *topology.State) {
 			st.Executed, st.Lost = gtid.MustParse("0-1-91"), gtid.MustParse("0-1-(91..100)")
 		})
-	b.Case.Records = b.Case.Records.WithDoubts([]model.Doubt{{Instance: scene.At("b"), Primary: scene.At("a"),
+	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
 		Reason: model.OwnTransactionsSkipped}})
 	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"), Clone: true}); no == nil ||
 		no.Rule != "last_copy" {
@@ -36,7 +36,7 @@ func TestAServerThatLostItsOwnTransactionsIsNotCloned(t *testing.T) {
 	for _, isUnsynced := range []bool{true, false} {
 		b := scene.Primary("a").Replica("c").Orphan("b").Policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
 			Change("b", func(st *topology.State) { st.MayLoseCommits = isUnsynced })
-		b.Case.Records = b.Case.Records.WithDoubts([]model.Doubt{{Instance: scene.At("b"), Primary: scene.At("a"),
+		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
 			Reason: model.OwnTransactionsSkipped}})
 		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"), Clone: true})
 		if no == nil || no.Rule != "last_copy" {
@@ -92,15 +92,15 @@ func TestAServerWithATruncatedLogIsRecordedAndKeepsItsRows(t *testing.T) {
 }
 
 func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
-	lacks := func(instance, primary string, reason model.DoubtReason) func(*model.Case) {
-		return func(c *model.Case) {
-			c.Records = c.Records.WithDoubts(append(c.Records.Doubts(),
-				model.Doubt{Instance: scene.At(instance), Primary: scene.At(primary), Reason: reason}))
+	lacks := func(instance, primary string, reason model.TaintReason) func(*model.Input) {
+		return func(c *model.Input) {
+			c.Records = c.Records.WithTaints(append(c.Records.Taints(),
+				model.Taint{Instance: scene.At(instance), Primary: scene.At(primary), Reason: reason}))
 		}
 	}
 	broken := func() *scene.Builder { return scene.Primary("a").Replica("c").Replica("b", scene.FailedBy(1236, 0)) }
 	for name, b := range map[string]*scene.Builder{
-		"an unsynced former primary": broken().With(func(c *model.Case) {
+		"an unsynced former primary": broken().With(func(c *model.Input) {
 			scene.EndRecovery(c, &model.Recovery{Intent: model.Intent{From: scene.At("b"), WasUnsynced: true}})
 		}),
 		"a former primary whose log was closed": broken().With(lacks("a", "b", model.LogWasClosed)),
@@ -118,7 +118,7 @@ func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 			With(lacks("a", "b", model.LogWasClosed)),
 		"a truncated log as the second reason": broken().With(lacks("b", "a", model.SourceWasFiltered)).
 			Change("b", func(st *topology.State) { st.LogTruncated = true }).
-			With(func(c *model.Case) { c.Records = scene.RecordsAfter(c) }).
+			With(func(c *model.Input) { c.Records = scene.RecordsAfter(c) }).
 			Change("b", func(st *topology.State) { st.LogTruncated = false }),
 	} {
 		b.Policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
@@ -150,7 +150,7 @@ func TestARelayLogWithTheLastCopyIsNotDiscarded(t *testing.T) {
 
 func TestAClosedBinaryLogIsRecordedDespiteAnEarlierRecordAndPreventsAClone(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Change("a", func(st *topology.State) { st.LogClosed = true })
-	b.Case.Records = b.Case.Records.WithDoubts([]model.Doubt{{Instance: scene.At("b"), Primary: scene.At("a"),
+	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
 		Reason:  model.SourceWasFiltered,
 		IsEnded: true}})
 	b.Record(t, "b")
@@ -164,7 +164,7 @@ func TestNoCloneWhileThePrimaryKeepsItsFilters(t *testing.T) {
 	for filters, isRefused := range map[string]bool{"binlog_ignore_db=shop": true, "": false} {
 		b := scene.Primary("a").Replica("b").Change("a", func(st *topology.State) { st.BinlogFilters = filters }).
 			Policy(func(p *policy.Policy) { p.Clone.Command, p.Rejoin = "copy", policy.RejoinClone })
-		b.Case.Records = b.Case.Records.WithDoubts([]model.Doubt{{Instance: scene.At("b"), Primary: scene.At("a"),
+		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
 			Reason: model.LogWasFiltered}})
 		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"), Clone: true})
 		if (no != nil) != isRefused {
@@ -172,7 +172,7 @@ func TestNoCloneWhileThePrimaryKeepsItsFilters(t *testing.T) {
 		}
 		b.Ledger(scene.At("b"), func(r *model.Record) { r.Cloning = &model.Cloning{Donor: scene.At("a")} })
 		steps := repair.Repairs(b.Assessed())
-		if slices.ContainsFunc(steps, func(s model.Step) bool { return s.Act == model.Clone }) == isRefused {
+		if slices.ContainsFunc(steps, func(s model.Step) bool { return s.Kind == model.Clone }) == isRefused {
 			t.Errorf("filters %q: the repairs are %v", filters, steps)
 		}
 		b.Kill("a").Inst("a").State = nil // the sidecars have restarted since

@@ -27,7 +27,7 @@ func injectExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 		return model.Step{}, false
 	}
 	return model.Step{
-		Act: model.Inject, Target: c.PrimaryAddr, Until: extra,
+		Kind: model.Inject, Target: c.PrimaryAddr, Until: extra,
 		Reason: fmt.Sprintf("replica %s has %s (%s) that primary %s did not write; %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra), c.PrimaryAddr, why),
 	}, !extra.Empty()

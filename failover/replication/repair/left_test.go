@@ -141,7 +141,7 @@ func TestAReplicaOfAReplicaThatARecoveryDrainedIsStarted(t *testing.T) {
 			Noticed("ReplicationStopped", "d", time.Minute).Last(&model.Recovery{
 			Intent: model.Intent{ID: "main-9", Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
 				Replicas: []topology.Addr{scene.At("b"), scene.At("c")}, At: scene.Noon.Add(-61 * time.Second)},
-			Steps:   []model.StepResult{{Step: model.Step{Act: model.Drain, Target: drained}}},
+			Steps:   []model.StepResult{{Step: model.Step{Kind: model.ApplyRelayLog, Target: drained}}},
 			Outcome: model.Succeeded, To: scene.At("b"), EndedAt: scene.Noon.Add(-time.Minute),
 		})
 		if got := model.Stage(repair.Repairs(b.Assessed())).String(); got != want {

@@ -22,7 +22,7 @@ func repointByPosition(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 		return model.Step{}, false
 	}
 	step, _ := c.Positions().JoinAtAnchor(i)
-	return step, step.Act != ""
+	return step, step.Kind != ""
 }
 
 // WrongSourceReason completes a finding with the reason why Remora does not move a replica.
@@ -35,7 +35,7 @@ func WrongSourceReason(c *assess.Cluster, i *assess.Server) string {
 		return ". Remora will not repoint the replica, because its relay log may contain transactions that the primary " +
 			"does not have. " + phrase.Capitalize(guard.KeepRelayLog(c, i))
 	}
-	move := model.Step{Act: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr}
+	move := model.Step{Kind: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr}
 	if _, no := guard.Check(c, move, guard.Consent{}); no != nil && no.Rule == model.RuleStoppedManually {
 		return ". Replication was stopped manually, so Remora will repoint the replica only after you have started it"
 	}
@@ -66,8 +66,8 @@ func rejoinByPosition(c *assess.Cluster, i *assess.Server, r model.RejoinRequest
 		return nil, &model.Refusal{Rule: "position", Subject: i.Addr,
 			Message: fmt.Sprintf("%s cannot replicate from primary %s: %s", i.Addr, c.PrimaryAddr, why),
 			Remedy:  change}
-	case step.Act == "":
-		step = model.Step{Act: model.StartReplica, Target: i.Addr, Source: i.Channel().Addr,
+	case step.Kind == "":
+		step = model.Step{Kind: model.StartReplica, Target: i.Addr, Source: i.Channel().Addr,
 			SemiSync: c.SemiSync().ReplicaSemiSync(i), Reason: fmt.Sprintf("%s can resume replication where it stopped", i.Addr)}
 	}
 	step.Optional = false

@@ -25,7 +25,7 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 		return nil, no
 	}
 	if i.HasIDOfPrimary() {
-		return nil, &model.Refusal{Rule: "server_id", Subject: i.Addr, Message: i.Trust.Message,
+		return nil, &model.Refusal{Rule: "server_id", Subject: i.Addr, Message: i.Integrity.Message,
 			Remedy: "first give the instance a unique server_id, both at runtime and in its option file"}
 	}
 	if why := c.Probes().WouldDisconnect(i, c.PrimaryAddr); why != nil {
@@ -33,24 +33,24 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 			Remedy: "give one of the two servers a unique server_id in its option file. On MySQL, also delete its " +
 				"auto.cnf. Then restart that server"}
 	}
-	if i.Trust.Reason == assess.Cloning && !r.Clone {
-		return nil, &model.Refusal{Rule: "clone", Subject: i.Addr, Message: i.Trust.Message,
+	if i.Integrity.Reason == assess.Cloning && !r.Clone {
+		return nil, &model.Refusal{Rule: "clone", Subject: i.Addr, Message: i.Integrity.Message,
 			Remedy: "run the rejoin with --clone to copy the data again. If you restored the data yourself, use --restored"}
 	}
 	if no := refuseCloneFromPrimary(c, i); no != nil && r.Clone {
 		return nil, no
 	}
 	consent := guard.Consent{Settings: true, AcceptsLoss: r.AllowDataLoss}
-	for act, asked := range map[model.Act]bool{model.Clone: r.Clone, model.Discard: r.Discard} {
+	for act, asked := range map[model.StepKind]bool{model.Clone: r.Clone, model.Discard: r.Discard} {
 		// The last copy of data matters more than the obstacles below.
-		if _, no := guard.Check(c, model.Step{Act: act, Target: i.Addr, Source: c.PrimaryAddr}, consent); asked &&
+		if _, no := guard.Check(c, model.Step{Kind: act, Target: i.Addr, Source: c.PrimaryAddr}, consent); asked &&
 			no != nil {
 			return nil, no
 		}
 	}
-	if i.IsDoubted() && !r.Clone {
+	if i.IsTainted() && !r.Clone {
 		return nil, &model.Refusal{
-			Rule: "incomplete", Subject: i.Addr, Message: i.Trust.Message,
+			Rule: "incomplete", Subject: i.Addr, Message: i.Integrity.Message,
 			Remedy: "rebuild the instance with --clone. If you know that no data is missing, use --restored",
 		}
 	}
@@ -103,7 +103,7 @@ func CloneWouldWait(c *assess.Cluster, i *assess.Server) bool {
 
 func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([]model.Step, *model.Refusal) {
 	repoint := model.Step{
-		Act: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, SemiSync: c.SemiSync().ReplicaSemiSync(i),
+		Kind: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, SemiSync: c.SemiSync().ReplicaSemiSync(i),
 		Model: c.ModelFor(i, c.PrimaryAddr), Reason: fmt.Sprintf("%s follows primary %s again", i.Addr, c.PrimaryAddr),
 	}
 	extra, pair := c.Divergence().ExtraOf(i), i.Below(c.Primary)
@@ -150,7 +150,7 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 			DescribeSavedTransactions(c, i, extra))
 	}
 	return append(steps, model.Step{
-		Act: model.Discard, Target: i.Addr, Until: c.Divergence().Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
+		Kind: model.Discard, Target: i.Addr, Until: c.Divergence().Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"),
 			c.PrimaryAddr, assess.ClipSet(extra)),
@@ -250,7 +250,7 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r model.RejoinRequest
 			"%s is not fully read-only, so some accounts can still write to it", i.Addr)
 	}
 	if nodes := c.Fencing().ProxiesStillWritingTo(i); len(nodes) > 0 {
-		return no("left_behind", assess.CloseProxiesAdvice(nodes), "%s. As a replica, %s would commit these writes without "+
+		return no("left_behind", assess.FenceProxiesAdvice(nodes), "%s. As a replica, %s would commit these writes without "+
 			"a semi-sync acknowledgement", assess.ServedWords(nodes), i.Addr)
 	}
 	isAlive := func(x *assess.Server) bool { return x.Reach != topology.Down } // a dead one cannot be repointed
@@ -298,8 +298,8 @@ func whyClone(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	extra := c.Divergence().ExtraOf(i)
 	src, pair := i.Channel(), i.Below(c.Primary)
 	switch {
-	case i.IsDoubted():
-		return reason.New(i.Trust.Message)
+	case i.IsTainted():
+		return reason.New(i.Integrity.Message)
 	case !extra.Empty():
 		return reason.Newf("%s has %s that primary %s does not have", i.Addr, phrase.Count(extra.Count(), "transaction"),
 			c.PrimaryAddr)
@@ -331,7 +331,7 @@ func replaceAllData(c *assess.Cluster, i *assess.Server) string {
 func cloneStep(c *assess.Cluster, i *assess.Server, donor topology.Addr) model.Step {
 	donor = cmp.Or(donor, donorFor(c, i))
 	return model.Step{
-		Act: model.Clone, Target: i.Addr, Source: donor, Wait: c.Policy.Clone.Timeout,
+		Kind: model.Clone, Target: i.Addr, Source: donor, Wait: c.Policy.Clone.Timeout,
 		Reason: fmt.Sprintf("%s; all data on the instance will be replaced with a copy from %s", whyClone(c, i), donor),
 	}
 }
@@ -342,7 +342,7 @@ func donorFor(c *assess.Cluster, i *assess.Server) topology.Addr {
 	best, home := c.PrimaryAddr, c.Policy.Server(i.Addr).DataCenter
 	for _, r := range c.DirectReplicas {
 		switch {
-		case !canDonate(c, r, i) || c.Activity().LastTry(model.Step{Act: model.Clone, Target: i.Addr, Source: r.Addr}).Failed():
+		case !canDonate(c, r, i) || c.Activity().LastTry(model.Step{Kind: model.Clone, Target: i.Addr, Source: r.Addr}).Failed():
 		case best == c.PrimaryAddr || (c.Policy.Server(r.Addr).DataCenter == home && c.Policy.Server(best).DataCenter != home):
 			best = r.Addr
 		}
@@ -384,5 +384,5 @@ func needsClone(c *assess.Cluster, i *assess.Server) bool {
 	if extra.Empty() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 		return false
 	}
-	return !c.Divergence().IsHarmless(i.Addr, extra) || IsExhausted(c, model.Step{Act: model.Discard, Target: i.Addr})
+	return !c.Divergence().IsHarmless(i.Addr, extra) || IsExhausted(c, model.Step{Kind: model.Discard, Target: i.Addr})
 }

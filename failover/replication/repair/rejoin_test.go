@@ -138,7 +138,7 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 		}), ""},
 		"not a former primary that did not sync its commits": {diverged().Rescued("a", "0-1-105", "").
 			Change("a", func(st *topology.State) { st.MayLoseCommits = true }), ""},
-		"not if it syncs them only since its restart": {diverged().Rescued("a", "0-1-105", "").With(func(c *model.Case) {
+		"not if it syncs them only since its restart": {diverged().Rescued("a", "0-1-105", "").With(func(c *model.Input) {
 			before := scene.Three().Change("a", func(st *topology.State) { st.MayLoseCommits = true }).Kill("a")
 			scene.EndRecovery(c, &model.Recovery{Intent: *decision.Examine(assess.Of(&before.Case)).Decision.Intent,
 				Outcome: model.Succeeded})
@@ -189,7 +189,7 @@ func TestAServerWithAnInterruptedCloneDoesNotCount(t *testing.T) {
 	}
 	if steps, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"),
 		Restored: true}); no != nil ||
-		steps[0].Act != model.Repoint {
+		steps[0].Kind != model.Repoint {
 		t.Errorf("restored by hand, it may not rejoin: %v, %v", steps, no)
 	}
 	if _, no := repair.PlanRejoin(b.Assessed(),
@@ -199,7 +199,7 @@ func TestAServerWithAnInterruptedCloneDoesNotCount(t *testing.T) {
 	}
 	if steps, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"),
 		Clone: true}); no != nil ||
-		steps[0].Act != model.Clone ||
+		steps[0].Kind != model.Clone ||
 		steps[0].Source != scene.At("c") {
 		t.Errorf("it is not cloned again: %v, %v", steps, no)
 	}
@@ -218,7 +218,7 @@ func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 	donor := func() topology.Addr {
 		t.Helper()
 		steps, no := repair.PlanRejoin(b.Assessed(), ask)
-		if no != nil || steps[len(steps)-1].Act != model.Clone {
+		if no != nil || steps[len(steps)-1].Kind != model.Clone {
 			t.Fatalf("%v, %v", steps, no)
 		}
 		return steps[len(steps)-1].Source
@@ -226,7 +226,7 @@ func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 	if got := donor(); got != scene.At("b") {
 		t.Errorf("the donor is %s", got)
 	}
-	b.Case.RepairAttempts = []model.RepairAttempt{{Step: model.Step{Act: model.Clone, Target: scene.At("c"),
+	b.Case.RepairAttempts = []model.RepairAttempt{{Step: model.Step{Kind: model.Clone, Target: scene.At("c"),
 		Source: scene.At("b")}.String(), Instance: scene.At("c"),
 		Count: 1, First: scene.Noon, Last: scene.Noon, Error: "no plugin"}}
 	if got := donor(); got != scene.At("a") {
@@ -249,7 +249,7 @@ func TestAServerWithAnInterruptedCloneDoesNotAcknowledge(t *testing.T) {
 	b := four()
 	steps := repair.Repairs(b.Assessed())
 	i := slices.IndexFunc(steps, func(s model.Step) bool {
-		return s.Act == model.SetSemiSync &&
+		return s.Kind == model.SetSemiSync &&
 			s.Target == scene.At("b")
 	})
 	if i < 0 || steps[i].SemiSync.Replica {
@@ -297,7 +297,7 @@ func TestAFinalErrorEndsTheAttemptsToClone(t *testing.T) {
 	b.Case.RepairAttempts = []model.RepairAttempt{{Step: step.String(), Instance: step.Target, Count: 1,
 		First: scene.Noon,
 		Last:  scene.Noon, Error: "access denied", Solution: "grant the privileges"}}
-	if again := decision.Examine(assess.Of(&b.Pass(time.Minute).Case)).Repairs; step.Act != model.Clone ||
+	if again := decision.Examine(assess.Of(&b.Pass(time.Minute).Case)).Repairs; step.Kind != model.Clone ||
 		len(again) > 0 {
 		t.Errorf("after %q failed, the repairs are %v", step, again)
 	}

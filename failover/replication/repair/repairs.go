@@ -58,7 +58,7 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 	}
 	settings := semiSyncRepairs(c)
 	if len(settings) == 0 {
-		settings = heartbeatRepair(c)
+		settings = heartbeatPeriodRepair(c)
 	}
 	return allowed(c, slices.Concat(steps, settings, restoreSettings(c)))
 }
@@ -83,7 +83,7 @@ func repairServer(c *assess.Cluster, i *assess.Server, add func(step model.Step,
 		}
 		add(step, wanted)
 	case i.Record.Cloning != nil:
-		add(model.Step{Act: model.SetReadOnly, Target: i.Addr,
+		add(model.Step{Kind: model.SetReadOnly, Target: i.Addr,
 			Reason: fmt.Sprintf("%s has incomplete data, and some accounts can still write to it because super_read_only is "+
 				"off",
 				i.Addr)},
@@ -113,7 +113,7 @@ func allowed(c *assess.Cluster, steps []model.Step) (list []model.Step) {
 // acknowledge them. The first attempt ends no sessions, because it or another replica may be
 // enough. Repairs after a replication error keep their limit of attempts.
 func commitsWaitFor(c *assess.Cluster, s model.Step) bool {
-	connects := s.Act == model.Repoint || s.Act == model.StartReplica
+	connects := s.Kind == model.Repoint || s.Kind == model.StartReplica
 	if !connects || c.Resolve(s.Source) != c.PrimaryAddr || c.Policy.Durability != policy.SemiSync {
 		return false
 	}
@@ -132,7 +132,7 @@ func commitsWaitFor(c *assess.Cluster, s model.Step) bool {
 // operator has stopped or detached.
 func undoesMove(c *assess.Cluster, s model.Step) bool {
 	_, starts := s.Starts()
-	connects := starts || s.Act == model.Clone
+	connects := starts || s.Kind == model.Clone
 	if !connects || s.Target == c.PrimaryAddr {
 		return false
 	}
@@ -143,7 +143,7 @@ func undoesMove(c *assess.Cluster, s model.Step) bool {
 // for other repairs. The old primary of the last recovery does not count.
 func DeadIntermediate(c *assess.Cluster, s model.Step) topology.Addr {
 	source := c.SourceOf(s.Target)
-	if s.Act != model.Repoint || source == c.PrimaryAddr || !c.Dead(source) || !c.Server(source).IsReplica() {
+	if s.Kind != model.Repoint || source == c.PrimaryAddr || !c.IsDead(source) || !c.Server(source).IsReplica() {
 		return ""
 	}
 	return source
@@ -201,7 +201,7 @@ func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	if !i.Writable() {
 		why = fmt.Sprintf("%s has a channel from the upstream, but %s is the top server", i.Addr, c.PrimaryAddr)
 	}
-	return model.Step{Act: model.SetReadOnly, Target: i.Addr, Reason: why},
+	return model.Step{Kind: model.SetReadOnly, Target: i.Addr, Reason: why},
 		!i.IsReplica() || (c.Policy.Repair.WritableReplica && !c.Outsiders().MayBeForeignPrimary(i))
 }
 
@@ -210,7 +210,7 @@ func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 // writes would be overwritten unnoticed.
 func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	if i.Record.NeedsSuperReadOnly && !i.RefusesChanges() {
-		return model.Step{Act: model.SetReadOnly, Target: i.Addr,
+		return model.Step{Kind: model.SetReadOnly, Target: i.Addr,
 			Reason: fmt.Sprintf("super_read_only is off on %s since its promotion was rolled back", i.Addr)}, true
 	}
 	if i.RefusesChanges() || c.Downtime(i.Addr) != nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
@@ -227,7 +227,7 @@ func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 
 func repointByGTID(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	source, why := sourceFor(c, i)
-	step := model.Step{Act: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.SemiSync().ReplicaSemiSync(i),
+	step := model.Step{Kind: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.SemiSync().ReplicaSemiSync(i),
 		Reason: why.String(), Model: c.ModelFor(i, source)}
 	if i.Replicates() && c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 		step.Undo = i.Channel().Addr
@@ -256,7 +256,7 @@ func sourceFor(c *assess.Cluster, i *assess.Server) (source topology.Addr, why *
 	case wrongSource(c, i, known) != nil:
 		return c.PrimaryAddr, reason.If(c.Policy.Repair.WrongSource, "%s replicates from %s", i.Addr,
 			wrongSource(c, i, known))
-	case c.Dead(source) && c.Policy.Failover == policy.Automatic && c.Downtime(source) == nil && c.Policy.Repair.Orphans:
+	case c.IsDead(source) && c.Policy.Failover == policy.Automatic && c.Downtime(source) == nil && c.Policy.Repair.Orphans:
 		return newSourceFor(c, i), reason.Newf("%s replicates from %s, which is dead", i.Addr, source)
 	case couldReleaseCommits(c, i):
 		return c.PrimaryAddr, reason.Newf("commits on primary %s are waiting for a semi-sync acknowledgement, "+
@@ -296,7 +296,7 @@ func wrongSource(c *assess.Cluster, i, source *assess.Server) *reason.Reason {
 
 // DescribeFormerSource names a source that a replica should have left.
 func DescribeFormerSource(c *assess.Cluster, replica, source topology.Addr) string {
-	h := cmp.Or(c.Record(replica).Handover, &model.Handover{})
+	h := cmp.Or(c.Record(replica).PrimaryChange, &model.PrimaryChange{})
 	return fmt.Sprintf("%s, but was a direct replica of the primary before the %s at %s UTC", source, h.Kind,
 		h.EndedAt.UTC().Format(time.DateTime))
 }
@@ -314,7 +314,7 @@ func newSourceFor(c *assess.Cluster, orphan *assess.Server) topology.Addr {
 			continue
 		}
 		isInService := i.Replicates() && c.Downtime(i.Addr) == nil
-		hasCleanLog := i.LogsReplicated && !i.IsDoubted() && i.Errant.Empty()
+		hasCleanLog := i.LogsReplicated && !i.IsTainted() && i.Errant.Empty()
 		if !isInService || !hasCleanLog {
 			continue
 		}
@@ -329,7 +329,7 @@ func newSourceFor(c *assess.Cluster, orphan *assess.Server) topology.Addr {
 // pause does not prevent that, because there must be one writer.
 func fences(c *assess.Cluster, s model.Step) bool {
 	i := c.Server(s.Target)
-	return s.Act == model.SetReadOnly && i.TakesChanges() && !i.IsReplica()
+	return s.Kind == model.SetReadOnly && i.TakesChanges() && !i.IsReplica()
 }
 
 // moveChannel lets the one channel of a multi-source replica that belongs to the cluster replicate
@@ -347,9 +347,9 @@ func moveChannel(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	if old == c.Primary || !old.WasRead() || i.Below(c.Primary).HasExtraOfCluster() {
 		return model.Step{}, false
 	}
-	isOrphan := c.Dead(old.Addr) && c.Policy.Repair.Orphans && c.Downtime(old.Addr) == nil
+	isOrphan := c.IsDead(old.Addr) && c.Policy.Repair.Orphans && c.Downtime(old.Addr) == nil
 	return model.Step{
-		Act: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, Replaces: inside[0].Addr,
+		Kind: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, Replaces: inside[0].Addr,
 		Reason: fmt.Sprintf("a replication channel on %s still points to %s, but %s is the primary", i.Addr, old.Addr,
 			c.PrimaryAddr),
 	}, isOrphan || (c.Policy.Repair.WrongSource && wrongSource(c, i, old) != nil)

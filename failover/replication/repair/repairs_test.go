@@ -153,7 +153,7 @@ func TestRepairsOfTheWriter(t *testing.T) {
 			scene.Rerouted(scene.Primary("a", restarted()).Replica("b").Repair(after)).
 				Last(&model.Recovery{Intent: model.Intent{ID: "main-9", From: scene.At("a"), To: scene.At("c")},
 					Outcome: model.RolledBack, To: scene.At("a"),
-					EndedAt: scene.Noon.Add(-30 * time.Minute)}).Ledger(scene.At("a"), func(r *model.Record) { r.Run = "2" }).
+					EndedAt: scene.Noon.Add(-30 * time.Minute)}).Ledger(scene.At("a"), func(r *model.Record) { r.BootID = "2" }).
 				Watched(0, 0), ""},
 		{"the roll-back was to another primary", rolledBack(scene.At("b"), 70*time.Second).
 			Watched(time.Hour, 20*time.Second), ""},
@@ -266,7 +266,7 @@ func TestAReplicaReconnectsOnlyIfItsSourceHasClosedTheConnection(t *testing.T) {
 		"a replica has no report_host":            {lostAnd(func(st *topology.State) { st.ReportedAs = "" }), false},
 		"two replicas have the same report_host": {lostAnd(func(st *topology.State) { st.ReportedAs = scene.At("b") }),
 			false},
-		"the source sends no heartbeats": {lostAnd(func(st *topology.State) { st.Sources[0].Heartbeat = 0 }), false},
+		"the source sends no heartbeats": {lostAnd(func(st *topology.State) { st.Sources[0].HeartbeatPeriod = 0 }), false},
 		"a transaction is arriving": {lostAnd(func(st *topology.State) {
 			st.Sources[0].PartialTransaction = true
 		}), false},
@@ -433,7 +433,7 @@ func TestRepairsAreBounded(t *testing.T) {
 				t.Errorf("found %q", scene.Codes(tt.b))
 			}
 			if listed := len(repair.Repairs(f)) == 1; listed != (tt.due || !tt.failing ||
-				wanted[0].Act == model.SetReadOnly) {
+				wanted[0].Kind == model.SetReadOnly) {
 				t.Errorf("listed is %v", listed)
 			}
 		})

@@ -20,7 +20,7 @@ func restartStep(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 		return model.Step{}, false
 	}
 	stops := src.Stops
-	step := model.Step{Act: model.StartReplica, Target: i.Addr, Source: src.Addr,
+	step := model.Step{Kind: model.StartReplica, Target: i.Addr, Source: src.Addr,
 		SemiSync: c.SemiSync().ReplicaSemiSync(i)}
 	switch why := WhyNotRestart(c, i, src); {
 	case why != nil:
@@ -33,10 +33,10 @@ func restartStep(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 		step.Reason = fmt.Sprintf("replication on %s stopped with %s, which may be temporary", i.Addr, stops[0])
 	}
 	if src.LacksGTID {
-		step.Act, step.Source = model.Repoint, c.SourceOf(i.Addr) // GTID was disabled to apply the relay log
+		step.Kind, step.Source = model.Repoint, c.SourceOf(i.Addr) // GTID was disabled to apply the relay log
 	}
 	if assess.RemedyOf(stops) == assess.RefetchIt {
-		step.Act, step.Source = model.Repoint, c.SourceOf(i.Addr)
+		step.Kind, step.Source = model.Repoint, c.SourceOf(i.Addr)
 		step.Reason = fmt.Sprintf("replication on %s stopped with %s; the transactions can be fetched again from the "+
 			"source", i.Addr, stops[0])
 	}
@@ -54,7 +54,7 @@ func Resume(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	if x == nil || !i.Fresh() || c.Downtime(i.Addr) != nil {
 		return model.Step{}, false
 	}
-	return model.Step{Act: model.StartReplica, Target: i.Addr, Source: x.Addr, Reason: describeInterruption(i)},
+	return model.Step{Kind: model.StartReplica, Target: i.Addr, Source: x.Addr, Reason: describeInterruption(i)},
 		c.Server(x.Source).Fresh()
 }
 
@@ -68,7 +68,7 @@ func reconnectStep(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	if WhyNotRestart(c, i, src) != nil || c.Probes().WouldDisconnect(i, c.SourceOf(i.Addr)) != nil {
 		return model.Step{}, false
 	}
-	return model.Step{Act: model.StartReplica, Target: i.Addr, Source: src.Addr, Reconnect: true,
+	return model.Step{Kind: model.StartReplica, Target: i.Addr, Source: src.Addr, Reconnect: true,
 		SemiSync: c.SemiSync().ReplicaSemiSync(i), Reason: why.String()}, true
 }
 
@@ -191,7 +191,7 @@ func wasAheadOfPrimary(c *assess.Cluster, i *assess.Server) bool {
 	if !i.Below(c.Primary).CanMove() || c.Loss().HasLostTransactions(i) {
 		return false
 	}
-	return !IsExhausted(c, model.Step{Act: model.StartReplica, Target: i.Addr, Source: i.Channel().Addr})
+	return !IsExhausted(c, model.Step{Kind: model.StartReplica, Target: i.Addr, Source: i.Channel().Addr})
 }
 
 // openPrimary makes a read-only routed writer writable again.
@@ -200,7 +200,7 @@ func openPrimary(c *assess.Cluster) (model.Step, bool) {
 		return model.Step{}, false
 	}
 	step := model.Step{
-		Act: model.SetWritable, Target: c.PrimaryAddr,
+		Kind: model.SetWritable, Target: c.PrimaryAddr,
 		Reason: fmt.Sprintf(
 			"primary %s is read-only, although writes are routed to it. "+
 				"No other instance is writable, and no replica is ahead of the primary",
@@ -230,9 +230,9 @@ func WhyNotOpen(c *assess.Cluster) *reason.Reason {
 // WhyLeftReadOnly is WhyNotOpen without a pause. All other instances must be known to be read-only,
 // and must have nothing that the writer may have lost.
 func WhyLeftReadOnly(c *assess.Cluster) *reason.Reason {
-	hand := c.Writability().SetReadOnlyManually()
+	hand := c.Writability().WhyReadOnlyOnPurpose()
 	switch rules := c.Policy.Repair.ReadOnlyPrimary; {
-	case c.Sites().IsSiteClosed():
+	case c.Sites().IsChangingRole():
 		return reason.Newf("the state of this site is %s", c.Site.State)
 	case rules == policy.ReadOnlyNever:
 		return reason.New("`repair.read_only_primary` is set to `never` in the policy")
@@ -260,7 +260,7 @@ func breakRing(c *assess.Cluster) (model.Step, bool) {
 		return model.Step{}, false
 	}
 	return model.Step{
-		Act: model.Detach, Target: c.PrimaryAddr,
+		Kind: model.Detach, Target: c.PrimaryAddr,
 		Reason: fmt.Sprintf(
 			"primary %s replicates from its own replica %s, so accidental writes on that replica would reach the primary",
 			c.PrimaryAddr, co.Addr),

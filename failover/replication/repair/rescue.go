@@ -20,7 +20,7 @@ func discardHarmless(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 		return model.Step{}, false
 	}
 	return model.Step{
-		Act: model.Discard, Target: i.Addr, Until: c.Divergence().Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
+		Kind: model.Discard, Target: i.Addr, Until: c.Divergence().Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s does not have (%s); the revert changes no user data", i.Addr,
 			phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra)),
 	}, true
@@ -66,7 +66,7 @@ func saveExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 
 func saveStep(c *assess.Cluster, i *assess.Server, set gtid.Set) model.Step {
 	return model.Step{
-		Act: model.SaveErrant, Target: i.Addr, Until: c.Divergence().Whole(i, set),
+		Kind: model.SaveErrant, Target: i.Addr, Until: c.Divergence().Whole(i, set),
 		Wait: policy.Duration(model.SaveErrant.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", i.Addr, phrase.Count(set.Count(), "transaction"),
 			c.PrimaryAddr,

@@ -132,11 +132,11 @@ func TestARejoinSavesAllTransactionsAgain(t *testing.T) {
 		}
 		steps, refusal := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("a"), Discard: true})
 		var got string
-		if refusal == nil && steps[0].Act == model.SaveErrant {
+		if refusal == nil && steps[0].Kind == model.SaveErrant {
 			got = steps[0].Until.String()
 		}
 		last := steps[len(steps)-1]
-		if refusal != nil || got != tt.want || last.Act != model.Discard || last.Until.String() != "0-1-(101..105)" {
+		if refusal != nil || got != tt.want || last.Kind != model.Discard || last.Until.String() != "0-1-(101..105)" {
 			t.Errorf("%s: it saves %q, want %q: %v, %v", tt.name, got, tt.want, steps, refusal)
 		}
 	}

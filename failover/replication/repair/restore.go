@@ -19,7 +19,7 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 	if c.Primary.Record.Restore.SemiSync && len(acknowledgers) >= needed && !c.Primary.Commits.HasNoPlugin {
 		plan := c.Primary.WithoutWaiting()
 		plan.Source, plan.WaitCount = true, needed
-		return []model.Step{{Act: model.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan,
+		return []model.Step{{Kind: model.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan,
 			Reason: "semi-sync was enabled before the last recovery, and " + readyWords(len(acknowledgers))}}
 	}
 	for _, r := range c.DirectReplicas {
@@ -31,10 +31,10 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 		}
 		switch todo, source := r.Record.Restore, r.ChannelTo(c.PrimaryAddr).Addr; {
 		case todo.Delay > 0:
-			steps = append(steps, model.Step{Act: model.Repoint, Target: r.Addr, Source: source, Delay: todo.Delay,
+			steps = append(steps, model.Step{Kind: model.Repoint, Target: r.Addr, Source: source, Delay: todo.Delay,
 				Reason: fmt.Sprintf("%s had a replication delay of %s before the last recovery", r.Addr, todo.Delay)})
 		case todo.Stopped.Receiver:
-			steps = append(steps, model.Step{Act: model.StopReceiving, Target: r.Addr, Source: source,
+			steps = append(steps, model.Step{Kind: model.StopReceiving, Target: r.Addr, Source: source,
 				Reason: fmt.Sprintf("the IO thread on %s was stopped before the last recovery, and commits no longer "+
 					"need it", r.Addr)})
 		}

@@ -20,7 +20,7 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 		return unblockAppliers(c)
 	}
 	if have := c.SemiSync().Unacknowledged(); len(have) > 0 {
-		return []model.Step{{Act: model.ReleaseCommits, Target: c.PrimaryAddr, Until: c.Primary.Executed.Set(),
+		return []model.Step{{Kind: model.ReleaseCommits, Target: c.PrimaryAddr, Until: c.Primary.Executed.Set(),
 			Reason: fmt.Sprintf("commits on primary %s are waiting for acknowledgements, but the transactions are already on %s",
 				c.PrimaryAddr, topology.JoinAddrs(have))}}
 	}
@@ -33,7 +33,7 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 	}
 	for _, r := range c.DirectReplicas {
 		if why := WhyNoAcknowledgements(c, r); why != nil && mayChangeSemiSync(c, r) {
-			return []model.Step{{Act: model.SetSemiSync, Target: r.Addr, SemiSync: c.SemiSync().ReplicaSemiSync(r),
+			return []model.Step{{Kind: model.SetSemiSync, Target: r.Addr, SemiSync: c.SemiSync().ReplicaSemiSync(r),
 				Reason: why.String()}}
 		}
 	}
@@ -44,13 +44,13 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 	if c.Primary.Unmet(plan) == nil {
 		return nil
 	}
-	return []model.Step{{Act: model.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan, Reason: why}}
+	return []model.Step{{Kind: model.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan, Reason: why}}
 }
 
 // hasLostConnection says that a replica did not connect again after a change of semi-sync.
 func hasLostConnection(c *assess.Cluster) bool {
 	return slices.ContainsFunc(c.DirectReplicas, func(r *assess.Server) bool {
-		return r.Fresh() && !r.Receives(c.PrimaryAddr) && c.Activity().LastTry(model.Step{Act: model.SetSemiSync, Target: r.Addr,
+		return r.Fresh() && !r.Receives(c.PrimaryAddr) && c.Activity().LastTry(model.Step{Kind: model.SetSemiSync, Target: r.Addr,
 			SemiSync: c.SemiSync().ReplicaSemiSync(r)}).Failed()
 	})
 }
@@ -61,7 +61,7 @@ func unblockAppliers(c *assess.Cluster) []model.Step {
 	for _, r := range c.DirectReplicas {
 		plan := c.SemiSync().ReplicaSemiSync(r)
 		if r.Fresh() && r.Unmet(plan) != nil && r.Commits.Waiting > 0 && c.Downtime(r.Addr) == nil {
-			return []model.Step{{Act: model.SetSemiSync, Target: r.Addr, SemiSync: plan,
+			return []model.Step{{Kind: model.SetSemiSync, Target: r.Addr, SemiSync: plan,
 				Reason: fmt.Sprintf("replica %s is not applying transactions: it is also configured as a semi-sync source, "+
 					"so its SQL thread waits for acknowledgements", r.Addr)}}
 		}

@@ -178,7 +178,7 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 				t.Errorf("found %q, which is to say %q", sentence, tt.words)
 			}
 			frees := slices.ContainsFunc(repair.Repairs(tt.b.Assessed()),
-				func(s model.Step) bool { return s.Act == model.ReleaseCommits })
+				func(s model.Step) bool { return s.Kind == model.ReleaseCommits })
 			if want := strings.Contains(tt.words, "already"); frees != want {
 				t.Errorf("the wait of the commits is ended: %v, want %v", frees, want)
 			}
@@ -193,7 +193,7 @@ func TestWithAsyncNoReplicaWaitsForAcknowledgements(t *testing.T) {
 		s.SourceEnabled, s.SourceActive, s.Waiting, s.WaitCount = true, true, 1, 1
 	})
 	steps := repair.Repairs(b.Assessed())
-	if len(steps) != 1 || steps[0].Act != model.SetSemiSync || steps[0].Target != "b:3306" || steps[0].SemiSync.Source {
+	if len(steps) != 1 || steps[0].Kind != model.SetSemiSync || steps[0].Target != "b:3306" || steps[0].SemiSync.Source {
 		t.Errorf("repairs: %v", steps)
 	}
 }
@@ -232,7 +232,7 @@ func TestARepairThatCommitsWaitForEndsLocksAndIsNotGivenUp(t *testing.T) {
 		})
 		src := &b.Case.Snapshot.State(scene.At("c")).Sources[0]
 		src.Addr, src.IO, src.Delay = scene.At("b"), topology.ThreadNo, topology.Duration(tt.delay)
-		move := model.Step{Act: model.Repoint, Target: scene.At("c"), Source: scene.At("a")}
+		move := model.Step{Kind: model.Repoint, Target: scene.At("c"), Source: scene.At("a")}
 		if first := repair.Repairs(b.Assessed()); len(first) > 0 && first[0].BlocksWrites {
 			t.Errorf("%s: the first attempt may end sessions", name)
 		}
@@ -264,7 +264,7 @@ func TestAPrimaryWithoutThePluginIsReportedAndBecomesWritableAgain(t *testing.T)
 	opens := false
 	for _, stage := range plan.Remaining(b.Assessed()) {
 		for _, s := range stage {
-			if s.Act == model.SetWritable && s.Target == scene.At("a") {
+			if s.Kind == model.SetWritable && s.Target == scene.At("a") {
 				if opens = true; s.SemiSync != nil {
 					t.Errorf("it is opened %s", s.SemiSync)
 				}

@@ -14,9 +14,9 @@ import (
 var stopsReceiver = model.Change{Stops: model.Threads{Receiver: true}}
 
 // announce does what the adapter and the leader do before a step changes c.
-func announce(b *scene.Builder, act model.Act, change model.Change) *scene.Builder {
+func announce(b *scene.Builder, act model.StepKind, change model.Change) *scene.Builder {
 	return b.Ledger(scene.At("c"), func(r *model.Record) {
-		r.Note(change.ToRecord(&model.Step{Act: act, Target: r.Addr}, r, b.Case.Intent), b.Case.Snapshot.TakenAt)
+		r.Note(change.ToRecord(&model.Step{Kind: act, Target: r.Addr}, r, b.Case.Intent), b.Case.Snapshot.TakenAt)
 	})
 }
 
@@ -73,7 +73,7 @@ func TestARecoveryRestoresOnlyWhatItHasChanged(t *testing.T) {
 		scene.Source(b.Inst("c")).IO, scene.Source(b.Inst("c")).Delay = topology.ThreadYes, 0
 		scene.StepsOn(t, b, "c")
 		b.Conclude("")
-		scene.Source(b.Inst("c")).Heartbeat = b.Case.Policy.Detection.Heartbeat
+		scene.Source(b.Inst("c")).HeartbeatPeriod = b.Case.Policy.Detection.HeartbeatPeriod
 		wantRepairs(b.Pass(time.Second), t, name, tt.want)
 	}
 }

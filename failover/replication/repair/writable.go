@@ -19,7 +19,7 @@ func PlanWritable(c *assess.Cluster, allowsLoss bool) (model.Step, *model.Refusa
 	if no := cmp.Or(refuseWritable(c), refuseSecondWriter(c)); no != nil {
 		return model.Step{}, no
 	}
-	step := model.Step{Act: model.SetWritable, Target: c.PrimaryAddr, SemiSync: semiSyncOfPrimary(c),
+	step := model.Step{Kind: model.SetWritable, Target: c.PrimaryAddr, SemiSync: semiSyncOfPrimary(c),
 		Reason: "no other instance is writable, and none has transactions that the primary may have lost"}
 	if why := c.Writability().WhyOthersKeepItReadOnly(); why != nil {
 		step.Reason = "an operator accepts that " + why.String()
@@ -41,7 +41,7 @@ func refuseWritable(c *assess.Cluster) *model.Refusal {
 		return new(c.Activity().RefuseObserved())
 	case c.Intent != nil:
 		return no("open_intent", "wait for the running recovery to finish", "%s %s is running", c.Intent.Kind, c.Intent.ID)
-	case c.Sites().IsSiteClosed() || c.Site.State == model.SiteStandby:
+	case c.Sites().IsChangingRole() || c.Site.State == model.SiteStandby:
 		return no("site", "see `remora site --help`", "the state of this site is %s", c.Site.State)
 	case c.PrimaryAddr == "" || c.Snapshot.Route.Mode != topology.Open:
 		return no("route", seeStatus, "the proxies have no primary to send writes to")

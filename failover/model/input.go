@@ -1,0 +1,321 @@
+package model
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// InputVersion is the version of the JSON format of a [Input].
+const InputVersion = 1
+
+// Input contains all data on which decisions about a cluster depend. `remora cluster snapshot` writes it,
+// and `remora cluster analyze` reads it. It has many fields because it is one flat JSON document.
+type Input struct {
+	// Version is the version of this format.
+	Version  int               `json:"version"`
+	Snapshot topology.Snapshot `json:"snapshot"`
+	Policy   policy.Policy     `json:"policy"`
+	// Site is the record of a cluster with an upstream.
+	Site *Site `json:"site,omitempty"`
+	// Upstream describes the servers outside of the cluster that it follows, or may follow.
+	Upstream Upstream `json:"upstream,omitzero"`
+	// Intent is the open intent.
+	Intent *Intent `json:"intent,omitempty"`
+	// Last is the last ended recovery that had started.
+	Last *Recovery `json:"last,omitempty"`
+	// Stopped is a failover after Last that a hook stopped before it started.
+	Stopped *Recovery `json:"stopped,omitempty"`
+	// NextID is the ID of the next recovery.
+	NextID string `json:"next_id,omitempty"`
+	// Request is the current request of an operator.
+	Request *Request `json:"request,omitempty"`
+	// Downtime lists the instances that are in downtime.
+	Downtime []Downtime `json:"downtime,omitempty"`
+	// Paused is the pause of the cluster or of the fleet; nil: none. It may have ended.
+	Paused *Paused `json:"paused,omitempty"`
+	// Observed says that another tool controls the cluster, see observed.go.
+	Observed bool `json:"observed,omitempty"`
+	// NeedsProxy says that the cluster has hostgroups, so that clients need a ProxySQL.
+	NeedsProxy bool `json:"needs_proxy,omitempty"`
+	// RepairAttempts, ActiveFindings and ObservedWriter are what this leader has observed of repairs,
+	// findings and the writer.
+	RepairAttempts []RepairAttempt `json:"repair_attempts,omitempty"`
+	// ActiveFindings say since when each finding has existed.
+	ActiveFindings []ActiveFinding `json:"active_findings,omitempty"`
+	// StepAttempts are the steps of the open intent that have failed, and have not succeeded after
+	// that.
+	StepAttempts []RepairAttempt `json:"step_attempts,omitempty"`
+	// DoneSteps are those that this leader has completed on servers.
+	DoneSteps      []string       `json:"done_steps,omitempty"`
+	ObservedWriter ObservedWriter `json:"observed_writer,omitzero"`
+	// Rescued lists the transactions that were saved as SQL, the newest last.
+	Rescued []Rescued `json:"rescued,omitempty"`
+	// Operations are the long operations that are open, or have failed or expired recently.
+	Operations Operations `json:"operations,omitempty"`
+	// Records are the records of the servers in the ledger.
+	Records Records `json:"records,omitempty"`
+	// Claims are the transactions of replicas that the leader has not found on the primary yet.
+	Claims    []Claim   `json:"claims,omitempty"`
+	FirstSeen FirstSeen `json:"first_seen,omitzero"`
+	// ServerTests are the results of the leader's last tests on the instances.
+	ServerTests []ServerTest `json:"server_tests,omitempty"`
+	Heartbeats  Heartbeats   `json:"heartbeats,omitzero"`
+	// BlockingHooks are the hooks that can stop a failover.
+	BlockingHooks []BlockingHook `json:"blocking_hooks,omitempty"`
+	// Consumers have registered as replicas, but never answered as servers. They are not in Snapshot.
+	Consumers []topology.Addr `json:"consumers,omitempty"`
+	// HasAllowList says that discovery.allow is not empty, so that Remora may contact no stranger.
+	HasAllowList bool `json:"has_allow_list,omitempty"`
+	// Losses are the recoveries that may have lost transactions and that nobody has acknowledged.
+	Losses []Recovery `json:"losses,omitempty"`
+	// Foreign are the instances of other clusters that replicate from this one, or from which this
+	// one replicates.
+	Foreign []topology.Addr `json:"foreign,omitempty"`
+	// Promotable are the instances that every route lists which a proxy may still hold.
+	Promotable []topology.Addr `json:"promotable,omitempty"`
+	// EverListed are the instances that any of these routes lists.
+	EverListed []topology.Addr `json:"ever_listed,omitempty"`
+	// Untrusted are the instances that get no password, because the leader's file does not list them.
+	Untrusted []topology.Addr `json:"untrusted,omitempty"`
+	// Properties are the tags and the other stored properties. Policy.Servers already includes them.
+	Properties []policy.Properties `json:"properties,omitempty"`
+	// FailedQueries are the queries of the policy that have failed.
+	FailedQueries []FailedQuery `json:"failed_queries,omitempty"`
+	// LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet.
+	LeaseTime policy.Duration `json:"lease_time,omitempty"`
+	// PendingStatements are the servers on which a statement that starts replication may still be
+	// running.
+	PendingStatements []PendingStatement `json:"pending_statements,omitempty"`
+}
+
+// FailedQuery says why the queries of the policy have failed on an instance.
+type FailedQuery struct {
+	Instance topology.Addr `json:"instance"`
+	// Error describes the failure.
+	Error string `json:"error"`
+}
+
+// Downtime is a period in which an instance causes no automatic failover.
+type Downtime struct {
+	Instance topology.Addr `json:"instance"`
+	// Until is the end of the downtime. A drain has none.
+	Until  time.Time `json:"until,omitzero"`
+	Reason string    `json:"reason,omitempty"`
+	By     string    `json:"by,omitempty"`
+	// Operation is the ID of the operation that has drained the instance.
+	Operation string `json:"operation,omitempty"`
+	// WasStopped says that a person had stopped replication before the drain.
+	WasStopped bool `json:"was_stopped,omitempty"`
+}
+
+// IsDrain says that the downtime lasts until somebody ends it.
+func (d *Downtime) IsDrain() bool { return d.Operation != "" }
+
+// Lasts says that the downtime has not ended at a time.
+func (d *Downtime) Lasts(now time.Time) bool { return d.IsDrain() || d.Until.After(now) }
+
+// Code is the code of a problem in the catalogue. If orchestrator knows the problem, it is the same
+// code.
+type Code string
+
+// Finding is a problem found in a snapshot.
+type Finding struct {
+	// Code is the kind of problem. `remora explain` describes each code.
+	Code Code `json:"code"`
+	// Situation is set if Code is one of orchestrator's variants of a problem. It is the code of that
+	// problem, and stays the same while the variant changes.
+	Situation Code          `json:"situation,omitempty"`
+	Instance  topology.Addr `json:"instance,omitempty"`
+	// Node is set instead of Instance for a sidecar or its proxy.
+	Node string `json:"node,omitempty"`
+	// Priority is 1 for the most urgent findings.
+	Priority int `json:"priority"`
+	// Title is a summary of at most twelve words.
+	Title string `json:"title"`
+	// GroupTitle is the title for all findings with this code and cause; empty if there is only one.
+	GroupTitle string `json:"group_title,omitempty"`
+	// Cause is the finding of which this one is a consequence.
+	Cause Code `json:"cause,omitempty"`
+	// Message contains the details.
+	Message string `json:"message"`
+	// Causes are what Remora has observed of the reason.
+	Causes []Cause `json:"causes,omitempty"`
+	// Evidence lists the observations behind the finding.
+	Evidence []string `json:"evidence,omitempty"`
+	// Actions are what an operator can do about it. The first one is the next step.
+	Actions []advice.Action `json:"actions,omitempty"`
+	// IsPlanned says that the problem is a part of planned work, and needs no repair.
+	IsPlanned bool `json:"is_planned,omitempty"`
+	// Recovery is what Remora starts because of the problem; empty: nothing.
+	Recovery Kind `json:"recovery,omitempty"`
+}
+
+// Subject returns the server or node that the finding is about; empty: the cluster.
+func (x *Finding) Subject() string { return cmp.Or(string(x.Instance), x.Node) }
+
+// Refusal is a reason why Remora does not do something.
+type Refusal struct {
+	// Rule is the code of the rule, such as "anti_flap".
+	Rule string `json:"rule"`
+	// Subject is the instance that the refusal concerns.
+	Subject topology.Addr `json:"subject,omitempty"`
+	// Title is a summary of at most twelve words.
+	Title string `json:"title"`
+	// Message says what is refused and why, with the evidence.
+	Message string `json:"message"`
+	// Causes are what Remora has observed of the reason.
+	Causes []Cause `json:"causes,omitempty"`
+	// Remedy says what an operator can do about it.
+	Remedy string `json:"remedy"`
+	// Command is a shell command for Remedy.
+	Command string `json:"command,omitempty"`
+	// Overridable says that a forced request overrides this refusal.
+	Overridable bool `json:"overridable,omitempty"`
+	// Effect says what happens because the refusal is overridden. Other refusals do not have it.
+	Effect string `json:"effect,omitempty"`
+	// Action is Remedy as an action, if it has a kind of its own. Only the leader uses it.
+	Action *advice.Action `json:"-"`
+}
+
+func (r Refusal) String() string { return r.Message + "; " + r.Remedy }
+
+// Candidate says whether an instance can become the primary.
+type Candidate struct {
+	Addr topology.Addr `json:"addr"`
+	// Eligible says that the instance can be promoted.
+	Eligible bool `json:"eligible"`
+	// Refusals are the reasons why it cannot be promoted.
+	Refusals []Refusal `json:"refusals,omitempty"`
+	// Rank lists the reasons for its rank.
+	Rank []string `json:"rank,omitempty"`
+}
+
+// Decision says what Remora does now, and why.
+type Decision struct {
+	// Message is a summary for operators.
+	Message string `json:"message"`
+	// Activity is what Remora does now, or waits for; empty: nothing.
+	Activity string `json:"activity,omitempty"`
+	// Intent is the intent to commit, without its epoch; nil if no recovery starts.
+	Intent *Intent `json:"intent,omitempty"`
+	// Candidates are sorted with the best one first.
+	Candidates []Candidate `json:"candidates,omitempty"`
+	// Refusals are the reasons why there is no intent.
+	Refusals []Refusal `json:"refusals,omitempty"`
+	// Overridden are the refusals that the request overrides, each with its effect.
+	Overridden []Refusal `json:"overridden,omitempty"`
+	// Checks are the preconditions of a switchover, for a dry run.
+	Checks []Check `json:"checks,omitempty"`
+	// Loss describes what a failover would probably lose.
+	Loss []string `json:"loss,omitempty"`
+	// Wait says that the decision may change without an operator, for example when a replica has
+	// caught up.
+	Wait bool `json:"wait,omitempty"`
+}
+
+// Check is the result of one precondition.
+type Check struct {
+	// Name is the name of the precondition.
+	Name string `json:"name"`
+	// OK says that the precondition is met.
+	OK bool `json:"ok"`
+	// Message describes the result.
+	Message string `json:"message"`
+}
+
+// Examination is the result of [Examine].
+type Examination struct {
+	Cluster string `json:"cluster"`
+	State   State  `json:"state"`
+	Writes  Writes `json:"writes"`
+	// Blockers are what would prevent an automatic failover if the primary died now.
+	Blockers  []Refusal `json:"blockers,omitempty"`
+	Readiness Readiness `json:"readiness"`
+	Next      NextStep  `json:"next"`
+	// Site describes a cluster with an upstream.
+	Site *SiteStatus `json:"site,omitempty"`
+	// Warnings are what an operator must see at once, even if clients can write.
+	Warnings []string  `json:"warnings,omitempty"`
+	Findings []Finding `json:"findings"`
+	Decision Decision  `json:"decision"`
+	// Plan are the remaining steps of the open intent, or of the one in Decision.
+	Plan []Stage `json:"plan,omitempty"`
+	// Repairs are the steps of [Repairs].
+	Repairs []Step `json:"repairs,omitempty"`
+	// Suppressed is what Remora does not do because the cluster is paused or observed; nil:
+	// nothing.
+	Suppressed *Suppressed `json:"suppressed,omitempty"`
+}
+
+// FirstSeen contains the times when this leader first saw the committed state, on its own clock.
+// The times in the ledger are from the clock of an earlier leader, which may be different. Zero:
+// unknown.
+type FirstSeen struct {
+	// Intent is when this leader first saw the open intent.
+	Intent time.Time `json:"intent,omitzero"`
+	// Route is when this leader first saw the route at its epoch.
+	Route time.Time `json:"route,omitzero"`
+	// Sources says since when each server has had its present source, or none, in every reading during
+	// the open intent.
+	Sources map[topology.Addr]time.Time `json:"sources,omitempty"`
+	// Backlog is the highest number of unapplied transactions of each server during the open intent.
+	Backlog map[topology.Addr]uint64 `json:"backlog,omitempty"`
+	// Unpromoted says that this leader has not promoted the new primary, and that no route names it.
+	// If it is writable, an earlier leader or a person has done that. So the promotion is repeated.
+	Unpromoted bool `json:"unpromoted,omitempty"`
+	// Ended is when this node saw the end of the last recovery. Zero: it was not running or not up to
+	// date then.
+	Ended time.Time `json:"ended,omitzero"`
+}
+
+// ClockTolerance is how far the clocks of two sidecars may differ.
+const ClockTolerance = time.Minute
+
+// PendingStatement is a server that may still execute a statement of an interrupted repair or an
+// abandoned act. A stopped replica may start to receive from the old primary a moment later. Its
+// readings prove nothing until that is over. A server that cannot be read is no special case, so
+// nobody waits longer for a frozen server.
+type PendingStatement struct {
+	Instance topology.Addr `json:"instance"`
+	// Until is when that was over: a later reading counts. Zero: it is not over.
+	Until time.Time `json:"until,omitzero"`
+}
+
+// State names the situation of a cluster. It is the same in the API, the commands and the log.
+type State string
+
+// The states.
+const (
+	StateHealthy       State = "Healthy"       // clients can write, and all components work
+	StateNotReady      State = "NotReady"      // clients can write, and all components work, but a failover would not
+	StateDegraded      State = "Degraded"      // clients can write, but a component does not work or some clients cannot
+	StateMaintenance   State = "Maintenance"   // clients can write, and only planned work keeps a component from working
+	StateSwitchingOver State = "SwitchingOver" // a switchover is in progress
+	StateFailingOver   State = "FailingOver"   // a failover is in progress
+	StateWriterDown    State = "WriterDown"    // the primary is dead, and no failover is in progress
+	StateWritesBlocked State = "WritesBlocked" // the primary is not dead, but clients cannot write
+	StateUnadopted     State = "Unadopted"     // Remora has not found the primary yet
+	StateUnknown       State = "Unknown"       // it is not known whether clients can write
+)
+
+// Claim is a set of transactions that a replica has executed and that claim to be from the primary.
+// No reading of the primary has had them so far, usually because the replica was read later.
+type Claim struct {
+	Instance topology.Addr `json:"instance"`
+	// Set contains the GTIDs of the transactions.
+	Set gtid.Set `json:"set"`
+	// Since is the time of the replica's reading.
+	Since time.Time `json:"since"`
+	// BootID is the run of the primary at that time.
+	BootID string `json:"boot_id,omitempty"`
+	// Uptime is the uptime of the primary at that time.
+	Uptime topology.Duration `json:"uptime"`
+}
+
+// Problem returns the code of the problem, whatever its variant is.
+func (x *Finding) Problem() Code { return cmp.Or(x.Situation, x.Code) }

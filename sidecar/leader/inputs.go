@@ -1,0 +1,185 @@
+package leader
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/kind"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// WithLeaderState adds to an input what only the leader remembers, such as earlier attempts.
+func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
+	c = ctl.WithHeartbeats(c)
+	ctl.memory.remember(&c, time.Now())
+	ctl.site.facts(&c)
+	c.Operations = ctl.operations.withProgress(c.Operations)
+	c.FirstSeen.Ended = ctl.RecoveryEnds.At(ctl.cluster, c.Last)
+	c.PendingStatements = ctl.unsettled(&c)
+	c.ServerTests, c.BlockingHooks = ctl.Tests.of(&c.Snapshot), ctl.hooks.blocking(&c.Policy.Hooks)
+	c.Foreign, c.FailedQueries = ctl.discovery.foreignFound(), ctl.queries.failures()
+	if isUntrusted := ctl.Ports.IsUntrusted; isUntrusted != nil { // their repairs could only fail
+		c.Untrusted = xslices.Filter(c.Snapshot.Route.Instances, func(a topology.Addr) bool {
+			return c.Records.Of(a).HasOldPassword && isUntrusted(ctl.cluster, a)
+		})
+	}
+	return c
+}
+
+// WithHeartbeats adds to an input what the leader has measured with heartbeats.
+func (ctl *Controller) WithHeartbeats(c model.Input) model.Input {
+	c.Heartbeats = ctl.heartbeats.measured()
+	return c
+}
+
+// InputOf returns all data on which a decision about the cluster depends.
+func (ctl *Controller) InputOf(r *model.Request) model.Input { return ctl.refresher.inputOf(r) }
+
+// PendingSteps returns the steps of an open recovery that are not committed yet.
+func (ctl *Controller) PendingSteps(id string) []model.StepResult {
+	return ctl.recovery.pendingSteps(id)
+}
+
+// DisallowedServers returns the discovered servers that discovery.allow does not allow.
+func (ctl *Controller) DisallowedServers() []topology.Addr { return ctl.discovery.keptAway() }
+
+// SetWritable makes the read-only primary writable for an operator, after new readings of all
+// servers.
+func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (api.WritableReply, error) {
+	if err := ctl.takeTurnUnlessRecovering(ctx); err != nil {
+		return api.WritableReply{}, err
+	}
+	c, unread := ctl.readAll(ctx, nil)
+	ctl.turn.end()
+	step, no := repair.PlanWritable(c, r.AllowDataLoss)
+	no = cmp.Or(c.Membership().RefuseInGroup("set-writable", "change read_only yourself"), no)
+	if no == nil && unread != "" && !r.AllowDataLoss {
+		no = new(notRead(unread))
+	}
+	if no != nil {
+		return api.WritableReply{}, &api.RefusedError{Refusals: []model.Refusal{*no},
+			Message: fmt.Sprintf("%s: the primary cannot be made writable: %s", ctl.cluster, no)}
+	}
+	if r.DryRun {
+		return api.WritableReply{Step: step}, nil
+	}
+	ctx, running, err := ctl.repairs.beginExclusive(ctx, step)
+	if err != nil {
+		return api.WritableReply{}, api.Refusef("%s: %v", ctl.cluster, err)
+	}
+	defer ctl.repairs.finish(running)
+	// From now on a recovery cancels the step. One may have ended since the readings.
+	if ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Epoch != c.Snapshot.Route.Epoch {
+		return api.WritableReply{}, api.Refusef("%s: the routing has just changed; try again", ctl.cluster)
+	}
+	if res, _ := ctl.executor.execute(ctx, step); res.Error != "" {
+		return api.WritableReply{}, fmt.Errorf("%s: %s may still be read-only: %s", ctl.cluster, step.Target, res.Error)
+	}
+	ctl.Recorder.Add(event.Event{Kind: event.PrimaryWritable, Cluster: ctl.cluster, Instance: step.Target, By: r.By,
+		Message: fmt.Sprintf("%s was made writable: %s.", step.Target, step.Reason)})
+	ctl.Evidence.Changed.Notify(ctl.cluster)
+	return api.WritableReply{Step: step}, nil
+}
+
+// Trend returns the lag and the commit time that this leader has measured in the last hour.
+func (ctl *Controller) Trend() api.Trend { return ctl.heartbeats.trend.lastHour(time.Now()) }
+
+// readAll makes all sidecars read the cluster now. It returns the case when no more answers are
+// expected, or after the detection timeout. Then unread is an instance that nobody has read yet.
+func (ctl *Controller) readAll(ctx context.Context, r *model.Request) (c *assess.Cluster, unread topology.Addr) {
+	news, stop := ctl.Evidence.Changed.Watch(ctl.cluster)
+	defer stop()
+	bound := ctl.Ports.Consensus.State().Spec(ctl.cluster).Policy.Detection.Timeout.D()
+	inTerm, cancel := ctl.untilEnd(ctx)
+	defer cancel()
+	ctl.sessions.lockServers(inTerm, new(ctl.InputOf(nil)))
+	ctl.survey.ask(ctx, ctl.cluster, ctl.Observer.Instances(ctl.cluster), bound)
+	timer := time.NewTimer(bound)
+	defer timer.Stop()
+	for {
+		now := ctl.WithLeaderState(ctl.refresher.inputOf(r))
+		unread = ctl.refresher.unread(&now)
+		if unread != "" {
+			select {
+			case <-news:
+				continue
+			case <-timer.C:
+			case <-ctx.Done():
+			}
+		}
+		return assess.Of(&now), unread
+	}
+}
+
+// notRead is the refusal to decide before an instance was read.
+func notRead(a topology.Addr) model.Refusal {
+	return model.Refusal{
+		Rule: "unread", Subject: a, Message: fmt.Sprintf(
+			"the status of %s is unknown: the sidecar that monitors it is down or cannot reach it, and some of the "+
+				"other sidecars have not responded", a),
+		Remedy: "try again in a few seconds",
+	}
+}
+
+// unsettled returns the servers that may still start to replicate from the primary, or may have
+// done so until a moment ago. The cause is a cancelled repair, a step of an earlier recovery, a
+// cancelled statement or a batch of a former leader. Call it after the views of the servers were
+// collected. Otherwise a step could end between the two, and nobody would notice its effect.
+func (ctl *Controller) unsettled(c *model.Input) (list []model.PendingStatement) {
+	if ctl.adapters.Servers == nil { // this leader sends no statements
+		return nil
+	}
+	primary := c.Snapshot.Route.Writer
+	if c.Intent != nil {
+		primary = c.Intent.From
+	}
+	for _, i := range c.Snapshot.Instances {
+		of := func(s start) bool {
+			return s.at == i.Addr && (s.source == "" || c.Snapshot.Resolve(s.source) == primary)
+		}
+		until, over := ctl.adapters.Servers.StatementsEnded(i.Addr)
+		for _, step := range append(ctl.repairs.stepsAt(i.Addr), ctl.recovery.optionalAt(i.Addr)...) {
+			if s, ok := startOf(step); ok && of(s) {
+				over = false
+			}
+		}
+		// Read this last: the executor notes the end of a step before the step leaves the lists above.
+		if at := ctl.executor.lastEnd(of); at.After(until) {
+			until = at
+		}
+		switch {
+		case !over || ctl.sessions.mayRunOldBatch(i.Addr):
+			list = append(list, model.PendingStatement{Instance: i.Addr})
+		case until.After(c.FirstSeen.Intent): // earlier readings are ignored anyway
+			list = append(list, model.PendingStatement{Instance: i.Addr, Until: until})
+		}
+	}
+	return list
+}
+
+// AwaitCycle returns when the current cycle and the request of an operator have ended, or when ctx
+// ends. Later decisions use the current ledger.
+func (ctl *Controller) AwaitCycle(ctx context.Context) {
+	if ctl.turn.take(ctx) {
+		ctl.turn.end()
+	}
+}
+
+// assessed returns the assessment of the cluster by the current readings.
+func (ctl *Controller) assessed() *assess.Cluster {
+	return assess.Of(new(ctl.WithLeaderState(ctl.InputOf(nil))))
+}
+
+// RunPreflight tests the servers now, and returns whether a failover would work.
+func (ctl *Controller) RunPreflight(ctx context.Context) model.Readiness {
+	ctl.Tests.testNow(ctx, ctl.cluster)
+	return kind.Examine(ctl.assessed()).Readiness
+}

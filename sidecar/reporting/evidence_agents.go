@@ -1,0 +1,82 @@
+package reporting
+
+import (
+	"time"
+
+	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/lease"
+)
+
+// find returns the report of a voter or an agent; nil if there is none. The caller holds e.mu.
+func (e *Evidence) find(node string) *report { return e.reportsOf(node)[node] }
+
+// reportsOf returns the map for a node. Agents have their own, because most questions concern only
+// the few voters.
+func (e *Evidence) reportsOf(node string) map[string]*report {
+	if peer.IsAgent(node) {
+		return e.agents
+	}
+	return e.Nodes
+}
+
+// IsSilent says that a node has missed several reports, or that an agent has disconnected and
+// has not returned. A running agent needs a moment for that, for example if the voter that
+// forwarded its requests has stopped.
+func (e *Evidence) IsSilent(node string, now time.Duration) bool {
+	e.mu.Lock()
+	r := e.find(node)
+	isDisconnected := r != nil && r.silentAt > 0 && now >= r.silentAt
+	e.mu.Unlock()
+	return isDisconnected || e.Leases.HasMissedReports(node, now)
+}
+
+func (e *Evidence) noteDisconnect(agent string, now time.Duration) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.report(agent).silentAt = now + lease.AgentInterval(e.lease)/2
+}
+
+func (e *Evidence) notePrepared(agent string, ids map[string]string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.report(agent).prepared = ids
+}
+
+// hasPrepared says that an agent has reported since a time, and has completed the request with an
+// ID unless that is empty.
+func (e *Evidence) hasPrepared(agent, cluster, id string, since time.Time) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	r := e.find(agent)
+	return r != nil && !r.heard.Before(since) && (id == "" || r.prepared[cluster] == id)
+}
+
+// Forget removes the reports of nodes that have left the ledger. It keeps them for some time after
+// the last report, so that a delayed report is still recognised.
+func (e *Evidence) Forget(state *ledger.State, now time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, reports := range []map[string]*report{e.Nodes, e.agents} {
+		for name, r := range reports {
+			if _, isKnown := state.Nodes[name]; !isKnown && now.Sub(r.heard) > maxViewAge {
+				delete(reports, name)
+				e.Leases.Forget(name)
+			}
+		}
+	}
+}
+
+// HasOverride says that an operator has turned off the fencing of a node's proxy for a cluster.
+func (e *Evidence) HasOverride(name string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if r := e.find(name); r != nil {
+		for _, p := range r.Proxies {
+			if p.Override.DisablesFencing() {
+				return true
+			}
+		}
+	}
+	return false
+}
