@@ -106,7 +106,7 @@ api:
 metrics:
   # The metrics include those of each database server. Turn this off in a large fleet to get fewer
   # time series.
-  instances: true
+  servers: true
 
 # On a slow network, set each of the three times to at least ten round trips.
 raft:
@@ -196,8 +196,8 @@ discovery:
 
 # The sidecars of a large fleet divide the monitoring. Use the same values on all nodes.
 sharding:
-  # With fewer instances than this, every sidecar monitors all of them.
-  min_instances: 100
+  # With fewer servers than this, every sidecar monitors all of them.
+  min_servers: 100
 
 # These keys describe the ProxySQL of this node. A witness does not need them.
 proxysql:
@@ -303,7 +303,7 @@ consul: # Example
     timeout: 2s
     # One blocking query lasts this long. Remora notices a frozen Consul after wait + timeout.
     wait: 10s
-    # With `true`, Remora registers the instances as the service mysql-CLUSTER, with the tag primary
+    # With `true`, Remora registers the servers as the service mysql-CLUSTER, with the tag primary
     # or replica.
     services: false
 
@@ -379,11 +379,11 @@ webhooks: # Example
 policy:
   # Shorter times find a failure earlier, but cause false alarms on slow networks.
   detection:
-    # A sidecar probes each instance at this interval.
+    # A sidecar probes each server at this interval.
     interval: 250ms
     # One probe may take this long.
     timeout: 500ms
-    # A sidecar reports an instance as down after this many timeouts in a row, or after one refused
+    # A sidecar reports a server as down after this many timeouts in a row, or after one refused
     # connection.
     failure_threshold: 2
     # Remora does not use older observations as evidence. The value is at least interval + timeout.

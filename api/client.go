@@ -143,7 +143,7 @@ func (c *Client) Acknowledge(ctx context.Context, cluster string, r AcknowledgeR
 	return c.call(ctx, Acknowledge.at(cluster), r, nil)
 }
 
-// Downtime starts or ends the downtime of an instance.
+// Downtime starts or ends the downtime of a server.
 func (c *Client) Downtime(ctx context.Context, cluster string, r DowntimeRequest) error {
 	return c.call(ctx, SetDowntime.at(cluster), r, nil)
 }
@@ -195,9 +195,9 @@ func (c *Client) Trend(ctx context.Context, cluster string) (reply Trend, err er
 	return reply, c.call(ctx, GetTrend.at(cluster), nil, &reply)
 }
 
-// Forget removes an instance from a cluster.
-func (c *Client) Forget(ctx context.Context, cluster, instance string) error {
-	return c.call(ctx, ForgetServer.at(cluster, instance), nil, nil)
+// Forget removes a server from a cluster.
+func (c *Client) Forget(ctx context.Context, cluster, server string) error {
+	return c.call(ctx, ForgetServer.at(cluster, server), nil, nil)
 }
 
 // TransferLeadership makes another sidecar the leader.

@@ -7,9 +7,9 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// PropertiesRequest changes the tags or the promotion rule of an instance.
+// PropertiesRequest changes the tags or the promotion rule of a server.
 type PropertiesRequest struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Tags are added or changed.
 	Tags map[string]string `json:"tags,omitempty"`
 	// Untag lists the names of the tags to remove.
@@ -21,7 +21,7 @@ type PropertiesRequest struct {
 	By  string            `json:"by,omitempty"`
 }
 
-// SetProperties changes the tags or the promotion rule of an instance.
+// SetProperties changes the tags or the promotion rule of a server.
 func (c *Client) SetProperties(ctx context.Context, cluster string, r PropertiesRequest) error {
 	return c.call(ctx, SetProperties.at(cluster), r, nil)
 }

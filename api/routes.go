@@ -98,7 +98,7 @@ var (
 		Summary: "Pause, resume or cancel an operation", Request: ControlRequest{}, Reply: model.Operation{}})
 	SetProperties = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/properties", Role: "operate",
 		Summary: "Set tags or a promotion rule", Request: PropertiesRequest{}})
-	ForgetServer = define(Endpoint{Pattern: "DELETE /v1/clusters/{cluster}/instances/{instance}", Role: "admin",
+	ForgetServer = define(Endpoint{Pattern: "DELETE /v1/clusters/{cluster}/servers/{server}", Role: "admin",
 		Summary: "Forget a server"})
 	ApplyFix = define(Endpoint{Pattern: "POST /v1/doctor/fix", Role: "operate",
 		Summary: "Apply fixes of the doctor", Request: FixRequest{}, Reply: FixReply{}})

@@ -72,7 +72,7 @@ type NodeStatus struct {
 	// WriterModes says what its proxy does with writes, by cluster. A cluster is missing if that is
 	// unknown.
 	WriterModes map[string]topology.Mode `json:"writer_modes,omitempty"`
-	// Sharded says that the node monitors only some of the instances.
+	// Sharded says that the node monitors only some of the servers.
 	Sharded bool `json:"sharded,omitempty"`
 	// Problems describes the current problems of the node.
 	Problems []string `json:"problems,omitempty"`
@@ -107,8 +107,8 @@ type ClusterStatus struct {
 	Message string `json:"message"`
 	// Activity is what Remora is doing now.
 	Activity string `json:"activity,omitempty"`
-	// Instances are the servers of the cluster.
-	Instances []InstanceStatus `json:"instances"`
+	// Servers are the servers of the cluster.
+	Servers []ServerStatus `json:"servers"`
 	// Findings are the current problems.
 	Findings []model.Finding `json:"findings"`
 	// Refusals are the reasons why Remora does not start a recovery now.
@@ -126,7 +126,7 @@ type ClusterStatus struct {
 	FailoverBlockers []model.Refusal `json:"failover_blockers"`
 	// Last is the last ended recovery, without its steps.
 	Last *model.Recovery `json:"last,omitempty"`
-	// Downtimes lists the instances that are in downtime.
+	// Downtimes lists the servers that are in downtime.
 	Downtimes []model.Downtime `json:"downtimes"`
 	// Operations are the long operations that are open, or have failed or expired recently.
 	Operations model.Operations `json:"operations,omitempty"`
@@ -146,8 +146,8 @@ type ClusterStatus struct {
 	Plan []model.Stage `json:"plan,omitempty"`
 }
 
-// InstanceStatus is a summary of one instance.
-type InstanceStatus struct {
+// ServerStatus is a summary of one server.
+type ServerStatus struct {
 	Addr topology.Addr `json:"addr"`
 	// DataCenter is the data center of the server.
 	DataCenter string `json:"data_center,omitempty"`
@@ -155,11 +155,11 @@ type InstanceStatus struct {
 	Role string `json:"role"`
 	// Member is the state of a member of Galera or Group Replication.
 	Member topology.MemberState `json:"member,omitempty"`
-	// Reach says whether the sidecars can reach the instance.
+	// Reach says whether the sidecars can reach the server.
 	Reach topology.Reachability `json:"reach"`
-	// ReadOnly says that the instance is read-only.
+	// ReadOnly says that the server is read-only.
 	ReadOnly bool `json:"read_only"`
-	// Source is the address from which the instance replicates.
+	// Source is the address from which the server replicates.
 	Source topology.Addr `json:"source,omitempty"`
 	// IO is the state of the IO thread.
 	IO topology.Thread `json:"io,omitempty"`
@@ -197,7 +197,7 @@ type InstanceStatus struct {
 	Hold model.MoveAction `json:"hold,omitempty"`
 }
 
-// Observer is a sidecar that has recently probed an instance.
+// Observer is a sidecar that has recently probed a server.
 type Observer struct {
 	// Node is the name of the sidecar.
 	Node string `json:"node"`
@@ -299,9 +299,9 @@ type AcknowledgeRequest struct {
 	Comment string `json:"comment,omitempty"`
 }
 
-// DowntimeRequest starts a downtime of an instance, or ends it if For is zero.
+// DowntimeRequest starts a downtime of a server, or ends it if For is zero.
 type DowntimeRequest struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// For is the length of the downtime. Zero ends the downtime.
 	For    topology.Duration `json:"for,omitempty"`
 	Reason string            `json:"reason,omitempty"`

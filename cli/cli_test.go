@@ -108,9 +108,9 @@ func TestExitCodes(t *testing.T) {
 		"rejoin, confirmed with --yes":        {args: "server rejoin main d:3306 --discard --yes", code: exitOK, text: "d:3306 is a replica of the primary again"},
 		"rejoin refused":                      {node: refusing, args: "server rejoin main d:3306", code: exitRefused, text: "no candidate is fit"},
 		"relocate":                            {args: "replica relocate long-name-of-a-host.example --below a", code: exitOK, text: "Done: relocate long-name-of-a-host.example:3306 below a:3306"},
-		"relocate replicas":                   {args: "replica relocate --replicas-of b --below a --dry-run --json", code: exitOK, text: `"instance": "long-name`},
+		"relocate replicas":                   {args: "replica relocate --replicas-of b --below a --dry-run --json", code: exitOK, text: `"server": "long-name`},
 		"relocate without a source":           {args: "replica relocate b", code: exitError, text: "--below SOURCE"},
-		"relocate an unknown server":          {args: "replica relocate x --below a", code: exitError, text: `instance "x" is not in any cluster`},
+		"relocate an unknown server":          {args: "replica relocate x --below a", code: exitError, text: `server "x" is not in any cluster`},
 		"stop refused":                        {node: refusing, args: "replica stop b", code: exitRefused, text: "no candidate is fit"},
 		"servers":                             {args: "server", code: exitOK, text: "neutral"},
 		"forgotten":                           {args: "server forget main d:3306", code: exitOK, text: "removed d:3306"},
@@ -157,7 +157,7 @@ func TestRequestsContainAllOptions(t *testing.T) {
 		Comment: "seen"}); got != want {
 		t.Errorf("acknowledged %+v, want %+v", got, want)
 	}
-	if got, want := node.downtimes[0], (api.DowntimeRequest{Instance: "b:3306", For: ms(1_800_000), Reason: "disks",
+	if got, want := node.downtimes[0], (api.DowntimeRequest{Server: "b:3306", For: ms(1_800_000), Reason: "disks",
 		By: "alice (without login)"}); got != want {
 		t.Errorf("downtime %+v, want %+v", got, want)
 	}

@@ -39,7 +39,7 @@ func TestConfigCheckNamesServersThatGetNoPassword(t *testing.T) {
 		}
 	}
 	checked := cli{}.run(t, "config", "check", file)
-	checked.want(t, exitUnhealthy, "Failed: "+file+" is valid, but some instances reject",
+	checked.want(t, exitUnhealthy, "Failed: "+file+" is valid, but some servers reject",
 		l.Addr().String()+" refused: the connection is not encrypted", "mysql.public_keys")
 	checked.want(t, exitUnhealthy, "Remora cannot use ProxySQL on this node: ", "it refused the connection",
 		"proxysql.admin")

@@ -112,7 +112,7 @@ func viewDirectStatus(p *page, s *api.Status) {
 				p.say(2, warn, "%-9s %s at %s", "Override", x.Override, p.instant(x.Override.At))
 			}
 		}
-		viewInstances(p, c.Instances, false)
+		viewServers(p, c.Servers, false)
 	}
 }
 

@@ -16,16 +16,16 @@ func TestReadCaseNamesFileAndField(t *testing.T) {
 		"no object":             {`[]`, "case.json: "},
 		"no version":            {`{}`, "the \"version\" field is missing"},
 		"other version":         {`{"version": 9, "bogus": 1}`, "the snapshot has format 9, but this binary reads format 1"},
-		"unknown field":         {`{"version": 1, "snapshot": {"clutser": "main"}}`, "case.json: field snapshot.clutser is unknown: use one of cluster, files, instances,"},
+		"unknown field":         {`{"version": 1, "snapshot": {"clutser": "main"}}`, "case.json: field snapshot.clutser is unknown: use one of cluster, files, servers,"},
 		"all at once":           {`{"version": 1, "a": 1, "b": 2}`, "case.json: field b is unknown"},
 		"wrong kind":            {`{"version": 1, "snapshot": {"cluster": 7}}`, "field snapshot.cluster is 7; expected a string"},
-		"deep":                  {`{"version": 1, "snapshot": {"instances": [{"views": [{"failures": "x"}]}]}}`, `field snapshot.instances[0].views[0].failures is "x"; expected a whole number`},
-		"no list":               {`{"version": 1, "snapshot": {"instances": {}}}`, "field snapshot.instances is {}; expected a list"},
+		"deep":                  {`{"version": 1, "snapshot": {"servers": [{"views": [{"failures": "x"}]}]}}`, `field snapshot.servers[0].views[0].failures is "x"; expected a whole number`},
+		"no list":               {`{"version": 1, "snapshot": {"servers": {}}}`, "field snapshot.servers is {}; expected a list"},
 		"no object in a field":  {`{"version": 1, "policy": {"lag": 3}}`, "policy.lag is 3; expected an object"},
 		"bad duration":          {`{"version": 1, "policy": {"anti_flap": "soon"}}`, `field policy.anti_flap: "soon" is not a duration`},
 		"number for text":       {`{"version": 1, "policy": {"anti_flap": 3}}`, `field policy.anti_flap is 3; expected a string`},
 		"bad address":           {`{"version": 1, "snapshot": {"route": {"writer": "a:b:c"}}}`, "field snapshot.route.writer: address"},
-		"bad set":               {`{"version": 1, "snapshot": {"instances": [{"state": {"executed": "???"}}]}}`, "field snapshot.instances[0].state.executed: "},
+		"bad set":               {`{"version": 1, "snapshot": {"servers": [{"state": {"executed": "???"}}]}}`, "field snapshot.servers[0].state.executed: "},
 		"bad time":              {`{"version": 1, "snapshot": {"taken_at": "noon"}}`, "field snapshot.taken_at: "},
 		"negative epoch":        {`{"version": 1, "snapshot": {"route": {"epoch": -1}}}`, "field snapshot.route.epoch is -1; expected a non-negative number"},
 		"text after the object": {`{"version": 1} x`, "case.json:1: "},
@@ -46,7 +46,7 @@ func TestReadCaseAcceptsEncodedCases(t *testing.T) {
 	in, last := switchedOver().Intent, failedOver()
 	want.Intent, want.Last = &in, &last
 	want.Request = &model.Request{ID: "x", Kind: model.KindSwitchover, Timeout: ms(10)}
-	want.Downtime = []model.Downtime{{Instance: "b:3306", Until: noon}}
+	want.Downtime = []model.Downtime{{Server: "b:3306", Until: noon}}
 	raw, err := json.Marshal(want)
 	if err != nil {
 		t.Fatal(err)

@@ -129,8 +129,8 @@ func (n *fakeNode) Acknowledge(_ context.Context, _ string, r api.AcknowledgeReq
 func (n *fakeNode) Downtime(_ context.Context, _ string, r api.DowntimeRequest) error {
 	n.downtimes = append(n.downtimes, r)
 	for _, c := range n.status.Clusters {
-		for i := range c.Instances {
-			c.Instances[i].ServesReads = c.Instances[i].ServesReads && c.Instances[i].Addr != r.Instance
+		for i := range c.Servers {
+			c.Servers[i].ServesReads = c.Servers[i].ServesReads && c.Servers[i].Addr != r.Server
 		}
 	}
 	return n.refused
@@ -162,7 +162,7 @@ func (n *fakeNode) BeginOperation(_ context.Context, cluster string, r api.Opera
 	case !r.DryRun:
 		op.ID = cluster + "-op1"
 	case r.Kind == model.RejoinServer:
-		op.Plan, op.RowsToRevert = []model.Step{{Kind: model.Discard, Target: r.Instance, Reason: "it holds 5 transactions"}}, 7
+		op.Plan, op.RowsToRevert = []model.Step{{Kind: model.Discard, Target: r.Server, Reason: "it holds 5 transactions"}}, 7
 	}
 	return op, n.refused
 }

@@ -33,7 +33,7 @@ func healthyStatus() api.Status {
 			Name: "main", State: model.StateHealthy, Epoch: 42, Primary: "a:3306", Mode: topology.Open, Writes: model.Writes{Possible: model.WritesPossible},
 			Failover: policy.Automatic, Durability: policy.SemiSync,
 			Message: "main is well: a:3306 is the primary, 2 replicas replicate",
-			Instances: []api.InstanceStatus{
+			Servers: []api.ServerStatus{
 				{Addr: "a:3306", Role: "primary", Reach: topology.Up, Version: "10.11.8-MariaDB", ReadingAge: some(ms(70)), Observers: []api.Observer{
 					{Node: "r1", Age: ms(140), Reach: topology.Answered}, {Node: "r2", Age: ms(70), Reach: topology.Answered}, {Node: "r3", Age: ms(90), Reach: topology.Answered},
 				}},
@@ -44,14 +44,14 @@ func healthyStatus() api.Status {
 	}
 }
 
-// sharedStatus is a fleet in which each sidecar monitors a part of the instances. One sidecar
-// cannot reach b, and there are no views of the last instance.
+// sharedStatus is a fleet in which each sidecar monitors a part of the servers. One sidecar
+// cannot reach b, and there are no views of the last server.
 func sharedStatus() api.Status {
 	s := healthyStatus()
 	for n := range s.Nodes {
 		s.Nodes[n].Sharded = true
 	}
-	list := s.Clusters[0].Instances
+	list := s.Clusters[0].Servers
 	list[1].ReadingAge, list[1].Observers = some(ms(4100)),
 		[]api.Observer{{Node: "r1", Age: ms(40), Reach: topology.TimedOut},
 			{Node: "r3", Age: ms(610), Reach: topology.Answered}}
@@ -72,10 +72,10 @@ func troubledStatus() api.Status {
 	c.Writes = model.Writes{Possible: model.WritesImpossible,
 		Cause: "The failover from a:3306 to b:3306 is in progress."}
 	c.Activity = "waiting for the lease of r3"
-	c.Instances[0] = api.InstanceStatus{Addr: "a:3306", Role: "primary", Reach: topology.Down, Version: "10.11.8-MariaDB"}
-	c.Instances[1].IO = topology.ThreadConnecting
-	c.Instances[2] = api.InstanceStatus{Addr: "c:3306", Role: "unknown", Reach: topology.Unclear}
-	c.Findings = []model.Finding{deadPrimary(), {Code: "ReplicaIsWritable", Instance: "d:3306", Priority: 5,
+	c.Servers[0] = api.ServerStatus{Addr: "a:3306", Role: "primary", Reach: topology.Down, Version: "10.11.8-MariaDB"}
+	c.Servers[1].IO = topology.ThreadConnecting
+	c.Servers[2] = api.ServerStatus{Addr: "c:3306", Role: "unknown", Reach: topology.Unclear}
+	c.Findings = []model.Finding{deadPrimary(), {Code: "ReplicaIsWritable", Server: "d:3306", Priority: 5,
 		Message: "replica d:3306 accepts writes"}}
 	c.Recovery = &model.Recovery{Intent: failedOver().Intent, Outcome: model.InProgress, To: "b:3306"}
 	c.Recovery.Intent.Epoch = 44
@@ -100,14 +100,14 @@ func blockedStatus() api.Status {
 		Cause:   "Replication was stopped manually on b:3306 and c:3306. Commits are waiting for an acknowledgement. No data has been lost.",
 		Actions: advice.Describe("main", "", advice.StartReplica.On("b:3306", "c:3306")),
 	}
-	c.Instances = c.Instances[:2]
-	c.Instances[1].IO, c.Instances[1].SQL, c.Instances[1].ServesReads = topology.ThreadNo, topology.ThreadNo, false
+	c.Servers = c.Servers[:2]
+	c.Servers[1].IO, c.Servers[1].SQL, c.Servers[1].ServesReads = topology.ThreadNo, topology.ThreadNo, false
 	last := failedOver()
 	last.RoutedAt = noon.Add(-2 * time.Minute)
 	c.Last = &last
-	c.Downtimes = []model.Downtime{{Instance: "b:3306", Until: noon.Add(time.Hour), Reason: "new disks", By: "root"}}
+	c.Downtimes = []model.Downtime{{Server: "b:3306", Until: noon.Add(time.Hour), Reason: "new disks", By: "root"}}
 	c.FailoverBlockers = refusals()[:1]
-	c.Findings = []model.Finding{{Code: "ReplicationStopped", Instance: "b:3306", Priority: 4,
+	c.Findings = []model.Finding{{Code: "ReplicationStopped", Server: "b:3306", Priority: 4,
 		Message: "replica b:3306: replication is stopped"}}
 	return withNextSteps(s)
 }
@@ -135,7 +135,7 @@ func alone(node string, others ...string) api.Status {
 
 func deadPrimary() model.Finding {
 	return model.Finding{
-		Code: "DeadMaster", Instance: "a:3306", Priority: 1, Recovery: model.KindFailover,
+		Code: "DeadMaster", Server: "a:3306", Priority: 1, Recovery: model.KindFailover,
 		Message:  "primary a:3306 is dead: 3 of 3 sidecars cannot reach it and no replica receives from it",
 		Evidence: []string{"r1: a:3306 refused the connection 0.1s ago", "b:3306: IO thread connecting\nto a:3306"},
 	}
@@ -279,7 +279,7 @@ func lagging() api.RecoveryReply {
 	r.Disconnects, r.Transactions, r.Decision.Intent.Deadline = nil, nil, noon.Add(10*time.Second)
 	r.Decision.Overridden = []model.Refusal{{Rule: "lag", Subject: "b:3306", Overridable: true,
 		Effect:  "writes wait until b:3306 has caught up",
-		Message: "b:3306 is lagging by 40s, which is more than 1.0s", Remedy: "wait until the instance has caught up, or raise the limit"}}
+		Message: "b:3306 is lagging by 40s, which is more than 1.0s", Remedy: "wait until the server has caught up, or raise the limit"}}
 	return r
 }
 
@@ -306,7 +306,7 @@ func refusedDryRun() api.RecoveryReply {
 			},
 			Candidates: candidates(), Refusals: refusals(),
 		},
-		Findings: []model.Finding{{Code: "ErrantGTID", Instance: "c:3306", Priority: 6,
+		Findings: []model.Finding{{Code: "ErrantGTID", Server: "c:3306", Priority: 6,
 			Message: "c:3306 has transactions of its own"}},
 	}
 }

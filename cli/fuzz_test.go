@@ -48,7 +48,7 @@ func FuzzAnalyze(f *testing.F) {
 func lostPrimary() model.Input {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	down := func(a topology.Addr) []topology.View {
-		return []topology.View{{Observer: "n1", Instance: a, At: now, Reach: topology.Refused}}
+		return []topology.View{{Observer: "n1", Server: a, At: now, Reach: topology.Refused}}
 	}
 	state := func(source topology.Addr) *topology.State {
 		st := &topology.State{Flavor: "mariadb", Version: "10.11.6-MariaDB", LogBin: true, LogReplicaUpdates: true,
@@ -64,7 +64,7 @@ func lostPrimary() model.Input {
 		Snapshot: topology.Snapshot{
 			Cluster: "main", TakenAt: now, Observers: []string{"n1"},
 			Route: topology.Route{Cluster: "main", Epoch: 5, Writer: "a:3306", Mode: topology.Open, At: now.Add(-time.Hour)},
-			Instances: []topology.Instance{
+			Servers: []topology.Server{
 				{Addr: "a:3306", Reach: topology.Down, State: state(""), ReadAt: now.Add(-time.Second), Views: down("a:3306")},
 				{Addr: "b:3306", Reach: topology.Up, State: state("a:3306"), ReadAt: now},
 			},

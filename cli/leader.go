@@ -16,7 +16,7 @@ func (a *app) leaderCommands() []*cobra.Command {
 before maintenance on the leader's host. Clients are not affected.
 
 Remora refuses the transfer during a recovery. It also refuses if NODE is not sending reports, if
-NODE's disk is not responding, or if NODE cannot reach an instance that other sidecars can
+NODE's disk is not responding, or if NODE cannot reach a server that other sidecars can
 reach. If the current leader develops one of these problems, it hands over leadership
 automatically.`, Args: takes("[NODE]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

@@ -20,7 +20,7 @@ func (a *app) manageCommand() *cobra.Command {
 Before you run this command, stop the tool that currently manages the cluster. Remora takes over
 only if every proxy already sends writes to the primary, and if the doctor reports no error.
 
-With --dry-run, the command shows what Remora would change in each proxy and on each instance.`,
+With --dry-run, the command shows what Remora would change in each proxy and on each server.`,
 		Example: `  remora cluster manage main --dry-run
   remora cluster manage main`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

@@ -159,7 +159,7 @@ func (a *app) conclude(op *model.Operation) error {
 func viewResult(p *page, op *model.Operation) {
 	switch hasSucceeded := op.State == model.OperationSucceeded; {
 	case hasSucceeded && op.Kind == model.RejoinServer && !op.Clone:
-		p.say(0, plain, "%s: %s is a replica of the primary again", op.Cluster, op.Instance)
+		p.say(0, plain, "%s: %s is a replica of the primary again", op.Cluster, op.Server)
 	case hasSucceeded && op.Kind == model.MoveReplicas:
 		for _, m := range op.Moves {
 			p.row(0, cell{"Done:", good}, m)
@@ -180,7 +180,7 @@ func withoutDigits(text string) string {
 
 func phases(op *model.Operation) string {
 	t := cmp.Or(op.Current(), &model.Task{})
-	return string(t.Instance) + string(t.Phase)
+	return string(t.Server) + string(t.Phase)
 }
 
 // progressWords says what an operation does now. For several servers, it begins with their count.
@@ -223,9 +223,9 @@ func viewOperation(p *page, op *model.Operation) {
 	}
 	for n, task := range op.Tasks {
 		if op.ID == "" {
-			t.add(task.Instance, plannedSteps(op, n))
+			t.add(task.Server, plannedSteps(op, n))
 		} else {
-			t.add(task.Instance, strings.ReplaceAll(string(task.Phase), "_", " "), p.instant(task.Since))
+			t.add(task.Server, strings.ReplaceAll(string(task.Phase), "_", " "), p.instant(task.Since))
 		}
 	}
 	p.table(2, t)

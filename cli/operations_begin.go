@@ -118,7 +118,7 @@ the replicas, then switches over once, and ends with the old primary. It stops a
 failure, and a failover pauses it.
 
 --command names an entry of ` + "`commands`" + ` in the configuration file. The leader runs it for each
-server, with the placeholders {instance}, {instanceHost} and {instancePort}.`,
+server, with the placeholders {server}, {serverHost} and {serverPort}.`,
 		Example: `  remora cluster rolling-restart main --command patch --dry-run
   remora cluster rolling-restart main --command upgrade --upgrade-to 8.4 --pause-before-switchover
   remora cluster rolling-restart main --command patch --at 03:00`, Args: takes("CLUSTER"),
@@ -152,8 +152,8 @@ func (a *app) order(ctx context.Context, f *fleet, args []string, o *orderOption
 	}
 	a.showOnStderr(func(p *page) { view(p); p.gap() })
 	if (r.Clone || r.Discard || r.Restored) && !o.yes {
-		question := fmt.Sprintf("To continue, type the server's address (%s): ", r.Instance)
-		if err := a.confirm(what, question, string(r.Instance)); err != nil {
+		question := fmt.Sprintf("To continue, type the server's address (%s): ", r.Server)
+		if err := a.confirm(what, question, string(r.Server)); err != nil {
 			return err
 		}
 	}
@@ -188,7 +188,7 @@ func viewOrder(p *page, plan *model.Operation, isDryRun bool) {
 func (a *app) operationRequest(args []string, o *orderOptions) (r api.OperationRequest, err error) {
 	r = o.OperationRequest
 	r.ID, r.By = a.newID(), a.user()
-	for to, text := range map[*topology.Addr]string{&r.To: o.to, &r.Donor: o.from, &r.Instance: strings.Join(args[1:],
+	for to, text := range map[*topology.Addr]string{&r.To: o.to, &r.Donor: o.from, &r.Server: strings.Join(args[1:],
 		"")} {
 		if text != "" {
 			*to, err = topology.ParseAddr(text)

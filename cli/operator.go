@@ -108,7 +108,7 @@ func (a *app) withDowntimeOnly(c *cobra.Command, o *orderOptions, period *time.D
 }
 
 func downtimeOf(c *api.ClusterStatus, a topology.Addr) *model.Downtime {
-	if d, ok := xslices.Find(c.Downtimes, func(d model.Downtime) bool { return d.Instance == a }); ok {
+	if d, ok := xslices.Find(c.Downtimes, func(d model.Downtime) bool { return d.Server == a }); ok {
 		return &d
 	}
 	return nil
@@ -130,35 +130,35 @@ func endOfDowntime(p *page, d *model.Downtime, now time.Time) string {
 
 // setDowntime starts a downtime, or ends it if period is 0.
 func (a *app) setDowntime(ctx context.Context, f *fleet, args []string, period topology.Duration, reason string) error {
-	instance, err := topology.ParseAddr(args[1])
+	server, err := topology.ParseAddr(args[1])
 	if err != nil {
 		return err
 	}
-	r := api.DowntimeRequest{Instance: instance, For: period, Reason: reason, By: a.user()}
-	err = f.ask(fmt.Sprintf("downtime of %s in %s", instance, args[0])).Downtime(ctx, args[0], r)
+	r := api.DowntimeRequest{Server: server, For: period, Reason: reason, By: a.user()}
+	err = f.ask(fmt.Sprintf("downtime of %s in %s", server, args[0])).Downtime(ctx, args[0], r)
 	switch {
 	case err != nil:
 		return err
 	case period == 0:
-		return a.done("%s: ended the downtime for %s", args[0], instance)
+		return a.done("%s: ended the downtime for %s", args[0], server)
 	}
-	reads := awaitNoReads(ctx, f, args[0], instance)
-	return a.done("%s: %s is in downtime until %s. Remora will not promote or repair it. %s", args[0], instance,
+	reads := awaitNoReads(ctx, f, args[0], server)
+	return a.done("%s: %s is in downtime until %s. Remora will not promote or repair it. %s", args[0], server,
 		a.page().instant(time.Now().Add(period.D())), reads)
 }
 
-// withdrawTime is how long to wait until the proxies send no new reads to an instance in downtime.
+// withdrawTime is how long to wait until the proxies send no new reads to a server in downtime.
 const withdrawTime = 10 * time.Second
 
-// awaitNoReads waits for a while until no reporting proxy sends new reads to an instance. It
+// awaitNoReads waits for a while until no reporting proxy sends new reads to a server. It
 // returns a sentence about these reads.
-func awaitNoReads(ctx context.Context, f *fleet, cluster string, instance topology.Addr) string {
+func awaitNoReads(ctx context.Context, f *fleet, cluster string, server topology.Addr) string {
 	ctx, cancel := context.WithTimeout(ctx, withdrawTime)
 	defer cancel()
 	for {
 		switch s, err := clusterStatus(ctx, f, cluster); {
 		case err != nil:
-		case !readThrough(&s, instance):
+		case !readThrough(&s, server):
 			return "Unless it is the primary, it receives no new reads"
 		case s.Clusters[0].State == model.StateFailingOver:
 			return "A failover is running, so the proxies may send reads to it until that has ended"
@@ -169,10 +169,10 @@ func awaitNoReads(ctx context.Context, f *fleet, cluster string, instance topolo
 	}
 }
 
-func readThrough(s *api.Status, instance topology.Addr) bool {
+func readThrough(s *api.Status, server topology.Addr) bool {
 	c := &s.Clusters[0]
-	return slices.ContainsFunc(c.Instances, func(i api.InstanceStatus) bool {
-		return i.Addr == instance && i.ServesReads && i.Addr != c.Primary
+	return slices.ContainsFunc(c.Servers, func(i api.ServerStatus) bool {
+		return i.Addr == server && i.ServesReads && i.Addr != c.Primary
 	}) || slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool {
 		return !n.Witness && n.Role != "silent" && len(n.AppliedEpochs) > 0 && n.AppliedEpochs[c.Name] < c.Epoch
 	})
@@ -180,21 +180,21 @@ func readThrough(s *api.Status, instance topology.Addr) bool {
 
 func (a *app) forgetCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "forget CLUSTER HOST:PORT", Short: "Forget an instance that no longer exists",
-		Long: `Removes an instance from Remora's list of instances. The server itself is not changed.
+		Use: "forget CLUSTER HOST:PORT", Short: "Forget a server that no longer exists",
+		Long: `Removes a server from Remora's list of servers. The server itself is not changed.
 If it still replicates and discovery.allow lists it, it becomes a member again.
 If it is one of the cluster's seeds, also remove it there with ` + "`remora config apply`" + `.
 To exclude it permanently, add a rule with ` + "`ignore: true`" + ` to policy.servers.`, Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			instance, err := topology.ParseAddr(args[1])
+			server, err := topology.ParseAddr(args[1])
 			if err != nil {
 				return err
 			}
-			if err := f.ask(fmt.Sprintf("removing %s from %s", instance, args[0])).Forget(ctx, args[0],
-				string(instance)); err != nil {
+			if err := f.ask(fmt.Sprintf("removing %s from %s", server, args[0])).Forget(ctx, args[0],
+				string(server)); err != nil {
 				return err
 			}
-			return a.done("%s: removed %s", args[0], instance)
+			return a.done("%s: removed %s", args[0], server)
 		}),
 	}
 }

@@ -154,7 +154,7 @@ func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *assess.Clu
 	return plan, err
 }
 
-// choosePrimary checks the requested primary. Without one, it takes the only writable instance.
+// choosePrimary checks the requested primary. Without one, it takes the only writable server.
 func (plan *overridePlan) choosePrimary(c *assess.Cluster, requested string) (err error) {
 	primary, _ := kind.DirectWrites(c)
 	if requested != "" {

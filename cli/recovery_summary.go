@@ -33,9 +33,9 @@ func nowWords(r *model.Recovery, c *api.ClusterStatus) (list []string) {
 		return nil
 	}
 	old := r.Intent.From
-	if i := slices.IndexFunc(c.Instances, func(i api.InstanceStatus) bool { return i.Addr == old }); i >= 0 &&
+	if i := slices.IndexFunc(c.Servers, func(i api.ServerStatus) bool { return i.Addr == old }); i >= 0 &&
 		old != c.Primary && !r.Intent.IsInGroup {
-		list = append(list, oldPrimaryWords(&c.Instances[i], c))
+		list = append(list, oldPrimaryWords(&c.Servers[i], c))
 	}
 	for _, h := range c.FailoverBlockers {
 		if h.Rule == model.RuleAntiFlap {
@@ -45,9 +45,9 @@ func nowWords(r *model.Recovery, c *api.ClusterStatus) (list []string) {
 	return list
 }
 
-func oldPrimaryWords(i *api.InstanceStatus, c *api.ClusterStatus) string {
+func oldPrimaryWords(i *api.ServerStatus, c *api.ClusterStatus) string {
 	for _, f := range c.Findings {
-		if f.Instance == i.Addr && slices.Contains([]model.Code{"OldPrimaryDiverged", "RejoinFailed", "RejoinWaits",
+		if f.Server == i.Addr && slices.Contains([]model.Code{"OldPrimaryDiverged", "RejoinFailed", "RejoinWaits",
 			"RejoinUnderWay"}, f.Code) {
 			return phrase.Sentence(f.Message)
 		}

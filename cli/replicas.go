@@ -20,26 +20,26 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// located is an instance with its cluster.
+// located is a server with its cluster.
 type located struct {
 	cluster *api.ClusterStatus
-	api.InstanceStatus
+	api.ServerStatus
 }
 
-// locate finds instances by their address or alias. All must be in one cluster.
+// locate finds servers by their address or alias. All must be in one cluster.
 func locate(ctx context.Context, f *fleet, names ...string) (list []located, _ error) {
 	s, err := leaderStatus(ctx, f)
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range names {
-		found := instancesNamed(&s, name)
+		found := serversNamed(&s, name)
 		switch {
 		case len(found) == 0:
-			return nil, fmt.Errorf("instance %q is not in any cluster\n"+
+			return nil, fmt.Errorf("server %q is not in any cluster\n"+
 				"use an address shown by `remora status`", name)
 		case len(found) > 1:
-			return nil, fmt.Errorf("the alias %q is ambiguous: it matches both %s and %s; use the instance's address "+
+			return nil, fmt.Errorf("the alias %q is ambiguous: it matches both %s and %s; use the server's address "+
 				"instead", name, found[0].Addr, found[1].Addr)
 		case len(list) > 0 && list[0].cluster != found[0].cluster:
 			return nil, exitWith(exitRefused, fmt.Errorf("%s is in cluster %s, but %s is in cluster %s; choose a source "+
@@ -51,10 +51,10 @@ func locate(ctx context.Context, f *fleet, names ...string) (list []located, _ e
 	return list, nil
 }
 
-func instancesNamed(s *api.Status, name string) (found []located) {
+func serversNamed(s *api.Status, name string) (found []located) {
 	addr, _ := topology.ParseAddr(name) // an alias need not be an address
 	for n := range s.Clusters {
-		for _, i := range s.Clusters[n].Instances {
+		for _, i := range s.Clusters[n].Servers {
 			if i.Addr == addr { // a server chooses its alias, so an alias must not hide an address
 				return []located{{&s.Clusters[n], i}}
 			}
@@ -66,7 +66,7 @@ func instancesNamed(s *api.Status, name string) (found []located) {
 	return found
 }
 
-// leaderStatus returns the status of the fleet. Only that of the leader lists all instances.
+// leaderStatus returns the status of the fleet. Only that of the leader lists all servers.
 func leaderStatus(ctx context.Context, f *fleet) (api.Status, error) {
 	for began := time.Now(); ; {
 		s, err := statusOf(ctx, f)
@@ -102,17 +102,17 @@ changes nothing. See docs/how-to/replicas.md.`,
 			if err != nil {
 				return err
 			}
-			from, to, moved := found[0], found[1].Addr, []api.InstanceStatus{found[0].InstanceStatus}
+			from, to, moved := found[0], found[1].Addr, []api.ServerStatus{found[0].ServerStatus}
 			if replicasOf != "" {
-				moved = xslices.Filter(from.cluster.Instances, func(i api.InstanceStatus) bool {
+				moved = xslices.Filter(from.cluster.Servers, func(i api.ServerStatus) bool {
 					return i.Source == from.Addr && i.Addr != to && i.Addr != from.cluster.Primary
 				})
 			}
 			if len(moved) == 0 {
 				return a.done("%s: %s has no replicas to move", from.cluster.Name, from.Addr)
 			}
-			return a.move(ctx, f, from.cluster.Name, &flags, xslices.Map(moved, func(i api.InstanceStatus) model.Move {
-				return model.Move{Instance: i.Addr, Action: model.MoveRelocate, Source: to}
+			return a.move(ctx, f, from.cluster.Name, &flags, xslices.Map(moved, func(i api.ServerStatus) model.Move {
+				return model.Move{Server: i.Addr, Action: model.MoveRelocate, Source: to}
 			}))
 		}),
 	}
@@ -131,7 +131,7 @@ func (a *app) replicaCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return a.move(ctx, f, found[0].cluster.Name, &flags, []model.Move{{Instance: found[0].Addr, Action: action}})
+				return a.move(ctx, f, found[0].cluster.Name, &flags, []model.Move{{Server: found[0].Addr, Action: action}})
 			}),
 		})
 	}
@@ -161,7 +161,7 @@ func viewMoves(p *page, plan *model.Operation, isDryRun bool) {
 	viewPlan(p, xslices.Map(plan.Plan, func(s model.Step) model.Stage { return model.Stage{s} }))
 }
 
-// setProperties changes the tags or the promotion rule of an instance.
+// setProperties changes the tags or the promotion rule of a server.
 func (a *app) setProperties(ctx context.Context, f *fleet, name string, r api.PropertiesRequest, result string) error {
 	found, err := locate(ctx, f, name)
 	if err != nil {
@@ -173,11 +173,11 @@ func (a *app) setProperties(ctx context.Context, f *fleet, name string, r api.Pr
 		}
 	}
 	cluster := found[0].cluster.Name
-	r.Instance, r.By = found[0].Addr, a.user()
-	if err := f.ask("change "+string(r.Instance)).SetProperties(ctx, cluster, r); err != nil {
+	r.Server, r.By = found[0].Addr, a.user()
+	if err := f.ask("change "+string(r.Server)).SetProperties(ctx, cluster, r); err != nil {
 		return err
 	}
-	return a.done("%s: %s %s", cluster, r.Instance, result)
+	return a.done("%s: %s %s", cluster, r.Server, result)
 }
 
 func (a *app) serverCommand() *cobra.Command {
@@ -228,10 +228,10 @@ the server. To remove the temporary rule, use ` + "`--for 0s`" + `.`,
 		a.undrainServerCommand(), tag, untag, promotion)
 }
 
-// clusterInstance is an instance with the name of its cluster.
-type clusterInstance struct {
+// clusterServer is a server with the name of its cluster.
+type clusterServer struct {
 	Cluster string `json:"cluster"`
-	api.InstanceStatus
+	api.ServerStatus
 	Downtime *model.Downtime `json:"downtime,omitempty"`
 }
 
@@ -240,11 +240,11 @@ func (a *app) listServers(ctx context.Context, f *fleet, args []string) error {
 	if err != nil {
 		return err
 	}
-	list := []clusterInstance{}
+	list := []clusterServer{}
 	for _, c := range s.Clusters {
-		for _, i := range c.Instances {
+		for _, i := range c.Servers {
 			if len(args) == 0 || policy.HasTag(i.Tags, args[0]) {
-				list = append(list, clusterInstance{c.Name, i, downtimeOf(&c, i.Addr)})
+				list = append(list, clusterServer{c.Name, i, downtimeOf(&c, i.Addr)})
 			}
 		}
 	}
@@ -252,7 +252,7 @@ func (a *app) listServers(ctx context.Context, f *fleet, args []string) error {
 		if len(list) == 0 {
 			p.say(0, plain, "No server matches.")
 		}
-		t := &table{head: []string{"CLUSTER", "INSTANCE", "ALIAS", "DATA CENTER", "REGION", "PROMOTION", "TAGS", "DOWNTIME"}}
+		t := &table{head: []string{"CLUSTER", "SERVER", "ALIAS", "DATA CENTER", "REGION", "PROMOTION", "TAGS", "DOWNTIME"}}
 		for _, i := range list {
 			t.add(i.Cluster, i.Addr, i.Alias, i.DataCenter, i.Region, string(cmp.Or(i.Promotion, policy.Neutral))+
 				phrase.When(!i.PromotionUntil.IsZero(), " until %s", p.clock(i.PromotionUntil, s.TakenAt)),

@@ -43,7 +43,7 @@ func (a *app) rescuedCommand() *cobra.Command {
 			return err
 		}),
 	}
-	return group("rescued", "List, check or print transactions that Remora saved from diverged instances", list, list,
+	return group("rescued", "List, check or print transactions that Remora saved from diverged servers", list, list,
 		a.checkRescuedCommand(), show)
 }
 
@@ -110,7 +110,7 @@ func viewRescued(p *page, files []api.RescuedFile) {
 	for _, f := range files {
 		p.row(0, cell{f.ID, bold})
 		p.say(2, plain, "%s from %s in cluster %s, saved on node %s at %s", phrase.Count(f.Transactions, "transaction"),
-			f.Instance, f.Cluster, f.Node, p.instant(f.At))
+			f.Server, f.Cluster, f.Node, p.instant(f.At))
 		if f.IsCopy {
 			p.say(2, warn, "An earlier file has the same transactions. Apply only one of the two.")
 		}

@@ -41,7 +41,7 @@ func TestScreens(t *testing.T) {
 			if c := &x.Status.Clusters[0]; x.Case != nil {
 				c.Findings, c.FailoverBlockers, x.Status.TakenAt = nil, nil, x.Case.Snapshot.TakenAt
 				sidecar.ShowExamination(c, x.Case, new(decision.Examine(assess.Of(x.Case))), x.Status.TakenAt)
-				c.Instances = sidecar.InstancesOf(x.Case, x.Case.Snapshot.Route, x.Status.TakenAt)
+				c.Servers = sidecar.ServersOf(x.Case, x.Case.Snapshot.Route, x.Status.TakenAt)
 			}
 			p := &page{zone: time.UTC}
 			viewStatus(p, &x.Status, detail{columns: 100})

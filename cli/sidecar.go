@@ -98,7 +98,7 @@ func collectGarbage(clusters int) {
 // thousands of clusters, less than Go's default costs a third of the CPU time of a busy leader.
 func heapGrowth(clusters int) int { return min(400, max(100, 40_000/max(1, clusters))) }
 
-// checkTimeout is how long `remora config check` waits for ProxySQL and the instances.
+// checkTimeout is how long `remora config check` waits for ProxySQL and the servers.
 const checkTimeout = 10 * time.Second
 
 func (a *app) configCommand() *cobra.Command {
@@ -106,10 +106,10 @@ func (a *app) configCommand() *cobra.Command {
 	check := &cobra.Command{
 		Use: "check [FILE]", Short: "Check a configuration file and show a summary",
 		Long: `Checks the keys, values and secrets in a configuration file, and reports every error with its
-line number and key. It then checks that Remora can log in to each instance.
+line number and key. It then checks that Remora can log in to each server.
 
-The exit code is 2 if an instance rejects the login, or if the login would fail once a restart
-clears the caching_sha2_password cache. An unreachable instance does not change the exit code.`, Args: takes("[FILE]"),
+The exit code is 2 if a server rejects the login, or if the login would fail once a restart
+clears the caching_sha2_password cache. An unreachable server does not change the exit code.`, Args: takes("[FILE]"),
 		RunE: func(c *cobra.Command, args []string) error {
 			cfg, err := a.sidecarConfig(args)
 			if err != nil {
@@ -118,7 +118,7 @@ clears the caching_sha2_password cache. An unreachable instance does not change 
 			return a.checkConfig(c.Context(), cfg.File, &cfg, offline)
 		},
 	}
-	check.Flags().BoolVar(&offline, "offline", false, "do not connect to the instances")
+	check.Flags().BoolVar(&offline, "offline", false, "do not connect to the servers")
 	show := &cobra.Command{
 		Use: "show [FILE]", Short: "Print the configuration, including default values",
 		Long: `Prints the complete configuration, including defaults, as YAML (or as JSON with --json).

@@ -245,7 +245,7 @@ func (s *pairedSite) read(ctx context.Context) error {
 func (s *pairedSite) servers() (list []topology.Addr) {
 	spec := s.config.Clusters[s.cluster]
 	rules := spec.Policy.Excluding(spec.Upstream)
-	for _, i := range s.snapshot.Instances {
+	for _, i := range s.snapshot.Servers {
 		isOtherTop := s.isActive && i.State != nil && i.State.Upstream != nil
 		if !rules.Server(i.Addr).Ignore && !isOtherTop {
 			list = append(list, i.Addr)
@@ -316,7 +316,7 @@ func (a *app) checkPair(ctx context.Context, active, standby *pairedSite) error 
 	case len(standby.servers()) == 0:
 		return refusePairing("Remora knows no server of this site yet; see `remora status`")
 	}
-	for _, i := range slices.Concat(active.snapshot.Instances, standby.snapshot.Instances) {
+	for _, i := range slices.Concat(active.snapshot.Servers, standby.snapshot.Servers) {
 		if i.State != nil && i.State.ManagedBy != "" {
 			return refusePairing("%s is a member of a group, which cannot have a standby site", i.Addr)
 		}

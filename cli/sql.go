@@ -26,7 +26,7 @@ func (a *app) sqlCommand() *cobra.Command {
 	var asCSV bool
 	var output string
 	c := &cobra.Command{
-		Use: "sql [QUERY]", Short: "Query clusters, instances, findings, recoveries, events and tags with SQL",
+		Use: "sql [QUERY]", Short: "Query clusters, servers, findings, recoveries, events and tags with SQL",
 		Long: `Loads the current state into a local SQLite database, and runs a query on it.
 The query never runs on a sidecar or a database server. If QUERY is "-", it is read from stdin.
 Times are in UTC. For examples and the meaning of the columns, see docs/how-to/sql.md.
@@ -36,7 +36,7 @@ Tables:` + xslices.Join(tables.All, "", func(t tables.Table) string {
 				return strings.Fields(column)[0]
 			})
 		}),
-		Example: `  remora sql "SELECT cluster, instance, lag_seconds FROM instances WHERE lag_seconds > 5"
+		Example: `  remora sql "SELECT cluster, server, lag_seconds FROM servers WHERE lag_seconds > 5"
   remora sql --output fleet.db`,
 		Args: takes("[QUERY]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

@@ -21,15 +21,15 @@ import (
 func TestSQL(t *testing.T) {
 	node := leading()
 	node.history, node.events = [][]model.Recovery{{failedOver()}}, &ledger.Events{}
-	node.status.Clusters[0].Instances[1].Tags = map[string]string{"role": "a,b"}
+	node.status.Clusters[0].Servers[1].Tags = map[string]string{"role": "a,b"}
 	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
-	const query = "SELECT instance, lag_seconds, alias, value FROM instances JOIN tags USING (cluster, instance)"
+	const query = "SELECT server, lag_seconds, alias, value FROM servers JOIN tags USING (cluster, server)"
 	c.run(t, "sql", query).want(t, exitOK, "b:3306    0            -      a,b")
-	c.run(t, "sql", query, "--csv").want(t, exitOK, "instance,lag_seconds,alias,value\nb:3306,0,,\"a,b\"\n")
+	c.run(t, "sql", query, "--csv").want(t, exitOK, "server,lag_seconds,alias,value\nb:3306,0,,\"a,b\"\n")
 	c.run(t, "sql", query, "--json").want(t, exitOK, "\"lag_seconds\": 0,\n    \"alias\": null")
 	c.run(t, "server", "untag", "b:3306", "rol").want(t, exitError, `has no tag "rol"`)
 	c.run(t, "sql", "SELECT id FROM Recoveries").want(t, exitOK, "main-41")
-	c.run(t, "sql", "DELETE FROM instances").want(t, exitError, "readonly")
+	c.run(t, "sql", "DELETE FROM servers").want(t, exitError, "readonly")
 	c.run(t, "sql", "SELECT nothing FROM tags").want(t, exitError)
 	file := filepath.Join(t.TempDir(), "fleet.db")
 	c.run(t, "sql", "--output", file).want(t, exitOK)
@@ -67,11 +67,11 @@ func BenchmarkSQL(b *testing.B) {
 	s.Clusters = nil
 	for n := range 3334 {
 		c := model
-		c.Name, c.Instances = fmt.Sprint("c", n), slices.Clone(c.Instances)
-		for k := range c.Instances {
-			i := &c.Instances[k]
+		c.Name, c.Servers = fmt.Sprint("c", n), slices.Clone(c.Servers)
+		for k := range c.Servers {
+			i := &c.Servers[k]
 			i.Addr, i.Source = topology.Addr(c.Name)+i.Addr, topology.Addr(c.Name)+i.Source
-			i.Observers, i.Tags = model.Instances[0].Observers, map[string]string{"rack": "r1"}
+			i.Observers, i.Tags = model.Servers[0].Observers, map[string]string{"rack": "r1"}
 		}
 		s.Clusters = append(s.Clusters, c)
 	}
@@ -83,8 +83,8 @@ func BenchmarkSQL(b *testing.B) {
 		var out strings.Builder
 		a := newApp()
 		a.out, a.defaultConfig = &out, ""
-		a.run(b.Context(), []string{"sql", "--node", node.URL, "SELECT count(*) FROM instances r JOIN instances s ON " +
-			"s.instance = r.source JOIN tags t ON t.instance = r.instance JOIN clusters c ON c.name = r.cluster"})
+		a.run(b.Context(), []string{"sql", "--node", node.URL, "SELECT count(*) FROM servers r JOIN servers s ON " +
+			"s.server = r.source JOIN tags t ON t.server = r.server JOIN clusters c ON c.name = r.cluster"})
 		if !strings.Contains(out.String(), "6668") {
 			b.Fatal(out.String())
 		}

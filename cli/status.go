@@ -41,7 +41,7 @@ With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 	}
 	c.Flags().BoolVar(&watching, "watch", false, "update every second until Ctrl-C")
 	a.orWithoutLeader(c, a.directStatus)
-	c.Flags().BoolVar(&d.watchers, "observers", false, "show which sidecars monitor each instance")
+	c.Flags().BoolVar(&d.watchers, "observers", false, "show which sidecars monitor each server")
 	c.Flags().BoolVarP(&d.evidence, "verbose", "v", false, "show all findings with their consequences and evidence")
 	return c
 }

@@ -18,8 +18,8 @@ func (a *app) switchoverCommand() *cobra.Command {
 	var transactions time.Duration
 	var at string
 	c := &cobra.Command{
-		Use: "switchover CLUSTER", Short: "Make another instance the primary without losing transactions",
-		Long: `Makes another instance the primary. The proxies pause writes until the new primary is
+		Use: "switchover CLUSTER", Short: "Make another server the primary without losing transactions",
+		Long: `Makes another server the primary. The proxies pause writes until the new primary is
 writable. If a step fails before the promotion, the switchover is rolled back.
 
 With --json, the command prints the result of the switchover or the dry run. If Remora refuses
@@ -83,7 +83,7 @@ func (a *app) failoverCommand() *cobra.Command {
 	var yes, verbose, isDryRun bool
 	c := &cobra.Command{
 		Use: "failover CLUSTER", Short: "Replace a failed primary now",
-		Long: `Fences the primary and promotes another instance, even if the primary is still running. If the
+		Long: `Fences the primary and promotes another server, even if the primary is still running. If the
 primary is healthy, use ` + "`remora switchover`" + ` instead, which does not lose transactions.
 
 It chooses the server that an automatic failover would choose. If no server passes all rules, it

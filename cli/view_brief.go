@@ -91,7 +91,7 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	b.field("Failover", plain, readinessInBrief(c))
 	b.field("Also", plain, othersInBrief(s, c))
 	const footer = 2
-	used := strings.Count(b.b.String(), "\n") - start - max(0, len(c.Instances)-3)
+	used := strings.Count(b.b.String(), "\n") - start - max(0, len(c.Servers)-3)
 	if last := b.last(s, c); used+len(b.wrap(last))+footer <= briefLines {
 		b.field("Last", plain, last)
 	}
@@ -168,7 +168,7 @@ func (b screen) field(label string, t tone, text string) {
 
 func serversInBrief(c *api.ClusterStatus) *table {
 	t := &table{head: []string{"SERVER", "ROLE", "STATE", "LAG", "READS", "ACKS"}}
-	for _, i := range c.Instances {
+	for _, i := range c.Servers {
 		role, lag := cell{i.Role, roleTone(i.Role)}, spanOf(i.Lag)
 		switch r := c.Recovery; {
 		case r != nil && i.Addr == r.Intent.From:
@@ -187,7 +187,7 @@ func serversInBrief(c *api.ClusterStatus) *table {
 	return t
 }
 
-func stateInBrief(c *api.ClusterStatus, i *api.InstanceStatus) (state cell) {
+func stateInBrief(c *api.ClusterStatus, i *api.ServerStatus) (state cell) {
 	switch {
 	case i.Reach != topology.Up:
 		state = cell{cmp.Or(map[topology.Reachability]string{topology.Down: "down", topology.Stuck: "responds with errors",
@@ -209,13 +209,13 @@ func stateInBrief(c *api.ClusterStatus, i *api.InstanceStatus) (state cell) {
 		state = replication(i)
 		state.text = phrase.When(!i.ReadOnly, "writable, ") + strings.Replace(state.text, "from ", "replicating from ", 1)
 	}
-	if d, ok := xslices.Find(c.Downtimes, func(d model.Downtime) bool { return d.Instance == i.Addr }); ok {
+	if d, ok := xslices.Find(c.Downtimes, func(d model.Downtime) bool { return d.Server == i.Addr }); ok {
 		state.text += cmp.Or(phrase.When(d.IsDrain(), ", drained"), ", in downtime")
 	}
 	return state
 }
 
-func memberState(i *api.InstanceStatus) cell {
+func memberState(i *api.ServerStatus) cell {
 	return cell{string(i.Member) + phrase.When(i.ReadOnly, ", read-only"), warnUnless(i.Member == topology.Synced)}
 }
 
@@ -293,7 +293,7 @@ func viewPrimaries(p *page, s *api.Status) {
 	t := &table{head: []string{"CLUSTER", "LAST KNOWN PRIMARY", "AS SEEN BY " + s.Node}}
 	for n := range s.Clusters {
 		c := &s.Clusters[n]
-		i, _ := xslices.Find(c.Instances, func(i api.InstanceStatus) bool { return i.Addr == c.Primary })
+		i, _ := xslices.Find(c.Servers, func(i api.ServerStatus) bool { return i.Addr == c.Primary })
 		t.add(c.Name, orNobody(c.Primary), stateInBrief(c, &i))
 	}
 	p.gap()
@@ -305,12 +305,12 @@ func isExplained(c *api.ClusterStatus, x *model.Finding) bool {
 	switch {
 	case x.Code == c.Next.Code || x.Code == "Paused":
 		return true
-	case !c.Writes.Possible.IsNormal() && x.Instance == c.Primary:
+	case !c.Writes.Possible.IsNormal() && x.Server == c.Primary:
 		return true
-	case c.Recovery != nil && x.Instance == c.Recovery.Intent.From:
+	case c.Recovery != nil && x.Server == c.Recovery.Intent.From:
 		return true
 	}
-	isInNextStep := x.Instance != "" && len(c.Next.Actions) > 0 && slices.Contains(c.Next.Actions[0].Instances, x.Instance)
+	isInNextStep := x.Server != "" && len(c.Next.Actions) > 0 && slices.Contains(c.Next.Actions[0].Servers, x.Server)
 	return isInNextStep && c.Writes.Possible == model.WritesImpossible
 }
 

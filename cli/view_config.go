@@ -20,7 +20,7 @@ func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxy
 	failed := func(l sidecar.LoginCheck) bool { return l.Error != "" }
 	switch {
 	case slices.ContainsFunc(logIns, isRefused):
-		p.row(0, cell{"Failed:", bad}, file+" is valid, but some instances reject Remora's login, or will reject it "+
+		p.row(0, cell{"Failed:", bad}, file+" is valid, but some servers reject Remora's login, or will reject it "+
 			"after their next restart. See Logins below.")
 	case proxyError != "", slices.ContainsFunc(logIns, failed):
 		p.row(0, cell{"Incomplete:", warn}, file+" is valid, but Remora could not complete all login checks.")
@@ -33,8 +33,8 @@ func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxy
 	}
 }
 
-// isRefused says that Remora cannot log in to an instance, or will not be able to after
-// that instance restarts.
+// isRefused says that Remora cannot log in to a server, or will not be able to after
+// that server restarts.
 func isRefused(l sidecar.LoginCheck) bool { return l.Refused+l.Unsupported != "" || l.Denied }
 
 // viewConfig summarizes a valid configuration.
@@ -119,7 +119,7 @@ func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
 		state := cell{"OK", good}
 		switch {
 		case l.Refused != "" && l.Error == "":
-			state = cell{"will fail after the instance restarts: " + l.Refused, bad}
+			state = cell{"will fail after the server restarts: " + l.Refused, bad}
 		case l.Refused != "":
 			state = cell{"refused: " + l.Refused, bad}
 		case l.Denied:
@@ -134,9 +134,9 @@ func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
 	}
 	if refused {
 		p.gap()
-		p.say(2, plain, "Remora sends its password only to instances whose identity it can verify. Before you upgrade or "+
-			"restart the instances,")
-		p.say(2, plain, "set `mysql.tls.mode: verify` and mysql.tls.ca, or add the instances' public keys to "+
+		p.say(2, plain, "Remora sends its password only to servers whose identity it can verify. Before you upgrade or "+
+			"restart the servers,")
+		p.say(2, plain, "set `mysql.tls.mode: verify` and mysql.tls.ca, or add the servers' public keys to "+
 			"the mysql.public_keys file.")
 		p.say(2, plain, "See docs/reference/privileges.md.")
 	}
@@ -213,13 +213,13 @@ func secretPlace(s config.Secret, what, without string) string {
 	}
 }
 
-// publicKeys says to which instances Remora sends its password.
+// publicKeys says to which servers Remora sends its password.
 func publicKeys(c *config.MySQL) string {
 	switch {
 	case c.PublicKeys != "" && c.TLS.Mode != "verify":
-		return "sends the password only to instances whose public key is in " + c.PublicKeys
+		return "sends the password only to servers whose public key is in " + c.PublicKeys
 	case c.TLS.Mode == "verify":
-		return "sends the password only to instances with a valid certificate"
+		return "sends the password only to servers with a valid certificate"
 	}
 	return "caching_sha2_password logins work only while the server has the password cached (see mysql.public_keys)"
 }

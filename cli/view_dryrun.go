@@ -92,9 +92,9 @@ func viewEffects(p *page, steps []model.Step) {
 // viewStopped names the replicas that a person has stopped.
 func viewStopped(p *page, in *model.Intent) {
 	for _, s := range in.Settings {
-		if s.Settings.Stopped.Any() && s.Instance != in.To {
+		if s.Settings.Stopped.Any() && s.Server != in.To {
 			p.say(2, warn, "Replication on %s was stopped manually. It stays stopped, and may keep %s as its source.",
-				s.Instance, in.From)
+				s.Server, in.From)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func viewFindings(p *page, in int, list []model.Finding, downtimes []model.Downt
 			t, note = bad, ", requires a "+string(first.Recovery)
 		}
 		if !slices.ContainsFunc(g.Findings, func(f model.Finding) bool {
-			return !slices.ContainsFunc(downtimes, func(d model.Downtime) bool { return d.Instance == f.Instance })
+			return !slices.ContainsFunc(downtimes, func(d model.Downtime) bool { return d.Server == f.Server })
 		}) {
 			t, note = dim, ", in downtime"
 		}

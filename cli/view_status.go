@@ -18,7 +18,7 @@ import (
 
 // detail selects additional parts of a status.
 type detail struct {
-	watchers bool // the sidecars that observe each instance
+	watchers bool // the sidecars that observe each server
 	evidence bool // all details, with the evidence of each finding
 	columns  int  // of the terminal
 }
@@ -220,11 +220,11 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 		p.label("Last", plain, lastWords(p, r, s.TakenAt))
 	}
 	for _, x := range c.Downtimes {
-		p.label("Downtime", warn, fmt.Sprintf("%s until %s%s", x.Instance, endOfDowntime(p, &x, s.TakenAt),
+		p.label("Downtime", warn, fmt.Sprintf("%s until %s%s", x.Server, endOfDowntime(p, &x, s.TakenAt),
 			parenthesis(x.By, x.Reason)))
 	}
 	p.label("Work", plain, operationsInBrief(c))
-	viewInstances(p, c.Instances, d.watchers)
+	viewServers(p, c.Servers, d.watchers)
 	if list := slices.DeleteFunc(slices.Clone(c.Findings),
 		func(f model.Finding) bool { return saidByCause(c, f) }); len(list) > 0 {
 		p.gap()

@@ -186,7 +186,7 @@ func TestWithoutALeaderAnOpenProxyIsNotEnough(t *testing.T) {
 	for _, want := range []model.Possible{model.WritesPossible, model.WritesImpossible, model.WritesUnknown} {
 		own := api.Status{Node: "r1",
 			Nodes:    []api.NodeStatus{{Name: "r1", WriterModes: map[string]topology.Mode{"main": topology.Open}}},
-			Clusters: []api.ClusterStatus{{Name: "main", Primary: "a:1", Instances: []api.InstanceStatus{{Addr: "a:1"}}}}}
+			Clusters: []api.ClusterStatus{{Name: "main", Primary: "a:1", Servers: []api.ServerStatus{{Addr: "a:1"}}}}}
 		own.Clusters[0].PrimaryWrites.Possible = want
 		if s, _ := leaderless([]nodeAnswer{{status: own}}); s.Clusters[0].Writes.Possible != want {
 			t.Errorf("%+v, want %s", s.Clusters[0].Writes, want)

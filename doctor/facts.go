@@ -35,7 +35,7 @@ type Cluster struct {
 	Servers     []Server
 	Readiness   model.Readiness // zero if this node is not the leader
 	Paused      *model.Paused   // nil: Remora acts on its own
-	OldPassword []topology.Addr // instances that may use an earlier replication password
+	OldPassword []topology.Addr // servers that may use an earlier replication password
 	Untrusted   []topology.Addr // those of OldPassword to which Remora sends no password
 	NotAllowed  []topology.Addr // found through other servers, but excluded by discovery.allow
 	// AllowsAll says that discovery.allow is empty.
@@ -298,7 +298,7 @@ func (c *Cluster) assess() {
 	input := model.Input{Policy: c.Policy, Snapshot: topology.Snapshot{Route: topology.Route{Writer: c.Writer}}}
 	input.Policy.Servers = nil
 	for _, s := range c.Servers {
-		input.Snapshot.Instances = append(input.Snapshot.Instances, topology.Instance{Addr: s.Addr, State: s.State,
+		input.Snapshot.Servers = append(input.Snapshot.Servers, topology.Server{Addr: s.Addr, State: s.State,
 			Reach: topology.Up})
 	}
 	assessed := assess.Of(&input)

@@ -61,7 +61,7 @@ func (s *Servers) Inspect(ctx context.Context, addr topology.Addr, isReplica boo
 	} else {
 		err = s.withOwnSession(ctx, "inspect", addr, inspect)
 	}
-	b.Instance, b.At = addr, time.Now()
+	b.Server, b.At = addr, time.Now()
 	return b, err
 }
 

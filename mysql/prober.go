@@ -98,8 +98,8 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 		defer p.done()
 	case <-ctx.Done():
 		at := p.now()
-		return topology.View{Observer: p.observer, Instance: p.addr, At: at,
-			Took: topology.Duration(at.Sub(start)), Error: "another probe of this instance is still running"}
+		return topology.View{Observer: p.observer, Server: p.addr, At: at,
+			Took: topology.Duration(at.Sub(start)), Error: "another probe of this server is still running"}
 	}
 	p.begin(cancel)
 	defer p.begin(nil)
@@ -111,7 +111,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 		r, err = p.readLimited(ctx, light)
 		p.took = p.now().Sub(start)
 	}
-	v := topology.View{Observer: p.observer, Instance: p.addr, At: p.now(), Reach: client.Reach(err),
+	v := topology.View{Observer: p.observer, Server: p.addr, At: p.now(), Reach: client.Reach(err),
 		Cause: client.Classify(err)}
 	if !isOfStep {
 		v.Took = topology.Duration(p.took)

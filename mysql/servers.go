@@ -141,7 +141,7 @@ func (s *Servers) forStep(ctx context.Context, step model.Step,
 		lost: &s.lost, blocksWrites: step.BlocksWrites, limits: step.Limits,
 		upstream: *cmp.Or(step.Upstream, &model.UpstreamPlan{}),
 		record:   step.Announce, suspended: step.Suspended,
-		refusals: &s.refusals, closed: &s.closed, log: s.log.With("act", op, "instance", string(addr))}
+		refusals: &s.refusals, closed: &s.closed, log: s.log.With("act", op, "server", string(addr))}
 	mayLock, end := s.borrow(ctx, a)
 	defer end()
 	if mayLock {

@@ -37,7 +37,7 @@ func (s *Servers) Login(ctx context.Context, addr topology.Addr, replication boo
 }
 
 func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, writes bool) model.ServerTest {
-	found := model.ServerTest{Instance: addr, At: time.Now()}
+	found := model.ServerTest{Server: addr, At: time.Now()}
 	err := s.as(ctx, "test", addr, func(ctx context.Context, a *actor) error {
 		if replication {
 			passwords := a.passwords(ctx)

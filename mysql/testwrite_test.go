@@ -50,9 +50,9 @@ func TestAPromotionAdmitsWrites(t *testing.T) {
 	}
 }
 
-// MySQL cannot stop replication while a backup has locked the instance. Remora ends the backup only
-// if no other instance can be promoted.
-func TestAPromotionEndsABackupThatLocksTheInstance(t *testing.T) {
+// MySQL cannot stop replication while a backup has locked the server. Remora ends the backup only
+// if no other server can be promoted.
+func TestAPromotionEndsABackupThatLocksTheServer(t *testing.T) {
 	only(t, lab.MySQL, "LOCK INSTANCE FOR BACKUP")
 	top := startReplication(t, lab.Spec{Servers: 2})
 	leastPrivileges(t, top)

@@ -277,5 +277,5 @@ func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []
 	}
 	p.Unused = a.experience.unused(route, hg)
 	p.Version, p.KillsOnDisconnect, p.NewestEpoch, p.Rows = a.version, a.kills, s.epoch, notableRows(s, route, hg)
-	return withInstances(p, route.Rows)
+	return withServers(p, route.Rows)
 }

@@ -198,7 +198,7 @@ func TestTwoClustersOnOneProxy(t *testing.T) {
 	onProxies(t, func(t *testing.T, b *bench) {
 		b.apply(t, route(5, "db1:3306", topology.Open))
 		other := topology.Route{Cluster: "it's \"other\"", Epoch: 3, Writer: "[::1]:3307", Mode: topology.Open,
-			Instances: []topology.Addr{"[::1]:3307", "10.0.0.2:3307"}}
+			Servers: []topology.Addr{"[::1]:3307", "10.0.0.2:3307"}}
 		hg := Hostgroups{Writer: 20, Reader: 21}
 		p, err := b.admin.Apply(within(t), other, hg)
 		must(t, err)

@@ -10,7 +10,7 @@ import (
 func BenchmarkDiff(b *testing.B) {
 	hg := Hostgroups{Writer: 10, Reader: 11}
 	route := topology.Route{
-		Cluster: "main", Epoch: 7, Instances: addrs, Writer: addrs[0], Mode: topology.Open,
+		Cluster: "main", Epoch: 7, Servers: addrs, Writer: addrs[0], Mode: topology.Open,
 		Readers: []topology.Reader{{Addr: addrs[1], Weight: 1}, {Addr: addrs[2], Weight: 1}},
 	}
 	have := wantRows(nil, nil, want(route, hg), hg)

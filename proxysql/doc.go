@@ -34,7 +34,7 @@
 // # Which rows Remora manages
 //
 // Remora manages all rows of a cluster's two hostgroups. It sets servers that the route does not
-// know to OFFLINE_HARD and reports them. Every known instance has a row in both hostgroups, so a
+// know to OFFLINE_HARD and reports them. Every known server has a row in both hostgroups, so a
 // change of roles changes only the status. Names and all other attributes belong to the operator,
 // except the weight of a reader for which the policy has one. Remora never changes rows of other
 // hostgroups. [Admin.Release] removes Remora's changes.

@@ -59,7 +59,7 @@ func TestSessionsOnAnUnexpectedWriterAreEnded(t *testing.T) {
 	onProxies(t, func(t *testing.T, b *bench) {
 		old := topology.MustParseAddr(s.Addr)
 		r := topology.Route{Cluster: "main", Epoch: 1, Writer: "127.0.0.1:1", Mode: topology.Open,
-			Instances: []topology.Addr{old, "127.0.0.1:1"}}
+			Servers: []topology.Addr{old, "127.0.0.1:1"}}
 		b.apply(t, r)
 		sqlExec(t, b.Proxy,
 			"UPDATE mysql_servers SET status = CASE port WHEN 1 THEN 'OFFLINE_HARD' ELSE 'ONLINE' END WHERE hostgroup_id = 10",

@@ -210,8 +210,8 @@ var (
 // readers.
 func route(epoch uint64, writer topology.Addr, mode topology.Mode) topology.Route {
 	r := topology.Route{Cluster: "main", Epoch: epoch, Writer: writer, Mode: mode,
-		Instances: []topology.Addr{"db1:3306", "db2:3306", "db3:3306"}}
-	for _, a := range r.Instances {
+		Servers: []topology.Addr{"db1:3306", "db2:3306", "db3:3306"}}
+	for _, a := range r.Servers {
 		if a != writer {
 			r.Readers = append(r.Readers, topology.Reader{Addr: a, Weight: 3})
 		}

@@ -7,13 +7,13 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// withNames returns the route with the names that its instances have in this proxy.
+// withNames returns the route with the names that its servers have in this proxy.
 func withNames(route topology.Route, s *state) topology.Route {
 	if !slices.ContainsFunc(route.Rows, func(r topology.Row) bool { return r.Name != r.Server }) {
 		return route
 	}
 	name := func(a topology.Addr) topology.Addr { return nameOf(a, route.Rows, s) }
-	route.Writer, route.Instances = name(route.Writer), xslices.Map(route.Instances, name)
+	route.Writer, route.Servers = name(route.Writer), xslices.Map(route.Servers, name)
 	route.Readers = xslices.Map(route.Readers, func(r topology.Reader) topology.Reader {
 		r.Addr = name(r.Addr)
 		return r
@@ -21,7 +21,7 @@ func withNames(route topology.Route, s *state) topology.Route {
 	return route
 }
 
-// nameOf returns the name of an instance in this proxy: the one that is in use, or else one
+// nameOf returns the name of a server in this proxy: the one that is in use, or else one
 // that has
 // a row. A proxy without rows gets the name that operators use in the others.
 func nameOf(a topology.Addr, rows []topology.Row, s *state) topology.Addr {
@@ -42,23 +42,23 @@ func nameOf(a topology.Addr, rows []topology.Row, s *state) topology.Addr {
 	return names[min(1, len(names)-1)]
 }
 
-// withInstances replaces the names in the state of a proxy by the addresses of the instances.
-func withInstances(p topology.Proxy, rows []topology.Row) topology.Proxy {
-	instance := func(name topology.Addr) topology.Addr {
+// withServers replaces the names in the state of a proxy by the addresses of the servers.
+func withServers(p topology.Proxy, rows []topology.Row) topology.Proxy {
+	server := func(name topology.Addr) topology.Addr {
 		if r, ok := xslices.Find(rows, func(r topology.Row) bool { return r.Name == name }); ok {
 			return r.Server
 		}
 		return name
 	}
-	p.Writer = instance(p.Writer)
+	p.Writer = server(p.Writer)
 	for n := range p.Readers {
-		p.Readers[n] = instance(p.Readers[n])
+		p.Readers[n] = server(p.Readers[n])
 	}
 	for n := range p.Unused {
-		p.Unused[n] = instance(p.Unused[n])
+		p.Unused[n] = server(p.Unused[n])
 	}
 	for n := range p.Failures {
-		p.Failures[n].Server = instance(p.Failures[n].Server)
+		p.Failures[n].Server = server(p.Failures[n].Server)
 	}
 	return p
 }
@@ -67,9 +67,9 @@ func withInstances(p topology.Proxy, rows []topology.Row) topology.Proxy {
 func notableRows(s *state, route topology.Route, hg Hostgroups) (list []topology.Row) {
 	for _, r := range s.memory {
 		r.Comment = ""
-		isInstance := slices.Contains(route.Instances, r.addr()) && !slices.ContainsFunc(route.Rows,
+		isServer := slices.Contains(route.Servers, r.addr()) && !slices.ContainsFunc(route.Rows,
 			func(x topology.Row) bool { return x.Name == r.addr() })
-		if _, err := topology.ParseAddr(string(r.addr())); err != nil || (isInstance && r.Weight == 1 &&
+		if _, err := topology.ParseAddr(string(r.addr())); err != nil || (isServer && r.Weight == 1 &&
 			r.attributes == defaults()) {
 			continue
 		}

@@ -17,10 +17,10 @@ var addrs = []topology.Addr{"db1:3306", "db2:3306", "db3:3306", "db3:3307", "[fe
 
 func drawRoute(t *rapid.T, epoch uint64) topology.Route {
 	r := topology.Route{Cluster: "main", Epoch: epoch}
-	r.Instances = rapid.SliceOfNDistinct(rapid.SampledFrom(addrs), 0, len(addrs), rapid.ID).Draw(t, "known")
+	r.Servers = rapid.SliceOfNDistinct(rapid.SampledFrom(addrs), 0, len(addrs), rapid.ID).Draw(t, "known")
 	r.Mode = rapid.SampledFrom([]topology.Mode{topology.Open, topology.Paused, topology.Fenced}).Draw(t, "mode")
 	r.Writer = rapid.SampledFrom(append([]topology.Addr{""}, addrs...)).Draw(t, "writer")
-	for _, a := range r.Instances {
+	for _, a := range r.Servers {
 		if rapid.Bool().Draw(t, "reads") {
 			r.Readers = append(r.Readers, topology.Reader{Addr: a, Weight: rapid.IntRange(1, 9).Draw(t, "weight")})
 		}

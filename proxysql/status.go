@@ -65,7 +65,7 @@ func (a *Admin) statusOf(t *task) topology.Proxy {
 		if p.Writer == "" && slices.ContainsFunc(s.runtime, isForwarding) { // a released standby has no epoch
 			p.Writer, p.Mode = route.Writer, topology.Open
 		}
-		p.Readers = withInstances(topology.Proxy{Readers: s.readers(hg)}, route.Rows).Readers
+		p.Readers = withServers(topology.Proxy{Readers: s.readers(hg)}, route.Rows).Readers
 		if p.Conflict != "" && a.cluster.canResolve(hg) {
 			p.Conflict, p.Drift = "", removals(s.claims, a.cluster)
 		}

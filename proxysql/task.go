@@ -30,7 +30,7 @@ type task struct {
 	what     string // description for errors: "cannot fence cluster main"
 	kind     kind
 	given    topology.Route
-	route    topology.Route // given, with the names that the instances have in the last reading
+	route    topology.Route // given, with the names that the servers have in the last reading
 	apply    bool           // apply the route; false: only read
 	observes bool           // change nothing in this ProxySQL, and report what Apply would change
 	hard     bool           // hard fence

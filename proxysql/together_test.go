@@ -23,11 +23,11 @@ import (
 func nth(i int, epoch uint64, mode topology.Mode) (topology.Route, Hostgroups) {
 	r := route(epoch, "db1:3306", mode)
 	r.Cluster = fmt.Sprintf("c%d", i)
-	for k := range r.Instances {
-		r.Instances[k] = topology.Addr(fmt.Sprintf("10.0.%d.%d:3306", i, k))
+	for k := range r.Servers {
+		r.Servers[k] = topology.Addr(fmt.Sprintf("10.0.%d.%d:3306", i, k))
 	}
-	r.Writer, r.Readers = r.Instances[0], []topology.Reader{{Addr: r.Instances[1], Weight: 1},
-		{Addr: r.Instances[2], Weight: 1}}
+	r.Writer, r.Readers = r.Servers[0], []topology.Reader{{Addr: r.Servers[1], Weight: 1},
+		{Addr: r.Servers[2], Weight: 1}}
 	return r, Hostgroups{Writer: 100 + 2*i, Reader: 101 + 2*i}
 }
 

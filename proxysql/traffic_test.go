@@ -18,7 +18,7 @@ func TestSwitchoversUnderLoad(t *testing.T) {
 	sides := []topology.Addr{topology.Addr(database(t).Addr), topology.Addr(database(t).Addr)} // without replication
 	onProxies(t, func(t *testing.T, b *bench) {
 		r := topology.Route{Cluster: "main", Epoch: 1, Writer: sides[0], Mode: topology.Open,
-			Instances: slices.Sorted(slices.Values(sides))}
+			Servers: slices.Sorted(slices.Values(sides))}
 		b.apply(t, r)
 		load, err := l.Load(within(t),
 			lab.LoadOptions{Addrs: []string{b.ClientAddr}, Writers: 16, Pace: 2 * time.Millisecond, Timeout: testLimit})

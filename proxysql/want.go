@@ -30,12 +30,12 @@ type wantedRow struct {
 	Like   *topology.Row // the row in other proxies; nil: unknown
 }
 
-// want lists the wanted rows, one for each known instance and hostgroup.
+// want lists the wanted rows, one for each known server and hostgroup.
 //
 // The writer is ONLINE if the route is open, OFFLINE_SOFT if it is paused, and otherwise
 // OFFLINE_HARD like all others. A reader is ONLINE with the weight of the route if it has
 // one, or OFFLINE_SOFT if
-// it is leaving, so that running reads end without an error. Other instances are OFFLINE_HARD in
+// it is leaving, so that running reads end without an error. Other servers are OFFLINE_HARD in
 // the reader hostgroup, because sessions must not wait for a dead one. Only the writer is
 // OFFLINE_SOFT there, so that reads on a new primary end without an error. A paused writer gets no
 // new reads, because its sessions will be ended. Without other readers, ProxySQL holds the reads.
@@ -108,9 +108,9 @@ func onlineLimit(route topology.Route) int {
 	return 1
 }
 
-// known returns all instances that the route names.
+// known returns all servers that the route names.
 func known(route topology.Route) []topology.Addr {
-	addrs := slices.Concat(route.Instances, []topology.Addr{route.Writer})
+	addrs := slices.Concat(route.Servers, []topology.Addr{route.Writer})
 	for _, r := range route.Readers {
 		addrs = append(addrs, r.Addr)
 	}

@@ -97,7 +97,7 @@ func NewAgent(cfg config.Config, ports Ports, voters Voters, log *slog.Logger, v
 	a.cfg.Node = peer.AgentName(cfg.Node, a.identity.Secret)
 	a.mirror = newMirror(a.cfg.Node)
 	a.router = newRouter(&a.cfg, &a.ports, a.mirror,
-		func(cluster string) []topology.Addr { return a.mirror.State().Clusters[cluster].Instances }, log)
+		func(cluster string) []topology.Addr { return a.mirror.State().Clusters[cluster].Servers }, log)
 	a.reloader.specs = a.Specs
 	return a, nil
 }

@@ -131,11 +131,11 @@ func (d *Direct) Clusters(name string) ([]string, error) {
 // that the sidecar has stored.
 func (d *Direct) Read(ctx context.Context, cluster string) model.Input {
 	cfg, route := d.specs.Clusters[cluster], d.store.Routes[cluster]
-	known, views := d.probeAll(ctx, cluster, slices.Concat(route.Instances, cfg.Seeds))
+	known, views := d.probeAll(ctx, cluster, slices.Concat(route.Servers, cfg.Seeds))
 	now := time.Now()
 	route.Cluster = cluster
 	s := topology.Snapshot{Cluster: cluster, TakenAt: now, Observers: []string{d.cfg.Node}, Route: route,
-		Instances: topology.Merge(now, known, []string{d.cfg.Node}, views, topology.MergeOptions{
+		Servers: topology.Merge(now, known, []string{d.cfg.Node}, views, topology.MergeOptions{
 			Fresh: topology.Duration(time.Hour), Timeouts: 1,
 			Members: topology.Members{Writer: route.Writer, Readers: route.Readers},
 		})}
@@ -153,7 +153,7 @@ func (d *Direct) Read(ctx context.Context, cluster string) model.Input {
 // probeAll reads some servers, then the servers that they report, and so on.
 func (d *Direct) probeAll(ctx context.Context, cluster string, next []topology.Addr) (known []topology.Addr,
 	views []topology.View) {
-	policy, knowsMembers := d.specs.Clusters[cluster].Policy, len(d.store.Routes[cluster].Instances) > 0
+	policy, knowsMembers := d.specs.Clusters[cluster].Policy, len(d.store.Routes[cluster].Servers) > 0
 	for len(next) > 0 {
 		next = slices.DeleteFunc(topology.SortAddrs(next), func(a topology.Addr) bool {
 			return slices.Contains(known, a) || policy.Server(a).Ignore
@@ -211,13 +211,13 @@ func (d *Direct) Status(ctx context.Context, clusters []string) api.Status {
 		cs.Next = model.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
 		cs.Message, cs.Availability = s.Cluster+": "+cs.Writes.String(), model.AvailabilityOf(s.Cluster, cs.Writes, "",
 			nil)
-		for _, i := range s.Instances {
-			is := instanceStatus(i, topology.Route{Writer: cs.Primary}, s.TakenAt)
+		for _, i := range s.Servers {
+			is := serverStatus(i, topology.Route{Writer: cs.Primary}, s.TakenAt)
 			if src := i.State.Source(); src != nil {
 				is.Lag = src.Lag
 			}
 			is.ServesReads = s.Route.Serves(i.Addr)
-			cs.Instances = append(cs.Instances, is)
+			cs.Servers = append(cs.Servers, is)
 		}
 		st.Clusters, answers = append(st.Clusters, cs), append(answers, &cs.Availability)
 	}
@@ -240,7 +240,7 @@ func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Rep
 		route.Writer, _ = kind.DirectWrites(assess.Of(&c))
 		facts := e.expected(route)
 		facts.Observed = route.Mode == topology.Observed || (route.Epoch == 0 && spec.Mode == config.Observe)
-		for _, i := range c.Snapshot.Instances {
+		for _, i := range c.Snapshot.Servers {
 			facts.Servers = append(facts.Servers, doctor.Server{Addr: i.Addr})
 		}
 		f.Clusters, adapters[route.Cluster] = append(f.Clusters, facts), leader.Adapters{Examiner: servers}
@@ -271,7 +271,7 @@ func (d *Direct) Override(ctx context.Context, c *assess.Cluster, o topology.Ove
 		notStored = d.store.Overrides.Save(route.Cluster, o)
 	}
 	async.Sleep(ctx, 3*proxy.OverrideInterval)
-	if len(route.Instances) == 0 { // the sidecar has stored no route
+	if len(route.Servers) == 0 { // the sidecar has stored no route
 		route = diagnosis.DirectRoute(c, cmp.Or(o.Primary, route.Writer))
 	}
 	target := proxy.Target{Admin: d.admin, Hostgroups: d.specs.Clusters[route.Cluster].Hostgroups}

@@ -137,11 +137,11 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 	c.OldPassword, c.AllowsAll = state.Clusters[name].OldPassword(), len(e.cfg.Current().Discovery.Allow) == 0
 	if recorded := state.Clusters[name].PasswordDigest; recorded != "" && e.ports.Passwords != nil && !c.Observed {
 		if own, _ := e.ports.Passwords(name); own != recorded { // the change has not begun yet
-			c.OldPassword = xslices.Filter(route.Instances, func(a topology.Addr) bool { return a != route.Writer })
+			c.OldPassword = xslices.Filter(route.Servers, func(a topology.Addr) bool { return a != route.Writer })
 		}
 	}
 	c.Untrusted = xslices.Filter(c.OldPassword, func(a topology.Addr) bool { return !e.cfg.Current().Lists(a) })
-	for _, a := range e.observer.Instances(name) {
+	for _, a := range e.observer.Servers(name) {
 		// A server with several names is examined once.
 		if server, ok := state.Clusters[name].Server(a); !ok || (server.Addr == a && !slices.Contains(server.Names,
 			route.Writer)) ||
@@ -225,7 +225,7 @@ func (s *Sidecar) ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply,
 		t.Log.Info("doctor fix requested", "by", r.By, "where", fix.Location(), "statements", fix.Statements(),
 			"error", result.Error)
 		if err == nil {
-			t.Recorder.Add(event.Event{Kind: event.SettingFixed, Cluster: fix.Cluster, Instance: fix.Server, By: r.By,
+			t.Recorder.Add(event.Event{Kind: event.SettingFixed, Cluster: fix.Cluster, Server: fix.Server, By: r.By,
 				Message: fmt.Sprintf("Fixed a setting on %s: %s", fix.Location(), strings.Join(fix.Statements(), "; "))})
 		}
 		reply.Results = append(reply.Results, result)

@@ -18,7 +18,7 @@ func TestADowntimeLastsAsLongAsWasAskedFor(t *testing.T) {
 		term.Evidence.Add(peer.Report{Node: node, ID: node, Proxy: true, Seq: uint64(i) + 1, Started: truth,
 			Clock: truth}, time.Now())
 	}
-	if err := f.Downtime(t.Context(), "main", api.DowntimeRequest{Instance: fake.A, For: 3600e9}); err != nil {
+	if err := f.Downtime(t.Context(), "main", api.DowntimeRequest{Server: fake.A, For: 3600e9}); err != nil {
 		t.Fatal(err)
 	}
 	until := f.raft.State().Clusters["main"].Downtimes[0].Until

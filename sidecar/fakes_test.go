@@ -45,7 +45,7 @@ func newFollowerIn(mode policy.Mode) follower {
 	f.Sidecar = New(cfg, Ports{
 		Prober: func(_ string, addr topology.Addr, _ func()) monitor.Prober {
 			return fake.ProbeFunc(func(context.Context) topology.View {
-				return topology.View{Observer: "n1", Instance: addr, At: time.Now(), Reach: topology.Answered,
+				return topology.View{Observer: "n1", Server: addr, At: time.Now(), Reach: topology.Answered,
 					State: &topology.State{}, StateAt: time.Now()}
 			})
 		},

@@ -147,12 +147,12 @@ func withoutAges(c api.ClusterStatus) api.ClusterStatus {
 	for n := range c.Next.Actions {
 		c.Next.Actions[n].Text, c.Next.Actions[n].Progress = text(c.Next.Actions[n].Text), nil
 	}
-	c.Instances, c.Findings, c.Proxies = slices.Clone(c.Instances), slices.Clone(c.Findings), slices.Clone(c.Proxies)
+	c.Servers, c.Findings, c.Proxies = slices.Clone(c.Servers), slices.Clone(c.Findings), slices.Clone(c.Proxies)
 	for n := range c.Proxies {
 		c.Proxies[n].Seen, c.Proxies[n].Error = time.Time{}, text(c.Proxies[n].Error)
 	}
-	for n := range c.Instances {
-		i := &c.Instances[n]
+	for n := range c.Servers {
+		i := &c.Servers[n]
 		i.ReadingAge, i.Executed, i.Unapplied, i.Observers = nil, "", 0, slices.Clone(i.Observers)
 		for w := range i.Observers {
 			i.Observers[w].Age = 0

@@ -11,9 +11,9 @@ import (
 
 func TestAStreamAlsoSendsNewPositions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		i := api.InstanceStatus{Addr: "a:3306", Executed: "0-1-10"}
+		i := api.ServerStatus{Addr: "a:3306", Executed: "0-1-10"}
 		v := clusterView{status: func() api.ClusterStatus {
-			return api.ClusterStatus{Instances: []api.InstanceStatus{i}}
+			return api.ClusterStatus{Servers: []api.ServerStatus{i}}
 		}}
 		version := func() uint64 {
 			m, err := v.refresh()

@@ -105,7 +105,7 @@ func leadWith(t *testing.T, views map[string]topology.Reach, change func(*config
 func (l *leaderFixture) view(node string, a topology.Addr) topology.View {
 	now := time.Now()
 	if reach := (*l.seen.Load())[node]; a == fake.A && reach != "" {
-		return topology.View{Observer: node, Instance: a, At: now, Reach: reach, Failures: 9}
+		return topology.View{Observer: node, Server: a, At: now, Reach: reach, Failures: 9}
 	}
 	state := &topology.State{Flavor: "mariadb", Version: "10.11.1", LogBin: true, LogReplicaUpdates: true,
 		BinlogFormat: "ROW"}
@@ -113,7 +113,7 @@ func (l *leaderFixture) view(node string, a topology.Addr) topology.View {
 		state.ReadOnly = true
 		state.Sources = []topology.Source{{Addr: fake.A, IO: topology.ThreadConnecting, SQL: topology.ThreadYes, GTID: true}}
 	}
-	return topology.View{Observer: node, Instance: a, At: now, Reach: topology.Answered, State: state, StateAt: now}
+	return topology.View{Observer: node, Server: a, At: now, Reach: topology.Answered, State: state, StateAt: now}
 }
 
 func (l *leaderFixture) handed() []string {

@@ -110,7 +110,7 @@ func (s *Sidecar) watchCommits(ctx context.Context) {
 		if s.lease.Left() <= 0 {
 			for _, name := range s.Specs().Names() {
 				commits := s.commits.of(name)
-				commits.Note(&topology.Snapshot{Instances: s.seen(name, time.Now()), Route: s.local.Acknowledged.Route(name)},
+				commits.Note(&topology.Snapshot{Servers: s.seen(name, time.Now()), Route: s.local.Acknowledged.Route(name)},
 					&model.Heartbeats{})
 				next[name] = commits
 			}

@@ -101,7 +101,7 @@ func TestPromtoolAcceptsTheMetrics(t *testing.T) {
 		`remora_cluster_writes{cluster="main",possible="yes"} 0`,
 		`remora_cluster_last_recovery_timestamp_seconds{cluster="main",kind="switchover"} `,
 		`remora_recoveries_total{kind="switchover",outcome="rolled_back"} 1`,
-		`remora_instance_up{address="` + string(fake.A) + `",cluster="main"} 0`,
+		`remora_server_up{address="` + string(fake.A) + `",cluster="main"} 0`,
 		`remora_lease_remaining_seconds 0`,
 		`remora_cluster_observed{cluster="main"} 0`,
 		`remora_webhook_events_sent_total{webhook="pager"} 0`,

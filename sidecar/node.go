@@ -160,22 +160,22 @@ func (s *Sidecar) Acknowledge(ctx context.Context, cluster string, r api.Acknowl
 func (s *Sidecar) Downtime(ctx context.Context, cluster string, r api.DowntimeRequest) error {
 	if r.For <= 0 {
 		return s.submit(ctx, cluster, ledger.Command{By: r.By, EndDowntime: &ledger.EndDowntime{Cluster: cluster,
-			Instance: r.Instance}})
+			Server: r.Server}})
 	}
 	now := s.fleetTime()
 	return s.submit(ctx, cluster, ledger.Command{At: now, SetDowntime: &ledger.SetDowntime{Cluster: cluster,
 		Downtime: model.Downtime{
-			Instance: r.Instance, Until: now.Add(r.For.D()), Reason: r.Reason, By: r.By,
+			Server: r.Server, Until: now.Add(r.For.D()), Reason: r.Reason, By: r.By,
 		}}})
 }
 
-// Forget removes an instance from the known ones. Remora discovers it again if a source or a
+// Forget removes a server from the known ones. Remora discovers it again if a source or a
 // replica still reports it.
-func (s *Sidecar) Forget(ctx context.Context, cluster string, instance topology.Addr) error {
+func (s *Sidecar) Forget(ctx context.Context, cluster string, server topology.Addr) error {
 	if ctl, err := s.controller(cluster); err == nil {
-		ctl.AwaitEndOfReads(ctx, instance)
+		ctl.AwaitEndOfReads(ctx, server)
 	}
-	return s.submit(ctx, cluster, ledger.Command{Forget: &ledger.Forget{Cluster: cluster, Addr: instance}})
+	return s.submit(ctx, cluster, ledger.Command{Forget: &ledger.Forget{Cluster: cluster, Addr: server}})
 }
 
 // submit commits the command of an operator.

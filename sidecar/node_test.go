@@ -26,7 +26,7 @@ func TestNothingIsAcknowledgedBeforeThereIsAPrimary(t *testing.T) {
 		t.Errorf("the refusal is %v", err)
 	}
 	f.routed(t)
-	err := f.Downtime(t.Context(), "main", api.DowntimeRequest{Instance: fake.B, For: topology.Duration(time.Hour),
+	err := f.Downtime(t.Context(), "main", api.DowntimeRequest{Server: fake.B, For: topology.Duration(time.Hour),
 		By: "ana"})
 	if err != nil {
 		t.Errorf("with a primary: %v", err)

@@ -40,8 +40,8 @@ func validateOperation(r *api.OperationRequest) error {
 		return errors.New("the request requires an id, so that a retry does not start a second operation")
 	case r.Kind == model.MoveReplicas:
 		return validateMoves(r.Moves)
-	case r.Instance == "" && !isOfCluster:
-		return errors.New("the instance (host:port) is missing")
+	case r.Server == "" && !isOfCluster:
+		return errors.New("the server (host:port) is missing")
 	case r.Command == "" && r.Kind == model.RollingRestart:
 		return errors.New("the name of the command is missing")
 	case min(r.Timeout, r.SwitchoverTimeout, r.EndReadsAfter) < 0:
@@ -54,7 +54,7 @@ func validateOperation(r *api.OperationRequest) error {
 
 // usedFields returns the parts of a request that apply to its kind.
 func usedFields(r *api.OperationRequest) model.Order {
-	used := model.Order{Kind: r.Kind, Instance: r.Instance, Timeout: r.Timeout, Reason: r.Reason, By: r.By}
+	used := model.Order{Kind: r.Kind, Server: r.Server, Timeout: r.Timeout, Reason: r.Reason, By: r.By}
 	switch r.Kind {
 	case model.AddServer:
 		used.Clone, used.Donor = r.Clone, r.Donor
@@ -62,20 +62,20 @@ func usedFields(r *api.OperationRequest) model.Order {
 		used.Clone, used.Donor, used.Discard = r.Clone, r.Donor, r.Discard
 		used.Restored, used.AllowDataLoss = r.Restored, r.AllowDataLoss
 	case model.MoveReplicas:
-		used.Instance, used.Timeout, used.Moves = "", 0, r.Moves
+		used.Server, used.Timeout, used.Moves = "", 0, r.Moves
 	case model.DrainServer:
 		used.To, used.EndReadsAfter = r.To, r.EndReadsAfter
 	case model.RollingRestart:
-		used.Instance, used.Command, used.Series, used.EndReadsAfter = "", r.Command, r.Series, r.EndReadsAfter
+		used.Server, used.Command, used.Series, used.EndReadsAfter = "", r.Command, r.Series, r.EndReadsAfter
 		used.To, used.StartAt, used.PauseBeforeSwitchover = r.To, r.StartAt, r.PauseBeforeSwitchover
 	case model.ScheduledSwitchover:
-		used.Instance, used.To, used.StartAt, used.SwitchoverTimeout = "", r.To, r.StartAt, r.SwitchoverTimeout
+		used.Server, used.To, used.StartAt, used.SwitchoverTimeout = "", r.To, r.StartAt, r.SwitchoverTimeout
 	case model.SiteSwitch:
-		used.Instance, used.Holds, used.SwitchoverTimeout = "", r.Holds, r.SwitchoverTimeout
+		used.Server, used.Holds, used.SwitchoverTimeout = "", r.Holds, r.SwitchoverTimeout
 	case model.SiteRebuild:
-		used.Instance, used.Donor, used.AllowDataLoss = "", r.Donor, r.AllowDataLoss
+		used.Server, used.Donor, used.AllowDataLoss = "", r.Donor, r.AllowDataLoss
 	case model.SiteTakeover, model.SiteRejoin:
-		used.Instance = ""
+		used.Server = ""
 	}
 	return used
 }

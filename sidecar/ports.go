@@ -36,7 +36,7 @@ type Consensus interface {
 
 // Ports connect the loops with servers, proxies, stores and other sidecars.
 type Ports struct {
-	// Prober returns the prober of a cluster's instance. The prober calls onBreak as soon as its
+	// Prober returns the prober of a cluster's server. The prober calls onBreak as soon as its
 	// permanent connection breaks.
 	Prober func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober
 	// Adapters, Passwords and TestLogin are those of [leader.Ports].

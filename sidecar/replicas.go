@@ -27,10 +27,10 @@ func validateMoves(list []model.Move) error {
 // refuseDetach refuses to detach a replica that Remora could not attach again.
 func (s *Sidecar) refuseDetach(cluster string, list []model.Move) error {
 	for _, m := range list {
-		if missing := s.neededToAttach(cluster, m.Instance); m.Action == model.MoveDetach && missing != "" {
+		if missing := s.neededToAttach(cluster, m.Server); m.Action == model.MoveDetach && missing != "" {
 			return api.Refusef("cannot detach %s, because Remora would not be able to reattach it. Run `remora replica stop` "+
 				"instead. To allow detaching, %s in each voter's configuration file and run `remora config reload`",
-				m.Instance, missing)
+				m.Server, missing)
 		}
 	}
 	return nil
@@ -48,12 +48,12 @@ func (s *Sidecar) neededToAttach(cluster string, a topology.Addr) string {
 	return ""
 }
 
-// SetProperties changes the tags or the promotion rule of an instance.
+// SetProperties changes the tags or the promotion rule of a server.
 func (s *Sidecar) SetProperties(ctx context.Context, cluster string, r api.PropertiesRequest) error {
 	var invalid error
 	switch {
-	case r.Instance == "":
-		invalid = errors.New("the instance (host:port) is missing")
+	case r.Server == "":
+		invalid = errors.New("the server (host:port) is missing")
 	case r.Promotion != "" && !slices.Contains(policy.Promotions, r.Promotion):
 		invalid = fmt.Errorf("invalid promotion rule %.20q; the valid rules are "+
 			"%s", r.Promotion, phrase.List(policy.Promotions))
@@ -71,11 +71,11 @@ func (s *Sidecar) SetProperties(ctx context.Context, cluster string, r api.Prope
 	}
 	now := s.fleetTime()
 	return s.submit(ctx, cluster, ledger.Command{At: now, By: r.By, SetProperties: &ledger.SetProperties{Cluster: cluster,
-		Instance: r.Instance, Tags: r.Tags, Untag: r.Untag, Promotion: r.Promotion, PromotionUntil: now.Add(r.For.D())}})
+		Server: r.Server, Tags: r.Tags, Untag: r.Untag, Promotion: r.Promotion, PromotionUntil: now.Add(r.For.D())}})
 }
 
-// describeProperties adds to the status of an instance what the policy and the ledger say about it.
-func describeProperties(is *api.InstanceStatus, p *policy.Policy, cl *ledger.Cluster, now time.Time) {
+// describeProperties adds to the status of a server what the policy and the ledger say about it.
+func describeProperties(is *api.ServerStatus, p *policy.Policy, cl *ledger.Cluster, now time.Time) {
 	server, stored := p.Server(is.Addr), cl.PropertiesOf(is.Addr)
 	is.DataCenter, is.Region, is.Alias, is.Tags = server.DataCenter, server.Region, server.Alias, stored.Tags
 	if server.Promotion != policy.Neutral {
@@ -89,10 +89,10 @@ func describeProperties(is *api.InstanceStatus, p *policy.Policy, cl *ledger.Clu
 	}
 }
 
-// ClusterOf returns the cluster of an instance; empty if it is unknown.
+// ClusterOf returns the cluster of a server; empty if it is unknown.
 func (s *Sidecar) ClusterOf(a topology.Addr) string { return s.observer.ClusterOf(a) }
 
-// RouteOf returns the route of an instance's cluster, for the health checks of load balancers. It
+// RouteOf returns the route of a server's cluster, for the health checks of load balancers. It
 // returns an error unless the leader or the servers have just confirmed the route.
 func (s *Sidecar) RouteOf(a topology.Addr) (topology.Route, error) {
 	cluster, state := s.ClusterOf(a), s.ports.Consensus.State()

@@ -7,10 +7,10 @@ import (
 	"github.com/remora-ha/remora/httpapi/peer"
 )
 
-// Probe reads instances now, as the leader requested.
+// Probe reads servers now, as the leader requested.
 func (s *Sidecar) Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error) {
 	reply := peer.ProbeReply{Node: s.cfg.Node}
-	views := s.observer.ProbeNow(ctx, r.Instances, r.RefreshOnly)
+	views := s.observer.ProbeNow(ctx, r.Servers, r.RefreshOnly)
 	now := time.Now()
 	for _, v := range views {
 		reply.Views = append(reply.Views, peer.Age(v, now))

@@ -24,7 +24,7 @@ import (
 	"github.com/remora-ha/remora/test/fake"
 )
 
-// leadingNode returns a leader that knows both instances of main and runs no loops.
+// leadingNode returns a leader that knows both servers of main and runs no loops.
 func leadingNode(t *testing.T) (follower, *leader.Term) {
 	f := newFollower()
 	f.routed(t)
@@ -90,7 +90,7 @@ func TestAHeartbeatCannotContainViewsOfOtherNodes(t *testing.T) {
 		Files: []topology.File{{Node: "n3", Destination: "/f"}}}
 	for _, observer := range []string{"n1", "n2", "n3"} {
 		for _, a := range []topology.Addr{fake.A, fake.B} {
-			dead.Views = append(dead.Views, peer.AgedView{View: topology.View{Observer: observer, Instance: a,
+			dead.Views = append(dead.Views, peer.AgedView{View: topology.View{Observer: observer, Server: a,
 				Reach: topology.Refused}})
 		}
 	}
@@ -98,7 +98,7 @@ func TestAHeartbeatCannotContainViewsOfOtherNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := term.Controller("main").InputOf(nil)
-	if i := c.Snapshot.Instance(fake.A); i.Reach != topology.Partial || len(i.Views) != 1 || i.Views[0].Observer != "n2" {
+	if i := c.Snapshot.Server(fake.A); i.Reach != topology.Partial || len(i.Views) != 1 || i.Views[0].Observer != "n2" {
 		t.Errorf("%s is %s: %+v", fake.A, i.Reach, i.Views)
 	}
 	if c.Snapshot.Files[0].Node != "n2" {
@@ -116,8 +116,8 @@ func TestWhatIsNotConfiguredIsNotKept(t *testing.T) {
 			name := fmt.Sprintf("c%d-%d", seq, i)
 			h.Acknowledged[name], h.Proxies[name] = 1, topology.Proxy{}
 			h.Holds = append(h.Holds, name)
-			h.Views = append(h.Views, peer.AgedView{View: topology.View{Instance: topology.Addr(name + ":3306")}})
-			h.Unchanged = append(h.Unchanged, peer.UnchangedView{Instance: topology.Addr(name + ":3306")})
+			h.Views = append(h.Views, peer.AgedView{View: topology.View{Server: topology.Addr(name + ":3306")}})
+			h.Unchanged = append(h.Unchanged, peer.UnchangedView{Server: topology.Addr(name + ":3306")})
 		}
 		if _, err := f.SubmitReport(t.Context(), h); err != nil {
 			t.Fatal(err)

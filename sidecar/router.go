@@ -55,7 +55,7 @@ type router struct {
 }
 
 // newRouter returns a router that knows the stored clusters, or else those in the file. `servers`
-// returns more instances of a cluster than the stored route has.
+// returns more servers of a cluster than the stored route has.
 func newRouter(cfg *config.Config, ports *Ports, state ledgerCopy, servers func(cluster string) []topology.Addr,
 	log *slog.Logger) *router {
 	r := &router{config: cfg, ledger: state, disk: ports.Disk, logger: log, lease: lease.NewHolder(ports.Clock)}
@@ -79,7 +79,7 @@ func newRouter(cfg *config.Config, ports *Ports, state ledgerCopy, servers func(
 		Lease: r.lease, LedgerChanged: &r.agreed, Log: log, States: proxy.NewStates(), Acknowledged: routes,
 		Overrides: &proxy.Overrides{}, Reached: &proxy.Reached{Admin: cfg.ProxySQL.Admin}, Preparing: &proxy.Preparations{},
 		Servers: func(cluster string) []topology.Addr {
-			return topology.SortAddrs(slices.Concat(servers(cluster), routes.Route(cluster).Instances))
+			return topology.SortAddrs(slices.Concat(servers(cluster), routes.Route(cluster).Servers))
 		},
 		LastRoute: lastRoute,
 		WatchdogLeft: func(cluster string) time.Duration {

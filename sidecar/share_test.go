@@ -14,10 +14,10 @@ import (
 	"github.com/remora-ha/remora/test/fake"
 )
 
-// sharingFollower returns a follower in a fleet of three nodes that share three instances.
+// sharingFollower returns a follower in a fleet of three nodes that share three servers.
 func sharingFollower() follower {
 	f := newFollower()
-	f.cfg.Sharding = config.Sharding{MinInstances: 2, PrimaryObservers: 2, ReplicaObservers: 1}
+	f.cfg.Sharding = config.Sharding{MinServers: 2, PrimaryObservers: 2, ReplicaObservers: 1}
 	c := f.cfg.Clusters["main"]
 	c.Seeds = []topology.Addr{fake.A, fake.B, "c:3306"}
 	f.cfg.Clusters["main"] = c
@@ -26,7 +26,7 @@ func sharingFollower() follower {
 
 func (f follower) watched() (list []topology.Addr) {
 	for _, r := range f.observer.All(nil) {
-		list = append(list, r.Instance)
+		list = append(list, r.Server)
 	}
 	return topology.SortAddrs(list)
 }
@@ -44,17 +44,17 @@ func ownOf(nodes ...string) (list []topology.Addr) {
 func TestASmallFleetIsWatchedAsAWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := sharingFollower()
-		f.cfg.Sharding.MinInstances = 4
+		f.cfg.Sharding.MinServers = 4
 		after := f.start(t)
 		after(time.Second)
 		if got := f.watched(); len(got) != 3 {
-			t.Errorf("of 3 instances, which is below min_instances, it watches %v", got)
+			t.Errorf("of 3 servers, which is below min_servers, it watches %v", got)
 		}
 	})
 }
 
 // If a node is lost, the others take over its share at once. If a node joins, the others continue
-// to watch its share until it has read the instances.
+// to watch its share until it has read the servers.
 func TestASidecarWatchesItsShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := sharingFollower()
@@ -82,16 +82,16 @@ func TestASidecarWatchesItsShare(t *testing.T) {
 	})
 }
 
-// If the leader asks for an instance outside of its share, a sidecar reads the instance at once and
+// If the leader asks for a server outside of its share, a sidecar reads the server at once and
 // watches it for a while.
-func TestASidecarWatchesARequestedInstanceForAWhile(t *testing.T) {
+func TestASidecarWatchesARequestedServerForAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := sharingFollower()
 		f.peer.ProbeGroupMembers = []string{"n1", "n2", "n3"}
 		after := f.start(t)
 		after(time.Second)
 		own := f.watched()
-		reply, err := f.Probe(context.Background(), peer.ProbeRequest{Instances: []topology.Addr{fake.A, fake.B, "c:3306",
+		reply, err := f.Probe(context.Background(), peer.ProbeRequest{Servers: []topology.Addr{fake.A, fake.B, "c:3306",
 			"unknown:1"}})
 		if err != nil || len(reply.Views) != 3 {
 			t.Errorf("asked for all it says %v, %v", reply.Views, err)
@@ -107,7 +107,7 @@ func TestASidecarWatchesARequestedInstanceForAWhile(t *testing.T) {
 	})
 }
 
-// If the leader cannot connect to a sidecar, the answers to reports say which instances the
+// If the leader cannot connect to a sidecar, the answers to reports say which servers the
 // sidecar must read.
 func TestTheAnswerToAHeartbeatRequestsReadings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -1,6 +1,6 @@
 // Package sidecar is one Remora process. It connects the components and runs their loops:
 //
-//   - Package monitor probes the instances, and package report reports the results to the
+//   - Package monitor probes the servers, and package report reports the results to the
 //     leader.
 //   - Package proxy configures this node's ProxySQL as the ledger says.
 //   - Package leader makes and executes the decisions while this node is the leader.
@@ -91,19 +91,19 @@ func (s *Sidecar) build() {
 		s.ports.Adapters = func(string) leader.Adapters { return leader.Adapters{} }
 	}
 	s.router = newRouter(&s.cfg, &s.ports, s.ports.Consensus,
-		func(cluster string) []topology.Addr { return s.observer.Instances(cluster) }, s.log)
+		func(cluster string) []topology.Addr { return s.observer.Servers(cluster) }, s.log)
 	s.id = s.ports.Consensus.ID()
 	s.reloader = &reloader{cfg: &s.cfg, specs: s.Specs, log: s.log}
 	s.greeter = &greeter{cfg: &s.cfg, raft: s.ports.Consensus, greet: s.ports.Greet, leading: s.leading, log: s.log,
 		isLed: func() bool { return s.lease.Left() > s.cfg.Lease.TTL.D()/2 }, changed: s.updateMembers, retire: s.close}
 	s.observer = monitor.New(&s.cfg, s.router, s.ports.Prober, s.ports.Disk, &s.agreed, s.log)
 	s.local.ReadsManageable = func(cluster string) bool {
-		return slices.ContainsFunc(s.observer.Views(s.observer.Instances(cluster)), func(v topology.View) bool {
+		return slices.ContainsFunc(s.observer.Views(s.observer.Servers(cluster)), func(v topology.View) bool {
 			return v.State != nil && whyUnsupported(v.State) == nil
 		})
 	}
 	s.local.RoundTrip = func(a topology.Addr) time.Duration {
-		return (&topology.Instance{Views: s.observer.Views([]topology.Addr{a})}).RoundTrip().D()
+		return (&topology.Server{Views: s.observer.Views([]topology.Addr{a})}).RoundTrip().D()
 	}
 	s.examiner = &examiner{
 		cfg: &s.cfg, ports: &s.ports, observer: s.observer, leading: s.leading,

@@ -19,7 +19,7 @@ import (
 )
 
 // Status returns what this node knows. The leader knows everything that was reported. A follower
-// knows the ledger, itself and its own views of the instances, but nothing about other nodes.
+// knows the ledger, itself and its own views of the servers, but nothing about other nodes.
 func (s *Sidecar) Status() api.Status {
 	stats := s.ports.Consensus.Stats()
 	state := s.ports.Consensus.LastKnown()
@@ -169,7 +169,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 				stored.Mode == topology.Observed
 			cl.Route, c.Snapshot.Route = stored, stored
 		}
-		c.Snapshot.Instances = s.seen(name, now)
+		c.Snapshot.Servers = s.seen(name, now)
 		c.Snapshot.TakenAt, c.Policy, c.ObservedWriter.Commits = now, s.Specs().Clusters[name].Policy, s.commits.of(name)
 		cs.PrimaryWrites = diagnosis.LocalWrites(assess.Of(&c))
 		cs.PrimaryWrites.Actions = advice.Describe(name, "", cs.PrimaryWrites.Actions...)
@@ -197,9 +197,9 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		cs.Availability.Headline, cs.Availability.HasNoLeader = "No leader, so no failover is possible", true
 	}
 	rules := s.Specs().Clusters[name].Policy.WithProperties(cl.Properties, now)
-	cs.Instances = InstancesOf(&c, cl.Route, now)
-	for n := range cs.Instances {
-		describeProperties(&cs.Instances[n], &rules, &cl, now)
+	cs.Servers = ServersOf(&c, cl.Route, now)
+	for n := range cs.Servers {
+		describeProperties(&cs.Servers[n], &rules, &cl, now)
 	}
 	return cs
 }
@@ -217,11 +217,11 @@ func ShowExamination(cs *api.ClusterStatus, c *model.Input, v *model.Examination
 	return v.Warnings
 }
 
-// InstancesOf returns the status of each server of an input.
-func InstancesOf(c *model.Input, route topology.Route, now time.Time) (list []api.InstanceStatus) {
+// ServersOf returns the status of each server of an input.
+func ServersOf(c *model.Input, route topology.Route, now time.Time) (list []api.ServerStatus) {
 	assessed := assess.Of(c)
-	for _, inst := range c.Snapshot.Instances {
-		is := instanceStatus(inst, route, now)
+	for _, inst := range c.Snapshot.Servers {
+		is := serverStatus(inst, route, now)
 		is.ServesReads, is.Lag = diagnosis.GetsReads(assessed, inst.Addr), assessed.Reads().LagOf(&inst)
 		is.Acknowledges = assessed.Primary.Fresh() && assessed.Primary.Commits.IsEnabled &&
 			slices.Contains(assess.Addrs(assessed.SemiSync().Acknowledgers(route.Writer)), inst.Addr)
@@ -232,14 +232,14 @@ func InstancesOf(c *model.Input, route topology.Route, now time.Time) (list []ap
 	return list
 }
 
-// dataCenterOf returns the data center that the policy of a cluster names for an instance.
+// dataCenterOf returns the data center that the policy of a cluster names for a server.
 func (s *Sidecar) dataCenterOf(cluster string, a topology.Addr) string {
 	policy := s.ports.Consensus.LastKnown().PolicyOf(cluster, time.Now())
 	return policy.Server(a).DataCenter
 }
 
-// seen returns the instances of a cluster as this node alone sees them.
-func (s *Sidecar) seen(cluster string, now time.Time) []topology.Instance {
+// seen returns the servers of a cluster as this node alone sees them.
+func (s *Sidecar) seen(cluster string, now time.Time) []topology.Server {
 	known, detection := s.local.Servers(cluster), s.Specs().Clusters[cluster].Policy.Detection
 	return topology.Merge(now, known, []string{s.cfg.Node}, s.observer.Views(known),
 		topology.MergeOptions{Fresh: detection.MaxAge, Timeouts: detection.FailureThreshold})
@@ -252,9 +252,9 @@ func (s *Sidecar) Topology(cluster string) (snapshot topology.Snapshot, alone bo
 	if errors.Is(err, api.ErrNotLeader) {
 		now, cl := time.Now(), s.ports.Consensus.LastKnown().Clusters[cluster]
 		route := cl.Route
-		route.Cluster, route.Instances = cluster, cl.Instances
+		route.Cluster, route.Servers = cluster, cl.Servers
 		return topology.Snapshot{Cluster: cluster, TakenAt: now, Observers: []string{s.cfg.Node}, Route: route,
-			Instances: s.seen(cluster, now)}, true, nil
+			Servers: s.seen(cluster, now)}, true, nil
 	}
 	if err != nil {
 		return snapshot, false, err
@@ -278,8 +278,8 @@ func running(list []model.Downtime, now time.Time) []model.Downtime {
 		func(d model.Downtime) bool { return !d.Lasts(now) })
 }
 
-func instanceStatus(inst topology.Instance, route topology.Route, now time.Time) api.InstanceStatus {
-	is := api.InstanceStatus{
+func serverStatus(inst topology.Server, route topology.Route, now time.Time) api.ServerStatus {
+	is := api.ServerStatus{
 		Addr: inst.Addr, Reach: inst.Reach, Role: "unknown", Observers: watchersOf(inst.Views, now),
 	}
 	if inst.Addr == route.Writer {
@@ -309,7 +309,7 @@ func instanceStatus(inst topology.Instance, route topology.Route, now time.Time)
 	return is
 }
 
-// watchersOf returns the sidecars with fresh views of an instance. The views are sorted already.
+// watchersOf returns the sidecars with fresh views of a server. The views are sorted already.
 func watchersOf(views []topology.View, now time.Time) []api.Observer {
 	list := []api.Observer{}
 	for _, v := range views {

@@ -16,15 +16,15 @@ import (
 	"github.com/remora-ha/remora/test/fake"
 )
 
-// In a large fleet the status says which sidecars have just probed an instance, and how old the
+// In a large fleet the status says which sidecars have just probed a server, and how old the
 // reading is that decisions use. A probe that only confirms the reading does not make it newer.
-func TestTheStatusOfSharedInstances(t *testing.T) {
+func TestTheStatusOfSharedServers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
 		f.raft.LeaderName = "n1"
 		f.cfg.Nodes = []config.Node{{Name: "n1", API: "n1:1", Witness: true}, {Name: "n2", API: "n2:1", Witness: true},
 			{Name: "n3", API: "n3:1", Witness: true}}
-		f.cfg.Sharding = config.Sharding{MinInstances: 1, PrimaryObservers: 2, ReplicaObservers: 1}
+		f.cfg.Sharding = config.Sharding{MinServers: 1, PrimaryObservers: 2, ReplicaObservers: 1}
 		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 			Addrs: []topology.Addr{fake.A, fake.B, fake.C}}})
 		f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
@@ -43,7 +43,7 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 		fake.AdvanceTime(200 * time.Millisecond)
 		evidence.Add(peer.Report{
 			Node: "n3", ID: "n3", Proxy: true, Seq: 2, Since: 1, Started: f.started, ProbeGroup: "all",
-			Unchanged: []peer.UnchangedView{{Instance: fake.A, Age: time.Since(then)}},
+			Unchanged: []peer.UnchangedView{{Server: fake.A, Age: time.Since(then)}},
 		}, time.Now())
 
 		st := f.Status()
@@ -60,14 +60,14 @@ func TestTheStatusOfSharedInstances(t *testing.T) {
 			{&half, []api.Observer{{Node: "n2", Age: half, Reach: topology.Answered}, {Node: "n3", Age: half, Reach: topology.Answered}}},
 			{nil, []api.Observer{}},
 		}
-		for n, i := range st.Clusters[0].Instances {
+		for n, i := range st.Clusters[0].Servers {
 			if diff := cmp.Diff(want[n], seen{i.ReadingAge, i.Observers}); diff != "" {
 				t.Errorf("%s is watched otherwise (-want +got):\n%s", i.Addr, diff)
 			}
 		}
 
 		fake.AdvanceTime(f.cfg.Clusters["main"].Policy.Detection.MaxAge.D())
-		if i := f.Status().Clusters[0].Instances[0]; len(i.Observers) > 0 || i.ReadingAge == nil {
+		if i := f.Status().Clusters[0].Servers[0]; len(i.Observers) > 0 || i.ReadingAge == nil {
 			t.Errorf("nobody has looked at %s for long, the status says %+v, read %v ago", i.Addr, i.Observers, i.ReadingAge)
 		}
 	})
@@ -83,7 +83,7 @@ func TestTheStatusNamesDataCenters(t *testing.T) {
 		f.raft.Follow(&f.cfg)
 		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
 		f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}})
-		if got := f.Status().Clusters[0].Instances[0].DataCenter; got != "east" {
+		if got := f.Status().Clusters[0].Servers[0].DataCenter; got != "east" {
 			t.Errorf("the status names data center %q", got)
 		}
 		if got := f.Fleet(t.Context()).Clusters[0].DataCenter; got != "east" {

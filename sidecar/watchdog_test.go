@@ -20,7 +20,7 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 		clock := hostClock()
 		f.ports.Clock = clock
 		f.build()
-		f.leaseFile = lease.NewFile(&f.cfg, f.lease, f.storedSpecs, f.observer.Instances, "b1")
+		f.leaseFile = lease.NewFile(&f.cfg, f.lease, f.storedSpecs, f.observer.Servers, "b1")
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { f.leaseFile.Keep(ctx, f.cfg.Lease.ReportInterval.D(), f.log); close(done) }()

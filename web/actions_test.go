@@ -64,8 +64,8 @@ func TestARejoinDoesNotChooseWhatHappensToTransactions(t *testing.T) {
 	for _, code := range []model.Code{"OldPrimaryDiverged", "ErrantGTIDStructureWarning"} {
 		s := partly()
 		c := s.clusters["orders"]
-		c.Instances[0].Reach = "up"
-		c.Findings = []model.Finding{{Code: code, Instance: "db1:3306", Priority: 3,
+		c.Servers[0].Reach = "up"
+		c.Findings = []model.Finding{{Code: code, Server: "db1:3306", Priority: 3,
 			Message: "db1:3306 has 3 transactions that primary db2:3306 does not have: 0-1-105"}}
 		s.clusters["orders"] = c
 		p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
@@ -112,8 +112,8 @@ func TestAnOperationShowsItsProgressAndCanBePaused(t *testing.T) {
 	s := allHealthy()
 	orders := s.clusters["orders"]
 	orders.Operations = model.Operations{{ID: "orders-op3", Cluster: "orders",
-		State: model.OperationRunning, Order: model.Order{Kind: model.AddServer, Instance: "db4:3306"},
-		Tasks:    []model.Task{{Instance: "db4:3306", Phase: model.PhaseCopying}},
+		State: model.OperationRunning, Order: model.Order{Kind: model.AddServer, Server: "db4:3306"},
+		Tasks:    []model.Task{{Server: "db4:3306", Phase: model.PhaseCopying}},
 		Progress: model.Progress{Activity: "clone db4:3306 from db2:3306", Copied: 3e9, Total: 12e9, Remaining: 240e9}}}
 	s.clusters["orders"] = orders
 	m := serve(t, s)

@@ -47,7 +47,7 @@ func TestAFaultOfAProxyHasOneName(t *testing.T) {
 func TestTheDataCenterOfThePrimaryIsDisplayed(t *testing.T) {
 	s := partly()
 	s.fleet.Clusters[0].DataCenter = "frankfurt"
-	s.clusters["orders"].Instances[1].DataCenter = "paris"
+	s.clusters["orders"].Servers[1].DataCenter = "paris"
 	m := serve(t, s)
 	open(t, m, "/ui/", desktop).sees("frankfurt")
 	p := open(t, m, "/ui/clusters/orders", desktop)
@@ -60,7 +60,7 @@ func TestASwitchoverGroupsTheServersByDataCenter(t *testing.T) {
 	s := partly()
 	c := s.clusters["orders"]
 	for i, name := range []string{"frankfurt", "paris", "paris", "frankfurt", ""} {
-		c.Instances[i].DataCenter = name
+		c.Servers[i].DataCenter = name
 	}
 	p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
 	p.click("Switch over")
@@ -208,7 +208,7 @@ func TestAProxyNamesADeadPrimary(t *testing.T) {
 	for _, proxies := range []int{3, 12} { // many share a box
 		s := allHealthy()
 		c := s.clusters["catalog"]
-		c.Instances[1].Reach = topology.Down
+		c.Servers[1].Reach = topology.Down
 		for n := len(c.Proxies); n < proxies; n++ {
 			x := c.Proxies[0]
 			x.Node = fmt.Sprintf("node%d", n+1)
@@ -262,7 +262,7 @@ func TestEqualFindingsAppearOnceWithTheirConsequences(t *testing.T) {
 	c.Findings = []model.Finding{{Code: "PrimarySemiSyncBlocked", Priority: 2, Cause: "ReplicaDead",
 		Title: "Commits are waiting"}}
 	for _, a := range []topology.Addr{"db1:3306", "db3:3306"} {
-		c.Findings = append(c.Findings, model.Finding{Code: "ReplicaDead", Instance: a, Priority: 4,
+		c.Findings = append(c.Findings, model.Finding{Code: "ReplicaDead", Server: a, Priority: 4,
 			Title: string(a) + " is down", GroupTitle: "Two are down", Message: string(a) + " refuses connections"})
 	}
 	s.clusters["orders"] = c

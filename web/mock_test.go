@@ -227,7 +227,7 @@ func dryRun(request map[string]any) any {
 					Addr: "db4:3306",
 					Refusals: []model.Refusal{
 						{Rule: "lag", Title: "db4:3306 is lagging too much",
-							Message: "db4:3306 is lagging by 4.2s, which is more than 1s", Remedy: "wait until the instance has caught up"},
+							Message: "db4:3306 is lagging by 4.2s, which is more than 1s", Remedy: "wait until the server has caught up"},
 					},
 				},
 			},

@@ -11,7 +11,7 @@ type event struct {
 	At       time.Time     `json:"at"`
 	Kind     string        `json:"kind"`
 	Cluster  string        `json:"cluster,omitempty"`
-	Instance topology.Addr `json:"instance,omitempty"`
+	Instance topology.Addr `json:"server,omitempty"`
 	Recovery string        `json:"recovery,omitempty"`
 	By       string        `json:"by,omitempty"`
 	Title    string        `json:"title"`

@@ -44,7 +44,7 @@ func healthy(name, host string) api.ClusterStatus {
 		Availability: model.AvailabilityOf(name, model.Writes{Possible: model.WritesPossible}, "", nil),
 	}
 	for n, source := range []int{2, 0, 2, 2, 4} {
-		i := api.InstanceStatus{Addr: addr(n + 1), Role: "primary", Reach: topology.Up, ServesReads: true,
+		i := api.ServerStatus{Addr: addr(n + 1), Role: "primary", Reach: topology.Up, ServesReads: true,
 			Version: "10.11.14-MariaDB-log", Executed: fmt.Sprintf("0-2-%d", 88412), ReadingAge: lasting(61 * time.Millisecond)}
 		if source > 0 {
 			i.Role, i.Source, i.ReadOnly, i.IO, i.SQL, i.Lag = "replica", addr(source), true, topology.ThreadYes,
@@ -56,7 +56,7 @@ func healthy(name, host string) api.ClusterStatus {
 				api.Observer{Node: observer, Age: *lasting(84 * time.Millisecond), Reach: topology.Answered},
 			)
 		}
-		c.Instances = append(c.Instances, i)
+		c.Servers = append(c.Servers, i)
 	}
 	for _, n := range []string{"node1", "node2", "node3"} {
 		c.Proxies = append(
@@ -74,7 +74,7 @@ func (s *state) add(c api.ClusterStatus, summary string, last *api.LastRecovery)
 		Availability: api.ShortAvailability{Possible: c.Availability.Possible, Headline: c.Availability.Headline,
 			Cause: c.Availability.Cause},
 	}
-	for _, i := range c.Instances {
+	for _, i := range c.Servers {
 		if i.Addr != c.Primary {
 			r.Replicas.Total++
 			if i.IO == topology.ThreadYes && i.SQL == topology.ThreadYes {
@@ -175,11 +175,11 @@ func partly() *state {
 		Hung:   true,
 		Error:  "no response from 127.0.0.1:6032 since 03:08:14 UTC",
 	}
-	for i := range c.Instances {
-		c.Instances[i].DataCenter = []string{"west", "east"}[i%2]
+	for i := range c.Servers {
+		c.Servers[i].DataCenter = []string{"west", "east"}[i%2]
 	}
-	old := &c.Instances[0]
-	*old = api.InstanceStatus{Addr: old.Addr, Role: "detached", Reach: topology.Down, Version: old.Version}
+	old := &c.Servers[0]
+	*old = api.ServerStatus{Addr: old.Addr, Role: "detached", Reach: topology.Down, Version: old.Version}
 	c.Findings = []model.Finding{
 		{Code: "ProxyBehind", Priority: 2, Title: "ProxySQL on node3 does not have the current route",
 			Message:  "the proxy on node3 is not responding, so Remora cannot fence it",
@@ -187,7 +187,7 @@ func partly() *state {
 			Actions:  toFix("restart ProxySQL on node3")},
 		{
 			Code:     "ReplicaDead",
-			Instance: "db1:3306",
+			Server:   "db1:3306",
 			Priority: 4,
 			Title:    "db1:3306 is down",
 			Message:  "db1:3306 is down: 3 of 3 sidecars get connection refused",
@@ -211,9 +211,9 @@ func nobody() *state {
 	s := allHealthy()
 	c := healthy("orders", "db")
 	c.State = model.StateWritesBlocked
-	for n := range c.Instances {
-		if c.Instances[n].Role == "replica" {
-			c.Instances[n].IO, c.Instances[n].SQL, c.Instances[n].Lag = topology.ThreadNo, topology.ThreadNo, nil
+	for n := range c.Servers {
+		if c.Servers[n].Role == "replica" {
+			c.Servers[n].IO, c.Servers[n].SQL, c.Servers[n].Lag = topology.ThreadNo, topology.ThreadNo, nil
 		}
 	}
 	c.Availability = model.Availability{
@@ -226,7 +226,7 @@ func nobody() *state {
 		Cause:    "Somebody stopped replication on all 4 replicas. Commits wait until a replica acknowledges them.",
 		Actions:  toFix("Run START REPLICA on each replica. Remora does not start what someone stopped."),
 	}
-	c.Findings = []model.Finding{{Code: "SemiSyncBlocked", Priority: 1, Instance: c.Primary,
+	c.Findings = []model.Finding{{Code: "SemiSyncBlocked", Priority: 1, Server: c.Primary,
 		Title:   "Semi-sync is blocking commits",
 		Message: "commits on db2:3306 wait for acknowledgements", Actions: toFix("start replication on the replicas")}}
 	s.add(c, "Commits wait: no replica acknowledges them", nil)
@@ -238,7 +238,7 @@ func acting() *state {
 	s := allHealthy()
 	c := healthy("orders", "db")
 	c.State, c.Mode, c.Epoch, c.Activity = model.StateFailingOver, topology.Fenced, 120, "promoting db3:3306"
-	c.Instances[1].Reach = topology.Down
+	c.Servers[1].Reach = topology.Down
 	open := pastFailover().Recovery
 	open.Intent.ID, open.Intent.From, open.Intent.To = "orders-17", "db2:3306", "db3:3306"
 	open.Intent.At = ago(500 * time.Millisecond)
@@ -297,7 +297,7 @@ func withFinding(p diagnosis.Problem) *state {
 	c := healthy("orders", "db")
 	c.State = model.StateDegraded
 	c.Findings = []model.Finding{
-		{Code: p.Code, Instance: "db3:3306", Priority: p.Priority, Title: phrase.Title(p.Title, "db3:3306"),
+		{Code: p.Code, Server: "db3:3306", Priority: p.Priority, Title: phrase.Title(p.Title, "db3:3306"),
 			Message: p.Subject().Meaning, Actions: toFix(p.Subject().Remedy),
 			Evidence: []string{"node1: evidence"}, Recovery: p.Recovery},
 	}

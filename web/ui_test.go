@@ -42,7 +42,7 @@ func TestASwitchoverShowsTheDryRunFirst(t *testing.T) {
 	p.click("Switch over")
 	p.sees(
 		"Dry run: this switchover is possible",
-		"Not possible: db4:3306 is lagging too much. Wait until the instance has caught up.",
+		"Not possible: db4:3306 is lagging too much. Wait until the server has caught up.",
 		"remora switchover orders --to db3:3306",
 	)
 	p.click("db1:3306")

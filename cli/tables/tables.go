@@ -41,19 +41,19 @@ type Table struct {
 
 // All are the tables.
 var All = []Table{
-	{"clusters", "name TEXT PRIMARY KEY, state TEXT, primary_instance TEXT, epoch INT, writes TEXT, failover TEXT, " +
+	{"clusters", "name TEXT PRIMARY KEY, state TEXT, primary_server TEXT, epoch INT, writes TEXT, failover TEXT, " +
 		"durability TEXT, observed INT, paused INT, failover_blockers INT, readiness TEXT", clusters},
-	{"instances", "cluster TEXT, instance TEXT, host TEXT, port INT, alias TEXT, role TEXT, reach TEXT, read_only INT, " +
+	{"servers", "cluster TEXT, server TEXT, host TEXT, port INT, alias TEXT, role TEXT, reach TEXT, read_only INT, " +
 		"source TEXT, io_thread TEXT, sql_thread TEXT, lag_seconds REAL, serves_reads INT, version TEXT, " +
 		"data_center TEXT, region TEXT, promotion TEXT, promotion_until TEXT, hold TEXT, downtime_until TEXT, " +
-		"downtime_reason TEXT, executed TEXT", instances},
-	{"tags", "cluster TEXT, instance TEXT, name TEXT, value TEXT", tags},
-	{"findings", "cluster TEXT, code TEXT, priority INT, instance TEXT, node TEXT, title TEXT, message TEXT, " +
+		"downtime_reason TEXT, executed TEXT", servers},
+	{"tags", "cluster TEXT, server TEXT, name TEXT, value TEXT", tags},
+	{"findings", "cluster TEXT, code TEXT, priority INT, server TEXT, node TEXT, title TEXT, message TEXT, " +
 		"remedy TEXT, command TEXT", findings},
 	{"recoveries", "id TEXT, cluster TEXT, kind TEXT, outcome TEXT, old_primary TEXT, new_primary TEXT, code TEXT, " +
 		"reason TEXT, requested_by TEXT, started_at TEXT, ended_at TEXT, interruption_seconds REAL, " +
 		"lost_transactions INT, may_have_lost INT, acknowledged INT, error TEXT", recoveries},
-	{"events", "id INT, at TEXT, kind TEXT, cluster TEXT, instance TEXT, code TEXT, recovery TEXT, requested_by TEXT, " +
+	{"events", "id INT, at TEXT, kind TEXT, cluster TEXT, server TEXT, code TEXT, recovery TEXT, requested_by TEXT, " +
 		"title TEXT, message TEXT", events},
 }
 
@@ -64,10 +64,10 @@ func clusters(d *Data, add func(...any)) {
 	}
 }
 
-func instances(d *Data, add func(...any)) {
+func servers(d *Data, add func(...any)) {
 	for _, c := range d.Clusters {
-		for _, i := range c.Instances {
-			down, _ := xslices.Find(c.Downtimes, func(x model.Downtime) bool { return x.Instance == i.Addr })
+		for _, i := range c.Servers {
+			down, _ := xslices.Find(c.Downtimes, func(x model.Downtime) bool { return x.Server == i.Addr })
 			if i.Reach != topology.Up {
 				i.Lag = nil // an old value
 			}
@@ -81,7 +81,7 @@ func instances(d *Data, add func(...any)) {
 
 func tags(d *Data, add func(...any)) {
 	for _, c := range d.Clusters {
-		for _, i := range c.Instances {
+		for _, i := range c.Servers {
 			for _, name := range slices.Sorted(maps.Keys(i.Tags)) {
 				add(c.Name, text(i.Addr), name, i.Tags[name])
 			}
@@ -93,7 +93,7 @@ func findings(d *Data, add func(...any)) {
 	for _, c := range d.Clusters {
 		for _, f := range c.Findings {
 			first := append(slices.Clip(f.Actions), advice.Action{})[0]
-			add(c.Name, text(f.Code), f.Priority, text(f.Instance), text(f.Node), f.Title, f.Message, text(first.Text),
+			add(c.Name, text(f.Code), f.Priority, text(f.Server), text(f.Node), f.Title, f.Message, text(first.Text),
 				text(first.Command))
 		}
 	}
@@ -114,7 +114,7 @@ func recoveries(d *Data, add func(...any)) {
 
 func events(d *Data, add func(...any)) {
 	for _, e := range d.Events {
-		add(e.ID, instant(e.At), text(e.Kind), text(e.Cluster), text(e.Instance), text(e.Code), text(e.Recovery),
+		add(e.ID, instant(e.At), text(e.Kind), text(e.Cluster), text(e.Server), text(e.Code), text(e.Recovery),
 			text(e.By), e.Title, e.Message)
 	}
 }

@@ -10,7 +10,7 @@
     - name: Set the defaults
       ansible.builtin.set_fact:
         cluster: "{{ remora_cluster | default('main') }}"
-        server: "{{ remora_instance | default((ansible_host | default(inventory_hostname)) ~ ':3306') }}"
+        server: "{{ remora_server | default((ansible_host | default(inventory_hostname)) ~ ':3306') }}"
         marker: "{{ marker_directory | default('/var/lib') }}/remora-restart-{{ inventory_hostname }}-{{ change }}"
 
     - name: Read the status
@@ -27,7 +27,7 @@
         key: restart_{{ 'last' if server == state.primary else 'first' if server in drained else 'next' }}
       vars:
         state: "{{ (status.stdout | from_json).clusters[0] }}"
-        drained: "{{ state.downtimes | map(attribute='instance') | list }}"
+        drained: "{{ state.downtimes | map(attribute='server') | list }}"
       changed_when: false
 
 - name: Restart one server at a time

@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// HasPendingStatement says that the last reading of an instance proves nothing about its replication,
+// HasPendingStatement says that the last reading of a server proves nothing about its replication,
 // because a pending statement may still start that.
 func (c Activity) HasPendingStatement(i *Server) bool { return !c.isSettledAt(i.Addr, i.ReadAt) }
 
@@ -55,11 +55,11 @@ func (c Activity) LastTry(step model.Step) *model.RepairAttempt {
 // isSettledAt says that no statement of Remora can start replication on a server after a time.
 func (c *Cluster) isSettledAt(a topology.Addr, t time.Time) bool {
 	return !slices.ContainsFunc(c.PendingStatements, func(u model.PendingStatement) bool {
-		return u.Instance == a && (u.Until.IsZero() || !t.After(u.Until))
+		return u.Server == a && (u.Until.IsZero() || !t.After(u.Until))
 	})
 }
 
-// ActiveRejoin returns the operation that is making an instance a replica; nil if there is none.
+// ActiveRejoin returns the operation that is making a server a replica; nil if there is none.
 func (c Activity) ActiveRejoin(a topology.Addr) *model.Operation {
 	for n := range c.Operations {
 		if op := &c.Operations[n]; slices.Contains(op.Replaces(), a) {
@@ -69,7 +69,7 @@ func (c Activity) ActiveRejoin(a topology.Addr) *model.Operation {
 	return nil
 }
 
-// OperationOn returns the open operation that uses an instance; nil if there is none.
+// OperationOn returns the open operation that uses a server; nil if there is none.
 func (c Activity) OperationOn(a topology.Addr) *model.Operation {
 	for n := range c.Operations {
 		if op := &c.Operations[n]; op.Uses(a) {
@@ -89,13 +89,13 @@ func (c Activity) OpenOperation(kind model.OperationKind) *model.Operation {
 	return nil
 }
 
-// IsMoving says that an operator's move is changing an instance.
+// IsMoving says that an operator's move is changing a server.
 func (c Activity) IsMoving(a topology.Addr) bool {
 	m := c.Operations.CurrentMove()
-	return m != nil && m.Instance == a
+	return m != nil && m.Server == a
 }
 
-// FailedPromotion is the last attempt of the open intent to promote an instance, if it failed;
+// FailedPromotion is the last attempt of the open intent to promote a server, if it failed;
 // otherwise nil.
 func (c Activity) FailedPromotion(a topology.Addr) *model.RepairAttempt {
 	if t := c.LastTry(model.Step{Kind: model.Promote, Target: a}); t.Failed() && c.Intent != nil &&
@@ -140,7 +140,7 @@ func (c Activity) LeftBehind(replica, source topology.Addr) bool {
 	return h != nil && h.Epoch >= r.PrimaryChange.Epoch
 }
 
-// MayBeTarget says that an instance without a source may be the target of the open intent, or an
+// MayBeTarget says that a server without a source may be the target of the open intent, or an
 // earlier target.
 func (c Activity) MayBeTarget(a topology.Addr) bool {
 	return c.IsBeingPromoted(a) || (c.Intent != nil && slices.Contains(c.Intent.Replicas, a))
@@ -149,7 +149,7 @@ func (c Activity) MayBeTarget(a topology.Addr) bool {
 // IsDraining says that a drain waits for the route to withdraw the reads of a server.
 func (c *Cluster) IsDraining() bool {
 	return slices.ContainsFunc(c.Input.Downtime, func(d model.Downtime) bool {
-		return d.IsDrain() && c.Snapshot.Route.Serves(d.Instance)
+		return d.IsDrain() && c.Snapshot.Route.Serves(d.Server)
 	})
 }
 

@@ -15,7 +15,7 @@ func TestErrantTransactions(t *testing.T) {
 		return scene.With(func(st *topology.State) { st.Flavor, st.Version, st.ServerUUID = "mysql", "8.4.3", uuid })
 	}
 	old := func(_ *scene.Builder,
-		i *topology.Instance) {
+		i *topology.Server) {
 		i.ReadAt = scene.Noon.Add(-2 * time.Hour)
 	} // before it became primary
 	tests := []struct {
@@ -50,7 +50,7 @@ func TestErrantTransactions(t *testing.T) {
 		{"MariaDB: an old server that the restored primary does not know", scene.Primary("a").
 			Replica("b", scene.Has("0-1-100", "0-1-100,0-9-50")), ""},
 		{"a write on the other server of a ring", scene.Ring().Change("b", func(st *topology.State) {
-			scene.Has("0-1-100", "0-1-100,0-2-101")(nil, &topology.Instance{State: st})
+			scene.Has("0-1-100", "0-1-100,0-2-101")(nil, &topology.Server{State: st})
 		}), "0-2-(101)"},
 	}
 	for _, tt := range tests {

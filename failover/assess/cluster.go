@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Related says that an instance belongs to the primary or to the target of the open intent: it
+// Related says that a server belongs to the primary or to the target of the open intent: it
 // replicates from one of them, or did so from the last primary or when the intent was decided.
 func (c *Cluster) Related(a topology.Addr) bool {
 	orphan := func(o *Server) bool { return o.Addr == a }
@@ -29,15 +29,15 @@ func (c *Cluster) Related(a topology.Addr) bool {
 // Cluster is the assessment of an input. It never changes, and all its lists are sorted, so that
 // their order in the input does not matter.
 type Cluster struct {
-	// Case is the input. Decisions use all of it except the instances of its snapshot.
+	// Case is the input. Decisions use all of it except the servers of its snapshot.
 	*model.Input
 	// Site is the record of the site. It is the zero value for a cluster without an upstream.
 	Site  model.Site
 	Group Group
-	// Servers are all instances that the policy does not ignore, sorted by address.
+	// Servers are all servers that the policy does not ignore, sorted by address.
 	Servers []*Server
 	// PrimaryAddr is the routed writer. While an intent is open and its end is not routed, it is the
-	// intent's From, because the state of that instance matters.
+	// intent's From, because the state of that server matters.
 	PrimaryAddr    topology.Addr
 	Primary        *Server   // nil if there is no primary or it is not in the snapshot
 	DirectReplicas []*Server // replicas of the primary, by their last reading
@@ -45,7 +45,7 @@ type Cluster struct {
 	// recovery had moved them.
 	Orphans []*Server
 	// UsesGTID says that at least one replica uses GTID positioning. A replica can then continue at
-	// any instance that has its transactions. Otherwise it can change its source only at the
+	// any server that has its transactions. Otherwise it can change its source only at the
 	// [model.Anchor] of a recovery.
 	UsesGTID bool
 	// Product is that of the primary, or of most replicas if the primary was never read.
@@ -53,7 +53,7 @@ type Cluster struct {
 	Traits  Traits
 
 	taints   []model.Taint     // those in the ledger, about all servers
-	snapshot topology.Snapshot // without ignored instances
+	snapshot topology.Snapshot // without ignored servers
 }
 
 // IsNewRouteCommitted says that the route of the open intent is committed: its To is the writer.
@@ -65,13 +65,13 @@ func (c *Cluster) IsNewRouteCommitted() bool {
 // IsChangingPrimary says that a recovery is open and has not committed its route yet.
 func (c *Cluster) IsChangingPrimary() bool { return c.Intent != nil && !c.IsNewRouteCommitted() }
 
-// ReplicasOf lists the instances that replicate directly from a, on any channel, by their last
+// ReplicasOf lists the servers that replicate directly from a, on any channel, by their last
 // reading.
 func (c *Cluster) ReplicasOf(a topology.Addr) []*Server {
 	return xslices.Filter(c.Servers, func(s *Server) bool { return s.Addr != a && s.ChannelTo(a) != nil })
 }
 
-// Under lists the instances that replicate from a, directly or through others, by their last
+// Under lists the servers that replicate from a, directly or through others, by their last
 // reading.
 func (c *Cluster) Under(a topology.Addr) []*Server {
 	return xslices.Filter(c.Servers, func(i *Server) bool {
@@ -88,7 +88,7 @@ func (c *Cluster) Receivers(source topology.Addr) []*Server {
 	return xslices.Filter(c.ReplicasOf(source), func(r *Server) bool { return r.Receives(source) })
 }
 
-// IsDead is the only definition of a dead instance: a majority of all sidecars cannot reach it, none
+// IsDead is the only definition of a dead server: a majority of all sidecars cannot reach it, none
 // can, and no replica still receives from it. So a frozen server is dead once its replicas receive
 // no heartbeats. A server that only the sidecars cannot reach is not dead, except in a group, where
 // another writer loses nothing.
@@ -97,17 +97,17 @@ func (c *Cluster) IsDead(a topology.Addr) bool {
 	return i != nil && i.Reach == topology.Down && (c.IsMember(i) || len(c.Receivers(a)) == 0)
 }
 
-// Downtime is the current downtime of an instance; nil without one.
+// Downtime is the current downtime of a server; nil without one.
 func (c *Cluster) Downtime(a topology.Addr) *model.Downtime {
 	for i := range c.Input.Downtime {
-		if d := &c.Input.Downtime[i]; d.Instance == a && d.Lasts(c.Snapshot.TakenAt) {
+		if d := &c.Input.Downtime[i]; d.Server == a && d.Lasts(c.Snapshot.TakenAt) {
 			return d
 		}
 	}
 	return nil
 }
 
-// IsBeingPromoted says that an instance is the target of the open intent.
+// IsBeingPromoted says that a server is the target of the open intent.
 func (c *Cluster) IsBeingPromoted(a topology.Addr) bool { return c.Intent != nil && c.Intent.To == a }
 
 // Promotion returns the recovery that has promoted the primary; nil if there was none, or if
@@ -125,18 +125,18 @@ func Of(input *model.Input) *Cluster {
 	sorted.Snapshot = input.Snapshot.Sorted()
 	c := &Cluster{Input: &sorted, Site: *cmp.Or(input.Site, &model.Site{}), snapshot: sorted.Snapshot,
 		taints: input.Records.Taints()}
-	c.snapshot.Instances = make([]topology.Instance, 0, len(sorted.Snapshot.Instances))
-	for n, i := range sorted.Snapshot.Instances {
-		isTwice := n > 0 && sorted.Snapshot.Instances[n-1].Addr == i.Addr // only possible in an edited snapshot
+	c.snapshot.Servers = make([]topology.Server, 0, len(sorted.Snapshot.Servers))
+	for n, i := range sorted.Snapshot.Servers {
+		isTwice := n > 0 && sorted.Snapshot.Servers[n-1].Addr == i.Addr // only possible in an edited snapshot
 		if !isTwice && !c.Policy.Server(i.Addr).Ignore && !c.isOfOtherSite(i.State) {
-			c.snapshot.Instances = append(c.snapshot.Instances, i)
+			c.snapshot.Servers = append(c.snapshot.Servers, i)
 		}
 	}
 	if c.isNewSite() {
 		c.Site = c.firstSite()
 	}
-	for n := range c.snapshot.Instances {
-		c.Servers = append(c.Servers, c.newServer(&c.snapshot.Instances[n]))
+	for n := range c.snapshot.Servers {
+		c.Servers = append(c.Servers, c.newServer(&c.snapshot.Servers[n]))
 	}
 	c.findRoles()
 	c.addHistories()
@@ -270,7 +270,7 @@ func (c *Cluster) wasTakingChanges() bool {
 	return c.primaryReading() != nil && c.Primary.TakesChanges()
 }
 
-// Reach says whether the sidecars can reach an instance.
+// Reach says whether the sidecars can reach a server.
 func (c *Cluster) Reach(a topology.Addr) topology.Reachability {
 	if s := c.Server(a); s != nil {
 		return s.Reach
@@ -303,9 +303,9 @@ func (c *Cluster) Others() []*Server {
 	})
 }
 
-// Addresses returns those of all instances, including the ones that the policy ignores.
+// Addresses returns those of all servers, including the ones that the policy ignores.
 func (c *Cluster) Addresses() []topology.Addr {
-	return topology.SortAddrs(xslices.Map(c.Snapshot.Instances, func(i topology.Instance) topology.Addr { return i.Addr }))
+	return topology.SortAddrs(xslices.Map(c.Snapshot.Servers, func(i topology.Server) topology.Addr { return i.Addr }))
 }
 
 // LocalTime is a time from the clock of an earlier leader. A time in the future comes from a wrong

@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// ExtraOf returns the transactions that a read-only instance has and the primary will never get:
-// the errant ones of a replica, or everything beyond the primary for an instance that does not
+// ExtraOf returns the transactions that a read-only server has and the primary will never get:
+// the errant ones of a replica, or everything beyond the primary for a server that does not
 // follow it. Empty if unknown.
 func (c Divergence) ExtraOf(i *Server) gtid.Set {
 	switch {
@@ -41,7 +41,7 @@ func (c Divergence) SavingsOf(a topology.Addr, set gtid.Set) Savings {
 	for _, whole := range []bool{true, false} {
 		for n := len(c.Rescued) - 1; n >= 0; n-- {
 			r := &c.Rescued[n]
-			if r.Instance != a || r.Obsolete || r.IsComplete() != whole || s.Untried.Intersect(r.Set).Empty() {
+			if r.Server != a || r.Obsolete || r.IsComplete() != whole || s.Untried.Intersect(r.Set).Empty() {
 				continue
 			}
 			s.files, s.Untried = append(s.files, r), s.Untried.Subtract(r.Set)
@@ -53,7 +53,7 @@ func (c Divergence) SavingsOf(a topology.Addr, set gtid.Set) Savings {
 	return s
 }
 
-// savedBetween returns the transactions of an instance that were completely saved between two
+// savedBetween returns the transactions of a server that were completely saved between two
 // times. Remora saves only what a primary in service lacks.
 func (c *Cluster) savedBetween(a topology.Addr, since, until time.Time) gtid.Set {
 	var set gtid.Set
@@ -61,7 +61,7 @@ func (c *Cluster) savedBetween(a topology.Addr, since, until time.Time) gtid.Set
 		r := &c.Rescued[i]
 		isUsable := !r.Obsolete && r.IsComplete()
 		isInPeriod := r.At.After(since) && r.At.Before(until)
-		if r.Instance == a && isUsable && isInPeriod {
+		if r.Server == a && isUsable && isInPeriod {
 			set = set.Union(r.Set)
 		}
 	}
@@ -79,7 +79,7 @@ func (s Savings) HasFiles() bool { return len(s.files) > 0 }
 // HasGaps says that Remora has tried to save all transactions, and could not save some.
 func (s Savings) HasGaps() bool { return s.Untried.Empty() && !s.unsafe.Empty() }
 
-// IsSaved says that a set of transactions was completely saved, so that the instance may lose them.
+// IsSaved says that a set of transactions was completely saved, so that the server may lose them.
 func (c Divergence) IsSaved(a topology.Addr, set gtid.Set) bool {
 	return c.SavingsOf(a, set).unsafe.Empty()
 }
@@ -93,7 +93,7 @@ func (c Divergence) IsHarmless(a topology.Addr, set gtid.Set) bool {
 	})
 }
 
-// LackingErrant lists the instances that may never receive the errant transactions of a replica if
+// LackingErrant lists the servers that may never receive the errant transactions of a replica if
 // that replica is promoted. MariaDB sends only what follows the position of a replica in each
 // domain. After the next write of the new primary, no GTID shows the gap any more. A policy that
 // tolerates errant transactions has accepted such differences.
@@ -138,7 +138,7 @@ func (s Savings) HasHeartbeats() bool {
 	return slices.ContainsFunc(s.files, func(r *model.Rescued) bool { return r.Heartbeats > 0 })
 }
 
-// PurgedExtra returns the transactions that only an instance has, and that its binary logs no
+// PurgedExtra returns the transactions that only a server has, and that its binary logs no
 // longer contain.
 func (c Divergence) PurgedExtra(i *Server) gtid.Set {
 	if !i.Fresh() {

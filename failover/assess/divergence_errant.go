@@ -64,7 +64,7 @@ func filterSet(set gtid.Set, keep func(entry string) bool) gtid.Set {
 // role contains everything from its predecessors; what it lacks is errant.
 //
 // Without such a reading, only transactions that the replica itself wrote count, and only if no
-// other instance has them. A single replica cannot be compared.
+// other server has them. A single replica cannot be compared.
 func (c *Cluster) errant(i *Server) gtid.Set {
 	if i == nil || i.state == nil || i == c.Primary {
 		return gtid.Set{}
@@ -108,11 +108,11 @@ func (c *Cluster) claimOf(i *Server) model.Claim {
 		Subtract(c.Records.Of(i.Addr).Errant)
 	for _, x := range c.Claims {
 		x.Set = x.Set.Intersect(set)
-		if x.Instance == i.Addr && !ref.RestartedSince(x.BootID) && !x.Set.Empty() {
+		if x.Server == i.Addr && !ref.RestartedSince(x.BootID) && !x.Set.Empty() {
 			return x
 		}
 	}
-	return model.Claim{Instance: i.Addr, Set: set, Since: i.ReadAt, BootID: ref.BootID(), Uptime: ref.Uptime}
+	return model.Claim{Server: i.Addr, Set: set, Since: i.ReadAt, BootID: ref.BootID(), Uptime: ref.Uptime}
 }
 
 // updateErrant records the transactions of a replica that later readings of the primary lack. They
@@ -121,7 +121,7 @@ func (c *Cluster) updateErrant(i *Server, r *model.Record) {
 	if i.Fresh() && !r.Errant.Empty() && !i.state.Executed.Contains(r.Errant) {
 		r.Errant = r.Errant.Intersect(i.state.Executed)
 	}
-	if !slices.ContainsFunc(c.Claims, func(x model.Claim) bool { return x.Instance == i.Addr }) {
+	if !slices.ContainsFunc(c.Claims, func(x model.Claim) bool { return x.Server == i.Addr }) {
 		return
 	}
 	x, ref := c.claimOf(i), c.primaryReading()

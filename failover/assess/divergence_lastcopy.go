@@ -9,13 +9,13 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// WhyLastCopy returns the reason why an instance may have rows that the primary lacks and that no
+// WhyLastCopy returns the reason why a server may have rows that the primary lacks and that no
 // GTID identifies; nil if there is none. It does not depend on a replication error, because a
 // crash can leave such rows without any symptom.
 func (c Divergence) WhyLastCopy(i *Server) *reason.Reason {
 	isRecorded := func(reason model.TaintReason) bool {
 		return slices.ContainsFunc(c.taints, func(x model.Taint) bool {
-			return x.Instance == i.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(c.taints, c.PrimaryAddr)
+			return x.Server == i.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(c.taints, c.PrimaryAddr)
 		})
 	}
 	switch lacking := c.lacksRowsOf(c.PrimaryAddr, i.Addr); {
@@ -46,7 +46,7 @@ func (c Divergence) WhyLastCopy(i *Server) *reason.Reason {
 	return nil
 }
 
-// wasUnsynced says that an instance does not sync its commits to disk, or did not when it failed as
+// wasUnsynced says that a server does not sync its commits to disk, or did not when it failed as
 // the primary. Its restart may have changed the setting.
 func (c *Cluster) wasUnsynced(i *Server) bool {
 	return i.state.MayLoseCommits || i.Record.WasUnsynced
@@ -72,11 +72,11 @@ func (c *Cluster) wasAheadOfSource(i *Server) bool {
 	return src != nil && unknownToSource.MatchString(src.IOError) && c.Divergence().ExtraOf(i).Empty()
 }
 
-// mayHoldLostHistory says that a primary of the instance has lost a part of its history. Each
+// mayHoldLostHistory says that a primary of the server has lost a part of its history. Each
 // replica may have kept another part, so a failover to one of them does not change this.
 func (c *Cluster) mayHoldLostHistory(i *Server) bool {
 	return slices.ContainsFunc(c.taints, func(x model.Taint) bool {
-		return x.Instance == i.Addr && !x.IsEnded &&
+		return x.Server == i.Addr && !x.IsEnded &&
 			(x.Reason == model.HistoryShortened || x.Reason == model.PrimaryLogWasTruncated)
 	})
 }

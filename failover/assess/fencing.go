@@ -42,7 +42,7 @@ func (c Fencing) ProxiesStillWritingTo(i *Server) (nodes []string) {
 	return nodes
 }
 
-// mayWaitForReplicas says that an instance is an old primary that waits for acknowledgements. The
+// mayWaitForReplicas says that a server is an old primary that waits for acknowledgements. The
 // one of the last change may also be set to wait, because a restart after a crash restores its
 // configuration.
 func (c *Cluster) mayWaitForReplicas(i *Server, in *model.PrimaryChange) bool {
@@ -133,7 +133,7 @@ func (c Fencing) CanReturn(s *Server) bool {
 	return s.CanAcknowledge() && !s.Record.Held.Receiver
 }
 
-// HasLeft says that an instance was read after the intent, did not receive from the old primary,
+// HasLeft says that a server was read after the intent, did not receive from the old primary,
 // under any address, and cannot be started by an earlier statement.
 func (c Fencing) HasLeft(i *Server) bool {
 	in := c.Intent

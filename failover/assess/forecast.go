@@ -12,12 +12,12 @@ import (
 
 // After assesses the cluster as a move would leave it. For a detach, `source` is the one before it.
 func (c *Cluster) After(m model.Move, source topology.Addr) *Cluster {
-	st := *c.stateOf(m.Instance)
+	st := *c.stateOf(m.Server)
 	src := *cmp.Or(st.Source(), &topology.Source{GTID: true})
 	src.Addr, src.SourceID, src.Silence, src.IO, src.SQL = source, "", nil, topology.ThreadYes, topology.ThreadYes
 	src.Lag = cmp.Or(src.Lag, new(topology.Duration))
 	if m.Action == model.MoveStop {
-		src.Addr, src.IO, src.SQL = c.SourceOf(m.Instance), topology.ThreadNo, topology.ThreadNo
+		src.Addr, src.IO, src.SQL = c.SourceOf(m.Server), topology.ThreadNo, topology.ThreadNo
 	}
 	st.Sources = []topology.Source{src}
 	if m.Action == model.MoveDetach {
@@ -25,18 +25,18 @@ func (c *Cluster) After(m model.Move, source topology.Addr) *Cluster {
 	}
 	st.SemiSync.ReplicaActive = st.SemiSync.ReplicaEnabled
 	return c.With(func(x *model.Input) {
-		x.Snapshot.Instances = slices.Clone(x.Snapshot.Instances)
-		x.Snapshot.Instance(m.Instance).State = &st
-		x.Records = x.Records.With(m.Instance, func(r *model.Record) {
+		x.Snapshot.Servers = slices.Clone(x.Snapshot.Servers)
+		x.Snapshot.Server(m.Server).State = &st
+		x.Records = x.Records.With(m.Server, func(r *model.Record) {
 			r.Manual = model.ManualState{Action: m.Action, Source: source}
 		})
 	})
 }
 
 // WithNewServer assesses the cluster as it is after the ledger has recorded an addition.
-func (c *Cluster) WithNewServer(i topology.Instance, isCopied bool) *Cluster {
+func (c *Cluster) WithNewServer(i topology.Server, isCopied bool) *Cluster {
 	return c.With(func(x *model.Input) {
-		x.Snapshot.Instances = append(xslices.Filter(x.Snapshot.Instances, func(o topology.Instance) bool {
+		x.Snapshot.Servers = append(xslices.Filter(x.Snapshot.Servers, func(o topology.Server) bool {
 			return o.Addr != i.Addr
 		}), i)
 		if isCopied {
@@ -52,7 +52,7 @@ func (c *Cluster) Trusting(a topology.Addr) *Cluster {
 			With(a, func(r *model.Record) { r.Cloning, r.Errant = nil, gtid.Set{} })
 		x.Heartbeats.Replicas, x.ServerTests, x.Claims = nil, nil, nil
 		if t := c.Preflight().LastTest(c.PrimaryAddr); t != nil { // a restore does not change the binary logs of the primary
-			x.ServerTests = []model.ServerTest{{Instance: t.Instance, At: t.At, Purged: t.Purged}}
+			x.ServerTests = []model.ServerTest{{Server: t.Server, At: t.At, Purged: t.Purged}}
 		}
 	})
 }

@@ -33,7 +33,7 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 		for name, history := range map[string]string{"a": tt.primary, "b": tt.replica} {
 			var last model.ServerTest
 			for n, letter := range history {
-				now := model.ServerTest{Instance: scene.At(name),
+				now := model.ServerTest{Server: scene.At(name),
 					At:        scene.Noon.Add(time.Duration(n-len(history)) * time.Second),
 					Databases: map[rune][]string{'x': {"mysql", "shop"}, '-': {"mysql"}}[letter]}
 				now.CompareDatabases(&last, now.At.Add(time.Millisecond))
@@ -50,7 +50,7 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 // A new leader has no measurements, and a dead primary writes no heartbeats.
 func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
 	list, changed := scene.TaintsAfter(&scene.Three().Measured("b", 0, 3).Measured("c", time.Minute, 1).Case)
-	if !changed || len(list) != 1 || list[0].Instance != scene.At("b") {
+	if !changed || len(list) != 1 || list[0].Server != scene.At("b") {
 		t.Fatalf("recorded: %+v", list)
 	}
 	recorded := func(c *model.Input) { c.Records = c.Records.WithTaints(list) }

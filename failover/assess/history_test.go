@@ -23,7 +23,7 @@ func loose(st *topology.State) *topology.State { st.GTIDStrict = false; return s
 
 // two assesses two servers.
 func two(a, b *topology.State) (*Server, *Server) {
-	c := Of(&model.Input{Policy: policy.Default(), Snapshot: topology.Snapshot{Instances: []topology.Instance{
+	c := Of(&model.Input{Policy: policy.Default(), Snapshot: topology.Snapshot{Servers: []topology.Server{
 		{Addr: "b:1", State: a}, {Addr: "c:1", State: b}}}})
 	return c.Servers[0], c.Servers[1]
 }

@@ -23,7 +23,7 @@ func TestReplicasAreCompleteWithoutLostTransactions(t *testing.T) {
 // The replica has skipped transactions whose GTIDs it has, so nobody can save or count them.
 func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Kill("a").Begin()
-	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
+	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Server: scene.At("b"), Primary: scene.At("a"),
 		Reason: model.HistoryShortened}})
 	r := model.Recovery{Intent: *b.Case.Intent, Outcome: model.Succeeded,
 		Lost: append(b.Assessed().Loss().LostTransactions(),
@@ -38,12 +38,12 @@ func TestACloneDoesNotEndTheLossWhileThePrimaryLogsTooLittle(t *testing.T) {
 		model.LogWasFiltered: true, model.LogWasClosed: true, model.HistoryShortened: false,
 	} {
 		b := scene.Primary("a").Replica("b").Kill("a").Begin()
-		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
+		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Server: scene.At("b"), Primary: scene.At("a"),
 			Reason:  reason,
 			IsEnded: true}})
 		lost := b.Assessed().Loss().LostTransactions()
 		if slices.ContainsFunc(lost, func(x model.LostPart) bool {
-			return x.Instance == "" &&
+			return x.Server == "" &&
 				x.Precision == model.LossPossible
 		}) != isLoss {
 			t.Errorf("%s: %v", reason, lost)

@@ -17,7 +17,7 @@ import (
 
 // A GTID set is a claim. These functions find servers whose data contradict it.
 
-// hasIDOfPrimary says that another instance has the server_id of the primary.
+// hasIDOfPrimary says that another server has the server_id of the primary.
 func (c *Cluster) hasIDOfPrimary(i *Server) bool {
 	if i == c.Primary || !c.Primary.WasRead() || !i.WasRead() {
 		return false
@@ -54,7 +54,7 @@ func (c *Cluster) describeDroppedDatabase(a topology.Addr) *reason.Reason {
 	return nil
 }
 
-// MissingDatabase names a database that `reference` had at its last test and that instance `a`
+// MissingDatabase names a database that `reference` had at its last test and that server `a`
 // lacks; empty if there is none. If the databases of the reference are unknown, those of all
 // servers count. The difference may be intended, so it justifies no refusal.
 func (c Integrity) MissingDatabase(a, reference topology.Addr) string {
@@ -64,7 +64,7 @@ func (c Integrity) MissingDatabase(a, reference topology.Addr) string {
 	return ""
 }
 
-// DescribeMissingDatabases says which databases of the primary an instance lacks, by the rule of
+// DescribeMissingDatabases says which databases of the primary a server lacks, by the rule of
 // [Integrity.MissingDatabase]; nil if it lacks none.
 func (c Integrity) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
 	const most = 5
@@ -76,7 +76,7 @@ func (c Integrity) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
 	return reason.If(len(names) > 0, "%s lacks %s of the databases on %s", a, phrase.List(shown), phrase.List(holders))
 }
 
-// missingDatabases returns all names for [Integrity.MissingDatabase], and the instances that have
+// missingDatabases returns all names for [Integrity.MissingDatabase], and the servers that have
 // some.
 func (c *Cluster) missingDatabases(a, reference topology.Addr) (names []string, holders []topology.Addr) {
 	here, references := c.Preflight().LastTest(a), c.ServerTests
@@ -90,7 +90,7 @@ func (c *Cluster) missingDatabases(a, reference topology.Addr) (names []string, 
 		for _, name := range t.Databases {
 			// This prefix marks a directory that is no database, such as lost+found.
 			if _, exists := slices.BinarySearch(here.Databases, name); !exists && !strings.HasPrefix(name, "#mysql50#") {
-				names, holders = append(names, name), append(holders, t.Instance)
+				names, holders = append(names, name), append(holders, t.Server)
 			}
 		}
 	}
@@ -131,8 +131,8 @@ func skipsOwnTransactions(from, s *Server) bool {
 	return !keepOrigin(source.Executed, s).NewerThan(st.Executed).Empty()
 }
 
-// needsOwnTransactions says that an instance has to be a semi-sync replica to get its own lost
-// transactions from another instance.
+// needsOwnTransactions says that a server has to be a semi-sync replica to get its own lost
+// transactions from another server.
 func (c *Cluster) needsOwnTransactions(i *Server) bool {
 	if i == nil || i.state == nil || !acceptsOwnTransactions(i.state) {
 		return false
@@ -148,7 +148,7 @@ func hasReusedGTIDs(st *topology.State) bool {
 	return !st.IsReplica() && !st.Lost.Intersect(st.Executed).Empty()
 }
 
-// wasPrimary says that an instance has written a part of the history of the cluster.
+// wasPrimary says that a server has written a part of the history of the cluster.
 func (c *Cluster) wasPrimary(i *Server) bool {
 	h := i.Record.PrimaryChange
 	return (h != nil && h.From == i.Addr) || !keepOrigin(c.Primary.state.Executed, i).Empty()
@@ -186,7 +186,7 @@ func (c *Cluster) integrityOf(s *Server, taints []model.Taint) Verdict {
 	return yes
 }
 
-// DescribeBinlogFilters says that an instance logs less than the primary; nil if it does not.
+// DescribeBinlogFilters says that a server logs less than the primary; nil if it does not.
 func (c Integrity) DescribeBinlogFilters(i *Server) *reason.Reason {
 	if i.state == nil {
 		return nil

@@ -11,12 +11,12 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// newReasons returns what the list does not yet say about an instance. An earlier reason must not
+// newReasons returns what the list does not yet say about a server. An earlier reason must not
 // hide a later one, because each has other consequences.
 func (c *Cluster) newReasons(i *Server, list []model.Taint) []model.TaintReason {
 	var reasons []model.TaintReason
 	for _, x := range list {
-		if x.Instance == i.Addr && x.Primary == c.PrimaryAddr && x.Reason != model.HeartbeatsMissing {
+		if x.Server == i.Addr && x.Primary == c.PrimaryAddr && x.Reason != model.HeartbeatsMissing {
 			reasons = append(reasons, x.Reason)
 		}
 	}
@@ -52,16 +52,16 @@ func (c *Cluster) lacksHeartbeats(i *Server) bool {
 // hasAllHeartbeats says that a measurement ends a taint: the replica has caught up with a complete
 // primary, and lacks nothing.
 func (c *Cluster) hasAllHeartbeats(x *model.Taint) bool {
-	h := c.heartbeatOf(x.Instance)
+	h := c.heartbeatOf(x.Server)
 	if h == nil || c.Policy.Heartbeat.LagQuery != "" { // a lag query does not count heartbeats
 		return false
 	}
 	hasAll := h.Missing == 0 && h.Lag == 0
-	isPrimaryComplete := c.lacksRowsOf(c.PrimaryAddr, x.Instance) == nil && !x.Affects(c.taints, c.PrimaryAddr)
+	isPrimaryComplete := c.lacksRowsOf(c.PrimaryAddr, x.Server) == nil && !x.Affects(c.taints, c.PrimaryAddr)
 	return hasAll && isPrimaryComplete
 }
 
-// whyHasOwnRows returns the reason why an instance may have rows that the primary lacks; empty if
+// whyHasOwnRows returns the reason why a server may have rows that the primary lacks; empty if
 // there is none.
 func (c *Cluster) whyHasOwnRows(i *Server) model.TaintReason {
 	switch {
@@ -80,7 +80,7 @@ func (c *Cluster) hasUnloggedRows(st *topology.State) bool {
 	return st.LogTruncated || !c.Primary.state.Executed.Contains(st.LostTail)
 }
 
-// whyLacksRows returns the reason why an instance may lack rows; empty if there is none.
+// whyLacksRows returns the reason why a server may lack rows; empty if there is none.
 func (c *Cluster) whyLacksRows(i *Server) model.TaintReason {
 	if reason := c.whyIncomplete(); reason != "" && (reason != model.HistoryShortened || c.Loss().HasLostTransactions(i)) {
 		return reason
@@ -88,7 +88,7 @@ func (c *Cluster) whyLacksRows(i *Server) model.TaintReason {
 	return c.whySkips(i)
 }
 
-// whySkips returns the reason why an instance cannot get all transactions of the primary; empty if
+// whySkips returns the reason why a server cannot get all transactions of the primary; empty if
 // it can. A reading from the time when it was the primary shows nothing.
 func (c *Cluster) whySkips(i *Server) model.TaintReason {
 	if i.Fresh() && i.ReadAt.After(c.LocalTime(c.Snapshot.Route.Began())) &&
@@ -116,7 +116,7 @@ func (c *Cluster) whySkips(i *Server) model.TaintReason {
 	return ""
 }
 
-// isBelowFilter says that a server between the primary and an instance drops rows that the instance
+// isBelowFilter says that a server between the primary and a server drops rows that the server
 // would otherwise get. Filters on a server with several sources usually separate those sources.
 func (c *Cluster) isBelowFilter(i *Server) bool {
 	for _, s := range c.Between(i) {
@@ -148,13 +148,13 @@ func (c *Cluster) whyIncomplete() model.TaintReason {
 	return ""
 }
 
-// RowsMayDiffer says that one of two instances may lack rows of the other, though their GTIDs do
+// RowsMayDiffer says that one of two servers may lack rows of the other, though their GTIDs do
 // not show it; nil if nothing suggests that.
 func (c Integrity) RowsMayDiffer(a, b topology.Addr) *model.Taint {
 	return cmp.Or(c.lacksRowsOf(a, b), c.lacksRowsOf(b, a))
 }
 
-// lacksRowsOf returns a taint by which instance `a` may lack rows that `b` has; nil if there is
+// lacksRowsOf returns a taint by which server `a` may lack rows that `b` has; nil if there is
 // none.
 func (c *Cluster) lacksRowsOf(a, b topology.Addr) *model.Taint {
 	if list := model.RowsLacking(c.taints, a, b); len(list) > 0 {
@@ -163,12 +163,12 @@ func (c *Cluster) lacksRowsOf(a, b topology.Addr) *model.Taint {
 	return nil
 }
 
-// mayLackRowsOf says why the promotion of an instance may lose rows of the primary that its GTIDs
+// mayLackRowsOf says why the promotion of a server may lose rows of the primary that its GTIDs
 // do not show; nil if nothing suggests that. A clone does not help while the primary continues to
 // write rows that it does not log.
 func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *model.Taint {
 	for n, x := range c.taints {
-		if x.Instance != a || x.Primary != primary {
+		if x.Server != a || x.Primary != primary {
 			continue
 		}
 		switch x.Reason {
@@ -180,17 +180,17 @@ func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *model.Taint {
 }
 
 // KeepsFilteringLog says that the primary still has the binary log filters because of which an
-// instance lacks rows. A copy of its data would be incomplete again after the next write.
+// server lacks rows. A copy of its data would be incomplete again after the next write.
 func (c Integrity) KeepsFilteringLog(a topology.Addr) bool {
 	return c.Primary.state.BinlogFilters != "" && slices.ContainsFunc(c.taints, func(x model.Taint) bool {
-		return x.Instance == a && x.Primary == c.PrimaryAddr && x.Reason == model.LogWasFiltered && !x.IsEnded
+		return x.Server == a && x.Primary == c.PrimaryAddr && x.Reason == model.LogWasFiltered && !x.IsEnded
 	})
 }
 
 // remainingTaints returns the recorded taints after the current measurements.
 func (c *Cluster) remainingTaints() (list []model.Taint) {
 	for _, x := range c.taints {
-		i := c.Server(x.Instance)
+		i := c.Server(x.Server)
 		switch {
 		case x.IsEnded && (c.whyIncomplete()+c.whySkips(i) == "" || x.Primary != c.PrimaryAddr):
 		case x.IsEnded && !x.Lost.Empty() && i.Fresh() && !x.Lost.Contains(c.lostOn(i)): // it has happened again
@@ -213,7 +213,7 @@ func (c *Cluster) updatedTaints(unsettled []topology.Addr) (list []model.Taint) 
 			continue
 		}
 		for _, reason := range c.newReasons(i, list) {
-			x := model.Taint{Instance: i.Addr, Primary: c.PrimaryAddr, Since: c.Snapshot.TakenAt, Reason: reason}
+			x := model.Taint{Server: i.Addr, Primary: c.PrimaryAddr, Since: c.Snapshot.TakenAt, Reason: reason}
 			if st := c.Primary.state; reason == model.HistoryShortened && !st.LostInRestart && !hasReusedGTIDs(i.state) {
 				x.Lost = c.lostOn(i)
 			}
@@ -230,13 +230,13 @@ func (c *Cluster) skipsNothing(x *model.Taint) bool {
 	if x.Lost.Empty() || x.Primary != c.PrimaryAddr || !c.hasAllHeartbeats(x) {
 		return false
 	}
-	h := c.heartbeatOf(x.Instance)
+	h := c.heartbeatOf(x.Server)
 	isAfterLoss := h.Written.After(x.Since)
 	isBeforeReuse := c.Primary.ReadAt.After(h.At) && !c.Primary.state.Executed.Contains(x.Lost.Ends())
 	return isAfterLoss && isBeforeReuse
 }
 
-// lostOn returns the transactions of an instance that the primary has lost.
+// lostOn returns the transactions of a server that the primary has lost.
 func (c *Cluster) lostOn(i *Server) gtid.Set {
 	return i.state.Received().Intersect(c.Primary.state.Lost)
 }
@@ -259,10 +259,10 @@ func (c *Cluster) taintOf(a topology.Addr, taints []model.Taint) Verdict {
 	}
 	x := &list[0]
 	switch {
-	case x.Reason == model.HeartbeatsMissing && x.Instance == a:
+	case x.Reason == model.HeartbeatsMissing && x.Server == a:
 		return verdict(No, Incomplete, "%s has skipped transactions. Its GTID set is complete, but its copy of Remora's "+
 			"heartbeat table was missing updates (detected %s)", a, c.Ago(x.Since))
-	case x.Reason == model.OwnTransactionsSkipped && x.Instance == a:
+	case x.Reason == model.OwnTransactionsSkipped && x.Server == a:
 		return verdict(No, Incomplete, "%s is missing transactions that primary %s has. On %s, %s", a, c.PrimaryAddr, a,
 			x.Reason)
 	}

@@ -41,7 +41,7 @@ func (c Loss) LostTransactions() []model.LostPart {
 		}
 		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(),
 			"transaction"), i.Addr, c.Ago(i.ReadAt), c.Intent.To, ClipSet(rest))
-		part := model.LostPart{Message: sentence, Instance: i.Addr, Set: rest, Precision: model.LossEstimated}
+		part := model.LostPart{Message: sentence, Server: i.Addr, Set: rest, Precision: model.LossEstimated}
 		if i.Addr == c.Intent.From && c.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
 			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged any of these "+
 				"transactions", true
@@ -123,11 +123,11 @@ func (c *Cluster) unknownLoss(in *model.Intent) model.LostPart {
 	case c.Policy.Durability == policy.SemiSync && !in.Forced:
 		return model.LostPart{}
 	case from == nil || from.state == nil:
-		return model.LostPart{Instance: in.From, Precision: model.LossPossible,
+		return model.LostPart{Server: in.From, Precision: model.LossPossible,
 			Message: fmt.Sprintf("%s may have committed writes that no replica received; Remora has never read its status",
 				in.From)}
 	case !from.Fresh():
-		return model.LostPart{Instance: in.From, Precision: model.LossPossible,
+		return model.LostPart{Server: in.From, Precision: model.LossPossible,
 			Within: topology.Duration(cmp.Or(c.FirstSeen.Route, c.Snapshot.TakenAt).Sub(from.ReadAt)),
 			Message: fmt.Sprintf("%s was last seen %s before the %s started, and may have committed more writes after "+
 				"that", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
@@ -185,9 +185,9 @@ func (c Loss) Comparisons() (list []model.Comparison) {
 		if h == nil || !h.AwaitsComparison || !hasFinalHistory {
 			continue
 		}
-		x := model.Comparison{Recovery: h.Recovery, Instance: i.Addr, IsComplete: c.hasWholeHistory(i)}
+		x := model.Comparison{Recovery: h.Recovery, Server: i.Addr, IsComplete: c.hasWholeHistory(i)}
 		for _, r := range c.Rescued {
-			if r.Instance != i.Addr || r.IsCopy || r.At.Before(h.EndedAt) {
+			if r.Server != i.Addr || r.IsCopy || r.At.Before(h.EndedAt) {
 				continue
 			}
 			x.Extra = x.Extra.Union(r.Set)
@@ -224,7 +224,7 @@ func (s *Server) logsEveryCommit() bool {
 // savedParts returns the loss that a file shows, if any. MariaDB uses up the GTID of a commit that
 // fails on a full disk, so a GTID that a whole log lacks is no loss.
 func savedParts(r model.Rescued, isLogWhole bool) (parts []model.LostPart) {
-	message := fmt.Sprintf("%s of %s were %s", ClipSet(r.Set), r.Instance, r)
+	message := fmt.Sprintf("%s of %s were %s", ClipSet(r.Set), r.Server, r)
 	if r.Transactions > 0 {
 		data := r.Data
 		if data.Empty() { // too large for the ledger
@@ -310,7 +310,7 @@ func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
 // do not show; nil if nothing suggests that.
 func (c Loss) DescribeMissingRows(a, primary topology.Addr) *reason.Reason {
 	if x := c.mayLackRowsOf(a, primary); x != nil {
-		return reason.Newf("%s may be missing more rows than the GTID sets show: %s", x.Instance, x.Reason)
+		return reason.Newf("%s may be missing more rows than the GTID sets show: %s", x.Server, x.Reason)
 	}
 	return nil
 }
@@ -372,7 +372,7 @@ func (c Loss) HasLostData() Verdict {
 	return Verdict{Answer: No}
 }
 
-// HasLostTransactions says that an instance has transactions that the primary has lost. It would
+// HasLostTransactions says that a server has transactions that the primary has lost. It would
 // skip new transactions with the same numbers.
 func (c Loss) HasLostTransactions(i *Server) bool { return !c.lostOn(i).Empty() }
 
@@ -414,7 +414,7 @@ const CodePrimaryHistoryShortened model.Code = "PrimaryHistoryShortened"
 func (c *Cluster) confirmedLoss() gtid.Set {
 	const confirmation = 2 * time.Second
 	for _, x := range c.ActiveFindings {
-		if x.Code == CodePrimaryHistoryShortened && x.Instance == c.PrimaryAddr && c.Primary != nil &&
+		if x.Code == CodePrimaryHistoryShortened && x.Server == c.PrimaryAddr && c.Primary != nil &&
 			c.Primary.ReadAt.Sub(x.Since) >= confirmation {
 			return c.Loss().LostUnobserved()
 		}

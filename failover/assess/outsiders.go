@@ -32,8 +32,8 @@ func (c Outsiders) StrangersOf(source *Server) model.Strangers {
 }
 
 func (c *Cluster) isUnknown(a topology.Addr) bool {
-	isInstance := c.Snapshot.Instance(c.Snapshot.Resolve(a)) != nil || slices.Contains(c.Consumers, a)
-	return !isInstance && !c.Policy.Server(a).Ignore && !slices.Contains(c.Foreign, a)
+	isServer := c.Snapshot.Server(c.Snapshot.Resolve(a)) != nil || slices.Contains(c.Consumers, a)
+	return !isServer && !c.Policy.Server(a).Ignore && !slices.Contains(c.Foreign, a)
 }
 
 // countUnrecognized counts the members that a source can list under an unknown name or under none,
@@ -83,7 +83,7 @@ func (c Outsiders) ForeignSourcesNote() string {
 	var words strings.Builder
 	for _, i := range c.Servers {
 		if source := c.SourceOf(i.Addr); i.Fresh() && source != "" && c.Server(source) == nil {
-			fmt.Fprintf(&words, "; %s replicates from %s, which is not a known instance", i.Addr, source)
+			fmt.Fprintf(&words, "; %s replicates from %s, which is not a known server", i.Addr, source)
 		}
 	}
 	return words.String()
@@ -118,7 +118,7 @@ func (c Outsiders) OutsideSources() (list []topology.Addr) {
 	return list
 }
 
-// ReplicatesFromOutside says that an instance replicates only from sources that the configuration
+// ReplicatesFromOutside says that a server replicates only from sources that the configuration
 // excludes from this cluster.
 func (c Outsiders) ReplicatesFromOutside(a topology.Addr) bool {
 	return !slices.ContainsFunc(c.stateOf(a).Sources, func(src topology.Source) bool {

@@ -44,7 +44,7 @@ func (c *Cluster) mayLackGTIDAfterRecovery(i *Server, src *topology.Source) bool
 	return wasInGTIDRecovery && isStoppedWithoutGTID && i.state.Flavor == "mariadb"
 }
 
-// heldLog is how much of the primary's binary log an instance has received; zero if that is
+// heldLog is how much of the primary's binary log a server has received; zero if that is
 // unknown. A target whose promotion was interrupted has no source any more. Its position is that of
 // the anchor.
 func (c *Cluster) heldLog(i *Server) topology.Coordinates {
@@ -88,7 +88,7 @@ func DescribeMissedAnchor(source topology.Addr, position, required topology.Coor
 // killed. After a start, replication continues at the same position.
 const ErrWorkersStopped = 1756
 
-// stoppedInTransaction says that the SQL thread of an instance reports an error only because it was
+// stoppedInTransaction says that the SQL thread of a server reports an error only because it was
 // stopped within an incomplete transaction. That is no error of the data.
 func (c *Cluster) stoppedInTransaction(i *Server) bool {
 	src, in := c.channelByPosition(i, c.PrimaryAddr), c.Intent
@@ -146,8 +146,8 @@ func (c *Cluster) lastAnchor() *model.PrimaryChange {
 	return h
 }
 
-// JoinAtAnchor repoints an instance that is at the anchor of the last recovery. Otherwise it says
-// why that is impossible. Both are empty if the instance is where it belongs. For an instance
+// JoinAtAnchor repoints a server that is at the anchor of the last recovery. Otherwise it says
+// why that is impossible. Both are empty if the server is where it belongs. For a server
 // without a source, the executor checks the position in the binary log.
 func (c Positions) JoinAtAnchor(i *Server) (step model.Step, why *reason.Reason) {
 	if c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !c.Activity().LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
@@ -178,7 +178,7 @@ func (c Positions) JoinAtAnchor(i *Server) (step model.Step, why *reason.Reason)
 	return c.RepointAt(i.Addr, c.PrimaryAddr, at, stands), nil
 }
 
-// channelByPosition is the channel by which an instance replicates directly from another one
+// channelByPosition is the channel by which a server replicates directly from another one
 // without GTID; nil without one.
 func (c *Cluster) channelByPosition(i *Server, source topology.Addr) *topology.Source {
 	if x := i.ChannelTo(source); x != nil && !x.GTID && !x.LacksGTID {

@@ -34,7 +34,7 @@ func (c Preflight) WhyStepsFail(i *Server) []model.Refusal {
 	return []model.Refusal{refusal}
 }
 
-// Tested is the last test of an instance; nil without a recent one.
+// Tested is the last test of a server; nil without a recent one.
 func (c Preflight) Tested(a topology.Addr) *model.ServerTest {
 	if t := c.LastTest(a); t != nil && c.Snapshot.TakenAt.Sub(t.At) < testedFor {
 		return t
@@ -42,9 +42,9 @@ func (c Preflight) Tested(a topology.Addr) *model.ServerTest {
 	return nil
 }
 
-// LastTest is the last test of an instance, however old it is; nil without one.
+// LastTest is the last test of a server, however old it is; nil without one.
 func (c Preflight) LastTest(a topology.Addr) *model.ServerTest {
-	if n := slices.IndexFunc(c.ServerTests, func(t model.ServerTest) bool { return t.Instance == a }); n >= 0 {
+	if n := slices.IndexFunc(c.ServerTests, func(t model.ServerTest) bool { return t.Server == a }); n >= 0 {
 		return &c.ServerTests[n]
 	}
 	return nil

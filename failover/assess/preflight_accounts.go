@@ -12,14 +12,14 @@ import (
 )
 
 // DescribeRefusedUsers names the users of the proxies that can log in to the primary but not to an
-// instance; nil if there are none, or if the accounts were not read. The primary itself is
+// server; nil if there are none, or if the accounts were not read. The primary itself is
 // compared with all others.
 func (c Preflight) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
 	if a != c.PrimaryAddr {
 		return c.CompareAccounts(a, c.PrimaryAddr)
 	}
 	for _, t := range c.ServerTests {
-		if words := c.CompareAccounts(a, t.Instance); words != nil {
+		if words := c.CompareAccounts(a, t.Server); words != nil {
 			return words
 		}
 	}
@@ -27,7 +27,7 @@ func (c Preflight) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
 }
 
 // CompareAccounts names the users of the proxies that can log in to the reference but not to an
-// instance.
+// server.
 func (c Preflight) CompareAccounts(a, reference topology.Addr) *reason.Reason {
 	here, there := c.Tested(a), c.LastTest(reference)
 	if here == nil || len(here.Accounts) == 0 || there == nil {
@@ -43,7 +43,7 @@ func (c Preflight) CompareAccounts(a, reference topology.Addr) *reason.Reason {
 }
 
 // DescribeUsersWithoutAccount names the users of the proxies that have no usable account on an
-// instance; nil if there are none, or if that is unknown. Some of them may no longer be in use.
+// server; nil if there are none, or if that is unknown. Some of them may no longer be in use.
 func (c Preflight) DescribeUsersWithoutAccount(a topology.Addr) *reason.Reason {
 	t := c.Tested(a)
 	// The anonymous account matches every name, for example with PAM.

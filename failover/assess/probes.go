@@ -24,7 +24,7 @@ var reachWords = map[topology.Reach]string{
 	topology.Replaced:      "has been replaced",
 }
 
-// ObserverEvidence lists what each sidecar saw of an instance, and when.
+// ObserverEvidence lists what each sidecar saw of a server, and when.
 func (c Probes) ObserverEvidence(i *Server) []string {
 	if i == nil {
 		return nil
@@ -69,7 +69,7 @@ func OrUnknown(t topology.Thread) string {
 	return string(t)
 }
 
-// ObserversOfFailure lists the sidecars that consider an instance dead.
+// ObserversOfFailure lists the sidecars that consider a server dead.
 func (c Probes) ObserversOfFailure(i *Server) []string {
 	var names []string
 	for _, v := range i.Views {
@@ -90,7 +90,7 @@ func ClipSet(set gtid.Set) string {
 	return text[:limit] + "…"
 }
 
-// Addrs returns the addresses of instances.
+// Addrs returns the addresses of servers.
 func Addrs(list []*Server) []topology.Addr {
 	names := make([]topology.Addr, len(list))
 	for i, x := range list {
@@ -107,7 +107,7 @@ func (c *Cluster) Ago(t time.Time) string {
 	return phrase.Duration(c.Snapshot.TakenAt.Sub(t)) + " ago"
 }
 
-// LastSeen says when an instance was last read: "last seen 3 s ago" or "never seen".
+// LastSeen says when a server was last read: "last seen 3 s ago" or "never seen".
 func (c Probes) LastSeen(i *Server) string {
 	if i == nil || i.ReadAt.IsZero() {
 		return "never seen"
@@ -168,7 +168,7 @@ const (
 // connectTime is how long a replica gets to connect to its source without help.
 const connectTime = 3 * time.Second
 
-// SidecarsCutOff names the sidecars that cannot reach an instance which others reach. A probe from
+// SidecarsCutOff names the sidecars that cannot reach a server which others reach. A probe from
 // before the start of the server says nothing about the network.
 func (c Probes) SidecarsCutOff(i *Server) []string {
 	if i.Reach != topology.Up && i.Reach != topology.Stuck {
@@ -225,11 +225,11 @@ func (c Probes) KeepsConnecting(i *Server, x *Channel) bool {
 	codes := []model.Code{CodeCannotConnectToPrimary, CodeCannotConnectToSource, CodeGroupReplicaStopped,
 		CodeUpstreamStopped}
 	return i.Fresh() && slices.ContainsFunc(c.ActiveFindings, func(f model.ActiveFinding) bool {
-		return f.Instance == i.Addr && slices.Contains(codes, f.Code) && i.ReadAt.Sub(f.Since) >= connectTime
+		return f.Server == i.Addr && slices.Contains(codes, f.Code) && i.ReadAt.Sub(f.Since) >= connectTime
 	})
 }
 
-// WouldDisconnect says which replica would lose its connection if an instance connected to a
+// WouldDisconnect says which replica would lose its connection if a server connected to a
 // source; nil if none would. A source keeps one connection for each ID. The two replicas would
 // disconnect each other without end, and MariaDB can hang then.
 func (c Probes) WouldDisconnect(i *Server, source topology.Addr) *reason.Reason {
@@ -242,8 +242,8 @@ func (c Probes) WouldDisconnect(i *Server, source topology.Addr) *reason.Reason 
 	return nil
 }
 
-// UnreachableBySidecar returns for each sidecar the instances that it cannot reach although other
-// sidecars reach them. Sidecars without such instances are not in the map.
+// UnreachableBySidecar returns for each sidecar the servers that it cannot reach although other
+// sidecars reach them. Sidecars without such servers are not in the map.
 func (c *Cluster) UnreachableBySidecar() map[string][]topology.Addr {
 	blind := map[string][]topology.Addr{}
 	for _, i := range c.Servers {

@@ -9,21 +9,21 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// IsReader says that an instance is a reader that may stay. A stale one is judged like a new one.
+// IsReader says that a server is a reader that may stay. A stale one is judged like a new one.
 func (c Reads) IsReader(i *Server) bool {
 	return slices.ContainsFunc(c.Snapshot.Route.Readers, func(r topology.Reader) bool {
 		return r.Addr == i.Addr && !r.Stale
 	})
 }
 
-// isWithdrawn says that an instance gets no new reads, but that running ones can end at any time.
+// isWithdrawn says that a server gets no new reads, but that running ones can end at any time.
 func (c *Cluster) isWithdrawn(i *Server) bool {
 	in := c.Intent
 	isSteppingDown := in != nil && in.Kind == model.KindSwitchover && i.Addr == in.From
 	return isSteppingDown || c.Downtime(i.Addr) != nil || c.hasStoppedSource(i)
 }
 
-// isUsable says that an instance is a replica of the writer that can answer reads. A reader that a
+// isUsable says that a server is a replica of the writer that can answer reads. A reader that a
 // new leader has not heard of yet stays. During a recovery only a dead one is removed.
 func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 	serves := c.Reads().IsReader(i)
@@ -74,7 +74,7 @@ func (c *Cluster) isStale(i *Server) bool {
 	return !isReplicating || !known || lag > limit/2
 }
 
-// wouldFailReads says that an instance lacks data or refuses applications.
+// wouldFailReads says that a server lacks data or refuses applications.
 func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
 	if i.IsTainted() || c.Integrity().DescribeOwnFilters(i) != nil {
 		return true
@@ -86,7 +86,7 @@ func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
 	return lacksAccounts
 }
 
-// hasStoppedSource says that replication is stopped on an instance between the primary and a
+// hasStoppedSource says that replication is stopped on a server between the primary and a
 // replica.
 func (c *Cluster) hasStoppedSource(i *Server) bool {
 	return slices.ContainsFunc(c.Between(i), func(s *Server) bool { x, _ := s.StoppedChannel(); return x != nil })

@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// primaryOutage is how long the primary has been unreadable. No instance has newer transactions
+// primaryOutage is how long the primary has been unreadable. No server has newer transactions
 // than that. False if the primary was never read.
 func (c *Cluster) primaryOutage() (time.Duration, bool) {
 	switch {
@@ -87,7 +87,7 @@ func (c *Cluster) staleness(s *Server) (time.Duration, bool) {
 }
 
 // LagOf returns how far a replica lags; nil if neither the replica nor a measurement shows that.
-func (c Reads) LagOf(i *topology.Instance) *topology.Duration {
+func (c Reads) LagOf(i *topology.Server) *topology.Duration {
 	if i.State != nil && i.State.Member != nil {
 		return &i.State.Member.Lag
 	}

@@ -42,7 +42,7 @@ func TestAFailoverNeedsTheServersThatMayHaveAcknowledged(t *testing.T) {
 		"its receiver has restarted since": {four(scene.Delay(time.Hour)).OnMySQL().Lists("b", "c").Change("d", inactive).
 			Recorded().Kill("a", "d"), ""},
 		"Remora has just let it acknowledge": {dies(four(stopped).Lists("b", "c"), "d").With(func(c *model.Input) {
-			c.PendingStatements = []model.PendingStatement{{Instance: scene.At("d")}}
+			c.PendingStatements = []model.PendingStatement{{Server: scene.At("d")}}
 		}).Recorded().Kill("a"), "d"},
 		"the ledger has missed it, but the primary lists it": {dies(four().Lists("b", "c", "d"), "d").
 			Ledger(scene.At("d"), func(r *model.Record) { r.Acks = model.Acks{} }).Kill("a"), "d"},
@@ -115,7 +115,7 @@ func TestAMeasurementEndsASuspicion(t *testing.T) {
 	}
 	measured := func(b *scene.Builder, written time.Duration, lag time.Duration) *scene.Builder {
 		b.Case.Heartbeats = model.Heartbeats{Primary: scene.At("a"),
-			Replicas: []model.ReplicaHeartbeat{{Instance: scene.At("b"),
+			Replicas: []model.ReplicaHeartbeat{{Server: scene.At("b"),
 				At: scene.Noon.Add(time.Second), Written: scene.Noon.Add(written), Lag: topology.Duration(lag)}}}
 		return b.Recorded().Recorded()
 	}
@@ -141,7 +141,7 @@ func TestAMeasurementEndsASuspicion(t *testing.T) {
 // A taint belongs to the record that has it, also after the server has got another address.
 func TestATaintFollowsItsServer(t *testing.T) {
 	b := scene.Three().Ledger(scene.At("b"), func(r *model.Record) {
-		r.Taints = []model.Taint{{Instance: scene.At("c"), Primary: scene.At("a"), Reason: model.LogWasClosed,
+		r.Taints = []model.Taint{{Server: scene.At("c"), Primary: scene.At("a"), Reason: model.LogWasClosed,
 			Since: scene.Noon}}
 	})
 	if c := b.Assessed(); !c.Server(scene.At("b")).IsTainted() || c.Server(scene.At("c")).IsTainted() {
@@ -157,7 +157,7 @@ const firstUUID = "aaaaaaaa-0000-0000-0000-000000000001"
 
 // withUUIDs turns the cluster into one of MySQL servers that have 100 transactions of the primary.
 func withUUIDs(b *scene.Builder) *scene.Builder {
-	for n, i := range b.OnMySQL().Case.Snapshot.Instances {
+	for n, i := range b.OnMySQL().Case.Snapshot.Servers {
 		scene.Executed(firstUUID + ":1-100")(i.State)
 		i.State.Connections, i.State.ServerUUID = 20, fmt.Sprintf("aaaaaaaa-0000-0000-0000-%012d", n+1)
 	}

@@ -84,7 +84,7 @@ func (c SemiSync) IsFirstCatchUp(want int) bool {
 // filledWithin is how many transactions may be missing on a replica that once had all.
 const filledWithin = 10_000
 
-// hasCaughtUpOnce says that an instance has received everything once, or may have done so before it
+// hasCaughtUpOnce says that a server has received everything once, or may have done so before it
 // was lost.
 func (c *Cluster) hasCaughtUpOnce(i *Server) bool {
 	if i.state == nil {
@@ -222,7 +222,7 @@ func (s *Server) HasWaitingCommits() bool {
 	return why == Blocked || why == Stalled
 }
 
-// WaitCount is how many acknowledgements a commit on an instance waits for. On MariaDB it is always
+// WaitCount is how many acknowledgements a commit on a server waits for. On MariaDB it is always
 // one.
 func (c SemiSync) WaitCount(s *Server) int {
 	if s.WasRead() && !s.Traits.HasWaitCount {

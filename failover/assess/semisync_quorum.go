@@ -206,14 +206,14 @@ type AckQuorum struct {
 	Unapplied []topology.Addr // can be read, and do not say what is in their relay log
 	// Unseen are those that are not Known, and may have acknowledged more since their last reading.
 	Unseen []topology.Addr
-	// Strangers describes semi-sync clients of the primary that are no known instance, if they can
+	// Strangers describes semi-sync clients of the primary that are no known server, if they can
 	// change the result.
 	Strangers *reason.Reason
 	// All is the number of the servers. Needed of them must be known: all but wait_count - 1.
 	All, Needed int
 }
 
-// QuorumFor says whether the servers with a promoted instance and its donor, which may be nil, have
+// QuorumFor says whether the servers with a promoted server and its donor, which may be nil, have
 // every acknowledged commit. It is the only answer to "who may have acknowledged?".
 func (c SemiSync) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 	var has gtid.Set

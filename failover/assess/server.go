@@ -15,7 +15,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Server is the assessment of one instance. The values of a server that is not [Server.Fresh] are
+// Server is the assessment of one server. The values of a server that is not [Server.Fresh] are
 // from its last reading. Check [Server.Fresh] or [Server.WasRead] first; both accept nil.
 type Server struct {
 	Addr     topology.Addr
@@ -76,7 +76,7 @@ type Settings struct {
 // Channel is one replication channel of a server.
 type Channel struct {
 	Name string
-	// Addr is the source as the replica names it, and Source the instance that this means.
+	// Addr is the source as the replica names it, and Source the server that this means.
 	Addr, Source               topology.Addr
 	IO, SQL                    topology.Thread
 	IOError, SQLError, Filters string
@@ -101,8 +101,8 @@ type Channel struct {
 	raw     *topology.Source
 }
 
-// newServer interprets the reading of one instance, without comparing it with others.
-func (c *Cluster) newServer(i *topology.Instance) *Server {
+// newServer interprets the reading of one server, without comparing it with others.
+func (c *Cluster) newServer(i *topology.Server) *Server {
 	s := &Server{Addr: i.Addr, Identity: i.Identity, Reach: i.Reach, ReadAt: i.ReadAt, Views: i.Views, cluster: c,
 		state: c.withSiteFacts(i.State), Record: new(c.Records.Of(i.Addr))}
 	st := s.state
@@ -159,7 +159,7 @@ func (s *Server) RoundTrip() topology.Duration {
 	if s == nil {
 		return 0
 	}
-	return (&topology.Instance{Views: s.Views}).RoundTrip()
+	return (&topology.Server{Views: s.Views}).RoundTrip()
 }
 
 // Writable says that the server is not read-only.

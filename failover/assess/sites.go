@@ -21,7 +21,7 @@ func (c *Cluster) isNewSite() bool {
 // than the last switch, so the servers and the other site decide first.
 func (c *Cluster) firstSite() model.Site {
 	isWritable, follows := false, false
-	for _, i := range c.snapshot.Instances {
+	for _, i := range c.snapshot.Servers {
 		if i.Fresh() {
 			isWritable = isWritable || i.State.Writable()
 			follows = follows || c.withSiteFacts(i.State).Upstream != nil
@@ -98,7 +98,7 @@ func (c Sites) NextTopServer() topology.Addr {
 		return ""
 	}
 	if first := op.Tasks[0]; first.Phase != model.PhaseCatchingUp && first.Phase != model.PhaseDone {
-		return first.Instance
+		return first.Server
 	}
 	return ""
 }

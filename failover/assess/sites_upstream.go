@@ -32,7 +32,7 @@ func (c *Cluster) isOfOtherSite(st *topology.State) bool {
 	if st == nil || st.Upstream == nil {
 		return false
 	}
-	source := c.Snapshot.Instance(c.Snapshot.Resolve(st.Upstream.Addr))
+	source := c.Snapshot.Server(c.Snapshot.Resolve(st.Upstream.Addr))
 	return source != nil && !c.Policy.Server(source.Addr).Ignore
 }
 
@@ -72,7 +72,7 @@ func (c *Cluster) relaysUpstream(s *Server) bool {
 // originsExcept returns the IDs of the other servers. The list is never nil.
 func (c *Cluster) originsExcept(a topology.Addr) []string {
 	ids := []string{}
-	for _, i := range c.snapshot.Instances {
+	for _, i := range c.snapshot.Servers {
 		if id := i.Identity.ID(); i.Addr != a && i.State != nil {
 			ids = append(ids, strings.ToLower(i.State.ID()))
 		} else if i.Addr != a {

@@ -83,7 +83,7 @@ func (c *Cluster) endOf(h *model.PrimaryChange) time.Time {
 
 // ChangedRecords returns the records that differ from those in the ledger. A failover needs the
 // records from before the failure. So there are none during a recovery, and only new acknowledgers
-// without a reading of the primary. The readings of the `unsettled` instances may show the middle
+// without a reading of the primary. The readings of the `unsettled` servers may show the middle
 // of a step, and so raise no taint. For the primary, such a reading counts as none.
 func (c Updates) ChangedRecords(unsettled ...topology.Addr) (changed []model.Record) {
 	if c.Intent != nil {
@@ -123,12 +123,12 @@ func (c Updates) NextClaims() (list []model.Claim) {
 	return list
 }
 
-// ObsoleteRescues returns the files of transactions that their instance no longer has, for example
+// ObsoleteRescues returns the files of transactions that their server no longer has, for example
 // after a discard. These files say nothing about later transactions with the same GTIDs.
 func (c Updates) ObsoleteRescues() (files []string) {
 	for n := range c.Rescued {
 		r := &c.Rescued[n]
-		if i := c.Server(r.Instance); !r.Obsolete && i.Fresh() && i.ReadAt.After(r.At) &&
+		if i := c.Server(r.Server); !r.Obsolete && i.Fresh() && i.ReadAt.After(r.At) &&
 			!i.state.Executed.Contains(r.Set.Ends()) {
 			files = append(files, r.File)
 		}

@@ -87,7 +87,7 @@ func stoppedThreads(x *Channel) model.Threads {
 func (c *Cluster) mayHaveStopped(i *Server) bool {
 	r := i.Record
 	hasFailed := slices.ContainsFunc(c.RepairAttempts, func(t model.RepairAttempt) bool {
-		return t.Instance == i.Addr && t.Failed() && i.Channel().Source != c.PrimaryAddr
+		return t.Server == i.Addr && t.Failed() && i.Channel().Source != c.PrimaryAddr
 	})
 	wasLeftStopped := hasFailed || r.StoppedBy != "" || i.Channel().NeverConnected
 	isBeingStarted := r.Manual.Action == model.MoveStart || c.Activity().HasPendingStatement(i)

@@ -37,7 +37,7 @@ func (c *Cluster) hasFailedAndReturned(from *Server) bool {
 	return from.Restarted || c.Intent.Code == CodePrimaryLostTransactions
 }
 
-// WhyOthersKeepItReadOnly names an instance that may accept writes or has more than the read-only
+// WhyOthersKeepItReadOnly names a server that may accept writes or has more than the read-only
 // primary; nil if there is none.
 func (c Writability) WhyOthersKeepItReadOnly() *reason.Reason {
 	for _, i := range c.Servers {
@@ -68,7 +68,7 @@ func (c Writability) WhyOthersKeepItReadOnly() *reason.Reason {
 	return nil
 }
 
-// HasMore says that another instance has, or may have, transactions that the primary may have lost;
+// HasMore says that another server has, or may have, transactions that the primary may have lost;
 // nil if not. Transactions that the primary never had do not count if they are saved: errant
 // transactions must not block all writes. Without GTID, a replica that receives has no more than
 // the primary, which sends nothing to a replica that asks for a position after the end of its
@@ -103,7 +103,7 @@ func (c *Cluster) mayHaveAcknowledged(i *Server) bool {
 	return primaryMayHaveLostCommits && i.Record.Acks.May
 }
 
-// wroteOn is the part of an instance's extra transactions that it wrote after others that the
+// wroteOn is the part of a server's extra transactions that it wrote after others that the
 // primary was known to lack, as an event does. The primary never had them, because it does not
 // receive from there.
 func (c *Cluster) wroteOn(i *Server, extra gtid.Set) gtid.Set {
@@ -123,7 +123,7 @@ func (c *Cluster) lastServed() time.Time {
 }
 
 // HasOnlyErrantAhead says that some replicas have more than the primary, but only what was written
-// on themselves, and that no other instance may accept writes.
+// on themselves, and that no other server may accept writes.
 func (c Writability) HasOnlyErrantAhead() (found bool) {
 	if !c.Primary.state.Lost.Empty() {
 		return false
@@ -158,14 +158,14 @@ func (s *Server) StillLost() gtid.Set { return s.state.Lost.Subtract(s.state.Exe
 func (c Writability) BlockageOf(a topology.Addr) *model.Blockage {
 	const validFor = 6 * time.Second
 	for n := range c.Heartbeats.Blockages {
-		if b := &c.Heartbeats.Blockages[n]; b.Instance == a && c.Snapshot.TakenAt.Sub(b.At) < validFor {
+		if b := &c.Heartbeats.Blockages[n]; b.Server == a && c.Snapshot.TakenAt.Sub(b.At) < validFor {
 			return b
 		}
 	}
 	return nil
 }
 
-// RefusesWrites says why applications cannot write to an instance that is not read-only, or could
+// RefusesWrites says why applications cannot write to a server that is not read-only, or could
 // not if it were the primary.
 func (c Writability) RefusesWrites(i *Server) *reason.Reason {
 	if !i.Fresh() {
@@ -189,7 +189,7 @@ func (c Writability) RefusesWrites(i *Server) *reason.Reason {
 	return reason.Reported(t.Write)
 }
 
-// OnlyWritable returns the one instance that accepts writes as a primary. It is empty if there are
+// OnlyWritable returns the one server that accepts writes as a primary. It is empty if there are
 // none or several, or if the primary of the route is neither readable nor down.
 func (c Writability) OnlyWritable() (primary topology.Addr) {
 	if c.Primary == nil || (!c.Primary.Fresh() && c.Primary.Reach != topology.Down) {
@@ -208,8 +208,8 @@ func (c Writability) OnlyWritable() (primary topology.Addr) {
 }
 
 // OperatorsChoice returns the override with which an operator has opened a proxy for the only
-// writable instance; nil if there is none. Clients may have written there for hours, so that
-// instance stays or becomes the primary.
+// writable server; nil if there is none. Clients may have written there for hours, so that
+// server stays or becomes the primary.
 func (c Writability) OperatorsChoice() *topology.Override {
 	if c.Observed {
 		return nil

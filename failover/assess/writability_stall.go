@@ -16,7 +16,7 @@ func (c *Cluster) heartbeatOf(a topology.Addr) *model.ReplicaHeartbeat {
 		return nil
 	}
 	for n := range c.Heartbeats.Replicas {
-		if r := &c.Heartbeats.Replicas[n]; r.Instance == a {
+		if r := &c.Heartbeats.Replicas[n]; r.Server == a {
 			return r
 		}
 	}

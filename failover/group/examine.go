@@ -210,7 +210,7 @@ func each(why func(*assess.Cluster, *assess.Server) *reason.Reason) func(*assess
 	return func(c *assess.Cluster) (list []diagnosis.Found) {
 		for _, s := range c.Servers {
 			if words := why(c, s); words != nil {
-				list = append(list, diagnosis.Found{Instance: s.Addr, Message: fmt.Sprintf("%s %s", s.Addr, words),
+				list = append(list, diagnosis.Found{Server: s.Addr, Message: fmt.Sprintf("%s %s", s.Addr, words),
 					Causes: c.Probes().ProbeFailures(s)})
 			}
 		}

@@ -12,7 +12,7 @@ import (
 func TestForceKeepsThePreferenceAndListsWhatItOverrides(t *testing.T) {
 	drained := func(name string) func(*build) {
 		return func(b *build) {
-			b.Downtime = append(b.Downtime, model.Downtime{Instance: at(name), Operation: "op"})
+			b.Downtime = append(b.Downtime, model.Downtime{Server: at(name), Operation: "op"})
 		}
 	}
 	excludeB := func(b *build) { b.Policy.Servers = []policy.ServerRule{{Match: "b:3306", Promotion: policy.MustNot}} }

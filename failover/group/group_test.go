@@ -44,13 +44,13 @@ func newGroup(kind string) *build {
 }
 
 func (b *build) add(name string) *topology.State {
-	i := topology.Instance{Addr: at(name), ReadAt: noon, Reach: topology.Up, State: &topology.State{Flavor: "mariadb",
+	i := topology.Server{Addr: at(name), ReadAt: noon, Reach: topology.Up, State: &topology.State{Flavor: "mariadb",
 		Version: "10.11.6-MariaDB", ServerID: uint32(name[0]), LogBin: true, LogReplicaUpdates: true, BinlogFormat: "ROW",
 		GTIDMode: "ON", Executed: gtid.MustParse("7-1-100"), Uptime: topology.Duration(time.Hour), Boot: "1"}}
 	for _, o := range b.Snapshot.Observers {
-		i.Views = append(i.Views, topology.View{Observer: o, Instance: i.Addr, At: noon, Reach: topology.Answered})
+		i.Views = append(i.Views, topology.View{Observer: o, Server: i.Addr, At: noon, Reach: topology.Answered})
 	}
-	b.Snapshot.Instances = append(b.Snapshot.Instances, i)
+	b.Snapshot.Servers = append(b.Snapshot.Servers, i)
 	return i.State
 }
 
@@ -58,7 +58,7 @@ func (b *build) member(name string) *topology.Member { return b.Snapshot.State(a
 
 func (b *build) kill(names ...string) {
 	for _, name := range names {
-		i := b.Snapshot.Instance(at(name))
+		i := b.Snapshot.Server(at(name))
 		i.Reach, i.ReadAt = topology.Down, noon.Add(-time.Second)
 		for n := range i.Views {
 			i.Views[n].Reach, i.Views[n].Failures = topology.Refused, 1
@@ -167,7 +167,7 @@ func TestWhoIsTheWriter(t *testing.T) {
 			b.Policy.Servers = []policy.ServerRule{{Match: "c:3306", Promotion: policy.MustNot}}
 		}), "stays"},
 		"expelled, while the sidecars disagree": {galera(view(1, "a", "b", "c"), view(1, "b", "c"), func(b *build) {
-			b.Snapshot.Instance(at("a")).Reach, b.member("b").View, b.member("c").View = topology.Unclear, 1, 1
+			b.Snapshot.Server(at("a")).Reach, b.member("b").View, b.member("c").View = topology.Unclear, 1, 1
 		}), "failover b"},
 		"the choice of one proxy":      {galera(chose("c", 0)), "stays"},
 		"its choice after a failure":   {galera(kill("a"), chose("c", 0)), "failover c"},
@@ -231,7 +231,7 @@ func TestTheStepsOfAChange(t *testing.T) {
 		"a planned election":        {electing(switchover("")), drained, "await_transactions elect_primary " + end},
 		"the target dies":           {galera(kill("a")), kill("b"), "retarget"},
 		"it keeps failing": {galera(kill("a")), func(b *build) {
-			b.StepAttempts = []model.RepairAttempt{{Instance: at("b"), Count: 3}}
+			b.StepAttempts = []model.RepairAttempt{{Server: at("b"), Count: 3}}
 		}, "retarget"},
 		"it dies in a switchover": {galera(switchover("")), kill("b"), "roll_back"},
 		"another one is elected":  {electing(kill("a")), func(b *build) { b.elect("c") }, "retarget " + end},
@@ -262,7 +262,7 @@ func TestWithoutAMajorityTheStatusNamesTheMostAdvancedMember(t *testing.T) {
 	b.member("b").Applied, b.member("c").Applied = 7, 8
 	v := b.verdict()
 	last := v.Writes.Actions[len(v.Writes.Actions)-1]
-	if last.Instance() != at("c") || !strings.Contains(last.Statement, "pc.bootstrap") || len(v.Plan)+len(v.Repairs) > 0 {
+	if last.Server() != at("c") || !strings.Contains(last.Statement, "pc.bootstrap") || len(v.Plan)+len(v.Repairs) > 0 {
 		t.Errorf("the advice is %+v, and Remora does %v %v", last, v.Plan, v.Repairs)
 	}
 }
@@ -285,7 +285,7 @@ func TestMembersThatDoNotAnswerMayStillBeAMajority(t *testing.T) {
 		{topology.TimedOut, true, "unknown Remora reaches no majority"},
 	} {
 		b := galera(kill("a", "b"), inState("c", topology.Outside))
-		for _, i := range b.Snapshot.Instances[:2] {
+		for _, i := range b.Snapshot.Servers[:2] {
 			for n := range i.Views {
 				i.Views[n].Reach = tt.reach
 			}
@@ -313,7 +313,7 @@ func TestAReplicaMovesOnlyWhereThatIsSafe(t *testing.T) {
 		v := b.verdict()
 		moves := len(v.Repairs) == 1 && v.Repairs[0].Source == at("c")
 		if moves != (want == "") || !slices.ContainsFunc(v.Findings, func(f model.Finding) bool {
-			return f.Instance == at("d") && strings.Contains(f.Message, want)
+			return f.Server == at("d") && strings.Contains(f.Message, want)
 		}) {
 			t.Errorf("%q: the repairs are %v, and the findings %v", want, v.Repairs, v.Findings)
 		}
@@ -325,7 +325,7 @@ func TestAReplicaThatKeepsConnectingToAMemberIsRestarted(t *testing.T) {
 	r := b.add("d")
 	r.ReadOnly, r.Sources = true, []topology.Source{{Addr: at("b"), IO: topology.ThreadConnecting,
 		SQL: topology.ThreadYes, Received: r.Executed, GTID: true}}
-	b.ActiveFindings = []model.ActiveFinding{{Code: b.verdict().Findings[0].Code, Instance: at("d")}}
+	b.ActiveFindings = []model.ActiveFinding{{Code: b.verdict().Findings[0].Code, Server: at("d")}}
 	if steps := b.verdict().Repairs; len(steps) != 1 || !steps[0].Reconnect {
 		t.Errorf("the repairs are %v", steps)
 	}
@@ -410,7 +410,7 @@ func (b *build) chosenByProxy() string {
 	route.Replication, route.Readers = group.Links(assess.Of(&b.Input), at("a")), []topology.Reader{{Addr: at("c")}}
 	votes := map[topology.Addr]topology.Vote{}
 	for _, l := range route.Replication {
-		i := b.Snapshot.Instance(l.Addr)
+		i := b.Snapshot.Server(l.Addr)
 		view := i.Views[0]
 		view.State = i.State
 		votes[l.Addr] = route.VoteOf(l, view)
@@ -425,7 +425,7 @@ func (b *build) chosenByProxy() string {
 func TestWhatAProxyChoosesWithoutALeader(t *testing.T) {
 	timesOut := func(times int) func(*build) {
 		return func(b *build) {
-			v := &b.Snapshot.Instance(at("a")).Views[0]
+			v := &b.Snapshot.Server(at("a")).Views[0]
 			v.Reach, v.Failures = topology.TimedOut, times
 		}
 	}

@@ -117,7 +117,7 @@ func (p *planner) accepts(chosen *assess.Server) bool {
 // keepsFailing says that a step on a server has failed three times in a row.
 func (p *planner) keepsFailing(a topology.Addr) bool {
 	return slices.ContainsFunc(p.StepAttempts, func(t model.RepairAttempt) bool {
-		return t.Instance == a && t.Count >= 3
+		return t.Server == a && t.Count >= 3
 	})
 }
 

@@ -57,7 +57,7 @@ func TestTheLastMemberBecomesTheWriterOnlyIfItWasInTheGroup(t *testing.T) {
 	split := func(kind string, changes ...func(*build)) *build {
 		return with(kind, append([]func(*build){view(5000, "a", "b"), view(100, "c"), recorded}, changes...)...)
 	}
-	newLeader := func(b *build) { b.Snapshot.Instance(at("a")).State, b.Snapshot.Instance(at("b")).State = nil, nil }
+	newLeader := func(b *build) { b.Snapshot.Server(at("a")).State, b.Snapshot.Server(at("b")).State = nil, nil }
 	const refused = "refused no_candidate"
 	for name, tt := range map[string]struct {
 		b    *build

@@ -99,7 +99,7 @@ func (k *check) data() (*reason.Reason, *model.Refusal) {
 		return reason.New(message), nil
 	}
 	return reason.New(message), k.refuse("last_copy",
-		"back up the instance, or verify that the primary has all rows. Then repeat "+
+		"back up the server, or verify that the primary has all rows. Then repeat "+
 			"the command with --allow-data-loss", "%s may have the only copy of some rows: %s", k.step.Target, why)
 }
 

@@ -35,7 +35,7 @@ func TestEveryEffectOfAnActHasARule(t *testing.T) {
 
 func TestARecoveryLeavesWhatAPersonHasStopped(t *testing.T) {
 	const yes, no = topology.ThreadYes, topology.ThreadNo
-	until := func(_ *scene.Builder, i *topology.Instance) { scene.Source(i).HasUntil = true }
+	until := func(_ *scene.Builder, i *topology.Server) { scene.Source(i).HasUntil = true }
 	for name, tt := range map[string]struct {
 		c        scene.Option
 		isNeeded bool // commits need c

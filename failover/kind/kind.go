@@ -33,7 +33,7 @@ type Kind struct {
 	DescribeCancel func(*assess.Cluster) (effect string, ends bool)
 	// Links returns the servers that the route to a writer lists.
 	Links func(c *assess.Cluster, writer topology.Addr) []topology.ListedServer
-	// OperatorsPrimary returns the instance for which `remora proxy open` has a lasting effect.
+	// OperatorsPrimary returns the server for which `remora proxy open` has a lasting effect.
 	OperatorsPrimary func(*assess.Cluster) topology.Addr
 	// NeedsReports says that a new leader must first hear what has happened without one.
 	NeedsReports func(*assess.Cluster) bool

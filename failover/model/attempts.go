@@ -12,8 +12,8 @@ import (
 type RepairAttempt struct {
 	// Step describes the repair.
 	Step string `json:"step"`
-	// Instance is the address of the repaired server.
-	Instance topology.Addr `json:"instance"`
+	// Server is the address of the repaired server.
+	Server topology.Addr `json:"server"`
 	// Count is the number of attempts.
 	Count int `json:"count"`
 	// First is the time of the first attempt.
@@ -52,9 +52,9 @@ func (e *FinalError) Unwrap() error { return e.Err }
 // knows.
 type ActiveFinding struct {
 	// Code is the code of the finding.
-	Code     Code          `json:"code"`
-	Instance topology.Addr `json:"instance,omitempty"`
-	// TextKey is the sentence without numbers. It identifies a finding without an instance, because
+	Code   Code          `json:"code"`
+	Server topology.Addr `json:"server,omitempty"`
+	// TextKey is the sentence without numbers. It identifies a finding without a server, because
 	// it names the sidecar or proxy.
 	TextKey string `json:"text_key,omitempty"`
 	// Since is when the leader first saw the finding.
@@ -76,7 +76,7 @@ type ObservedWriter struct {
 // Failed says that the attempt exists and ended with an error.
 func (t *RepairAttempt) Failed() bool { return t != nil && t.Error != "" }
 
-// RetriesForever are repairs that are repeated without limit: they make instances read-only, and
+// RetriesForever are repairs that are repeated without limit: they make servers read-only, and
 // release blocked writes that must not wait.
 func (s Step) RetriesForever() bool {
 	disablesSemiSync := s.Kind == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})

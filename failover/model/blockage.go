@@ -12,7 +12,7 @@ import (
 // Blockage is what the leader has found in the process list of a server whose writes hang, or whose
 // applier is behind. It contains names of tables and accounts, but no values.
 type Blockage struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// At is the time of the reading.
 	At time.Time `json:"at"`
 	// Statement is the first word of the statement that waits or takes long, such as DELETE.
@@ -46,9 +46,9 @@ type ServerSession struct {
 // Cause returns the statement about the cause of a wait for a lock.
 func (b *Blockage) Cause() Cause {
 	if b.Holder != nil && b.Holder.ChangesSchema && b.IsProven {
-		return CauseOn(b.Instance, topology.CauseSchemaChange, b.At)
+		return CauseOn(b.Server, topology.CauseSchemaChange, b.At)
 	}
-	return CauseOn(b.Instance, topology.CauseLock, b.At)
+	return CauseOn(b.Server, topology.CauseLock, b.At)
 }
 
 // DescribeLock returns sentences about the lock for which `waiter` waits.

@@ -32,7 +32,7 @@ func (s *SeenCommits) Note(snapshot *topology.Snapshot, h *Heartbeats) {
 	if h.Primary == s.Primary && !h.CommittedAt.IsZero() {
 		s.add(h.CommittedAt, h.CommittedAt)
 	}
-	i := snapshot.Instance(s.Primary)
+	i := snapshot.Server(s.Primary)
 	if !i.Fresh() || !i.State.Writable() || !i.ReadAt.After(s.readAt) {
 		return
 	}

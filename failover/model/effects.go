@@ -103,14 +103,14 @@ type ManualSettings struct {
 
 // ServerSettings are the [ManualSettings] of one server.
 type ServerSettings struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Settings are those from before the recovery.
 	Settings ManualSettings `json:"settings"`
 }
 
 // SettingsOf returns what a person had set on a server when the recovery began.
 func (i *Intent) SettingsOf(a topology.Addr) ManualSettings {
-	if n := slices.IndexFunc(i.Settings, func(s ServerSettings) bool { return s.Instance == a }); n >= 0 {
+	if n := slices.IndexFunc(i.Settings, func(s ServerSettings) bool { return s.Server == a }); n >= 0 {
 		return i.Settings[n].Settings
 	}
 	return ManualSettings{}

@@ -53,7 +53,7 @@ type Stall struct {
 
 // ReplicaHeartbeat is the last measurement of one replica.
 type ReplicaHeartbeat struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// At is the time of the measurement.
 	At time.Time `json:"at"`
 	// BootID is the run of the replica at that time.

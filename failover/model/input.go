@@ -34,7 +34,7 @@ type Input struct {
 	NextID string `json:"next_id,omitempty"`
 	// Request is the current request of an operator.
 	Request *Request `json:"request,omitempty"`
-	// Downtime lists the instances that are in downtime.
+	// Downtime lists the servers that are in downtime.
 	Downtime []Downtime `json:"downtime,omitempty"`
 	// Paused is the pause of the cluster or of the fleet; nil: none. It may have ended.
 	Paused *Paused `json:"paused,omitempty"`
@@ -62,7 +62,7 @@ type Input struct {
 	// Claims are the transactions of replicas that the leader has not found on the primary yet.
 	Claims    []Claim   `json:"claims,omitempty"`
 	FirstSeen FirstSeen `json:"first_seen,omitzero"`
-	// ServerTests are the results of the leader's last tests on the instances.
+	// ServerTests are the results of the leader's last tests on the servers.
 	ServerTests []ServerTest `json:"server_tests,omitempty"`
 	Heartbeats  Heartbeats   `json:"heartbeats,omitzero"`
 	// BlockingHooks are the hooks that can stop a failover.
@@ -73,14 +73,14 @@ type Input struct {
 	HasAllowList bool `json:"has_allow_list,omitempty"`
 	// Losses are the recoveries that may have lost transactions and that nobody has acknowledged.
 	Losses []Recovery `json:"losses,omitempty"`
-	// Foreign are the instances of other clusters that replicate from this one, or from which this
+	// Foreign are the servers of other clusters that replicate from this one, or from which this
 	// one replicates.
 	Foreign []topology.Addr `json:"foreign,omitempty"`
-	// Promotable are the instances that every route lists which a proxy may still hold.
+	// Promotable are the servers that every route lists which a proxy may still hold.
 	Promotable []topology.Addr `json:"promotable,omitempty"`
-	// EverListed are the instances that any of these routes lists.
+	// EverListed are the servers that any of these routes lists.
 	EverListed []topology.Addr `json:"ever_listed,omitempty"`
-	// Untrusted are the instances that get no password, because the leader's file does not list them.
+	// Untrusted are the servers that get no password, because the leader's file does not list them.
 	Untrusted []topology.Addr `json:"untrusted,omitempty"`
 	// Properties are the tags and the other stored properties. Policy.Servers already includes them.
 	Properties []policy.Properties `json:"properties,omitempty"`
@@ -93,21 +93,21 @@ type Input struct {
 	PendingStatements []PendingStatement `json:"pending_statements,omitempty"`
 }
 
-// FailedQuery says why the queries of the policy have failed on an instance.
+// FailedQuery says why the queries of the policy have failed on a server.
 type FailedQuery struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Error describes the failure.
 	Error string `json:"error"`
 }
 
-// Downtime is a period in which an instance causes no automatic failover.
+// Downtime is a period in which a server causes no automatic failover.
 type Downtime struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Until is the end of the downtime. A drain has none.
 	Until  time.Time `json:"until,omitzero"`
 	Reason string    `json:"reason,omitempty"`
 	By     string    `json:"by,omitempty"`
-	// Operation is the ID of the operation that has drained the instance.
+	// Operation is the ID of the operation that has drained the server.
 	Operation string `json:"operation,omitempty"`
 	// WasStopped says that a person had stopped replication before the drain.
 	WasStopped bool `json:"was_stopped,omitempty"`
@@ -130,8 +130,8 @@ type Finding struct {
 	// Situation is set if Code is one of orchestrator's variants of a problem. It is the code of that
 	// problem, and stays the same while the variant changes.
 	Situation Code          `json:"situation,omitempty"`
-	Instance  topology.Addr `json:"instance,omitempty"`
-	// Node is set instead of Instance for a sidecar or its proxy.
+	Server    topology.Addr `json:"server,omitempty"`
+	// Node is set instead of Server for a sidecar or its proxy.
 	Node string `json:"node,omitempty"`
 	// Priority is 1 for the most urgent findings.
 	Priority int `json:"priority"`
@@ -156,13 +156,13 @@ type Finding struct {
 }
 
 // Subject returns the server or node that the finding is about; empty: the cluster.
-func (x *Finding) Subject() string { return cmp.Or(string(x.Instance), x.Node) }
+func (x *Finding) Subject() string { return cmp.Or(string(x.Server), x.Node) }
 
 // Refusal is a reason why Remora does not do something.
 type Refusal struct {
 	// Rule is the code of the rule, such as "anti_flap".
 	Rule string `json:"rule"`
-	// Subject is the instance that the refusal concerns.
+	// Subject is the server that the refusal concerns.
 	Subject topology.Addr `json:"subject,omitempty"`
 	// Title is a summary of at most twelve words.
 	Title string `json:"title"`
@@ -184,10 +184,10 @@ type Refusal struct {
 
 func (r Refusal) String() string { return r.Message + "; " + r.Remedy }
 
-// Candidate says whether an instance can become the primary.
+// Candidate says whether a server can become the primary.
 type Candidate struct {
 	Addr topology.Addr `json:"addr"`
-	// Eligible says that the instance can be promoted.
+	// Eligible says that the server can be promoted.
 	Eligible bool `json:"eligible"`
 	// Refusals are the reasons why it cannot be promoted.
 	Refusals []Refusal `json:"refusals,omitempty"`
@@ -281,7 +281,7 @@ const ClockTolerance = time.Minute
 // readings prove nothing until that is over. A server that cannot be read is no special case, so
 // nobody waits longer for a frozen server.
 type PendingStatement struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Until is when that was over: a later reading counts. Zero: it is not over.
 	Until time.Time `json:"until,omitzero"`
 }
@@ -306,7 +306,7 @@ const (
 // Claim is a set of transactions that a replica has executed and that claim to be from the primary.
 // No reading of the primary has had them so far, usually because the replica was read later.
 type Claim struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Set contains the GTIDs of the transactions.
 	Set gtid.Set `json:"set"`
 	// Since is the time of the replica's reading.

@@ -40,7 +40,7 @@ type Intent struct {
 	Kind Kind `json:"kind"`
 	// From is the old primary.
 	From topology.Addr `json:"from"`
-	// To is the instance to promote.
+	// To is the server to promote.
 	To topology.Addr `json:"to"`
 	// Reason says in a sentence why the recovery started.
 	Reason string `json:"reason"`
@@ -53,7 +53,7 @@ type Intent struct {
 	By     string `json:"by,omitempty"`
 	// Overridden are the codes of the rules that an operator has overridden.
 	Overridden []string `json:"overridden,omitempty"`
-	// Chosen says that an operator named To. No other instance replaces it; one with more
+	// Chosen says that an operator named To. No other server replaces it; one with more
 	// transactions becomes its donor.
 	Chosen bool `json:"chosen,omitempty"`
 	// ByHand says that an operator or the proxies chose To while there was no leader. Nobody knows for
@@ -75,7 +75,7 @@ type Intent struct {
 	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
 	// Strangers are the replicas of From that are not members of the cluster. They keep their source.
 	Strangers Strangers `json:"strangers,omitzero"`
-	// LackingErrant are the instances that may never receive the errant transactions of To. They
+	// LackingErrant are the servers that may never receive the errant transactions of To. They
 	// count as incomplete once the route is committed.
 	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`
 	// Positions says that the replicas use file and offset instead of GTID. Anchor is the position at

@@ -16,9 +16,9 @@ import (
 type LostPart struct {
 	// Message describes the fact.
 	Message string `json:"message"`
-	// Instance is the server whose readings the part is based on. It is omitted if no later reading
+	// Server is the server whose readings the part is based on. It is omitted if no later reading
 	// can correct the part.
-	Instance topology.Addr `json:"instance,omitempty"`
+	Server topology.Addr `json:"server,omitempty"`
 	// Set contains the GTIDs of the transactions, as far as they are known.
 	Set gtid.Set `json:"set,omitzero"`
 	// Precision says how well Set describes the transactions.
@@ -108,7 +108,7 @@ func (r *Recovery) Notice(cluster string) LossNotice {
 		what = "the writes of at most " + phrase.Duration(r.Lost[0].Within.D())
 	}
 	x.Message = fmt.Sprintf("Cluster %s may have lost %s in %s %s.", cluster, what, in.Kind, in.ID)
-	if slices.ContainsFunc(r.Lost, func(part LostPart) bool { return part.Instance != "" && part.Instance == in.From }) {
+	if slices.ContainsFunc(r.Lost, func(part LostPart) bool { return part.Server != "" && part.Server == in.From }) {
 		x.Message += fmt.Sprintf(" Remora checks that when %s returns.", in.From)
 	}
 	return x
@@ -177,7 +177,7 @@ func (i *Intent) isDurable() bool { return i.Durability == policy.SemiSync && !i
 // Comparison is what Remora has found on the old primary of a recovery after its return.
 type Comparison struct {
 	Recovery string        `json:"recovery"`
-	Instance topology.Addr `json:"instance"`
+	Server   topology.Addr `json:"server"`
 	// Extra is everything that only the old primary had, including heartbeats.
 	Extra gtid.Set `json:"extra,omitzero"`
 	// Lost describes the part of Extra that changes data, or may do so.
@@ -190,10 +190,10 @@ type Comparison struct {
 func (r Recovery) Corrected(x Comparison) Recovery {
 	var parts []LostPart
 	for _, part := range r.Lost {
-		isReplaced := (x.IsComplete && part.Instance == x.Instance) || (!part.Set.Empty() && x.Extra.Contains(part.Set))
+		isReplaced := (x.IsComplete && part.Server == x.Server) || (!part.Set.Empty() && x.Extra.Contains(part.Set))
 		part.Set = part.Set.Subtract(x.Extra)
-		if part.Instance == x.Instance {
-			part.Instance, part.Message = "", part.Message+". It has returned, but may itself have lost its last commits"
+		if part.Server == x.Server {
+			part.Server, part.Message = "", part.Message+". It has returned, but may itself have lost its last commits"
 		}
 		if !isReplaced {
 			parts = append(parts, part)

@@ -11,7 +11,7 @@ import (
 )
 
 func lostPart(instance, set string, c model.Precision) model.LostPart {
-	return model.LostPart{Message: "part", Instance: scene.At(instance), Set: gtid.MustParse(set), Precision: c}
+	return model.LostPart{Message: "part", Server: scene.At(instance), Set: gtid.MustParse(set), Precision: c}
 }
 
 // A loss is the union of its parts, and a comparison with the old primary corrects it.
@@ -22,14 +22,14 @@ func TestALossIsASetWithACertainty(t *testing.T) {
 		unread    = lostPart("a", "", model.LossPossible)
 		onReplica = lostPart("c", "0-1-(101..102)", model.LossEstimated)
 		rows      = model.LostPart{Precision: model.LossPossible}
-		unacked   = model.LostPart{Instance: scene.At("a"), Set: read.Set, IsUnacknowledged: true}
+		unacked   = model.LostPart{Server: scene.At("a"), Set: read.Set, IsUnacknowledged: true}
 		saved     = []model.LostPart{{Set: gtid.MustParse("0-1-(102..106)"), Precision: model.LossExact}}
 		extra     = gtid.MustParse("0-1-(101..106)")
-		returned  = &model.Comparison{Instance: scene.At("a"), Extra: extra, Lost: saved, IsComplete: true}
-		twice     = &model.Comparison{Instance: scene.At("a"), Extra: extra, Lost: slices.Concat(saved, saved),
+		returned  = &model.Comparison{Server: scene.At("a"), Extra: extra, Lost: saved, IsComplete: true}
+		twice     = &model.Comparison{Server: scene.At("a"), Extra: extra, Lost: slices.Concat(saved, saved),
 			IsComplete: true}
-		unsynced = &model.Comparison{Instance: scene.At("a"), Extra: extra, Lost: saved}
-		clean    = &model.Comparison{Instance: scene.At("a"), IsComplete: true}
+		unsynced = &model.Comparison{Server: scene.At("a"), Extra: extra, Lost: saved}
+		clean    = &model.Comparison{Server: scene.At("a"), IsComplete: true}
 	)
 	type parts = []model.LostPart
 	for name, tc := range map[string]struct {

@@ -11,7 +11,7 @@ import (
 // Move is an operator's change of one replica. It never changes the primary, pauses no writes, and
 // delays no failover.
 type Move struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Action is what to do with the replica.
 	Action MoveAction `json:"action"`
 	// Source is the new source, for the action relocate. For attach it is optional.
@@ -36,8 +36,8 @@ const MaxMoves = 200
 // Validate returns an error if the fields of a move do not fit together.
 func (m Move) Validate() error {
 	switch {
-	case m.Instance == "":
-		return errors.New("the request must specify an instance (host:port)")
+	case m.Server == "":
+		return errors.New("the request must specify a server (host:port)")
 	case !slices.Contains([]MoveAction{MoveRelocate, MoveStart, MoveStop, MoveDetach, MoveAttach}, m.Action):
 		return fmt.Errorf("invalid action %.20q; expected relocate, start, stop, detach or attach", m.Action)
 	case m.Action == MoveRelocate && m.Source == "":
@@ -51,9 +51,9 @@ func (m Move) Validate() error {
 // String says what the move does: "relocate c:3306 below b:3306".
 func (m Move) String() string {
 	if m.Source == "" {
-		return fmt.Sprintf("%s %s", m.Action, m.Instance)
+		return fmt.Sprintf("%s %s", m.Action, m.Server)
 	}
-	return fmt.Sprintf("%s %s below %s", m.Action, m.Instance, m.Source)
+	return fmt.Sprintf("%s %s below %s", m.Action, m.Server, m.Source)
 }
 
 // CurrentMove returns the move on which the operation works or has stopped; nil if there is none.
@@ -85,5 +85,5 @@ type ManualState struct {
 	By     string        `json:"by,omitempty"`
 }
 
-// IsHold says that the instance must not replicate.
+// IsHold says that the server must not replicate.
 func (m ManualState) IsHold() bool { return m.Action == MoveStop || m.Action == MoveDetach }

@@ -78,9 +78,9 @@ func (p Phase) DependsOnLeader() bool {
 type Order struct {
 	// Kind is the kind of operation. In a request, the route determines it.
 	Kind OperationKind `json:"kind,omitempty"`
-	// Instance is the server to add, rejoin, drain or undrain.
-	Instance topology.Addr `json:"instance,omitempty"`
-	// Clone replaces all data of Instance with a copy (add, rejoin).
+	// Server is the server to add, rejoin, drain or undrain.
+	Server topology.Addr `json:"server,omitempty"`
+	// Clone replaces all data of Server with a copy (add, rejoin).
 	Clone bool `json:"clone,omitempty"`
 	// Donor is the server to copy. If it is empty, Remora chooses one.
 	Donor topology.Addr `json:"donor,omitempty"`
@@ -162,7 +162,7 @@ type Operation struct {
 
 // Task is the part of an operation that concerns one server.
 type Task struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Phase is waiting, switching, draining, command, copying, reverting, starting, attaching,
 	// moving, catching_up or done.
 	Phase Phase `json:"phase"`
@@ -221,7 +221,7 @@ type OperationChange struct {
 
 // NewTopServer is the server of a standby that a rebuild has copied from the upstream.
 type NewTopServer struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Dropped are the transactions that the servers of the site had, and that the copy lacks.
 	Dropped gtid.Set `json:"dropped,omitzero"`
 	// Unchecked are the servers whose data could not be compared with the upstream.
@@ -232,7 +232,7 @@ type NewTopServer struct {
 func (o *Operation) String() string {
 	switch o.Kind {
 	case AddServer:
-		return fmt.Sprintf("the addition of %s", o.Instance)
+		return fmt.Sprintf("the addition of %s", o.Server)
 	case RollingRestart:
 		return cmp.Or(phrase.When(o.Series != "", "the rolling upgrade to %s", o.Series), "the rolling restart")
 	case MoveReplicas:
@@ -243,7 +243,7 @@ func (o *Operation) String() string {
 	case SiteSwitch, SiteTakeover, SiteRejoin, SiteRebuild:
 		return "the " + strings.ReplaceAll(string(o.Kind), "_", " ")
 	default:
-		return fmt.Sprintf("the %s of %s", o.Kind, o.Instance)
+		return fmt.Sprintf("the %s of %s", o.Kind, o.Server)
 	}
 }
 
@@ -289,7 +289,7 @@ func (o *Operation) Uses(a topology.Addr) bool {
 	}
 	t := cmp.Or(o.Current(), &Task{})
 	isDonor := t.Phase == PhaseCopying && t.Donor == a
-	return o.Instance == a || t.Instance == a || isDonor
+	return o.Server == a || t.Server == a || isDonor
 }
 
 // NeedsAdmin says that the operation runs a command of the configuration file, or sends a password
@@ -311,7 +311,7 @@ func (o *Operation) IsRejoining() bool {
 // a rebuild all count from when the first one is the top server.
 func (o *Operation) Replaces() (list []topology.Addr) {
 	if o.IsRejoining() {
-		return []topology.Addr{o.Instance}
+		return []topology.Addr{o.Server}
 	}
 	if o.Kind != SiteRebuild || !o.IsOpen() {
 		return nil
@@ -320,7 +320,7 @@ func (o *Operation) Replaces() (list []topology.Addr) {
 		if t.Phase == PhaseCatchingUp || t.Phase == PhaseDone {
 			continue
 		}
-		list = append(list, t.Instance)
+		list = append(list, t.Server)
 		if n == 0 {
 			break
 		}
@@ -330,7 +330,7 @@ func (o *Operation) Replaces() (list []topology.Addr) {
 
 // Repeats says that the operation has the same purpose as another one.
 func (o *Operation) Repeats(other *Operation) bool {
-	return o.Instance == other.Instance && (o.Kind == other.Kind || (o.IsRejoin() && other.IsRejoin()))
+	return o.Server == other.Server && (o.Kind == other.Kind || (o.IsRejoin() && other.IsRejoin()))
 }
 
 // Operations are those of one cluster, the newest last.
@@ -363,7 +363,7 @@ func (l Operations) Conflict(o *Operation) *Operation {
 			continue // another operation may be waiting for this move, and each step is checked anyway
 		}
 		isSameWork := x.IsOpen() && o.Repeats(x)
-		usesServer := x.Uses(o.Instance) || x.Uses(t.Instance)
+		usesServer := x.Uses(o.Server) || x.Uses(t.Server)
 		usesDonor := t.Phase == PhaseCopying && x.Uses(t.Donor)
 		if isSameWork || usesServer || usesDonor {
 			return x
@@ -390,13 +390,13 @@ func (o *Operation) AwaitsNewAttempt() bool {
 
 // RejoinRequest returns the fields of an order that apply to a rejoin.
 func (o Order) RejoinRequest() RejoinRequest {
-	return RejoinRequest{Instance: o.Instance, Discard: o.Discard, Clone: o.Clone, AllowDataLoss: o.AllowDataLoss,
+	return RejoinRequest{Server: o.Server, Discard: o.Discard, Clone: o.Clone, AllowDataLoss: o.AllowDataLoss,
 		Restored: o.Restored, Donor: o.Donor, By: o.By}
 }
 
 // Order returns the order that begins the rejoin.
 func (r RejoinRequest) Order() Order {
-	return Order{Kind: RejoinServer, Instance: r.Instance, Discard: r.Discard, Clone: r.Clone,
+	return Order{Kind: RejoinServer, Server: r.Server, Discard: r.Discard, Clone: r.Clone,
 		AllowDataLoss: r.AllowDataLoss, Restored: r.Restored, Donor: r.Donor, By: r.By}
 }
 

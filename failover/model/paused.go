@@ -126,9 +126,9 @@ type ManagePlan struct {
 	Warnings []string `json:"warnings"`
 }
 
-// ManageChange is one change in a proxy or on an instance.
+// ManageChange is one change in a proxy or on a server.
 type ManageChange struct {
-	// Node is the sidecar of the proxy, or the instance.
+	// Node is the sidecar of the proxy, or the server.
 	Node string `json:"node"`
 	// Description says what changes.
 	Description string `json:"description"`

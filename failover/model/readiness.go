@@ -28,7 +28,7 @@ type Readiness struct {
 	Level ReadinessLevel `json:"level"`
 	// Message is the level in words, with its main reason.
 	Message string `json:"message"`
-	// Target is the instance that would be promoted.
+	// Target is the server that would be promoted.
 	Target topology.Addr `json:"target,omitempty"`
 	// Obstacles are the reasons why a failover would not work.
 	Obstacles []Refusal `json:"obstacles,omitempty"`

@@ -193,7 +193,7 @@ func (l Records) WithAll(change func(*Record)) Records {
 func (l Records) Taints() (list []Taint) {
 	for n := range l {
 		for _, x := range l[n].Taints {
-			x.Instance = l[n].Addr // the server may have another address by now
+			x.Server = l[n].Addr // the server may have another address by now
 			list = append(list, x)
 		}
 	}
@@ -205,11 +205,11 @@ func (l Records) WithTaints(list []Taint) Records {
 	for _, x := range slices.Concat(l.Taints(), list) {
 		var own []Taint
 		for _, o := range list {
-			if l.Of(o.Instance).Addr == l.Of(x.Instance).Addr {
+			if l.Of(o.Server).Addr == l.Of(x.Server).Addr {
 				own = append(own, o)
 			}
 		}
-		l = l.With(x.Instance, func(r *Record) { r.Taints = own })
+		l = l.With(x.Server, func(r *Record) { r.Taints = own })
 	}
 	return l
 }
@@ -244,7 +244,7 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 		})
 	}
 	for _, s := range in.Settings { // the next reading shows which of them have changed
-		l = l.With(s.Instance, func(r *Record) { r.Held = s.Settings.Stopped })
+		l = l.With(s.Server, func(r *Record) { r.Held = s.Settings.Stopped })
 	}
 	if rec.Outcome == RolledBack && !in.SettingsOf(in.To).AllowsAdminWrites {
 		l = l.With(in.To, func(r *Record) { r.NeedsSuperReadOnly = true })

@@ -12,7 +12,7 @@ import (
 
 // Rescued describes a file in which a sidecar has saved errant transactions as SQL.
 type Rescued struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Set contains the GTIDs of the transactions.
 	Set gtid.Set `json:"set"`
 	// Node is the sidecar that has the file.
@@ -40,7 +40,7 @@ type Rescued struct {
 	Data gtid.Set `json:"data,omitzero"`
 	// IsCopy says that an earlier file has the same transactions.
 	IsCopy bool `json:"is_copy,omitempty"`
-	// Obsolete says that the instance no longer has these transactions. It may use their GTIDs again.
+	// Obsolete says that the server no longer has these transactions. It may use their GTIDs again.
 	Obsolete bool `json:"obsolete,omitempty"`
 }
 
@@ -94,8 +94,8 @@ const (
 	SavedUnknown   SavedResult = "unknown"
 )
 
-// Cloning says that Remora is replacing the data of an instance. The old data are deleted first. So
-// the instance counts as empty until the clone has finished, even if it reports GTIDs.
+// Cloning says that Remora is replacing the data of a server. The old data are deleted first. So
+// the server counts as empty until the clone has finished, even if it reports GTIDs.
 type Cloning struct {
 	// Donor is the server from which the data is copied.
 	Donor topology.Addr `json:"donor"`
@@ -106,7 +106,7 @@ type Cloning struct {
 	AwaitsOperator bool `json:"awaits_operator,omitempty"`
 	// IsOutdated says that no copy has begun. A rebuild of the site has given up the data.
 	IsOutdated bool `json:"is_outdated,omitempty"`
-	// IsUnchecked says that the instance was unavailable when its site was rebuilt. It still has its
+	// IsUnchecked says that the server was unavailable when its site was rebuilt. It still has its
 	// old data, which may be the only copy of some rows.
 	IsUnchecked bool `json:"is_unchecked,omitempty"`
 }
@@ -114,18 +114,18 @@ type Cloning struct {
 // HasUncheckedData returns [Cloning.IsUnchecked]; x may be nil.
 func (x *Cloning) HasUncheckedData() bool { return x != nil && x.IsUnchecked }
 
-// RejoinRequest asks to make an instance a replica of the primary again.
+// RejoinRequest asks to make a server a replica of the primary again.
 type RejoinRequest struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Discard reverts the transactions that the primary lacks. Clone replaces all data.
 	Discard bool `json:"discard,omitempty"`
-	// Clone replaces all data of the instance with a copy of another server.
+	// Clone replaces all data of the server with a copy of another server.
 	Clone bool `json:"clone,omitempty"`
 	// AllowDataLoss continues if the discarded transactions could not be saved as SQL, or not all of
 	// them.
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 	// Restored confirms that the data are complete, because the operator has restored or checked
-	// them. It ends all taints about the instance, and accepts its present identity.
+	// them. It ends all taints about the server, and accepts its present identity.
 	Restored bool `json:"restored,omitempty"`
 	// Donor is the server to copy. If it is empty, Remora chooses one.
 	Donor topology.Addr `json:"donor,omitempty"`
@@ -142,6 +142,6 @@ func (r RejoinRequest) Ways() (n int) {
 	return n
 }
 
-// ErrDataGone is the error of a failed clone that has deleted the data of the instance, or may
+// ErrDataGone is the error of a failed clone that has deleted the data of the server, or may
 // have.
-var ErrDataGone = errors.New("the instance's data may have been deleted")
+var ErrDataGone = errors.New("the server's data may have been deleted")

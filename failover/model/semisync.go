@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// SemiSyncPlan contains the semi-sync settings for an instance.
+// SemiSyncPlan contains the semi-sync settings for a server.
 type SemiSyncPlan struct {
 	// Source enables semi-sync for the role of a source.
 	Source bool `json:"source"`

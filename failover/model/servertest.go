@@ -12,7 +12,7 @@ import (
 // ServerTest is the result of the leader's tests with new sessions of what a recovery needs. The
 // connection for readings may be days old, and does not notice a changed password.
 type ServerTest struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// At is the time of the test.
 	At time.Time `json:"at"`
 	// Login is the reason why the server refuses a login of Remora's account. Empty: it accepts the
@@ -31,7 +31,7 @@ type ServerTest struct {
 	Untested string `json:"untested,omitempty"`
 	// GetsNoPassword says that the file of the leader does not allow the server to receive passwords.
 	GetsNoPassword bool `json:"gets_no_password,omitempty"`
-	// Write is the reason why writes would fail although the instance is not read-only: a lock.
+	// Write is the reason why writes would fail although the server is not read-only: a lock.
 	Write string `json:"write,omitempty"`
 	// LockHolder is a session of another account that has the named lock of the leader.
 	LockHolder *ServerSession `json:"lock_holder,omitempty"`

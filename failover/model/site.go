@@ -106,7 +106,7 @@ func (t *Takeover) isTooLarge() bool {
 	size := len(t.From) + len(t.To)
 	for _, x := range t.Lost {
 		const overhead, longestEscape = 100, 6 // in JSON
-		size += overhead + len(x.Set.String()) + longestEscape*(len(x.Message)+len(x.Instance)+len(x.Precision))
+		size += overhead + len(x.Set.String()) + longestEscape*(len(x.Message)+len(x.Server)+len(x.Precision))
 	}
 	return size > largest
 }

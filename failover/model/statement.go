@@ -23,8 +23,8 @@ type Cause struct {
 	Kind topology.CauseKind `json:"kind"`
 	// Certainty is known, possible or unknown.
 	Certainty Certainty     `json:"certainty"`
-	Instance  topology.Addr `json:"instance,omitempty"`
-	// Node is set instead of Instance for a sidecar or its proxy.
+	Server    topology.Addr `json:"server,omitempty"`
+	// Node is set instead of Server for a sidecar or its proxy.
 	Node string `json:"node,omitempty"`
 	// SeenAt is the time of the evidence.
 	SeenAt time.Time `json:"seen_at,omitzero"`
@@ -35,9 +35,9 @@ type Cause struct {
 // CauseOn returns a cause that was observed on a server. It is known unless its kind is unknown.
 func CauseOn(a topology.Addr, kind topology.CauseKind, seenAt time.Time) Cause {
 	if kind == "" || kind == topology.CauseUnknown {
-		return Cause{Kind: topology.CauseUnknown, Certainty: CertaintyUnknown, Instance: a, SeenAt: seenAt}
+		return Cause{Kind: topology.CauseUnknown, Certainty: CertaintyUnknown, Server: a, SeenAt: seenAt}
 	}
-	return Cause{Kind: kind, Certainty: CertaintyKnown, Instance: a, SeenAt: seenAt}
+	return Cause{Kind: kind, Certainty: CertaintyKnown, Server: a, SeenAt: seenAt}
 }
 
 // CauseAt is [CauseOn] for a sidecar or its proxy.

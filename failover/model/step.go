@@ -15,7 +15,7 @@ import (
 type Step struct {
 	// Kind is what the step does.
 	Kind StepKind `json:"kind"`
-	// Target is the instance that the step changes.
+	// Target is the server that the step changes.
 	Target topology.Addr `json:"target,omitempty"`
 	// Source is the new source for Repoint, and the old primary for Locate. For StopReceiving it is
 	// the old source, by the name that Target uses.

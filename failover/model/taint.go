@@ -9,22 +9,22 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// Taint says that an instance may lack rows of a primary, which its GTIDs do not show. For
+// Taint says that a server may lack rows of a primary, which its GTIDs do not show. For
 // example, the history of the primary became shorter, so that replicas skip new transactions with
 // known numbers, or the primary stopped logging.
 type Taint struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Primary is the server whose rows may be missing. It is empty once that server has been cloned
 	// or forgotten.
 	Primary topology.Addr `json:"primary,omitempty"`
-	// FoundOn is the server that Reason describes, if Instance and Primary no longer name it.
+	// FoundOn is the server that Reason describes, if Server and Primary no longer name it.
 	FoundOn topology.Addr `json:"found_on,omitempty"`
 	// Since is when Remora recorded this.
 	Since time.Time `json:"since"`
 	// Reason says how Remora found it.
 	Reason TaintReason `json:"reason"`
 	// Lost makes the taint a suspicion: the primary has forgotten these GTIDs without a restart, so it
-	// still has their rows. Heartbeats show whether the instance skips transactions because of that.
+	// still has their rows. Heartbeats show whether the server skips transactions because of that.
 	Lost gtid.Set `json:"lost,omitzero"`
 	// IsEnded says that the data have been replaced, or were found to be complete. The entry stays as
 	// long as the cause is visible.
@@ -35,44 +35,44 @@ type Taint struct {
 func (x *Taint) Origin() topology.Addr {
 	switch x.Reason {
 	case OwnTransactionsSkipped, LogWasTruncated, SourceWasFiltered, HeartbeatsMissing, GTIDWasClaimed:
-		return cmp.Or(x.FoundOn, x.Instance)
+		return cmp.Or(x.FoundOn, x.Server)
 	default:
 		return cmp.Or(x.FoundOn, x.Primary)
 	}
 }
 
-// Affects says that, by the list, an instance lacks the same rows as the instance of this record.
+// Affects says that, by the list, a server lacks the same rows as the server of this record.
 func (x *Taint) Affects(list []Taint, a topology.Addr) bool {
 	return slices.ContainsFunc(list, func(o Taint) bool {
 		hasSameCause := o.Primary == x.Primary && o.Reason == x.Reason && o.Origin() == x.Origin()
-		return o.Instance == a && !o.IsEnded && hasSameCause
+		return o.Server == a && !o.IsEnded && hasSameCause
 	})
 }
 
-// RowsLacking returns the records by which instance `a` may lack rows that `b` has.
+// RowsLacking returns the records by which server `a` may lack rows that `b` has.
 func RowsLacking(list []Taint, a, b topology.Addr) (lacking []Taint) {
 	for _, x := range list {
-		if x.Instance == a && !x.IsEnded && !x.Affects(list, b) {
+		if x.Server == a && !x.IsEnded && !x.Affects(list, b) {
 			lacking = append(lacking, x)
 		}
 	}
 	return lacking
 }
 
-// AfterCopy returns a new list in which instance `a` has exactly the rows of `source`.
+// AfterCopy returns a new list in which server `a` has exactly the rows of `source`.
 func AfterCopy(list []Taint, a, source topology.Addr) []Taint {
 	after := slices.Clone(list)
 	for n, x := range list {
-		after[n].IsEnded = x.IsEnded || (x.Instance == a && !x.Affects(list, source))
+		after[n].IsEnded = x.IsEnded || (x.Server == a && !x.Affects(list, source))
 	}
 	for _, x := range RowsLacking(list, source, a) {
-		x.Instance, x.FoundOn = a, x.Origin()
+		x.Server, x.FoundOn = a, x.Origin()
 		after = append(after, x)
 	}
 	return after
 }
 
-// TaintReason says why an instance may lack rows.
+// TaintReason says why a server may lack rows.
 type TaintReason string
 
 // The reasons.

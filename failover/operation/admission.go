@@ -15,7 +15,7 @@ import (
 // repairs do the rest. The assessment must contain the server, see [WithNewServer].
 func PlanAdmission(c *assess.Cluster, order model.Order, now time.Time) (model.Operation, *model.Refusal) {
 	op := model.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: model.OperationRunning, StartedAt: now,
-		Tasks: []model.Task{{Instance: order.Instance, Phase: model.PhaseCatchingUp, Since: now}}}
+		Tasks: []model.Task{{Server: order.Server, Phase: model.PhaseCatchingUp, Since: now}}}
 	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
 	if other := c.Operations.Conflict(&op); other != nil {
 		return op, refuseConflict(other)
@@ -23,7 +23,7 @@ func PlanAdmission(c *assess.Cluster, order model.Order, now time.Time) (model.O
 	if no := cmp.Or(c.Activity().RefuseInactive(), refuseAdmission(c, &op)); no != nil {
 		return op, no
 	}
-	i := c.Server(op.Instance)
+	i := c.Server(op.Server)
 	if i.Writable() {
 		op.Warnings = append(op.Warnings, fmt.Sprintf("Remora will set %s read-only, so writes to it will fail.", i.Addr))
 	}
@@ -36,7 +36,7 @@ func PlanAdmission(c *assess.Cluster, order model.Order, now time.Time) (model.O
 
 // refuseAdmission judges by the reading of the server, because a replica can report any address.
 func refuseAdmission(c *assess.Cluster, op *model.Operation) *model.Refusal {
-	a, i := op.Instance, c.Server(op.Instance)
+	a, i := op.Server, c.Server(op.Server)
 	if !c.Primary.Fresh() || c.Intent != nil {
 		return refuse("primary", a, "wait until `remora status` shows a healthy primary", "the primary is unavailable")
 	}

@@ -30,7 +30,7 @@ func After(op model.Operation, steps []model.StepResult, failure string, now tim
 		return op
 	case failure != "" && hasOnlyTriedToSave(&op, steps):
 		op = failed(op, "the extra transactions were not saved: "+failure)
-		op.Remedy = "to continue without saving the transactions, back up the instance, and repeat the command with " +
+		op.Remedy = "to continue without saving the transactions, back up the server, and repeat the command with " +
 			"--allow-data-loss"
 		return op
 	case failure != "":
@@ -64,21 +64,21 @@ func hasOnlyTriedToSave(op *model.Operation, steps []model.StepResult) bool {
 func Reject(op model.Operation, no model.Refusal) model.OperationChange {
 	op.State, op.Message = model.OperationFailed, no.Message
 	op.Remedy = no.Remedy + ". Then run `remora server add` again"
-	return model.OperationChange{Operation: op, Forget: op.Instance}
+	return model.OperationChange{Operation: op, Forget: op.Server}
 }
 
 func describeWork(op *model.Operation) string {
 	switch t := op.Current(); t.Phase {
 	case model.PhaseCommand:
-		return fmt.Sprintf("the command %q for %s", op.Command, t.Instance)
+		return fmt.Sprintf("the command %q for %s", op.Command, t.Server)
 	case model.PhaseCopying:
-		return fmt.Sprintf("the copy from %s to %s", t.Donor, t.Instance)
+		return fmt.Sprintf("the copy from %s to %s", t.Donor, t.Server)
 	case model.PhaseReverting:
-		return fmt.Sprintf("reverting the transactions on %s", t.Instance)
+		return fmt.Sprintf("reverting the transactions on %s", t.Server)
 	case model.PhaseSwitching:
 		return "the switchover"
 	default:
-		return fmt.Sprintf("starting replication on %s", t.Instance)
+		return fmt.Sprintf("starting replication on %s", t.Server)
 	}
 }
 
@@ -88,10 +88,10 @@ func failed(op model.Operation, why string) model.Operation {
 	switch t := op.Current(); t.Phase {
 	case model.PhaseCommand:
 		op.Remedy = fmt.Sprintf("make sure that the command has ended, and check %s, which stays drained. If the "+
-			"command has done its work, %s. To run it again, add --repeat", t.Instance, resumeCommand(&op))
+			"command has done its work, %s. To run it again, add --repeat", t.Server, resumeCommand(&op))
 	case model.PhaseCopying:
 		op.Remedy = fmt.Sprintf("correct the cause. Make sure that %s runs, and that no copy is running there. To copy "+
-			"again, %s", t.Instance, resumeCommand(&op))
+			"again, %s", t.Server, resumeCommand(&op))
 	default:
 		op.Remedy = "correct the cause. Then " + resumeCommand(&op)
 	}
@@ -139,9 +139,9 @@ func Control(c *assess.Cluster, op model.Operation, signal Signal, by string, no
 func cancelled(c *assess.Cluster, op model.Operation, why string) model.Operation {
 	op.State, op.Message, op.Remedy = model.OperationCancelled, why, ""
 	t := cmp.Or(op.Current(), &model.Task{})
-	if d := c.Downtime(t.Instance); d != nil && d.IsDrain() {
-		op.Remedy = fmt.Sprintf("%s is still drained; run `remora server undrain %s %s`", t.Instance, op.Cluster,
-			t.Instance.ShellWord())
+	if d := c.Downtime(t.Server); d != nil && d.IsDrain() {
+		op.Remedy = fmt.Sprintf("%s is still drained; run `remora server undrain %s %s`", t.Server, op.Cluster,
+			t.Server.ShellWord())
 	}
 	return op
 }
@@ -149,7 +149,7 @@ func cancelled(c *assess.Cluster, op model.Operation, why string) model.Operatio
 func resume(c *assess.Cluster, op model.Operation, repeats bool, now time.Time) (model.Operation,
 	*model.Refusal) {
 	t, hasFailed := cmp.Or(op.Current(), &model.Task{}), op.State == model.OperationFailed
-	switch i := c.Server(t.Instance); {
+	switch i := c.Server(t.Server); {
 	case repeats && (!hasFailed || op.Command == "" || t.BootID == ""):
 		return op, refuse("request", "", "resume without --repeat", "%s has not stopped after its command", &op)
 	case c.Operations.Conflict(&op) != nil:
@@ -180,12 +180,12 @@ func resume(c *assess.Cluster, op model.Operation, repeats bool, now time.Time) 
 func WithNextSteps(list model.Operations, downtimes []model.Downtime) model.Operations {
 	for n, op := range list {
 		isDrained := slices.ContainsFunc(downtimes, func(d model.Downtime) bool {
-			return d.Instance == op.Instance && d.IsDrain()
+			return d.Server == op.Server && d.IsDrain()
 		})
-		isLatest := !slices.ContainsFunc(list[n+1:], func(o model.Operation) bool { return o.Instance == op.Instance })
+		isLatest := !slices.ContainsFunc(list[n+1:], func(o model.Operation) bool { return o.Server == op.Server })
 		if op.Kind == model.DrainServer && op.State == model.OperationSucceeded && isDrained && isLatest {
 			list[n].Remedy = fmt.Sprintf("you can stop the server. Afterwards, run `remora server undrain %s %s`",
-				op.Cluster, op.Instance.ShellWord())
+				op.Cluster, op.Server.ShellWord())
 		}
 	}
 	return list

@@ -28,8 +28,8 @@ func healthy() *model.Input {
 			st.Sources = []topology.Source{{Addr: "a:3306", IO: topology.ThreadYes, SQL: topology.ThreadYes, GTID: true,
 				Received: st.Executed, Lag: new(topology.Duration(0))}}
 		}
-		x.Snapshot.Instances = append(x.Snapshot.Instances,
-			topology.Instance{Addr: a, Reach: topology.Up, ReadAt: noon, State: st})
+		x.Snapshot.Servers = append(x.Snapshot.Servers,
+			topology.Server{Addr: a, Reach: topology.Up, ReadAt: noon, State: st})
 		x.Records = x.Records.With(a, func(r *model.Record) { r.BootID = "1" })
 	}
 	return x
@@ -41,15 +41,15 @@ func TestARollingRestartLeavesTheDrainOfAnOperator(t *testing.T) {
 	x := healthy()
 	op := model.Operation{ID: "main-op1", Cluster: "main", State: model.OperationPaused, StartedAt: noon,
 		Order: model.Order{Kind: model.RollingRestart, Command: "restart", Timeout: policy.Duration(time.Hour)},
-		Tasks: []model.Task{{Instance: "b:3306", Phase: model.PhaseDone},
-			{Instance: "c:3306", Phase: model.PhaseWaiting}, {Instance: "a:3306", Phase: model.PhaseWaiting}}}
+		Tasks: []model.Task{{Server: "b:3306", Phase: model.PhaseDone},
+			{Server: "c:3306", Phase: model.PhaseWaiting}, {Server: "a:3306", Phase: model.PhaseWaiting}}}
 	x.Operations = model.Operations{op}
-	if _, no := operation.Plan(assess.Of(x), model.Order{Kind: model.DrainServer, Instance: "c:3306"},
+	if _, no := operation.Plan(assess.Of(x), model.Order{Kind: model.DrainServer, Server: "c:3306"},
 		noon); no != nil {
 		t.Fatal(no)
 	}
-	x.Downtime = []model.Downtime{{Instance: "c:3306", By: "operator", Operation: "main-op2", Reason: "disk repair"}}
-	c := x.Snapshot.Instance("c:3306")
+	x.Downtime = []model.Downtime{{Server: "c:3306", By: "operator", Operation: "main-op2", Reason: "disk repair"}}
+	c := x.Snapshot.Server("c:3306")
 	c.Reach = topology.Down
 	op, no := operation.Control(assess.Of(x), op, operation.Resume, "colleague", noon)
 	for n := 0; no == nil && n < 5; n++ {
@@ -72,10 +72,10 @@ func TestARollingRestartLeavesTheDrainOfAnOperator(t *testing.T) {
 // The restart has drained c, and its command has failed. An operator drains c to repair it.
 func TestAnOperatorTakesOverTheDrainOfARollingRestart(t *testing.T) {
 	x := healthy()
-	x.Downtime = []model.Downtime{{Instance: "c:3306", Operation: "main-op1"}}
+	x.Downtime = []model.Downtime{{Server: "c:3306", Operation: "main-op1"}}
 	next := func(id string, kind model.OperationKind, phase model.Phase) operation.Action {
 		return operation.Next(assess.Of(x), model.Operation{ID: id, State: model.OperationRunning, StartedAt: noon,
-			Order: model.Order{Kind: kind}, Tasks: []model.Task{{Instance: "c:3306", Phase: phase, Since: noon}}}, noon)
+			Order: model.Order{Kind: kind}, Tasks: []model.Task{{Server: "c:3306", Phase: phase, Since: noon}}}, noon)
 	}
 	a := next("main-op2", model.DrainServer, model.PhaseDraining)
 	if a.Change == nil || a.Change.Drain == nil {
@@ -94,7 +94,7 @@ func TestACommandThatRestartsNothingIsReported(t *testing.T) {
 		x, since := healthy(), noon.Add(-waited)
 		op := model.Operation{ID: "main-op1", Cluster: "main", State: model.OperationRunning, StartedAt: since,
 			Order: model.Order{Kind: model.RollingRestart, Command: "restart", Timeout: policy.Duration(time.Hour)},
-			Tasks: []model.Task{{Instance: "b:3306", Phase: model.PhaseStarting, BootID: "1", Since: since}}}
+			Tasks: []model.Task{{Server: "b:3306", Phase: model.PhaseStarting, BootID: "1", Since: since}}}
 		x.Operations = model.Operations{op}
 		change := operation.Next(assess.Of(x), op, noon).Change
 		if hasFailed := change != nil && change.Operation.State == model.OperationFailed; hasFailed != wantsFailure {

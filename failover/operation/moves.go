@@ -29,7 +29,7 @@ func planMoves(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	op.Moves, op.Plan, op.Tasks = list, steps, nil
 	for _, m := range list {
 		op.Tasks = append(op.Tasks,
-			model.Task{Instance: m.Instance, Phase: model.PhaseWaiting, WasReplicating: c.Server(m.Instance).Replicates()})
+			model.Task{Server: m.Server, Phase: model.PhaseWaiting, WasReplicating: c.Server(m.Server).Replicates()})
 	}
 	beginNextMove(c, op, op.StartedAt)
 	return nil
@@ -43,7 +43,7 @@ func beginNextMove(c *assess.Cluster, op *model.Operation, now time.Time) {
 		return
 	}
 	task := &op.Tasks[n]
-	task.Phase, task.Since, task.OldSource = model.PhaseMoving, now, c.SourceOf(task.Instance)
+	task.Phase, task.Since, task.OldSource = model.PhaseMoving, now, c.SourceOf(task.Server)
 }
 
 // moving returns one step of the current move. The rest is planned again from newer readings.
@@ -67,7 +67,7 @@ func (t *decider) moving() Action {
 	case t.task.StepCount >= maxMoveSteps:
 		return t.failMove("the replica did not stay in the requested state; another user or tool may be changing it")
 	case t.mayStillGetReads():
-		return Action{Activity: fmt.Sprintf("waiting until %s gets no new reads", t.task.Instance)}
+		return Action{Activity: fmt.Sprintf("waiting until %s gets no new reads", t.task.Server)}
 	}
 	return Action{Activity: steps[0].String(), Steps: steps[:1], Primary: t.PrimaryAddr}
 }
@@ -78,7 +78,7 @@ func (t *decider) mayStillGetReads() bool {
 	if t.task.StepCount > 0 || t.now.Sub(t.task.Since).Abs() >= 2*routing.WithdrawalWait {
 		return false
 	}
-	return routing.AwaitsWithdrawal(t.Cluster, model.Step{Kind: model.StopReplica, Target: t.task.Instance})
+	return routing.AwaitsWithdrawal(t.Cluster, model.Step{Kind: model.StopReplica, Target: t.task.Server})
 }
 
 func (t *decider) failMove(why string) Action {

@@ -76,7 +76,7 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	t := &decider{Cluster: c, op: op, now: now}
 	t.task = t.op.Current()
 	if t.task != nil {
-		t.server = c.Server(t.task.Instance)
+		t.server = c.Server(t.task.Server)
 	}
 	switch {
 	case op.Kind.IsOfSite():
@@ -98,8 +98,8 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	case t.task == nil:
 		return t.begin()
 	case t.server == nil:
-		return t.blocked(refuse("target", t.task.Instance, "cancel the operation", "%s is not a server of the cluster",
-			t.task.Instance))
+		return t.blocked(refuse("target", t.task.Server, "cancel the operation", "%s is not a server of the cluster",
+			t.task.Server))
 	}
 	return phases[t.task.Phase](t)
 }
@@ -154,7 +154,7 @@ func (t *decider) paused() Action {
 // withdraw returns a server to service that this operation has drained, and that was not stopped.
 // If the command was about to be repeated, the server may be half upgraded, and stays drained.
 func (t *decider) withdraw() Action {
-	d := t.Downtime(t.task.Instance)
+	d := t.Downtime(t.task.Server)
 	if t.task.BootID != "" && d != nil {
 		t.task.Phase = model.PhaseCommand
 		t.op = failed(t.op, "the command was not repeated"+phrase.Colon(t.op.Message))
@@ -166,7 +166,7 @@ func (t *decider) withdraw() Action {
 	t.task.BootID = ""
 	a := t.enter(model.PhaseWaiting)
 	if isDrainOf(&t.op, d) {
-		a.Change.Undrain = d.Instance
+		a.Change.Undrain = d.Server
 	}
 	return a
 }
@@ -174,7 +174,7 @@ func (t *decider) withdraw() Action {
 // begin starts the next task. The primary comes last, whichever server that is by now.
 func (t *decider) begin() Action {
 	for n := range t.op.Tasks {
-		if x := &t.op.Tasks[n]; x.Phase == model.PhaseWaiting && (t.task == nil || t.task.Instance == t.PrimaryAddr) {
+		if x := &t.op.Tasks[n]; x.Phase == model.PhaseWaiting && (t.task == nil || t.task.Server == t.PrimaryAddr) {
 			t.task = x
 		}
 	}
@@ -183,10 +183,10 @@ func (t *decider) begin() Action {
 		return t.commit()
 	}
 	if t.op.Kind == model.ScheduledSwitchover {
-		t.task.Instance = t.PrimaryAddr
+		t.task.Server = t.PrimaryAddr
 		return t.switchOver()
 	}
-	t.server = t.Server(t.task.Instance)
+	t.server = t.Server(t.task.Server)
 	switch {
 	case t.op.IsRejoin():
 		return t.replaceData()
@@ -207,7 +207,7 @@ func (t *decider) drain() Action {
 	}
 	a := t.enter(model.PhaseDraining)
 	if d := t.Downtime(t.server.Addr); d == nil || !d.IsDrain() {
-		a.Change.Drain = &model.Downtime{Instance: t.server.Addr, By: t.op.By, Operation: t.op.ID,
+		a.Change.Drain = &model.Downtime{Server: t.server.Addr, By: t.op.By, Operation: t.op.ID,
 			Reason: cmp.Or(t.op.Reason, t.op.String()), WasStopped: t.server.Record.Held.Any()}
 	}
 	return a
@@ -381,13 +381,13 @@ func (t *decider) attaching() Action {
 		return t.enter(model.PhaseDone)
 	case t.IsMember(i): // it joins its group on its own
 	case t.op.IsRejoin() || (i.Fresh() && !i.IsReplica() && !i.Record.Manual.IsHold()):
-		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), model.RejoinRequest{Instance: i.Addr,
+		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), model.RejoinRequest{Server: i.Addr,
 			Restored: t.op.Restored, AllowDataLoss: t.op.AllowDataLoss})
 	case i.Record.Manual.IsHold(), i.IsReplica() && i.Channel().HasUntil:
 		no = refuse("stopped", i.Addr, fmt.Sprintf("run `remora replica start %s`", i.Addr.ShellWord()),
 			"an operator has stopped replication on %s", i.Addr)
 	case !i.Fresh() || i.Channel().IsStopped():
-		steps, no = moves.Remaining(t.Cluster, model.Move{Instance: i.Addr, Action: model.MoveStart})
+		steps, no = moves.Remaining(t.Cluster, model.Move{Server: i.Addr, Action: model.MoveStart})
 	}
 	switch {
 	case no != nil:
@@ -524,7 +524,7 @@ func (t *decider) enter(phase model.Phase) Action {
 func (t *decider) await(remedy, format string, args ...any) Action {
 	what := fmt.Sprintf(format, args...)
 	if t.now.Sub(t.task.Since) > t.op.Timeout.D() {
-		return t.fail(refuse("timeout", t.task.Instance, remedy, "Remora waited %s for %s", t.op.Timeout, what))
+		return t.fail(refuse("timeout", t.task.Server, remedy, "Remora waited %s for %s", t.op.Timeout, what))
 	}
 	return Action{Activity: "waiting for " + what + phrase.When(t.op.IsCancelling, "; cancel again to stop waiting")}
 }

@@ -30,8 +30,8 @@ func drawIncompleteCase(t *rapid.T) *model.Input {
 	if scene.OneOf(t, "recovers", false, false, true) {
 		b.Commit()
 	}
-	for n := range b.Case.Snapshot.Instances {
-		if i := &b.Case.Snapshot.Instances[n]; scene.OneOf(t, string(i.Addr)+" is unread", false, false, false, false, true) {
+	for n := range b.Case.Snapshot.Servers {
+		if i := &b.Case.Snapshot.Servers[n]; scene.OneOf(t, string(i.Addr)+" is unread", false, false, false, false, true) {
 			i.State, i.Reach = nil, scene.OneOf(t, "its reach", topology.Down, topology.Unclear)
 		} else if i.State.Source() != nil && scene.OneOf(t, string(i.Addr)+" has failed", false, false, false, true) {
 			scene.Source(i).SQL, scene.Source(i).SQLErrno, scene.Source(i).SQLError = topology.ThreadNo, 1062, "Duplicate entry"
@@ -63,16 +63,16 @@ func drawOperation(t *rapid.T, c *model.Input) model.Operation {
 			model.PhaseCommand, model.PhaseStarting, model.PhaseAttaching, model.PhaseCatchingUp},
 		model.ScheduledSwitchover: {model.PhaseSwitching},
 	}[op.Kind]
-	op.Tasks = []model.Task{{Instance: a, Since: now,
+	op.Tasks = []model.Task{{Server: a, Since: now,
 		Phase: scene.OneOf(t, "phase", append(phases, model.PhaseWaiting)...)}}
 	if p := assess.Of(c).Primary; p.WasRead() && scene.OneOf(t, "has a goal", false, true, true) {
 		op.Tasks[0].Goal = p.Executed.Set()
 	}
 	if op.Kind != model.RollingRestart && op.Kind != model.ScheduledSwitchover {
-		op.Instance, op.Clone = a, op.IsRejoin() && scene.OneOf(t, "clone", false, true)
+		op.Server, op.Clone = a, op.IsRejoin() && scene.OneOf(t, "clone", false, true)
 	}
 	if scene.OneOf(t, "is drained", false, true, true) {
-		c.Downtime = []model.Downtime{{Instance: a, Operation: op.ID}}
+		c.Downtime = []model.Downtime{{Server: a, Operation: op.ID}}
 	}
 	if scene.OneOf(t, "has no reads", false, true) {
 		c.Snapshot.Route.Readers = nil
@@ -88,9 +88,9 @@ func drawDrainedRestart(t *rapid.T, c *model.Input) model.Operation {
 	now := c.Snapshot.TakenAt
 	op := model.Operation{ID: "main-op1", StartedAt: now, State: model.OperationRunning,
 		Order: model.Order{Kind: model.RollingRestart, Timeout: policy.Duration(time.Hour)}}
-	op.Tasks = []model.Task{{Instance: a, Since: now, Phase: model.PhaseDraining}}
+	op.Tasks = []model.Task{{Server: a, Since: now, Phase: model.PhaseDraining}}
 	op.Tasks[0].Goal = assess.Of(c).Primary.Executed.Set()
-	c.Downtime = []model.Downtime{{Instance: a, Operation: op.ID}}
+	c.Downtime = []model.Downtime{{Server: a, Operation: op.ID}}
 	c.Snapshot.Route.Readers = nil
 	c.Operations = model.Operations{op}
 	return op
@@ -111,7 +111,7 @@ func TestOperationsInAnyState(t *testing.T) {
 			"", now)
 		a := operation.Next(c, op, now)
 		if (a.HasWork() && c.Intent != nil) || (a.Change != nil && a.Change.Drain != nil &&
-			a.Change.Drain.Instance == c.PrimaryAddr) {
+			a.Change.Drain.Server == c.PrimaryAddr) {
 			t.Fatalf("%+v during %+v", a, c.Intent)
 		}
 		if a.Restart == "" {
@@ -159,7 +159,7 @@ func TestWhichStrangersCanBeAdded(t *testing.T) {
 	} {
 		c := assess.Of(withReplicaX(tt.change))
 		now := c.Snapshot.TakenAt
-		op, no := operation.PlanAdmission(c, model.Order{Kind: model.AddServer, Instance: "x:3306"}, now)
+		op, no := operation.PlanAdmission(c, model.Order{Kind: model.AddServer, Server: "x:3306"}, now)
 		if cmp.Or(no, &model.Refusal{}).Rule != tt.rule || len(op.Warnings) != tt.warnings {
 			t.Errorf("%s: the refusal is %v, and the warnings are %q", name, no, op.Warnings)
 		}

@@ -34,7 +34,7 @@ const (
 // Plan returns the record of a new operation, or why it cannot run in the present state. For an
 // addition, the assessment must already contain the server, see [WithNewServer].
 func Plan(c *assess.Cluster, order model.Order, now time.Time) (model.Operation, *model.Refusal) {
-	for _, a := range []*topology.Addr{&order.Instance, &order.To, &order.Donor} {
+	for _, a := range []*topology.Addr{&order.Server, &order.To, &order.Donor} {
 		if *a != "" {
 			*a = c.Resolve(*a)
 		}
@@ -54,14 +54,14 @@ func Plan(c *assess.Cluster, order model.Order, now time.Time) (model.Operation,
 }
 
 func refuseConflict(other *model.Operation) *model.Refusal {
-	return refuse("busy", other.Instance, fmt.Sprintf("wait for its end, or run `remora operation cancel %s`", other.ID),
+	return refuse("busy", other.Server, fmt.Sprintf("wait for its end, or run `remora operation cancel %s`", other.ID),
 		"%s is %s (operation %s)%s", other, other.State, other.ID, phrase.Colon(other.Progress.String()))
 }
 
 // planTasks sets the tasks and the warnings of an operation that has not started.
 func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
-	op.Tasks = []model.Task{{Instance: cmp.Or(op.Instance, c.PrimaryAddr), Phase: model.PhaseWaiting}}
-	i := c.Server(op.Tasks[0].Instance)
+	op.Tasks = []model.Task{{Server: cmp.Or(op.Server, c.PrimaryAddr), Phase: model.PhaseWaiting}}
+	i := c.Server(op.Tasks[0].Server)
 	switch {
 	case op.Kind == model.MoveReplicas:
 		return planMoves(c, op)
@@ -78,8 +78,8 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	case op.Kind == model.SiteRebuild:
 		return planRebuild(c, op)
 	case i == nil:
-		return refuse("target", op.Instance, "choose a server that `remora topology` lists",
-			"%s is not a server of cluster %s", op.Tasks[0].Instance, op.Cluster)
+		return refuse("target", op.Server, "choose a server that `remora topology` lists",
+			"%s is not a server of cluster %s", op.Tasks[0].Server, op.Cluster)
 	case op.Kind == model.RollingRestart:
 		return planRestarts(c, op)
 	case op.Kind == model.ScheduledSwitchover:
@@ -110,7 +110,7 @@ func planRestarts(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	isDue := func(i *assess.Server) bool { return op.Series == "" || i.Series != op.Series }
 	op.Tasks, op.Warnings = nil, warnings(c, xslices.Filter(servers, isDue))
 	for _, i := range servers {
-		t := model.Task{Instance: i.Addr, Phase: model.PhaseWaiting, Series: i.Series}
+		t := model.Task{Server: i.Addr, Phase: model.PhaseWaiting, Series: i.Series}
 		if !isDue(i) {
 			t.Phase = model.PhaseDone
 		} else if no := refuseDrain(c, i); no != nil {
@@ -135,15 +135,15 @@ func planRejoin(c *assess.Cluster, op *model.Operation) ([]model.Step, *model.Re
 	c = without(c, op)
 	if op.IsAutomatic {
 		steps := xslices.Filter(repair.WantedRepairs(c), func(s model.Step) bool {
-			return isClone(s) && s.Target == op.Instance
+			return isClone(s) && s.Target == op.Server
 		})
 		if len(steps) == 0 {
-			return nil, refuse("policy", op.Instance, "check `remora status`", "the policy no longer asks for a copy")
+			return nil, refuse("policy", op.Server, "check `remora status`", "the policy no longer asks for a copy")
 		}
 		return steps, nil
 	}
 	isNew := op.Kind == model.AddServer && op.Clone // the request has checked its data
-	steps, no := repair.PlanRejoin(c, model.RejoinRequest{Instance: op.Instance, Discard: op.Discard, Clone: op.Clone,
+	steps, no := repair.PlanRejoin(c, model.RejoinRequest{Server: op.Server, Discard: op.Discard, Clone: op.Clone,
 		Restored: op.Restored, AllowDataLoss: op.AllowDataLoss || isNew, Donor: op.Donor})
 	if isNew {
 		steps = xslices.Filter(steps, isClone)
@@ -165,8 +165,8 @@ func RefuseAfterSaving(c *assess.Cluster, op *model.Operation, saved model.Step)
 	if (op.Clone && op.AllowDataLoss) || steps[0].Until.Equal(saved.Until) {
 		return nil
 	}
-	return refuse("last_copy", op.Instance, "find out what writes to it",
-		"the errant transactions of %s changed while Remora saved them", op.Instance)
+	return refuse("last_copy", op.Server, "find out what writes to it",
+		"the errant transactions of %s changed while Remora saved them", op.Server)
 }
 
 // without assesses the cluster without an operation, which would otherwise refuse its own steps.
@@ -251,7 +251,7 @@ func spareAcknowledgers(c *assess.Cluster, i *assess.Server) int {
 func countWithout(c *assess.Cluster, replicas []*assess.Server, i *assess.Server) int {
 	n := len(xslices.Filter(replicas, func(o *assess.Server) bool {
 		op := c.Activity().OperationOn(o.Addr)
-		isBeingChanged := op != nil && op.Instance == o.Addr && op.Kind != model.DrainServer
+		isBeingChanged := op != nil && op.Server == o.Addr && op.Kind != model.DrainServer
 		return o != i && c.Downtime(o.Addr) == nil && !isBeingChanged
 	}))
 	if i == c.Primary {

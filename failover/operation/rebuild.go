@@ -33,7 +33,7 @@ func planRebuild(c *assess.Cluster, op *model.Operation) *model.Refusal {
 		return cmp.Or(assess.FalseFirst(a == c.Primary, b == c.Primary), len(c.Between(b))-len(c.Between(a)))
 	})
 	top, _ := xslices.Find(servers, func(i *assess.Server) bool { return i == c.Primary || mayBecomeTop(c, i) })
-	op.Tasks = []model.Task{{Instance: top.Addr, Phase: model.PhaseWaiting, Donor: donor}}
+	op.Tasks = []model.Task{{Server: top.Addr, Phase: model.PhaseWaiting, Donor: donor}}
 	op.Warnings = rebuildWarnings(c, top)
 	for _, i := range servers {
 		switch {
@@ -45,7 +45,7 @@ func planRebuild(c *assess.Cluster, op *model.Operation) *model.Refusal {
 				"its data, and gets no reads until you run `remora server rejoin %s %s --clone%s`.", i.Addr, op.Cluster,
 				i.Addr.ShellWord(), phrase.When(!i.Fresh(), " --allow-data-loss")))
 		default:
-			op.Tasks = append(op.Tasks, model.Task{Instance: i.Addr, Phase: model.PhaseWaiting, Donor: top.Addr})
+			op.Tasks = append(op.Tasks, model.Task{Server: i.Addr, Phase: model.PhaseWaiting, Donor: top.Addr})
 		}
 	}
 	return nil
@@ -99,11 +99,11 @@ func (t *decider) rebuilding() Action {
 	if n < 0 {
 		return t.begin()
 	}
-	t.task, t.server = &t.op.Tasks[n], t.Server(t.op.Tasks[n].Instance)
+	t.task, t.server = &t.op.Tasks[n], t.Server(t.op.Tasks[n].Server)
 	switch isTop := n == 0; {
 	case t.server == nil && isTop:
-		return t.fail(refuse("target", t.task.Instance, "start a new rebuild, or add it again",
-			"%s is not a server of the cluster", t.task.Instance))
+		return t.fail(refuse("target", t.task.Server, "start a new rebuild, or add it again",
+			"%s is not a server of the cluster", t.task.Server))
 	case t.server == nil: // an operator has removed it
 		return t.enter(model.PhaseDone)
 	case t.task.Phase == model.PhaseWaiting && isTop:
@@ -215,9 +215,9 @@ func (t *decider) becomeTop() Action {
 		return t.blocked(refuse("divergent", i.Addr, "check the clone command and the donor, and start a new rebuild",
 			"after the copy, %s does not have the history of %s", i.Addr, source.Addr))
 	}
-	top := &model.NewTopServer{Instance: i.Addr, Dropped: t.Sites().RemovedFrom(i)}
+	top := &model.NewTopServer{Server: i.Addr, Dropped: t.Sites().RemovedFrom(i)}
 	for _, o := range t.Servers {
-		wasChecked := slices.ContainsFunc(t.op.Tasks, func(x model.Task) bool { return x.Instance == o.Addr })
+		wasChecked := slices.ContainsFunc(t.op.Tasks, func(x model.Task) bool { return x.Server == o.Addr })
 		if o.Fresh() {
 			top.Dropped = top.Dropped.Union(o.Received.Set().Subtract(i.Executed.Set()))
 		} else if !wasChecked {
@@ -236,7 +236,7 @@ func (t *decider) followingUpstream() Action {
 	switch {
 	case !t.IsStandby():
 		return t.fail(refuse("site", "", "rejoin the other servers with --clone, when you no longer need their data",
-			"this site has taken over before %s had caught up", t.task.Instance))
+			"this site has taken over before %s had caught up", t.task.Server))
 	case source == nil || x == nil || !x.Runs():
 		return t.blocked(refuse("stopped", t.PrimaryAddr, seeStatus, "%s does not follow the upstream yet", t.PrimaryAddr))
 	case t.task.Goal.Empty():

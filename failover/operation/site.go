@@ -26,7 +26,7 @@ import (
 func PlanSite(c *assess.Cluster, order model.Order, isForced bool, now time.Time) (model.Operation, model.Site,
 	*model.Refusal) {
 	op := model.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: model.OperationRunning, StartedAt: now,
-		Tasks: []model.Task{{Instance: c.PrimaryAddr, Phase: model.PhaseSwitching, Since: now}}}
+		Tasks: []model.Task{{Server: c.PrimaryAddr, Phase: model.PhaseSwitching, Since: now}}}
 	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
 	site := c.Site
 	switch other := c.Operations.Conflict(&op); {

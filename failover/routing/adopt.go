@@ -12,10 +12,10 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Adopt finds the first route of a cluster that has none: exactly one instance accepts writes and
+// Adopt finds the first route of a cluster that has none: exactly one server accepts writes and
 // is no replica, and all others replicate from it. Everything else is refused, because a wrong
-// first route would split the cluster. An instance may be down if a replica shows who the primary
-// is. An instance that is neither readable nor down is refused. A dead primary is never adopted:
+// first route would split the cluster. A server may be down if a replica shows who the primary
+// is. A server that is neither readable nor down is refused. A dead primary is never adopted:
 // without the ledger, nothing shows how far behind its replicas are, or that it was the last one.
 func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 	if no := c.Sites().RefuseFirstRoute(); no != nil {
@@ -38,7 +38,7 @@ func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 	}
 	switch {
 	case len(c.Servers) == 0:
-		return refuse("", "add the address of an instance to the cluster's `seeds`", "cluster %s has no instances",
+		return refuse("", "add the address of a server to the cluster's `seeds`", "cluster %s has no servers",
 			c.Snapshot.Cluster)
 	case len(writable) == 0 && !c.Site.State.MayWrite():
 		return refuse("", "start the top server, and add it to the cluster's seeds",
@@ -50,9 +50,9 @@ func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 			"more than one server could be the top server: %s", topology.JoinAddrs(writable))
 	case len(writable) > 1:
 		return refuse("",
-			"run `SET GLOBAL read_only=1` on all instances except the primary. If an instance belongs to another "+
+			"run `SET GLOBAL read_only=1` on all servers except the primary. If a server belongs to another "+
 				"cluster, exclude it: add a rule with `ignore: true` to policy.servers",
-			"more than one instance is writable: %s", topology.JoinAddrs(writable))
+			"more than one server is writable: %s", topology.JoinAddrs(writable))
 	}
 	return adoptWritable(c, writable[0], down)
 }
@@ -62,12 +62,12 @@ func refuse(subject topology.Addr, remedy, format string, args ...any) (topology
 		Remedy: remedy}
 }
 
-// adoptWritable adopts the only writable instance, if the replicas confirm that it is the primary.
+// adoptWritable adopts the only writable server, if the replicas confirm that it is the primary.
 func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Addr) (topology.Route, *model.Refusal) {
 	if c.Server(primary).IsReplica() && !c.Outsiders().ReplicatesFromOutside(primary) {
 		return refuse(primary,
-			"if the writable instance is the primary, remove its replication configuration. "+
-				"If its source is the primary, make the source the only writable instance. If the source is missing from this "+
+			"if the writable server is the primary, remove its replication configuration. "+
+				"If its source is the primary, make the source the only writable server. If the source is missing from this "+
 				"cluster, add it to the cluster's seeds. If the source belongs to another cluster, exclude it: add a rule "+
 				"with `ignore: true` to policy.servers",
 			"%s is writable, but it replicates from %s", primary, c.SourceOf(primary))
@@ -87,15 +87,15 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 		}
 	}
 	if len(down) > 0 && testimony == 0 {
-		return refuse(primary, "start each unreachable instance, or remove it from the cluster",
+		return refuse(primary, "start each unreachable server, or remove it from the cluster",
 			"%s is writable, but Remora cannot confirm that it is the primary without reaching %s", primary,
 			topology.JoinAddrs(down))
 	}
 	return RouteTo(c, primary), nil
 }
 
-// adviseAttaching says what to do with an instance that does not replicate from the writable one.
-// Replication could overwrite rows that only that instance has, and would delete its relay log.
+// adviseAttaching says what to do with a server that does not replicate from the writable one.
+// Replication could overwrite rows that only that server has, and would delete its relay log.
 func adviseAttaching(primary, i *assess.Server) (advice.Kind, string) {
 	const exclude = "add a rule with `ignore: true` to policy.servers, and then run `remora config apply`"
 	unapplied := primary.Executed.With(i.Executed).Missing(i.Received).Set()
@@ -119,17 +119,17 @@ func adviseAttaching(primary, i *assess.Server) (advice.Kind, string) {
 		opening = fmt.Sprintf("first copy the relay log files of %s, because they may hold the last copy of some "+
 			"transactions. If", i.Addr)
 	}
-	return advice.AttachByHand, fmt.Sprintf("%s %s is the primary, make %s a replica of it%s. To exclude that instance "+
+	return advice.AttachByHand, fmt.Sprintf("%s %s is the primary, make %s a replica of it%s. To exclude that server "+
 		"instead, %s",
 		opening, primary.Addr, i.Addr, otherwise, exclude)
 }
 
 const rivalsPage = "docs/how-to/emergency.md#several-servers-may-be-the-primary"
 
-// refuseReadOnly explains what to do if no instance is writable.
+// refuseReadOnly explains what to do if no server is writable.
 func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 	r := &model.Refusal{Rule: "adopt", Subject: readOnlyPrimary(c),
-		Message: fmt.Sprintf("no instance in cluster %s is writable%s", c.Snapshot.Cluster, c.Outsiders().ForeignSourcesNote()),
+		Message: fmt.Sprintf("no server in cluster %s is writable%s", c.Snapshot.Cluster, c.Outsiders().ForeignSourcesNote()),
 		Remedy: "run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the " +
 			"cluster's seeds with `remora config apply`"}
 	action := advice.Fix.Now()
@@ -152,8 +152,8 @@ func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 	return r
 }
 
-// rivalPrimaries returns the instances that have no source in the cluster, or that are in a ring.
-// It returns none if an instance replicates from an unknown server, which may be the primary.
+// rivalPrimaries returns the servers that have no source in the cluster, or that are in a ring.
+// It returns none if a server replicates from an unknown server, which may be the primary.
 func rivalPrimaries(c *assess.Cluster) []*assess.Server {
 	if slices.ContainsFunc(possiblePrimaries(c), func(i *assess.Server) bool {
 		isKnown := func(src *assess.Channel) bool { return c.Server(src.Source) != nil }
@@ -166,7 +166,7 @@ func rivalPrimaries(c *assess.Cluster) []*assess.Server {
 	})
 }
 
-// adviseChoice lists the evidence for each instance that may be the primary. It names no winner:
+// adviseChoice lists the evidence for each server that may be the primary. It names no winner:
 // after an interrupted failover, the replicas can still follow the old primary.
 func adviseChoice(c *assess.Cluster, rivals []*assess.Server) string {
 	text := fmt.Sprintf("find out which of %s was the primary last, and make only that one writable. See %s",
@@ -193,7 +193,7 @@ func hasLostFor(source, replica *assess.Server) bool {
 }
 
 // possiblePrimaries leaves out the addresses that have never answered and that are connected to
-// another instance as replicas, such as binary log consumers.
+// another server as replicas, such as binary log consumers.
 func possiblePrimaries(c *assess.Cluster) []*assess.Server {
 	return xslices.Filter(c.Servers, func(i *assess.Server) bool {
 		return i.WasRead() || !slices.ContainsFunc(c.Servers, func(source *assess.Server) bool {
@@ -219,15 +219,15 @@ func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy string
 				advice.PromoteByHand.On(top.Addr)
 		}
 	}
-	return fmt.Sprintf("%s is not a replica, and it has every transaction that the other instances have%s. "+
+	return fmt.Sprintf("%s is not a replica, and it has every transaction that the other servers have%s. "+
 			"If %[1]s is the primary, run `SET GLOBAL read_only=0` on it. Do not do that at a standby site"+
 			"; see `remora site join`", top.Addr,
 			phrase.When(len(errant) > 0, ", except for errant transactions on %s", topology.JoinAddrs(errant))),
 		advice.OpenByHand.On(top.Addr).Running("SET GLOBAL read_only=0")
 }
 
-// readOnlyPrimary returns the instance without a source from which all others replicate; "" if
-// there is none. It ignores instances that are only behind it, such as a former primary.
+// readOnlyPrimary returns the server without a source from which all others replicate; "" if
+// there is none. It ignores servers that are only behind it, such as a former primary.
 func readOnlyPrimary(c *assess.Cluster) topology.Addr {
 	all := possiblePrimaries(c)
 	// A single server can be a former primary that nobody knows of any more.
@@ -247,7 +247,7 @@ func readOnlyPrimary(c *assess.Cluster) topology.Addr {
 	return ""
 }
 
-// RefuseUnreadable explains why an instance that is neither readable nor down prevents a route.
+// RefuseUnreadable explains why a server that is neither readable nor down prevents a route.
 func RefuseUnreadable(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Reach == topology.Denied }); ok {
 		return &model.Refusal{Rule: "adopt", Subject: i.Addr,
@@ -258,6 +258,6 @@ func RefuseUnreadable(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	}
 	return &model.Refusal{Rule: "adopt", Subject: i.Addr,
 		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, c.Probes().WhyUnreadable(i.Addr)),
-		Remedy: "make the instance reachable from the sidecars. To exclude it instead, remove it from the seeds or add " +
+		Remedy: "make the server reachable from the sidecars. To exclude it instead, remove it from the seeds or add " +
 			"a rule with `ignore: true` to policy.servers, and then run `remora config apply`"}
 }

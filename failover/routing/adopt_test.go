@@ -27,13 +27,13 @@ func TestAdopt(t *testing.T) {
 		{"no replica confirms the primary", scene.Primary("a").Replica("b").Kill("b"), "",
 			"a:3306 is writable, but Remora cannot confirm that it is the primary"},
 		{"no server accepts writes", scene.Primary("a", closedPrimary).Replica("b"), "",
-			"no instance in cluster main is writable"},
+			"no server in cluster main is writable"},
 		{"the only server is read-only and replicates from an unknown one",
 			scene.Primary("a", closedPrimary, scene.With(func(st *topology.State) {
 				st.Sources = []topology.Source{{Addr: scene.At("x")}}
-			})), "", "a:3306 replicates from x:3306, which is not a known instance"},
+			})), "", "a:3306 replicates from x:3306, which is not a known server"},
 		{"two servers accept writes", scene.Primary("a").Replica("b").Orphan("c", scene.Writable()), "",
-			"more than one instance is writable: a:3306 and c:3306"},
+			"more than one server is writable: a:3306 and c:3306"},
 		{"one server does not replicate", scene.Primary("a").Replica("b").Orphan("c"), "",
 			"c:3306 does not replicate from it"},
 		{"one server cannot be read", scene.Primary("a").Replica("b", scene.Gone()), "", "b:3306 is unavailable"},
@@ -46,7 +46,7 @@ func TestAdopt(t *testing.T) {
 		{"the primary replicates from an unknown server", scene.Primary("a", scene.Feeds("x")).Replica("b"), "",
 			"a:3306 is writable, but it replicates from x:3306"},
 		{"the login is refused", scene.Primary("a").With(func(c *model.Input) {
-			i := &c.Snapshot.Instances[0]
+			i := &c.Snapshot.Servers[0]
 			i.Reach, i.Views[0].Reach, i.Views[0].Error = topology.Unclear, topology.Denied, "Error 1045"
 		}), "", "a:3306 rejects Remora's login: Error 1045"},
 		{"managed elsewhere", scene.Primary("a", scene.With(func(st *topology.State) { st.ManagedBy = "galera" })),

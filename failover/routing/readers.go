@@ -11,12 +11,12 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// ReadersOf returns the instances that should get reads now, sorted by address. A replica gets no
+// ReadersOf returns the servers that should get reads now, sorted by address. A replica gets no
 // new reads if one of the repairs will stop its replication, unless no other reader remains.
 func ReadersOf(c *assess.Cluster, repairs ...model.Step) []topology.Reader {
 	var stopped []topology.Addr
 	if m := c.Operations.CurrentMove(); m != nil {
-		stopped = append(stopped, m.Instance)
+		stopped = append(stopped, m.Server)
 	}
 	for _, s := range repairs {
 		if interruptsReplica(c, s) {
@@ -83,7 +83,7 @@ func AwaitsWithdrawal(c *assess.Cluster, repair model.Step) bool {
 func RouteTo(c *assess.Cluster, writer topology.Addr) topology.Route {
 	return topology.Route{
 		Cluster: c.Snapshot.Cluster, Writer: writer, Mode: topology.Open, Readers: uninterruptedReaders(c, writer),
-		Replication: ReplicationOf(c, writer), Instances: c.Addresses(), At: c.Snapshot.TakenAt,
+		Replication: ReplicationOf(c, writer), Servers: c.Addresses(), At: c.Snapshot.TakenAt,
 	}
 }
 
@@ -100,7 +100,7 @@ func ReadersWithout(route topology.Route, stopped []topology.Addr) []topology.Re
 	return readers
 }
 
-// NodesStillReading names the nodes whose proxies may still send reads to an instance. Unless
+// NodesStillReading names the nodes whose proxies may still send reads to a server. Unless
 // hasNewReads is true, these are only from sessions that keep their connection. A node that has not
 // reported for the duration of its lease does not count: nobody can inform it.
 func NodesStillReading(s *topology.Snapshot, a topology.Addr) (nodes []string, hasNewReads bool) {
@@ -120,7 +120,7 @@ func NodesStillReading(s *topology.Snapshot, a topology.Addr) (nodes []string, h
 	return nodes, hasNewReads
 }
 
-// AllSendReads says that every proxy that reports sends reads to an instance.
+// AllSendReads says that every proxy that reports sends reads to a server.
 func AllSendReads(s *topology.Snapshot, a topology.Addr) bool {
 	return s.Route.Serves(a) && !slices.ContainsFunc(s.Proxies, func(p topology.Proxy) bool {
 		return !p.LeaseExpired && !p.IsSilentAgent() && !p.RoutesNothing() && p.Epoch < s.Route.Epoch

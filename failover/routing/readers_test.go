@@ -17,7 +17,7 @@ import (
 	"github.com/remora-ha/remora/test/scene"
 )
 
-// A new leader has no views of some instances yet. They must keep their reads.
+// A new leader has no views of some servers yet. They must keep their reads.
 func TestAReaderWithoutAReadingKeepsItsReads(t *testing.T) {
 	for _, x := range []struct {
 		reach  topology.Reachability
@@ -30,7 +30,7 @@ func TestAReaderWithoutAReadingKeepsItsReads(t *testing.T) {
 		if x.serves {
 			c.Snapshot.Route.Readers = []topology.Reader{{Addr: scene.At("b"), Weight: 1}}
 		}
-		b := c.Snapshot.Instance(scene.At("b"))
+		b := c.Snapshot.Server(scene.At("b"))
 		b.State, b.Reach = nil, x.reach
 		if got := routing.ReadersOf(assess.Of(&c)); len(got) != x.want {
 			t.Errorf("%s, serves %t: readers are %v", x.reach, x.serves, got)
@@ -218,7 +218,7 @@ func TestTheRouteOfAFailoverKeepsTheReadersThatMove(t *testing.T) {
 		Kill("a").Begin()
 	r := routing.RouteTo(b.Assessed(), scene.At("b"))
 	want := topology.Route{Cluster: "main", Writer: scene.At("b"), Mode: topology.Open, At: scene.Noon,
-		Readers: []topology.Reader{{Addr: scene.At("c")}}, Instances: []topology.Addr{scene.At("a"), scene.At("b"),
+		Readers: []topology.Reader{{Addr: scene.At("c")}}, Servers: []topology.Addr{scene.At("a"), scene.At("b"),
 			scene.At("c")},
 		Replication: []topology.ListedServer{{Addr: scene.At("b"), ID: "2", Source: scene.At("a")}}} // a person has stopped c
 	if diff := cmp.Diff(want, r); diff != "" {
@@ -275,9 +275,9 @@ func TestReadersNeedCurrentData(t *testing.T) {
 func TestTheFirstRouteOmitsAReaderThatRefusesApplications(t *testing.T) {
 	b := scene.Three()
 	b.Case.Snapshot.Route = topology.Route{}
-	b.Case.ServerTests = []model.ServerTest{{Instance: scene.At("a"), At: scene.Noon,
+	b.Case.ServerTests = []model.ServerTest{{Server: scene.At("a"), At: scene.Noon,
 		Accounts: []string{"app", "remora"}},
-		{Instance: scene.At("b"), At: scene.Noon, Accounts: []string{"remora"}}}
+		{Server: scene.At("b"), At: scene.Noon, Accounts: []string{"remora"}}}
 	if route, refusal := routing.Adopt(b.Assessed()); refusal != nil || route.Reads(scene.At("b")) ||
 		!route.Reads(scene.At("c")) {
 		t.Errorf("%+v, %v", route, refusal)

@@ -52,7 +52,7 @@ func sourceOf(i *assess.Server) topology.Addr {
 	return ""
 }
 
-// follows says that a chain of living, read-only replicas leads from an instance to the writer.
+// follows says that a chain of living, read-only replicas leads from a server to the writer.
 func follows(c *assess.Cluster, i *assess.Server, writer topology.Addr) bool {
 	for range c.Servers { // a ring has no end
 		if i == nil || i.Reach == topology.Down || !i.IsReplica() || i.TakesChanges() {
@@ -66,13 +66,13 @@ func follows(c *assess.Cluster, i *assess.Server, writer topology.Addr) bool {
 	return false
 }
 
-// isBeingMoved says that the open recovery will make an instance a replica of the new primary.
+// isBeingMoved says that the open recovery will make a server a replica of the new primary.
 func isBeingMoved(c *assess.Cluster, i *assess.Server) bool {
 	in := c.Intent
 	return in != nil && i.Fresh() && (i.Addr != in.From || in.Kind == model.KindSwitchover)
 }
 
-// willFollow says that an instance is a replica of the primary that the open recovery
+// willFollow says that a server is a replica of the primary that the open recovery
 // replaces. It may have joined so recently that no route lists it.
 func willFollow(c *assess.Cluster, i *assess.Server) bool {
 	return isBeingMoved(c, i) && follows(c, i, c.Intent.From) && i.MayBeMoved()

@@ -9,11 +9,11 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// UnknownNames returns the addresses in the proxies that are no known address of an instance.
+// UnknownNames returns the addresses in the proxies that are no known address of a server.
 func UnknownNames(s *topology.Snapshot) (names []topology.Addr) {
 	for _, p := range s.Proxies {
 		for _, r := range p.Rows {
-			if s.Instance(s.Resolve(r.Name)) == nil {
+			if s.Server(s.Resolve(r.Name)) == nil {
 				names = append(names, r.Name)
 			}
 		}
@@ -21,8 +21,8 @@ func UnknownNames(s *topology.Snapshot) (names []topology.Addr) {
 	return topology.SortAddrs(names)
 }
 
-// RowsOf returns the names and settings that the instances have in the proxies, sorted. If the
-// proxies differ, the route keeps its row while any of them has it. `found` says which instance
+// RowsOf returns the names and settings that the servers have in the proxies, sorted. If the
+// proxies differ, the route keeps its row while any of them has it. `found` says which server
 // answered at an unknown name: "" for another server, and no entry if nothing answered.
 func RowsOf(s *topology.Snapshot, found map[topology.Addr]topology.Addr) []topology.Row {
 	var reported []topology.Row
@@ -37,7 +37,7 @@ func RowsOf(s *topology.Snapshot, found map[topology.Addr]topology.Addr) []topol
 			continue // an operator has changed it in every proxy
 		}
 		r.Server = serverOf(s, r.Name, found)
-		if s.Instance(r.Server) != nil && !slices.ContainsFunc(rows, isSame) {
+		if s.Server(r.Server) != nil && !slices.ContainsFunc(rows, isSame) {
 			rows = append(rows, r)
 		}
 	}
@@ -47,9 +47,9 @@ func RowsOf(s *topology.Snapshot, found map[topology.Addr]topology.Addr) []topol
 	return rows
 }
 
-// serverOf returns the instance that a name in a proxy stands for; empty if there is none.
+// serverOf returns the server that a name in a proxy stands for; empty if there is none.
 func serverOf(s *topology.Snapshot, name topology.Addr, found map[topology.Addr]topology.Addr) topology.Addr {
-	if known := s.Resolve(name); s.Instance(known) != nil {
+	if known := s.Resolve(name); s.Server(known) != nil {
 		return known
 	}
 	if server, answered := found[name]; answered {

@@ -104,8 +104,8 @@ func (s *site) assessed() *assess.Cluster {
 		Operations: cl.Operations, Records: cl.Records, Rescued: cl.Rescued, ActiveFindings: s.findings,
 		LeaseTime: policy.Duration(2 * time.Second), NeedsProxy: true,
 		Snapshot: topology.Snapshot{Cluster: "main", TakenAt: s.now, Observers: []string{"n"}, Route: cl.Desired(),
-			Sidecars:  []topology.Sidecar{{Node: "n", Leads: true, Started: s.started}},
-			Instances: []topology.Instance{{Addr: s.addr(), Reach: topology.Up, ReadAt: s.now, State: &reading}},
+			Sidecars: []topology.Sidecar{{Node: "n", Leads: true, Started: s.started}},
+			Servers:  []topology.Server{{Addr: s.addr(), Reach: topology.Up, ReadAt: s.now, State: &reading}},
 			Proxies: []topology.Proxy{{Node: "n", Seen: s.now, Epoch: s.proxy.Epoch, Writer: s.proxy.Writer,
 				Mode: s.proxy.Mode}}}})
 }
@@ -132,7 +132,7 @@ func (s *site) examine() {
 	v, before := decision.Examine(c), s.findings
 	s.findings = nil
 	for _, x := range v.Findings {
-		active := model.ActiveFinding{Code: x.Code, Instance: x.Instance, Since: s.now}
+		active := model.ActiveFinding{Code: x.Code, Server: x.Server, Since: s.now}
 		for _, old := range before {
 			if old.Code == x.Code {
 				active = old
@@ -176,7 +176,7 @@ func (s *site) execute(step model.Step) {
 	case act == model.LeaveUpstream:
 		st.Upstream = nil
 	case act == model.SaveErrant:
-		s.commit(ledger.Command{Rescue: &ledger.Rescue{Cluster: "main", Rescued: model.Rescued{Instance: step.Target,
+		s.commit(ledger.Command{Rescue: &ledger.Rescue{Cluster: "main", Rescued: model.Rescued{Server: step.Target,
 			Set: step.Until, Node: "n", File: "f", Transactions: 1, Changes: 1}}})
 	case act == model.Discard:
 		st.Executed = st.Executed.Subtract(step.Until)

@@ -15,7 +15,7 @@ import (
 // Remora only observed it.
 func PlanManage(c *assess.Cluster) model.ManagePlan {
 	plan := decision.PlanManage(c)
-	for _, a := range diagnosis.WritableInstances(c) {
+	for _, a := range diagnosis.WritableServers(c) {
 		plan.Refusals = append(plan.Refusals, model.Refusal{Rule: "site", Subject: a,
 			Message: fmt.Sprintf("%s is writable, but Remora knows this cluster as a standby", a),
 			Remedy:  "set it read-only. If this site is active now, remove the cluster and add it again"})

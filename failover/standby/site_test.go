@@ -138,7 +138,7 @@ func TestAChannelThatKeepsConnectingIsRestarted(t *testing.T) {
 	if step, _ := standby.NextStep(c); step != nil {
 		t.Errorf("at first, the step is %v", step)
 	}
-	c.ActiveFindings = []model.ActiveFinding{{Code: decision.Examine(c).Findings[0].Code, Instance: c.PrimaryAddr}}
+	c.ActiveFindings = []model.ActiveFinding{{Code: decision.Examine(c).Findings[0].Code, Server: c.PrimaryAddr}}
 	if step, no := standby.NextStep(c); step == nil || no != nil || step.Kind != model.FollowUpstream {
 		t.Errorf("later, the step is %v: %v", step, no)
 	}
@@ -266,8 +266,8 @@ func TestAStandbyThatReportsNoObstacleAcceptsASeal(t *testing.T) {
 	replica.Sources = []topology.Source{{Addr: west.addr(), GTID: true}}
 	c := west.assessed().With(func(x *model.Input) {
 		x.Policy.Durability = policy.Async
-		x.Snapshot.Instances = append(slices.Clone(x.Snapshot.Instances),
-			topology.Instance{Addr: "replica:3306", Reach: topology.Down, State: &replica})
+		x.Snapshot.Servers = append(slices.Clone(x.Snapshot.Servers),
+			topology.Server{Addr: "replica:3306", Reach: topology.Down, State: &replica})
 	})
 	if no, next := operation.RefuseActivation(c), standby.Next(c); no != nil || next == nil ||
 		next.State != model.SiteOpening {
@@ -294,8 +294,8 @@ func TestARebuildKeepsTheLastCopy(t *testing.T) {
 	c := west.assessed().With(func(x *model.Input) {
 		missed := west.server
 		missed.ServerUUID, missed.Upstream = "00000000-0000-0000-0000-000000000003", nil
-		x.Snapshot.Instances = append(slices.Clone(x.Snapshot.Instances),
-			topology.Instance{Addr: "missed:3306", Reach: topology.Up, State: &missed})
+		x.Snapshot.Servers = append(slices.Clone(x.Snapshot.Servers),
+			topology.Server{Addr: "missed:3306", Reach: topology.Up, State: &missed})
 		x.Records = x.Records.With("missed:3306", func(r *model.Record) {
 			r.Cloning = &model.Cloning{IsUnchecked: true}
 		})
@@ -304,9 +304,9 @@ func TestARebuildKeepsTheLastCopy(t *testing.T) {
 	wantRefusal(t, no, "missed:3306 may have the only copy")
 	c = c.With(func(x *model.Input) {
 		x.Operations = model.Operations{{ID: "main-op1", Order: model.Order{Kind: model.SiteRebuild},
-			State: model.OperationRunning, Tasks: []model.Task{{Instance: "next:3306", Phase: model.PhaseCopying}}}}
+			State: model.OperationRunning, Tasks: []model.Task{{Server: "next:3306", Phase: model.PhaseCopying}}}}
 	})
-	_, no = operation.Plan(c, model.Order{Kind: model.RejoinServer, Instance: "missed:3306", Clone: true}, w.now)
+	_, no = operation.Plan(c, model.Order{Kind: model.RejoinServer, Server: "missed:3306", Clone: true}, w.now)
 	wantRefusal(t, no, "still has the old data")
 	west.upstream.Report.State = model.SiteAsking
 	wantRefusal(t, rebuild(west, true), "does not report that it is active")

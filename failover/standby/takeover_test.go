@@ -118,7 +118,7 @@ func TestTheNextLeaderEndsOnlyRemorasStopOfTheUpstreamChannel(t *testing.T) {
 		w := newWorld(t)
 		west := w.sites[1]
 		if isAnnounced {
-			west.commit(ledger.Command{NoteChange: &ledger.NoteChange{Cluster: "main", Instance: west.addr(),
+			west.commit(ledger.Command{NoteChange: &ledger.NoteChange{Cluster: "main", Server: west.addr(),
 				Change: model.Change{Channel: topology.UpstreamChannel, Stops: model.RunningThreads(west.server.Upstream)}}})
 		}
 		west.server.Upstream.IO, west.server.Upstream.SQL = topology.ThreadNo, topology.ThreadNo

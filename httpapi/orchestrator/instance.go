@@ -104,7 +104,7 @@ func timestamp(t time.Time) string {
 
 // instanceOf describes an instance of a cluster. The name of the cluster is the address of its
 // primary, because `which-cluster-master` prints that name.
-func instanceOf(f *assess.Cluster, i *topology.Instance) *Instance {
+func instanceOf(f *assess.Cluster, i *topology.Server) *Instance {
 	rule, isChecked := f.Policy.Server(i.Addr), i.Reach != topology.Unclear
 	x := &Instance{
 		addr: i.Addr, Key: keyOf(i.Addr), InstanceAlias: rule.Alias, ClusterName: string(f.Snapshot.Route.Writer),
@@ -120,7 +120,7 @@ func instanceOf(f *assess.Cluster, i *topology.Instance) *Instance {
 		x.Replicas = append(x.Replicas, keyOf(r.Addr))
 	}
 	x.SlaveHosts = x.Replicas
-	if p, ok := xslices.Find(f.Properties, func(p policy.Properties) bool { return p.Instance == i.Addr }); ok {
+	if p, ok := xslices.Find(f.Properties, func(p policy.Properties) bool { return p.Server == i.Addr }); ok {
 		x.tags = p.Tags
 	}
 	if d := f.Downtime(i.Addr); d != nil {
@@ -153,7 +153,7 @@ func (x *Instance) describeServer(st *topology.State) {
 	x.SemiSyncMasterClients = s.Clients
 }
 
-func (x *Instance) describeReplica(f *assess.Cluster, i *topology.Instance) {
+func (x *Instance) describeReplica(f *assess.Cluster, i *topology.Server) {
 	src := i.State.Source()
 	if src == nil {
 		return
@@ -175,7 +175,7 @@ func (x *Instance) describeReplica(f *assess.Cluster, i *topology.Instance) {
 		x.ReplicationLagSeconds = seconds(cmp.Or(f.Reads().LagOf(i), src.Lag).D(), true)
 		x.SlaveLagSeconds = x.ReplicationLagSeconds
 	}
-	for a := i.Addr; a != f.PrimaryAddr && x.ReplicationDepth < len(f.Snapshot.Instances); x.ReplicationDepth++ {
+	for a := i.Addr; a != f.PrimaryAddr && x.ReplicationDepth < len(f.Snapshot.Servers); x.ReplicationDepth++ {
 		a = f.Snapshot.SourceOf(a)
 		if a == "" {
 			break

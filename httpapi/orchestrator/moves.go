@@ -67,14 +67,14 @@ const poll = 100 * time.Millisecond
 
 func below(source topology.Addr, replicas ...*Instance) []model.Move {
 	return xslices.Map(replicas, func(i *Instance) model.Move {
-		return model.Move{Instance: i.addr, Action: model.MoveRelocate, Source: source}
+		return model.Move{Server: i.addr, Action: model.MoveRelocate, Source: source}
 	})
 }
 
 func act(actions ...model.MoveAction) expansion {
 	return func(_ *call, _ *cluster, i *Instance) ([]model.Move, error) {
 		return xslices.Map(actions, func(a model.MoveAction) model.Move {
-			return model.Move{Instance: i.addr, Action: a}
+			return model.Move{Server: i.addr, Action: a}
 		}), nil
 	}
 }

@@ -21,7 +21,7 @@ func (c *call) selector(n int) string {
 }
 
 func (c *call) set(i *Instance, r api.PropertiesRequest) error {
-	r.Instance, r.By = i.addr, by
+	r.Server, r.By = i.addr, by
 	return c.withLeader(func() error { return c.client.SetProperties(c.ctx, i.SuggestedClusterAlias, r) })
 }
 
@@ -157,7 +157,7 @@ func (c *call) beginDowntime() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := api.DowntimeRequest{Instance: i.addr, By: cmp.Or(c.arg(2), by), Reason: c.arg(3)}
+	r := api.DowntimeRequest{Server: i.addr, By: cmp.Or(c.arg(2), by), Reason: c.arg(3)}
 	if c.name == "begin-maintenance" {
 		if i.IsDowntimed && !isInMaintenance(i) { // its end would also end the downtime
 			return nil, fmt.Errorf("%s is already in downtime until %s", i.addr, i.DowntimeEndTimestamp)
@@ -190,7 +190,7 @@ func (c *call) endDowntime() (any, error) {
 		return nil, err
 	}
 	if i.IsDowntimed && (c.name == "end-downtime" || isInMaintenance(i)) {
-		err = c.client.Downtime(c.ctx, cl.name, api.DowntimeRequest{Instance: i.addr, By: by})
+		err = c.client.Downtime(c.ctx, cl.name, api.DowntimeRequest{Server: i.addr, By: by})
 	}
 	return ok(i.Key, "Downtime ended: %s", i.addr), err
 }

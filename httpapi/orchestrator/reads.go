@@ -34,11 +34,11 @@ func (c *call) load(name string) (*cluster, error) {
 	}); err != nil {
 		return nil, err
 	}
-	isIgnored := func(i topology.Instance) bool { return snapshot.Policy.Server(i.Addr).Ignore }
-	snapshot.Snapshot.Instances = slices.DeleteFunc(snapshot.Snapshot.Instances, isIgnored)
+	isIgnored := func(i topology.Server) bool { return snapshot.Policy.Server(i.Addr).Ignore }
+	snapshot.Snapshot.Servers = slices.DeleteFunc(snapshot.Snapshot.Servers, isIgnored)
 	cl := &cluster{Cluster: assess.Of(&snapshot), name: name, instances: []*Instance{}}
 	for _, s := range cl.Servers {
-		cl.instances = append(cl.instances, instanceOf(cl.Cluster, cl.Snapshot.Instance(s.Addr)))
+		cl.instances = append(cl.instances, instanceOf(cl.Cluster, cl.Snapshot.Server(s.Addr)))
 	}
 	return cl, nil
 }
@@ -191,7 +191,7 @@ func (c *call) clusters() (any, error) {
 
 func infoOf(s *api.ClusterStatus) ClusterInfo {
 	isAutomatic := s.Failover == policy.Automatic && !s.Observed
-	return ClusterInfo{ClusterName: string(s.Primary), ClusterAlias: s.Name, CountInstances: len(s.Instances),
+	return ClusterInfo{ClusterName: string(s.Primary), ClusterAlias: s.Name, CountInstances: len(s.Servers),
 		HasAutomatedMasterRecovery: isAutomatic, HasAutomatedIntermediateMasterRecovery: isAutomatic}
 }
 
@@ -265,7 +265,7 @@ func (c *call) canReplicate() (any, error) {
 	}
 	cl.Observed = false
 	_, _, refusal := moves.Plan(cl.Cluster,
-		[]model.Move{{Instance: i.addr, Action: model.MoveRelocate, Source: source}})
+		[]model.Move{{Server: i.addr, Action: model.MoveRelocate, Source: source}})
 	return ok(keyOf(source), "%t", refusal == nil), nil
 }
 
@@ -328,7 +328,7 @@ func analyze(s *api.ClusterStatus) (list []*Analysis) {
 				x.StructureAnalysis = append(x.StructureAnalysis, code)
 			}
 		} else if slices.ContainsFunc(analysisCodes, func(prefix string) bool { return strings.HasPrefix(code, prefix) }) {
-			if x := entry(cmp.Or(f.Instance, s.Primary)); x.Description == "" {
+			if x := entry(cmp.Or(f.Server, s.Primary)); x.Description == "" {
 				x.Analysis, x.Description, x.IsActionableRecovery = code, f.Message, f.Recovery != ""
 			}
 		}
@@ -339,8 +339,8 @@ func analyze(s *api.ClusterStatus) (list []*Analysis) {
 func analysisOf(s *api.ClusterStatus, a topology.Addr) *Analysis {
 	x := &Analysis{AnalyzedInstanceKey: keyOf(a), ClusterDetails: infoOf(s), Analysis: "NoProblem", Replicas: []Key{},
 		IsMaster:    a == s.Primary,
-		IsDowntimed: slices.ContainsFunc(s.Downtimes, func(d model.Downtime) bool { return d.Instance == a })}
-	for _, i := range s.Instances {
+		IsDowntimed: slices.ContainsFunc(s.Downtimes, func(d model.Downtime) bool { return d.Server == a })}
+	for _, i := range s.Servers {
 		if i.Source == a {
 			x.Replicas = append(x.Replicas, keyOf(i.Addr))
 		}

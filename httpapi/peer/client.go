@@ -18,7 +18,7 @@ func (c Client) SubmitReport(ctx context.Context, h Report) (reply ReportReply, 
 	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/report", h, &reply)
 }
 
-// Probe asks the node to read the state of instances immediately.
+// Probe asks the node to read the state of servers immediately.
 func (c Client) Probe(ctx context.Context, r ProbeRequest) (reply ProbeReply, err error) {
 	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/probe", r, &reply)
 }

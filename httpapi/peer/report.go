@@ -45,7 +45,7 @@ type Report struct {
 	// Proxies and Acknowledged contain only changes since that one. 0: this one contains everything.
 	Since uint64     `json:"since,omitempty"`
 	Views []AgedView `json:"views,omitempty"`
-	// Unchanged are the instances whose view has no important change, so that the leader can continue
+	// Unchanged are the servers whose view has no important change, so that the leader can continue
 	// to use the one that it has. Changes of GTID sets and small changes of the lag are not
 	// important.
 	Unchanged UnchangedViews `json:"unchanged,omitempty"`
@@ -67,7 +67,7 @@ type Report struct {
 	Holds     []string          `json:"holds,omitempty"`
 	// WithoutLeader is for how long no leader has granted the sidecar a lease, at least.
 	WithoutLeader topology.Duration `json:"without_leader,omitempty"`
-	// ProbeGroup says that the sidecar monitors a part of the instances, together with those that send
+	// ProbeGroup says that the sidecar monitors a part of the servers, together with those that send
 	// the same value. Empty: it monitors all.
 	ProbeGroup string `json:"probe_group,omitempty"`
 	// Files are those that the sidecar renders, each with its state.
@@ -83,10 +83,10 @@ type Report struct {
 	Notices []string `json:"notices,omitempty"`
 }
 
-// UnchangedView says that the leader's view of an instance is still valid.
+// UnchangedView says that the leader's view of a server is still valid.
 type UnchangedView struct {
-	Instance topology.Addr
-	Age      time.Duration // of the newest reading; sent in microseconds
+	Server topology.Addr
+	Age    time.Duration // of the newest reading; sent in microseconds
 }
 
 // UnchangedViews is a list of views that are still valid. Sidecars send thousands of them each
@@ -98,7 +98,7 @@ type UnchangedViews []UnchangedView
 func (c UnchangedViews) MarshalText() ([]byte, error) {
 	text := make([]byte, 0, 32*len(c))
 	for _, a := range c {
-		text = append(append(text, a.Instance...), ' ')
+		text = append(append(text, a.Server...), ' ')
 		text = append(strconv.AppendInt(text, max(0, a.Age.Microseconds()), 10), ' ')
 	}
 	return text, nil
@@ -109,13 +109,13 @@ func (c UnchangedViews) MarshalText() ([]byte, error) {
 func (c *UnchangedViews) UnmarshalText(text []byte) error {
 	*c = make(UnchangedViews, 0, bytes.Count(text, []byte(" "))/2)
 	for rest := string(text); rest != ""; {
-		instance, after, _ := strings.Cut(rest, " ")
+		server, after, _ := strings.Cut(rest, " ")
 		age, after, ended := strings.Cut(after, " ")
 		µs, err := strconv.ParseInt(age, 10, 64)
 		if err != nil || !ended || µs < 0 || µs > int64(math.MaxInt64/time.Microsecond) {
-			return fmt.Errorf("peer report: invalid age %q for %q; expected a number of microseconds", age, instance)
+			return fmt.Errorf("peer report: invalid age %q for %q; expected a number of microseconds", age, server)
 		}
-		*c, rest = append(*c, UnchangedView{topology.Addr(instance), time.Duration(µs) * time.Microsecond}), after
+		*c, rest = append(*c, UnchangedView{topology.Addr(server), time.Duration(µs) * time.Microsecond}), after
 	}
 	return nil
 }
@@ -161,10 +161,10 @@ type ReportReply struct {
 	// ProcessedSeq is the newest report that the leader has processed completely. The next
 	// reports need only contain changes since then. 0: the next one must contain everything.
 	ProcessedSeq uint64 `json:"processed_seq,omitempty"`
-	// ProbeGroupMembers are the sidecars that divide the monitoring of the instances among
+	// ProbeGroupMembers are the sidecars that divide the monitoring of the servers among
 	// themselves, including the receiver.
 	ProbeGroupMembers []string `json:"probe_group_members,omitempty"`
-	// ProbeNow are instances that the sidecar must read immediately. It repeats a [ProbeRequest],
+	// ProbeNow are servers that the sidecar must read immediately. It repeats a [ProbeRequest],
 	// because that one does not arrive if the leader cannot connect to the sidecar.
 	ProbeNow []topology.Addr `json:"probe_now,omitempty"`
 }
@@ -177,13 +177,13 @@ type PrepareRequest struct {
 	Transactions topology.Duration `json:"transactions,omitempty"`
 }
 
-// ProbeRequest asks a sidecar to read the state of instances immediately, instead of at the next
+// ProbeRequest asks a sidecar to read the state of servers immediately, instead of at the next
 // regular time.
 type ProbeRequest struct {
-	Cluster   string          `json:"cluster"`
-	Instances []topology.Addr `json:"instances"`
+	Cluster string          `json:"cluster"`
+	Servers []topology.Addr `json:"servers"`
 	// RefreshOnly says that the leader suspects no failure, and only needs new readings. The sidecar
-	// then does not change how often it probes the instances.
+	// then does not change how often it probes the servers.
 	RefreshOnly bool `json:"refresh_only,omitempty"`
 }
 
@@ -203,7 +203,7 @@ func (h *Report) ShareTexts() {
 
 func shareTexts(v *topology.View) {
 	unify(&v.Observer)
-	unify(&v.Instance)
+	unify(&v.Server)
 	st := v.State
 	if st == nil {
 		return

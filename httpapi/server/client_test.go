@@ -234,8 +234,8 @@ func wantText(t *testing.T, err error, want string) {
 func TestConfirmedViewsAreEncodedAsOneText(t *testing.T) {
 	for _, c := range []peer.UnchangedViews{
 		nil,
-		{{Instance: "a:3306", Age: 0}},
-		{{Instance: "a:3306", Age: 1500 * time.Microsecond}, {Instance: "[::1]:3306", Age: time.Hour}},
+		{{Server: "a:3306", Age: 0}},
+		{{Server: "a:3306", Age: 1500 * time.Microsecond}, {Server: "[::1]:3306", Age: time.Hour}},
 	} {
 		raw, err := json.Marshal(peer.Report{Node: "n1", Unchanged: c})
 		if err != nil {
@@ -246,7 +246,7 @@ func TestConfirmedViewsAreEncodedAsOneText(t *testing.T) {
 			t.Errorf("%v travels as %s and arrives as %v: %v", c, raw, h.Unchanged, err)
 		}
 	}
-	if text, _ := (peer.UnchangedViews{{Instance: "a:3306",
+	if text, _ := (peer.UnchangedViews{{Server: "a:3306",
 		Age: -time.Second}}).MarshalText(); string(text) != "a:3306 0 " {
 		t.Errorf("what will be read is told as %q", text)
 	}
@@ -263,7 +263,7 @@ func TestViewsShareTheirTexts(t *testing.T) {
 	var views []topology.View
 	for range 2 {
 		var h peer.Report
-		const text = `{"views":[{"instance":"b:3306",
+		const text = `{"views":[{"server":"b:3306",
 			"state":{"version":"8.4.3","replicas":["c:3306"],"sources":[{"addr":"a:3306"}]}}]}`
 		if err := json.Unmarshal([]byte(text), &h); err != nil {
 			t.Fatal(err)
@@ -272,7 +272,7 @@ func TestViewsShareTheirTexts(t *testing.T) {
 		views = append(views, h.Views[0].View)
 	}
 	texts := func(v topology.View) []string {
-		return []string{string(v.Instance), v.State.Version, string(v.State.Replicas[0]), string(v.State.Sources[0].Addr)}
+		return []string{string(v.Server), v.State.Version, string(v.State.Replicas[0]), string(v.State.Sources[0].Addr)}
 	}
 	for i, a := range texts(views[0]) {
 		if b := texts(views[1])[i]; a == "" || a != b || unsafe.StringData(a) != unsafe.StringData(b) {

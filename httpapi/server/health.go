@@ -35,14 +35,14 @@ func (s *server) healthRoutes() []route {
 		}
 		return nil
 	})
-	primary := s.instanceHealth("this instance is not the primary, or writes are paused",
+	primary := s.serverHealth("this server is not the primary, or writes are paused",
 		func(r topology.Route, a topology.Addr) bool {
 			return r.Writer == a && !r.IsStandby && (r.Mode == topology.Open || r.Mode == topology.Observed)
 		})
-	reader := s.instanceHealth("it gets no reads", topology.Route.Serves)
+	reader := s.serverHealth("it gets no reads", topology.Route.Serves)
 	return []route{
-		{unlisted("GET /health/primary/{instance}", anybody), primary}, {unlisted("OPTIONS /health/primary/{instance}", anybody), primary},
-		{unlisted("GET /health/reader/{instance}", anybody), reader}, {unlisted("OPTIONS /health/reader/{instance}", anybody), reader},
+		{unlisted("GET /health/primary/{server}", anybody), primary}, {unlisted("OPTIONS /health/primary/{server}", anybody), primary},
+		{unlisted("GET /health/reader/{server}", anybody), reader}, {unlisted("OPTIONS /health/reader/{server}", anybody), reader},
 		{api.GetHealth, s.health},
 		// OPTIONS is the default method of HAProxy's `option httpchk`.
 		{unlisted("GET /health/live", anybody), live}, {unlisted("OPTIONS /health/live", anybody), live},
@@ -52,11 +52,11 @@ func (s *server) healthRoutes() []route {
 	}
 }
 
-// instanceHealth answers whether a load balancer may use a database server. An unknown server gets
+// serverHealth answers whether a load balancer may use a database server. An unknown server gets
 // the same answer as one without the role.
-func (s *server) instanceHealth(otherwise string, hasRole func(topology.Route, topology.Addr) bool) http.HandlerFunc {
+func (s *server) serverHealth(otherwise string, hasRole func(topology.Route, topology.Addr) bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		a, err := topology.ParseAddr(r.PathValue("instance"))
+		a, err := topology.ParseAddr(r.PathValue("server"))
 		if err != nil {
 			s.fail(w, r, fmt.Errorf("%w: %w", api.ErrBadInput, err))
 			return

@@ -22,14 +22,14 @@ import (
 // withCluster returns a leader whose cluster has the primary a:3306 and the replica b:3306.
 func withCluster() *fakeNode {
 	n := leading()
-	instance := func(a topology.Addr, sources ...topology.Source) topology.Instance {
-		return topology.Instance{Addr: a, Reach: topology.Up,
+	instance := func(a topology.Addr, sources ...topology.Source) topology.Server {
+		return topology.Server{Addr: a, Reach: topology.Up,
 			State: &topology.State{ReadOnly: sources != nil, Sources: sources}}
 	}
 	n.snapshot = model.Input{Policy: policy.Default(), Snapshot: topology.Snapshot{Cluster: "main",
 		Route: topology.Route{Cluster: "main", Epoch: 3, Writer: "a:3306", Mode: topology.Open,
 			Readers: []topology.Reader{{Addr: "b:3306"}}},
-		Instances: []topology.Instance{instance("a:3306"), instance("b:3306", topology.Source{Addr: "a:3306"})}}}
+		Servers: []topology.Server{instance("a:3306"), instance("b:3306", topology.Source{Addr: "a:3306"})}}}
 	return n
 }
 

@@ -239,8 +239,8 @@ func (s *server) clusterRoutes() []route {
 			})},
 		{api.SetDowntime,
 			onLeader(s, func(r *http.Request, q api.DowntimeRequest) (any, error) {
-				if q.Instance == "" {
-					return nil, fmt.Errorf("%w: specify the instance (host:port) for the downtime", api.ErrBadInput)
+				if q.Server == "" {
+					return nil, fmt.Errorf("%w: specify the server (host:port) for the downtime", api.ErrBadInput)
 				}
 				return nil, node.Downtime(r.Context(), r.PathValue("cluster"), q)
 			})},
@@ -260,7 +260,7 @@ func (s *server) clusterRoutes() []route {
 			})},
 		{api.ForgetServer,
 			onLeader(s, func(r *http.Request, _ none) (any, error) {
-				a, err := topology.ParseAddr(r.PathValue("instance"))
+				a, err := topology.ParseAddr(r.PathValue("server"))
 				if err != nil {
 					return nil, fmt.Errorf("%w: %w", api.ErrBadInput, err)
 				}

@@ -170,8 +170,8 @@ type Queries interface {
 	Leader() (base string, local bool)
 	// Health says why the process does not work, and why clients should not use its ProxySQL.
 	Health() (alive, ready error)
-	// RouteOf returns the confirmed route of an instance's cluster, and ClusterOf the name of that
-	// cluster. Both are empty for an unknown instance.
+	// RouteOf returns the confirmed route of a server's cluster, and ClusterOf the name of that
+	// cluster. Both are empty for an unknown server.
 	RouteOf(instance topology.Addr) (topology.Route, error)
 	ClusterOf(instance topology.Addr) string
 	// Status returns what this node knows of the fleet. Only the leader knows everything.
@@ -183,7 +183,7 @@ type Queries interface {
 	Cluster(name string) (api.ClusterStatus, error)
 	FollowCluster(name string) (Feed, error)
 	Snapshot(cluster string) (model.Input, error)
-	// Topology returns a snapshot of the instances of a cluster. If alone is true, it contains only
+	// Topology returns a snapshot of the servers of a cluster. If alone is true, it contains only
 	// the observations of this node.
 	Topology(cluster string) (s topology.Snapshot, alone bool, err error)
 	Recoveries() []model.Recovery

@@ -203,27 +203,27 @@ func TestTheAnswerToABadRequestContainsTheReason(t *testing.T) {
 		status             int
 		want               string
 	}{
-		"no body":                      {"POST", switchover, "", 400, notJSON + "it is empty"},
-		"bad JSON":                     {"POST", switchover, "{to: db1}", 400, notJSON + "invalid character 't' looking for beginning of object key string"},
-		"incomplete JSON":              {"POST", switchover, `{"to": "db1`, 400, notJSON + "unexpected EOF"},
-		"unknown field":                {"POST", switchover, `{"dryrun": true}`, 400, notJSON + `json: unknown field "dryrun"`},
-		"wrong type":                   {"POST", switchover, `{"dry_run": "yes"}`, 400, notJSON + "json: cannot unmarshal string into Go struct field RecoveryRequest.dry_run of type bool"},
-		"bad duration":                 {"POST", switchover, `{"timeout": "soon"}`, 400, notJSON + `"soon" is not a duration such as 250ms, 10s or 5m`},
-		"bad address":                  {"POST", switchover, `{"to": "db1:x"}`, 400, notJSON + `address "db1:x": port "x" is not a number from 1 to 65535`},
-		"two values":                   {"POST", switchover, `{"id": "a"} {"id": "b"}`, 400, notJSON + "something follows it"},
-		"too long":                     {"POST", switchover, `{"reason": "` + strings.Repeat("x", maxBody) + `"}`, 413, "bad request: the body is longer than 1024 KiB"},
-		"too long for a login":         {"POST", "/v1/session", `{"token": "` + strings.Repeat("x", maxLogin) + `"}`, 413, "bad request: the body is longer than 4 KiB"},
-		"too long after the value":     {"POST", switchover, `{}` + strings.Repeat(" ", maxBody), 413, "bad request: the body is longer than 1024 KiB"},
-		"a long reason":                {"POST", "/v1/pause", `{"reason": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: the reason, comment or id is longer than 1000 bytes"},
-		"a long id":                    {"POST", switchover, `{"id": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: the reason, comment or id is longer than 1000 bytes"},
-		"downtime without an instance": {"POST", "/v1/clusters/main/downtime", `{"for": "1h"}`, 400, "bad request: specify the instance (host:port) for the downtime"},
-		"forget a bad address":         {"DELETE", "/v1/clusters/main/instances/db1:x", "", 400, `bad request: address "db1:x": port "x" is not a number from 1 to 65535`},
-		"unknown cluster":              {"GET", "/v1/clusters/none/topology", "", 404, `cluster "none": not found; configured are main`},
-		"unknown recovery":             {"GET", "/v1/recoveries/none", "", 404, "recovery \"none\": not found; run `remora recovery list` for a list"},
-		"unknown route":                {"GET", "/v2/status", "", 404, "GET /v2/status: not found; docs/reference/api.md lists the routes"},
-		"method not allowed":           {"POST", "/v1/status", "", 405, "POST /v1/status: method not allowed; use GET"},
-		"another wrong method":         {"GET", switchover, "", 405, "GET " + switchover + ": method not allowed; use POST"},
-		"put for delete":               {"PUT", "/v1/clusters/main/instances/db1:3306", "", 405, "PUT /v1/clusters/main/instances/db1:3306: method not allowed; use DELETE"},
+		"no body":                   {"POST", switchover, "", 400, notJSON + "it is empty"},
+		"bad JSON":                  {"POST", switchover, "{to: db1}", 400, notJSON + "invalid character 't' looking for beginning of object key string"},
+		"incomplete JSON":           {"POST", switchover, `{"to": "db1`, 400, notJSON + "unexpected EOF"},
+		"unknown field":             {"POST", switchover, `{"dryrun": true}`, 400, notJSON + `json: unknown field "dryrun"`},
+		"wrong type":                {"POST", switchover, `{"dry_run": "yes"}`, 400, notJSON + "json: cannot unmarshal string into Go struct field RecoveryRequest.dry_run of type bool"},
+		"bad duration":              {"POST", switchover, `{"timeout": "soon"}`, 400, notJSON + `"soon" is not a duration such as 250ms, 10s or 5m`},
+		"bad address":               {"POST", switchover, `{"to": "db1:x"}`, 400, notJSON + `address "db1:x": port "x" is not a number from 1 to 65535`},
+		"two values":                {"POST", switchover, `{"id": "a"} {"id": "b"}`, 400, notJSON + "something follows it"},
+		"too long":                  {"POST", switchover, `{"reason": "` + strings.Repeat("x", maxBody) + `"}`, 413, "bad request: the body is longer than 1024 KiB"},
+		"too long for a login":      {"POST", "/v1/session", `{"token": "` + strings.Repeat("x", maxLogin) + `"}`, 413, "bad request: the body is longer than 4 KiB"},
+		"too long after the value":  {"POST", switchover, `{}` + strings.Repeat(" ", maxBody), 413, "bad request: the body is longer than 1024 KiB"},
+		"a long reason":             {"POST", "/v1/pause", `{"reason": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: the reason, comment or id is longer than 1000 bytes"},
+		"a long id":                 {"POST", switchover, `{"id": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: the reason, comment or id is longer than 1000 bytes"},
+		"downtime without a server": {"POST", "/v1/clusters/main/downtime", `{"for": "1h"}`, 400, "bad request: specify the server (host:port) for the downtime"},
+		"forget a bad address":      {"DELETE", "/v1/clusters/main/servers/db1:x", "", 400, `bad request: address "db1:x": port "x" is not a number from 1 to 65535`},
+		"unknown cluster":           {"GET", "/v1/clusters/none/topology", "", 404, `cluster "none": not found; configured are main`},
+		"unknown recovery":          {"GET", "/v1/recoveries/none", "", 404, "recovery \"none\": not found; run `remora recovery list` for a list"},
+		"unknown route":             {"GET", "/v2/status", "", 404, "GET /v2/status: not found; docs/reference/api.md lists the routes"},
+		"method not allowed":        {"POST", "/v1/status", "", 405, "POST /v1/status: method not allowed; use GET"},
+		"another wrong method":      {"GET", switchover, "", 405, "GET " + switchover + ": method not allowed; use POST"},
+		"put for delete":            {"PUT", "/v1/clusters/main/servers/db1:3306", "", 405, "PUT /v1/clusters/main/servers/db1:3306: method not allowed; use DELETE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			res := ask(t, s.URL, tc.method, tc.path, tc.body, nil)
@@ -304,7 +304,7 @@ func TestAStatusIsStreamed(t *testing.T) {
 			Clusters: []api.ClusterStatus{}}
 		for i := range n {
 			want.Clusters = append(want.Clusters, api.ClusterStatus{Name: fmt.Sprintf("c%d", i), Message: "all is <well>",
-				Instances: []api.InstanceStatus{}, Findings: []model.Finding{}})
+				Servers: []api.ServerStatus{}, Findings: []model.Finding{}})
 		}
 		rec := httptest.NewRecorder()
 		(&server{log: slog.New(slog.DiscardHandler)}).stream(rec, want)

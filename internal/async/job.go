@@ -99,7 +99,7 @@ func (j *Job) run() {
 
 // growStack makes the stack of a new goroutine large enough for a probe, while it is cheap to copy.
 // Otherwise the stack grows several times in deep calls, which took 9% of the CPU time of a fleet
-// with 4,000 instances.
+// with 4,000 servers.
 //
 //go:noinline
 func growStack(i int) byte {

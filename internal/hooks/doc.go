@@ -1,5 +1,5 @@
 // Package hooks runs commands that operators have configured: hooks of recoveries, commands that
-// cut off a ProxySQL, and commands that clone instances. The callers decide what runs and when.
+// cut off a ProxySQL, and commands that clone servers. The callers decide what runs and when.
 //
 // A command has a time limit. When it expires, the whole process group is killed. Only processes in
 // another session survive that. A command has ended when its own process has ended. Its background

@@ -36,7 +36,7 @@ type Collector struct {
 }
 
 // Gather returns the current values. Unlike a prometheus.Registry, it does not sort the series and
-// does not look for duplicates, because that is slow with 10,000 instances.
+// does not look for duplicates, because that is slow with 10,000 servers.
 func (c Collector) Gather() []*dto.MetricFamily {
 	series := make(map[*Metric][]*dto.Metric, len(c.Metrics))
 	pairs := labelPairs{}

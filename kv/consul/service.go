@@ -23,9 +23,9 @@ const (
 	Critical Health = api.HealthCritical
 )
 
-// Service describes an instance or a sidecar for Consul.
+// Service describes a server or a sidecar for Consul.
 type Service struct {
-	Name string // name of the service, which all its instances share
+	Name string // name of the service, which all its servers share
 	Addr topology.Addr
 	Tags []string // for example its role
 	// Health is updated by each Register. A service without an update is critical after TTL, and
@@ -43,7 +43,7 @@ const (
 
 // Register makes the services of a group at this Publisher's agent equal to the given ones, with
 // their health, and deregisters others of the group. Each group has one caller: a cluster for its
-// instances, or the sidecar. Only the data center of the agent is used, whatever Config.Datacenter
+// servers, or the sidecar. Only the data center of the agent is used, whatever Config.Datacenter
 // says.
 //
 // Errors: ErrDenied, ErrUnreachable, ErrRefused. Changes before an error remain.

@@ -63,14 +63,14 @@ func TestServices(t *testing.T) {
 	expect("remora", Member{sidecar.Addr, sidecar.Tags, Passing})
 }
 
-// Member is an instance of a service.
+// Member is a server of a service.
 type Member struct {
 	Addr   topology.Addr
 	Tags   []string
 	Health Health
 }
 
-// members reads the instances of a service as other programs do.
+// members reads the servers of a service as other programs do.
 func (p *Publisher) members(ctx context.Context, service string) (list []Member, err error) {
 	found, _, err := p.client.Health().Service(service, "", false, (&api.QueryOptions{}).WithContext(ctx))
 	for _, f := range found {

@@ -224,7 +224,7 @@ func (c *cluster) apply(cmd ledger.Command) ledger.Result {
 	return result
 }
 
-// discover returns a command that adds an instance.
+// discover returns a command that adds a server.
 func discover(i int) ledger.Command {
 	return ledger.Command{ID: fmt.Sprintf("d%d", i),
 		Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{host(i)}}}
@@ -232,14 +232,14 @@ func discover(i int) ledger.Command {
 
 func host(i int) topology.Addr { return topology.Addr(fmt.Sprintf("h%d:3306", i)) }
 
-// knows waits until the node knows the instance.
+// knows waits until the node knows the server.
 func knows(t *testing.T, n *Node, a topology.Addr) {
 	t.Helper()
 	deadline := time.NewTimer(patience)
 	defer deadline.Stop()
 	for {
 		s, superseded := n.Watch()
-		for _, known := range s.Clusters["main"].Instances {
+		for _, known := range s.Clusters["main"].Servers {
 			if known == a {
 				return
 			}
@@ -247,7 +247,7 @@ func knows(t *testing.T, n *Node, a topology.Addr) {
 		select {
 		case <-superseded:
 		case <-deadline.C:
-			t.Fatalf("%s has not learned of %s; it knows %v, %+v", n.cfg.Name, a, s.Clusters["main"].Instances, n.Stats())
+			t.Fatalf("%s has not learned of %s; it knows %v, %+v", n.cfg.Name, a, s.Clusters["main"].Servers, n.Stats())
 		}
 	}
 }

@@ -30,7 +30,7 @@ func TestUnknownEntryHalts(t *testing.T) {
 	if _, err := n.Apply(bounded(t), discover(2)); !errors.Is(err, ErrHalted) {
 		t.Errorf("the next command: %v", err)
 	}
-	if known := n.State().Clusters["main"].Instances; len(known) != 1 {
+	if known := n.State().Clusters["main"].Servers; len(known) != 1 {
 		t.Errorf("applied beyond the halt: %v", known)
 	}
 	if err := n.Halted(); !errors.Is(err, ErrHalted) || !strings.Contains(err.Error(), "conquer") ||
@@ -44,7 +44,7 @@ func TestUnknownEntryHalts(t *testing.T) {
 	c.start("n1")
 	n = c.nodes["n1"]
 	eventually(t, "it halts at the same entry", func() bool { return n.Halted() != nil })
-	if known := n.State().Clusters["main"].Instances; len(known) != 1 {
+	if known := n.State().Clusters["main"].Servers; len(known) != 1 {
 		t.Errorf("after the restart it knows %v", known)
 	}
 }
@@ -100,7 +100,7 @@ func TestABatchIsOneState(t *testing.T) {
 		t.Error("nobody is told of the new state")
 	}
 	after := m.current.Load().state
-	if known := after.Clusters["main"].Instances; len(known) != 2 || after.Index != 3 || len(before.Clusters) != 0 {
+	if known := after.Clusters["main"].Servers; len(known) != 2 || after.Index != 3 || len(before.Clusters) != 0 {
 		t.Errorf("known are %v at index %d; the state before has %v", known, after.Index, before.Clusters)
 	}
 	nothing := m.ApplyBatch([]*raft.Log{{Index: 6, Type: raft.LogConfiguration}})

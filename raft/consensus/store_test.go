@@ -86,7 +86,7 @@ func TestSnapshotAndLog(t *testing.T) {
 	c.apply(discover(2))
 	c.stop("n1")
 	c.start("n1")
-	if got := c.nodes["n1"].State().Clusters["main"].Instances; len(got) != 1 {
+	if got := c.nodes["n1"].State().Clusters["main"].Servers; len(got) != 1 {
 		t.Errorf("the snapshot holds %v", got)
 	}
 	c.leader()

@@ -78,7 +78,7 @@ func (s *State) change(name string, do func(*Cluster) Result) Result {
 	result := do(&c)
 	switch {
 	case result.IsRefused():
-	case len(c.Instances) == 0 && c.Route.Epoch == 0: // its last instance was removed
+	case len(c.Servers) == 0 && c.Route.Epoch == 0: // its last server was removed
 		delete(s.Clusters, c.Name)
 	default:
 		s.Clusters[c.Name] = c
@@ -87,8 +87,8 @@ func (s *State) change(name string, do func(*Cluster) Result) Result {
 }
 
 func (c Cluster) refuseUnknown(a topology.Addr) Result {
-	return refuse(RuleUnknown, "%s is not an instance of cluster %s (instances: %s)", orNone(a), c.Name,
-		topology.JoinAddrs(c.Instances))
+	return refuse(RuleUnknown, "%s is not a server of cluster %s (servers: %s)", orNone(a), c.Name,
+		topology.JoinAddrs(c.Servers))
 }
 
 func (c Cluster) isRunning(id string) bool { return c.Intent != nil && c.Intent.ID == id }

@@ -55,7 +55,7 @@ func (c *Cluster) sameAs(o *Cluster) bool {
 		c.Paused == o.Paused,
 		c.Observed == o.Observed,
 		c.Site == o.Site,
-		sameList(c.Instances, o.Instances),
+		sameList(c.Servers, o.Servers),
 		sameList(c.Recoveries, o.Recoveries),
 		sameList(c.Downtimes, o.Downtimes),
 		sameList(c.Rescued, o.Rescued),

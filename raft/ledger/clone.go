@@ -11,18 +11,18 @@ func (b *BeginClone) cluster() string { return b.Cluster }
 func (b *BeginClone) change(_ *State, c *Cluster, e entry) Result {
 	x := b.Cloning
 	switch {
-	case !c.knows(b.Instance):
-		return c.refuseUnknown(b.Instance)
-	case c.Route.Writer == b.Instance && (c.Site == nil || c.Site.State != model.SiteStandby):
-		return refuse(RuleInUse, "%s is the primary", b.Instance)
-	case c.Intent != nil && (c.Intent.From == b.Instance || c.Intent.To == b.Instance):
+	case !c.knows(b.Server):
+		return c.refuseUnknown(b.Server)
+	case c.Route.Writer == b.Server && (c.Site == nil || c.Site.State != model.SiteStandby):
+		return refuse(RuleInUse, "%s is the primary", b.Server)
+	case c.Intent != nil && (c.Intent.From == b.Server || c.Intent.To == b.Server):
 		return c.refuseRunning()
 	}
 	if x.Since.IsZero() {
 		x.Since = e.at
 	}
-	c.Records = c.Records.With(b.Instance, func(r *model.Record) { r.Cloning = &x })
-	c.forgetIdentity(b.Instance)
+	c.Records = c.Records.With(b.Server, func(r *model.Record) { r.Cloning = &x })
+	c.forgetIdentity(b.Server)
 	return Result{}
 }
 
@@ -30,20 +30,20 @@ func (d *EndClone) cluster() string { return d.Cluster }
 
 func (d *EndClone) change(_ *State, c *Cluster, _ entry) Result {
 	before := c.Records
-	c.Records = c.Records.With(d.Instance, func(r *model.Record) {
+	c.Records = c.Records.With(d.Server, func(r *model.Record) {
 		r.Cloning = nil
 		if !d.Unchanged {
 			r.Errant, r.WasUnsynced = gtid.Set{}, false
 		}
 	})
 	if !d.Unchanged {
-		c.Records = c.Records.WithTaints(c.afterClone(d.Instance))
+		c.Records = c.Records.WithTaints(c.afterClone(d.Server))
 	}
-	if d.IsRestored && d.Instance != c.Route.Writer {
-		c.forgetIdentity(d.Instance)
+	if d.IsRestored && d.Server != c.Route.Writer {
+		c.forgetIdentity(d.Server)
 	}
 	if sameList(before, c.Records) {
-		return refuse(RuleDone, "no clone operation is running on %s", d.Instance)
+		return refuse(RuleDone, "no clone operation is running on %s", d.Server)
 	}
 	return Result{}
 }

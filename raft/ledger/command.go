@@ -28,8 +28,8 @@ type Command struct {
 	RecordPassword  *RecordPassword  `json:"record_password,omitempty" action:"record the password"`
 	RegisterNode    *RegisterNode    `json:"register_node,omitempty" action:"register the node"`
 	ForgetNode      *ForgetNode      `json:"forget_node,omitempty" action:"remove the node"`
-	Discover        *Discover        `json:"discover,omitempty" action:"add instances"`
-	Forget          *Forget          `json:"forget,omitempty" action:"remove the instance"`
+	Discover        *Discover        `json:"discover,omitempty" action:"add servers"`
+	Forget          *Forget          `json:"forget,omitempty" action:"remove the server"`
 	SetRoute        *SetRoute        `json:"set_route,omitempty" action:"set the route"`
 	Begin           *Begin           `json:"begin,omitempty" action:"start the recovery"`
 	Retarget        *Retarget        `json:"retarget,omitempty" action:"change the new primary"`
@@ -92,7 +92,7 @@ type ForgetNode struct {
 	IsFenced bool `json:"is_fenced,omitempty"`
 }
 
-// Discover adds instances to a cluster. It creates the cluster if necessary.
+// Discover adds servers to a cluster. It creates the cluster if necessary.
 type Discover struct {
 	Cluster string          `json:"cluster"`
 	Addrs   []topology.Addr `json:"addrs"`
@@ -106,8 +106,8 @@ type Identify struct {
 	Servers []model.Record `json:"servers"` // only Addr, Names and Identity count
 }
 
-// Forget removes an instance from a cluster. The ledger refuses this if the instance is in the
-// route or in the open intent. A cluster without a route is removed with its last instance.
+// Forget removes a server from a cluster. The ledger refuses this if the server is in the
+// route or in the open intent. A cluster without a route is removed with its last server.
 type Forget struct {
 	Cluster string        `json:"cluster"`
 	Addr    topology.Addr `json:"addr"`
@@ -248,30 +248,30 @@ type Acknowledge struct {
 	Ack        model.Acknowledgement `json:"ack"`                   // zero At: the time of the command
 }
 
-// SetDowntime starts the downtime of an instance, or changes its end.
+// SetDowntime starts the downtime of a server, or changes its end.
 type SetDowntime struct {
 	Cluster  string         `json:"cluster"`
 	Downtime model.Downtime `json:"downtime"`
 }
 
-// EndDowntime ends the downtime of an instance early.
+// EndDowntime ends the downtime of a server early.
 type EndDowntime struct {
-	Cluster  string        `json:"cluster"`
-	Instance topology.Addr `json:"instance"`
+	Cluster string        `json:"cluster"`
+	Server  topology.Addr `json:"server"`
 }
 
-// BeginClone records that Remora is going to replace the data of an instance. The instance cannot
+// BeginClone records that Remora is going to replace the data of a server. The server cannot
 // become the primary until EndClone. After an interrupted clone, another BeginClone is possible.
 type BeginClone struct {
-	Cluster  string        `json:"cluster"`
-	Instance topology.Addr `json:"instance"`
-	Cloning  model.Cloning `json:"cloning"` // zero Since: the time of the command
+	Cluster string        `json:"cluster"`
+	Server  topology.Addr `json:"server"`
+	Cloning model.Cloning `json:"cloning"` // zero Since: the time of the command
 }
 
-// EndClone records that the data of an instance are complete again.
+// EndClone records that the data of a server are complete again.
 type EndClone struct {
-	Cluster  string        `json:"cluster"`
-	Instance topology.Addr `json:"instance"`
+	Cluster string        `json:"cluster"`
+	Server  topology.Addr `json:"server"`
 	// Unchanged says that the clone has not changed the data.
 	Unchanged bool `json:"unchanged,omitempty"`
 	// IsRestored says that an operator has replaced the data, which may have changed the identity.
@@ -287,13 +287,13 @@ type RecordHook struct {
 	Done       bool              `json:"done,omitempty"`
 }
 
-// Rescue records that a sidecar has saved the errant transactions of an instance as SQL.
+// Rescue records that a sidecar has saved the errant transactions of a server as SQL.
 type Rescue struct {
 	Cluster string        `json:"cluster"`
 	Rescued model.Rescued `json:"rescued"` // zero At: the time of the command
 }
 
-// ExpireRescues records that instances no longer have the transactions in some files.
+// ExpireRescues records that servers no longer have the transactions in some files.
 type ExpireRescues struct {
 	Cluster string   `json:"cluster"`
 	Files   []string `json:"files"`

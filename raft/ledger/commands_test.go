@@ -56,46 +56,46 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		func() any { return &ForgetNode{Name: p.pick("n1", "n2")} },
 		func() any {
 			return &SetDowntime{Cluster: p.cluster(),
-				Downtime: model.Downtime{Instance: mostly(p, a, p.addr), Until: epochZero.Add(time.Minute)}}
+				Downtime: model.Downtime{Server: mostly(p, a, p.addr), Until: epochZero.Add(time.Minute)}}
 		},
 		func() any {
 			return &Rescue{Cluster: p.cluster(),
-				Rescued: model.Rescued{Instance: p.addr(), Set: gtid.MustParse("0-1-5"), Node: "n1", File: "/f"}}
+				Rescued: model.Rescued{Server: p.addr(), Set: gtid.MustParse("0-1-5"), Node: "n1", File: "/f"}}
 		},
-		func() any { return &EndDowntime{Cluster: p.cluster(), Instance: mostly(p, a, p.addr)} },
+		func() any { return &EndDowntime{Cluster: p.cluster(), Server: mostly(p, a, p.addr)} },
 		func() any { return &ExpireRescues{Cluster: p.cluster(), Files: []string{"/f"}} },
 		p.clone,
 		func() any {
 			action := model.MoveAction(p.pick("stop", "start", "detach"))
-			return beginMoves(p.cluster(), "m", model.Move{Instance: p.addr(), Action: action})
+			return beginMoves(p.cluster(), "m", model.Move{Server: p.addr(), Action: action})
 		},
 		func() any { return &BeginOperation{Operation: p.operation()} },
 		func() any {
 			op := p.operation()
 			op.ID, op.Version = op.Cluster+"-op1", 1
 			return &UpdateOperation{model.OperationChange{Operation: op, Undrain: p.addr(),
-				Drain: &model.Downtime{Instance: p.addr(), Operation: op.ID}}}
+				Drain: &model.Downtime{Server: p.addr(), Operation: op.ID}}}
 		},
-		func() any { return &EndManual{Cluster: p.cluster(), Instances: []topology.Addr{p.addr()}} },
+		func() any { return &EndManual{Cluster: p.cluster(), Servers: []topology.Addr{p.addr()}} },
 		func() any {
-			return &SetProperties{Cluster: p.cluster(), Instance: p.addr(), Tags: map[string]string{p.pick("a", "b"): "1"},
+			return &SetProperties{Cluster: p.cluster(), Server: p.addr(), Tags: map[string]string{p.pick("a", "b"): "1"},
 				Untag: []string{p.pick("a", "c")}}
 		},
 		func() any {
 			cluster, addr := p.cluster(), p.addr()
 			r := p.s.Clusters[cluster].Records.Of(addr)
-			r.Taints = []model.Taint{{Instance: addr, Primary: p.addr(), Reason: model.HistoryShortened}}
+			r.Taints = []model.Taint{{Server: addr, Primary: p.addr(), Reason: model.HistoryShortened}}
 			return &UpdateRecords{Cluster: cluster, Records: []model.Record{r}}
 		},
 		func() any {
-			return &NoteChange{Cluster: p.cluster(), Instance: p.addr(),
+			return &NoteChange{Cluster: p.cluster(), Server: p.addr(),
 				Change: model.Change{Stops: model.Threads{Receiver: true}}}
 		},
-		func() any { return &MayAcknowledge{Cluster: p.cluster(), Instance: p.addr()} },
+		func() any { return &MayAcknowledge{Cluster: p.cluster(), Server: p.addr()} },
 		func() any {
-			cluster, x := p.cluster(), model.Comparison{Instance: p.addr(), IsComplete: true}
+			cluster, x := p.cluster(), model.Comparison{Server: p.addr(), IsComplete: true}
 			if last := p.s.Clusters[cluster].Last(); last != nil {
-				x.Recovery, x.Instance = last.Intent.ID, last.Intent.From
+				x.Recovery, x.Server = last.Intent.ID, last.Intent.From
 			}
 			return &CorrectLoss{Cluster: cluster, Comparison: x}
 		},
@@ -124,7 +124,7 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 // Without this preference, few logs would contain one.
 func (p *randomLog) towardsRecovery() []func() any {
 	switch cl := p.s.Clusters["main"]; {
-	case len(cl.Instances) < 3:
+	case len(cl.Servers) < 3:
 		return []func() any{func() any { return &Discover{Cluster: "main", Addrs: []topology.Addr{a, b, c}} }}
 	case cl.Route.Writer == "":
 		return []func() any{func() any { return &SetRoute{Cluster: "main", Writer: a} }}
@@ -135,7 +135,7 @@ func (p *randomLog) towardsRecovery() []func() any {
 }
 
 func (p *randomLog) recordEvents() any {
-	f := []Finding{{Cluster: p.cluster(), Code: "DeadMaster", Instance: p.addr(), Message: "It is dead.", At: epochZero}}
+	f := []Finding{{Cluster: p.cluster(), Code: "DeadMaster", Server: p.addr(), Message: "It is dead.", At: epochZero}}
 	r := &RecordEvents{Delivered: map[string]uint64{p.pick("w1", "w2"): rapid.Uint64Range(0, 9).Draw(p.t, "delivered")}}
 	if rapid.Bool().Draw(p.t, "appeared") {
 		r.Appeared, r.Events = f, []event.Event{{Kind: event.LeaderChanged, Message: "n1 leads."}}
@@ -146,13 +146,13 @@ func (p *randomLog) recordEvents() any {
 }
 
 // clone ends an open clone if there is one. Otherwise few commands would be accepted, because an
-// instance cannot be promoted during its clone.
+// server cannot be promoted during its clone.
 func (p *randomLog) clone() any {
 	cluster := p.cluster()
 	if list := clonings(p.s.Clusters[cluster]); len(list) > 0 {
-		return &EndClone{Cluster: cluster, Instance: mostly(p, list[0], p.addr)}
+		return &EndClone{Cluster: cluster, Server: mostly(p, list[0], p.addr)}
 	}
-	return &BeginClone{Cluster: cluster, Instance: p.addr(), Cloning: model.Cloning{Donor: a}}
+	return &BeginClone{Cluster: cluster, Server: p.addr(), Cloning: model.Cloning{Donor: a}}
 }
 
 func (p *randomLog) pick(values ...string) string { return rapid.SampledFrom(values).Draw(p.t, "name") }
@@ -300,9 +300,9 @@ func clonings(c Cluster) (list []topology.Addr) {
 }
 
 func (p *randomLog) operation() model.Operation {
-	order := model.Order{Kind: model.OperationKind(p.pick("add", "drain", "rolling_restart")), Instance: p.addr(),
+	order := model.Order{Kind: model.OperationKind(p.pick("add", "drain", "rolling_restart")), Server: p.addr(),
 		Clone: true}
 	return model.Operation{Cluster: p.cluster(), Request: p.pick("r1", "r2"), Order: order,
 		State: model.OperationState(p.pick("running", "running", "failed")),
-		Tasks: []model.Task{{Instance: order.Instance, Phase: model.PhaseWaiting}}}
+		Tasks: []model.Task{{Server: order.Server, Phase: model.PhaseWaiting}}}
 }

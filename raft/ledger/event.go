@@ -110,7 +110,7 @@ const keptMessage = 2 << 10
 type Finding struct {
 	Cluster  string        `json:"cluster"`
 	Code     model.Code    `json:"code"`
-	Instance topology.Addr `json:"instance,omitempty"`
+	Server   topology.Addr `json:"server,omitempty"`
 	TextKey  string        `json:"text_key,omitempty"` // see [model.ActiveFinding]
 	Priority int           `json:"priority"`
 	At       time.Time     `json:"at"` // when it appeared; in [RecordEvents.Cleared]: when it cleared
@@ -121,7 +121,7 @@ type Finding struct {
 
 // Is says whether two values describe the same finding.
 func (f *Finding) Is(o *Finding) bool {
-	return f.Cluster == o.Cluster && f.Code == o.Code && f.Instance == o.Instance && f.TextKey == o.TextKey
+	return f.Cluster == o.Cluster && f.Code == o.Code && f.Server == o.Server && f.TextKey == o.TextKey
 }
 
 // RecordEvents adds events that only the leader notices.

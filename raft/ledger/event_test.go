@@ -28,7 +28,7 @@ func TestARecoveryIsRecordedInOrder(t *testing.T) {
 	bk := routed(t)
 	bk.must(&RecordEvents{})
 	in := begin("i1", model.KindFailover, bk.s.Clusters["main"].Route.Epoch)
-	in.Appeared = []Finding{{Cluster: "main", Code: "DeadMaster", Instance: a, Message: "The primary is dead."}}
+	in.Appeared = []Finding{{Cluster: "main", Code: "DeadMaster", Server: a, Message: "The primary is dead."}}
 	bk.must(in)
 	step := func(after time.Duration) model.StepResult {
 		return model.StepResult{Step: model.Step{Kind: model.Promote, Target: b}, Started: epochZero.Add(after)}
@@ -55,7 +55,7 @@ func TestARecoveryIsRecordedInOrder(t *testing.T) {
 
 func TestFindingsAreAnnouncedOnce(t *testing.T) {
 	bk := routed(t)
-	f := Finding{Cluster: "main", Code: "DeadMaster", Instance: a, At: epochZero, Message: "It is dead."}
+	f := Finding{Cluster: "main", Code: "DeadMaster", Server: a, At: epochZero, Message: "It is dead."}
 	gone := f
 	gone.At = epochZero.Add(90 * time.Second)
 	bk.must(&RecordEvents{Appeared: []Finding{f}})
@@ -118,7 +118,7 @@ func TestEventsNameWhoAskedForACommand(t *testing.T) {
 	cmd.By = "ann (token ops)"
 	bk.s.Apply(bk.s.Index+1, cmd)
 	list, _ := bk.s.Events.After(0)
-	if last := list[len(list)-1]; last.Kind != event.InstanceForgotten || last.By != cmd.By || last.Instance != x {
+	if last := list[len(list)-1]; last.Kind != event.ServerForgotten || last.By != cmd.By || last.Server != x {
 		t.Errorf("%+v", last)
 	}
 }

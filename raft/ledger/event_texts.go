@@ -28,7 +28,7 @@ func findingEvents(kind event.Kind, findings []Finding) (events []event.Event) {
 	}
 	combined := map[model.Code]bool{}
 	for _, f := range findings {
-		x := event.Event{At: f.At, Kind: kind, Cluster: f.Cluster, Instance: f.Instance, Code: f.Code,
+		x := event.Event{At: f.At, Kind: kind, Cluster: f.Cluster, Server: f.Server, Code: f.Code,
 			Title: f.Title, Message: f.Message, Details: map[string]string{"priority": strconv.Itoa(f.Priority)}}
 		if names := clusters[f.Code]; len(names) > combineAbove {
 			if combined[f.Code] {
@@ -36,7 +36,7 @@ func findingEvents(kind event.Kind, findings []Finding) (events []event.Event) {
 			}
 			combined[f.Code] = true
 			verb := map[event.Kind]string{event.FindingAppeared: "appeared in", event.FindingCleared: "cleared in"}[kind]
-			x.Cluster, x.Instance = "", ""
+			x.Cluster, x.Server = "", ""
 			x.Title = fmt.Sprintf("%s %s %d clusters", f.Code, verb, len(names))
 			x.Message = x.Title + ": " + list(names)
 			x.Details["clusters"] = strconv.Itoa(len(names))
@@ -48,8 +48,8 @@ func findingEvents(kind event.Kind, findings []Finding) (events []event.Event) {
 
 func clearedMessage(f *Finding, at time.Time) string {
 	what := string(f.Code)
-	if f.Instance != "" {
-		what += " of " + string(f.Instance)
+	if f.Server != "" {
+		what += " of " + string(f.Server)
 	}
 	return fmt.Sprintf("%s cleared after %s.", what, phrase.Duration(at.Sub(f.At)))
 }
@@ -61,7 +61,7 @@ func startedEvent(in *model.Intent) event.Event {
 		what = "forced " + what
 	}
 	return event.Event{
-		At: in.At, Kind: event.RecoveryStarted, Cluster: in.Cluster, Instance: in.From, Code: in.Code, Recovery: in.ID,
+		At: in.At, Kind: event.RecoveryStarted, Cluster: in.Cluster, Server: in.From, Code: in.Code, Recovery: in.ID,
 		By: in.By, Title: fmt.Sprintf("Started a %s from %s to %s", what, orNone(in.From), orNone(in.To)),
 		Message: fmt.Sprintf("Started the %s of cluster %s from %s to %s. Reason: %s.",
 			what, in.Cluster, orNone(in.From), orNone(in.To),
@@ -85,7 +85,7 @@ func stepEvent(in *model.Intent, what fmt.Stringer, began time.Time, d time.Dura
 func stepEvents(in *model.Intent, steps []model.StepResult) (events []event.Event) {
 	for n, r := range steps {
 		events = append(events, stepEvent(in, r.Step, r.Started, r.Took.D(), r.Node, r.Error))
-		events[n].Instance = r.Step.Target
+		events[n].Server = r.Step.Target
 	}
 	slices.SortStableFunc(events, func(a, b event.Event) int { return a.At.Compare(b.At) })
 	return events
@@ -102,7 +102,7 @@ func hookEvents(in *model.Intent, hooks []model.HookResult) (events []event.Even
 func endedEvent(r *model.Recovery) event.Event {
 	in := &r.Intent
 	x := event.Event{
-		At: r.EndedAt, Kind: event.RecoveryEnded, Cluster: in.Cluster, Instance: r.To, Code: in.Code, Recovery: in.ID,
+		At: r.EndedAt, Kind: event.RecoveryEnded, Cluster: in.Cluster, Server: r.To, Code: in.Code, Recovery: in.ID,
 		Details: map[string]string{"kind": string(in.Kind), "outcome": string(r.Outcome), "from": string(in.From),
 			"to": string(r.To)},
 	}
@@ -167,19 +167,19 @@ func pausedEvent(cluster string, p *model.Paused) event.Event {
 	return x
 }
 
-// changed describes a change of a cluster's instance by an operator.
+// changed describes a change of a cluster's server by an operator.
 func changed(kind event.Kind, cluster string, a topology.Addr, by, format string, args ...any) event.Event {
-	return event.Event{Kind: kind, Cluster: cluster, Instance: a, By: by, Message: fmt.Sprintf(format, args...)}
+	return event.Event{Kind: kind, Cluster: cluster, Server: a, By: by, Message: fmt.Sprintf(format, args...)}
 }
 
-// titles are for the events that have no title of their own. SUBJECT is the instance.
+// titles are for the events that have no title of their own. SUBJECT is the server.
 var titles = map[event.Kind]string{
 	event.FindingAppeared: "Found a problem", event.RecoveryStep: "Ran a recovery step",
 	event.Paused: "Paused automatic failover", event.Resumed: "Resumed automatic failover",
 	event.Observed: "Started observing the cluster", event.Managed: "Started managing the cluster",
 	event.Acknowledged:    "Acknowledged the last recovery",
 	event.DowntimeStarted: "Started a downtime for SUBJECT", event.DowntimeEnded: "The downtime for SUBJECT ended",
-	event.InstanceDiscovered: "Discovered SUBJECT", event.InstanceForgotten: "Removed SUBJECT from the cluster",
+	event.ServerDiscovered: "Discovered SUBJECT", event.ServerForgotten: "Removed SUBJECT from the cluster",
 	event.Rejoin: "Rejoin of SUBJECT", event.NodeRegistered: "A sidecar registered",
 	event.NoLeader: "The fleet had no leader", event.ProxyOverridden: "An operator overrode a proxy's routing while " +
 		"there was no leader",
@@ -191,10 +191,10 @@ var titles = map[event.Kind]string{
 	event.SiteChanged:      "The state of the site has changed",
 	event.OperationChanged: "The state of an operation has changed",
 	event.ReplicaChanged:   "An operator requested a replication change on SUBJECT",
-	event.InstanceChanged:  "Changed the properties of SUBJECT",
+	event.ServerChanged:    "Changed the properties of SUBJECT",
 	event.ConfigChanged:    "The configuration changed",
 }
 
 func titleOf(x *event.Event) string {
-	return phrase.Title(titles[x.Kind], cmp.Or(string(x.Instance), "a server"))
+	return phrase.Title(titles[x.Kind], cmp.Or(string(x.Server), "a server"))
 }

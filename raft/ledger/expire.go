@@ -64,7 +64,7 @@ func unexpired(cluster string, list []model.Downtime, now time.Time) (kept []mod
 			kept = append(kept, d)
 			continue
 		}
-		x := changed(event.DowntimeEnded, cluster, d.Instance, "", "The downtime for %s expired.", d.Instance)
+		x := changed(event.DowntimeEnded, cluster, d.Server, "", "The downtime for %s expired.", d.Server)
 		x.At = d.Until
 		expired = append(expired, x)
 	}

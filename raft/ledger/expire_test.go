@@ -27,8 +27,8 @@ func TestTheEndOfPausesAndDowntimesIsRecordedOnce(t *testing.T) {
 	until := epochZero.Add(time.Hour)
 	bk.must(&Pause{Paused: model.Paused{By: "ann", Until: until}})
 	bk.must(&Pause{Cluster: "main", Paused: model.Paused{By: "ann", Until: until.Add(time.Minute)}})
-	bk.must(&SetDowntime{Cluster: "main", Downtime: model.Downtime{Instance: b, Until: until}})
-	bk.must(&SetDowntime{Cluster: "main", Downtime: model.Downtime{Instance: c, Until: until.Add(time.Hour)}})
+	bk.must(&SetDowntime{Cluster: "main", Downtime: model.Downtime{Server: b, Until: until}})
+	bk.must(&SetDowntime{Cluster: "main", Downtime: model.Downtime{Server: c, Until: until.Add(time.Hour)}})
 	last := bk.s.Events.Last
 	expire := func(at time.Time) {
 		if !bk.s.HasExpired(at) {
@@ -61,9 +61,9 @@ func TestTheEndOfPausesAndDowntimesIsRecordedOnce(t *testing.T) {
 func TestAnExpiredDowntimeIsRecordedBeforeTheNext(t *testing.T) {
 	bk := routed(t)
 	bk.must(&RecordEvents{})
-	bk.must(&SetDowntime{Cluster: "main", Downtime: model.Downtime{Instance: b, Until: bk.now().Add(time.Second)}})
+	bk.must(&SetDowntime{Cluster: "main", Downtime: model.Downtime{Server: b, Until: bk.now().Add(time.Second)}})
 	last := bk.s.Events.Last
-	bk.must(&SetDowntime{Cluster: "main", Downtime: model.Downtime{Instance: b, Until: bk.now().Add(time.Hour)}})
+	bk.must(&SetDowntime{Cluster: "main", Downtime: model.Downtime{Server: b, Until: bk.now().Add(time.Hour)}})
 	if diff := cmp.Diff([]event.Kind{event.DowntimeEnded, event.DowntimeStarted}, kinds(bk.s, last)); diff != "" {
 		t.Error(diff)
 	}

@@ -34,7 +34,7 @@ func TestAnAddressBelongsToOneServer(t *testing.T) {
 		{&Identify{Cluster: "main", Servers: []model.Record{identified(b, 2, c, b)}}, []string{"1 a:3306 none", "2 b:3306 c:3306"}},
 		{&Identify{Cluster: "main", Servers: []model.Record{identified(c, 3)}}, []string{"1 a:3306 none", "2 b:3306 none", "3 c:3306 none"}},
 		{&Identify{Cluster: "main", Servers: []model.Record{identified(c, 2, b)}}, []string{"1 a:3306 none", "2 c:3306 b:3306"}},
-		{&BeginClone{Cluster: "main", Instance: c, Cloning: model.Cloning{Donor: a}}, []string{"1 a:3306 none"}},
+		{&BeginClone{Cluster: "main", Server: c, Cloning: model.Cloning{Donor: a}}, []string{"1 a:3306 none"}},
 	}
 	for _, s := range steps {
 		bk.must(s.op)
@@ -60,7 +60,7 @@ func TestAForgottenServerHasNoIdentity(t *testing.T) {
 func TestIdentitiesThatAreRefused(t *testing.T) {
 	bk := routed(t)
 	bk.refuses(&Identify{Cluster: "main", Servers: []model.Record{identified(x, 1)}}, RuleUnknown,
-		"cannot record the server IDs: x:3306 is not an instance of cluster main (instances: a:3306, b:3306 and c:3306)")
+		"cannot record the server IDs: x:3306 is not a server of cluster main (servers: a:3306, b:3306 and c:3306)")
 	bk.refuses(&Identify{Cluster: "main", Servers: []model.Record{{Addr: a}}}, RuleCommand,
 		"cannot record the server IDs: a:3306 has no server identity")
 	bk.refuses(&Identify{Cluster: "main"}, RuleCommand, "cannot record the server IDs: no servers were given")
@@ -70,7 +70,7 @@ func TestIdentitiesThatAreRefused(t *testing.T) {
 func TestAnOutdatedRecordIsRefused(t *testing.T) {
 	bk := routed(t)
 	read := bk.main().Records.Of(b)
-	bk.must(&MayAcknowledge{Cluster: "main", Instance: b})
+	bk.must(&MayAcknowledge{Cluster: "main", Server: b})
 	bk.refuses(&UpdateRecords{Cluster: "main", Records: []model.Record{read}}, RuleStale,
 		"cannot update the server records: the record of b:3306 has changed")
 }

@@ -191,8 +191,8 @@ func (p *randomLog) checkCluster(was, now Cluster, cmd Command) {
 		}
 	}
 	p.checkDesired(was.Desired(), now.Desired())
-	if !slices.IsSorted(now.Instances) || (now.Route.Writer != "" && !now.knows(now.Route.Writer)) {
-		p.t.Fatalf("known are %v, the writer is %s", now.Instances, now.Route.Writer)
+	if !slices.IsSorted(now.Servers) || (now.Route.Writer != "" && !now.knows(now.Route.Writer)) {
+		p.t.Fatalf("known are %v, the writer is %s", now.Servers, now.Route.Writer)
 	}
 	for _, r := range now.Route.Readers {
 		if !now.knows(r.Addr) {

@@ -23,15 +23,15 @@ func (d *Discover) apply(s *State, e entry) Result {
 	c.Name = d.Cluster
 	c.Observed = c.Observed || (d.Observe && !exists)
 	added := slices.DeleteFunc(found, c.knows)
-	c.Instances = topology.SortAddrs(slices.Concat(c.Instances, added))
+	c.Servers = topology.SortAddrs(slices.Concat(c.Servers, added))
 	s.Clusters[d.Cluster] = c
 	if c.Observed && !exists {
 		s.note(e, observedEvent(c.Name))
 	}
 	if len(added) > 0 && c.Route.Epoch > 0 { // thousands of new clusters would displace all other events
-		x := changed(event.InstanceDiscovered, c.Name, "", "", "Discovered %s in %s.", topology.JoinAddrs(added), c.Name)
+		x := changed(event.ServerDiscovered, c.Name, "", "", "Discovered %s in %s.", topology.JoinAddrs(added), c.Name)
 		if len(added) == 1 {
-			x.Instance = added[0]
+			x.Server = added[0]
 		}
 		s.note(e, x)
 	}
@@ -41,7 +41,7 @@ func (d *Discover) apply(s *State, e entry) Result {
 func (f *Forget) cluster() string { return f.Cluster }
 
 func (f *Forget) change(s *State, c *Cluster, e entry) Result {
-	i, ok := slices.BinarySearch(c.Instances, f.Addr)
+	i, ok := slices.BinarySearch(c.Servers, f.Addr)
 	switch {
 	case !ok:
 		return c.refuseUnknown(f.Addr)
@@ -55,37 +55,37 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 	case slices.ContainsFunc(c.Operations, func(op model.Operation) bool { return op.Uses(f.Addr) }):
 		return refuse(RuleInUse, "an operation is using %s; see `remora operation list`", f.Addr)
 	}
-	c.Instances = slices.Concat(c.Instances[:i], c.Instances[i+1:])
+	c.Servers = slices.Concat(c.Servers[:i], c.Servers[i+1:])
 	c.Records = c.Records.WithTaints(c.withoutDataOf(f.Addr, c.Records.Taints()))
 	c.dropName(f.Addr)
-	// The instance may return with incomplete data.
+	// The server may return with incomplete data.
 	c.Records = c.Records.With(f.Addr, func(r *model.Record) {
 		*r = model.Record{Addr: r.Addr, Version: r.Version, Cloning: r.Cloning, Taints: r.Taints}
 	})
 	c.Properties = withoutProperties(c.Properties, f.Addr)
 	c.Downtimes = without(c.Downtimes, f.Addr)
-	s.note(e, changed(event.InstanceForgotten, c.Name, f.Addr, "", "Removed %s from %s.", f.Addr, c.Name))
+	s.note(e, changed(event.ServerForgotten, c.Name, f.Addr, "", "Removed %s from %s.", f.Addr, c.Name))
 	return Result{}
 }
 
 func (d *SetDowntime) cluster() string { return d.Cluster }
 
 func (d *SetDowntime) change(s *State, c *Cluster, e entry) Result {
-	if !c.knows(d.Downtime.Instance) {
-		return c.refuseUnknown(d.Downtime.Instance)
+	if !c.knows(d.Downtime.Server) {
+		return c.refuseUnknown(d.Downtime.Server)
 	}
 	if !d.Downtime.Until.After(e.at) {
 		return refuse(RuleCommand, "the end time %s is in the past", formatTime(d.Downtime.Until))
 	}
 	if slices.ContainsFunc(c.Downtimes, func(x model.Downtime) bool {
-		return x.Instance == d.Downtime.Instance && x.IsDrain()
+		return x.Server == d.Downtime.Server && x.IsDrain()
 	}) {
-		return refuse(RuleInUse, "%s is drained, which includes a downtime", d.Downtime.Instance)
+		return refuse(RuleInUse, "%s is drained, which includes a downtime", d.Downtime.Server)
 	}
 	kept, expired := unexpired(c.Name, c.Downtimes, e.at)
 	c.setDowntime(kept, d.Downtime)
-	x := changed(event.DowntimeStarted, c.Name, d.Downtime.Instance, d.Downtime.By, "%s is in downtime until %s.",
-		d.Downtime.Instance, formatTime(d.Downtime.Until))
+	x := changed(event.DowntimeStarted, c.Name, d.Downtime.Server, d.Downtime.By, "%s is in downtime until %s.",
+		d.Downtime.Server, formatTime(d.Downtime.Until))
 	x.Details = map[string]string{"until": formatTime(d.Downtime.Until), "reason": d.Downtime.Reason}
 	s.note(e, append(expired, x)...)
 	return Result{}
@@ -93,28 +93,28 @@ func (d *SetDowntime) change(s *State, c *Cluster, e entry) Result {
 
 // setDowntime stores a list of downtimes, with one more or with one replaced.
 func (c *Cluster) setDowntime(list []model.Downtime, d model.Downtime) {
-	c.Downtimes = append(without(list, d.Instance), d)
-	slices.SortFunc(c.Downtimes, func(a, b model.Downtime) int { return compareAddr(a.Instance, b.Instance) })
+	c.Downtimes = append(without(list, d.Server), d)
+	slices.SortFunc(c.Downtimes, func(a, b model.Downtime) int { return compareAddr(a.Server, b.Server) })
 }
 
 func (d *EndDowntime) cluster() string { return d.Cluster }
 
 func (d *EndDowntime) change(s *State, c *Cluster, e entry) Result {
-	kept := without(c.Downtimes, d.Instance)
+	kept := without(c.Downtimes, d.Server)
 	if len(kept) == len(c.Downtimes) {
-		return refuse(RuleDone, "%s is not in downtime", d.Instance)
+		return refuse(RuleDone, "%s is not in downtime", d.Server)
 	}
 	for _, op := range c.Operations {
-		if t := op.Current(); op.IsOpen() && t != nil && t.Instance == d.Instance && t.Phase == model.PhaseCommand {
-			return refuse(RuleInUse, "operation %s is restarting %s", op.ID, d.Instance)
+		if t := op.Current(); op.IsOpen() && t != nil && t.Server == d.Server && t.Phase == model.PhaseCommand {
+			return refuse(RuleInUse, "operation %s is restarting %s", op.ID, d.Server)
 		}
 	}
 	c.Downtimes = kept
-	s.note(e, changed(event.DowntimeEnded, c.Name, d.Instance, "", "Ended the downtime for %s.", d.Instance))
+	s.note(e, changed(event.DowntimeEnded, c.Name, d.Server, "", "Ended the downtime for %s.", d.Server))
 	return Result{}
 }
 
-// without returns a copy of the list without the downtime of an instance, or nil if it is empty.
+// without returns a copy of the list without the downtime of a server, or nil if it is empty.
 func without(list []model.Downtime, a topology.Addr) []model.Downtime {
-	return filtered(list, func(d model.Downtime) bool { return d.Instance == a })
+	return filtered(list, func(d model.Downtime) bool { return d.Server == a })
 }

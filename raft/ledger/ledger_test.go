@@ -28,7 +28,7 @@ type testLedger struct {
 	s *State
 }
 
-// routed returns a ledger in which the cluster main has the instances a, b and c. The writer is a,
+// routed returns a ledger in which the cluster main has the servers a, b and c. The writer is a,
 // with the route of epoch 10. The next index is 11.
 func routed(t *testing.T) *testLedger {
 	bk := &testLedger{t: t, s: NewState()}

@@ -26,16 +26,16 @@ func (s *State) recordMove(c *Cluster, e entry, old, next *model.Operation) {
 		if task.WasReplicating {
 			c.restartAfter(*m)
 		}
-		s.note(e, changed(event.ReplicaChanged, c.Name, m.Instance, old.By, "Could not %s: %s.", m, next.Message))
+		s.note(e, changed(event.ReplicaChanged, c.Name, m.Server, old.By, "Could not %s: %s.", m, next.Message))
 	}
 }
 
 func (s *State) finishMove(c *Cluster, e entry, m model.Move, oldSource topology.Addr, by string) {
 	state := model.ManualState{Action: m.Action, Source: m.Source, By: by}
 	if m.Action == model.MoveDetach {
-		state.Source = cmp.Or(oldSource, c.Records.Of(m.Instance).Manual.Source)
+		state.Source = cmp.Or(oldSource, c.Records.Of(m.Server).Manual.Source)
 	}
-	c.Records = c.Records.With(m.Instance, func(r *model.Record) {
+	c.Records = c.Records.With(m.Server, func(r *model.Record) {
 		r.Manual, r.StoppedBy = state, ""
 		if m.Action == model.MoveRelocate {
 			r.Source = ""
@@ -48,17 +48,17 @@ func (s *State) finishMove(c *Cluster, e entry, m model.Move, oldSource topology
 		model.MoveStop: "Stopped replication on %s", model.MoveDetach: "Detached %s",
 		model.MoveAttach: "Attached %s",
 	}[m.Action]
-	s.note(e, changed(event.ReplicaChanged, c.Name, m.Instance, by, "%s%s.", fmt.Sprintf(done, m.Instance),
+	s.note(e, changed(event.ReplicaChanged, c.Name, m.Server, by, "%s%s.", fmt.Sprintf(done, m.Server),
 		phrase.When(m.Source != "", " below %s", m.Source)))
 }
 
 // restartAfter asks the repairs to start a replica whose move was interrupted, unless an earlier
 // move has stopped it on purpose.
 func (c *Cluster) restartAfter(m model.Move) {
-	if c.Records.Of(m.Instance).Manual.IsHold() && m.Action != model.MoveStart {
+	if c.Records.Of(m.Server).Manual.IsHold() && m.Action != model.MoveStart {
 		return
 	}
-	c.Records = c.Records.With(m.Instance, func(r *model.Record) { r.Manual = model.ManualState{Action: model.MoveStart} })
+	c.Records = c.Records.With(m.Server, func(r *model.Record) { r.Manual = model.ManualState{Action: model.MoveStart} })
 }
 
 // interruptMoves cancels the operation that moves replicas, if one is open.
@@ -82,16 +82,16 @@ func (s *State) cancelMoves(c *Cluster, e entry) {
 	})
 }
 
-// EndManual removes the manual states of instances that replicate again.
+// EndManual removes the manual states of servers that replicate again.
 type EndManual struct {
-	Cluster   string          `json:"cluster"`
-	Instances []topology.Addr `json:"instances"`
+	Cluster string          `json:"cluster"`
+	Servers []topology.Addr `json:"servers"`
 }
 
 func (x *EndManual) cluster() string { return x.Cluster }
 
 func (x *EndManual) change(_ *State, c *Cluster, _ entry) Result {
-	for _, a := range x.Instances {
+	for _, a := range x.Servers {
 		c.Records = c.Records.With(a, endManual)
 	}
 	return Result{}

@@ -11,7 +11,7 @@ import (
 
 func TestARecoveryCancelsMovesAndKeepsHolds(t *testing.T) {
 	bk := routed(t)
-	list := []model.Move{{Instance: c, Action: model.MoveStop}, {Instance: b, Action: model.MoveDetach}}
+	list := []model.Move{{Server: c, Action: model.MoveStop}, {Server: b, Action: model.MoveDetach}}
 	bk.must(beginMoves("main", "m", list...))
 	bk.refuses(beginMoves("main", "n", list...), RuleInUse,
 		"cannot begin the operation: the request to stop c:3306 (and 1 more) is running (operation main-op1)")
@@ -31,7 +31,7 @@ func beginMoves(cluster, id string, list ...model.Move) *BeginOperation {
 	op := model.Operation{Cluster: cluster, Request: id, State: model.OperationRunning,
 		Order: model.Order{Kind: model.MoveReplicas, Moves: list}}
 	for _, m := range list {
-		op.Tasks = append(op.Tasks, model.Task{Instance: m.Instance, Phase: model.PhaseWaiting, WasReplicating: true})
+		op.Tasks = append(op.Tasks, model.Task{Server: m.Server, Phase: model.PhaseWaiting, WasReplicating: true})
 	}
 	op.Tasks[0].Phase = model.PhaseMoving
 	return &BeginOperation{Operation: op}

@@ -26,7 +26,7 @@ func (t *Manage) change(s *State, c *Cluster, e entry) Result {
 	}
 	c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)
 	c.Observed = false
-	s.note(e, event.Event{Kind: event.Managed, Cluster: c.Name, Instance: c.Route.Writer,
+	s.note(e, event.Event{Kind: event.Managed, Cluster: c.Name, Server: c.Route.Writer,
 		Message: fmt.Sprintf("Remora now manages %s. The primary is %s.", c.Name, c.Route.Writer)})
 	return Result{Epoch: e.epoch}
 }

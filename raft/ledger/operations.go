@@ -36,8 +36,8 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 		return c.refuseRunning()
 	case other != nil:
 		return refuse(RuleInUse, "%s is %s (operation %s)", other, other.State, other.ID)
-	case op.IsRejoin() && op.Instance == c.Route.Writer:
-		return refuse(RuleInUse, "%s is the primary", op.Instance)
+	case op.IsRejoin() && op.Server == c.Route.Writer:
+		return refuse(RuleInUse, "%s is the primary", op.Server)
 	}
 	if b.Site != nil {
 		site := *b.Site
@@ -47,13 +47,13 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 		}
 	}
 	if op.Kind == model.AddServer {
-		c.Instances = topology.SortAddrs(append(slices.Clone(c.Instances), op.Instance))
+		c.Servers = topology.SortAddrs(append(slices.Clone(c.Servers), op.Server))
 		if op.Clone {
-			c.Records = c.Records.With(op.Instance, func(r *model.Record) {
+			c.Records = c.Records.With(op.Server, func(r *model.Record) {
 				r.Cloning = &model.Cloning{Donor: op.Tasks[0].Donor, Since: e.at}
 			})
 		}
-		c.forgetIdentity(op.Instance)
+		c.forgetIdentity(op.Server)
 	}
 	for _, old := range c.Operations {
 		if old.AwaitsNewAttempt() && op.Repeats(&old) {
@@ -87,8 +87,8 @@ func (u *UpdateOperation) change(s *State, c *Cluster, e entry) Result {
 		return refuse(RuleInUse, "operation %s uses the same server", c.Operations.Conflict(&op).ID)
 	case u.Drain != nil && c.Intent != nil:
 		return c.refuseRunning()
-	case u.Drain != nil && (u.Drain.Instance == c.Route.Writer || !c.knows(u.Drain.Instance)):
-		return refuse(RuleInUse, "%s is not a replica", u.Drain.Instance)
+	case u.Drain != nil && (u.Drain.Server == c.Route.Writer || !c.knows(u.Drain.Server)):
+		return refuse(RuleInUse, "%s is not a replica", u.Drain.Server)
 	}
 	if u.Top != nil {
 		if res := s.replaceTop(c, e, u.Top); res.IsRefused() {
@@ -111,8 +111,8 @@ func (u *UpdateOperation) change(s *State, c *Cluster, e entry) Result {
 
 // updateCloning records whether the policy may repeat the clone of a rejoin.
 func (c *Cluster) updateCloning(op *model.Operation) {
-	if x := c.Records.Of(op.Instance).Cloning; x != nil && op.IsRejoin() {
-		c.Records = c.Records.With(op.Instance, func(r *model.Record) {
+	if x := c.Records.Of(op.Server).Cloning; x != nil && op.IsRejoin() {
+		c.Records = c.Records.With(op.Server, func(r *model.Record) {
 			r.Cloning = new(*x)
 			r.Cloning.AwaitsOperator = x.IsOutdated || op.IsInterrupted || op.State == model.OperationCancelled
 		})
@@ -137,14 +137,14 @@ func (s *State) storeOperation(c *Cluster, e entry, op model.Operation) {
 		s.note(e, x)
 	}
 	if t := old.Current(); t != nil && len(op.Tasks) > 1 && slices.ContainsFunc(op.Tasks, func(x model.Task) bool {
-		return x.Instance == t.Instance && x.Phase == model.PhaseDone
+		return x.Server == t.Server && x.Phase == model.PhaseDone
 	}) {
-		note(t.Instance, "has finished "+string(t.Instance))
+		note(t.Server, "has finished "+string(t.Server))
 	}
 	if op.State != old.State {
 		verb := cmp.Or(map[model.OperationState]string{model.OperationFailed: "has", model.OperationSucceeded: "has",
 			model.OperationExpired: "has"}[op.State], "is")
-		note(op.Instance, fmt.Sprintf("%s %s%s", verb, op.State, phrase.Colon(op.Message)))
+		note(op.Server, fmt.Sprintf("%s %s%s", verb, op.State, phrase.Colon(op.Message)))
 	}
 }
 

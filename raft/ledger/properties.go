@@ -12,27 +12,27 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// SetProperties changes the properties of an instance. Missing fields stay as they are.
+// SetProperties changes the properties of a server. Missing fields stay as they are.
 type SetProperties struct {
-	Cluster  string            `json:"cluster"`
-	Instance topology.Addr     `json:"instance"`
-	Tags     map[string]string `json:"tags,omitempty"`
-	Untag    []string          `json:"untag,omitempty"`
+	Cluster string            `json:"cluster"`
+	Server  topology.Addr     `json:"server"`
+	Tags    map[string]string `json:"tags,omitempty"`
+	Untag   []string          `json:"untag,omitempty"`
 	// Promotion is valid until PromotionUntil. If that is not in the future, the rule is removed.
 	Promotion      policy.Promotion `json:"promotion,omitempty"`
 	PromotionUntil time.Time        `json:"promotion_until,omitzero"`
 	Queried        *policy.Queried  `json:"queried,omitempty"`
 }
 
-// PropertiesOf returns the stored properties of an instance.
+// PropertiesOf returns the stored properties of a server.
 func (c Cluster) PropertiesOf(a topology.Addr) policy.Properties {
-	if n := slices.IndexFunc(c.Properties, func(p policy.Properties) bool { return p.Instance == a }); n >= 0 {
+	if n := slices.IndexFunc(c.Properties, func(p policy.Properties) bool { return p.Server == a }); n >= 0 {
 		return c.Properties[n]
 	}
-	return policy.Properties{Instance: a}
+	return policy.Properties{Server: a}
 }
 
-// PolicyOf returns the policy of a cluster with the properties of its instances.
+// PolicyOf returns the policy of a cluster with the properties of its servers.
 func (s *State) PolicyOf(cluster string, now time.Time) policy.Policy {
 	return s.Spec(cluster).Policy.WithProperties(s.Clusters[cluster].Properties, now)
 }
@@ -40,10 +40,10 @@ func (s *State) PolicyOf(cluster string, now time.Time) policy.Policy {
 func (x *SetProperties) cluster() string { return x.Cluster }
 
 func (x *SetProperties) change(s *State, c *Cluster, e entry) Result {
-	if !c.knows(x.Instance) {
-		return c.refuseUnknown(x.Instance)
+	if !c.knows(x.Server) {
+		return c.refuseUnknown(x.Server)
 	}
-	p := c.PropertiesOf(x.Instance)
+	p := c.PropertiesOf(x.Server)
 	words := x.changeTags(&p)
 	if len(p.Tags) > policy.MaxTags {
 		return refuse(RuleCommand, "a server can have at most %d tags", policy.MaxTags)
@@ -64,13 +64,13 @@ func (x *SetProperties) change(s *State, c *Cluster, e entry) Result {
 	if x.Queried != nil {
 		p.Queried = *x.Queried
 	}
-	c.Properties = withoutProperties(c.Properties, x.Instance)
-	if !reflect.DeepEqual(p, policy.Properties{Instance: x.Instance}) {
+	c.Properties = withoutProperties(c.Properties, x.Server)
+	if !reflect.DeepEqual(p, policy.Properties{Server: x.Server}) {
 		c.Properties = append(c.Properties, p)
-		slices.SortFunc(c.Properties, func(a, b policy.Properties) int { return compareAddr(a.Instance, b.Instance) })
+		slices.SortFunc(c.Properties, func(a, b policy.Properties) int { return compareAddr(a.Server, b.Server) })
 	}
 	if len(words) > 0 {
-		s.note(e, changed(event.InstanceChanged, c.Name, x.Instance, "", "Changed %s: %s.", x.Instance,
+		s.note(e, changed(event.ServerChanged, c.Name, x.Server, "", "Changed %s: %s.", x.Server,
 			strings.Join(words, "; ")))
 	}
 	return Result{}
@@ -100,5 +100,5 @@ func (x *SetProperties) changeTags(p *policy.Properties) (words []string) {
 }
 
 func withoutProperties(list []policy.Properties, a topology.Addr) []policy.Properties {
-	return filtered(list, func(p policy.Properties) bool { return p.Instance == a })
+	return filtered(list, func(p policy.Properties) bool { return p.Server == a })
 }

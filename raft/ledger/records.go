@@ -90,8 +90,8 @@ func (u *UpdateRecords) change(_ *State, c *Cluster, _ entry) Result {
 
 // MayAcknowledge records that Remora is about to let a server acknowledge commits.
 type MayAcknowledge struct {
-	Cluster  string        `json:"cluster"`
-	Instance topology.Addr `json:"instance"`
+	Cluster string        `json:"cluster"`
+	Server  topology.Addr `json:"server"`
 	// Restart is the run in which it begins to acknowledge. Records do not change while the primary is
 	// away, so an earlier restart would otherwise seem to have followed this command.
 	Restart model.Restart `json:"restart,omitzero"`
@@ -100,27 +100,27 @@ type MayAcknowledge struct {
 func (m *MayAcknowledge) cluster() string { return m.Cluster }
 
 func (m *MayAcknowledge) change(_ *State, c *Cluster, _ entry) Result {
-	if !c.knows(m.Instance) {
-		return c.refuseUnknown(m.Instance)
+	if !c.knows(m.Server) {
+		return c.refuseUnknown(m.Server)
 	}
-	c.Records = c.Records.With(m.Instance, func(r *model.Record) { r.MayAcknowledge(m.Restart) })
+	c.Records = c.Records.With(m.Server, func(r *model.Record) { r.MayAcknowledge(m.Restart) })
 	return Result{}
 }
 
 // NoteChange records a temporary change that a step is about to make on a server, or its end.
 type NoteChange struct {
-	Cluster  string        `json:"cluster"`
-	Instance topology.Addr `json:"instance"`
-	Change   model.Change  `json:"change"`
+	Cluster string        `json:"cluster"`
+	Server  topology.Addr `json:"server"`
+	Change  model.Change  `json:"change"`
 }
 
 func (n *NoteChange) cluster() string { return n.Cluster }
 
 func (n *NoteChange) change(_ *State, c *Cluster, e entry) Result {
-	if !c.knows(n.Instance) {
-		return c.refuseUnknown(n.Instance)
+	if !c.knows(n.Server) {
+		return c.refuseUnknown(n.Server)
 	}
-	c.Records = c.Records.With(n.Instance, func(r *model.Record) { r.Note(n.Change, e.at) })
+	c.Records = c.Records.With(n.Server, func(r *model.Record) { r.Note(n.Change, e.at) })
 	return Result{}
 }
 
@@ -133,7 +133,7 @@ type CorrectLoss struct {
 func (x *CorrectLoss) cluster() string { return x.Cluster }
 
 func (x *CorrectLoss) change(s *State, c *Cluster, e entry) Result {
-	a, id := x.Comparison.Instance, x.Comparison.Recovery
+	a, id := x.Comparison.Server, x.Comparison.Recovery
 	h := c.Records.Of(a).PrimaryChange
 	if h == nil || h.Recovery != id || !h.AwaitsComparison {
 		return refuse(RuleDone, "%s was already compared", a)
@@ -146,7 +146,7 @@ func (x *CorrectLoss) change(s *State, c *Cluster, e entry) Result {
 		before := rec.Loss().Summary
 		*rec = rec.Corrected(x.Comparison)
 		if rec.Loss().Summary != before {
-			s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: a, Recovery: id,
+			s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Server: a, Recovery: id,
 				Message: fmt.Sprintf("%s has returned. The %s lost %s.", a, rec.Intent.Kind, rec.Loss().Summary)})
 		}
 	}

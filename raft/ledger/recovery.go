@@ -96,7 +96,7 @@ func (r *Retarget) change(s *State, c *Cluster, e entry) Result {
 		in.Epoch = e.epoch
 	}
 	c.setIntent(in, &rec)
-	s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: r.To, Recovery: in.ID, By: r.By,
+	s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Server: r.To, Recovery: in.ID, By: r.By,
 		Message: fmt.Sprintf("The candidate for promotion in cluster %s is now %s.", c.Name, r.To)})
 	return Result{Epoch: in.Epoch}
 }
@@ -233,7 +233,7 @@ func (n *NoteCommit) change(s *State, c *Cluster, e entry) Result {
 	if rec == nil || !rec.AwaitsCommit {
 		return refuse(RuleDone, "recovery %s awaits no commit", n.Recovery)
 	}
-	x := event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: rec.To, Recovery: n.Recovery}
+	x := event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Server: rec.To, Recovery: n.Recovery}
 	if n.At.IsZero() {
 		rec.Outcome, x.Message = model.NoCommit, fmt.Sprintf("The new primary %s cannot commit.", rec.To)
 	} else {

@@ -10,8 +10,8 @@ func (r *Rescue) cluster() string { return r.Cluster }
 
 func (r *Rescue) change(_ *State, c *Cluster, e entry) Result {
 	switch {
-	case !c.knows(r.Rescued.Instance):
-		return c.refuseUnknown(r.Rescued.Instance)
+	case !c.knows(r.Rescued.Server):
+		return c.refuseUnknown(r.Rescued.Server)
 	case r.Rescued.Set.Empty() || r.Rescued.File == "":
 		return refuse(RuleCommand, "the GTID set or the file name is missing")
 	}
@@ -21,7 +21,7 @@ func (r *Rescue) change(_ *State, c *Cluster, e entry) Result {
 	}
 	var earlier gtid.Set
 	for _, old := range c.Rescued {
-		if old.Instance == x.Instance && !old.Obsolete && old.IsComplete() {
+		if old.Server == x.Server && !old.Obsolete && old.IsComplete() {
 			earlier = earlier.Union(old.Set)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 func TestSavedTransactionsAreRecorded(t *testing.T) {
 	bk := succeeded(t) // a failover from a to b
 	oldHistory := bk.main().Recoveries
-	saved := model.Rescued{Instance: a, Set: gtid.MustParse("0-1-(101..105)"), Node: "n1", File: "/r/x.sql",
+	saved := model.Rescued{Server: a, Set: gtid.MustParse("0-1-(101..105)"), Node: "n1", File: "/r/x.sql",
 		Transactions: 5, Changes: 7}
 	bk.must(&Rescue{Cluster: "main", Rescued: saved})
 	got := bk.main().Rescued
@@ -22,8 +22,8 @@ func TestSavedTransactionsAreRecorded(t *testing.T) {
 		t.Errorf("only the second file is a copy: %+v", bk.main().Rescued)
 	}
 	found := &CorrectLoss{Cluster: "main", Comparison: model.Comparison{Recovery: bk.main().Last().Intent.ID,
-		Instance: a,
-		Lost:     []model.LostPart{{Set: saved.Set, Precision: model.LossExact}}, IsComplete: true}}
+		Server: a,
+		Lost:   []model.LostPart{{Set: saved.Set, Precision: model.LossExact}}, IsComplete: true}}
 	if bk.must(found); bk.main().Last().KnownLoss() != 5 || oldHistory[len(oldHistory)-1].KnownLoss() != 0 {
 		t.Errorf("the history says %q, and that of a reader says %q", bk.main().Last().Lost, oldHistory[0].Lost)
 	}
@@ -34,10 +34,10 @@ func TestSavedTransactionsAreRecorded(t *testing.T) {
 	if n := len(bk.main().Rescued); n != KeptRescues {
 		t.Errorf("%d are kept", n)
 	}
-	saved.Instance = x
+	saved.Server = x
 	bk.refuses(&Rescue{Cluster: "main", Rescued: saved}, RuleUnknown,
-		"cannot record saved transactions: x:3306 is not an instance of cluster main (instances: a:3306, b:3306 and c:3306)")
-	saved.Instance, saved.File = a, ""
+		"cannot record saved transactions: x:3306 is not a server of cluster main (servers: a:3306, b:3306 and c:3306)")
+	saved.Server, saved.File = a, ""
 	bk.refuses(&Rescue{Cluster: "main", Rescued: saved}, RuleCommand,
 		"cannot record saved transactions: the GTID set or the file name is missing")
 	if strings.Contains(saved.String(), ";") {

@@ -22,14 +22,14 @@ type Rule string
 // The rules.
 const (
 	RuleCommand      Rule = "command"        // the command is invalid
-	RuleUnknown      Rule = "unknown"        // the cluster, instance, node, recovery or token does not exist
+	RuleUnknown      Rule = "unknown"        // the cluster, server, node, recovery or token does not exist
 	RuleStale        Rule = "stale"          // the route has changed since the decision: decide again
 	RuleIntentOpen   Rule = "intent_open"    // impossible while an intent is open
 	RuleIntentClosed Rule = "intent_closed"  // the intent is not the open one
 	RuleOneWriter    Rule = "one_writer"     // only an intent can replace the writer
-	RuleNotTheWriter Rule = "not_the_writer" // the instance is not the expected writer
+	RuleNotTheWriter Rule = "not_the_writer" // the server is not the expected writer
 	RuleRouted       Rule = "routed"         // impossible after the point of no return, or before it
-	RuleInUse        Rule = "in_use"         // the instance or node is in use
+	RuleInUse        Rule = "in_use"         // the server or node is in use
 	RuleExists       Rule = "exists"         // the name exists already
 	RuleLimit        Rule = "limit"          // a limit is reached
 	RuleObserved     Rule = "observed"       // impossible in observe mode, or only there

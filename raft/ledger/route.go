@@ -52,7 +52,7 @@ func (r *RecordOverride) change(s *State, c *Cluster, e entry) Result {
 		return Result{}
 	}
 	c.Overrides = append(filtered(c.Overrides, func(x topology.Override) bool { return x.Node == o.Node }), o)
-	s.note(e, event.Event{Kind: event.ProxyOverridden, At: o.At, Cluster: c.Name, Instance: o.Primary, By: o.By,
+	s.note(e, event.Event{Kind: event.ProxyOverridden, At: o.At, Cluster: c.Name, Server: o.Primary, By: o.By,
 		Message: fmt.Sprintf("While there was no leader, %s. The fleet took control of this proxy again at %s.", &o,
 			formatTime(e.at)),
 		Details: map[string]string{"node": o.Node, "mode": string(o.Mode)}})

@@ -51,7 +51,7 @@ func (s *State) setSite(c *Cluster, e entry, site model.Site) Result {
 		site.Epoch = c.Route.Epoch
 	}
 	if old.Reverting.Empty() != site.Reverting.Empty() { // no server keeps the transactions that these fields name
-		for _, a := range c.Instances {
+		for _, a := range c.Servers {
 			c.Records = c.Records.With(a, func(r *model.Record) { r.Acks, r.Identity.History = model.Acks{}, gtid.Set{} })
 		}
 	}
@@ -115,32 +115,32 @@ func (s *State) replaceTop(c *Cluster, e entry, top *model.NewTopServer) Result 
 		return refuse(RuleInUse, "this site is no longer a standby that Remora manages")
 	case c.Intent != nil:
 		return c.refuseRunning()
-	case !c.knows(top.Instance):
-		return c.refuseUnknown(top.Instance)
+	case !c.knows(top.Server):
+		return c.refuseUnknown(top.Server)
 	}
-	for _, a := range c.Instances {
+	for _, a := range c.Servers {
 		c.Records = c.Records.With(a, func(r *model.Record) {
 			*r = model.Record{Addr: r.Addr, Names: r.Names, Version: r.Version, Identity: r.Identity,
 				EventsDue: &model.EventsDue{}}
 			r.Identity.History = gtid.Set{}
-			if r.Addr != top.Instance {
-				r.Cloning = &model.Cloning{Donor: top.Instance, Since: e.at, AwaitsOperator: true,
+			if r.Addr != top.Server {
+				r.Cloning = &model.Cloning{Donor: top.Server, Since: e.at, AwaitsOperator: true,
 					IsOutdated: true, IsUnchecked: slices.Contains(top.Unchecked, r.Addr)}
 			}
 		})
 	}
-	readers := []topology.Reader{{Addr: top.Instance}}
+	readers := []topology.Reader{{Addr: top.Server}}
 	for _, r := range c.Route.Readers {
-		if r.Addr != top.Instance {
+		if r.Addr != top.Server {
 			r.Leaving = true
 			readers = append(readers, r)
 		}
 	}
-	readers, refusal := c.checkAssignment(top.Instance, readers)
+	readers, refusal := c.checkAssignment(top.Server, readers)
 	if refusal.IsRefused() {
 		return refusal
 	}
-	c.setRoute(top.Instance, readers, []topology.ListedServer{{Addr: top.Instance}}, e)
+	c.setRoute(top.Server, readers, []topology.ListedServer{{Addr: top.Server}}, e)
 	site := *c.Site
 	site.ChannelBoot, site.Obstacle, site.WasReplaced = "", "", false
 	site.Reverting, site.Reverted = gtid.Set{}, top.Dropped

@@ -71,8 +71,8 @@ func (c Cluster) check(name string) error {
 		return fmt.Errorf("its name is %q", c.Name)
 	case (c.Intent == nil) != (c.Recovery == nil):
 		return errors.New("its intent and recovery fields must both be set or both be empty")
-	case !slices.IsSorted(c.Instances):
-		return errors.New("its instances are not sorted")
+	case !slices.IsSorted(c.Servers):
+		return errors.New("its servers are not sorted")
 	case !slices.IsSortedFunc(c.Records, func(a, b model.Record) int { return compareAddr(a.Addr, b.Addr) }):
 		return errors.New("its servers are not sorted")
 	}

@@ -23,11 +23,11 @@ func TestSnapshotFormat(t *testing.T) {
 	bk.must(&RegisterNode{Node: Node{Name: "n1", Raft: "n1:7001", API: "n1:7000", Proxy: true}})
 	bk.must(&RegisterNode{Node: Node{Name: "n2", Proxy: true, TTL: 2e9, FenceTime: 5e8, Holds: []string{"main"}}})
 	bk.must(&SetDowntime{Cluster: "main",
-		Downtime: model.Downtime{Instance: c, Until: epochZero.Add(time.Hour), Reason: "disk", By: "ann"}})
+		Downtime: model.Downtime{Server: c, Until: epochZero.Add(time.Hour), Reason: "disk", By: "ann"}})
 	bk.must(&Acknowledge{Cluster: "main", Ack: model.Acknowledgement{By: "ann"}})
 	bk.must(&AddToken{Token: Token{Name: "oncall", Role: "operate", Hash: token("").Hash, By: "ann (certificate of n1)",
 		Expires: epochZero.Add(time.Hour)}})
-	bk.must(&BeginClone{Cluster: "main", Instance: a, Cloning: model.Cloning{Donor: c}})
+	bk.must(&BeginClone{Cluster: "main", Server: a, Cloning: model.Cloning{Donor: c}})
 	in := begin("s", model.KindSwitchover, 12)
 	in.Intent.From, in.Intent.To = b, c
 	bk.must(in)
@@ -106,10 +106,10 @@ func TestEncodeRefusesWhatCannotBeDecoded(t *testing.T) {
 
 func TestDecodeRefusesAnInconsistentCluster(t *testing.T) {
 	for cluster, want := range map[string]string{
-		`"name":"other"`:                                `its name is "other"`,
-		`"name":"main","intent":{"id":"x"}`:             "must both be set",
-		`"name":"main","recovery":{"steps":[]}`:         "must both be set",
-		`"name":"main","instances":["b:3306","a:3306"]`: "its instances are not sorted",
+		`"name":"other"`:                              `its name is "other"`,
+		`"name":"main","intent":{"id":"x"}`:           "must both be set",
+		`"name":"main","recovery":{"steps":[]}`:       "must both be set",
+		`"name":"main","servers":["b:3306","a:3306"]`: "its servers are not sorted",
 	} {
 		_, err := Decode(strings.NewReader(`{"version":1,"index":7,"nodes":{},"clusters":{"main":{` + cluster + `}}}`))
 		if err == nil || !strings.Contains(err.Error(), want) {

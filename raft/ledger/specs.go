@@ -116,7 +116,7 @@ func (s *State) SavedFilesOf(cluster string) (list []string) {
 		if !r.IsHarmless() {
 			list = append(list, fmt.Sprintf("the transactions saved from %s remain in the file %s on node %s, but "+
 				"`remora rescued list` does not show the files of removed clusters",
-				r.Instance, r.File, r.Node))
+				r.Server, r.File, r.Node))
 		}
 	}
 	return list
@@ -192,7 +192,7 @@ func (r *RecordPassword) cluster() string { return r.Cluster }
 
 func (r *RecordPassword) change(s *State, c *Cluster, e entry) Result {
 	if c.PasswordDigest != "" && c.PasswordDigest != r.Digest {
-		for _, a := range c.Instances {
+		for _, a := range c.Servers {
 			c.Records = c.Records.With(a, func(x *model.Record) { x.HasOldPassword = a != c.Route.Writer || c.Intent != nil })
 		}
 		s.note(e, event.Event{Kind: event.ConfigChanged, Cluster: c.Name, Title: "The replication password changed",
@@ -204,7 +204,7 @@ func (r *RecordPassword) change(s *State, c *Cluster, e entry) Result {
 	return Result{}
 }
 
-// OldPassword lists the instances that may still use an earlier replication password.
+// OldPassword lists the servers that may still use an earlier replication password.
 func (c Cluster) OldPassword() []topology.Addr {
-	return filtered(c.Instances, func(a topology.Addr) bool { return !c.Records.Of(a).HasOldPassword })
+	return filtered(c.Servers, func(a topology.Addr) bool { return !c.Records.Of(a).HasOldPassword })
 }

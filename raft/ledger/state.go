@@ -53,16 +53,16 @@ type State struct {
 
 // Cluster is one replication cluster.
 type Cluster struct {
-	Name      string          `json:"name"`
-	Instances []topology.Addr `json:"instances"` // every instance, sorted
+	Name    string          `json:"name"`
+	Servers []topology.Addr `json:"servers"` // every server, sorted
 	// Route is the committed route; epoch 0: none. Proxies do not apply it, but [Cluster.Desired].
 	Route topology.Route `json:"route"`
 	// HookRuns are the last runs of the hooks that can stop a failover, the newest last.
 	HookRuns []HookRun `json:"hook_runs,omitempty"`
-	// Promotable are the instances that every route lists which a proxy may still hold, sorted. Each
+	// Promotable are the servers that every route lists which a proxy may still hold, sorted. Each
 	// new route can only shorten the list, until [Settle].
 	Promotable []topology.Addr `json:"promotable,omitempty"`
-	// EverListed are the instances that any of these routes lists, sorted.
+	// EverListed are the servers that any of these routes lists, sorted.
 	EverListed []topology.Addr `json:"ever_listed,omitempty"`
 	// Overrides are the last recorded override of each node.
 	Overrides []topology.Override `json:"overrides,omitempty"`
@@ -71,13 +71,13 @@ type Cluster struct {
 	Recovery *model.Recovery `json:"recovery,omitempty"`
 	// Recoveries are the ended ones, the newest last; at most [KeptRecoveries].
 	Recoveries []model.Recovery `json:"recoveries,omitempty"`
-	Downtimes  []model.Downtime `json:"downtimes,omitempty"` // sorted by instance
+	Downtimes  []model.Downtime `json:"downtimes,omitempty"` // sorted by server
 	Rescued    []model.Rescued  `json:"rescued,omitempty"`   // newest last; at most [KeptRescues]
 	// Records has one record for each server.
 	Records model.Records `json:"records,omitempty"`
 	// PasswordDigest identifies the replication account.
 	PasswordDigest string              `json:"password_digest,omitempty"`
-	Properties     []policy.Properties `json:"properties,omitempty"` // sorted by instance
+	Properties     []policy.Properties `json:"properties,omitempty"` // sorted by server
 	// Operations are the open long operations and the last ended ones. OperationCount counts all.
 	Operations     model.Operations `json:"operations,omitempty"`
 	OperationCount uint64           `json:"operation_count,omitempty"`
@@ -121,7 +121,7 @@ func (s *State) NodeNames() []string { return slices.Sorted(maps.Keys(s.Nodes)) 
 // is no route yet.
 func (c Cluster) Desired() topology.Route {
 	r := c.Route
-	r.Cluster, r.Instances = c.Name, c.Instances
+	r.Cluster, r.Servers = c.Name, c.Servers
 	if c.Observed && r.Epoch > 0 {
 		r.Mode = topology.Observed
 		return r
@@ -180,9 +180,9 @@ func (c Cluster) NextID() string {
 	return fmt.Sprintf("%s.%d", id, used+1)
 }
 
-// knows says that an address belongs to a known instance of the cluster.
+// knows says that an address belongs to a known server of the cluster.
 func (c Cluster) knows(a topology.Addr) bool {
-	_, ok := slices.BinarySearch(c.Instances, a)
+	_, ok := slices.BinarySearch(c.Servers, a)
 	return ok
 }
 

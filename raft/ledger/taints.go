@@ -14,14 +14,14 @@ func (c Cluster) afterPromotion(at time.Time) []model.Taint {
 	list := c.Records.Taints()
 	for _, a := range c.Intent.LackingErrant {
 		if c.knows(a) {
-			list = append(list, model.Taint{Instance: a, Primary: c.Intent.To, Since: at,
+			list = append(list, model.Taint{Server: a, Primary: c.Intent.To, Since: at,
 				Reason: model.ErrantWasPromoted})
 		}
 	}
 	return list
 }
 
-// afterClone returns the taints after an instance got a copy of the writer's
+// afterClone returns the taints after a server got a copy of the writer's
 // data.
 func (c Cluster) afterClone(a topology.Addr) []model.Taint {
 	if a == c.Route.Writer {
@@ -30,7 +30,7 @@ func (c Cluster) afterClone(a topology.Addr) []model.Taint {
 	return c.withoutDataOf(a, model.AfterCopy(c.Records.Taints(), a, c.Route.Writer))
 }
 
-// withoutDataOf updates a list after the former data of an instance have left the cluster. A record
+// withoutDataOf updates a list after the former data of a server have left the cluster. A record
 // stays as long as any other server may have the missing rows.
 func (c Cluster) withoutDataOf(gone topology.Addr, list []model.Taint) (kept []model.Taint) {
 	for _, x := range list {
@@ -39,7 +39,7 @@ func (c Cluster) withoutDataOf(gone topology.Addr, list []model.Taint) (kept []m
 			hasData := isServer || a == c.Route.Writer || a == x.Primary
 			return a != gone && hasData && !x.Affects(list, a)
 		}
-		if !slices.ContainsFunc(c.Instances, hasRows) {
+		if !slices.ContainsFunc(c.Servers, hasRows) {
 			continue
 		}
 		if x.Primary == gone {

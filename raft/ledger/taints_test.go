@@ -7,12 +7,12 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// A clone has all rows of the writer. So its instance is not incomplete any more.
+// A clone has all rows of the writer. So its server is not incomplete any more.
 func TestACloneIsCompleteAgain(t *testing.T) {
 	lacking := func(list ...model.Taint) (names []topology.Addr) {
 		for _, x := range list {
 			if !x.IsEnded {
-				names = append(names, x.Instance)
+				names = append(names, x.Server)
 			}
 		}
 		return names
@@ -22,15 +22,15 @@ func TestACloneIsCompleteAgain(t *testing.T) {
 		end   EndClone
 		lacks int
 	}{
-		{"one of two incomplete instances is cloned", EndClone{Instance: b}, 1},
-		{"the clone was refused and changed no data", EndClone{Instance: b, Unchanged: true}, 2},
+		{"one of two incomplete servers is cloned", EndClone{Server: b}, 1},
+		{"the clone was refused and changed no data", EndClone{Server: b, Unchanged: true}, 2},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			bk := routed(t)
 			bk.must(&UpdateRecords{Cluster: "main", Records: []model.Record{
-				{Addr: b, Taints: []model.Taint{{Instance: b, Primary: a}}},
-				{Addr: c, Taints: []model.Taint{{Instance: c, Primary: a}}}}})
-			bk.must(&BeginClone{Cluster: "main", Instance: b, Cloning: model.Cloning{Donor: a}})
+				{Addr: b, Taints: []model.Taint{{Server: b, Primary: a}}},
+				{Addr: c, Taints: []model.Taint{{Server: c, Primary: a}}}}})
+			bk.must(&BeginClone{Cluster: "main", Server: b, Cloning: model.Cloning{Donor: a}})
 			tt.end.Cluster = "main"
 			bk.must(&tt.end)
 			if got := lacking(bk.main().Records.Taints()...); len(got) != tt.lacks {
@@ -43,7 +43,7 @@ func TestACloneIsCompleteAgain(t *testing.T) {
 // The writer is a, and b was the primary before it.
 func TestARecordStaysWhileAnyServerHasTheRows(t *testing.T) {
 	record := func(instance topology.Addr, reason model.TaintReason) model.Taint {
-		return model.Taint{Instance: instance, Primary: b, Reason: reason}
+		return model.Taint{Server: instance, Primary: b, Reason: reason}
 	}
 	for name, tt := range map[string]struct {
 		before []model.Taint
@@ -54,7 +54,7 @@ func TestARecordStaysWhileAnyServerHasTheRows(t *testing.T) {
 			record(a, model.SourceWasFiltered)}, true},
 		"only b had them": {[]model.Taint{record(c, model.LogWasClosed), record(a, model.LogWasClosed)}, false},
 	} {
-		cl := Cluster{Instances: []topology.Addr{a, b, c}, Route: topology.Route{Writer: a},
+		cl := Cluster{Servers: []topology.Addr{a, b, c}, Route: topology.Route{Writer: a},
 			Records: model.Records{}.WithTaints(tt.before)}
 		for _, after := range [][]model.Taint{cl.afterClone(b), cl.withoutDataOf(b, tt.before)} {
 			if (len(model.RowsLacking(after, c, a)) > 0) != tt.stays || (!tt.stays && len(after) > 0) {

@@ -28,7 +28,7 @@ func TestDesired(t *testing.T) {
 		"failover rolled back": {rolledBack, topology.Route{Cluster: "main", Epoch: 12, Writer: a, Mode: topology.Open, Readers: readers(b, c), At: at(12), Since: at(10)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tc.want.Instances = []topology.Addr{a, b, c}
+			tc.want.Servers = []topology.Addr{a, b, c}
 			if diff := cmp.Diff(tc.want, tc.in(t).main().Desired()); diff != "" {
 				t.Error(diff)
 			}
@@ -43,16 +43,16 @@ func succeeded(t *testing.T) *testLedger {
 	return bk
 }
 
-// The desired route contains newly discovered instances, without a new epoch.
-func TestKnownInstancesReachTheProxies(t *testing.T) {
+// The desired route contains newly discovered servers, without a new epoch.
+func TestKnownServersReachTheProxies(t *testing.T) {
 	bk := routed(t)
 	bk.must(&Discover{Cluster: "main", Addrs: []topology.Addr{x, a}})
 	got := bk.main().Desired()
-	if diff := cmp.Diff([]topology.Addr{a, b, c, x}, got.Instances); diff != "" || got.Epoch != 10 {
+	if diff := cmp.Diff([]topology.Addr{a, b, c, x}, got.Servers); diff != "" || got.Epoch != 10 {
 		t.Errorf("epoch %d, known %s", got.Epoch, diff)
 	}
 	bk.must(&Forget{Cluster: "main", Addr: x})
-	if diff := cmp.Diff([]topology.Addr{a, b, c}, bk.main().Instances); diff != "" {
+	if diff := cmp.Diff([]topology.Addr{a, b, c}, bk.main().Servers); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -253,28 +253,28 @@ func TestDowntimes(t *testing.T) {
 	bk := routed(t)
 	until := func(seconds int) time.Time { return epochZero.Add(time.Duration(seconds) * time.Second) }
 	set := func(a topology.Addr, seconds int) {
-		bk.must(&SetDowntime{Cluster: "main", Downtime: model.Downtime{Instance: a, Until: until(seconds)}})
+		bk.must(&SetDowntime{Cluster: "main", Downtime: model.Downtime{Server: a, Until: until(seconds)}})
 	}
 	set(c, 12) // has expired when the next downtime is set
 	set(b, 100)
 	set(a, 100)
 	set(b, 200)
-	want := []model.Downtime{{Instance: a, Until: until(100)}, {Instance: b, Until: until(200)}}
+	want := []model.Downtime{{Server: a, Until: until(100)}, {Server: b, Until: until(200)}}
 	if diff := cmp.Diff(want, bk.main().Downtimes); diff != "" {
 		t.Error(diff)
 	}
-	bk.must(&EndDowntime{Cluster: "main", Instance: a})
+	bk.must(&EndDowntime{Cluster: "main", Server: a})
 	if diff := cmp.Diff(want[1:], bk.main().Downtimes); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// An open clone stays recorded until it has ended, even if the instance is forgotten and discovered
+// An open clone stays recorded until it has ended, even if the server is forgotten and discovered
 // again. The leader must know that the data are incomplete.
 func TestClones(t *testing.T) {
 	bk := routed(t)
 	start := func(x topology.Addr) {
-		bk.must(&BeginClone{Cluster: "main", Instance: x, Cloning: model.Cloning{Donor: a, Since: epochZero}})
+		bk.must(&BeginClone{Cluster: "main", Server: x, Cloning: model.Cloning{Donor: a, Since: epochZero}})
 	}
 	want := func(instances ...topology.Addr) {
 		t.Helper()
@@ -286,14 +286,14 @@ func TestClones(t *testing.T) {
 	start(c)
 	start(b) // again, after the first one was interrupted
 	want(c, b)
-	bk.must(&EndClone{Cluster: "main", Instance: b})
+	bk.must(&EndClone{Cluster: "main", Server: b})
 	want(c)
 	bk.must(&SetRoute{Cluster: "main", Expect: bk.main().Route.Epoch, Writer: a})
 	bk.must(&Forget{Cluster: "main", Addr: c})
 	want(c)
 }
 
-// A cluster without a route is removed with its last instance.
+// A cluster without a route is removed with its last server.
 func TestForgetLast(t *testing.T) {
 	bk := empty(t)
 	bk.must(&Discover{Cluster: "typo", Addrs: []topology.Addr{a}})

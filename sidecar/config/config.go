@@ -99,7 +99,7 @@ type API struct {
 
 // Metrics configures the metrics for Prometheus.
 type Metrics struct {
-	Instances bool `yaml:"instances"` // also send metrics of each database server
+	Servers bool `yaml:"servers"` // also send metrics of each database server
 }
 
 // Raft configures the Raft protocol.
@@ -234,11 +234,11 @@ func Default() Config {
 	servers := mysql.DefaultConfig()
 	return Config{
 		API:     API{Orchestrator: OrchestratorOff},
-		Metrics: Metrics{Instances: true}, Raft: Raft{ElectionTimeout: ms(300)},
+		Metrics: Metrics{Servers: true}, Raft: Raft{ElectionTimeout: ms(300)},
 		Lease: Lease{ReportInterval: ms(200), TTL: ms(2000), FenceTime: ms(500)}, MySQL: MySQL{
 			User: "remora", TLS: servers.TLS, ReplicationTLS: servers.ReplicationTLS,
 		},
-		Sharding: Sharding{MinInstances: 100, PrimaryObservers: 3, ReplicaObservers: 1,
+		Sharding: Sharding{MinServers: 100, PrimaryObservers: 3, ReplicaObservers: 1,
 			ReadInterval: topology.Duration(5 * time.Second)},
 		ProxySQL: ProxySQL{User: "admin", Timeout: topology.Duration(proxysql.DefaultTimeout), QueryRule: true,
 			DrainTime: ms(10_000),

@@ -2,19 +2,19 @@ package config
 
 import "github.com/remora-ha/remora/failover/model/topology"
 
-// Sharding configures how the sidecars of a large fleet share the instances.
+// Sharding configures how the sidecars of a large fleet share the servers.
 type Sharding struct {
-	// MinInstances is the number of instances from which the sidecars divide the monitoring. With
+	// MinServers is the number of servers from which the sidecars divide the monitoring. With
 	// fewer, every sidecar probes all of them.
-	MinInstances int `yaml:"min_instances"`
+	MinServers int `yaml:"min_servers"`
 
 	// The other fields are not in the file. Only tests change them.
 
 	// PrimaryObservers and ReplicaObservers are how many sidecars probe each primary, and each other
-	// instance.
+	// server.
 	PrimaryObservers int `yaml:"-" json:"-"`
 	ReplicaObservers int `yaml:"-" json:"-"`
-	// ReadInterval is how often the first of these sidecars reads a healthy instance. Between the
+	// ReadInterval is how often the first of these sidecars reads a healthy server. Between the
 	// readings it only sends pings. 0: it reads at each detection.interval.
 	ReadInterval topology.Duration `yaml:"-" json:"-"`
 }

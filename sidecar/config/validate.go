@@ -243,9 +243,9 @@ func (c *Config) validateAdapters(report reportFunc) {
 
 func (c *Config) validateWatch(report reportFunc) {
 	w := c.Sharding
-	if w.MinInstances < 0 {
-		report("sharding.min_instances", "%d is negative; use 0 to always enable sharding",
-			w.MinInstances)
+	if w.MinServers < 0 {
+		report("sharding.min_servers", "%d is negative; use 0 to always enable sharding",
+			w.MinServers)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 
 func TestTheExampleTemplatesProduceJSON(t *testing.T) {
 	at := time.Date(2027, 1, 8, 3, 0, 0, 0, time.UTC)
-	x := event.Event{ID: 1, At: at, Kind: event.FindingAppeared, Cluster: "main", Instance: "db1:3306",
+	x := event.Event{ID: 1, At: at, Kind: event.FindingAppeared, Cluster: "main", Server: "db1:3306",
 		Code:    "DeadMaster",
 		Message: `primary "db1" is dead`, Details: map[string]string{"priority": "1"}}
 	cleared, started := x, x

@@ -49,7 +49,7 @@ func (t *Accounts) eachTries(a topology.Addr) bool {
 func (t *Accounts) tryServers(ctx context.Context, asked bool) {
 	var running sync.WaitGroup
 	for name := range t.Ledger.State().Specs.Clusters {
-		for _, a := range t.Observer.Instances(name) {
+		for _, a := range t.Observer.Servers(name) {
 			if !t.eachTries(a) && !t.refusedBy(a) {
 				continue
 			}

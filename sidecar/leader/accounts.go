@@ -16,7 +16,7 @@ import (
 const (
 	// testEvery is how often each server is tested, and testSpacing is the minimum time between two
 	// tests. So in a large fleet each server is tested less often. A result is valid for a minute, so
-	// the leader tests servers with problems every testAgain. If sidecars share the instances, the
+	// the leader tests servers with problems every testAgain. If sidecars share the servers, the
 	// minimum is sharedSpacing, because logins would cost more than the probes.
 	testEvery     = 5 * time.Second
 	testSpacing   = 50 * time.Millisecond
@@ -110,12 +110,12 @@ func (t *Accounts) probeHasLoggedIn(a topology.Addr, own []topology.View) bool {
 	return false
 }
 
-// of returns the results for a cluster's instances.
+// of returns the results for a cluster's servers.
 func (t *Accounts) of(s *topology.Snapshot) []model.ServerTest {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var list []model.ServerTest
-	for _, i := range s.Instances {
+	for _, i := range s.Servers {
 		if one, ok := t.last[i.Addr]; ok {
 			list = append(list, one)
 		}
@@ -168,8 +168,8 @@ func (t *Accounts) keep(now model.ServerTest, account, writes bool) (changed boo
 		t.last, t.accounts = map[topology.Addr]model.ServerTest{}, map[topology.Addr]time.Time{}
 		t.refused, t.refusedReplication = map[topology.Addr]refusal{}, map[topology.Addr]refusal{}
 	}
-	note(t.refused, now.Instance, cmp.Or(now.Login, now.Failure), now.At)
-	before := t.last[now.Instance]
+	note(t.refused, now.Server, cmp.Or(now.Login, now.Failure), now.At)
+	before := t.last[now.Server]
 	if !writes {
 		now.Write, now.IsLocked, now.Privileged = before.Write, before.IsLocked, before.Privileged
 	}
@@ -181,14 +181,14 @@ func (t *Accounts) keep(now model.ServerTest, account, writes bool) (changed boo
 	}
 	now.CompareDatabases(&before, time.Now())
 	if account && now.Login+now.Failure == "" {
-		t.accounts[now.Instance] = now.At
-		note(t.refusedReplication, now.Instance, now.Replication, now.At)
+		t.accounts[now.Server] = now.At
+		note(t.refusedReplication, now.Server, now.Replication, now.At)
 	} else {
 		now.Replication, now.Untested, now.Preflight = before.Replication, before.Untested, before.Preflight
 	}
-	t.last[now.Instance] = now
+	t.last[now.Server] = now
 	// only requests need these
-	before.Instance, before.At, before.Privileged = now.Instance, now.At, now.Privileged
+	before.Server, before.At, before.Privileged = now.Server, now.At, now.Privileged
 	before.HasReadLogs, before.Cause = now.HasReadLogs, now.Cause
 	if !before.Preflight.At.IsZero() {
 		before.Preflight.At = now.Preflight.At
@@ -235,7 +235,7 @@ func (t *Accounts) testServers(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		for name := range t.Ledger.State().Specs.Clusters {
-			for _, a := range t.Observer.Instances(name) {
+			for _, a := range t.Observer.Servers(name) {
 				running.Go(func() { t.test(ctx, name, a, false) })
 				async.Sleep(ctx, t.spacing())
 			}
@@ -262,7 +262,7 @@ func (t *Accounts) testFailed(ctx context.Context) {
 // testNow tests the servers of a cluster before an operator's request is decided.
 func (t *Accounts) testNow(ctx context.Context, cluster string) {
 	var running sync.WaitGroup
-	for _, a := range t.Observer.Instances(cluster) {
+	for _, a := range t.Observer.Servers(cluster) {
 		running.Go(func() { t.test(ctx, cluster, a, true) })
 	}
 	running.Wait()
@@ -333,7 +333,7 @@ func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o t
 // isConclusive says whether to keep a result. The failure of a new session is news only while the
 // old connection of the probes works. One timeout may come from a busy machine.
 func (t *Accounts) isConclusive(found *model.ServerTest, isLate, isShort bool) bool {
-	views := t.Observer.Views([]topology.Addr{found.Instance})
+	views := t.Observer.Views([]topology.Addr{found.Server})
 	if len(views) == 0 || views[0].Reach != topology.Answered {
 		found.Failure = ""
 	}
@@ -341,12 +341,12 @@ func (t *Accounts) isConclusive(found *model.ServerTest, isLate, isShort bool) b
 		return true
 	}
 	if !isLate || found.Failure == "" {
-		t.late.Delete(found.Instance)
+		t.late.Delete(found.Server)
 		return !isLate
 	}
 	if isShort {
 		return false
 	}
-	_, wasLate := t.late.LoadOrStore(found.Instance, true)
+	_, wasLate := t.late.LoadOrStore(found.Server, true)
 	return wasLate
 }

@@ -24,8 +24,8 @@ func TestARefusedAccountIsTriedSeldom(t *testing.T) {
 	} {
 		var found Accounts
 		for _, at := range []time.Time{now, now.Add(c.refused)} {
-			found.keep(model.ServerTest{Instance: fake.A, At: at, Login: "access denied"}, true, true)
-			found.keep(model.ServerTest{Instance: fake.B, At: at, Replication: "access denied"}, true, true)
+			found.keep(model.ServerTest{Server: fake.A, At: at, Login: "access denied"}, true, true)
+			found.keep(model.ServerTest{Server: fake.B, At: at, Replication: "access denied"}, true, true)
 		}
 		at := now.Add(c.refused + c.after)
 		if got := !found.postponed(fake.A, at); got != c.again {
@@ -44,16 +44,16 @@ func TestARefusedAccountIsTriedSeldom(t *testing.T) {
 func TestAServerWhereSomethingWasFoundIsTestedAgain(t *testing.T) {
 	var found Accounts
 	now := time.Now()
-	if found.keep(model.ServerTest{Instance: fake.A, At: now}, true, true) {
+	if found.keep(model.ServerTest{Server: fake.A, At: now}, true, true) {
 		t.Error("a first test without a result counts as a change")
 	}
-	if !found.keep(model.ServerTest{Instance: fake.B, At: now, Write: "locked"}, false, true) {
+	if !found.keep(model.ServerTest{Server: fake.B, At: now, Write: "locked"}, false, true) {
 		t.Error("a first test that found something counts as no change")
 	}
 	if got := found.failed(); !slices.Equal(got, []topology.Addr{fake.B}) {
 		t.Errorf("tested again: %v", got)
 	}
-	if !found.keep(model.ServerTest{Instance: fake.B, At: now}, false, true) || len(found.failed()) > 0 {
+	if !found.keep(model.ServerTest{Server: fake.B, At: now}, false, true) || len(found.failed()) > 0 {
 		t.Error("a test that finds nothing any more does not end it")
 	}
 }
@@ -62,12 +62,12 @@ func TestAServerWhereSomethingWasFoundIsTestedAgain(t *testing.T) {
 func TestAGapInTheBinaryLogsIsKeptUntilTheyAreReadAgain(t *testing.T) {
 	var found Accounts
 	gap := gtid.MustParse("0-1-90")
-	found.keep(model.ServerTest{Instance: fake.A, HasReadLogs: true, Purged: gap}, true, true)
-	found.keep(model.ServerTest{Instance: fake.A}, true, true)
+	found.keep(model.ServerTest{Server: fake.A, HasReadLogs: true, Purged: gap}, true, true)
+	found.keep(model.ServerTest{Server: fake.A}, true, true)
 	if got := found.last[fake.A].Purged; !got.Equal(gap) {
 		t.Errorf("after a test without the logs: %q", got)
 	}
-	found.keep(model.ServerTest{Instance: fake.A, HasReadLogs: true}, true, true)
+	found.keep(model.ServerTest{Server: fake.A, HasReadLogs: true}, true, true)
 	if got := found.last[fake.A].Purged; !got.Empty() {
 		t.Errorf("after a test of complete logs: %q", got)
 	}
@@ -80,9 +80,9 @@ func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
 		t.Error("logins that were not tried count as tried")
 	}
 	now := time.Now()
-	found.keep(model.ServerTest{Instance: fake.A, At: now, Replication: "wrong password"}, true, false)
-	found.keep(model.ServerTest{Instance: fake.B, At: now, Login: "access denied"}, true, false)
-	found.keep(model.ServerTest{Instance: fake.C, At: now, Login: "access denied"}, true, false)
+	found.keep(model.ServerTest{Server: fake.A, At: now, Replication: "wrong password"}, true, false)
+	found.keep(model.ServerTest{Server: fake.B, At: now, Login: "access denied"}, true, false)
+	found.keep(model.ServerTest{Server: fake.C, At: now, Login: "access denied"}, true, false)
 	found.completed()
 	want := topology.LoginFailures{
 		Servers: topology.Refusals{Count: 2, Cause: topology.CauseLoginRefused,
@@ -100,8 +100,8 @@ func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
 		t.Errorf("not counted against this node: %+v", got)
 	}
 	found.forget(func(a topology.Addr) bool { return a == fake.C })
-	found.keep(model.ServerTest{Instance: fake.B, At: now}, false, false)
-	found.keep(model.ServerTest{Instance: fake.A, At: now}, true, false)
+	found.keep(model.ServerTest{Server: fake.B, At: now}, false, false)
+	found.keep(model.ServerTest{Server: fake.A, At: now}, true, false)
 	if got := found.LoginFailures(); got == nil || *got != (topology.LoginFailures{}) {
 		t.Errorf("after the repair: %+v", got)
 	}
@@ -120,8 +120,8 @@ func TestARefusedAccountIsTestedAgainWhenAProbeLogsIn(t *testing.T) {
 
 func TestANewLeaderKnowsTheAccountsOfADeadPrimary(t *testing.T) {
 	var found Accounts
-	found.keep(model.ServerTest{Instance: fake.A, Accounts: []string{"shop"}}, false, false) // as a follower
-	found.keep(model.ServerTest{Instance: fake.A}, false, true)
+	found.keep(model.ServerTest{Server: fake.A, Accounts: []string{"shop"}}, false, false) // as a follower
+	found.keep(model.ServerTest{Server: fake.A}, false, true)
 	if got := found.last[fake.A]; !slices.Equal(got.Accounts, []string{"shop"}) || !got.HasOldAccounts {
 		t.Errorf("%+v", got)
 	}

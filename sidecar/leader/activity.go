@@ -59,8 +59,8 @@ func (a *activity) askInterval() time.Duration {
 }
 
 // missing is how long a node may send no reports before the others watch its share of the
-// instances. Under high load reports come late everywhere. If the others then logged in to
-// thousands of instances, even more reports would come late.
+// servers. Under high load reports come late everywhere. If the others then logged in to
+// thousands of servers, even more reports would come late.
 func (a *activity) missing(heartbeat time.Duration) time.Duration {
 	beats := monitor.MissedReports * heartbeat
 	return max(beats, min(maxUnreadFor, beats*time.Duration(a.loadFactor())))

@@ -55,12 +55,12 @@ func TestANewServerIsCheckedAgainBeforeItIsChanged(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStage(t, policy.Hooks{})
 			c := s.cfg.Clusters["main"]
-			c.Policy.Rejoin, c.Policy.Clone.Command = policy.RejoinClone, "copy {instance}"
+			c.Policy.Rejoin, c.Policy.Clone.Command = policy.RejoinClone, "copy {server}"
 			s.cfg.Clusters["main"], s.cfg.Discovery.Allow, s.cfg.MySQL.ReplicationUser = c, []string{"*"}, "repl"
 			s.ports.Provisioner = changingServer{stage: s, data: tt.data, change: tt.change}
 			d, _ := s.lead(1)
 			fake.AdvanceTime(5 * time.Second)
-			order := model.Order{Kind: model.AddServer, Instance: newServer}
+			order := model.Order{Kind: model.AddServer, Server: newServer}
 			if _, err := d.BeginOperation(t.Context(), api.OperationRequest{ID: "r", Order: order}); err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
@@ -68,7 +68,7 @@ func TestANewServerIsCheckedAgainBeforeItIsChanged(t *testing.T) {
 			if op := d.Operations()[0]; op.State != model.OperationFailed || !strings.Contains(op.Message, tt.want) {
 				t.Errorf("%s: the addition is %s: %s", name, op.State, op.Message)
 			}
-			if slices.Contains(s.raft.State().Clusters["main"].Instances, newServer) {
+			if slices.Contains(s.raft.State().Clusters["main"].Servers, newServer) {
 				t.Errorf("%s: the server stays in the cluster", name)
 			}
 			s.want(name, s.done())

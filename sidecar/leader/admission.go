@@ -18,7 +18,7 @@ func (o *operations) isAdmission(c *assess.Cluster, order model.Order) bool {
 	if order.Kind != model.AddServer || order.Clone || o.adapters.Provisioner == nil {
 		return false
 	}
-	a := order.Instance
+	a := order.Server
 	mayContact := o.Config.Current().Discovery.Allows(a) && o.Observer.ClusterOf(a) == ""
 	return mayContact && slices.Contains(c.Outsiders().Strangers().Addrs, a)
 }
@@ -28,14 +28,14 @@ func (o *operations) planAdmission(ctx context.Context, c *assess.Cluster, order
 	[]model.Refusal) {
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
 	defer cancel()
-	a := order.Instance
+	a := order.Server
 	target := o.adapters.Provisioner.Inventory(ctx, a, nil)
 	if target.State == nil {
 		return model.Operation{Order: order}, []model.Refusal{{Rule: "stale", Subject: a,
 			Message: fmt.Sprintf("Remora cannot query %s: %s", a, target.Error),
 			Remedy:  "make sure that it is a database server, and that the sidecars can log in"}}
 	}
-	read := topology.Instance{Addr: a, State: target.State, Reach: topology.Up, ReadAt: time.Now()}
+	read := topology.Server{Addr: a, State: target.State, Reach: topology.Up, ReadAt: time.Now()}
 	op, no := operation.PlanAdmission(c.WithNewServer(read, false), order, o.now())
 	if no != nil {
 		return op, []model.Refusal{*no}

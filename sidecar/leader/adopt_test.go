@@ -81,7 +81,7 @@ func confirming(t *testing.T, f *Term) (begin func() (end func()), beat func(seq
 		for _, node := range f.Config.Nodes[1:] {
 			h := peer.Report{Node: node.Name, Seq: seq, Since: seq - 1, Started: time.Unix(1, 0), ProbeGroup: "x"}
 			for a := range f.Evidence.Nodes[node.Name].Views {
-				h.Unchanged = append(h.Unchanged, peer.UnchangedView{Instance: a})
+				h.Unchanged = append(h.Unchanged, peer.UnchangedView{Server: a})
 			}
 			if !f.Evidence.Add(h, time.Now()) {
 				t.Fatal("a heartbeat was not taken")
@@ -99,7 +99,7 @@ func TestAHeartbeatAfterAnAnswer(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := fleetOf(t, 1)
 				cl := f.Ports.Consensus.State().Clusters["c0000"]
-				a, told := cl.Instances[1], time.Now()
+				a, told := cl.Servers[1], time.Now()
 				var node string
 				for name, r := range f.Evidence.Nodes {
 					if _, ok := r.Views[a]; ok {
@@ -116,9 +116,9 @@ func TestAHeartbeatAfterAnAnswer(t *testing.T) {
 				fake.AdvanceTime(100 * time.Millisecond)
 				f.Evidence.Add(peer.Report{Node: node, ID: node, Proxy: true, Seq: 2, Since: 1, Started: time.Unix(1, 0),
 					ProbeGroup: "x",
-					Unchanged:  []peer.UnchangedView{{Instance: a}}}, time.Now())
+					Unchanged:  []peer.UnchangedView{{Server: a}}}, time.Now())
 				c := f.Controller("c0000").refresher.inputOf(nil)
-				i, want := c.Snapshot.Instance(a), answer.At
+				i, want := c.Snapshot.Server(a), answer.At
 				if blip {
 					want = told
 				}
@@ -163,7 +163,7 @@ func (p busyPeers) Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeRe
 	}
 	l.answers[r.Cluster]++
 	reply := peer.ProbeReply{Node: p.node}
-	for _, a := range r.Instances {
+	for _, a := range r.Servers {
 		primary := a[:len(a)-len("1:3306")] + "1:3306"
 		reply.Views = append(reply.Views, peer.Age(fake.HealthyView(p.node, a, primary, time.Now()), time.Now()))
 	}
@@ -238,7 +238,7 @@ func TestARequestedReadingStartsACycle(t *testing.T) {
 				f.seq++
 				f.Evidence.Add(peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq, Since: f.seq - 1,
 					Started: time.Unix(1, 0), ProbeGroup: "all",
-					Unchanged: []peer.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}}, time.Now())
+					Unchanged: []peer.UnchangedView{{Server: fake.A}, {Server: fake.B}, {Server: fake.C}}}, time.Now())
 				c := f.refresher.inputOf(nil)
 				if f.refresher.isCurrent(context.Background(), &c) {
 					t.Error("readings of 2 s ago are current")
@@ -247,7 +247,7 @@ func TestARequestedReadingStartsACycle(t *testing.T) {
 					looked = f.refresher.readAgain(context.Background(), &c)
 					fake.AdvanceTime(time.Second)
 					if f.refresher.readAgain(context.Background(), &c) {
-						t.Error("it was read twice in one turn: an instance that cannot be read would hold up other clusters")
+						t.Error("it was read twice in one turn: a server that cannot be read would hold up other clusters")
 					}
 				}
 				fake.AdvanceTime(time.Second)
@@ -261,7 +261,7 @@ func TestARequestedReadingStartsACycle(t *testing.T) {
 }
 
 // A seed that is configured later is used while the cluster has no primary. A seed that is another
-// name of a known instance does not become an instance of its own.
+// name of a known server does not become a server of its own.
 func TestSeedsCountUntilThereIsAPrimary(t *testing.T) {
 	t.Run("an alias", func(t *testing.T) { seeds(t, false, fake.A, fake.A, fake.B) })
 	t.Run("a server with the configuration of another", func(t *testing.T) {
@@ -283,7 +283,7 @@ func seeds(t *testing.T, other bool, primary topology.Addr, known ...topology.Ad
 					return s.probe(a)
 				}
 				v := s.probe(fake.A)
-				v.Instance, v.State.ReportedAs = a, fake.A
+				v.Server, v.State.ReportedAs = a, fake.A
 				if other {
 					v.State.ServerID++
 				}
@@ -298,8 +298,8 @@ func seeds(t *testing.T, other bool, primary topology.Addr, known ...topology.Ad
 		s.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
 		s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
-		if got := s.main(); got.Route.Writer != primary || !slices.Equal(got.Instances, known) {
-			t.Errorf("the primary is %q, known are %q", got.Route.Writer, got.Instances)
+		if got := s.main(); got.Route.Writer != primary || !slices.Equal(got.Servers, known) {
+			t.Errorf("the primary is %q, known are %q", got.Route.Writer, got.Servers)
 		}
 	})
 }

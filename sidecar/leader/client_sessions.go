@@ -29,7 +29,7 @@ func (p *preparer) clientsOf(ctx context.Context, s *topology.Snapshot) (disconn
 		asking.Go(func() {
 			var err error
 			if transactions, err = p.tester.LongTransactions(ctx, primary); err != nil {
-				p.log.Warn("open transactions not read", "instance", primary, "error", err)
+				p.log.Warn("open transactions not read", "server", primary, "error", err)
 				transactions = []string{fmt.Sprintf("a possible transaction on %s (Remora could not check)", primary)}
 			}
 		})

@@ -40,7 +40,7 @@ const (
 // progressLine is what a clone command can print: the bytes copied, and the total.
 var progressLine = regexp.MustCompile(`(?m)^progress (\d{1,18}) (\d{1,18})\n?`)
 
-// dataCloner replaces all data of an instance.
+// dataCloner replaces all data of a server.
 type dataCloner struct {
 	cluster  string
 	cfg      *config.Config
@@ -56,7 +56,7 @@ type dataCloner struct {
 	noteCopy      func(a topology.Addr, copied, total uint64, began time.Time)
 }
 
-// clone copies all data from another instance. It commits the start and the end of the clone,
+// clone copies all data from another server. It commits the start and the end of the clone,
 // because the server itself may report transactions whose data are already deleted. If a clone was
 // refused before it changed anything, the earlier state stays valid.
 func (d *dataCloner) clone(ctx context.Context, step model.Step) error {
@@ -65,7 +65,7 @@ func (d *dataCloner) clone(ctx context.Context, step model.Step) error {
 	}
 	brokenOff := d.cloneBegun(step.Target)
 	if _, err := d.proposer.Commit(ctx, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: d.cluster,
-		Instance: step.Target, Cloning: model.Cloning{Donor: step.Source}}}); err != nil {
+		Server: step.Target, Cloning: model.Cloning{Donor: step.Source}}}); err != nil {
 		return fmt.Errorf("%s: Remora could not record the start of the clone, so nothing was changed: %w", step, err)
 	}
 	err := d.withdrawReads(ctx, step.Target)
@@ -93,11 +93,11 @@ func whyNoCloneCommand(cfg *config.Config, spec policy.Cluster, step model.Step)
 	return nil
 }
 
-// endClone commits that the data of an instance are complete. It retries until ctx ends, because
+// endClone commits that the data of a server are complete. It retries until ctx ends, because
 // without this commit all data would have to be copied again.
 func (d *dataCloner) endClone(ctx context.Context, a topology.Addr, unchanged bool) error {
 	for {
-		res, err := d.proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: d.cluster, Instance: a,
+		res, err := d.proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: d.cluster, Server: a,
 			Unchanged: unchanged}})
 		if err == nil || res.IsRefused() {
 			return err
@@ -108,9 +108,9 @@ func (d *dataCloner) endClone(ctx context.Context, a topology.Addr, unchanged bo
 	}
 }
 
-// withdrawReads waits until no proxy sends reads to an instance whose data will be replaced. The
+// withdrawReads waits until no proxy sends reads to a server whose data will be replaced. The
 // route has had other readers since the clone was committed. If the primary is lost meanwhile, the
-// clone must not start because the instance may be needed.
+// clone must not start because the server may be needed.
 func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 	ctx, cancel := context.WithTimeout(ctx, readsWithdrawn)
 	defer cancel()
@@ -121,7 +121,7 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 		case c.Intent != nil:
 			return fmt.Errorf("%s %s is running, so nothing was changed; try again when it has finished", c.Intent.Kind,
 				c.Intent.ID)
-		case !c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh():
+		case !c.Snapshot.Server(c.Snapshot.Route.Writer).Fresh():
 			return fmt.Errorf("primary %s is no longer available, so nothing was changed", c.Snapshot.Route.Writer)
 		case len(nodes) == 0, a == c.Snapshot.Route.Writer: // nothing can replace the only server of a standby
 			return nil
@@ -146,7 +146,7 @@ func (d *dataCloner) copyData(ctx context.Context, step model.Step) error {
 		return d.servers.Do(ctx, step)
 	}
 	o := policy.CloneOrder{
-		Cluster: d.cluster, Instance: step.Target, Donor: step.Source,
+		Cluster: d.cluster, Server: step.Target, Donor: step.Source,
 		Primary: d.raft.State().Clusters[d.cluster].Route.Writer,
 	}
 	line, ok := d.cfg.Current().Commands[rules.Clone.Command]
@@ -165,7 +165,7 @@ func (d *dataCloner) copyData(ctx context.Context, step model.Step) error {
 		},
 	})
 	out.Output = progressLine.ReplaceAllString(out.Output, "")
-	d.log.Info("clone command ended", "instance", step.Target, "donor", step.Source,
+	d.log.Info("clone command ended", "server", step.Target, "donor", step.Source,
 		"exit", out.Exit, "took", out.Took, "output", out.Output)
 	switch {
 	case out.Err == nil:

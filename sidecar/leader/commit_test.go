@@ -17,7 +17,7 @@ import (
 	"github.com/remora-ha/remora/test/fake"
 )
 
-// fullRaft refuses to commit discovered instances.
+// fullRaft refuses to commit discovered servers.
 type fullRaft struct {
 	*fake.Raft
 	routes int
@@ -33,9 +33,9 @@ func (r *fullRaft) Apply(ctx context.Context, cmd ledger.Command) (ledger.Result
 	return r.Raft.Apply(ctx, cmd)
 }
 
-// If the instances of a cluster cannot be recorded, the leader still examines it but commits no
+// If the servers of a cluster cannot be recorded, the leader still examines it but commits no
 // route.
-func TestAClusterWithUnrecordedInstancesIsNotAdopted(t *testing.T) {
+func TestAClusterWithUnrecordedServersIsNotAdopted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture()
 		raft := &fullRaft{Raft: f.raft}
@@ -47,7 +47,7 @@ func TestAClusterWithUnrecordedInstancesIsNotAdopted(t *testing.T) {
 		d.Evidence.Add(peer.Report{Node: "n2", ID: "n2", Proxy: true, Seq: 1, Started: time.Unix(1, 0),
 			Views: []peer.AgedView{peer.Age(v, time.Now())}}, time.Now())
 		if d.cycle(context.Background(), true) || raft.routes > 0 {
-			t.Errorf("%d routes were committed to a ledger that knows no instance", raft.routes)
+			t.Errorf("%d routes were committed to a ledger that knows no server", raft.routes)
 		}
 		if d.LastExamination().Decision.Message == "" || d.refresher.idle.isIdle {
 			t.Errorf("the cluster was not examined, or counts as idle: %q", d.LastExamination().Decision.Message)
@@ -57,15 +57,15 @@ func TestAClusterWithUnrecordedInstancesIsNotAdopted(t *testing.T) {
 }
 
 // The ledger would drop such a record, and the leader would commit it again in each cycle.
-func TestOnlyRoutedInstancesAreRecordedAsIncomplete(t *testing.T) {
+func TestOnlyRoutedServersAreRecordedAsIncomplete(t *testing.T) {
 	for _, isRouted := range []bool{true, false} {
 		f := newFixture()
 		f.setTerm(f.newTerm(1))
 		f.routed(t)
 		d := f.leading().Controller("main")
 		c := d.refresher.inputOf(nil)
-		for i := range c.Snapshot.Instances {
-			inst := &c.Snapshot.Instances[i]
+		for i := range c.Snapshot.Servers {
+			inst := &c.Snapshot.Servers[i]
 			inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{LogBin: true}, c.Snapshot.TakenAt
 			if inst.Addr != fake.A {
 				inst.State.ReadOnly = true
@@ -75,7 +75,7 @@ func TestOnlyRoutedInstancesAreRecordedAsIncomplete(t *testing.T) {
 			}
 		}
 		if !isRouted {
-			c.Snapshot.Route.Instances = []topology.Addr{fake.A}
+			c.Snapshot.Route.Servers = []topology.Addr{fake.A}
 		}
 		if got := d.updateRecords(t.Context(), assess.Of(&c)); got != isRouted {
 			t.Errorf("in the route: %t, recorded: %t", isRouted, got)

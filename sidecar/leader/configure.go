@@ -116,10 +116,10 @@ func commandFor(state *ledger.State, next map[string]policy.Cluster, changes []p
 	}
 	for name, c := range state.Clusters {
 		for added, spec := range cmd.Put {
-			i := slices.IndexFunc(spec.Seeds, func(a topology.Addr) bool { return slices.Contains(c.Instances, a) })
+			i := slices.IndexFunc(spec.Seeds, func(a topology.Addr) bool { return slices.Contains(c.Servers, a) })
 			if _, stays := next[name]; i >= 0 && stays && added != name && !slices.Contains(state.Spec(added).Seeds,
 				spec.Seeds[i]) {
-				return cmd, api.Refusef("cannot change the configuration: seed %s of cluster %s is already an instance of "+
+				return cmd, api.Refusef("cannot change the configuration: seed %s of cluster %s is already a server of "+
 					"cluster %s; a server can belong to only one cluster",
 					spec.Seeds[i], added, name)
 			}

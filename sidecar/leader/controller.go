@@ -188,7 +188,7 @@ const (
 	stateOutdated       cycleState = iota // a change is due, but the readings are too old for it
 	stateLockingServers                   // a change is due, but the readings are older than the takeover of a server
 	stateRecovering                       // a recovery is open
-	stateDiscovering                      // there is no route, and found instances must be recorded first
+	stateDiscovering                      // there is no route, and found servers must be recorded first
 	stateUnadopted                        // there is no route
 	stateUninformed                       // a sidecar may still report that it has another writer
 	stateHandingOver                      // a recovery is due, and the next leader starts it
@@ -198,7 +198,7 @@ const (
 )
 
 // stateOf determines the state of the cluster. If readings are too old, it requests new ones.
-func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.Examination, hasNewInstances,
+func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.Examination, hasNewServers,
 	isHandingOver bool) cycleState {
 	switch {
 	case willChange(c.Input, v) && !ctl.refresher.isCurrent(ctx, c.Input):
@@ -207,7 +207,7 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.
 		return stateLockingServers
 	case c.Intent != nil:
 		return stateRecovering
-	case c.Snapshot.Route.Epoch == 0 && hasNewInstances:
+	case c.Snapshot.Route.Epoch == 0 && hasNewServers:
 		return stateDiscovering
 	case c.Snapshot.Route.Epoch == 0:
 		return stateUnadopted
@@ -252,7 +252,7 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		return err == nil
 	case statePrimarySuspect:
 		ctl.refresher.askAll(ctx, c.Input)
-		return hasAnsweredSinceFailures(c.Snapshot.Instance(c.Snapshot.Route.Writer)) && ctl.maintain(ctx, c, v)
+		return hasAnsweredSinceFailures(c.Snapshot.Server(c.Snapshot.Route.Writer)) && ctl.maintain(ctx, c, v)
 	case stateRunning:
 		return ctl.maintain(ctx, c, v)
 	}
@@ -261,7 +261,7 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 
 // hasAnsweredSinceFailures says that a sidecar has read a server after the failed probes of all
 // others. The fault is then on their way to it, and can last for hours without a failover.
-func hasAnsweredSinceFailures(server *topology.Instance) bool {
+func hasAnsweredSinceFailures(server *topology.Server) bool {
 	var answered, failed time.Time
 	for _, v := range server.Views {
 		if v.StateAt.After(answered) {
@@ -397,7 +397,7 @@ func (ctl *Controller) testNewPrimary(ctx context.Context, c *assess.Cluster, pl
 	if !concludesFailover || isLargeFleet || ctl.testedRecovery == c.Intent.ID {
 		return c
 	}
-	if !c.Snapshot.Instance(c.Intent.To).Fresh() || diagnosis.AwaitsWritableProxy(c, plan[0]) {
+	if !c.Snapshot.Server(c.Intent.To).Fresh() || diagnosis.AwaitsWritableProxy(c, plan[0]) {
 		return c
 	}
 	ctl.testedRecovery = c.Intent.ID

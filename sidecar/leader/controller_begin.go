@@ -20,7 +20,7 @@ import (
 func (ctl *Controller) begin(ctx context.Context, c *model.Input, dec model.Decision,
 	results []model.HookResult) error {
 	// During a recovery, a server with a new identity would count as foreign.
-	if slices.ContainsFunc(c.Snapshot.Instances, func(i topology.Instance) bool {
+	if slices.ContainsFunc(c.Snapshot.Servers, func(i topology.Server) bool {
 		return i.Fresh() && !i.Identity.Matches(i.State)
 	}) {
 		ctl.discovery.identify(ctx, c)

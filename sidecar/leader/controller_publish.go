@@ -46,10 +46,10 @@ func (ctl *Controller) publish(v model.Examination, c *assess.Cluster) {
 			level = slog.LevelWarn
 		}
 		ctl.Log.Log(context.Background(), level, "finding appeared", "finding", f.Code,
-			"instance", f.Instance, "message", f.Message)
+			"server", f.Server, "message", f.Message)
 	}
 	for _, n := range gone {
-		ctl.Log.Info("finding cleared", "finding", n.Code, "instance", n.Instance)
+		ctl.Log.Info("finding cleared", "finding", n.Code, "server", n.Server)
 	}
 }
 

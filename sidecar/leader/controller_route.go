@@ -22,7 +22,7 @@ import (
 // It does so at once if a repair waits for that, or if the ledger has lost epochs.
 func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []model.Step) bool {
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
-	if !c.Snapshot.Instance(cl.Route.Writer).Fresh() {
+	if !c.Snapshot.Server(cl.Route.Writer).Fresh() {
 		return false
 	}
 	ctl.names.findSoon(ctx, c.Input)
@@ -69,7 +69,7 @@ func (ctl *Controller) reportEndedReads(c *assess.Cluster, old, want topology.Ro
 	for _, r := range old.Readers {
 		nodes, _ := routing.NodesStillReading(&c.Snapshot, r.Addr)
 		if r.Stale && !want.Reads(r.Addr) && len(nodes) > 0 {
-			ctl.Recorder.Add(event.Event{Kind: event.ReadsEnded, Cluster: ctl.cluster, Instance: r.Addr,
+			ctl.Recorder.Add(event.Event{Kind: event.ReadsEnded, Cluster: ctl.cluster, Server: r.Addr,
 				Message: fmt.Sprintf("%s is stopped or exceeds readers.max_lag, so it was removed from the readers. ProxySQL "+
 					"on %s still used it, and ends the queries that are running there.", r.Addr, phrase.List(nodes))})
 		}
@@ -84,7 +84,7 @@ func (ctl *Controller) AwaitEndOfReads(ctx context.Context, a topology.Addr) {
 	for c, _ := ctl.readAll(ctx, nil); c.Snapshot.Route.Reads(a) && a != c.Snapshot.Route.Writer; {
 		want := ctl.wantedRoute(c, nil)
 		beginsToLeave := c.Snapshot.Route.Serves(a) && !want.Serves(a)
-		stays := c.Snapshot.Instance(a).Fresh() && want.Reads(a) && !beginsToLeave
+		stays := c.Snapshot.Server(a).Fresh() && want.Reads(a) && !beginsToLeave
 		if stays || c.Intent != nil || !async.Sleep(ctx, IdleCycle) {
 			return
 		}

@@ -86,7 +86,7 @@ type termState struct {
 	Recorder    *events.Recorder
 	survey      *survey
 	activity    *activity
-	unreachable *unreachableInstances
+	unreachable *unreachableServers
 	// handover explains the leadership transfer in progress; nil if there is none.
 	handover *atomic.Pointer[string]
 	ended    chan struct{} // closed when the term is over

@@ -14,7 +14,7 @@ import (
 )
 
 // A server reports every address that a client registers as a replica.
-func TestTheNumberOfDiscoveredInstancesIsLimited(t *testing.T) {
+func TestTheNumberOfDiscoveredServersIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newSharedFixture(t, unchanged)
 		f.cfg.Discovery.Allow = []string{"*"}
@@ -22,14 +22,14 @@ func TestTheNumberOfDiscoveredInstancesIsLimited(t *testing.T) {
 		f.beat(fake.A, fake.B, fake.C)
 		for round := range 3 {
 			c := f.refresher.inputOf(nil)
-			for i := range maxInstances {
-				st := c.Snapshot.Instance(fake.B).State
+			for i := range maxServers {
+				st := c.Snapshot.Server(fake.B).State
 				st.Replicas = append(st.Replicas, topology.Addr(fmt.Sprintf("x%d-%d:3306", round, i)))
 			}
 			f.discovery.discover(context.Background(), assess.Of(&c))
 		}
-		if n := len(f.raft.State().Clusters["main"].Instances); n != maxInstances {
-			t.Errorf("%d instances are known", n)
+		if n := len(f.raft.State().Clusters["main"].Servers); n != maxServers {
+			t.Errorf("%d servers are known", n)
 		}
 	})
 }
@@ -63,7 +63,7 @@ func TestWhoIsDiscovered(t *testing.T) {
 		"a new replica":                       {at: fake.B, change: serving, routed: true, discovers: true},
 		"a replica that is another cluster's": {at: fake.B, change: serving, routed: true, of: "billing"},
 		"a source that is another cluster's, while no primary is known": {at: fake.C, change: from(x), of: "billing"},
-		"an instance that is on its way to be watched for this cluster": {at: fake.B, change: serving, routed: true, of: "main", discovers: true},
+		"a server that is on its way to be watched for this cluster":    {at: fake.B, change: serving, routed: true, of: "main", discovers: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -72,7 +72,7 @@ func TestWhoIsDiscovered(t *testing.T) {
 				defer f.background.Wait()
 				f.beat(fake.A, fake.B, fake.C)
 				c := f.refresher.inputOf(nil)
-				tc.change(c.Snapshot.Instance(tc.at).State)
+				tc.change(c.Snapshot.Server(tc.at).State)
 				if !tc.routed {
 					c.Snapshot.Route = topology.Route{Cluster: "main"}
 				}
@@ -80,7 +80,7 @@ func TestWhoIsDiscovered(t *testing.T) {
 					f.observer.Targets = map[topology.Addr]monitor.Target{x: {Cluster: tc.of}}
 				}
 				f.discovery.discover(context.Background(), assess.Of(&c))
-				if got := slices.Contains(f.raft.State().Clusters["main"].Instances, x); got != tc.discovers {
+				if got := slices.Contains(f.raft.State().Clusters["main"].Servers, x); got != tc.discovers {
 					t.Errorf("discovered: %t", got)
 				}
 			})

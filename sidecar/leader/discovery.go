@@ -23,7 +23,7 @@ import (
 // client that may register as a replica can report any number of addresses.
 const maxNotAllowed = 100
 
-// discovery finds the instances of a cluster and records their identities.
+// discovery finds the servers of a cluster and records their identities.
 type discovery struct {
 	cluster  string
 	cfg      *config.Config
@@ -34,9 +34,9 @@ type discovery struct {
 	raft     Consensus
 
 	mu         sync.Mutex
-	foreign    []topology.Addr // instances of other clusters in the last result; written under mu
+	foreign    []topology.Addr // servers of other clusters in the last result; written under mu
 	notAllowed []topology.Addr // servers that discovery.allow rejects; guarded by mu
-	full       bool            // more instances were found than a cluster can have
+	full       bool            // more servers were found than a cluster can have
 }
 
 // keepAway records servers that discovery.allow rejects, and logs each once.
@@ -48,7 +48,7 @@ func (s *discovery) keepAway(found []topology.Addr) {
 			continue
 		}
 		s.notAllowed = append(s.notAllowed, a)
-		s.log.Warn("discovered server is not allowed", "instance", a,
+		s.log.Warn("discovered server is not allowed", "server", a,
 			"action", "add the address to discovery.allow, or prevent the server from registering as a replica")
 	}
 }
@@ -60,23 +60,23 @@ func (s *discovery) keptAway() []topology.Addr {
 	return slices.Clone(s.notAllowed)
 }
 
-// foreignFound returns the instances of other clusters that the last cycle found.
+// foreignFound returns the servers of other clusters that the last cycle found.
 func (s *discovery) foreignFound() []topology.Addr {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.foreign
 }
 
-// discover records new instances that known ones report as their source or replica. It returns
+// discover records new servers that known ones report as their source or replica. It returns
 // whether there were any, and whether they were recorded.
 //
-// The leader later sets each recorded instance read-only, except the primary. So discover must not
+// The leader later sets each recorded server read-only, except the primary. So discover must not
 // record a server that does not belong to the cluster. It follows sources only until the primary is
-// known, and only for instances with one source. It ignores instances of other clusters, and other
-// names of instances that can be read. A replica that it does not admit is a stranger, see
+// known, and only for servers with one source. It ignores servers of other clusters, and other
+// names of servers that can be read. A replica that it does not admit is a stranger, see
 // [assess.Outsiders.StrangersOf].
 func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, recorded bool) {
-	known := s.raft.State().Clusters[s.cluster].Instances
+	known := s.raft.State().Clusters[s.cluster].Servers
 	rules, seeds := s.cfg.Current().Discovery, s.raft.State().Spec(s.cluster).Seeds
 	isManaged := c.Snapshot.Route.Epoch > 0 && !c.Observed
 	var found, foreign, notAllowed []topology.Addr
@@ -101,7 +101,7 @@ func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, reco
 		s.mu.Lock()
 		s.foreign = c.Foreign
 		s.mu.Unlock()
-		s.log.Info("instances belong to another cluster", "instances", topology.JoinAddrs(c.Foreign))
+		s.log.Info("servers belong to another cluster", "servers", topology.JoinAddrs(c.Foreign))
 	}
 	found = s.limit(topology.SortAddrs(found), len(known))
 	if len(found) == 0 {
@@ -118,10 +118,10 @@ func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, reco
 	}
 	_, err := s.proposer.Commit(ctx, ledger.Command{Discover: cmd})
 	if err != nil {
-		s.log.Warn("discovered instances not recorded", "instances", topology.JoinAddrs(found), "error", err)
+		s.log.Warn("discovered servers not recorded", "servers", topology.JoinAddrs(found), "error", err)
 		return true, false
 	}
-	s.log.Info("instances discovered", "instances", topology.JoinAddrs(found))
+	s.log.Info("servers discovered", "servers", topology.JoinAddrs(found))
 	return true, true
 }
 
@@ -141,11 +141,11 @@ func (s *discovery) isReleased() bool {
 	return true
 }
 
-// addressesIn returns the addresses of the replicas that the instances of a cluster report. While
-// the cluster has no primary, it adds the addresses of the instances themselves and of their
+// addressesIn returns the addresses of the replicas that the servers of a cluster report. While
+// the cluster has no primary, it adds the addresses of the servers themselves and of their
 // sources.
 func addressesIn(c *assess.Cluster) (named []topology.Addr) {
-	for _, i := range c.Snapshot.Instances {
+	for _, i := range c.Snapshot.Servers {
 		if i.State == nil || c.Server(i.Addr) == nil || c.Outsiders().MayBeForeignPrimary(c.Server(i.Addr)) {
 			continue
 		}
@@ -156,7 +156,7 @@ func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 			}
 		}
 		for _, a := range i.State.Neighbors() {
-			if !c.Snapshot.Instance(c.Snapshot.Resolve(a)).Fresh() {
+			if !c.Snapshot.Server(c.Snapshot.Resolve(a)).Fresh() {
 				named = append(named, a)
 			}
 		}
@@ -167,7 +167,7 @@ func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 // separateConsumers moves the addresses at which no server has ever answered from the snapshot to
 // the consumers. Programs that read the binary log register like replicas.
 func separateConsumers(c *model.Input, cl *ledger.Cluster, seeds []topology.Addr) {
-	c.Snapshot.Instances = slices.DeleteFunc(c.Snapshot.Instances, func(i topology.Instance) bool {
+	c.Snapshot.Servers = slices.DeleteFunc(c.Snapshot.Servers, func(i topology.Server) bool {
 		if i.State != nil || i.Reach != topology.Down || cl.Route.Epoch == 0 || len(cl.Records) == 0 {
 			return false
 		}
@@ -187,24 +187,24 @@ func separateConsumers(c *model.Input, cl *ledger.Cluster, seeds []topology.Addr
 // forgetConsumers removes the consumers that have disconnected from the ledger, and the servers of
 // the upstream that were discovered before it was configured.
 func (s *discovery) forgetConsumers(ctx context.Context, c *assess.Cluster) {
-	for _, a := range append(diagnosis.DisconnectedConsumers(c), xslices.Filter(c.Snapshot.Route.Instances,
+	for _, a := range append(diagnosis.DisconnectedConsumers(c), xslices.Filter(c.Snapshot.Route.Servers,
 		c.Upstream.Has)...) {
 		if _, err := s.proposer.Commit(ctx, ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
-			s.log.Debug("consumer not forgotten", "instance", a, "error", err)
+			s.log.Debug("consumer not forgotten", "server", a, "error", err)
 		}
 	}
 }
 
-// maxInstances is how many instances a cluster can have. Every client that may replicate from a
+// maxServers is how many servers a cluster can have. Every client that may replicate from a
 // server can report more addresses.
-const maxInstances = 1000
+const maxServers = 1000
 
-// limit shortens the list of new instances so that the cluster stays below maxInstances.
+// limit shortens the list of new servers so that the cluster stays below maxServers.
 func (s *discovery) limit(found []topology.Addr, known int) []topology.Addr {
-	room := max(0, maxInstances-known)
+	room := max(0, maxServers-known)
 	full := len(found) > room
 	if full && !s.full {
-		s.log.Warn("too many instances discovered", "known", known, "found", len(found), "limit", maxInstances)
+		s.log.Warn("too many servers discovered", "known", known, "found", len(found), "limit", maxServers)
 	}
 	s.full = full
 	return found[:min(len(found), room)]

@@ -51,11 +51,11 @@ func TestAServerThatIsNotAllowedIsNotDiscovered(t *testing.T) {
 		defer f.background.Wait()
 		f.beat(fake.A, fake.B, fake.C)
 		c := f.refresher.inputOf(nil)
-		replicas := &c.Snapshot.Instance(fake.A).State.Replicas
+		replicas := &c.Snapshot.Server(fake.A).State.Replicas
 		*replicas = append(*replicas, "10.0.4.7:3306", "10.0.5.7:3306")
 		f.discovery.discover(context.Background(), assess.Of(&c))
 		f.discovery.discover(context.Background(), assess.Of(&c))
-		known := f.raft.State().Clusters["main"].Instances
+		known := f.raft.State().Clusters["main"].Servers
 		if !slices.Contains(known, "10.0.4.7:3306") || slices.Contains(known, "10.0.5.7:3306") {
 			t.Errorf("known are %v", known)
 		}
@@ -88,7 +88,7 @@ func TestAnEmptyListAdmitsServersOnlyUntilTheClusterIsManaged(t *testing.T) {
 			c.Snapshot.Route.Epoch, c.Observed = tt.epoch, tt.isObserved
 			c.Snapshot.State(fake.A).Replicas = []topology.Addr{fake.B, fake.C, "warehouse:3306"}
 			f.discovery.discover(t.Context(), assess.Of(&c))
-			if known := f.raft.State().Clusters["main"].Instances; slices.Contains(known, "warehouse:3306") != tt.want {
+			if known := f.raft.State().Clusters["main"].Servers; slices.Contains(known, "warehouse:3306") != tt.want {
 				t.Errorf("%s: the members are %v", name, known)
 			}
 		})

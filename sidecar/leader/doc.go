@@ -5,15 +5,15 @@
 // ([Controller.InputOf]), lets package failover examine it, and executes the decision. Each
 // component of a controller has one task:
 //
-//   - refresher requests new readings of instances before a change, and schedules the next cycle
+//   - refresher requests new readings of servers before a change, and schedules the next cycle
 //   - recovery executes the plan of the open recovery, executor executes single steps
 //   - sessions keeps a session for steps on each server, and ends those of former leaders
 //   - repairs run in parallel to the cycle, one at a time on each server; a recovery cancels most
 //   - hookRunner runs the hooks of an operator
 //   - outages records outages of the primary that end without a failover
-//   - discovery finds instances and records their identities
+//   - discovery finds servers and records their identities
 //   - preparer waits for long transactions and for proxies before a switchover
-//   - rejoiner and dataCloner make instances replicas again
+//   - rejoiner and dataCloner make servers replicas again
 //
 // # What a former leader can still do
 //

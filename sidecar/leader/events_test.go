@@ -50,7 +50,7 @@ func TestTheLeaderRecordsTheEndOfAPauseAndOfADowntime(t *testing.T) {
 		s.raft.MustApply(t, ledger.Command{Pause: &ledger.Pause{Cluster: "main",
 			Paused: model.Paused{By: "ann", Until: until}}})
 		s.raft.MustApply(t, ledger.Command{SetDowntime: &ledger.SetDowntime{Cluster: "main",
-			Downtime: model.Downtime{Instance: fake.B, Until: until.Add(time.Minute)}}})
+			Downtime: model.Downtime{Server: fake.B, Until: until.Add(time.Minute)}}})
 		fake.AdvanceTime(3*time.Minute - time.Second)
 		s.want("events before the end", s.events(event.Resumed, event.DowntimeEnded))
 		fake.AdvanceTime(5 * time.Second)

@@ -123,7 +123,7 @@ func (e *executor) locate(ctx context.Context, step model.Step) error {
 		Anchor: anchor}}); err != nil {
 		return fmt.Errorf("cannot record the replication position of %s in the ledger: %w", step.Target, err)
 	}
-	e.log.Info("replication position found", "instance", string(anchor.Target),
+	e.log.Info("replication position found", "server", string(anchor.Target),
 		"source_position", anchor.Source.String(), "position", anchor.At.String(), "complete", anchor.Complete)
 	return nil
 }
@@ -165,7 +165,7 @@ func (e *executor) noteReset(a topology.Addr, end time.Time) {
 	e.resetAt[a] = end
 }
 
-// unsettled returns the instances that may have been read while their GTID position was reset. That
+// unsettled returns the servers that may have been read while their GTID position was reset. That
 // takes two statements, and between them a server seems to have lost all its transactions. A
 // reading has the time of its end, and can have begun up to the timeout of a probe before that.
 func (e *executor) unsettled(s *topology.Snapshot) (list []topology.Addr) {
@@ -173,7 +173,7 @@ func (e *executor) unsettled(s *topology.Snapshot) (list []topology.Addr) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for a, end := range e.resetAt {
-		if i := s.Instance(a); i != nil && (end.IsZero() || i.ReadAt.Add(-longest).Before(end)) {
+		if i := s.Server(a); i != nil && (end.IsZero() || i.ReadAt.Add(-longest).Before(end)) {
 			list = append(list, a)
 		}
 	}

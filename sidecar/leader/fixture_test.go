@@ -166,7 +166,7 @@ func newFixture() fixture {
 		},
 		Prober: func(_ string, addr topology.Addr, _ func()) monitor.Prober {
 			return fake.ProbeFunc(func(context.Context) topology.View {
-				return topology.View{Observer: "n1", Instance: addr, At: time.Now(), Reach: topology.Answered,
+				return topology.View{Observer: "n1", Server: addr, At: time.Now(), Reach: topology.Answered,
 					State: &topology.State{}, StateAt: time.Now()}
 			})
 		},
@@ -196,7 +196,7 @@ func (f fixture) begin(t *testing.T, kind model.Kind) {
 
 func (f fixture) watched() (list []topology.Addr) {
 	for _, r := range f.observer.All(nil) {
-		list = append(list, r.Instance)
+		list = append(list, r.Server)
 	}
 	return topology.SortAddrs(list)
 }

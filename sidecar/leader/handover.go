@@ -41,7 +41,7 @@ type fitness struct {
 	heard       bool            // it sent a report within lease.ttl
 	isDeaf      bool            // it leads, and the reports of most voters do not arrive
 	trouble     []string        // problems that it reports about itself
-	unreachable []topology.Addr // instances that it cannot reach but others can
+	unreachable []topology.Addr // servers that it cannot reach but others can
 	undefined   int             // commands and accounts that its file lacks
 	// logIns are the logins that servers refused; nil if the node has not tested all servers yet.
 	logIns *topology.LoginFailures
@@ -58,10 +58,10 @@ func (f *fitness) refused() bool {
 	return f.logIns != nil && f.logIns.Servers.Count+f.logIns.Replication.Count > 0
 }
 
-// maxNamed is how many instances a sentence lists. The status shows the sentence for every cluster.
+// maxNamed is how many servers a sentence lists. The status shows the sentence for every cluster.
 const maxNamed = 3
 
-// someAddrs lists the first few instances and counts the others.
+// someAddrs lists the first few servers and counts the others.
 func someAddrs(addrs []topology.Addr) string {
 	if len(addrs) <= maxNamed {
 		return topology.JoinAddrs(addrs)
@@ -141,14 +141,14 @@ func (t *Term) fitnesses() (self fitness, others []fitness) {
 	return self, others
 }
 
-// unreachableInstances are the instances that a sidecar could not reach in the last cycle of each
+// unreachableServers are the servers that a sidecar could not reach in the last cycle of each
 // cluster, but others could. It is safe for concurrent use.
-type unreachableInstances struct {
+type unreachableServers struct {
 	mu sync.Mutex
 	of map[string]map[string][]topology.Addr // by cluster and sidecar, without empty entries
 }
 
-func (b *unreachableInstances) note(cluster string, blind map[string][]topology.Addr) {
+func (b *unreachableServers) note(cluster string, blind map[string][]topology.Addr) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.of[cluster] = blind
@@ -157,8 +157,8 @@ func (b *unreachableInstances) note(cluster string, blind map[string][]topology.
 	}
 }
 
-// all returns the unreachable instances of each sidecar.
-func (b *unreachableInstances) all() map[string][]topology.Addr {
+// all returns the unreachable servers of each sidecar.
+func (b *unreachableServers) all() map[string][]topology.Addr {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	all := map[string][]topology.Addr{}
@@ -193,8 +193,8 @@ func (t *Term) watchPlacement(ctx context.Context) {
 	}
 }
 
-// missedFor returns the instances that have been unreachable in each check for at least atLeast. If
-// this node gets too little CPU in a large fleet, some instance is always unreachable for a moment,
+// missedFor returns the servers that have been unreachable in each check for at least atLeast. If
+// this node gets too little CPU in a large fleet, some server is always unreachable for a moment,
 // and no other node would do better. The map missed says since when, and is updated.
 func missedFor(blind []topology.Addr, missed map[topology.Addr]time.Time, now time.Time,
 	atLeast time.Duration) (list []topology.Addr) {
@@ -210,8 +210,8 @@ func missedFor(blind []topology.Addr, missed map[topology.Addr]time.Time, now ti
 	return list
 }
 
-// requiredTime is how long another node must be a better leader. When an instance fails, the leader
-// notices it first. The last views of the others still say that they reach the instance, so these
+// requiredTime is how long another node must be a better leader. When a server fails, the leader
+// notices it first. The last views of the others still say that they reach the server, so these
 // views must become stale before they count. Under high load, such as at the start of a term in a
 // large fleet, this node itself may be late. The next leader would have the same problem.
 func (t *Term) requiredTime(self *fitness) time.Duration {

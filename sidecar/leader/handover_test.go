@@ -45,7 +45,7 @@ func TestTheLeadershipGoesOnlyToANodeThatIsBetterPlaced(t *testing.T) {
 	}
 }
 
-// In a large fleet a leader always fails to reach some instance for a moment. Only an instance that
+// In a large fleet a leader always fails to reach some server for a moment. Only a server that
 // it cannot reach for a longer time makes it a worse leader.
 func TestShortFailuresDoNotMoveTheLeadership(t *testing.T) {
 	missed, began := map[topology.Addr]time.Time{}, time.Now()

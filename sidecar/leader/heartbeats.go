@@ -146,7 +146,7 @@ func (h *heartbeats) run(ctx context.Context) {
 			h.now.Stall = nil
 		}
 		h.publish()
-		h.servers.CloseHeartbeatSessions(c.Snapshot.Route.Instances...)
+		h.servers.CloseHeartbeatSessions(c.Snapshot.Route.Servers...)
 		h.follow(h.raft.State().Clusters[h.cluster].Route.Writer)
 		if h.now.Stall != nil {
 			await(ctx, nil, h.asked, min(measureEvery, h.period()))
@@ -195,14 +195,14 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 	}
 	list := slices.DeleteFunc(slices.Clone(h.now.Replicas), func(r model.ReplicaHeartbeat) bool {
 		// A restart can replace the data.
-		i := c.Server(r.Instance)
+		i := c.Server(r.Server)
 		return i == nil || (i.Fresh() && i.RestartedSince(r.BootID))
 	})
 	h.behind = map[topology.Addr]bool{}
 	for n, r := range found {
 		if r != nil {
-			list = slices.DeleteFunc(list, func(old model.ReplicaHeartbeat) bool { return old.Instance == r.Instance })
-			list, h.behind[r.Instance] = append(list, *r), behind[n]
+			list = slices.DeleteFunc(list, func(old model.ReplicaHeartbeat) bool { return old.Server == r.Server })
+			list, h.behind[r.Server] = append(list, *r), behind[n]
 		}
 	}
 	h.now.Replicas = list
@@ -216,12 +216,12 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 // set and the table one after the other.
 func (h *heartbeats) readReplica(ctx context.Context, i *assess.Server, query string) (r *model.ReplicaHeartbeat,
 	behind bool) {
-	r = &model.ReplicaHeartbeat{Instance: i.Addr, At: time.Now(), BootID: i.BootID(), Written: h.beganAt}
+	r = &model.ReplicaHeartbeat{Server: i.Addr, At: time.Now(), BootID: i.BootID(), Written: h.beganAt}
 	if query != "" {
 		lag, err := h.servers.QueryLag(ctx, i.Addr, query)
 		r.Lag = topology.Duration(lag)
 		if err != nil {
-			h.log.Debug("lag query failed", "instance", i.Addr, "error", err)
+			h.log.Debug("lag query failed", "server", i.Addr, "error", err)
 			return nil, false
 		}
 		return r, false
@@ -231,7 +231,7 @@ func (h *heartbeats) readReplica(ctx context.Context, i *assess.Server, query st
 	}
 	rows, err := h.servers.ReadHeartbeats(ctx, i.Addr, h.cluster, h.rows.Newest)
 	if err != nil {
-		h.log.Debug("heartbeats not read", "instance", i.Addr, "error", err)
+		h.log.Debug("heartbeats not read", "server", i.Addr, "error", err)
 		return nil, false
 	}
 	// Heartbeats are counted and not timed, so that neither clocks nor time without a leader matter.

@@ -241,14 +241,14 @@ func (h *hookRunner) detect(ctx context.Context, c *assess.Cluster, findings []m
 		if x.Recovery == "" {
 			continue
 		}
-		last, seen := h.detected[x.Instance]
-		h.detected[x.Instance] = now
+		last, seen := h.detected[x.Server]
+		h.detected[x.Server] = now
 		if seen && now.Sub(last) < detectAgain {
 			continue
 		}
 		rec := diagnosis.RecoveryForFinding(c, x)
 		h.mu.Lock()
-		h.detections[x.Instance] = detection{since: rec.Intent.At}
+		h.detections[x.Server] = detection{since: rec.Intent.At}
 		h.mu.Unlock()
 		h.background.Go(func() { h.runDetectionHooks(ctx, c, &rec) })
 	}

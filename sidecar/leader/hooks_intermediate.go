@@ -93,7 +93,7 @@ func (h *hookRunner) runAll(ctx context.Context, c *assess.Cluster, p policy.Hoo
 			return false
 		}
 		r := h.runHook(ctx, c, p, n, rec)
-		x := event.Event{Kind: event.RecoveryStep, Cluster: h.cluster, Instance: rec.Intent.From, Title: "Ran a hook",
+		x := event.Event{Kind: event.RecoveryStep, Cluster: h.cluster, Server: rec.Intent.From, Title: "Ran a hook",
 			Message: "Ran " + r.String() + " for " + string(rec.Intent.From) + "."}
 		if r.Error != "" {
 			x.Title, x.Message = "A hook failed", hookFailed(r)+"."

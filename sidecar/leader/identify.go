@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// members returns what the ledger knows about the instances of a cluster.
+// members returns what the ledger knows about the servers of a cluster.
 func members(cl *ledger.Cluster) topology.Members {
 	m := topology.Members{Writer: cl.Route.Writer, Readers: cl.Route.Readers,
 		Identities: make(map[topology.Addr]topology.Identity, len(cl.Records))}
@@ -38,7 +38,7 @@ func (s *discovery) identify(ctx context.Context, c *model.Input) {
 	}
 	cl := s.raft.State().Clusters[s.cluster]
 	var found []model.Record
-	for _, i := range c.Snapshot.Instances {
+	for _, i := range c.Snapshot.Servers {
 		hasID := i.State != nil && i.State.ID() != ""
 		hasLastReading := i.Fresh() || i.Reach == topology.Down
 		if !hasID || !hasLastReading || c.Records.Of(i.Addr).Cloning != nil { // a clone can change the identity
@@ -49,7 +49,7 @@ func (s *discovery) identify(ctx context.Context, c *model.Input) {
 			continue
 		}
 		if noted, ok := cl.Server(i.Addr); ok && noted.Identity.ID() != x.Identity.ID() {
-			s.log.Warn("server replaced", "instance", i.Addr, "was", noted.Identity.ID(), "is", x.Identity.ID())
+			s.log.Warn("server replaced", "server", i.Addr, "was", noted.Identity.ID(), "is", x.Identity.ID())
 		}
 		found = append(found, x)
 	}
@@ -62,11 +62,11 @@ func (s *discovery) identify(ctx context.Context, c *model.Input) {
 	}
 }
 
-// noteServer returns the ledger's entry for an instance; changed is false if the ledger has it
+// noteServer returns the ledger's entry for a server; changed is false if the ledger has it
 // already. A server with several names keeps the address under which it was recorded first.
-func noteServer(cl *ledger.Cluster, i *topology.Instance) (x model.Record, changed bool) {
+func noteServer(cl *ledger.Cluster, i *topology.Server) (x model.Record, changed bool) {
 	addrs := append([]topology.Addr{i.Addr}, i.Names...)
-	addrs = slices.DeleteFunc(addrs, func(a topology.Addr) bool { return !slices.Contains(cl.Instances, a) })
+	addrs = slices.DeleteFunc(addrs, func(a topology.Addr) bool { return !slices.Contains(cl.Servers, a) })
 	if len(addrs) == 0 {
 		return x, false
 	}
@@ -89,11 +89,11 @@ func noteServer(cl *ledger.Cluster, i *topology.Instance) (x model.Record, chang
 	return x, !i.Fresh() && !noted.Identity.History.Contains(x.Identity.History)
 }
 
-// resolveNames replaces the other names of instances in requests, downtimes and rules by their
+// resolveNames replaces the other names of servers in requests, downtimes and rules by their
 // addresses, because an operator may use any name of a server.
 func resolveNames(c *model.Input) {
 	s := &c.Snapshot
-	if !slices.ContainsFunc(s.Instances, func(i topology.Instance) bool { return len(i.Names) > 0 }) {
+	if !slices.ContainsFunc(s.Servers, func(i topology.Server) bool { return len(i.Names) > 0 }) {
 		return
 	}
 	if c.Request != nil {
@@ -103,9 +103,9 @@ func resolveNames(c *model.Input) {
 	}
 	c.Downtime = slices.Clone(c.Downtime)
 	for n := range c.Downtime {
-		c.Downtime[n].Instance = s.Resolve(c.Downtime[n].Instance)
+		c.Downtime[n].Server = s.Resolve(c.Downtime[n].Server)
 	}
-	for _, i := range s.Instances {
+	for _, i := range s.Servers {
 		for _, name := range i.Names { // the ledger may not have united their records yet
 			if x := c.Records.Of(name).Cloning; x != nil {
 				c.Records = c.Records.With(i.Addr, func(r *model.Record) { r.Cloning = x })
@@ -115,13 +115,13 @@ func resolveNames(c *model.Input) {
 	c.Policy.Servers = rulesOfNames(c.Policy.Servers, s)
 }
 
-// rulesOfNames copies each rule that matches only another name of an instance, so that it also
-// matches the address of the instance.
+// rulesOfNames copies each rule that matches only another name of a server, so that it also
+// matches the address of the server.
 func rulesOfNames(rules []policy.ServerRule, s *topology.Snapshot) []policy.ServerRule {
 	var all []policy.ServerRule
 	for _, r := range rules {
 		all = append(all, r)
-		for _, i := range s.Instances {
+		for _, i := range s.Servers {
 			if !r.Matches(i.Addr) && slices.ContainsFunc(i.Names, r.Matches) {
 				also := r
 				also.Match = string(i.Addr)

@@ -34,11 +34,11 @@ func TestTheLeaderRecordsIdentities(t *testing.T) {
 // recorded identity must change, so that Remora recognizes it by the new data.
 func TestNewDataChangeTheRecordedIdentity(t *testing.T) {
 	old := topology.Identity{ServerID: 2, Machine: "m", History: gtid.MustParse("0-2-900")}
-	cl := &ledger.Cluster{Instances: []topology.Addr{fake.B}, Records: []model.Record{{Addr: fake.B, Identity: old}}}
+	cl := &ledger.Cluster{Servers: []topology.Addr{fake.B}, Records: []model.Record{{Addr: fake.B, Identity: old}}}
 	for executed, want := range map[string]bool{"0-2-950": false, "0-1-800": true} {
 		st := &topology.State{ServerID: 2, Machine: "m", Flavor: "mariadb", GTIDStrict: true,
 			Executed: gtid.MustParse(executed)}
-		x, changed := noteServer(cl, &topology.Instance{Addr: fake.B, Reach: topology.Up, State: st})
+		x, changed := noteServer(cl, &topology.Server{Addr: fake.B, Reach: topology.Up, State: st})
 		if changed != want || !x.Identity.Matches(st) {
 			t.Errorf("%s: changed: %v, %+v", executed, changed, x)
 		}
@@ -49,14 +49,14 @@ func TestNewDataChangeTheRecordedIdentity(t *testing.T) {
 func TestOtherNamesOfAServer(t *testing.T) {
 	const name = topology.Addr("db-b.example.org:3306")
 	c := model.Input{
-		Snapshot: topology.Snapshot{Instances: []topology.Instance{{Addr: fake.A},
+		Snapshot: topology.Snapshot{Servers: []topology.Server{{Addr: fake.A},
 			{Addr: fake.B, Names: []topology.Addr{name}}}},
-		Request: &model.Request{To: name}, Downtime: []model.Downtime{{Instance: name}},
+		Request: &model.Request{To: name}, Downtime: []model.Downtime{{Server: name}},
 		Records: model.Records{{Addr: name, Cloning: &model.Cloning{}}},
 		Policy:  policy.Policy{Servers: []policy.ServerRule{{Match: "db-b.*", Promotion: policy.MustNot}}},
 	}
 	resolveNames(&c)
-	if c.Request.To != fake.B || c.Downtime[0].Instance != fake.B || c.Records.Of(fake.B).Cloning == nil {
+	if c.Request.To != fake.B || c.Downtime[0].Server != fake.B || c.Records.Of(fake.B).Cloning == nil {
 		t.Errorf("%+v", c)
 	}
 	got := []policy.Promotion{c.Policy.Server(fake.A).Promotion, c.Policy.Server(fake.B).Promotion}

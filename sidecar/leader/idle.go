@@ -32,7 +32,7 @@ type idleState struct {
 	isIdle      bool
 	isHealthy   bool // isIdle, and there are no findings
 	at          time.Time
-	freshViews  int    // number of views in which an instance answered
+	freshViews  int    // number of views in which a server answered
 	livenessKey string // which sidecars reported, see Evidence.LivenessKey
 }
 
@@ -47,8 +47,8 @@ func (f *refresher) idleStateOf(c *model.Input, v *model.Examination, mayIdle bo
 		len(c.RepairAttempts) == 0 && len(c.Operations) == 0, at: c.Snapshot.TakenAt}
 	if state.isHealthy {
 		state.livenessKey = f.evidence.LivenessKey(state.at, f.clock().Boot)
-		for i := range c.Snapshot.Instances {
-			for _, w := range c.Snapshot.Instances[i].Views {
+		for i := range c.Snapshot.Servers {
+			for _, w := range c.Snapshot.Servers[i].Views {
 				if w.Reach == topology.Answered {
 					state.freshViews++
 				}
@@ -81,7 +81,7 @@ func (f *refresher) isUnchanged(now time.Time) bool {
 	if !f.idle.isHealthy || now.Sub(f.idle.at) > unchangedFor {
 		return false
 	}
-	fresh, addrs := f.survey.ledger.State().Spec(f.cluster).Policy.Detection.MaxAge.D(), f.observer.Instances(f.cluster)
+	fresh, addrs := f.survey.ledger.State().Spec(f.cluster).Policy.Detection.MaxAge.D(), f.observer.Servers(f.cluster)
 	return f.observer.CountAnswered(addrs, now, fresh)+f.evidence.CountAnswered(f.cfg.Node, addrs, now,
 		fresh) >= f.idle.freshViews && f.evidence.LivenessKey(now, f.clock().Boot) == f.idle.livenessKey
 }

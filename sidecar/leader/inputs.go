@@ -27,7 +27,7 @@ func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 	c.ServerTests, c.BlockingHooks = ctl.Tests.of(&c.Snapshot), ctl.hooks.blocking(&c.Policy.Hooks)
 	c.Foreign, c.FailedQueries = ctl.discovery.foreignFound(), ctl.queries.failures()
 	if isUntrusted := ctl.Ports.IsUntrusted; isUntrusted != nil { // their repairs could only fail
-		c.Untrusted = xslices.Filter(c.Snapshot.Route.Instances, func(a topology.Addr) bool {
+		c.Untrusted = xslices.Filter(c.Snapshot.Route.Servers, func(a topology.Addr) bool {
 			return c.Records.Of(a).HasOldPassword && isUntrusted(ctl.cluster, a)
 		})
 	}
@@ -83,7 +83,7 @@ func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (
 	if res, _ := ctl.executor.execute(ctx, step); res.Error != "" {
 		return api.WritableReply{}, fmt.Errorf("%s: %s may still be read-only: %s", ctl.cluster, step.Target, res.Error)
 	}
-	ctl.Recorder.Add(event.Event{Kind: event.PrimaryWritable, Cluster: ctl.cluster, Instance: step.Target, By: r.By,
+	ctl.Recorder.Add(event.Event{Kind: event.PrimaryWritable, Cluster: ctl.cluster, Server: step.Target, By: r.By,
 		Message: fmt.Sprintf("%s was made writable: %s.", step.Target, step.Reason)})
 	ctl.Evidence.Changed.Notify(ctl.cluster)
 	return api.WritableReply{Step: step}, nil
@@ -93,7 +93,7 @@ func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (
 func (ctl *Controller) Trend() api.Trend { return ctl.heartbeats.trend.lastHour(time.Now()) }
 
 // readAll makes all sidecars read the cluster now. It returns the case when no more answers are
-// expected, or after the detection timeout. Then unread is an instance that nobody has read yet.
+// expected, or after the detection timeout. Then unread is a server that nobody has read yet.
 func (ctl *Controller) readAll(ctx context.Context, r *model.Request) (c *assess.Cluster, unread topology.Addr) {
 	news, stop := ctl.Evidence.Changed.Watch(ctl.cluster)
 	defer stop()
@@ -101,7 +101,7 @@ func (ctl *Controller) readAll(ctx context.Context, r *model.Request) (c *assess
 	inTerm, cancel := ctl.untilEnd(ctx)
 	defer cancel()
 	ctl.sessions.lockServers(inTerm, new(ctl.InputOf(nil)))
-	ctl.survey.ask(ctx, ctl.cluster, ctl.Observer.Instances(ctl.cluster), bound)
+	ctl.survey.ask(ctx, ctl.cluster, ctl.Observer.Servers(ctl.cluster), bound)
 	timer := time.NewTimer(bound)
 	defer timer.Stop()
 	for {
@@ -119,7 +119,7 @@ func (ctl *Controller) readAll(ctx context.Context, r *model.Request) (c *assess
 	}
 }
 
-// notRead is the refusal to decide before an instance was read.
+// notRead is the refusal to decide before a server was read.
 func notRead(a topology.Addr) model.Refusal {
 	return model.Refusal{
 		Rule: "unread", Subject: a, Message: fmt.Sprintf(
@@ -141,7 +141,7 @@ func (ctl *Controller) unsettled(c *model.Input) (list []model.PendingStatement)
 	if c.Intent != nil {
 		primary = c.Intent.From
 	}
-	for _, i := range c.Snapshot.Instances {
+	for _, i := range c.Snapshot.Servers {
 		of := func(s start) bool {
 			return s.at == i.Addr && (s.source == "" || c.Snapshot.Resolve(s.source) == primary)
 		}
@@ -157,9 +157,9 @@ func (ctl *Controller) unsettled(c *model.Input) (list []model.PendingStatement)
 		}
 		switch {
 		case !over || ctl.sessions.mayRunOldBatch(i.Addr):
-			list = append(list, model.PendingStatement{Instance: i.Addr})
+			list = append(list, model.PendingStatement{Server: i.Addr})
 		case until.After(c.FirstSeen.Intent): // earlier readings are ignored anyway
-			list = append(list, model.PendingStatement{Instance: i.Addr, Until: until})
+			list = append(list, model.PendingStatement{Server: i.Addr, Until: until})
 		}
 	}
 	return list

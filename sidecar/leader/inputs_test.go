@@ -44,7 +44,7 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 					close(wait)
 				}()
 				fake.AdvanceTime(time.Second)
-				want := []model.PendingStatement{{Instance: fake.C}}
+				want := []model.PendingStatement{{Server: fake.C}}
 				if !tt.told {
 					want = nil
 				}
@@ -88,7 +88,7 @@ func TestCancelledStatementsAreUnsettled(t *testing.T) {
 		d := s.newTerm(1).Controller("main")
 		s.begin(t, model.KindFailover)
 		c := d.WithLeaderState(d.refresher.inputOf(nil))
-		if !slices.Equal(c.PendingStatements, []model.PendingStatement{{Instance: fake.C}}) {
+		if !slices.Equal(c.PendingStatements, []model.PendingStatement{{Server: fake.C}}) {
 			t.Errorf("while it waits: %+v", c.PendingStatements)
 		}
 		fake.AdvanceTime(time.Second)

@@ -35,8 +35,8 @@ func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 	}
 	d := f.leading().Controller("main")
 	c := d.refresher.inputOf(nil)
-	for i := range c.Snapshot.Instances {
-		inst := &c.Snapshot.Instances[i]
+	for i := range c.Snapshot.Servers {
+		inst := &c.Snapshot.Servers[i]
 		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.TakenAt
 	}
 	if !d.route(t.Context(), assess.Of(&c), nil) || f.raft.State().Clusters["main"].Route.Epoch <= 400 {
@@ -53,8 +53,8 @@ func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
 	f.setTerm(f.newTerm(1))
 	d := f.leading().Controller("main")
 	c := d.refresher.inputOf(nil)
-	for i := range c.Snapshot.Instances {
-		inst := &c.Snapshot.Instances[i]
+	for i := range c.Snapshot.Servers {
+		inst := &c.Snapshot.Servers[i]
 		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.TakenAt
 		if inst.Addr != fake.A {
 			inst.State = &topology.State{ReadOnly: true, Sources: []topology.Source{{Addr: fake.A, IO: "yes", SQL: "yes"}}}

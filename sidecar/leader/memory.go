@@ -36,7 +36,7 @@ type memory struct {
 	seen     model.FirstSeen
 	intent   uint64                       // epoch of the intent in seen
 	route    uint64                       // epoch of the route in seen
-	promoted string                       // the intent and the instance that this leader has promoted
+	promoted string                       // the intent and the server that this leader has promoted
 	sources  map[topology.Addr]seenSource // during the intent in seen
 }
 
@@ -106,8 +106,8 @@ func (m *memory) noteSources(c *model.Input, now time.Time) {
 	}
 	c.FirstSeen.Unpromoted = m.promoted != fmt.Sprint(in.Epoch, in.To) && c.Snapshot.Route.Writer != in.To
 	c.FirstSeen.Sources = map[topology.Addr]time.Time{}
-	for n := range c.Snapshot.Instances {
-		i := &c.Snapshot.Instances[n]
+	for n := range c.Snapshot.Servers {
+		i := &c.Snapshot.Servers[n]
 		if i.State == nil {
 			continue
 		}
@@ -168,7 +168,7 @@ func (m *memory) recordable(cluster string, found []model.Finding) []ledger.Find
 	for i := range found {
 		f := &found[i]
 		if n := findNoticed(m.findings, activeFinding(f)); n != nil {
-			list = append(list, ledger.Finding{Cluster: cluster, Code: f.Code, Instance: f.Instance, TextKey: n.TextKey,
+			list = append(list, ledger.Finding{Cluster: cluster, Code: f.Code, Server: f.Server, TextKey: n.TextKey,
 				Title: f.Title, Priority: f.Priority, At: n.Since, Message: f.Message})
 		}
 	}
@@ -177,8 +177,8 @@ func (m *memory) recordable(cluster string, found []model.Finding) []ledger.Find
 
 // activeFinding returns what identifies a finding.
 func activeFinding(f *model.Finding) model.ActiveFinding {
-	n := model.ActiveFinding{Code: f.Problem(), Instance: f.Instance}
-	if f.Instance == "" {
+	n := model.ActiveFinding{Code: f.Problem(), Server: f.Server}
+	if f.Server == "" {
 		n.TextKey = phrase.WithoutDurations(f.Message)
 	}
 	return n
@@ -186,7 +186,7 @@ func activeFinding(f *model.Finding) model.ActiveFinding {
 
 func findNoticed(list []model.ActiveFinding, n model.ActiveFinding) *model.ActiveFinding {
 	for i := range list {
-		if list[i].Code == n.Code && list[i].Instance == n.Instance && list[i].TextKey == n.TextKey {
+		if list[i].Code == n.Code && list[i].Server == n.Server && list[i].TextKey == n.TextKey {
 			return &list[i]
 		}
 	}
@@ -200,7 +200,7 @@ func (m *memory) countAttempt(res model.StepResult, err error) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	step := res.Step
-	t := model.RepairAttempt{Step: step.String(), Instance: step.Target, First: res.Started}
+	t := model.RepairAttempt{Step: step.String(), Server: step.Target, First: res.Started}
 	var kept []model.RepairAttempt
 	for _, old := range m.tries {
 		switch {
@@ -233,7 +233,7 @@ func (m *memory) noteAttempt(res model.StepResult) {
 	if res.Step.Kind == model.Promote && res.Error == "" {
 		m.promoted = fmt.Sprint(m.intent, res.Step.Target)
 	}
-	t := model.RepairAttempt{Step: res.Step.String(), Instance: res.Step.Target, First: res.Started}
+	t := model.RepairAttempt{Step: res.Step.String(), Server: res.Step.Target, First: res.Started}
 	if res.Error == "" && res.Step.Kind.Info().Executor == model.ByServers && !slices.Contains(m.done, t.Step) {
 		m.done = append(slices.Clip(m.done), t.Step)
 	}
@@ -250,7 +250,7 @@ func (m *memory) noteAttempt(res model.StepResult) {
 	m.attempts = kept
 }
 
-// newIdentities returns the instances at whose addresses any server is accepted, because their data
+// newIdentities returns the servers at whose addresses any server is accepted, because their data
 // are being replaced.
 func (m *memory) newIdentities(operations model.Operations) (list []topology.Addr) {
 	m.mu.Lock()
@@ -271,15 +271,15 @@ func (m *memory) noteServers(s *topology.Snapshot, claims []model.Claim) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.tries = slices.DeleteFunc(slices.Clone(m.tries), func(t model.RepairAttempt) bool {
-		return s.State(t.Instance).RestartedSince(m.runs[t.Instance])
+		return s.State(t.Server).RestartedSince(m.runs[t.Server])
 	})
 	m.claims, m.runs = claims, map[topology.Addr]string{}
-	for _, i := range s.Instances {
+	for _, i := range s.Servers {
 		if i.State != nil {
 			m.runs[i.Addr] = i.State.BootID()
 		}
 	}
-	if w := s.Instance(s.Route.Writer); w.Fresh() && w.State.Writable() {
+	if w := s.Server(s.Route.Writer); w.Fresh() && w.State.Writable() {
 		m.watch.Writer, m.watch.Open = w.Addr, w.ReadAt
 	}
 }

@@ -17,8 +17,8 @@ import (
 func TestMemoryOfFindings(t *testing.T) {
 	var m memory
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	dead := model.Finding{Code: "ReplicaDead", Instance: "b:3306"}
-	lags := model.Finding{Code: "ReplicaLagging", Instance: "c:3306"}
+	dead := model.Finding{Code: "ReplicaDead", Server: "b:3306"}
+	lags := model.Finding{Code: "ReplicaLagging", Server: "c:3306"}
 
 	appeared, gone := m.updateFindings([]model.Finding{dead, dead}, noon)
 	if len(appeared) != 1 || len(gone) != 0 {
@@ -48,7 +48,7 @@ func TestMemoryOfFindings(t *testing.T) {
 func TestMemoryOfTheWriter(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	look := func(m *memory, writer topology.Addr, reach topology.Reachability, readOnly bool) topology.Addr {
-		m.noteServers(&topology.Snapshot{Route: topology.Route{Writer: writer}, Instances: []topology.Instance{
+		m.noteServers(&topology.Snapshot{Route: topology.Route{Writer: writer}, Servers: []topology.Server{
 			{Addr: writer, Reach: reach, ReadAt: noon, State: &topology.State{ReadOnly: readOnly}},
 		}}, nil)
 		return m.watch.Writer
@@ -107,7 +107,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 	if n := try("c:3306", time.Minute, ""); n != 1 {
 		t.Errorf("the first at another is number %d", n)
 	}
-	want := model.RepairAttempt{Step: "start replication on b:3306", Instance: "b:3306", Count: 2, First: noon,
+	want := model.RepairAttempt{Step: "start replication on b:3306", Server: "b:3306", Count: 2, First: noon,
 		Last: noon.Add(time.Minute + time.Second)}
 	if !reflect.DeepEqual(m.tries[0], want) {
 		t.Errorf("remembered as %+v", m.tries[0])
@@ -122,7 +122,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 	m.tries = nil
 	try("b:3306", 0, "")
 	came := func(run string) *topology.Snapshot {
-		return &topology.Snapshot{Instances: []topology.Instance{{Addr: "b:3306", State: &topology.State{Boot: run}}}}
+		return &topology.Snapshot{Servers: []topology.Server{{Addr: "b:3306", State: &topology.State{Boot: run}}}}
 	}
 	m.noteServers(came("1"), nil)
 	if n := try("b:3306", time.Minute, ""); n != 2 {

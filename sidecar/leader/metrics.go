@@ -45,20 +45,20 @@ var (
 	losses = metric.Gauge("cluster_losses",
 		"Number of recoveries with a known or possible loss. `remora recovery ack` resets this number.", "cluster")
 
-	instanceUp = metric.Gauge("instance_up",
+	serverUp = metric.Gauge("server_up",
 		"1 if the sidecars can query the database server, otherwise 0.", "cluster", "address")
 	voterTolerance = metric.Gauge("fleet_failure_tolerance",
 		"Number of voters that can fail before failovers become impossible.")
 	agentsTotal   = metric.Gauge("fleet_agents", "Number of registered agents. Absent if there are none.")
 	agentsCurrent = metric.Gauge("fleet_agents_up_to_date", "Number of agents that are sending reports and have "+
 		"the latest routes.")
-	instancePrimary = metric.Gauge("instance_primary", "1 for the primary of the cluster.", "cluster", "address")
-	instanceLag     = metric.Gauge("instance_lag_seconds",
+	serverPrimary = metric.Gauge("server_primary", "1 for the primary of the cluster.", "cluster", "address")
+	serverLag     = metric.Gauge("server_lag_seconds",
 		"Replication lag. Absent if the lag is unknown.", "cluster", "address")
-	memberState = metric.Gauge("instance_member_state",
+	memberState = metric.Gauge("server_member_state",
 		"Always 1 for a member of Galera or Group Replication. The state label contains its state.", "cluster", "address",
 		"state")
-	instanceProbe = metric.Gauge("instance_probe_seconds",
+	serverProbe = metric.Gauge("server_probe_seconds",
 		"Duration of the last successful probe on the slowest sidecar.", "cluster", "address")
 )
 
@@ -68,7 +68,7 @@ func Metrics(current func() *Term) metric.Collector {
 	return metric.Collector{
 		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
 			clusterDowntimes, siteState, upstreamLag, memberState,
-			failoverBlocked, lastRecovery, lostTransactions, instanceUp, instancePrimary, instanceLag, instanceProbe,
+			failoverBlocked, lastRecovery, lostTransactions, serverUp, serverPrimary, serverLag, serverProbe,
 			losses, readiness, readinessWarnings, voterTolerance, agentsTotal, agentsCurrent},
 			publish.StoreMetrics...),
 		Values: func(send metric.Send) {
@@ -119,14 +119,14 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []model.Recovery) {
 	count, inDowntime := map[[4]string]int{}, map[topology.Addr]bool{}
 	for _, d := range c.Downtime {
 		if d.Lasts(c.Snapshot.TakenAt) {
-			inDowntime[d.Instance] = true
+			inDowntime[d.Server] = true
 		}
 	}
 	send(clusterDowntimes, float64(len(inDowntime)), ctl.cluster)
 	for _, f := range v.Findings {
 		maintenance := ""
 		switch {
-		case inDowntime[f.Instance]:
+		case inDowntime[f.Server]:
 			maintenance = "downtime"
 		case ctl.Ports.Consensus.State().Nodes[f.Node].Phase != "", f.IsPlanned:
 			maintenance = "drain"
@@ -138,27 +138,27 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []model.Recovery) {
 	for labels, n := range count {
 		send(clusterFindings, float64(n), append([]string{ctl.cluster}, labels[:]...)...)
 	}
-	if ctl.Config.Metrics.Instances {
-		for n := range c.Snapshot.Instances {
-			sendInstance(send, &c.Snapshot, &c.Snapshot.Instances[n])
+	if ctl.Config.Metrics.Servers {
+		for n := range c.Snapshot.Servers {
+			sendServer(send, &c.Snapshot, &c.Snapshot.Servers[n])
 		}
 	}
 }
 
-func sendInstance(send metric.Send, s *topology.Snapshot, i *topology.Instance) {
+func sendServer(send metric.Send, s *topology.Snapshot, i *topology.Server) {
 	cluster, addr := s.Cluster, string(i.Addr)
-	send(instanceUp, metric.Bool(i.Fresh()), cluster, addr)
+	send(serverUp, metric.Bool(i.Fresh()), cluster, addr)
 	if i.Addr == s.Route.Writer {
-		send(instancePrimary, 1, cluster, addr)
+		send(serverPrimary, 1, cluster, addr)
 	}
 	if !i.Fresh() {
 		return
 	}
 	if m := i.State.Member; m != nil {
 		send(memberState, 1, cluster, addr, string(m.State))
-		send(instanceLag, m.Lag.D().Seconds(), cluster, addr)
+		send(serverLag, m.Lag.D().Seconds(), cluster, addr)
 	} else if src := i.State.Source(); src != nil && src.Lag != nil {
-		send(instanceLag, src.Lag.D().Seconds(), cluster, addr)
+		send(serverLag, src.Lag.D().Seconds(), cluster, addr)
 	}
 	slowest := time.Duration(0)
 	for _, v := range i.Views {
@@ -167,7 +167,7 @@ func sendInstance(send metric.Send, s *topology.Snapshot, i *topology.Instance) 
 		}
 	}
 	if slowest > 0 {
-		send(instanceProbe, slowest.Seconds(), cluster, addr)
+		send(serverProbe, slowest.Seconds(), cluster, addr)
 	}
 }
 

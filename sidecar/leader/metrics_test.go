@@ -15,10 +15,10 @@ import (
 )
 
 // BenchmarkScrape measures the answer to Prometheus in a fleet of 3,000 clusters with 10,000
-// instances. It must take at most one second.
+// servers. It must take at most one second.
 func BenchmarkScrape(b *testing.B) {
 	t := fleetOf(b, 3000)
-	t.Config.Metrics.Instances = true
+	t.Config.Metrics.Servers = true
 	metrics := Metrics(func() *Term { return t })
 	b.ReportAllocs()
 	began, series := cpuTime(b), 0

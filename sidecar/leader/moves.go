@@ -56,5 +56,5 @@ func (ctl *Controller) endManualStates(ctx context.Context, c *assess.Cluster) b
 	}
 	ctl.replicatesSince = since
 	return len(list) > 0 && ctl.commit(ctx, "running replicas not recorded",
-		ledger.Command{EndManual: &ledger.EndManual{Cluster: ctl.cluster, Instances: list}})
+		ledger.Command{EndManual: &ledger.EndManual{Cluster: ctl.cluster, Servers: list}})
 }

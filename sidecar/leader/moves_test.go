@@ -18,7 +18,7 @@ func TestAStopEndsOnlyIfTheReplicaKeepsReplicating(t *testing.T) {
 			s := newStage(t, policy.Hooks{})
 			ctl, _ := s.lead(1)
 			if _, err := ctl.BeginOperation(t.Context(), api.OperationRequest{ID: "m", Wait: true,
-				Order: model.Order{Kind: model.MoveReplicas, Moves: []model.Move{{Instance: fake.B, Action: model.MoveStop}}}}); err != nil {
+				Order: model.Order{Kind: model.MoveReplicas, Moves: []model.Move{{Server: fake.B, Action: model.MoveStop}}}}); err != nil {
 				t.Fatal(err)
 			}
 			for _, isStopped := range []bool{false, true} {
@@ -39,7 +39,7 @@ func TestMovesAreAnOperationThatCanOnlyBeCancelled(t *testing.T) {
 		s := newStage(t, policy.Hooks{})
 		ctl, _ := s.lead(1)
 		r := api.OperationRequest{ID: "m",
-			Order: model.Order{Kind: model.MoveReplicas, Moves: []model.Move{{Instance: fake.B, Action: model.MoveStop}}}}
+			Order: model.Order{Kind: model.MoveReplicas, Moves: []model.Move{{Server: fake.B, Action: model.MoveStop}}}}
 		op, err := ctl.BeginOperation(t.Context(), r)
 		if err != nil {
 			t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 // findNamesEvery is how often the leader checks which servers answer at the names in the proxies.
 const findNamesEvery = 30 * time.Second
 
-// proxyNames finds out which instances the proxies know under other names, such as DNS names. It
+// proxyNames finds out which servers the proxies know under other names, such as DNS names. It
 // compares the servers that answer, so it also works for a second network interface.
 type proxyNames struct {
 	raft       Consensus
@@ -69,17 +69,17 @@ func (p *proxyNames) find(ctx context.Context, c *model.Input) {
 			prober := p.observer.Prober(p.cluster, name, func() {})
 			defer prober.Close()
 			if v := prober.Probe(ctx); v.Reach == topology.Answered {
-				p.note(name, c.Snapshot.InstanceLike(v.State))
+				p.note(name, c.Snapshot.ServerLike(v.State))
 			}
 		})
 	}
 	reading.Wait()
 }
 
-func (p *proxyNames) note(name, instance topology.Addr) {
+func (p *proxyNames) note(name, server topology.Addr) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	found := map[topology.Addr]topology.Addr{}
 	maps.Copy(found, p.found)
-	found[name], p.found = instance, found
+	found[name], p.found = server, found
 }

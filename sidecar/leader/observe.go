@@ -18,7 +18,7 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// follow changes the route of an observed cluster when another tool has promoted an instance.
+// follow changes the route of an observed cluster when another tool has promoted a server.
 func (ctl *Controller) follow(ctx context.Context, c *assess.Cluster) bool {
 	if !c.Observed {
 		return false

@@ -50,7 +50,7 @@ func TestAnObservedClusterIsFollowedAndNotChanged(t *testing.T) {
 		s.set(fake.A, false) // and the old primary returns without a source, and accepts writes
 		fake.AdvanceTime(10 * time.Second)
 		if w := s.main().Route.Writer; w != fake.B {
-			t.Errorf("with two writable instances the primary is %s", w)
+			t.Errorf("with two writable servers the primary is %s", w)
 		}
 		s.want("steps on servers", s.done())
 		s.want("hooks", s.lines())
@@ -111,7 +111,7 @@ func TestAClusterThatWasTakenOverIsNotObservedAgainWithANewLedger(t *testing.T) 
 			t.Fatal(err)
 		}
 		fake.AdvanceTime(10 * time.Second)
-		if c := s.main(); c.Observed || len(c.Instances) == 0 {
+		if c := s.main(); c.Observed || len(c.Servers) == 0 {
 			t.Errorf("the ledger has %+v", c)
 		}
 	})

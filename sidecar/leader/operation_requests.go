@@ -116,7 +116,7 @@ func (ctl *Controller) beginAfterPreflight(ctx context.Context, r api.OperationR
 	}
 	if prepare != nil {
 		if err := prepare(ctx); err != nil {
-			return op, fmt.Errorf("%s: Remora could not create its account on %s: %w", ctl.cluster, r.Instance, err)
+			return op, fmt.Errorf("%s: Remora could not create its account on %s: %w", ctl.cluster, r.Server, err)
 		}
 	}
 	op.Request = r.ID
@@ -155,14 +155,14 @@ func (o *operations) begin(ctx context.Context, op model.Operation, site *model.
 // beginClone makes the clone that a repair asks for an operation.
 func (o *operations) beginClone(ctx context.Context, c *assess.Cluster, step model.Step) {
 	op := model.Operation{Request: rand.Text(), Cluster: o.cluster, IsAutomatic: true, State: model.OperationRunning,
-		StartedAt: o.now(), Tasks: []model.Task{{Instance: step.Target, Phase: model.PhaseWaiting}},
-		Order: model.Order{Kind: model.RejoinServer, Instance: step.Target, Clone: true, Reason: step.Reason,
+		StartedAt: o.now(), Tasks: []model.Task{{Server: step.Target, Phase: model.PhaseWaiting}},
+		Order: model.Order{Kind: model.RejoinServer, Server: step.Target, Clone: true, Reason: step.Reason,
 			Timeout: c.Policy.Clone.Timeout}}
 	if c.Operations.Conflict(&op) != nil {
 		return
 	}
 	if _, err := o.begin(ctx, op, nil); err != nil {
-		o.Log.Warn("clone not started", "instance", step.Target, "error", err)
+		o.Log.Warn("clone not started", "server", step.Target, "error", err)
 	}
 }
 
@@ -203,7 +203,7 @@ func (o *operations) refuseNewData(ctx context.Context, op *model.Operation) *mo
 	}
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
 	defer cancel()
-	return doctor.RefuseSecondCopy(o.cluster, o.adapters.Provisioner.Inventory(ctx, op.Instance, nil))
+	return doctor.RefuseSecondCopy(o.cluster, o.adapters.Provisioner.Inventory(ctx, op.Server, nil))
 }
 
 // checkCopies checks the donor and the target of each copy of a rebuild.
@@ -215,9 +215,9 @@ func (o *operations) checkCopies(ctx context.Context, op *model.Operation) []mod
 					o.Config.Node, t.Donor),
 				Remedy: "add it to discovery.allow on each voter, and run `remora config reload`"}}
 		}
-		step := model.Step{Kind: model.Clone, Target: t.Instance, Source: t.Donor}
+		step := model.Step{Kind: model.Clone, Target: t.Server, Source: t.Donor}
 		if _, err := o.readyClone(ctx, []model.Step{step}, false); err != nil {
-			return []model.Refusal{{Rule: "clone", Subject: t.Instance, Message: err.Error(),
+			return []model.Refusal{{Rule: "clone", Subject: t.Server, Message: err.Error(),
 				Remedy: "see docs/how-to/servers.md#copy-a-server"}}
 		}
 	}
@@ -228,8 +228,8 @@ func (o *operations) checkCopies(ctx context.Context, op *model.Operation) []mod
 func (o *operations) checkRestarts(ctx context.Context, c *assess.Cluster, op *model.Operation,
 	isForced bool) (refusals []model.Refusal) {
 	for _, t := range op.Tasks {
-		if _, err := restartCommand(o.Config.Current(), op.Command, t.Instance); err != nil {
-			return []model.Refusal{{Rule: "command", Subject: t.Instance, Message: err.Error(),
+		if _, err := restartCommand(o.Config.Current(), op.Command, t.Server); err != nil {
+			return []model.Refusal{{Rule: "command", Subject: t.Server, Message: err.Error(),
 				Remedy: "correct the name, or the file on each voter. After a change of the file, run `remora config reload`"}}
 		}
 	}
@@ -260,12 +260,12 @@ func (o *operations) checkRestarts(ctx context.Context, c *assess.Cluster, op *m
 // replaced.
 func restartCommand(cfg *config.Config, name string, a topology.Addr) (string, error) {
 	line, ok := cfg.Commands[name]
-	switch unknown := (policy.CloneOrder{Instance: a, Primary: a}).UnknownPlaceholder(line); {
+	switch unknown := (policy.CloneOrder{Server: a, Primary: a}).UnknownPlaceholder(line); {
 	case !ok:
 		return "", fmt.Errorf("`commands` in the configuration file on %s has no entry %.100q; it has %q", cfg.Node,
 			name, slices.Sorted(maps.Keys(cfg.Commands)))
 	case unknown != "":
-		return "", fmt.Errorf("the command %q contains %s, but a rolling restart has only {cluster}, {instance} and "+
+		return "", fmt.Errorf("the command %q contains %s, but a rolling restart has only {cluster}, {server} and "+
 			"{primary}; the last two also accept the suffix Host or Port", name, unknown)
 	case !cfg.Lists(a):
 		return "", fmt.Errorf("neither the seeds nor discovery.allow in the configuration file on %s list %s", cfg.Node, a)
@@ -295,11 +295,11 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
 	defer cancel()
 	inventory := func(a topology.Addr) doctor.Server { return o.adapters.Provisioner.Inventory(ctx, a, nil) }
-	x := o.readAddition(ctx, c, r.Instance, r.Clone)
+	x := o.readAddition(ctx, c, r.Server, r.Clone)
 	if login := (*mysql.Login)(r.Login); x.Target.Error != "" && login != nil {
-		x.Target, x.LacksAccount = o.adapters.Provisioner.Inventory(ctx, r.Instance, login), true
+		x.Target, x.LacksAccount = o.adapters.Provisioner.Inventory(ctx, r.Server, login), true
 		prepare = func(ctx context.Context) error {
-			return o.adapters.Provisioner.CreateAccount(ctx, r.Instance, *login, x.Primary.Account.Name)
+			return o.adapters.Provisioner.CreateAccount(ctx, r.Server, *login, x.Primary.Account.Name)
 		}
 	}
 	needsCopy, refusals := x.CheckTarget()
@@ -308,7 +308,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	}
 	order := r.Order
 	order.Clone = needsCopy
-	op, no := operation.Plan(c.WithNewServer(topology.Instance{Addr: r.Instance, State: x.Target.State,
+	op, no := operation.Plan(c.WithNewServer(topology.Server{Addr: r.Server, State: x.Target.State,
 		Reach: topology.Up, ReadAt: c.Snapshot.TakenAt}, needsCopy), order, o.now())
 	switch {
 	case no != nil && !needsCopy:
@@ -319,7 +319,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	case !needsCopy:
 		return op, nil, nil
 	}
-	step := model.Step{Kind: model.Clone, Target: r.Instance, Source: op.Tasks[0].Donor}
+	step := model.Step{Kind: model.Clone, Target: r.Server, Source: op.Tasks[0].Donor}
 	if why := whyNoCloneCommand(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != nil {
 		return op, nil, []model.Refusal{{Rule: "command", Message: why.String(), Remedy: "then try again"}}
 	}
@@ -352,13 +352,13 @@ func (o *operations) checkOrigin(ctx context.Context, op *model.Operation) ([]mo
 	}
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
 	defer cancel()
-	x := o.readAddition(ctx, o.assessed(), op.Instance, op.MayDeleteData)
+	x := o.readAddition(ctx, o.assessed(), op.Server, op.MayDeleteData)
 	return x.CheckOrigin()
 }
 
 // refuseAddress refuses an addition before any password is sent to the server.
 func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) *model.Refusal {
-	a := op.Instance
+	a := op.Server
 	no := func(rule, remedy, format string, args ...any) *model.Refusal {
 		return &model.Refusal{Rule: rule, Subject: a, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 	}

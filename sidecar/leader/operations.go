@@ -150,7 +150,7 @@ func (o *operations) update(ctx context.Context, by string, change model.Operati
 	_, err := o.Proposer.Commit(ctx, ledger.Command{By: by, At: o.now(),
 		UpdateOperation: &ledger.UpdateOperation{OperationChange: change}})
 	if t := op.Current(); err == nil && t != nil {
-		o.Log.Info("operation changed", "operation", op.ID, "state", op.State, "instance", t.Instance, "phase", t.Phase,
+		o.Log.Info("operation changed", "operation", op.ID, "state", op.State, "server", t.Server, "phase", t.Phase,
 			"why", op.Message)
 	} else if err == nil {
 		o.Log.Info("operation changed", "operation", op.ID, "state", op.State, "why", op.Message)
@@ -237,13 +237,13 @@ func (o *operations) runCommand(ctx context.Context, op *model.Operation, a topo
 	if err != nil {
 		return err
 	}
-	values := policy.CloneOrder{Cluster: o.cluster, Instance: a,
+	values := policy.CloneOrder{Cluster: o.cluster, Server: a,
 		Primary: o.Ports.Consensus.State().Clusters[o.cluster].Route.Writer}
 	ended := make(chan hooks.Result, 1)
 	go func() {
 		out := o.Ports.Commands.Run(context.WithoutCancel(ctx), hooks.Command{Args: hooks.Shell(values.Expand(line)),
 			Env: values.Environment(), Timeout: op.Timeout.D()})
-		o.Log.Info("restart command ended", "operation", op.ID, "instance", a, "exit", out.Exit, "took", out.Took,
+		o.Log.Info("restart command ended", "operation", op.ID, "server", a, "exit", out.Exit, "took", out.Took,
 			"output", out.Output)
 		ended <- out
 	}()
@@ -330,7 +330,7 @@ func (o *operations) runStep(ctx context.Context, id string, step model.Step, pr
 // noteCopy records how far the copy to a server has come. It began at the given time.
 func (o *operations) noteCopy(a topology.Addr, copied, total uint64, began time.Time) {
 	for _, op := range o.list() {
-		if t := op.Current(); op.IsOpen() && t != nil && t.Instance == a {
+		if t := op.Current(); op.IsOpen() && t != nil && t.Server == a {
 			o.note(op.ID, func(p *model.Progress) {
 				p.Copied, p.Total, p.Remaining = copied, max(total, copied), 0
 				if copied > 0 {
@@ -348,7 +348,7 @@ func (t *Term) workUnderWay() *reason.Reason {
 	for _, name := range state.ClusterNames() {
 		for _, op := range state.Clusters[name].Operations {
 			if task := op.Current(); op.IsOpen() && task != nil && task.Phase.DependsOnLeader() {
-				return reason.Newf("operation %s is working on %s (phase %s)", op.ID, task.Instance, task.Phase)
+				return reason.Newf("operation %s is working on %s (phase %s)", op.ID, task.Server, task.Phase)
 			}
 		}
 	}

@@ -130,5 +130,5 @@ func haveWritesReturned(c *assess.Cluster, v *model.Examination) bool {
 	if v.Writes.Possible == model.WritesElsewhere {
 		return true
 	}
-	return v.State.EndsOutage() && c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh()
+	return v.State.EndsOutage() && c.Snapshot.Server(c.Snapshot.Route.Writer).Fresh()
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// Servers changes instances.
+// Servers changes servers.
 type Servers interface {
 	// Do executes a step that changes a server. Repeating a step is harmless.
 	Do(ctx context.Context, step model.Step) error
@@ -33,7 +33,7 @@ type Servers interface {
 	Close()
 }
 
-// Tester tests whether a recovery would work on an instance.
+// Tester tests whether a recovery would work on a server.
 type Tester interface {
 	// Test opens new sessions and makes no lasting changes. It tests the replication account only if
 	// replication is true.

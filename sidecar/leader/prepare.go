@@ -123,7 +123,7 @@ func (p *preparer) awaitBegun(ctx context.Context, step model.Step) model.Step {
 		return step
 	}
 	c := p.refresher.inputOf(nil)
-	if from := c.Snapshot.Instance(step.Target); !from.Fresh() || from.State.Flavor != string(gtid.MariaDB) {
+	if from := c.Snapshot.Server(step.Target); !from.Fresh() || from.State.Flavor != string(gtid.MariaDB) {
 		return step
 	}
 	mayStillSend := func(x topology.Proxy) bool { return !x.Agent && (!x.IsWriterIdle || x.Epoch <= c.Snapshot.Route.Epoch) }
@@ -155,7 +155,7 @@ func (p *preparer) awaitReady(ctx context.Context, r *model.Request) model.Input
 
 // mayCatchUp says that the lag of a replica may be short enough after maxBehind.
 func mayCatchUp(c *model.Input, a topology.Addr) bool {
-	i := c.Snapshot.Instance(a)
+	i := c.Snapshot.Server(a)
 	if i == nil {
 		return false
 	}
@@ -174,6 +174,6 @@ func (p *preparer) awaitShortTransactions(ctx context.Context, in *model.Intent)
 	ctx, cancel := context.WithTimeout(ctx, p.raft.State().Spec(p.cluster).Policy.Switchover.GracePeriod.D())
 	defer cancel()
 	if err := p.tester.AwaitShortTransactions(ctx, in.From); err != nil {
-		p.log.Info("pausing writes despite a long transaction", "instance", in.From, "reason", err)
+		p.log.Info("pausing writes despite a long transaction", "server", in.From, "reason", err)
 	}
 }

@@ -95,7 +95,7 @@ type busyPrimary struct {
 }
 
 func (b *busyPrimary) Test(_ context.Context, addr topology.Addr, _ bool) model.ServerTest {
-	return model.ServerTest{Instance: addr, At: time.Now()}
+	return model.ServerTest{Server: addr, At: time.Now()}
 }
 
 func (*busyPrimary) RemembersInsertIDs(context.Context, topology.Addr) (bool, error) {

@@ -68,12 +68,12 @@ func (q *propertyQueries) startDue(ctx context.Context, c *model.Input) {
 	q.background.Go(func() {
 		defer q.busy.Store(false)
 		var failed []model.FailedQuery
-		for _, i := range c.Snapshot.Instances {
+		for _, i := range c.Snapshot.Servers {
 			if !i.Fresh() {
 				continue
 			}
 			if err := q.read(ctx, i.Addr, c.Policy.Queries); err != nil {
-				failed = append(failed, model.FailedQuery{Instance: i.Addr, Error: topology.ErrorText(err)})
+				failed = append(failed, model.FailedQuery{Server: i.Addr, Error: topology.ErrorText(err)})
 			}
 		}
 		q.mu.Lock()
@@ -117,8 +117,8 @@ func (q *propertyQueries) read(ctx context.Context, a topology.Addr, queries pol
 		return failed
 	}
 	if _, err := q.proposer.Commit(ctx, ledger.Command{SetProperties: &ledger.SetProperties{Cluster: q.cluster,
-		Instance: a, Queried: &now}}); err != nil {
-		q.log.Debug("properties not recorded", "instance", a, "error", err)
+		Server: a, Queried: &now}}); err != nil {
+		q.log.Debug("properties not recorded", "server", a, "error", err)
 	}
 	return failed
 }

@@ -30,7 +30,7 @@ func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) boo
 	changed := xslices.Filter(c.Updates().ChangedRecords(ctl.executor.unsettled(&c.Snapshot)...),
 		func(r model.Record) bool {
 			encoded, _ := json.Marshal(r)
-			return slices.Contains(c.Snapshot.Route.Instances, r.Addr) && len(encoded) <= largestRecord
+			return slices.Contains(c.Snapshot.Route.Servers, r.Addr) && len(encoded) <= largestRecord
 		})
 	return len(changed) > 0 && ctl.commit(ctx, "server records not updated",
 		ledger.Command{UpdateRecords: &ledger.UpdateRecords{Cluster: ctl.cluster, Records: changed}}) &&
@@ -65,11 +65,11 @@ func (e *executor) recordAcknowledger(ctx context.Context, step model.Step) erro
 	_, starts := step.Starts()
 	willAcknowledge := starts && step.SemiSync != nil && step.SemiSync.Replica
 	isRecorded := acks.May && acks.Until == nil
-	if !willAcknowledge || isRecorded || !slices.Contains(cl.Instances, step.Target) {
+	if !willAcknowledge || isRecorded || !slices.Contains(cl.Servers, step.Target) {
 		return nil
 	}
 	_, err := e.proposer.Commit(ctx, ledger.Command{MayAcknowledge: &ledger.MayAcknowledge{Cluster: e.cluster,
-		Instance: step.Target, Restart: step.Limits.Restart}})
+		Server: step.Target, Restart: step.Limits.Restart}})
 	if err != nil {
 		return fmt.Errorf("%s: nothing was changed: %w", step, err)
 	}
@@ -82,10 +82,10 @@ func (e *executor) recordChange(ctx context.Context, step *model.Step, in *model
 	change model.Change) error {
 	cl := e.raft.State().Clusters[e.cluster]
 	change = change.ToRecord(step, new(cl.Records.Of(step.Target)), in)
-	if change == (model.Change{}) || !slices.Contains(cl.Instances, step.Target) {
+	if change == (model.Change{}) || !slices.Contains(cl.Servers, step.Target) {
 		return nil
 	}
 	_, err := e.proposer.Commit(ctx, ledger.Command{NoteChange: &ledger.NoteChange{Cluster: e.cluster,
-		Instance: step.Target, Change: change}})
+		Server: step.Target, Change: change}})
 	return err
 }

@@ -180,7 +180,7 @@ func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []mode
 	return ok
 }
 
-// alsoToRead returns other instances that must be read after a step because the next decision
+// alsoToRead returns other servers that must be read after a step because the next decision
 // needs them.
 func alsoToRead(in *model.Intent, step model.Step) []topology.Addr {
 	if step.Kind == model.Repoint && in.Positions { // commits on the new primary waited for this replica

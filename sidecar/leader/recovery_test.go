@@ -83,7 +83,7 @@ func stalled() *model.Input {
 	c := &model.Input{Version: model.InputVersion, Policy: policy.Default()}
 	c.Snapshot = topology.Snapshot{
 		Cluster: "main", TakenAt: time.Now(), Route: topology.Route{Cluster: "main", Epoch: 1, Writer: fake.A, Mode: topology.Open},
-		Instances: []topology.Instance{
+		Servers: []topology.Server{
 			{Addr: fake.A, Reach: topology.Down},
 			{Addr: fake.B, Reach: topology.Up, ReadAt: time.Now(), State: &topology.State{Flavor: "mysql", ReadOnly: true, SuperReadOnly: true, LogBin: true, LogReplicaUpdates: true}},
 		},

@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	// askAgain is the interval between two requests to all sidecars to read a suspect instance. It
-	// is shorter than TemporaryProbeTime, so the sidecars watch the instance all the time.
+	// askAgain is the interval between two requests to all sidecars to read a suspect server. It
+	// is shorter than TemporaryProbeTime, so the sidecars watch the server all the time.
 	askAgain = monitor.TemporaryProbeTime / 2
-	// unreadFor is how long an instance may have no reading before all sidecars must read it, because
+	// unreadFor is how long a server may have no reading before all sidecars must read it, because
 	// the sidecars that watch it may have just started. Under high load the time is longer, up to
 	// maxUnreadFor.
 	unreadFor    = 2 * time.Second
@@ -29,13 +29,13 @@ const (
 	// are suspect, the interval is longer. The first request is sent at once, and makes the sidecars
 	// watch the cluster.
 	suspectsAtOnce = 10
-	// inquiriesAtOnce is for how many instances per second all sidecars are asked when no failure is
-	// known, for example if some sidecars cannot read an instance, or nobody has read it since the
+	// inquiriesAtOnce is for how many servers per second all sidecars are asked when no failure is
+	// known, for example if some sidecars cannot read a server, or nobody has read it since the
 	// term began. More requests would keep the sidecars from reading their own share.
 	inquiriesAtOnce = 10
 )
 
-// suspect is an instance that not all of its observers can read.
+// suspect is a server that not all of its observers can read.
 type suspect struct {
 	since time.Time
 	first time.Time // when all sidecars were first asked to read it
@@ -58,7 +58,7 @@ type refresher struct {
 	clock      lease.Clock
 
 	mu       sync.Mutex
-	suspects map[topology.Addr]suspect // only if sidecars share the instances
+	suspects map[topology.Addr]suspect // only if sidecars share the servers
 
 	asked      time.Time // when other sidecars were last asked to read the cluster
 	looked     time.Time // when this node last started to watch the whole cluster itself
@@ -78,7 +78,7 @@ func (f *refresher) inputOf(request *model.Request) model.Input {
 }
 
 // checkSuspects updates the state of the refresher after an examination. In a large fleet it also
-// asks all sidecars to read suspect instances, and makes cycles of idle clusters rare. A cluster
+// asks all sidecars to read suspect servers, and makes cycles of idle clusters rare. A cluster
 // whose read replicas will change soon (otherReaders) is not idle.
 func (f *refresher) checkSuspects(ctx context.Context, c *model.Input, v *model.Examination, otherReaders bool) {
 	shared, inDoubt := f.survey.shared(), f.isPrimarySuspect(c)
@@ -91,52 +91,52 @@ func (f *refresher) checkSuspects(ctx context.Context, c *model.Input, v *model.
 		f.looked = now
 		// This node will change these servers. If it cannot reach one, another node must become the
 		// leader.
-		f.observer.Request(f.observer.Instances(f.cluster))
+		f.observer.Request(f.observer.Servers(f.cluster))
 	}
 	f.suspected.set(shared && inDoubt)
 	f.idle = f.idleStateOf(c, v, shared && !inDoubt && !otherReaders)
 	f.active.set(shared && !f.idle.isIdle)
 }
 
-// maxReadingAge is the maximum age of the last reading of an instance that answers. Normal delays
+// maxReadingAge is the maximum age of the last reading of a server that answers. Normal delays
 // between reading and reporting are shorter.
 func (f *refresher) maxReadingAge() time.Duration {
 	return monitor.MaxReadingStretch*f.cfg.Sharding.ReadInterval.D() + reporting.FullViewInterval + 2*time.Second
 }
 
-// refreshStale requests a reading of instances that answer but that nobody reads. This happens if
-// the sidecars disagree about who must read an instance.
+// refreshStale requests a reading of servers that answer but that nobody reads. This happens if
+// the sidecars disagree about who must read a server.
 func (f *refresher) refreshStale(ctx context.Context, c *model.Input) {
-	for n := range c.Snapshot.Instances {
-		if i := &c.Snapshot.Instances[n]; i.Fresh() && c.Snapshot.TakenAt.Sub(i.ReadAt) > f.maxReadingAge() {
+	for n := range c.Snapshot.Servers {
+		if i := &c.Snapshot.Servers[n]; i.Fresh() && c.Snapshot.TakenAt.Sub(i.ReadAt) > f.maxReadingAge() {
 			f.askReaders(ctx, c)
 			return
 		}
 	}
 }
 
-// isSuspect says whether a sidecar recently failed to read an instance, or nobody reports it.
-func isSuspect(i *topology.Instance, taken time.Time, fresh time.Duration) bool {
+// isSuspect says whether a sidecar recently failed to read a server, or nobody reports it.
+func isSuspect(i *topology.Server, taken time.Time, fresh time.Duration) bool {
 	return i.Reach == topology.Unclear || slices.ContainsFunc(i.Views, func(v topology.View) bool {
 		return v.Reach != topology.Unknown && v.Reach != topology.Answered && taken.Sub(v.At) <= fresh
 	})
 }
 
-// refused says whether the connection of a sidecar to an instance was refused or broken.
-func refused(i *topology.Instance) bool {
+// refused says whether the connection of a sidecar to a server was refused or broken.
+func refused(i *topology.Server) bool {
 	return slices.ContainsFunc(i.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
 }
 
-// askAboutSuspects asks all sidecars to read the instances that their observers cannot read. If
-// another sidecar can read such an instance, the problem is the observer's.
+// askAboutSuspects asks all sidecars to read the servers that their observers cannot read. If
+// another sidecar can read such a server, the problem is the observer's.
 func (f *refresher) askAboutSuspects(ctx context.Context, c *model.Input) {
 	now, fresh, load := c.Snapshot.TakenAt, c.Policy.Detection.MaxAge.D(), f.activity.loadFactor()
 	delay := min(maxUnreadFor, unreadFor*time.Duration(load))
 	var ask []topology.Addr
 	f.mu.Lock()
 	suspects := map[topology.Addr]suspect{}
-	for n := range c.Snapshot.Instances {
-		i := &c.Snapshot.Instances[n]
+	for n := range c.Snapshot.Servers {
+		i := &c.Snapshot.Servers[n]
 		if !isSuspect(i, now, fresh) {
 			continue
 		}
@@ -165,7 +165,7 @@ func (f *refresher) askAboutSuspects(ctx context.Context, c *model.Input) {
 	}
 }
 
-// waited returns the suspect instances for which the other sidecars had enough time to answer.
+// waited returns the suspect servers for which the other sidecars had enough time to answer.
 // Decisions no longer wait for their views.
 func (f *refresher) waited(now time.Time, p *policy.Detection) map[topology.Addr]bool {
 	f.mu.Lock()
@@ -179,9 +179,9 @@ func (f *refresher) waited(now time.Time, p *policy.Detection) map[topology.Addr
 	return list
 }
 
-// isCurrent says whether all instances that can be read have just been read. If not, it requests
+// isCurrent says whether all servers that can be read have just been read. If not, it requests
 // new readings, except for a cluster without a route, see [refresher.readAgain]. The usual readers
-// of an instance are enough if somebody can read it.
+// of a server are enough if somebody can read it.
 func (f *refresher) isCurrent(ctx context.Context, c *model.Input) bool {
 	switch a := f.unread(c); {
 	case a == "":
@@ -196,8 +196,8 @@ func (f *refresher) isCurrent(ctx context.Context, c *model.Input) bool {
 	return false
 }
 
-// askReaders asks the last reader of each instance to read it again. If that was already tried
-// without success, it asks all sidecars that can reach the instance. Afterwards it starts a cycle
+// askReaders asks the last reader of each server to read it again. If that was already tried
+// without success, it asks all sidecars that can reach the server. Afterwards it starts a cycle
 // itself, because a reading without changes does not start one.
 func (f *refresher) askReaders(ctx context.Context, c *model.Input) {
 	if time.Since(f.asked) < f.activity.askInterval() {
@@ -226,7 +226,7 @@ func (f *refresher) takeTurn(ctx context.Context) (end func()) {
 
 // readAgain makes the sidecars read a cluster without a route, and waits for the answers. It
 // returns false if it did not: the cluster has a route, some sidecars have not tried yet to read an
-// instance, or everything was read a moment ago or in this turn. Otherwise an instance that nobody
+// server, or everything was read a moment ago or in this turn. Otherwise a server that nobody
 // can read again would keep other clusters waiting.
 func (f *refresher) readAgain(ctx context.Context, c *model.Input) bool {
 	if c.Snapshot.Route.Epoch != 0 || f.readInTurn || f.unseen(c) != "" || time.Since(f.asked) < f.activity.askInterval() {
@@ -240,15 +240,15 @@ func (f *refresher) readAgain(ctx context.Context, c *model.Input) bool {
 	return true
 }
 
-// observersToAsk returns which instances each sidecar must read when the primary is suspect.
+// observersToAsk returns which servers each sidecar must read when the primary is suspect.
 //
-// All sidecars must read a suspect instance, except those that did so within the probe interval
-// or were just asked. Other instances are read only by the sidecars that already reach them.
+// All sidecars must read a suspect server, except those that did so within the probe interval
+// or were just asked. Other servers are read only by the sidecars that already reach them.
 // Logging in to each replica from everywhere would cost more than the rest of a failover.
 func (f *refresher) observersToAsk(c *model.Input) map[string][]topology.Addr {
 	of, now, p := readersOf(c, true), c.Snapshot.TakenAt, &c.Policy.Detection
-	for n := range c.Snapshot.Instances {
-		i := &c.Snapshot.Instances[n]
+	for n := range c.Snapshot.Servers {
+		i := &c.Snapshot.Servers[n]
 		if !isSuspect(i, now, p.MaxAge.D()) {
 			continue
 		}
@@ -264,12 +264,12 @@ func (f *refresher) observersToAsk(c *model.Input) map[string][]topology.Addr {
 	return of
 }
 
-// readersOf returns which instances each sidecar read last. If everybody is true, it returns the
-// instances that each sidecar can reach.
+// readersOf returns which servers each sidecar read last. If everybody is true, it returns the
+// servers that each sidecar can reach.
 func readersOf(c *model.Input, everybody bool) map[string][]topology.Addr {
 	of := map[string][]topology.Addr{}
-	for n := range c.Snapshot.Instances {
-		i := &c.Snapshot.Instances[n]
+	for n := range c.Snapshot.Servers {
+		i := &c.Snapshot.Servers[n]
 		last := -1
 		for k, v := range i.Views {
 			switch {
@@ -287,31 +287,31 @@ func readersOf(c *model.Input, everybody bool) map[string][]topology.Addr {
 	return of
 }
 
-// unread returns an instance about which the leader may know more in a moment; "" if there is none.
+// unread returns a server about which the leader may know more in a moment; "" if there is none.
 //
-// In a large fleet, reports only confirm most readings, so an instance that answers may not have
-// been read completely for a while. If the observers of an instance are lost or cannot reach it,
+// In a large fleet, reports only confirm most readings, so a server that answers may not have
+// been read completely for a while. If the observers of a server are lost or cannot reach it,
 // the other sidecars may be able to read it. The leader must wait for them before it ignores the
-// instance.
+// server.
 func (f *refresher) unread(c *model.Input) topology.Addr {
 	if a := f.unseen(c); a != "" {
 		return a
 	}
-	for n := range c.Snapshot.Instances {
-		if i := &c.Snapshot.Instances[n]; i.Fresh() && c.Snapshot.TakenAt.Sub(i.ReadAt) > c.Policy.Detection.MaxAge.D() {
+	for n := range c.Snapshot.Servers {
+		if i := &c.Snapshot.Servers[n]; i.Fresh() && c.Snapshot.TakenAt.Sub(i.ReadAt) > c.Policy.Detection.MaxAge.D() {
 			return i.Addr
 		}
 	}
 	return ""
 }
 
-// unseen returns an instance that nobody could read so far while some sidecars have not tried yet;
+// unseen returns a server that nobody could read so far while some sidecars have not tried yet;
 // "" if there is none.
 func (f *refresher) unseen(c *model.Input) topology.Addr {
 	now := c.Snapshot.TakenAt
 	await, waited := f.evidence.SharingNodes(now, c.Policy.Detection.MaxAge.D()), f.waited(now, &c.Policy.Detection)
-	for n := range c.Snapshot.Instances {
-		i := &c.Snapshot.Instances[n]
+	for n := range c.Snapshot.Servers {
+		i := &c.Snapshot.Servers[n]
 		if (i.Reach == topology.Unclear || i.Reach == topology.Partial) && !waited[i.Addr] && !seenByAll(i, await) {
 			return i.Addr
 		}
@@ -319,8 +319,8 @@ func (f *refresher) unseen(c *model.Input) topology.Addr {
 	return ""
 }
 
-// seenByAll says whether each of the sidecars has a current view of an instance.
-func seenByAll(i *topology.Instance, sidecars []string) bool {
+// seenByAll says whether each of the sidecars has a current view of a server.
+func seenByAll(i *topology.Server, sidecars []string) bool {
 	return !slices.ContainsFunc(sidecars, func(name string) bool {
 		return !slices.ContainsFunc(i.Views, func(v topology.View) bool {
 			return v.Observer == name && v.Reach != topology.Unknown
@@ -331,7 +331,7 @@ func seenByAll(i *topology.Instance, sidecars []string) bool {
 // isPrimarySuspect says whether somebody has a problem with the primary. Then all sidecars must read the
 // cluster now and not at their next probe interval.
 func (f *refresher) isPrimarySuspect(c *model.Input) bool {
-	primary := c.Snapshot.Instance(c.Snapshot.Route.Writer)
+	primary := c.Snapshot.Server(c.Snapshot.Route.Writer)
 	if primary == nil {
 		return false
 	}
@@ -348,15 +348,15 @@ func (f *refresher) isPrimarySuspect(c *model.Input) bool {
 	return slices.ContainsFunc(primary.Views, func(v topology.View) bool { return v.Reach == topology.TimedOut })
 }
 
-// askAll asks all sidecars to read the cluster now. If they share the instances, it asks only those
+// askAll asks all sidecars to read the cluster now. If they share the servers, it asks only those
 // that can report something new.
 func (f *refresher) askAll(ctx context.Context, c *model.Input) {
 	if time.Since(f.asked) < f.activity.askInterval() {
 		return
 	}
-	isFirst, primary := time.Since(f.asked) > time.Second, c.Snapshot.Instance(c.Snapshot.Route.Writer)
+	isFirst, primary := time.Since(f.asked) > time.Second, c.Snapshot.Server(c.Snapshot.Route.Writer)
 	f.asked = time.Now()
-	of, addrs := map[string][]topology.Addr{}, f.observer.Instances(f.cluster)
+	of, addrs := map[string][]topology.Addr{}, f.observer.Servers(f.cluster)
 	if f.survey.shared() {
 		of = f.observersToAsk(c)
 	} else {
@@ -385,7 +385,7 @@ func (f *refresher) awaitDisconnects(ctx context.Context, s *topology.Snapshot, 
 		addrs = nil
 		for _, v := range views {
 			if v.Reach == topology.Answered && v.State != nil && slices.ContainsFunc(v.State.Sources, receives) {
-				addrs = append(addrs, v.Instance)
+				addrs = append(addrs, v.Server)
 			}
 		}
 	}

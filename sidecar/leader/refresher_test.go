@@ -26,7 +26,7 @@ import (
 	"github.com/remora-ha/remora/test/fake"
 )
 
-// sharedFixture is leader n1, which watches no instances itself. Sidecars n2 and n3 watch a share
+// sharedFixture is leader n1, which watches no servers itself. Sidecars n2 and n3 watch a share
 // each and report to it. a is the primary, b and c are its replicas.
 type sharedFixture struct {
 	fixture
@@ -36,7 +36,7 @@ type sharedFixture struct {
 
 	mu     sync.Mutex
 	asked  []topology.Addr
-	answer map[topology.Addr]bool // instances that n3 can read when it is asked
+	answer map[topology.Addr]bool // servers that n3 can read when it is asked
 	dead   bool                   // the primary has failed
 	cutOff string                 // the node that refuses requests
 }
@@ -47,7 +47,7 @@ func newSharedFixture(t *testing.T, change func(*policy.Policy)) *sharedFixture 
 	f.raft.LeaderName = "n1"
 	f.cfg.Nodes = []config.Node{{Name: "n1", API: "n1:1", Witness: true}, {Name: "n2", API: "n2:1", Witness: true},
 		{Name: "n3", API: "n3:1", Witness: true}}
-	f.cfg.Sharding = config.Sharding{MinInstances: 1, PrimaryObservers: 2, ReplicaObservers: 1}
+	f.cfg.Sharding = config.Sharding{MinServers: 1, PrimaryObservers: 2, ReplicaObservers: 1}
 	c := f.cfg.Clusters["main"]
 	change(&c.Policy)
 	f.cfg.Clusters["main"] = c
@@ -71,7 +71,7 @@ func (f *sharedFixture) view(node string, a topology.Addr) topology.View {
 	v := fake.HealthyView(node, a, fake.A, time.Now())
 	switch {
 	case f.dead && a == fake.A:
-		return topology.View{Observer: node, Instance: a, At: v.At, Reach: topology.Refused, Failures: 3}
+		return topology.View{Observer: node, Server: a, At: v.At, Reach: topology.Refused, Failures: 3}
 	case f.dead:
 		s := &v.State.Sources[0]
 		s.IO, s.Lag, s.Silence = topology.ThreadConnecting, nil, nil
@@ -135,9 +135,9 @@ func (p sharedPeer) Probe(_ context.Context, r peer.ProbeRequest) (peer.ProbeRep
 	if p.name == p.f.cutOff {
 		return peer.ProbeReply{}, errors.New("cut off")
 	}
-	p.f.asked = append(p.f.asked, r.Instances...)
+	p.f.asked = append(p.f.asked, r.Servers...)
 	reply := peer.ProbeReply{Node: p.name}
-	for _, a := range r.Instances {
+	for _, a := range r.Servers {
 		if p.name == "n3" && p.f.answer[a] {
 			reply.Views = append(reply.Views, peer.Age(p.f.view(p.name, a), time.Now()))
 		}
@@ -179,7 +179,7 @@ func TestWhoIsAskedWhenAPrimaryIsInDoubt(t *testing.T) {
 			return topology.View{Observer: node, Reach: reach, At: now.Add(-ago), StateAt: now.Add(-ago)}
 		}
 		c := model.Input{Policy: f.node.cfg.Clusters["main"].Policy,
-			Snapshot: topology.Snapshot{TakenAt: now, Observers: []string{"n1", "n2", "n3"}, Instances: []topology.Instance{
+			Snapshot: topology.Snapshot{TakenAt: now, Observers: []string{"n1", "n2", "n3"}, Servers: []topology.Server{
 				{Addr: fake.A, Reach: topology.Partial, Views: []topology.View{view("n2", topology.Refused, 0)}},
 				{Addr: fake.B, Reach: topology.Up, Views: []topology.View{view("n2", topology.Answered, 0)}},
 				{Addr: fake.C, Reach: topology.Up, Views: []topology.View{view("n3", topology.Answered, 0)}},
@@ -227,7 +227,7 @@ func TestALeaderWatchesTheServersThatItWillChange(t *testing.T) {
 	})
 }
 
-// A failover waits for an instance that nobody can read only as long as the policy says.
+// A failover waits for a server that nobody can read only as long as the policy says.
 func TestAFailoverDoesNotWaitForeverForAReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newSharedFixture(t, unchanged)
@@ -264,7 +264,7 @@ func TestASwitchoverWaitsForReadingsOfAllReplicas(t *testing.T) {
 	})
 }
 
-// A leader that watches neither the instance nor the primary uses the readings of other sidecars.
+// A leader that watches neither the server nor the primary uses the readings of other sidecars.
 // It does not accept views that were only confirmed.
 func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -301,7 +301,7 @@ func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 		answers()
 		fake.AdvanceTime(2 * time.Second)
 		f.seq++
-		again := []peer.UnchangedView{{Instance: fake.A}, {Instance: fake.B}, {Instance: fake.C}}
+		again := []peer.UnchangedView{{Server: fake.A}, {Server: fake.B}, {Server: fake.C}}
 		f.Evidence.Add(peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq, Since: f.seq - 1,
 			Started: time.Unix(1, 0), ProbeGroup: "all",
 			Unchanged: again}, time.Now())
@@ -331,8 +331,8 @@ func TestTimeoutsUnderHighLoad(t *testing.T) {
 				for !f.wasAsked(fake.C) && time.Since(began) <= tc.by {
 					f.beat(fake.A, fake.B)
 					c := f.refresher.inputOf(nil)
-					i := c.Snapshot.Instance(fake.C)
-					i.Reach, i.Views = topology.Partial, []topology.View{{Observer: "n2", Instance: fake.C, At: time.Now(),
+					i := c.Snapshot.Server(fake.C)
+					i.Reach, i.Views = topology.Partial, []topology.View{{Observer: "n2", Server: fake.C, At: time.Now(),
 						Reach: tc.reach, Failures: 2}}
 					f.refresher.askAboutSuspects(context.Background(), &c)
 					fake.AdvanceTime(IdleCycle)
@@ -364,8 +364,8 @@ func TestAPrimaryThatAnswersIsNotInDoubtUnderOverload(t *testing.T) {
 				f := newSharedFixture(t, unchanged)
 				f.term.activity.active.Store(tc.active)
 				c := f.refresher.inputOf(nil)
-				i := c.Snapshot.Instance(fake.A)
-				i.Reach, i.Views = tc.primary, []topology.View{{Observer: "n2", Instance: fake.A, Reach: tc.other}}
+				i := c.Snapshot.Server(fake.A)
+				i.Reach, i.Views = tc.primary, []topology.View{{Observer: "n2", Server: fake.A, Reach: tc.other}}
 				if got := f.refresher.isPrimarySuspect(&c); got != tc.want {
 					t.Errorf("in doubt: %t, want %t", got, tc.want)
 				}
@@ -374,8 +374,8 @@ func TestAPrimaryThatAnswersIsNotInDoubtUnderOverload(t *testing.T) {
 	}
 }
 
-// If the sidecars disagree about who reads an instance, the leader must request a reading.
-func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
+// If the sidecars disagree about who reads a server, the leader must request a reading.
+func TestAReadingIsRequestedIfNobodyReadsAServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newSharedFixture(t, unchanged)
 		tell := func(h peer.Report) (asked bool) {
@@ -396,7 +396,7 @@ func TestAReadingIsRequestedIfNobodyReadsAnInstance(t *testing.T) {
 				v.State.Sources[0].Received = gtid.Set{}
 			}
 			whole.Views, confirmed.Unchanged = append(whole.Views, peer.Age(v, time.Now())),
-				append(confirmed.Unchanged, peer.UnchangedView{Instance: a})
+				append(confirmed.Unchanged, peer.UnchangedView{Server: a})
 		}
 		for range 4 { // until the route lists the replicas
 			tell(whole)

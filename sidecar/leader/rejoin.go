@@ -36,11 +36,11 @@ func (ctl *Controller) storeRejoin(ctx context.Context, r api.OperationRequest) 
 		return nil, op, err
 	}
 	defer ctl.turn.end()
-	if r.Restored { // a restore may have changed the identity of the instance
-		defer ctl.memory.expectNewIdentity(r.Instance)()
+	if r.Restored { // a restore may have changed the identity of the server
+		defer ctl.memory.expectNewIdentity(r.Server)()
 	}
 	c, unread := ctl.readAll(ctx, nil)
-	r.Instance = c.Snapshot.Resolve(r.Instance)
+	r.Server = c.Snapshot.Resolve(r.Server)
 	steps, refusal := repair.PlanRejoin(c, r.RejoinRequest())
 	refusal = cmp.Or(c.Membership().RefuseInGroup("rejoin", "restart the member, so that the group copies its data"), refusal)
 	refusal = cmp.Or(refusal, repair.FailsAgain(c, r.RejoinRequest()))
@@ -55,7 +55,7 @@ func (ctl *Controller) storeRejoin(ctx context.Context, r api.OperationRequest) 
 	case err != nil:
 	case refusal != nil:
 		err = &api.RefusedError{Refusals: []model.Refusal{*refusal},
-			Message: fmt.Sprintf("%s: %s%s cannot be rejoined: %s", ctl.cluster, trusted, r.Instance, refusal)}
+			Message: fmt.Sprintf("%s: %s%s cannot be rejoined: %s", ctl.cluster, trusted, r.Server, refusal)}
 	case !r.DryRun:
 		op.Request = r.ID
 		op, err = ctl.operations.begin(ctx, op, nil)
@@ -63,8 +63,8 @@ func (ctl *Controller) storeRejoin(ctx context.Context, r api.OperationRequest) 
 	return steps, op, err
 }
 
-// acceptRestored commits that the data of an instance are complete, because an operator confirmed
-// it after an incomplete clone. This is valid even if the instance cannot rejoin now: it may be the
+// acceptRestored commits that the data of a server are complete, because an operator confirmed
+// it after an incomplete clone. This is valid even if the server cannot rejoin now: it may be the
 // last candidate for a promotion.
 func (ctl *Controller) acceptRestored(ctx context.Context, r api.OperationRequest,
 	refusal *model.Refusal) (words string,
@@ -73,20 +73,20 @@ func (ctl *Controller) acceptRestored(ctx context.Context, r api.OperationReques
 		slices.Contains([]string{model.RuleRequest, model.RuleBusy}, refusal.Rule)) {
 		return "", nil
 	}
-	if ctl.Tests.forgetDropped(r.Instance); refusal != nil && refusal.Rule == model.RuleTarget {
+	if ctl.Tests.forgetDropped(r.Server); refusal != nil && refusal.Rule == model.RuleTarget {
 		return "", nil
 	}
 	// A server that cannot follow the primary may belong to another cluster.
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By, EndClone: &ledger.EndClone{Cluster: ctl.cluster,
-		Instance: r.Instance, IsRestored: refusal == nil}})
+		Server: r.Server, IsRestored: refusal == nil}})
 	if res.Rule == ledger.RuleDone {
 		return "", nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("%s: could not record that the data on %s is complete: %w", ctl.cluster, r.Instance, err)
+		return "", fmt.Errorf("%s: could not record that the data on %s is complete: %w", ctl.cluster, r.Server, err)
 	}
-	ctl.Log.Warn("operator confirmed the restored data", "instance", r.Instance, "by", r.By)
-	return fmt.Sprintf("the data on %s is now marked as complete, but ", r.Instance), nil
+	ctl.Log.Warn("operator confirmed the restored data", "server", r.Server, "by", r.By)
+	return fmt.Sprintf("the data on %s is now marked as complete, but ", r.Server), nil
 }
 
 // previewRejoin adds the plan, and checks whether the extra transactions could be reverted.

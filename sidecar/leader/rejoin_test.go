@@ -75,7 +75,7 @@ func diverged(t *testing.T, change func(*policy.Policy)) *stage {
 
 func rejoin(discard, clone, dry bool) api.OperationRequest {
 	return api.OperationRequest{ID: rand.Text(), Wait: true,
-		Order: model.Order{Kind: model.RejoinServer, Instance: fake.B, Discard: discard, Clone: clone,
+		Order: model.Order{Kind: model.RejoinServer, Server: fake.B, Discard: discard, Clone: clone,
 			By: "ann"}, DryRun: dry}
 }
 
@@ -228,7 +228,7 @@ func TestARejoinWithIncompletelySavedTransactions(t *testing.T) {
 func TestACloneByCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := diverged(t, func(p *policy.Policy) {
-			p.Rejoin, p.Clone.Command, p.Clone.Timeout = policy.RejoinManual, "copy {donor} {instance}",
+			p.Rejoin, p.Clone.Command, p.Clone.Timeout = policy.RejoinManual, "copy {donor} {server}",
 				topology.Duration(time.Hour)
 		})
 		s.cfg.Discovery.Allow = []string{"*"}
@@ -319,7 +319,7 @@ func TestACloneCommandRunsOnlyForListedServers(t *testing.T) {
 func TestACloneByPolicy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := diverged(t, func(p *policy.Policy) {
-			p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy {donor} {instance}"
+			p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy {donor} {server}"
 		})
 		s.cfg.Discovery.Allow = []string{"*"}
 		s.answers(func(string) (hooks.Result, time.Duration) {
@@ -336,7 +336,7 @@ func TestACloneByPolicy(t *testing.T) {
 func TestThePolicyDoesNotRepeatACloneWithAnUnknownResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := diverged(t, func(p *policy.Policy) {
-			p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy {donor} {instance}"
+			p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy {donor} {server}"
 		})
 		s.cfg.Discovery.Allow = []string{"*"}
 		s.answers(func(string) (hooks.Result, time.Duration) { return hooks.Result{}, time.Hour })
@@ -351,7 +351,7 @@ func TestThePolicyDoesNotRepeatACloneWithAnUnknownResult(t *testing.T) {
 
 func TestThePolicyWaitsAfterACloneThatCouldNotStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := diverged(t, func(p *policy.Policy) { p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy {donor} {instance}" })
+		s := diverged(t, func(p *policy.Policy) { p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy {donor} {server}" })
 		s.lead(1)
 		fake.AdvanceTime(20 * time.Second)
 		if n := s.main().OperationCount; n == 0 || n > 5 {
@@ -421,7 +421,7 @@ func TestAnOperatorConfirmsRestoredData(t *testing.T) {
 				s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
 				delete(s.has, fake.B)
 				s.raft.MustApply(t, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: "main",
-					Instance: fake.B, Cloning: model.Cloning{Donor: fake.A}}})
+					Server: fake.B, Cloning: model.Cloning{Donor: fake.A}}})
 				s.set(fake.A, dead)
 				d, _ := s.lead(1)
 				fake.AdvanceTime(5 * time.Second)
@@ -462,7 +462,7 @@ func TestNoCloneStartsWithoutAPrimary(t *testing.T) {
 }
 
 func clonings(c ledger.Cluster) []topology.Addr {
-	return xslices.Filter(c.Instances, func(a topology.Addr) bool { return c.Records.Of(a).Cloning != nil })
+	return xslices.Filter(c.Servers, func(a topology.Addr) bool { return c.Records.Of(a).Cloning != nil })
 }
 
 func (*stage) CheckSaved(context.Context, topology.Addr, io.Reader) ([]model.SavedTransaction, error) {

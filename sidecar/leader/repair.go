@@ -98,7 +98,7 @@ func (r *repairs) start(ctx context.Context, step model.Step) {
 	}
 	r.background.Go(func() {
 		if failure := r.run(ctx, m); failure == "" && step.Kind == model.Repoint {
-			r.recorder.Add(event.Event{Kind: event.Rejoin, Cluster: r.cluster, Instance: step.Target,
+			r.recorder.Add(event.Event{Kind: event.Rejoin, Cluster: r.cluster, Server: step.Target,
 				Message: fmt.Sprintf("%s now replicates from %s, because %s.", step.Target, step.Source, step.Reason)})
 		}
 		r.finish(m)

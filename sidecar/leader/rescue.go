@@ -72,10 +72,10 @@ func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
 		return err
 	}
 	id := sha256.Sum256([]byte(step.Until.String()))
-	instance := strings.NewReplacer(":", "_", "[", "", "]", "").Replace(string(step.Target))
+	server := strings.NewReplacer(":", "_", "[", "", "]", "").Replace(string(step.Target))
 	r := model.Rescued{
-		Instance: step.Target, Set: step.Until, Node: e.cfg.Node,
-		File: filepath.Join(dir, fmt.Sprintf("%s-%s-%x-%s.sql", e.cluster, instance, id[:6],
+		Server: step.Target, Set: step.Until, Node: e.cfg.Node,
+		File: filepath.Join(dir, fmt.Sprintf("%s-%s-%x-%s.sql", e.cluster, server, id[:6],
 			time.Now().UTC().Format("20060102T150405.000"))),
 	}
 	err = atomicfile.Write(r.File, 0o600, func(w io.Writer) error {
@@ -103,7 +103,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
 		return fmt.Errorf("the transactions from %s were saved in %s, but Remora could not record this: %w", step.Target,
 			r.File, err)
 	}
-	e.log.Warn("extra transactions saved", "instance", step.Target, "set", step.Until.String(),
+	e.log.Warn("extra transactions saved", "server", step.Target, "set", step.Until.String(),
 		"file", r.File, "note", r.Note)
 	if !r.IsComplete() {
 		return fmt.Errorf("the transactions are %s", r)
@@ -188,7 +188,7 @@ func spaceFor(dir string, used, free int64) (int, error) {
 	return int(room), nil
 }
 
-// expireRescues commits which saved transactions their instances no longer have.
+// expireRescues commits which saved transactions their servers no longer have.
 func (ctl *Controller) expireRescues(ctx context.Context, c *assess.Cluster) bool {
 	files := c.Updates().ObsoleteRescues()
 	return len(files) > 0 && ctl.commit(ctx, "cannot update saved transaction list",
@@ -204,7 +204,7 @@ func (e *extraTransactions) discard(ctx context.Context, step model.Step) error 
 	if err != nil {
 		return err
 	}
-	e.log.Warn("extra transactions reverted", "instance", step.Target,
+	e.log.Warn("extra transactions reverted", "server", step.Target,
 		"set", step.Until.String(), "transactions", done.Transactions, "rows", done.Rows)
 	return nil
 }

@@ -43,7 +43,7 @@ func fleetOf(tb testing.TB, clusters int) *Term {
 		for _, a := range addrs[1:] {
 			route.Readers = append(route.Readers, topology.Reader{Addr: a, Weight: 1})
 		}
-		state.Clusters[name] = ledger.Cluster{Name: name, Instances: addrs, Route: route}
+		state.Clusters[name] = ledger.Cluster{Name: name, Servers: addrs, Route: route}
 	}
 	f.raft.Copy = state
 	t := f.newTerm(1)
@@ -61,7 +61,7 @@ func (t *Term) beats(tb testing.TB, now time.Time) {
 		own := monitor.Share{Node: node.Name}
 		own.SetNodes([]string{"n2", "n3", "n4", "n5"})
 		for _, cl := range t.Ports.Consensus.State().Clusters {
-			for _, a := range cl.Instances {
+			for _, a := range cl.Servers {
 				n := 1
 				if a == cl.Route.Writer {
 					n = 3

@@ -58,11 +58,11 @@ func (s *sessions) update(a topology.Addr, change func(*lockAttempt)) {
 }
 
 // readable returns the servers on which steps could run now.
-func (s *sessions) readable(c *model.Input) []topology.Instance {
+func (s *sessions) readable(c *model.Input) []topology.Server {
 	if s.servers == nil || c.Observed || c.Snapshot.Route.Epoch == 0 {
 		return nil
 	}
-	return xslices.Filter(c.Snapshot.Instances, func(i topology.Instance) bool { return i.Fresh() })
+	return xslices.Filter(c.Snapshot.Servers, func(i topology.Server) bool { return i.Fresh() })
 }
 
 // lockServers waits for the first attempt on each readable server, or only on some. It returns false
@@ -110,14 +110,14 @@ func (s *sessions) renew(ctx context.Context, c *model.Input) {
 
 // preflightAt returns when the last preflight on a server began; zero if a login has failed since.
 func preflightAt(c *model.Input, a topology.Addr) time.Time {
-	test, _ := xslices.Find(c.ServerTests, func(t model.ServerTest) bool { return t.Instance == a })
+	test, _ := xslices.Find(c.ServerTests, func(t model.ServerTest) bool { return t.Server == a })
 	if test.Login+test.Failure != "" {
 		return time.Time{}
 	}
 	return test.Preflight.At
 }
 
-func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, i *topology.Instance, notBefore time.Time) {
+func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, i *topology.Server, notBefore time.Time) {
 	a, limit := i.Addr, topology.Allow(holdLimit, i.RoundTrip())
 	if running == s.background {
 		limit = backgroundLimit
@@ -132,7 +132,7 @@ func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, i *topolo
 		case err == nil && s.read(ctx, a):
 			s.update(a, func(t *lockAttempt) { t.failed, t.doneAt = false, time.Now() })
 		default:
-			s.log.Warn("server not taken over", "instance", a, "error", cmp.Or(err, errors.New("its status is unavailable")))
+			s.log.Warn("server not taken over", "server", a, "error", cmp.Or(err, errors.New("its status is unavailable")))
 			s.update(a, func(t *lockAttempt) { t.failed = t.doneAt.IsZero() })
 		}
 	})

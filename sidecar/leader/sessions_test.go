@@ -31,7 +31,7 @@ func TestReadingsCountOnlyAfterTheTakeoverOfTheirServer(t *testing.T) {
 			defer s.background.Wait()
 			return s.lockServers(t.Context(), &model.Input{Snapshot: topology.Snapshot{
 				TakenAt: time.Now().Add(-age), Route: topology.Route{Epoch: 1},
-				Instances: []topology.Instance{{Addr: fake.A, Reach: topology.Up, State: &topology.State{}}}}})
+				Servers: []topology.Server{{Addr: fake.A, Reach: topology.Up, State: &topology.State{}}}}})
 		}
 		if isCurrent(0) || !isCurrent(0) || !s.mayRunOldBatch(fake.A) {
 			t.Error("after a failure, the recovery must continue without relying on that server")

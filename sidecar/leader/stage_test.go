@@ -89,7 +89,7 @@ func newStageWith(t *testing.T, h policy.Hooks, groups topology.Hostgroups) *sta
 func (s *stage) probe(a topology.Addr) topology.View {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	v := topology.View{Observer: "n1", Instance: a, At: time.Now(), Reach: topology.Answered}
+	v := topology.View{Observer: "n1", Server: a, At: time.Now(), Reach: topology.Answered}
 	if s.down[a] {
 		v.Reach, v.Failures, v.Error = topology.Refused, 1, "connection refused"
 		return v

@@ -38,8 +38,8 @@ type survey struct {
 	log          *slog.Logger
 }
 
-// inputOf returns all data on which a decision about the cluster depends. The data of the instances
-// in rejoining are being changed at an operator's request. For the instances in waited, the
+// inputOf returns all data on which a decision about the cluster depends. The data of the servers
+// in rejoining are being changed at an operator's request. For the servers in waited, the
 // decision no longer waits for more views.
 func (s *survey) inputOf(cluster string, request *model.Request, rejoining []topology.Addr,
 	waited map[topology.Addr]bool) model.Input {
@@ -49,11 +49,11 @@ func (s *survey) inputOf(cluster string, request *model.Request, rejoining []top
 	spec, observers := state.Spec(cluster), state.Voters()
 
 	route := cl.Route
-	route.Cluster, route.Instances = cluster, cl.Instances
+	route.Cluster, route.Servers = cluster, cl.Servers
 	c := model.Input{
 		Version: model.InputVersion, Snapshot: topology.Snapshot{
 			Cluster: cluster, TakenAt: now, Observers: observers, Route: route,
-			Instances:    s.instances(state, cluster, observers, now, rejoining, waited),
+			Servers:      s.servers(state, cluster, observers, now, rejoining, waited),
 			Proxies:      s.evidence.Proxies(cluster, state, s.clock().Boot),
 			Publications: s.publications(cluster), Files: s.evidence.Files(now),
 			Sidecars: s.sidecars(observers, now),
@@ -80,10 +80,10 @@ func (s *survey) inputOf(cluster string, request *model.Request, rejoining []top
 	return c
 }
 
-// instances merges all views of a cluster's instances.
-func (s *survey) instances(state *ledger.State, cluster string, observers []string, now time.Time,
-	rejoining []topology.Addr, waited map[topology.Addr]bool) []topology.Instance {
-	known, detection := s.observer.Instances(cluster), state.Spec(cluster).Policy.Detection
+// servers merges all views of a cluster's servers.
+func (s *survey) servers(state *ledger.State, cluster string, observers []string, now time.Time,
+	rejoining []topology.Addr, waited map[topology.Addr]bool) []topology.Server {
+	known, detection := s.observer.Servers(cluster), state.Spec(cluster).Policy.Detection
 	views := append(s.evidence.All(s.cfg.Node, known), s.observer.Views(known)...)
 	views = slices.DeleteFunc(views, func(v topology.View) bool { return !slices.Contains(observers, v.Observer) })
 	cl := state.Clusters[cluster]
@@ -114,11 +114,11 @@ func (s *survey) sidecars(voters []string, now time.Time) []topology.Sidecar {
 	return list
 }
 
-// shared says whether any sidecar watches only a share of the instances. In a large fleet all do
+// shared says whether any sidecar watches only a share of the servers. In a large fleet all do
 // so, but their configurations may be changed one after the other.
 func (s *survey) shared() bool { return s.observer.Sharing.Load() || s.evidence.AnyShares() }
 
-// ask makes all sidecars, including this one, read instances now.
+// ask makes all sidecars, including this one, read servers now.
 func (s *survey) ask(ctx context.Context, cluster string, addrs []topology.Addr, bound time.Duration) {
 	of := map[string][]topology.Addr{}
 	for _, name := range s.ledger.State().Voters() {
@@ -127,10 +127,10 @@ func (s *survey) ask(ctx context.Context, cluster string, addrs []topology.Addr,
 	s.askEach(ctx, cluster, of, false, bound)
 }
 
-// askEach makes each sidecar read its own list of instances now. It waits only for the readings of
+// askEach makes each sidecar read its own list of servers now. It waits only for the readings of
 // this node; the returned function waits for the others. Each answer is stored as soon as it
 // arrives. If a sidecar does not answer, the reply to its next report repeats the request,
-// unless again is true because the instances only need a newer reading.
+// unless again is true because the servers only need a newer reading.
 func (s *survey) askEach(ctx context.Context, cluster string, of map[string][]topology.Addr, again bool,
 	bound time.Duration) (wait func()) {
 	var others sync.WaitGroup
@@ -154,7 +154,7 @@ func (s *survey) askEach(ctx context.Context, cluster string, of map[string][]to
 			}
 			defer end()
 			reply, err := s.peer(name).Probe(bounded,
-				peer.ProbeRequest{Cluster: cluster, Instances: addrs, RefreshOnly: again})
+				peer.ProbeRequest{Cluster: cluster, Servers: addrs, RefreshOnly: again})
 			if err != nil {
 				s.log.Debug("sidecar did not answer", "node", name, "error", err)
 				return

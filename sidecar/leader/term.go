@@ -38,7 +38,7 @@ func New(deps Dependencies, number uint64) *Term {
 		Proposer: consensus.Proposer{Raft: deps.Ports.Consensus},
 		Evidence: reporting.NewEvidence(deps.Config.Lease, deps.Ports.Clock().Boot),
 		activity: newActivity(), handover: &atomic.Pointer[string]{}, ended: make(chan struct{}),
-		unreachable: &unreachableInstances{of: map[string]map[string][]topology.Addr{}},
+		unreachable: &unreachableServers{of: map[string]map[string][]topology.Addr{}},
 	}
 	t.Proposer.Format = func() int { return deps.Ports.Consensus.State().Version }
 	t.Evidence.ClusterOf = deps.Observer.ClusterOf

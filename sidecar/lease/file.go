@@ -28,7 +28,7 @@ type Record struct {
 	ConfirmedNs map[string]time.Duration `json:"confirmed_ns,omitempty"`
 	// Choices are the writers that the watchdog has chosen among the members of groups, by cluster.
 	Choices map[string]Choice `json:"choices,omitempty"`
-	// Servers are the instances of each cluster. If ProxySQL hangs, the watchdog blocks its
+	// Servers are the servers of each cluster. If ProxySQL hangs, the watchdog blocks its
 	// connections to them.
 	Servers         map[string][]topology.Addr `json:"servers,omitempty"`
 	BootID          string                     `json:"boot_id"`           // of the kernel that Until refers to
@@ -108,7 +108,7 @@ func SaveTo(path string) func(Record) error {
 	return func(r Record) error { return atomicfile.WriteVolatileJSON(path, 0o644, r) }
 }
 
-// NewFile returns the lease file of a node. `servers` returns the instances of a cluster. `boot` is
+// NewFile returns the lease file of a node. `servers` returns the servers of a cluster. `boot` is
 // the ID of the running kernel.
 func NewFile(cfg *config.Config, l *Holder, specs func() *ledger.Specs,
 	servers func(cluster string) []topology.Addr, boot string) *File {

@@ -7,7 +7,7 @@ import (
 )
 
 // expireGuests stops the watchers of guests that have expired. It also restores the maxReadingAge
-// of instances that the leader no longer requests. Call it regularly.
+// of servers that the leader no longer requests. Call it regularly.
 func (o *Monitor) expireGuests(now time.Time) {
 	o.Mu.Lock()
 	defer o.Mu.Unlock()
@@ -27,7 +27,7 @@ func (o *Monitor) removeExpired(now time.Time) {
 
 // setExpiry makes a watcher a guest until the given time, or, if that is zero, a part of this
 // sidecar's share. The caller holds o.Mu.
-func (o *Monitor) setExpiry(w *watchedInstance, until time.Time) {
+func (o *Monitor) setExpiry(w *watchedServer, until time.Time) {
 	if w.expires.IsZero() != until.IsZero() {
 		if until.IsZero() {
 			o.TemporaryTargets--
@@ -38,10 +38,10 @@ func (o *Monitor) setExpiry(w *watchedInstance, until time.Time) {
 	w.expires = until
 }
 
-// ask returns the watcher of an instance that the leader requests. If there is none, it starts one
-// as a guest. It returns nil if no cluster contains the instance. If `once` is true and a watcher
+// ask returns the watcher of a server that the leader requests. If there is none, it starts one
+// as a guest. It returns nil if no cluster contains the server. If `once` is true and a watcher
 // exists, its settings do not change. The caller holds o.Mu.
-func (o *Monitor) ask(addr topology.Addr, now time.Time, once bool) *watchedInstance {
+func (o *Monitor) ask(addr topology.Addr, now time.Time, once bool) *watchedServer {
 	w := o.watchers[addr]
 	if w != nil && once {
 		return w
@@ -63,7 +63,7 @@ func (o *Monitor) ask(addr topology.Addr, now time.Time, once bool) *watchedInst
 	return w
 }
 
-// Request starts probes of the instances that the leader requests. It does not wait for them.
+// Request starts probes of the servers that the leader requests. It does not wait for them.
 func (o *Monitor) Request(addrs []topology.Addr) {
 	o.Mu.Lock()
 	defer o.Mu.Unlock()

@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	// TemporaryProbeTime is how long this sidecar probes a guest: an instance outside of its share
+	// TemporaryProbeTime is how long this sidecar probes a guest: a server outside of its share
 	// that the leader requested, or that another sidecar has just taken over.
 	TemporaryProbeTime = 10 * time.Second
 	// maxGuests limits the number of guests. The guest that expires first is removed first.
 	maxGuests = 2000
-	// maxLogins limits the concurrent probes of instances that did not answer last time or were never
+	// maxLogins limits the concurrent probes of servers that did not answer last time or were never
 	// probed. These probes log in, which costs much more than a reading. If thousands of logins
 	// started together on a slow host, all would time out, and start again.
 	maxLogins = 8
 )
 
-// Monitor has a watcher for each instance in the share of this sidecar, and for each guest.
+// Monitor has a watcher for each server in the share of this sidecar, and for each guest.
 type Monitor struct {
 	cfg           *config.Config
 	ledger        Ledger
@@ -40,12 +40,12 @@ type Monitor struct {
 	Mu               sync.Mutex
 	ctx              context.Context // of the watchers
 	Targets          map[topology.Addr]Target
-	watchers         map[topology.Addr]*watchedInstance
+	watchers         map[topology.Addr]*watchedServer
 	TemporaryTargets int // number of watchers that are guests
 	wg               sync.WaitGroup
 	loginLimit       async.Limit
 	schedule         *probeSchedule
-	// Sharing says that the sidecars share the instances. Sidecars with the same Group share them.
+	// Sharing says that the sidecars share the servers. Sidecars with the same Group share them.
 	// The leader sends the names of these sidecars (probeGroupMembers, nil before that). groupChanged
 	// is notified when the names change.
 	Sharing           atomic.Bool
@@ -56,11 +56,11 @@ type Monitor struct {
 	saved map[topology.Addr]savedReading
 }
 
-type watchedInstance struct {
+type watchedServer struct {
 	*watcher
-	// expires is when the watcher of a guest stops. It is zero for instances in this sidecar's share.
+	// expires is when the watcher of a guest stops. It is zero for servers in this sidecar's share.
 	expires     time.Time
-	requestedAt time.Time // when the leader last requested the instance
+	requestedAt time.Time // when the leader last requested the server
 }
 
 // New returns a Monitor, which probes nothing before Run is called.
@@ -71,12 +71,12 @@ func New(
 	return &Monitor{
 		cfg: cfg, ledger: ledger, Prober: prober, disk: disk, log: log, ledgerChanged: ledgerChanged,
 		Group:    probeGroup(cfg),
-		watchers: map[topology.Addr]*watchedInstance{}, loginLimit: make(async.Limit, maxLogins),
+		watchers: map[topology.Addr]*watchedServer{}, loginLimit: make(async.Limit, maxLogins),
 		schedule: newProbeSchedule(),
 	}
 }
 
-// Target describes how to probe an instance.
+// Target describes how to probe a server.
 type Target struct {
 	Cluster string
 	policy.Detection
@@ -84,12 +84,12 @@ type Target struct {
 	primaryChanging bool // a recovery of its cluster is in progress
 	isSpread        bool // in a large fleet: probes start at common ticks, and logins are limited
 	// maxReadingAge: if the last reading is younger than this, a ping is sufficient. 0: each probe
-	// reads the instance.
+	// reads the server.
 	maxReadingAge time.Duration
 }
 
-// Watch starts and stops watchers. The targets in `want` are all instances, also those that other
-// sidecars probe. An instance that leaves this sidecar's share stays a guest for a while, so that
+// Watch starts and stops watchers. The targets in `want` are all servers, also those that other
+// sidecars probe. A server that leaves this sidecar's share stays a guest for a while, so that
 // its next sidecar can read it first.
 func (o *Monitor) Watch(ctx context.Context, want map[topology.Addr]Target) {
 	o.Mu.Lock()
@@ -123,7 +123,7 @@ func (o *Monitor) useSaved(saved map[topology.Addr]savedReading) {
 }
 
 // startWatcher adds a watcher and starts it. The caller holds o.Mu.
-func (o *Monitor) startWatcher(addr topology.Addr, t Target) *watchedInstance {
+func (o *Monitor) startWatcher(addr topology.Addr, t Target) *watchedServer {
 	w := newWatcher(addr, t.Interval.D(), t.Timeout.D(), func(before, after topology.View) {
 		o.viewChanged(t.Cluster, before, after)
 	})
@@ -135,7 +135,7 @@ func (o *Monitor) startWatcher(addr topology.Addr, t Target) *watchedInstance {
 	if old, ok := o.saved[addr]; ok {
 		w.history.Note(old.State, old.At)
 	}
-	o.watchers[addr] = &watchedInstance{watcher: w}
+	o.watchers[addr] = &watchedServer{watcher: w}
 	w.start(o.ctx, &o.wg)
 	return o.watchers[addr]
 }
@@ -148,28 +148,28 @@ func (o *Monitor) stopWatcher(addr topology.Addr) {
 	delete(o.watchers, addr)
 }
 
-// readingAgeLimit returns the current maxReadingAge of an instance. After a request of the leader,
-// sidecars that normally only ping the instance read it for TemporaryProbeTime. The sidecar that
+// readingAgeLimit returns the current maxReadingAge of a server. After a request of the leader,
+// sidecars that normally only ping the server read it for TemporaryProbeTime. The sidecar that
 // normally reads it does not change its interval. The caller holds o.Mu.
-func (o *Monitor) readingAgeLimit(w *watchedInstance, addr topology.Addr, now time.Time) time.Duration {
+func (o *Monitor) readingAgeLimit(w *watchedServer, addr topology.Addr, now time.Time) time.Duration {
 	if t := o.Targets[addr]; t.maxReadingAge != forever || now.Sub(w.requestedAt) >= TemporaryProbeTime {
 		return t.maxReadingAge
 	}
 	return 0
 }
 
-// ClusterOf returns the cluster of an instance, "" if it is unknown.
+// ClusterOf returns the cluster of a server, "" if it is unknown.
 func (o *Monitor) ClusterOf(a topology.Addr) string {
 	o.Mu.Lock()
 	defer o.Mu.Unlock()
 	return o.Targets[a].Cluster
 }
 
-// ProbeNow probes instances immediately, also those outside of this sidecar's share. It waits for
-// their views until ctx ends. If `once` is true, later probes of watched instances do not change.
+// ProbeNow probes servers immediately, also those outside of this sidecar's share. It waits for
+// their views until ctx ends. If `once` is true, later probes of watched servers do not change.
 func (o *Monitor) ProbeNow(ctx context.Context, addrs []topology.Addr, once bool) []topology.View {
 	o.Mu.Lock()
-	var requested []*watchedInstance
+	var requested []*watchedServer
 	now := time.Now()
 	for _, a := range addrs {
 		if w := o.ask(a, now, once); w != nil {
@@ -192,13 +192,13 @@ func (o *Monitor) Close() {
 	o.wg.Wait()
 }
 
-// Instances returns the instances of a cluster that should be probed: those in the ledger and,
+// Servers returns the servers of a cluster that should be probed: those in the ledger and,
 // until the cluster has a primary, the seeds. It omits those that the policy ignores. A seed can be
-// another name of an instance in the ledger.
-func (o *Monitor) Instances(cluster string) []topology.Addr {
+// another name of a server in the ledger.
+func (o *Monitor) Servers(cluster string) []topology.Addr {
 	cfg := o.ledger.Specs().Clusters[cluster]
 	c := o.ledger.State().Clusters[cluster]
-	addrs := slices.Clone(c.Instances)
+	addrs := slices.Clone(c.Servers)
 	if c.Route.Epoch == 0 {
 		addrs = append(addrs, cfg.Seeds...)
 	}

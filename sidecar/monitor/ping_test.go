@@ -25,7 +25,7 @@ func startWatcher(t *testing.T, maxAge time.Duration) (context.Context, *watcher
 	return ctx, w, p
 }
 
-func TestAHealthyInstanceIsOnlyPinged(t *testing.T) {
+func TestAHealthyServerIsOnlyPinged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, w, p := startWatcher(t, forever)
 		p.Expect(t, "at first", 1, 0)
@@ -41,8 +41,8 @@ func TestAHealthyInstanceIsOnlyPinged(t *testing.T) {
 	})
 }
 
-// The first sidecar of an instance reads it at longer intervals, and pings it in between.
-func TestAHealthyInstanceIsReadAtLongerIntervals(t *testing.T) {
+// The first sidecar of a server reads it at longer intervals, and pings it in between.
+func TestAHealthyServerIsReadAtLongerIntervals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, w, p := startWatcher(t, 5*time.Second)
 		fake.AdvanceTime(20500 * time.Millisecond)
@@ -66,9 +66,9 @@ func TestProbeNowWaitsForAReading(t *testing.T) {
 	})
 }
 
-// After a request of the leader, a sidecar that normally only pings an instance reads it for
+// After a request of the leader, a sidecar that normally only pings a server reads it for
 // TemporaryProbeTime.
-func TestARequestedInstanceIsReadForGuestTime(t *testing.T) {
+func TestARequestedServerIsReadForGuestTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &fake.CountingProber{}
 		o := New(&config.Config{}, nil, func(string, topology.Addr, func()) Prober { return p }, nil, nil, nil)
@@ -107,7 +107,7 @@ func TestARequestedInstanceIsReadForGuestTime(t *testing.T) {
 	})
 }
 
-// ProbeNow with `once` reads an instance and does not change later probes.
+// ProbeNow with `once` reads a server and does not change later probes.
 func TestASingleReadingChangesNoLaterProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &fake.CountingProber{}

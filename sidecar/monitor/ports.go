@@ -7,12 +7,12 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// Prober reads one instance.
+// Prober reads one server.
 type Prober interface {
-	// Probe reads the state of the instance. It returns before ctx's deadline, even if the server
+	// Probe reads the state of the server. It returns before ctx's deadline, even if the server
 	// hangs.
 	Probe(ctx context.Context) topology.View
-	// Ping only checks whether the instance answers. The view contains the state of the last Probe.
+	// Ping only checks whether the server answers. The view contains the state of the last Probe.
 	// Ping calls Probe if there was none, or if the last attempt failed.
 	Ping(ctx context.Context) topology.View
 	// Close closes the connection and aborts a probe in progress.

@@ -105,7 +105,7 @@ func (o *Monitor) readingsOf(primaries []topology.Addr) map[topology.Addr]savedR
 	list := map[topology.Addr]savedReading{}
 	for _, v := range o.Views(primaries) {
 		if v.State != nil {
-			list[v.Instance] = savedReading{v.State, v.StateAt}
+			list[v.Server] = savedReading{v.State, v.StateAt}
 		}
 	}
 	return list

@@ -37,8 +37,8 @@ func TestAReadingThatWasNotSavedIsSavedSoon(t *testing.T) {
 		o.disk, o.log = disk, slog.New(slog.DiscardHandler)
 		raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
 		raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}})
-		view := topology.View{Instance: fake.A, Reach: topology.Answered, State: &topology.State{}, StateAt: time.Now()}
-		o.watchers = map[topology.Addr]*watchedInstance{fake.A: {watcher: &watcher{view: view}}}
+		view := topology.View{Server: fake.A, Reach: topology.Answered, State: &topology.State{}, StateAt: time.Now()}
+		o.watchers = map[topology.Addr]*watchedServer{fake.A: {watcher: &watcher{view: view}}}
 		go o.KeepReadings(t.Context())
 		fake.AdvanceTime(2500 * time.Millisecond)
 		disk.hasRoom.Store(true)

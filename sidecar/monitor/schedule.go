@@ -14,7 +14,7 @@ import (
 
 const (
 	// tickInterval is the time between the ticks at which probes start in a large fleet. A separate
-	// timer for each instance would cost more than the probe.
+	// timer for each server would cost more than the probe.
 	tickInterval = 20 * time.Millisecond
 	// MaxReadingStretch is by which factor a late sidecar may exceed [config.Sharding.ReadInterval].
 	MaxReadingStretch = 3
@@ -25,7 +25,7 @@ const (
 	startedAtOnce = 16
 )
 
-// probeSchedule starts the probes of thousands of instances at common ticks. It measures the delay
+// probeSchedule starts the probes of thousands of servers at common ticks. It measures the delay
 // of its ticks. If this process gets too little CPU time, timeouts are longer, because an answer
 // can wait here unread. It is safe for concurrent use.
 type probeSchedule struct {
@@ -34,7 +34,7 @@ type probeSchedule struct {
 	// delay is the largest recent delay of a tick, in nanoseconds. It decreases with each tick in
 	// time.
 	delay atomic.Int64
-	// waiting is the number of running probes of instances that answered last time.
+	// waiting is the number of running probes of servers that answered last time.
 	waiting atomic.Int32
 
 	mu    sync.Mutex

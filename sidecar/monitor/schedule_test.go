@@ -19,8 +19,8 @@ func scheduledWatcher(b *probeSchedule, interval time.Duration) (*watcher, *fake
 	return w, p
 }
 
-// In a large fleet each instance is probed once in each interval, and many probes start at the same
-// tick. A healthy instance gets a ping.
+// In a large fleet each server is probed once in each interval, and many probes start at the same
+// tick. A healthy server gets a ping.
 func TestProbesOfThousandsStartAtCommonTicks(t *testing.T) {
 	for _, interval := range []time.Duration{200 * time.Millisecond, time.Second, 5 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"github.com/remora-ha/remora/test/fake"
 )
 
-// Exactly one of the sidecars that probe an instance reads it. The others only send pings.
-func TestOneSidecarReadsAnInstance(t *testing.T) {
+// Exactly one of the sidecars that probe a server reads it. The others only send pings.
+func TestOneSidecarReadsAServer(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes, n := manyNodes(t), rapid.IntRange(1, 4).Draw(t, "n")
 		for _, a := range fake.Addrs(40) {
@@ -39,8 +39,8 @@ func manyNodes(t *rapid.T) []string {
 	return rapid.SliceOfNDistinct(rapid.StringMatching(`[a-z]{1,3}[0-9]{1,2}`), 2, 9, rapid.ID).Draw(t, "nodes")
 }
 
-// Each instance is probed by the configured number of nodes, or by all if there are fewer. All
-// nodes compute the same result. If a node leaves, only its instances move.
+// Each server is probed by the configured number of nodes, or by all if there are fewer. All
+// nodes compute the same result. If a node leaves, only its servers move.
 func TestOnlyTheShareOfALostNodeMoves(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes := manyNodes(t)
@@ -78,13 +78,13 @@ func TestSharesAreBalanced(t *testing.T) {
 				}
 			}
 			if own < fair*3/5 || own > fair*7/5 {
-				t.Errorf("%s of %v watches %d of %d instances, a fair share is %d", node, nodes, own, len(addrs), fair)
+				t.Errorf("%s of %v watches %d of %d servers, a fair share is %d", node, nodes, own, len(addrs), fair)
 			}
 		}
 	})
 }
 
-// watchers returns the nodes that probe an instance, where n is the wanted number.
+// watchers returns the nodes that probe a server, where n is the wanted number.
 func watchers(nodes []string, a topology.Addr, n int) (list []string) {
 	for _, node := range nodes {
 		s := Share{Node: node}
@@ -107,29 +107,29 @@ func newTestMonitor(t *testing.T) (*Monitor, *fake.Raft) {
 	return New(&cfg, raft, nil, nil, nil, nil), raft
 }
 
-// If two clusters contain an instance, all nodes must always assign it to the same one. Otherwise
+// If two clusters contain a server, all nodes must always assign it to the same one. Otherwise
 // discovery would depend on chance.
-func TestAnInstanceBelongsToOneCluster(t *testing.T) {
+func TestAServerBelongsToOneCluster(t *testing.T) {
 	o, raft := newTestMonitor(t)
 	o.cfg.Clusters["billing"], o.cfg.Clusters["web"] = o.cfg.Clusters["main"], o.cfg.Clusters["main"]
 	raft.Follow(o.cfg)
 	for range 20 {
 		if of := o.assign(&Share{Node: "n1"})[fake.A].Cluster; of != "billing" {
-			t.Fatalf("the instance belongs to %s, want billing", of)
+			t.Fatalf("the server belongs to %s, want billing", of)
 		}
 	}
 }
 
-// During a recovery, all sidecars that probe an instance of the cluster read it at each interval,
+// During a recovery, all sidecars that probe a server of the cluster read it at each interval,
 // as in a small fleet.
 func TestAllSidecarsReadDuringARecovery(t *testing.T) {
 	o, raft := newTestMonitor(t)
-	o.cfg.Sharding = config.Sharding{MinInstances: 1, PrimaryObservers: 3, ReplicaObservers: 2,
+	o.cfg.Sharding = config.Sharding{MinServers: 1, PrimaryObservers: 3, ReplicaObservers: 2,
 		ReadInterval: topology.Duration(5 * time.Second)}
 	raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A, fake.B}}})
 	raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
 		Readers: []topology.Reader{{Addr: fake.B, Weight: 1}}}})
-	// check compares how many nodes probe the instance, read it, and read it at each interval.
+	// check compares how many nodes probe the server, read it, and read it at each interval.
 	check := func(what string, a topology.Addr, wantWatched, wantReads, wantAlways int) {
 		t.Helper()
 		watched, reads, always := 0, 0, 0

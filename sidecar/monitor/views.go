@@ -48,7 +48,7 @@ func place(m *topology.Member) string {
 	return string(m.State) + m.Primary
 }
 
-// Views returns the newest views of the given instances. It omits instances without a view.
+// Views returns the newest views of the given servers. It omits servers without a view.
 func (o *Monitor) Views(addrs []topology.Addr) []topology.View {
 	o.Mu.Lock()
 	defer o.Mu.Unlock()
@@ -63,8 +63,8 @@ func (o *Monitor) Views(addrs []topology.Addr) []topology.View {
 	return views
 }
 
-// All appends the newest views of all watched instances to a list. Urgent views are those of
-// instances that the leader requested, and those of clusters with a recovery in progress.
+// All appends the newest views of all watched servers to a list. Urgent views are those of
+// servers that the leader requested, and those of clusters with a recovery in progress.
 func (o *Monitor) All(list []Reading) []Reading {
 	o.Mu.Lock()
 	defer o.Mu.Unlock()
@@ -77,7 +77,7 @@ func (o *Monitor) All(list []Reading) []Reading {
 	return list
 }
 
-// Reaches says whether the instance answers. It is also true if this sidecar does not probe it.
+// Reaches says whether the server answers. It is also true if this sidecar does not probe it.
 func (o *Monitor) Reaches(a topology.Addr) bool {
 	o.Mu.Lock()
 	defer o.Mu.Unlock()
@@ -85,7 +85,7 @@ func (o *Monitor) Reaches(a topology.Addr) bool {
 	return w == nil || w.last().Alive()
 }
 
-// CountAnswered counts the instances that answered in a view that is not older than
+// CountAnswered counts the servers that answered in a view that is not older than
 // detection.max_age.
 func (o *Monitor) CountAnswered(addrs []topology.Addr, now time.Time, fresh time.Duration) (n int) {
 	o.Mu.Lock()

@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 )
 
-// watcher probes one instance at each interval. It also probes immediately when the connection
+// watcher probes one server at each interval. It also probes immediately when the connection
 // breaks, when somebody requests it, and after a first timeout, to confirm it soon.
 type watcher struct {
 	addr       topology.Addr
@@ -80,7 +80,7 @@ func (w *watcher) work(why async.Reason) {
 
 // needsLoginSlot says whether thousands of probes could log in at the same time as this one. That
 // happens after the start, and when this process gets too little CPU time to read answers before
-// the timeout. Otherwise failed instances are probed without a limit, because their views expire
+// the timeout. Otherwise failed servers are probed without a limit, because their views expire
 // soon.
 func (w *watcher) needsLoginSlot(last topology.View) bool {
 	return w.loginLimit != nil && (last.Reach == topology.Unknown || (!last.Alive() && w.schedule.grace() > 0))
@@ -96,7 +96,7 @@ func (w *watcher) pingSuffices(read, now time.Time) bool {
 	return maxAge > 0 && now.Sub(read) < maxAge-w.interval/2
 }
 
-// probe probes the instance and stores the view. `due` is false if somebody requested the probe.
+// probe probes the server and stores the view. `due` is false if somebody requested the probe.
 func (w *watcher) probe(ctx context.Context, due bool) {
 	if w.needsLoginSlot(w.last()) {
 		end, ok := w.loginLimit.Take(ctx)
@@ -188,7 +188,7 @@ func (w *watcher) probeNow(ctx context.Context) topology.View {
 	}
 }
 
-// answered says whether the instance answered in a view that is not older than detection.max_age.
+// answered says whether the server answered in a view that is not older than detection.max_age.
 func (w *watcher) answered(now time.Time, fresh time.Duration) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -90,7 +90,7 @@ func TestProbeNowWaitsForANewProbe(t *testing.T) {
 	})
 }
 
-// The number of concurrent logins is limited in a large fleet. Instances that failed are still
+// The number of concurrent logins is limited in a large fleet. Servers that failed are still
 // probed at each interval, because their views expire soon. Only if this process is late, the limit
 // applies to them too.
 func TestConcurrentLoginsAreLimited(t *testing.T) {
@@ -142,7 +142,7 @@ func TestConcurrentLoginsAreLimited(t *testing.T) {
 			again := len(started)
 			mu.Unlock()
 			if want := 5 * n; again < want {
-				t.Errorf("late %t: %d instances were probed %d times in a minute, want at least %d", late, n, again, want)
+				t.Errorf("late %t: %d servers were probed %d times in a minute, want at least %d", late, n, again, want)
 			}
 			stop()
 		})

@@ -50,8 +50,8 @@ func Of(c *model.Input, v *model.Examination) Cluster {
 	if n := len(v.Findings); n > 0 {
 		x.Row.Findings = api.FindingCount{Priority: v.Findings[0].Priority, Count: n}
 	}
-	for i := range s.Instances {
-		in := &s.Instances[i]
+	for i := range s.Servers {
+		in := &s.Servers[i]
 		if in.Addr == s.Route.Writer || c.Policy.Server(in.Addr).Ignore {
 			continue
 		}

@@ -21,7 +21,7 @@ import (
 // examined is a healthy cluster, or one with a problem.
 func examined(name, cause string) Cluster {
 	c := model.Input{Snapshot: topology.Snapshot{Cluster: name, Route: topology.Route{Writer: "a:3306", Epoch: 7},
-		Instances: []topology.Instance{{Addr: "a:3306"}, {Addr: "b:3306", Reach: topology.Up, State: &topology.State{
+		Servers: []topology.Server{{Addr: "a:3306"}, {Addr: "b:3306", Reach: topology.Up, State: &topology.State{
 			Sources: []topology.Source{{Addr: "a:3306", IO: topology.ThreadYes, SQL: topology.ThreadYes}}}}},
 		Proxies: []topology.Proxy{{Node: "n1", Epoch: 7, Seen: time.Unix(1, 0)},
 			{Node: "n2", Epoch: 7, Seen: time.Unix(1, 0)}},

@@ -109,7 +109,7 @@ func (k *reconciler) stayFenced(ctx context.Context, wait time.Duration) time.Du
 	if k.fenced != hardFenced {
 		return wait
 	}
-	p, err := k.Admin.Status(ctx, topology.Route{Cluster: k.cluster, Instances: k.Servers(k.cluster)}, k.hostgroups())
+	p, err := k.Admin.Status(ctx, topology.Route{Cluster: k.cluster, Servers: k.Servers(k.cluster)}, k.hostgroups())
 	if err != nil {
 		k.fenced = notFenced
 		return retryProxy

@@ -29,9 +29,9 @@ type Dependencies struct {
 	// WatchdogLeft returns for how long the watchdog's last confirmation permits a cluster's writes.
 	WatchdogLeft  func(cluster string) time.Duration
 	LedgerChanged *async.Signals // notified when the ledger changes, by cluster
-	// Servers returns the instances of a cluster.
+	// Servers returns the servers of a cluster.
 	Servers func(cluster string) []topology.Addr
-	// ReadsManageable says that this node has read an instance that no other tool manages. It is nil
+	// ReadsManageable says that this node has read a server that no other tool manages. It is nil
 	// on an agent.
 	ReadsManageable func(cluster string) bool
 	// RoundTrip returns the round trip from this node to a server; zero if it is unknown. It is nil on

@@ -372,7 +372,7 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	}
 	hasChanged := k.applied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route)
 	if hasChanged || want.Agreed != nil {
-		p.Drift = nil // not a change by another tool: instances were discovered, or this node has chosen
+		p.Drift = nil // not a change by another tool: servers were discovered, or this node has chosen
 	}
 	k.route, k.applied, k.verifiedEpoch, k.leased, k.since = want, true, p.Epoch, true, began
 	k.report(p)

@@ -13,7 +13,7 @@ func TestLagNearTheLimitRarelyChangesTheDocument(t *testing.T) {
 	k := &publication{lag: map[topology.Addr]topology.LagState{}}
 	at := func(lag time.Duration) topology.LagState {
 		d := topology.Duration(lag)
-		return k.lagOf(&topology.Instance{Addr: fake.B, Reach: topology.Up,
+		return k.lagOf(&topology.Server{Addr: fake.B, Reach: topology.Up,
 			State: &topology.State{Sources: []topology.Source{{Addr: fake.A, Lag: &d}}}}, topology.Duration(10*time.Second))
 	}
 	for _, step := range []struct {
@@ -30,7 +30,7 @@ func TestLagNearTheLimitRarelyChangesTheDocument(t *testing.T) {
 			t.Errorf("at %s it is %s, want %s", step.lag, got, step.want)
 		}
 	}
-	if got := k.lagOf(&topology.Instance{Addr: fake.B, Reach: topology.Partial}, 0); got != topology.LagOK {
+	if got := k.lagOf(&topology.Server{Addr: fake.B, Reach: topology.Partial}, 0); got != topology.LagOK {
 		t.Errorf("one that cannot be read is %s; it was ok", got)
 	}
 }
@@ -39,15 +39,15 @@ func TestAServiceHasItsRoleAndItsHealth(t *testing.T) {
 	fresh := &topology.State{}
 	route := topology.Route{Writer: fake.A, Readers: []topology.Reader{{Addr: fake.B, Weight: 1}}}
 	for name, tc := range map[string]struct {
-		i      topology.Instance
+		i      topology.Server
 		tag    string
 		health consul.Health
 	}{
-		"the primary":         {topology.Instance{Addr: fake.A, Reach: topology.Up, State: fresh}, "primary", consul.Passing},
-		"a reader":            {topology.Instance{Addr: fake.B, Reach: topology.Up, State: fresh}, "replica", consul.Passing},
-		"one without reads":   {topology.Instance{Addr: "c:3306", Reach: topology.Up, State: fresh}, "replica", consul.Warning},
-		"one that is down":    {topology.Instance{Addr: fake.B, Reach: topology.Down}, "replica", consul.Critical},
-		"one nobody can read": {topology.Instance{Addr: fake.B, Reach: topology.Partial}, "replica", consul.Warning},
+		"the primary":         {topology.Server{Addr: fake.A, Reach: topology.Up, State: fresh}, "primary", consul.Passing},
+		"a reader":            {topology.Server{Addr: fake.B, Reach: topology.Up, State: fresh}, "replica", consul.Passing},
+		"one without reads":   {topology.Server{Addr: "c:3306", Reach: topology.Up, State: fresh}, "replica", consul.Warning},
+		"one that is down":    {topology.Server{Addr: fake.B, Reach: topology.Down}, "replica", consul.Critical},
+		"one nobody can read": {topology.Server{Addr: fake.B, Reach: topology.Partial}, "replica", consul.Warning},
 	} {
 		s := service("main", &tc.i, route)
 		if s.Name != "mysql-main" || len(s.Tags) != 1 || s.Tags[0] != tc.tag || s.Health != tc.health {

@@ -38,7 +38,7 @@ type Registry interface {
 type Store struct {
 	Name     string
 	Agents   []Agent // in the order in which they are tried
-	Services bool    // register the instances as services; each agent is a Registry
+	Services bool    // register the servers as services; each agent is a Registry
 }
 
 // Renderer renders one configuration file from a store.

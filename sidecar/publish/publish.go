@@ -132,7 +132,7 @@ func (p *Publisher) Document(cluster string) (topology.Document, bool) {
 	route.Cluster = cluster
 	c := p.inputOf(cluster)
 	return topology.NewDocument(route, func(a topology.Addr) (string, topology.LagState) {
-		return c.Policy.Server(a).DataCenter, p.of(cluster).lagOf(c.Snapshot.Instance(a), c.Policy.Lag.Max)
+		return c.Policy.Server(a).DataCenter, p.of(cluster).lagOf(c.Snapshot.Server(a), c.Policy.Lag.Max)
 	}), true
 }
 
@@ -153,7 +153,7 @@ func (p *Publisher) shouldWait(ctx context.Context, d topology.Document) bool {
 
 // lagOf classifies the lag of a reader. The class changes less often than the lag itself. That
 // matters because every change is written to the store and can make programs reload.
-func (k *publication) lagOf(i *topology.Instance, limit topology.Duration) topology.LagState {
+func (k *publication) lagOf(i *topology.Server, limit topology.Duration) topology.LagState {
 	if i == nil {
 		return topology.LagUnknown
 	}
@@ -303,7 +303,7 @@ func (p *Publisher) Show(ctx context.Context, d topology.Document) topology.Stor
 	return topology.Stored{Store: p.Store.Name, Error: errors.Join(errs...).Error()}
 }
 
-// keepRegistered registers the instances of a cluster periodically, because their health expires.
+// keepRegistered registers the servers of a cluster periodically, because their health expires.
 func (p *Publisher) keepRegistered(ctx context.Context, cluster string) {
 	tick := time.NewTicker(registerEvery)
 	defer tick.Stop()
@@ -323,7 +323,7 @@ func (p *Publisher) register(ctx context.Context, cluster string) {
 	}
 	c := p.inputOf(cluster)
 	var services []consul.Service
-	for _, i := range c.Snapshot.Instances {
+	for _, i := range c.Snapshot.Servers {
 		services = append(services, service(cluster, &i, c.Snapshot.Route))
 	}
 	for _, n := range p.agentOrder() {
@@ -341,8 +341,8 @@ const (
 	registerEvery = 2 * time.Second
 )
 
-// service describes an instance for the store: `mysql-CLUSTER`, tagged with its role.
-func service(cluster string, i *topology.Instance, route topology.Route) consul.Service {
+// service describes a server for the store: `mysql-CLUSTER`, tagged with its role.
+func service(cluster string, i *topology.Server, route topology.Route) consul.Service {
 	s := consul.Service{Name: "mysql-" + cluster, Addr: i.Addr, Tags: []string{"replica"}, Health: consul.Passing,
 		TTL: serviceTTL}
 	if i.Addr == route.Writer {

@@ -49,9 +49,9 @@ func runPublisher(t *testing.T, agents []*fake.Store,
 		l, agreed := testLedger{fake.NewRaft("n1")}, &async.Signals{}
 		caseOf := func(string) model.Input {
 			cl := l.State().Clusters["main"]
-			instances := topology.Merge(time.Now(), cl.Instances, []string{"n1"}, nil, topology.MergeOptions{})
+			instances := topology.Merge(time.Now(), cl.Servers, []string{"n1"}, nil, topology.MergeOptions{})
 			return model.Input{Policy: policy.Default(), Snapshot: topology.Snapshot{Cluster: "main", Route: cl.Route,
-				Instances: instances}}
+				Servers: instances}}
 		}
 		l.Follow(&cfg)
 		p := New(l, agreed, caseOf, store, slog.New(slog.DiscardHandler))

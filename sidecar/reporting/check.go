@@ -30,7 +30,7 @@ func (r *Receiver) checkReport(h *peer.Report, state *ledger.State) error {
 	dropUnknown(h, state)
 	known := func(a topology.Addr) bool { return r.ClusterOf(a) != "" }
 	h.Views = ownViews(h.Node, h.Views, known)
-	h.Unchanged = slices.DeleteFunc(h.Unchanged, func(a peer.UnchangedView) bool { return !known(a.Instance) })
+	h.Unchanged = slices.DeleteFunc(h.Unchanged, func(a peer.UnchangedView) bool { return !known(a.Server) })
 	h.Files = slices.Clone(h.Files)
 	for i := range h.Files {
 		h.Files[i].Node = h.Node
@@ -113,17 +113,17 @@ func ownProxy(node string, p topology.Proxy) topology.Proxy {
 }
 
 // CheckReply checks the answer of a node to a request. It keeps only views of the requested
-// instances, and sets the node as their observer.
+// servers, and sets the node as their observer.
 func CheckReply(node string, asked []topology.Addr, reply peer.ProbeReply) peer.ProbeReply {
 	wanted := func(a topology.Addr) bool { return slices.Contains(asked, a) }
 	return peer.ProbeReply{Node: node, Views: ownViews(node, reply.Views, wanted)}
 }
 
-// ownViews returns the views of instances that `of` accepts, with the node as their observer.
+// ownViews returns the views of servers that `of` accepts, with the node as their observer.
 func ownViews(node string, views []peer.AgedView, of func(topology.Addr) bool) []peer.AgedView {
 	own := make([]peer.AgedView, 0, len(views))
 	for _, v := range views {
-		if of(v.Instance) {
+		if of(v.Server) {
 			v.Observer = node
 			own = append(own, v)
 		}

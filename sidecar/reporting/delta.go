@@ -23,7 +23,7 @@ const maxFullViews = 500
 
 // viewDelta records what the leader already has of this node, so that a report contains only the
 // changes. It contains a full view if a value changed that affects decisions, and after
-// FullViewInterval. Otherwise it only confirms that the instance was read again. If a report is
+// FullViewInterval. Otherwise it only confirms that the server was read again. If a report is
 // not acknowledged, the leader may lack its views, and they are sent again.
 type viewDelta struct {
 	leader   string
@@ -74,27 +74,27 @@ func (t *viewDelta) compose(h *peer.Report, leader string, seen []monitor.Readin
 
 // add adds one view to a report: in full, as a confirmation, or not at all.
 func (t *viewDelta) add(h *peer.Report, r *monitor.Reading, now time.Time) {
-	held := t.views[r.Instance]
+	held := t.views[r.Server]
 	isHeldCurrent := held != nil && (now.Before(held.until) || !r.StateAt.After(held.view.StateAt))
 	switch {
 	case held != nil && !held.at.Before(r.At): // no new reading
 	case isHeldCurrent && !r.Urgent && !viewChanged(held.view, r.View):
 		t.confirmed = append(t.confirmed, r.View)
-		h.Unchanged = append(h.Unchanged, peer.UnchangedView{Instance: r.Instance, Age: max(0, now.Sub(r.At))})
+		h.Unchanged = append(h.Unchanged, peer.UnchangedView{Server: r.Server, Age: max(0, now.Sub(r.At))})
 	case h.ProbeGroup != "" && len(t.full) == maxFullViews:
 		t.hasMore = true
 	default:
-		delete(t.views, r.Instance) // until the leader acknowledges the new one
+		delete(t.views, r.Server) // until the leader acknowledges the new one
 		t.full = append(t.full, r.View)
 		h.Views = append(h.Views, peer.Age(r.View, now))
 	}
 }
 
-// forget removes the views of instances that this sidecar no longer probes.
+// forget removes the views of servers that this sidecar no longer probes.
 func (t *viewDelta) forget(seen []monitor.Reading) {
 	watched := map[topology.Addr]bool{}
 	for i := range seen {
-		watched[seen[i].Instance] = true
+		watched[seen[i].Server] = true
 	}
 	maps.DeleteFunc(t.views, func(a topology.Addr, _ *heldView) bool { return !watched[a] })
 }
@@ -117,10 +117,10 @@ func (t *viewDelta) acknowledged(h *peer.Report, ackedSeq uint64, now time.Time)
 	for _, v := range t.full {
 		// A random time, so that not all full views are sent in the same report.
 		until := now.Add(FullViewInterval - jitter(FullViewInterval/2))
-		t.views[v.Instance] = &heldView{view: v, at: v.At, until: until}
+		t.views[v.Server] = &heldView{view: v, at: v.At, until: until}
 	}
 	for _, v := range t.confirmed {
-		t.views[v.Instance].at = v.At
+		t.views[v.Server].at = v.At
 	}
 	return t.hasMore
 }

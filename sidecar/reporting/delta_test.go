@@ -18,7 +18,7 @@ import (
 )
 
 // ignoredFields are the fields that viewChanged ignores, each with the reason why an old value
-// affects no decision. (Before the leader acts, the sidecars read all instances again.)
+// affects no decision. (Before the leader acts, the sidecars read all servers again.)
 var ignoredFields = map[string]string{
 	"View.RoundTrip":            "changes with every probe, and only scales time limits",
 	"State.Siblings":            "only the assessment sets it",
@@ -49,7 +49,7 @@ var ignoredFields = map[string]string{
 	"View.StateAt":              "belongs to the last full view",
 	"View.Took":                 "is only displayed",
 	"View.Observer":             "does not change",
-	"View.Instance":             "does not change",
+	"View.Server":               "does not change",
 	"View.State":                "is compared field by field",
 	"State.Sources":             "are compared field by field",
 	"State.SemiSync":            "is compared field by field",
@@ -180,7 +180,7 @@ func TestTheLeaderHasWhatItConfirms(t *testing.T) {
 }
 
 func (k *exchange) step() {
-	addr := rapid.SampledFrom(fake.Addrs(2)).Draw(k.T, "instance")
+	addr := rapid.SampledFrom(fake.Addrs(2)).Draw(k.T, "server")
 	switch rapid.IntRange(0, 14).Draw(k.T, "what") {
 	case 0, 1, 2: // a new reading
 		v := fake.HealthyView("n1", addr, "a:3306", k.now)
@@ -188,7 +188,7 @@ func (k *exchange) step() {
 			v.Reach, v.Failures = topology.Refused, 1
 		}
 		k.views[addr] = v
-	case 3: // the instance is no longer probed
+	case 3: // the server is no longer probed
 		delete(k.views, addr)
 	case 4: // the proxy gets a new route
 		k.proxies["main"] = topology.Proxy{Epoch: k.proxies["main"].Epoch + 1}
@@ -220,7 +220,7 @@ func (k *exchange) beat(requestLost, answerLost bool) {
 	for _, v := range k.views {
 		seen = append(seen, monitor.Reading{View: v, Urgent: rapid.IntRange(0, 9).Draw(k.T, "close") == 0})
 	}
-	slices.SortFunc(seen, func(a, b monitor.Reading) int { return compareAddrs(a.Instance, b.Instance) })
+	slices.SortFunc(seen, func(a, b monitor.Reading) int { return compareAddrs(a.Server, b.Server) })
 	k.delta.compose(&h, k.leader, seen, k.now)
 	e := k.leaders[k.leader]
 	if e == nil {
@@ -323,8 +323,8 @@ func TestThousandsOfViewsNeedSeveralHeartbeats(t *testing.T) {
 		delta.compose(&h, "n2", seen, now)
 		e.Add(h, now)
 		again = delta.acknowledged(&h, e.completeSeq("n1"), now)
-		if held := e.Nodes["n1"].Views[last.Instance]; held.Reach != topology.Refused {
-			t.Errorf("after report %d the leader does not know that an instance refuses connections", heartbeats)
+		if held := e.Nodes["n1"].Views[last.Server]; held.Reach != topology.Refused {
+			t.Errorf("after report %d the leader does not know that a server refuses connections", heartbeats)
 		}
 	}
 	if n := len(e.Nodes["n1"].Views); heartbeats != 3 || n != len(seen) {

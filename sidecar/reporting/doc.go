@@ -5,5 +5,5 @@
 // Views contain ages instead of times, because the clocks of two hosts can differ. In a large
 // fleet, a report contains a full view only after a change that affects decisions, and every 10
 // to 20 seconds (delta.go). It only confirms the other views. Before the leader acts, the sidecars
-// read all instances with confirmed views again. So no decision uses an old GTID set.
+// read all servers with confirmed views again. So no decision uses an old GTID set.
 package reporting

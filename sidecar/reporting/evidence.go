@@ -23,7 +23,7 @@ const maxViewAge = 30 * time.Second
 type Evidence struct {
 	lease   config.Lease
 	Changed async.Signals
-	// ClusterOf returns the cluster of an instance, "" if it is unknown.
+	// ClusterOf returns the cluster of a server, "" if it is unknown.
 	ClusterOf func(topology.Addr) string
 
 	termBegan time.Time
@@ -57,7 +57,7 @@ type report struct {
 	logIns             *topology.LoginFailures
 	notices            []string
 	ledgerVersion      int               // the newest that it can read
-	shares             string            // the group of sidecars with which it shares the instances; "": it probes all
+	shares             string            // the group of sidecars with which it shares the servers; "": it probes all
 	Acked              map[string]uint64 // the newest acknowledged epoch of each cluster
 	withoutLeader      time.Duration     // according to its first report of this term
 	cleanedAt          time.Time         // when removeOldViews last ran
@@ -71,7 +71,7 @@ type report struct {
 	// for routes broke after the last report.
 	prepared map[string]string
 	silentAt time.Duration
-	// pendingRequests are the instances that the leader requested and the sidecar has not reported
+	// pendingRequests are the servers that the leader requested and the sidecar has not reported
 	// yet, with the time of the request.
 	pendingRequests map[topology.Addr]time.Time
 }
@@ -137,15 +137,15 @@ func (e *Evidence) Views(cluster string, reply peer.ProbeReply, now time.Time) {
 	r := e.report(reply.Node)
 	for _, aged := range reply.Views {
 		v := aged.OnClock(now)
-		if old, had := r.answers[v.Instance]; !had || !old.At.After(v.At) {
-			r.answers[v.Instance] = v
+		if old, had := r.answers[v.Server]; !had || !old.At.After(v.At) {
+			r.answers[v.Server] = v
 		}
 	}
 	e.mu.Unlock()
 	e.Changed.Notify(cluster)
 }
 
-// NoteRequest records that the leader requests instances from a node.
+// NoteRequest records that the leader requests servers from a node.
 func (e *Evidence) NoteRequest(node string, addrs []topology.Addr, now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -155,7 +155,7 @@ func (e *Evidence) NoteRequest(node string, addrs []topology.Addr, now time.Time
 	}
 }
 
-// AwaitsReply says whether the leader requested an instance from a node after the time `then` and
+// AwaitsReply says whether the leader requested a server from a node after the time `then` and
 // got no answer yet.
 func (e *Evidence) AwaitsReply(node string, a topology.Addr, then time.Time) bool {
 	e.mu.Lock()
@@ -180,7 +180,7 @@ func (e *Evidence) Answered(node string, addrs []topology.Addr, then time.Time) 
 	}
 }
 
-// unanswered returns the instances that the leader requested recently without an answer. The reply
+// unanswered returns the servers that the leader requested recently without an answer. The reply
 // to the report repeats these requests once.
 func (e *Evidence) unanswered(node string, now time.Time) (list []topology.Addr) {
 	e.mu.Lock()
@@ -206,7 +206,7 @@ func (e *Evidence) report(node string) *report {
 	return r
 }
 
-// All returns all views of the instances that nodes other than `self` reported.
+// All returns all views of the servers that nodes other than `self` reported.
 func (e *Evidence) All(self string, addrs []topology.Addr) []topology.View {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -361,7 +361,7 @@ func (e *Evidence) Files(now time.Time) []topology.File {
 	return list
 }
 
-// probeGroupMembers returns the nodes that share the instances in the given group. It omits nodes
+// probeGroupMembers returns the nodes that share the servers in the given group. It omits nodes
 // without a report for `maxSilence`. At the start of a term, it includes the nodes that have not
 // reported yet.
 func (e *Evidence) probeGroupMembers(group string, nodes []string, now time.Time, maxSilence time.Duration) []string {
@@ -382,7 +382,7 @@ func (e *Evidence) probeGroupMembers(group string, nodes []string, now time.Time
 	return list
 }
 
-// SharingNodes returns the nodes that probe only a share of the instances, and whose last report
+// SharingNodes returns the nodes that probe only a share of the servers, and whose last report
 // is not older than detection.max_age.
 func (e *Evidence) SharingNodes(now time.Time, fresh time.Duration) []string {
 	e.mu.Lock()
@@ -396,7 +396,7 @@ func (e *Evidence) SharingNodes(now time.Time, fresh time.Duration) []string {
 	return list
 }
 
-// AnyShares says whether any node probes only a share of the instances, according to its last
+// AnyShares says whether any node probes only a share of the servers, according to its last
 // report.
 func (e *Evidence) AnyShares() bool {
 	e.mu.Lock()
@@ -424,7 +424,7 @@ type NodeState struct {
 	Trouble       []string
 	Notices       []string                // requests to an operator
 	LoginFailures *topology.LoginFailures // refused logins; nil: unknown
-	Shares        bool                    // it probes only a share of the instances
+	Shares        bool                    // it probes only a share of the servers
 	Proxies       map[string]topology.Proxy
 }
 

@@ -34,7 +34,7 @@ func TestALeaderWithAWrongClockUsesTheTimeOfTheOthers(t *testing.T) {
 			if got := e.ClockError(now); got.Round(time.Minute) != tc.want {
 				t.Errorf("the error of the clock is %s, want %s", got, tc.want)
 			}
-			list := e.Downtimes([]model.Downtime{{Instance: fake.A, Until: now}}, now)
+			list := e.Downtimes([]model.Downtime{{Server: fake.A, Until: now}}, now)
 			if got := list[0].Until.Sub(now).Round(time.Minute); got != tc.want {
 				t.Errorf("a downtime ends %s later, want %s", got, tc.want)
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// CountAnswered counts the views of nodes other than `self` in which an instance answered. It
+// CountAnswered counts the views of nodes other than `self` in which a server answered. It
 // ignores views older than detection.max_age.
 func (e *Evidence) CountAnswered(self string, addrs []topology.Addr, now time.Time, fresh time.Duration) (n int) {
 	e.mu.Lock()

@@ -73,11 +73,11 @@ func (e *Evidence) replace(r *report, h peer.Report, now time.Time) []string {
 // changedClusters returns the clusters in which a full view differs from the previous one.
 func (e *Evidence) changedClusters(r *report, views []peer.AgedView, now time.Time) (clusters []string) {
 	for _, aged := range views {
-		old, had := r.Views[aged.Instance]
+		old, had := r.Views[aged.Server]
 		if v := aged.OnClock(now); had && (v.RepeatsRefusal(old) || !viewChanged(old, v)) {
 			continue
 		}
-		if cluster := e.ClusterOf(aged.Instance); cluster != "" {
+		if cluster := e.ClusterOf(aged.Server); cluster != "" {
 			clusters = append(clusters, cluster)
 		}
 	}
@@ -96,14 +96,14 @@ func (e *Evidence) update(r *report, h peer.Report, now time.Time) []string {
 	}
 	r.completeSeq = h.Seq
 	for _, again := range h.Unchanged {
-		v, ok := r.Views[again.Instance]
+		v, ok := r.Views[again.Server]
 		if !ok {
 			r.completeSeq = 0
 			continue
 		}
 		if at := now.Add(-again.Age); at.After(v.At) {
 			v.At = at
-			r.Views[v.Instance] = r.withNewerReading(v) // again.Instance would keep the whole message in memory
+			r.Views[v.Server] = r.withNewerReading(v) // again.Server would keep the whole message in memory
 		}
 	}
 	r.recordWriteChanges(h.Proxies, now)
@@ -147,9 +147,9 @@ func (e *Evidence) completeSeq(node string) uint64 {
 func (r *report) storeViews(views []peer.AgedView, now time.Time) {
 	for _, aged := range views {
 		v := aged.OnClock(now)
-		r.Views[v.Instance] = v
-		if answer, ok := r.answers[v.Instance]; ok && !answer.At.After(v.At) {
-			delete(r.answers, v.Instance)
+		r.Views[v.Server] = v
+		if answer, ok := r.answers[v.Server]; ok && !answer.At.After(v.At) {
+			delete(r.answers, v.Server)
 		}
 	}
 }
@@ -158,11 +158,11 @@ func (r *report) storeViews(views []peer.AgedView, now time.Time) {
 // view, the view gets the newer reading from that answer. It ignores an answer that differs from
 // the confirmed view.
 func (r *report) withNewerReading(v topology.View) topology.View {
-	answer, ok := r.answers[v.Instance]
+	answer, ok := r.answers[v.Server]
 	if !ok || answer.At.After(v.At) {
 		return v
 	}
-	delete(r.answers, v.Instance)
+	delete(r.answers, v.Server)
 	if answer.StateAt.After(v.StateAt) && !viewChanged(v, answer) {
 		v.State, v.StateAt = answer.State, answer.StateAt
 	}

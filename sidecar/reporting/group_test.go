@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/sidecar/monitor"
 )
 
-// A node shares instances only with nodes that report and have the same configuration. A new leader
+// A node shares servers only with nodes that report and have the same configuration. A new leader
 // does not know yet which nodes are silent.
 func TestAProbeGroupContainsReportingNodesWithTheSameConfiguration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 const deciders = "replication/* explain/* routing guard group standby kind operation"
 
 // rawSelectors give access to readings, or to what the assessment has already taken into account.
-var rawSelectors = regexp.MustCompile(`^(topology\.(State|Instance|Source|SemiSync)|Policy\.GTID|` +
-	`Snapshot\.(Instances|Instance|State|SourceOf|ChannelTo|ReplicatesFrom)|\w*\.Flavor)$`)
+var rawSelectors = regexp.MustCompile(`^(topology\.(State|Server|Source|SemiSync)|Policy\.GTID|` +
+	`Snapshot\.(Servers|Server|State|SourceOf|ChannelTo|ReplicatesFrom)|\w*\.Flavor)$`)
 
 // rawUses lists the places where a file bypasses the assessment.
 func rawUses(name, text string) (list []string) {
@@ -61,7 +61,7 @@ func TestDecisionsUseOnlyTheAssessment(t *testing.T) {
 }
 
 func TestUsesOfReadingsAreFound(t *testing.T) {
-	for _, code := range []string{`c.Snapshot.Instance(a)`, `c.Snapshot.Instances`, `s.Product == "mysql"`, `f(a).Flavor`,
+	for _, code := range []string{`c.Snapshot.Server(a)`, `c.Snapshot.Servers`, `s.Product == "mysql"`, `f(a).Flavor`,
 		`new(topology.State)`, `c.Policy.GTID`} {
 		if len(rawUses("x.go", "package x\nvar _ = "+code)) == 0 {
 			t.Errorf("%s is allowed", code)

@@ -109,7 +109,7 @@ func (x serverSize) checkStatus(ctx context.Context, s *stage) error {
 			continue
 		}
 		isTrue := c.Writes.Possible.IsNormal() && string(c.Primary) == s.f.DB.Primary().Addr
-		for _, i := range c.Instances {
+		for _, i := range c.Servers {
 			isTrue = isTrue && i.Reach == "up"
 		}
 		if s.Count(x.name+": statuses checked", 1); !isTrue {

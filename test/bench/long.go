@@ -58,7 +58,7 @@ func (r *Run) addScale(report *scale.Report, isFirst bool) {
 		return
 	}
 	r.Proxies = report.Proxies
-	r.Note("%d instances in %d clusters, %d sidecars", report.Instances, report.Clusters, report.Sidecars)
+	r.Note("%d servers in %d clusters, %d sidecars", report.Servers, report.Clusters, report.Sidecars)
 	for _, name := range slices.Sorted(maps.Keys(report.Limits)) {
 		r.SetLimit(name, 0, report.Limits[name])
 	}

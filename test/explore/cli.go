@@ -27,8 +27,8 @@ type status struct {
 	}
 	Next model.NextStep
 
-	Instances []instance
-	Blockers  []any `json:"failover_blockers"`
+	Servers  []instance
+	Blockers []any `json:"failover_blockers"`
 	// Readiness is nil in a version without preflights.
 	Readiness *struct {
 		Level       string
@@ -48,9 +48,9 @@ type instance struct {
 }
 
 type finding struct {
-	Code, Situation, Instance, Message string
-	Actions                            []advice.Action
-	server                             int // the number of Instance; -1: none
+	Code, Situation, Server, Message string
+	Actions                          []advice.Action
+	server                           int // the number of Server; -1: none
 }
 
 // summary returns the status in one line.
@@ -64,7 +64,7 @@ func (s status) summary() string {
 	}
 	var codes []string
 	for _, f := range s.Findings {
-		codes = append(codes, strings.TrimSpace(f.Code+" "+f.Instance))
+		codes = append(codes, strings.TrimSpace(f.Code+" "+f.Server))
 	}
 	if len(codes) > 0 {
 		text += ". Findings: " + strings.Join(codes, ", ")
@@ -190,16 +190,16 @@ func (r *run) sample(ctx context.Context) status {
 	}
 	readers := map[int]bool{}
 	s.primary = r.numberOf(s.Primary)
-	for n, instance := range s.Instances {
-		s.Instances[n].server = r.numberOf(instance.Addr)
+	for n, instance := range s.Servers {
+		s.Servers[n].server = r.numberOf(instance.Addr)
 		if c := r.serverAt(instance.Addr); c != nil && s.leader != "" {
 			readers[c.index] = instance.Reads
 		}
 	}
 	reported := map[int]bool{}
 	for n, f := range s.Findings {
-		s.Findings[n].server = r.numberOf(f.Instance)
-		if c := r.serverAt(f.Instance); c != nil {
+		s.Findings[n].server = r.numberOf(f.Server)
+		if c := r.serverAt(f.Server); c != nil {
 			reported[c.index] = true
 		}
 	}

@@ -186,7 +186,7 @@ func (r *run) compareData(ctx context.Context, primary *component) (list []Viola
 	s := r.sample(ctx)
 	var plan dryRun
 	_, _ = r.ask(ctx, &plan, "switchover", "main", "--dry-run") // without an answer, nobody can be promoted
-	for _, instance := range s.Instances {
+	for _, instance := range s.Servers {
 		c := r.serverAt(instance.Addr)
 		isCandidate := slices.Contains(plan.Decision.Candidates, candidate{instance.Addr, true})
 		if c == nil || c == primary || (!instance.Reads && !isCandidate) {

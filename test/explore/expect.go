@@ -99,14 +99,14 @@ func expectReplica(ctx context.Context, r *run, c call) (undo, error) {
 	return r.eventually(ctx, c.Name+" to replicate", func(s status) bool {
 		replica, err := c.db.Replica(ctx)
 		return err == nil && replica != nil && replica.IO == "Yes" && replica.SQL == "Yes" && s.leader != "" &&
-			!slices.ContainsFunc(s.Findings, func(f finding) bool { return r.serverAt(f.Instance) == c.component })
+			!slices.ContainsFunc(s.Findings, func(f finding) bool { return r.serverAt(f.Server) == c.component })
 	})
 }
 
 func expectFinding(ctx context.Context, r *run, c call) (undo, error) {
 	return r.eventually(ctx, "the finding "+c.text, func(s status) bool {
 		return slices.ContainsFunc(s.Findings, func(f finding) bool {
-			return (f.Code == c.text || f.Situation == c.text) && r.serverAt(f.Instance) == c.component
+			return (f.Code == c.text || f.Situation == c.text) && r.serverAt(f.Server) == c.component
 		})
 	})
 }

@@ -124,7 +124,7 @@ func (h *history) wasPrimary(server int, from, to time.Time) bool {
 func (h *history) healthyReplicas(at time.Time, faulty map[int]bool) (n int) {
 	for _, s := range slices.Backward(h.samples) {
 		if s.at.Before(at) && s.leader != "" {
-			for _, i := range s.Instances {
+			for _, i := range s.Servers {
 				if i.IO == "yes" && !faulty[i.server] && i.server != s.primary {
 					n++
 				}

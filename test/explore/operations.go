@@ -105,7 +105,7 @@ func (r *run) finishOperation(ctx context.Context) error {
 	r.remora(ctx, "operation", "cancel", op.ID)
 	r.remora(ctx, "operation", "cancel", op.ID) // without waiting for the server
 	if t := op.Current(); t != nil && !op.IsRejoin() {
-		r.remora(ctx, "server", "undrain", "main", string(t.Instance), "--no-wait")
+		r.remora(ctx, "server", "undrain", "main", string(t.Server), "--no-wait")
 	}
 	return nil
 }

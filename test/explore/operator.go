@@ -249,7 +249,7 @@ func (r *run) follow(ctx context.Context, a advice.Action) error {
 		advice.ChoosePrimary: r.openLastPrimary,
 		advice.ExcludeServer: r.exclude, advice.AttachByHand: r.attachByHand, advice.RestartFleet: r.restartFleet,
 		advice.PromoteByHand: func(ctx context.Context, a advice.Action) error {
-			return r.failOverByHand(ctx, r.serverAt(string(a.Instance())))
+			return r.failOverByHand(ctx, r.serverAt(string(a.Server())))
 		},
 		advice.RecoverFleet: func(ctx context.Context, a advice.Action) error {
 			r.recoverFleet(ctx, r.sidecars[r.nodeNamed(a.Nodes[0])])
@@ -268,7 +268,7 @@ func (r *run) follow(ctx context.Context, a advice.Action) error {
 	if how != nil {
 		return how(ctx, a)
 	}
-	for _, i := range a.Instances {
+	for _, i := range a.Servers {
 		r.noteOperator(r.serverAt(string(i)))
 	}
 	for line := range strings.SplitSeq(a.Command, " && ") {
@@ -282,7 +282,7 @@ func (r *run) follow(ctx context.Context, a advice.Action) error {
 }
 
 func (r *run) runStatement(ctx context.Context, a advice.Action) error {
-	for _, i := range a.Instances {
+	for _, i := range a.Servers {
 		c := r.serverAt(string(i))
 		switch {
 		case a.Statement == "":
@@ -346,7 +346,7 @@ func (r *run) repairAccount(ctx context.Context, _ advice.Action) error {
 }
 
 func (r *run) enableBinlog(ctx context.Context, a advice.Action) error {
-	return r.perform(ctx, Step{Action: "restart-with", Text: "--log-bin=binlog"}, r.serverAt(string(a.Instance())))
+	return r.perform(ctx, Step{Action: "restart-with", Text: "--log-bin=binlog"}, r.serverAt(string(a.Server())))
 }
 
 // noteOperator records that the operator changes a server, so that nobody blames Remora for that.
@@ -404,7 +404,7 @@ func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 	done := map[*component]bool{r.primary(): true, nil: true}
 	for _, f := range s.Findings {
 		for _, a := range xslices.Filter(f.Actions, isRejoin) {
-			if c := r.serverAt(string(a.Instance())); !done[c] && !r.has(c, unusable) {
+			if c := r.serverAt(string(a.Server())); !done[c] && !r.has(c, unusable) {
 				done[c], didRun = r.follow(ctx, a) == nil, true
 			}
 		}
@@ -416,7 +416,7 @@ func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 // cannot.
 func (r *run) advisesRejoin(s status, c *component) bool {
 	return slices.ContainsFunc(s.Findings, func(f finding) bool {
-		return r.serverAt(f.Instance) == c && (slices.ContainsFunc(f.Actions, isRejoin) ||
+		return r.serverAt(f.Server) == c && (slices.ContainsFunc(f.Actions, isRejoin) ||
 			slices.Contains([]string{"ReplicaIncomplete", "SourceHasPurged", "OldPrimaryDiverged",
 				"ErrantGTIDStructureWarning"}, f.Code))
 	})

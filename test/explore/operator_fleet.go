@@ -16,7 +16,7 @@ import (
 // startUnknownPrimary starts a server if the fleet has no primary, because it then does not fail
 // over. Otherwise a server that has failed stays down.
 func (r *run) startUnknownPrimary(ctx context.Context, a advice.Action) error {
-	c := r.serverAt(string(a.Instance()))
+	c := r.serverAt(string(a.Server()))
 	if h := r.history(); c == nil || h.samples[len(h.samples)-1].Primary != "" {
 		return errCannot
 	}
@@ -25,11 +25,11 @@ func (r *run) startUnknownPrimary(ctx context.Context, a advice.Action) error {
 }
 
 func (r *run) exclude(ctx context.Context, a advice.Action) error {
-	return r.setExcluded(ctx, append(r.excluded, string(a.Instance())))
+	return r.setExcluded(ctx, append(r.excluded, string(a.Server())))
 }
 
 func (r *run) attachByHand(ctx context.Context, a advice.Action) error {
-	replica, source := r.serverAt(string(a.Instance())), r.serverAt(string(a.Source))
+	replica, source := r.serverAt(string(a.Server())), r.serverAt(string(a.Source))
 	if r.attach(ctx, replica, source) ||
 		(replica != nil && execute(ctx, replica, "STOP REPLICA", "RESET REPLICA ALL") == nil &&
 			r.attach(ctx, replica, source)) {
@@ -50,7 +50,7 @@ func (r *run) restartFleet(ctx context.Context, _ advice.Action) error {
 func (r *run) openLastPrimary(ctx context.Context, a advice.Action) error {
 	var last *component
 	var best []string
-	for _, name := range a.Instances {
+	for _, name := range a.Servers {
 		c := r.serverAt(string(name))
 		if c == nil || r.has(c, unusable) {
 			return fmt.Errorf("%s cannot be reached", name)

@@ -145,7 +145,7 @@ func (r *run) setUp(ctx context.Context, l *lab.Lab, env Environment, rn Runner,
 	}
 	err = lab.Eventually(bounded, "Remora to open the cluster", 200*time.Millisecond, func() (bool, string) {
 		s := r.sample(bounded)
-		return s.Writes.Possible == "yes" && len(s.Instances) >= len(r.servers), s.summary()
+		return s.Writes.Possible == "yes" && len(s.Servers) >= len(r.servers), s.summary()
 	})
 	if err != nil {
 		return err

@@ -372,7 +372,7 @@ lease: {file: %q, %s}
 secret: {file: %q}
 mysql: {user: remora, password: {file: %q}, replication_user: repl, replication_password: {file: %q}, %s}
 proxysql: {admin: %q, user: admin, password: {file: %q}, drain_time: 100ms, %s}
-commands: {clone: "%s clone {donor} {instance}", restart: "%s restart {instance}"}
+commands: {clone: "%s clone {donor} {server}", restart: "%s restart {server}"}
 clusters:
   main:
     seeds: [%s]

@@ -18,18 +18,18 @@ type Peer struct {
 	GrantsLease       bool
 	Index             func() uint64
 	Heartbeats        []peer.Report
-	ProbeGroupMembers []string // the sidecars that share the instances
+	ProbeGroupMembers []string // the sidecars that share the servers
 	ask               []topology.Addr
 }
 
-// SetProbeGroupMembers sets the sidecars that share the instances.
+// SetProbeGroupMembers sets the sidecars that share the servers.
 func (p *Peer) SetProbeGroupMembers(members ...string) {
 	p.Mu.Lock()
 	defer p.Mu.Unlock()
 	p.ProbeGroupMembers = members
 }
 
-// RequestProbes sets the instances that the leader requests.
+// RequestProbes sets the servers that the leader requests.
 func (p *Peer) RequestProbes(addrs ...topology.Addr) {
 	p.Mu.Lock()
 	defer p.Mu.Unlock()

@@ -158,7 +158,7 @@ func (p *FrozenProxy) Fence(ctx context.Context, cluster string, hg proxysql.Hos
 
 const C = topology.Addr("c:3306")
 
-// Addrs returns the addresses of n instances.
+// Addrs returns the addresses of n servers.
 func Addrs(n int) []topology.Addr {
 	addrs := make([]topology.Addr, n)
 	for i := range addrs {

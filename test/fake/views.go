@@ -10,7 +10,7 @@ import (
 // serverStart is when all servers of the fleet started.
 var serverStart = time.Date(1999, 12, 31, 23, 0, 0, 0, time.UTC)
 
-// HealthyView returns a node's view of a healthy instance.
+// HealthyView returns a node's view of a healthy server.
 func HealthyView(node string, a, primary topology.Addr, now time.Time) topology.View {
 	zero := topology.Duration(0)
 	st := &topology.State{
@@ -26,5 +26,5 @@ func HealthyView(node string, a, primary topology.Addr, now time.Time) topology.
 			Received:        st.Executed,
 			HeartbeatPeriod: topology.Duration(500 * time.Millisecond), Lag: &zero, Silence: &zero}}
 	}
-	return topology.View{Observer: node, Instance: a, At: now, Reach: topology.Answered, State: st, StateAt: now}
+	return topology.View{Observer: node, Server: a, At: now, Reach: topology.Answered, State: st, StateAt: now}
 }

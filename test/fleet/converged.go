@@ -53,8 +53,8 @@ func (f *Fleet) unwell(s api.Status) string {
 	if state := f.unwellServer(c); state != "" {
 		return state
 	}
-	if len(c.Instances) < len(f.DB.Servers) {
-		return fmt.Sprintf("%d of %d servers are known", len(c.Instances), len(f.DB.Servers))
+	if len(c.Servers) < len(f.DB.Servers) {
+		return fmt.Sprintf("%d of %d servers are known", len(c.Servers), len(f.DB.Servers))
 	}
 	for _, n := range s.Nodes {
 		i := slices.IndexFunc(f.Sidecars, func(p *lab.Process) bool { return p.Name == n.Name })
@@ -76,7 +76,7 @@ func (f *Fleet) unwell(s api.Status) string {
 
 // unwellServer is unwell for the database servers that run.
 func (f *Fleet) unwellServer(c api.ClusterStatus) string {
-	for _, inst := range c.Instances {
+	for _, inst := range c.Servers {
 		srv := f.DB.ByAddr(string(inst.Addr))
 		if srv == nil || !srv.Running() || srv.Frozen() {
 			continue

@@ -74,8 +74,8 @@ func TestFiveServers(t *testing.T) {
 			if err != nil {
 				return false, err.Error()
 			}
-			for _, i := range c.Instances {
-				if string(i.Addr) != old.Addr && i.Addr != c.Primary && !leadsTo(c.Instances, i.Addr, c.Primary) {
+			for _, i := range c.Servers {
+				if string(i.Addr) != old.Addr && i.Addr != c.Primary && !leadsTo(c.Servers, i.Addr, c.Primary) {
 					return false, fmt.Sprintf("%s replicates from %q", i.Addr, i.Source)
 				}
 			}
@@ -126,10 +126,10 @@ func writeUnsent(t *testing.T, ctx context.Context, f *fleet.Fleet, p *lab.Serve
 	return id
 }
 
-// leadsTo says whether an instance replicates from the primary, by itself or through others.
-func leadsTo(list []api.InstanceStatus, a, primary topology.Addr) bool {
+// leadsTo says whether a server replicates from the primary, by itself or through others.
+func leadsTo(list []api.ServerStatus, a, primary topology.Addr) bool {
 	for range list {
-		i := slices.IndexFunc(list, func(i api.InstanceStatus) bool { return i.Addr == a })
+		i := slices.IndexFunc(list, func(i api.ServerStatus) bool { return i.Addr == a })
 		if i < 0 {
 			return false
 		}

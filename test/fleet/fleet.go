@@ -247,7 +247,7 @@ func (f *Fleet) observed(ctx context.Context) error {
 			return false, err.Error()
 		}
 		c := cluster(s)
-		return c.Observed && c.Primary != "" && c.Writes.Possible == "yes" && len(c.Instances) == len(f.DB.Servers),
+		return c.Observed && c.Primary != "" && c.Writes.Possible == "yes" && len(c.Servers) == len(f.DB.Servers),
 			fmt.Sprintf("%s; %s", c.Message, c.Writes)
 	})
 }

@@ -35,7 +35,7 @@ func startGroup(t *testing.T, o fleet.Options) *group {
 		return errors.Join(s.Stop(ctx), s.Start(ctx))
 	})
 	must(t, err)
-	o.Topology.Group, o.Commands = g.kind, map[string]string{"restart": service + " {instance}"}
+	o.Topology.Group, o.Commands = g.kind, map[string]string{"restart": service + " {server}"}
 	g.Fleet, err = fleet.Start(ctx, l, o)
 	must(t, err)
 	return g
@@ -230,7 +230,7 @@ func TestAGroupConfirmsRoutes(t *testing.T) {
 	}
 	var statement string
 	g.await("the loss of the majority", func(c *api.ClusterStatus) bool {
-		if n := len(c.Writes.Actions); n > 1 && string(c.Writes.Actions[n-1].Instance()) == survivor.Addr {
+		if n := len(c.Writes.Actions); n > 1 && string(c.Writes.Actions[n-1].Server()) == survivor.Addr {
 			statement = c.Writes.Actions[n-1].Statement
 		}
 		return statement != ""

@@ -82,7 +82,7 @@ func ledState(t *testing.T, ctx context.Context, f *fleet.Fleet) (c api.ClusterS
 	return c
 }
 
-// found waits until a finding is in the status. If the instance is not empty, the finding must be
+// found waits until a finding is in the status. If the server is not empty, the finding must be
 // about it.
 func found(t *testing.T, ctx context.Context, f *fleet.Fleet, code model.Code,
 	instance string) (finding model.Finding) {
@@ -93,7 +93,7 @@ func found(t *testing.T, ctx context.Context, f *fleet.Fleet, code model.Code,
 			return false, err.Error()
 		}
 		i := slices.IndexFunc(c.Findings, func(f model.Finding) bool {
-			return (f.Code == code || f.Situation == code) && (instance == "" || string(f.Instance) == instance)
+			return (f.Code == code || f.Situation == code) && (instance == "" || string(f.Server) == instance)
 		})
 		if i < 0 {
 			return false, fmt.Sprintf("%s; findings: %v", c.Message, c.Findings)

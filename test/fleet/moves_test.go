@@ -90,7 +90,7 @@ hooks:
 	old.want(t, fmt.Sprintf("tag/%s/%d?tag=role%%3Dbackup", d.Host, d.Port), `"Code":"OK"`)
 	run("server", "promotion", d.Addr, "prefer").want(t, 0)
 	eventually(t, ctx, "the alias", func() (bool, string) {
-		out := run("sql", "--csv", "SELECT alias, promotion FROM instances JOIN tags USING (cluster, instance)")
+		out := run("sql", "--csv", "SELECT alias, promotion FROM servers JOIN tags USING (cluster, server)")
 		return out.stdout == fmt.Sprintf("alias,promotion\ns%d,must_not\n", d.Port), out.stdout + out.stderr
 	})
 	run("events", "--audit").want(t, 0, "Moved "+c.Addr, "orchestrator API")

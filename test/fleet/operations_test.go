@@ -48,8 +48,8 @@ func newWorkshop(t *testing.T, version, upgrade lab.Version) *workshop {
 		return w.serve(ctx, args[0], args[1], newer)
 	})
 	must(t, err)
-	o := fleet.Options{Policy: "anti_flap: 0s", Commands: map[string]string{"patch": w.service + " restart {instance}",
-		"upgrade": w.service + " upgrade {instance}", "fence": "false {donorPort}"},
+	o := fleet.Options{Policy: "anti_flap: 0s", Commands: map[string]string{"patch": w.service + " restart {server}",
+		"upgrade": w.service + " upgrade {server}", "fence": "false {donorPort}"},
 		Topology: lab.Spec{Server: lab.ServerOptions{Flavor: version.Flavor(), Program: program, SemiSync: true,
 			ExtraArgs: []string{"--innodb-fast-shutdown=1"}}}}
 	o.Policy += clonePolicy(t, l, version.Flavor())
@@ -67,7 +67,7 @@ func clonePolicy(t *testing.T, l *lab.Lab, flavor lab.Flavor) string {
 	}
 	script, err := filepath.Abs("../../packaging/tools/clone-mariadb")
 	must(t, err)
-	return fmt.Sprintf("\nclone:\n  command: 'DONOR_SHELL=%[1]s/ssh-{donorPort} TARGET_SHELL=%[1]s/ssh-{instancePort} "+
+	return fmt.Sprintf("\nclone:\n  command: 'DONOR_SHELL=%[1]s/ssh-{donorPort} TARGET_SHELL=%[1]s/ssh-{serverPort} "+
 		"%[2]s'",
 		l.Dir(), script)
 }

@@ -295,7 +295,7 @@ func runClientCommands(t *testing.T, endpoints int) {
 			primary, err := f.Primary(ctx)
 			must(t, err)
 			must(t, primary.Kill())
-			dead = string(found(t, ctx, f, "DeadMaster", primary.Addr).Instance)
+			dead = string(found(t, ctx, f, "DeadMaster", primary.Addr).Server)
 		}
 		command, want, _ := strings.Cut(strings.ReplaceAll(strings.TrimLeft(line, "=!"), "$P", dead), "->")
 		out, result := ours.script(t, command), "works"

@@ -110,13 +110,13 @@ func (f *Fleet) AskSwitchover(ctx context.Context, i int, to string, within time
 
 // Discard reverts the transactions that exist only on a server, and makes it a replica again.
 func (f *Fleet) Discard(ctx context.Context, s *lab.Server) error {
-	return f.rejoin(ctx, model.RejoinRequest{Instance: topology.Addr(s.Addr), Discard: true})
+	return f.rejoin(ctx, model.RejoinRequest{Server: topology.Addr(s.Addr), Discard: true})
 }
 
 // Clone clones a MySQL server from another one and makes it a replica again. The server stops
 // meanwhile, and has to be started.
 func (f *Fleet) Clone(ctx context.Context, s *lab.Server) error {
-	return f.rejoin(ctx, model.RejoinRequest{Instance: topology.Addr(s.Addr), Clone: true})
+	return f.rejoin(ctx, model.RejoinRequest{Server: topology.Addr(s.Addr), Clone: true})
 }
 
 func (f *Fleet) rejoin(ctx context.Context, r model.RejoinRequest) error {
@@ -126,7 +126,7 @@ func (f *Fleet) rejoin(ctx context.Context, r model.RejoinRequest) error {
 	}
 	_, err = f.clients[slices.Index(f.Sidecars, leader)].BeginOperation(ctx, Cluster, api.OperationRequest{ID: rand.Text(), Order: r.Order(), Wait: true})
 	if err != nil {
-		return fmt.Errorf("bring %s back: %w", r.Instance, refusals(err))
+		return fmt.Errorf("bring %s back: %w", r.Server, refusals(err))
 	}
 	return nil
 }
@@ -264,7 +264,7 @@ func (f *Fleet) renewDiverged(ctx context.Context, s *lab.Server) error {
 			}
 			c := cluster(status)
 			diverged = slices.ContainsFunc(c.Findings, func(f model.Finding) bool {
-				return f.Code == "OldPrimaryDiverged" && string(f.Instance) == s.Addr
+				return f.Code == "OldPrimaryDiverged" && string(f.Server) == s.Addr
 			})
 			return diverged || f.unwell(status) == "", c.Message
 		})

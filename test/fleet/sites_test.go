@@ -93,7 +93,7 @@ func (s *sites) pair(active, standby *fleet.Fleet) {
 	out.want(s.t, 0)
 	file := filepath.Join(s.t.TempDir(), "invitation")
 	must(s.t, os.WriteFile(file, []byte(out.stdout), 0o600))
-	s.await(standby, "all servers", func(c *api.ClusterStatus) bool { return len(c.Instances) == len(standby.DB.Servers) })
+	s.await(standby, "all servers", func(c *api.ClusterStatus) bool { return len(c.Servers) == len(standby.DB.Servers) })
 	s.run(active, "site", "join", fleet.Cluster, "other", file, proxiesOf(active)).want(s.t, 3, "has a primary")
 	s.run(standby, "site", "join", fleet.Cluster, "other", file, proxiesOf(standby)).want(s.t, 0, "is now the standby")
 	s.run(standby, "site", "join", fleet.Cluster, "other", file, proxiesOf(standby)).want(s.t, 1, "was used")

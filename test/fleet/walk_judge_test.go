@@ -19,7 +19,7 @@ func (w *walker) done(t *testing.T, ctx context.Context, o *one) {
 	t.Helper()
 	eventually(t, ctx, "the others to be done", func() (bool, string) {
 		s, err := w.Status(ctx)
-		if err != nil || s.Node != s.Leader || len(s.Clusters[0].Instances) == 0 { // which only one in its term lists
+		if err != nil || s.Node != s.Leader || len(s.Clusters[0].Servers) == 0 { // which only one in its term lists
 			return false, fmt.Sprintf("%v; %s takes %s for the leader", err, s.Node, s.Leader)
 		}
 		c := s.Clusters[0]

@@ -266,7 +266,7 @@ func (w *walker) giveUpUnsent(t *testing.T, ctx context.Context, from *lab.Serve
 			return false, err.Error()
 		}
 		diverged = slices.ContainsFunc(c.Findings, func(f model.Finding) bool {
-			return f.Code == "OldPrimaryDiverged" && string(f.Instance) == from.Addr
+			return f.Code == "OldPrimaryDiverged" && string(f.Server) == from.Addr
 		})
 		replica, err := from.Replica(ctx)
 		return diverged || replica != nil, fmt.Sprintf("%s; %v", c.Message, err)

@@ -69,7 +69,7 @@ exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root nsenter --all --target
 			"remora_proxysql": s.proxies[i].AdminAddr}
 	}
 	for _, db := range s.db.Servers {
-		servers[db.Name] = map[string]string{"ansible_connection": "local", "remora_instance": db.Addr,
+		servers[db.Name] = map[string]string{"ansible_connection": "local", "remora_server": db.Addr,
 			"restart_command": fmt.Sprint(service, " ", db.Addr)}
 	}
 	content, err := os.ReadFile(deb)

@@ -22,23 +22,23 @@ func calledLocalhost(t *testing.T, ctx context.Context, s *lab.Server) {
 	must(t, s.Replicating(ctx))
 }
 
-// instances waits until the cluster has the given number of instances, all readable, and no
+// servers waits until the cluster has the given number of servers, all readable, and no
 // findings.
 func instances(t *testing.T, ctx context.Context, f *fleet.Fleet, want int) {
 	t.Helper()
-	eventually(t, ctx, fmt.Sprintf("%d instances and no finding", want), func() (bool, string) {
+	eventually(t, ctx, fmt.Sprintf("%d servers and no finding", want), func() (bool, string) {
 		c, err := status(ctx, f)
 		if err != nil {
 			return false, err.Error()
 		}
 		read := 0
-		for _, i := range c.Instances {
+		for _, i := range c.Servers {
 			if i.Reach == "up" {
 				read++
 			}
 		}
-		return len(c.Instances) == want && read == want &&
-			len(c.Findings) == 0, fmt.Sprintf("%+v; %v", c.Instances, c.Findings)
+		return len(c.Servers) == want && read == want &&
+			len(c.Findings) == 0, fmt.Sprintf("%+v; %v", c.Servers, c.Findings)
 	})
 }
 

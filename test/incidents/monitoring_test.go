@@ -59,8 +59,8 @@ func TestMonitoringAnswersWhileEverythingHangs(t *testing.T) {
 	}
 	must(t, f.Proxies[0].Freeze())
 	answers(t, ctx, f, 0, "/metrics", 200, "\nremora_proxy_up 0\n", "\nremora_node_ready 0\n",
-		fmt.Sprintf(`remora_instance_up{address="%s",cluster="main"} 0`, f.DB.Servers[0].Addr),
-		fmt.Sprintf(`remora_instance_up{address="%s",cluster="main"} 0`, f.DB.Servers[1].Addr),
+		fmt.Sprintf(`remora_server_up{address="%s",cluster="main"} 0`, f.DB.Servers[0].Addr),
+		fmt.Sprintf(`remora_server_up{address="%s",cluster="main"} 0`, f.DB.Servers[1].Addr),
 		`remora_cluster_writes{cluster="main",possible="no"} 1`)
 	answers(t, ctx, f, 0, "/health/ready", 503)
 	answers(t, ctx, f, 0, "/health/live", 200)
@@ -93,9 +93,9 @@ func TestTheMetricsOfAServerEndWithIt(t *testing.T) {
 			}
 			all += body
 		}
-		primaries := strings.Count(all, "\nremora_instance_primary{")
-		return primaries == 1 && strings.Count(all, "\nremora_instance_up{") == 2 && !strings.Contains(all, gone.Addr) &&
-			strings.Contains(all, `remora_instance_primary{address="`+next.Addr+`"`), fmt.Sprint(primaries, " primaries")
+		primaries := strings.Count(all, "\nremora_server_primary{")
+		return primaries == 1 && strings.Count(all, "\nremora_server_up{") == 2 && !strings.Contains(all, gone.Addr) &&
+			strings.Contains(all, `remora_server_primary{address="`+next.Addr+`"`), fmt.Sprint(primaries, " primaries")
 	})
 }
 

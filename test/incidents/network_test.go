@@ -64,7 +64,7 @@ func well(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
 		c, _ := status(ctx, f)
 		for _, x := range c.Findings {
 			if x.Code == "OldPrimaryDiverged" {
-				t.Logf("discard: %s: %v", x.Message, f.Discard(ctx, f.DB.ByAddr(string(x.Instance))))
+				t.Logf("discard: %s: %v", x.Message, f.Discard(ctx, f.DB.ByAddr(string(x.Server))))
 			}
 		}
 		return false, err.Error()
@@ -198,7 +198,7 @@ func TestAnOutageBetweenSidecarsAndServers(t *testing.T) {
 	must(t, f.Network.Cut(ctx, lab.Partition(f.Nodes, servers)...))
 	eventually(t, ctx, "the sidecars to reach no server", func() (bool, string) {
 		c, err := status(ctx, f)
-		return err == nil && !slices.ContainsFunc(c.Instances, func(i api.InstanceStatus) bool {
+		return err == nil && !slices.ContainsFunc(c.Servers, func(i api.ServerStatus) bool {
 			return i.Reach == "up"
 		}), c.Message
 	})

@@ -77,7 +77,7 @@ func statusOf(ctx context.Context, f *fleet.Fleet, cluster string) (api.ClusterS
 	return api.ClusterStatus{}, fmt.Errorf("the status has no cluster %s", cluster)
 }
 
-// finds waits for a finding. If the instance is not empty, the finding must be about it.
+// finds waits for a finding. If the server is not empty, the finding must be about it.
 func finds(t *testing.T, ctx context.Context, f *fleet.Fleet, code model.Code,
 	instance string) (found model.Finding) {
 	t.Helper()
@@ -87,7 +87,7 @@ func finds(t *testing.T, ctx context.Context, f *fleet.Fleet, code model.Code,
 			return false, err.Error()
 		}
 		i := slices.IndexFunc(c.Findings, func(f model.Finding) bool {
-			return f.Code == code && (instance == "" || string(f.Instance) == instance)
+			return f.Code == code && (instance == "" || string(f.Server) == instance)
 		})
 		if i < 0 {
 			return false, fmt.Sprintf("%s; findings: %v", c.Message, c.Findings)

@@ -24,7 +24,7 @@ func (s *Sample) causes() []model.Cause {
 
 func (f *Fault) isNamedBy(x model.Cause) bool {
 	node, _, _ := strings.Cut(x.Node, ".") // the name of an agent has a random end
-	isSubject := len(f.Subjects) == 0 || slices.Contains(f.Subjects, cmp.Or(string(x.Instance), node))
+	isSubject := len(f.Subjects) == 0 || slices.Contains(f.Subjects, cmp.Or(string(x.Server), node))
 	return isSubject && slices.Contains(f.Causes, x.Kind)
 }
 
@@ -57,7 +57,7 @@ func (r *Run) judgeCauses(s *Sample) {
 			r.report.Skip(Cause)
 		default:
 			r.report.Refute(Cause, string(x.Kind), "at %s this is named for %s%s, as seen at %s, but no fault has caused it. %s",
-				r.clock(s.At), x.Instance, x.Node, r.clock(x.SeenAt), cmp.Or(x.Error, s.Next.Cause))
+				r.clock(s.At), x.Server, x.Node, r.clock(x.SeenAt), cmp.Or(x.Error, s.Next.Cause))
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package scale measures the cost of large fleets: thousands of simulated instances
+// Package scale measures the cost of large fleets: thousands of simulated servers
 // (test/endpoints) in this process, and real sidecars as separate processes, which
 // discover, monitor and repair them.
 //

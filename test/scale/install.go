@@ -44,9 +44,9 @@ func start(ctx context.Context, l *lab.Lab, opts Options, proxies bool) (*instal
 	if err != nil {
 		return nil, err
 	}
-	// One sidecar monitors each instance, and three monitor each primary. The leader has another
-	// session on each primary for its heartbeats. Others probe an instance occasionally.
-	if err := endpoints.RaiseFileLimit(uint64(opts.Instances + 3*opts.Clusters + 2_000)); err != nil {
+	// One sidecar monitors each server, and three monitor each primary. The leader has another
+	// session on each primary for its heartbeats. Others probe a server occasionally.
+	if err := endpoints.RaiseFileLimit(uint64(opts.Servers + 3*opts.Clusters + 2_000)); err != nil {
 		return nil, err
 	}
 	in := &install{opts: opts, lab: l, stopWrites: func() {}}
@@ -65,7 +65,7 @@ func (in *install) begin(ctx context.Context, sizes []int, proxies bool) error {
 			return err
 		}
 	}
-	in.opts.say("starting %d instances in %d clusters", in.opts.Instances, in.opts.Clusters)
+	in.opts.say("starting %d servers in %d clusters", in.opts.Servers, in.opts.Clusters)
 	in.db, err = endpoints.Start(sizes)
 	if err != nil {
 		return err

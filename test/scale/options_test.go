@@ -5,12 +5,12 @@ import (
 	"testing"
 )
 
-func TestInstancesAreSpreadEvenlyOverClusters(t *testing.T) {
-	sizes, err := Options{Clusters: 3, Instances: 10}.sizes()
+func TestServersAreSpreadEvenlyOverClusters(t *testing.T) {
+	sizes, err := Options{Clusters: 3, Servers: 10}.sizes()
 	if err != nil || !slices.Equal(sizes, []int{4, 3, 3}) {
-		t.Errorf("10 instances in 3 clusters: %v, %v", sizes, err)
+		t.Errorf("10 servers in 3 clusters: %v, %v", sizes, err)
 	}
-	if _, err := (Options{Clusters: 3, Instances: 5}).sizes(); err == nil {
+	if _, err := (Options{Clusters: 3, Servers: 5}).sizes(); err == nil {
 		t.Error("a cluster without a replica was accepted")
 	}
 }

@@ -4,9 +4,9 @@ import "time"
 
 // Report contains the results of one run. The package bench formats it and checks its limits.
 type Report struct {
-	Clusters, Instances, Sidecars int
-	Proxies                       string // a version of ProxySQL, or "stand-in"
-	Figures                       []Figure
+	Clusters, Servers, Sidecars int
+	Proxies                     string // a version of ProxySQL, or "stand-in"
+	Figures                     []Figure
 	// Limits are the highest allowed values by the name of the figure. They apply to each sample.
 	Limits map[string]float64
 	// Unknown are statements that no endpoint understood: there should be none.
@@ -20,7 +20,7 @@ type Figure struct {
 }
 
 func newReport(o Options) *Report {
-	return &Report{Clusters: o.Clusters, Instances: o.Instances, Sidecars: o.Sidecars, Limits: map[string]float64{}}
+	return &Report{Clusters: o.Clusters, Servers: o.Servers, Sidecars: o.Sidecars, Limits: map[string]float64{}}
 }
 
 func (r *Report) add(name string, value float64, unit string) {

@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// stallTime is how long all instances answer nothing.
+	// stallTime is how long all servers answer nothing.
 	stallTime = 1300 * time.Millisecond
 	// calmTime is how long the fleet must stay normal.
 	calmTime = 10 * time.Second
 )
 
-// StallAll pauses all instances, as a failure of the network would. It measures the time until the
+// StallAll pauses all servers, as a failure of the network would. It measures the time until the
 // sidecars are connected again and no cluster has a finding.
 func StallAll(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err error) {
 	opts = opts.withDefaults(3000, 10_000)
@@ -42,7 +42,7 @@ func StallAll(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err err
 		asked, counts := time.Now(), in.db.Counts()
 		disturbed := in.disturbed(ctx, leader)
 		opts.say("%.1f s: %d logins, %d clusters with findings", asked.Sub(ended).Seconds(), counts.Logins-logins, disturbed)
-		if disturbed > 0 || counts.Logins-logins > int64(opts.Instances/100) {
+		if disturbed > 0 || counts.Logins-logins > int64(opts.Servers/100) {
 			normal = asked
 		}
 		logins = counts.Logins

@@ -18,7 +18,7 @@ import (
 // settling is the wait after the start, because the start costs more than normal operation.
 const settling = 10 * time.Second
 
-// MeasureIdle measures the cost of an idle fleet and the time to detect a dead instance.
+// MeasureIdle measures the cost of an idle fleet and the time to detect a dead server.
 func MeasureIdle(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err error) {
 	opts = opts.withDefaults(3000, 10_000)
 	in, err := start(ctx, l, opts, false)
@@ -116,7 +116,7 @@ func (in *install) rest(ctx context.Context, r *Report) error {
 	pings := float64(after.counts.Pings-before.counts.Pings) / span
 	r.add("pings", pings, "/s")
 	r.add("CPU per 1,000 readings and pings a second", all/(rate+pings)*1000, "cores")
-	r.add("memory per 1,000 instances, all sidecars", megabytes(resident)/float64(in.opts.Instances)*1000, "MB")
+	r.add("memory per 1,000 servers, all sidecars", megabytes(resident)/float64(in.opts.Servers)*1000, "MB")
 	r.add("bytes on the wire per reading, with pings",
 		float64(after.counts.In-before.counts.In+after.counts.Out-before.counts.Out)/max(readings, 1), "B")
 	r.add("logins", float64(after.counts.Logins-before.counts.Logins), "")
@@ -130,13 +130,13 @@ func (in *install) rest(ctx context.Context, r *Report) error {
 func megabytes(n int64) float64 { return float64(n) / 1e6 }
 
 // deaths kills primaries and replicas one at a time, and waits until the leader's snapshot shows
-// each failure. Each instance is restarted before the next one is killed.
+// each failure. Each server is restarted before the next one is killed.
 func (in *install) deaths(ctx context.Context, r *Report) error {
 	_, leader, err := in.settledStatus(ctx)
 	if err != nil {
 		return err
 	}
-	in.opts.say("killing %d instances, one at a time", in.opts.Kills)
+	in.opts.say("killing %d servers, one at a time", in.opts.Kills)
 	var replicas, primaries []time.Duration
 	for i := range in.opts.Kills {
 		c := in.db.Clusters()[rand.IntN(in.opts.Clusters)]
@@ -163,7 +163,7 @@ func (in *install) deaths(ctx context.Context, r *Report) error {
 	return nil
 }
 
-// death times how long the leader takes to find something about an instance that was killed.
+// death times how long the leader takes to find something about a server that was killed.
 func (in *install) death(ctx context.Context, leader int, cluster string,
 	dead *endpoints.Instance) (time.Duration, error) {
 	struck := time.Now()
@@ -182,14 +182,14 @@ func (in *install) death(ctx context.Context, leader int, cluster string,
 	return took, err
 }
 
-// found says whether the snapshot has a finding about an instance, or a recovery
+// found says whether the snapshot has a finding about a server, or a recovery
 // from it that has begun.
 func found(c *assess.Cluster, dead topology.Addr) bool {
 	if c.Intent != nil && c.Intent.From == dead {
 		return true
 	}
 	for _, f := range decision.Examine(c).Findings {
-		if f.Instance == dead {
+		if f.Server == dead {
 			return true
 		}
 	}

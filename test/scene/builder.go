@@ -61,7 +61,7 @@ func (b *Builder) Replica(name string, opts ...Option) *Builder {
 	return b.add(name, st, opts)
 }
 
-// Orphan adds an instance without a source.
+// Orphan adds a server without a source.
 func (b *Builder) Orphan(name string, opts ...Option) *Builder {
 	st := server(name)
 	st.Executed = b.Case.Snapshot.State(b.Case.Snapshot.Route.Writer).Executed
@@ -69,23 +69,23 @@ func (b *Builder) Orphan(name string, opts ...Option) *Builder {
 }
 
 func (b *Builder) add(name string, st *topology.State, opts []Option) *Builder {
-	i := topology.Instance{Addr: At(name), State: st, ReadAt: Noon, Reach: topology.Up}
+	i := topology.Server{Addr: At(name), State: st, ReadAt: Noon, Reach: topology.Up}
 	for _, o := range b.Case.Snapshot.Observers {
-		i.Views = append(i.Views, topology.View{Observer: o, Instance: i.Addr, At: Noon, Reach: topology.Answered})
+		i.Views = append(i.Views, topology.View{Observer: o, Server: i.Addr, At: Noon, Reach: topology.Answered})
 	}
 	b.Ledger(i.Addr, func(r *model.Record) { r.BootID = "1" })
 	for _, opt := range opts {
 		opt(b, &i)
 	}
-	b.Case.Snapshot.Instances = append(b.Case.Snapshot.Instances, i)
-	slices.SortFunc(b.Case.Snapshot.Instances, func(x, y topology.Instance) int {
+	b.Case.Snapshot.Servers = append(b.Case.Snapshot.Servers, i)
+	slices.SortFunc(b.Case.Snapshot.Servers, func(x, y topology.Server) int {
 		return strings.Compare(string(x.Addr), string(y.Addr))
 	})
 	return b
 }
 
-// Inst returns an instance of the snapshot.
-func (b *Builder) Inst(name string) *topology.Instance { return b.Case.Snapshot.Instance(At(name)) }
+// Inst returns a server of the snapshot.
+func (b *Builder) Inst(name string) *topology.Server { return b.Case.Snapshot.Server(At(name)) }
 
 // Policy changes the policy.
 func (b *Builder) Policy(change func(*policy.Policy)) *Builder { change(&b.Case.Policy); return b }
@@ -99,14 +99,14 @@ func (b *Builder) Rule(name string, r policy.ServerRule) *Builder {
 
 // OnMySQL changes all servers to MySQL, which can wait for several acknowledgements.
 func (b *Builder) OnMySQL() *Builder {
-	for n := range b.Case.Snapshot.Instances {
-		st := b.Case.Snapshot.Instances[n].State
+	for n := range b.Case.Snapshot.Servers {
+		st := b.Case.Snapshot.Servers[n].State
 		st.Flavor, st.SuperReadOnly = "mysql", st.ReadOnly
 	}
 	return b
 }
 
-// Foreign adds instances of other clusters.
+// Foreign adds servers of other clusters.
 func (b *Builder) Foreign(names ...string) *Builder {
 	for _, name := range names {
 		b.Case.Foreign = append(b.Case.Foreign, At(name))

@@ -15,8 +15,8 @@ import (
 func (b *Builder) Kill(names ...string) *Builder {
 	for _, name := range names {
 		b.Unreachable(name, "s1", "s2", "s3")
-		for n := range b.Case.Snapshot.Instances {
-			st := b.Case.Snapshot.Instances[n].State
+		for n := range b.Case.Snapshot.Servers {
+			st := b.Case.Snapshot.Servers[n].State
 			if st == nil {
 				continue
 			}
@@ -37,9 +37,9 @@ func (b *Builder) Kill(names ...string) *Builder {
 // connected but get no heartbeats for d.
 func (b *Builder) Freeze(name string, d time.Duration) *Builder {
 	b.Unreachable(name, "s1", "s2", "s3")
-	for n := range b.Case.Snapshot.Instances {
-		for k := range b.Case.Snapshot.Instances[n].State.Sources {
-			if src := &b.Case.Snapshot.Instances[n].State.Sources[k]; src.Addr == At(name) {
+	for n := range b.Case.Snapshot.Servers {
+		for k := range b.Case.Snapshot.Servers[n].State.Sources {
+			if src := &b.Case.Snapshot.Servers[n].State.Sources[k]; src.Addr == At(name) {
 				src.Silence = new(topology.Duration(d))
 			}
 		}
@@ -77,8 +77,8 @@ func (b *Builder) Started(name string, ago time.Duration) *Builder {
 func (b *Builder) Pass(d time.Duration) *Builder {
 	s := &b.Case.Snapshot
 	s.TakenAt = s.TakenAt.Add(d)
-	for n := range s.Instances {
-		i := &s.Instances[n]
+	for n := range s.Servers {
+		i := &s.Servers[n]
 		if i.Reach == topology.Up {
 			i.ReadAt = i.ReadAt.Add(d)
 			if i.State != nil {
@@ -146,7 +146,7 @@ func (b *Builder) Returns(name string, opts ...Option) *Builder {
 	return b
 }
 
-// Replaced simulates that all sidecars find another server at the address of an instance.
+// Replaced simulates that all sidecars find another server at the address of a server.
 func (b *Builder) Replaced(name string) *Builder {
 	i := b.Inst(name)
 	i.State, i.Reach = nil, topology.Down

@@ -9,54 +9,54 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Option changes an instance before the builder adds it.
-type Option func(*Builder, *topology.Instance)
+// Option changes a server before the builder adds it.
+type Option func(*Builder, *topology.Server)
 
-// Source returns the first replication channel of an instance.
-func Source(i *topology.Instance) *topology.Source { return &i.State.Sources[0] }
+// Source returns the first replication channel of a server.
+func Source(i *topology.Server) *topology.Source { return &i.State.Sources[0] }
 
 // Lag sets the lag of a replica.
 func Lag(d time.Duration) Option {
-	return func(_ *Builder, i *topology.Instance) { Source(i).Lag = new(topology.Duration(d)) }
+	return func(_ *Builder, i *topology.Server) { Source(i).Lag = new(topology.Duration(d)) }
 }
 
 // LastLag returns a replica that reports no lag now, but reported one before.
 func LastLag(d, ago time.Duration) Option {
-	return func(_ *Builder, i *topology.Instance) {
+	return func(_ *Builder, i *topology.Server) {
 		Source(i).Lag, Source(i).LastLag = nil, &topology.PastLag{Lag: topology.Duration(d), Age: topology.Duration(ago)}
 	}
 }
 
 // NoLag returns a replica that has never reported a lag.
 func NoLag() Option {
-	return func(_ *Builder, i *topology.Instance) { Source(i).Lag = nil }
+	return func(_ *Builder, i *topology.Server) { Source(i).Lag = nil }
 }
 
 // Delay sets the configured delay of a replica.
 func Delay(d time.Duration) Option {
-	return func(_ *Builder, i *topology.Instance) { Source(i).Delay = topology.Duration(d) }
+	return func(_ *Builder, i *topology.Server) { Source(i).Delay = topology.Duration(d) }
 }
 
 // Threads sets the states of the replication threads.
 func Threads(io, sql topology.Thread) Option {
-	return func(_ *Builder, i *topology.Instance) { Source(i).IO, Source(i).SQL = io, sql }
+	return func(_ *Builder, i *topology.Server) { Source(i).IO, Source(i).SQL = io, sql }
 }
 
 // Untried marks a replica that has never connected to its source.
 func Untried() Option {
-	return func(_ *Builder, i *topology.Instance) { Source(i).NeverConnected = true }
+	return func(_ *Builder, i *topology.Server) { Source(i).NeverConnected = true }
 }
 
 // SQLError stops the applier with an error.
 func SQLError(text string) Option {
-	return func(_ *Builder, i *topology.Instance) {
+	return func(_ *Builder, i *topology.Server) {
 		Source(i).SQL, Source(i).SQLError, Source(i).Lag = topology.ThreadNo, text, nil
 	}
 }
 
 // Has sets the received and the executed transactions of a replica.
 func Has(received, executed string) Option {
-	return func(_ *Builder, i *topology.Instance) {
+	return func(_ *Builder, i *topology.Server) {
 		i.State.Executed = gtid.MustParse(executed)
 		if len(i.State.Sources) > 0 {
 			Source(i).Received = gtid.MustParse(received)
@@ -66,12 +66,12 @@ func Has(received, executed string) Option {
 
 // Under sets the source of a replica.
 func Under(name string) Option {
-	return func(_ *Builder, i *topology.Instance) { Source(i).Addr = At(name) }
+	return func(_ *Builder, i *topology.Server) { Source(i).Addr = At(name) }
 }
 
-// With changes the reading of an instance.
+// With changes the reading of a server.
 func With(change func(*topology.State)) Option {
-	return func(_ *Builder, i *topology.Instance) { change(i.State) }
+	return func(_ *Builder, i *topology.Server) { change(i.State) }
 }
 
 // Version sets the version of a server.
@@ -82,12 +82,12 @@ func Writable() Option { return With(func(st *topology.State) { st.ReadOnly = fa
 
 // Silent sets how long a replica has received nothing.
 func Silent(d time.Duration) Option {
-	return func(_ *Builder, i *topology.Instance) { Source(i).Silence = new(topology.Duration(d)) }
+	return func(_ *Builder, i *topology.Server) { Source(i).Silence = new(topology.Duration(d)) }
 }
 
 // Beats sets the heartbeat period of a replica.
 func Beats(every time.Duration) Option {
-	return func(_ *Builder, i *topology.Instance) { Source(i).HeartbeatPeriod = topology.Duration(every) }
+	return func(_ *Builder, i *topology.Server) { Source(i).HeartbeatPeriod = topology.Duration(every) }
 }
 
 // Logs sets the binlog format.
@@ -95,12 +95,12 @@ func Logs(format string) Option {
 	return With(func(st *topology.State) { st.BinlogFormat = format })
 }
 
-// Gone returns an instance that is unreadable but does not count as dead.
+// Gone returns a server that is unreadable but does not count as dead.
 func Gone() Option {
-	return func(_ *Builder, i *topology.Instance) { i.Reach, i.ReadAt = topology.Unclear, Noon.Add(-time.Minute) }
+	return func(_ *Builder, i *topology.Server) { i.Reach, i.ReadAt = topology.Unclear, Noon.Add(-time.Minute) }
 }
 
-// Feeds makes an instance the replica of a server.
+// Feeds makes a server the replica of a server.
 func Feeds(source string) Option {
 	return With(func(st *topology.State) {
 		st.Sources = []topology.Source{{Addr: At(source), IO: topology.ThreadYes, SQL: topology.ThreadYes, GTID: true}}
@@ -143,17 +143,17 @@ func AlsoFrom(name string) Option {
 	})
 }
 
-// DrainedByOperator gives an instance the downtime of a drain operation.
+// DrainedByOperator gives a server the downtime of a drain operation.
 func DrainedByOperator() Option {
-	return func(b *Builder, i *topology.Instance) {
-		b.Case.Downtime = append(b.Case.Downtime, model.Downtime{Instance: i.Addr, Operation: "main-op1"})
+	return func(b *Builder, i *topology.Server) {
+		b.Case.Downtime = append(b.Case.Downtime, model.Downtime{Server: i.Addr, Operation: "main-op1"})
 	}
 }
 
 // FailedBy stops the threads with these errors. With 0 a thread is running, with -1 it was stopped
 // without an error.
 func FailedBy(io, sql int) Option {
-	return func(_ *Builder, i *topology.Instance) {
+	return func(_ *Builder, i *topology.Server) {
 		src := Source(i)
 		if io != 0 {
 			src.IO = topology.ThreadNo

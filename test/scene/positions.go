@@ -17,9 +17,9 @@ func UUID(name string) string {
 // MySQLHistories changes all servers to MySQL, and sets their executed transactions, such as
 // "a:1-100,b:5". Replicas have received the same transactions.
 func (b *Builder) MySQLHistories(executed map[string]string) *Builder {
-	for n := range b.Case.Snapshot.Instances {
-		st := b.Case.Snapshot.Instances[n].State
-		name := b.Case.Snapshot.Instances[n].Addr.Host()
+	for n := range b.Case.Snapshot.Servers {
+		st := b.Case.Snapshot.Servers[n].State
+		name := b.Case.Snapshot.Servers[n].Addr.Host()
 		st.Flavor, st.Version, st.ServerUUID, st.SuperReadOnly = "mysql", "8.4.0", UUID(name), st.ReadOnly
 		st.Executed = histories(executed[name])
 		for k := range st.Sources {
@@ -59,8 +59,8 @@ func Position(pos uint64) topology.Coordinates {
 // ByPosition disables GTID positioning. Replicas without another position have applied the complete
 // log of their source.
 func (b *Builder) ByPosition() *Builder {
-	for n := range b.Case.Snapshot.Instances {
-		st := b.Case.Snapshot.Instances[n].State
+	for n := range b.Case.Snapshot.Servers {
+		st := b.Case.Snapshot.Servers[n].State
 		st.Flavor, st.GTIDMode, st.Version, st.Executed = "mysql", "OFF", "9.7.0", gtid.Set{}
 		st.SuperReadOnly, st.ServerUUID = st.ReadOnly, fmt.Sprintf("uuid-%d", st.ServerID)
 		for k := range st.Sources {
@@ -77,7 +77,7 @@ func (b *Builder) ByPosition() *Builder {
 // AtPosition sets the positions in the source's log up to which a replica has received and applied
 // it.
 func AtPosition(read, applied uint64) Option {
-	return func(_ *Builder, i *topology.Instance) {
+	return func(_ *Builder, i *topology.Server) {
 		Source(i).ReadTo, Source(i).AppliedTo = Position(read), Position(applied)
 	}
 }

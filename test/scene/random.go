@@ -30,7 +30,7 @@ func CheckMany(t *testing.T, n int, property func(*rapid.T)) {
 	})
 }
 
-// DrawCase returns a random case with two to five instances and a random policy. It may have an
+// DrawCase returns a random case with two to five servers and a random policy. It may have an
 // open intent.
 func DrawCase(t *rapid.T) *Builder {
 	b := Primary("a")
@@ -46,8 +46,8 @@ func DrawCase(t *rapid.T) *Builder {
 	})
 	if OneOf(t, "durability", false, true) {
 		b.SemiSync(OneOf(t, "wait count", 1, 2))
-		for k := range b.Case.Snapshot.Instances {
-			b.drawPlugins(t, &b.Case.Snapshot.Instances[k])
+		for k := range b.Case.Snapshot.Servers {
+			b.drawPlugins(t, &b.Case.Snapshot.Servers[k])
 		}
 	}
 	switch OneOf(t, "primary", "fine", "killed", "killed", "frozen", "unclear") {
@@ -69,7 +69,7 @@ func DrawCase(t *rapid.T) *Builder {
 }
 
 // drawPlugins removes one of the two semi-sync plugins of MySQL, or none.
-func (b *Builder) drawPlugins(t *rapid.T, i *topology.Instance) {
+func (b *Builder) drawPlugins(t *rapid.T, i *topology.Server) {
 	switch s := &i.State.SemiSync; OneOf(t, string(i.Addr)+" lacks", "", "", "", "source", "replica") {
 	case "source":
 		s.NoSource, s.SourceEnabled, s.SourceActive = true, false, false

@@ -41,7 +41,7 @@ func TaintsAfter(c *model.Input) (list []model.Taint, changed bool) {
 // Downtime gives a server a downtime of one hour.
 func (b *Builder) Downtime(name string) *Builder {
 	b.Case.Downtime = append(b.Case.Downtime,
-		model.Downtime{Instance: At(name), Until: Noon.Add(time.Hour), Reason: "disk", By: "ann"})
+		model.Downtime{Server: At(name), Until: Noon.Add(time.Hour), Reason: "disk", By: "ann"})
 	return b
 }
 
@@ -52,11 +52,11 @@ func (b *Builder) Last(r *model.Recovery) *Builder { EndRecovery(&b.Case, r); re
 func (b *Builder) Measured(name string, lag time.Duration, missing uint64) *Builder {
 	b.Case.Heartbeats.Primary = b.Case.Snapshot.Route.Writer
 	b.Case.Heartbeats.Replicas = append(b.Case.Heartbeats.Replicas,
-		model.ReplicaHeartbeat{Instance: At(name), At: Noon, Lag: topology.Duration(lag), Missing: missing})
+		model.ReplicaHeartbeat{Server: At(name), At: Noon, Lag: topology.Duration(lag), Missing: missing})
 	return b
 }
 
-// Record saves the incomplete instances in the case, as the ledger does.
+// Record saves the incomplete servers in the case, as the ledger does.
 func (b *Builder) Record(t *testing.T, want ...string) *Builder {
 	t.Helper()
 	list, changed := TaintsAfter(&b.Case)
@@ -64,7 +64,7 @@ func (b *Builder) Record(t *testing.T, want ...string) *Builder {
 	var got []string
 	for _, x := range list {
 		if !x.IsEnded {
-			got = append(got, x.Instance.Host())
+			got = append(got, x.Server.Host())
 		}
 	}
 	if strings.Join(got, " ") != strings.Join(want, " ") {
@@ -79,7 +79,7 @@ func (b *Builder) Record(t *testing.T, want ...string) *Builder {
 // LogsStartAt sets the position up to which a server has purged its binary logs.
 func LogsStartAt(name, position string) func(*model.Input) {
 	return func(c *model.Input) {
-		c.ServerTests = []model.ServerTest{{Instance: At(name), At: Noon, Purged: gtid.MustParse(position)}}
+		c.ServerTests = []model.ServerTest{{Server: At(name), At: Noon, Purged: gtid.MustParse(position)}}
 	}
 }
 
@@ -106,7 +106,7 @@ func (b *Builder) Recorded() *Builder {
 
 // Rejoins adds an operation that clones a server. With an error text, the operation has failed.
 func (b *Builder) Rejoins(name, err string) *Builder {
-	op := model.Operation{ID: "main-op1", Order: model.Order{Kind: model.RejoinServer, Instance: At(name)},
+	op := model.Operation{ID: "main-op1", Order: model.Order{Kind: model.RejoinServer, Server: At(name)},
 		State: model.OperationRunning, StartedAt: Noon.Add(-1e9), ChangedAt: Noon.Add(-1e9), Message: err,
 		Progress: model.Progress{Activity: "clone"}}
 	if err != "" {
@@ -127,7 +127,7 @@ func (b *Builder) Emptied(name string) *Builder {
 // Noticed adds an active finding with its age.
 func (b *Builder) Noticed(code model.Code, name string, ago time.Duration) *Builder {
 	b.Case.ActiveFindings = append(b.Case.ActiveFindings,
-		model.ActiveFinding{Code: code, Instance: At(name), Since: Noon.Add(-ago)})
+		model.ActiveFinding{Code: code, Server: At(name), Since: Noon.Add(-ago)})
 	return b
 }
 
@@ -151,7 +151,7 @@ func (b *Builder) Watched(since, open time.Duration) *Builder {
 
 // Rescued records that transactions of a server were saved to a file.
 func (b *Builder) Rescued(name, set, note string) *Builder {
-	b.Case.Rescued = append(b.Case.Rescued, model.Rescued{Instance: At(name), Set: gtid.MustParse(set), Node: "s1",
+	b.Case.Rescued = append(b.Case.Rescued, model.Rescued{Server: At(name), Set: gtid.MustParse(set), Node: "s1",
 		File:         "/r/x.sql",
 		Transactions: 5, Changes: 7, Note: note})
 	return b
@@ -163,9 +163,9 @@ func (b *Builder) SavedAgo(ago time.Duration) *Builder {
 	return b
 }
 
-// Tested adds a new test result for an instance.
+// Tested adds a new test result for a server.
 func (b *Builder) Tested(name string, found model.ServerTest) *Builder {
-	found.Instance, found.At = At(name), Noon
+	found.Server, found.At = At(name), Noon
 	b.Case.ServerTests = append(b.Case.ServerTests, found)
 	return b
 }

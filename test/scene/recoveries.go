@@ -36,7 +36,7 @@ func (b *Builder) CutShort(t interface {
 }, s model.Step) {
 	t.Helper()
 	before := PlanLines(plan.Remaining(b.Assessed()))
-	i := b.Case.Snapshot.Instance(s.Target)
+	i := b.Case.Snapshot.Server(s.Target)
 	i.State.Sources = nil
 	i.ReadAt = b.Case.Snapshot.TakenAt
 	if after := PlanLines(plan.Remaining(b.Assessed())); !slices.Equal(after, before) {
@@ -45,7 +45,7 @@ func (b *Builder) CutShort(t interface {
 	}
 }
 
-// OneWriter checks invariant 1: there are never two instances that are writable and to which a
+// OneWriter checks invariant 1: there are never two servers that are writable and to which a
 // proxy sends writes.
 func (b *Builder) OneWriter(t interface {
 	Helper()
@@ -160,7 +160,7 @@ func SlowFailover() *Builder {
 	b.Pass(6 * time.Second)
 	now, a := b.Case.Snapshot.TakenAt, b.Inst("a")
 	Source(b.Inst("b")).IO = topology.ThreadNo
-	b.Case.StepAttempts = []model.RepairAttempt{{Step: "apply the relay log on b:3306", Instance: At("b"), First: Noon,
+	b.Case.StepAttempts = []model.RepairAttempt{{Step: "apply the relay log on b:3306", Server: At("b"), First: Noon,
 		Last: now, Count: 1, Error: "timeout", IsTimeout: true}}
 	a.Reach, a.ReadAt, a.State.ReadOnly, a.State.Boot = topology.Up, now, true, "2"
 	return b

@@ -53,8 +53,8 @@ func Codes(b *Builder) []string {
 	var list []string
 	for _, x := range diagnosis.Analyze(b.Assessed()) {
 		code := string(x.Code)
-		if x.Instance != "" {
-			code += " " + x.Instance.Host()
+		if x.Server != "" {
+			code += " " + x.Server.Host()
 		}
 		list = append(list, code)
 	}

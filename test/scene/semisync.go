@@ -11,15 +11,15 @@ import (
 // SemiSync enables semi-sync in the policy and on all servers.
 func (b *Builder) SemiSync(count int) *Builder {
 	b.Case.Policy.Durability, b.Case.Policy.WaitCount = policy.SemiSync, count
-	replicas, f := len(b.Case.Snapshot.Instances)-1, b.Assessed()
-	for n := range b.Case.Snapshot.Instances {
-		st := b.Case.Snapshot.Instances[n].State
+	replicas, f := len(b.Case.Snapshot.Servers)-1, b.Assessed()
+	for n := range b.Case.Snapshot.Servers {
+		st := b.Case.Snapshot.Servers[n].State
 		if st.IsReplica() {
 			st.SemiSync = topology.SemiSync{ReplicaEnabled: true, ReplicaActive: true}
-			b.Ledger(b.Case.Snapshot.Instances[n].Addr, func(r *model.Record) { r.Acks.May = true })
+			b.Ledger(b.Case.Snapshot.Servers[n].Addr, func(r *model.Record) { r.Acks.May = true })
 		} else {
 			st.SemiSync = topology.SemiSync{
-				SourceEnabled: true, SourceActive: true, WaitCount: f.SemiSync().WaitCount(f.Server(b.Case.Snapshot.Instances[n].Addr)),
+				SourceEnabled: true, SourceActive: true, WaitCount: f.SemiSync().WaitCount(f.Server(b.Case.Snapshot.Servers[n].Addr)),
 				Clients: replicas,
 				Timeout: topology.Forever, WaitPoint: model.AfterSync, WaitsWithoutReplicas: true,
 			}
@@ -77,15 +77,15 @@ func StopAcknowledging(s *topology.SemiSync) { s.ReplicaEnabled, s.ReplicaActive
 func BlockedFor(d time.Duration, blocked policy.Blocked, dead ...string) *Builder {
 	b := Primary("a").Replica("b").Replica("c").SemiSync(1).Policy(func(p *policy.Policy) { p.SemiSync.Blocked = blocked })
 	b.Kill(dead...).ChangeSemiSync("a", func(s *topology.SemiSync) { s.Waiting, s.Clients = 3, 2-len(dead) })
-	b.Case.ActiveFindings = []model.ActiveFinding{{Code: "PrimarySemiSyncBlocked", Instance: At("a"),
+	b.Case.ActiveFindings = []model.ActiveFinding{{Code: "PrimarySemiSyncBlocked", Server: At("a"),
 		Since: Noon.Add(-d)}}
 	return b
 }
 
 // WithWaitCount changes the servers to MySQL, which has a wait count, and sets it.
 func WithWaitCount(n int, b *Builder) *Builder {
-	for k := range b.Case.Snapshot.Instances {
-		b.Case.Snapshot.Instances[k].State.Flavor = "mysql"
+	for k := range b.Case.Snapshot.Servers {
+		b.Case.Snapshot.Servers[k].State.Flavor = "mysql"
 	}
 	b.Case.Policy.WaitCount = n
 	return b.ChangeSemiSync("a", func(s *topology.SemiSync) { s.WaitCount = n })

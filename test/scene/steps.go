@@ -16,7 +16,7 @@ func delayOf(st *topology.State) topology.Duration {
 
 // Effect applies the effect of a step to the simulated cluster.
 func (b *Builder) Effect(s model.Step) {
-	i := b.Case.Snapshot.Instance(s.Target)
+	i := b.Case.Snapshot.Server(s.Target)
 	if i != nil && s.Kind != model.CommitRoute && s.Kind != model.Retarget && s.Kind != model.HoldWrites &&
 		s.Kind != model.Conclude && s.Kind != model.RollBack {
 		b.Case.Snapshot.TakenAt = b.Case.Snapshot.TakenAt.Add(time.Millisecond)
@@ -87,7 +87,7 @@ func (b *Builder) Effect(s model.Step) {
 	}
 }
 
-func (b *Builder) catchUp(i *topology.Instance, s model.Step) {
+func (b *Builder) catchUp(i *topology.Server, s model.Step) {
 	if !s.Position.IsZero() {
 		if Source(i).IO == topology.ThreadYes && b.Reaches(Source(i).Addr) {
 			Source(i).ReadTo = LogEnd
@@ -110,7 +110,7 @@ func (b *Builder) catchUp(i *topology.Instance, s model.Step) {
 	}
 }
 
-func (b *Builder) repoint(i *topology.Instance, s model.Step) {
+func (b *Builder) repoint(i *topology.Server, s model.Step) {
 	if !s.Position.IsZero() {
 		b.pointAt(i, s)
 		return
@@ -152,13 +152,13 @@ func (b *Builder) Perform(stage model.Stage) {
 
 // Reaches says whether a server is up.
 func (b *Builder) Reaches(a topology.Addr) bool {
-	i := b.Case.Snapshot.Instance(a)
+	i := b.Case.Snapshot.Server(a)
 	return i != nil && i.Reach == topology.Up
 }
 
 // locate has the effect of the act Locate: everything is applied, replication stops, the anchor is
 // committed.
-func (b *Builder) locate(i *topology.Instance, s model.Step) {
+func (b *Builder) locate(i *topology.Server, s model.Step) {
 	src := Source(i)
 	if s.Source != "" {
 		src.ReadTo = LogEnd
@@ -172,7 +172,7 @@ func (b *Builder) locate(i *topology.Instance, s model.Step) {
 }
 
 // pointAt has the effect of a repoint by position. It changes nothing if the act would refuse it.
-func (b *Builder) pointAt(i *topology.Instance, s model.Step) {
+func (b *Builder) pointAt(i *topology.Server, s model.Step) {
 	src := i.State.Source()
 	if (src != nil && src.AppliedTo != s.CurrentPosition) || (src == nil && i.Addr == At("a") && s.CurrentPosition != LogEnd) {
 		return

@@ -169,7 +169,7 @@ var commonFields = map[string]string{
 	"cluster":  "Cluster is the name of the cluster.",
 	"dry_run":  "DryRun checks the request and changes nothing.",
 	"epoch":    "Epoch is the number of the cluster's route. It only increases.",
-	"instance": "Instance is the address of the server, as host:port.",
+	"server":   "Server is the address of the server, as host:port.",
 	"mode":     "Mode says whether the proxies send, pause or refuse writes.",
 	"possible": `Possible says whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster.`,
 	"reason":   "Reason is the operator's explanation.",

@@ -91,7 +91,7 @@ func (c *checks) writerChanged(writer topology.Addr) {
 	c.opened = map[topology.Addr]time.Time{}
 }
 
-// look checks invariant 1: two instances are never both writable and routed. An instance that waits
+// look checks invariant 1: two servers are never both writable and routed. A server that waits
 // for acknowledgements with too few replicas does not count as writable.
 func (c *checks) look(format string, args ...any) {
 	if c.w.group != nil {

@@ -195,7 +195,7 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 	case Overload, ChangeSchema, StallDisk, StallSilently, SlowLogin, ChangeAddress, Desync, RejectQueries:
 		return w.afflict(ailment{f.Kind, s.host})
 	case Relocate:
-		move := model.Move{Instance: s.addr, Action: model.MoveRelocate, Source: w.serverNamed(f.OtherSide[0]).addr}
+		move := model.Move{Server: s.addr, Action: model.MoveRelocate, Source: w.serverNamed(f.OtherSide[0]).addr}
 		w.running.Go(func() { w.move(fmt.Sprint("move-", n), move) })
 	case Switchover:
 		id := fmt.Sprintf("operator-%d", n)

@@ -124,7 +124,7 @@ func (m measurements) query(ctx context.Context, a topology.Addr, read func(*ser
 }
 
 func (m measurements) Login(ctx context.Context, a topology.Addr, _ bool) model.ServerTest {
-	found := model.ServerTest{Instance: a, At: time.Now()}
+	found := model.ServerTest{Server: a, At: time.Now()}
 	err := m.p.connect(ctx, m.p.node.w.serverNamed(string(a)))
 	if err == nil {
 		err = m.query(ctx, a, func(s *server) {
@@ -222,7 +222,7 @@ func (m measurements) CheckCommits(ctx context.Context, a topology.Addr) (locked
 
 func (m measurements) Inspect(ctx context.Context, a topology.Addr, _ bool) (b model.Blockage, err error) {
 	err = m.query(ctx, a, func(s *server) {
-		b = model.Blockage{Instance: a, At: time.Now(), IsLocked: s.lock != nil || s.suffers(ChangeSchema)}
+		b = model.Blockage{Server: a, At: time.Now(), IsLocked: s.lock != nil || s.suffers(ChangeSchema)}
 		if b.IsLocked {
 			b.Holder, b.IsProven = &model.ServerSession{ID: 7, Description: "session 7", ChangesSchema: s.lock == nil}, true
 		}

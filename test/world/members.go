@@ -294,7 +294,7 @@ func (w *World) move(id string, move model.Move) {
 // hold stops or detaches a replica as an operator. After the end, the operator reverts that by hand
 // as soon as the cluster has a primary again.
 func (w *World) hold(kind FaultKind, id string, s *server) (end func()) {
-	move := model.Move{Instance: s.addr, Action: model.MoveStop}
+	move := model.Move{Server: s.addr, Action: model.MoveStop}
 	if kind == Detach {
 		move.Action = model.MoveDetach
 	}

@@ -260,7 +260,7 @@ func TestTwoDrainsNeverTakeTheLastAcknowledger(t *testing.T) {
 	inWorkshop(t, Options{SemiSync: true}, nil, func(w *workshop) {
 		var running sync.WaitGroup
 		for _, s := range w.servers[1:] {
-			running.Go(func() { _ = w.begin(model.Order{Kind: model.DrainServer, Instance: s.addr}) })
+			running.Go(func() { _ = w.begin(model.Order{Kind: model.DrainServer, Server: s.addr}) })
 		}
 		running.Wait()
 		w.Wait(70 * time.Second)
@@ -270,11 +270,11 @@ func TestTwoDrainsNeverTakeTheLastAcknowledger(t *testing.T) {
 		if len(drained) != 1 {
 			w.t.Fatalf("drained are %v", drained)
 		}
-		if err := w.begin(model.Order{Kind: model.DrainServer, Instance: w.servers[0].addr}); err == nil {
+		if err := w.begin(model.Order{Kind: model.DrainServer, Server: w.servers[0].addr}); err == nil {
 			w.t.Error("the primary is drained too")
 		}
 		for _, kind := range []model.OperationKind{model.DrainServer, model.UndrainServer, model.UndrainServer} {
-			w.must(w.begin(model.Order{Kind: kind, Instance: drained[0].Instance}))
+			w.must(w.begin(model.Order{Kind: kind, Server: drained[0].Server}))
 			w.settled(model.OperationSucceeded)
 		}
 	})

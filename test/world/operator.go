@@ -97,7 +97,7 @@ func (w *World) runAdvisedFailover() {
 }
 
 func (w *World) failOverAsAdvised(a advice.Action) error {
-	r := model.Request{ID: fmt.Sprint("advice-", time.Since(w.began)), Kind: model.KindFailover, To: a.Instance(),
+	r := model.Request{ID: fmt.Sprint("advice-", time.Since(w.began)), Kind: model.KindFailover, To: a.Server(),
 		Force: true, By: "the world"}
 	return w.command(a.Command, func(ctx context.Context, p *process) error {
 		dry, err := p.sidecar.Recover(ctx, Cluster, api.RecoveryRequest{Request: r, DryRun: true})

@@ -52,7 +52,7 @@ func (x *prober) look(ctx context.Context, light bool) topology.View {
 	defer context.AfterFunc(x.life, cancel)()
 	began := time.Now()
 	x.find()
-	v := topology.View{Observer: x.p.node.name, Instance: x.addr}
+	v := topology.View{Observer: x.p.node.name, Server: x.addr}
 	st, reach, err := x.read(ctx, light)
 	v.At, v.Reach = time.Now(), reach
 	v.Took = topology.Duration(v.At.Sub(began))

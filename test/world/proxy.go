@@ -255,7 +255,7 @@ func (x *proxyServer) set(route topology.Route, isConfirmed bool) {
 	for a := range x.rows {
 		rows[a] = offlineHard
 	}
-	for _, a := range route.Instances {
+	for _, a := range route.Servers {
 		rows[a] = offlineHard
 	}
 	x.forwards = route.IsStandby && len(route.Forward) > 0 && !route.HoldsForward

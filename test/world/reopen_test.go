@@ -116,7 +116,7 @@ func TestCommandsAnswerAtOnceDuringARecovery(t *testing.T) {
 			"set-writable": func() error { return errOf(s.SetWritable(ctx, Cluster, api.WritableRequest{})) },
 			"rejoin": func() error {
 				return errOf(s.BeginOperation(ctx, Cluster, api.OperationRequest{ID: "r",
-					Order: model.Order{Kind: model.RejoinServer, Instance: "b:3306"}}))
+					Order: model.Order{Kind: model.RejoinServer, Server: "b:3306"}}))
 			},
 			"release": func() error { return errOf(s.Release(ctx, Cluster, api.ManageRequest{})) },
 		} {

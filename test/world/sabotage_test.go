@@ -135,11 +135,11 @@ var sabotages = []sabotage{
 		skip("failover/replication/plan/rollback.go", "why = reopen(p, why)"),
 	}},
 	{"take each name for a server", "invariant 11", 291, []edit{
-		prefix("failover/model/topology/merge.go", "if SABOTAGED {\nreturn instances\n}\n", "return opt.Members.unite(instances)"),
-		always("sidecar/leader/discovery.go", "!c.Snapshot.Instance(c.Snapshot.Resolve(a)).Fresh()"),
+		prefix("failover/model/topology/merge.go", "if SABOTAGED {\nreturn servers\n}\n", "return opt.Members.unite(servers)"),
+		always("sidecar/leader/discovery.go", "!c.Snapshot.Server(c.Snapshot.Resolve(a)).Fresh()"),
 		admitAll,
 	}},
-	{"take whoever answers for the instance", "invariant 12", 16, []edit{
+	{"take whoever answers for the server", "invariant 12", 16, []edit{
 		never("failover/model/topology/merge.go", "marked != nil"), admitAll,
 	}},
 	{"without a leader, ignore the source of a replica", twoWriters, 10, []edit{

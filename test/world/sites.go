@@ -64,7 +64,7 @@ func (w *World) active() *World {
 
 func (w *World) configureSite(cfg *config.Config) {
 	spec, name := cfg.Clusters[Cluster], w.other.options.Site
-	spec.Policy.Clone.Command, cfg.Commands["clone"] = "clone", "{instance} {donor}"
+	spec.Policy.Clone.Command, cfg.Commands["clone"] = "clone", "{server} {donor}"
 	spec.Policy.Switchover.MaxLag = policy.Duration(2 * time.Second)
 	spec.Upstream = policy.Upstream{Role: policy.RoleActive, Site: name,
 		ForwardTo: []topology.Addr{topology.Addr(name + ":6033")},

@@ -142,7 +142,7 @@ func (w *World) followLastAdvice() {
 	for _, x := range s.Findings {
 		actions = slices.Concat(actions, x.Actions)
 		if x.Code == "RejoinFailed" { // a rebuild has left it out
-			r := model.RejoinRequest{Instance: x.Instance, Clone: true, AllowDataLoss: true}
+			r := model.RejoinRequest{Server: x.Server, Clone: true, AllowDataLoss: true}
 			_ = w.command("rejoin --clone", func(ctx context.Context, p *process) error {
 				_, err := p.sidecar.BeginOperation(ctx, Cluster, api.OperationRequest{ID: rand.Text(), Order: r.Order(), Wait: true})
 				return err

@@ -303,7 +303,7 @@ func (w *World) follow(a advice.Action) error {
 	case a.Kind == advice.Failover:
 		return w.failOverAsAdvised(a)
 	case a.Kind == advice.KillSession:
-		return w.endLock(a.Instance())
+		return w.endLock(a.Server())
 	case send == nil:
 		return errors.ErrUnsupported
 	}
@@ -337,19 +337,19 @@ var commands = map[advice.Kind]func(ctx context.Context, p *process, a advice.Ac
 	advice.SetWritable:      setWritable,
 	advice.ForceWritable:    setWritable,
 	advice.Switchover: func(_ context.Context, p *process, a advice.Action, id string) error {
-		return p.node.w.Switchover(id, a.Instance())
+		return p.node.w.Switchover(id, a.Server())
 	},
 	advice.Resume: func(ctx context.Context, p *process, _ advice.Action, _ string) error {
 		return p.sidecar.Resume(ctx, Cluster, api.ResumeRequest{By: "the world"})
 	},
 	advice.StartReplica: func(ctx context.Context, p *process, a advice.Action, id string) error {
-		move := model.Move{Instance: a.Instance(), Action: model.MoveStart}
+		move := model.Move{Server: a.Server(), Action: model.MoveStart}
 		_, err := p.sidecar.BeginOperation(ctx, Cluster, api.OperationRequest{ID: id, Wait: true,
 			Order: model.Order{Kind: model.MoveReplicas, Moves: []model.Move{move}}})
 		return err
 	},
 	advice.Discard: func(ctx context.Context, p *process, a advice.Action, _ string) error {
-		r := model.RejoinRequest{Instance: a.Instance(), Discard: true}
+		r := model.RejoinRequest{Server: a.Server(), Discard: true}
 		_, err := p.sidecar.BeginOperation(ctx, Cluster, api.OperationRequest{ID: rand.Text(), Order: r.Order(), Wait: true})
 		return err
 	},

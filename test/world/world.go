@@ -247,9 +247,9 @@ func (w *World) config(name string) config.Config {
 		cfg.DataDir, p.Heartbeat.FailoverAfter = dataDir(), d(stallLimit)
 	}
 	if w.options.Share > 0 {
-		cfg.Sharding = config.Sharding{MinInstances: 0, PrimaryObservers: w.options.Share, ReplicaObservers: 1}
+		cfg.Sharding = config.Sharding{MinServers: 0, PrimaryObservers: w.options.Share, ReplicaObservers: 1}
 	}
-	cfg.Policy, cfg.Commands = p, map[string]string{"restart": "{instance}"}
+	cfg.Policy, cfg.Commands = p, map[string]string{"restart": "{server}"}
 	var seeds []topology.Addr
 	for _, s := range w.servers {
 		seeds = append(seeds, s.addr)
@@ -374,7 +374,7 @@ func (w *World) committed(p *process, cmd ledger.Command, res ledger.Result) {
 	case cmd.UpdateOperation != nil:
 		op := &cmd.UpdateOperation.Operation
 		task := cmp.Or(op.Current(), &model.Task{})
-		what = fmt.Sprintf("operation %s %s %s", op.State, task.Phase, task.Instance) + phrase.Colon(op.Message)
+		what = fmt.Sprintf("operation %s %s %s", op.State, task.Phase, task.Server) + phrase.Colon(op.Message)
 	case cmd.SetSite != nil:
 		site := &cmd.SetSite.Site
 		what = fmt.Sprintf("the site is %s in generation %d, and forwards to %v", site.State, site.Generation, site.Forward)

@@ -18,7 +18,7 @@ interface ServerProps extends Props {
 const by = 'web UI';
 
 export function DowntimeDialog({ cluster, server, close }: ServerProps): JSX.Element {
-  const open = cluster.downtimes?.find((downtime) => downtime.instance === server);
+  const open = cluster.downtimes?.find((downtime) => downtime.server === server);
   const [length, setLength] = useState<'1h' | '4h' | '24h' | 'end'>(open ? 'end' : '1h');
   const [reason, setReason] = useState(open?.reason ?? '');
   const hours = { '1h': 1, '4h': 4, '24h': 24, end: 0 }[length];
@@ -29,7 +29,7 @@ export function DowntimeDialog({ cluster, server, close }: ServerProps): JSX.Ele
   const run = (): Promise<void> =>
     post(
       clusterPath(cluster.name, 'downtime'),
-      ends ? { instance: server, by } : { instance: server, for: length, reason, by },
+      ends ? { server: server, by } : { server: server, for: length, reason, by },
     );
   return (
     <Dialog
@@ -102,7 +102,7 @@ export function ForgetDialog({ cluster, server, close }: ServerProps): JSX.Eleme
         </>
       }
       command={command('remora', 'server', 'forget', cluster.name, server)}
-      run={() => remove(clusterPath(cluster.name, 'instances', server))}>
+      run={() => remove(clusterPath(cluster.name, 'servers', server))}>
       <div>
         <h3>What changes</h3>
         <p>
@@ -148,12 +148,12 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
   // If the server has transactions of its own, the user has to decide what happens to them.
   const [diverged] = useState(() =>
     cluster.findings?.find(
-      ({ code, instance }) =>
-        ['OldPrimaryDiverged', 'ErrantGTIDStructureWarning'].includes(code) && instance === server,
+      ({ code, server }) =>
+        ['OldPrimaryDiverged', 'ErrantGTIDStructureWarning'].includes(code) && server === server,
     ),
   );
   const [way, setWay] = useState<Way>(diverged ? '' : 'plain');
-  const request = { instance: server, by, ...(way && way !== 'plain' && { [way]: true }) };
+  const request = { server: server, by, ...(way && way !== 'plain' && { [way]: true }) };
   const path = clusterPath(cluster.name, 'operations', 'rejoin');
   const dry = useLoad(
     async (signal) =>

@@ -28,8 +28,8 @@ export function Candidates({ cluster, candidates, chosen, choose }: Props): JSX.
     ]);
   }, [candidates]);
   const centerOf = (server: string | undefined): string =>
-    cluster.instances?.find(({ addr }) => addr === server)?.data_center ?? '';
-  const others = (cluster.instances ?? []).filter(
+    cluster.servers?.find(({ addr }) => addr === server)?.data_center ?? '';
+  const others = (cluster.servers ?? []).filter(
     ({ addr }) => addr !== cluster.primary && !known.some((c) => c.addr === addr),
   );
   const list: Choice[] = [

@@ -55,7 +55,7 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
   const recoveries = (history.data ?? []).filter((recovery) => recovery.intent.cluster === name);
   const failover = ['no', 'unknown'].includes(cluster.availability?.possible ?? '') && !cluster.recovery;
   const holds = { paused: ', writes wait', fenced: ', writes are stopped' }[cluster.mode ?? ''] ?? '';
-  const center = cluster.instances?.find(({ addr }) => addr === cluster.primary)?.data_center;
+  const center = cluster.servers?.find(({ addr }) => addr === cluster.primary)?.data_center;
   return (
     <>
       <Section

@@ -44,9 +44,9 @@ export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.
           </li>
         )}
         {downtimes.map((downtime) => (
-          <li key={downtime.instance}>
+          <li key={downtime.server}>
             <h3 class="st paused">
-              <Name>{downtime.instance}</Name>{' '}
+              <Name>{downtime.server}</Name>{' '}
               {downtime.until ? `is in downtime until ${time(downtime.until)}\u00a0UTC` : 'is drained'}
             </h3>
             <p>
@@ -58,7 +58,7 @@ export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.
               {downtime.reason && <Name>{prose(downtime.reason)}</Name>}
             </p>
             <p class="buttons">
-              <button type="button" onClick={() => act('downtime', downtime.instance)}>
+              <button type="button" onClick={() => act('downtime', downtime.server)}>
                 Change downtime…
               </button>
             </p>
@@ -98,7 +98,7 @@ const unique = (list: (string | undefined)[]): string[] => [...new Set(list)].fi
 
 /** The messages of findings. Those that differ only in their server or node appear once. */
 function detailsOf(findings: Finding[]): string[] {
-  const pattern = ({ message, instance, node }: Finding): string => message.replaceAll(instance ?? node ?? '', '');
+  const pattern = ({ message, server, node }: Finding): string => message.replaceAll(server ?? node ?? '', '');
   return findings.filter((x, i) => findings.findIndex((o) => pattern(o) === pattern(x)) === i).map((x) => x.message);
 }
 
@@ -106,8 +106,8 @@ function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; 
   const { same, effects } = group;
   const finding = same[0]!;
   const evidence = unique([...effects.map((x) => x.message), ...same.flatMap((x) => x.evidence ?? [])]);
-  const servers = (cluster.instances ?? []).filter(
-    ({ addr }) => addr !== cluster.primary && same.some(({ instance }) => instance === addr),
+  const servers = (cluster.servers ?? []).filter(
+    ({ addr }) => addr !== cluster.primary && same.some(({ server }) => server === addr),
   );
   const server = servers.length === 1 ? servers[0] : undefined;
   const worst = [...same, ...effects].reduce((a, b) => (b.priority < a.priority ? b : a));

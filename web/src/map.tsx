@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { drawLines, type Line, place } from './map_layout';
 import { plural } from './format';
 import { type Act, serverState, ServerCard, versionOf } from './server';
-import type { ClusterStatus as Cluster, InstanceStatus as Instance, TopologyProxy as Proxy } from './types';
+import type { ClusterStatus as Cluster, ServerStatus as Server, TopologyProxy as Proxy } from './types';
 import { Name, Status, type Tone } from './ui';
 
 export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element {
@@ -21,7 +21,7 @@ export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JS
     observer.observe(map.current!);
     return () => observer.disconnect();
   }, []);
-  const places = place(cluster.instances ?? [], cluster.primary);
+  const places = place(cluster.servers ?? [], cluster.primary);
   const columns = Math.max(3, ...places.map(({ column }) => column));
   return (
     <div
@@ -45,8 +45,8 @@ export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JS
       <div class="servers">
         <h3 id="h-servers">Servers {!cluster.observed && <small>(drag a replica onto its new source)</small>}</h3>
         <ul aria-labelledby="h-servers">
-          {places.map(({ instance, column, row }) => (
-            <Server key={instance.addr} instance={instance} cluster={cluster} act={act} column={column} row={row} />
+          {places.map(({ server, column, row }) => (
+            <Server key={server.addr} server={server} cluster={cluster} act={act} column={column} row={row} />
           ))}
         </ul>
       </div>
@@ -76,7 +76,7 @@ export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, strin
   if (epoch < cluster.epoch) return ['bad', 'Behind', `${writer}, epoch ${epoch} instead of ${cluster.epoch}`];
   if (proxy.mode === 'paused') return ['warn', 'Writes paused', `for ${writer}, epoch ${epoch}`];
   if (proxy.mode === 'fenced' || !proxy.writer) return ['warn', 'Sends no writes', `epoch ${epoch}`];
-  const down = cluster.instances?.some(({ addr, reach }) => addr === writer && reach === 'down');
+  const down = cluster.servers?.some(({ addr, reach }) => addr === writer && reach === 'down');
   return [down ? 'warn' : 'ok', down ? writerDown : current, `writes to ${writer}, epoch ${epoch}`];
 }
 
@@ -121,27 +121,27 @@ function Proxies({ cluster }: { cluster: Cluster }): JSX.Element {
 }
 
 function Server({
-  instance,
+  server,
   cluster,
   act,
   column,
   row,
 }: {
-  instance: Instance;
+  server: Server;
   cluster: Cluster;
   act: Act;
   column: number;
   row: number;
 }): JSX.Element {
   const [over, setOver] = useState(false);
-  const { addr } = instance;
-  const { tone, word, text } = serverState(instance, cluster);
+  const { addr } = server;
+  const { tone, word, text } = serverState(server, cluster);
   const primary = addr === cluster.primary;
   const dropped = (event: DragEvent): void => {
     event.preventDefault();
     setOver(false);
     const other = event.dataTransfer?.getData('text/plain');
-    if (cluster.instances?.some((server) => server.addr === other) && other !== addr) act('move', other!, addr);
+    if (cluster.servers?.some((server) => server.addr === other) && other !== addr) act('move', other!, addr);
   };
   const drop = {
     onDragOver: (event: DragEvent) => {
@@ -152,7 +152,7 @@ function Server({
     onDrop: dropped,
   };
   const drag = !primary &&
-    instance.role === 'replica' && {
+    server.role === 'replica' && {
       draggable: true,
       onDragStart: (event: DragEvent) => event.dataTransfer?.setData('text/plain', addr),
     };
@@ -161,15 +161,15 @@ function Server({
     <li
       class={`box ${look}`}
       data-server={addr}
-      data-source={primary ? '' : (instance.source ?? '')}
-      data-bad={tone === 'bad' || instance.io === 'no'}
+      data-source={primary ? '' : (server.source ?? '')}
+      data-bad={tone === 'bad' || server.io === 'no'}
       style={{ '--column': column, '--row': row }}
       {...drop}
       {...drag}>
-      <ServerCard instance={instance} cluster={cluster} act={act} />
+      <ServerCard server={server} cluster={cluster} act={act} />
       <Status tone={tone}>{word}</Status>
       <small>
-        {[text, instance.acknowledges && 'acknowledges', instance.data_center, versionOf(instance)]
+        {[text, server.acknowledges && 'acknowledges', server.data_center, versionOf(server)]
           .filter(Boolean)
           .join(' · ')}
       </small>

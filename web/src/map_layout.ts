@@ -1,18 +1,18 @@
 // Where the servers of a cluster stand in the map, and the lines between the boxes.
 import { stratify } from 'd3-hierarchy';
-import type { InstanceStatus as Instance } from './types';
+import type { ServerStatus as Server } from './types';
 
 export interface Place {
-  instance: Instance;
+  server: Server;
   column: number; // 1: the primary and servers without a source
   row: number;
 }
 
 /** A replica stands to the right of its source, and the first one in the same row. */
-export function place(instances: Instance[], primary: string | undefined): Place[] {
-  const known = new Map(instances.map((instance) => [instance.addr, instance]));
+export function place(servers: Server[], primary: string | undefined): Place[] {
+  const known = new Map(servers.map((server) => [server.addr, server]));
   const parents = new Map<string, string>();
-  for (const { addr } of instances) {
+  for (const { addr } of servers) {
     let source = addr === primary ? '' : (known.get(addr)?.source ?? '');
     if (!known.has(source)) source = '';
     for (let above = source; above; above = parents.get(above) ?? '') {
@@ -20,11 +20,11 @@ export function place(instances: Instance[], primary: string | undefined): Place
     }
     parents.set(addr, source);
   }
-  const root = stratify<{ id: string; instance?: Instance }>()
+  const root = stratify<{ id: string; server?: Server }>()
     .id((node) => node.id)
     .parentId((node) => (node.id === 'root' ? '' : parents.get(node.id) || 'root'))([
     { id: 'root' },
-    ...instances.map((instance) => ({ id: instance.addr, instance })),
+    ...servers.map((server) => ({ id: server.addr, server })),
   ]);
   const last = (id: string | undefined): number => Number(id !== primary);
   root.sort((a, b) => last(a.id) - last(b.id) || b.height - a.height || ((a.id ?? '') < (b.id ?? '') ? -1 : 1));
@@ -35,7 +35,7 @@ export function place(instances: Instance[], primary: string | undefined): Place
     if (!node.parent) return;
     const row = node.parent.children?.[0] === node ? rows.get(node.parent.id!)! : ++lowest;
     rows.set(node.id!, row);
-    places.push({ instance: node.data.instance!, column: node.depth, row });
+    places.push({ server: node.data.server!, column: node.depth, row });
   });
   return places;
 }

@@ -18,8 +18,8 @@ export function Readiness({ cluster: { readiness } }: { cluster: Cluster }): JSX
 }
 
 /** The durability of the policy, and the replicas that acknowledge commits now. */
-export function Durability({ cluster: { durability, instances } }: { cluster: Cluster }): JSX.Element {
-  const names = (instances ?? []).filter((i) => i.acknowledges).map((i) => i.addr);
+export function Durability({ cluster: { durability, servers } }: { cluster: Cluster }): JSX.Element {
+  const names = (servers ?? []).filter((i) => i.acknowledges).map((i) => i.addr);
   const isSemiSync = durability === 'semi_sync';
   return (
     <p id="durability">

@@ -9,11 +9,11 @@ import { Name, Section, Status, type Tone, prose } from './ui';
 
 const tones: Record<string, Tone> = { running: 'info', scheduled: 'info', paused: 'paused' };
 
-function title({ kind, instance, series }: Operation): string {
+function title({ kind, server, series }: Operation): string {
   if (kind === 'rolling_restart') return series ? `Rolling upgrade to ${series}` : 'Rolling restart';
   if (kind === 'switchover') return 'Scheduled switchover';
   if (kind?.startsWith('site_')) return capital(kind.replace('_', ' '));
-  return `${kind === 'add' ? 'Addition' : capital(kind ?? '')} of ${instance}`;
+  return `${kind === 'add' ? 'Addition' : capital(kind ?? '')} of ${server}`;
 }
 
 const size = (bytes = 0): string => (bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`);
@@ -72,7 +72,7 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
       )}
       <ol>
         {operation.tasks?.map((task) => (
-          <TaskItem key={task.instance} task={task} />
+          <TaskItem key={task.server} task={task} />
         ))}
       </ol>
       {action && (
@@ -91,9 +91,9 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
   );
 }
 
-const TaskItem = ({ task: { instance, phase } }: { task: Task }): JSX.Element => (
+const TaskItem = ({ task: { server, phase } }: { task: Task }): JSX.Element => (
   <li>
-    <Name>{instance}</Name>{' '}
+    <Name>{server}</Name>{' '}
     <Status tone={phase === 'done' ? 'ok' : phase === 'waiting' ? 'unknown' : 'info'}>
       {capital(phase === 'command' ? 'running the command' : phase.replace('_', ' '))}
     </Status>

@@ -151,7 +151,7 @@ function Record({
                 {!!loss?.details?.length && (
                   <RescuedFiles
                     cluster={intent.cluster}
-                    instance={intent.from}
+                    server={intent.from}
                     since={intent.at}
                     version={loss.details.join()}
                   />

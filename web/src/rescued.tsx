@@ -1,4 +1,4 @@
-// Links to the files in which Remora has saved transactions of an instance.
+// Links to the files in which Remora has saved transactions of a server.
 import type { JSX } from 'preact';
 import type { RescuedFile } from './types';
 import { useEffect, useState } from 'preact/hooks';
@@ -6,12 +6,12 @@ import { get } from './api';
 
 interface Props {
   cluster: string;
-  instance: string;
+  server: string;
   since: string;
   version: unknown; // changes when there may be more files
 }
 
-export function RescuedFiles({ cluster, instance, since, version }: Props): JSX.Element {
+export function RescuedFiles({ cluster, server, since, version }: Props): JSX.Element {
   const [files, setFiles] = useState<RescuedFile[]>([]);
   useEffect(() => {
     const abort = new AbortController();
@@ -22,7 +22,7 @@ export function RescuedFiles({ cluster, instance, since, version }: Props): JSX.
   return (
     <>
       {files
-        .filter((f) => f.cluster === cluster && f.instance === instance && Date.parse(f.at) >= Date.parse(since))
+        .filter((f) => f.cluster === cluster && f.server === server && Date.parse(f.at) >= Date.parse(since))
         .map((f) => (
           <p key={f.id}>
             <a href={`/v1/rescued/${encodeURIComponent(f.id)}`} download={f.id} target="_self">

@@ -4,7 +4,7 @@ import type { Received as Cluster } from './live';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { now } from './api';
 import { duration, plural, seconds, time } from './format';
-import type { InstanceStatus as Instance } from './types';
+import type { ServerStatus as Server } from './types';
 import { Ago, Facts, Name, type Tone } from './ui';
 
 export type Action =
@@ -21,48 +21,48 @@ export type Action =
   | 'manage';
 export type Act = (action: Action, server?: string, below?: string) => void;
 
-export const versionOf = (instance: Instance): string => (instance.version ?? '').replace(/-.*/, '');
+export const versionOf = (server: Server): string => (server.version ?? '').replace(/-.*/, '');
 
-const lagOf = (instance: Instance): string => {
-  const lag = seconds(instance.lag);
+const lagOf = (server: Server): string => {
+  const lag = seconds(server.lag);
   return lag === undefined ? 'lag not known' : lag === 0 ? 'lag 0\u00a0s' : `lag ${duration(lag)}`;
 };
 
-function threads({ io, sql }: Instance): string {
+function threads({ io, sql }: Server): string {
   if (io === 'yes' && sql === 'yes') return 'IO and SQL run';
   const words: Record<string, string> = { yes: 'running', no: 'stopped', connecting: 'connecting' };
   return `IO ${words[io ?? ''] ?? 'not known'}, SQL ${words[sql ?? ''] ?? 'not known'}`;
 }
 
-export function serverState(instance: Instance, cluster: Cluster): { tone: Tone; word: string; text: string } {
-  const { reach, role } = instance;
-  const isPrimary = instance.addr === cluster.primary;
+export function serverState(server: Server, cluster: Cluster): { tone: Tone; word: string; text: string } {
+  const { reach, role } = server;
+  const isPrimary = server.addr === cluster.primary;
   const was = isPrimary ? 'primary' : '';
   if (reach === 'down') return { tone: 'bad', word: 'Down', text: was };
   if (reach === 'stuck') return { tone: 'bad', word: 'Answers with errors', text: was };
   if (reach !== 'up' && reach !== 'partial') return { tone: 'unknown', word: 'Not known', text: was };
   const partly = reach === 'partial' ? 'some sidecars cannot reach it' : '';
-  const downtime = cluster.downtimes?.find((entry) => entry.instance === instance.addr);
+  const downtime = cluster.downtimes?.find((entry) => entry.server === server.addr);
   if (isPrimary) {
-    const text = partly || (instance.read_only ? 'read-only' : 'accepts writes');
-    return { tone: partly || instance.read_only ? 'warn' : 'ok', word: 'Primary', text };
+    const text = partly || (server.read_only ? 'read-only' : 'accepts writes');
+    return { tone: partly || server.read_only ? 'warn' : 'ok', word: 'Primary', text };
   }
   const text =
-    instance.member ??
+    server.member ??
     (role === 'replica'
-      ? `${lagOf(instance)} · ${threads(instance)}`
-      : instance.read_only
+      ? `${lagOf(server)} · ${threads(server)}`
+      : server.read_only
         ? 'read-only'
         : 'accepts writes');
   if (downtime && !downtime.until) return { tone: 'paused', word: 'Drained', text };
   if (downtime?.until)
     return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
-  if (instance.member)
-    return { tone: instance.member === 'synced' && !partly ? 'ok' : 'warn', word: 'Member', text: partly || text };
+  if (server.member)
+    return { tone: server.member === 'synced' && !partly ? 'ok' : 'warn', word: 'Member', text: partly || text };
   if (role !== 'replica') return { tone: 'warn', word: 'Not replicating', text };
   if (partly) return { tone: 'warn', word: 'Replica', text: partly };
-  if (instance.io === 'connecting' && instance.sql === 'yes') return { tone: 'warn', word: 'Not connected', text };
-  const runs = instance.io === 'yes' && instance.sql === 'yes';
+  if (server.io === 'connecting' && server.sql === 'yes') return { tone: 'warn', word: 'Not connected', text };
+  const runs = server.io === 'yes' && server.sql === 'yes';
   return { tone: runs ? 'ok' : 'warn', word: runs ? 'Replica' : 'Replication stopped', text };
 }
 
@@ -84,11 +84,11 @@ function placeCard(card: HTMLElement, server: Element): void {
 
 /** The name of a server. It opens the details. */
 export function ServerCard({
-  instance,
+  server,
   cluster,
   act,
 }: {
-  instance: Instance;
+  server: Server;
   cluster: Cluster;
   act: Act;
 }): JSX.Element {
@@ -107,7 +107,7 @@ export function ServerCard({
   return (
     <>
       <button type="button" class="server" ref={button} popovertarget={id}>
-        <Name>{instance.addr}</Name>
+        <Name>{server.addr}</Name>
       </button>
       <div
         popover="auto"
@@ -115,15 +115,15 @@ export function ServerCard({
         ref={card}
         class="card"
         role="dialog"
-        aria-label={`Details of ${instance.addr}`}
+        aria-label={`Details of ${server.addr}`}
         onBeforeToggle={toggle}>
         {open && (
           <Details
-            instance={instance}
+            server={server}
             cluster={cluster}
             act={(action) => {
               card.current?.hidePopover();
-              act(action, instance.addr);
+              act(action, server.addr);
             }}
           />
         )}
@@ -132,13 +132,13 @@ export function ServerCard({
   );
 }
 
-function Details({ instance, cluster, act }: { instance: Instance; cluster: Cluster; act: Act }): JSX.Element {
-  const { addr, observers: watchers, reading_age: read } = instance;
+function Details({ server, cluster, act }: { server: Server; cluster: Cluster; act: Act }): JSX.Element {
+  const { addr, observers: watchers, reading_age: read } = server;
   const seen = (watchers ?? []).filter((watcher) => watcher.reach === 'answered');
   const isPrimary = addr === cluster.primary;
-  const replicates = instance.role === 'replica';
-  const inDowntime = cluster.downtimes?.some((entry) => entry.instance === addr);
-  const tags = Object.entries(instance.tags ?? {}).map(([name, value]) => (value ? `${name}=${value}` : name));
+  const replicates = server.role === 'replica';
+  const inDowntime = cluster.downtimes?.some((entry) => entry.server === addr);
+  const tags = Object.entries(server.tags ?? {}).map(([name, value]) => (value ? `${name}=${value}` : name));
   const age = seconds(read); // when the page received it
   const received = cluster.received ?? now();
   return (
@@ -150,13 +150,13 @@ function Details({ instance, cluster, act }: { instance: Instance; cluster: Clus
         of={[
           ['Seen by', `${seen.length} of ${plural(watchers?.length ?? 0, 'sidecar')}`],
           ['Last seen', age === undefined ? 'never' : <Ago at={new Date(received - age * 1000).toISOString()} />],
-          ['Source', replicates && <Name>{instance.source}</Name>],
-          ['Position', instance.executed ? <Name>{instance.executed}</Name> : 'not known'],
-          ['Reads', instance.serves_reads ? 'Yes, ProxySQL sends reads to it' : 'No'],
-          ['Version', instance.version ?? 'not known'],
-          ['Data center', instance.data_center && <Name>{instance.data_center}</Name>],
-          ['Alias', instance.alias && <Name>{instance.alias}</Name>],
-          ['Promotion', instance.promotion],
+          ['Source', replicates && <Name>{server.source}</Name>],
+          ['Position', server.executed ? <Name>{server.executed}</Name> : 'not known'],
+          ['Reads', server.serves_reads ? 'Yes, ProxySQL sends reads to it' : 'No'],
+          ['Version', server.version ?? 'not known'],
+          ['Data center', server.data_center && <Name>{server.data_center}</Name>],
+          ['Alias', server.alias && <Name>{server.alias}</Name>],
+          ['Promotion', server.promotion],
           ['Tags', tags.length > 0 && <Name>{tags.join(', ')}</Name>],
         ]}
       />
@@ -184,7 +184,7 @@ function Details({ instance, cluster, act }: { instance: Instance; cluster: Clus
         <button type="button" onClick={() => act('downtime')}>
           {inDowntime ? 'Change downtime…' : 'Start downtime…'}
         </button>
-        {!isPrimary && instance.reach !== 'up' && (
+        {!isPrimary && server.reach !== 'up' && (
           <button type="button" onClick={() => act('forget')}>
             Forget…
           </button>

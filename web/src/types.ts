@@ -302,7 +302,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/clusters/{cluster}/instances/{instance}": {
+    "/v1/clusters/{cluster}/servers/{server}": {
         parameters: {
             query?: never;
             header?: never;
@@ -319,7 +319,7 @@ export interface paths {
                 header?: never;
                 path: {
                     cluster: string;
-                    instance: string;
+                    server: string;
                 };
                 cookie?: never;
             };
@@ -3063,10 +3063,10 @@ export interface components {
         ActiveFinding: {
             /** @description Code is the code of the finding. */
             code: string;
-            /** @description Instance is the address of the server, as host:port. */
-            instance?: string;
+            /** @description Server is the address of the server, as host:port. */
+            server?: string;
             /**
-             * @description TextKey is the sentence without numbers. It identifies a finding without an instance, because
+             * @description TextKey is the sentence without numbers. It identifies a finding without a server, because
              *     it names the sidecar or proxy.
              */
             text_key?: string;
@@ -3080,18 +3080,18 @@ export interface components {
         AdviceAction: {
             /** @description Kind says what to do. Programs must use it instead of Text. */
             kind: string;
-            /** @description Instances are the servers on which to do it. */
-            instances?: string[];
+            /** @description Servers are the servers on which to do it. */
+            servers?: string[];
             /** @description Nodes are the hosts of sidecars and proxies on which to do it. */
             nodes?: string[];
-            /** @description Source is the server from which the instance has to replicate. */
+            /** @description Source is the server from which the server has to replicate. */
             source?: string;
             /**
-             * @description Excluded are instances that must not be chosen, because they lack transactions of their
+             * @description Excluded are servers that must not be chosen, because they lack transactions of their
              *     replicas.
              */
             excluded?: string[];
-            /** @description Statement is the SQL to run on each of the instances. */
+            /** @description Statement is the SQL to run on each of the servers. */
             statement?: string;
             /** @description Progress is how far a wait has come. */
             progress?: components["schemas"]["AdviceProgress"];
@@ -3172,8 +3172,8 @@ export interface components {
         };
         /** @description Blockage is what the leader has found in the process list of a server whose writes hang, or whose applier is behind. */
         Blockage: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /**
              * Format: date-time
              * @description At is the time of the reading.
@@ -3232,11 +3232,11 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
-        /** @description Candidate says whether an instance can become the primary. */
+        /** @description Candidate says whether a server can become the primary. */
         Candidate: {
             /** @description Addr is the address of the server, as host:port. */
             addr: string;
-            /** @description Eligible says that the instance can be promoted. */
+            /** @description Eligible says that the server can be promoted. */
             eligible: boolean;
             /** @description Refusals are the reasons why it cannot be promoted. */
             refusals?: components["schemas"]["Refusal"][];
@@ -3265,7 +3265,7 @@ export interface components {
             next_id?: string;
             /** @description Request is the current request of an operator. */
             request?: components["schemas"]["Request"];
-            /** @description Downtime lists the instances that are in downtime. */
+            /** @description Downtime lists the servers that are in downtime. */
             downtime?: components["schemas"]["Downtime"][];
             /** @description Paused is the pause of the cluster or of the fleet; nil: none. It may have ended. */
             paused?: components["schemas"]["Paused"];
@@ -3299,7 +3299,7 @@ export interface components {
             claims?: components["schemas"]["Claim"][];
             /** @description See the description of FirstSeen. */
             first_seen?: components["schemas"]["FirstSeen"];
-            /** @description ServerTests are the results of the leader's last tests on the instances. */
+            /** @description ServerTests are the results of the leader's last tests on the servers. */
             server_tests?: components["schemas"]["ServerTest"][];
             /** @description See the description of Heartbeats. */
             heartbeats?: components["schemas"]["Heartbeats"];
@@ -3312,15 +3312,15 @@ export interface components {
             /** @description Losses are the recoveries that may have lost transactions and that nobody has acknowledged. */
             losses?: components["schemas"]["Recovery"][];
             /**
-             * @description Foreign are the instances of other clusters that replicate from this one, or from which this
+             * @description Foreign are the servers of other clusters that replicate from this one, or from which this
              *     one replicates.
              */
             foreign?: string[];
-            /** @description Promotable are the instances that every route lists which a proxy may still hold. */
+            /** @description Promotable are the servers that every route lists which a proxy may still hold. */
             promotable?: string[];
-            /** @description EverListed are the instances that any of these routes lists. */
+            /** @description EverListed are the servers that any of these routes lists. */
             ever_listed?: string[];
-            /** @description Untrusted are the instances that get no password, because the leader's file does not list them. */
+            /** @description Untrusted are the servers that get no password, because the leader's file does not list them. */
             untrusted?: string[];
             /** @description Moves is an operator's last request to change replicas. */
             moves?: components["schemas"]["MoveList"];
@@ -3342,9 +3342,9 @@ export interface components {
             kind: string;
             /** @description Certainty is known, possible or unknown. */
             certainty: string;
-            /** @description Instance is the address of the server, as host:port. */
-            instance?: string;
-            /** @description Node is set instead of Instance for a sidecar or its proxy. */
+            /** @description Server is the address of the server, as host:port. */
+            server?: string;
+            /** @description Node is set instead of Server for a sidecar or its proxy. */
             node?: string;
             /**
              * Format: date-time
@@ -3365,8 +3365,8 @@ export interface components {
         };
         /** @description Claim is a set of transactions that a replica has executed and that claim to be from the primary. */
         Claim: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /** @description Set contains the GTIDs of the transactions. */
             set: string;
             /**
@@ -3379,7 +3379,7 @@ export interface components {
             /** @description Uptime is the uptime of the primary at that time. */
             uptime: string;
         };
-        /** @description Cloning says that Remora is replacing the data of an instance. */
+        /** @description Cloning says that Remora is replacing the data of a server. */
         Cloning: {
             /** @description Donor is the server from which the data is copied. */
             donor: string;
@@ -3396,7 +3396,7 @@ export interface components {
             /** @description IsOutdated says that no copy has begun. A rebuild of the site has given up the data. */
             is_outdated?: boolean;
             /**
-             * @description IsUnchecked says that the instance was unavailable when its site was rebuilt. It still has its
+             * @description IsUnchecked says that the server was unavailable when its site was rebuilt. It still has its
              *     old data, which may be the only copy of some rows.
              */
             is_unchecked?: boolean;
@@ -3456,7 +3456,7 @@ export interface components {
             message: string;
             /** @description Activity is what Remora is doing now. */
             activity?: string;
-            instances: components["schemas"]["InstanceStatus"][] | null;
+            servers: components["schemas"]["ServerStatus"][] | null;
             findings: components["schemas"]["Finding"][] | null;
             /** @description Refusals are the reasons why Remora does not start a recovery now. */
             refusals?: components["schemas"]["Refusal"][];
@@ -3665,16 +3665,16 @@ export interface components {
             /** @description Value is the new value. */
             value?: string;
         };
-        /** @description Doubt says that an instance may lack rows of a primary, which its GTIDs do not show. */
+        /** @description Doubt says that a server may lack rows of a primary, which its GTIDs do not show. */
         Doubt: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /**
              * @description Primary is the server whose rows may be missing. It is empty once that server has been cloned
              *     or forgotten.
              */
             primary?: string;
-            /** @description FoundOn is the server that Reason describes, if Instance and Primary no longer name it. */
+            /** @description FoundOn is the server that Reason describes, if Server and Primary no longer name it. */
             found_on?: string;
             /**
              * Format: date-time
@@ -3685,7 +3685,7 @@ export interface components {
             reason: string;
             /**
              * @description Lost makes the doubt a suspicion: the primary has forgotten these GTIDs without a restart, so it
-             *     still has their rows. Heartbeats show whether the instance skips transactions because of that.
+             *     still has their rows. Heartbeats show whether the server skips transactions because of that.
              */
             lost?: string;
             /**
@@ -3694,10 +3694,10 @@ export interface components {
              */
             is_ended?: boolean;
         };
-        /** @description Downtime is a period in which an instance causes no automatic failover. */
+        /** @description Downtime is a period in which a server causes no automatic failover. */
         Downtime: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /**
              * Format: date-time
              * @description Until is the end of the downtime. A drain has none.
@@ -3707,15 +3707,15 @@ export interface components {
             reason?: string;
             /** @description By names the person or program that made the request. */
             by?: string;
-            /** @description Operation is the ID of the operation that has drained the instance. */
+            /** @description Operation is the ID of the operation that has drained the server. */
             operation?: string;
             /** @description WasStopped says that a person had stopped replication before the drain. */
             was_stopped?: boolean;
         };
-        /** @description DowntimeRequest starts a downtime of an instance, or ends it if For is zero. */
+        /** @description DowntimeRequest starts a downtime of a server, or ends it if For is zero. */
         DowntimeRequest: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /** @description For is the length of the downtime. Zero ends the downtime. */
             for?: string;
             /** @description Reason is the operator's explanation. */
@@ -3769,10 +3769,10 @@ export interface components {
              */
             at: string;
         };
-        /** @description FailedQuery says why the queries of the policy have failed on an instance. */
+        /** @description FailedQuery says why the queries of the policy have failed on a server. */
         FailedQuery: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /** @description Error describes the failure. */
             error: string;
         };
@@ -3785,9 +3785,9 @@ export interface components {
              *     problem, and stays the same while the variant changes.
              */
             situation?: string;
-            /** @description Instance is the address of the server, as host:port. */
-            instance?: string;
-            /** @description Node is set instead of Instance for a sidecar or its proxy. */
+            /** @description Server is the address of the server, as host:port. */
+            server?: string;
+            /** @description Node is set instead of Server for a sidecar or its proxy. */
             node?: string;
             /** @description Priority is 1 for the most urgent findings. */
             priority: number;
@@ -4014,8 +4014,8 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
-        /** @description InstanceStatus is a summary of one instance. */
-        InstanceStatus: {
+        /** @description ServerStatus is a summary of one server. */
+        ServerStatus: {
             /** @description Addr is the address of the server, as host:port. */
             addr: string;
             /** @description DataCenter is the data center of the server. */
@@ -4024,11 +4024,11 @@ export interface components {
             role: string;
             /** @description Member is the state of a member of Galera or Group Replication. */
             member?: string;
-            /** @description Reach says whether the sidecars can reach the instance. */
+            /** @description Reach says whether the sidecars can reach the server. */
             reach: string;
-            /** @description ReadOnly says that the instance is read-only. */
+            /** @description ReadOnly says that the server is read-only. */
             read_only: boolean;
-            /** @description Source is the address from which the instance replicates. */
+            /** @description Source is the address from which the server replicates. */
             source?: string;
             /** @description IO is the state of the IO thread. */
             io?: string;
@@ -4081,7 +4081,7 @@ export interface components {
             kind: string;
             /** @description From is the old primary. */
             from: string;
-            /** @description To is the instance to promote. */
+            /** @description To is the server to promote. */
             to: string;
             /** @description Reason says in a sentence why the recovery started. */
             reason: string;
@@ -4096,7 +4096,7 @@ export interface components {
             /** @description Overridden are the codes of the rules that an operator has overridden. */
             overridden?: string[];
             /**
-             * @description Chosen says that an operator named To. No other instance replaces it; one with more
+             * @description Chosen says that an operator named To. No other server replaces it; one with more
              *     transactions becomes its donor.
              */
             chosen?: boolean;
@@ -4122,7 +4122,7 @@ export interface components {
             /** @description Strangers are the replicas of From that are not members of the cluster. They keep their source. */
             strangers?: components["schemas"]["Strangers"];
             /**
-             * @description LackingErrant are the instances that may never receive the errant transactions of To. They
+             * @description LackingErrant are the servers that may never receive the errant transactions of To. They
              *     count as incomplete once the route is committed.
              */
             lacking_errant?: string[];
@@ -4281,10 +4281,10 @@ export interface components {
             /** @description Message describes the fact. */
             message: string;
             /**
-             * @description Instance is the server whose readings the part is based on. It is omitted if no later reading
+             * @description Server is the server whose readings the part is based on. It is omitted if no later reading
              *     can correct the part.
              */
-            instance?: string;
+            server?: string;
             /** @description Set contains the GTIDs of the transactions, as far as they are known. */
             set?: string;
             /** @description Precision says how well Set describes the transactions. */
@@ -4294,9 +4294,9 @@ export interface components {
             /** @description IsUnacknowledged says that no client knows these transactions to be committed. */
             is_unacknowledged?: boolean;
         };
-        /** @description ManageChange is one change in a proxy or on an instance. */
+        /** @description ManageChange is one change in a proxy or on a server. */
         ManageChange: {
-            /** @description Node is the sidecar of the proxy, or the instance. */
+            /** @description Node is the sidecar of the proxy, or the server. */
             node: string;
             /** @description Description says what changes. */
             description: string;
@@ -4338,8 +4338,8 @@ export interface components {
         };
         /** @description Move is an operator's change of one replica. */
         Move: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /** @description Action is what to do with the replica. */
             action: string;
             /** @description Source is the new source, for the action relocate. For attach it is optional. */
@@ -4362,7 +4362,7 @@ export interface components {
             /** @description Error says why the next move has failed. */
             error?: string;
             /**
-             * @description Replicating are the instances whose replication ran before. If their move fails, a repair starts
+             * @description Replicating are the servers whose replication ran before. If their move fails, a repair starts
              *     it again.
              */
             replicating?: string[];
@@ -4453,7 +4453,7 @@ export interface components {
             writer_modes?: {
                 [key: string]: string;
             };
-            /** @description Sharded says that the node monitors only some of the instances. */
+            /** @description Sharded says that the node monitors only some of the servers. */
             sharded?: boolean;
             /** @description Problems describes the current problems of the node. */
             problems?: string[];
@@ -4481,7 +4481,7 @@ export interface components {
             /** @description See the description of Stopped. */
             writes?: components["schemas"]["Stopped"];
         };
-        /** @description Observer is a sidecar that has recently probed an instance. */
+        /** @description Observer is a sidecar that has recently probed a server. */
         Observer: {
             /** @description Node is the name of the sidecar. */
             node: string;
@@ -4500,9 +4500,9 @@ export interface components {
             cluster: string;
             /** @description Kind is the kind of operation. In a request, the route determines it. */
             kind?: string;
-            /** @description Instance is the server to add, rejoin, drain or undrain. */
-            instance?: string;
-            /** @description Clone replaces all data of Instance with a copy (add, rejoin). */
+            /** @description Server is the server to add, rejoin, drain or undrain. */
+            server?: string;
+            /** @description Clone replaces all data of Server with a copy (add, rejoin). */
             clone?: boolean;
             /** @description Donor is the server to copy. If it is empty, Remora chooses one. */
             donor?: string;
@@ -4582,9 +4582,9 @@ export interface components {
             id?: string;
             /** @description Kind is the kind of operation. In a request, the route determines it. */
             kind?: string;
-            /** @description Instance is the server to add, rejoin, drain or undrain. */
-            instance?: string;
-            /** @description Clone replaces all data of Instance with a copy (add, rejoin). */
+            /** @description Server is the server to add, rejoin, drain or undrain. */
+            server?: string;
+            /** @description Clone replaces all data of Server with a copy (add, rejoin). */
             clone?: boolean;
             /** @description Donor is the server to copy. If it is empty, Remora chooses one. */
             donor?: string;
@@ -4675,8 +4675,8 @@ export interface components {
         };
         /** @description PendingStatement is a server that may still execute a statement of an interrupted repair or an abandoned act. */
         PendingStatement: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /**
              * Format: date-time
              * @description Until is when that was over: a later reading counts. Zero: it is not over.
@@ -4729,7 +4729,7 @@ export interface components {
             /** @description PreflightInterval is the time between two preflights of a failover. */
             preflight_interval: string;
         };
-        /** @description ClonePolicy says how Remora replaces all data of an instance. */
+        /** @description ClonePolicy says how Remora replaces all data of a server. */
         PolicyClonePolicy: {
             /**
              * @description Command names an entry of `commands` in the file of each node. If it is empty, Remora uses the
@@ -4753,22 +4753,22 @@ export interface components {
             /** @description This setting is described in docs/reference/configuration.md. */
             policy: components["schemas"]["Policy"];
         };
-        /** @description DataCenter says whether Remora may promote an instance in another data center or region. */
+        /** @description DataCenter says whether Remora may promote a server in another data center or region. */
         PolicyDataCenter: {
             /** @description This setting is described in docs/reference/configuration.md. */
             cross: string;
             /** @description This setting is described in docs/reference/configuration.md. */
             cross_region: string;
         };
-        /** @description Detection says how often sidecars probe the instances, and when an instance counts as dead. */
+        /** @description Detection says how often sidecars probe the servers, and when a server counts as dead. */
         PolicyDetection: {
-            /** @description Interval is the time between two probes of an instance. */
+            /** @description Interval is the time between two probes of a server. */
             interval: string;
             /** @description Timeout is the time limit of one probe. */
             timeout: string;
             /**
              * @description FailureThreshold is the number of consecutive timeouts after which a sidecar considers an
-             *     instance dead.
+             *     server dead.
              */
             failure_threshold: number;
             /** @description MaxAge is the age at which a view is ignored. */
@@ -4858,8 +4858,8 @@ export interface components {
         };
         /** @description Properties are what the fleet stores about a server, in addition to the policy. */
         PolicyProperties: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /** @description Tags are set by operators. A value may be empty. */
             tags?: {
                 [key: string]: string;
@@ -4896,7 +4896,7 @@ export interface components {
             /** @description This setting is described in docs/reference/configuration.md. */
             alias?: string;
         };
-        /** @description Readers says which instances get reads. */
+        /** @description Readers says which servers get reads. */
         PolicyReaders: {
             /** @description MaxLag is the lag above which a replica gets no reads. */
             max_lag: string;
@@ -5055,10 +5055,10 @@ export interface components {
              */
             blocked_since?: string;
         };
-        /** @description PropertiesRequest changes the tags or the promotion rule of an instance. */
+        /** @description PropertiesRequest changes the tags or the promotion rule of a server. */
         PropertiesRequest: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /** @description Tags are added or changed. */
             tags?: {
                 [key: string]: string;
@@ -5085,7 +5085,7 @@ export interface components {
             level: string;
             /** @description Message is the level in words, with its main reason. */
             message: string;
-            /** @description Target is the instance that would be promoted. */
+            /** @description Target is the server that would be promoted. */
             target?: string;
             /** @description Obstacles are the reasons why a failover would not work. */
             obstacles?: components["schemas"]["Refusal"][];
@@ -5276,7 +5276,7 @@ export interface components {
         Refusal: {
             /** @description Rule is the code of the rule, such as "anti_flap". */
             rule: string;
-            /** @description Subject is the instance that the refusal concerns. */
+            /** @description Subject is the server that the refusal concerns. */
             subject?: string;
             /** @description Title is a summary of at most twelve words. */
             title: string;
@@ -5327,13 +5327,13 @@ export interface components {
             /** @description Error says why the rejoin failed. */
             error?: string;
         };
-        /** @description RejoinRequest asks to make an instance a replica again. */
+        /** @description RejoinRequest asks to make a server a replica again. */
         RejoinRequest: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /** @description Discard reverts the transactions that the primary lacks. Clone replaces all data. */
             discard?: boolean;
-            /** @description Clone replaces all data of the instance with a copy of another server. */
+            /** @description Clone replaces all data of the server with a copy of another server. */
             clone?: boolean;
             /**
              * @description AllowDataLoss continues if the discarded transactions could not be saved as SQL, or not all of
@@ -5342,7 +5342,7 @@ export interface components {
             allow_data_loss?: boolean;
             /**
              * @description Restored confirms that the data are complete, because the operator has restored or checked
-             *     them. It ends all doubts about the instance, and accepts its present identity.
+             *     them. It ends all doubts about the server, and accepts its present identity.
              */
             restored?: boolean;
             /** @description Donor is the server to copy. If it is empty, Remora chooses one. */
@@ -5375,8 +5375,8 @@ export interface components {
             kind: string;
             /** @description Cluster is empty if the event concerns the fleet. */
             cluster?: string;
-            /** @description Instance is the address of the server, as host:port. */
-            instance?: string;
+            /** @description Server is the address of the server, as host:port. */
+            server?: string;
             /** @description Code is the code of the finding. */
             code?: string;
             /** @description Recovery is the ID of the recovery. */
@@ -5411,8 +5411,8 @@ export interface components {
         RepairAttempt: {
             /** @description Step describes the repair. */
             step: string;
-            /** @description Instance is the address of the repaired server. */
-            instance: string;
+            /** @description Server is the address of the repaired server. */
+            server: string;
             /** @description Count is the number of attempts. */
             count: number;
             /**
@@ -5446,8 +5446,8 @@ export interface components {
         };
         /** @description ReplicaHeartbeat is the last measurement of one replica. */
         ReplicaHeartbeat: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /**
              * Format: date-time
              * @description At is the time of the measurement.
@@ -5489,8 +5489,8 @@ export interface components {
         };
         /** @description Rescued describes a file in which a sidecar has saved errant transactions as SQL. */
         Rescued: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /** @description Set contains the GTIDs of the transactions. */
             set: string;
             /** @description Node is the sidecar that has the file. */
@@ -5523,7 +5523,7 @@ export interface components {
             data?: string;
             /** @description IsCopy says that an earlier file has the same transactions. */
             is_copy?: boolean;
-            /** @description Obsolete says that the instance no longer has these transactions. It may use their GTIDs again. */
+            /** @description Obsolete says that the server no longer has these transactions. It may use their GTIDs again. */
             obsolete?: boolean;
         };
         /** @description RescuedCheck is the comparison of a file of saved transactions with the primary. */
@@ -5538,8 +5538,8 @@ export interface components {
             id: string;
             /** @description Cluster is the name of the cluster. */
             cluster: string;
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /** @description Set contains the GTIDs of the transactions. */
             set: string;
             /** @description Node is the sidecar that has the file. */
@@ -5572,7 +5572,7 @@ export interface components {
             data?: string;
             /** @description IsCopy says that an earlier file has the same transactions. */
             is_copy?: boolean;
-            /** @description Obsolete says that the instance no longer has these transactions. It may use their GTIDs again. */
+            /** @description Obsolete says that the server no longer has these transactions. It may use their GTIDs again. */
             obsolete?: boolean;
         };
         /** @description ResumeRequest ends a pause. */
@@ -5620,7 +5620,7 @@ export interface components {
              */
             last?: string;
         };
-        /** @description SemiSyncPlan contains the semi-sync settings for an instance. */
+        /** @description SemiSyncPlan contains the semi-sync settings for a server. */
         SemiSyncPlan: {
             /** @description Source enables semi-sync for the role of a source. */
             source: boolean;
@@ -5704,15 +5704,15 @@ export interface components {
         };
         /** @description ServerSettings are the ManualSettings of one server. */
         ServerSettings: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /** @description Settings are those from before the recovery. */
             settings: components["schemas"]["ManualSettings"];
         };
         /** @description ServerTest is the result of the leader's tests with new sessions of what a recovery needs. */
         ServerTest: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /**
              * Format: date-time
              * @description At is the time of the test.
@@ -5738,7 +5738,7 @@ export interface components {
             untested?: string;
             /** @description GetsNoPassword says that the file of the leader does not allow the server to receive passwords. */
             gets_no_password?: boolean;
-            /** @description Write is the reason why writes would fail although the instance is not read-only: a lock. */
+            /** @description Write is the reason why writes would fail although the server is not read-only: a lock. */
             write?: string;
             /** @description LockHolder is a session of another account that has the named lock of the leader. */
             lock_holder?: components["schemas"]["ServerSession"];
@@ -5960,7 +5960,7 @@ export interface components {
         Step: {
             /** @description Act is what the step does. */
             act: string;
-            /** @description Target is the instance that the step changes. */
+            /** @description Target is the server that the step changes. */
             target?: string;
             /**
              * @description Source is the new source for Repoint, and the old primary for Locate. For StopReceiving it is
@@ -6078,8 +6078,8 @@ export interface components {
         };
         /** @description Task is the part of an operation that concerns one server. */
         Task: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /**
              * @description Phase is waiting, switching, draining, command, copying, reverting, starting, attaching,
              *     catching_up or done.
@@ -6177,7 +6177,7 @@ export interface components {
         };
         /** @description Assignment is the part of a route that a proxy without a leader can change. */
         TopologyAssignment: {
-            /** @description Writer is the instance that gets writes. */
+            /** @description Writer is the server that gets writes. */
             writer: string;
             /** @description Readers are sorted by address. */
             readers?: components["schemas"]["TopologyReader"][];
@@ -6230,7 +6230,7 @@ export interface components {
              */
             time: string;
         };
-        /** @description Endpoint is an instance in a Document. */
+        /** @description Endpoint is a server in a Document. */
         TopologyEndpoint: {
             /** @description Host is a name or an IP address. An IPv6 address has no brackets here. */
             host: string;
@@ -6309,18 +6309,18 @@ export interface components {
              */
             history?: string;
         };
-        /** @description Instance is one instance of a snapshot. */
-        TopologyInstance: {
+        /** @description Server is one server of a snapshot. */
+        TopologyServer: {
             /** @description Addr is the address of the server, as host:port. */
             addr: string;
             /** @description Names are other addresses of the same server, sorted. */
             names?: string[];
             /** @description Identity is the identity that the ledger has recorded. */
             identity?: components["schemas"]["TopologyIdentity"];
-            /** @description Reach says whether the sidecars can reach the instance. */
+            /** @description Reach says whether the sidecars can reach the server. */
             reach: string;
             /**
-             * @description State is the newest reading, or nil. ReadAt is its time. For an instance that is down, it is
+             * @description State is the newest reading, or nil. ReadAt is its time. For a server that is down, it is
              *     the last reading before the failure.
              */
             state?: components["schemas"]["TopologyState"];
@@ -6541,7 +6541,7 @@ export interface components {
             has_own_writer?: boolean;
             /** @description Override is an operator's change that replaces the route in this proxy; nil: none. */
             override?: components["schemas"]["TopologyOverride"];
-            /** @description Rows are the rows that have other settings than the defaults, or whose name is no instance. */
+            /** @description Rows are the rows that have other settings than the defaults, or whose name is no server. */
             rows?: components["schemas"]["TopologyRow"][];
             /**
              * @description Silent says that several heartbeats of the sidecar are missing. The proxy may still route
@@ -6592,15 +6592,15 @@ export interface components {
              */
             drift_at?: string;
         };
-        /** @description Reader is an instance that gets reads. */
+        /** @description Reader is a server that gets reads. */
         TopologyReader: {
             /** @description Addr is the address of the server, as host:port. */
             addr: string;
             /** @description Weight is the relative share of the reads. 0: each proxy keeps the weight that it has. */
             weight?: number;
-            /** @description Leaving says that the instance gets no new reads, but running ones can end. */
+            /** @description Leaving says that the server gets no new reads, but running ones can end. */
             leaving?: boolean;
-            /** @description Stale says that the instance is leaving because its data are too old. */
+            /** @description Stale says that the server is leaving because its data are too old. */
             stale?: boolean;
         };
         /** @description Refusals are the servers that refuse an account. */
@@ -6624,13 +6624,13 @@ export interface components {
             /** @description See the description of TopologySnapshot. */
             snapshot: components["schemas"]["TopologySnapshot"];
         };
-        /** @description Route says which instances of a cluster get writes and reads. */
+        /** @description Route says which servers of a cluster get writes and reads. */
         TopologyRoute: {
             /** @description Cluster is the name of the cluster. */
             cluster: string;
             /** @description Epoch is the number of the cluster's route. It only increases. */
             epoch: number;
-            /** @description Writer is the instance that gets writes. It is empty if there is none. */
+            /** @description Writer is the server that gets writes. It is empty if there is none. */
             writer?: string;
             /** @description Mode says whether the proxies send, pause or refuse writes. */
             mode: string;
@@ -6643,10 +6643,10 @@ export interface components {
             /** @description Readers are sorted by address. */
             readers?: components["schemas"]["TopologyReader"][];
             /**
-             * @description Instances lists every instance of the cluster, so that a proxy can have a row for each and
+             * @description Servers lists every server of the cluster, so that a proxy can have a row for each and
              *     change only its status.
              */
-            instances?: string[];
+            servers?: string[];
             /**
              * @description Replication lists the writer and the replicas that could replace it, sorted by address. Without
              *     a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction]. For a
@@ -6670,7 +6670,7 @@ export interface components {
              *     drained or is an agent. Only a stored route has it.
              */
             needs_leader?: boolean;
-            /** @description Rows are the names and settings that operators gave the instances in their proxies. */
+            /** @description Rows are the names and settings that operators gave the servers in their proxies. */
             rows?: components["schemas"]["TopologyRow"][];
             /**
              * Format: date-time
@@ -6688,7 +6688,7 @@ export interface components {
         TopologyRow: {
             /** @description Name is the address in the proxy. */
             name: string;
-            /** @description Server is the instance with this name. Only the leader sets it. */
+            /** @description Server is the server with this name. Only the leader sets it. */
             server?: string;
             /** @description Writer says that the row is in the writer hostgroup. */
             writer?: boolean;
@@ -6766,7 +6766,7 @@ export interface components {
              */
             started?: string;
             /**
-             * @description ProbeGroup says that the sidecar monitors only a part of the instances. So it is normal that it
+             * @description ProbeGroup says that the sidecar monitors only a part of the servers. So it is normal that it
              *     has no view of the others.
              */
             probe_group?: boolean;
@@ -6788,7 +6788,7 @@ export interface components {
              */
             taken_at: string;
             observers: string[] | null;
-            instances: components["schemas"]["TopologyInstance"][] | null;
+            servers: components["schemas"]["TopologyServer"][] | null;
             /** @description See the description of TopologyRoute. */
             route: components["schemas"]["TopologyRoute"];
             proxies: components["schemas"]["TopologyProxy"][] | null;
@@ -6874,7 +6874,7 @@ export interface components {
              */
             partial_transaction?: boolean;
         };
-        /** @description State is one complete reading of an instance. */
+        /** @description State is one complete reading of a server. */
         TopologyState: {
             /** @description Flavor is "mariadb" or "mysql". */
             flavor: string;
@@ -6893,7 +6893,7 @@ export interface components {
             /** @description Boot changes with each start of the server, and when its clock is set back. */
             boot?: string;
             /**
-             * @description ReportedAs is the address that the instance reports to its source (report_host, report_port).
+             * @description ReportedAs is the address that the server reports to its source (report_host, report_port).
              *     Empty: not configured.
              */
             reported_as?: string;
@@ -7056,12 +7056,12 @@ export interface components {
             /** @description Error says why the leader could not read or write the store. */
             error?: string;
         };
-        /** @description View is what one sidecar last observed of one instance. */
+        /** @description View is what one sidecar last observed of one server. */
         TopologyView: {
             /** @description Observer is the name of the sidecar. */
             observer: string;
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
             /**
              * Format: date-time
              * @description At is the end of the probe, on the clock of the node that has the view.
@@ -7287,7 +7287,7 @@ export type Handover = components['schemas']['Handover'];
 export type Heartbeats = components['schemas']['Heartbeats'];
 export type HookResult = components['schemas']['HookResult'];
 export type HookTestRequest = components['schemas']['HookTestRequest'];
-export type InstanceStatus = components['schemas']['InstanceStatus'];
+export type ServerStatus = components['schemas']['ServerStatus'];
 export type Intent = components['schemas']['Intent'];
 export type Interruption = components['schemas']['Interruption'];
 export type KVReply = components['schemas']['KVReply'];
@@ -7404,7 +7404,7 @@ export type TopologyEvents = components['schemas']['TopologyEvents'];
 export type TopologyFile = components['schemas']['TopologyFile'];
 export type TopologyHostgroups = components['schemas']['TopologyHostgroups'];
 export type TopologyIdentity = components['schemas']['TopologyIdentity'];
-export type TopologyInstance = components['schemas']['TopologyInstance'];
+export type TopologyServer = components['schemas']['TopologyServer'];
 export type TopologyLink = components['schemas']['TopologyLink'];
 export type TopologyLoginFailures = components['schemas']['TopologyLoginFailures'];
 export type TopologyMember = components['schemas']['TopologyMember'];

@@ -14,7 +14,7 @@ type Subject struct {
 	Meaning              string
 	// Why says why the problem matters, unless Meaning does. Each check has it.
 	Why string
-	// Remedy is what an operator can do. CLUSTER and INSTANCE stand for names.
+	// Remedy is what an operator can do. CLUSTER and SERVER stand for names.
 	Remedy string
 }
 

@@ -17,7 +17,7 @@ var findings = []Subject{
 	{
 		Finding: "BinlogConsumer",
 		Meaning: "A program has registered as a replica but does not accept MySQL connections. When the program " +
-			"disconnects, Remora removes it from the list of instances.",
+			"disconnects, Remora removes it from the list of servers.",
 		Remedy: "If the program is a tool such as gh-ost, no action is needed. If it is a replica, check its " +
 			"report_host and the network.",
 	},
@@ -109,8 +109,8 @@ var findings = []Subject{
 	},
 	{
 		Finding: "LeaderCannotSee",
-		Meaning: "The leader cannot reach an instance that other sidecars can reach, so it cannot manage that " +
-			"instance. Remora transfers leadership to a sidecar with better connectivity.",
+		Meaning: "The leader cannot reach a server that other sidecars can reach, so it cannot manage that " +
+			"server. Remora transfers leadership to a sidecar with better connectivity.",
 		Remedy: "Check the network on the leader's host.",
 	},
 	{
@@ -149,10 +149,10 @@ var findings = []Subject{
 	},
 	{
 		Finding: "OldPrimaryDiverged",
-		Meaning: "An instance is not replicating from the primary and has transactions that the primary lacks. By " +
-			"default, Remora saves these transactions to an SQL file. The instance stays out of service.",
+		Meaning: "A server is not replicating from the primary and has transactions that the primary lacks. By " +
+			"default, Remora saves these transactions to an SQL file. The server stays out of service.",
 		Remedy: "Review these transactions (`remora rescued list`), and apply the ones that you need on the " +
-			"primary. Then rejoin the instance with --discard or --clone. See " +
+			"primary. Then rejoin the server with --discard or --clone. See " +
 			"docs/how-to/after-failover.md#a-diverged-server.",
 	},
 	{
@@ -304,7 +304,7 @@ var findings = []Subject{
 	},
 	{
 		Finding: "RejoinFailed",
-		Meaning: "Remora could not rejoin an instance to the cluster as a replica.",
+		Meaning: "Remora could not rejoin a server to the cluster as a replica.",
 		Remedy:  "Fix the cause of the error, and run `remora server rejoin` again.",
 	},
 	{
@@ -390,9 +390,9 @@ var findings = []Subject{
 	},
 	{
 		Finding: "SidecarAlone",
-		Meaning: "Some sidecars cannot reach an instance that the other sidecars can reach. This never causes a " +
+		Meaning: "Some sidecars cannot reach a server that the other sidecars can reach. This never causes a " +
 			"failover.",
-		Remedy: "Connect to the instance from the hosts of these sidecars. The evidence quotes their errors.",
+		Remedy: "Connect to the server from the hosts of these sidecars. The evidence quotes their errors.",
 	},
 	{
 		Finding: "SidecarDiskHung",
@@ -412,8 +412,8 @@ var findings = []Subject{
 	},
 	{
 		Finding: "TwoWriters",
-		Meaning: "An instance other than the primary is writable and has no replication source.",
-		Remedy:  "Remora sets the instance read-only immediately. Find out who made it writable.",
+		Meaning: "A server other than the primary is writable and has no replication source.",
+		Remedy:  "Remora sets the server read-only immediately. Find out who made it writable.",
 	},
 	{
 		Finding: "UnlistedReplica",

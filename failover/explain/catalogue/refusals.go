@@ -9,8 +9,8 @@ var refusals = []Subject{
 	},
 	{
 		Rule:    "adopt",
-		Meaning: "Remora cannot yet tell which instance is the primary.",
-		Remedy: "Make exactly one instance writable, and make all others replicate from it. If they have diverged, " +
+		Meaning: "Remora cannot yet tell which server is the primary.",
+		Remedy: "Make exactly one server writable, and make all others replicate from it. If they have diverged, " +
 			"see docs/how-to/emergency.md#several-servers-may-be-the-primary.",
 	},
 	{
@@ -38,13 +38,13 @@ var refusals = []Subject{
 	},
 	{
 		Rule:    "clone",
-		Meaning: "A clone to this instance did not finish, so its data is incomplete.",
-		Remedy:  "Run `remora server rejoin CLUSTER INSTANCE --clone`.",
+		Meaning: "A clone to this server did not finish, so its data is incomplete.",
+		Remedy:  "Run `remora server rejoin CLUSTER SERVER --clone`.",
 	},
 	{
 		Rule:    "clone_command",
 		Meaning: "MariaDB has no built-in clone feature, and the policy has no clone.command.",
-		Remedy:  "Restore a backup of the primary to the instance, or set clone.command and use --clone.",
+		Remedy:  "Restore a backup of the primary to the server, or set clone.command and use --clone.",
 	},
 	{
 		Rule:    "command",
@@ -53,8 +53,8 @@ var refusals = []Subject{
 	},
 	{
 		Rule:    "contained",
-		Meaning: "The primary already has all of this instance's transactions, so a clone is not needed.",
-		Remedy:  "Run `remora server rejoin CLUSTER INSTANCE` without --clone.",
+		Meaning: "The primary already has all of this server's transactions, so a clone is not needed.",
+		Remedy:  "Run `remora server rejoin CLUSTER SERVER` without --clone.",
 	},
 	{
 		Rule:    "cycle",
@@ -68,14 +68,14 @@ var refusals = []Subject{
 	},
 	{
 		Rule:    "delayed",
-		Meaning: "The instance is configured with a replication delay.",
+		Meaning: "The server is configured with a replication delay.",
 		Remedy:  "Remove the replication delay.",
 	},
 	{
 		Rule:    "divergent",
-		Meaning: "Two instances have diverged: each has transactions that the other does not have.",
-		Remedy: "If you are failing over, choose the new primary with `remora failover CLUSTER --to INSTANCE`. If " +
-			"you are rejoining an instance, use --discard or --clone.",
+		Meaning: "Two servers have diverged: each has transactions that the other does not have.",
+		Remedy: "If you are failing over, choose the new primary with `remora failover CLUSTER --to SERVER`. If " +
+			"you are rejoining a server, use --discard or --clone.",
 	},
 	{
 		Rule:    "doctor",
@@ -89,14 +89,14 @@ var refusals = []Subject{
 	},
 	{
 		Rule: "downtime",
-		Meaning: "The instance is in downtime, so Remora does not promote it. If the primary is in downtime, Remora " +
+		Meaning: "The server is in downtime, so Remora does not promote it. If the primary is in downtime, Remora " +
 			"does not fail over automatically.",
-		Remedy: "Run `remora server undrain --downtime-only CLUSTER INSTANCE`.",
+		Remedy: "Run `remora server undrain --downtime-only CLUSTER SERVER`.",
 	},
 	{
 		Rule:    "drained",
-		Meaning: "The instance is drained or in downtime.",
-		Remedy:  "Return the instance to service first.",
+		Meaning: "The server is drained or in downtime.",
+		Remedy:  "Return the server to service first.",
 	},
 	{
 		Rule: "durability",
@@ -107,8 +107,8 @@ var refusals = []Subject{
 	},
 	{
 		Rule:    "empty",
-		Meaning: "The instance has not received any transactions from the primary.",
-		Remedy:  "Wait until the instance has caught up, or replace its data by rejoining it with --clone.",
+		Meaning: "The server has not received any transactions from the primary.",
+		Remedy:  "Wait until the server has caught up, or replace its data by rejoining it with --clone.",
 	},
 	{
 		Rule:    "ended",
@@ -119,13 +119,13 @@ var refusals = []Subject{
 		Rule: "flavor",
 		Meaning: "The server runs MariaDB in a MySQL cluster, or MySQL in a MariaDB cluster. The other servers " +
 			"would not be able to replicate from it.",
-		Remedy: "Promote another instance.",
+		Remedy: "Promote another server.",
 	},
 	{
 		Rule: "forgotten",
-		Meaning: "Some transactions that the instance applied are missing from its GTID set. The instance's data " +
+		Meaning: "Some transactions that the server applied are missing from its GTID set. The server's data " +
 			"may have been deleted.",
-		Remedy: "Run `remora server rejoin CLUSTER INSTANCE --clone`.",
+		Remedy: "Run `remora server rejoin CLUSTER SERVER --clone`.",
 	},
 	{
 		Rule: "group",
@@ -141,9 +141,9 @@ var refusals = []Subject{
 	},
 	{
 		Rule: "indirect",
-		Meaning: "The instance replicates from another replica. A switchover requires a direct replica of the " +
+		Meaning: "The server replicates from another replica. A switchover requires a direct replica of the " +
 			"primary.",
-		Remedy: "Repoint the instance to the primary first.",
+		Remedy: "Repoint the server to the primary first.",
 	},
 	{
 		Rule: "known_loss",
@@ -155,20 +155,20 @@ var refusals = []Subject{
 	},
 	{
 		Rule:    "lag",
-		Meaning: "The instance is lagging by more than the policy allows.",
-		Remedy: "Wait until the instance has caught up, or raise the lag limit in the policy: lag.max for a " +
+		Meaning: "The server is lagging by more than the policy allows.",
+		Remedy: "Wait until the server has caught up, or raise the lag limit in the policy: lag.max for a " +
 			"failover, or switchover.max_lag for a switchover.",
 	},
 	{
 		Rule: "last_copy",
-		Meaning: "The instance may have the only copy of some rows, and --clone or --discard would delete those " +
+		Meaning: "The server may have the only copy of some rows, and --clone or --discard would delete those " +
 			"rows.",
-		Remedy: "If the primary has lost transactions, promote this instance. Otherwise back up the instance, and " +
+		Remedy: "If the primary has lost transactions, promote this server. Otherwise back up the server, and " +
 			"rejoin it with --clone --allow-data-loss.",
 	},
 	{
 		Rule:    "left_behind",
-		Meaning: "A proxy missed the last failover and may still send writes to the instance.",
+		Meaning: "A proxy missed the last failover and may still send writes to the server.",
 		Remedy: "Wait until the proxy routes to the new primary or the sidecar's lease expires. If the proxy hangs, " +
 			"stop it.",
 	},
@@ -195,13 +195,13 @@ var refusals = []Subject{
 	},
 	{
 		Rule:    "no_candidate",
-		Meaning: "No instance can be promoted. Remora lists the reasons for each instance.",
-		Remedy:  "Fix the listed problems on at least one instance.",
+		Meaning: "No server can be promoted. Remora lists the reasons for each server.",
+		Remedy:  "Fix the listed problems on at least one server.",
 	},
 	{
 		Rule:    "no_replica",
-		Meaning: "The instance does not replicate from the primary.",
-		Remedy:  "Configure the instance as a replica of the primary, even if the primary is dead.",
+		Meaning: "The server does not replicate from the primary.",
+		Remedy:  "Configure the server as a replica of the primary, even if the primary is dead.",
 	},
 	{
 		Rule:    "not_restarted",
@@ -220,7 +220,7 @@ var refusals = []Subject{
 	},
 	{
 		Rule: "outdated",
-		Meaning: "The instance is missing transactions from the primary and is more than lag.max behind. No other " +
+		Meaning: "The server is missing transactions from the primary and is more than lag.max behind. No other " +
 			"replica has these transactions.",
 		Remedy: "Start the old primary. If you force a failover instead, the missing transactions will be lost.",
 	},
@@ -231,9 +231,9 @@ var refusals = []Subject{
 	},
 	{
 		Rule: "position",
-		Meaning: "The cluster does not use GTID, and the instance's binary log position cannot be compared with " +
+		Meaning: "The cluster does not use GTID, and the server's binary log position cannot be compared with " +
 			"those of the other replicas.",
-		Remedy: "Make the instance replicate directly from the primary, or enable GTID positioning in the cluster.",
+		Remedy: "Make the server replicate directly from the primary, or enable GTID positioning in the cluster.",
 	},
 	{
 		Rule: "primary",
@@ -254,7 +254,7 @@ var refusals = []Subject{
 	},
 	{
 		Rule: "promotion",
-		Meaning: "This instance could not be promoted during the current recovery, so Remora tries another " +
+		Meaning: "This server could not be promoted during the current recovery, so Remora tries another " +
 			"candidate.",
 		Remedy: "Fix the cause shown in the error.",
 	},
@@ -287,7 +287,7 @@ var refusals = []Subject{
 	},
 	{
 		Rule:    "replicas",
-		Meaning: "Other instances replicate from this instance.",
+		Meaning: "Other servers replicate from this server.",
 		Remedy:  "Repoint those replicas to another source first.",
 	},
 	{
@@ -308,7 +308,7 @@ var refusals = []Subject{
 	{
 		Rule:    "route",
 		Meaning: "The primary is not known yet.",
-		Remedy:  "Make exactly one instance writable, and make all others replicate from it.",
+		Remedy:  "Make exactly one server writable, and make all others replicate from it.",
 	},
 	{
 		Rule:    "settings",
@@ -336,26 +336,26 @@ var refusals = []Subject{
 	},
 	{
 		Rule:    "stale",
-		Meaning: "Remora cannot read the current status of the instance.",
+		Meaning: "Remora cannot read the current status of the server.",
 		Remedy: "If the server is down, start it read-only. Otherwise, make sure that the sidecars can connect to " +
 			"it.",
 	},
 	{
 		Rule:    "stopped",
-		Meaning: "A switchover requires both replication threads on the instance to be running.",
-		Remedy:  "Start replication on the instance, or fix its connection to the primary.",
+		Meaning: "A switchover requires both replication threads on the server to be running.",
+		Remedy:  "Start replication on the server, or fix its connection to the primary.",
 	},
 	{
 		Rule: "stopped_manually",
 		Meaning: "A person has stopped the SQL thread, or has told it where to stop. The replica may have data that " +
 			"the next transaction deletes, so Remora does not start the thread.",
-		Remedy: "Start the SQL thread, or choose the instance with --to.",
+		Remedy: "Start the SQL thread, or choose the server with --to.",
 	},
 	{
 		Rule: "target",
-		Meaning: "The specified instance is not a replica or another member of this cluster, or the policy ignores " +
+		Meaning: "The specified server is not a replica or another member of this cluster, or the policy ignores " +
 			"it.",
-		Remedy: "Choose an instance listed by `remora topology`.",
+		Remedy: "Choose a server listed by `remora topology`.",
 	},
 	{
 		Rule:    "timeout",
@@ -369,7 +369,7 @@ var refusals = []Subject{
 	},
 	{
 		Rule:    "unread",
-		Meaning: "The Raft leader does not have the status of every instance yet.",
+		Meaning: "The Raft leader does not have the status of every server yet.",
 		Remedy:  "Try again in a few seconds.",
 	},
 	{
@@ -379,8 +379,8 @@ var refusals = []Subject{
 	},
 	{
 		Rule:    "writable",
-		Meaning: "The instance is writable.",
-		Remedy:  "Set the instance read-only first.",
+		Meaning: "The server is writable.",
+		Remedy:  "Set the server read-only first.",
 	},
 	{
 		Rule: "writes",

@@ -101,7 +101,7 @@ var shared = []Subject{
 		Meaning: "A ProxySQL user can log in to the primary but not to one of the other servers. The server that " +
 			"rejects the login receives no reads, and Remora prefers other candidates for promotion. If Remora had " +
 			"to promote such a server, the finding names the new primary.",
-		Remedy: "If the account is missing or locked on the instance, create or unlock it. If the account's " +
+		Remedy: "If the account is missing or locked on the server, create or unlock it. If the account's " +
 			"authentication plugin is not loaded, load the plugin.",
 	},
 	{
@@ -145,7 +145,7 @@ var shared = []Subject{
 	},
 	{
 		Finding: "ServerReplaced", Rule: "replaced",
-		Meaning: "The server at the address of a known instance is not the one that Remora saw there before. Remora " +
+		Meaning: "The server at the address of a known server is not the one that Remora saw there before. Remora " +
 			"does not change or use the new server until it becomes a replica in this cluster.",
 		Remedy: "Make the new server a replica of the primary. To stop monitoring the server instead, run `remora " +
 			"server forget`. See docs/how-to/servers.md#a-server-was-replaced.",
@@ -159,7 +159,7 @@ var shared = []Subject{
 	},
 	{
 		Finding: "RejoinUnderWay", Rule: "busy",
-		Meaning: "Remora is reconfiguring an instance as a replica. The instance cannot be promoted until the " +
+		Meaning: "Remora is reconfiguring a server as a replica. The server cannot be promoted until the " +
 			"rejoin finishes.",
 		Remedy: "Wait for the rejoin to finish. If mysqld shuts down after a clone, start it again.",
 	},
@@ -169,21 +169,21 @@ var shared = []Subject{
 			"statements. If the policy sets `errant: refuse`, the replica is promoted only by `remora failover " +
 			"--to` or `remora switchover --force --to`.",
 		Remedy: "Review the errant transactions first. If Remora has saved them, `remora rescued list` shows them. " +
-			"Then run `remora server rejoin CLUSTER INSTANCE --discard --dry-run` to see whether they can be reverted. If " +
+			"Then run `remora server rejoin CLUSTER SERVER --discard --dry-run` to see whether they can be reverted. If " +
 			"they cannot, use --clone to replace all data. See docs/how-to/after-failover.md#a-diverged-server.",
 	},
 	{
 		Finding: "ReplicaIncomplete", Rule: "incomplete",
-		Meaning: "The instance may be missing rows that the primary has, even though the instance's GTID set looks " +
-			"complete. Remora does not route reads to the instance and does not promote it.",
-		Remedy: "Run `remora server rejoin CLUSTER INSTANCE --clone` to replace its data. See " +
+		Meaning: "The server may be missing rows that the primary has, even though the server's GTID set looks " +
+			"complete. Remora does not route reads to the server and does not promote it.",
+		Remedy: "Run `remora server rejoin CLUSTER SERVER --clone` to replace its data. See " +
 			"docs/reference/missing-rows.md.",
 	},
 	{
 		Finding: "SourceHasPurged", Rule: "purged",
 		Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
 			"purged them, or has never logged them, for example because they were part of a backup.",
-		Remedy: "Run `remora server rejoin CLUSTER INSTANCE --clone`. See docs/how-to/after-failover.md#clone-a-server.",
+		Remedy: "Run `remora server rejoin CLUSTER SERVER --clone`. See docs/how-to/after-failover.md#clone-a-server.",
 	},
 	{
 		Finding: "ReplicaFiltered", Rule: "filters",
@@ -195,10 +195,10 @@ var shared = []Subject{
 	},
 	{
 		Finding: "MultiSourceReplica", Rule: "channels",
-		Meaning: "The instance replicates from several sources. Remora repoints only the channel that belongs to " +
-			"this cluster, and promotes the instance only in a forced recovery.",
+		Meaning: "The server replicates from several sources. Remora repoints only the channel that belongs to " +
+			"this cluster, and promotes the server only in a forced recovery.",
 		Remedy: "Before a promotion, remove all replication channels except the one from the primary. If " +
-			"replication stops on this instance, repair it manually. See " +
+			"replication stops on this server, repair it manually. See " +
 			"docs/how-to/replication.md#a-replica-with-several-sources.",
 	},
 	{

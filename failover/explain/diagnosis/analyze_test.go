@@ -15,7 +15,7 @@ import (
 )
 
 func halfway() scene.Option {
-	return func(_ *scene.Builder, i *topology.Instance) { scene.Source(i).PartialTransaction = true }
+	return func(_ *scene.Builder, i *topology.Server) { scene.Source(i).PartialTransaction = true }
 }
 
 // promoted returns a failover from a to b before the commit of the new route.
@@ -231,9 +231,9 @@ func withPartial(b *scene.Builder, name string) *scene.Builder {
 }
 
 func withoutViewsOf(b *scene.Builder, observer string) *scene.Builder {
-	for n := range b.Case.Snapshot.Instances {
-		views := b.Case.Snapshot.Instances[n].Views
-		b.Case.Snapshot.Instances[n].Views = slices.DeleteFunc(views, func(v topology.View) bool {
+	for n := range b.Case.Snapshot.Servers {
+		views := b.Case.Snapshot.Servers[n].Views
+		b.Case.Snapshot.Servers[n].Views = slices.DeleteFunc(views, func(v topology.View) bool {
 			return v.Observer == observer
 		})
 	}
@@ -317,7 +317,7 @@ func TestReportsCompareInFullUnderEachLevel(t *testing.T) {
 			GTIDControl(level)
 		found := false
 		for _, x := range diagnosis.Analyze(b.Assessed()) {
-			found = found || (x.Code == "ErrantGTIDStructureWarning" && x.Instance == topology.Addr("b:3306"))
+			found = found || (x.Code == "ErrantGTIDStructureWarning" && x.Server == topology.Addr("b:3306"))
 		}
 		if !found {
 			t.Errorf("%s: errant transactions are not told", level)

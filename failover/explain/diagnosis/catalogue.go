@@ -46,9 +46,9 @@ func (p *Problem) Subject() catalogue.Subject { return catalogue.OfFinding(strin
 
 // Found is one place where [Problem.Find] has found its problem.
 type Found struct {
-	Instance topology.Addr // empty: the cluster
-	Message  string
-	Causes   []model.Cause
+	Server  topology.Addr // empty: the cluster
+	Message string
+	Causes  []model.Cause
 }
 
 func (p *Problem) hits(c *assess.Cluster) []hit {
@@ -56,7 +56,7 @@ func (p *Problem) hits(c *assess.Cluster) []hit {
 		return p.match(c)
 	}
 	return xslices.Map(p.Find(c), func(x Found) hit {
-		h := hitAt(x.Instance, x.Message)
+		h := hitAt(x.Server, x.Message)
 		h.causes = x.Causes
 		return h
 	})
@@ -73,7 +73,7 @@ func Common() []Problem {
 // hit is one place where a problem was found.
 type hit struct {
 	causes   []model.Cause // of [Found]
-	instance topology.Addr
+	server   topology.Addr
 	node     string
 	sentence string
 	evidence []string
@@ -81,8 +81,8 @@ type hit struct {
 	isFinal  bool // no recovery can help
 }
 
-func hitAt(instance topology.Addr, sentence string, evidence ...string) hit {
-	return hit{instance: instance, sentence: sentence, evidence: evidence}
+func hitAt(server topology.Addr, sentence string, evidence ...string) hit {
+	return hit{server: server, sentence: sentence, evidence: evidence}
 }
 
 // hitf returns a hit without evidence.
@@ -134,15 +134,15 @@ func Match(c *assess.Cluster, problems []Problem) []model.Finding {
 	var found []model.Finding
 	for _, p := range problems {
 		for _, h := range p.hits(c) {
-			if words := promotion.DescribeDowntime(c, h.instance); words != nil {
+			if words := promotion.DescribeDowntime(c, h.server); words != nil {
 				h.sentence += "; " + words.String()
 			}
-			if words := describeHold(c, h.instance); words != nil {
+			if words := describeHold(c, h.server); words != nil {
 				h.sentence += "; " + words.String()
 			}
 			x := model.Finding{
-				Code: p.Code, Instance: h.instance, Node: h.node, Priority: p.Priority,
-				Title:   phrase.Title(p.Title, cmp.Or(string(h.instance), h.node)),
+				Code: p.Code, Server: h.server, Node: h.node, Priority: p.Priority,
+				Title:   phrase.Title(p.Title, cmp.Or(string(h.server), h.node)),
 				Message: h.sentence, Evidence: h.evidence, Recovery: p.Recovery,
 				Actions: p.actionsFor(c, h), Causes: h.causes,
 			}
@@ -168,20 +168,20 @@ func Match(c *assess.Cluster, problems []Problem) []model.Finding {
 // actionsFor proposes what to do about one finding.
 func (p *Problem) actionsFor(c *assess.Cluster, h hit) (list []advice.Action) {
 	remedy := strings.ReplaceAll(p.Subject().Remedy, " CLUSTER", " "+c.Snapshot.Cluster)
-	if h.instance != "" {
-		remedy = strings.ReplaceAll(remedy, " INSTANCE", " "+h.instance.ShellWord())
+	if h.server != "" {
+		remedy = strings.ReplaceAll(remedy, " SERVER", " "+h.server.ShellWord())
 	}
 	if c.Observed && (p.Repaired || p.Recovery != "") {
 		remedy = "In observe mode, Remora changes nothing. " + remedy
 	}
 	of := func(k advice.Kind) advice.Action {
 		a := k.Now().Saying("%s", phrase.When(k.Info().Text == "DETAIL", "%s", remedy))
-		if h.instance != "" {
-			a.Instances = []topology.Addr{h.instance}
+		if h.server != "" {
+			a.Servers = []topology.Addr{h.server}
 		} else if h.node != "" {
 			a.Nodes = []string{h.node}
 		}
-		if r := lastSaved(c, h.instance); k == advice.ReviewSaved && r != nil {
+		if r := lastSaved(c, h.server); k == advice.ReviewSaved && r != nil {
 			a = a.Using("remora rescued check " + path.Base(r.File))
 		}
 		return a
@@ -196,11 +196,11 @@ func (p *Problem) actionsFor(c *assess.Cluster, h hit) (list []advice.Action) {
 	return slices.DeleteFunc(list, func(a advice.Action) bool { return a.Kind == advice.ReviewSaved && a.Command == "" })
 }
 
-// lastSaved returns the newest file with transactions that an instance still has; nil if there is
+// lastSaved returns the newest file with transactions that a server still has; nil if there is
 // none.
 func lastSaved(c *assess.Cluster, a topology.Addr) *model.Rescued {
 	for n := range slices.Backward(c.Rescued) {
-		if r := &c.Rescued[n]; r.Instance == a && r.Transactions > 0 && !r.Obsolete {
+		if r := &c.Rescued[n]; r.Server == a && r.Transactions > 0 && !r.Obsolete {
 			return r
 		}
 	}
@@ -215,12 +215,12 @@ func hits(yes bool, h func() hit) []hit {
 	return []hit{h()}
 }
 
-// each returns a hit for each instance that matches.
+// each returns a hit for each server that matches.
 func each(list []*assess.Server, match func(*assess.Server) (string, bool)) []hit {
 	var found []hit
 	for _, i := range list {
 		if sentence, yes := match(i); yes {
-			found = append(found, hit{instance: i.Addr, sentence: sentence})
+			found = append(found, hit{server: i.Addr, sentence: sentence})
 		}
 	}
 	return found
@@ -295,10 +295,10 @@ func firstOf(variants ...variant) model.Code {
 
 // withEvidence adds what the sidecars and the replicas of a server have seen.
 func withEvidence(c *assess.Cluster, h hit, variants ...variant) hit {
-	if s := c.Server(h.instance); !s.Fresh() {
+	if s := c.Server(h.server); !s.Fresh() {
 		h.evidence = c.Probes().ObserverEvidence(s)
 	}
-	h.evidence, h.variant = append(h.evidence, c.Probes().ReplicaEvidence(h.instance)...), firstOf(variants...)
+	h.evidence, h.variant = append(h.evidence, c.Probes().ReplicaEvidence(h.server)...), firstOf(variants...)
 	return h
 }
 

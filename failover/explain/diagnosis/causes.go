@@ -116,12 +116,12 @@ func appendNew(list []string, s string) []string {
 
 // byProbes are the causes of a finding about a server that some sidecars cannot read.
 func byProbes(c *assess.Cluster, h hit) []model.Cause {
-	return c.Probes().ProbeFailures(c.Server(h.instance))
+	return c.Probes().ProbeFailures(c.Server(h.server))
 }
 
 // byTest is the cause of a finding about a failed login test.
 func byTest(c *assess.Cluster, h hit) []model.Cause {
-	return []model.Cause{c.Preflight().LastTest(h.instance).Cause}
+	return []model.Cause{c.Preflight().LastTest(h.server).Cause}
 }
 
 // shows returns the causes of a finding that is itself the observation of one.
@@ -130,7 +130,7 @@ func shows(kind topology.CauseKind) func(*assess.Cluster, hit) []model.Cause {
 		if h.node != "" {
 			return []model.Cause{model.CauseAt(h.node, kind, c.Snapshot.TakenAt)}
 		}
-		return []model.Cause{seenOn(c.Server(h.instance), kind)}
+		return []model.Cause{seenOn(c.Server(h.server), kind)}
 	}
 }
 
@@ -166,7 +166,7 @@ func byStall(c *assess.Cluster, _ hit) []model.Cause {
 // lockInTest returns the lock that the last test has found on the primary, if any.
 func lockInTest(c *assess.Cluster) []model.Cause {
 	if t := c.Preflight().Tested(c.PrimaryAddr); t != nil && t.IsLocked {
-		return []model.Cause{model.CauseOn(t.Instance, topology.CauseLock, t.At)}
+		return []model.Cause{model.CauseOn(t.Server, topology.CauseLock, t.At)}
 	}
 	return nil
 }

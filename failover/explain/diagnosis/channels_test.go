@@ -15,7 +15,7 @@ func TestAReplicaWithSeveralSourcesIsAFinding(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c", scene.AlsoFrom("x"))
 	found := diagnosis.Analyze(b.Assessed())
 	if !slices.ContainsFunc(found, func(f model.Finding) bool {
-		return f.Code == "MultiSourceReplica" && f.Instance == scene.At("c") &&
+		return f.Code == "MultiSourceReplica" && f.Server == scene.At("c") &&
 			strings.Contains(f.Message, "a:3306 on the default channel, x:3306 on channel billing")
 	}) {
 		t.Errorf("it is not told: %v", found)
@@ -30,7 +30,7 @@ func TestAServerThatWouldStartWritableIsAFinding(t *testing.T) {
 		st.PersistedWritable = []string{"read_only"}
 	}))
 	if found := diagnosis.Analyze(b.Assessed()); !slices.ContainsFunc(found, func(f model.Finding) bool {
-		return f.Code == "OpenAtBoot" && f.Instance == scene.At("b") && strings.Contains(f.Message, "read_only=OFF")
+		return f.Code == "OpenAtBoot" && f.Server == scene.At("b") && strings.Contains(f.Message, "read_only=OFF")
 	}) {
 		t.Errorf("%v", found)
 	}

@@ -177,7 +177,7 @@ func switchBack(c *assess.Cluster) (list []advice.Action, holders string) {
 	return list, holders
 }
 
-// GetsReads says that a proxy sends reads to an instance, and can use it.
+// GetsReads says that a proxy sends reads to a server, and can use it.
 func GetsReads(c *assess.Cluster, a topology.Addr) bool {
 	// A server that is shutting down refuses new connections, but still answers on the existing ones.
 	if i := c.Server(a); i != nil && i.Reach == topology.Down && c.IsDead(a) {

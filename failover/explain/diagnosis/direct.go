@@ -17,8 +17,8 @@ import (
 // These functions judge a case that one host has read without any sidecar. It has at most
 // one proxy.
 
-// WritableInstances returns the instances that accept writes.
-func WritableInstances(c *assess.Cluster) (list []topology.Addr) {
+// WritableServers returns the servers that accept writes.
+func WritableServers(c *assess.Cluster) (list []topology.Addr) {
 	for _, i := range c.Servers {
 		if i.IsOpen() {
 			list = append(list, i.Addr)
@@ -60,9 +60,9 @@ func LocalWrites(c *assess.Cluster) (w model.Writes) {
 var startFleet = advice.Fix.Now().Saying("bring a majority of the sidecars back online")
 
 // DirectWrites returns the primary, and whether the clients of this host's proxy can write to it.
-// The primary is the only writable instance, or else that of the stored route.
+// The primary is the only writable server, or else that of the stored route.
 func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
-	primary, writable := c.Snapshot.Route.Writer, WritableInstances(c)
+	primary, writable := c.Snapshot.Route.Writer, WritableServers(c)
 	switch {
 	case len(writable) == 1:
 		return writable[0], ThroughOwnProxy(c, writable[0])
@@ -109,15 +109,15 @@ func DirectRoute(c *assess.Cluster, primary topology.Addr) topology.Route {
 	return route
 }
 
-// CheckPrimary says why a proxy must not be opened for an instance, and what else an
+// CheckPrimary says why a proxy must not be opened for a server, and what else an
 // operator should
 // know. Without a leader, only what this host can read is checked.
 func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal *reason.Reason, warnings []string) {
 	s := &c.Snapshot
-	i, writable := c.Server(primary), WritableInstances(c)
+	i, writable := c.Server(primary), WritableServers(c)
 	switch {
 	case i == nil:
-		return reason.Newf("%s is not an instance of cluster %s (instances: %s)", primary, s.Cluster,
+		return reason.Newf("%s is not a server of cluster %s (servers: %s)", primary, s.Cluster,
 			topology.JoinAddrs(assess.Addrs(c.Servers))), nil
 	case !i.Fresh():
 		return reason.Newf("%s cannot be queried from this host", primary), nil
@@ -142,7 +142,7 @@ func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal *reason.Rea
 	return nil, warnings
 }
 
-// describeRisk says why another instance may have, or may get, writes that the primary lacks.
+// describeRisk says why another server may have, or may get, writes that the primary lacks.
 func describeRisk(c *assess.Cluster, other, primary *assess.Server) *reason.Reason {
 	switch {
 	case other == primary:

@@ -303,7 +303,7 @@ func TestTheRemedyIfTheOnlyReplicaReceivesNothing(t *testing.T) {
 			scene.HasFinding(&v, "SourceHasPurged") != (tt.gap != "") {
 			t.Errorf("%s: %+v", tt.name, w)
 		}
-		if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b")}); tt.gap != "" &&
+		if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b")}); tt.gap != "" &&
 			(no == nil || no.Rule != "purged") {
 			t.Errorf("%s: a rejoin without a clone: %v", tt.name, no)
 		}

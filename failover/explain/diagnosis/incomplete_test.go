@@ -43,8 +43,8 @@ func TestAResetHistoryIsRestoredOnlyIfTheDatabasesExist(t *testing.T) {
 		b := scene.Primary("a").Replica("b").OnMySQL().Kill("a").Change("b", func(st *topology.State) {
 			st.Executed, st.Sources[0].Forgotten = gtid.Set{}, tt.known(st.Executed)
 		})
-		b.Case.ServerTests = []model.ServerTest{{Instance: scene.At("a"), Databases: []string{"mysql", "shop"}},
-			{Instance: scene.At("b"), Databases: tt.databases, ListedAt: b.Inst("a").ReadAt.Add(tt.listed)}}
+		b.Case.ServerTests = []model.ServerTest{{Server: scene.At("a"), Databases: []string{"mysql", "shop"}},
+			{Server: scene.At("b"), Databases: tt.databases, ListedAt: b.Inst("a").ReadAt.Add(tt.listed)}}
 		w := diagnosis.ClientWrites(b.Assessed())
 		if strings.Contains(scene.Actions(w.Actions), "restore_gtids") != tt.isAdvised ||
 			w.Actions[0].Kind != advice.StartServer {

@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/test/scene"
 )
 
-func TestTheStatusExplainsTheInstanceThatIsClosestToAPromotion(t *testing.T) {
+func TestTheStatusExplainsTheServerThatIsClosestToAPromotion(t *testing.T) {
 	for _, names := range [][2]string{{"b", "c"}, {"c", "b"}} {
 		fit, unfit := names[0], names[1]
 		b := scene.Primary("a").Replica(fit).

@@ -49,7 +49,7 @@ var outsideProblems = []Problem{
 	},
 }
 
-// DisconnectedConsumers returns the consumers that no instance lists any more.
+// DisconnectedConsumers returns the consumers that no server lists any more.
 func DisconnectedConsumers(c *assess.Cluster) []topology.Addr {
 	if c.Intent != nil || len(c.Consumers) == 0 || !c.Server(c.Snapshot.Route.Writer).Fresh() {
 		return nil

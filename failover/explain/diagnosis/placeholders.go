@@ -62,8 +62,8 @@ func HookContextOf(c *assess.Cluster, p policy.HookPoint, r *model.Recovery, nod
 // started.
 func RecoveryForFinding(c *assess.Cluster, x model.Finding) model.Recovery {
 	return model.Recovery{Intent: model.Intent{
-		ID: NewID(c), Cluster: c.Snapshot.Cluster, Kind: x.Recovery, From: x.Instance, Reason: x.Message, Code: x.Code,
-		Evidence: x.Evidence, Replicas: ReplicaAddrs(c, x.Instance), At: c.Snapshot.TakenAt,
+		ID: NewID(c), Cluster: c.Snapshot.Cluster, Kind: x.Recovery, From: x.Server, Reason: x.Message, Code: x.Code,
+		Evidence: x.Evidence, Replicas: ReplicaAddrs(c, x.Server), At: c.Snapshot.TakenAt,
 	}}
 }
 
@@ -71,10 +71,10 @@ func RecoveryForFinding(c *assess.Cluster, x model.Finding) model.Recovery {
 // source `to`.
 func IntermediateRecovery(c *assess.Cluster, findings []model.Finding, dead, to topology.Addr) model.Recovery {
 	x, ok := xslices.Find(findings, func(x model.Finding) bool {
-		return x.Instance == dead && x.Problem() == "DeadIntermediateMaster"
+		return x.Server == dead && x.Problem() == "DeadIntermediateMaster"
 	})
 	if !ok {
-		x = model.Finding{Code: "DeadIntermediateMaster", Instance: dead, Message: string(dead) + " is dead"}
+		x = model.Finding{Code: "DeadIntermediateMaster", Server: dead, Message: string(dead) + " is dead"}
 	}
 	x.Recovery = model.KindFailover
 	r := RecoveryForFinding(c, x)
@@ -89,7 +89,7 @@ func ExampleHookContext(c *assess.Cluster, p policy.HookPoint, node string) Hook
 	if p == policy.BeforeSwitchover || p == policy.AfterSwitchover {
 		kind = model.KindSwitchover
 	}
-	rec := RecoveryForFinding(c, model.Finding{Code: "DeadMaster", Instance: c.PrimaryAddr, Recovery: kind,
+	rec := RecoveryForFinding(c, model.Finding{Code: "DeadMaster", Server: c.PrimaryAddr, Recovery: kind,
 		Message: "this is only a test; no real event has occurred"})
 	ch := promotion.Choose(c, promotion.CurrentRequest(c))
 	if ch.Best != nil {

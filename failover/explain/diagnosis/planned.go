@@ -18,7 +18,7 @@ func isOutOfService(c *assess.Cluster, a topology.Addr) bool {
 		return false
 	}
 	op := c.Activity().OperationOn(a)
-	isWorkedOn := op != nil && op.Current() != nil && op.Current().Instance == a && !op.IsResting()
+	isWorkedOn := op != nil && op.Current() != nil && op.Current().Server == a && !op.IsResting()
 	return isWorkedOn || awaitsCopy(c, a) || c.Downtime(a) != nil
 }
 
@@ -42,9 +42,9 @@ var expected = []model.Code{"ReplicaDead", "ReplicaUnreadable", "ReplicationStop
 func markPlanned(c *assess.Cluster, list []model.Finding) {
 	for n := range list {
 		x := &list[n]
-		isExpected := slices.Contains(expected, x.Problem()) && isOutOfService(c, x.Instance)
+		isExpected := slices.Contains(expected, x.Problem()) && isOutOfService(c, x.Server)
 		lacksReplicas := x.Problem() == "AllMasterReplicasNotReplicating" && lacksOnlyPlanned(c)
-		endsWithCopy := awaitsCopy(c, x.Instance) && x.Priority > Urgent && x.Problem() != "LogInRefused"
+		endsWithCopy := awaitsCopy(c, x.Server) && x.Priority > Urgent && x.Problem() != "LogInRefused"
 		if isExpected || lacksReplicas || endsWithCopy {
 			x.IsPlanned, x.Actions = true, []advice.Action{awaitWork(c)}
 		}

@@ -64,7 +64,7 @@ func intermediates(match func(*assess.Cluster, *assess.Server, tally) (hit, bool
 	}
 }
 
-// downtimeNote completes a sentence about an instance if all of its replicas are in downtime.
+// downtimeNote completes a sentence about a server if all of its replicas are in downtime.
 func downtimeNote(c *assess.Cluster, source topology.Addr) string {
 	replicas := c.ReplicasOf(source)
 	for _, r := range replicas {

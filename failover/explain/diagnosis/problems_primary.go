@@ -173,12 +173,12 @@ func deadPrimary(c *assess.Cluster) []hit {
 		return nil
 	}
 	t, isRing := tallyOf(c, c.PrimaryAddr), c.RingPartner() != nil
-	h, rest := hit{instance: c.PrimaryAddr, isFinal: t.valid+t.stranded == 0}, "no replica is receiving events from it"
+	h, rest := hit{server: c.PrimaryAddr, isFinal: t.valid+t.stranded == 0}, "no replica is receiving events from it"
 	switch {
 	case t.all == 0:
 		rest = "it has no replica that can be promoted"
 	case h.isFinal:
-		rest = "all of its replicas are unavailable, so no instance can be promoted"
+		rest = "all of its replicas are unavailable, so no server can be promoted"
 	case t.valid < t.all:
 		rest += ". Some replicas are also unavailable"
 	default:
@@ -193,7 +193,7 @@ func deadPrimary(c *assess.Cluster) []hit {
 }
 
 func unreachable(c *assess.Cluster) []hit {
-	h := hit{instance: c.PrimaryAddr}
+	h := hit{server: c.PrimaryAddr}
 	switch reach := c.Reach(c.PrimaryAddr); {
 	case reach == topology.Down && !c.IsDead(c.PrimaryAddr):
 		h.sentence = stillReceives(c)

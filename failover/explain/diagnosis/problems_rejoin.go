@@ -12,7 +12,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// rejoinProblems concern instances that are rejoining, or whose rejoin failed.
+// rejoinProblems concern servers that are rejoining, or whose rejoin failed.
 var rejoinProblems = []Problem{
 	{
 		Code: "RejoinUnderWay", Priority: Advice, Title: "Rejoining SUBJECT",
@@ -20,8 +20,8 @@ var rejoinProblems = []Problem{
 			var found []hit
 			for _, op := range c.Operations {
 				if op.IsRejoining() {
-					found = append(found, hitf(op.Instance, "%s (operation %s) started %s%s%s", &op, op.ID, c.Ago(op.StartedAt),
-						phrase.Colon(op.Progress.Activity), startNote(c, op.Instance)))
+					found = append(found, hitf(op.Server, "%s (operation %s) started %s%s%s", &op, op.ID, c.Ago(op.StartedAt),
+						phrase.Colon(op.Progress.Activity), startNote(c, op.Server)))
 				}
 			}
 			return found
@@ -51,7 +51,7 @@ var rejoinProblems = []Problem{
 			var found []hit
 			for _, i := range c.Servers {
 				op, hasFailed := xslices.Find(c.Operations, func(op model.Operation) bool {
-					return op.IsRejoin() && op.Instance == i.Addr && op.State == model.OperationFailed
+					return op.IsRejoin() && op.Server == i.Addr && op.State == model.OperationFailed
 				})
 				switch {
 				case c.Activity().ActiveRejoin(i.Addr) != nil, hasFailed && op.Kind == model.AddServer: // see OperationStopped

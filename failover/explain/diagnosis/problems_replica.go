@@ -74,7 +74,7 @@ var replicaProblems = []Problem{
 	{
 		Code: "ReplicationBroken", Priority: broken, Repaired: true, Title: "An error stopped replication on SUBJECT",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
-			i := c.Server(h.instance)
+			i := c.Server(h.server)
 			if !needsClone(c, i) {
 				return []advice.Action{repairReplication(c, i)}
 			}
@@ -93,10 +93,10 @@ var replicaProblems = []Problem{
 	{
 		Code: "ReplicationStopped", Priority: weak, Repaired: true, Title: "Replication is stopped on SUBJECT",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
-			return []advice.Action{repairReplication(c, c.Server(h.instance))}
+			return []advice.Action{repairReplication(c, c.Server(h.server))}
 		},
 		causes: func(c *assess.Cluster, h hit) []model.Cause {
-			if i := c.Server(h.instance); isStoppedByPerson(i) {
+			if i := c.Server(h.server); isStoppedByPerson(i) {
 				return []model.Cause{seenOn(i, topology.CauseStoppedByPerson)}
 			}
 			return nil
@@ -122,7 +122,7 @@ var replicaProblems = []Problem{
 		Code: "ReplicaLagging", Priority: weak, Title: "SUBJECT {is|are} lagging",
 		propose: reduceLag,
 		causes: func(c *assess.Cluster, h hit) []model.Cause {
-			if b := c.Writability().BlockageOf(h.instance); b != nil && b.IsLocked {
+			if b := c.Writability().BlockageOf(h.server); b != nil && b.IsLocked {
 				return []model.Cause{b.Cause()}
 			}
 			return nil
@@ -148,7 +148,7 @@ var replicaProblems = []Problem{
 	{
 		Code: assess.CodeCannotConnectToSource, Priority: broken, Title: "SUBJECT cannot connect to {its|their} source",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
-			return []advice.Action{repairConnection(c.Server(h.instance), c.Server(h.instance).Channel())}
+			return []advice.Action{repairConnection(c.Server(h.server), c.Server(h.server).Channel())}
 		},
 		causes: shows(topology.CauseNotReceiving),
 		match: func(c *assess.Cluster) []hit {
@@ -207,7 +207,7 @@ var divergedActions = []advice.Kind{advice.ReviewSaved, advice.Discard, advice.C
 
 // reduceLag proposes what to do about the known reason for the lag of a replica.
 func reduceLag(c *assess.Cluster, h hit) []advice.Action {
-	i, b, t := c.Server(h.instance), c.Writability().BlockageOf(h.instance), c.Preflight().LastTest(h.instance)
+	i, b, t := c.Server(h.server), c.Writability().BlockageOf(h.server), c.Preflight().LastTest(h.server)
 	switch {
 	case b != nil && b.IsLocked:
 		return lockActions(b)
@@ -225,16 +225,16 @@ func lagLimit(c *assess.Cluster) time.Duration {
 }
 
 func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
-	if a := restoreServer(c, c.Server(h.instance)); a.Kind != advice.StartServer {
+	if a := restoreServer(c, c.Server(h.server)); a.Kind != advice.StartServer {
 		return []advice.Action{a}
 	}
 	note := "If it no longer exists, run `remora server forget`"
-	if last := c.Record(h.instance).PrimaryChange; last != nil && last.Kind == model.KindFailover &&
-		last.From == h.instance {
+	if last := c.Record(h.server).PrimaryChange; last != nil && last.Kind == model.KindFailover &&
+		last.From == h.server {
 		note = "This old primary must start with `read_only=ON`. Remora then compares it with the new one, and makes it a " +
 			"replica"
 	}
-	return []advice.Action{advice.StartServer.On(h.instance).Saying("%s", note)}
+	return []advice.Action{advice.StartServer.On(h.server).Saying("%s", note)}
 }
 
 // isStoppedByRecovery says that the open recovery stops this replica. MariaDB reports an error for
@@ -321,7 +321,7 @@ func stoppedWords(src *assess.Channel) string {
 // withViews adds the views of the sidecars to each hit, as evidence.
 func withViews(c *assess.Cluster, found []hit) []hit {
 	for n := range found {
-		found[n].evidence = c.Probes().ObserverEvidence(c.Server(found[n].instance))
+		found[n].evidence = c.Probes().ObserverEvidence(c.Server(found[n].server))
 	}
 	return found
 }

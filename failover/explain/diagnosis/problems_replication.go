@@ -24,7 +24,7 @@ var replicationProblems = []Problem{
 	{
 		Code: assess.CodeCannotConnectToPrimary, Priority: broken, Title: "SUBJECT {is|are} not connected to the primary",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
-			i := c.Server(h.instance)
+			i := c.Server(h.server)
 			return []advice.Action{repairConnection(i, i.ChannelTo(c.PrimaryAddr))}
 		},
 		causes: shows(topology.CauseNotReceiving),

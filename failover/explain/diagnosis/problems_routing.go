@@ -112,7 +112,7 @@ var routingProblems = []Problem{
 	{
 		Code: "QueryFailed", Priority: weak, Title: "A query in policy.queries is failing on SUBJECT",
 		match: func(c *assess.Cluster) []hit {
-			return xslices.Map(c.FailedQueries, func(q model.FailedQuery) hit { return hitAt(q.Instance, q.Error) })
+			return xslices.Map(c.FailedQueries, func(q model.FailedQuery) hit { return hitAt(q.Server, q.Error) })
 		},
 	},
 	{
@@ -281,8 +281,8 @@ func sidecarAlone(c *assess.Cluster) []hit {
 	return found
 }
 
-// heardOf says that a sidecar has sent a recent view of an instance. If it monitors only a part of
-// the instances, it is enough that it reports.
+// heardOf says that a sidecar has sent a recent view of a server. If it monitors only a part of
+// the servers, it is enough that it reports.
 func heardOf(c *assess.Cluster, observer string) bool {
 	if slices.ContainsFunc(c.Snapshot.Sidecars, func(s topology.Sidecar) bool {
 		return s.Node == observer && s.ProbeGroup

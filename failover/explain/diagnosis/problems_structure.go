@@ -50,7 +50,7 @@ var structureProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			groups := group(c.Servers, func(s *assess.Server) string { return s.GTIDMode })
 			return hits(len(groups) > 1, func() hit {
-				return hitAt(c.PrimaryAddr, "gtid_mode differs between instances ("+strings.Join(groups, "; ")+")")
+				return hitAt(c.PrimaryAddr, "gtid_mode differs between servers ("+strings.Join(groups, "; ")+")")
 			})
 		},
 	},
@@ -185,7 +185,7 @@ func loggingReplicas(c *assess.Cluster) []*assess.Server {
 	})
 }
 
-// group names the instances with each value, as in "ROW: a:1 and b:1". Instances without a value
+// group names the servers with each value, as in "ROW: a:1 and b:1". Servers without a value
 // are left out.
 func group(list []*assess.Server, value func(*assess.Server) string) []string {
 	by := map[string][]topology.Addr{}
@@ -216,7 +216,7 @@ func policyMismatch(c *assess.Cluster) []hit {
 	for _, i := range c.Servers {
 		if m := i.ManagedBy(); m != "" {
 			add(i.Addr, "%s is managed by %s, which elects its own primary, so Remora does not promote this "+
-				"instance", i.Addr, m)
+				"server", i.Addr, m)
 		}
 	}
 	for _, r := range c.DirectReplicas {

@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/replication/repair"
 )
 
-// writerProblems concern instances that accept writes but should not, or the reverse.
+// writerProblems concern servers that accept writes but should not, or the reverse.
 var writerProblems = []Problem{
 	{
 		Code: "TwoWriters", Priority: Urgent, Repaired: true,
@@ -101,7 +101,7 @@ var writerProblems = []Problem{
 		Code: "NewConnectionsFail", Priority: Advice, Title: "Remora cannot open a new connection to SUBJECT",
 		causes: byTest,
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
-			return []advice.Action{actionOf(c.Preflight().WhyStepsFail(c.Server(h.instance))[0])}
+			return []advice.Action{actionOf(c.Preflight().WhyStepsFail(c.Server(h.server))[0])}
 		},
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {

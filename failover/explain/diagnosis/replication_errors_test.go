@@ -15,7 +15,7 @@ import (
 
 // unsentBy returns a replica whose source sends nothing more, with the error text of the source.
 func unsentBy(said string) scene.Option {
-	return func(b *scene.Builder, i *topology.Instance) {
+	return func(b *scene.Builder, i *topology.Server) {
 		scene.FailedBy(1236, 0)(b, i)
 		scene.Source(i).IOError = "Got fatal error 1236 from source when reading data from binary log: '" + said +
 			"; the first event 'binlog.000002' at 4, the last event read from './binlog.000002' at 96'"

@@ -66,7 +66,7 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 	}
 	marked := func(reason model.TaintReason) *scene.Builder {
 		b := behind("c")(stalledFrom(assess.StalledFor))
-		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("c"), Primary: scene.At("a"),
+		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Server: scene.At("c"), Primary: scene.At("a"),
 			Reason: reason}})
 		return b
 	}

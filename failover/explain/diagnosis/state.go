@@ -90,7 +90,7 @@ func StoppedSince(c *assess.Cluster, p model.Possible) time.Time {
 func Warnings(c *assess.Cluster, v *model.Examination) (list []string) {
 	for _, x := range v.Findings {
 		if x.Code == "ReplicaDead" && !x.IsPlanned {
-			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Instance, c.Snapshot.Cluster))
+			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Server, c.Snapshot.Cluster))
 		}
 	}
 	if r := v.Readiness; r.Level == model.NotReady && !NeedsFailover(c) {

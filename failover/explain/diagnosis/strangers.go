@@ -59,10 +59,10 @@ var strangerProblems = []Problem{
 
 // proposeAdmission has no command of its own, because only a person knows what a stranger is for.
 func proposeAdmission(c *assess.Cluster, h hit) []advice.Action {
-	how := "run `remora server add " + c.Snapshot.Cluster + " " + h.instance.ShellWord() + "`"
+	how := "run `remora server add " + c.Snapshot.Cluster + " " + h.server.ShellWord() + "`"
 	if c.HasAllowList {
 		how = "add it to discovery.allow on each voter, and run `remora config reload`"
 	}
-	return []advice.Action{advice.Fix.On(h.instance).Saying("If it should be a read-only member that serves reads, %s. "+
+	return []advice.Action{advice.Fix.On(h.server).Saying("If it should be a read-only member that serves reads, %s. "+
 		"Otherwise, add a rule with `ignore: true` to policy.servers.", how)}
 }

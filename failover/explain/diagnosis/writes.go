@@ -32,7 +32,7 @@ func NewID(c *assess.Cluster) string {
 func NoRoute(c *assess.Cluster) model.Refusal {
 	r := model.Refusal{
 		Rule:   "route",
-		Remedy: "make sure that exactly one instance is writable and that the others replicate from it",
+		Remedy: "make sure that exactly one server is writable and that the others replicate from it",
 	}
 	route, refusal := routing.Adopt(c)
 	if refusal != nil {
@@ -328,14 +328,14 @@ func MainReason(held []model.Refusal) model.Refusal {
 	if held[0].Rule != model.RuleNoCandidate || len(held) == 1 {
 		return held[0]
 	}
-	// An instance that lacks only semi-sync replicas is closest to a promotion without force.
+	// A server that lacks only semi-sync replicas is closest to a promotion without force.
 	for _, r := range held[1:] {
 		isOther := func(o model.Refusal) bool { return o.Subject == r.Subject && o.Rule != r.Rule }
 		if r.Rule == model.RuleDurability && !slices.ContainsFunc(held, isOther) {
 			return r
 		}
 	}
-	return held[1] // why the first instance is not fit
+	return held[1] // why the first server is not fit
 }
 
 // writesUnread is the answer for a primary that cannot be read but is not dead.

@@ -27,7 +27,7 @@ func actionOf(no model.Refusal) advice.Action {
 	}
 	a := advice.Fix.Now().Saying("%s", no.Remedy)
 	if no.Subject != "" {
-		a.Instances = []topology.Addr{no.Subject}
+		a.Servers = []topology.Addr{no.Subject}
 	}
 	return a
 }
@@ -126,15 +126,15 @@ func lockActions(b *model.Blockage) (list []advice.Action) {
 		return nil
 	}
 	if b.Holder != nil && b.Holder.ChangesSchema {
-		list = append(list, advice.Wait.On(b.Instance).Saying("the lock ends with the schema change. A kill discards its "+
+		list = append(list, advice.Wait.On(b.Server).Saying("the lock ends with the schema change. A kill discards its "+
 			"work, and its rollback can take long"))
 	}
 	if b.Holder != nil {
-		list = append(list, advice.KillSession.On(b.Instance).Running("KILL %d", b.Holder.ID).
+		list = append(list, advice.KillSession.On(b.Server).Running("KILL %d", b.Holder.ID).
 			Saying("its open transaction is rolled back"))
 	}
 	if b.SchemaChange != nil {
-		list = append(list, advice.KillStatement.On(b.Instance).Running("KILL QUERY %d", b.SchemaChange.ID))
+		list = append(list, advice.KillStatement.On(b.Server).Running("KILL QUERY %d", b.SchemaChange.ID))
 	}
 	return list
 }

@@ -18,16 +18,16 @@ import (
 type Action struct {
 	// Kind says what to do. Programs must use it instead of Text.
 	Kind Kind `json:"kind"`
-	// Instances are the servers on which to do it.
-	Instances []topology.Addr `json:"instances,omitempty"`
+	// Servers are the servers on which to do it.
+	Servers []topology.Addr `json:"servers,omitempty"`
 	// Nodes are the hosts of sidecars and proxies on which to do it.
 	Nodes []string `json:"nodes,omitempty"`
-	// Source is the server from which the instance has to replicate.
+	// Source is the server from which the server has to replicate.
 	Source topology.Addr `json:"source,omitempty"`
-	// Excluded are instances that must not be chosen, because they lack transactions of their
+	// Excluded are servers that must not be chosen, because they lack transactions of their
 	// replicas.
 	Excluded []topology.Addr `json:"excluded,omitempty"`
-	// Statement is the SQL to run on each of the instances.
+	// Statement is the SQL to run on each of the servers.
 	Statement string `json:"statement,omitempty"`
 	// Progress is how far a wait has come.
 	Progress *Progress `json:"progress,omitempty"`
@@ -69,9 +69,9 @@ const (
 func (k Kind) Now() Action { return Action{Kind: k, Cost: cmp.Or(k.Info().Cost, Harmless)} }
 
 // On returns an action on servers.
-func (k Kind) On(instances ...topology.Addr) Action {
+func (k Kind) On(servers ...topology.Addr) Action {
 	a := k.Now()
-	a.Instances = instances
+	a.Servers = servers
 	return a
 }
 
@@ -110,18 +110,18 @@ func (a Action) Using(command string) Action {
 	return a
 }
 
-// Instance returns the first of the instances; empty if there is none.
-func (a Action) Instance() topology.Addr {
-	if len(a.Instances) == 0 {
+// Server returns the first of the servers; empty if there is none.
+func (a Action) Server() topology.Addr {
+	if len(a.Servers) == 0 {
 		return ""
 	}
-	return a.Instances[0]
+	return a.Servers[0]
 }
 
 // String returns the kind with its subjects: "start_server db1:3306".
 func (a Action) String() string {
 	words := append([]string{string(a.Kind)}, a.Nodes...)
-	for _, i := range a.Instances {
+	for _, i := range a.Servers {
 		words = append(words, string(i))
 	}
 	return strings.Join(words, " ")
@@ -131,13 +131,13 @@ func (a Action) String() string {
 // moves the actions that replace or lose data behind the others, and otherwise keeps the order.
 func Sort(proposed []Action) (list []Action) {
 	for _, a := range proposed {
-		isMilder := func(o Action) bool { return o.Kind == a.Kind.Info().Forces && o.Instance() == a.Instance() }
+		isMilder := func(o Action) bool { return o.Kind == a.Kind.Info().Forces && o.Server() == a.Server() }
 		switch n := slices.IndexFunc(list, a.canMergeWith); {
 		case slices.ContainsFunc(proposed, isMilder):
 		case n < 0:
 			list = append(list, a)
 		default:
-			list[n].Instances, list[n].Nodes = union(list[n].Instances, a.Instances), union(list[n].Nodes, a.Nodes)
+			list[n].Servers, list[n].Nodes = union(list[n].Servers, a.Servers), union(list[n].Nodes, a.Nodes)
 		}
 	}
 	rank := map[Cost]int{ReplacesData: 1, CanLoseData: 2}
@@ -155,7 +155,7 @@ func Describe(cluster, client string, actions ...Action) []Action {
 	list := Sort(actions)
 	for n := range list {
 		a, info := &list[n], list[n].Kind.Info()
-		a.Text = strings.Join(strings.Fields(strings.NewReplacer("INSTANCE", topology.JoinAddrs(a.Instances),
+		a.Text = strings.Join(strings.Fields(strings.NewReplacer("SERVER", topology.JoinAddrs(a.Servers),
 			"NODE", phrase.List(a.Nodes), "DETAIL", a.detail).Replace(info.Text)), " ")
 		a.Command, a.Page = cmp.Or(a.Command, a.command(cluster, cmp.Or(client, "mysql"))), info.Page
 	}
@@ -167,14 +167,14 @@ func (a *Action) command(cluster, client string) string {
 	template := strings.ReplaceAll(a.Kind.Info().Command, "CLUSTER", cluster)
 	switch {
 	case a.Statement != "":
-		return xslices.Join(a.Instances, " && ", func(i topology.Addr) string {
+		return xslices.Join(a.Servers, " && ", func(i topology.Addr) string {
 			return strings.Join([]string{client, "-h", i.Host(), "-P", strconv.Itoa(i.Port()), "-e '" + a.Statement + "'"}, " ")
 		})
 	case a.isRemote:
 		return ""
-	case strings.Contains(a.Kind.Info().Command, "INSTANCE"):
-		return xslices.Join(a.Instances, " && ", func(i topology.Addr) string {
-			return strings.NewReplacer("CLUSTER", cluster, "INSTANCE", i.ShellWord()).Replace(a.Kind.Info().Command)
+	case strings.Contains(a.Kind.Info().Command, "SERVER"):
+		return xslices.Join(a.Servers, " && ", func(i topology.Addr) string {
+			return strings.NewReplacer("CLUSTER", cluster, "SERVER", i.ShellWord()).Replace(a.Kind.Info().Command)
 		})
 	case strings.Contains(a.Kind.Info().Command, "NODE"):
 		return xslices.Join(a.Nodes, " && ", func(node string) string { return strings.ReplaceAll(template, "NODE", node) })

@@ -26,7 +26,7 @@ func TestActionsAreMergedAndTheSafeOnesComeFirst(t *testing.T) {
 	}
 }
 
-func TestAStatementRunsOnEachInstance(t *testing.T) {
+func TestAStatementRunsOnEachServer(t *testing.T) {
 	action := StartReplication.On("a:1", "b:2").Running("START REPLICA")
 	const want = "mariadb -h a -P 1 -e 'START REPLICA' && mariadb -h b -P 2 -e 'START REPLICA'"
 	if got := Describe("main", "mariadb", action)[0].Command; got != want {

@@ -79,7 +79,7 @@ const (
 	Fix          Kind = "fix"
 )
 
-// Info is a row of the table of actions. In Text and Command, CLUSTER, INSTANCE and NODE stand for
+// Info is a row of the table of actions. In Text and Command, CLUSTER, SERVER and NODE stand for
 // names, and DETAIL for what is specific to the reason.
 type Info struct {
 	Kind                Kind
@@ -101,13 +101,13 @@ const (
 
 var kinds = []Info{
 	{Kind: Wait, Text: "Wait. DETAIL"},
-	{Kind: Failover, Cost: CanLoseData, Text: "Fail over to INSTANCE. DETAIL",
-		Command: "remora failover CLUSTER --to INSTANCE"},
+	{Kind: Failover, Cost: CanLoseData, Text: "Fail over to SERVER. DETAIL",
+		Command: "remora failover CLUSTER --to SERVER"},
 	{Kind: CancelRecovery, Command: "remora recovery cancel CLUSTER", Page: "docs/how-to/incidents.md#a-failover-takes-long",
-		Text: "If you trust INSTANCE again, cancel the failover. Writes return there, and automatic failover is paused."},
-	{Kind: Switchover, Text: "Switch over to INSTANCE. DETAIL", Command: "remora switchover CLUSTER --to INSTANCE"},
-	{Kind: ForceSwitchover, Cost: CanLoseData, Forces: Switchover, Text: "Force a switchover to INSTANCE. DETAIL",
-		Command: "remora switchover CLUSTER --to INSTANCE --force"},
+		Text: "If you trust SERVER again, cancel the failover. Writes return there, and automatic failover is paused."},
+	{Kind: Switchover, Text: "Switch over to SERVER. DETAIL", Command: "remora switchover CLUSTER --to SERVER"},
+	{Kind: ForceSwitchover, Cost: CanLoseData, Forces: Switchover, Text: "Force a switchover to SERVER. DETAIL",
+		Command: "remora switchover CLUSTER --to SERVER --force"},
 	{Kind: TakeOverSite, Cost: CanLoseData, Page: "docs/how-to/standby.md#take-over",
 		Text: "If the other site is lost, make this one active.", Command: "remora site takeover CLUSTER"},
 	{Kind: RejoinSite, Cost: ReplacesData, Page: "docs/how-to/standby.md#a-diverged-standby", Command: "remora site rejoin CLUSTER",
@@ -117,36 +117,36 @@ var kinds = []Info{
 		Text: "Replace the data of all servers of this site with a copy of the upstream. DETAIL"},
 	{Kind: ForceRebuildSite, Cost: CanLoseData, Forces: RebuildSite, Command: "remora site rebuild CLUSTER --allow-data-loss",
 		Text: "Back up this site. Then replace its data with a copy of the upstream. DETAIL"},
-	{Kind: SetWritable, Text: "Make INSTANCE writable, unless somebody has made it read-only on purpose.",
+	{Kind: SetWritable, Text: "Make SERVER writable, unless somebody has made it read-only on purpose.",
 		Command: "remora cluster set-writable CLUSTER"},
 	{Kind: ForceWritable, Cost: CanLoseData, Forces: SetWritable, Page: afterFailover + "#accept-a-loss",
-		Text:    "Make INSTANCE writable without the transactions that only other servers have. DETAIL",
+		Text:    "Make SERVER writable without the transactions that only other servers have. DETAIL",
 		Command: "remora cluster set-writable CLUSTER --allow-data-loss"},
-	{Kind: StartReplica, IsForMany: true, Text: "Start replication on INSTANCE, unless it was stopped on purpose.",
-		Command: "remora replica start INSTANCE"},
+	{Kind: StartReplica, IsForMany: true, Text: "Start replication on SERVER, unless it was stopped on purpose.",
+		Command: "remora replica start SERVER"},
 	{Kind: Discard, Cost: ReplacesData, Page: afterFailover + "#a-diverged-server",
-		Text:    "Revert the extra transactions on INSTANCE. Remora saves them first.",
-		Command: "remora server rejoin CLUSTER INSTANCE --discard"},
-	{Kind: Clone, Cost: ReplacesData, Text: "Replace all data on INSTANCE with a copy.",
-		Command: "remora server rejoin CLUSTER INSTANCE --clone"},
+		Text:    "Revert the extra transactions on SERVER. Remora saves them first.",
+		Command: "remora server rejoin CLUSTER SERVER --discard"},
+	{Kind: Clone, Cost: ReplacesData, Text: "Replace all data on SERVER with a copy.",
+		Command: "remora server rejoin CLUSTER SERVER --clone"},
 	{Kind: ForceClone, Cost: CanLoseData, Forces: Clone,
-		Text:    "Back up INSTANCE, because it may have the only copy of some rows. Then replace its data with a copy.",
-		Command: "remora server rejoin CLUSTER INSTANCE --clone --allow-data-loss"},
+		Text:    "Back up SERVER, because it may have the only copy of some rows. Then replace its data with a copy.",
+		Command: "remora server rejoin CLUSTER SERVER --clone --allow-data-loss"},
 	{Kind: Resume, Text: "End the pause. Remora then restores writes.", Command: "remora resume CLUSTER"},
-	{Kind: EndDowntime, IsForMany: true, Text: "End the downtime of INSTANCE, so that Remora can act.",
-		Command: "remora server undrain --downtime-only CLUSTER INSTANCE"},
+	{Kind: EndDowntime, IsForMany: true, Text: "End the downtime of SERVER, so that Remora can act.",
+		Command: "remora server undrain --downtime-only CLUSTER SERVER"},
 	{Kind: Acknowledge, Text: "Review the last failover, and acknowledge it. That allows the next one.",
 		Command: "remora recovery ack CLUSTER"},
 	{Kind: ConfirmFenced, Cost: Interrupts, IsForMany: true, Text: "Stop ProxySQL on NODE, and then confirm that.",
 		Command: "remora node confirm-fenced NODE"},
-	{Kind: OpenProxy, Cost: CanLoseData, Page: emergency, Command: "remora proxy open CLUSTER --primary INSTANCE",
-		Text: "Make sure that INSTANCE is the primary, and send the writes of this proxy there."},
+	{Kind: OpenProxy, Cost: CanLoseData, Page: emergency, Command: "remora proxy open CLUSTER --primary SERVER",
+		Text: "Make sure that SERVER is the primary, and send the writes of this proxy there."},
 	{Kind: RecoverFleet, Cost: Interrupts, Page: emergency, Command: "ssh NODE remora fleet recover",
 		Text: "Stop all sidecars, and ProxySQL on each host that you cannot reach. Then recover the fleet on NODE."},
 	{Kind: ReviewLoss, Text: "See what the record says about the loss. Then acknowledge it with `remora recovery ack`.",
 		Page: afterFailover},
 	{Kind: ReviewSaved, Page: afterFailover + "#a-diverged-server",
-		Text: "Check which of the saved transactions of INSTANCE the primary needs."},
+		Text: "Check which of the saved transactions of SERVER the primary needs."},
 	{Kind: ReviewOperation, Text: "See where the operation has stopped. Then resume or cancel it.",
 		Page: "docs/how-to/rolling-restart.md#if-it-stops"},
 	{Kind: RunDoctor, IsForMany: true, Text: "DETAIL", Meaning: "Let the doctor name the setting and its correction.",
@@ -155,35 +155,35 @@ var kinds = []Info{
 	{Kind: Manage, Text: "To let Remora manage the cluster, stop the other tool while the cluster is healthy.",
 		Command: "remora cluster manage CLUSTER --dry-run"},
 
-	{Kind: StartServer, IsForMany: true, Text: "Start INSTANCE, or repair the network. DETAIL"},
-	{Kind: KillSession, Cost: Interrupts, Text: "End the session on INSTANCE that holds the lock. DETAIL"},
+	{Kind: StartServer, IsForMany: true, Text: "Start SERVER, or repair the network. DETAIL"},
+	{Kind: KillSession, Cost: Interrupts, Text: "End the session on SERVER that holds the lock. DETAIL"},
 	{Kind: KillStatement, Cost: Interrupts,
-		Text: "Interrupt the statement on INSTANCE behind which the writes wait. It has changed nothing yet."},
+		Text: "Interrupt the statement on SERVER behind which the writes wait. It has changed nothing yet."},
 	{Kind: LimitLoad, Cost: Interrupts, Page: "docs/how-to/incidents.md#the-primary-is-overloaded",
 		Text: "Stop or limit these reads, or send them to replicas. A failover would move the same load to the next primary."},
-	{Kind: SetReadOnly, IsForMany: true, Text: "Make INSTANCE read-only. DETAIL"},
-	{Kind: StartReplication, IsForMany: true, Text: "Start replication on INSTANCE, unless it was stopped on purpose."},
-	{Kind: RemoveSource, Cost: Interrupts, Text: "Remove the replication source of INSTANCE. DETAIL"},
-	{Kind: ChangeServerID, Text: "DETAIL Change the server_id of INSTANCE now, and then in its option file."},
-	{Kind: RelaxStrictMode, Text: "Disable gtid_strict_mode on INSTANCE until the failover has ended, so that its " +
+	{Kind: SetReadOnly, IsForMany: true, Text: "Make SERVER read-only. DETAIL"},
+	{Kind: StartReplication, IsForMany: true, Text: "Start replication on SERVER, unless it was stopped on purpose."},
+	{Kind: RemoveSource, Cost: Interrupts, Text: "Remove the replication source of SERVER. DETAIL"},
+	{Kind: ChangeServerID, Text: "DETAIL Change the server_id of SERVER now, and then in its option file."},
+	{Kind: RelaxStrictMode, Text: "Disable gtid_strict_mode on SERVER until the failover has ended, so that its " +
 		"relay log can be applied. DETAIL"},
-	{Kind: RestoreGTIDs, Cost: CanLoseData, Text: "Verify that INSTANCE still has all its rows; Remora has only " +
+	{Kind: RestoreGTIDs, Cost: CanLoseData, Text: "Verify that SERVER still has all its rows; Remora has only " +
 		"checked its databases. Then restore its GTID history, so that it can be promoted."},
-	{Kind: DisableSemiSync, Cost: CanLoseData, Text: "Disable semi-sync on INSTANCE to release a binlog dump thread " +
+	{Kind: DisableSemiSync, Cost: CanLoseData, Text: "Disable semi-sync on SERVER to release a binlog dump thread " +
 		"that may be stuck. Until it is enabled again, a failover can lose commits."},
-	{Kind: ReleaseForClone, Cost: CanLoseData, Text: "DETAIL Pause the cluster, and disable semi-sync on INSTANCE. " +
+	{Kind: ReleaseForClone, Cost: CanLoseData, Text: "DETAIL Pause the cluster, and disable semi-sync on SERVER. " +
 		"Then clone the replica, and resume the cluster."},
-	{Kind: EnableBinlog, Text: "Enable log_bin and log_replica_updates on INSTANCE, and restart that server."},
-	{Kind: RepairAccount, Text: "DETAIL Create or unlock the account on INSTANCE. If its authentication plugin is " +
+	{Kind: EnableBinlog, Text: "Enable log_bin and log_replica_updates on SERVER, and restart that server."},
+	{Kind: RepairAccount, Text: "DETAIL Create or unlock the account on SERVER. If its authentication plugin is " +
 		"missing, choose another one with `ALTER USER ... IDENTIFIED WITH`."},
 	{Kind: RestoreBackup, Cost: ReplacesData, Text: "DETAIL", Meaning: "Restore data from a backup."},
 	{Kind: OpenByHand, Text: "DETAIL", Meaning: "Make the server writable that was the primary of a new cluster."},
 	{Kind: AttachByHand, Text: "DETAIL", Meaning: "Make a server of a new cluster a replica of the source."},
-	{Kind: PromoteByHand, Cost: CanLoseData, Text: "DETAIL", Meaning: "Replace the instance with a replica by hand."},
+	{Kind: PromoteByHand, Cost: CanLoseData, Text: "DETAIL", Meaning: "Replace the server with a replica by hand."},
 	{Kind: ForceQuorum, Cost: CanLoseData, Page: "docs/how-to/groups.md#the-group-has-lost-its-majority",
-		Text: "If the other members are stopped, make INSTANCE the whole group. DETAIL"},
-	{Kind: ChoosePrimary, Text: "DETAIL", Meaning: "Find out which of the instances was the primary last."},
-	{Kind: ExcludeServer, Text: "DETAIL", Meaning: "Exclude the instance with a rule in the policy."},
+		Text: "If the other members are stopped, make SERVER the whole group. DETAIL"},
+	{Kind: ChoosePrimary, Text: "DETAIL", Meaning: "Find out which of the servers was the primary last."},
+	{Kind: ExcludeServer, Text: "DETAIL", Meaning: "Exclude the server with a rule in the policy."},
 
 	{Kind: StartSidecar, IsForMany: true, Text: "Start the sidecar on NODE. DETAIL",
 		Command: "ssh NODE systemctl start remora"},

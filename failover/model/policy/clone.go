@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// ClonePolicy says how Remora replaces all data of an instance.
+// ClonePolicy says how Remora replaces all data of a server.
 type ClonePolicy struct {
 	// Command names an entry of `commands` in the file of each node. If it is empty, Remora uses the
 	// CLONE statement of MySQL. MariaDB has no such statement.
@@ -20,15 +20,15 @@ type ClonePolicy struct {
 
 // CloneOrder contains the values for a clone command, or without Donor for a restart command.
 type CloneOrder struct {
-	Cluster                  string
-	Instance, Donor, Primary topology.Addr
+	Cluster                string
+	Server, Donor, Primary topology.Addr
 }
 
 // values returns the placeholders of a clone command with their values. They need no quoting,
 // because addresses contain no special characters of the shell.
 func (o CloneOrder) values() map[string]string {
 	v := map[string]string{"cluster": o.Cluster}
-	for name, a := range map[string]topology.Addr{"instance": o.Instance, "donor": o.Donor, "primary": o.Primary} {
+	for name, a := range map[string]topology.Addr{"server": o.Server, "donor": o.Donor, "primary": o.Primary} {
 		if a != "" {
 			v[name], v[name+"Host"], v[name+"Port"] = string(a), a.Host(), strconv.Itoa(a.Port())
 		}
@@ -44,7 +44,7 @@ func (o CloneOrder) Expand(command string) string {
 	return command
 }
 
-// Environment returns the same values as environment variables, such as REMORA_INSTANCE_HOST.
+// Environment returns the same values as environment variables, such as REMORA_SERVER_HOST.
 func (o CloneOrder) Environment() []string {
 	var env []string
 	for name, value := range o.values() {
@@ -61,10 +61,10 @@ func (c *ClonePolicy) validate(bad func(key string, value any, allowed string)) 
 	if c.Timeout <= 0 {
 		bad("clone.timeout", c.Timeout, "more than 0s")
 	}
-	if unknown := (CloneOrder{Instance: "a:1", Donor: "a:1",
+	if unknown := (CloneOrder{Server: "a:1", Donor: "a:1",
 		Primary: "a:1"}).UnknownPlaceholder(c.Command); unknown != "" {
-		bad("clone.command", unknown, "{cluster}, {instance}, {donor} or {primary}; the last three also accept the "+
-			"suffix Host or Port, as in {instanceHost}")
+		bad("clone.command", unknown, "{cluster}, {server}, {donor} or {primary}; the last three also accept the "+
+			"suffix Host or Port, as in {serverHost}")
 	}
 }
 

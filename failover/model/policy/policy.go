@@ -40,14 +40,14 @@ type Policy struct {
 // Duration has the text format of [topology.Duration], such as "250ms".
 type Duration = topology.Duration
 
-// Detection says how often sidecars probe the instances, and when an instance counts as dead.
+// Detection says how often sidecars probe the servers, and when a server counts as dead.
 type Detection struct {
-	// Interval is the time between two probes of an instance.
+	// Interval is the time between two probes of a server.
 	Interval Duration `yaml:"interval" json:"interval"`
 	// Timeout is the time limit of one probe.
 	Timeout Duration `yaml:"timeout" json:"timeout"`
 	// FailureThreshold is the number of consecutive timeouts after which a sidecar considers an
-	// instance dead.
+	// server dead.
 	FailureThreshold int `yaml:"failure_threshold" json:"failure_threshold"`
 	// MaxAge is the age at which a view is ignored.
 	MaxAge Duration `yaml:"max_age" json:"max_age"`
@@ -126,7 +126,7 @@ type Server struct {
 	Ignore     bool
 }
 
-// Server returns the properties of an instance.
+// Server returns the properties of a server.
 func (p *Policy) Server(a topology.Addr) Server {
 	s := Server{Promotion: Neutral}
 	for _, r := range p.Servers {
@@ -143,7 +143,7 @@ func (p *Policy) Server(a topology.Addr) Server {
 	return s
 }
 
-// DataCenter says whether Remora may promote an instance in another data center or region.
+// DataCenter says whether Remora may promote a server in another data center or region.
 type DataCenter struct {
 	Cross       Crossing `yaml:"cross" json:"cross"`
 	CrossRegion Crossing `yaml:"cross_region" json:"cross_region"`
@@ -199,7 +199,7 @@ const (
 	ErrantInject Errant = "inject"
 )
 
-// GTIDControl says how strictly Remora compares the GTID sets of instances before it refuses a
+// GTIDControl says how strictly Remora compares the GTID sets of servers before it refuses a
 // promotion: "strict", "last_executed" or "declarative". It does not change the findings and the
 // expected loss.
 type GTIDControl string
@@ -231,7 +231,7 @@ type Switchover struct {
 	GracePeriod Duration `yaml:"grace_period" json:"grace_period"`
 }
 
-// Readers says which instances get reads.
+// Readers says which servers get reads.
 type Readers struct {
 	// MaxLag is the lag above which a replica gets no reads.
 	MaxLag Duration `yaml:"max_lag" json:"max_lag"`

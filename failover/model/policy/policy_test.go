@@ -29,26 +29,26 @@ func TestThePriorityOfPromotionRules(t *testing.T) {
 			policy.MustNot},
 		"expired": {policy.Properties{Promotion: policy.Prefer, PromotionUntil: scene.Noon}, policy.Neutral},
 	} {
-		c.x.Instance = "[::1]:3306"
+		c.x.Server = "[::1]:3306"
 		own := p.WithProperties([]policy.Properties{c.x}, scene.Noon)
-		if got := own.Server(c.x.Instance).Promotion; got != c.want || own.Server(scene.At("b")).Promotion != policy.Neutral {
+		if got := own.Server(c.x.Server).Promotion; got != c.want || own.Server(scene.At("b")).Promotion != policy.Neutral {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
 }
 
 func TestTheValuesForACloneCommand(t *testing.T) {
-	o := policy.CloneOrder{Cluster: "main", Instance: "a:3306", Donor: "[::1]:3307", Primary: "b:3306"}
-	got := o.Expand("x {instance} {donorHost} {donorPort} {primaryHost} {cluster} ${HOME}")
+	o := policy.CloneOrder{Cluster: "main", Server: "a:3306", Donor: "[::1]:3307", Primary: "b:3306"}
+	got := o.Expand("x {server} {donorHost} {donorPort} {primaryHost} {cluster} ${HOME}")
 	if got != "x a:3306 ::1 3307 b main ${HOME}" {
 		t.Errorf("expanded: %q", got)
 	}
 	env := strings.Join(o.Environment(), " ")
-	if !strings.Contains(env, "REMORA_DONOR_PORT=3307") || !strings.Contains(env, "REMORA_INSTANCE=a:3306") {
+	if !strings.Contains(env, "REMORA_DONOR_PORT=3307") || !strings.Contains(env, "REMORA_SERVER=a:3306") {
 		t.Errorf("environment: %q", env)
 	}
 	p := policy.Default()
-	p.Clone.Command = "x {instance} ${HOME} {host}"
+	p.Clone.Command = "x {server} ${HOME} {host}"
 	err := p.Validate()
 	if err == nil || !strings.Contains(err.Error(), "clone.command: invalid value {host}; expected") ||
 		strings.Contains(err.Error(), "HOME") {

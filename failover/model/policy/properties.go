@@ -40,7 +40,7 @@ type Queried struct {
 
 // Properties are what the fleet stores about a server, in addition to the policy.
 type Properties struct {
-	Instance topology.Addr `json:"instance"`
+	Server topology.Addr `json:"server"`
 	// Tags are set by operators. A value may be empty.
 	Tags map[string]string `json:"tags,omitempty"`
 	// Promotion is a rule that an operator has registered. It is valid until PromotionUntil.
@@ -96,8 +96,8 @@ func (p Policy) WithProperties(list []Properties, now time.Time) Policy {
 		for _, x := range list {
 			own := r
 			own.Tag = ""
-			if HasTag(x.Tags, r.Tag) && (r.Match == "" || own.Matches(x.Instance)) {
-				own.Match = exactly(x.Instance)
+			if HasTag(x.Tags, r.Tag) && (r.Match == "" || own.Matches(x.Server)) {
+				own.Match = exactly(x.Server)
 				rules = append(rules, own)
 			}
 		}
@@ -105,11 +105,11 @@ func (p Policy) WithProperties(list []Properties, now time.Time) Policy {
 	p.Servers = rules
 	for _, x := range list {
 		if q := x.Queried; q != (Queried{}) {
-			queried = append(queried, ServerRule{Match: exactly(x.Instance), Promotion: q.Promotion,
+			queried = append(queried, ServerRule{Match: exactly(x.Server), Promotion: q.Promotion,
 				DataCenter: q.DataCenter, Region: q.Region, Alias: q.Alias})
 		}
-		if x.PromotionUntil.After(now) && p.Server(x.Instance).Promotion != MustNot {
-			registered = append(registered, ServerRule{Match: exactly(x.Instance), Promotion: x.Promotion})
+		if x.PromotionUntil.After(now) && p.Server(x.Server).Promotion != MustNot {
+			registered = append(registered, ServerRule{Match: exactly(x.Server), Promotion: x.Promotion})
 		}
 	}
 	p.Servers = slices.Concat(queried, rules, registered)

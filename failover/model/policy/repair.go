@@ -3,7 +3,7 @@ package policy
 import "time"
 
 // Repair says which problems Remora repairs automatically while no recovery is open. Each problem
-// is also a finding. Independent of these settings, Remora always sets a writable instance
+// is also a finding. Independent of these settings, Remora always sets a writable server
 // read-only if it is neither a replica nor the routed writer.
 type Repair struct {
 	// WritableReplica sets writable replicas read-only.

@@ -14,7 +14,7 @@ import (
 // DefaultPort is the port of an address without one.
 const DefaultPort = 3306
 
-// Addr is the address of an instance as `host:port`. [ParseAddr] accepts only host names and IP
+// Addr is the address of a server as `host:port`. [ParseAddr] accepts only host names and IP
 // addresses that need no quoting in an SQL statement.
 type Addr string
 
@@ -85,7 +85,7 @@ func (a Addr) Port() int {
 }
 
 // UnmarshalText reads an address from JSON or YAML, as [ParseAddr] does. An empty text is valid and
-// means "no instance".
+// means "no server".
 func (a *Addr) UnmarshalText(text []byte) error {
 	if len(text) == 0 {
 		*a = ""

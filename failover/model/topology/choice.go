@@ -17,7 +17,7 @@ const toleratedTimeouts = 3
 
 // Assignment is the part of a route that a proxy without a leader can change.
 type Assignment struct {
-	// Writer is the instance that gets writes.
+	// Writer is the server that gets writes.
 	Writer Addr `json:"writer"`
 	// Readers are sorted by address.
 	Readers []Reader `json:"readers,omitempty"`

@@ -11,7 +11,7 @@ func TestTheEventsDoNotDependOnTheNewestReading(t *testing.T) {
 	for newest := range states {
 		var views []View
 		for observer, st := range states {
-			v := View{Observer: observer, Instance: "a:3306", At: now, StateAt: now.Add(-time.Second), State: st}
+			v := View{Observer: observer, Server: "a:3306", At: now, StateAt: now.Add(-time.Second), State: st}
 			if observer == newest {
 				v.StateAt = now
 			}

@@ -96,7 +96,7 @@ func TestHistorySetsRecent(t *testing.T) {
 func TestMergeCombinesLostTransactions(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	view := func(observer string, at time.Time, executed, lost string) View {
-		return View{Observer: observer, Instance: "a:3306", At: at, Reach: Answered, StateAt: at,
+		return View{Observer: observer, Server: "a:3306", At: at, Reach: Answered, StateAt: at,
 			State: &State{Executed: gtid.MustParse(executed), Lost: gtid.MustParse(lost)}}
 	}
 	views := []View{view("s1", now.Add(-time.Second), "0-1-2", "0-1-(3..9)"), view("s2", now, "0-1-4", "")}

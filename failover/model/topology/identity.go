@@ -82,9 +82,9 @@ func (d Identity) hasMostDataIn(st *State) bool {
 	return 2*st.Executed.Intersect(d.History).Count() >= d.History.Count()
 }
 
-// hasID says whether replicas report this ID for the instance. It allocates no memory, because it
+// hasID says whether replicas report this ID for the server. It allocates no memory, because it
 // is called very often.
-func (i *Instance) hasID(id string) bool {
+func (i *Server) hasID(id string) bool {
 	key := i.key()
 	if key.uuid != "" {
 		return key.uuid == id
@@ -100,7 +100,7 @@ type serverKey struct {
 }
 
 // key returns the zero value if the server is unknown.
-func (i *Instance) key() serverKey {
+func (i *Server) key() serverKey {
 	uuid, id := i.Identity.ServerUUID, i.Identity.ServerID
 	if i.State != nil {
 		uuid, id = i.State.ServerUUID, i.State.ServerID
@@ -113,12 +113,12 @@ func (i *Instance) key() serverKey {
 
 // started returns the start time of the server. It is up to one second too late, because servers
 // report their uptime in whole seconds.
-func (i *Instance) started() time.Time { return i.ReadAt.Add(-i.State.Uptime.D()) }
+func (i *Server) started() time.Time { return i.ReadAt.Add(-i.State.Uptime.D()) }
 
 // ranAtTheSameTime says that two readings are certainly from different servers, because both ran at
 // the same time.
-func ranAtTheSameTime(a, b *Instance) bool {
-	hasBootID := func(i *Instance) bool { return i.State != nil && i.State.Boot != "" }
+func ranAtTheSameTime(a, b *Server) bool {
+	hasBootID := func(i *Server) bool { return i.State != nil && i.State.Boot != "" }
 	if !hasBootID(a) || !hasBootID(b) || a.State.sameBoot(b.State) {
 		return false
 	}
@@ -130,7 +130,7 @@ func (s *State) sameBoot(o *State) bool { return s.Machine == o.Machine && s.Boo
 // sameServer says whether two addresses with the same ID belong to the same server. Such a server
 // has two names, has restarted between the two readings, or has moved to another machine with its
 // data.
-func sameServer(a, b *Instance) bool {
+func sameServer(a, b *Server) bool {
 	if ranAtTheSameTime(a, b) {
 		return false
 	}
@@ -147,21 +147,21 @@ func sameServer(a, b *Instance) bool {
 	return a.Fresh() && !b.Fresh() && a.State.Member == nil && a.State.Executed.Contains(b.lastHistory())
 }
 
-func (i *Instance) machine() string {
+func (i *Server) machine() string {
 	if i.State == nil {
 		return i.Identity.Machine
 	}
 	return i.State.Machine
 }
 
-func (i *Instance) lastHistory() gtid.Set {
+func (i *Server) lastHistory() gtid.Set {
 	if i.State == nil {
 		return i.Identity.History
 	}
 	return i.State.position(i.State.Received())
 }
 
-// otherServer returns the error of a view that found another server at the address of an instance.
+// otherServer returns the error of a view that found another server at the address of a server.
 func otherServer(known Identity, found *State) string {
 	name, id, was := "server_id", strconv.FormatUint(uint64(found.ServerID), 10),
 		strconv.FormatUint(uint64(known.ServerID), 10)
@@ -174,10 +174,10 @@ func otherServer(known Identity, found *State) string {
 	return fmt.Sprintf("the responding server has %s %s, but Remora expected %s", name, id, was)
 }
 
-// InstanceLike returns the instance from which a reading is, whatever its address; empty if it is
+// ServerLike returns the server from which a reading is, whatever its address; empty if it is
 // from another server.
-func (s *Snapshot) InstanceLike(st *State) Addr {
-	for _, i := range s.Instances {
+func (s *Snapshot) ServerLike(st *State) Addr {
+	for _, i := range s.Servers {
 		if i.State != nil && i.State.SameServer(st) && i.State.Machine == st.Machine {
 			return i.Addr
 		}

@@ -32,8 +32,8 @@ func TestTheLastLagIsRemembered(t *testing.T) {
 	// The sidecar with the newest reading knows no last lag, but the other one does.
 	st := func(last *PastLag) *State { return &State{Sources: []Source{{Addr: "a:1", LastLag: last}}} }
 	views := []View{
-		{Observer: "s1", Instance: "c:1", At: at, Reach: Answered, State: st(nil), StateAt: at},
-		{Observer: "s2", Instance: "c:1", At: at, Reach: Answered, State: st(&PastLag{Lag: 5, Age: 7}), StateAt: at.Add(-3)},
+		{Observer: "s1", Server: "c:1", At: at, Reach: Answered, State: st(nil), StateAt: at},
+		{Observer: "s2", Server: "c:1", At: at, Reach: Answered, State: st(&PastLag{Lag: 5, Age: 7}), StateAt: at.Add(-3)},
 	}
 	merged := Merge(at, []Addr{"c:1"}, []string{"s1", "s2"}, views,
 		MergeOptions{Fresh: Duration(time.Second), Timeouts: 2})

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Members is what the ledger knows of the instances of a cluster. [Merge] uses it to find out which
+// Members is what the ledger knows of the servers of a cluster. [Merge] uses it to find out which
 // addresses belong to which server.
 type Members struct {
 	// Identities are the recorded identities, by each known address of a server.
@@ -14,19 +14,19 @@ type Members struct {
 	Aliases []Addr
 	Writer  Addr // of the route
 	// Changing are the old and the new primary of the open intent. Readers are the readers of the
-	// route. These instances keep their addresses, even if they have other names.
+	// route. These servers keep their addresses, even if they have other names.
 	Changing []Addr
 	Readers  []Reader
 }
 
 // replaced returns the views after marking those in which another server answers at the address of
-// an instance; nil if there is none. Then the instance counts as unreachable, and Remora does not
+// a server; nil if there is none. Then the server counts as unreachable, and Remora does not
 // change the other server.
-func (m *Members) replaced(instances []Instance, views []View) []View {
+func (m *Members) replaced(servers []Server, views []View) []View {
 	var marked []View
-	s := Snapshot{Instances: instances}
+	s := Snapshot{Servers: servers}
 	for n, v := range views {
-		known := m.Identities[v.Instance]
+		known := m.Identities[v.Server]
 		if v.State == nil || known.Matches(v.State) || m.takesOver(&s, v) {
 			continue
 		}
@@ -43,19 +43,19 @@ func (m *Members) replaced(instances []Instance, views []View) []View {
 	return marked
 }
 
-// takesOver says that an operator has replaced an instance with a new server on purpose. A replica
-// can be replaced by a server that replicates from an instance of the cluster, and it can get a new
-// ID if it had that of another instance. The writer, and the instances in an open intent, can be
-// replaced by a server with the same IDs, or with the same data if it is not another instance of
+// takesOver says that an operator has replaced a server with a new server on purpose. A replica
+// can be replaced by a server that replicates from a server of the cluster, and it can get a new
+// ID if it had that of another server. The writer, and the servers in an open intent, can be
+// replaced by a server with the same IDs, or with the same data if it is not another server of
 // the cluster.
 func (m *Members) takesOver(s *Snapshot, v View) bool {
-	known := m.Identities[v.Instance]
-	if v.Instance == m.Writer || slices.Contains(m.Changing, v.Instance) {
+	known := m.Identities[v.Server]
+	if v.Server == m.Writer || slices.Contains(m.Changing, v.Server) {
 		return known.SameIDs(v.State.Identity()) || (known.hasMostDataIn(v.State) && !v.State.IsReplica() && !m.isAnother(v))
 	}
 	for n := range v.State.Sources {
-		source := s.Instance(s.SourceOfChannel(&v.State.Sources[n]))
-		if source != nil && source.Addr != v.Instance && (source.State == nil ||
+		source := s.Server(s.SourceOfChannel(&v.State.Sources[n]))
+		if source != nil && source.Addr != v.Server && (source.State == nil ||
 			m.Identities[source.Addr].Matches(source.State)) {
 			return true
 		}
@@ -81,10 +81,10 @@ func (d Identity) hasLostNewestOrigin(st *State) bool {
 	return left < had && 2*left >= had
 }
 
-// isAnother says that the server of a view is an instance that is known by another address.
+// isAnother says that the server of a view is a server that is known by another address.
 func (m *Members) isAnother(v View) bool {
 	for a, known := range m.Identities {
-		if a != v.Instance && known.ID() == v.State.ID() {
+		if a != v.Server && known.ID() == v.State.ID() {
 			return true
 		}
 	}
@@ -105,16 +105,16 @@ func onDifferentMachines(a, b Identity) bool {
 	return a.Machine != "" && b.Machine != "" && a.Machine != b.Machine
 }
 
-// unite removes duplicates: a server that was found at several addresses becomes one instance.
-func (m *Members) unite(instances []Instance) []Instance {
-	byKey := make(map[serverKey][]*Instance, len(instances))
-	for n := range instances {
-		key := instances[n].key()
-		byKey[key] = append(byKey[key], &instances[n])
+// unite removes duplicates: a server that was found at several addresses becomes one server.
+func (m *Members) unite(servers []Server) []Server {
+	byKey := make(map[serverKey][]*Server, len(servers))
+	for n := range servers {
+		key := servers[n].key()
+		byKey[key] = append(byKey[key], &servers[n])
 	}
 	unread := byKey[serverKey{}]
-	if len(byKey) == len(instances) && len(unread) == 0 {
-		return instances
+	if len(byKey) == len(servers) && len(unread) == 0 {
+		return servers
 	}
 	names := map[Addr]Addr{}
 	for key, group := range byKey {
@@ -122,31 +122,31 @@ func (m *Members) unite(instances []Instance) []Instance {
 			m.uniteGroup(group, names)
 		}
 	}
-	uniteUnread(instances, unread, names)
+	uniteUnread(servers, unread, names)
 	if len(names) == 0 {
-		return instances
+		return servers
 	}
-	s := Snapshot{Instances: slices.Clone(instances)}
-	for n := range instances {
-		o := &instances[n]
+	s := Snapshot{Servers: slices.Clone(servers)}
+	for n := range servers {
+		o := &servers[n]
 		if names[o.Addr] == "" {
 			continue
 		}
-		i := s.Instance(names[o.Addr])
+		i := s.Server(names[o.Addr])
 		i.Names = append(i.Names, o.Addr)
 		if i.Reach == Unclear && o.Fresh() { // the server has answered at the other address
 			i.Reach, i.State, i.ReadAt = o.Reach, o.State, o.ReadAt
 		}
 	}
-	return slices.DeleteFunc(s.Instances, func(i Instance) bool { return names[i.Addr] != "" })
+	return slices.DeleteFunc(s.Servers, func(i Server) bool { return names[i.Addr] != "" })
 }
 
-// uniteGroup finds instances that are the same server, among instances with the same ID. In names,
+// uniteGroup finds servers that are the same server, among servers with the same ID. In names,
 // it maps their additional addresses to the one to keep.
-func (m *Members) uniteGroup(group []*Instance, names map[Addr]Addr) {
+func (m *Members) uniteGroup(group []*Server, names map[Addr]Addr) {
 	// If one of the addresses answers, prefer it to those that do not.
-	answers := slices.ContainsFunc(group, (*Instance).Fresh)
-	slices.SortFunc(group, func(a, b *Instance) int {
+	answers := slices.ContainsFunc(group, (*Server).Fresh)
+	slices.SortFunc(group, func(a, b *Server) int {
 		return cmp.Or(cmp.Compare(m.rank(a, answers), m.rank(b, answers)), cmp.Compare(reportsItself(b), reportsItself(a)),
 			cmp.Compare(a.Addr, b.Addr))
 	})
@@ -164,15 +164,15 @@ func (m *Members) uniteGroup(group []*Instance, names map[Addr]Addr) {
 	}
 }
 
-// uniteUnread adds addresses to names that an instance reports for itself, but at which no sidecar
+// uniteUnread adds addresses to names that a server reports for itself, but at which no sidecar
 // has ever reached it, for example because of NAT.
-func uniteUnread(instances []Instance, unread []*Instance, names map[Addr]Addr) {
+func uniteUnread(servers []Server, unread []*Server, names map[Addr]Addr) {
 	for _, i := range unread {
 		if i.Reach == Up || i.Reach == Unclear {
 			continue
 		}
-		for k := range instances {
-			if o := &instances[k]; o.Fresh() && o.State.ReportedAs == i.Addr && names[o.Addr] == "" {
+		for k := range servers {
+			if o := &servers[k]; o.Fresh() && o.State.ReportedAs == i.Addr && names[o.Addr] == "" {
 				names[i.Addr] = o.Addr
 				break
 			}
@@ -183,7 +183,7 @@ func uniteUnread(instances []Instance, unread []*Instance, names map[Addr]Addr) 
 // rank returns a lower number for a better address. Addresses in the route or in an open intent are
 // the best, then recorded ones. The writer and the primaries of the intent keep their address even
 // if the server only answers at another one.
-func (m *Members) rank(i *Instance, answers bool) int {
+func (m *Members) rank(i *Server, answers bool) int {
 	_, noted := m.Identities[i.Addr]
 	rank := 4
 	switch {
@@ -202,7 +202,7 @@ func (m *Members) rank(i *Instance, answers bool) int {
 	return rank
 }
 
-func reportsItself(i *Instance) int {
+func reportsItself(i *Server) int {
 	if i.State != nil && i.State.ReportedAs == i.Addr {
 		return 1
 	}

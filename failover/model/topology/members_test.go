@@ -17,7 +17,7 @@ func seen(a Addr, id uint32, machine, boot, executed string, change ...func(*Sta
 	for _, c := range change {
 		c(st)
 	}
-	return View{Observer: "s1", Instance: a, At: noon, Reach: Answered, State: st, StateAt: noon}
+	return View{Observer: "s1", Server: a, At: noon, Reach: Answered, State: st, StateAt: noon}
 }
 
 func follows(a Addr, id string) func(*State) {
@@ -35,22 +35,22 @@ func gone(v View) View {
 	return v
 }
 
-func mergeWith(m Members, views ...View) []Instance {
+func mergeWith(m Members, views ...View) []Server {
 	var known []Addr
 	for _, v := range views {
-		known = append(known, v.Instance)
+		known = append(known, v.Server)
 	}
 	return Merge(noon, known, []string{"s1"}, views, MergeOptions{Fresh: Duration(time.Second), Timeouts: 2, Members: m})
 }
 
-func TestEachServerIsOneInstance(t *testing.T) {
+func TestEachServerIsOneServer(t *testing.T) {
 	const a, b, c = Addr("a:1"), Addr("b:1"), Addr("c:1")
 	noted := Identity{ServerID: 2, Machine: "m2", History: gtid.MustParse("0-1-90")}
 	tests := []struct {
 		name  string
 		m     Members
 		views []View
-		want  []string // each instance with its further names
+		want  []string // each server with its further names
 	}{
 		{"two names", Members{}, []View{seen(a, 1, "m1", "x", "0-1-9"), seen(b, 1, "m1", "x", "0-1-9")}, []string{"a:1 b:1"}},
 		{"two servers", Members{}, []View{seen(a, 1, "m1", "x", "0-1-9"), seen(b, 2, "m2", "x", "0-1-9")}, []string{"a:1", "b:1"}},
@@ -62,14 +62,14 @@ func TestEachServerIsOneInstance(t *testing.T) {
 		{"the writer keeps its name even if it is not responding there", Members{Writer: b}, []View{seen(a, 1, "m1", "x", "0-1-9"), gone(seen(b, 1, "m1", "x", "0-1-9"))}, []string{"b:1 a:1"}},
 		{"a replica gets the name at which it answers", Members{Readers: []Reader{{Addr: b, Weight: 1}}}, []View{seen(a, 1, "m1", "x", "0-1-9"), gone(seen(b, 1, "m1", "x", "0-1-9"))}, []string{"a:1 b:1"}},
 		{"a restart between two readings", Members{}, []View{
-			seen(a, 1, "m1", "y", "0-1-9", justStarted), {Observer: "s1", Instance: b, At: noon.Add(-time.Second),
+			seen(a, 1, "m1", "y", "0-1-9", justStarted), {Observer: "s1", Server: b, At: noon.Add(-time.Second),
 				Reach: Answered, State: seen(b, 1, "m1", "x", "0-1-9").State, StateAt: noon.Add(-time.Second)},
 		}, []string{"a:1 b:1"}},
 		{"a container that got another address", Members{}, []View{gone(seen(a, 2, "m2", "x", "0-1-9")), seen(b, 2, "m9", "y", "0-1-12", justStarted)}, []string{"b:1 a:1"}},
 		{"a new server with the server_id of a dead one that had more", Members{}, []View{gone(seen(a, 2, "m2", "x", "0-1-9")), seen(b, 2, "m9", "y", "0-1-5", justStarted)}, []string{"a:1", "b:1"}},
-		{"a recorded server that no sidecar has read", Members{Identities: map[Addr]Identity{a: noted}}, []View{{Observer: "s1", Instance: a, At: noon, Reach: Refused, Failures: 1}, seen(b, 2, "m2", "x", "0-1-99")}, []string{"b:1 a:1"}},
-		{"a recorded server with the server_id of another one", Members{Identities: map[Addr]Identity{a: noted, b: {ServerID: 2, Machine: "m9"}}}, []View{{Observer: "s1", Instance: a, At: noon, Reach: Refused, Failures: 1}, seen(b, 2, "m9", "x", "0-1-99")}, []string{"a:1", "b:1"}},
-		{"an unreachable address that the server reports for itself", Members{}, []View{seen(a, 1, "m1", "x", "0-1-9", func(st *State) { st.ReportedAs = b }), {Observer: "s1", Instance: b, At: noon, Reach: Refused, Failures: 1}}, []string{"a:1 b:1"}},
+		{"a recorded server that no sidecar has read", Members{Identities: map[Addr]Identity{a: noted}}, []View{{Observer: "s1", Server: a, At: noon, Reach: Refused, Failures: 1}, seen(b, 2, "m2", "x", "0-1-99")}, []string{"b:1 a:1"}},
+		{"a recorded server with the server_id of another one", Members{Identities: map[Addr]Identity{a: noted, b: {ServerID: 2, Machine: "m9"}}}, []View{{Observer: "s1", Server: a, At: noon, Reach: Refused, Failures: 1}, seen(b, 2, "m9", "x", "0-1-99")}, []string{"a:1", "b:1"}},
+		{"an unreachable address that the server reports for itself", Members{}, []View{seen(a, 1, "m1", "x", "0-1-9", func(st *State) { st.ReportedAs = b }), {Observer: "s1", Server: b, At: noon, Reach: Refused, Failures: 1}}, []string{"a:1 b:1"}},
 		{"the same server_id is not enough", Members{}, []View{seen(a, 1, "", "", "0-1-9"), seen(b, 1, "", "", "0-1-9")}, []string{"a:1", "b:1"}},
 		{"the same server_uuid is enough", Members{}, []View{seen(a, 1, "", "", "", mysqlUUID("u")), seen(b, 1, "", "", "", mysqlUUID("u")), seen(c, 1, "", "", "", mysqlUUID("v"))}, []string{"a:1 b:1", "c:1"}},
 	}
@@ -91,7 +91,7 @@ func TestEachServerIsOneInstance(t *testing.T) {
 	}
 }
 
-func TestAnotherServerAtTheAddressOfAnInstance(t *testing.T) {
+func TestAnotherServerAtTheAddressOfAServer(t *testing.T) {
 	const a, b = Addr("a:1"), Addr("b:1")
 	maria := Members{Writer: a, Identities: map[Addr]Identity{
 		a: {ServerID: 1, Machine: "m1", History: gtid.MustParse("0-1-1000")}, b: {ServerID: 2, Machine: "m2", History: gtid.MustParse("0-1-1000")},
@@ -141,14 +141,14 @@ func TestAnotherServerAtTheAddressOfAnInstance(t *testing.T) {
 		{"another server at the address of the primary", maria, []View{seen(a, 77, "m1", "x", "0-77-5")}, a, Down},
 		{"the primary with another server_id", maria, []View{seen(a, 77, "m1", "x", "0-1-1001")}, a, Up},
 		{"a replica at the address of the primary", maria, []View{seen(a, 2, "m2", "x", "0-1-1001", follows("x:1", "1"))}, a, Down},
-		{"another instance at the address of the primary", maria, []View{seen(a, 2, "m2", "x", "0-1-1001")}, a, Down},
+		{"another server at the address of the primary", maria, []View{seen(a, 2, "m2", "x", "0-1-1001")}, a, Down},
 		{"the primary after a reset of its binary logs", maria, []View{seen(a, 1, "m1", "x", "0-1-1")}, a, Up},
 		{"MySQL: the primary without its auto.cnf", oracle, []View{seen(a, 1, "m1", "x", "00000000-0000-0000-0000-00000000000a:1-9", mysqlUUID("new"))}, a, Up},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			s := Snapshot{Instances: mergeWith(tt.m, tt.views...)}
-			i := s.Instance(tt.at)
+			s := Snapshot{Servers: mergeWith(tt.m, tt.views...)}
+			i := s.Server(tt.at)
 			if i == nil || i.Reach != tt.want {
 				t.Fatalf("%+v, want it %s", i, tt.want)
 			}
@@ -182,7 +182,7 @@ func TestSourceOf(t *testing.T) {
 		unread   bool // no sidecar has read a, but the ledger has its identity
 		identity Identity
 	}{
-		{"the address of an instance", 1, 2, Source{Addr: "a:1", IO: ThreadYes}, "a:1", false, Identity{}},
+		{"the address of a server", 1, 2, Source{Addr: "a:1", IO: ThreadYes}, "a:1", false, Identity{}},
 		{"an address that is valid only on the replica", 1, 2, Source{Addr: "localhost:1", IO: ThreadYes, SourceID: "1"}, "a:1", false, Identity{}},
 		{"such an address, without a connection", 1, 2, Source{Addr: "localhost:1", IO: ThreadConnecting, SourceID: "1"}, "a:1", false, Identity{}},
 		{"such an address, and the source was never read", 0, 2, Source{Addr: "localhost:1", IO: ThreadConnecting, SourceID: "1"}, "a:1", true, Identity{ServerID: 1}},
@@ -193,11 +193,11 @@ func TestSourceOf(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			s := Snapshot{Instances: []Instance{
+			s := Snapshot{Servers: []Server{
 				{Addr: "a:1", State: &State{ServerID: tt.a}}, {Addr: "b:1", State: &State{ServerID: tt.b}}, {Addr: "r:1", State: &State{ServerID: 7, Sources: []Source{tt.src}}},
 			}}
 			if tt.unread {
-				s.Instances[0].State, s.Instances[0].Identity = nil, tt.identity
+				s.Servers[0].State, s.Servers[0].Identity = nil, tt.identity
 			}
 			if got := s.SourceOf("r:1"); got != tt.want {
 				t.Errorf("%s, want %s", got, tt.want)

@@ -11,11 +11,11 @@ import (
 type MergeOptions struct {
 	// Fresh is the maximum age of a view. Older ones do not count.
 	Fresh Duration
-	// Timeouts is the number of consecutive timeouts after which an observer considers an instance
+	// Timeouts is the number of consecutive timeouts after which an observer considers a server
 	// dead. A refused connection is enough without a second attempt.
 	Timeouts int
-	// Observers are the reporting sidecars if each one monitors only a part of the instances. Then an
-	// instance is down only after each of them has tried to reach it. TimedOut are the instances for
+	// Observers are the reporting sidecars if each one monitors only a part of the servers. Then an
+	// server is down only after each of them has tried to reach it. TimedOut are the servers for
 	// which the leader no longer waits, because not all of these sidecars have answered in time.
 	Observers []string
 	TimedOut  map[Addr]bool
@@ -23,12 +23,12 @@ type MergeOptions struct {
 	Members Members
 }
 
-// Merge combines the views of all observers into the instances of a snapshot. `known` lists the
-// instances of the cluster. `observers` lists all configured sidecars, also those that do not
+// Merge combines the views of all observers into the servers of a snapshot. `known` lists the
+// servers of the cluster. `observers` lists all configured sidecars, also those that do not
 // report. A majority means a majority of all these sidecars. So a minority that is isolated by a
-// network failure never considers an instance dead.
+// network failure never considers a server dead.
 //
-// Only the newest view of each observer counts, and only if it is not too old. Then an instance is
+// Only the newest view of each observer counts, and only if it is not too old. Then a server is
 //
 //   - up if at least one observer could read it,
 //   - stuck if observers can connect, but nobody can read it,
@@ -36,40 +36,40 @@ type MergeOptions struct {
 //   - partial if only a minority considers it dead, or some observers have not tried yet,
 //   - unknown otherwise.
 //
-// A server with several addresses is one instance. If another server answers at the address of an
-// instance, the instance counts as unreachable.
-func Merge(taken time.Time, known []Addr, observers []string, views []View, opt MergeOptions) []Instance {
-	instances := mergeAll(taken, known, observers, views, opt)
-	if marked := opt.Members.replaced(instances, views); marked != nil {
-		instances = mergeAll(taken, known, observers, marked, opt)
+// A server with several addresses is one server. If another server answers at the address of an
+// server, the server counts as unreachable.
+func Merge(taken time.Time, known []Addr, observers []string, views []View, opt MergeOptions) []Server {
+	servers := mergeAll(taken, known, observers, views, opt)
+	if marked := opt.Members.replaced(servers, views); marked != nil {
+		servers = mergeAll(taken, known, observers, marked, opt)
 	}
-	return opt.Members.unite(instances)
+	return opt.Members.unite(servers)
 }
 
-func mergeAll(taken time.Time, known []Addr, observers []string, views []View, opt MergeOptions) []Instance {
+func mergeAll(taken time.Time, known []Addr, observers []string, views []View, opt MergeOptions) []Server {
 	newest := map[Addr]map[string]View{}
 	for _, a := range known {
 		newest[a] = map[string]View{}
 	}
 	for _, v := range views {
-		of := newest[v.Instance]
+		of := newest[v.Server]
 		if of == nil {
-			continue // an instance of another cluster
+			continue // a server of another cluster
 		}
 		if old, ok := of[v.Observer]; !ok || v.At.After(old.At) {
 			of[v.Observer] = v
 		}
 	}
-	instances := make([]Instance, 0, len(newest))
+	servers := make([]Server, 0, len(newest))
 	for addr, of := range newest {
-		instances = append(instances, mergeOne(taken, addr, observers, of, opt))
+		servers = append(servers, mergeOne(taken, addr, observers, of, opt))
 	}
-	slices.SortFunc(instances, func(a, b Instance) int { return strings.Compare(string(a.Addr), string(b.Addr)) })
-	return instances
+	slices.SortFunc(servers, func(a, b Server) int { return strings.Compare(string(a.Addr), string(b.Addr)) })
+	return servers
 }
 
-func mergeOne(taken time.Time, addr Addr, observers []string, of map[string]View, opt MergeOptions) Instance {
-	inst := Instance{Addr: addr, Identity: opt.Members.Identities[addr], Reach: Unclear}
+func mergeOne(taken time.Time, addr Addr, observers []string, of map[string]View, opt MergeOptions) Server {
+	inst := Server{Addr: addr, Identity: opt.Members.Identities[addr], Reach: Unclear}
 	var answered, alive, dead int
 	var began time.Time // of inst.State
 	looked := map[string]bool{}

@@ -21,7 +21,7 @@ var (
 
 // saw returns a view of a:1 with a given age.
 func saw(observer string, r Reach, ago time.Duration, failures int) View {
-	return View{Observer: observer, Instance: "a:1", At: noon.Add(-ago), Reach: r, Failures: failures}
+	return View{Observer: observer, Server: "a:1", At: noon.Add(-ago), Reach: r, Failures: failures}
 }
 
 func TestMergeVerdicts(t *testing.T) {
@@ -60,13 +60,13 @@ func TestMergeVerdicts(t *testing.T) {
 func TestMergeKeepsTheNewestReading(t *testing.T) {
 	first, second := &State{Version: "1"}, &State{Version: "2"}
 	views := []View{
-		{Observer: "s1", Instance: "a:1", At: noon, Reach: Refused, Failures: 1, State: first, StateAt: noon.Add(-2 * time.Second)},
-		{Observer: "s2", Instance: "a:1", At: noon, Reach: Refused, Failures: 1, State: second, StateAt: noon.Add(-time.Second)},
-		{Observer: "s2", Instance: "b:1", At: noon, Reach: Answered, State: second},
+		{Observer: "s1", Server: "a:1", At: noon, Reach: Refused, Failures: 1, State: first, StateAt: noon.Add(-2 * time.Second)},
+		{Observer: "s2", Server: "a:1", At: noon, Reach: Refused, Failures: 1, State: second, StateAt: noon.Add(-time.Second)},
+		{Observer: "s2", Server: "b:1", At: noon, Reach: Answered, State: second},
 	}
 	got := Merge(noon, []Addr{"a:1", "c:1"}, three, views, options)
 	if len(got) != 2 || got[1].Addr != "c:1" || got[1].State != nil {
-		t.Fatalf("unknown instances appear, or known ones do not: %+v", got)
+		t.Fatalf("unknown servers appear, or known ones do not: %+v", got)
 	}
 	a := got[0]
 	if a.State != second || !a.ReadAt.Equal(noon.Add(-time.Second)) || a.Fresh() {
@@ -82,9 +82,9 @@ func TestMergeKeepsTheNewestReading(t *testing.T) {
 func TestMergeKeepsAGapThatOnlyOneSidecarHasSeen(t *testing.T) {
 	executed, gap := gtid.MustParse("0-1-100"), gtid.MustParse("0-1-90")
 	views := []View{
-		{Observer: "s1", Instance: "a:1", At: noon, Reach: Answered, StateAt: noon.Add(-time.Second),
+		{Observer: "s1", Server: "a:1", At: noon, Reach: Answered, StateAt: noon.Add(-time.Second),
 			State: &State{Boot: "1", Executed: executed, LogGap: gap}},
-		{Observer: "s2", Instance: "a:1", At: noon, Reach: Answered, StateAt: noon,
+		{Observer: "s2", Server: "a:1", At: noon, Reach: Answered, StateAt: noon,
 			State: &State{Boot: "1", Executed: executed}},
 	}
 	if got := Merge(noon, []Addr{"a:1"}, three, views, options)[0].State.LogGap; !got.Equal(gap) {
@@ -106,7 +106,7 @@ func drawViews(t *rapid.T) []View {
 	return rapid.SliceOfDistinct(gen, func(v View) string { return v.Observer + v.At.String() }).Draw(t, "views")
 }
 
-func TestOnlyAMajorityMakesAnInstanceDown(t *testing.T) {
+func TestOnlyAMajorityMakesAServerDown(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		views := drawViews(t)
 		observers := []string{"s1", "s2", "s3", "s4", "s5"}[:rapid.IntRange(1, 5).Draw(t, "observers")]
@@ -142,12 +142,12 @@ func TestTheOrderOfViewsDoesNotMatter(t *testing.T) {
 	})
 }
 
-// If each sidecar monitors only a part of the instances, a majority is not enough. All reporting
-// sidecars must have tried to reach the instance, because one of them might succeed.
-func TestAnInstanceIsDownOnlyAfterAllHaveTried(t *testing.T) {
+// If each sidecar monitors only a part of the servers, a majority is not enough. All reporting
+// sidecars must have tried to reach the server, because one of them might succeed.
+func TestAServerIsDownOnlyAfterAllHaveTried(t *testing.T) {
 	now := time.Now()
 	view := func(observer string, reach Reach, age time.Duration) View {
-		return View{Observer: observer, Instance: "a:1", At: now.Add(-age), Reach: reach, Failures: 1}
+		return View{Observer: observer, Server: "a:1", At: now.Add(-age), Reach: reach, Failures: 1}
 	}
 	dead := []View{view("s1", Refused, 0), view("s2", Refused, 0)}
 	for _, c := range []struct {
@@ -157,7 +157,7 @@ func TestAnInstanceIsDownOnlyAfterAllHaveTried(t *testing.T) {
 		waited map[Addr]bool
 		want   Reachability
 	}{
-		{"all sidecars monitor all instances", dead, nil, nil, Down},
+		{"all sidecars monitor all servers", dead, nil, nil, Down},
 		{"the third has not tried yet", dead, []string{"s1", "s2", "s3"}, nil, Partial},
 		{"its view is too old", append(dead, view("s3", Answered, time.Minute)), []string{"s1", "s2", "s3"}, nil, Partial},
 		{"it cannot reach it either", append(dead, view("s3", TimedOut, 0)), []string{"s1", "s2", "s3"}, nil, Down},

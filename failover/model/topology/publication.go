@@ -18,18 +18,18 @@ type Document struct {
 	Cluster string `json:"cluster"`
 	Epoch   uint64 `json:"epoch"`
 	Mode    Mode   `json:"mode"`
-	// Writer is the instance that accepts writes; null if the mode is not open.
+	// Writer is the server that accepts writes; null if the mode is not open.
 	Writer *Endpoint `json:"writer"`
 	// Primary is the primary of the committed route, as in the keys of orchestrator. It may be dead
 	// or fenced. Clients must send writes only to Writer.
 	Primary *Endpoint `json:"primary"`
-	// Readers are the instances that get reads.
+	// Readers are the servers that get reads.
 	Readers []Endpoint `json:"readers"`
 	// Time is the time of the route. Remora does not write a document again if only Time has changed.
 	Time time.Time `json:"time"`
 }
 
-// Endpoint is an instance in a [Document].
+// Endpoint is a server in a [Document].
 type Endpoint struct {
 	// Host is a name or an IP address. An IPv6 address has no brackets here.
 	Host string `json:"host"`
@@ -56,7 +56,7 @@ const (
 	LagUnknown LagState = "unknown"
 )
 
-// NewDocument describes a route. `about` returns the data center and the lag of an instance, and
+// NewDocument describes a route. `about` returns the data center and the lag of a server, and
 // may be nil.
 func NewDocument(route Route, about func(Addr) (dataCenter string, lag LagState)) Document {
 	if about == nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Lines formats the tree as text with one line for each instance, like the topology command of
+// Lines formats the tree as text with one line for each server, like the topology command of
 // orchestrator-client:
 //
 //	a:3306     [-,ok,10.11.6-MariaDB,rw,ROW,>>,GTID,semi:source(1)]
@@ -37,18 +37,18 @@ func Lines(s *Snapshot) []string {
 }
 
 func (n *Node) mark() string {
-	if n.Instance.Fresh() && n.Channel != nil && n.Channel.IO == ThreadYes && n.Channel.SQL == ThreadYes {
+	if n.Server.Fresh() && n.Channel != nil && n.Channel.IO == ThreadYes && n.Channel.SQL == ThreadYes {
 		return "+"
 	}
 	return "-"
 }
 
 func (n *Node) facts() string {
-	if n.Instance == nil {
+	if n.Server == nil {
 		return "not in this cluster"
 	}
 	words := []string{n.lag(), n.status()}
-	if st := n.Instance.State; st != nil {
+	if st := n.Server.State; st != nil {
 		words = append(words, st.Version, st.access())
 		words = append(words, st.logging()...)
 		if src := st.Source(); (src != nil && src.GTID) || (src == nil && st.GTIDMode == "ON") {
@@ -68,9 +68,9 @@ func (n *Node) facts() string {
 }
 
 func (n *Node) lag() string {
-	src := n.Instance.State.Source()
+	src := n.Server.State.Source()
 	switch {
-	case n.Instance.State == nil:
+	case n.Server.State == nil:
 		return "unknown"
 	case src == nil:
 		return "-"
@@ -82,18 +82,18 @@ func (n *Node) lag() string {
 }
 
 func (n *Node) status() string {
-	st := n.Instance.State
-	if n.Instance.Reach == Up && st.IsReplica() {
+	st := n.Server.State
+	if n.Server.Reach == Up && st.IsReplica() {
 		for _, src := range st.Sources {
 			if src.IO != ThreadYes || src.SQL != ThreadYes {
 				return "nonreplicating"
 			}
 		}
 	}
-	if n.Instance.Reach == Up {
+	if n.Server.Reach == Up {
 		return "ok"
 	}
-	return string(n.Instance.Reach)
+	return string(n.Server.Reach)
 }
 
 func (s *State) access() string {

@@ -5,17 +5,17 @@ import (
 	"strings"
 )
 
-// Sorted returns a sorted copy of the snapshot: instances by address, their views by observer,
+// Sorted returns a sorted copy of the snapshot: servers by address, their views by observer,
 // proxies by node, observers by name.
 func (s Snapshot) Sorted() Snapshot {
 	s.Observers = sorted(s.Observers, strings.Compare)
-	s.Instances = slices.Clone(s.Instances)
-	for i := range s.Instances {
-		s.Instances[i].Views = sorted(s.Instances[i].Views, func(a, b View) int {
+	s.Servers = slices.Clone(s.Servers)
+	for i := range s.Servers {
+		s.Servers[i].Views = sorted(s.Servers[i].Views, func(a, b View) int {
 			return strings.Compare(a.Observer, b.Observer)
 		})
 	}
-	slices.SortStableFunc(s.Instances, func(a, b Instance) int { return strings.Compare(string(a.Addr), string(b.Addr)) })
+	slices.SortStableFunc(s.Servers, func(a, b Server) int { return strings.Compare(string(a.Addr), string(b.Addr)) })
 	s.Proxies = sorted(s.Proxies, func(a, b Proxy) int { return strings.Compare(a.Node, b.Node) })
 	return s
 }
@@ -30,40 +30,40 @@ func sorted[T any](list []T, compare func(a, b T) int) []T {
 	return list
 }
 
-// NameOf returns the address that Remora should use for an instance that it found at i.Addr. This
-// is the address that the instance reports for itself, unless sidecars have already tried that one
-// without finding the instance there.
-func (s *Snapshot) NameOf(i *Instance) Addr {
+// NameOf returns the address that Remora should use for a server that it found at i.Addr. This
+// is the address that the server reports for itself, unless sidecars have already tried that one
+// without finding the server there.
+func (s *Snapshot) NameOf(i *Server) Addr {
 	if i.State == nil || i.State.ReportedAs == "" || slices.Contains(i.Names, i.State.ReportedAs) {
 		return i.Addr
 	}
-	if at := s.Instance(i.State.ReportedAs); at != nil && (at.State != nil || at.Reach != Unclear) {
+	if at := s.Server(i.State.ReportedAs); at != nil && (at.State != nil || at.Reach != Unclear) {
 		return i.Addr
 	}
 	return i.State.ReportedAs
 }
 
-// Resolve returns the address under which the snapshot lists an instance. `a` can also be another
-// address of the instance, or the one that it reports for itself. Resolve returns an unknown
+// Resolve returns the address under which the snapshot lists a server. `a` can also be another
+// address of the server, or the one that it reports for itself. Resolve returns an unknown
 // address unchanged.
 func (s *Snapshot) Resolve(a Addr) Addr {
-	if a == "" || s.Instance(a) != nil {
+	if a == "" || s.Server(a) != nil {
 		return a
 	}
-	for i := range s.Instances {
-		if slices.Contains(s.Instances[i].Names, a) {
-			return s.Instances[i].Addr
+	for i := range s.Servers {
+		if slices.Contains(s.Servers[i].Names, a) {
+			return s.Servers[i].Addr
 		}
 	}
-	for i := range s.Instances {
-		if st := s.Instances[i].State; st != nil && st.ReportedAs == a {
-			return s.Instances[i].Addr
+	for i := range s.Servers {
+		if st := s.Servers[i].State; st != nil && st.ReportedAs == a {
+			return s.Servers[i].Addr
 		}
 	}
 	return a
 }
 
-// SourceOfChannel returns the instance from which a channel replicates. The ID of the connected
+// SourceOfChannel returns the server from which a channel replicates. The ID of the connected
 // server counts more than the configured address. That address may belong to another server now, or
 // be valid only on the host of the replica, such as localhost.
 func (s *Snapshot) SourceOfChannel(src *Source) Addr {
@@ -71,21 +71,21 @@ func (s *Snapshot) SourceOfChannel(src *Source) Addr {
 	if src.SourceID == "" {
 		return named
 	}
-	if i := s.Instance(named); i != nil {
+	if i := s.Server(named); i != nil {
 		hasOtherID := i.key() != (serverKey{}) && !i.hasID(src.SourceID)
 		if !hasOtherID || src.IO != ThreadYes { // without a connection, the ID may be that of a former source
 			return named
 		}
 	}
 	var found Addr
-	for n := range s.Instances {
-		if !s.Instances[n].hasID(src.SourceID) {
+	for n := range s.Servers {
+		if !s.Servers[n].hasID(src.SourceID) {
 			continue
 		}
 		if found != "" {
 			return named // two servers have this ID
 		}
-		found = s.Instances[n].Addr
+		found = s.Servers[n].Addr
 	}
 	if found == "" {
 		return named
@@ -93,7 +93,7 @@ func (s *Snapshot) SourceOfChannel(src *Source) Addr {
 	return found
 }
 
-// SourceOf returns the source of an instance on its default channel. It is empty if the instance is
+// SourceOf returns the source of a server on its default channel. It is empty if the server is
 // no replica or was never read.
 func (s *Snapshot) SourceOf(a Addr) Addr {
 	src := s.State(a).Source()
@@ -103,9 +103,9 @@ func (s *Snapshot) SourceOf(a Addr) Addr {
 	return s.SourceOfChannel(src)
 }
 
-// ChannelTo returns the channel on which an instance replicates from `source`; nil if there is
+// ChannelTo returns the channel on which a server replicates from `source`; nil if there is
 // none.
-func (s *Snapshot) ChannelTo(i *Instance, source Addr) *Source {
+func (s *Snapshot) ChannelTo(i *Server, source Addr) *Source {
 	if i == nil || i.State == nil || source == "" {
 		return nil
 	}
@@ -117,8 +117,8 @@ func (s *Snapshot) ChannelTo(i *Instance, source Addr) *Source {
 	return nil
 }
 
-// RootOf follows the sources from an instance to the last one. This is an instance without a
-// source, an address outside of the snapshot, or an instance of a ring of co-primaries.
+// RootOf follows the sources from a server to the last one. This is a server without a
+// source, an address outside of the snapshot, or a server of a ring of co-primaries.
 func (s *Snapshot) RootOf(a Addr) Addr {
 	seen := map[Addr]bool{}
 	for !seen[a] {
@@ -132,8 +132,8 @@ func (s *Snapshot) RootOf(a Addr) Addr {
 	return a
 }
 
-// ReplicatesFrom says whether an instance replicates from `root`, directly or through other
-// instances.
+// ReplicatesFrom says whether a server replicates from `root`, directly or through other
+// servers.
 func (s *Snapshot) ReplicatesFrom(a, root Addr) bool {
 	seen := map[Addr]bool{}
 	for next := s.SourceOf(a); next != "" && !seen[next]; next = s.SourceOf(next) {

@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// Route says which instances of a cluster get writes and reads. Each new route has a higher epoch.
+// Route says which servers of a cluster get writes and reads. Each new route has a higher epoch.
 // Proxies and external stores refuse a route with a lower epoch than theirs, so that a delayed
 // message cannot restore an old route.
 type Route struct {
 	Cluster string `json:"cluster"`
 	Epoch   uint64 `json:"epoch"`
-	// Writer is the instance that gets writes. It is empty if there is none.
+	// Writer is the server that gets writes. It is empty if there is none.
 	Writer Addr `json:"writer,omitempty"`
 	Mode   Mode `json:"mode"`
 	// IsStandby says that Writer is the read-only top server of a standby, and gets no writes.
@@ -23,9 +23,9 @@ type Route struct {
 	HoldsForward bool `json:"holds_forward,omitempty"`
 	// Readers are sorted by address.
 	Readers []Reader `json:"readers,omitempty"`
-	// Instances lists every instance of the cluster, so that a proxy can have a row for each and
+	// Servers lists every server of the cluster, so that a proxy can have a row for each and
 	// change only its status.
-	Instances []Addr `json:"instances,omitempty"`
+	Servers []Addr `json:"servers,omitempty"`
 	// Replication lists the writer and the replicas that could replace it, sorted by address. Without
 	// a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction]. For a
 	// group, it lists the members in the order in which they become the writer.
@@ -43,7 +43,7 @@ type Route struct {
 	// NeedsLeader says that the servers cannot confirm this copy of the route, because its node is
 	// drained or is an agent. Only a stored route has it.
 	NeedsLeader bool `json:"needs_leader,omitempty"`
-	// Rows are the names and settings that operators gave the instances in their proxies.
+	// Rows are the names and settings that operators gave the servers in their proxies.
 	Rows []Row `json:"rows,omitempty"`
 	// At is when the route was made.
 	At time.Time `json:"at,omitzero"`
@@ -90,23 +90,23 @@ const (
 	Observed Mode = "observed"
 )
 
-// Reader is an instance that gets reads.
+// Reader is a server that gets reads.
 type Reader struct {
 	Addr Addr `json:"addr"`
 	// Weight is the relative share of the reads. 0: each proxy keeps the weight that it has.
 	Weight int `json:"weight,omitempty"`
-	// Leaving says that the instance gets no new reads, but running ones can end.
+	// Leaving says that the server gets no new reads, but running ones can end.
 	Leaving bool `json:"leaving,omitempty"`
-	// Stale says that the instance is leaving because its data are too old.
+	// Stale says that the server is leaving because its data are too old.
 	Stale bool `json:"stale,omitempty"`
 }
 
-// Reads says whether an instance is a reader, including one that is leaving.
+// Reads says whether a server is a reader, including one that is leaving.
 func (r Route) Reads(a Addr) bool {
 	return slices.ContainsFunc(r.Readers, func(x Reader) bool { return x.Addr == a })
 }
 
-// Serves says whether an instance gets new reads.
+// Serves says whether a server gets new reads.
 func (r Route) Serves(a Addr) bool {
 	return slices.ContainsFunc(r.Readers, func(x Reader) bool { return x.Addr == a && !x.Leaving })
 }
@@ -115,7 +115,7 @@ func (r Route) Serves(a Addr) bool {
 func (r Route) SameAssignment(o Route) bool {
 	hasSameWriter := r.Writer == o.Writer && r.Mode == o.Mode && r.Successor == o.Successor
 	return r.Cluster == o.Cluster && hasSameWriter && slices.Equal(r.Readers, o.Readers) &&
-		slices.Equal(r.Instances, o.Instances)
+		slices.Equal(r.Servers, o.Servers)
 }
 
 // Row is a server's row in one hostgroup of a proxy. The settings are those of ProxySQL's table
@@ -123,7 +123,7 @@ func (r Route) SameAssignment(o Route) bool {
 type Row struct {
 	// Name is the address in the proxy.
 	Name Addr `json:"name"`
-	// Server is the instance with this name. Only the leader sets it.
+	// Server is the server with this name. Only the leader sets it.
 	Server Addr `json:"server,omitempty"`
 	// Writer says that the row is in the writer hostgroup.
 	Writer bool `json:"writer,omitempty"`

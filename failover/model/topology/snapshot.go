@@ -17,9 +17,9 @@ type Snapshot struct {
 	TakenAt time.Time `json:"taken_at"`
 	// Observers are all configured sidecars, sorted, including those that do not report.
 	Observers []string `json:"observers"`
-	// Instances are sorted by address.
-	Instances []Instance `json:"instances"`
-	Route     Route      `json:"route"`
+	// Servers are sorted by address.
+	Servers []Server `json:"servers"`
+	Route   Route    `json:"route"`
 	// Proxies are sorted by node.
 	Proxies []Proxy `json:"proxies"`
 	// Publications say whether the external stores have the current route, in the configured order.
@@ -38,7 +38,7 @@ type Sidecar struct {
 	Leads bool `json:"leads,omitempty"`
 	// Started is the start time of its process. It is omitted before its first report.
 	Started time.Time `json:"started,omitzero"`
-	// ProbeGroup says that the sidecar monitors only a part of the instances. So it is normal that it
+	// ProbeGroup says that the sidecar monitors only a part of the servers. So it is normal that it
 	// has no view of the others.
 	ProbeGroup bool `json:"probe_group,omitempty"`
 	// Problems lists in sentences what prevents the sidecar from leading, such as a disk that does not
@@ -78,16 +78,16 @@ func (r Refusals) String() string {
 	return fmt.Sprintf("%s: %s", r.First, r.Error)
 }
 
-// Instance is one instance of a snapshot.
-type Instance struct {
+// Server is one server of a snapshot.
+type Server struct {
 	Addr Addr `json:"addr"`
 	// Names are other addresses of the same server, sorted.
 	Names []Addr `json:"names,omitempty"`
 	// Identity is the identity that the ledger has recorded.
 	Identity Identity `json:"identity,omitzero"`
-	// Reach says whether the sidecars can reach the instance.
+	// Reach says whether the sidecars can reach the server.
 	Reach Reachability `json:"reach"`
-	// State is the newest reading, or nil. ReadAt is its time. For an instance that is down, it is
+	// State is the newest reading, or nil. ReadAt is its time. For a server that is down, it is
 	// the last reading before the failure.
 	State *State `json:"state,omitempty"`
 	// ReadAt is the time of the last complete reading.
@@ -96,7 +96,7 @@ type Instance struct {
 	Views []View `json:"views,omitempty"`
 }
 
-// Reachability says whether the sidecars can reach an instance. [Merge] explains the values.
+// Reachability says whether the sidecars can reach a server. [Merge] explains the values.
 type Reachability string
 
 // The verdicts.
@@ -190,7 +190,7 @@ type Proxy struct {
 	HasOwnWriter bool `json:"has_own_writer,omitempty"`
 	// Override is an operator's change that replaces the route in this proxy; nil: none.
 	Override *Override `json:"override,omitempty"`
-	// Rows are the rows that have other settings than the defaults, or whose name is no instance.
+	// Rows are the rows that have other settings than the defaults, or whose name is no server.
 	Rows []Row `json:"rows,omitempty"`
 	// Silent says that several reports of the sidecar are missing. The proxy may still route
 	// writes, because the lease of the sidecar may still be valid.
@@ -251,7 +251,7 @@ func (p Proxy) IsStartingAgent() bool {
 	return (p.StoredEpoch == 0 && p.Error == "") || p.IsStarting
 }
 
-// IsOpenedTo says that the proxy sends writes to an instance without a route from the leader.
+// IsOpenedTo says that the proxy sends writes to a server without a route from the leader.
 func (p Proxy) IsOpenedTo(a Addr) bool {
 	return (p.Override != nil || p.HasOwnWriter) && p.Mode == Open && p.Writer == a
 }
@@ -317,26 +317,26 @@ func (s *Snapshot) WasFencedBefore(t time.Time, epoch uint64) bool {
 	})
 }
 
-// Instance returns the instance with an address; nil if there is none.
-func (s *Snapshot) Instance(a Addr) *Instance {
-	// slices.BinarySearchFunc would copy each instance that it compares.
-	i := sort.Search(len(s.Instances), func(i int) bool { return s.Instances[i].Addr >= a })
-	if i == len(s.Instances) || s.Instances[i].Addr != a {
+// Server returns the server with an address; nil if there is none.
+func (s *Snapshot) Server(a Addr) *Server {
+	// slices.BinarySearchFunc would copy each server that it compares.
+	i := sort.Search(len(s.Servers), func(i int) bool { return s.Servers[i].Addr >= a })
+	if i == len(s.Servers) || s.Servers[i].Addr != a {
 		return nil
 	}
-	return &s.Instances[i]
+	return &s.Servers[i]
 }
 
-// State returns the state of an instance; nil if it is unknown.
+// State returns the state of a server; nil if it is unknown.
 func (s *Snapshot) State(a Addr) *State {
-	if i := s.Instance(a); i != nil {
+	if i := s.Server(a); i != nil {
 		return i.State
 	}
 	return nil
 }
 
-// Fresh says that the instance is up, so that its State is recent.
-func (i *Instance) Fresh() bool { return i != nil && i.Reach == Up && i.State != nil }
+// Fresh says that the server is up, so that its State is recent.
+func (i *Server) Fresh() bool { return i != nil && i.Reach == Up && i.State != nil }
 
 // MaxAttached limits the connections that a paused proxy reports. Its other sessions end when it
 // opens the new writer.

@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/reason"
 )
 
-// State is one complete reading of an instance.
+// State is one complete reading of a server.
 type State struct {
 	// Flavor is "mariadb" or "mysql".
 	Flavor string `json:"flavor"`
@@ -27,7 +27,7 @@ type State struct {
 	// Boot changes with each start of the server, and when its clock is set back.
 	Boot string `json:"boot,omitempty"`
 
-	// ReportedAs is the address that the instance reports to its source (report_host, report_port).
+	// ReportedAs is the address that the server reports to its source (report_host, report_port).
 	// Empty: not configured.
 	ReportedAs Addr `json:"reported_as,omitempty"`
 
@@ -298,10 +298,10 @@ func (s SemiSync) WaitsWithoutLimit() bool {
 // IsReplica says whether a source is configured, even if replication is stopped.
 func (s *State) IsReplica() bool { return s != nil && len(s.Sources) > 0 }
 
-// MultiSource says whether the instance has several sources, each with its own channel.
+// MultiSource says whether the server has several sources, each with its own channel.
 func (s *State) MultiSource() bool { return s != nil && len(s.Sources) > 1 }
 
-// IsUnmanaged says that Remora must not change the replication of the instance, because it has
+// IsUnmanaged says that Remora must not change the replication of the server, because it has
 // several sources or another cluster technology manages it.
 func (s *State) IsUnmanaged() bool { return s.MultiSource() || (s != nil && s.ManagedBy != "") }
 
@@ -342,8 +342,8 @@ func (s *State) Source() *Source {
 	return &s.Sources[0]
 }
 
-// Received returns all transactions that the instance has received, also those that are only in
-// relay logs. The choice of a new primary uses it, because an instance can apply its relay logs
+// Received returns all transactions that the server has received, also those that are only in
+// relay logs. The choice of a new primary uses it, because a server can apply its relay logs
 // without its source.
 func (s *State) Received() gtid.Set {
 	if s == nil {

@@ -25,11 +25,11 @@ func TestHasApplied(t *testing.T) {
 	}
 }
 
-func TestNilStateAndInstance(t *testing.T) {
+func TestNilStateAndServer(t *testing.T) {
 	var none *State
-	var nobody *Instance
+	var nobody *Server
 	if none.IsReplica() || none.Writable() || none.Source() != nil || !none.Received().Empty() || nobody.Fresh() {
-		t.Error("an unknown instance has properties")
+		t.Error("an unknown server has properties")
 	}
 }
 
@@ -73,7 +73,7 @@ func TestHolds(t *testing.T) {
 
 func TestSameAssignment(t *testing.T) {
 	r := Route{Cluster: "main", Epoch: 1, Writer: "a:1", Mode: Open, Readers: []Reader{{Addr: "b:1", Weight: 1}},
-		Instances: []Addr{"a:1", "b:1"}}
+		Servers: []Addr{"a:1", "b:1"}}
 	same := r
 	same.Epoch, same.At = 9, time.Now()
 	if !r.SameAssignment(same) {

@@ -5,30 +5,30 @@ import (
 	"strings"
 )
 
-// Node is an instance in the replication tree.
+// Node is a server in the replication tree.
 type Node struct {
 	Addr Addr
-	// Instance is nil for a source that is not part of the snapshot.
-	Instance *Instance
+	// Server is nil for a source that is not part of the snapshot.
+	Server *Server
 	// Channel is the channel on which it replicates from its parent; nil for a root.
 	Channel *Source
-	// Ring marks co-primaries, which replicate from each other, directly or through other instances.
+	// Ring marks co-primaries, which replicate from each other, directly or through other servers.
 	Ring     bool
 	Children []*Node // sorted by address
 }
 
 // Tree returns the replication trees of a snapshot. It considers only the default channel of each
-// instance. The root of a tree is an instance without a source, an unknown source, or one instance
+// server. The root of a tree is a server without a source, an unknown source, or one server
 // of a ring of co-primaries: the routed writer, or else the one with the first address. The tree
-// with the routed writer comes first. Every instance appears exactly once.
+// with the routed writer comes first. Every server appears exactly once.
 func Tree(s *Snapshot) []*Node {
 	sorted := s.Sorted()
 	s = &sorted
 	children := map[Addr][]Addr{}
 	rings := map[Addr]bool{}
 	var roots []Addr
-	for i := range s.Instances {
-		a := s.Instances[i].Addr
+	for i := range s.Servers {
+		a := s.Servers[i].Addr
 		source := s.SourceOf(a)
 		if ring := s.ring(a); len(ring) > 0 {
 			rings[a] = true
@@ -40,7 +40,7 @@ func Tree(s *Snapshot) []*Node {
 		switch {
 		case source == "":
 			roots = append(roots, a)
-		case s.Instance(source) == nil:
+		case s.Server(source) == nil:
 			roots = append(roots, source)
 			fallthrough
 		default:
@@ -66,15 +66,15 @@ func Tree(s *Snapshot) []*Node {
 }
 
 func (s *Snapshot) subtree(a, parent Addr, children map[Addr][]Addr, rings map[Addr]bool) *Node {
-	n := &Node{Addr: a, Instance: s.Instance(a), Ring: rings[a]}
-	n.Channel = s.ChannelTo(n.Instance, parent)
+	n := &Node{Addr: a, Server: s.Server(a), Ring: rings[a]}
+	n.Channel = s.ChannelTo(n.Server, parent)
 	for _, child := range children[a] {
 		n.Children = append(n.Children, s.subtree(child, a, children, rings))
 	}
 	return n
 }
 
-// ring returns the instances of the replication ring that contains a; nil if there is none.
+// ring returns the servers of the replication ring that contains a; nil if there is none.
 func (s *Snapshot) ring(a Addr) []Addr {
 	list := []Addr{a}
 	for next := s.SourceOf(a); next != a; next = s.SourceOf(next) {
@@ -93,7 +93,7 @@ func (s *Snapshot) head(ring []Addr) Addr {
 	return slices.Min(ring)
 }
 
-// rootOfTree returns the root of the tree that contains an instance.
+// rootOfTree returns the root of the tree that contains a server.
 func (s *Snapshot) rootOfTree(a Addr, rings map[Addr]bool) Addr {
 	root := s.RootOf(a)
 	if rings[root] {

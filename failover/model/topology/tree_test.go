@@ -19,7 +19,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the golden trees")
 
 // chart creates a snapshot from words such as "b<a", which means that b replicates from a. The
-// first instance is the routed writer.
+// first server is the routed writer.
 func chart(text string) *Snapshot {
 	s := &Snapshot{Cluster: "main", TakenAt: noon}
 	for n, word := range strings.Fields(text) {
@@ -30,15 +30,15 @@ func chart(text string) *Snapshot {
 			lag := Duration(0)
 			st.Sources = []Source{{Addr: Addr(source + ":3306"), IO: ThreadYes, SQL: ThreadYes, GTID: true, Lag: &lag}}
 		}
-		s.Instances = append(s.Instances, Instance{Addr: Addr(name + ":3306"), Reach: Up, State: st})
+		s.Servers = append(s.Servers, Server{Addr: Addr(name + ":3306"), Reach: Up, State: st})
 	}
-	s.Route.Writer = s.Instances[0].Addr
+	s.Route.Writer = s.Servers[0].Addr
 	*s = s.Sorted()
 	return s
 }
 
-func (s *Snapshot) with(name string, change func(*Instance)) *Snapshot {
-	change(s.Instance(Addr(name + ":3306")))
+func (s *Snapshot) with(name string, change func(*Server)) *Snapshot {
+	change(s.Server(Addr(name + ":3306")))
 	return s
 }
 
@@ -49,16 +49,16 @@ func TestTrees(t *testing.T) {
 		"orphans": chart("b a<b z c<b"),
 		"unknown": chart("a b<a c<elsewhere d<c"),
 		"states": chart("a b<a c<a db-with-a-long-name<a e<a f<a").
-			with("b", func(i *Instance) { i.State.Sources[0].SQL, i.State.Sources[0].Lag = ThreadNo, nil }).
-			with("c", func(i *Instance) { i.Reach = Down }).
-			with("db-with-a-long-name", func(i *Instance) {
+			with("b", func(i *Server) { i.State.Sources[0].SQL, i.State.Sources[0].Lag = ThreadNo, nil }).
+			with("c", func(i *Server) { i.Reach = Down }).
+			with("db-with-a-long-name", func(i *Server) {
 				i.State.SemiSync.ReplicaEnabled = true
 				lag := Duration(90 * time.Second)
 				i.State.Sources[0].Lag = &lag
 			}).
-			with("a", func(i *Instance) { i.State.SemiSync = SemiSync{SourceEnabled: true, WaitCount: 1} }).
-			with("e", func(i *Instance) { i.State.LogBin = false }).
-			with("f", func(i *Instance) { i.State, i.Reach = nil, Unclear }),
+			with("a", func(i *Server) { i.State.SemiSync = SemiSync{SourceEnabled: true, WaitCount: 1} }).
+			with("e", func(i *Server) { i.State.LogBin = false }).
+			with("f", func(i *Server) { i.State, i.Reach = nil, Unclear }),
 	}
 	for name, s := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -85,7 +85,7 @@ func TestTrees(t *testing.T) {
 
 // The test uses random sources, so that there are chains, rings, rings with replicas and unknown
 // sources.
-func TestEveryInstanceAppearsOnce(t *testing.T) {
+func TestEveryServerAppearsOnce(t *testing.T) {
 	names := []string{"a", "b", "c", "d", "e", "f"}
 	rapid.Check(t, func(t *rapid.T) {
 		var words []string
@@ -101,7 +101,7 @@ func TestEveryInstanceAppearsOnce(t *testing.T) {
 		var seen []Addr
 		for _, root := range Tree(s) {
 			root.Depth(func(n *Node, _ int) {
-				if n.Instance != nil {
+				if n.Server != nil {
 					seen = append(seen, n.Addr)
 				}
 			})
@@ -114,11 +114,11 @@ func TestEveryInstanceAppearsOnce(t *testing.T) {
 }
 
 func TestResolve(t *testing.T) {
-	s := chart("a b<alias c<b").with("a", func(i *Instance) { i.State.ReportedAs = "alias:3306" })
+	s := chart("a b<alias c<b").with("a", func(i *Server) { i.State.ReportedAs = "alias:3306" })
 	if got := s.SourceOf("b:3306"); got != "a:3306" {
 		t.Errorf("the source of b is %s", got)
 	}
-	if s.ChannelTo(s.Instance("b:3306"), "a:3306") == nil || s.ChannelTo(s.Instance("c:3306"), "a:3306") != nil {
+	if s.ChannelTo(s.Server("b:3306"), "a:3306") == nil || s.ChannelTo(s.Server("c:3306"), "a:3306") != nil {
 		t.Error("channels lead elsewhere")
 	}
 	if !s.ReplicatesFrom("c:3306", "a:3306") || s.ReplicatesFrom("a:3306", "c:3306") || s.RootOf("c:3306") != "a:3306" {

@@ -2,7 +2,7 @@ package topology
 
 import "time"
 
-// Reach says how the last attempt to read an instance ended.
+// Reach says how the last attempt to read a server ended.
 type Reach string
 
 // The results of a probe.
@@ -13,14 +13,14 @@ const (
 	InvalidAnswer Reach = "garbled"   // the answer is invalid, for example because the server is not MySQL
 	Refused       Reach = "refused"   // the host refused or reset the connection
 	TimedOut      Reach = "timed_out" // no answer within the time limit
-	Replaced      Reach = "replaced"  // another server answers at the address of the instance
+	Replaced      Reach = "replaced"  // another server answers at the address of the server
 )
 
-// View is what one sidecar last observed of one instance.
+// View is what one sidecar last observed of one server.
 type View struct {
 	// Observer is the name of the sidecar.
 	Observer string `json:"observer"`
-	Instance Addr   `json:"instance"`
+	Server   Addr   `json:"server"`
 	// At is the end of the probe, on the clock of the node that has the view.
 	At time.Time `json:"at"`
 	// Reach is the result of the probe.
@@ -49,8 +49,8 @@ type View struct {
 // longest sequences, a preflight and the handshake of a replica, need fewer.
 func Allow(limit time.Duration, roundTrip Duration) time.Duration { return limit + 30*roundTrip.D() }
 
-// RoundTrip returns the longest round trip from a sidecar to the instance; zero if none is known.
-func (i *Instance) RoundTrip() (longest Duration) {
+// RoundTrip returns the longest round trip from a sidecar to the server; zero if none is known.
+func (i *Server) RoundTrip() (longest Duration) {
 	for _, v := range i.Views {
 		longest = max(longest, v.RoundTrip)
 	}
@@ -71,7 +71,7 @@ func (v View) Alive() bool {
 	return v.Reach == Answered || v.Reach == Denied || v.Reach == InvalidAnswer
 }
 
-// Dead says that this observer considers the instance dead: after one refused connection, after an
+// Dead says that this observer considers the server dead: after one refused connection, after an
 // answer of another server, or after `timeouts` consecutive timeouts.
 func (v View) Dead(timeouts int) bool {
 	switch v.Reach {

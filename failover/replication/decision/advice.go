@@ -20,9 +20,9 @@ func addAdvice(c *assess.Cluster, v *model.Examination) {
 	v.Writes.Actions = advise(c, v.Writes.Actions)
 	for n := range v.Findings {
 		switch x := &v.Findings[n]; {
-		case v.Writes.Possible == model.WritesImpossible && x.Priority < diagnosis.Advice && x.Instance == c.PrimaryAddr:
+		case v.Writes.Possible == model.WritesImpossible && x.Priority < diagnosis.Advice && x.Server == c.PrimaryAddr:
 			x.Actions = v.Writes.Actions
-		case c.Intent != nil && x.Instance != "":
+		case c.Intent != nil && x.Server != "":
 			x.Actions = advise(c, []advice.Action{advice.Wait.Now().Saying("the %s may still change this", c.Intent.Kind)})
 		default:
 			x.Actions = advise(c, x.Actions)
@@ -44,7 +44,7 @@ func advise(c *assess.Cluster, proposals []advice.Action) []advice.Action {
 		}
 	}
 	if refused != nil && (len(list) == 0 || (len(list) == 1 && list[0].Kind == advice.ReviewSaved)) {
-		list = append(list, advice.Fix.On(proposals[0].Instances...).Saying("%s %s", phrase.Sentence(refused.Message),
+		list = append(list, advice.Fix.On(proposals[0].Servers...).Saying("%s %s", phrase.Sentence(refused.Message),
 			phrase.Sentence(refused.Remedy)))
 	}
 	return advice.Describe(c.Snapshot.Cluster, c.Traits.Client, list...)
@@ -55,16 +55,16 @@ func advise(c *assess.Cluster, proposals []advice.Action) []advice.Action {
 func dryRun(c *assess.Cluster, a advice.Action) (no *model.Refusal) {
 	switch a.Kind {
 	case advice.Failover:
-		return refusalOf(c, model.Request{Kind: model.KindFailover, To: a.Instance(), Force: true})
+		return refusalOf(c, model.Request{Kind: model.KindFailover, To: a.Server(), Force: true})
 	case advice.Switchover, advice.ForceSwitchover:
-		return refusalOf(c, model.Request{Kind: model.KindSwitchover, To: a.Instance(),
+		return refusalOf(c, model.Request{Kind: model.KindSwitchover, To: a.Server(),
 			Force: a.Kind == advice.ForceSwitchover})
 	case advice.SetWritable, advice.ForceWritable:
 		_, no = repair.PlanWritable(c, a.Kind == advice.ForceWritable)
 	case advice.StartReplica:
-		_, no = moves.Remaining(c, model.Move{Instance: a.Instance(), Action: model.MoveStart})
+		_, no = moves.Remaining(c, model.Move{Server: a.Server(), Action: model.MoveStart})
 	case advice.Discard, advice.Clone, advice.ForceClone:
-		r := model.RejoinRequest{Instance: a.Instance(), Discard: a.Kind == advice.Discard,
+		r := model.RejoinRequest{Server: a.Server(), Discard: a.Kind == advice.Discard,
 			Clone: a.Kind != advice.Discard, AllowDataLoss: a.Kind == advice.ForceClone}
 		_, no = repair.PlanRejoin(c, r)
 		if no == nil {

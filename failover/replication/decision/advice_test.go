@@ -42,14 +42,14 @@ func TestTheNextStep(t *testing.T) {
 		"a person has set read_only": {scene.Three().Change("a", func(st *topology.State) { st.ReadOnly = true }),
 			model.StateWritesBlocked, "set_writable a:3306"},
 		"an ALTER waits for a transaction": {scene.Three().
-			With(blockedBy(model.Blockage{Instance: scene.At("a"), IsLocked: true,
+			With(blockedBy(model.Blockage{Server: scene.At("a"), IsLocked: true,
 				Holder: holder, SchemaChange: alter})), model.StateUnknown, "kill_session a:3306, kill_statement a:3306"},
 		"nobody knows who has the lock": {scene.Three().
-			With(blockedBy(model.Blockage{Instance: scene.At("a"), IsLocked: true})),
+			With(blockedBy(model.Blockage{Server: scene.At("a"), IsLocked: true})),
 			model.StateUnknown, "investigate a:3306"},
 		"a lock stops an applier": {scene.Primary("a").Replica("b", scene.Lag(time.Hour)).Replica("c").
 			With(blockedBy(model.Blockage{
-				Instance: scene.At("b"), IsLocked: true, Holder: holder})), model.StateDegraded, "kill_session b:3306"},
+				Server: scene.At("b"), IsLocked: true, Holder: holder})), model.StateDegraded, "kill_session b:3306"},
 		"all connections are in use": {scene.Three().Change("a", full), model.StateUnknown, "fix a:3306"},
 		"an admin interface is slow": {scene.Three().Proxy("s2", func(p *topology.Proxy) { p.Hung = true }),
 			model.StateUnknown, "test_proxy s2, restart_proxy s2"},
@@ -84,7 +84,7 @@ func TestAWaitForTheApplierIsNoFailure(t *testing.T) {
 	if p := v.Next.Actions[0].Progress; p.Done != 20 || p.Total != 50 || p.Left.D() != 16*time.Second {
 		t.Errorf("%+v", p)
 	}
-	b.With(blockedBy(model.Blockage{Instance: scene.At("b"), For: topology.Duration(9 * time.Second)}))
+	b.With(blockedBy(model.Blockage{Server: scene.At("b"), For: topology.Duration(9 * time.Second)}))
 	if p := decision.Examine(b.Assessed()).Next.Actions[0].Progress; p.Left != 0 {
 		t.Errorf("the end of one long transaction cannot be estimated: %+v", p)
 	}
@@ -153,7 +153,7 @@ func TestADeadOldPrimaryHasItsOwnRemedy(t *testing.T) {
 	remedies := map[topology.Addr]string{}
 	for _, x := range decision.Examine(b.Assessed()).Findings {
 		if x.Code == "ReplicaDead" {
-			remedies[x.Instance] = scene.ActionText(x.Actions)
+			remedies[x.Server] = scene.ActionText(x.Actions)
 		}
 	}
 	if !strings.Contains(remedies[scene.At("a")], "read_only=ON") ||

@@ -47,7 +47,7 @@ func decideByState(c *assess.Cluster, findings []model.Finding) model.Decision {
 		return decideOperatorsChoice(c, o)
 	}
 	for _, x := range findings {
-		if x.Instance == c.PrimaryAddr && (x.Recovery == model.KindFailover || c.IsDead(c.PrimaryAddr)) {
+		if x.Server == c.PrimaryAddr && (x.Recovery == model.KindFailover || c.IsDead(c.PrimaryAddr)) {
 			return decideFailover(c, x)
 		}
 	}
@@ -380,7 +380,7 @@ func manualSettings(c *assess.Cluster) (list []model.ServerSettings) {
 		s.SemiSync = i == c.Primary && usesOwnSemiSync(c)
 		s.AllowsAdminWrites = i.IsReplica() && !i.TakesChanges() && !i.RefusesChanges()
 		if s != (model.ManualSettings{}) {
-			list = append(list, model.ServerSettings{Instance: i.Addr, Settings: s})
+			list = append(list, model.ServerSettings{Server: i.Addr, Settings: s})
 		}
 	}
 	return list

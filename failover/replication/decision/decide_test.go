@@ -30,7 +30,7 @@ func ended(ago time.Duration, kind model.Kind, ack bool) *model.Recovery {
 
 // neverRead adds a server that is in the ledger, but that no reporting sidecar has read.
 func neverRead(b *scene.Builder, name string) *scene.Builder {
-	i := b.Case.Snapshot.Instance(scene.At(name))
+	i := b.Case.Snapshot.Server(scene.At(name))
 	i.State, i.ReadAt = nil, time.Time{}
 	return b
 }
@@ -398,7 +398,7 @@ func TestAnotherServerIsNeitherChangedNorUsed(t *testing.T) {
 	if readers := routing.ReadersOf(b.Assessed()); !slices.Equal(readers, []topology.Reader{{Addr: scene.At("b")}}) {
 		t.Errorf("readers: %v", readers)
 	}
-	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("c"), Clone: true}); no == nil ||
+	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("c"), Clone: true}); no == nil ||
 		no.Rule != "replaced" {
 		t.Errorf("a rejoin is refused with %v", no)
 	}

@@ -22,8 +22,8 @@ func decideOperatorsChoice(c *assess.Cluster, o *topology.Override) model.Decisi
 }
 
 // OverrideToRecord returns an override that can end now, so that its proxy gets the route again;
-// nil if there is none. A proxy that is open for the instance `chosen` keeps its override
-// until that instance is the primary of the route. Overrides that are recorded already are skipped.
+// nil if there is none. A proxy that is open for the server `chosen` keeps its override
+// until that server is the primary of the route. Overrides that are recorded already are skipped.
 // Of the others, the one after the node `previous` comes first, so that no node can delay another.
 func OverrideToRecord(c *assess.Cluster, chosen topology.Addr, previous string,
 	isRecorded func(*topology.Override) bool) *topology.Override {

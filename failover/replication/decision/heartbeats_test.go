@@ -19,10 +19,10 @@ func TestASwitchoverChecksAccountsAndDirectSessions(t *testing.T) {
 	tested := func(onB []string, sessions ...model.PrivilegedSession) *scene.Builder {
 		b := scene.Three().Ask(model.Request{Kind: model.KindSwitchover, To: scene.At("b")})
 		b.Case.Snapshot.Proxies[0].Users = []string{"app"}
-		b.Case.ServerTests = []model.ServerTest{{Instance: scene.At("a"), At: scene.Noon,
+		b.Case.ServerTests = []model.ServerTest{{Server: scene.At("a"), At: scene.Noon,
 			Accounts:   []string{"app", "old", "remora"},
 			Privileged: sessions},
-			{Instance: scene.At("b"), At: scene.Noon, Accounts: onB}}
+			{Server: scene.At("b"), At: scene.Noon, Accounts: onB}}
 		return b
 	}
 	all := []string{"app", "remora"}
@@ -69,8 +69,8 @@ func TestTheAdviceToForceAFailoverNamesAMissingDatabase(t *testing.T) {
 	for _, holder := range []string{"a", "c"} {
 		b := scene.Primary("a").Replica("b").Replica("c", scene.Gone()).SemiSync(1).Kill("a")
 		b.Case.ServerTests = []model.ServerTest{
-			{Instance: scene.At(holder), Databases: []string{"admin", "mysql", "shop"}},
-			{Instance: scene.At("b"), Databases: []string{"mysql"}},
+			{Server: scene.At(holder), Databases: []string{"admin", "mysql", "shop"}},
+			{Server: scene.At("b"), Databases: []string{"mysql"}},
 		}
 		lacks := `b:3306 lacks "admin" and "shop" of the databases on ` + holder
 		if got := decision.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(got.Actions), lacks) ||
@@ -85,7 +85,7 @@ func TestTheAdviceToForceAFailoverNamesAMissingDatabase(t *testing.T) {
 }
 
 func TestNoCloneIsAdvisedForAReplicaThatCannotReachThePrimary(t *testing.T) {
-	fullRelayLog := func(b *scene.Builder, i *topology.Instance) {
+	fullRelayLog := func(b *scene.Builder, i *topology.Server) {
 		scene.Silent(time.Minute)(b, i)
 		scene.SQLError("broken")(b, i)
 	}

@@ -41,16 +41,16 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 		}
 	}
 	b.Case.Request = nil
-	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b")}); no == nil ||
+	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b")}); no == nil ||
 		no.Rule != "incomplete" {
 		t.Errorf("b rejoins: %v", no)
 	}
-	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"), Clone: true}); no == nil ||
+	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b"), Clone: true}); no == nil ||
 		no.Rule != "last_copy" {
 		t.Errorf("b may have rows that the primary has lost, and is cloned: %v", no)
 	}
 	if steps, no := repair.PlanRejoin(b.Assessed(),
-		model.RejoinRequest{Instance: scene.At("b"), Clone: true, AllowDataLoss: true}); no != nil ||
+		model.RejoinRequest{Server: scene.At("b"), Clone: true, AllowDataLoss: true}); no != nil ||
 		steps[0].Source != scene.At("a") {
 		t.Errorf("b is cloned by %v, %v", steps, no)
 	}

@@ -20,7 +20,7 @@ func decideObserved(c *assess.Cluster) model.Decision {
 }
 
 // NewPrimary returns the primary that an operator or another tool has promoted. It is empty if the
-// primary of the route is still the only one, or if it is not clear which instance it is.
+// primary of the route is still the only one, or if it is not clear which server it is.
 func NewPrimary(c *assess.Cluster) topology.Addr {
 	if primary := c.Writability().OnlyWritable(); primary != c.PrimaryAddr {
 		return primary
@@ -68,7 +68,7 @@ func PlanTakingProxies(c *assess.Cluster) model.ManagePlan {
 		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will try to fail over at once.",
 			c.PrimaryAddr))
 	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
-		refuse("primary", "wait until the other tool promotes another instance, or make the primary writable. If the "+
+		refuse("primary", "wait until the other tool promotes another server, or make the primary writable. If the "+
 			"primary is down, start it first",
 			"primary %s is unavailable or read-only", c.PrimaryAddr)
 	}

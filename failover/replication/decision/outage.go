@@ -34,7 +34,7 @@ func OutageOf(c *assess.Cluster, v *model.Examination) (in *model.Intent, why st
 		return in, "Remora could not confirm that the primary was dead"
 	}
 	primary := c.Snapshot.Route.Writer
-	i := slices.IndexFunc(v.Findings, func(x model.Finding) bool { return x.Instance == primary })
+	i := slices.IndexFunc(v.Findings, func(x model.Finding) bool { return x.Server == primary })
 	if v.State != model.StateWriterDown || i < 0 {
 		return nil, ""
 	}
@@ -79,7 +79,7 @@ func commitsStalled(c *assess.Cluster) *model.Intent {
 		return nil
 	}
 	outage := diagnosis.RecoveryForFinding(c,
-		model.Finding{Code: "PrimaryCommitsStalled", Instance: c.PrimaryAddr, Recovery: model.KindOutage,
+		model.Finding{Code: "PrimaryCommitsStalled", Server: c.PrimaryAddr, Recovery: model.KindOutage,
 			Message: diagnosis.DescribeStall(c, s)})
 	outage.Intent.LastWritable = lastWritable(c)
 	return &outage.Intent
@@ -96,7 +96,7 @@ func unsyncedRestart(c *assess.Cluster) *model.Intent {
 		return nil
 	}
 	outage := diagnosis.RecoveryForFinding(c,
-		model.Finding{Code: model.CodeRestartedUnsynced, Instance: i.Addr, Recovery: model.KindOutage,
+		model.Finding{Code: model.CodeRestartedUnsynced, Server: i.Addr, Recovery: model.KindOutage,
 			Message: fmt.Sprintf("primary %s restarted; if its host crashed, recent commits may have been lost",
 				i.Addr)})
 	return &outage.Intent

@@ -80,7 +80,7 @@ func DescribeCancel(c *assess.Cluster) (effect string, ends bool) { return plan.
 // another target, without the overridable refusals that delay it, or no longer cancelled. If the
 // request cannot change it, the result is a refusal.
 //
-// A failover may wait for as long as no instance can be promoted without a loss. An operator who
+// A failover may wait for as long as no server can be promoted without a loss. An operator who
 // accepts that loss must not have to wait.
 func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 	if no := refuseOverride(c); no != nil {

@@ -176,7 +176,7 @@ func TestAnObservedClusterHasNoRepairsAndNoFindingsAboutItsProxies(t *testing.T)
 			t.Errorf("%+v", f)
 		}
 	}
-	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("d")}); no == nil ||
+	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("d")}); no == nil ||
 		no.Rule != "observed" {
 		t.Errorf("a rejoin: %v", no)
 	}

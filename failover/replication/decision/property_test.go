@@ -29,7 +29,7 @@ func TestAnAutomaticFailoverNeedsADeadPrimary(t *testing.T) {
 		if reach := b.Inst("a").Reach; reach != topology.Down {
 			t.Fatalf("the primary is %s", reach)
 		}
-		for _, i := range b.Case.Snapshot.Instances[1:] {
+		for _, i := range b.Case.Snapshot.Servers[1:] {
 			src := scene.Source(&i)
 			if i.Fresh() && src.Addr == scene.At("a") && src.IO == topology.ThreadYes && (src.Silence == nil ||
 				src.Silence.D() < time.Second) {
@@ -51,10 +51,10 @@ func TestTheOrderOfACaseDoesNotMatter(t *testing.T) {
 		}
 		s := &b.Case.Snapshot
 		r := rand.New(rand.NewSource(rapid.Int64().Draw(t, "seed")))
-		r.Shuffle(len(s.Instances), func(i, j int) { s.Instances[i], s.Instances[j] = s.Instances[j], s.Instances[i] })
+		r.Shuffle(len(s.Servers), func(i, j int) { s.Servers[i], s.Servers[j] = s.Servers[j], s.Servers[i] })
 		r.Shuffle(len(s.Proxies), func(i, j int) { s.Proxies[i], s.Proxies[j] = s.Proxies[j], s.Proxies[i] })
 		r.Shuffle(len(s.Observers), func(i, j int) { s.Observers[i], s.Observers[j] = s.Observers[j], s.Observers[i] })
-		for _, i := range s.Instances {
+		for _, i := range s.Servers {
 			r.Shuffle(len(i.Views), func(x, y int) { i.Views[x], i.Views[y] = i.Views[y], i.Views[x] })
 		}
 		if diff := cmp.Diff(want, scene.ToJSON(decision.Examine(b.Assessed()))); diff != "" {

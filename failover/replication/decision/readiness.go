@@ -257,7 +257,7 @@ func expiries(c *assess.Cluster) (list []string) {
 	for _, t := range c.ServerTests {
 		for _, e := range t.Preflight.Expiries {
 			left := e.At.Sub(c.Snapshot.TakenAt)
-			if left < expiryWarning && !seen[e.Subject] && c.Server(t.Instance).Fresh() {
+			if left < expiryWarning && !seen[e.Subject] && c.Server(t.Server).Fresh() {
 				seen[e.Subject] = true
 				verb := "expired"
 				if left > 0 {

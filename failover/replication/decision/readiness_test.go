@@ -16,7 +16,7 @@ import (
 func TestReadiness(t *testing.T) {
 	tested := func(name string, found model.ServerTest) func(*scene.Builder) {
 		return func(b *scene.Builder) {
-			found.Instance, found.At, found.Preflight.At = scene.At(name), scene.Noon, scene.Noon
+			found.Server, found.At, found.Preflight.At = scene.At(name), scene.Noon, scene.Noon
 			b.Case.ServerTests[strings.Index("abc", name)] = found
 		}
 	}

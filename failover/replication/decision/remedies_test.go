@@ -30,7 +30,7 @@ func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
 			t.Errorf("%+v", x)
 		}
 		for _, r := range []model.RejoinRequest{{Discard: true}, {Clone: true}, {Clone: true, AllowDataLoss: true}} {
-			r.Instance = scene.At("b")
+			r.Server = scene.At("b")
 			if _, no := repair.PlanRejoin(b.Assessed(), r); (no == nil) != r.AllowDataLoss {
 				t.Errorf("%+v: %v", r, no)
 			}
@@ -202,7 +202,7 @@ func TestARecoveryRecordsWhyItChoseItsTarget(t *testing.T) {
 func TestTheStatusNamesTheStepThatBlocksARecovery(t *testing.T) {
 	b := scene.Three().Kill("a").Begin()
 	step := plan.Remaining(b.Assessed())[0][0]
-	b.Case.RepairAttempts = []model.RepairAttempt{{Step: step.String(), Instance: step.Target, Count: 2,
+	b.Case.RepairAttempts = []model.RepairAttempt{{Step: step.String(), Server: step.Target, Count: 2,
 		Last: b.Case.Snapshot.TakenAt, Error: "access denied"}}
 	if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(w.Cause, "keeps failing: access denied") {
 		t.Errorf("%+v", w)
@@ -318,8 +318,8 @@ func TestTheEndOfAPauseComesBeforeANewServerID(t *testing.T) {
 
 func TestTheStatusNamesAReplicaWithTheDatabaseThatClientsMiss(t *testing.T) {
 	b := scene.Three()
-	b.Case.ServerTests = []model.ServerTest{{Instance: scene.At("a"), At: scene.Noon, Databases: []string{"mysql"}},
-		{Instance: scene.At("c"), At: scene.Noon, Databases: []string{"mysql", "shop"}}}
+	b.Case.ServerTests = []model.ServerTest{{Server: scene.At("a"), At: scene.Noon, Databases: []string{"mysql"}},
+		{Server: scene.At("c"), At: scene.Noon, Databases: []string{"mysql", "shop"}}}
 	b.Case.Snapshot.Proxies[0].Failures = []topology.ServerFailure{{Server: scene.At("a"), Writer: true, Errno: 1146}}
 	if w := decision.Examine(b.Assessed()).Writes; scene.Commands(w.Actions) != "remora switchover main --to c:3306" {
 		t.Errorf("%#v", w)

@@ -19,10 +19,10 @@ import (
 )
 
 // Plan checks a list of moves, each in the tree that the earlier ones leave. It returns the list
-// with the addresses under which Remora knows the instances, and a forecast of the steps.
+// with the addresses under which Remora knows the servers, and a forecast of the steps.
 func Plan(c *assess.Cluster, asked []model.Move) (list []model.Move, steps []model.Step, _ *model.Refusal) {
 	for _, m := range asked {
-		m.Instance = c.Resolve(m.Instance)
+		m.Server = c.Resolve(m.Server)
 		if m.Source != "" {
 			m.Source = c.Resolve(m.Source)
 		}
@@ -41,7 +41,7 @@ func sourceOf(c *assess.Cluster, m model.Move) topology.Addr {
 	if m.Source != "" {
 		return m.Source
 	}
-	last := cmp.Or(c.SourceOf(m.Instance), c.Record(m.Instance).Manual.Source)
+	last := cmp.Or(c.SourceOf(m.Server), c.Record(m.Server).Manual.Source)
 	// The primary may have changed while the replica was stopped or detached. A source that is only
 	// slow to answer stays the source.
 	if c.Server(last).WasRead() && !c.IsDead(last) && c.ReplicatesFrom(last, c.PrimaryAddr) {
@@ -64,7 +64,7 @@ func stepsOf(c *assess.Cluster, m model.Move) ([]model.Step, *model.Refusal) {
 	if refusal := refuseReplica(c, m); refusal != nil {
 		return nil, refusal
 	}
-	i := c.Server(m.Instance)
+	i := c.Server(m.Server)
 	src := i.Channel()
 	switch m.Action {
 	case model.MoveStop:
@@ -119,7 +119,7 @@ func copyRelayLog(c *assess.Cluster, i *assess.Server) (steps []model.Step) {
 	return steps[:max(0, min(needed, len(steps)))]
 }
 
-// handOver stops a replica, and waits until other instances have everything that it has executed.
+// handOver stops a replica, and waits until other servers have everything that it has executed.
 // A replica that acknowledges first applies its relay log, which a change of the source deletes.
 func handOver(c *assess.Cluster, i *assess.Server, others ...*assess.Server) (steps []model.Step) {
 	src := i.Channel()
@@ -161,7 +161,7 @@ func detach(c *assess.Cluster, i *assess.Server) ([]model.Step, *model.Refusal) 
 		cmp.Or(refuseLastAcknowledger(c, i), refuseDetach(c, i), refuseLag(c, i, acknowledges(c, i)))
 }
 
-// follow returns the steps after which an instance replicates from a source.
+// follow returns the steps after which a server replicates from a source.
 func follow(c *assess.Cluster, i *assess.Server, source topology.Addr) ([]model.Step, *model.Refusal) {
 	src, old := i.Channel(), c.SourceOf(i.Addr)
 	if old == source && i.Replicates() {
@@ -193,7 +193,7 @@ func otherAcknowledgers(c *assess.Cluster, i *assess.Server) []*assess.Server {
 	return xslices.Filter(c.SemiSync().Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool { return o != i && o.Replicates() })
 }
 
-// EndedStates returns the instances whose manual state no longer applies, because they replicate.
+// EndedStates returns the servers whose manual state no longer applies, because they replicate.
 func EndedStates(c *assess.Cluster) (list []topology.Addr) {
 	for _, r := range c.Records {
 		a := c.Resolve(r.Addr)

@@ -17,12 +17,12 @@ import (
 func movesOf(text string) (list []model.Move) {
 	for one := range strings.SplitSeq(text, ", ") {
 		if replica, source, ok := strings.Cut(one, ">"); ok {
-			list = append(list, model.Move{Instance: scene.At(replica), Action: model.MoveRelocate,
+			list = append(list, model.Move{Server: scene.At(replica), Action: model.MoveRelocate,
 				Source: scene.At(source)})
 			continue
 		}
 		action, name, _ := strings.Cut(one, " ")
-		list = append(list, model.Move{Instance: scene.At(name), Action: model.MoveAction(action)})
+		list = append(list, model.Move{Server: scene.At(name), Action: model.MoveAction(action)})
 	}
 	return list
 }

@@ -51,9 +51,9 @@ func refuseCluster(c *assess.Cluster) *model.Refusal {
 	return nil
 }
 
-// refuseReplica says why the instance of a move cannot be changed.
+// refuseReplica says why the server of a move cannot be changed.
 func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
-	a, i := m.Instance, c.Server(m.Instance)
+	a, i := m.Server, c.Server(m.Server)
 	if r := cmp.Or(refuseCluster(c), refuseUnusable(c, a)); r != nil {
 		return r
 	}
@@ -77,12 +77,12 @@ func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
 	return nil
 }
 
-// refuseUnusable says why an instance can be neither the replica nor the source of a move.
+// refuseUnusable says why a server can be neither the replica nor the source of a move.
 func refuseUnusable(c *assess.Cluster, a topology.Addr) *model.Refusal {
 	switch i := c.Server(a); {
 	case i == nil:
 		return refuse("target", a, fmt.Sprintf("see `remora topology %s`", c.Snapshot.Cluster),
-			"%s is not an instance of cluster %s", a, c.Snapshot.Cluster)
+			"%s is not a server of cluster %s", a, c.Snapshot.Cluster)
 	case !i.Fresh():
 		return refuse("stale", a, tryLater, "%s cannot be read (%s)", a, i.Reach.Describe())
 	case i.ManagedBy() != "":
@@ -94,7 +94,7 @@ func refuseUnusable(c *assess.Cluster, a topology.Addr) *model.Refusal {
 	return nil
 }
 
-// refuseSource says why an instance cannot replicate from a source.
+// refuseSource says why a server cannot replicate from a source.
 func refuseSource(c *assess.Cluster, i *assess.Server, source topology.Addr) *model.Refusal {
 	if r := refuseUnusable(c, source); r != nil {
 		return r
@@ -149,7 +149,7 @@ func refuseIntermediate(c *assess.Cluster, to *assess.Server) *model.Refusal {
 	return nil
 }
 
-// refuseData says which transactions or rows prevent that an instance gets a new source.
+// refuseData says which transactions or rows prevent that a server gets a new source.
 func refuseData(c *assess.Cluster, i, to *assess.Server) *model.Refusal {
 	rejoin := func(a topology.Addr) string {
 		return fmt.Sprintf("run `remora server rejoin %s %s --dry-run` to see your options", c.Snapshot.Cluster, a.ShellWord())
@@ -206,7 +206,7 @@ func refuseDetach(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	return nil
 }
 
-// refuseLag refuses a move that would have to wait too long for an instance.
+// refuseLag refuses a move that would have to wait too long for a server.
 func refuseLag(c *assess.Cluster, i *assess.Server, mustWait bool) *model.Refusal {
 	if lag, known := i.Lag(); mustWait && known && lag > c.Policy.Lag.Max.D() {
 		return refuse("lag", i.Addr, "wait until the replica has caught up",

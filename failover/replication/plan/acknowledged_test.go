@@ -40,7 +40,7 @@ func TestAnOpenFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 // MySQL drains a replica without changing its positioning. So the positioning does not show whether
 // the replica is drained.
 func TestAMySQLReplicaWithoutGTIDPositioningIsDrainedOnce(t *testing.T) {
-	byFile := func(_ *scene.Builder, i *topology.Instance) { scene.Source(i).GTID = false }
+	byFile := func(_ *scene.Builder, i *topology.Server) { scene.Source(i).GTID = false }
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-95", "0-1-95")).Replica("c", byFile).SemiSync(1).OnMySQL().
 		Kill("a").Begin()
 	b.Case.Intent.To = scene.At("c")

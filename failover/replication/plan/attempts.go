@@ -15,16 +15,16 @@ import (
 
 // A recovery must continue after a step that was interrupted, or that fails again and again.
 
-// attemptWait limits one attempt of a step that waits for replication. After it, all instances are
+// attemptWait limits one attempt of a step that waits for replication. After it, all servers are
 // read again, so that an operator's request, another candidate and the status need not wait for the
 // end of the step.
 const attemptWait = policy.Duration(5 * time.Second)
 
-// failingFor returns for how long steps have failed on an instance that is to become the primary.
+// failingFor returns for how long steps have failed on a server that is to become the primary.
 // Old failures do not count, because the cause may be gone.
 func failingFor(c *assess.Cluster, a topology.Addr) (d time.Duration) {
 	for _, t := range c.StepAttempts {
-		if t.Instance == a && c.Snapshot.TakenAt.Sub(t.Last) < c.Policy.Lag.Wait.D() {
+		if t.Server == a && c.Snapshot.TakenAt.Sub(t.Last) < c.Policy.Lag.Wait.D() {
 			d = max(d, c.Snapshot.TakenAt.Sub(t.First))
 		}
 	}

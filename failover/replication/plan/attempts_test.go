@@ -53,8 +53,8 @@ var halfDone = map[model.StepKind][]func(*topology.State, model.Step){
 func TestNoStepBlocksTheNextOne(t *testing.T) {
 	behind := scene.Has("0-1-100", "0-1-95")
 	stopped := func(b *scene.Builder) *scene.Builder {
-		for n := range b.Case.Snapshot.Instances {
-			scene.StopBoth(b.Case.Snapshot.Instances[n].State, model.Step{})
+		for n := range b.Case.Snapshot.Servers {
+			scene.StopBoth(b.Case.Snapshot.Servers[n].State, model.Step{})
 		}
 		return b.Policy(func(p *policy.Policy) { p.Repair.Stopped = policy.StoppedStart })
 	}
@@ -105,7 +105,7 @@ func TestNoStepBlocksTheNextOne(t *testing.T) {
 				for k, half := range halfDone[step.Kind] {
 					b := begin()
 					step, _ := stepNumber(t, b, n)
-					if i := b.Case.Snapshot.Instance(step.Target); len(i.State.Sources) > 0 {
+					if i := b.Case.Snapshot.Server(step.Target); len(i.State.Sources) > 0 {
 						half(i.State, step)
 						i.ReadAt, i.Reach = b.Case.Snapshot.TakenAt, topology.Up
 						b.Ends(t, scene.At("b"), fmt.Sprintf("%s was broken off (%d)", step, k+1))
@@ -146,7 +146,7 @@ func TestABlockedTargetIsReplaced(t *testing.T) {
 			b.Effect(plan.Remaining(b.Assessed())[0][0]) // the proxies
 		}
 		b.Case.StepAttempts = append(b.Case.StepAttempts,
-			model.RepairAttempt{Step: step.String(), Instance: step.Target, Count: 1,
+			model.RepairAttempt{Step: step.String(), Server: step.Target, Count: 1,
 				First: b.Case.Snapshot.TakenAt.Add(-since), Last: b.Case.Snapshot.TakenAt, Error: "it waits for a lock"})
 		return b
 	}
@@ -178,11 +178,11 @@ func TestABlockedTargetIsReplaced(t *testing.T) {
 }
 
 func TestWithAsyncANewPrimaryDoesNotWaitForMissingReplicas(t *testing.T) {
-	waits := func(_ *scene.Builder, i *topology.Instance) {
+	waits := func(_ *scene.Builder, i *topology.Server) {
 		i.State.SemiSync = topology.SemiSync{SourceEnabled: true, SourceActive: true, WaitCount: 1, Waiting: 1,
 			Timeout: topology.Forever}
 	}
-	acknowledges := func(_ *scene.Builder, i *topology.Instance) { i.State.SemiSync.ReplicaEnabled = true }
+	acknowledges := func(_ *scene.Builder, i *topology.Server) { i.State.SemiSync.ReplicaEnabled = true }
 	for _, c := range []struct {
 		name string
 		b    *scene.Builder

@@ -29,8 +29,8 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 			}
 		}
 		if scene.OneOf(t, "flavor", false, true) {
-			for n := range b.Case.Snapshot.Instances {
-				b.Case.Snapshot.Instances[n].State.Flavor = "mysql"
+			for n := range b.Case.Snapshot.Servers {
+				b.Case.Snapshot.Servers[n].State.Flavor = "mysql"
 			}
 		}
 		want := rapid.IntRange(1, 3).Draw(t, "wait count")
@@ -41,7 +41,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 		}
 		needed := b.Assessed().SemiSync().WaitCount(b.Assessed().Server(scene.At("a")))
 		receives := map[topology.Addr]bool{} // really, or as far as it can be known
-		for _, i := range b.Case.Snapshot.Instances {
+		for _, i := range b.Case.Snapshot.Servers {
 			receives[i.Addr] = i.Addr != scene.At("a") &&
 				(!i.Fresh() || (scene.Source(&i).Addr == scene.At("a") && scene.Source(&i).IO != topology.ThreadNo))
 		}
@@ -86,8 +86,8 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 			}
 			b.Pass(200 * time.Millisecond)
 			again := scene.At(scene.OneOf(t, "restarts", "", "", "", "b", "c"))
-			if round > 2 && receives[again] == false && b.Case.Snapshot.Instance(again) != nil {
-				if i := b.Case.Snapshot.Instance(again); i.Fresh() && b.Case.Snapshot.ChannelTo(i, scene.At("a")) != nil {
+			if round > 2 && receives[again] == false && b.Case.Snapshot.Server(again) != nil {
+				if i := b.Case.Snapshot.Server(again); i.Fresh() && b.Case.Snapshot.ChannelTo(i, scene.At("a")) != nil {
 					b.Case.Snapshot.ChannelTo(i, scene.At("a")).IO, receives[again] = topology.ThreadYes, true
 				}
 			}
@@ -128,7 +128,7 @@ func TestUnderSemiSyncNobodyIsPromotedWithoutAllThatWasReceived(t *testing.T) {
 				return
 			}
 			for _, s := range stages[0] {
-				i := b.Case.Snapshot.Instance(s.Target)
+				i := b.Case.Snapshot.Server(s.Target)
 				if s.Kind == model.Promote {
 					promoted++
 					if had := b.Case.Snapshot.State(s.Target).Received(); !had.Contains(all) {

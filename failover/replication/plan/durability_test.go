@@ -105,8 +105,8 @@ func TestReplicasThatMayHaveAcknowledgedMoreAreStoppedFirst(t *testing.T) {
 func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 	two := func(b *scene.Builder) { // two acknowledgements from three replicas
 		b.Replica("d")
-		for n := range b.Case.Snapshot.Instances {
-			b.Case.Snapshot.Instances[n].State.Flavor = "mysql"
+		for n := range b.Case.Snapshot.Servers {
+			b.Case.Snapshot.Servers[n].State.Flavor = "mysql"
 		}
 		b.SemiSync(2)
 	}
@@ -301,7 +301,7 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 }
 
 func unsettled(b *scene.Builder, name string, until time.Time) {
-	b.Case.PendingStatements = append(b.Case.PendingStatements, model.PendingStatement{Instance: scene.At(name),
+	b.Case.PendingStatements = append(b.Case.PendingStatements, model.PendingStatement{Server: scene.At(name),
 		Until: until})
 }
 
@@ -404,7 +404,7 @@ func TestTheDurabilityFenceDeletesNoRelayLog(t *testing.T) {
 
 func TestRollingBackLetsReplicasReceiveAgain(t *testing.T) {
 	b := stopReceivers(acknowledge(stale()), "b", "c")
-	b.Policy(func(p *policy.Policy) { // no instance may be promoted any more
+	b.Policy(func(p *policy.Policy) { // no server may be promoted any more
 		p.Servers = append(p.Servers, policy.ServerRule{Match: "b", Promotion: policy.MustNot},
 			policy.ServerRule{Match: "c", Promotion: policy.MustNot})
 	})

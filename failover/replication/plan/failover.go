@@ -12,8 +12,8 @@ import (
 	"github.com/remora-ha/remora/failover/replication/promotion"
 )
 
-// chooseTarget replaces To if To cannot be promoted, or not without a loss, if another fit instance
-// received more, or if another one is ready while To lags. It says whether any instance can be
+// chooseTarget replaces To if To cannot be promoted, or not without a loss, if another fit server
+// received more, or if another one is ready while To lags. It says whether any server can be
 // promoted. If not, the plan returns to From if that is alive, or waits.
 func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 	kept, settled := ch.Keep(p.In.To), isTargetKnown(p)
@@ -53,12 +53,12 @@ func isTargetKnown(p *Planner) bool {
 	return to == nil || to.Fresh() || to.Reach == topology.Down
 }
 
-// awaitCandidate lets the target apply what it received while no instance can be promoted.
+// awaitCandidate lets the target apply what it received while no server can be promoted.
 func awaitCandidate(p *Planner, why string) {
 	p.add(model.Step{Kind: model.ApplyRelayLog, Target: p.In.To, Wait: attemptWait, OnlyWaits: true, Reason: why})
 }
 
-// awaitLost waits for the only thing that prevents a loss: that another instance becomes readable,
+// awaitLost waits for the only thing that prevents a loss: that another server becomes readable,
 // or that an operator gives the target what it lacks.
 func awaitLost(p *Planner, ch *promotion.Choice) model.Step {
 	target := p.In.To
@@ -203,7 +203,7 @@ func countAttached(p *Planner) (attached, acking int) {
 	return attached, acking
 }
 
-// failover plans the change from a primary that is dead, or that an operator gives up. No instance
+// failover plans the change from a primary that is dead, or that an operator gives up. No server
 // is promoted before every proxy has closed the old writer, or the durability fence holds.
 func (p *Planner) failover() {
 	proxyWait := p.fence()

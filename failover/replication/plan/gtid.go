@@ -30,7 +30,7 @@ func (p byGTID) goBack(i *assess.Server) (model.Step, bool) {
 	return step, true
 }
 
-// gather lets the target fetch and apply everything that any instance received.
+// gather lets the target fetch and apply everything that any server received.
 func (p byGTID) gather(ch *promotion.Choice) {
 	x := ch.Find(p.target)
 	donor := donorOf(p.Planner, ch, x)
@@ -74,7 +74,7 @@ func applyOnCandidate(p *Planner, x *promotion.Candidate) {
 		Reason: fmt.Sprintf("%s must apply its relay log", x.Addr)})
 }
 
-// donorOf is the instance that sends the target what it lacks. A donor sends only what it has
+// donorOf is the server that sends the target what it lacks. A donor sends only what it has
 // applied. With durability: async, the plan waits for a lagging donor no longer than a target may
 // lag. Then the recovery continues without its transactions, and reports them as lost.
 func donorOf(p *Planner, ch *promotion.Choice, x *promotion.Candidate) *promotion.Candidate {

@@ -157,7 +157,7 @@ func (p *Planner) promote(proxyWait ...model.Step) {
 	}
 	step := model.Step{Kind: model.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
 		EventsOf: p.In.From, Reason: why}
-	step.BlocksWrites = p.replacesFailedPrimary && p.Activity().FailedPromotion(p.target) != nil // no other instance is fit
+	step.BlocksWrites = p.replacesFailedPrimary && p.Activity().FailedPromotion(p.target) != nil // no other server is fit
 	p.add(slices.Concat(proxyWait, []model.Step{step}, p.followBeside(to))...)
 }
 
@@ -220,7 +220,7 @@ func relievedSemiSync(to *assess.Server, others int) *model.SemiSyncPlan {
 	return to.WithoutWaiting()
 }
 
-// willFollow says that the recovery makes an instance a replica of its target. A failover never
+// willFollow says that the recovery makes a server a replica of its target. A failover never
 // relies on the old primary: MySQL reports read_only even while that statement waits for a disk.
 func (p *Planner) willFollow(i, to *assess.Server) bool {
 	if !i.Fresh() || i.Addr == p.target || i.IsLeftAlone() {
@@ -328,7 +328,7 @@ func (p *Planner) fromReturns(from *assess.Server) bool {
 	return from.ManagedBy() == "" && (p.In.Kind == model.KindSwitchover || p.Policy.Rejoin != policy.RejoinManual)
 }
 
-// needsMove says that an instance must be moved to the target. These are the old primary, its
+// needsMove says that a server must be moved to the target. These are the old primary, its
 // replicas, and moved replicas whose replication did not start.
 func (p *Planner) needsMove(i *assess.Server) bool {
 	if i.IsLeftAlone() || p.staysStopped(i) {
@@ -380,7 +380,7 @@ func (p *Planner) staysStopped(i *assess.Server) bool {
 	return no != nil && no.Rule == model.RuleStoppedManually
 }
 
-// wasDetached says that an instance has lost its source since the recovery began, or that a
+// wasDetached says that a server has lost its source since the recovery began, or that a
 // failover relies on a former primary.
 func (p *Planner) wasDetached(i *assess.Server) bool {
 	wasReplica := slices.Contains(p.In.Replicas, i.Addr)
@@ -417,7 +417,7 @@ func (p *Planner) isOldPrimaryWritable() bool {
 	return from.Fresh() && !from.RefusesChanges()
 }
 
-// eventsOf lists the scheduled events of an instance by its last reading; nil: unknown.
+// eventsOf lists the scheduled events of a server by its last reading; nil: unknown.
 func eventsOf(p *Planner, a topology.Addr) *topology.Events {
 	if s := p.Server(a); s != nil && s.Events != nil {
 		return s.Events

@@ -52,7 +52,7 @@ func TestPlansByPosition(t *testing.T) {
 	}
 }
 
-// The test executes plans with random positions and failures. No instance may be promoted before
+// The test executes plans with random positions and failures. No server may be promoted before
 // the anchor is committed, no replica may continue from a wrong position, and with semi-sync no
 // received transaction may be lost.
 func TestPositionsAreNeverGuessed(t *testing.T) {
@@ -84,7 +84,7 @@ func TestPositionsAreNeverGuessed(t *testing.T) {
 				return
 			}
 			for _, s := range stages[0] {
-				switch an, i := b.Case.Intent.Anchor, b.Case.Snapshot.Instance(s.Target); {
+				switch an, i := b.Case.Intent.Anchor, b.Case.Snapshot.Server(s.Target); {
 				case s.Kind == model.Promote && (an == nil || an.Target != s.Target):
 					t.Fatalf("%s before it is known where it stands", s)
 				case s.Kind == model.Promote && semiSync && an.Source.Pos < most:

@@ -58,7 +58,7 @@ func boundAcknowledgements(c *assess.Cluster) int {
 	return max(c.SemiSync().WaitCount(c.Primary), c.Primary.Commits.Required)
 }
 
-// movable says that a replica of the primary can follow another instance immediately.
+// movable says that a replica of the primary can follow another server immediately.
 func movable(c *assess.Cluster, r, to *assess.Server) bool {
 	if !r.Replicates() || !r.MayBeMoved() || c.Downtime(r.Addr) != nil {
 		return false

@@ -113,7 +113,7 @@ func TestWhichReplicasAreMovedFirst(t *testing.T) {
 	}
 }
 
-// No instance is promoted before writes are paused. If the primary dies before that, the plan first
+// No server is promoted before writes are paused. If the primary dies before that, the plan first
 // fences it at the proxies.
 func TestThePrimaryDiesWhileReplicasAreMoved(t *testing.T) {
 	for name, stages := range map[string]int{"at once": 0, "one has stopped": 1, "one was moved": 2} {
@@ -133,7 +133,7 @@ func TestThePrimaryDiesWhileReplicasAreMoved(t *testing.T) {
 	}
 }
 
-// If another instance replaces the target, the moved replicas must be moved again. Otherwise they
+// If another server replaces the target, the moved replicas must be moved again. Otherwise they
 // could not acknowledge writes of the new primary.
 func TestMovedReplicasFollowTheFinalTarget(t *testing.T) {
 	more := func() *scene.Builder {
@@ -241,7 +241,7 @@ func TestTheNextLeaderContinuesTheRegrouping(t *testing.T) {
 		t.Errorf("c:3306 was moved and did not start: the next is %s", got)
 	}
 	b = performStages(regrouping(), 1)
-	b.Case.PendingStatements = []model.PendingStatement{{Instance: scene.At("c")}}
+	b.Case.PendingStatements = []model.PendingStatement{{Server: scene.At("c")}}
 	if got := firstStep(b).String(); got != "stop the IO thread on c:3306" {
 		t.Errorf("c:3306 may yet be started: the next is %s", got)
 	}
@@ -258,7 +258,7 @@ func TestMovedReplicasAreNotReportedAsStopped(t *testing.T) {
 	}
 }
 
-// makeUnclear makes an instance unreadable. It does not count as dead.
+// makeUnclear makes a server unreadable. It does not count as dead.
 func makeUnclear(b *scene.Builder, name string) *scene.Builder {
 	b.Inst(name).Reach = topology.Unclear
 	return b

@@ -114,7 +114,7 @@ func isPatient(p *Planner) bool {
 }
 
 // rollBack restores the state before the recovery. It closes the target first, unless that is down,
-// because two instances must never accept writes. Closing the old primary may have disabled its
+// because two servers must never accept writes. Closing the old primary may have disabled its
 // semi-sync, so that is restored before writes return. If that fails, an open primary is not kept
 // from its clients for long.
 func (p *Planner) rollBack(why string) {

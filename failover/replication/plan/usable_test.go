@@ -14,7 +14,7 @@ import (
 
 func TestAnotherReplicaIsPromotedAfterAFailedPromotion(t *testing.T) {
 	failed := func(b *scene.Builder) *scene.Builder {
-		b.Case.RepairAttempts = []model.RepairAttempt{{Step: "promote b:3306", Instance: scene.At("b"), Count: 1,
+		b.Case.RepairAttempts = []model.RepairAttempt{{Step: "promote b:3306", Server: scene.At("b"), Count: 1,
 			First: scene.Noon.Add(time.Second),
 			Last:  scene.Noon.Add(time.Second), Error: "a lock"}}
 		b.Case.Snapshot.TakenAt = scene.Noon.Add(2 * time.Second)
@@ -50,7 +50,7 @@ func TestTheNewPrimaryGetsTheEventsOfTheOldOne(t *testing.T) {
 	}
 }
 
-// Remora ends a backup only if no other instance can be promoted, and never in a switchover.
+// Remora ends a backup only if no other server can be promoted, and never in a switchover.
 func TestOnlyARepeatedPromotionEndsABackup(t *testing.T) {
 	for _, tt := range []struct {
 		name string
@@ -77,7 +77,7 @@ func refusedPromotion(b *scene.Builder) *scene.Builder {
 	if b.Case.Intent != nil {
 		at = b.Case.Intent.At.Add(time.Millisecond)
 	}
-	b.Case.RepairAttempts = []model.RepairAttempt{{Step: "promote b:3306", Instance: "b:3306", Count: 1, First: at,
+	b.Case.RepairAttempts = []model.RepairAttempt{{Step: "promote b:3306", Server: "b:3306", Count: 1, First: at,
 		Last:  at,
 		Error: "locked for backup"}}
 	return b

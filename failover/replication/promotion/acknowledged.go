@@ -11,13 +11,13 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// changeOf says what ends a refusal that another instance causes.
+// changeOf says what ends a refusal that another server causes.
 func changeOf(q Criteria) string {
 	if q.Open {
-		return "start each unavailable instance. To accept the loss of an instance's transactions instead, set " +
-			"`ignore: true` for that instance in `policy.servers`"
+		return "start each unavailable server. To accept the loss of a server's transactions instead, set " +
+			"`ignore: true` for that server in `policy.servers`"
 	}
-	return "start the unavailable instance"
+	return "start the unavailable server"
 }
 
 // refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is

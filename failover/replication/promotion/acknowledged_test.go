@@ -137,7 +137,7 @@ func TestWithAsyncAFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 // One replica replicates without GTID, and only this one has the last transactions.
 func TestTransactionsOfAReplicaWithoutGTIDAreNotLost(t *testing.T) {
 	byFile := func(received, executed string, applied uint64) scene.Option {
-		return func(_ *scene.Builder, i *topology.Instance) {
+		return func(_ *scene.Builder, i *topology.Server) {
 			src := scene.Source(i)
 			src.GTID, src.Received, i.State.Executed = false, gtid.MustParse(received), gtid.MustParse(executed)
 			src.ReadTo = topology.Coordinates{File: "log.000001", Pos: 900}

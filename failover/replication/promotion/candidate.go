@@ -17,7 +17,7 @@ import (
 type Criteria struct {
 	Kind   model.Kind
 	Forced bool
-	Target topology.Addr // only this instance may be chosen; empty: the best one
+	Target topology.Addr // only this server may be chosen; empty: the best one
 	Open   bool          // an intent is open: conditions for starting a recovery do not count any more
 	// intent limits Forced to the rules that it overrides. It is nil for a new request.
 	intent *model.Intent
@@ -44,7 +44,7 @@ func CurrentRequest(c *assess.Cluster) Criteria {
 	}
 }
 
-// Candidate is an instance with the reasons for and against its promotion.
+// Candidate is a server with the reasons for and against its promotion.
 type Candidate struct {
 	*assess.Server
 	rule policy.Server
@@ -91,7 +91,7 @@ func (x *Candidate) foreign() bool {
 	return x.Refused(model.RuleNoReplica) || x.Refused(model.RuleMember) || x.Refused(model.RuleFlavor)
 }
 
-// newSelection evaluates every instance but the primary.
+// newSelection evaluates every server but the primary.
 func newSelection(c *assess.Cluster, q Criteria) *selection {
 	s := &selection{Cluster: c, Request: q}
 	for _, i := range c.Servers {
@@ -109,7 +109,7 @@ func newSelection(c *assess.Cluster, q Criteria) *selection {
 	return s
 }
 
-// canBeMoved says that an instance can be made a replica of a new primary.
+// canBeMoved says that a server can be made a replica of a new primary.
 func canBeMoved(c *assess.Cluster, x *Candidate) bool {
 	return x.Fresh() && x.IsReplica() && c.Related(x.Addr) && x.Record.Cloning == nil
 }
@@ -155,9 +155,9 @@ func (s *selection) describe(x *Candidate) model.Candidate {
 	case x.donor != nil:
 		c.Rank = append(c.Rank, fmt.Sprintf("will fetch its missing transactions from %s", x.donor.Addr))
 	case x.level == 0:
-		c.Rank = append(c.Rank, "no other instance has received more transactions")
+		c.Rank = append(c.Rank, "no other server has received more transactions")
 	default:
-		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.level, "instance")))
+		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.level, "server")))
 	}
 	c.Rank = append(c.Rank, "promotion rule "+string(x.rule.Promotion))
 	if x.rule.DataCenter != "" {

@@ -47,7 +47,7 @@ func TestCandidates(t *testing.T) {
 	}{
 		{"equal candidates are ordered by address", two(), []string{"b", "c"}},
 		{"the candidate that received more goes first, applied or not", two(scene.Has("0-1-90", "0-1-90")).
-			Change("c", func(st *topology.State) { scene.Has("0-1-95", "0-1-80")(nil, &topology.Instance{State: st}) }),
+			Change("c", func(st *topology.State) { scene.Has("0-1-95", "0-1-80")(nil, &topology.Server{State: st}) }),
 			[]string{"c", "b"}},
 		{"a preferred candidate fetches what it lacks", two(scene.Has("0-1-90", "0-1-90")).
 			Rule("b", policy.ServerRule{Promotion: policy.Prefer}), []string{"b", "c"}},
@@ -55,11 +55,11 @@ func TestCandidates(t *testing.T) {
 			Rule("c", policy.ServerRule{Promotion: policy.PreferNot}), []string{"b", "c"}},
 		{"a preferred candidate cannot fetch from a filtered replica", two(scene.Has("0-1-90", "0-1-90")).
 			Rule("b", policy.ServerRule{Promotion: policy.Prefer}).Change("c", func(st *topology.State) {
-			scene.Source(&topology.Instance{State: st}).Filters = "replicate_do_db=x"
+			scene.Source(&topology.Server{State: st}).Filters = "replicate_do_db=x"
 		}), []string{"b", "-c filters"}},
 		{"a preferred candidate lacks too much to fetch it", two(scene.Has("0-1-90", "0-1-90")).
 			Rule("b", policy.ServerRule{Promotion: policy.Prefer}).Change("c", func(st *topology.State) {
-			scene.Has("0-1-99999", "0-1-99999")(nil, &topology.Instance{State: st})
+			scene.Has("0-1-99999", "0-1-99999")(nil, &topology.Server{State: st})
 		}), []string{"c", "-b lag"}},
 		{"the promotion rule decides between equal candidates", two().Rule("c", policy.ServerRule{Promotion: policy.Prefer}),
 			[]string{"c", "b"}},
@@ -84,7 +84,7 @@ func TestCandidates(t *testing.T) {
 		{"a stopped SQL thread lags more and more", two(scene.Has("0-1-100", "0-1-5"), scene.LastLag(0, time.Hour),
 			scene.Threads(topology.ThreadYes, topology.ThreadNo)), []string{"c", "-b stopped_manually lag"}},
 		{"a lagging candidate that received more is only a donor", two(scene.Has("0-1-100", "0-1-5"), scene.Lag(2*time.Hour)).
-			Change("c", func(st *topology.State) { scene.Has("0-1-99", "0-1-99")(nil, &topology.Instance{State: st}) }),
+			Change("c", func(st *topology.State) { scene.Has("0-1-99", "0-1-99")(nil, &topology.Server{State: st}) }),
 			[]string{"c", "-b lag"}},
 		{"all lag: the lag decides before the promotion rule", scene.Primary("a").Replica("b", scene.Lag(time.Minute)).
 			Replica("c", scene.Lag(2*time.Minute)).Rule("c", policy.ServerRule{Promotion: policy.Prefer}), []string{"b", "c"}},
@@ -98,7 +98,7 @@ func TestCandidates(t *testing.T) {
 		{"the lag of all is unknown: the policy fails", scene.Primary("a").Replica("b", scene.Has("0-1-100", "0-1-95"),
 			scene.NoLag()).Policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }), []string{"-b lag"}},
 		{"after the lag, the number of transactions to apply decides", two(scene.Has("0-1-100", "0-1-90")).
-			Change("c", func(st *topology.State) { scene.Has("0-1-100", "0-1-95")(nil, &topology.Instance{State: st}) }),
+			Change("c", func(st *topology.State) { scene.Has("0-1-100", "0-1-95")(nil, &topology.Server{State: st}) }),
 			[]string{"c", "b"}},
 		{"must_not", two().Rule("b", policy.ServerRule{Promotion: policy.MustNot}), []string{"c", "-b must_not"}},
 		{"an ignored server does not appear", two().Rule("b", policy.ServerRule{Ignore: true}), []string{"c"}},
@@ -106,17 +106,17 @@ func TestCandidates(t *testing.T) {
 		{"no log of replicated writes", two(scene.With(func(st *topology.State) { st.LogReplicaUpdates = false })),
 			[]string{"c", "-b log_bin"}},
 		{"a stale reading", two(scene.Gone()), []string{"c", "-b stale"}},
-		{"filters", two(func(_ *scene.Builder, i *topology.Instance) { scene.Source(i).Filters = "replicate_do_db=x" }),
+		{"filters", two(func(_ *scene.Builder, i *topology.Server) { scene.Source(i).Filters = "replicate_do_db=x" }),
 			[]string{"c", "-b filters"}},
 		{"a candidate that ignores a domain does not exclude others", two(scene.Has("0-1-101", "0-1-101")).
 			Change("b", func(st *topology.State) {
-				scene.Source(&topology.Instance{State: st}).Filters = "replicate_ignore_domain_ids=1"
+				scene.Source(&topology.Server{State: st}).Filters = "replicate_ignore_domain_ids=1"
 			}).
 			Change("c", func(st *topology.State) {
-				scene.Has("0-1-100,1-1-5", "0-1-100,1-1-5")(nil, &topology.Instance{State: st})
+				scene.Has("0-1-100,1-1-5", "0-1-100,1-1-5")(nil, &topology.Server{State: st})
 			}).
 			Change("a", func(st *topology.State) {
-				scene.Has("", "0-1-101,1-1-5")(nil, &topology.Instance{State: st})
+				scene.Has("", "0-1-101,1-1-5")(nil, &topology.Server{State: st})
 			}), []string{"c", "-b filters"}},
 		{"delayed", two(scene.Delay(time.Hour)), []string{"c", "-b delayed"}},
 		{"errant", two(scene.Has("0-1-100", "0-1-100,0-2-101")), []string{"c", "-b errant"}},
@@ -124,7 +124,7 @@ func TestCandidates(t *testing.T) {
 			[]string{"-b errant", "-c durability"}},
 		{"errant, tolerated", two(scene.Has("0-1-100", "0-1-100,0-2-101")).
 			Policy(func(p *policy.Policy) { p.Errant = policy.ErrantTolerate }), []string{"b", "c"}},
-		{"no GTID positioning", two(func(_ *scene.Builder, i *topology.Instance) { scene.Source(i).GTID = false }),
+		{"no GTID positioning", two(func(_ *scene.Builder, i *topology.Server) { scene.Source(i).GTID = false }),
 			[]string{"c", "-b gtid"}},
 		{"it cannot apply its relay log", two(scene.Has("0-1-100", "0-1-90"), scene.SQLError("1062 duplicate key")),
 			[]string{"c", "-b sql_error"}},
@@ -237,7 +237,7 @@ func TestIncomparableSetsAreNeverPromotedWithoutForce(t *testing.T) {
 	})
 }
 
-func TestARejoiningInstanceIsNoCandidate(t *testing.T) {
+func TestARejoiningServerIsNoCandidate(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Rejoins("b", "").Kill("a")
 	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent != nil {
 		t.Errorf("decided: %s", d.Message)
@@ -247,9 +247,9 @@ func TestARejoiningInstanceIsNoCandidate(t *testing.T) {
 func TestACandidateWithAllDatabasesIsPreferred(t *testing.T) {
 	for ofPrimary, want := range map[string]string{"mysql shop": "c", "": "c", "mysql": "b"} {
 		b := scene.Three().Kill("a")
-		b.Case.ServerTests = []model.ServerTest{{Instance: scene.At("a"), Databases: strings.Fields(ofPrimary)},
-			{Instance: scene.At("b"), Databases: []string{"mysql"}},
-			{Instance: scene.At("c"), Databases: []string{"mysql", "shop"}}}
+		b.Case.ServerTests = []model.ServerTest{{Server: scene.At("a"), Databases: strings.Fields(ofPrimary)},
+			{Server: scene.At("b"), Databases: []string{"mysql"}},
+			{Server: scene.At("c"), Databases: []string{"mysql", "shop"}}}
 		if in := decision.Examine(b.Assessed()).Decision.Intent; in == nil || in.To != scene.At(want) {
 			t.Errorf("the primary had %q: %+v", ofPrimary, in)
 		}

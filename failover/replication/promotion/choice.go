@@ -12,7 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// Choice is the new primary with its donor and the expected loss, or the reasons why no instance
+// Choice is the new primary with its donor and the expected loss, or the reasons why no server
 // can become the primary.
 type Choice struct {
 	*selection
@@ -20,8 +20,8 @@ type Choice struct {
 	Donor    *Candidate      // has received more than best, but is not fit itself; nil if there is none
 	lost     []string        // what would be lost, in sentences
 	Missing  gtid.Set        // the same as a set
-	held     topology.Addr   // an instance that has them, and whose applier a person has stopped
-	Unread   topology.Addr   // the instance that must be readable to know or fetch them; empty: none
+	held     topology.Addr   // a server that has them, and whose applier a person has stopped
+	Unread   topology.Addr   // the server that must be readable to know or fetch them; empty: none
 	Refusals []model.Refusal // why best is not promoted
 	Wait     bool            // this can change without an operator
 	// Overridden are the refusals that force has lifted. It is empty if the choice needs no force.
@@ -153,7 +153,7 @@ func (ch *Choice) refuseNobody() {
 			ch.Refusals = append(ch.Refusals, x.Refusals...)
 			return
 		}
-		sentence := fmt.Sprintf("%s is not an instance of cluster %s", target, ch.Snapshot.Cluster)
+		sentence := fmt.Sprintf("%s is not a server of cluster %s", target, ch.Snapshot.Cluster)
 		switch {
 		case target == ch.PrimaryAddr:
 			sentence = fmt.Sprintf("%s is already the primary", target)
@@ -166,13 +166,13 @@ func (ch *Choice) refuseNobody() {
 	}
 	change := "start a replica, or make sure that the sidecars can connect to one"
 	if len(ch.All) > 0 {
-		change = "fix the listed problems on at least one instance"
+		change = "fix the listed problems on at least one server"
 	}
 	if ch.Wait {
 		change += "; Remora will check again while the replicas catch up"
 	}
 	ch.Refusals = append(ch.Refusals, model.Refusal{
-		Rule: "no_candidate", Message: fmt.Sprintf("no instance in cluster %s can be promoted",
+		Rule: "no_candidate", Message: fmt.Sprintf("no server in cluster %s can be promoted",
 			ch.Snapshot.Cluster), Remedy: change,
 	})
 	for _, x := range ch.All {
@@ -180,7 +180,7 @@ func (ch *Choice) refuseNobody() {
 	}
 }
 
-// Candidates lists all instances but the primary, the best first. Each has the reasons for or
+// Candidates lists all servers but the primary, the best first. Each has the reasons for or
 // against its promotion.
 func Candidates(c *assess.Cluster) []model.Candidate {
 	ch := Choose(c, CurrentRequest(c))
@@ -238,8 +238,8 @@ func (s *selection) maxLag() policy.Duration {
 	return s.Policy.Lag.Max
 }
 
-// judgeUsability refuses instances that could be promoted but not used. A switchover can wait
-// until that has changed. A failover takes such an instance if no other one is fit: the
+// judgeUsability refuses servers that could be promoted but not used. A switchover can wait
+// until that has changed. A failover takes such a server if no other one is fit: the
 // promotion removes the causes that it can.
 func (s *selection) judgeUsability() {
 	if s.Request.Open && s.Request.Kind == model.KindSwitchover {

@@ -44,7 +44,7 @@ func (x *Candidate) judgeDelay(limit time.Duration) {
 	}
 }
 
-// findDonors finds for each candidate the donor of what it lacks, and counts the instances that
+// findDonors finds for each candidate the donor of what it lacks, and counts the servers that
 // have received transactions which it would lack even then.
 func (s *selection) findDonors(sources []*Candidate) {
 	for _, x := range s.All {
@@ -63,7 +63,7 @@ func (s *selection) findDonors(sources []*Candidate) {
 	}
 }
 
-// PickDonor finds the instance that can send x the most of what it lacks; of equal ones the
+// PickDonor finds the server that can send x the most of what it lacks; of equal ones the
 // quickest. Without GTID there is no donor.
 func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 	if !s.UsesGTID {

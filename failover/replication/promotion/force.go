@@ -24,20 +24,20 @@ const (
 // override describes what happens if force lifts the refusal of a rule.
 type override struct {
 	cost   cost   // zero for a rule that does not depend on the candidate
-	effect string // INSTANCE stands for the new primary
+	effect string // SERVER stands for the new primary
 }
 
 const (
-	followsAnyway = "INSTANCE takes all writes, and the other servers replicate them"
-	rowsMissing   = "clients do not find the rows that INSTANCE lacks, and replicas that have them can stop with an error"
-	newestLost    = "transactions that INSTANCE has not received are lost, and servers that have them cannot follow it"
+	followsAnyway = "SERVER takes all writes, and the other servers replicate them"
+	rowsMissing   = "clients do not find the rows that SERVER lacks, and replicas that have them can stop with an error"
+	newestLost    = "transactions that SERVER has not received are lost, and servers that have them cannot follow it"
 	cannotFollow  = "these replicas may stop replicating, and then serve no reads"
 )
 
 // overrides has an entry for each overridable promotion rule, and for other rules with an effect.
 var overrides = map[string]override{
-	"lag":                 {costsTime, "writes wait until INSTANCE has caught up"},
-	"group":               {costsTime, "writes wait until INSTANCE can commit them in its group"},
+	"lag":                 {costsTime, "writes wait until SERVER has caught up"},
+	"group":               {costsTime, "writes wait until SERVER can commit them in its group"},
 	"must_not":            {breaksPolicy, followsAnyway},
 	"downtime":            {breaksPolicy, followsAnyway + ", and the downtime continues"},
 	"data_center":         {breaksPolicy, followsAnyway},
@@ -45,15 +45,15 @@ var overrides = map[string]override{
 	"version":             {harmsService, cannotFollow},
 	"binlog_format":       {harmsService, cannotFollow},
 	"semi_sync_plugin":    {harmsService, "commits wait for no replica, so the next failover can lose them"},
-	"promotion":           {harmsService, "Remora tries INSTANCE again, and writes stay down while that fails"},
+	"promotion":           {harmsService, "Remora tries SERVER again, and writes stay down while that fails"},
 	"replication_account": {harmsService, "the other servers cannot replicate until the account is corrected"},
 	"users":               {harmsService, "these users cannot write until their accounts are corrected"},
 	"writes":              {harmsService, "Remora changes the settings and ends the sessions that block writes"},
-	"durability": {harmsService, "acknowledged transactions that INSTANCE lacks are lost, and its commits wait " +
+	"durability": {harmsService, "acknowledged transactions that SERVER lacks are lost, and its commits wait " +
 		"only for the replicas that can follow it"},
 	"channels":         {undoesSetting, "no server receives the transactions of the other sources any more"},
-	"delayed":          {undoesSetting, "INSTANCE applies its whole relay log, so its delayed data are gone"},
-	"stopped_manually": {undoesSetting, "INSTANCE applies its whole relay log, so its earlier state is gone"},
+	"delayed":          {undoesSetting, "SERVER applies its whole relay log, so its delayed data are gone"},
+	"stopped_manually": {undoesSetting, "SERVER applies its whole relay log, so its earlier state is gone"},
 	"outdated":         {losesTransactions, newestLost},
 	"flavor":           {losesRows, "the other servers stop replicating, and serve no reads"},
 	"filters":          {losesRows, rowsMissing},
@@ -66,7 +66,7 @@ var overrides = map[string]override{
 	"known_loss":         {effect: newestLost},
 	"alive":              {effect: "Remora fences the old primary, and its open transactions are lost"},
 	"proxies":            {effect: "clients of these proxies can get errors"},
-	"sources":            {effect: "INSTANCE does not replicate from the external source"},
+	"sources":            {effect: "SERVER does not replicate from the external source"},
 	"privileged_session": {effect: "later writes of that client exist only on the old primary"},
 	"hook":               {effect: "the hooks run, but cannot stop the recovery"},
 	"paused":             {effect: "the pause continues, so Remora repairs nothing after the failover"},
@@ -135,7 +135,7 @@ func nameErrant(s *selection, x *Candidate) string {
 	if !s.Request.Forced || s.isNamed(x) {
 		return ""
 	}
-	return "choose another server, or name this one with `--to INSTANCE`. In that case, " + overrides["errant"].effect
+	return "choose another server, or name this one with `--to SERVER`. In that case, " + overrides["errant"].effect
 }
 
 // liftRefusals moves the refusals that a forced request overrides to Overridden. Between diverged

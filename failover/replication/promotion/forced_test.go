@@ -42,7 +42,7 @@ func TestForceChoosesWhatAnAutomaticFailoverChooses(t *testing.T) {
 		if d.Intent == nil || d.Intent.To != automatic.To || d.Intent.Forced || len(d.Overridden) > 0 {
 			t.Fatalf("the automatic failover chooses %s. With force: %s; overridden: %v", automatic.To, d.Message, d.Overridden)
 		}
-		if a := advisedFailover(b); a.Instance() != automatic.To {
+		if a := advisedFailover(b); a.Server() != automatic.To {
 			t.Fatalf("the automatic failover chooses %s, but the advice is %q", automatic.To, a.Command)
 		}
 	})
@@ -70,7 +70,7 @@ func TestForceTakesTheCheapestRefusalsAndListsThem(t *testing.T) {
 			b := scene.Primary("a").Replica("b", c.b...).Replica("c", c.c...).Kill("a")
 			b.Case.Policy.Failover = policy.Manual
 			d := b.Forcing("")
-			if d.Intent == nil || d.Intent.To != scene.At("c") || advisedFailover(b).Instance() != scene.At("c") {
+			if d.Intent == nil || d.Intent.To != scene.At("c") || advisedFailover(b).Server() != scene.At("c") {
 				t.Fatalf("%s; the advice is %q", d.Message, advisedFailover(b).Command)
 			}
 			rules := xslices.Map(d.Overridden, func(r model.Refusal) string { return r.Rule })

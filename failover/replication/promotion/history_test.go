@@ -68,7 +68,7 @@ func TestASwitchoverRefusesReplicasThatLackPurgedTransactions(t *testing.T) {
 	}
 	found := false
 	for _, x := range diagnosis.Analyze(b.Assessed()) {
-		found = found || (x.Code == "SourceHasPurged" && x.Instance == scene.At("b"))
+		found = found || (x.Code == "SourceHasPurged" && x.Server == scene.At("b"))
 	}
 	if !found {
 		t.Error("the gap is no finding")
@@ -100,7 +100,7 @@ func TestADonorNeedsTheBinaryLogsOfTheMissingTransactions(t *testing.T) {
 
 func TestAReplicaBelowAFilterIsNoDonor(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-90", "0-1-90")).Replica("c").Kill("a")
-	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("c"), Primary: scene.At("a"),
+	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Server: scene.At("c"), Primary: scene.At("a"),
 		Reason: model.SourceWasFiltered}})
 	if ch := promotion.Choose(b.Assessed(), promotion.Criteria{Kind: model.KindFailover}); ch.Donor != nil {
 		t.Errorf("the donor is %s", ch.Donor.Addr)

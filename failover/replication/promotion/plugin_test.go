@@ -19,7 +19,7 @@ func noSource(s *topology.SemiSync) { s.NoSource = true }
 
 // On MySQL, semi-sync consists of two plugins. A server can lack one of them.
 
-func TestWithoutTheSourcePluginNoInstanceIsPromoted(t *testing.T) {
+func TestWithoutTheSourcePluginNoServerIsPromoted(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c").Replica("d").OnMySQL().SemiSync(1).ChangeSemiSync("b", noSource).
 		Kill("a")
 	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent == nil ||
@@ -61,7 +61,7 @@ func TestAReplicaWithoutThePluginDoesNotCountForAcknowledgements(t *testing.T) {
 		t.Errorf("what cannot be set is tried: %v", steps)
 	}
 	if !slices.ContainsFunc(diagnosis.Analyze(b.Assessed()), func(x model.Finding) bool {
-		return x.Code == "PolicyMismatch" && x.Instance == scene.At("d") &&
+		return x.Code == "PolicyMismatch" && x.Server == scene.At("d") &&
 			strings.Contains(x.Message, "rpl_semi_sync_replica")
 	}) {
 		t.Error("it is not told")

@@ -27,13 +27,13 @@ func TestCandidatesByPosition(t *testing.T) {
 		{"equal candidates are ordered by address", two().ByPosition(), []string{"b", "c"}},
 		{"the candidate that received more goes first, applied or not", scene.Primary("a").
 			Replica("b", scene.AtPosition(90, 90)).Replica("c", scene.AtPosition(95, 80)).ByPosition(), []string{"c", "b"}},
-		{"a later file is more", scene.Primary("a").Replica("b").Replica("c", func(_ *scene.Builder, i *topology.Instance) {
+		{"a later file is more", scene.Primary("a").Replica("b").Replica("c", func(_ *scene.Builder, i *topology.Server) {
 			scene.Source(i).ReadTo, scene.Source(i).AppliedTo = topology.Coordinates{File: "binlog.000010", Pos: 4},
 				scene.Position(90)
 		}).ByPosition(), []string{"c", "b"}},
 		{"a replica of a replica cannot be compared", scene.Primary("a").Replica("b").Replica("c", scene.Under("b")).
 			ByPosition(), []string{"b", "-c position"}},
-		{"a replica that received from another server cannot be compared", two(func(_ *scene.Builder, i *topology.Instance) {
+		{"a replica that received from another server cannot be compared", two(func(_ *scene.Builder, i *topology.Server) {
 			scene.Source(i).SourceID = "another"
 		}).ByPosition(), []string{"c", "-b position"}},
 		{"a replica without positions cannot be compared", two(unplaced()).ByPosition(), []string{"c", "-b position"}},
@@ -58,7 +58,7 @@ func TestCandidatesByPosition(t *testing.T) {
 
 // unplaced returns a replica with an unknown position.
 func unplaced() scene.Option {
-	return func(_ *scene.Builder, i *topology.Instance) {
+	return func(_ *scene.Builder, i *topology.Server) {
 		scene.Source(i).ReadTo = topology.Coordinates{File: "nonsense", Pos: 1}
 	}
 }
@@ -98,9 +98,9 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	}
 }
 
-// An instance that must not be promoted has received more transactions. Without GTID it cannot be a
+// A server that must not be promoted has received more transactions. Without GTID it cannot be a
 // donor.
-func TestTransactionsOfAnUnfitInstanceWithoutGTIDAreLost(t *testing.T) {
+func TestTransactionsOfAnUnfitServerWithoutGTIDAreLost(t *testing.T) {
 	const words = "b:3306 will be missing transactions that c:3306 (last seen 0 ms ago) received: " +
 		"positions binlog.000007:90 to binlog.000007:100 in the binary log of a:3306"
 	cluster := func() *scene.Builder {

@@ -20,15 +20,15 @@ type Rule struct {
 	Name        string `json:"name"`
 	Overridable bool   `json:"overridable,omitempty"` // a forced request continues in spite of it
 	Title       string `json:"title"`                 // at most twelve words; SUBJECT stands for a server
-	Command     string `json:"command,omitempty"`     // of the remedy; CLUSTER and INSTANCE stand for names
+	Command     string `json:"command,omitempty"`     // of the remedy; CLUSTER and SERVER stand for names
 }
 
 // Subject returns the meaning and the remedy of the rule.
 func (r Rule) Subject() catalogue.Subject { return catalogue.OfRule(r.Name) }
 
-// WithNames replaces the placeholders CLUSTER and INSTANCE.
-func WithNames(text, cluster string, instance topology.Addr) string {
-	return strings.ReplaceAll(strings.ReplaceAll(text, "CLUSTER", cluster), "INSTANCE", instance.ShellWord())
+// WithNames replaces the placeholders CLUSTER and SERVER.
+func WithNames(text, cluster string, server topology.Addr) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, "CLUSTER", cluster), "SERVER", server.ShellWord())
 }
 
 var rulesByName = func() map[string]Rule {
@@ -44,7 +44,7 @@ func CompleteRefusals(cluster string, list []model.Refusal) {
 	for n := range list {
 		r, rule := &list[n], rulesByName[list[n].Rule]
 		r.Title = phrase.Title(rule.Title, cmp.Or(string(r.Subject), "The server"))
-		if r.Command == "" && cluster != "" && (r.Subject != "" || !strings.Contains(rule.Command, "INSTANCE")) {
+		if r.Command == "" && cluster != "" && (r.Subject != "" || !strings.Contains(rule.Command, "SERVER")) {
 			r.Command = WithNames(rule.Command, cluster, r.Subject)
 		}
 	}
@@ -60,7 +60,7 @@ func Rules() []Rule {
 	return list
 }
 
-// promotionRule is a reason why an instance cannot become primary.
+// promotionRule is a reason why a server cannot become primary.
 type promotionRule struct {
 	Rule
 	Check string // the check of a dry run that fails: a name in [PromotionChecks]

@@ -17,7 +17,7 @@ func hasForgotten(_ *selection, x *Candidate) *reason.Reason {
 
 func sharesServerID(_ *selection, x *Candidate) *reason.Reason { return x.Integrity.Why(assess.SameID) }
 
-// These promotion rules are about replication and the data of an instance.
+// These promotion rules are about replication and the data of a server.
 
 func notReplicating(s *selection, x *Candidate) *reason.Reason {
 	switch {
@@ -121,7 +121,7 @@ func replicationStopped(s *selection, x *Candidate) *reason.Reason {
 		assess.OrUnknown(src.SQL))
 }
 
-// outdated refuses, in an automatic failover, an instance that received nothing for long while the
+// outdated refuses, in an automatic failover, a server that received nothing for long while the
 // primary was alive, if no donor has the missing transactions.
 func outdated(s *selection, x *Candidate) *reason.Reason {
 	isNewFailover := s.Request.Kind == model.KindFailover && !s.Request.Open

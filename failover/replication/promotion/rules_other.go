@@ -22,7 +22,7 @@ var otherRules = []Rule{
 	},
 	{
 		Name: model.RuleContained, Title: "SUBJECT does not need a clone",
-		Command: "remora server rejoin CLUSTER INSTANCE",
+		Command: "remora server rejoin CLUSTER SERVER",
 	},
 	{
 		Name: model.RuleDivergent, Overridable: true, Title: "The servers have diverged",

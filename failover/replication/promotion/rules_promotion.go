@@ -4,7 +4,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 )
 
-// PromotionRules contains every reason why an instance cannot become primary. Decisions and dry
+// PromotionRules contains every reason why a server cannot become primary. Decisions and dry
 // runs use it. Refusals are listed in this order.
 var PromotionRules = []promotionRule{
 	{
@@ -82,7 +82,7 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: model.RuleDowntime, Overridable: true, Title: "SUBJECT is in downtime",
-			Command: "remora server undrain --downtime-only CLUSTER INSTANCE",
+			Command: "remora server undrain --downtime-only CLUSTER SERVER",
 		},
 		Check: "promotion rule", find: inDowntime,
 	},
@@ -107,28 +107,28 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: model.RuleErrant, Overridable: true, Title: "SUBJECT has errant transactions",
-			Command: "remora server rejoin CLUSTER INSTANCE --discard --dry-run",
+			Command: "remora server rejoin CLUSTER SERVER --discard --dry-run",
 		},
 		Check: "no errant transactions", find: hasErrant, remedy: nameErrant,
 	},
 	{
 		Rule: Rule{
 			Name: model.RuleClone, Title: "The clone to SUBJECT has not finished",
-			Command: "remora server rejoin CLUSTER INSTANCE --clone",
+			Command: "remora server rejoin CLUSTER SERVER --clone",
 		},
 		Check: "complete data", find: cloneUnfinished,
 	},
 	{
 		Rule: Rule{
 			Name: "incomplete", Overridable: true, Title: "SUBJECT may be missing rows",
-			Command: "remora server rejoin CLUSTER INSTANCE --clone",
+			Command: "remora server rejoin CLUSTER SERVER --clone",
 		},
 		Check: "complete data", find: mayLackRows,
 	},
 	{
 		Rule: Rule{
 			Name: model.RuleForgotten, Title: "SUBJECT has lost part of its GTID history",
-			Command: "remora server rejoin CLUSTER INSTANCE --clone",
+			Command: "remora server rejoin CLUSTER SERVER --clone",
 		},
 		Check: "complete data", find: hasForgotten,
 	},
@@ -147,7 +147,7 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: model.RulePurged, Title: "SUBJECT needs binary logs that were purged",
-			Command: "remora server rejoin CLUSTER INSTANCE --clone",
+			Command: "remora server rejoin CLUSTER SERVER --clone",
 		},
 		Check: "complete data", find: lacksPurged,
 	},

@@ -46,7 +46,7 @@ func inDowntime(s *selection, x *Candidate) *reason.Reason {
 	return DescribeDowntime(s.Cluster, x.Addr)
 }
 
-// DescribeDowntime describes the downtime of an instance; nil without one.
+// DescribeDowntime describes the downtime of a server; nil without one.
 func DescribeDowntime(c *assess.Cluster, a topology.Addr) *reason.Reason {
 	d := c.Downtime(a)
 	if d == nil {

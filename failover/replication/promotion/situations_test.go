@@ -16,9 +16,9 @@ import (
 
 // In these situations other tools promoted the wrong replica, waited, or lost transactions. Each
 // case contains the correct new primary and its donor.
-func TestWhichInstanceIsPromoted(t *testing.T) {
+func TestWhichServerIsPromoted(t *testing.T) {
 	stopped := scene.Threads(topology.ThreadNo, topology.ThreadYes)
-	behind := func(b *scene.Builder, i *topology.Instance) {
+	behind := func(b *scene.Builder, i *topology.Server) {
 		for _, option := range []scene.Option{scene.Has("0-1-99", "0-1-99"), scene.LastLag(0, 2*time.Second), stopped} {
 			option(b, i)
 		}

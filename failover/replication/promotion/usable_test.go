@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/test/scene"
 )
 
-func TestAnUnusableInstanceIsPromotedOnlyAsTheLastResort(t *testing.T) {
+func TestAnUnusableServerIsPromotedOnlyAsTheLastResort(t *testing.T) {
 	two := func(opts ...scene.Option) *scene.Builder {
 		return scene.Primary("a").Replica("b", opts...).Replica("c")
 	}

@@ -41,7 +41,7 @@ func Due(c *assess.Cluster, step model.Step) bool {
 // lastsFor returns how long a finding has existed; 0 if it is new.
 func lastsFor(c *assess.Cluster, code model.Code, a topology.Addr) time.Duration {
 	for _, n := range c.ActiveFindings {
-		if n.Code == code && n.Instance == a {
+		if n.Code == code && n.Server == a {
 			return c.Snapshot.TakenAt.Sub(n.Since)
 		}
 	}

@@ -39,7 +39,7 @@ func TestRepairsDoNotChangeAReplicaWithSeveralSources(t *testing.T) {
 			t.Errorf("a failover moves it: %v", stage)
 		}
 	}
-	if _, refusal := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("c")}); refusal == nil {
+	if _, refusal := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("c")}); refusal == nil {
 		t.Error("it is rejoined")
 	}
 }

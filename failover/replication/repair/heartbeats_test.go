@@ -58,7 +58,7 @@ func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
 		t.Errorf("c may have more: %+v", v.Writes)
 	}
 	if _, no := repair.PlanRejoin(assess.Of(&restarted().Case),
-		model.RejoinRequest{Instance: scene.At("b"), Clone: true, AllowDataLoss: true}); no == nil ||
+		model.RejoinRequest{Server: scene.At("b"), Clone: true, AllowDataLoss: true}); no == nil ||
 		no.Rule != "last_copy" {
 		t.Errorf("b is cloned: %v", no)
 	}
@@ -66,7 +66,7 @@ func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
 
 func TestTransactionsThatChangeNoData(t *testing.T) {
 	saved := func(b *scene.Builder, name, set string, heartbeats, idle int) *scene.Builder {
-		b.Case.Rescued = append(b.Case.Rescued, model.Rescued{Instance: scene.At(name),
+		b.Case.Rescued = append(b.Case.Rescued, model.Rescued{Server: scene.At(name),
 			Set:  b.Inst(name).State.Executed.Subtract(gtid.MustParse(set)),
 			File: "f", Heartbeats: heartbeats, Idle: idle})
 		return b
@@ -109,7 +109,7 @@ func TestAServerIsNotConnectedNextToAReplicaWithItsID(t *testing.T) {
 		"an old primary":    scene.Primary("a").Replica("b", twin).Orphan("c", twin),
 		"a stopped replica": scene.Primary("a").Replica("b", twin).Replica("c", twin, stopped),
 	} {
-		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("c")})
+		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("c")})
 		if steps := repair.Repairs(b.Assessed()); len(steps) > 0 || no == nil || no.Rule != "server_id" {
 			t.Errorf("%s: repairs %v, refusal %v", name, steps, no)
 		}

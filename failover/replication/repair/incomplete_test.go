@@ -22,9 +22,9 @@ func TestAServerThatReusedLostGTIDsIsNotCloned(t *testing.T) {
 		Change("b", func(st *topology.State) {
 			st.Executed, st.Lost = gtid.MustParse("0-1-91"), gtid.MustParse("0-1-(91..100)")
 		})
-	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
+	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Server: scene.At("b"), Primary: scene.At("a"),
 		Reason: model.OwnTransactionsSkipped}})
-	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"), Clone: true}); no == nil ||
+	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b"), Clone: true}); no == nil ||
 		no.Rule != "last_copy" {
 		t.Errorf("b is cloned: %v", no)
 	}
@@ -36,13 +36,13 @@ func TestAServerThatLostItsOwnTransactionsIsNotCloned(t *testing.T) {
 	for _, isUnsynced := range []bool{true, false} {
 		b := scene.Primary("a").Replica("c").Orphan("b").Policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
 			Change("b", func(st *topology.State) { st.MayLoseCommits = isUnsynced })
-		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
+		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Server: scene.At("b"), Primary: scene.At("a"),
 			Reason: model.OwnTransactionsSkipped}})
-		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"), Clone: true})
+		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b"), Clone: true})
 		if no == nil || no.Rule != "last_copy" {
 			t.Errorf("unsynced: %t, refusal: %v", isUnsynced, no)
 		}
-		if _, no := repair.PlanRejoin(assess.Of(&b.Emptied("b").Case), model.RejoinRequest{Instance: scene.At("b"),
+		if _, no := repair.PlanRejoin(assess.Of(&b.Emptied("b").Case), model.RejoinRequest{Server: scene.At("b"),
 			Clone: true}); no != nil {
 			t.Errorf("an interrupted clone cannot be repeated: %v", no)
 		}
@@ -53,7 +53,7 @@ func TestAServerThatLostItsOwnTransactionsIsNotCloned(t *testing.T) {
 func TestAnEarlierPrimaryWithConflictingRowsIsNotCloned(t *testing.T) {
 	b := scene.Primary("a").Replica("c").Replica("b", scene.FailedBy(0, 1062)).
 		Policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
-	request := model.RejoinRequest{Instance: scene.At("b"), Clone: true}
+	request := model.RejoinRequest{Server: scene.At("b"), Clone: true}
 	if _, no := repair.PlanRejoin(b.Assessed(), request); no != nil {
 		t.Errorf("b has never been the primary: %v", no)
 	}
@@ -84,7 +84,7 @@ func TestAServerWithATruncatedLogIsRecordedAndKeepsItsRows(t *testing.T) {
 	b := scene.Primary("a").Replica("c").Orphan("b").Policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
 		Change("b", func(st *topology.State) { st.LogTruncated = true }).Record(t, "b")
 	for isClone, rule := range map[bool]string{false: "incomplete", true: "last_copy"} {
-		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"), Clone: isClone})
+		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b"), Clone: isClone})
 		if no == nil || no.Rule != rule {
 			t.Errorf("clone %t: %v", isClone, no)
 		}
@@ -95,7 +95,7 @@ func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 	lacks := func(instance, primary string, reason model.TaintReason) func(*model.Input) {
 		return func(c *model.Input) {
 			c.Records = c.Records.WithTaints(append(c.Records.Taints(),
-				model.Taint{Instance: scene.At(instance), Primary: scene.At(primary), Reason: reason}))
+				model.Taint{Server: scene.At(instance), Primary: scene.At(primary), Reason: reason}))
 		}
 	}
 	broken := func() *scene.Builder { return scene.Primary("a").Replica("c").Replica("b", scene.FailedBy(1236, 0)) }
@@ -122,7 +122,7 @@ func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 			Change("b", func(st *topology.State) { st.LogTruncated = false }),
 	} {
 		b.Policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
-		request := model.RejoinRequest{Instance: scene.At("b"), Clone: true}
+		request := model.RejoinRequest{Server: scene.At("b"), Clone: true}
 		if _, no := repair.PlanRejoin(b.Assessed(), request); no == nil || no.Rule != "last_copy" {
 			t.Errorf("%s: b is cloned: %v", name, no)
 		}
@@ -137,11 +137,11 @@ func TestARelayLogWithTheLastCopyIsNotDiscarded(t *testing.T) {
 	for received, isKept := range map[string]bool{"0-1-100": false, "0-1-105": true} {
 		b := scene.Primary("b").Orphan("a").Replica("c", scene.Under("a"), scene.Has(received, "0-1-90")).Kill("a")
 		repairs := model.Stage(repair.Repairs(b.Assessed())).String()
-		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("c")})
+		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("c")})
 		if strings.Contains(repairs, "repoint c") == isKept || (no != nil) != isKept {
 			t.Errorf("received %s: repairs %q, refusal %v", received, repairs, no)
 		}
-		if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("c"),
+		if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("c"),
 			AllowDataLoss: true}); no != nil {
 			t.Error(no)
 		}
@@ -150,11 +150,11 @@ func TestARelayLogWithTheLastCopyIsNotDiscarded(t *testing.T) {
 
 func TestAClosedBinaryLogIsRecordedDespiteAnEarlierRecordAndPreventsAClone(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Change("a", func(st *topology.State) { st.LogClosed = true })
-	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
+	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Server: scene.At("b"), Primary: scene.At("a"),
 		Reason:  model.SourceWasFiltered,
 		IsEnded: true}})
 	b.Record(t, "b")
-	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"), Clone: true}); no == nil ||
+	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b"), Clone: true}); no == nil ||
 		no.Rule != "primary" {
 		t.Errorf("b is cloned: %v", no)
 	}
@@ -164,9 +164,9 @@ func TestNoCloneWhileThePrimaryKeepsItsFilters(t *testing.T) {
 	for filters, isRefused := range map[string]bool{"binlog_ignore_db=shop": true, "": false} {
 		b := scene.Primary("a").Replica("b").Change("a", func(st *topology.State) { st.BinlogFilters = filters }).
 			Policy(func(p *policy.Policy) { p.Clone.Command, p.Rejoin = "copy", policy.RejoinClone })
-		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Instance: scene.At("b"), Primary: scene.At("a"),
+		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Server: scene.At("b"), Primary: scene.At("a"),
 			Reason: model.LogWasFiltered}})
-		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"), Clone: true})
+		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b"), Clone: true})
 		if (no != nil) != isRefused {
 			t.Errorf("filters %q: %v", filters, no)
 		}

@@ -58,7 +58,7 @@ func TestReplicasLeftByARecoveryAreMoved(t *testing.T) {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 			found := slices.ContainsFunc(diagnosis.Analyze(tt.b.Assessed()), func(x model.Finding) bool {
-				return x.Code == "ConnectedToWrongPrimary" && x.Instance == scene.At("c")
+				return x.Code == "ConnectedToWrongPrimary" && x.Server == scene.At("c")
 			})
 			if found != tt.left {
 				t.Errorf("found: %t, want %t", found, tt.left)
@@ -112,7 +112,7 @@ func TestAnOldPrimaryThatARecoveryLeftStoppedIsStarted(t *testing.T) {
 		// During the recovery, the new primary had not logged the position of the replica yet.
 		{"ReplicationBroken", scene.FailedBy(1236, 0), time.Minute, "start replication on a:3306"},
 		{"ReplicationBroken", scene.FailedBy(1236, 0), 30 * time.Second, ""},
-		{"ReplicationBroken", func(b *scene.Builder, i *topology.Instance) {
+		{"ReplicationBroken", func(b *scene.Builder, i *topology.Server) {
 			scene.FailedBy(1236, 0)(b, i)
 			scene.Has("0-1-900", "0-1-900")(b, i)
 		}, time.Minute, "save errant transactions of a:3306"},

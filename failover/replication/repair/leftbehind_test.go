@@ -106,7 +106,7 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 			if (tt.want != joins) != strings.Contains(said, want) {
 				t.Errorf("the finding is %q", said)
 			}
-			_, refusal := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("a")})
+			_, refusal := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("a")})
 			asked := refusal != nil && refusal.Rule == "left_behind"
 			if asked != (tt.want != joins) || (asked && !strings.Contains(refusal.Remedy, "remora node confirm-fenced s2")) {
 				t.Errorf("an operator who asks is told %v", refusal)

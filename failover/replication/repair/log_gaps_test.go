@@ -13,7 +13,7 @@ import (
 func TestARestoredBackupMustReachTheBinaryLogsOfThePrimary(t *testing.T) {
 	for start, isRefused := range map[string]bool{"0-1-90": true, "0-1-60": false} {
 		b := scene.Primary("a").Replica("b", scene.Has("0-1-60", "0-1-60")).With(scene.LogsStartAt("a", start))
-		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"), Restored: true})
+		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b"), Restored: true})
 		if (no != nil) != isRefused {
 			t.Errorf("the logs start at %s: %v", start, no)
 		}
@@ -34,7 +34,7 @@ func TestTheAdviceForAReplicaThatMustApplyItsRelayLogFirst(t *testing.T) {
 		b := scene.Primary("a").Replica("b").Replica("c", scene.Under("b"), scene.Has(tt.received, "0-1-60")).
 			With(scene.LogsStartAt("a", "0-1-90"))
 		scene.Source(b.Inst("c")).IO, scene.Source(b.Inst("c")).SQL = tt.io, tt.sql
-		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("c")})
+		_, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("c")})
 		if no == nil || !strings.Contains(no.Remedy, tt.want) {
 			t.Errorf("%+v: %+v", tt, no)
 		}

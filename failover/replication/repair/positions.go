@@ -50,7 +50,7 @@ func WrongSourceReason(c *assess.Cluster, i *assess.Server) string {
 	return phrase.When(why != nil, ". Remora cannot repoint the replica: %s", why)
 }
 
-// Only an instance at the anchor of the last recovery can return, because other positions of two
+// Only a server at the anchor of the last recovery can return, because other positions of two
 // binary logs cannot be compared.
 func rejoinByPosition(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([]model.Step,
 	*model.Refusal) {

@@ -51,16 +51,16 @@ func TestRepairsByPosition(t *testing.T) {
 	if got := steps(unknown); got != "" {
 		t.Errorf("without an anchor: %s", got)
 	}
-	if _, no := repair.PlanRejoin(assess.Of(&behind.Case), model.RejoinRequest{Instance: scene.At("c")}); no == nil ||
+	if _, no := repair.PlanRejoin(assess.Of(&behind.Case), model.RejoinRequest{Server: scene.At("c")}); no == nil ||
 		no.Rule != "position" {
 		t.Errorf("a rejoin of one that is behind: %v", no)
 	}
 	if plan, no := repair.PlanRejoin(assess.Of(&behind.Case),
-		model.RejoinRequest{Instance: scene.At("a")}); no != nil ||
+		model.RejoinRequest{Server: scene.At("a")}); no != nil ||
 		plan[0].CurrentPosition != scene.Position(100) {
 		t.Errorf("a rejoin of the old primary: %v, %v", plan, no)
 	}
-	if _, no := repair.PlanRejoin(assess.Of(&behind.Case), model.RejoinRequest{Instance: scene.At("a"),
+	if _, no := repair.PlanRejoin(assess.Of(&behind.Case), model.RejoinRequest{Server: scene.At("a"),
 		Clone: true}); no == nil {
 		t.Error("a clone is planned")
 	}
@@ -115,7 +115,7 @@ func TestReplicasLeftByARecoveryWithoutGTIDAreMoved(t *testing.T) {
 // On MariaDB, a drain disables GTID until the next repoint. If the only replica is in this state
 // after a rollback, the cluster must not count as one without GTID.
 func TestADrainedReplicaDoesNotDisableGTIDForTheCluster(t *testing.T) {
-	b := scene.Primary("a").Replica("b", scene.FailedBy(-1, -1), func(_ *scene.Builder, i *topology.Instance) {
+	b := scene.Primary("a").Replica("b", scene.FailedBy(-1, -1), func(_ *scene.Builder, i *topology.Server) {
 		scene.Source(i).GTID, scene.Source(i).ReadTo, scene.Source(i).AppliedTo = false, scene.LogEnd, scene.LogEnd
 	})
 	b.Case.Policy.Repair.Stopped, b.Case.Policy.Repair.Grace = policy.StoppedStart, 0

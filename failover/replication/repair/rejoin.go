@@ -14,19 +14,19 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// PlanRejoin returns the steps that make an instance a replica again, or a refusal. After the first
+// PlanRejoin returns the steps that make a server a replica again, or a refusal. After the first
 // step that changes data, it is called again for a plain rejoin.
 func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.Refusal) {
 	if r.Restored {
-		c = c.Trusting(r.Instance)
+		c = c.Trusting(r.Server)
 	}
-	i := c.Server(r.Instance)
+	i := c.Server(r.Server)
 	if no := mayRejoin(c, i, r); no != nil {
 		return nil, no
 	}
 	if i.HasIDOfPrimary() {
 		return nil, &model.Refusal{Rule: "server_id", Subject: i.Addr, Message: i.Integrity.Message,
-			Remedy: "first give the instance a unique server_id, both at runtime and in its option file"}
+			Remedy: "first give the server a unique server_id, both at runtime and in its option file"}
 	}
 	if why := c.Probes().WouldDisconnect(i, c.PrimaryAddr); why != nil {
 		return nil, &model.Refusal{Rule: "server_id", Subject: i.Addr, Message: why.String(),
@@ -51,7 +51,7 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 	if i.IsTainted() && !r.Clone {
 		return nil, &model.Refusal{
 			Rule: "incomplete", Subject: i.Addr, Message: i.Integrity.Message,
-			Remedy: "rebuild the instance with --clone. If you know that no data is missing, use --restored",
+			Remedy: "rebuild the server with --clone. If you know that no data is missing, use --restored",
 		}
 	}
 	rejoin := rejoinByPosition
@@ -94,7 +94,7 @@ func RemoveLogFilters(c *assess.Cluster) string {
 		"server while the cluster is paused", c.PrimaryAddr)
 }
 
-// CloneWouldWait says that MySQL's CLONE would delete the data of an instance and then wait for the
+// CloneWouldWait says that MySQL's CLONE would delete the data of a server and then wait for the
 // commits of the primary, which wait for a replica.
 func CloneWouldWait(c *assess.Cluster, i *assess.Server) bool {
 	return c.Traits.CanClone && c.Policy.Clone.Command == "" && donorFor(c, i) == c.PrimaryAddr &&
@@ -111,7 +111,7 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 		return nil, &model.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: change}
 	}
 	if gone := c.Divergence().PurgedExtra(i); !gone.Empty() && !(r.Clone && r.AllowDataLoss) {
-		return refuse("last_copy", "back up the instance, because it may have the only copy of some rows. Then "+
+		return refuse("last_copy", "back up the server, because it may have the only copy of some rows. Then "+
 			replaceAllData(c, i)+" --allow-data-loss",
 			"Remora cannot revert or save the errant transactions %s, because %s has purged them from its binary logs",
 			assess.ClipSet(gone), i.Addr)
@@ -160,14 +160,14 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 // HasFailed says why a rejoin would fail as it has before; nil if Remora has seen no such failure.
 // The command still tries, because an operator may have removed the reason.
 func HasFailed(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
-	i := c.Server(r.Instance)
+	i := c.Server(r.Server)
 	if saved := c.Divergence().SavingsOf(i.Addr, c.Divergence().ExtraOf(i)); saved.HasGaps() && !r.AllowDataLoss {
 		return &model.Refusal{Rule: "last_copy", Subject: i.Addr,
 			Message: fmt.Sprintf("Remora cannot save or revert all extra transactions of %s", i.Addr),
 			Remedy:  "back up that server. Then " + replaceAllData(c, i) + " --allow-data-loss"}
 	}
 	for _, op := range c.Operations {
-		isSameRevert := r.Discard && op.Discard && op.Instance == i.Addr
+		isSameRevert := r.Discard && op.Discard && op.Server == i.Addr
 		if isSameRevert && op.State == model.OperationFailed && !op.IsInterrupted {
 			return &model.Refusal{Rule: "divergent", Subject: i.Addr, Remedy: replaceAllData(c, i),
 				Message: fmt.Sprintf("operation %s could not revert the extra transactions: %s", op.ID, op.Message)}
@@ -179,7 +179,7 @@ func HasFailed(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
 // FailsAgain refuses a plain rejoin if replication has stopped with a permanent error, because it
 // would fail with the same error.
 func FailsAgain(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
-	i := c.Server(r.Instance)
+	i := c.Server(r.Server)
 	if r.Ways() > 0 || !i.Fresh() || i.Channel() == nil {
 		return nil
 	}
@@ -208,7 +208,7 @@ func mayRejoin(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) *mode
 
 func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) *model.Refusal {
 	no := func(rule, change, format string, args ...any) *model.Refusal {
-		return &model.Refusal{Rule: rule, Subject: r.Instance, Message: fmt.Sprintf(format, args...), Remedy: change}
+		return &model.Refusal{Rule: rule, Subject: r.Server, Message: fmt.Sprintf(format, args...), Remedy: change}
 	}
 	switch {
 	case r.Ways() > 1:
@@ -217,21 +217,21 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r model.RejoinRequest
 		return no("open_intent", "wait for the running recovery to finish", "%s %s from %s to %s is still running",
 			c.Intent.Kind, c.Intent.ID, c.Intent.From, c.Intent.To)
 	case i == nil:
-		return no("target", "choose an instance listed by `remora topology`", "%s is not an instance of cluster %s",
-			r.Instance, c.Snapshot.Cluster)
+		return no("target", "choose a server listed by `remora topology`", "%s is not a server of cluster %s",
+			r.Server, c.Snapshot.Cluster)
 	case i.Addr == c.PrimaryAddr:
 		return no("target", "switch over first", "%s is the primary", i.Addr)
 	case !c.Primary.Fresh():
 		return no("primary", "wait until the primary is reachable",
-			"Remora cannot compare the instance with primary %s, which is unavailable (%s)", c.PrimaryAddr, c.Reach(c.PrimaryAddr).Describe())
+			"Remora cannot compare the server with primary %s, which is unavailable (%s)", c.PrimaryAddr, c.Reach(c.PrimaryAddr).Describe())
 	case !i.Fresh() && i.ReplacedView() != nil:
 		return no("replaced", "if you have restored it from a backup of the primary, use --restored",
 			"the identity of the server at %s has changed: %s", i.Addr, i.ReplacedView().Error)
 	case !i.Fresh():
-		return no("stale", "start the instance, and wait until it is reachable", "%s is unavailable (%s)", i.Addr,
+		return no("stale", "start the server, and wait until it is reachable", "%s is unavailable (%s)", i.Addr,
 			i.Reach.Describe())
 	case i.ManagedBy() != "":
-		return no("member", "rejoin the instance with the Group Replication or Galera "+
+		return no("member", "rejoin the server with the Group Replication or Galera "+
 			"tools", "%s is managed by %s", i.Addr,
 			i.ManagedBy())
 	case i.MultiSource():
@@ -241,11 +241,11 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r model.RejoinRequest
 	case refuseBusy(c, i) != nil:
 		return refuseBusy(c, i)
 	case i.Product != c.Product:
-		return no("flavor", "replace the instance with a server that runs the same database product as the "+
+		return no("flavor", "replace the server with a server that runs the same database product as the "+
 			"primary", "%s runs %s, but primary %s runs %s",
 			i.Addr, i.Product, c.PrimaryAddr, c.Product)
 	case !i.RefusesChanges():
-		return no("writable", "on the instance, run `SET GLOBAL read_only=1` (MariaDB) or "+
+		return no("writable", "on the server, run `SET GLOBAL read_only=1` (MariaDB) or "+
 			"`SET GLOBAL super_read_only=1` (MySQL)",
 			"%s is not fully read-only, so some accounts can still write to it", i.Addr)
 	}
@@ -255,14 +255,14 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r model.RejoinRequest
 	}
 	isAlive := func(x *assess.Server) bool { return x.Reach != topology.Down } // a dead one cannot be repointed
 	if list := xslices.Filter(c.ReplicasOf(i.Addr), isAlive); (r.Discard || r.Clone) && len(list) > 0 {
-		return no("replicas", "first repoint the instance's replicas to the primary",
+		return no("replicas", "first repoint the server's replicas to the primary",
 			"%s is still the replication source of %s", i.Addr,
 			topology.JoinAddrs(assess.Addrs(list)))
 	}
 	return nil
 }
 
-// refuseClone says why an instance cannot get a copy. An empty donor lets Remora choose one.
+// refuseClone says why a server cannot get a copy. An empty donor lets Remora choose one.
 func refuseClone(c *assess.Cluster, i *assess.Server, donor topology.Addr) *model.Refusal {
 	no := func(rule, remedy, format string, args ...any) *model.Refusal {
 		return &model.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: remedy}
@@ -293,7 +293,7 @@ func refuseBusy(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	return nil
 }
 
-// whyClone returns the reason why an instance needs a clone.
+// whyClone returns the reason why a server needs a clone.
 func whyClone(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	extra := c.Divergence().ExtraOf(i)
 	src, pair := i.Channel(), i.Below(c.Primary)
@@ -313,13 +313,13 @@ func whyClone(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	return pair.DescribeUnavailable()
 }
 
-// whyNoClone returns the reason why a clone to an instance is impossible; nil if it is possible.
+// whyNoClone returns the reason why a clone to a server is impossible; nil if it is possible.
 func whyNoClone(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	return reason.If(c.Policy.Clone.Command == "" && !i.Traits.CanClone,
 		"MariaDB has no built-in clone feature, and the policy for cluster %s has no clone.command", c.Snapshot.Cluster)
 }
 
-// replaceAllData says how an instance gets the data of the primary if nothing else is possible.
+// replaceAllData says how a server gets the data of the primary if nothing else is possible.
 func replaceAllData(c *assess.Cluster, i *assess.Server) string {
 	if whyNoClone(c, i) == nil {
 		return "replace all data with --clone"
@@ -332,7 +332,7 @@ func cloneStep(c *assess.Cluster, i *assess.Server, donor topology.Addr) model.S
 	donor = cmp.Or(donor, donorFor(c, i))
 	return model.Step{
 		Kind: model.Clone, Target: i.Addr, Source: donor, Wait: c.Policy.Clone.Timeout,
-		Reason: fmt.Sprintf("%s; all data on the instance will be replaced with a copy from %s", whyClone(c, i), donor),
+		Reason: fmt.Sprintf("%s; all data on the server will be replaced with a copy from %s", whyClone(c, i), donor),
 	}
 }
 
@@ -352,12 +352,12 @@ func donorFor(c *assess.Cluster, i *assess.Server) topology.Addr {
 
 func canDonate(c *assess.Cluster, r, i *assess.Server) bool {
 	op := c.Activity().OperationOn(r.Addr)
-	isFree := op == nil || op.Instance == i.Addr
+	isFree := op == nil || op.Server == i.Addr
 	return r != i && isFree && c.Integrity().MayDonate(r) && i.Below(r).CanCopy()
 }
 
-// autoClone clones a diverged instance if the policy allows it and all its transactions are saved,
-// and an instance whose clone was interrupted. An instance with a source outside of the cluster is
+// autoClone clones a diverged server if the policy allows it and all its transactions are saved,
+// and a server whose clone was interrupted. A server with a source outside of the cluster is
 // left alone, and so is one that may have the last copy of rows.
 func autoClone(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	if c.Policy.Rejoin != policy.RejoinClone || !needsClone(c, i) {

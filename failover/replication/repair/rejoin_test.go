@@ -63,7 +63,7 @@ func TestPlanRejoin(t *testing.T) {
 		{"a replica with a temporary error is not cloned", scene.Primary("b").Replica("c").
 			Replica("d", scene.FailedBy(2013, 0)), "d", clone, "refused contained"},
 		{"the primary", diverged(), "b", clone, "refused target: b:3306 is the primary"},
-		{"an unknown server", diverged(), "x", clone, "refused target: x:3306 is not an instance"},
+		{"an unknown server", diverged(), "x", clone, "refused target: x:3306 is not a server"},
 		{"a writable server", saved().Change("a", func(st *topology.State) { st.ReadOnly = false }), "a", discard,
 			"refused writable"},
 		{"a server that cannot be read", saved().Kill("a"), "a", discard, "refused stale"},
@@ -79,7 +79,7 @@ func TestPlanRejoin(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			tt.r.Instance, tt.b.Case.Policy.Clone.Command = scene.At(tt.who), "copy"
+			tt.r.Server, tt.b.Case.Policy.Clone.Command = scene.At(tt.who), "copy"
 			steps, refusal := repair.PlanRejoin(tt.b.Assessed(), tt.r)
 			got := model.Stage(steps).String()
 			if refusal != nil {
@@ -95,7 +95,7 @@ func TestPlanRejoin(t *testing.T) {
 // The dry run must refuse a rejoin that would fail.
 func TestMariaDBIsNotClonedWithoutACommand(t *testing.T) {
 	b := scene.Primary("b").Replica("c").Orphan("d", scene.Has("", ""))
-	clone := model.RejoinRequest{Instance: scene.At("d"), Clone: true}
+	clone := model.RejoinRequest{Server: scene.At("d"), Clone: true}
 	if steps, no := repair.PlanRejoin(b.Assessed(), clone); no == nil || no.Rule != "clone_command" {
 		t.Errorf("%v, %v", steps, no)
 	}
@@ -107,13 +107,13 @@ func TestMariaDBIsNotClonedWithoutACommand(t *testing.T) {
 // No advice leads to a request that is refused.
 func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
 	b := scene.Primary("b", scene.Has("0-1-100", "0-1-100")).Replica("c").Orphan("a", scene.Has("0-1-105", "0-1-105"))
-	for _, r := range []model.RejoinRequest{{Instance: scene.At("a")}, {Instance: scene.At("a"), Clone: true}} {
+	for _, r := range []model.RejoinRequest{{Server: scene.At("a")}, {Server: scene.At("a"), Clone: true}} {
 		if _, no := repair.PlanRejoin(b.Assessed(), r); no == nil || !strings.Contains(no.Remedy, "a backup of the primary") {
 			t.Errorf("MariaDB without clone.command: %+v", no)
 		}
 	}
 	b.Case.Policy.Clone.Command = "copy"
-	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("a")}); no == nil ||
+	if _, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("a")}); no == nil ||
 		no.Remedy != "revert the extra transactions with --discard. If that is not possible, replace all data with --clone" {
 		t.Errorf("with clone.command: %+v", no)
 	}
@@ -178,26 +178,26 @@ func TestAServerWithAnInterruptedCloneDoesNotCount(t *testing.T) {
 	findings := diagnosis.Analyze(b.Assessed())
 	i := slices.IndexFunc(findings, func(f model.Finding) bool {
 		return f.Code == "RejoinFailed" &&
-			f.Instance == scene.At("b")
+			f.Server == scene.At("b")
 	})
 	if i < 0 || !strings.Contains(findings[i].Message, "--restored") {
 		t.Errorf("findings: %v", findings)
 	}
-	if steps, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b")}); no == nil ||
+	if steps, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b")}); no == nil ||
 		no.Rule != "clone" {
 		t.Errorf("it may rejoin as it is: %v, %v", steps, no)
 	}
-	if steps, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"),
+	if steps, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b"),
 		Restored: true}); no != nil ||
 		steps[0].Kind != model.Repoint {
 		t.Errorf("restored by hand, it may not rejoin: %v, %v", steps, no)
 	}
 	if _, no := repair.PlanRejoin(b.Assessed(),
-		model.RejoinRequest{Instance: scene.At("b"), Restored: true, Clone: true}); no == nil ||
+		model.RejoinRequest{Server: scene.At("b"), Restored: true, Clone: true}); no == nil ||
 		no.Rule != "request" {
 		t.Errorf("restored, and cloned: %v", no)
 	}
-	if steps, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("b"),
+	if steps, no := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("b"),
 		Clone: true}); no != nil ||
 		steps[0].Kind != model.Clone ||
 		steps[0].Source != scene.At("c") {
@@ -214,7 +214,7 @@ func TestAServerWithAnInterruptedCloneDoesNotCount(t *testing.T) {
 
 func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Orphan("c", scene.Has("", "0-1-100,0-3-101")).OnMySQL()
-	ask := model.RejoinRequest{Instance: scene.At("c"), Clone: true, AllowDataLoss: true}
+	ask := model.RejoinRequest{Server: scene.At("c"), Clone: true, AllowDataLoss: true}
 	donor := func() topology.Addr {
 		t.Helper()
 		steps, no := repair.PlanRejoin(b.Assessed(), ask)
@@ -227,7 +227,7 @@ func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 		t.Errorf("the donor is %s", got)
 	}
 	b.Case.RepairAttempts = []model.RepairAttempt{{Step: model.Step{Kind: model.Clone, Target: scene.At("c"),
-		Source: scene.At("b")}.String(), Instance: scene.At("c"),
+		Source: scene.At("b")}.String(), Server: scene.At("c"),
 		Count: 1, First: scene.Noon, Last: scene.Noon, Error: "no plugin"}}
 	if got := donor(); got != scene.At("a") {
 		t.Errorf("after it failed the donor is %s", got)
@@ -281,7 +281,7 @@ func TestAPlainRejoinDoesNotRepeatAnError(t *testing.T) {
 			model.RejoinRequest{}, false},
 		"no error": {scene.Primary("a").Replica("b"), model.RejoinRequest{}, false},
 	} {
-		c.r.Instance = scene.At("b")
+		c.r.Server = scene.At("b")
 		if no := repair.FailsAgain(assess.Of(&c.b.Case), c.r); (no != nil) != c.refused {
 			t.Errorf("%s: %v", name, no)
 		}
@@ -294,7 +294,7 @@ func TestAFinalErrorEndsTheAttemptsToClone(t *testing.T) {
 			r.Cloning = &model.Cloning{Donor: scene.At("b"), Since: scene.Noon.Add(-time.Minute)}
 		})
 	step := decision.Examine(b.Assessed()).Repairs[0]
-	b.Case.RepairAttempts = []model.RepairAttempt{{Step: step.String(), Instance: step.Target, Count: 1,
+	b.Case.RepairAttempts = []model.RepairAttempt{{Step: step.String(), Server: step.Target, Count: 1,
 		First: scene.Noon,
 		Last:  scene.Noon, Error: "access denied", Solution: "grant the privileges"}}
 	if again := decision.Examine(assess.Of(&b.Pass(time.Minute).Case)).Repairs; step.Kind != model.Clone ||

@@ -17,10 +17,10 @@ import (
 )
 
 // Repairs returns the corrections that the `repair` section of the policy allows. There are none
-// while an intent is open. Repairs set every instance except the routed writer read-only, and let
+// while an intent is open. Repairs set every server except the routed writer read-only, and let
 // it replicate from the writer if its transactions permit that. They never delete transactions that
-// the writer lacks, and never make another instance writable. Repairs that have failed too often
-// are missing. In an observed cluster there are none. In a paused one, Remora only sets an instance
+// the writer lacks, and never make another server writable. Repairs that have failed too often
+// are missing. In an observed cluster there are none. In a paused one, Remora only sets a server
 // read-only that accepts writes next to the primary. [Due] says whether a repair may run now.
 func Repairs(c *assess.Cluster) []model.Step {
 	if c.Observed {
@@ -167,7 +167,7 @@ func Successor(c *assess.Cluster, dead topology.Addr, replicas []topology.Addr) 
 	return source, isComplete
 }
 
-// repairReplica adds the repairs of a read-only instance that is not the primary.
+// repairReplica adds the repairs of a read-only server that is not the primary.
 func repairReplica(c *assess.Cluster, i *assess.Server, add func(step model.Step, wanted bool)) {
 	if step, yes := setSuperReadOnly(c, i); yes {
 		add(step, true)
@@ -194,7 +194,7 @@ func repairReplica(c *assess.Cluster, i *assess.Server, add func(step model.Step
 	add(reconnectStep(c, i))
 }
 
-// fenceRogueWriter sets an instance read-only that is writable and no replica. The policy cannot
+// fenceRogueWriter sets a server read-only that is writable and no replica. The policy cannot
 // prevent this, because there must be one writer.
 func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	why := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, c.PrimaryAddr)
@@ -235,8 +235,8 @@ func repointByGTID(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	return step, why != nil && c.Probes().WouldDisconnect(i, source) == nil
 }
 
-// sourceFor selects the new source of a read-only instance, with the reason; without a reason, the
-// instance is left alone.
+// sourceFor selects the new source of a read-only server, with the reason; without a reason, the
+// server is left alone.
 func sourceFor(c *assess.Cluster, i *assess.Server) (source topology.Addr, why *reason.Reason) {
 	if !c.Primary.Fresh() || c.Downtime(i.Addr) != nil || !canFollowPrimary(c, i) {
 		return "", nil
@@ -275,7 +275,7 @@ func couldReleaseCommits(c *assess.Cluster, i *assess.Server) bool {
 	return areCommitsBlocked && i.Channel().SQL == topology.ThreadYes && i.Below(c.Primary).WouldAcknowledge()
 }
 
-// canFollowPrimary says that an instance can replicate from the primary: it has no errant
+// canFollowPrimary says that a server can replicate from the primary: it has no errant
 // transactions and can apply what the primary writes.
 func canFollowPrimary(c *assess.Cluster, i *assess.Server) bool {
 	return i.Below(c.Primary).CanMove() &&
@@ -325,7 +325,7 @@ func newSourceFor(c *assess.Cluster, orphan *assess.Server) topology.Addr {
 	return c.PrimaryAddr
 }
 
-// fences says that a repair sets an instance read-only that accepts writes next to the primary. A
+// fences says that a repair sets a server read-only that accepts writes next to the primary. A
 // pause does not prevent that, because there must be one writer.
 func fences(c *assess.Cluster, s model.Step) bool {
 	i := c.Server(s.Target)

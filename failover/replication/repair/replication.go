@@ -203,7 +203,7 @@ func openPrimary(c *assess.Cluster) (model.Step, bool) {
 		Kind: model.SetWritable, Target: c.PrimaryAddr,
 		Reason: fmt.Sprintf(
 			"primary %s is read-only, although writes are routed to it. "+
-				"No other instance is writable, and no replica is ahead of the primary",
+				"No other server is writable, and no replica is ahead of the primary",
 			c.PrimaryAddr),
 	}
 	step.SemiSync = semiSyncOfPrimary(c)
@@ -227,7 +227,7 @@ func WhyNotOpen(c *assess.Cluster) *reason.Reason {
 	return reason.New(r.Message)
 }
 
-// WhyLeftReadOnly is WhyNotOpen without a pause. All other instances must be known to be read-only,
+// WhyLeftReadOnly is WhyNotOpen without a pause. All other servers must be known to be read-only,
 // and must have nothing that the writer may have lost.
 func WhyLeftReadOnly(c *assess.Cluster) *reason.Reason {
 	hand := c.Writability().WhyReadOnlyOnPurpose()

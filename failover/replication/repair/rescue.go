@@ -26,7 +26,7 @@ func discardHarmless(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	}, true
 }
 
-// DescribeSavedTransactions says whether the extra transactions of an instance are saved.
+// DescribeSavedTransactions says whether the extra transactions of a server are saved.
 func DescribeSavedTransactions(c *assess.Cluster, i *assess.Server, set gtid.Set) string {
 	s, subject := c.Divergence().SavingsOf(i.Addr, set), "these transactions are "
 	if set.Count() == 1 {
@@ -54,7 +54,7 @@ func whyUnsaved(c *assess.Cluster, i *assess.Server) string {
 	return "not saved yet"
 }
 
-// saveExtra returns the step that saves the extra transactions of an instance. Each is saved only
+// saveExtra returns the step that saves the extra transactions of a server. Each is saved only
 // once.
 func saveExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	set := c.Divergence().SavingsOf(i.Addr, c.Divergence().ExtraOf(i)).Untried

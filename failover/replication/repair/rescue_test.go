@@ -130,7 +130,7 @@ func TestARejoinSavesAllTransactionsAgain(t *testing.T) {
 		case "one file is not whole":
 			b.Rescued("a", "0-1-(101..105)", "TRUNCATED")
 		}
-		steps, refusal := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Instance: scene.At("a"), Discard: true})
+		steps, refusal := repair.PlanRejoin(b.Assessed(), model.RejoinRequest{Server: scene.At("a"), Discard: true})
 		var got string
 		if refusal == nil && steps[0].Kind == model.SaveErrant {
 			got = steps[0].Until.String()

@@ -236,7 +236,7 @@ func TestARepairThatCommitsWaitForEndsLocksAndIsNotGivenUp(t *testing.T) {
 		if first := repair.Repairs(b.Assessed()); len(first) > 0 && first[0].BlocksWrites {
 			t.Errorf("%s: the first attempt may end sessions", name)
 		}
-		b.Case.RepairAttempts = []model.RepairAttempt{{Step: move.String(), Instance: scene.At("c"), Count: 100,
+		b.Case.RepairAttempts = []model.RepairAttempt{{Step: move.String(), Server: scene.At("c"), Count: 100,
 			First: scene.Noon.Add(-time.Minute), Last: scene.Noon.Add(-time.Minute), Error: "timed out"}}
 		steps := repair.Repairs(b.Assessed())
 		if got := len(steps) > 0 && steps[0].BlocksWrites && repair.Due(b.Assessed(), steps[0]); got != tt.want {
@@ -252,7 +252,7 @@ func TestAPrimaryWithoutThePluginIsReportedAndBecomesWritableAgain(t *testing.T)
 		t.Errorf("what cannot be set is tried: %v", steps)
 	}
 	if !slices.ContainsFunc(diagnosis.Analyze(b.Assessed()), func(x model.Finding) bool {
-		return x.Code == "PolicyMismatch" && x.Instance == scene.At("a") &&
+		return x.Code == "PolicyMismatch" && x.Server == scene.At("a") &&
 			strings.Contains(x.Message, "the rpl_semi_sync_source plugin is not installed")
 	}) {
 		t.Error("it is not told")

@@ -20,7 +20,7 @@ func PlanWritable(c *assess.Cluster, allowsLoss bool) (model.Step, *model.Refusa
 		return model.Step{}, no
 	}
 	step := model.Step{Kind: model.SetWritable, Target: c.PrimaryAddr, SemiSync: semiSyncOfPrimary(c),
-		Reason: "no other instance is writable, and none has transactions that the primary may have lost"}
+		Reason: "no other server is writable, and none has transactions that the primary may have lost"}
 	if why := c.Writability().WhyOthersKeepItReadOnly(); why != nil {
 		step.Reason = "an operator accepts that " + why.String()
 		if !allowsLoss {

@@ -83,9 +83,9 @@ func longTestFlags(o *bench.Options) {
 	flag.DurationVar(&o.For, "for", 0, "how long hostile and observe (10m), steady (30m) and watch (30s) last")
 	s := &o.Scale
 	flag.IntVar(&s.Clusters, "clusters", 0, "watch, rack: clusters (3000; 100)")
-	flag.IntVar(&s.Instances, "instances", 0, "watch, rack: instances of all clusters (10000; 3 in each cluster)")
+	flag.IntVar(&s.Servers, "servers", 0, "watch, rack: servers of all clusters (10000; 3 in each cluster)")
 	flag.IntVar(&s.Sidecars, "sidecars", 0, "watch, rack: sidecars (5)")
-	flag.DurationVar(&s.Interval, "interval", 0, "watch, rack: time between two probes of an instance (1s)")
+	flag.DurationVar(&s.Interval, "interval", 0, "watch, rack: time between two probes of a server (1s)")
 	flag.DurationVar(&s.Timeout, "timeout", 0, "watch, rack: time limit of one probe (500ms)")
 	flag.IntVar(&s.Kills, "detections", 0, "watch: kills whose detection is timed (20)")
 	flag.BoolVar(&s.Idle, "idle", false, "watch: no cluster writes")

@@ -9,9 +9,9 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-func viewInstances(p *page, list []api.InstanceStatus, watchers bool) {
-	t := &table{head: []string{"INSTANCE", "ROLE", "STATE", "MODE", "REPLICATION", "LAG", "READS", "VERSION"}}
-	looks := &table{head: []string{"INSTANCE", "READ", "OBSERVED BY"}}
+func viewServers(p *page, list []api.ServerStatus, watchers bool) {
+	t := &table{head: []string{"SERVER", "ROLE", "STATE", "MODE", "REPLICATION", "LAG", "READS", "VERSION"}}
+	looks := &table{head: []string{"SERVER", "READ", "OBSERVED BY"}}
 	for _, i := range list {
 		reads := cell{"no", plain}
 		if i.ServesReads {
@@ -38,8 +38,8 @@ func viewInstances(p *page, list []api.InstanceStatus, watchers bool) {
 	}
 }
 
-// replication shows the source of an instance, or why it does not replicate.
-func replication(i *api.InstanceStatus) cell {
+// replication shows the source of a server, or why it does not replicate.
+func replication(i *api.ServerStatus) cell {
 	switch {
 	case i.Member != "" && i.Reach == topology.Up:
 		return memberState(i)
@@ -62,8 +62,8 @@ func replication(i *api.InstanceStatus) cell {
 	}
 }
 
-// writable shows whether an instance is writable, with a question mark if the last reading is old.
-func writable(i *api.InstanceStatus) cell {
+// writable shows whether a server is writable, with a question mark if the last reading is old.
+func writable(i *api.ServerStatus) cell {
 	c := cell{"rw", plain}
 	if i.ReadOnly {
 		c.text = "ro"
@@ -80,7 +80,7 @@ func writable(i *api.InstanceStatus) cell {
 	}
 }
 
-// watchedBy lists the sidecars that probed an instance, when, and the error if that failed.
+// watchedBy lists the sidecars that probed a server, when, and the error if that failed.
 func watchedBy(list []api.Observer) cell {
 	c := cell{"nobody", warn}
 	var parts []string
