@@ -24,7 +24,8 @@ automatically.`, Args: takes("[NODE]"),
 			if len(args) > 0 {
 				q.To = args[0]
 			}
-			r, err := f.askOnce("transfer leadership", "the transfer may have succeeded; check with `remora fleet leader`").TransferLeadership(ctx, q)
+			r, err := f.askOnce("transfer leadership",
+				"the transfer may have succeeded; check with `remora fleet leader`").TransferLeadership(ctx, q)
 			switch {
 			case err != nil:
 				return err

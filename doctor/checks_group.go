@@ -122,7 +122,8 @@ func (p *Proxy) reportClientsOf(group int, c *Cluster, add proxyAdder) {
 	}
 }
 
-// Warnings returns the findings of a report that `remora cluster manage` shows before it changes anything.
+// Warnings returns the findings of a report that `remora cluster manage` shows before it changes
+// anything.
 func Warnings(r *diagnostics.Report) (list []string) {
 	for _, f := range r.Findings {
 		concernsGroup := f.Check == checkUnreplicated || f.Check == checkGroupMonitor

@@ -24,8 +24,8 @@ const (
 	pollMost  = 50 * time.Millisecond
 )
 
-// applyRelayLog stops receiving and waits until everything that was received is applied. The IO thread
-// remains stopped, and the server uses GTID positioning as before.
+// applyRelayLog stops receiving and waits until everything that was received is applied. The IO
+// thread remains stopped, and the server uses GTID positioning as before.
 //
 // It starts stopped SQL threads while the IO thread still runs; [dialect.Dialect.KeepRelayLog]
 // describes what happens if both are stopped. If the SQL thread stopped with an error, see

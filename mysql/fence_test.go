@@ -160,8 +160,8 @@ func TestSetReadOnlyThatFailsLeavesNothingBehind(t *testing.T) {
 	}
 }
 
-// The step takes the connection that is reserved for administrators. If the server is slow, the step
-// wants a second one to end sessions. It must not wait for that after the server has answered.
+// The step takes the connection that is reserved for administrators. If the server is slow, the
+// step wants a second one to end sessions. It must not wait for that after the server has answered.
 func TestAServerWithoutAFreeConnectionIsFenced(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 1, Server: lab.ServerOptions{MaxConnections: 10}})
 	leastPrivileges(t, top)

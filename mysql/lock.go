@@ -76,8 +76,8 @@ func (s *Servers) takeTurn(ctx context.Context, addr topology.Addr) (end func(),
 	}
 }
 
-// takeLockFromOldLeader ends the holder of the lock, and then tries to get it. A session that gets it first, or
-// that Remora may not end, is not that of a former leader.
+// takeLockFromOldLeader ends the holder of the lock, and then tries to get it. A session that gets
+// it first, or that Remora may not end, is not that of a former leader.
 func (s *Servers) takeLockFromOldLeader(ctx context.Context, a *actor) error {
 	holder, err := s.tryLock(ctx, a)
 	if holder == 0 || err != nil {

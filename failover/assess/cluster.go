@@ -253,7 +253,8 @@ func (c *Cluster) silenceLimit(src *topology.Source) time.Duration {
 	return limit
 }
 
-// primaryReading returns the last reading of the primary since it got this role; nil if there is none.
+// primaryReading returns the last reading of the primary since it got this role; nil if there is
+// none.
 func (c *Cluster) primaryReading() *topology.State {
 	since := c.Snapshot.Route.Began()
 	if seen := c.FirstSeen.Route; !seen.IsZero() && seen.Before(since) {

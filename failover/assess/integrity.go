@@ -154,8 +154,8 @@ func (c *Cluster) wasPrimary(i *Server) bool {
 	return (h != nil && h.From == i.Addr) || !keepOrigin(c.Primary.state.Executed, i).Empty()
 }
 
-// integrityOf is the only answer to whether a server lacks data that its history claims. The reasons that
-// no operator can override come first.
+// integrityOf is the only answer to whether a server lacks data that its history claims. The
+// reasons that no operator can override come first.
 func (c *Cluster) integrityOf(s *Server, taints []model.Taint) Verdict {
 	a, h, x := s.Addr, c.heartbeatOf(s.Addr), s.Record.Cloning
 	switch taint := c.taintOf(a, taints); {

@@ -35,8 +35,8 @@ func (c Positions) WithoutGTIDPositioning() bool {
 	}
 }
 
-// mayLackGTIDAfterRecovery says that a channel may lack GTID positioning only because a recovery has applied
-// its relay log. On MariaDB, that disables GTID until the next repoint.
+// mayLackGTIDAfterRecovery says that a channel may lack GTID positioning only because a recovery
+// has applied its relay log. On MariaDB, that disables GTID until the next repoint.
 func (c *Cluster) mayLackGTIDAfterRecovery(i *Server, src *topology.Source) bool {
 	h := i.Record.PrimaryChange
 	wasInGTIDRecovery := h != nil && !h.Positions

@@ -103,8 +103,8 @@ func (c *Cluster) mayAcknowledgeUnread(i *Server, isPrimaryLater, isNew bool) bo
 	return ownReadingDecides && i.Acknowledges(c.PrimaryAddr).Answer != No
 }
 
-// acceptBootID records a new run of a server, together with what its restart may have discarded. It is
-// false while nothing limits that: the primary has not been read since the restart.
+// acceptBootID records a new run of a server, together with what its restart may have discarded. It
+// is false while nothing limits that: the primary has not been read since the restart.
 func (c *Cluster) acceptBootID(i *Server, r *model.Record) bool {
 	st, a, ref := i.state, &r.Acks, c.primaryReading()
 	isIndirect := i.IsReplica() && i.ChannelTo(c.PrimaryAddr) == nil && c.Server(i.Channel().Source) != nil
@@ -294,7 +294,8 @@ func (c *Cluster) canBound(i *Server) bool {
 	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && (c.wasTakingChanges() || (!ref.MayLoseCommits && ref.Lost.Empty()))
 }
 
-// ackPositionIsFinal says that a server cannot have acknowledged a client's commit since it was read.
+// ackPositionIsFinal says that a server cannot have acknowledged a client's commit since it was
+// read.
 func (c *Cluster) ackPositionIsFinal(i *Server) bool {
 	return i.Fresh() || c.wasStoppedForGood(i) || c.wasMovedAway(i)
 }

@@ -1,6 +1,6 @@
 // Package model defines the input and the results of the decisions about a cluster. A [Input]
-// contains the snapshot, the policy and the state in the ledger. A [Examination] contains the findings,
-// the decision and the remaining steps.
+// contains the snapshot, the policy and the state in the ledger. A [Examination] contains the
+// findings, the decision and the remaining steps.
 //
 // Each package below answers one question, and imports only those above it in this list:
 //

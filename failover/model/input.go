@@ -13,8 +13,9 @@ import (
 // InputVersion is the version of the JSON format of a [Input].
 const InputVersion = 1
 
-// Input contains all data on which decisions about a cluster depend. `remora cluster snapshot` writes it,
-// and `remora cluster analyze` reads it. It has many fields because it is one flat JSON document.
+// Input contains all data on which decisions about a cluster depend. `remora cluster snapshot`
+// writes it, and `remora cluster analyze` reads it. It has many fields because it is one flat JSON
+// document.
 type Input struct {
 	// Version is the version of this format.
 	Version  int               `json:"version"`

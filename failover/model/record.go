@@ -22,8 +22,8 @@ type Record struct {
 	// Version counts the changes of the record.
 	Version uint64 `json:"version,omitempty"`
 
-	// BootID is the run of the server that Remora knows. Another run means a restart. For the primary it
-	// is the last run in which the server accepted writes.
+	// BootID is the run of the server that Remora knows. Another run means a restart. For the primary
+	// it is the last run in which the server accepted writes.
 	BootID string `json:"boot_id,omitempty"`
 	// RestartedAsPrimary says that the primary has restarted since it got this role.
 	RestartedAsPrimary bool `json:"restarted_as_primary,omitempty"`

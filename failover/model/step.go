@@ -33,8 +33,8 @@ type Step struct {
 	CurrentPosition topology.Coordinates `json:"current_position,omitzero"`
 	// Wait is how long the step may take. With zero, the default of the executor applies.
 	Wait policy.Duration `json:"wait,omitempty"`
-	// GracePeriod is how long open transactions may continue before SetReadOnly ends them. 0: it ends them
-	// at once. It is also how long AwaitTransactions waits.
+	// GracePeriod is how long open transactions may continue before SetReadOnly ends them. 0: it ends
+	// them at once. It is also how long AwaitTransactions waits.
 	GracePeriod policy.Duration `json:"grace_period,omitempty"`
 	// ProxiesAreIdle says that no proxy can send another statement, so SetReadOnly need not wait until
 	// the sessions are idle.
@@ -50,8 +50,9 @@ type Step struct {
 	// SemiSync says how to set semi-sync on Target (Promote, Repoint, SetSemiSync).
 	SemiSync *SemiSyncPlan `json:"semi_sync,omitempty"`
 	// BlocksWrites says that writes wait for Target, which becomes the primary or has to acknowledge
-	// (CatchUp, ApplyRelayLog, Locate, Promote, Repoint, StartReplica). Then sessions are ended that block its
-	// applier or the stop of replication. ApplyRelayLog and Repoint also remove its replication delay.
+	// (CatchUp, ApplyRelayLog, Locate, Promote, Repoint, StartReplica). Then sessions are ended that
+	// block its applier or the stop of replication. ApplyRelayLog and Repoint also remove its
+	// replication delay.
 	BlocksWrites bool `json:"blocks_writes,omitempty"`
 	// Events are those of the old primary (Promote), of which the disabled ones stay disabled; nil:
 	// unknown. With SetWritable, the events are enabled again that were enabled before. The history

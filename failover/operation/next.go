@@ -104,8 +104,8 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	return phases[t.task.Phase](t)
 }
 
-// mustFinishCurrentServer says that a rolling restart has stopped a server, or may have. It returns that server
-// to service even if it is paused.
+// mustFinishCurrentServer says that a rolling restart has stopped a server, or may have. It returns
+// that server to service even if it is paused.
 func (t *decider) mustFinishCurrentServer() bool {
 	return t.op.Kind == model.RollingRestart && t.task != nil && t.task.Phase != model.PhaseSwitching &&
 		t.task.Phase != model.PhaseDraining

@@ -123,8 +123,8 @@ func SidecarProcesses(c *assess.Cluster) (list []string) {
 	return list
 }
 
-// MayHaveMissedTakeover says that all sidecars of an active site have restarted, so that it may have missed
-// a takeover. The leader must change nothing until [Next] has decided about that.
+// MayHaveMissedTakeover says that all sidecars of an active site have restarted, so that it may
+// have missed a takeover. The leader must change nothing until [Next] has decided about that.
 func MayHaveMissedTakeover(c *assess.Cluster) bool {
 	isActiveSite := c.Upstream.Site != "" && !c.Observed && c.Site.State.MayWrite()
 	if !isActiveSite || len(c.Site.SidecarProcesses) == 0 {
@@ -465,7 +465,8 @@ func Report(c *assess.Cluster) model.SiteReport {
 // IsChanging says that clients may be waiting for the next transition of either site.
 func IsChanging(c *assess.Cluster) bool {
 	other := c.Sites().OtherSite()
-	return c.Sites().IsChangingRole() || (other != nil && other.State == model.SiteSealed) || (&decider{Cluster: c}).operation() != nil
+	return c.Sites().IsChangingRole() || (other != nil && other.State == model.SiteSealed) ||
+		(&decider{Cluster: c}).operation() != nil
 }
 
 // IsEndingForwarding says that the site has opened, and that some sessions may still use the other

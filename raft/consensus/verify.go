@@ -40,10 +40,10 @@ func (n *Node) Verify(ctx context.Context) error {
 }
 
 // Confirm is [Node.Verify] with a shared quorum round. It returns at once if a majority has
-// answered messages that were sent within two thirds of Config.HeartbeatPeriod, which Raft's heartbeats
-// usually ensure. These followers vote for no other node during Config.HeartbeatPeriod, unless they
-// restart or the leadership is transferred. So Confirm limits what a former leader does, but proves
-// nothing.
+// answered messages that were sent within two thirds of Config.HeartbeatPeriod, which Raft's
+// heartbeats usually ensure. These followers vote for no other node during Config.HeartbeatPeriod,
+// unless they restart or the leadership is transferred. So Confirm limits what a former leader
+// does, but proves nothing.
 func (n *Node) Confirm(ctx context.Context) error {
 	answers, _ := n.trans.rounds.answers()
 	recent := answer{term: n.raft.CurrentTerm(), sent: n.cfg.Clock() - n.cfg.Heartbeat*2/3}

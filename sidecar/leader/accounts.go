@@ -123,7 +123,8 @@ func (t *Accounts) of(s *topology.Snapshot) []model.ServerTest {
 	return list
 }
 
-// accountDue says whether it is time to run the preflight on a server, which tests the replication account.
+// accountDue says whether it is time to run the preflight on a server, which tests the replication
+// account.
 func (t *Accounts) accountDue(a topology.Addr, now time.Time, interval time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -287,7 +287,8 @@ func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model
 	return ctl.route(ctx, c, repairs) || ctl.settle(ctx, c) || ctl.endManualStates(ctx, c)
 }
 
-// lockServers returns false if the readings of servers that will change are older than their takeover.
+// lockServers returns false if the readings of servers that will change are older than their
+// takeover.
 func (ctl *Controller) lockServers(ctx context.Context, c *model.Input, v *model.Examination) bool {
 	if c.Intent != nil || v.Decision.Intent != nil {
 		return ctl.sessions.lockServers(ctx, c)

@@ -96,8 +96,8 @@ func (ctl *Controller) LastExamination() model.Examination {
 	return ctl.examination
 }
 
-// ExaminationFor returns the verdict to show beside the readings of an input. A step of a recovery can
-// delay the next cycle by seconds, so the input is then examined again.
+// ExaminationFor returns the verdict to show beside the readings of an input. A step of a recovery
+// can delay the next cycle by seconds, so the input is then examined again.
 func (ctl *Controller) ExaminationFor(c model.Input) model.Examination {
 	ctl.mu.Lock()
 	v, age := ctl.examination, time.Since(ctl.examinationAt)

@@ -97,8 +97,8 @@ func (m *memory) noteSeen(c *model.Input, now time.Time) {
 	}
 }
 
-// noteSources adds to an input since when each server has had its source during the open intent. The
-// caller holds m.mu.
+// noteSources adds to an input since when each server has had its source during the open intent.
+// The caller holds m.mu.
 func (m *memory) noteSources(c *model.Input, now time.Time) {
 	in := c.Intent
 	if in == nil || in.Epoch != m.intent {

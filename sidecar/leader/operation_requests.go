@@ -35,7 +35,8 @@ func (ctl *Controller) Operations() model.Operations {
 }
 
 // BeginOperation checks an order, and stores it unless the request is a dry run. A repeated request
-// returns the operation of the first one. The operation continues if ctx ends or the leader changes.
+// returns the operation of the first one. The operation continues if ctx ends or the leader
+// changes.
 func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationRequest) (op model.Operation, err error) {
 	switch known := ctl.Operations().Find(r.ID); {
 	case known != nil && !r.DryRun:

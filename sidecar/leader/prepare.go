@@ -165,8 +165,8 @@ func mayCatchUp(c *model.Input, a topology.Addr) bool {
 
 // awaitShortTransactions waits for the end of long transactions on the primary before writes are
 // paused. Otherwise all other sessions would have to wait for them too. It waits at most for the
-// policy's switchover.grace_period. After the pause, the remaining transactions get the same time before
-// Remora ends their sessions.
+// policy's switchover.grace_period. After the pause, the remaining transactions get the same time
+// before Remora ends their sessions.
 func (p *preparer) awaitShortTransactions(ctx context.Context, in *model.Intent) {
 	if in.Kind != model.KindSwitchover || p.tester == nil {
 		return

@@ -328,8 +328,8 @@ func seenByAll(i *topology.Server, sidecars []string) bool {
 	})
 }
 
-// isPrimarySuspect says whether somebody has a problem with the primary. Then all sidecars must read the
-// cluster now and not at their next probe interval.
+// isPrimarySuspect says whether somebody has a problem with the primary. Then all sidecars must
+// read the cluster now and not at their next probe interval.
 func (f *refresher) isPrimarySuspect(c *model.Input) bool {
 	primary := c.Snapshot.Server(c.Snapshot.Route.Writer)
 	if primary == nil {

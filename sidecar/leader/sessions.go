@@ -65,9 +65,9 @@ func (s *sessions) readable(c *model.Input) []topology.Server {
 	return xslices.Filter(c.Snapshot.Servers, func(i topology.Server) bool { return i.Fresh() })
 }
 
-// lockServers waits for the first attempt on each readable server, or only on some. It returns false
-// if the input is older than that: a batch of a former leader may have changed a server after its
-// reading.
+// lockServers waits for the first attempt on each readable server, or only on some. It returns
+// false if the input is older than that: a batch of a former leader may have changed a server after
+// its reading.
 func (s *sessions) lockServers(ctx context.Context, c *model.Input, only ...topology.Addr) (isCurrent bool) {
 	var running sync.WaitGroup
 	defer running.Wait()

@@ -32,8 +32,8 @@ func (d *Dependencies) IsObserved(state *ledger.State, cluster string) bool {
 // ledger contains them, because a failover must wait for such a proxy. So a sidecar that does not
 // know of `remora cluster manage` can leave its proxy alone.
 //
-// After `remora cluster manage`, a cluster stays in the list until its route is on disk. Before that, the
-// sidecar could restart with an older ledger and observe again.
+// After `remora cluster manage`, a cluster stays in the list until its route is on disk. Before
+// that, the sidecar could restart with an older ledger and observe again.
 func (p *Local) ObservedClusters() (names []string) {
 	if p.Admin == nil {
 		return nil
@@ -77,8 +77,8 @@ func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Dura
 	return k.untilLook()
 }
 
-// releaseProxy removes Remora's changes from ProxySQL after `remora cluster release`. Then it stores the
-// route, so that the sidecar and the watchdog leave the cluster alone.
+// releaseProxy removes Remora's changes from ProxySQL after `remora cluster release`. Then it
+// stores the route, so that the sidecar and the watchdog leave the cluster alone.
 func (k *reconciler) releaseProxy(ctx context.Context, want topology.Route) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, 2*k.Config.ProxySQL.Timeout.D())
 	defer cancel()

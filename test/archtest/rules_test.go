@@ -43,16 +43,18 @@ var rules = []rule{
 	{pkg: "failover/replication/plan", pure: true, imports: model + "failover/assess failover/guard failover/replication/promotion",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/repair test/scene"},
 	{
-		pkg:     "failover/explain/diagnosis",
-		pure:    true,
-		imports: model + "failover/assess failover/guard failover/replication/plan failover/replication/promotion failover/replication/repair failover/routing",
-		tests:   "failover/replication/decision test/scene",
+		pkg:  "failover/explain/diagnosis",
+		pure: true,
+		imports: model + "failover/assess failover/guard failover/replication/plan failover/replication/promotion " +
+			"failover/replication/repair failover/routing",
+		tests: "failover/replication/decision test/scene",
 	},
 	{
-		pkg:     "failover/replication/decision",
-		pure:    true,
-		imports: model + "failover/explain/diagnosis failover/assess failover/replication/plan failover/replication/promotion failover/replication/repair failover/replication/moves",
-		tests:   "failover/routing test/scene",
+		pkg:  "failover/replication/decision",
+		pure: true,
+		imports: model + "failover/explain/diagnosis failover/assess failover/replication/plan " +
+			"failover/replication/promotion failover/replication/repair failover/replication/moves",
+		tests: "failover/routing test/scene",
 	},
 	{pkg: "failover/group", pure: true, imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis " +
 		"failover/guard failover/replication/plan failover/replication/promotion failover/replication/repair failover/routing", tests: "raft/ledger"},
@@ -61,8 +63,8 @@ var rules = []rule{
 			"failover/standby",
 		tests: "test/scene"},
 	{pkg: "failover/operation", pure: true,
-		imports: model + "failover/assess failover/replication/decision failover/kind failover/replication/moves failover/replication/repair failover/routing " +
-			"failover/guard failover/standby",
+		imports: model + "failover/assess failover/replication/decision failover/kind failover/replication/moves " +
+			"failover/replication/repair failover/routing failover/guard failover/standby",
 		tests: "test/scene"},
 
 	// Other pure packages.
@@ -309,8 +311,8 @@ var rules = []rule{
 }
 
 // model is the packages that define the data of a cluster.
-const model = "failover/model/advice failover/explain/catalogue failover/model/gtid failover/model/phrase failover/model/reason " +
-	"failover/model/topology failover/model/policy failover/model "
+const model = "failover/model/advice failover/explain/catalogue failover/model/gtid failover/model/phrase " +
+	"failover/model/reason failover/model/topology failover/model/policy failover/model "
 
 // everywhere is what all packages may import besides.
 const everywhere = "internal/xslices"

@@ -278,7 +278,8 @@ func (r *run) reversible(ctx context.Context, line, opposite string) undo {
 
 // release stays in force if Remora refuses to manage the cluster again.
 func release(ctx context.Context, r *run, _ call) (undo, error) {
-	if out := r.remora(ctx, "cluster", "release", "main", "--yes"); out.code != 0 && !strings.Contains(out.stderr, "now in observe") {
+	if out := r.remora(ctx, "cluster", "release", "main", "--yes"); out.code != 0 &&
+		!strings.Contains(out.stderr, "now in observe") {
 		return nil, fmt.Errorf("exit code %d", out.code)
 	}
 	return func(ctx context.Context) error {

@@ -398,8 +398,8 @@ func isRejoin(a advice.Action) bool {
 	return a.Kind == advice.Discard || a.Kind == advice.Clone || a.Kind == advice.ForceClone
 }
 
-// followFindings runs `remora server rejoin` for each reachable replica for which a finding advises it. It
-// reports whether it ran a command.
+// followFindings runs `remora server rejoin` for each reachable replica for which a finding advises
+// it. It reports whether it ran a command.
 func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 	done := map[*component]bool{r.primary(): true, nil: true}
 	for _, f := range s.Findings {
@@ -412,8 +412,8 @@ func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 	return didRun
 }
 
-// advisesRejoin reports whether a finding of a server advises `remora server rejoin`, or says why it
-// cannot.
+// advisesRejoin reports whether a finding of a server advises `remora server rejoin`, or says why
+// it cannot.
 func (r *run) advisesRejoin(s status, c *component) bool {
 	return slices.ContainsFunc(s.Findings, func(f finding) bool {
 		return r.serverAt(f.Server) == c && (slices.ContainsFunc(f.Actions, isRejoin) ||

@@ -124,7 +124,8 @@ func (f *Fleet) rejoin(ctx context.Context, r model.RejoinRequest) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.clients[slices.Index(f.Sidecars, leader)].BeginOperation(ctx, Cluster, api.OperationRequest{ID: rand.Text(), Order: r.Order(), Wait: true})
+	_, err = f.clients[slices.Index(f.Sidecars, leader)].BeginOperation(ctx, Cluster,
+		api.OperationRequest{ID: rand.Text(), Order: r.Order(), Wait: true})
 	if err != nil {
 		return fmt.Errorf("bring %s back: %w", r.Server, refusals(err))
 	}

@@ -241,7 +241,8 @@ func sentences(t *testing.T) (list []string) {
 			add(m[1])
 		}
 	}
-	for _, dir := range []string{"failover/assess", "failover/routing", "failover/model", "failover/*/[acdpr]*", "cli", "httpapi/server", "api", "sidecar"} {
+	for _, dir := range []string{"failover/assess", "failover/routing", "failover/model", "failover/*/[acdpr]*", "cli",
+		"httpapi/server", "api", "sidecar"} {
 		files, err := filepath.Glob(filepath.Join("..", "..", dir, "*.go"))
 		must(t, err)
 		for _, file := range files {

@@ -61,7 +61,8 @@ const (
 	Detach   FaultKind = "detach"
 	TakeLock FaultKind = "take a backup's lock on"
 	KeepLock FaultKind = "take a lock that nobody may end on"
-	// Cancel is `remora recovery cancel`. At its end, the operator runs the advised failover, and resumes.
+	// Cancel is `remora recovery cancel`. At its end, the operator runs the advised failover, and
+	// resumes.
 	Cancel FaultKind = "cancel the recovery"
 	// TakeConnections leaves no connection for a client that writes.
 	TakeConnections FaultKind = "take all connections of"

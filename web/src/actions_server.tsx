@@ -25,7 +25,17 @@ export function DowntimeDialog({ cluster, server, close }: ServerProps): JSX.Ele
   const ends = length === 'end';
   const words = ends
     ? ['remora', 'server', 'undrain', '--downtime-only', cluster.name, server]
-    : ['remora', 'server', 'drain', '--downtime-only', cluster.name, server, '--for', length, ...(reason ? ['--reason', reason] : [])];
+    : [
+        'remora',
+        'server',
+        'drain',
+        '--downtime-only',
+        cluster.name,
+        server,
+        '--for',
+        length,
+        ...(reason ? ['--reason', reason] : []),
+      ];
   const run = (): Promise<void> =>
     post(
       clusterPath(cluster.name, 'downtime'),
@@ -148,8 +158,7 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
   // If the server has transactions of its own, the user has to decide what happens to them.
   const [diverged] = useState(() =>
     cluster.findings?.find(
-      ({ code, server }) =>
-        ['OldPrimaryDiverged', 'ErrantGTIDStructureWarning'].includes(code) && server === server,
+      ({ code, server }) => ['OldPrimaryDiverged', 'ErrantGTIDStructureWarning'].includes(code) && server === server,
     ),
   );
   const [way, setWay] = useState<Way>(diverged ? '' : 'plain');
@@ -188,7 +197,14 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
           Make <Name>{server}</Name> a replica of <Name>{cluster.primary}</Name>
         </>
       }
-      command={command('remora', 'server', 'rejoin', cluster.name, server, ...(!way || way === 'plain' ? [] : [`--${way}`]))}>
+      command={command(
+        'remora',
+        'server',
+        'rejoin',
+        cluster.name,
+        server,
+        ...(!way || way === 'plain' ? [] : [`--${way}`]),
+      )}>
       <div>
         {diverged && <p class="st warn">{prose(diverged.message)}</p>}
         <Choice

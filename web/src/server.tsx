@@ -49,11 +49,7 @@ export function serverState(server: Server, cluster: Cluster): { tone: Tone; wor
   }
   const text =
     server.member ??
-    (role === 'replica'
-      ? `${lagOf(server)} · ${threads(server)}`
-      : server.read_only
-        ? 'read-only'
-        : 'accepts writes');
+    (role === 'replica' ? `${lagOf(server)} · ${threads(server)}` : server.read_only ? 'read-only' : 'accepts writes');
   if (downtime && !downtime.until) return { tone: 'paused', word: 'Drained', text };
   if (downtime?.until)
     return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
@@ -83,15 +79,7 @@ function placeCard(card: HTMLElement, server: Element): void {
 }
 
 /** The name of a server. It opens the details. */
-export function ServerCard({
-  server,
-  cluster,
-  act,
-}: {
-  server: Server;
-  cluster: Cluster;
-  act: Act;
-}): JSX.Element {
+export function ServerCard({ server, cluster, act }: { server: Server; cluster: Cluster; act: Act }): JSX.Element {
   const id = useId();
   const button = useRef<HTMLButtonElement>(null);
   const card = useRef<HTMLDivElement>(null);

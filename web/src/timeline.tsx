@@ -42,7 +42,7 @@ const routine = ['fence_proxies', 'hold_writes', 'commit_route', 'repoint', 'con
 
 /** What a step does: "Promote db2:3306". */
 export const stepName = (step: Step): string =>
-  (acts[step.act] ?? capital(step.act.replaceAll('_', ' ')) + (step.target ? ' TARGET' : ''))
+  (acts[step.kind] ?? capital(step.kind.replaceAll('_', ' ')) + (step.target ? ' TARGET' : ''))
     .replace('TARGET', step.target || 'the server')
     .replace('SOURCE', step.source || 'the primary');
 
@@ -72,7 +72,7 @@ function entriesOf(recovery: Recovery): { entries: Entry[]; scale: Scale } {
     at: Date.parse(started) - begin,
     took: (seconds(took) ?? 0) * 1000,
     name: stepName(step),
-    why: routine.includes(step.act) && (seconds(took) ?? 0) < 1 ? '' : step.reason,
+    why: routine.includes(step.kind) && (seconds(took) ?? 0) < 1 ? '' : step.reason,
     ...(error && { error }),
   });
   // A step that was repeated at once appears once, from its first start to its last end.

@@ -302,52 +302,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/clusters/{cluster}/servers/{server}": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        post?: never;
-        /** Forget a server */
-        delete: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    cluster: string;
-                    server: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Success */
-                204: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                /** @description An error or a refusal */
-                default: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["ErrorReply"];
-                    };
-                };
-            };
-        };
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/clusters/{cluster}/kv": {
         parameters: {
             query?: never;
@@ -477,57 +431,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/clusters/{cluster}/moves": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Move, stop or start replicas */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    cluster: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: {
-                content: {
-                    "application/json": components["schemas"]["MoveRequest"];
-                };
-            };
-            responses: {
-                /** @description Success */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["MoveReply"];
-                    };
-                };
-                /** @description An error or a refusal */
-                default: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["ErrorReply"];
-                    };
-                };
-            };
-        };
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/clusters/{cluster}/operations": {
         parameters: {
             query?: never;
@@ -636,6 +539,108 @@ export interface paths {
         get?: never;
         put?: never;
         /** Take a server out of service */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["OperationRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/operations/move": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Move, stop or start replicas */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["OperationRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/operations/rejoin": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Make a server a replica */
         post: {
             parameters: {
                 query?: never;
@@ -1186,57 +1191,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/clusters/{cluster}/rejoin": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /** Make a server a replica */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    cluster: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: {
-                content: {
-                    "application/json": components["schemas"]["RejoinRequest"];
-                };
-            };
-            responses: {
-                /** @description Success */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["RejoinReply"];
-                    };
-                };
-                /** @description An error or a refusal */
-                default: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["ErrorReply"];
-                    };
-                };
-            };
-        };
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/clusters/{cluster}/release": {
         parameters: {
             query?: never;
@@ -1332,6 +1286,52 @@ export interface paths {
             };
         };
         delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/servers/{server}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /** Forget a server */
+        delete: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                    server: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Success */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
         options?: never;
         head?: never;
         patch?: never;
@@ -1464,7 +1464,7 @@ export interface paths {
                         [name: string]: unknown;
                     };
                     content: {
-                        "application/json": components["schemas"]["Case"];
+                        "application/json": components["schemas"]["Input"];
                     };
                 };
                 /** @description An error or a refusal */
@@ -3056,8 +3056,8 @@ export interface components {
             until?: components["schemas"]["Bound"];
             /** @description Discarded is what a restart may have removed from its relay log. */
             discarded?: components["schemas"]["Bound"];
-            /** @description Run is a later process than that of the record. Discarded already accounts for its start. */
-            run?: string;
+            /** @description BootID is a later process than that of the record. Discarded already accounts for its start. */
+            boot_id?: string;
         };
         /** @description ActiveFinding is since when a finding has existed without interruption, as far as this leader knows. */
         ActiveFinding: {
@@ -3163,7 +3163,7 @@ export interface components {
             activity?: string;
             /** @description Recovery is the ID of the open recovery. */
             recovery?: string;
-            /** @description Warnings are those of [Verdict], also if clients can write. */
+            /** @description Warnings are those of [Examination], also if clients can write. */
             warnings?: string[];
             /** @description Losses are the losses of transactions that nobody has acknowledged. */
             losses?: components["schemas"]["LossNotice"][];
@@ -3243,99 +3243,6 @@ export interface components {
             /** @description Rank lists the reasons for its rank. */
             rank?: string[];
         };
-        /** @description Case contains all data on which decisions about a cluster depend. */
-        Case: {
-            /** @description Version is the version of this format. */
-            version: number;
-            /** @description See the description of TopologySnapshot. */
-            snapshot: components["schemas"]["TopologySnapshot"];
-            /** @description See the description of Policy. */
-            policy: components["schemas"]["Policy"];
-            /** @description Site is the record of a cluster with an upstream. */
-            site?: components["schemas"]["Site"];
-            /** @description Upstream describes the servers outside of the cluster that it follows, or may follow. */
-            upstream?: components["schemas"]["Upstream"];
-            /** @description Intent is the open intent. */
-            intent?: components["schemas"]["Intent"];
-            /** @description Last is the last ended recovery that had started. */
-            last?: components["schemas"]["Recovery"];
-            /** @description Stopped is a failover after Last that a hook stopped before it started. */
-            stopped?: components["schemas"]["Recovery"];
-            /** @description NextID is the ID of the next recovery. */
-            next_id?: string;
-            /** @description Request is the current request of an operator. */
-            request?: components["schemas"]["Request"];
-            /** @description Downtime lists the servers that are in downtime. */
-            downtime?: components["schemas"]["Downtime"][];
-            /** @description Paused is the pause of the cluster or of the fleet; nil: none. It may have ended. */
-            paused?: components["schemas"]["Paused"];
-            /** @description Observed says that another tool controls the cluster, see observed.go. */
-            observed?: boolean;
-            /** @description NeedsProxy says that the cluster has hostgroups, so that clients need a ProxySQL. */
-            needs_proxy?: boolean;
-            /**
-             * @description RepairAttempts, ActiveFindings and ObservedWriter are what this leader has observed of repairs,
-             *     findings and the writer.
-             */
-            repair_attempts?: components["schemas"]["RepairAttempt"][];
-            /** @description ActiveFindings say since when each finding has existed. */
-            active_findings?: components["schemas"]["ActiveFinding"][];
-            /**
-             * @description StepAttempts are the steps of the open intent that have failed, and have not succeeded after
-             *     that.
-             */
-            step_attempts?: components["schemas"]["RepairAttempt"][];
-            /** @description DoneSteps are those that this leader has completed on servers. */
-            done_steps?: string[];
-            /** @description See the description of ObservedWriter. */
-            observed_writer?: components["schemas"]["ObservedWriter"];
-            /** @description Rescued lists the transactions that were saved as SQL, the newest last. */
-            rescued?: components["schemas"]["Rescued"][];
-            /** @description Operations are the long operations that are open, or have failed or expired recently. */
-            operations?: components["schemas"]["Operations"];
-            /** @description Records are the records of the servers in the ledger. */
-            records?: components["schemas"]["Records"];
-            /** @description Claims are the transactions of replicas that the leader has not found on the primary yet. */
-            claims?: components["schemas"]["Claim"][];
-            /** @description See the description of FirstSeen. */
-            first_seen?: components["schemas"]["FirstSeen"];
-            /** @description ServerTests are the results of the leader's last tests on the servers. */
-            server_tests?: components["schemas"]["ServerTest"][];
-            /** @description See the description of Heartbeats. */
-            heartbeats?: components["schemas"]["Heartbeats"];
-            /** @description BlockingHooks are the hooks that can stop a failover. */
-            blocking_hooks?: components["schemas"]["BlockingHook"][];
-            /** @description Consumers have registered as replicas, but never answered as servers. They are not in Snapshot. */
-            consumers?: string[];
-            /** @description HasAllowList says that discovery.allow is not empty, so that Remora may contact no stranger. */
-            has_allow_list?: boolean;
-            /** @description Losses are the recoveries that may have lost transactions and that nobody has acknowledged. */
-            losses?: components["schemas"]["Recovery"][];
-            /**
-             * @description Foreign are the servers of other clusters that replicate from this one, or from which this
-             *     one replicates.
-             */
-            foreign?: string[];
-            /** @description Promotable are the servers that every route lists which a proxy may still hold. */
-            promotable?: string[];
-            /** @description EverListed are the servers that any of these routes lists. */
-            ever_listed?: string[];
-            /** @description Untrusted are the servers that get no password, because the leader's file does not list them. */
-            untrusted?: string[];
-            /** @description Moves is an operator's last request to change replicas. */
-            moves?: components["schemas"]["MoveList"];
-            /** @description Properties are the tags and the other stored properties. Policy.Servers already includes them. */
-            properties?: components["schemas"]["PolicyProperties"][];
-            /** @description FailedQueries are the queries of the policy that have failed. */
-            failed_queries?: components["schemas"]["FailedQuery"][];
-            /** @description LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet. */
-            lease_time?: string;
-            /**
-             * @description PendingStatements are the servers on which a statement that starts replication may still be
-             *     running.
-             */
-            pending_statements?: components["schemas"]["PendingStatement"][];
-        };
         /** @description Cause is the statement "this is the cause", with its evidence. */
         Cause: {
             /** @description Kind is what Remora has observed, such as "timeout" or "lock". */
@@ -3374,8 +3281,8 @@ export interface components {
              * @description Since is the time of the replica's reading.
              */
             since: string;
-            /** @description Run is the run of the primary at that time. */
-            run?: string;
+            /** @description BootID is the run of the primary at that time. */
+            boot_id?: string;
             /** @description Uptime is the uptime of the primary at that time. */
             uptime: string;
         };
@@ -3448,6 +3355,11 @@ export interface components {
             writes: components["schemas"]["Writes"];
             /** @description PrimaryWrites is the answer for the primary alone. Only a sidecar without a leader sets it. */
             primary_writes?: components["schemas"]["Writes"];
+            /**
+             * @description ProxiesChooseWriter says that each proxy replaces a failed writer itself, as it does in a group.
+             *     Only a sidecar without a leader sets it.
+             */
+            proxies_choose_writer?: boolean;
             /** @description Availability is the same answer for people, with what Remora is doing. */
             availability: components["schemas"]["Availability"];
             /** @description Next is the most urgent problem with the next step, also if clients can write. */
@@ -3665,35 +3577,6 @@ export interface components {
             /** @description Value is the new value. */
             value?: string;
         };
-        /** @description Doubt says that a server may lack rows of a primary, which its GTIDs do not show. */
-        Doubt: {
-            /** @description Server is the address of the server, as host:port. */
-            server: string;
-            /**
-             * @description Primary is the server whose rows may be missing. It is empty once that server has been cloned
-             *     or forgotten.
-             */
-            primary?: string;
-            /** @description FoundOn is the server that Reason describes, if Server and Primary no longer name it. */
-            found_on?: string;
-            /**
-             * Format: date-time
-             * @description Since is when Remora recorded this.
-             */
-            since: string;
-            /** @description Reason says how Remora found it. */
-            reason: string;
-            /**
-             * @description Lost makes the doubt a suspicion: the primary has forgotten these GTIDs without a restart, so it
-             *     still has their rows. Heartbeats show whether the server skips transactions because of that.
-             */
-            lost?: string;
-            /**
-             * @description IsEnded says that the data have been replaced, or were found to be complete. The entry stays as
-             *     long as the cause is visible.
-             */
-            is_ended?: boolean;
-        };
         /** @description Downtime is a period in which a server causes no automatic failover. */
         Downtime: {
             /** @description Server is the address of the server, as host:port. */
@@ -3909,43 +3792,6 @@ export interface components {
             agents?: components["schemas"]["AgentSummary"];
             clusters: components["schemas"]["ClusterRow"][] | null;
         };
-        /** @description Handover is what a recovery has left for the servers that took part in it. */
-        Handover: {
-            /** @description Recovery is the ID of the recovery. */
-            recovery: string;
-            /** @description Kind is the kind of recovery, such as "failover" or "switchover". */
-            kind: string;
-            /** @description Code is the finding that caused the recovery. */
-            code?: string;
-            /** @description Epoch is the epoch from which proxies send no writes to From. */
-            epoch: number;
-            /** @description From is the old primary. */
-            from: string;
-            /** @description To is the server that was to be promoted. */
-            to: string;
-            /**
-             * Format: date-time
-             * @description EndedAt is when the recovery ended.
-             */
-            ended_at?: string;
-            /** @description Forced says that an operator overrode refusals. */
-            forced?: boolean;
-            /** @description TargetDied says that To died before the replicas had been moved to it. */
-            target_died?: boolean;
-            /** @description Positions says that the replicas used file and offset instead of GTID. */
-            positions?: boolean;
-            /** @description Anchor is the position at which replicas without GTID can change between From and To. */
-            anchor?: components["schemas"]["Anchor"];
-            /** @description FromRun is the last known run of From. */
-            from_boot_id?: string;
-            /** @description HasHostSurvived says that only the process of From had ended. */
-            has_host_survived?: boolean;
-            /**
-             * @description AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
-             *     primary to correct the recorded loss.
-             */
-            awaits_comparison?: boolean;
-        };
         /** @description Heartbeats is what the leader has measured with the heartbeat table. */
         Heartbeats: {
             /** @description Primary is the server on which the heartbeats are written. */
@@ -4014,60 +3860,96 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
-        /** @description ServerStatus is a summary of one server. */
-        ServerStatus: {
-            /** @description Addr is the address of the server, as host:port. */
-            addr: string;
-            /** @description DataCenter is the data center of the server. */
-            data_center?: string;
-            /** @description Role is "primary", "replica", "member", "detached" or "unknown". */
-            role: string;
-            /** @description Member is the state of a member of Galera or Group Replication. */
-            member?: string;
-            /** @description Reach says whether the sidecars can reach the server. */
-            reach: string;
-            /** @description ReadOnly says that the server is read-only. */
-            read_only: boolean;
-            /** @description Source is the address from which the server replicates. */
-            source?: string;
-            /** @description IO is the state of the IO thread. */
-            io?: string;
-            /** @description SQL is the state of the SQL thread. */
-            sql?: string;
-            /** @description Lag is the replication lag. */
-            lag?: string;
-            /** @description ServesReads says that ProxySQL sends reads to it. */
-            serves_reads: boolean;
-            /** @description Acknowledges says that the replica acknowledges the commits of the primary. */
-            acknowledges?: boolean;
-            /** @description Silence is how long a connected replica has received nothing, if it has missed heartbeats. */
-            silence?: string;
-            /** @description Unapplied is the number of transactions that it has received and not applied. */
-            unapplied?: number;
-            /** @description Version is the version of the server. */
-            version?: string;
-            /** @description Executed is the executed GTID set. */
-            executed?: string;
-            /** @description ReadingAge is the time since the last complete reading. It is omitted if there was none. */
-            reading_age?: string;
-            observers: components["schemas"]["Observer"][] | null;
-            /** @description Region is the region of the server. */
-            region?: string;
-            /** @description Alias is another name for people and hooks. */
-            alias?: string;
-            /** @description Tags are the tags that operators have set. */
-            tags?: {
-                [key: string]: string;
-            };
-            /** @description Promotion is its promotion rule; empty: neutral. PromotionUntil is the end of a registered rule. */
-            promotion?: string;
+        /** @description Input contains all data on which decisions about a cluster depend. */
+        Input: {
+            /** @description Version is the version of this format. */
+            version: number;
+            /** @description See the description of TopologySnapshot. */
+            snapshot: components["schemas"]["TopologySnapshot"];
+            /** @description See the description of Policy. */
+            policy: components["schemas"]["Policy"];
+            /** @description Site is the record of a cluster with an upstream. */
+            site?: components["schemas"]["Site"];
+            /** @description Upstream describes the servers outside of the cluster that it follows, or may follow. */
+            upstream?: components["schemas"]["Upstream"];
+            /** @description Intent is the open intent. */
+            intent?: components["schemas"]["Intent"];
+            /** @description Last is the last ended recovery that had started. */
+            last?: components["schemas"]["Recovery"];
+            /** @description Stopped is a failover after Last that a hook stopped before it started. */
+            stopped?: components["schemas"]["Recovery"];
+            /** @description NextID is the ID of the next recovery. */
+            next_id?: string;
+            /** @description Request is the current request of an operator. */
+            request?: components["schemas"]["Request"];
+            /** @description Downtime lists the servers that are in downtime. */
+            downtime?: components["schemas"]["Downtime"][];
+            /** @description Paused is the pause of the cluster or of the fleet; nil: none. It may have ended. */
+            paused?: components["schemas"]["Paused"];
+            /** @description Observed says that another tool controls the cluster, see observed.go. */
+            observed?: boolean;
+            /** @description NeedsProxy says that the cluster has hostgroups, so that clients need a ProxySQL. */
+            needs_proxy?: boolean;
             /**
-             * Format: date-time
-             * @description PromotionUntil is when the temporary promotion rule expires.
+             * @description RepairAttempts, ActiveFindings and ObservedWriter are what this leader has observed of repairs,
+             *     findings and the writer.
              */
-            promotion_until?: string;
-            /** @description Hold is "stop" or "detach" if an operator has done that with Remora. */
-            hold?: string;
+            repair_attempts?: components["schemas"]["RepairAttempt"][];
+            /** @description ActiveFindings say since when each finding has existed. */
+            active_findings?: components["schemas"]["ActiveFinding"][];
+            /**
+             * @description StepAttempts are the steps of the open intent that have failed, and have not succeeded after
+             *     that.
+             */
+            step_attempts?: components["schemas"]["RepairAttempt"][];
+            /** @description DoneSteps are those that this leader has completed on servers. */
+            done_steps?: string[];
+            /** @description See the description of ObservedWriter. */
+            observed_writer?: components["schemas"]["ObservedWriter"];
+            /** @description Rescued lists the transactions that were saved as SQL, the newest last. */
+            rescued?: components["schemas"]["Rescued"][];
+            /** @description Operations are the long operations that are open, or have failed or expired recently. */
+            operations?: components["schemas"]["Operations"];
+            /** @description Records are the records of the servers in the ledger. */
+            records?: components["schemas"]["Records"];
+            /** @description Claims are the transactions of replicas that the leader has not found on the primary yet. */
+            claims?: components["schemas"]["Claim"][];
+            /** @description See the description of FirstSeen. */
+            first_seen?: components["schemas"]["FirstSeen"];
+            /** @description ServerTests are the results of the leader's last tests on the servers. */
+            server_tests?: components["schemas"]["ServerTest"][];
+            /** @description See the description of Heartbeats. */
+            heartbeats?: components["schemas"]["Heartbeats"];
+            /** @description BlockingHooks are the hooks that can stop a failover. */
+            blocking_hooks?: components["schemas"]["BlockingHook"][];
+            /** @description Consumers have registered as replicas, but never answered as servers. They are not in Snapshot. */
+            consumers?: string[];
+            /** @description HasAllowList says that discovery.allow is not empty, so that Remora may contact no stranger. */
+            has_allow_list?: boolean;
+            /** @description Losses are the recoveries that may have lost transactions and that nobody has acknowledged. */
+            losses?: components["schemas"]["Recovery"][];
+            /**
+             * @description Foreign are the servers of other clusters that replicate from this one, or from which this
+             *     one replicates.
+             */
+            foreign?: string[];
+            /** @description Promotable are the servers that every route lists which a proxy may still hold. */
+            promotable?: string[];
+            /** @description EverListed are the servers that any of these routes lists. */
+            ever_listed?: string[];
+            /** @description Untrusted are the servers that get no password, because the leader's file does not list them. */
+            untrusted?: string[];
+            /** @description Properties are the tags and the other stored properties. Policy.Servers already includes them. */
+            properties?: components["schemas"]["PolicyProperties"][];
+            /** @description FailedQueries are the queries of the policy that have failed. */
+            failed_queries?: components["schemas"]["FailedQuery"][];
+            /** @description LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet. */
+            lease_time?: string;
+            /**
+             * @description PendingStatements are the servers on which a statement that starts replication may still be
+             *     running.
+             */
+            pending_statements?: components["schemas"]["PendingStatement"][];
         };
         /** @description Intent is the committed decision to change the primary of a cluster. */
         Intent: {
@@ -4166,7 +4048,7 @@ export interface components {
             durability?: string;
             /** @description WasUnsynced says that From did not sync its commits to disk before a failover. */
             was_unsynced?: boolean;
-            /** @description FromRun is the last known run of From. */
+            /** @description FromBootID is the last known run of From. */
             from_boot_id?: string;
             /** @description HasHostSurvived says that only the process of From has ended, so its binary log is whole. */
             has_host_survived?: boolean;
@@ -4345,47 +4227,6 @@ export interface components {
             /** @description Source is the new source, for the action relocate. For attach it is optional. */
             source?: string;
         };
-        /** @description MoveList is a request for moves with its progress. */
-        MoveList: {
-            /** @description ID stays the same if the request is repeated. */
-            id: string;
-            /** @description By names the person or program that made the request. */
-            by?: string;
-            /**
-             * Format: date-time
-             * @description At is the time of the request.
-             */
-            at: string;
-            moves: components["schemas"]["Move"][] | null;
-            /** @description Done is the number of moves that have succeeded. */
-            done: number;
-            /** @description Error says why the next move has failed. */
-            error?: string;
-            /**
-             * @description Replicating are the servers whose replication ran before. If their move fails, a repair starts
-             *     it again.
-             */
-            replicating?: string[];
-        };
-        /** @description MoveReply says that all moves have succeeded, or that a dry run has found no obstacle. */
-        MoveReply: {
-            moves: components["schemas"]["Move"][] | null;
-            /** @description Plan lists the steps as they were at the start. It is empty if there was nothing to do. */
-            plan?: components["schemas"]["Step"][];
-        };
-        /** @description MoveRequest asks to move, stop, start, detach or attach replicas, one after the other. */
-        MoveRequest: {
-            /**
-             * @description ID is required, except for a dry run. A request with the ID of the last one only waits for its
-             *     result.
-             */
-            id?: string;
-            moves: components["schemas"]["Move"][] | null;
-            /** @description DryRun checks the request and changes nothing. */
-            dry_run?: boolean;
-            /** @description By names the person or program that made the request. */
-            by?: string;
-        };
         /** @description NextStep is the most urgent problem of a cluster, and what to do about it. */
         NextStep: {
             /** @description Code is the finding that describes the problem. It is omitted if the problem is no finding. */
@@ -4426,7 +4267,7 @@ export interface components {
             /** @description Format is the newest format version that it supports. */
             format?: number;
             /**
-             * @description HeartbeatAge is the time since its last heartbeat. It is omitted if there was none in this
+             * @description ReportAge is the time since its last report. It is omitted if there was none in this
              *     term.
              */
             report_age?: string;
@@ -4512,6 +4353,8 @@ export interface components {
             allow_data_loss?: boolean;
             /** @description Restored confirms that the data are complete (rejoin). */
             restored?: boolean;
+            /** @description Moves run in this order, with one task each. The first failure, or a recovery, ends them (move). */
+            moves?: components["schemas"]["Move"][];
             /** @description Command names the entry of `commands` that restarts one server (rolling restart). */
             command?: string;
             /** @description Series is the release series to which the command upgrades, such as "8.4". */
@@ -4559,6 +4402,10 @@ export interface components {
             tasks: components["schemas"]["Task"][] | null;
             /** @description Switchover is the request ID of its last switchover. */
             switchover?: string;
+            /** @description Plan lists the expected steps of a rejoin or of moves. Only a dry run has it. */
+            plan?: components["schemas"]["Step"][];
+            /** @description RowsToRevert counts the row changes that a rejoin would revert. Only a dry run has it. */
+            rows_to_revert?: number;
             /** @description Steps are the last steps that it has executed on servers. */
             steps?: components["schemas"]["StepResult"][];
             /**
@@ -4594,6 +4441,8 @@ export interface components {
             allow_data_loss?: boolean;
             /** @description Restored confirms that the data are complete (rejoin). */
             restored?: boolean;
+            /** @description Moves run in this order, with one task each. The first failure, or a recovery, ends them (move). */
+            moves?: components["schemas"]["Move"][];
             /** @description Command names the entry of `commands` that restarts one server (rolling restart). */
             command?: string;
             /** @description Series is the release series to which the command upgrades, such as "8.4". */
@@ -4631,6 +4480,11 @@ export interface components {
             force?: boolean;
             /** @description DryRun checks the request and changes nothing. */
             dry_run?: boolean;
+            /**
+             * @description Wait delays the answer until the operation has ended or stopped. Any result except a success is
+             *     then an error.
+             */
+            wait?: boolean;
         };
         /** @description Operations are those of one cluster, the newest last. */
         Operations: components["schemas"]["Operation"][];
@@ -4774,10 +4628,10 @@ export interface components {
             /** @description MaxAge is the age at which a view is ignored. */
             max_age: string;
             /**
-             * @description Heartbeat is the interval at which an idle source sends replication heartbeats. Remora sets it
-             *     on the replicas.
+             * @description HeartbeatPeriod is the interval at which an idle source sends replication heartbeats. Remora
+             *     sets it on the replicas.
              */
-            heartbeat: string;
+            heartbeat_period: string;
             /**
              * @description MissedHeartbeats is the number of heartbeat intervals without an event after which a replica's
              *     source counts as silent.
@@ -4934,16 +4788,11 @@ export interface components {
             save_errant: boolean;
             /** @description This setting is described in docs/reference/configuration.md. */
             ring: string;
-            /** @description Heartbeat sets the heartbeat interval of replicas to detection.heartbeat_period if theirs is longer. */
-            heartbeat: boolean;
             /**
-             * @description Attempts is the maximum number of attempts of one repair within Window. After that, Remora
-             *     waits until Window has passed since the first attempt. The wait between two attempts starts
-             *     with Backoff, and doubles each time.
+             * @description HeartbeatPeriod sets the heartbeat interval of replicas to detection.heartbeat_period if theirs
+             *     is longer.
              */
-            attempts: number;
-            /** @description This setting is described in docs/reference/configuration.md. */
-            window: string;
+            heartbeat_period: boolean;
             /** @description This setting is described in docs/reference/configuration.md. */
             backoff: string;
         };
@@ -4997,8 +4846,8 @@ export interface components {
             timeout: string;
             /** @description MaxLag is the highest lag of the candidate at which writes are paused. */
             max_lag: string;
-            /** @description Drain is how long open transactions may continue. Then Remora ends their sessions. */
-            drain: string;
+            /** @description GracePeriod is how long open transactions may continue. Then Remora ends their sessions. */
+            grace_period: string;
         };
         /** @description Upstream describes servers outside of the cluster from which its primary replicates, now or after a site switch. */
         PolicyUpstream: {
@@ -5026,6 +4875,64 @@ export interface components {
              *     refuse writes.
              */
             forward_to?: string[];
+        };
+        /** @description Preflight is what a preflight has found on one server. */
+        Preflight: {
+            /**
+             * Format: date-time
+             * @description At is when it began.
+             */
+            at: string;
+            /** @description Obstacles are the reasons why a step would fail on the server. */
+            obstacles?: components["schemas"]["Refusal"][];
+            /** @description HasOneApplier says that replication applies one transaction at a time there. */
+            has_one_applier?: boolean;
+            /** @description Expiries are the certificates and passwords with a limited lifetime. */
+            expiries?: components["schemas"]["Expiry"][];
+            /**
+             * @description Rights has a checksum of the hosts, the unsalted passwords and the write privileges of each
+             *     user. It has 16 bits, so that it does not reveal a password.
+             */
+            rights?: {
+                [key: string]: number;
+            };
+        };
+        /** @description PrimaryChange is what a recovery has left for the servers that took part in it. */
+        PrimaryChange: {
+            /** @description Recovery is the ID of the recovery. */
+            recovery: string;
+            /** @description Kind is the kind of recovery, such as "failover" or "switchover". */
+            kind: string;
+            /** @description Code is the finding that caused the recovery. */
+            code?: string;
+            /** @description Epoch is the epoch from which proxies send no writes to From. */
+            epoch: number;
+            /** @description From is the old primary. */
+            from: string;
+            /** @description To is the server that was to be promoted. */
+            to: string;
+            /**
+             * Format: date-time
+             * @description EndedAt is when the recovery ended.
+             */
+            ended_at?: string;
+            /** @description Forced says that an operator overrode refusals. */
+            forced?: boolean;
+            /** @description TargetDied says that To died before the replicas had been moved to it. */
+            target_died?: boolean;
+            /** @description Positions says that the replicas used file and offset instead of GTID. */
+            positions?: boolean;
+            /** @description Anchor is the position at which replicas without GTID can change between From and To. */
+            anchor?: components["schemas"]["Anchor"];
+            /** @description FromBootID is the last known run of From. */
+            from_boot_id?: string;
+            /** @description HasHostSurvived says that only the process of From had ended. */
+            has_host_survived?: boolean;
+            /**
+             * @description AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
+             *     primary to correct the recorded loss.
+             */
+            awaits_comparison?: boolean;
         };
         /** @description PrivilegedSession stands for the sessions of one user from one host. */
         PrivilegedSession: {
@@ -5093,7 +5000,7 @@ export interface components {
             warnings?: string[];
             /**
              * Format: date-time
-             * @description RehearsedAt is when the oldest test on a server began. It is omitted if a test is missing.
+             * @description PreflightAt is when the oldest test on a server began. It is omitted if a test is missing.
              */
             preflight_at?: string;
         };
@@ -5293,67 +5200,6 @@ export interface components {
             /** @description Effect says what happens because the refusal is overridden. Other refusals do not have it. */
             effect?: string;
         };
-        /** @description Rehearsed is what a preflight has found on one server. */
-        Rehearsed: {
-            /**
-             * Format: date-time
-             * @description At is when it began.
-             */
-            at: string;
-            /** @description Obstacles are the reasons why a step would fail on the server. */
-            obstacles?: components["schemas"]["Refusal"][];
-            /** @description HasOneApplier says that replication applies one transaction at a time there. */
-            has_one_applier?: boolean;
-            /** @description Expiries are the certificates and passwords with a limited lifetime. */
-            expiries?: components["schemas"]["Expiry"][];
-            /**
-             * @description Rights has a checksum of the hosts, the unsalted passwords and the write privileges of each
-             *     user. It has 16 bits, so that it does not reveal a password.
-             */
-            rights?: {
-                [key: string]: number;
-            };
-        };
-        /** @description RejoinReply is the result of a rejoin or of a dry run. */
-        RejoinReply: {
-            /** @description Operation is the ID of the operation. */
-            operation?: string;
-            /** @description Plan lists the planned steps of a dry run. */
-            plan?: components["schemas"]["Step"][];
-            /** @description Rows is the number of row changes that a dry run would revert. */
-            rows?: number;
-            /** @description Steps are the executed steps. */
-            steps?: components["schemas"]["StepResult"][];
-            /** @description Error says why the rejoin failed. */
-            error?: string;
-        };
-        /** @description RejoinRequest asks to make a server a replica again. */
-        RejoinRequest: {
-            /** @description Server is the address of the server, as host:port. */
-            server: string;
-            /** @description Discard reverts the transactions that the primary lacks. Clone replaces all data. */
-            discard?: boolean;
-            /** @description Clone replaces all data of the server with a copy of another server. */
-            clone?: boolean;
-            /**
-             * @description AllowDataLoss continues if the discarded transactions could not be saved as SQL, or not all of
-             *     them.
-             */
-            allow_data_loss?: boolean;
-            /**
-             * @description Restored confirms that the data are complete, because the operator has restored or checked
-             *     them. It ends all doubts about the server, and accepts its present identity.
-             */
-            restored?: boolean;
-            /** @description Donor is the server to copy. If it is empty, Remora chooses one. */
-            donor?: string;
-            /** @description By names the person or program that made the request. */
-            by?: string;
-            /** @description DryRun checks the request and changes nothing. */
-            dry_run?: boolean;
-            /** @description NoWait returns as soon as the operation has begun. */
-            no_wait?: boolean;
-        };
         /** @description ReloadReply lists the keys that differ between the file of a node and its running configuration. */
         ReloadReply: {
             /** @description Node is the name of the node. */
@@ -5453,8 +5299,8 @@ export interface components {
              * @description At is the time of the measurement.
              */
             at: string;
-            /** @description Run is the run of the replica at that time. */
-            run?: string;
+            /** @description BootID is the run of the replica at that time. */
+            boot_id?: string;
             /**
              * Format: date-time
              * @description Written is when the leader began to write the heartbeat that the replica was compared with.
@@ -5645,16 +5491,16 @@ export interface components {
             /** @description Version counts the changes of the record. */
             version?: number;
             /**
-             * @description Run is the run of the server that Remora knows. Another run means a restart. For the primary it
-             *     is the last run in which the server accepted writes.
+             * @description BootID is the run of the server that Remora knows. Another run means a restart. For the primary
+             *     it is the last run in which the server accepted writes.
              */
-            run?: string;
+            boot_id?: string;
             /** @description RestartedAsPrimary says that the primary has restarted since it got this role. */
             restarted_as_primary?: boolean;
             /** @description Acks says whether the server may have the only other copy of acknowledged commits. */
             acks?: components["schemas"]["Acks"];
-            /** @description Handover is the last recovery in which the server took part. */
-            handover?: components["schemas"]["Handover"];
+            /** @description PrimaryChange is the last recovery in which the server took part. */
+            primary_change?: components["schemas"]["PrimaryChange"];
             /** @description Source is the source that the server should have, because a recovery could not move it there. */
             source?: string;
             /** @description StoppedBy is the recovery that may have left replication stopped. */
@@ -5676,7 +5522,7 @@ export interface components {
             started_idle?: boolean;
             /** @description Restore are the earlier values of settings that a recovery has changed for a while. */
             restore?: components["schemas"]["ManualSettings"];
-            /** @description ClosedBy is the rolled back recovery whose delayed statement may set the primary read-only. */
+            /** @description SetReadOnlyBy is the rolled back recovery whose delayed statement may set the primary read-only. */
             set_read_only_by?: string;
             /** @description Manual is what an operator's last move has left. */
             manual?: components["schemas"]["ManualState"];
@@ -5686,8 +5532,8 @@ export interface components {
             events_due?: components["schemas"]["EventsDue"];
             /** @description Cloning is a clone to the server that has not ended. */
             cloning?: components["schemas"]["Cloning"];
-            /** @description Doubts are the reasons why its rows may differ from what its GTID set claims. */
-            doubts?: components["schemas"]["Doubt"][];
+            /** @description Taints are the reasons why its rows may differ from what its GTID set claims. */
+            taints?: components["schemas"]["Taint"][];
             /** @description Errant are transactions that claim to be from the primary, and that the primary did not write. */
             errant?: string;
             /** @description WasUnsynced says that the server failed as a primary that did not sync its commits to disk. */
@@ -5708,6 +5554,61 @@ export interface components {
             server: string;
             /** @description Settings are those from before the recovery. */
             settings: components["schemas"]["ManualSettings"];
+        };
+        /** @description ServerStatus is a summary of one server. */
+        ServerStatus: {
+            /** @description Addr is the address of the server, as host:port. */
+            addr: string;
+            /** @description DataCenter is the data center of the server. */
+            data_center?: string;
+            /** @description Role is "primary", "replica", "member", "detached" or "unknown". */
+            role: string;
+            /** @description Member is the state of a member of Galera or Group Replication. */
+            member?: string;
+            /** @description Reach says whether the sidecars can reach the server. */
+            reach: string;
+            /** @description ReadOnly says that the server is read-only. */
+            read_only: boolean;
+            /** @description Source is the address from which the server replicates. */
+            source?: string;
+            /** @description IO is the state of the IO thread. */
+            io?: string;
+            /** @description SQL is the state of the SQL thread. */
+            sql?: string;
+            /** @description Lag is the replication lag. */
+            lag?: string;
+            /** @description ServesReads says that ProxySQL sends reads to it. */
+            serves_reads: boolean;
+            /** @description Acknowledges says that the replica acknowledges the commits of the primary. */
+            acknowledges?: boolean;
+            /** @description Silence is how long a connected replica has received nothing, if it has missed heartbeats. */
+            silence?: string;
+            /** @description Unapplied is the number of transactions that it has received and not applied. */
+            unapplied?: number;
+            /** @description Version is the version of the server. */
+            version?: string;
+            /** @description Executed is the executed GTID set. */
+            executed?: string;
+            /** @description ReadingAge is the time since the last complete reading. It is omitted if there was none. */
+            reading_age?: string;
+            observers: components["schemas"]["Observer"][] | null;
+            /** @description Region is the region of the server. */
+            region?: string;
+            /** @description Alias is another name for people and hooks. */
+            alias?: string;
+            /** @description Tags are the tags that operators have set. */
+            tags?: {
+                [key: string]: string;
+            };
+            /** @description Promotion is its promotion rule; empty: neutral. PromotionUntil is the end of a registered rule. */
+            promotion?: string;
+            /**
+             * Format: date-time
+             * @description PromotionUntil is when the temporary promotion rule expires.
+             */
+            promotion_until?: string;
+            /** @description Hold is "stop" or "detach" if an operator has done that with Remora. */
+            hold?: string;
         };
         /** @description ServerTest is the result of the leader's tests with new sessions of what a recovery needs. */
         ServerTest: {
@@ -5730,8 +5631,8 @@ export interface components {
             failure?: string;
             /** @description Cause classifies Login or Failure. */
             cause?: components["schemas"]["Cause"];
-            /** @description Rehearsed is the part of the test that runs at the interval of preflights. */
-            rehearsed?: components["schemas"]["Rehearsed"];
+            /** @description Preflight is the part of the test that runs at the interval of preflights. */
+            preflight?: components["schemas"]["Preflight"];
             /** @description Replication is the reason why it refuses a login of the replication account. */
             replication?: string;
             /** @description Untested is the reason why the leader could not test the replication account. */
@@ -5832,8 +5733,8 @@ export interface components {
             holds?: boolean;
             /** @description Source is the last server of the upstream that the primary has followed. */
             source?: string;
-            /** @description Follower identifies the run of the primary in which it did so. */
-            follower?: string;
+            /** @description ChannelBoot identifies the run of the primary in which it did so. */
+            channel_boot?: string;
             /**
              * @description Obstacle says why Remora must not replace the channel from the upstream. It stays known after
              *     the channel is gone, until a person has started another one.
@@ -5845,8 +5746,8 @@ export interface components {
             reverted?: string;
             /** @description See the description of Takeover. */
             takeover?: components["schemas"]["Takeover"];
-            /** @description Witnesses identify the sidecar processes that have run while the site was active. */
-            witnesses?: string[];
+            /** @description SidecarProcesses identify the sidecar processes that have run while the site was active. */
+            sidecar_processes?: string[];
         };
         /** @description SiteQuestion asks a fleet for the report of its site. */
         SiteQuestion: {
@@ -5877,7 +5778,7 @@ export interface components {
             events?: components["schemas"]["TopologyEvents"];
             /** @description IsOpen says that the site accepts writes, and that none of its proxies forwards new ones. */
             is_open?: boolean;
-            /** @description IsClosed says that Primary is read-only. */
+            /** @description IsReadOnly says that Primary is read-only. */
             is_read_only?: boolean;
             /** @description See the description of Takeover. */
             takeover?: components["schemas"]["Takeover"];
@@ -5958,8 +5859,8 @@ export interface components {
         };
         /** @description Step is one remaining action. */
         Step: {
-            /** @description Act is what the step does. */
-            act: string;
+            /** @description Kind is what the step does. */
+            kind: string;
             /** @description Target is the server that the step changes. */
             target?: string;
             /**
@@ -5983,11 +5884,11 @@ export interface components {
             /** @description Wait is how long the step may take. With zero, the default of the executor applies. */
             wait?: string;
             /**
-             * @description Drain is how long open transactions may continue before SetReadOnly ends them. 0: it ends them
-             *     at once. It is also how long AwaitTransactions waits.
+             * @description GracePeriod is how long open transactions may continue before SetReadOnly ends them. 0: it ends
+             *     them at once. It is also how long AwaitTransactions waits.
              */
-            drain?: string;
-            /** @description Mode is what the proxies must acknowledge for CloseProxies. */
+            grace_period?: string;
+            /** @description Mode is what the proxies must acknowledge for FenceProxies. */
             mode?: string;
             /** @description NewPassword makes Repoint set the replication account even if the source stays the same. */
             new_password?: boolean;
@@ -5995,8 +5896,9 @@ export interface components {
             semi_sync?: components["schemas"]["SemiSyncPlan"];
             /**
              * @description BlocksWrites says that writes wait for Target, which becomes the primary or has to acknowledge
-             *     (CatchUp, Drain, Locate, Promote, Repoint, StartReplica). Then sessions are ended that block its
-             *     applier or the stop of replication. Drain and Repoint also remove its replication delay.
+             *     (CatchUp, ApplyRelayLog, Locate, Promote, Repoint, StartReplica). Then sessions are ended that
+             *     block its applier or the stop of replication. ApplyRelayLog and Repoint also remove its
+             *     replication delay.
              */
             blocks_writes?: boolean;
             /** @description Delay is a replication delay that Repoint sets again. */
@@ -6063,6 +5965,35 @@ export interface components {
             /** @description AckWait says that the server was a semi-sync source. */
             ack_wait?: boolean;
         };
+        /** @description Taint says that a server may lack rows of a primary, which its GTIDs do not show. */
+        Taint: {
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
+            /**
+             * @description Primary is the server whose rows may be missing. It is empty once that server has been cloned
+             *     or forgotten.
+             */
+            primary?: string;
+            /** @description FoundOn is the server that Reason describes, if Server and Primary no longer name it. */
+            found_on?: string;
+            /**
+             * Format: date-time
+             * @description Since is when Remora recorded this.
+             */
+            since: string;
+            /** @description Reason says how Remora found it. */
+            reason: string;
+            /**
+             * @description Lost makes the taint a suspicion: the primary has forgotten these GTIDs without a restart, so it
+             *     still has their rows. Heartbeats show whether the server skips transactions because of that.
+             */
+            lost?: string;
+            /**
+             * @description IsEnded says that the data have been replaced, or were found to be complete. The entry stays as
+             *     long as the cause is visible.
+             */
+            is_ended?: boolean;
+        };
         /** @description Takeover is what a site knows about the last takeover by either site. */
         Takeover: {
             /** @description Generation is the one that the takeover has begun. */
@@ -6082,7 +6013,7 @@ export interface components {
             server: string;
             /**
              * @description Phase is waiting, switching, draining, command, copying, reverting, starting, attaching,
-             *     catching_up or done.
+             *     moving, catching_up or done.
              */
             phase: string;
             /**
@@ -6092,10 +6023,16 @@ export interface components {
             since?: string;
             /** @description Donor is the server from which it gets a copy. */
             donor?: string;
-            /** @description Run is the run of the server before the command. */
-            run?: string;
+            /** @description BootID is the run of the server before the command. */
+            boot_id?: string;
             /** @description Series is the release series of the server before the command. */
             series?: string;
+            /** @description OldSource is the source of a replica before its move. */
+            old_source?: string;
+            /** @description WasReplicating says that replication ran before the moves. If they stop, a repair starts it. */
+            was_replicating?: boolean;
+            /** @description StepCount counts the steps that the move has executed. */
+            step_count?: number;
             /**
              * @description Goal contains the transactions that the primary had when the server began to catch up, or
              *     when its reads had ended.
@@ -6309,31 +6246,8 @@ export interface components {
              */
             history?: string;
         };
-        /** @description Server is one server of a snapshot. */
-        TopologyServer: {
-            /** @description Addr is the address of the server, as host:port. */
-            addr: string;
-            /** @description Names are other addresses of the same server, sorted. */
-            names?: string[];
-            /** @description Identity is the identity that the ledger has recorded. */
-            identity?: components["schemas"]["TopologyIdentity"];
-            /** @description Reach says whether the sidecars can reach the server. */
-            reach: string;
-            /**
-             * @description State is the newest reading, or nil. ReadAt is its time. For a server that is down, it is
-             *     the last reading before the failure.
-             */
-            state?: components["schemas"]["TopologyState"];
-            /**
-             * Format: date-time
-             * @description ReadAt is the time of the last complete reading.
-             */
-            read_at?: string;
-            /** @description Views contains the newest view of each observer, without its state. */
-            views?: components["schemas"]["TopologyView"][];
-        };
-        /** @description Link is the place of one server in the replication topology of a route. */
-        TopologyLink: {
+        /** @description ListedServer is the place of one server in the replication topology of a route. */
+        TopologyListedServer: {
             /** @description Addr is the address of the server, as host:port. */
             addr: string;
             /** @description ID is the identity of the server. It is empty if that is unknown. */
@@ -6466,10 +6380,10 @@ export interface components {
              */
             fenced_at?: string;
             /**
-             * @description Drained says that no session had a connection to the writer when the proxy had paused it. So no
-             *     further statement can arrive there. False also means unknown.
+             * @description IsWriterIdle says that no session had a connection to the writer when the proxy had paused it.
+             *     So no further statement can arrive there. False also means unknown.
              */
-            drained?: boolean;
+            is_writer_idle?: boolean;
             /**
              * @description Attached are the connections to the writer that sessions still had at that time, at most
              *     MaxAttached. Such a session is in a transaction, or has a state that ProxySQL cannot move.
@@ -6544,7 +6458,7 @@ export interface components {
             /** @description Rows are the rows that have other settings than the defaults, or whose name is no server. */
             rows?: components["schemas"]["TopologyRow"][];
             /**
-             * @description Silent says that several heartbeats of the sidecar are missing. The proxy may still route
+             * @description Silent says that several reports of the sidecar are missing. The proxy may still route
              *     writes, because the lease of the sidecar may still be valid.
              */
             silent?: boolean;
@@ -6652,7 +6566,7 @@ export interface components {
              *     a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction]. For a
              *     group, it lists the members in the order in which they become the writer.
              */
-            replication?: components["schemas"]["TopologyLink"][];
+            replication?: components["schemas"]["TopologyListedServer"][];
             /** @description Successor is the member of a group to which a change leads while the route is closed. */
             successor?: string;
             /**
@@ -6740,6 +6654,29 @@ export interface components {
             no_source?: boolean;
             /** @description NoReplica says that MySQL has not loaded the plugin for replicas. */
             no_replica?: boolean;
+        };
+        /** @description Server is one server of a snapshot. */
+        TopologyServer: {
+            /** @description Addr is the address of the server, as host:port. */
+            addr: string;
+            /** @description Names are other addresses of the same server, sorted. */
+            names?: string[];
+            /** @description Identity is the identity that the ledger has recorded. */
+            identity?: components["schemas"]["TopologyIdentity"];
+            /** @description Reach says whether the sidecars can reach the server. */
+            reach: string;
+            /**
+             * @description State is the newest reading, or nil. ReadAt is its time. For a server that is down, it is
+             *     the last reading before the failure.
+             */
+            state?: components["schemas"]["TopologyState"];
+            /**
+             * Format: date-time
+             * @description ReadAt is the time of the last complete reading.
+             */
+            read_at?: string;
+            /** @description Views contains the newest view of each observer, without its state. */
+            views?: components["schemas"]["TopologyView"][];
         };
         /** @description ServerFailure says that a proxy cannot use a server in one hostgroup. */
         TopologyServerFailure: {
@@ -6859,10 +6796,10 @@ export interface components {
              */
             source_id?: string;
             /**
-             * @description Heartbeat is the interval at which an idle source sends heartbeats. 0: none or unknown. Then
-             *     Silence does not show that the source has failed.
+             * @description HeartbeatPeriod is the interval at which an idle source sends heartbeats. 0: none or unknown.
+             *     Then Silence does not show that the source has failed.
              */
-            heartbeat?: string;
+            heartbeat_period?: string;
             /**
              * @description Silence is the time since the last event or heartbeat from the source. Nil: the sidecar does
              *     not know it yet.
@@ -6995,7 +6932,7 @@ export interface components {
              *     that reading and this one.
              */
             restart_gap?: string;
-            /** @description FormerRun is the run of the server at that last reading. It is set together with RestartGap. */
+            /** @description FormerBootID is the run of the server at that last reading. It is set together with RestartGap. */
             former_boot_id?: string;
             /** @description LostFor is the time since Lost last grew. */
             lost_for?: string;
@@ -7246,7 +7183,6 @@ export type Bound = components['schemas']['Bound'];
 export type CancelReply = components['schemas']['CancelReply'];
 export type CancelRequest = components['schemas']['CancelRequest'];
 export type Candidate = components['schemas']['Candidate'];
-export type Case = components['schemas']['Case'];
 export type Cause = components['schemas']['Cause'];
 export type Check = components['schemas']['Check'];
 export type Claim = components['schemas']['Claim'];
@@ -7265,7 +7201,6 @@ export type DoctorFix = components['schemas']['DoctorFix'];
 export type DoctorPinnedSessions = components['schemas']['DoctorPinnedSessions'];
 export type DoctorReport = components['schemas']['DoctorReport'];
 export type DoctorSetting = components['schemas']['DoctorSetting'];
-export type Doubt = components['schemas']['Doubt'];
 export type Downtime = components['schemas']['Downtime'];
 export type DowntimeRequest = components['schemas']['DowntimeRequest'];
 export type DrainRequest = components['schemas']['DrainRequest'];
@@ -7283,11 +7218,10 @@ export type FixRequest = components['schemas']['FixRequest'];
 export type FixResult = components['schemas']['FixResult'];
 export type Fleet = components['schemas']['Fleet'];
 export type FleetChange = components['schemas']['FleetChange'];
-export type Handover = components['schemas']['Handover'];
 export type Heartbeats = components['schemas']['Heartbeats'];
 export type HookResult = components['schemas']['HookResult'];
 export type HookTestRequest = components['schemas']['HookTestRequest'];
-export type ServerStatus = components['schemas']['ServerStatus'];
+export type Input = components['schemas']['Input'];
 export type Intent = components['schemas']['Intent'];
 export type Interruption = components['schemas']['Interruption'];
 export type KVReply = components['schemas']['KVReply'];
@@ -7305,9 +7239,6 @@ export type ManageRequest = components['schemas']['ManageRequest'];
 export type ManualSettings = components['schemas']['ManualSettings'];
 export type ManualState = components['schemas']['ManualState'];
 export type Move = components['schemas']['Move'];
-export type MoveList = components['schemas']['MoveList'];
-export type MoveReply = components['schemas']['MoveReply'];
-export type MoveRequest = components['schemas']['MoveRequest'];
 export type NextStep = components['schemas']['NextStep'];
 export type NodeList = components['schemas']['NodeList'];
 export type NodeStatus = components['schemas']['NodeStatus'];
@@ -7340,6 +7271,8 @@ export type PolicyServerRule = components['schemas']['PolicyServerRule'];
 export type PolicySiteLink = components['schemas']['PolicySiteLink'];
 export type PolicySwitchover = components['schemas']['PolicySwitchover'];
 export type PolicyUpstream = components['schemas']['PolicyUpstream'];
+export type Preflight = components['schemas']['Preflight'];
+export type PrimaryChange = components['schemas']['PrimaryChange'];
 export type PrivilegedSession = components['schemas']['PrivilegedSession'];
 export type Progress = components['schemas']['Progress'];
 export type PropertiesRequest = components['schemas']['PropertiesRequest'];
@@ -7351,9 +7284,6 @@ export type RecoveryRecord = components['schemas']['RecoveryRecord'];
 export type RecoveryReply = components['schemas']['RecoveryReply'];
 export type RecoveryRequest = components['schemas']['RecoveryRequest'];
 export type Refusal = components['schemas']['Refusal'];
-export type Rehearsed = components['schemas']['Rehearsed'];
-export type RejoinReply = components['schemas']['RejoinReply'];
-export type RejoinRequest = components['schemas']['RejoinRequest'];
 export type ReloadReply = components['schemas']['ReloadReply'];
 export type RemoraEvent = components['schemas']['RemoraEvent'];
 export type RemoveRequest = components['schemas']['RemoveRequest'];
@@ -7371,6 +7301,7 @@ export type SemiSyncPlan = components['schemas']['SemiSyncPlan'];
 export type ServerRecord = components['schemas']['ServerRecord'];
 export type ServerSession = components['schemas']['ServerSession'];
 export type ServerSettings = components['schemas']['ServerSettings'];
+export type ServerStatus = components['schemas']['ServerStatus'];
 export type ServerTest = components['schemas']['ServerTest'];
 export type Session = components['schemas']['Session'];
 export type SessionRequest = components['schemas']['SessionRequest'];
@@ -7387,6 +7318,7 @@ export type StepResult = components['schemas']['StepResult'];
 export type Stopped = components['schemas']['Stopped'];
 export type Strangers = components['schemas']['Strangers'];
 export type Suspended = components['schemas']['Suspended'];
+export type Taint = components['schemas']['Taint'];
 export type Takeover = components['schemas']['Takeover'];
 export type Task = components['schemas']['Task'];
 export type TemporaryStop = components['schemas']['TemporaryStop'];
@@ -7404,8 +7336,7 @@ export type TopologyEvents = components['schemas']['TopologyEvents'];
 export type TopologyFile = components['schemas']['TopologyFile'];
 export type TopologyHostgroups = components['schemas']['TopologyHostgroups'];
 export type TopologyIdentity = components['schemas']['TopologyIdentity'];
-export type TopologyServer = components['schemas']['TopologyServer'];
-export type TopologyLink = components['schemas']['TopologyLink'];
+export type TopologyListedServer = components['schemas']['TopologyListedServer'];
 export type TopologyLoginFailures = components['schemas']['TopologyLoginFailures'];
 export type TopologyMember = components['schemas']['TopologyMember'];
 export type TopologyOverride = components['schemas']['TopologyOverride'];
@@ -7418,6 +7349,7 @@ export type TopologyReply = components['schemas']['TopologyReply'];
 export type TopologyRoute = components['schemas']['TopologyRoute'];
 export type TopologyRow = components['schemas']['TopologyRow'];
 export type TopologySemiSync = components['schemas']['TopologySemiSync'];
+export type TopologyServer = components['schemas']['TopologyServer'];
 export type TopologyServerFailure = components['schemas']['TopologyServerFailure'];
 export type TopologySidecar = components['schemas']['TopologySidecar'];
 export type TopologySnapshot = components['schemas']['TopologySnapshot'];

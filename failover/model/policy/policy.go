@@ -51,8 +51,8 @@ type Detection struct {
 	FailureThreshold int `yaml:"failure_threshold" json:"failure_threshold"`
 	// MaxAge is the age at which a view is ignored.
 	MaxAge Duration `yaml:"max_age" json:"max_age"`
-	// HeartbeatPeriod is the interval at which an idle source sends replication heartbeats. Remora sets it
-	// on the replicas.
+	// HeartbeatPeriod is the interval at which an idle source sends replication heartbeats. Remora
+	// sets it on the replicas.
 	HeartbeatPeriod Duration `yaml:"heartbeat_period" json:"heartbeat_period"`
 	// MissedHeartbeats is the number of heartbeat intervals without an event after which a replica's
 	// source counts as silent.

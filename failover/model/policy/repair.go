@@ -23,7 +23,8 @@ type Repair struct {
 	// SaveErrant saves errant transactions as SQL.
 	SaveErrant bool       `yaml:"save_errant" json:"save_errant"`
 	Ring       RingRepair `yaml:"ring" json:"ring"`
-	// HeartbeatPeriod sets the heartbeat interval of replicas to detection.heartbeat_period if theirs is longer.
+	// HeartbeatPeriod sets the heartbeat interval of replicas to detection.heartbeat_period if theirs
+	// is longer.
 	HeartbeatPeriod bool     `yaml:"heartbeat_period" json:"heartbeat_period"`
 	Backoff         Duration `yaml:"backoff" json:"backoff"`
 }

@@ -138,8 +138,8 @@ type Proxy struct {
 	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
 	// FencedAt is the time of the first report at its epoch since which no write can pass the proxy.
 	FencedAt time.Time `json:"fenced_at,omitzero"`
-	// IsWriterIdle says that no session had a connection to the writer when the proxy had paused it. So no
-	// further statement can arrive there. False also means unknown.
+	// IsWriterIdle says that no session had a connection to the writer when the proxy had paused it.
+	// So no further statement can arrive there. False also means unknown.
 	IsWriterIdle bool `json:"is_writer_idle,omitempty"`
 	// Attached are the connections to the writer that sessions still had at that time, at most
 	// MaxAttached. Such a session is in a transaction, or has a state that ProxySQL cannot move.

@@ -235,8 +235,8 @@ type Source struct {
 	// server_id on MariaDB. Empty before the first connection.
 	SourceID string `json:"source_id,omitempty"`
 
-	// HeartbeatPeriod is the interval at which an idle source sends heartbeats. 0: none or unknown. Then
-	// Silence does not show that the source has failed.
+	// HeartbeatPeriod is the interval at which an idle source sends heartbeats. 0: none or unknown.
+	// Then Silence does not show that the source has failed.
 	HeartbeatPeriod Duration `json:"heartbeat_period,omitempty"`
 	// Silence is the time since the last event or heartbeat from the source. Nil: the sidecar does
 	// not know it yet.
@@ -404,8 +404,8 @@ func (s *State) IsPastStrictError(src *Source) bool {
 	return src.SQLErrno == OutOfOrderGTID && !s.GTIDStrict
 }
 
-// BootID identifies the run of the server. It is the end of Boot: the start time that the server keeps
-// for UUID_SHORT(), which no change of its clock affects. It is empty if that is unknown.
+// BootID identifies the run of the server. It is the end of Boot: the start time that the server
+// keeps for UUID_SHORT(), which no change of its clock affects. It is empty if that is unknown.
 func (s *State) BootID() string { return s.Boot[strings.LastIndexByte(s.Boot, '-')+1:] }
 
 // RestartedSince is the only definition of a restart: the reading is from another run than the

@@ -63,7 +63,8 @@ type Planner struct {
 	*assess.Cluster
 	In     *model.Intent
 	target topology.Addr // the new primary: in.To, or its replacement
-	// replacesFailedPrimary says that From is dead or given up. So To cannot receive more transactions from it.
+	// replacesFailedPrimary says that From is dead or given up. So To cannot receive more transactions
+	// from it.
 	replacesFailedPrimary bool
 	isRollingBack         bool
 	stages                []model.Stage
@@ -114,9 +115,9 @@ func (p *Planner) planned(do model.StepKind, target topology.Addr) bool {
 	return false
 }
 
-// IsPastPointOfNoReturn says that the point of no return is passed: To accepts writes. If a majority says that To
-// is down, it never had a client, because its route is not committed. It is given up, and [Repairs]
-// closes it when it returns.
+// IsPastPointOfNoReturn says that the point of no return is passed: To accepts writes. If a
+// majority says that To is down, it never had a client, because its route is not committed. It is
+// given up, and [Repairs] closes it when it returns.
 func (p *Planner) IsPastPointOfNoReturn() bool {
 	to := p.Server(p.In.To)
 	if p.In.Regroups() || to == nil || to.Reach == topology.Down {

@@ -107,8 +107,8 @@ func pauseWrites(p *Planner) {
 	}
 }
 
-// setPrimaryReadOnly ends the writes at the old primary. Open transactions get the time that the policy
-// allows.
+// setPrimaryReadOnly ends the writes at the old primary. Open transactions get the time that the
+// policy allows.
 func setPrimaryReadOnly(p *Planner, wait policy.Duration) model.Step {
 	drain := max(time.Millisecond, p.Activity().RecoveryStart().Add(p.Policy.Switchover.GracePeriod.D()).Sub(p.Snapshot.TakenAt))
 	mayStillSend := func(x topology.Proxy) bool { return !x.IsWriterIdle || x.Epoch < p.In.Epoch }

@@ -106,7 +106,8 @@ func sources(t *testing.T) []*ast.File {
 func TestARefusalNamesTheCommandOfItsRemedy(t *testing.T) {
 	list := []model.Refusal{{Rule: "downtime", Subject: "[::1]:3306"}, {Rule: "paused", Command: "remora resume --all"}}
 	promotion.CompleteRefusals("main", list)
-	if list[0].Title != "[::1]:3306 is in downtime" || list[0].Command != "remora server undrain --downtime-only main '[::1]:3306'" ||
+	if list[0].Title != "[::1]:3306 is in downtime" ||
+		list[0].Command != "remora server undrain --downtime-only main '[::1]:3306'" ||
 		list[1].Command != "remora resume --all" {
 		t.Errorf("%#v", list)
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// heartbeatPeriodRepair repoints a replica to its present source, which sets the heartbeat period of the
-// policy and the current password. Only one replica at a time reconnects, and none that
+// heartbeatPeriodRepair repoints a replica to its present source, which sets the heartbeat period
+// of the policy and the current password. Only one replica at a time reconnects, and none that
 // commits wait for.
 func heartbeatPeriodRepair(c *assess.Cluster) []model.Step {
 	if !c.Primary.Fresh() || !c.Primary.TakesChanges() ||
@@ -68,8 +68,8 @@ func allReceive(c *assess.Cluster) bool {
 	})
 }
 
-// WrongHeartbeatPeriod says that a replica gets no heartbeats, or less often than the policy requires. It
-// is nil if the interval is correct or unknown.
+// WrongHeartbeatPeriod says that a replica gets no heartbeats, or less often than the policy
+// requires. It is nil if the interval is correct or unknown.
 func WrongHeartbeatPeriod(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	src, want := r.ChannelTo(c.PrimaryAddr), c.Policy.Detection.HeartbeatPeriod
 	switch {
