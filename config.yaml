@@ -129,7 +129,7 @@ lease:
   # After its lease has expired, a sidecar may take this long to stop writes. The value is at most
   # 10m.
   fence_time: 500ms
-  # The sidecar writes its lease to this absolute path, for `remora proxy watchdog`. The default is
+  # The sidecar writes its lease to this absolute path, for `remora watchdog`. The default is
   # $REMORA_LEASE_FILE, which the systemd units set to /run/remora/lease, or a file in data_dir.
   file: ""
 

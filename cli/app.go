@@ -205,7 +205,9 @@ To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation
 			a.pauseCommand(), a.resumeCommand()}},
 		{"Work on the databases:", []*cobra.Command{a.clusterCommand(), a.serverCommand(), a.replicaCommand(),
 			a.siteCommand(), a.recoveryCommand(), a.operationCommand(), a.rescuedCommand()}},
-		{"Set up and run Remora:", []*cobra.Command{a.initCommand(), a.runCommand(), a.configCommand(), a.fleetCommand(),
+		{"Set up and run Remora:", []*cobra.Command{a.initCommand(), a.runCommand(),
+			a.watchdogCommand(), // one word, because ProxySQL's scheduler passes at most five arguments
+			a.configCommand(), a.fleetCommand(),
 			a.nodeCommand(), a.proxyCommand(), a.secretCommand(), a.tokenCommand(), a.hooksCommand(), a.kvCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})

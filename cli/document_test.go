@@ -16,7 +16,7 @@ func TestReadCaseNamesFileAndField(t *testing.T) {
 		"no object":             {`[]`, "case.json: "},
 		"no version":            {`{}`, "the \"version\" field is missing"},
 		"other version":         {`{"version": 9, "bogus": 1}`, "the snapshot has format 9, but this binary reads format 1"},
-		"unknown field":         {`{"version": 1, "snapshot": {"clutser": "main"}}`, "case.json: field snapshot.clutser is unknown: use one of cluster, files, servers,"},
+		"unknown field":         {`{"version": 1, "snapshot": {"clutser": "main"}}`, "case.json: field snapshot.clutser is unknown: use one of cluster, files, observers"},
 		"all at once":           {`{"version": 1, "a": 1, "b": 2}`, "case.json: field b is unknown"},
 		"wrong kind":            {`{"version": 1, "snapshot": {"cluster": 7}}`, "field snapshot.cluster is 7; expected a string"},
 		"deep":                  {`{"version": 1, "snapshot": {"servers": [{"views": [{"failures": "x"}]}]}}`, `field snapshot.servers[0].views[0].failures is "x"; expected a whole number`},

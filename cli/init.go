@@ -277,7 +277,7 @@ func (o *initOptions) configFlag() string {
 func (o *initOptions) startStep() initStep {
 	if o.Dir != configDir { // the units do not read it
 		return initStep{"Start the sidecar and its watchdog.",
-			[]string{"remora run" + o.configFlag(), "remora proxy watchdog" + o.configFlag()}}
+			[]string{"remora run" + o.configFlag(), "remora watchdog" + o.configFlag()}}
 	}
 	return initStep{"Start the sidecar and its watchdog.", []string{startServices}}
 }

@@ -324,7 +324,7 @@ func (f *fleet) ask(what string) *api.Client { return f.askOnce(what, "") }
 
 // askOnce is like ask, for a request that must not be executed twice. It tries another sidecar only
 // if the previous one has certainly not received the request. If the result is unknown, the error
-// has the exit code for that and ends with isPrimarySuspect. With an empty isPrimarySuspect it is
+// has the exit code for that and ends with inDoubt. With an empty inDoubt it is
 // the same as ask.
 func (f *fleet) askOnce(what, inDoubt string) *api.Client {
 	return api.Via(func(ctx context.Context, send api.Request) error {

@@ -213,7 +213,7 @@ func viewOperation(p *page, op *model.Operation) {
 	if op.StartedAt.IsZero() {
 		p.label("Start", plain, p.instant(op.StartAt))
 	}
-	p.label("Why", plain, phrase.When(op.Message != "", "%s", phrase.Sentence(op.Message)))
+	p.label("Why", plain, phrase.When(op.Message != "", "%s", phrase.Sentence(op.DescribeStop())))
 	p.label("Now", plain, op.Progress.String())
 	p.label("Do", bold, phrase.When(op.Remedy != "", "%s", phrase.Sentence(op.Remedy)))
 	p.gap()

@@ -163,7 +163,11 @@ func (a *app) order(ctx context.Context, f *fleet, args []string, o *orderOption
 		}
 	}
 	op, err := f.ask(what).BeginOperation(ctx, cluster, r) // the ID makes a repetition harmless
+	var unanswered *unansweredError
 	switch {
+	case errors.As(err, &unanswered):
+		return exitWith(exitUnknown,
+			fmt.Errorf("%w\nthe operation may have begun; check `remora operation list %s` before you try again", err, cluster))
 	case err != nil:
 		return err
 	case o.noWait || op.State == model.OperationScheduled:

@@ -60,8 +60,8 @@ primary. See docs/how-to/emergency.md.`,
 		Example: "  remora proxy open main --primary db1:3306",
 	})
 	_ = open.MarkFlagRequired("primary") // the flag exists
-	return group("proxy", "Open or fence this host's ProxySQL in an emergency; run its watchdog", nil,
-		a.watchdogCommand(), a.superviseCommand(), open,
+	return group("proxy", "Open or fence this host's ProxySQL in an emergency, or supervise it", nil,
+		a.superviseCommand(), open,
 		command(topology.Fenced, &cobra.Command{
 			Use: "fence CLUSTER", Short: "Block writes through this host's ProxySQL",
 			Long: `Blocks writes through this host's ProxySQL, and disconnects the sessions that are using the

@@ -79,10 +79,14 @@ func TestACommandWaitsForTheEndOfAnElection(t *testing.T) {
 	}{{time.Second, exitOK}, {time.Minute, exitError}} {
 		for _, args := range []string{"pause main --reason test", "replica stop b:3306"} {
 			synctest.Test(t, func(t *testing.T) {
-				headless, began := leading(), time.Now()
+				leader, headless, began := leading(), leading(), time.Now()
 				headless.leads, headless.leader, headless.status.Leader = false, "", ""
 				node := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-					map[bool]*fakeNode{true: headless, false: leading()}[time.Since(began) < tt.election].handler().ServeHTTP(w, r)
+					n := leader
+					if time.Since(began) < tt.election {
+						n = headless
+					}
+					n.handler().ServeHTTP(w, r)
 				})
 				cli{transport: wire{"r1:3030": node}}.run(t, strings.Fields(args+" --node r1")...).want(t, tt.code)
 			})

@@ -79,8 +79,8 @@ the watchdog blocks writes as soon as the lease has expired.
 The watchdog runs until it receives SIGINT or SIGTERM. With --once, it checks the lease, fences
 ProxySQL if necessary, and exits, so you can run it from ProxySQL's scheduler. The exit code is 1
 if fencing failed.`,
-		Example: `  remora proxy watchdog --config /etc/remora/config.yaml
-  remora proxy watchdog --once --lease-file=/run/remora/lease --password-file=/etc/remora/proxysql --hostgroup=10`,
+		Example: `  remora watchdog --config /etc/remora/config.yaml
+  remora watchdog --once --lease-file=/run/remora/lease --password-file=/etc/remora/proxysql --hostgroup=10`,
 		DisableFlagsInUseLine: true, Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			log := slog.New(slog.NewTextHandler(a.err, nil))

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -55,7 +54,9 @@ func (s *session) measure(r *dialect.Reading, results map[string]sqltext.Result)
 func encodedSize(text string) (size int) {
 	for _, b := range []byte(text) {
 		size++
-		if b < ' ' || b > '~' || strings.IndexByte(`<>&"\`, b) >= 0 {
+		isHTML := b == '<' || b == '>' || b == '&'
+		needsBackslash := b == '"' || b == '\\'
+		if b < ' ' || b > '~' || isHTML || needsBackslash {
 			size += len(`u0000`)
 		}
 	}

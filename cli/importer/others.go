@@ -55,7 +55,7 @@ var others = []struct {
 	{"*SemiSync*", Unsupported, "set policy.durability and policy.wait_count"},
 	{"RecoveryIgnoreHostnameFilters", Unsupported, "set `failover: manual` for the cluster, or start a downtime"},
 	{"ProblemIgnoreHostnameFilters OSCIgnoreHostnameFilters DiscoveryIgnoreReplicationUsernameFilters", Unsupported,
-		"start a downtime for the instance, or set `ignore: true` for it in policy.servers"},
+		"start a downtime for the server, or set `ignore: true` for it in policy.servers"},
 	{"ReplicationCredentialsQuery", Unsupported, "set mysql.replication_user and mysql.replication_password"},
 	{"UseSSL UseMutualTLS SSL* StatusOUVerify", Unsupported, "the API uses HTTPS if `secret` or `tls` is set"},
 	{"OAuth* PowerAuthGroups", Unsupported, "use API tokens, or a reverse proxy with api.proxy_login"},

@@ -121,9 +121,8 @@ func (c Activity) AwaitsRejoin(i *Server) bool {
 	if isLeftToOperator {
 		return false
 	}
-	mayLackRows := i.IsTainted() || i.Record.WasUnsynced
-	mayHaveOwnRows := !i.Errant.Empty() || c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil
-	if mayLackRows || mayHaveOwnRows {
+	mayDiffer := i.IsTainted() || i.Record.WasUnsynced || c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil
+	if mayDiffer || !i.Errant.Empty() {
 		return false
 	}
 	return len(c.Fencing().ProxiesStillWritingTo(i)) == 0

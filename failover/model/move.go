@@ -87,3 +87,13 @@ type ManualState struct {
 
 // IsHold says that the server must not replicate.
 func (m ManualState) IsHold() bool { return m.Action == MoveStop || m.Action == MoveDetach }
+
+// DescribeStop says why an operation has not succeeded. For moves, it names the one that has failed.
+func (o *Operation) DescribeStop() string {
+	m := o.CurrentMove()
+	if m == nil || o.IsOpen() {
+		return o.Message
+	}
+	done := slices.IndexFunc(o.Tasks, func(t Task) bool { return t.Phase != PhaseDone })
+	return fmt.Sprintf("could not %s: %s (%d of %d changes completed)", m, o.Message, done, len(o.Moves))
+}

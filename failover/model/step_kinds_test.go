@@ -11,12 +11,12 @@ import (
 
 // A step without a complete description would have no time limit, and the durability fence would
 // ignore it.
-func TestEachActIsDescribed(t *testing.T) {
-	source, err := os.ReadFile("acts.go")
+func TestEachStepKindIsDescribed(t *testing.T) {
+	source, err := os.ReadFile("step_kinds.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := regexp.MustCompile(`(?m)^\t\w+ +Act = "(\w+)"`).FindAllSubmatch(source, -1)
+	names := regexp.MustCompile(`(?m)^\t\w+ +StepKind = "(\w+)"`).FindAllSubmatch(source, -1)
 	if len(names) != len(model.StepKinds()) {
 		t.Errorf("%d acts have %d descriptions", len(names), len(model.StepKinds()))
 	}

@@ -39,7 +39,7 @@ func planMoves(c *assess.Cluster, op *model.Operation) *model.Refusal {
 func beginNextMove(c *assess.Cluster, op *model.Operation, now time.Time) {
 	n := slices.IndexFunc(op.Tasks, func(t model.Task) bool { return t.Phase == model.PhaseWaiting })
 	if n < 0 {
-		op.State = model.OperationSucceeded
+		op.State, op.Message = model.OperationSucceeded, ""
 		return
 	}
 	task := &op.Tasks[n]
@@ -52,24 +52,31 @@ func (t *decider) moving() Action {
 	blockedSince := t.op.Progress.BlockedSince
 	hasWaitedEnough := !blockedSince.IsZero() && t.now.Sub(blockedSince) > movePatience
 	switch {
+	case no == nil && len(steps) == 0 && !hasWaitedEnough: // also if it was cancelled during its last step
+		return t.finishMove()
+	case t.op.IsCancelling:
+		t.op.State = model.OperationCancelled
+		return t.commit()
 	case no != nil && moves.MayEnd(no) && !hasWaitedEnough:
 		return Action{Activity: no.Message, IsBlocked: true}
 	case no != nil:
 		return t.failMove(no.String())
 	case hasWaitedEnough: // the leader could not read all servers
 		return t.failMove(t.op.Progress.Activity)
-	case len(steps) == 0:
-		t.task.Phase, t.task.Since = model.PhaseDone, t.now
-		beginNextMove(t.Cluster, &t.op, t.now)
-		done := t.commit()
-		done.NeedsAllReadings = true
-		return done
 	case t.task.StepCount >= maxMoveSteps:
 		return t.failMove("the replica did not stay in the requested state; another user or tool may be changing it")
 	case t.mayStillGetReads():
 		return Action{Activity: fmt.Sprintf("waiting until %s gets no new reads", t.task.Server)}
 	}
 	return Action{Activity: steps[0].String(), Steps: steps[:1], Primary: t.PrimaryAddr}
+}
+
+func (t *decider) finishMove() Action {
+	t.task.Phase, t.task.Since = model.PhaseDone, t.now
+	beginNextMove(t.Cluster, &t.op, t.now)
+	done := t.commit()
+	done.NeedsAllReadings = true
+	return done
 }
 
 // mayStillGetReads delays the first step for a moment. ProxySQL would end running reads when

@@ -79,6 +79,8 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 		t.server = c.Server(t.task.Server)
 	}
 	switch {
+	case op.CurrentMove() != nil: // a recovery or a release would have cancelled it
+		return t.moving()
 	case op.Kind.IsOfSite():
 		return t.ofSite()
 	case op.StartedAt.IsZero() && !op.IsCancelling:
@@ -91,8 +93,6 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 		return Action{Activity: fmt.Sprintf("waiting for the end of %s %s", c.Intent.Kind, c.Intent.ID)}
 	case c.Observed:
 		return t.blocked(new(c.Activity().RefuseObserved()))
-	case op.CurrentMove() != nil:
-		return t.moving()
 	case op.Kind == model.SiteRebuild:
 		return t.rebuilding()
 	case t.task == nil:

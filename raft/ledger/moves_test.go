@@ -14,7 +14,7 @@ func TestARecoveryCancelsMovesAndKeepsHolds(t *testing.T) {
 	list := []model.Move{{Server: c, Action: model.MoveStop}, {Server: b, Action: model.MoveDetach}}
 	bk.must(beginMoves("main", "m", list...))
 	bk.refuses(beginMoves("main", "n", list...), RuleInUse,
-		"cannot begin the operation: the request to stop c:3306 (and 1 more) is running (operation main-op1)")
+		"cannot start the operation: the request to stop c:3306 (and 1 more) is running (operation main-op1)")
 	op := bk.main().Operations[0]
 	op.Tasks = slices.Clone(op.Tasks)
 	op.Tasks[0].Phase, op.Tasks[1].Phase = model.PhaseDone, model.PhaseMoving
@@ -35,4 +35,14 @@ func beginMoves(cluster, id string, list ...model.Move) *BeginOperation {
 	}
 	op.Tasks[0].Phase = model.PhaseMoving
 	return &BeginOperation{Operation: op}
+}
+
+func TestMovesDoNotPushOutAFailedOperation(t *testing.T) {
+	list := model.Operations{{Order: model.Order{Kind: model.RollingRestart}, State: model.OperationFailed}}
+	for range KeptOperations {
+		list = append(list, model.Operation{Order: model.Order{Kind: model.MoveReplicas}, State: model.OperationSucceeded})
+	}
+	if n := firstToForget(list); n != 1 {
+		t.Errorf("operation %d is forgotten first, want the oldest move", n)
+	}
 }

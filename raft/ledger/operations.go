@@ -61,14 +61,29 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 			s.storeOperation(c, e, old)
 		}
 	}
-	if n := slices.IndexFunc(c.Operations, func(o model.Operation) bool { return !o.IsOpen() }); n >= 0 &&
-		len(c.Operations) >= KeptOperations {
+	if n := firstToForget(c.Operations); n >= 0 && len(c.Operations) >= KeptOperations {
 		c.Operations = slices.Concat(c.Operations[:n], c.Operations[n+1:])
 	}
 	c.OperationCount++
 	c.Operations = append(slices.Clone(c.Operations), model.Operation{ID: op.ID})
 	s.storeOperation(c, e, op)
 	return Result{}
+}
+
+// firstToForget returns the index of the oldest ended move, or else of the oldest ended operation; -1
+// if there is none. A script can send many moves, which must not push out a failure.
+func firstToForget(list model.Operations) int {
+	const mayBeFollowed = 5 // a command may not have read the results of the newest ones yet
+	older := list[:max(0, len(list)-mayBeFollowed)]
+	for _, isDispensable := range []func(model.Operation) bool{
+		func(o model.Operation) bool { return !o.IsOpen() && o.Kind == model.MoveReplicas },
+		func(o model.Operation) bool { return !o.IsOpen() && !o.AwaitsNewAttempt() },
+	} {
+		if n := slices.IndexFunc(older, isDispensable); n >= 0 {
+			return n
+		}
+	}
+	return slices.IndexFunc(list, func(o model.Operation) bool { return !o.IsOpen() })
 }
 
 // UpdateOperation replaces the version of an operation on which a decision was based.

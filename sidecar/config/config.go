@@ -114,7 +114,7 @@ type Lease struct {
 	ReportInterval topology.Duration `yaml:"report_interval"` // interval between the reports of a sidecar
 	TTL            topology.Duration `yaml:"ttl"`             // how long the leader or the servers permit a sidecar to route
 	FenceTime      topology.Duration `yaml:"fence_time"`      // time limit for fencing
-	// File contains the lease for `remora proxy watchdog`; "": not written.
+	// File contains the lease for `remora watchdog`; "": not written.
 	File string `yaml:"file"`
 }
 

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,6 +52,10 @@ func TestMovesAreAnOperationThatCanOnlyBeCancelled(t *testing.T) {
 		again, err := ctl.BeginOperation(t.Context(), r)
 		if err != nil || again.ID != op.ID || len(ctl.Operations()) != 1 {
 			t.Errorf("the repeated request returned %s, %v; the operations are %+v", again.ID, err, ctl.Operations())
+		}
+		r.Moves = []model.Move{{Server: fake.B, Action: model.MoveStart}}
+		if _, err := ctl.BeginOperation(t.Context(), r); !errors.Is(err, api.ErrBadInput) {
+			t.Errorf("another request with the same ID returned %v", err)
 		}
 	})
 }

@@ -39,6 +39,8 @@ func (ctl *Controller) Operations() model.Operations {
 // changes.
 func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationRequest) (op model.Operation, err error) {
 	switch known := ctl.Operations().Find(r.ID); {
+	case known != nil && !r.DryRun && !isRepetition(ctl.assessed(), r, known):
+		return op, fmt.Errorf("%w: the id %.100q already belongs to %s; use a new one", api.ErrBadInput, r.ID, known)
 	case known != nil && !r.DryRun:
 		op = *known
 	case r.Kind == model.RejoinServer:
@@ -52,6 +54,16 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 		return op, err
 	}
 	return ctl.awaitOperation(ctx, op)
+}
+
+// isRepetition says that a request asks for the same work as the operation that has its ID.
+func isRepetition(c *assess.Cluster, r api.OperationRequest, known *model.Operation) bool {
+	sameServer := func(a, b topology.Addr) bool { return c.Resolve(a) == c.Resolve(b) }
+	sameMoves := slices.EqualFunc(r.Moves, known.Moves, func(a, b model.Move) bool {
+		return a.Action == b.Action && sameServer(a.Server, b.Server) && sameServer(a.Source, b.Source)
+	})
+	sameSubject := r.Server == "" || sameServer(r.Server, known.Server)
+	return known.Request == r.ID && known.Kind == r.Kind && sameSubject && sameMoves
 }
 
 // awaitOperation waits until an operation has ended or needs a person. It returns an error unless
@@ -69,7 +81,7 @@ func (ctl *Controller) awaitOperation(ctx context.Context, op model.Operation) (
 	case err != nil:
 		return op, fmt.Errorf("%s: %s continues; see `remora operation show %s`: %w", ctl.cluster, &op, op.ID, err)
 	case op.State != model.OperationSucceeded:
-		return op, fmt.Errorf("%s: %s has stopped (operation %s): %s%s", ctl.cluster, &op, op.ID, op.Message,
+		return op, fmt.Errorf("%s: %s has stopped (operation %s): %s%s", ctl.cluster, &op, op.ID, op.DescribeStop(),
 			phrase.When(op.Remedy != "", ". %s", phrase.Sentence(op.Remedy)))
 	}
 	return op, nil

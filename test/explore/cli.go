@@ -94,7 +94,7 @@ func (r record) isAfter(o operation) bool {
 // readRecords returns the recoveries with their outages and losses.
 func (r *run) readRecords(ctx context.Context) (list []record, err error) {
 	var all []model.Recovery
-	if _, err := r.ask(ctx, &all, "recoveries"); err != nil {
+	if _, err := r.ask(ctx, &all, "recovery", "list"); err != nil {
 		return nil, err
 	}
 	for _, rec := range all {
@@ -284,7 +284,7 @@ func release(ctx context.Context, r *run, _ call) (undo, error) {
 	}
 	return func(ctx context.Context) error {
 		if out := r.manage(ctx); out.code != 0 && !strings.Contains(out.String(), "already manages") {
-			return fmt.Errorf("remora manage: %s", out)
+			return fmt.Errorf("remora cluster manage: %s", out)
 		}
 		return nil
 	}, nil

@@ -195,7 +195,7 @@ func expectNoLoss(ctx context.Context, r *run, _ call) (undo, error) {
 
 func expectNoRecovery(ctx context.Context, r *run, _ call) (undo, error) {
 	var records []record
-	_, err := r.ask(ctx, &records, "recoveries")
+	_, err := r.ask(ctx, &records, "recovery", "list")
 	for _, rec := range records {
 		if kind := rec.Intent.Kind; kind == "failover" || kind == "switchover" {
 			return nil, fmt.Errorf("the %s %s is recorded", kind, rec.Intent.ID)

@@ -327,7 +327,7 @@ func (s *site) startSidecars(ctx context.Context, needs feature) error {
 		}
 		c.disk = c.Disk()
 		watchdog, err := s.lab.Process(ctx, lab.ProcessOptions{Name: "watchdog" + strconv.Itoa(i+1), Path: s.binary,
-			Host: c.host, Env: c.StateEnv(), Args: []string{"proxy", "watchdog", "--config", c.ConfigFile(), "--lease-file",
+			Host: c.host, Env: c.StateEnv(), Args: []string{"watchdog", "--config", c.ConfigFile(), "--lease-file",
 				s.leaseFile(i),
 				"--password-file", s.secretFile(lab.AdminUser.Name)}})
 		if err != nil {

@@ -326,7 +326,7 @@ func (f *Fleet) Env(i int) []string { return slices.Concat(passwords, f.Sidecars
 func (f *Fleet) StartWatchdogs(ctx context.Context) (dogs []*lab.Process, err error) {
 	for i, s := range f.Sidecars {
 		dog, err := f.Lab.Process(ctx, lab.ProcessOptions{Name: fmt.Sprint("watchdog", i+1), Path: f.Binary,
-			Args: []string{"proxy", "watchdog", "--config", s.ConfigFile()}, Env: f.Env(i), Host: f.Nodes[i]})
+			Args: []string{"watchdog", "--config", s.ConfigFile()}, Env: f.Env(i), Host: f.Nodes[i]})
 		if err != nil {
 			return nil, err
 		}

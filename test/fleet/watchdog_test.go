@@ -78,7 +78,7 @@ func watchdog(t *testing.T, ctx context.Context, f *fleet.Fleet, node int) (args
 	password := filepath.Join(t.TempDir(), "password")
 	must(t, os.WriteFile(password, []byte(lab.AdminUser.Password+"\n"), 0o600))
 	args = slices.Clip([]string{
-		"proxy", "watchdog", "--lease-file=" + f.LeaseFile(node), "--admin=" + f.Proxies[node].AdminAddr,
+		"watchdog", "--lease-file=" + f.LeaseFile(node), "--admin=" + f.Proxies[node].AdminAddr,
 		"--user=" + lab.AdminUser.Name, "--password-file=" + password,
 	})
 	dog, err := f.Lab.Process(ctx,

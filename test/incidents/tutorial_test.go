@@ -214,10 +214,9 @@ func (s *site) withProcesses() {
 			return nil
 		case args[0] == "systemctl":
 			extendTimeouts(s.t, config)
-			for _, command := range [][]string{{"run"}, {"proxy", "watchdog"}} {
-				service := command[len(command)-1]
+			for _, service := range []string{"run", "watchdog"} {
 				_, err := s.lab.Process(s.ctx, lab.ProcessOptions{Name: s.hosts[i].Name + "-" + service, Path: binary,
-					Args: append(command, "--config", config), Env: []string{"STATE_DIRECTORY=" + dir}, Host: s.hosts[i]})
+					Args: []string{service, "--config", config}, Env: []string{"STATE_DIRECTORY=" + dir}, Host: s.hosts[i]})
 				must(s.t, err)
 			}
 			return nil

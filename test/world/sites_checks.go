@@ -69,9 +69,13 @@ func (d *drawer) siteSwitch(at time.Duration) []Fault {
 	if d.r.IntN(3) == 0 {
 		return faults
 	}
-	return append(faults, Fault{At: at + d.between(0, 50*time.Millisecond), For: d.between(time.Second, 15*time.Second),
+	cut := Fault{At: at + d.between(0, 50*time.Millisecond), For: d.between(time.Second, 15*time.Second),
 		Kind: pick(d.r, CutLink, CutLink, RefuseReports), Site: pick(d.r, east, west),
-		Traffic: pick(d.r, AllTraffic, APIPort, SQLPort)})
+		Traffic: pick(d.r, AllTraffic, APIPort, SQLPort)}
+	if cut.Traffic == SQLPort { // the standby then lacks the last writes before the seal
+		cut.At -= 200 * time.Millisecond
+	}
+	return append(faults, cut)
 }
 
 // takeover cuts the active site off. Sometimes that site also restarts completely.

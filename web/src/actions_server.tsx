@@ -158,7 +158,7 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
   // If the server has transactions of its own, the user has to decide what happens to them.
   const [diverged] = useState(() =>
     cluster.findings?.find(
-      ({ code, server }) => ['OldPrimaryDiverged', 'ErrantGTIDStructureWarning'].includes(code) && server === server,
+      (finding) => ['OldPrimaryDiverged', 'ErrantGTIDStructureWarning'].includes(finding.code) && finding.server === server,
     ),
   );
   const [way, setWay] = useState<Way>(diverged ? '' : 'plain');

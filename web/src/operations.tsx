@@ -11,6 +11,7 @@ const tones: Record<string, Tone> = { running: 'info', scheduled: 'info', paused
 
 function title({ kind, server, series }: Operation): string {
   if (kind === 'rolling_restart') return series ? `Rolling upgrade to ${series}` : 'Rolling restart';
+  if (kind === 'move') return 'Change of replication';
   if (kind === 'switchover') return 'Scheduled switchover';
   if (kind?.startsWith('site_')) return capital(kind.replace('_', ' '));
   return `${kind === 'add' ? 'Addition' : capital(kind ?? '')} of ${server}`;
@@ -39,7 +40,7 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
   const { id = '', cluster, state, message, remedy, progress, start_at } = operation;
   const [action, setAction] = useState<Action>();
   const actions: Action[] =
-    state === 'expired' || operation.kind?.startsWith('site_')
+    state === 'expired' || operation.kind === 'move' || operation.kind?.startsWith('site_')
       ? ['cancel']
       : [state === 'paused' || state === 'failed' ? 'resume' : 'pause', 'cancel'];
   const left = seconds(progress?.remaining);
@@ -71,8 +72,8 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
         </p>
       )}
       <ol>
-        {operation.tasks?.map((task) => (
-          <TaskItem key={task.server} task={task} />
+        {operation.tasks?.map((task, index) => (
+          <TaskItem key={index} task={task} />
         ))}
       </ol>
       {action && (

@@ -12,7 +12,7 @@ const acts: Record<string, string> = {
   set_semi_sync: 'Set semi-sync on TARGET',
   release_commits: 'Release commits on TARGET',
   catch_up: 'Apply the last transactions on TARGET',
-  drain: 'Apply all received transactions on TARGET',
+  apply_relay_log: 'Apply all received transactions on TARGET',
   locate: 'Find the position of TARGET',
   retarget: 'Choose TARGET instead',
   promote: 'Promote TARGET',

@@ -40,7 +40,7 @@ func TestMovesHaveStepsOrARefusal(t *testing.T) {
 		"down: the source must catch up":  {star(), "c>b", "stop_replica c, catch_up b, repoint c"},
 		"up: the source has everything":   {chain(), "c>a", "repoint c"},
 		"already there":                   {chain(), "c>b", ""},
-		"acknowledged transactions stay":  {star().SemiSync(1), "c>b", "drain c, catch_up b, repoint c"},
+		"acknowledged transactions stay":  {star().SemiSync(1), "c>b", "apply_relay_log c, catch_up b, repoint c"},
 		"exchange a replica and a source": {chain(), "c>a, b>c", "repoint c, stop_replica b, catch_up c, repoint b"},
 		"stop":                            {star(), "stop c", "stop_replica c"},
 		"stop: the last copy is in the relay log": {scene.Primary("a").Replica("b", stopped, scene.Has("0-1-7", "0-1-5")).

@@ -113,7 +113,8 @@ func hasOldPassword(c *assess.Cluster, r *assess.Server) bool {
 	return r.Record.HasOldPassword && !slices.Contains(c.Untrusted, r.Addr)
 }
 
-// isRepointHarmless is [canBeRepointed] for a replica of an intermediate source.
+// isRepointHarmless says that a replica is in service and so current that it can do without its
+// relay log.
 func isRepointHarmless(c *assess.Cluster, r *assess.Server) bool {
 	if r.IsLeftAlone() || c.Downtime(r.Addr) != nil || c.Activity().ActiveRejoin(r.Addr) != nil {
 		return false

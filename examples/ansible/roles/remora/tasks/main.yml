@@ -62,7 +62,7 @@
 
 - name: Let Remora manage the cluster
   ansible.builtin.command:
-    argv: [remora, manage, "{{ remora_cluster }}"]
+    argv: [remora, cluster, manage, "{{ remora_cluster }}"]
   register: remora_managed
   until: remora_managed.rc == 0
   retries: 15

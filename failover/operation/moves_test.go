@@ -1,0 +1,26 @@
+package operation
+
+import (
+	"testing"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/test/scene"
+)
+
+func TestACancelledMoveCountsIfItIsComplete(t *testing.T) {
+	c := scene.Three().Assessed()
+	for action, want := range map[model.MoveAction]model.OperationState{
+		model.MoveStart: model.OperationSucceeded, // the replica is running
+		model.MoveStop:  model.OperationCancelled,
+	} {
+		order := model.Order{Kind: model.MoveReplicas, Moves: []model.Move{{Server: "b:3306", Action: action}}}
+		op, no := Plan(c, order, scene.Noon)
+		if no != nil {
+			t.Fatal(no)
+		}
+		op, _ = Control(c, op, Cancel, "ana", scene.Noon)
+		if a := Next(c, op, scene.Noon); a.HasWork() || a.Change == nil || a.Change.Operation.State != want {
+			t.Errorf("%s: got %+v, want the state %s", action, a, want)
+		}
+	}
+}
