@@ -123,7 +123,8 @@ lease:
   # A sidecar reports to the leader at this interval.
   report_interval: 200ms
   # The lease lasts this long without an answer of the leader. The value is at least four
-  # such intervals, more than twice raft.election_timeout, and at most 10m. If a sidecar is silent, a failover
+  # such intervals, more than twice raft.election_timeout, and at most 10m. If a sidecar is silent,
+  # a failover
   # waits for ttl + fence_time. Without a leader, the servers must answer within half of ttl.
   ttl: 2s
   # After its lease has expired, a sidecar may take this long to stop writes. The value is at most
@@ -406,7 +407,8 @@ policy:
   # With `automatic`, Remora replaces a dead primary. With `manual`, writes fail until somebody runs
   # `remora failover`.
   failover: automatic
-  # After a failover, Remora starts no other automatic failover for this long. `remora recovery ack` and a
+  # After a failover, Remora starts no other automatic failover for this long. `remora recovery ack`
+  # and a
   # switchover end this time.
   anti_flap: 10m
   # The leader runs a preflight of a failover at this interval (at least 5s), and after each change.
@@ -546,7 +548,8 @@ policy:
     # These hooks run after it has moved them.
     after_intermediate: []
 
-# With `observe`, Remora only monitors new clusters until you run `remora cluster manage`. With `manage`, it
+# With `observe`, Remora only monitors new clusters until you run `remora cluster manage`. With
+# `manage`, it
 # controls them at once. See docs/how-to/manage.md.
 mode: manage
 

@@ -277,7 +277,7 @@ func (e *unansweredError) Error() string {
 	return b.String()
 }
 
-// note saves the last error of a sidecar. doubt is true if the sidecar may have received the
+// note saves the last error of a sidecar. taint is true if the sidecar may have received the
 // request.
 func (e *unansweredError) note(node string, err error) (doubt bool) {
 	var op *net.OpError

@@ -19,7 +19,7 @@ func (a *actor) promote(ctx context.Context, step model.Step) error {
 	if err != nil {
 		return err
 	}
-	if a.upstream.Standby != "" {
+	if a.upstream.StandbySource != "" {
 		return a.becomeTop(ctx, r, step)
 	}
 	hasEvents := a.mayHaveEvents(ctx)
@@ -152,7 +152,7 @@ func (a *actor) setWritable(ctx context.Context, step model.Step) error {
 	if err != nil {
 		return err
 	}
-	if a.upstream.Standby != "" {
+	if a.upstream.StandbySource != "" {
 		return a.becomeTop(ctx, r, step)
 	}
 	if step.TestsCommit {

@@ -180,9 +180,8 @@ func (s *Servers) forStep(ctx context.Context, step model.Step,
 
 // finishStep closes the session of a step. After one of heldSteps has succeeded, it keeps a session
 // that has the lock.
-func (s *Servers) finishStep(a *actor, isHeldAct bool) {
-	isReusable := a.session.hasLock && !a.session.isAltered && !a.hasLost && len(a.session.denied) == 0
-	if !isHeldAct || !isReusable {
+func (s *Servers) finishStep(a *actor, isHeldStep bool) {
+	if !isHeldStep || !a.canReuseSession() {
 		a.session.Close()
 		return
 	}
@@ -327,4 +326,9 @@ func (a *actor) finalError(solution, format string, args ...any) error {
 // failed returns an Error about a state or an answer of the server.
 func (a *actor) failed(format string, args ...any) error {
 	return &Error{Op: a.op, Addr: a.addr, ServerAnswered: true, Err: fmt.Errorf(format, args...)}
+}
+
+// canReuseSession requires a step that has succeeded. After a failed login there is no session.
+func (a *actor) canReuseSession() bool {
+	return a.session.hasLock && !a.session.isAltered && !a.hasLost && len(a.session.denied) == 0
 }

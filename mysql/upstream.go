@@ -187,7 +187,7 @@ func (a *actor) becomeTop(ctx context.Context, r *dialect.Reading, step model.St
 	if err := a.restoreSettings(ctx, semiSync); err != nil {
 		return err
 	}
-	if err := a.setUpstream(ctx, r, a.upstream.Standby); err != nil {
+	if err := a.setUpstream(ctx, r, a.upstream.StandbySource); err != nil {
 		return err
 	}
 	_, err = a.read(ctx)

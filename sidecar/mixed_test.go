@@ -88,7 +88,7 @@ func TestALeaderWaitsOutTheLongestLeaseOfAnyNode(t *testing.T) {
 			FenceTime: topology.Duration(time.Second)}
 		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: long}})
 		term := f.lead()
-		left := func() time.Duration { return term.Evidence.Leases.Left("n3", f.ports.Clock().Boot) }
+		left := func() time.Duration { return term.Evidence.Leases.TimeUntilFenced("n3", f.ports.Clock().Boot) }
 		if left() != 11*time.Second {
 			t.Errorf("a lease that n2 granted may hold for %s", left())
 		}
@@ -111,7 +111,7 @@ func TestALeaderWaitsOutTheLongestLeaseOfAnyNode(t *testing.T) {
 		if err := b.send(); err != nil {
 			t.Fatal(err)
 		}
-		if got := term.Evidence.Leases.Left("n2", f.ports.Clock().Boot); got != 6*time.Second {
+		if got := term.Evidence.Leases.TimeUntilFenced("n2", f.ports.Clock().Boot); got != 6*time.Second {
 			t.Errorf("a node that fences for 4s is waited for %s", got)
 		}
 	})

@@ -22,7 +22,7 @@ func TestALeaseIsGrantedOnlyAfterAQuorumRound(t *testing.T) {
 	if err != nil || reply.Lease != f.cfg.Lease.TTL {
 		t.Fatalf("a leader with a quorum grants %s, %v", reply.Lease, err)
 	}
-	left := term.Evidence.Leases.Left("n2", f.ports.Clock().Boot)
+	left := term.Evidence.Leases.TimeUntilFenced("n2", f.ports.Clock().Boot)
 
 	f.raft.VerifyError = consensus.ErrNotLeader
 	beat.Seq, beat.Proxies["main"] = 2, topology.Proxy{Node: "n2", Epoch: 4}
@@ -30,7 +30,7 @@ func TestALeaseIsGrantedOnlyAfterAQuorumRound(t *testing.T) {
 	if !errors.Is(err, api.ErrNotLeader) || reply.Lease != 0 {
 		t.Errorf("without a quorum it grants %s, %v", reply.Lease, err)
 	}
-	if now := term.Evidence.Leases.Left("n2", f.ports.Clock().Boot); now > left {
+	if now := term.Evidence.Leases.TimeUntilFenced("n2", f.ports.Clock().Boot); now > left {
 		t.Errorf("it counts a lease that it did not grant: %s left after %s", now, left)
 	}
 	if p := term.Evidence.Proxies("main", f.raft.State(), 0); p[1].Epoch != 4 {

@@ -134,7 +134,7 @@ func TestOnlyATrueLeaseIsInherited(t *testing.T) {
 		f := newFollower()
 		f.ports.Clock = func() lease.Instant { return now }
 		f.build()
-		f.lease.Inherit(lease.PreviousLeaseLeft(path, &f.cfg, f.ports.Clock, "b1"))
+		f.lease.Inherit(lease.PreviousLeaseEnd(path, &f.cfg, f.ports.Clock, "b1"))
 		if left := max(0, f.lease.PreviousLeaseLeft()); left != tt.want {
 			t.Errorf("%s: %s is left, want %s", name, left, tt.want)
 		}

@@ -311,8 +311,8 @@ func (r *router) resume(boot string) (saveLease func()) {
 	}
 	path := filepath.Join(cfg.DataDir, lastLeaseFile)
 	f := r.newLeaseFile(lease.SaveTo(path), boot)
-	r.lease.Inherit(max(lease.PreviousLeaseLeft(path, cfg, r.lease.Clock, boot),
-		lease.PreviousLeaseLeft(cfg.Lease.File, cfg, r.lease.Clock, boot)))
+	r.lease.Inherit(max(lease.PreviousLeaseEnd(path, cfg, r.lease.Clock, boot),
+		lease.PreviousLeaseEnd(cfg.Lease.File, cfg, r.lease.Clock, boot)))
 	return func() {
 		if err := f.Write(); err != nil {
 			r.logger.Warn("lease not saved", "error", err)

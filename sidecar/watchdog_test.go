@@ -26,10 +26,10 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 		go func() { f.leaseFile.Keep(ctx, f.cfg.Lease.ReportInterval.D(), f.log); close(done) }()
 		synctest.Wait()
 		var last lease.Record
-		asked := f.lease.Ask()
+		asked := f.lease.StampRequest()
 		for i := range 40 {
 			if i%5 != 4 { // otherwise the same answer arrives again
-				asked = f.lease.Ask()
+				asked = f.lease.StampRequest()
 			}
 			<-time.After(time.Duration(i%7) * 30 * time.Millisecond)
 			if i%9 != 8 { // otherwise there is no new lease

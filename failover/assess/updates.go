@@ -92,7 +92,7 @@ func (c Updates) ChangedRecords(unsettled ...topology.Addr) (changed []model.Rec
 	if !c.Primary.Fresh() || slices.Contains(unsettled, c.PrimaryAddr) {
 		for _, i := range c.SemiSync().Acknowledgers(c.PrimaryAddr) {
 			if r := c.Records.Of(i.Addr); !r.Acks.May || r.Acks.Until != nil {
-				r.MayAcknowledge(i.Record.AcceptedBootID())
+				r.MarkAsAcknowledger(i.Record.KnownRestart())
 				changed = append(changed, r)
 			}
 		}

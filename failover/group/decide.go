@@ -224,7 +224,7 @@ func Decide(c *assess.Cluster) model.Decision {
 		in.Reason = decision.RequestReason(c, in.Forced)
 		d.Overridden = append(d.Overridden, postponements(c, in.Kind)...)
 	}
-	in.ByHand = isUsedWithoutRoute(c, in.To)
+	in.ChosenWithoutLeader = isUsedWithoutRoute(c, in.To)
 	d.Intent, d.Message = in, fmt.Sprintf("%s: %s; the %s to %s starts", name, in.Reason, in.Kind, in.To)
 	return decision.CheckOverrides(c, d)
 }

@@ -137,7 +137,7 @@ func chosenWithoutLeader(c *assess.Cluster) *assess.Server {
 // follow makes a member the writer that clients already use.
 func follow(c *assess.Cluster, to *assess.Server) model.Decision {
 	in := &model.Intent{ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: model.KindFailover,
-		From: c.PrimaryAddr, To: to.Addr, At: c.Snapshot.TakenAt, IsInGroup: true, ByHand: true,
+		From: c.PrimaryAddr, To: to.Addr, At: c.Snapshot.TakenAt, IsInGroup: true, ChosenWithoutLeader: true,
 		Reason: fmt.Sprintf("most proxies chose %s while they had no leader", to.Addr)}
 	if OperatorsWriter(c) == to.Addr {
 		in.Reason = fmt.Sprintf("an operator opened proxies for %s while they had no leader", to.Addr)

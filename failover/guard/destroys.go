@@ -41,7 +41,7 @@ func (k *check) relayLog() (*reason.Reason, *model.Refusal) {
 	if k.AcceptsLoss {
 		return reason.New(message), nil
 	}
-	return reason.New(message), k.refuse("last_copy", KeepRelayLog(k.Cluster, i),
+	return reason.New(message), k.refuse("last_copy", AdviseSavingRelayLog(k.Cluster, i),
 		"the relay log on %s may contain the only copy "+
 			"of %s, and Remora would have to delete it", i.Addr, assess.ClipSet(only))
 }
@@ -68,8 +68,9 @@ func (k *check) keepsRelayLog() bool {
 	}
 }
 
-// KeepRelayLog says how to rejoin a replica whose relay log has the last copy of transactions.
-func KeepRelayLog(c *assess.Cluster, i *assess.Server) string {
+// AdviseSavingRelayLog says how to rejoin a replica whose relay log has the last copy of
+// transactions.
+func AdviseSavingRelayLog(c *assess.Cluster, i *assess.Server) string {
 	return fmt.Sprintf("if the SQL thread is running, wait until it has applied the transactions, so that Remora can "+
 		"save them. Otherwise copy the relay log files, read them with mysqlbinlog, and then run "+
 		"`remora server rejoin %s %s --allow-data-loss`", c.Snapshot.Cluster, i.Addr.ShellWord())
@@ -85,7 +86,7 @@ func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 				phrase.Count(lost.Count(), "transaction"), holder.Addr),
 			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", k.Snapshot.Cluster)}
 	}
-	if extra := k.Divergence().ExtraOf(k.server); !k.Settings && !k.Divergence().IsSaved(k.step.Target, extra) {
+	if extra := k.Divergence().ExtraOf(k.server); !k.IsPromotionOrCommand && !k.Divergence().IsSaved(k.step.Target, extra) {
 		return reason.New(message), k.refuse("last_copy", "wait until Remora has saved them", "%s has the only copy of %s",
 			k.step.Target, assess.ClipSet(extra))
 	}
@@ -95,7 +96,8 @@ func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 // data refuses to delete rows that Remora can neither identify nor save.
 func (k *check) data() (*reason.Reason, *model.Refusal) {
 	message, why := fmt.Sprintf("deletes all data of %s", k.step.Target), k.Divergence().WhyLastCopy(k.server)
-	if why == nil || k.AcceptsLoss || (k.server.Record.Cloning != nil && !k.Settings) { // an earlier clone has deleted them
+	if why == nil || k.AcceptsLoss || (k.server.Record.Cloning != nil &&
+		!k.IsPromotionOrCommand) { // an earlier clone has deleted them
 		return reason.New(message), nil
 	}
 	return reason.New(message), k.refuse("last_copy",
@@ -119,7 +121,7 @@ func (k *check) isOutage() bool {
 func (k *check) sessions() (*reason.Reason, *model.Refusal) {
 	i, limits := k.server, &k.step.Limits
 	if k.step.Kind == model.SetReadOnly {
-		return reason.New(k.clients()), nil
+		return reason.New(k.limitKillsForReadOnly()), nil
 	}
 	if k.step.Kind == model.EndClients {
 		return reason.Newf("ends all sessions of applications on %s%s", i.Addr,
@@ -135,9 +137,10 @@ func (k *check) sessions() (*reason.Reason, *model.Refusal) {
 	return reason.Newf("ends the sessions on %s that may hold a lock, if a lock blocks this step", i.Addr), nil
 }
 
-// clients is [check.sessions] for a server that becomes read-only. A fence ends all sessions. So
-// does a switchover for clients that do not use ProxySQL, because nothing else moves them.
-func (k *check) clients() string {
+// limitKillsForReadOnly is [check.sessions] for a server that becomes read-only. A fence ends all
+// sessions. So does a switchover for clients that do not use ProxySQL, because nothing else moves
+// them.
+func (k *check) limitKillsForReadOnly() string {
 	i, limits := k.server, &k.step.Limits
 	isSwitchover := k.Intent != nil && i.Addr == k.Intent.From && !k.isOutage()
 	isSiteSwitch := k.Intent == nil && k.step.GracePeriod > 0

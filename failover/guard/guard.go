@@ -17,10 +17,13 @@ import (
 
 // Consent is what a step may do beyond the rules. The zero value is for a repair.
 type Consent struct {
-	// Receiver says that commits need the server as an acknowledger. Its receiver is enough for that.
-	Receiver bool
-	// Settings says that the server becomes the primary, or that an operator's command names it.
-	Settings bool
+	// MayStartReceiver says that commits need the server as an acknowledger. Its receiver is enough
+	// for that.
+	MayStartReceiver bool
+	// IsPromotionOrCommand says that the server becomes the primary, or that an operator's command
+	// names it. It also skips the check that errant transactions are saved before a binary log is
+	// deleted.
+	IsPromotionOrCommand bool
 	// AcceptsLoss says that an operator has accepted the loss of what only this server has.
 	AcceptsLoss bool
 }
@@ -57,7 +60,7 @@ func Check(c *assess.Cluster, step model.Step, consent Consent) (model.Step, *mo
 	k := &check{Cluster: c, Consent: consent, step: step, server: c.Server(step.Target)}
 	k.step.Effects, k.step.Limits = nil, model.Limits{RoundTrip: k.server.RoundTrip()}
 	record := c.Record(step.Target)
-	k.step.Limits.Restart = record.AcceptedBootID()
+	k.step.Limits.Restart = record.KnownRestart()
 	var refusal *model.Refusal
 	for _, kind := range step.Kind.Info().Effects {
 		if !k.server.WasRead() { // only steps that wait or fence are planned for it

@@ -95,7 +95,7 @@ func TestAFailoverKeepsTheLastCopyInARelayLog(t *testing.T) {
 		}
 		if _, no := guard.Check(b.Assessed(), model.Step{Kind: model.Repoint, Target: scene.At("c"),
 			Source: scene.At("b")},
-			guard.Consent{Settings: true}); no == nil || no.Rule != "last_copy" {
+			guard.Consent{IsPromotionOrCommand: true}); no == nil || no.Rule != "last_copy" {
 			t.Errorf("%s: the guard says %v", name, no)
 		}
 	}

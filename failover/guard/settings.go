@@ -24,9 +24,9 @@ func (k *check) receiver() (*reason.Reason, *model.Refusal) {
 	}
 	message := fmt.Sprintf("starts the IO thread on %s, which was stopped manually", k.step.Target)
 	switch {
-	case k.Settings:
+	case k.IsPromotionOrCommand:
 		return reason.New(message), nil
-	case k.Receiver:
+	case k.MayStartReceiver:
 		return reason.New(message + "; Remora stops it again when other replicas acknowledge the commits"), nil
 	case k.canRepointWhileStopped():
 		k.step.Limits.KeepsReceiver = true
@@ -42,7 +42,7 @@ func (k *check) applier() (*reason.Reason, *model.Refusal) {
 	switch {
 	case !i.Record.Held.Applier:
 		return nil, nil
-	case k.Settings:
+	case k.IsPromotionOrCommand:
 		return reason.Newf("starts the SQL thread on %s, which was stopped manually", i.Addr), nil
 	}
 	k.step.Limits.KeepsApplier = true
@@ -50,7 +50,7 @@ func (k *check) applier() (*reason.Reason, *model.Refusal) {
 	switch act := k.step.Kind; {
 	case act == model.StopReceiving, k.step.OnlyWaits:
 		return nil, nil
-	case act == model.Repoint && runsUntil && k.Receiver:
+	case act == model.Repoint && runsUntil && k.MayStartReceiver:
 		return reason.Newf("stops the SQL thread on %s before its UNTIL condition is met", i.Addr), nil
 	case act == model.Repoint && !runsUntil, act == model.StartReplica && i.Channel().IO == topology.ThreadNo:
 		return nil, nil
@@ -63,7 +63,7 @@ func (k *check) delay() (*reason.Reason, *model.Refusal) {
 		return nil, nil
 	}
 	message := fmt.Sprintf("removes the replication delay of %s on %s", k.server.Channel().Delay, k.step.Target)
-	if k.Settings {
+	if k.IsPromotionOrCommand {
 		return reason.New(message), nil
 	}
 	return reason.New(message), k.refuse("stopped_manually", "remove the delay when you no longer need the present data",

@@ -87,6 +87,6 @@ func RefuseOpening(c *assess.Cluster) *model.Refusal {
 	site := c.Site
 	site.State = model.SiteOpening
 	opening := c.With(func(x *model.Input) { x.Site = &site })
-	_, no := Check(opening, model.Step{Kind: model.Promote, Target: c.PrimaryAddr}, Consent{Settings: true})
+	_, no := Check(opening, model.Step{Kind: model.Promote, Target: c.PrimaryAddr}, Consent{IsPromotionOrCommand: true})
 	return no
 }

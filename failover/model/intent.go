@@ -56,9 +56,9 @@ type Intent struct {
 	// Chosen says that an operator named To. No other server replaces it; one with more
 	// transactions becomes its donor.
 	Chosen bool `json:"chosen,omitempty"`
-	// ByHand says that an operator or the proxies chose To while there was no leader. Nobody knows for
-	// how long writes were impossible.
-	ByHand bool `json:"by_hand,omitempty"`
+	// ChosenWithoutLeader says that an operator or the proxies chose To while there was no leader.
+	// Nobody knows for how long writes were impossible.
+	ChosenWithoutLeader bool `json:"chosen_without_leader,omitempty"`
 	// Replicas are the replicas of From at the time of the decision.
 	Replicas []topology.Addr `json:"replicas,omitempty"`
 	// Stopped are those of Replicas that were stopped or unreadable before the recovery.
@@ -126,7 +126,8 @@ const (
 )
 
 // Overrides says that a rule does not stop the recovery. A rule that begins to apply later needs
-// another request. A forced intent without a list completes what a person has done by hand.
+// another request. A forced intent without a list completes what a person has done by hand. A
+// forced intent without a list overrides every rule.
 func (i *Intent) Overrides(rule string) bool {
 	return i.Forced && (len(i.Overridden) == 0 || slices.Contains(i.Overridden, rule))
 }

@@ -43,7 +43,7 @@ func between(from, to time.Time) *Interruption {
 // nil if the recovery has not opened the writes yet, or is not known to have stopped them.
 func (r *Recovery) Interruption() *Interruption {
 	in := &r.Intent
-	if in.IsInStandby || in.IsUnconfirmed || in.ByHand || r.IsCancelledWithoutWrites() {
+	if in.IsInStandby || in.IsUnconfirmed || in.ChosenWithoutLeader || r.IsCancelledWithoutWrites() {
 		return nil
 	}
 	if r.Outcome == Aborted && in.Kind != KindOutage {

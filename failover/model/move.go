@@ -88,7 +88,8 @@ type ManualState struct {
 // IsHold says that the server must not replicate.
 func (m ManualState) IsHold() bool { return m.Action == MoveStop || m.Action == MoveDetach }
 
-// DescribeStop says why an operation has not succeeded. For moves, it names the one that has failed.
+// DescribeStop says why an operation has not succeeded. For moves, it names the one that has
+// failed.
 func (o *Operation) DescribeStop() string {
 	m := o.CurrentMove()
 	if m == nil || o.IsOpen() {

@@ -278,13 +278,13 @@ func (l Records) withEventsDue(rec *Recovery) Records {
 	return l.With(in.From, mark).With(rec.To, mark)
 }
 
-// AcceptedBootID returns the run of the server that the record describes.
-func (r *Record) AcceptedBootID() Restart {
+// KnownRestart returns the run of the server that the record describes.
+func (r *Record) KnownRestart() Restart {
 	return Restart{BootID: r.BootID, Discarded: r.Acks.Discarded}
 }
 
-// MayAcknowledge notes that the server may acknowledge commits in a run.
-func (r *Record) MayAcknowledge(in Restart) {
+// MarkAsAcknowledger notes that the server may acknowledge commits in a run.
+func (r *Record) MarkAsAcknowledger(in Restart) {
 	r.Acks.May, r.Acks.Until = true, nil
 	if in.BootID != "" && in.BootID != r.BootID {
 		r.Acks.BootID, r.Acks.Discarded = in.BootID, cmp.Or(in.Discarded, r.Acks.Discarded)

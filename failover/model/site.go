@@ -111,8 +111,8 @@ func (t *Takeover) isTooLarge() bool {
 	return size > largest
 }
 
-// Shape returns a route with what the proxies must do in this state. s may be nil.
-func (s *Site) Shape(r topology.Route) topology.Route {
+// ApplyToRoute returns a route with what the proxies must do in this state. s may be nil.
+func (s *Site) ApplyToRoute(r topology.Route) topology.Route {
 	if s == nil {
 		return r
 	}
@@ -223,9 +223,9 @@ type UpstreamReading struct {
 type UpstreamPlan struct {
 	// Addresses identify such a channel that a person has created.
 	Addresses []topology.Addr
-	// Standby is set if the site must not accept writes. A server that would become writable gets a
-	// channel from this source instead.
-	Standby topology.Addr
+	// StandbySource is set if the site must not accept writes. A server that would become writable
+	// gets a channel from this source instead.
+	StandbySource topology.Addr
 }
 
 // SiteStatus describes a cluster with an upstream for people.

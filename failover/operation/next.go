@@ -82,7 +82,7 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	case op.CurrentMove() != nil: // a recovery or a release would have cancelled it
 		return t.moving()
 	case op.Kind.IsOfSite():
-		return t.ofSite()
+		return t.trackSiteOperation()
 	case op.StartedAt.IsZero() && !op.IsCancelling:
 		return t.scheduled()
 	case t.task != nil && t.task.Phase.DependsOnLeader() && (!op.IsCancelling || t.mustFinishCurrentServer()):
@@ -266,9 +266,9 @@ func (t *decider) draining() Action {
 			"the reads on %s to end (ProxySQL on %s)", a, phrase.List(nodes))
 	}
 	switch {
-	case t.SemiSync().NeededAcknowledgers() > 0 && t.setsGoal():
+	case t.SemiSync().NeededAcknowledgers() > 0 && t.setGoalIfUnset():
 		return t.commit()
-	case !hasReceivers(t.Cluster, t.server, t.task.Goal):
+	case !haveOthersReceivedGoal(t.Cluster, t.server, t.task.Goal):
 		return t.await("find out why they are slow", "other replicas to receive the commits that %s has acknowledged", a)
 	case t.op.Kind == model.DrainServer:
 		return t.finishDrain()
@@ -414,13 +414,13 @@ func (t *decider) catchingUp() Action {
 	if slices.ContainsFunc(t.Between(i), (*assess.Server).IsDelayed) { // it is meant to be behind
 		return t.enter(model.PhaseDone)
 	}
-	if t.setsGoal() {
+	if t.setGoalIfUnset() {
 		return t.commit()
 	}
 	if behind := t.Reads().DescribeBacklog(i, t.task.Goal); behind != nil {
 		return t.await("wait, or find out why the replica is slow", "%s to catch up: %s", i.Addr, behind)
 	}
-	no := refuseUntested(t.Cluster, i)
+	no := refusePreflightProblems(t.Cluster, i)
 	test := t.Preflight().LastTest(i.Addr)
 	isCurrent := test != nil && t.Snapshot.TakenAt.Sub(test.At) <= t.now.Sub(t.task.Since)
 	if !isCurrent || (no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter) {
@@ -453,8 +453,8 @@ func (t *decider) joining() Action {
 	return t.enter(model.PhaseDone)
 }
 
-// setsGoal notes what the primary has now, unless the task has a goal.
-func (t *decider) setsGoal() bool {
+// setGoalIfUnset notes what the primary has now, unless the task has a goal.
+func (t *decider) setGoalIfUnset() bool {
 	if !t.task.Goal.Empty() || t.Primary.Executed.Empty() {
 		return false
 	}
@@ -482,8 +482,8 @@ func (t *decider) refuseBroken() *model.Refusal {
 	return nil
 }
 
-// refuseUntested returns what the preflight has found on the server.
-func refuseUntested(c *assess.Cluster, i *assess.Server) *model.Refusal {
+// refusePreflightProblems returns what the preflight has found on the server.
+func refusePreflightProblems(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	if list := c.Preflight().WhyStepsFail(i); len(list) > 0 {
 		return &list[0]
 	}

@@ -121,7 +121,7 @@ func planRestarts(c *assess.Cluster, op *model.Operation) *model.Refusal {
 				return no
 			}
 		}
-		if no := refuseUntested(c, i); no != nil && isDue(i) {
+		if no := refusePreflightProblems(c, i); no != nil && isDue(i) {
 			op.Warnings = append(op.Warnings, fmt.Sprintf("The operation will stop after %s, unless the command corrects "+
 				"this: %s", i.Addr, phrase.Sentence(no.Message)))
 		}
@@ -235,9 +235,9 @@ func refuseDrain(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	return nil
 }
 
-// hasReceivers says that enough of the other acknowledging replicas have received some
+// haveOthersReceivedGoal says that enough of the other acknowledging replicas have received some
 // transactions. Otherwise commits would wait for them after the stop of a server.
-func hasReceivers(c *assess.Cluster, i *assess.Server, goal gtid.Set) bool {
+func haveOthersReceivedGoal(c *assess.Cluster, i *assess.Server, goal gtid.Set) bool {
 	return countWithout(c, xslices.Filter(c.SemiSync().Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool {
 		return c.Reads().CountMissing(o.Received, goal) == 0
 	}), i) >= c.SemiSync().NeededAcknowledgers()

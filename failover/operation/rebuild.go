@@ -176,7 +176,7 @@ func (t *decider) run(steps []model.Step) Action {
 	for n := range steps {
 		steps[n].Reason = "the site is being rebuilt"
 	}
-	steps, no := guard.CheckAll(t.Cluster, steps, guard.Consent{Settings: true, AcceptsLoss: true})
+	steps, no := guard.CheckAll(t.Cluster, steps, guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: true})
 	if no != nil {
 		return t.blocked(no)
 	}

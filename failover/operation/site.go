@@ -44,7 +44,7 @@ func PlanSite(c *assess.Cluster, order model.Order, isForced bool, now time.Time
 	case other != nil:
 		return op, site, refuseConflict(other)
 	case op.Kind == model.SiteRejoin:
-		return op, site, refuseSiteRejoin(c, &op)
+		return op, site, planSiteRejoin(c, &op)
 	case c.Upstream.Site == "":
 		return op, site, planMigration(c, &op, &site)
 	}
@@ -256,7 +256,7 @@ func describeTakeoverLoss(c *assess.Cluster) []string {
 	return []string{text, "This site has all transactions that Remora has seen there, but there may be later ones."}
 }
 
-func refuseSiteRejoin(c *assess.Cluster, op *model.Operation) *model.Refusal {
+func planSiteRejoin(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	extra := c.Sites().OnlyAtThisSite().Union(c.Site.Reverting)
 	rebuild := fmt.Sprintf("run `remora site rebuild %s`", op.Cluster)
 	switch why := c.Sites().WhyNotRevert(extra); {
@@ -278,8 +278,8 @@ func refuseSiteRejoin(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	return c.Activity().RefuseInactive()
 }
 
-// ofSite reports the progress of an operation of the site, and ends it.
-func (t *decider) ofSite() Action {
+// trackSiteOperation reports the progress of an operation of the site, and ends it.
+func (t *decider) trackSiteOperation() Action {
 	site, x := t.Site, t.Primary.UpstreamChannel()
 	isOwn, leaves := site.Operation == t.op.ID, t.op.Kind == model.SiteSwitch && t.Upstream.Site != ""
 	isFollowing := site.State == model.SiteStandby && x != nil && x.Runs() && t.Sites().AheadOfUpstream().Empty()

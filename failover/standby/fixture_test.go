@@ -162,8 +162,8 @@ func (s *site) execute(step model.Step) {
 	switch act := step.Kind; {
 	case act == model.SetReadOnly:
 		st.ReadOnly, st.SuperReadOnly, st.Upstream = true, true, nil
-	case (act == model.Promote || act == model.SetWritable) && plan.Standby != "":
-		st.Upstream = &topology.Source{Channel: topology.UpstreamChannel, Addr: plan.Standby, IO: topology.ThreadNo,
+	case (act == model.Promote || act == model.SetWritable) && plan.StandbySource != "":
+		st.Upstream = &topology.Source{Channel: topology.UpstreamChannel, Addr: plan.StandbySource, IO: topology.ThreadNo,
 			SQL: topology.ThreadNo, GTID: true, NeverConnected: true}
 	case act == model.Promote || act == model.SetWritable:
 		st.ReadOnly, st.SuperReadOnly, st.Upstream = false, false, nil

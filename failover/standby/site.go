@@ -110,7 +110,7 @@ func (t *decider) yield() {
 		}
 	}
 	t.next.Final, t.next.SidecarProcesses, t.next.Forward = gtid.Set{}, nil, nil
-	t.forward()
+	t.updateGenerationAndForwarding()
 }
 
 // SidecarProcesses identifies the sidecar processes that are running.
@@ -292,8 +292,8 @@ func (t *decider) isDeclined() bool {
 	return isStandby && t.other.IsReadOnly && t.other.Declined >= t.Site.Generation
 }
 
-// asking withdraws a seal that this ledger may not know of. That is the next generation of the
-// standby, because a switch begins only if both sites have the same one.
+// asking waits until the other site says that it is a standby. A restored ledger may have
+// forgotten a seal, so this site then withdraws the next generation.
 func (t *decider) asking() {
 	switch follows := t.Primary.UpstreamChannel() != nil; {
 	case t.Upstream.Site == "" && t.Primary.IsOpen() && !follows: // without a fleet, only the primary knows
@@ -319,7 +319,7 @@ func (t *decider) opening() {
 }
 
 func (t *decider) standby() {
-	t.forward()
+	t.updateGenerationAndForwarding()
 	switch other := t.other; {
 	case t.Sites().NextTopServer() != "":
 	case !t.Site.Reverting.Empty():
@@ -331,16 +331,16 @@ func (t *decider) standby() {
 	case t.Upstream.Site == "":
 		t.leaveUpstream()
 	case other != nil && other.State == model.SiteSealed && other.Generation > t.Site.Generation &&
-		t.hasAll(other.Executed):
+		t.isReadyToOpen(other.Executed):
 		t.enter(model.SiteOpening, "the other site is sealed, and %s has all its transactions", t.PrimaryAddr)
 		t.next.Generation, t.next.Events, t.next.Operation = other.Generation, other.Events, ""
 	}
 }
 
-// forward records the generation of the other site, which declines a withdrawn seal, and decides
-// where the proxies send writes. They begin to forward only after the other site has stopped doing
-// so.
-func (t *decider) forward() {
+// updateGenerationAndForwarding records the generation of the other site, which declines a
+// withdrawn seal, and decides where the proxies send writes. They begin to forward only after the
+// other site has stopped doing so.
+func (t *decider) updateGenerationAndForwarding() {
 	other, forwards := t.other, t.Upstream.Site == "" || t.next.Forward != nil
 	if other != nil {
 		if other.State.MayWrite() || other.State == model.SiteWithdrawn {
@@ -370,9 +370,9 @@ func (t *decider) mayRevert() bool {
 	return t.Policy.Rejoin != policy.RejoinManual && (t.Site.WasReplaced || t.Divergence().IsHarmless(t.PrimaryAddr, extra))
 }
 
-// hasAll says that the site has a history, and as many copies of it as each of its commits will
-// get.
-func (t *decider) hasAll(final gtid.Set) bool {
+// isReadyToOpen says that the site has a history, and as many copies of it as each of its commits
+// will get.
+func (t *decider) isReadyToOpen(final gtid.Set) bool {
 	if t.Intent != nil || t.Activity().RefuseInactive() != nil || final.Empty() {
 		return false
 	}
@@ -392,7 +392,7 @@ func (t *decider) leaveUpstream() {
 	}
 	if why := t.whyGiveUp(); why != nil && t.Site.Holds {
 		t.next.Holds, t.next.Operation, t.next.Message = false, "", why.String()
-	} else if final, why := finalOfUpstream(t.Cluster); why == nil && t.hasAll(final) {
+	} else if final, why := finalOfUpstream(t.Cluster); why == nil && t.isReadyToOpen(final) {
 		t.enter(model.SiteOpening, "the upstream is read-only, and %s has all its transactions", t.PrimaryAddr)
 		t.next.Generation, t.next.Holds = t.Site.Generation+1, true
 	}

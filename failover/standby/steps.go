@@ -20,7 +20,7 @@ import (
 func PlanFor(u policy.Upstream, site *model.Site) *model.UpstreamPlan {
 	plan := &model.UpstreamPlan{Addresses: u.Addresses}
 	if site != nil && !site.State.MayWrite() {
-		plan.Standby = cmp.Or(site.Source, cmp.Or(u.Addresses...), "unknown:3306")
+		plan.StandbySource = cmp.Or(site.Source, cmp.Or(u.Addresses...), "unknown:3306")
 	}
 	return plan
 }
@@ -52,7 +52,7 @@ func NextStep(c *assess.Cluster) (*model.Step, *model.Refusal) {
 		return nil, nil
 	}
 	step.Target = cmp.Or(step.Target, c.PrimaryAddr)
-	checked, no := guard.Check(c, *step, guard.Consent{Settings: step.Kind == model.Promote,
+	checked, no := guard.Check(c, *step, guard.Consent{IsPromotionOrCommand: step.Kind == model.Promote,
 		AcceptsLoss: acceptsLoss(c.Site)})
 	return &checked, no
 }

@@ -70,8 +70,8 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 	return Result{}
 }
 
-// firstToForget returns the index of the oldest ended move, or else of the oldest ended operation; -1
-// if there is none. A script can send many moves, which must not push out a failure.
+// firstToForget returns the index of the oldest ended move, or else of the oldest ended operation;
+// -1 if there is none. A script can send many moves, which must not push out a failure.
 func firstToForget(list model.Operations) int {
 	const mayBeFollowed = 5 // a command may not have read the results of the newest ones yet
 	older := list[:max(0, len(list)-mayBeFollowed)]

@@ -103,7 +103,7 @@ func (m *MayAcknowledge) change(_ *State, c *Cluster, _ entry) Result {
 	if !c.knows(m.Server) {
 		return c.refuseUnknown(m.Server)
 	}
-	c.Records = c.Records.With(m.Server, func(r *model.Record) { r.MayAcknowledge(m.Restart) })
+	c.Records = c.Records.With(m.Server, func(r *model.Record) { r.MarkAsAcknowledger(m.Restart) })
 	return Result{}
 }
 

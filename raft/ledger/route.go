@@ -78,7 +78,7 @@ func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, repl
 	if c.Route.CommitsAlone() {
 		c.Route.Mode = topology.Fenced
 	}
-	c.Route = c.Site.Shape(c.Route)
+	c.Route = c.Site.ApplyToRoute(c.Route)
 	c.Records = c.Records.With(writer, endManual)
 	listed := c.Route.Listed()
 	if c.Observed { // no proxy holds an older route

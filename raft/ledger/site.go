@@ -46,7 +46,7 @@ func (s *State) setSite(c *Cluster, e entry, site model.Site) Result {
 	}
 	site.Version++
 	c.Site = &site
-	if !reflect.DeepEqual(site.Shape(c.Route), c.Route) && (c.Intent == nil || c.Routed()) {
+	if !reflect.DeepEqual(site.ApplyToRoute(c.Route), c.Route) && (c.Intent == nil || c.Routed()) {
 		c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)
 		site.Epoch = c.Route.Epoch
 	}

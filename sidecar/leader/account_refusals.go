@@ -111,7 +111,7 @@ func (t *Accounts) forget(gone func(topology.Addr) bool) {
 			t.denied.Delete(a)
 			t.late.Delete(a)
 			delete(t.last, a)
-			delete(t.accounts, a)
+			delete(t.preflightTimes, a)
 			delete(t.refused, a)
 			delete(t.refusedReplication, a)
 		}

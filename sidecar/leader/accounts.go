@@ -42,11 +42,11 @@ type Accounts struct {
 	denied sync.Map // the addresses of servers that deny the probes
 	runs   sync.Map // the run of each server at its last test
 
-	late     sync.Map // the addresses of servers whose last login took too long
-	mu       sync.Mutex
-	last     map[topology.Addr]model.ServerTest
-	accounts map[topology.Addr]time.Time // when the replication account was tested last
-	refused  map[topology.Addr]refusal   // refusals of Remora's account
+	late           sync.Map // the addresses of servers whose last login took too long
+	mu             sync.Mutex
+	last           map[topology.Addr]model.ServerTest
+	preflightTimes map[topology.Addr]time.Time // when the replication account was tested last
+	refused        map[topology.Addr]refusal   // refusals of Remora's account
 	// refusedReplication are the refusals of the replication account.
 	refusedReplication map[topology.Addr]refusal
 	proxy              string // why ProxySQL refuses proxysql.password
@@ -91,9 +91,9 @@ func (t *Accounts) postponed(a topology.Addr, now time.Time) bool {
 	return true
 }
 
-// probeHasLoggedIn says that a server answers this node's probes, and has denied them or restarted
+// takeRetestTrigger says that a server answers this node's probes, and has denied them or restarted
 // since the last call. So its accounts may have changed, and an earlier refusal is outdated.
-func (t *Accounts) probeHasLoggedIn(a topology.Addr, own []topology.View) bool {
+func (t *Accounts) takeRetestTrigger(a topology.Addr, own []topology.View) bool {
 	switch {
 	case len(own) == 0:
 	case own[0].Reach == topology.Denied:
@@ -131,7 +131,7 @@ func (t *Accounts) accountDue(a topology.Addr, now time.Time, interval time.Dura
 	if r, refused := t.refusedReplication[a]; refused {
 		return r.retry(now)
 	}
-	tested, ok := t.accounts[a]
+	tested, ok := t.preflightTimes[a]
 	if len(t.last[a].Preflight.Obstacles) > 0 {
 		interval = min(interval, testAgain)
 	}
@@ -143,7 +143,7 @@ func (t *Accounts) outdate(servers []topology.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, a := range servers {
-		delete(t.accounts, a)
+		delete(t.preflightTimes, a)
 	}
 }
 
@@ -166,7 +166,7 @@ func (t *Accounts) keep(now model.ServerTest, account, writes bool) (changed boo
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.last == nil {
-		t.last, t.accounts = map[topology.Addr]model.ServerTest{}, map[topology.Addr]time.Time{}
+		t.last, t.preflightTimes = map[topology.Addr]model.ServerTest{}, map[topology.Addr]time.Time{}
 		t.refused, t.refusedReplication = map[topology.Addr]refusal{}, map[topology.Addr]refusal{}
 	}
 	note(t.refused, now.Server, cmp.Or(now.Login, now.Failure), now.At)
@@ -182,7 +182,7 @@ func (t *Accounts) keep(now model.ServerTest, account, writes bool) (changed boo
 	}
 	now.CompareDatabases(&before, time.Now())
 	if account && now.Login+now.Failure == "" {
-		t.accounts[now.Server] = now.At
+		t.preflightTimes[now.Server] = now.At
 		note(t.refusedReplication, now.Server, now.Replication, now.At)
 	} else {
 		now.Replication, now.Untested, now.Preflight = before.Replication, before.Untested, before.Preflight
@@ -202,7 +202,7 @@ func (t *Accounts) keep(now model.ServerTest, account, writes bool) (changed boo
 func (t *Accounts) RetryRefused() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	clear(t.accounts)
+	clear(t.preflightTimes)
 	for _, refused := range []map[topology.Addr]refusal{t.refused, t.refusedReplication} {
 		for a, r := range refused {
 			refused[a] = refusal{first: r.first}
@@ -308,7 +308,7 @@ func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o t
 		return
 	}
 	own := t.Observer.Views([]topology.Addr{a})
-	o.asked = t.probeHasLoggedIn(a, own) || o.asked
+	o.asked = t.takeRetestTrigger(a, own) || o.asked
 	if len(own) > 0 {
 		o.limit = topology.Allow(o.limit, own[0].RoundTrip)
 	}
@@ -326,14 +326,14 @@ func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o t
 	defer cancel()
 	account := o.asked || t.accountDue(a, began, interval)
 	found := test(bounded, a, account)
-	if ctx.Err() == nil && t.isConclusive(&found, bounded.Err() != nil, o.asked) && t.keep(found, account, o.writes) {
+	if ctx.Err() == nil && t.screenResult(&found, bounded.Err() != nil, o.asked) && t.keep(found, account, o.writes) {
 		t.Changed(cluster)
 	}
 }
 
-// isConclusive says whether to keep a result. The failure of a new session is news only while the
+// screenResult says whether to keep a result. The failure of a new session is news only while the
 // old connection of the probes works. One timeout may come from a busy machine.
-func (t *Accounts) isConclusive(found *model.ServerTest, isLate, isShort bool) bool {
+func (t *Accounts) screenResult(found *model.ServerTest, isLate, isShort bool) bool {
 	views := t.Observer.Views([]topology.Addr{found.Server})
 	if len(views) == 0 || views[0].Reach != topology.Answered {
 		found.Failure = ""

@@ -112,7 +112,7 @@ func TestARefusedAccountIsTestedAgainWhenAProbeLogsIn(t *testing.T) {
 	var found Accounts
 	for n, view := range []topology.View{{Reach: topology.Answered}, {Reach: topology.Denied}, {Reach: topology.Refused},
 		{Reach: topology.Answered}, {Reach: topology.Answered}} {
-		if got := found.probeHasLoggedIn(fake.A, []topology.View{view}); got != (n == 3) {
+		if got := found.takeRetestTrigger(fake.A, []topology.View{view}); got != (n == 3) {
 			t.Errorf("view %d: got %t", n, got)
 		}
 	}

@@ -58,10 +58,10 @@ func (a *activity) askInterval() time.Duration {
 	return min(askAgain, askEvery*time.Duration(max(a.suspected.Load()/suspectsAtOnce, a.loadFactor())))
 }
 
-// missing is how long a node may send no reports before the others watch its share of the
+// maxReportSilence is how long a node may send no reports before the others watch its share of the
 // servers. Under high load reports come late everywhere. If the others then logged in to
 // thousands of servers, even more reports would come late.
-func (a *activity) missing(heartbeat time.Duration) time.Duration {
+func (a *activity) maxReportSilence(heartbeat time.Duration) time.Duration {
 	beats := monitor.MissedReports * heartbeat
 	return max(beats, min(maxUnreadFor, beats*time.Duration(a.loadFactor())))
 }

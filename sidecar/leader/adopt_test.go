@@ -240,7 +240,7 @@ func TestARequestedReadingStartsACycle(t *testing.T) {
 					Started: time.Unix(1, 0), ProbeGroup: "all",
 					Unchanged: []peer.UnchangedView{{Server: fake.A}, {Server: fake.B}, {Server: fake.C}}}, time.Now())
 				c := f.refresher.inputOf(nil)
-				if f.refresher.isCurrent(context.Background(), &c) {
+				if f.refresher.checkOrRequestReadings(context.Background(), &c) {
 					t.Error("readings of 2 s ago are current")
 				}
 				if !routed {

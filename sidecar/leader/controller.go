@@ -124,7 +124,7 @@ func (ctl *Controller) work(ctx context.Context, why async.Reason) {
 	} else if rest := time.Until(ctl.restUntil); rest > time.Millisecond {
 		async.Sleep(ctx, rest)
 	}
-	defer ctl.refresher.takeTurn(ctx)()
+	defer ctl.refresher.acquireAdoptionSlot(ctx)()
 	for isUrgent := why.Asked; ctx.Err() == nil && ctl.cycle(ctx, isUrgent); {
 		isUrgent = true
 	}
@@ -166,7 +166,7 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 	if transfer != nil {
 		v.Decision.Message += "; " + transfer.String()
 	}
-	ctl.publish(v, c)
+	ctl.recordExamination(v, c)
 	ctl.outages.note(ctx, c, &v)
 	ctl.hooks.detect(ctx, c, v.Findings)
 	ctl.hooks.attachHookResults(ctx)
@@ -198,10 +198,11 @@ const (
 )
 
 // stateOf determines the state of the cluster. If readings are too old, it requests new ones.
+// Before a change, it waits for the locks that keep former leaders off the servers.
 func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.Examination, hasNewServers,
 	isHandingOver bool) cycleState {
 	switch {
-	case willChange(c.Input, v) && !ctl.refresher.isCurrent(ctx, c.Input):
+	case willChange(c.Input, v) && !ctl.refresher.checkOrRequestReadings(ctx, c.Input):
 		return stateOutdated
 	case !ctl.lockServers(ctx, c.Input, v):
 		return stateLockingServers
@@ -284,11 +285,11 @@ func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model
 	ctl.keepSessions(ctx, c.Input, v)
 	repairs := ctl.hooks.gateRepairs(ctx, c, v)
 	ctl.repairs.startAll(ctx, c, repairs)
-	return ctl.route(ctx, c, repairs) || ctl.settle(ctx, c) || ctl.endManualStates(ctx, c)
+	return ctl.updateReadRoute(ctx, c, repairs) || ctl.recordRouteStored(ctx, c) || ctl.endManualStates(ctx, c)
 }
 
 // lockServers returns false if the readings of servers that will change are older than their
-// takeover.
+// takeover. True does not mean that it has got every lock.
 func (ctl *Controller) lockServers(ctx context.Context, c *model.Input, v *model.Examination) bool {
 	if c.Intent != nil || v.Decision.Intent != nil {
 		return ctl.sessions.lockServers(ctx, c)
@@ -309,7 +310,7 @@ func (ctl *Controller) keepSessions(ctx context.Context, c *model.Input, v *mode
 
 // examine collects the input and examines it; ok is false if ctx or the cluster ended first. In a
 // large fleet only a few clusters are examined at the same time. Those without a route have their
-// own limit, see [refresher.takeTurn].
+// own limit, see [refresher.acquireAdoptionSlot].
 func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cluster, v model.Examination, ok bool) {
 	do := func() {
 		began := time.Now()

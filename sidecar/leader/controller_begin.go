@@ -26,19 +26,19 @@ func (ctl *Controller) begin(ctx context.Context, c *model.Input, dec model.Deci
 		ctl.discovery.identify(ctx, c)
 	}
 	if dec.Intent.Kind == model.KindSwitchover {
-		ctl.sessions.renew(ctx, c)
+		ctl.sessions.openBeforeSwitchover(ctx, c)
 	}
 	epoch := c.Snapshot.Route.Epoch
 	if dec.Intent.Regroups() { // a later step pauses the writes
 		epoch = ctl.preparer.withdrawReads(ctx, c, dec.Intent)
 	} else if dec.Intent.Request != "" { // before an automatic one, writes may already hang
-		ctl.preparer.awaitShortTransactions(ctx, dec.Intent)
+		ctl.preparer.awaitEndOfLongTransactions(ctx, dec.Intent)
 	}
 	if err := ctl.Ports.Consensus.Confirm(ctx); err != nil {
 		return fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", ctl.cluster,
 			dec.Intent.Kind, err)
 	}
-	ctl.repairs.cancelAll()
+	ctl.repairs.cancelShortRepairs()
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{Begin: &ledger.Begin{Intent: *dec.Intent,
 		Expect: epoch, Hooks: results, Appeared: ctl.Recorder.Unannounced(ctl.cluster, dec.Intent.Code)}})
 	if err != nil {
@@ -60,7 +60,7 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 	if len(c.Policy.Hooks.At(point)) == 0 || c.Membership().FollowsElection(dec.Intent) {
 		return dec, ctl.begin(ctx, c.Input, dec, nil)
 	}
-	ctx, stop := ctl.untilTermEnds(ctx)
+	ctx, stop := ctl.detachUntilTermEnds(ctx)
 	defer stop()
 	ctl.setSentence(fmt.Sprintf("%s; running the %s hooks first", dec.Message, point))
 	results, err := ctl.hooks.before(ctx, c, point, dec.Intent)

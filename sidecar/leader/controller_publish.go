@@ -16,8 +16,8 @@ import (
 	"github.com/remora-ha/remora/sidecar/overview"
 )
 
-// publish stores the verdict for the status and logs what has changed.
-func (ctl *Controller) publish(v model.Examination, c *assess.Cluster) {
+// recordExamination stores the verdict for the status and logs what has changed.
+func (ctl *Controller) recordExamination(v model.Examination, c *assess.Cluster) {
 	ctl.unreachable.note(ctl.cluster, c.UnreachableBySidecar())
 	ctl.mu.Lock()
 	before, isFirst := ctl.examination.State, ctl.examination.Cluster == ""

@@ -18,9 +18,9 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// route commits a changed route to the same writer when it has stayed the same for settleReaders.
-// It does so at once if a repair waits for that, or if the ledger has lost epochs.
-func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []model.Step) bool {
+// updateReadRoute commits a changed route to the same writer when it has stayed the same for
+// settleReaders. It does so at once if a repair waits for that, or if the ledger has lost epochs.
+func (ctl *Controller) updateReadRoute(ctx context.Context, c *assess.Cluster, repairs []model.Step) bool {
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
 	if !c.Snapshot.Server(cl.Route.Writer).Fresh() {
 		return false
@@ -43,7 +43,7 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []m
 	isAwaited := c.Operations.CurrentMove() != nil || c.IsDraining() ||
 		slices.ContainsFunc(repairs, func(s model.Step) bool { return routing.MustWithdrawReads(c, s) })
 	isUrgent := lost || isAwaited || want.CommitsAlone()
-	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.isCurrent(ctx, c.Input) {
+	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.checkOrRequestReadings(ctx, c.Input) {
 		return false
 	}
 	ctl.readersAt = time.Time{}
@@ -98,8 +98,9 @@ func (ctl *Controller) wantedRoute(c *assess.Cluster, repairs []model.Step) topo
 		Replication: kind.Of(c).Links(c, c.Snapshot.Route.Writer)}
 }
 
-// settle commits that every sidecar has stored the route, if older routes list other servers.
-func (ctl *Controller) settle(ctx context.Context, c *assess.Cluster) bool {
+// recordRouteStored commits that every sidecar has stored the route, if older routes list other
+// servers.
+func (ctl *Controller) recordRouteStored(ctx context.Context, c *assess.Cluster) bool {
 	route := c.Snapshot.Route
 	return len(c.Promotable) < len(c.EverListed) && routing.AllStored(c, route.Epoch) &&
 		ctl.commit(ctx, "stored routes not recorded",

@@ -147,9 +147,9 @@ func (t *termState) handoverReason() *reason.Reason {
 	return nil
 }
 
-// untilTermEnds returns a context that ends with the term and not with ctx. So a client's request
-// continues after the client has disconnected.
-func (t *termState) untilTermEnds(ctx context.Context) (context.Context, context.CancelFunc) {
+// detachUntilTermEnds returns a context that ends with the term and not with ctx. So a client's
+// request continues after the client has disconnected.
+func (t *termState) detachUntilTermEnds(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
 		select {
@@ -208,7 +208,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		leaderSteps: map[model.StepKind]leaderStep{model.SaveErrant: extra.rescue, model.Discard: extra.discard,
 			model.Clone: cloner.clone}}
 	ctl.sessions = &sessions{servers: ctl.adapters.Servers, log: deps.Log, began: time.Now(), background: ctl.background,
-		read: ctl.executor.read, of: map[topology.Addr]lockAttempt{}}
+		read: ctl.executor.read, locks: map[topology.Addr]lockAttempt{}}
 	ctl.executor.setPassword = ctl.setPassword
 	ctl.executor.leaderSteps[model.Locate] = ctl.executor.locate
 	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn,

@@ -39,8 +39,8 @@ type discovery struct {
 	full       bool            // more servers were found than a cluster can have
 }
 
-// keepAway records servers that discovery.allow rejects, and logs each once.
-func (s *discovery) keepAway(found []topology.Addr) {
+// noteDisallowed records servers that discovery.allow rejects, and logs each once.
+func (s *discovery) noteDisallowed(found []topology.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, a := range topology.SortAddrs(found) {
@@ -95,7 +95,7 @@ func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, reco
 	for _, a := range addressesIn(c) {
 		add(a)
 	}
-	s.keepAway(notAllowed)
+	s.noteDisallowed(notAllowed)
 	c.Foreign = topology.SortAddrs(foreign)
 	if !slices.Equal(c.Foreign, s.foreign) {
 		s.mu.Lock()

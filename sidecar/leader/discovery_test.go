@@ -63,7 +63,7 @@ func TestAServerThatIsNotAllowedIsNotDiscovered(t *testing.T) {
 			t.Errorf("kept away are %v", got)
 		}
 		for i := range 2 * maxNotAllowed {
-			f.discovery.keepAway([]topology.Addr{topology.Addr("x:" + strings.Repeat("1", i))})
+			f.discovery.noteDisallowed([]topology.Addr{topology.Addr("x:" + strings.Repeat("1", i))})
 		}
 		if got := len(f.DisallowedServers()); got != maxNotAllowed {
 			t.Errorf("%d servers are remembered", got)

@@ -60,7 +60,7 @@ func (e *executor) execute(ctx context.Context, step model.Step, also ...topolog
 		res.Error = topology.ErrorText(err)
 	}
 	res.Took = topology.Duration(time.Since(res.Started))
-	e.end(step)
+	e.noteReplicationStart(step)
 	e.read(ctx, append([]topology.Addr{step.Target}, also...)...)
 	return res, err
 }
@@ -137,8 +137,9 @@ func startOf(step model.Step) (s start, ok bool) {
 	return start{step.Target, source}, ok
 }
 
-// end records that no more statements are sent for a step. Readings from now on show its result.
-func (e *executor) end(step model.Step) {
+// noteReplicationStart records that no more statements are sent for a step. Readings from now on
+// show its result.
+func (e *executor) noteReplicationStart(step model.Step) {
 	if s, ok := startOf(step); ok {
 		e.mu.Lock()
 		e.endedAt[s] = time.Now()
@@ -165,10 +166,11 @@ func (e *executor) noteReset(a topology.Addr, end time.Time) {
 	e.resetAt[a] = end
 }
 
-// unsettled returns the servers that may have been read while their GTID position was reset. That
-// takes two statements, and between them a server seems to have lost all its transactions. A
-// reading has the time of its end, and can have begun up to the timeout of a probe before that.
-func (e *executor) unsettled(s *topology.Snapshot) (list []topology.Addr) {
+// readDuringGTIDReset returns the servers that may have been read while their GTID position was
+// reset. That takes two statements, and between them a server seems to have lost all its
+// transactions. A reading has the time of its end, and can have begun up to the timeout of a probe
+// before that.
+func (e *executor) readDuringGTIDReset(s *topology.Snapshot) (list []topology.Addr) {
 	longest := e.raft.State().Spec(e.cluster).Policy.Detection.Timeout.D()
 	e.mu.Lock()
 	defer e.mu.Unlock()

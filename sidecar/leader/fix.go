@@ -22,7 +22,7 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 			return fmt.Errorf("skipped, because cluster %s is in observe mode; run `remora cluster manage %s` first", name, name)
 		}
 	}
-	ctx, stop := t.untilTermEnds(ctx)
+	ctx, stop := t.detachUntilTermEnds(ctx)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, fixTimeout)
 	defer cancel()

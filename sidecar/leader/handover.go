@@ -270,7 +270,7 @@ func (t *Term) TransferTo(ctx context.Context, to, why string) error {
 	t.handover.Store(&why)
 	defer t.handover.Store(nil)
 	for _, d := range t.controllers() {
-		d.repairs.cancelAll()
+		d.repairs.cancelShortRepairs()
 	}
 	bounded, cancel := context.WithTimeout(ctx, HandoverTime/4)
 	defer cancel()

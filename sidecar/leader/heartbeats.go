@@ -54,9 +54,10 @@ type heartbeats struct {
 	latest model.Heartbeats
 
 	// The following fields belong to run.
-	now         model.Heartbeats
-	rows        model.HeartbeatRows // on the primary, after the last heartbeat
-	beganAt     time.Time           // when the last heartbeat was sent
+	now     model.Heartbeats
+	rows    model.HeartbeatRows // on the primary, after the last heartbeat
+	beganAt time.Time           // when the last heartbeat was sent
+	// wroteAt is when the last heartbeat was committed; zero: never. It is never reset.
 	wroteAt     time.Time
 	executed    gtid.Set // of the primary, when a stall was last checked
 	committed   uint64   // the number of its transactions in the last round

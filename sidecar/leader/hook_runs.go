@@ -126,7 +126,7 @@ func (ctl *Controller) TestHook(ctx context.Context, r api.HookTestRequest) (mod
 		return model.HookResult{Hook: r.Hook, Number: r.Number, Node: ctl.Config.Node,
 			Command: o.Expand(ctl.Config.Current().Commands[hooks[r.Number-1].Command])}, nil
 	}
-	ctx, stop := ctl.untilTermEnds(ctx)
+	ctx, stop := ctl.detachUntilTermEnds(ctx)
 	defer stop()
 	result := ctl.hooks.run(ctx, c, r.Number-1, o, testVariable)
 	ctl.Log.Info("hook tested", "hook", result.String(), "by", r.By, "error", result.Error)

@@ -23,7 +23,7 @@ func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 	ctl.site.facts(&c)
 	c.Operations = ctl.operations.withProgress(c.Operations)
 	c.FirstSeen.Ended = ctl.RecoveryEnds.At(ctl.cluster, c.Last)
-	c.PendingStatements = ctl.unsettled(&c)
+	c.PendingStatements = ctl.pendingReplicationStarts(&c)
 	c.ServerTests, c.BlockingHooks = ctl.Tests.of(&c.Snapshot), ctl.hooks.blocking(&c.Policy.Hooks)
 	c.Foreign, c.FailedQueries = ctl.discovery.foreignFound(), ctl.queries.failures()
 	if isUntrusted := ctl.Ports.IsUntrusted; isUntrusted != nil { // their repairs could only fail
@@ -129,11 +129,12 @@ func notRead(a topology.Addr) model.Refusal {
 	}
 }
 
-// unsettled returns the servers that may still start to replicate from the primary, or may have
-// done so until a moment ago. The cause is a cancelled repair, a step of an earlier recovery, a
-// cancelled statement or a batch of a former leader. Call it after the views of the servers were
-// collected. Otherwise a step could end between the two, and nobody would notice its effect.
-func (ctl *Controller) unsettled(c *model.Input) (list []model.PendingStatement) {
+// pendingReplicationStarts returns the servers that may still start to replicate from the primary,
+// or may have done so until a moment ago. The cause is a cancelled repair, a step of an earlier
+// recovery, a cancelled statement or a batch of a former leader. Call it after the views of the
+// servers were collected. Otherwise a step could end between the two, and nobody would notice its
+// effect.
+func (ctl *Controller) pendingReplicationStarts(c *model.Input) (list []model.PendingStatement) {
 	if ctl.adapters.Servers == nil { // this leader sends no statements
 		return nil
 	}

@@ -52,7 +52,7 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 					t.Errorf("without a recovery: %+v", list)
 				}
 				s.begin(t, model.KindFailover)
-				d.repairs.cancelAll()
+				d.repairs.cancelShortRepairs()
 				if list := told(); !slices.Equal(list, want) {
 					t.Errorf("while it goes on: %+v", list)
 				}

@@ -39,7 +39,7 @@ func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 		inst := &c.Snapshot.Servers[i]
 		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.TakenAt
 	}
-	if !d.route(t.Context(), assess.Of(&c), nil) || f.raft.State().Clusters["main"].Route.Epoch <= 400 {
+	if !d.updateReadRoute(t.Context(), assess.Of(&c), nil) || f.raft.State().Clusters["main"].Route.Epoch <= 400 {
 		t.Errorf("the route stays at epoch %d", f.raft.State().Clusters["main"].Route.Epoch)
 	}
 }

@@ -59,7 +59,7 @@ func TestALateNodeKeepsItsShareUnderHighLoad(t *testing.T) {
 	for active, want := range map[int32]time.Duration{0: beats, activeAtOnce: beats, 3 * activeAtOnce: 3 * beats,
 		100_000: maxUnreadFor} {
 		term.activity.active.Store(active)
-		if got := term.activity.missing(f.cfg.Lease.ReportInterval.D()); got != want {
+		if got := term.activity.maxReportSilence(f.cfg.Lease.ReportInterval.D()); got != want {
 			t.Errorf("with %d clusters where something goes on a node is missing after %s, want %s", active, got, want)
 		}
 	}

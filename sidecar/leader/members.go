@@ -163,7 +163,7 @@ func (t *Term) RemoveNode(ctx context.Context, n ledger.Node, r api.RemoveReques
 	}
 	mayRoute := n.Proxy && n.Phase != ledger.Drained
 	if mayRoute {
-		async.Sleep(ctx, max(0, t.Evidence.Leases.Left(n.Name, t.Ports.Clock().Boot)))
+		async.Sleep(ctx, max(0, t.Evidence.Leases.TimeUntilFenced(n.Name, t.Ports.Clock().Boot)))
 		if !t.Evidence.Leases.Withhold(n.Name, t.Ports.Clock().Boot) {
 			return api.Refusef("cannot remove %s yet: its lease may still be valid; stop its sidecar if it is running, "+
 				"and try again", n.Name)

@@ -21,9 +21,9 @@ import (
 // the attempts at repairs. It ends with the term, so the next leader starts without it. Cases share
 // the lists, so a list is replaced and never changed.
 type memory struct {
-	mu       sync.Mutex
-	findings []model.ActiveFinding
-	tries    []model.RepairAttempt
+	mu             sync.Mutex
+	findings       []model.ActiveFinding
+	repairAttempts []model.RepairAttempt
 	// attempts are the failed attempts at steps of the open intent, without steps that succeeded
 	// later.
 	attempts []model.RepairAttempt
@@ -32,12 +32,14 @@ type memory struct {
 	restored topology.Addr // see expectNewIdentity
 	watch    model.ObservedWriter
 	claims   []model.Claim
-	runs     map[topology.Addr]string // the runs of the servers to which tries belong
-	seen     model.FirstSeen
-	intent   uint64                       // epoch of the intent in seen
-	route    uint64                       // epoch of the route in seen
-	promoted string                       // the intent and the server that this leader has promoted
-	sources  map[topology.Addr]seenSource // during the intent in seen
+	// bootIDs has the boot ID of each server at the last cycle. A restart forgets the repair attempts
+	// of that server.
+	bootIDs   map[topology.Addr]string
+	firstSeen model.FirstSeen
+	intent    uint64                       // epoch of the intent in seen
+	route     uint64                       // epoch of the route in seen
+	promoted  string                       // the intent and the server that this leader has promoted
+	sources   map[topology.Addr]seenSource // during the intent in seen
 }
 
 // seenSource is the source of a server, and when the leader first read it.
@@ -46,12 +48,12 @@ type seenSource struct {
 	since time.Time
 }
 
-// remember adds the memory to an input.
+// remember adds the memory to an input. It also notes what this input shows for the first time.
 func (m *memory) remember(c *model.Input, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.watch.Commits.Note(&c.Snapshot, &c.Heartbeats)
-	c.ActiveFindings, c.RepairAttempts, c.ObservedWriter = m.findings, m.tries, m.watch
+	c.ActiveFindings, c.RepairAttempts, c.ObservedWriter = m.findings, m.repairAttempts, m.watch
 	c.Claims = m.claims
 	if c.Intent != nil && c.Intent.ID == m.recovery {
 		c.StepAttempts, c.DoneSteps = m.attempts, m.done
@@ -72,7 +74,7 @@ func (m *memory) newRecovery(id string) {
 func (m *memory) triedRepairs() []model.RepairAttempt {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.tries
+	return m.repairAttempts
 }
 
 // noteSeen adds to an input when this leader first saw its intent and its route. Call it after they
@@ -81,19 +83,19 @@ func (m *memory) triedRepairs() []model.RepairAttempt {
 func (m *memory) noteSeen(c *model.Input, now time.Time) {
 	if in := c.Intent; in != nil {
 		if in.Epoch > m.intent {
-			m.intent, m.seen.Intent, m.sources = in.Epoch, now, map[topology.Addr]seenSource{}
-			m.seen.Backlog = map[topology.Addr]uint64{}
+			m.intent, m.firstSeen.Intent, m.sources = in.Epoch, now, map[topology.Addr]seenSource{}
+			m.firstSeen.Backlog = map[topology.Addr]uint64{}
 		}
 		if in.Epoch == m.intent {
-			c.FirstSeen.Intent = m.seen.Intent
+			c.FirstSeen.Intent = m.firstSeen.Intent
 		}
 	}
 	m.noteSources(c, now)
 	if epoch := c.Snapshot.Route.Epoch; epoch > m.route {
-		m.route, m.seen.Route = epoch, now
+		m.route, m.firstSeen.Route = epoch, now
 	}
 	if c.Snapshot.Route.Epoch == m.route {
-		c.FirstSeen.Route = m.seen.Route
+		c.FirstSeen.Route = m.firstSeen.Route
 	}
 }
 
@@ -111,7 +113,7 @@ func (m *memory) noteSources(c *model.Input, now time.Time) {
 		if i.State == nil {
 			continue
 		}
-		m.seen.Backlog[i.Addr] = max(m.seen.Backlog[i.Addr], i.State.Unapplied())
+		m.firstSeen.Backlog[i.Addr] = max(m.firstSeen.Backlog[i.Addr], i.State.Unapplied())
 		source := cmp.Or(i.State.Source(), &topology.Source{}).Addr
 		switch seen, wasSeen := m.sources[i.Addr]; {
 		case wasSeen && seen.addr == source:
@@ -122,7 +124,7 @@ func (m *memory) noteSources(c *model.Input, now time.Time) {
 			delete(m.sources, i.Addr)
 		}
 	}
-	c.FirstSeen.Backlog = maps.Clone(m.seen.Backlog)
+	c.FirstSeen.Backlog = maps.Clone(m.firstSeen.Backlog)
 }
 
 // noteWrites records since when clients cannot write.
@@ -202,7 +204,7 @@ func (m *memory) countAttempt(res model.StepResult, err error) int {
 	step := res.Step
 	t := model.RepairAttempt{Step: step.String(), Server: step.Target, First: res.Started}
 	var kept []model.RepairAttempt
-	for _, old := range m.tries {
+	for _, old := range m.repairAttempts {
 		switch {
 		case res.Started.Sub(old.First) >= policy.RepairWindow:
 		case old.AppliesTo(step):
@@ -222,7 +224,7 @@ func (m *memory) countAttempt(res model.StepResult, err error) int {
 	if errors.As(err, &final) {
 		t.Solution, t.Until = final.Solution, step.Until
 	}
-	m.tries = append(kept, t)
+	m.repairAttempts = append(kept, t)
 	return t.Count
 }
 
@@ -270,13 +272,13 @@ func (m *memory) newIdentities(operations model.Operations) (list []topology.Add
 func (m *memory) noteServers(s *topology.Snapshot, claims []model.Claim) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.tries = slices.DeleteFunc(slices.Clone(m.tries), func(t model.RepairAttempt) bool {
-		return s.State(t.Server).RestartedSince(m.runs[t.Server])
+	m.repairAttempts = slices.DeleteFunc(slices.Clone(m.repairAttempts), func(t model.RepairAttempt) bool {
+		return s.State(t.Server).RestartedSince(m.bootIDs[t.Server])
 	})
-	m.claims, m.runs = claims, map[topology.Addr]string{}
+	m.claims, m.bootIDs = claims, map[topology.Addr]string{}
 	for _, i := range s.Servers {
 		if i.State != nil {
-			m.runs[i.Addr] = i.State.BootID()
+			m.bootIDs[i.Addr] = i.State.BootID()
 		}
 	}
 	if w := s.Server(s.Route.Writer); w.Fresh() && w.State.Writable() {

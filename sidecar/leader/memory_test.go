@@ -100,7 +100,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 			Error: err}, nil)
 	}
 	try("b:3306", 0, "refused")
-	held := m.tries
+	held := m.repairAttempts
 	if n := try("b:3306", time.Minute, ""); n != 2 {
 		t.Errorf("the second attempt is number %d", n)
 	}
@@ -109,8 +109,8 @@ func TestMemoryOfRepairs(t *testing.T) {
 	}
 	want := model.RepairAttempt{Step: "start replication on b:3306", Server: "b:3306", Count: 2, First: noon,
 		Last: noon.Add(time.Minute + time.Second)}
-	if !reflect.DeepEqual(m.tries[0], want) {
-		t.Errorf("remembered as %+v", m.tries[0])
+	if !reflect.DeepEqual(m.repairAttempts[0], want) {
+		t.Errorf("remembered as %+v", m.repairAttempts[0])
 	}
 	if held[0].Count != 1 {
 		t.Errorf("a list that a case holds has changed: %+v", held)
@@ -119,7 +119,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 		t.Errorf("the first of a new window is number %d", n)
 	}
 
-	m.tries = nil
+	m.repairAttempts = nil
 	try("b:3306", 0, "")
 	came := func(run string) *topology.Snapshot {
 		return &topology.Snapshot{Servers: []topology.Server{{Addr: "b:3306", State: &topology.State{Boot: run}}}}

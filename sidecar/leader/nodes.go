@@ -37,7 +37,7 @@ func (t *Term) DescribeNode(n *ledger.Node) (api.NodeStatus, map[string]topology
 	default:
 		ns.Role = "follower"
 	}
-	left := topology.Duration(max(0, t.Evidence.Leases.Left(n.Name, t.Ports.Clock().Boot)-t.Config.Lease.FenceTime.D()).
+	left := topology.Duration(max(0, t.Evidence.Leases.TimeUntilFenced(n.Name, t.Ports.Clock().Boot)-t.Config.Lease.FenceTime.D()).
 		Round(time.Millisecond))
 	ns.ReportAge, ns.Lease, ns.Leased = &heard, &left, left > 0
 	ns.Problems, ns.Notices, ns.Sharded, ns.Version = said.Trouble, said.Notices, said.Shares, said.Version

@@ -110,7 +110,7 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	}
 	switch {
 	case c.Intent != nil:
-		err = ctl.override(ctx, v.Decision.Intent)
+		err = ctl.retargetRecovery(ctx, v.Decision.Intent)
 	case r.Kind == model.KindSwitchover && !prepared:
 		err = errUnprepared
 	default:
@@ -128,8 +128,8 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	return reply, nil
 }
 
-// override changes the open recovery because an operator forces another target.
-func (ctl *Controller) override(ctx context.Context, in *model.Intent) error {
+// retargetRecovery changes the open recovery because an operator forces another target.
+func (ctl *Controller) retargetRecovery(ctx context.Context, in *model.Intent) error {
 	if err := ctl.Ports.Consensus.Verify(ctx); err != nil {
 		return fmt.Errorf("%s: the running %s could not be changed, because this node may no longer be the leader: %w",
 			ctl.cluster, in.Kind, err)

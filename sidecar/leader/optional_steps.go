@@ -10,9 +10,9 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 )
 
-// start runs an optional step in parallel to everything else. Only one step runs on each server at
-// a time. For example, a replica must not be repointed while it is being stopped.
-func (r *recovery) start(ctx context.Context, c *assess.Cluster, step model.Step) {
+// startOptionalStep runs an optional step in parallel to everything else. Only one step runs on
+// each server at a time. For example, a replica must not be repointed while it is being stopped.
+func (r *recovery) startOptionalStep(ctx context.Context, c *assess.Cluster, step model.Step) {
 	ctx, cancel := context.WithCancel(ctx)
 	own := optional{step, cancel, make(chan struct{})}
 	r.mu.Lock()

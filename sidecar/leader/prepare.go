@@ -115,9 +115,9 @@ func (p *preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 	asking.Wait()
 }
 
-// awaitBegun waits for transactions that MariaDB does not report, because they have executed no
-// statement yet. It returns the step with the time that is left for the others.
-func (p *preparer) awaitBegun(ctx context.Context, step model.Step) model.Step {
+// awaitEmptyTransactions waits for transactions that MariaDB does not report, because they have
+// executed no statement yet. It returns the step with the time that is left for the others.
+func (p *preparer) awaitEmptyTransactions(ctx context.Context, step model.Step) model.Step {
 	if (step.Kind != model.SetReadOnly && step.Kind != model.AwaitTransactions) || step.GracePeriod <= 0 ||
 		step.ProxiesAreIdle {
 		return step
@@ -163,11 +163,12 @@ func mayCatchUp(c *model.Input, a topology.Addr) bool {
 	return src != nil && src.Lag != nil && src.Lag.D() <= c.Policy.Switchover.MaxLag.D()+maxBehind
 }
 
-// awaitShortTransactions waits for the end of long transactions on the primary before writes are
-// paused. Otherwise all other sessions would have to wait for them too. It waits at most for the
-// policy's switchover.grace_period. After the pause, the remaining transactions get the same time
-// before Remora ends their sessions.
-func (p *preparer) awaitShortTransactions(ctx context.Context, in *model.Intent) {
+// awaitEndOfLongTransactions waits for the end of long transactions on the primary before writes
+// are paused. Otherwise all other sessions would have to wait for them too. It waits at most for
+// the policy's switchover.grace_period. After the pause, the remaining transactions get the same
+// time before Remora ends their sessions. After switchover.grace_period, the switchover begins
+// anyway.
+func (p *preparer) awaitEndOfLongTransactions(ctx context.Context, in *model.Intent) {
 	if in.Kind != model.KindSwitchover || p.tester == nil {
 		return
 	}

@@ -24,10 +24,10 @@ func (ctl *Controller) recordFacts(ctx context.Context, c *assess.Cluster) bool 
 		ctl.expireRescues(ctx, c)
 }
 
-// updateRecords commits the records of the servers that the readings have changed. It returns
-// whether the cycle must start again, because its decisions did not know a doubt.
+// updateRecords commits the changed records. It returns true if a taint has changed, because the
+// decisions of this cycle are then outdated.
 func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) bool {
-	changed := xslices.Filter(c.Updates().ChangedRecords(ctl.executor.unsettled(&c.Snapshot)...),
+	changed := xslices.Filter(c.Updates().ChangedRecords(ctl.executor.readDuringGTIDReset(&c.Snapshot)...),
 		func(r model.Record) bool {
 			encoded, _ := json.Marshal(r)
 			return slices.Contains(c.Snapshot.Route.Servers, r.Addr) && len(encoded) <= largestRecord

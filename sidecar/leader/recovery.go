@@ -49,11 +49,14 @@ type recovery struct {
 	preparer *preparer
 	waits    interruptibleWaits
 
-	mu            sync.Mutex
-	steps         []model.StepResult // results that are not committed yet
-	firstError    string
-	stepsOf       string    // the intent that steps belong to
-	proxyWait     time.Time // since when the leader waits for proxies to fence writes
+	mu    sync.Mutex
+	steps []model.StepResult // results that are not committed yet
+	// firstError is the first error of a required step. A successful retry keeps it; only a new intent
+	// clears it.
+	firstError string
+	stepsOf    string    // the intent that steps belong to
+	proxyWait  time.Time // since when the leader waits for proxies to fence writes
+	// proxyWaitStep is valid only while proxyWait is not zero. The cycle owns it.
 	proxyWaitStep model.Step
 	inFlight      map[topology.Addr]optional // running optional steps
 	optionalEnd   time.Time                  // when the last optional step ended
@@ -68,7 +71,7 @@ type recovery struct {
 func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []model.Stage) bool {
 	r.newRecovery(c.Intent.ID)
 	// begin has done this already. But if its commit seemed to fail, new repairs may have started.
-	r.repairs.cancelAll()
+	r.repairs.cancelShortRepairs()
 	// A rollback that is committed late must not follow a promotion. So no server is changed until the
 	// outcome of the last command is known.
 	if cmd := r.uncertainCommand(c.Intent.ID); cmd != nil {
@@ -107,7 +110,7 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage mo
 			waiting = true
 			r.startProxyWait(step)
 		case step.Optional:
-			r.start(ctx, c, step)
+			r.startOptionalStep(ctx, c, step)
 		default:
 			now = append(now, step)
 		}
@@ -115,11 +118,11 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage mo
 	if !waiting {
 		r.endProxyWait()
 	}
-	if len(now) == 0 || r.awaitsMove(now) {
+	if len(now) == 0 || r.mustAwaitBlockingStep(now) {
 		return false // the answer of a proxy, or the end of an optional step, starts the next cycle
 	}
 	if !r.runStage(ctx, c, now) {
-		r.abort(ctx, c.Input)
+		r.abortSwitchover(ctx, c.Input)
 	} else if !slices.ContainsFunc(now, func(s model.Step) bool { return s.OnlyWaits }) {
 		return true
 	}
@@ -127,9 +130,9 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage mo
 	return true
 }
 
-// awaitsMove says that a replica is still being moved to the target, and that the plan has other
-// steps than to open that target. It may have read the replica in the middle of the move.
-func (r *recovery) awaitsMove(steps []model.Step) bool {
+// mustAwaitBlockingStep says that a replica is still being moved to the target, and that the plan
+// has other steps than to open that target. It may have read the replica in the middle of the move.
+func (r *recovery) mustAwaitBlockingStep(steps []model.Step) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, o := range r.inFlight {
@@ -200,7 +203,7 @@ func (r *recovery) act(ctx context.Context, step model.Step, also ...topology.Ad
 			Error: fmt.Sprintf("%s: %v", step, err),
 		}
 	}
-	res, _ := r.executor.execute(ctx, r.preparer.awaitBegun(bounded, step), also...)
+	res, _ := r.executor.execute(ctx, r.preparer.awaitEmptyTransactions(bounded, step), also...)
 	return res
 }
 
@@ -211,7 +214,7 @@ func (r *recovery) commitStep(ctx context.Context, c *assess.Cluster, step model
 	case model.Conclude:
 		r.endOptionalSteps(ctx)
 	case model.HoldWrites:
-		r.preparer.awaitShortTransactions(ctx, c.Intent)
+		r.preparer.awaitEndOfLongTransactions(ctx, c.Intent)
 	}
 	steps := r.takeSteps()
 	cmd := r.commandOf(c, step, steps)
@@ -285,9 +288,9 @@ func (r *recovery) failureReason(in *model.Intent, step model.Step) string {
 	return step.Reason
 }
 
-// abort ends a switchover at its first failure. Before the point of no return a rollback is
-// harmless, and clients wait meanwhile.
-func (r *recovery) abort(ctx context.Context, c *model.Input) {
+// abortSwitchover ends a switchover at its first failure. Before the point of no return a rollback
+// is harmless, and clients wait meanwhile.
+func (r *recovery) abortSwitchover(ctx context.Context, c *model.Input) {
 	routed := c.Snapshot.Route.Writer == c.Intent.To
 	if c.Intent.Kind != model.KindSwitchover || !c.Snapshot.TakenAt.Before(c.Intent.Deadline) || routed {
 		return

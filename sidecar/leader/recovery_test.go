@@ -25,7 +25,7 @@ func TestARecoveryWaitsAMomentForOptionalSteps(t *testing.T) {
 			f := newFixture()
 			f.ports.Servers = map[string]Servers{"main": fake.SlowServers(took)}
 			d := f.newTerm(1).Controller("main")
-			d.recovery.start(context.Background(), nil, checked(model.Step{Kind: model.Repoint, Target: fake.B,
+			d.recovery.startOptionalStep(context.Background(), nil, checked(model.Step{Kind: model.Repoint, Target: fake.B,
 				Source:   fake.A,
 				Optional: true}))
 			began := time.Now()

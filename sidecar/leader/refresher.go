@@ -74,7 +74,7 @@ func (f *refresher) inputOf(request *model.Request) model.Input {
 	state := f.survey.ledger.State()
 	detection := state.Spec(f.cluster).Policy.Detection
 	return f.survey.inputOf(f.cluster, request, f.memory.newIdentities(state.Clusters[f.cluster].Operations),
-		f.waited(time.Now(), &detection))
+		f.timedOutSuspects(time.Now(), &detection))
 }
 
 // checkSuspects updates the state of the refresher after an examination. In a large fleet it also
@@ -165,9 +165,9 @@ func (f *refresher) askAboutSuspects(ctx context.Context, c *model.Input) {
 	}
 }
 
-// waited returns the suspect servers for which the other sidecars had enough time to answer.
-// Decisions no longer wait for their views.
-func (f *refresher) waited(now time.Time, p *policy.Detection) map[topology.Addr]bool {
+// timedOutSuspects returns the suspect servers for which the other sidecars had enough time to
+// answer. Decisions no longer wait for their views.
+func (f *refresher) timedOutSuspects(now time.Time, p *policy.Detection) map[topology.Addr]bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	list := map[topology.Addr]bool{}
@@ -179,10 +179,10 @@ func (f *refresher) waited(now time.Time, p *policy.Detection) map[topology.Addr
 	return list
 }
 
-// isCurrent says whether all servers that can be read have just been read. If not, it requests
-// new readings, except for a cluster without a route, see [refresher.readAgain]. The usual readers
-// of a server are enough if somebody can read it.
-func (f *refresher) isCurrent(ctx context.Context, c *model.Input) bool {
+// checkOrRequestReadings says whether all servers that can be read have just been read. If not, it
+// requests new readings, except for a cluster without a route, see [refresher.readAgain]. The usual
+// readers of a server are enough if somebody can read it.
+func (f *refresher) checkOrRequestReadings(ctx context.Context, c *model.Input) bool {
 	switch a := f.unread(c); {
 	case a == "":
 		f.reread = false
@@ -204,7 +204,7 @@ func (f *refresher) askReaders(ctx context.Context, c *model.Input) {
 		return
 	}
 	f.asked = time.Now()
-	of := readersOf(c, f.reread)
+	of := serversByObserver(c, f.reread)
 	f.reread = true
 	f.background.Go(func() {
 		f.survey.askEach(ctx, f.cluster, of, true, c.Policy.Detection.Timeout.D())()
@@ -212,11 +212,11 @@ func (f *refresher) askReaders(ctx context.Context, c *model.Input) {
 	})
 }
 
-// takeTurn waits until a cluster of a large fleet that has no route may be adopted. Only
+// acquireAdoptionSlot waits until a cluster of a large fleet that has no route may be adopted. Only
 // maxAdopting clusters are read and examined at the same time. A reading is valid only for a
 // moment. If thousands of clusters were read at once, the readings would be too old before the
 // leader could examine them. The caller calls end.
-func (f *refresher) takeTurn(ctx context.Context) (end func()) {
+func (f *refresher) acquireAdoptionSlot(ctx context.Context) (end func()) {
 	f.readInTurn = false
 	if f.survey.shared() && !f.hasRoute() && f.activity.adopting.take(ctx) {
 		return f.activity.adopting.end
@@ -233,7 +233,7 @@ func (f *refresher) readAgain(ctx context.Context, c *model.Input) bool {
 		return false
 	}
 	f.readInTurn = true
-	of := readersOf(c, f.reread)
+	of := serversByObserver(c, f.reread)
 	f.reread = true
 	f.survey.askEach(ctx, f.cluster, of, true, c.Policy.Detection.Timeout.D())()
 	f.asked = time.Now()
@@ -246,7 +246,7 @@ func (f *refresher) readAgain(ctx context.Context, c *model.Input) bool {
 // or were just asked. Other servers are read only by the sidecars that already reach them.
 // Logging in to each replica from everywhere would cost more than the rest of a failover.
 func (f *refresher) observersToAsk(c *model.Input) map[string][]topology.Addr {
-	of, now, p := readersOf(c, true), c.Snapshot.TakenAt, &c.Policy.Detection
+	of, now, p := serversByObserver(c, true), c.Snapshot.TakenAt, &c.Policy.Detection
 	for n := range c.Snapshot.Servers {
 		i := &c.Snapshot.Servers[n]
 		if !isSuspect(i, now, p.MaxAge.D()) {
@@ -264,9 +264,9 @@ func (f *refresher) observersToAsk(c *model.Input) map[string][]topology.Addr {
 	return of
 }
 
-// readersOf returns which servers each sidecar read last. If everybody is true, it returns the
-// servers that each sidecar can reach.
-func readersOf(c *model.Input, everybody bool) map[string][]topology.Addr {
+// serversByObserver returns which servers each sidecar read last. If everybody is true, it returns
+// the servers that each sidecar can reach.
+func serversByObserver(c *model.Input, everybody bool) map[string][]topology.Addr {
 	of := map[string][]topology.Addr{}
 	for n := range c.Snapshot.Servers {
 		i := &c.Snapshot.Servers[n]
@@ -309,7 +309,7 @@ func (f *refresher) unread(c *model.Input) topology.Addr {
 // "" if there is none.
 func (f *refresher) unseen(c *model.Input) topology.Addr {
 	now := c.Snapshot.TakenAt
-	await, waited := f.evidence.SharingNodes(now, c.Policy.Detection.MaxAge.D()), f.waited(now, &c.Policy.Detection)
+	await, waited := f.evidence.SharingNodes(now, c.Policy.Detection.MaxAge.D()), f.timedOutSuspects(now, &c.Policy.Detection)
 	for n := range c.Snapshot.Servers {
 		i := &c.Snapshot.Servers[n]
 		if (i.Reach == topology.Unclear || i.Reach == topology.Partial) && !waited[i.Addr] && !seenByAll(i, await) {

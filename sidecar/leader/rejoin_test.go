@@ -286,7 +286,7 @@ func TestACloneByCommand(t *testing.T) {
 
 		_, err = d.BeginOperation(context.Background(), rejoin(false, true, false))
 		if refused := (*api.RefusedError)(nil); err == nil || errors.As(err, &refused) ||
-			!strings.Contains(err.Error(), "failed partway") {
+			!strings.Contains(err.Error(), "data may have been deleted") {
 			t.Errorf("a clone that failed halfway: %v", err)
 		}
 		fails = false

@@ -42,7 +42,8 @@ type repairs struct {
 
 	executor *executor
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// running never contains two repairs that conflict. A cancelled one stays until it has returned.
 	running []*runningRepair
 }
 
@@ -150,9 +151,9 @@ func (r *repairs) finish(m *runningRepair) {
 	r.evidence.Changed.Notify(r.cluster)
 }
 
-// cancelAll cancels the running repairs because a recovery has priority. It does not wait for their
-// end, see awaitEndAt. Long steps, such as saving transactions, continue.
-func (r *repairs) cancelAll() {
+// cancelShortRepairs cancels the running repairs because a recovery has priority. It does not wait
+// for their end, see awaitEndAt. Long steps, such as saving transactions, continue.
+func (r *repairs) cancelShortRepairs() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range r.running {

@@ -148,7 +148,7 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
 		_, m := d.repairs.begin(context.Background(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
-		d.repairs.cancelAll()
+		d.repairs.cancelShortRepairs()
 		res := d.recovery.act(context.Background(), model.Step{Kind: model.SetReadOnly, Target: fake.C,
 			Wait: policy.Duration(time.Second)})
 		if !strings.Contains(res.Error, `the repair "repoint c:3306 to a:3306" was cancelled but has not stopped`) ||
@@ -227,7 +227,7 @@ func TestARecoveryDoesNotCancelSavingTransactions(t *testing.T) {
 		d := withDetachedReplica(t).newTerm(1).Controller("main")
 		saving, _ := d.repairs.begin(context.Background(), model.Step{Kind: model.SaveErrant, Target: fake.C})
 		start, _ := d.repairs.begin(context.Background(), model.Step{Kind: model.StartReplica, Target: fake.C})
-		d.repairs.cancelAll()
+		d.repairs.cancelShortRepairs()
 		if saving.Err() != nil || start.Err() == nil {
 			t.Errorf("the saving: %v; the start: %v", saving.Err(), start.Err())
 		}
@@ -263,7 +263,7 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 		d := s.newTerm(1).Controller("main")
 		step := checked(model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		began := time.Now()
-		time.AfterFunc(time.Second, d.repairs.cancelAll)
+		time.AfterFunc(time.Second, d.repairs.cancelShortRepairs)
 		if res, err := d.operations.runStep(context.Background(), "", step, fake.A); !errors.Is(err, errRepeat) ||
 			time.Since(began) != time.Second+cancelDelay {
 			t.Errorf("after %s: %+v", time.Since(began), res)

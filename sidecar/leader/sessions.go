@@ -32,7 +32,9 @@ type sessions struct {
 	read       func(context.Context, ...topology.Addr) (ok bool)
 
 	mu sync.Mutex
-	of map[topology.Addr]lockAttempt
+	// locks has no entry for a server that this leader has never tried to lock. A success is never
+	// undone.
+	locks map[topology.Addr]lockAttempt
 }
 
 // lockAttempt is the state of one server in this term.
@@ -46,15 +48,15 @@ type lockAttempt struct {
 func (s *sessions) at(a topology.Addr) lockAttempt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.of[a]
+	return s.locks[a]
 }
 
 func (s *sessions) update(a topology.Addr, change func(*lockAttempt)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t := s.of[a]
+	t := s.locks[a]
 	change(&t)
-	s.of[a] = t
+	s.locks[a] = t
 }
 
 // readable returns the servers on which steps could run now.
@@ -99,8 +101,8 @@ func (s *sessions) keep(ctx context.Context, c *model.Input) {
 	}
 }
 
-// renew waits for the sessions of a switchover, so that clients do not.
-func (s *sessions) renew(ctx context.Context, c *model.Input) {
+// openBeforeSwitchover waits for the sessions of a switchover, so that clients do not.
+func (s *sessions) openBeforeSwitchover(ctx context.Context, c *model.Input) {
 	var running sync.WaitGroup
 	for _, i := range s.readable(c) {
 		s.start(ctx, &running, &i, slices.MaxFunc([]time.Time{s.began, preflightAt(c, i.Addr)}, time.Time.Compare))
@@ -138,8 +140,8 @@ func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, i *topolo
 	})
 }
 
-// mayRunOldBatch says that a batch of a former leader may still change a server after the readings
-// of an input.
+// mayRunOldBatch says that this leader has tried in vain to get the lock of a server. Statements
+// of a former leader may still run there.
 func (s *sessions) mayRunOldBatch(a topology.Addr) bool { return s.at(a).failed }
 
 // release closes the idle sessions.

@@ -26,7 +26,7 @@ func TestReadingsCountOnlyAfterTheTakeoverOfTheirServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		servers, readings := &refusingServers{refusal: errors.New("too many connections")}, 0
 		s := &sessions{servers: servers, log: slog.New(slog.DiscardHandler), background: &sync.WaitGroup{},
-			read: func(context.Context, ...topology.Addr) bool { readings++; return true }, of: map[topology.Addr]lockAttempt{}}
+			read: func(context.Context, ...topology.Addr) bool { readings++; return true }, locks: map[topology.Addr]lockAttempt{}}
 		isCurrent := func(age time.Duration) bool {
 			defer s.background.Wait()
 			return s.lockServers(t.Context(), &model.Input{Snapshot: topology.Snapshot{

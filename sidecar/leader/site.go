@@ -331,7 +331,7 @@ func (s *site) plan(ctx context.Context, c *assess.Cluster, r *api.OperationRequ
 	}
 	s.preparer.prepareProxies(ctx)
 	if next.State == model.SitePausing {
-		s.preparer.awaitShortTransactions(ctx, &model.Intent{Kind: model.KindSwitchover, From: c.PrimaryAddr})
+		s.preparer.awaitEndOfLongTransactions(ctx, &model.Intent{Kind: model.KindSwitchover, From: c.PrimaryAddr})
 	}
 	op, next, no = operation.PlanSite(s.assessed(), r.Order, r.Force, s.operations.now())
 	return op, &next, no

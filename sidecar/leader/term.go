@@ -54,7 +54,7 @@ func New(deps Dependencies, number uint64) *Term {
 		Config: deps.Config, Term: number, Consensus: deps.Ports.Consensus, Proposer: t.Proposer, Evidence: t.Evidence,
 		Clock:     deps.Ports.Clock,
 		ClusterOf: deps.Observer.ClusterOf, Log: deps.Log,
-		NewLeaderDelay: func() time.Duration { return t.activity.missing(deps.Config.Lease.ReportInterval.D()) },
+		MaxReportSilence: func() time.Duration { return t.activity.maxReportSilence(deps.Config.Lease.ReportInterval.D()) },
 	}
 	controllers := map[string]*Controller{}
 	for name := range deps.Ports.Consensus.State().Specs.Clusters {

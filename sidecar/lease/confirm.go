@@ -32,7 +32,8 @@ type Confirmer struct {
 	newProber func(cluster string, addr topology.Addr) Prober
 	limit     async.Limit
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// probers is nil while disconnected, and only grows until Disconnect.
 	probers map[topology.Addr]Prober
 	// replaced are the epochs of the routes whose writers were seen as replicas, by cluster. If such a
 	// server is promoted again, it must get no writes before its new route is committed.
@@ -305,7 +306,7 @@ const isConfirmed = "confirmed"
 func (k *Keeper) confirm(ctx context.Context, route topology.Route) (result string) {
 	ctx, cancel := context.WithTimeout(ctx, route.LeaseTTL.D()/2)
 	defer cancel()
-	asked := k.Lease.Ask()
+	asked := k.Lease.StampRequest()
 	route, err := k.Confirmer.Confirm(ctx, route)
 	if err != nil {
 		return err.Error()

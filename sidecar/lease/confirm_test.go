@@ -85,11 +85,11 @@ func TestAfterALongStallThereIsNoTimeToAsk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := NewHolder(GoClock())
 		l.stallTime = fence
-		if l.TimeToAsk(ttl, time.Hour) != ttl/2 {
+		if l.HardFenceGrace(ttl, time.Hour) != ttl/2 {
 			t.Error("a process that has just started may not ask the servers")
 		}
 		<-time.After(time.Minute)
-		if short, long := l.TimeToAsk(ttl, fence-1), l.TimeToAsk(ttl, fence); short != ttl/2 || long != 0 {
+		if short, long := l.HardFenceGrace(ttl, fence-1), l.HardFenceGrace(ttl, fence); short != ttl/2 || long != 0 {
 			t.Errorf("within the fence time: %s; after it: %s", short, long)
 		}
 	})

@@ -170,9 +170,9 @@ func (f *File) Write() error {
 	return f.Save(note)
 }
 
-// PreviousLeaseLeft returns the end of the previous process's lease, according to the file that it
+// PreviousLeaseEnd returns the end of the previous process's lease, according to the file that it
 // left. It returns 0 if the end is unknown or the lease is over.
-func PreviousLeaseLeft(path string, cfg *config.Config, clock Clock, boot string) time.Duration {
+func PreviousLeaseEnd(path string, cfg *config.Config, clock Clock, boot string) time.Duration {
 	raw, err := os.ReadFile(path)
 	if err != nil {
 		return 0

@@ -23,7 +23,8 @@ type Grantor struct {
 	// slowest node needs the time `fence` to fence its proxy. Both never decrease in a term.
 	earlierUntil, fence time.Duration
 	ttl                 time.Duration // the longest of all nodes
-	nodes               map[string]*nodeLease
+	// Only Forget removes an entry. A node without one may still have a lease from an earlier leader.
+	nodes map[string]*nodeLease
 }
 
 // nodeLease contains the leases and the ledger position of one node.
@@ -89,10 +90,10 @@ func (g *Grantor) Withhold(name string, ended time.Duration) bool {
 	return n.isRemoved
 }
 
-// Left returns the time until the node's proxy is certainly fenced: the rest of its lease, and the
-// fence time. An earlier leader may have granted a lease until the start of this term, with a
-// longer TTL.
-func (g *Grantor) Left(name string, now time.Duration) time.Duration {
+// TimeUntilFenced returns the time until the node's proxy is certainly fenced: the rest of its
+// lease, and the fence time. An earlier leader may have granted a lease until the start of this
+// term, with a longer TTL.
+func (g *Grantor) TimeUntilFenced(name string, now time.Duration) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return max(g.earlierUntil, g.node(name).until) + g.fence - now

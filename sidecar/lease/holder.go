@@ -25,21 +25,26 @@ type Holder struct {
 	// renewed is notified when the end of a lease changes.
 	renewed async.Signal
 
-	mu     sync.Mutex
-	last   Instant // newest reading of the clocks
-	jumps  int     // number of clock jumps
-	jump   string  // the last jump that takeJump has not returned yet
+	mu    sync.Mutex
+	last  Instant // newest reading of the clocks
+	jumps int     // number of clock jumps
+	jump  string  // the last jump that takeJump has not returned yet
+	// Until is the end of the lease in boot time, and begins in the past. A renewal only raises it.
+	// Only Reset and a jump of the clock lower it.
 	Until  time.Duration
 	TTL    time.Duration // of the last lease
 	index  uint64        // the leader's ledger index when the lease began; this node's ledger must reach it
 	newest uint64        // the latest known ledger index of the leader
 	goal   uint64        // the leader's index at goalAt, which this node's ledger must reach next
+	// goalAt never decreases. If the ledger has not reached goal one TTL later, the lease permits no
+	// route.
 	goalAt time.Duration
 	// confirmed are the leases from confirmations by the servers, by cluster.
 	confirmed map[string]confirmation
 	// resumedAt is when the process started, or continued after it got no CPU time for stallTime.
 	resumedAt, stallTime time.Duration
-	hasStalled           bool
+	// hasStalled is never cleared. While it is false, resumedAt is the start of the process.
+	hasStalled bool
 	// previousUntil is the end of the lease that the previous process of this sidecar had. 0:
 	// unknown.
 	previousUntil time.Duration
@@ -76,8 +81,8 @@ type Request struct {
 	jumps int
 }
 
-// Ask must be called before the request is sent.
-func (l *Holder) Ask() Request {
+// StampRequest must be called before the request is sent.
+func (l *Holder) StampRequest() Request {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return Request{l.readClocks(), l.jumps}
@@ -168,11 +173,11 @@ func (l *Holder) confirmedUntil() (until map[string]time.Duration) {
 	return until
 }
 
-// TimeToAsk returns how long a hard fence may wait, because this process has just started or got no
-// CPU time, and has not asked the servers yet. `over` is how long ago its permission ended. After a
-// stall beyond the fence time, the result is 0: the whole host may have been paused, and another
-// primary may be open.
-func (l *Holder) TimeToAsk(ttl, over time.Duration) time.Duration {
+// HardFenceGrace returns how long a hard fence may wait, because this process has just started or
+// got no CPU time, and has not asked the servers yet. `over` is how long ago its permission ended.
+// After a stall beyond the fence time, the result is 0: the whole host may have been paused, and
+// another primary may be open.
+func (l *Holder) HardFenceGrace(ttl, over time.Duration) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.readClocks()
@@ -205,13 +210,11 @@ func (l *Holder) Left() time.Duration {
 	return l.Until - l.readClocks()
 }
 
-// LedgerIsCurrent says whether a ledger at index `has` is current.
-//
-// newest: it has reached the latest known index of the leader. This is required to start routing.
-//
-// enough: it is sufficient to continue routing. The ledger contains all decisions from before the
-// lease, and is not behind for longer than one TTL. Decisions during the lease normally wait for
-// this node. But they do not if the old primary can no longer commit.
+// LedgerIsCurrent says whether a ledger at index `has` is current.  newest: it has reached the
+// latest known index of the leader. This is required to start routing.  enough: it is sufficient
+// to continue routing. The ledger contains all decisions from before the lease, and is not behind
+// for longer than one TTL. Decisions during the lease normally wait for this node. But they do not
+// if the old primary can no longer commit. It advances goal when the ledger has reached it.
 func (l *Holder) LedgerIsCurrent(has uint64) (newest, enough bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

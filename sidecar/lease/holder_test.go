@@ -57,11 +57,11 @@ func TestAJumpOfAClockEndsTheLease(t *testing.T) {
 				m := newTestClock()
 				l := NewHolder(m.now)
 				grant := peer.ReportReply{Lease: topology.Duration(2 * time.Second), Index: 7}
-				l.Renew(l.Ask(), grant)
+				l.Renew(l.StampRequest(), grant)
 				if left := l.Left(); left != 2*time.Second || l.index != 7 {
 					t.Fatalf("%s left at index %d", left, l.index)
 				}
-				earlier := l.Ask()
+				earlier := l.StampRequest()
 				jump(m)
 				if left := l.Left(); left > 0 {
 					t.Errorf("%s left after the jump", left)
@@ -73,7 +73,7 @@ func TestAJumpOfAClockEndsTheLease(t *testing.T) {
 				if l.takeJump() == "" || l.takeJump() != "" {
 					t.Error("takeJump did not return the jump exactly once")
 				}
-				l.Renew(l.Ask(), grant)
+				l.Renew(l.StampRequest(), grant)
 				if left := l.Left(); left != 2*time.Second {
 					t.Errorf("the next lease was not accepted: %s left", left)
 				}
@@ -88,7 +88,7 @@ func TestTheLedgerMustReachTheStartOfTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := NewHolder(newTestClock().now)
 		grant := func(index uint64) {
-			l.Renew(l.Ask(), peer.ReportReply{Lease: topology.Duration(time.Second), Index: index})
+			l.Renew(l.StampRequest(), peer.ReportReply{Lease: topology.Duration(time.Second), Index: index})
 		}
 		for _, step := range []struct {
 			name  string
@@ -122,7 +122,7 @@ func TestTheLedgerMustReachTheStartOfTheLease(t *testing.T) {
 		if left := l.Left(); left <= 0 || !current(30) {
 			t.Errorf("%s of the lease are left, and a ledger that has caught up is not sufficient", left)
 		}
-		asked := l.Ask() // the answer arrives after the end of the lease
+		asked := l.StampRequest() // the answer arrives after the end of the lease
 		<-time.After(time.Second)
 		l.Renew(asked, peer.ReportReply{Lease: topology.Duration(2 * time.Second), Index: 40})
 		if l.index != 40 {
@@ -161,7 +161,7 @@ func TestALeaseNeverEndsEarlierAtTheGrantor(t *testing.T) {
 				ttl, fence := topology.Duration(2*time.Second), topology.Duration(500*time.Millisecond)
 				l := NewHolder(holder.now)
 				e := NewGrantor(config.Lease{TTL: ttl, FenceTime: fence}, grantor.now().Boot)
-				asked := l.Ask()
+				asked := l.StampRequest()
 				until := time.Now().Add(ttl.D())
 				<-time.After(30 * time.Millisecond)
 				e.Grant("n1", grantor.now().Boot)
@@ -176,11 +176,11 @@ func TestALeaseNeverEndsEarlierAtTheGrantor(t *testing.T) {
 				if held := l.Left(); held > 0 {
 					t.Errorf("the lease is over, but %s are left at the holder", held)
 				}
-				if left := e.Left("n1", grantor.now().Boot); left < fence.D() {
+				if left := e.TimeUntilFenced("n1", grantor.now().Boot); left < fence.D() {
 					t.Errorf("the lease ends now, but for the grantor it ended %s ago", fence.D()-left)
 				}
 				<-time.After(fence.D() + 30*time.Millisecond)
-				if left := e.Left("n1", grantor.now().Boot); left > 0 {
+				if left := e.TimeUntilFenced("n1", grantor.now().Boot); left > 0 {
 					t.Errorf("the lease and the fence time are over, but the grantor waits for another %s", left)
 				}
 			})
@@ -191,7 +191,7 @@ func TestALeaseNeverEndsEarlierAtTheGrantor(t *testing.T) {
 func TestEachLostLeaseIsCountedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := NewHolder(GoClock())
-		renew := func() { l.Renew(l.Ask(), peer.ReportReply{Lease: topology.Duration(time.Second)}) }
+		renew := func() { l.Renew(l.StampRequest(), peer.ReportReply{Lease: topology.Duration(time.Second)}) }
 		want := func(n int) {
 			t.Helper()
 			if l.Left(); l.lost() != n {

@@ -24,13 +24,13 @@ const (
 // cutoff is configured, which needs the second half. `over` is how long ago the permission ended.
 // `why` is the reason for the log.
 func (k *reconciler) fence(ctx context.Context, over time.Duration, why string) time.Duration {
-	if k.applied {
+	if k.isRouteApplied {
 		k.States.fencings.Add(1)
 	}
-	k.applied = false
+	k.isRouteApplied = false
 	if stored := k.Acknowledged.Route(k.cluster); k.fenced == notFenced && (stored.IsConfirmable() || stored.Epoch == 0) {
 		// The soft fence holds new statements meanwhile, and clients get no errors.
-		k.softUntil = time.Now().Add(k.Lease.TimeToAsk(k.Config.Lease.TTL.D(), over))
+		k.softUntil = time.Now().Add(k.Lease.HardFenceGrace(k.Config.Lease.TTL.D(), over))
 	}
 	if k.fenced != notFenced { // an outdated ledger has no time at which the permission ended
 		over = max(over, time.Since(k.fencedAt))
@@ -169,7 +169,7 @@ func (k *reconciler) notPermitted(ctx context.Context, index uint64, want topolo
 		return min(LedgerCheckInterval, former), true // the lease of the former process is still valid, so keep its route
 	case left <= 0:
 		return k.withoutLeader(ctx, want, min(-left, -former), "no lease"), true
-	case !enough, !newest && !k.applied:
+	case !enough, !newest && !k.isRouteApplied:
 		// No signal announces entries of other clusters, so check the ledger again soon.
 		return min(LedgerCheckInterval, k.withoutLeader(ctx, want, 0, "this node's Raft log is behind the leader's "+
 			"log")), true

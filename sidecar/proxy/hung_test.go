@@ -45,7 +45,7 @@ func TestAHungProxyStaysHungUntilItAnswersOrEnds(t *testing.T) {
 func TestARevertedChangeIsReportedAfterTheNextCheck(t *testing.T) {
 	d := Dependencies{Config: &config.Config{}, States: NewStates(), Reached: &Reached{},
 		Acknowledged: NewAcknowledged(nil)}
-	k := &reconciler{Dependencies: d, cluster: "main", applied: true}
+	k := &reconciler{Dependencies: d, cluster: "main", isRouteApplied: true}
 	for age, want := range map[time.Duration]int{0: 1, CheckInterval: 1, driftShown: 0} {
 		k.report(topology.Proxy{Epoch: 5, Drift: []string{"db1 is absent"}})
 		k.revertedAt = k.revertedAt.Add(-age)
@@ -59,7 +59,7 @@ func TestARevertedChangeIsReportedAfterTheNextCheck(t *testing.T) {
 func TestAttachedConnectionsAreReportedUntilThePauseEnds(t *testing.T) {
 	d := Dependencies{Config: &config.Config{}, States: NewStates(), Reached: &Reached{},
 		Acknowledged: NewAcknowledged(nil)}
-	k := &reconciler{Dependencies: d, cluster: "main", applied: true}
+	k := &reconciler{Dependencies: d, cluster: "main", isRouteApplied: true}
 	k.report(topology.Proxy{Mode: topology.Paused, Attached: []topology.Connection{{User: "app", Port: 4312}}})
 	for _, mode := range []topology.Mode{topology.Paused, topology.Open} {
 		k.report(topology.Proxy{Mode: mode})

@@ -82,7 +82,7 @@ func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Dura
 func (k *reconciler) releaseProxy(ctx context.Context, want topology.Route) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, 2*k.Config.ProxySQL.Timeout.D())
 	defer cancel()
-	k.applied, k.saved, k.savedAt, k.unsaved = false, 0, time.Time{}, ""
+	k.isRouteApplied, k.saved, k.savedAt, k.unsaved = false, 0, time.Time{}, ""
 	_, err := k.Admin.Release(ctx, want, k.hostgroups(), false)
 	if err == nil {
 		k.Acknowledged.Note(want)

@@ -158,7 +158,7 @@ func (k *reconciler) followOperator(ctx context.Context, o *topology.Override, w
 	if stored := k.Acknowledged.Route(k.cluster); stored.Epoch > want.Epoch {
 		want = stored
 	}
-	k.applied, k.fenced, k.verifiedEpoch = false, notFenced, 0
+	k.isRouteApplied, k.fenced, k.verifiedEpoch = false, notFenced, 0
 	if o.Mode == topology.Observed {
 		return k.observe(ctx, want)
 	}

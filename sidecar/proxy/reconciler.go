@@ -143,12 +143,15 @@ type reconciler struct {
 	groups      proxysql.Hostgroups
 	gracePeriod time.Duration
 
-	route                  topology.Route // last applied
-	applied                bool
-	ledgerEpoch            uint64       // epoch of the ledger, which only increases
-	verifiedEpoch          uint64       // epoch at the last check of this ProxySQL process; 0: unknown
-	fenced                 fence        // how the writer was fenced without a lease
-	cut                    CutoffResult // how ProxySQL was cut off because its admin interface failed
+	route topology.Route // last applied
+	// isRouteApplied says that route is in ProxySQL and on disk. Whatever may have changed ProxySQL
+	// clears it, so that the route is applied again.
+	isRouteApplied bool
+	ledgerEpoch    uint64       // epoch of the ledger, which only increases
+	verifiedEpoch  uint64       // epoch at the last check of this ProxySQL process; 0: unknown
+	fenced         fence        // how the writer was fenced without a lease
+	cut            CutoffResult // how ProxySQL was cut off because its admin interface failed
+	// fencedAt is when the current fence first succeeded. It has no meaning without a fence.
 	fencedAt               time.Time
 	softUntil              time.Time          // no hard fence before this time
 	nextLook               time.Time          // when a confirmed route is next compared with ProxySQL
@@ -201,7 +204,7 @@ func (p *Local) reconcile(ctx context.Context, cluster string) {
 		case <-confirmed:
 		case <-overridden:
 		case <-broke:
-			k.applied, k.fenced, k.verifiedEpoch, k.prepared = false, notFenced, 0, nil // ProxySQL may have restarted
+			k.isRouteApplied, k.fenced, k.verifiedEpoch, k.prepared = false, notFenced, 0, nil // ProxySQL may have restarted
 		}
 		timer.Stop()
 	}
@@ -278,7 +281,7 @@ func (k *reconciler) isUnrouted(ctx context.Context, state *ledger.State, want t
 
 // differs says that ProxySQL does not have a route yet.
 func (k *reconciler) differs(want topology.Route) bool {
-	return !k.applied || want.Epoch != k.route.Epoch || !want.SameAssignment(k.route)
+	return !k.isRouteApplied || want.Epoch != k.route.Epoch || !want.SameAssignment(k.route)
 }
 
 // keep applies a route, or checks that ProxySQL still has it.
@@ -290,7 +293,7 @@ func (k *reconciler) keep(ctx context.Context, want topology.Route) time.Duratio
 	case k.differs(want):
 		return k.apply(ctx, want)
 	}
-	return k.look(ctx)
+	return k.verifyAndSaveRoute(ctx)
 }
 
 // readUnmanaged reports which servers get reads and writes from rows that no route has written.
@@ -317,7 +320,7 @@ func (k *reconciler) prepare(ctx context.Context, in *model.Intent) {
 	}
 	on := k.Preparing.IsPreparing(k.cluster) || (isSwitching && k.prepared != nil && *k.prepared)
 	isDone := k.prepared != nil && *k.prepared == on
-	proxyAnswers := k.applied && !k.lastCheckFailed
+	proxyAnswers := k.isRouteApplied && !k.lastCheckFailed
 	if isDone || !proxyAnswers || ctx.Err() != nil {
 		return
 	}
@@ -353,13 +356,13 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 		want.LeaseTTL = topology.Duration(granted)
 	}
 	k.Acknowledged.Note(want) // written while ProxySQL applies the route
-	defer k.beginPause(&want)()
+	defer k.preparePauseAttempt(&want)()
 	p, err := k.Admin.Apply(ctx, want, hg)
 	if err == nil {
 		err = k.release(ctx)
 	}
 	if err != nil {
-		return k.notApplied(ctx, p, want, err)
+		return k.handleApplyFailure(ctx, p, want, err)
 	}
 	if err := k.Acknowledged.wait(ctx, k.cluster, want.Epoch); err != nil {
 		k.failed(p, fmt.Errorf("ProxySQL has applied epoch %d, but the sidecar cannot acknowledge the route "+
@@ -370,11 +373,11 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	if k.Config.IsAgent() && want.Mode == topology.Paused { // the leader asks only voters to do this
 		_ = k.AwaitTransactions(whole, k.cluster, k.gracePeriod) // the old primary waits for them as well
 	}
-	hasChanged := k.applied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route)
+	hasChanged := k.isRouteApplied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route)
 	if hasChanged || want.Agreed != nil {
 		p.Drift = nil // not a change by another tool: servers were discovered, or this node has chosen
 	}
-	k.route, k.applied, k.verifiedEpoch, k.leased, k.since = want, true, p.Epoch, true, began
+	k.route, k.isRouteApplied, k.verifiedEpoch, k.leased, k.since = want, true, p.Epoch, true, began
 	k.report(p)
 	k.logged = ""
 	if k.saved == 0 {
@@ -386,10 +389,10 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	return k.untilLook()
 }
 
-// beginPause prepares the first attempt at a route that pauses writes. A running statement needs
-// two round trips with semi-sync. If the proxy waits for that before it reports, the leader need
-// not ask.
-func (k *reconciler) beginPause(want *topology.Route) (end func()) {
+// preparePauseAttempt prepares the first attempt at a route that pauses writes. A running statement
+// needs two round trips with semi-sync. If the proxy waits for that before it reports, the leader
+// need not ask.
+func (k *reconciler) preparePauseAttempt(want *topology.Route) (end func()) {
 	if want.Mode != topology.Paused || want.Epoch == k.pausedEpoch || k.RoundTrip == nil {
 		return func() {}
 	}
@@ -402,10 +405,10 @@ func (k *reconciler) beginPause(want *topology.Route) (end func()) {
 	}
 }
 
-// notApplied reports why a route could not be applied. If the route fences the writer, notApplied
-// cuts ProxySQL off. Other routes can wait, and a switchover that cannot pause writes is rolled
-// back.
-func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topology.Route, err error) time.Duration {
+// handleApplyFailure reports why a route could not be applied. If the route fences the writer,
+// handleApplyFailure cuts ProxySQL off. Other routes can wait, and a switchover that cannot pause
+// writes is rolled back.
+func (k *reconciler) handleApplyFailure(ctx context.Context, p topology.Proxy, want topology.Route, err error) time.Duration {
 	if endedByLease(ctx) {
 		return 0 // step either fences the writer or tries again with a new lease
 	}
@@ -443,8 +446,8 @@ func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topo
 	return retryProxy
 }
 
-// look compares ProxySQL with the applied route.
-func (k *reconciler) look(ctx context.Context) time.Duration {
+// verifyAndSaveRoute compares ProxySQL with the applied route.
+func (k *reconciler) verifyAndSaveRoute(ctx context.Context) time.Duration {
 	hg := k.hostgroups()
 	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
 	defer cancel()
@@ -458,7 +461,7 @@ func (k *reconciler) look(ctx context.Context) time.Duration {
 	if err != nil {
 		k.failed(p, err)
 		k.lastCheckFailed = true
-		k.applied = !isRefused(err) // a refused connection means that ProxySQL has ended and must be configured again
+		k.isRouteApplied = !isRefused(err) // a refused connection means that ProxySQL has ended and must be configured again
 		k.logOnce("proxy not readable", "error", err)
 		return retryProxy
 	}
@@ -470,7 +473,7 @@ func (k *reconciler) look(ctx context.Context) time.Duration {
 		k.logOnce("reverting an external route change", "epoch", p.Epoch, "mode", p.Mode, "wanted_epoch",
 			k.route.Epoch, "wanted_mode", k.route.Mode, "rows", p.Drift)
 		// The change can come from the watchdog, which can also have cut ProxySQL off.
-		k.applied, k.watchdogCutoffReleased = false, false
+		k.isRouteApplied, k.watchdogCutoffReleased = false, false
 		return 0
 	}
 	if k.lastCheckFailed {
@@ -488,9 +491,9 @@ func (k *reconciler) look(ctx context.Context) time.Duration {
 func (k *reconciler) report(p topology.Proxy) {
 	k.Reached.Note()
 	k.hung = false
-	if len(p.Drift) > 0 && k.applied {
+	if len(p.Drift) > 0 && k.isRouteApplied {
 		k.reverted, k.revertedAt = p.Drift, time.Now()
-	} else if k.applied && time.Since(k.revertedAt) < driftShown {
+	} else if k.isRouteApplied && time.Since(k.revertedAt) < driftShown {
 		p.Drift = k.reverted
 	}
 	if before := k.States.Of(k.cluster); p.Mode == topology.Paused && p.Epoch == before.Epoch && p.Attached == nil {
@@ -507,7 +510,7 @@ func (k *reconciler) setState(p topology.Proxy) {
 	p.Node, p.LedgerEpoch, p.CutoffMethod = k.Config.Node, k.ledgerEpoch, k.cut.Method
 	p.Error, p.Override, p.Rows = cmp.Or(p.Error, k.unsaved), k.override, k.rows
 	p.Epoch, p.NewestEpoch = min(p.Epoch, k.Acknowledged.epoch(k.cluster)), max(p.NewestEpoch, k.newestEpoch)
-	p.HasOwnWriter = k.applied && k.route.HasOwnWriter()
+	p.HasOwnWriter = k.isRouteApplied && k.route.HasOwnWriter()
 	k.States.set(k.cluster, p)
 }
 

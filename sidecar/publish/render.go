@@ -118,7 +118,7 @@ func (p *Renderers) update(ctx context.Context, r Renderer, told map[string]last
 		if _, enough := p.Lease.LedgerIsCurrent(state.Index); left <= 0 || !enough {
 			confirmed, confirmedLeft := p.Lease.Confirmed(name)
 			if confirmedLeft <= 0 || confirmed.Epoch < told[name].epoch {
-				if over := min(-left, -confirmedLeft); p.Lease.TimeToAsk(p.Config.Lease.TTL.D(), over) == 0 {
+				if over := min(-left, -confirmedLeft); p.Lease.HardFenceGrace(p.Config.Lease.TTL.D(), over) == 0 {
 					p.fenceRuntime(ctx, r, name, over, told)
 				}
 				continue

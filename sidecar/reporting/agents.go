@@ -304,7 +304,7 @@ func (r *Receiver) PrepareAgents(ctx context.Context, cluster string, movesSessi
 		switch now := r.Clock().Boot; {
 		case !r.Evidence.IsSilent(n.Name, now):
 			return !r.Evidence.hasPrepared(n.Name, cluster, id, began)
-		case r.Evidence.Leases.Left(n.Name, now) <= 0:
+		case r.Evidence.Leases.TimeUntilFenced(n.Name, now) <= 0:
 			return false
 		case giveUp.IsZero():
 			giveUp = time.Now().Add(silentAgentWait)

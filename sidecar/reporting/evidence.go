@@ -236,7 +236,7 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 		if !state.MayRoute(n, cluster) {
 			continue
 		}
-		left := e.Leases.Left(n.Name, now)
+		left := e.Leases.TimeUntilFenced(n.Name, now)
 		e.mu.Lock()
 		p, fenced, isStuck := topology.Proxy{}, false, n.CannotFence // as an earlier leader has recorded it
 		if r := e.find(n.Name); r != nil {
@@ -340,7 +340,7 @@ func (e *Evidence) IsRegistering(state *ledger.State, now time.Time) bool {
 // SetFenced records that an operator confirmed that a silent node's proxy routes nothing. This is
 // valid until the node's next report. It returns false if the node's lease may still be valid.
 func (e *Evidence) SetFenced(node string, now time.Duration) (ok bool) {
-	left := e.Leases.Left(node, now)
+	left := e.Leases.TimeUntilFenced(node, now)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r := e.report(node)

@@ -50,7 +50,7 @@ func (e *Evidence) LivenessKey(now time.Time, boot time.Duration) string {
 		if e.Leases.HasMissedReports(name, boot) {
 			names = append(names, name+" silent")
 		}
-		if e.Leases.Left(name, boot) <= 0 {
+		if e.Leases.TimeUntilFenced(name, boot) <= 0 {
 			names = append(names, name+" without a lease")
 		}
 	}

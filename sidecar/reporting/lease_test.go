@@ -17,16 +17,16 @@ func TestALeaseStartsWithTheAnswerOfTheLeader(t *testing.T) {
 		l := config.Lease{TTL: topology.Duration(2 * time.Second), FenceTime: topology.Duration(500 * time.Millisecond)}
 		clock := lease.GoClock()
 		e := NewEvidence(l, clock().Boot)
-		if left := e.Leases.Left("n2", clock().Boot); left != 2500*time.Millisecond {
+		if left := e.Leases.TimeUntilFenced("n2", clock().Boot); left != 2500*time.Millisecond {
 			t.Errorf("a lease of an earlier term may last for another %s, want TTL and fence time", left)
 		}
 		<-time.After(2 * time.Second)
 		e.Add(peer.Report{Node: "n2", Seq: 1}, time.Now())
-		if left := e.Leases.Left("n2", clock().Boot); left != 500*time.Millisecond {
+		if left := e.Leases.TimeUntilFenced("n2", clock().Boot); left != 500*time.Millisecond {
 			t.Errorf("after a report without a new lease, %s are left", left)
 		}
 		e.Leases.Grant("n2", clock().Boot)
-		if left := e.Leases.Left("n2", clock().Boot); left != 2500*time.Millisecond {
+		if left := e.Leases.TimeUntilFenced("n2", clock().Boot); left != 2500*time.Millisecond {
 			t.Errorf("after a grant %s are left", left)
 		}
 		<-time.After(2500 * time.Millisecond)

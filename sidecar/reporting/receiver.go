@@ -40,10 +40,10 @@ type Receiver struct {
 	Evidence  *Evidence
 	Clock     lease.Clock
 	ClusterOf func(topology.Addr) string
-	// NewLeaderDelay returns after how much time without a report the other nodes take over the
+	// MaxReportSilence returns after how much time without a report the other nodes take over the
 	// share of a node.
-	NewLeaderDelay func() time.Duration
-	Log            *slog.Logger
+	MaxReportSilence func() time.Duration
+	Log              *slog.Logger
 
 	feed   routeFeed
 	rounds sharedRounds
@@ -71,7 +71,7 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Report) (peer.ReportReply
 		return reply, err
 	}
 	if h.ProbeGroup != "" {
-		reply.ProbeGroupMembers = r.Evidence.probeGroupMembers(h.ProbeGroup, state.Voters(), time.Now(), r.NewLeaderDelay())
+		reply.ProbeGroupMembers = r.Evidence.probeGroupMembers(h.ProbeGroup, state.Voters(), time.Now(), r.MaxReportSilence())
 	}
 	now := time.Now()
 	reply.ProbeNow, reply.Clock = r.Evidence.unanswered(h.Node, now), now.Add(-r.Evidence.ClockError(now))

@@ -160,7 +160,7 @@ func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat boo
 	if !ok {
 		return false, fmt.Errorf("%s cannot send its report: %w is known", s.Config.Node, api.ErrNoLeader)
 	}
-	asked, now := s.Lease.Ask(), time.Now()
+	asked, now := s.Lease.StampRequest(), time.Now()
 	h := s.Describe()
 	h.Node, h.Seq, h.Started, h.Clock = s.Config.Node, seq, s.Started, now
 	h.TTL, h.FenceTime = s.Config.Lease.TTL, s.Config.Lease.FenceTime

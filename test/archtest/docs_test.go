@@ -184,3 +184,16 @@ func TestTheQueryRulesOfTheTutorialKeepLocksOnThePrimary(t *testing.T) {
 		}
 	}
 }
+
+func TestTheTourOfAFailoverNamesExistingFunctions(t *testing.T) {
+	row := regexp.MustCompile("(?m)^\\| \\d+\\. .* \\| `(.*)` \\| `(.*)` \\|$")
+	rows := row.FindAllStringSubmatch(read(t, "docs/architecture.md"), -1)
+	if len(rows) == 0 {
+		t.Fatal("docs/architecture.md has no tour")
+	}
+	for _, m := range rows {
+		if file, function := m[1], m[2]; !strings.Contains(read(t, file), strings.Replace(function, ".", ") ", 1)+"(") {
+			t.Errorf("%s has no %s", file, function)
+		}
+	}
+}

@@ -103,16 +103,16 @@ var sabotages = []sabotage{
 		skip("failover/replication/plan/plan.go", "p.add(slices.Concat(proxyWait, []model.Step{step}, p.followBeside(to))...)"),
 	}},
 	{"leave replicas acknowledging for the old primary", "invariant 1|invariant 4|invariant 7", 5, []edit{
-		prefix("failover/assess/semisync_quorum.go", "if SABOTAGED {\nmight, unknown = nil, 0\n}\n",
+		prefix("failover/assess/fencing.go", "if SABOTAGED {\nmight, unknown = nil, 0\n}\n",
 			"if len(might)+unknown < ref.SemiSync.WaitCount {"),
 		prefix("failover/replication/plan/failover.go", "if SABOTAGED {\nstops = nil\n}\n",
-			"wait := []model.Step{{Act: model.FenceProxies, Mode: p.In.Mode()"),
+			"wait := []model.Step{{Kind: model.FenceProxies, Mode: p.In.Mode()"),
 		never("failover/replication/plan/failover.go", "!attachReplicas(p)"),
 	}},
 	{"trust a relay log across a restart", "invariant 4", 547, []edit{
-		never("failover/assess/semisync_quorum.go", "i.state != nil && i.state.Run() != r.Run && !c.acceptBootID(i, r)"),
+		never("failover/assess/semisync_quorum.go", "i.state != nil && i.state.BootID() != r.BootID && !c.acceptBootID(i, r)"),
 		prefix("failover/assess/semisync_quorum.go", "case SABOTAGED && i.Fresh():\nlist = &q.Known\n",
-			"case i.state != nil && i.state.Run() != r.Run, "),
+			"case i.state != nil && i.state.BootID() != r.BootID, "),
 		trustLastReading,
 		skip("failover/model/topology/history.go", "lost = had.SubtractCertain(now)"),
 	}},
@@ -214,7 +214,7 @@ var sabotages = []sabotage{
 			`p.add(await, "waiting until the group can commit, and %s has applied its queue", to)`),
 	}},
 	{"sites: open without all transactions of the seal", "invariant 4", 1, []edit{
-		always("failover/standby/site.go", "t.hasAll(other.Executed)"),
+		always("failover/standby/site.go", "t.isReadyToOpen(other.Executed)"),
 	}},
 	{"sites: undo a seal without an answer", "invariant 1:", 89, []edit{
 		never("failover/standby/site.go", "!t.isDeclined()"),

@@ -140,11 +140,11 @@ func (s *server) setUpstream(source topology.Addr) {
 // becomeTop is what a closed site does instead of making a server writable. It returns false at a
 // site that may write. The caller holds the mutex.
 func (s *server) becomeTop(step model.Step) bool {
-	if step.Upstream == nil || step.Upstream.Standby == "" {
+	if step.Upstream == nil || step.Upstream.StandbySource == "" {
 		return false
 	}
 	if !s.followsUpstream() {
-		s.setUpstream(step.Upstream.Standby)
+		s.setUpstream(step.Upstream.StandbySource)
 	}
 	s.setSemiSync(step.SemiSync)
 	s.readOnly = true

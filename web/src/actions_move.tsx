@@ -23,7 +23,7 @@ export function MoveDialog({
   const others = (cluster.servers ?? []).map(({ addr }) => addr).filter((addr) => addr !== server);
   const [source, setSource] = useState(below || (others.find((addr) => addr !== current) ?? current ?? ''));
   const path = clusterPath(cluster.name, 'operations', 'move');
-  const request = { moves: [{ server: server, action: 'relocate', source }], by: 'web UI' };
+  const request = { moves: [{ server, action: 'relocate', source }], by: 'web UI' };
   const dry = useLoad((signal) => post<{ plan?: Step[] }>(path, { ...request, dry_run: true }, signal), [source]);
   const steps = dry.data?.plan ?? [];
   const run = async (): Promise<void> => {

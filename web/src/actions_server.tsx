@@ -37,10 +37,7 @@ export function DowntimeDialog({ cluster, server, close }: ServerProps): JSX.Ele
         ...(reason ? ['--reason', reason] : []),
       ];
   const run = (): Promise<void> =>
-    post(
-      clusterPath(cluster.name, 'downtime'),
-      ends ? { server: server, by } : { server: server, for: length, reason, by },
-    );
+    post(clusterPath(cluster.name, 'downtime'), ends ? { server, by } : { server, for: length, reason, by });
   return (
     <Dialog
       title={
@@ -158,11 +155,12 @@ export function RejoinDialog({ cluster, server, close }: ServerProps): JSX.Eleme
   // If the server has transactions of its own, the user has to decide what happens to them.
   const [diverged] = useState(() =>
     cluster.findings?.find(
-      (finding) => ['OldPrimaryDiverged', 'ErrantGTIDStructureWarning'].includes(finding.code) && finding.server === server,
+      (finding) =>
+        ['OldPrimaryDiverged', 'ErrantGTIDStructureWarning'].includes(finding.code) && finding.server === server,
     ),
   );
   const [way, setWay] = useState<Way>(diverged ? '' : 'plain');
-  const request = { server: server, by, ...(way && way !== 'plain' && { [way]: true }) };
+  const request = { server, by, ...(way && way !== 'plain' && { [way]: true }) };
   const path = clusterPath(cluster.name, 'operations', 'rejoin');
   const dry = useLoad(
     async (signal) =>

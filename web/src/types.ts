@@ -3983,10 +3983,10 @@ export interface components {
              */
             chosen?: boolean;
             /**
-             * @description ByHand says that an operator or the proxies chose To while there was no leader. Nobody knows for
-             *     how long writes were impossible.
+             * @description ChosenWithoutLeader says that an operator or the proxies chose To while there was no leader.
+             *     Nobody knows for how long writes were impossible.
              */
-            by_hand?: boolean;
+            chosen_without_leader?: boolean;
             /** @description Replicas are the replicas of From at the time of the decision. */
             replicas?: string[];
             /** @description Stopped are those of Replicas that were stopped or unreadable before the recovery. */

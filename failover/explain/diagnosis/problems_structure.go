@@ -252,7 +252,7 @@ func semiSyncMismatch(c *assess.Cluster, add func(a topology.Addr, format string
 		}
 	}
 	for _, r := range c.DirectReplicas {
-		if why := repair.WhyNoAcknowledgements(c, r); why != nil {
+		if why := repair.WhySemiSyncDiffers(c, r); why != nil {
 			add(r.Addr, "%s", why)
 		} else if r.Fresh() && r.ManagedBy() == "" && r.LacksReplicaPlugin() {
 			add(r.Addr, "replica %s cannot acknowledge transactions, because the rpl_semi_sync_replica plugin is not "+

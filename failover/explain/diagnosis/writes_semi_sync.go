@@ -206,7 +206,7 @@ func restoreReplica(c *assess.Cluster) (list []advice.Action) {
 		case !needsClone(c, i) || cannotReachPrimary(c, i):
 		case c.Integrity().KeepsFilteringLog(i.Addr):
 			list = append(list, advice.Fix.On(c.PrimaryAddr).Saying("%s must be rebuilt by cloning, but %s", i.Addr,
-				repair.RemoveLogFilters(c)))
+				repair.AdviseRemovingLogFilters(c)))
 		case repair.CloneWouldWait(c, i):
 			a := advice.ReleaseForClone.On(c.PrimaryAddr).Running("SET GLOBAL rpl_semi_sync_source_enabled=0").
 				Saying("a replica must be cloned, but a clone cannot start while commits wait")

@@ -68,7 +68,7 @@ func dryRun(c *assess.Cluster, a advice.Action) (no *model.Refusal) {
 			Clone: a.Kind != advice.Discard, AllowDataLoss: a.Kind == advice.ForceClone}
 		_, no = repair.PlanRejoin(c, r)
 		if no == nil {
-			no = repair.HasFailed(c, r)
+			no = repair.PredictRejoinFailure(c, r)
 		}
 	default:
 	}

@@ -57,7 +57,7 @@ func Remaining(c *assess.Cluster, m model.Move) ([]model.Step, *model.Refusal) {
 	if refusal != nil {
 		return nil, refusal
 	}
-	return guard.CheckAll(c, steps, guard.Consent{Settings: true})
+	return guard.CheckAll(c, steps, guard.Consent{IsPromotionOrCommand: true})
 }
 
 func stepsOf(c *assess.Cluster, m model.Move) ([]model.Step, *model.Refusal) {

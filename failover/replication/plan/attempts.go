@@ -36,7 +36,7 @@ func failingFor(c *assess.Cluster, a topology.Addr) (d time.Duration) {
 // short wait.
 func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
 	stuck := failingFor(p.Cluster, p.In.To)
-	if !kept.Ok() || kept.Request.Target != "" || stuck == 0 || !p.by.isFree() {
+	if !kept.Ok() || kept.Request.Target != "" || stuck == 0 || !p.by.usesGTID() {
 		return nil
 	}
 	for _, x := range kept.All {

@@ -78,10 +78,10 @@ func stopStep(p *Planner, i *assess.Server) (model.Step, bool) {
 // proxiesToAwait names the proxies that the failover waits for, and the reason. With the durability
 // fence these are only the proxies that report, and only for a short time.
 func proxiesToAwait(p *Planner) (nodes []string, why string) {
-	missing := p.missing()
+	missing := p.unfencedProxies()
 	if p.replacesFailedPrimary && !p.Primary.Fresh() && (p.Policy.Durability != policy.SemiSync || !isEarly(p)) {
 		// The old primary sends nothing more, so both waits for a silent proxy can run at the same
-		// time, see [Planner.endConfirmations].
+		// time, see [Planner.fenceSilentProxies].
 		silent := p.Fencing().ProxiesKeepingRoute()
 		missing = slices.DeleteFunc(missing, func(node string) bool { return slices.Contains(silent, node) })
 	}
@@ -110,7 +110,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 // undoes the stop of a replica. So the route waits until the replicas that the failover has stopped
 // have another source or none, or until all proxies are fenced.
 func (p *Planner) secureFence() {
-	open := p.missing()
+	open := p.unfencedProxies()
 	if len(open) == 0 && !p.Fencing().HaveConfirmationsEnded() {
 		open = p.Fencing().ProxiesKeepingRoute()
 	}
@@ -125,7 +125,7 @@ func (p *Planner) secureFence() {
 	isUrgent := p.Snapshot.TakenAt.Sub(p.Activity().RecoveryStart()) > p.LeaseTime.D()+p.grace()
 	var steps []model.Step
 	for _, i := range stopped {
-		switch step, ok := p.release(i); {
+		switch step, ok := p.repointOrDetach(i); {
 		case ok && (isUrgent || step.Kind != model.Detach):
 			step.BlocksWrites = step.BlocksWrites && isUrgent
 			steps = append(steps, step)
@@ -178,7 +178,7 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 // transactions of its own.
 func whyTargetMayLack(p *Planner, ch *promotion.Choice) *reason.Reason {
 	x, kept := ch.Find(p.target), ch.Keep(p.target)
-	if x == nil || !p.by.isFree() || (kept.Ok() && kept.Donor == nil) {
+	if x == nil || !p.by.usesGTID() || (kept.Ok() && kept.Donor == nil) {
 		return nil
 	}
 	unread := xslices.Filter(ch.All, func(o *promotion.Candidate) bool { return o.WasRead() && !o.Fresh() })

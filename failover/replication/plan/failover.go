@@ -93,14 +93,14 @@ func whyRetarget(p *Planner, kept promotion.Choice) string {
 // first commit of the target will wait for them, and they can no longer acknowledge writes of the
 // old primary. A replica that still receives from the old primary is stopped and read again first:
 // it may have acknowledged transactions that the target lacks, and a repoint could discard its
-// relay log. [attachBeside] may let the moves overlap with the promotion.
+// relay log. [takeParallelRepoints] may let the moves overlap with the promotion.
 //
 // After some time the plan continues without these replicas. Without GTID it does not: a replica
 // that cannot follow by then never can, and every commit would wait. The result says whether the
 // target may be opened.
 func attachReplicas(p *Planner) bool {
 	impatient := !p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(Patience))
-	if p.Policy.Durability != policy.SemiSync || (impatient && (p.by.isFree() || p.In.Forced)) {
+	if p.Policy.Durability != policy.SemiSync || (impatient && (p.by.usesGTID() || p.In.Forced)) {
 		return true
 	}
 	attached, acking := countAttached(p)
@@ -133,7 +133,7 @@ func attachReplicas(p *Planner) bool {
 			step.Target, p.In.From, p.target)
 		steps = append(steps, step)
 	}
-	if !p.by.isFree() && attached+counted < p.SemiSync().WaitCount(p.Server(p.target)) && !p.In.Forced {
+	if !p.by.usesGTID() && attached+counted < p.SemiSync().WaitCount(p.Server(p.target)) && !p.In.Forced {
 		awaitFollowers(p)
 		return false
 	}
@@ -142,17 +142,17 @@ func attachReplicas(p *Planner) bool {
 	return true
 }
 
-// attachBeside takes the moves of replicas from the last stage, if they can run while the target is
-// being opened instead of before. The first commit then waits for them. The durability fence must
-// hold without them, and all proxies must report: the route still waits for them.
-func attachBeside(p *Planner) (steps []model.Step) {
+// takeParallelRepoints takes the moves of replicas from the last stage, if they can run while the
+// target is being opened instead of before. The first commit then waits for them. The durability
+// fence must hold without them, and all proxies must report: the route still waits for them.
+func takeParallelRepoints(p *Planner) (steps []model.Step) {
 	isOther := func(s model.Step) bool { // also a second attempt, which may fail like the first
 		return s.Kind != model.Repoint || s.Source != p.target || p.SourceOf(s.Target) != p.In.From
 	}
 	last := len(p.stages) - 1
 	switch {
 	case last < 0 || slices.ContainsFunc(p.stages[last], isOther):
-	case p.In.Kind != model.KindFailover || !p.by.isFree() || !p.IsDead(p.In.From):
+	case p.In.Kind != model.KindFailover || !p.by.usesGTID() || !p.IsDead(p.In.From):
 	case last == 0 && p.Fencing().WhyMayCommit() != nil: // a forecast assumes that the earlier stages establish the fence
 	case len(p.Snapshot.Proxies) == 0 ||
 		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.Silent }):
@@ -166,7 +166,7 @@ func attachBeside(p *Planner) (steps []model.Step) {
 }
 
 // markAwaited sets BlocksWrites in the moves for which the commits of a promoted target still wait,
-// see [attachBeside].
+// see [takeParallelRepoints].
 func markAwaited(p *Planner, steps []model.Step) []model.Step {
 	if p.Policy.Durability != policy.SemiSync || !p.IsPastPointOfNoReturn() || p.In.Kind != model.KindFailover {
 		return steps
@@ -223,9 +223,9 @@ func (p *Planner) failover() {
 			return
 		}
 	}
-	beside := attachBeside(p)
+	beside := takeParallelRepoints(p)
 	next := len(p.stages)
-	p.endConfirmations()
+	p.fenceSilentProxies()
 	if p.promote(proxyWait...); len(beside) > 0 {
 		p.stages[next] = append(p.stages[next], beside...)
 	}

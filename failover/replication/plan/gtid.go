@@ -16,7 +16,7 @@ import (
 // byGTID moves replicas that use GTID positioning.
 type byGTID struct{ *Planner }
 
-func (byGTID) isFree() bool { return true }
+func (byGTID) usesGTID() bool { return true }
 
 func (p byGTID) follow(i *assess.Server) (model.Step, bool) {
 	return p.repoint(i.Addr, p.target), p.mayFollow(i) && !p.isDuplicate(i)

@@ -13,8 +13,8 @@ import (
 // check passes a step to the guard, with what the recovery needs from its server.
 func (p *Planner) check(step model.Step) (model.Step, *model.Refusal) {
 	i, isTarget := p.Server(step.Target), step.Target == p.target && !p.isRollingBack
-	return guard.Check(p.Cluster, step, guard.Consent{Settings: isTarget,
-		AcceptsLoss: isTarget && p.In.Overrides(model.RuleDurability), Receiver: i != nil && i.Record.Held.Any() &&
+	return guard.Check(p.Cluster, step, guard.Consent{IsPromotionOrCommand: isTarget,
+		AcceptsLoss: isTarget && p.In.Overrides(model.RuleDurability), MayStartReceiver: i != nil && i.Record.Held.Any() &&
 			p.needsReceiver(i)})
 }
 

@@ -25,7 +25,7 @@ const Patience = 30 * time.Second
 // The point of no return is passed when the new primary (To) is writable and has no source. Before
 // that, a switchover is rolled back if its deadline has passed or if To cannot be promoted any
 // more. After that, it is always completed. If the old primary dies during a switchover, see
-// [planner.continuesWithout].
+// [planner.continuesAsFailover].
 func Remaining(c *assess.Cluster) []model.Stage {
 	if c.Intent == nil {
 		return nil
@@ -44,14 +44,14 @@ func Remaining(c *assess.Cluster) []model.Stage {
 		p.reopenOldPrimary()
 	case p.In.CancelledBy != "":
 		p.cancel()
-	case p.In.Kind == model.KindFailover || (p.hasFailed() && p.continuesWithout()):
+	case p.In.Kind == model.KindFailover || (p.hasFailed() && p.continuesAsFailover()):
 		if p.In.Regroups() {
 			why := fmt.Sprintf("%s has failed, so all proxies must stop sending it writes", p.In.From)
 			p.add(model.Step{Kind: model.HoldWrites, Target: p.In.From, Reason: why})
 		}
 		p.replacesFailedPrimary = true
 		p.failover()
-		p.reconsider()
+		p.reopenIfStalled()
 	default:
 		p.switchover()
 	}
@@ -84,9 +84,9 @@ func NewPlanner(c *assess.Cluster) *Planner {
 // positioning is how a replica finds its place in the binary log of another server: [byGTID] or
 // [byPosition].
 type positioning interface {
-	// isFree says that a replica can be moved at any time. Otherwise it can be moved only at the
+	// usesGTID says that a replica can be moved at any time. Otherwise it can be moved only at the
 	// anchor.
-	isFree() bool
+	usesGTID() bool
 	// gather lets the target of a failover apply all that it can get.
 	gather(ch *promotion.Choice)
 	// handOver closes the old primary and lets the target apply its last transaction.
@@ -126,8 +126,8 @@ func (p *Planner) IsPastPointOfNoReturn() bool {
 	return to.TakesChanges() && !to.IsReplica()
 }
 
-// missing names the proxies that may still send writes to From.
-func (p *Planner) missing() []string {
+// unfencedProxies names the proxies that may still send writes to From.
+func (p *Planner) unfencedProxies() []string {
 	var nodes []string
 	for _, x := range p.Snapshot.Proxies {
 		if !x.Satisfies(p.In.Epoch) && !x.IsOpenedTo(p.In.To) && (p.replacesFailedPrimary || !x.IsSilentAgent()) {
@@ -165,7 +165,7 @@ func (p *Planner) promote(proxyWait ...model.Step) {
 // describeUnfenced returns sentences to append to the reason of a step that does not wait for all
 // proxies; otherwise it is empty.
 func (p *Planner) describeUnfenced() string {
-	missing := p.missing()
+	missing := p.unfencedProxies()
 	return phrase.When(p.replacesFailedPrimary && len(missing) > 0 && !p.planned(model.FenceProxies, ""),
 		". ProxySQL on %s has not confirmed that it stopped sending writes. The promotion is still safe, because %s has "+
 			"too few semi-sync replicas left to commit transactions", phrase.List(missing), p.In.From)
@@ -175,7 +175,7 @@ func (p *Planner) describeUnfenced() string {
 // semi_sync. They acknowledge its first commit, and writes are held until both steps are done. A
 // rollback moves them back, see [ReceiveAgain].
 func (p *Planner) followBeside(to *assess.Server) []model.Step {
-	if p.In.Kind != model.KindSwitchover || p.Policy.Durability != policy.SemiSync || !p.by.isFree() || !to.Fresh() {
+	if p.In.Kind != model.KindSwitchover || p.Policy.Durability != policy.SemiSync || !p.by.usesGTID() || !to.Fresh() {
 		return nil
 	}
 	var steps []model.Step

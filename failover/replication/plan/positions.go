@@ -75,7 +75,7 @@ func awaitFollowers(p *Planner) {
 // byPosition moves replicas without GTID. They can change their source only at the anchor.
 type byPosition struct{ *Planner }
 
-func (byPosition) isFree() bool { return false }
+func (byPosition) usesGTID() bool { return false }
 
 func (p byPosition) gather(*promotion.Choice) { p.locate("", attemptWait) }
 

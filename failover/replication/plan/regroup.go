@@ -37,7 +37,7 @@ func Regroup(c *assess.Cluster, to *assess.Server) []topology.Addr {
 		return nil
 	}
 	need, acking := c.SemiSync().WaitCount(to)-len(c.SemiSync().Acknowledgers(to.Addr)), c.SemiSync().Acknowledgers(c.PrimaryAddr)
-	if need <= 0 || min(len(acking), c.Primary.Commits.Clients)-need < boundAcknowledgements(c) {
+	if need <= 0 || min(len(acking), c.Primary.Commits.Clients)-need < requiredAcknowledgements(c) {
 		return nil
 	}
 	var list []topology.Addr
@@ -52,9 +52,9 @@ func Regroup(c *assess.Cluster, to *assess.Server) []topology.Addr {
 	return list
 }
 
-// boundAcknowledgements is how many acknowledgements commits of the primary wait for, by the policy
-// or by its settings.
-func boundAcknowledgements(c *assess.Cluster) int {
+// requiredAcknowledgements is how many acknowledgements commits of the primary wait for, by the
+// policy or by its settings.
+func requiredAcknowledgements(c *assess.Cluster) int {
 	return max(c.SemiSync().WaitCount(c.Primary), c.Primary.Commits.Required)
 }
 
@@ -114,7 +114,7 @@ func regroupFails(p *Planner) *reason.Reason {
 	switch why := whyNotReady(p); {
 	case to.Fresh() && to.TakesChanges():
 		return reason.Newf("%s is writable, but it is not the primary", p.In.To)
-	case from.Fresh() && mayAcknowledge(p.Cluster) < boundAcknowledgements(p.Cluster):
+	case from.Fresh() && mayAcknowledge(p.Cluster) < requiredAcknowledgements(p.Cluster):
 		return reason.Newf("%s has too few semi-sync replicas left", p.In.From)
 	case regroupOver(p) && why != nil:
 		return why

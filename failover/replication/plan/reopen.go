@@ -27,8 +27,8 @@ const (
 
 func (p *Planner) age() time.Duration { return p.Snapshot.TakenAt.Sub(p.Activity().RecoveryStart()) }
 
-// reconsider replaces the plan of a delayed failover if its old primary can take writes now.
-func (p *Planner) reconsider() {
+// reopenIfStalled replaces the plan of a delayed failover if its old primary can take writes now.
+func (p *Planner) reopenIfStalled() {
 	if p.isRollingBack || !p.mayReopenItself() || p.Writability().WhyNotReopen() != nil || !p.isDelayed() {
 		return
 	}
@@ -158,7 +158,7 @@ func (p *Planner) cancel() {
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s must not accept writes while Remora compares it with its replicas", p.In.From)})
 	case p.Writability().WhyNotReopen() != nil:
-		p.endReadOnly(p.Writability().WhyNotReopen().String())
+		p.endLeavingReadOnly(p.Writability().WhyNotReopen().String())
 	default:
 		p.add(model.Step{Kind: model.BeginReopening, Target: p.In.From, Reason: why})
 	}
@@ -181,8 +181,8 @@ func (p *Planner) whyCancelWaits() *reason.Reason {
 	return nil
 }
 
-// endReadOnly ends a cancelled failover without making any server writable.
-func (p *Planner) endReadOnly(obstacle string) {
+// endLeavingReadOnly ends a cancelled failover without making any server writable.
+func (p *Planner) endLeavingReadOnly(obstacle string) {
 	end := model.Step{Kind: model.RollBack, Target: p.In.From,
 		Reason: fmt.Sprintf("%s. %s stays read-only, because %s", p.whyReversed(), p.In.From, obstacle)}
 	p.add(append([]model.Step{end}, p.restoreReceivers()...)...)

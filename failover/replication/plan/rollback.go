@@ -100,7 +100,7 @@ func reopen(p *Planner, why string) string {
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s has lost transactions and must not accept writes, because %s", p.In.From, obstacle)})
 		return why
-	case from.TakesChanges() && (from.Unmet(plan) == nil || !isPatient(p)):
+	case from.TakesChanges() && (from.Unmet(plan) == nil || !isWithinRetryWindow(p)):
 		return why
 	}
 	p.add(model.Step{Kind: model.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
@@ -108,8 +108,8 @@ func reopen(p *Planner, why string) string {
 	return why
 }
 
-// isPatient says that the recovery is younger than [Patience].
-func isPatient(p *Planner) bool {
+// isWithinRetryWindow says that the recovery is younger than [Patience].
+func isWithinRetryWindow(p *Planner) bool {
 	return p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(Patience))
 }
 
@@ -128,7 +128,7 @@ func (p *Planner) rollBack(why string) {
 		p.add(model.Step{Kind: model.Detach, Target: p.In.From,
 			Reason: fmt.Sprintf("%s must stop replicating from %s. Reason for the rollback: %s", p.In.From, p.In.To, why)})
 	}
-	if !from.Fresh() && !p.IsDead(p.In.From) && !p.In.Regroups() && !isPatient(p) {
+	if !from.Fresh() && !p.IsDead(p.In.From) && !p.In.Regroups() && !isWithinRetryWindow(p) {
 		// It may still serve clients. Repairs do the rest when it can be read.
 		p.add(model.Step{Kind: model.RollBack, Target: p.In.From,
 			Reason: fmt.Sprintf("%s. Remora cannot read %s, which may still be read-only", why, p.In.From)})
@@ -137,7 +137,7 @@ func (p *Planner) rollBack(why string) {
 	why = reopen(p, why)
 	again := ReceiveAgain(p)
 	few := p.Policy.Durability == policy.SemiSync && len(p.SemiSync().Acknowledgers(p.In.From)) < p.SemiSync().WaitCount(from)
-	if len(again) > 0 && (few || p.In.Regroups()) && isPatient(p) {
+	if len(again) > 0 && (few || p.In.Regroups()) && isWithinRetryWindow(p) {
 		p.add(again...) // its first commit waits for them; or it is open, and the end of the recovery can wait
 		again = nil
 	}

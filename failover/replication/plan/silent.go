@@ -14,18 +14,18 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// endConfirmations makes silent proxies drop the old route before the target opens. Such a proxy
+// fenceSilentProxies makes silent proxies drop the old route before the target opens. Such a proxy
 // keeps its route while a majority of the listed servers confirms it. So the target loses its
 // source, and as many other replicas leave the old primary as are needed to prevent a majority. A
 // restart does not undo that. The leases from earlier confirmations then end within the lease time.
-func (p *Planner) endConfirmations() {
+func (p *Planner) fenceSilentProxies() {
 	nodes, to := p.Fencing().ProxiesKeepingRoute(), p.Server(p.target)
 	if len(nodes) == 0 || p.Fencing().WhyMayCommit() == nil {
 		return
 	}
 	hasSource := to.IsReplica() || p.planned(model.Repoint, p.target)
 	isDetached := !hasSource && p.target == p.In.To
-	if isDetached && p.Fencing().HaveConfirmationsEnded() && len(p.missing()) == 0 {
+	if isDetached && p.Fencing().HaveConfirmationsEnded() && len(p.unfencedProxies()) == 0 {
 		return
 	}
 	wait := model.Step{Kind: model.FenceProxies, Mode: topology.Fenced,
@@ -60,7 +60,7 @@ func (p *Planner) preventMajority() (steps []model.Step, obstacle *reason.Reason
 	hasLeft := func(i *assess.Server) bool { return p.willHaveLeft(i, steps) }
 	var options []model.Step
 	for _, i := range p.Servers {
-		if step, ok := p.release(i); ok && slices.Contains(p.EverListed, i.Addr) {
+		if step, ok := p.repointOrDetach(i); ok && slices.Contains(p.EverListed, i.Addr) {
 			options = append(options, step)
 		}
 	}
@@ -95,9 +95,9 @@ func (p *Planner) willHaveLeft(i *assess.Server, steps []model.Step) bool {
 	return false
 }
 
-// release returns the optional step with which a replica leaves the old primary for good: it
-// follows the target, or else it loses its source. The result is false if Remora may do neither.
-func (p *Planner) release(i *assess.Server) (model.Step, bool) {
+// repointOrDetach returns the optional step with which a replica leaves the old primary for good:
+// it follows the target, or else it loses its source. The result is false if Remora may do neither.
+func (p *Planner) repointOrDetach(i *assess.Server) (model.Step, bool) {
 	isOtherReplica := i.Fresh() && i.IsReplica() && i.Addr != p.In.From && i.Addr != p.target
 	if !isOtherReplica {
 		return model.Step{}, false

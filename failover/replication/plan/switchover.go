@@ -27,11 +27,11 @@ func (p *Planner) isTargetDetached() bool {
 	return to.Fresh() && !to.IsReplica()
 }
 
-// continuesWithout says that a switchover whose From has failed promotes To with what it has
+// continuesAsFailover says that a switchover whose From has failed promotes To with what it has
 // received: if that loses nothing, if an operator forced it, or if the policy would start a
 // failover. A From that accepts no connections may be disconnected only for a moment. It has until
 // the deadline to return with its last transactions.
-func (p *Planner) continuesWithout() bool {
+func (p *Planner) continuesAsFailover() bool {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	hasLost := p.Loss().HasLostData().Answer != assess.No
 	if hasLost && p.isTargetDetached() {
@@ -49,8 +49,8 @@ func (p *Planner) continuesWithout() bool {
 		(from.HasEnded() || from.Fresh() || !p.Snapshot.TakenAt.Before(p.Activity().SwitchoverDeadline()))
 }
 
-// giveUp says why the switchover cannot continue; nil if it can.
-func giveUp(p *Planner) *reason.Reason {
+// whyRollBack says why the switchover cannot continue; nil if it can.
+func whyRollBack(p *Planner) *reason.Reason {
 	if v := p.Loss().HasLostData(); v.Answer != assess.No {
 		return reason.New(v.Message)
 	}
@@ -101,7 +101,7 @@ func silentSidecars(p *Planner) []string {
 
 // pauseWrites waits until every proxy holds its writes.
 func pauseWrites(p *Planner) {
-	if missing := p.missing(); len(missing) > 0 {
+	if missing := p.unfencedProxies(); len(missing) > 0 {
 		p.add(model.Step{Kind: model.FenceProxies, Mode: topology.Paused,
 			Reason: fmt.Sprintf("ProxySQL on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)})
 	}
@@ -155,7 +155,7 @@ func (p *Planner) switchover() {
 		return
 	}
 	if !p.IsPastPointOfNoReturn() {
-		if why := giveUp(p); why != nil {
+		if why := whyRollBack(p); why != nil {
 			p.rollBack(why.String())
 			return
 		}

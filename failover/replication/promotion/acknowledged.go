@@ -11,8 +11,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// changeOf says what ends a refusal that another server causes.
-func changeOf(q Criteria) string {
+// remedyForUnavailable says what ends a refusal that another server causes.
+func remedyForUnavailable(q Criteria) string {
 	if q.Open {
 		return "start each unavailable server. To accept the loss of a server's transactions instead, set " +
 			"`ignore: true` for that server in `policy.servers`"
@@ -52,7 +52,7 @@ func (ch *Choice) refuseLoss() {
 	if ch.Request.Open {
 		start += ". To accept the loss of its transactions instead, set `ignore: true` for the server in `policy.servers`"
 	}
-	change := changeOf(ch.Request)
+	change := remedyForUnavailable(ch.Request)
 	if ch.Unread == ch.PrimaryAddr { // a relay log is lost, and only the primary has it all
 		change = start
 	}
@@ -93,7 +93,7 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 		ch.Unread = v.Unread[0]
 		refuse(fmt.Sprintf("%s cannot be reached and may have the only copy of some acknowledged transactions. Remora "+
 			"can reach %d of %d semi-sync replicas, but needs %d",
-			topology.JoinAddrs(v.Unread), len(v.Known), v.All, v.Needed), changeOf(ch.Request))
+			topology.JoinAddrs(v.Unread), len(v.Known), v.All, v.Needed), remedyForUnavailable(ch.Request))
 	}
 	if len(v.Unapplied) > 0 {
 		ch.Unread = v.Unapplied[0]

@@ -65,12 +65,12 @@ type Candidate struct {
 
 // comparison is the result of comparing a candidate with the others.
 type comparison struct {
-	donor *Candidate      // can send the transactions that only others received; nil if none can or is needed
-	fetch uint64          // transactions to fetch from the donor
-	level int             // how many others received transactions that this one will lack, also with its donor
-	Late  bool            // it lags, and another one does not
-	slow  time.Duration   // its lag if that is more than allowed; otherwise 0
-	lost  []topology.Addr // replicas that could not follow it
+	donor            *Candidate      // can send the transactions that only others received; nil if none can or is needed
+	fetch            uint64          // transactions to fetch from the donor
+	serversAhead     int             // how many others received transactions that this one will lack, also with its donor
+	Late             bool            // it lags, and another one does not
+	excessiveCatchUp time.Duration   // its lag if that is more than allowed; otherwise 0
+	lost             []topology.Addr // replicas that could not follow it
 }
 
 // Fits says that no rule forbids the promotion. A forced request overrides some rules.
@@ -154,10 +154,10 @@ func (s *selection) describe(x *Candidate) model.Candidate {
 	case s.Request.Kind == model.KindSwitchover:
 	case x.donor != nil:
 		c.Rank = append(c.Rank, fmt.Sprintf("will fetch its missing transactions from %s", x.donor.Addr))
-	case x.level == 0:
+	case x.serversAhead == 0:
 		c.Rank = append(c.Rank, "no other server has received more transactions")
 	default:
-		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.level, "server")))
+		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.serversAhead, "server")))
 	}
 	c.Rank = append(c.Rank, "promotion rule "+string(x.rule.Promotion))
 	if x.rule.DataCenter != "" {

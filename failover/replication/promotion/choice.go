@@ -16,8 +16,9 @@ import (
 // can become the primary.
 type Choice struct {
 	*selection
-	Best     *Candidate      // nil if no candidate is fit
-	Donor    *Candidate      // has received more than best, but is not fit itself; nil if there is none
+	Best *Candidate // nil if no candidate is fit
+	// Donor is the replica from which Best fetches what it lacks before the promotion; nil: none.
+	Donor    *Candidate
 	lost     []string        // what would be lost, in sentences
 	Missing  gtid.Set        // the same as a set
 	held     topology.Addr   // a server that has them, and whose applier a person has stopped
@@ -72,16 +73,17 @@ func choose(c *assess.Cluster, q Criteria) Choice {
 		}
 	}
 	if ch.Best == nil {
-		ch.refuseNobody()
+		ch.refuseNoCandidate()
 		return ch
 	}
 	ch.Wait = false // the lag of other replicas no longer matters
-	ch.weigh(sources)
+	ch.checkLossAndApplyForce(sources)
 	return ch
 }
 
-// weigh finds the donor of the best candidate, and the transactions that would be lost.
-func (ch *Choice) weigh(sources []*Candidate) {
+// checkLossAndApplyForce finds the donor of the best candidate, and the transactions that would be
+// lost.
+func (ch *Choice) checkLossAndApplyForce(sources []*Candidate) {
 	if ch.Request.Kind == model.KindFailover {
 		ch.refuseDivergent(sources)
 		ch.Donor = ch.Best.donor
@@ -100,13 +102,13 @@ func (ch *Choice) judgeLag() {
 	inTime := false
 	for _, x := range ch.All {
 		x.judgeDelay(ch.maxLag().D())
-		whole := x.level == 0 || ch.Policy.Durability != policy.SemiSync
-		inTime = inTime || (x.slow == 0 && whole && x.Fits(ch.Request.Forced))
+		whole := x.serversAhead == 0 || ch.Policy.Durability != policy.SemiSync
+		inTime = inTime || (x.excessiveCatchUp == 0 && whole && x.Fits(ch.Request.Forced))
 	}
 	ch.refusesLag = !ch.Request.Open && (inTime || ch.Request.Kind == model.KindSwitchover ||
 		ch.Policy.Lag.IfAllLagging == policy.WhenAllFail)
 	for _, x := range ch.All {
-		x.Late = inTime && x.slow > 0 && x.Fresh()
+		x.Late = inTime && x.excessiveCatchUp > 0 && x.Fresh()
 		if refusals := ch.refusalsOf(x, lagging); len(refusals) > 0 {
 			ch.Wait = ch.Wait || x.Fits(ch.Request.Forced)
 			x.Refusals = append(x.Refusals, refusals...)
@@ -146,8 +148,8 @@ func divergence(a, b *Candidate) string {
 		a.Addr, only(a, b), b.Addr, only(b, a))
 }
 
-// refuseNobody refuses because no candidate is fit, with the reasons.
-func (ch *Choice) refuseNobody() {
+// refuseNoCandidate refuses because no candidate is fit, with the reasons.
+func (ch *Choice) refuseNoCandidate() {
 	if target := ch.Request.Target; target != "" {
 		if x := ch.Find(target); x != nil {
 			ch.Refusals = append(ch.Refusals, x.Refusals...)
@@ -199,7 +201,7 @@ func (s *selection) Keep(a topology.Addr) Choice {
 		ch.Best = nil
 	}
 	if ch.Best != nil {
-		ch.weigh(s.DataSources())
+		ch.checkLossAndApplyForce(s.DataSources())
 	}
 	return ch
 }
@@ -272,9 +274,9 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			s.CompareCosts(a, b),
 			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
 			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),
-			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.level, b.level),
+			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.serversAhead, b.serversAhead),
 			assess.FalseFirst(len(s.Preflight().WhyStepsFail(a.Server)) > 0, len(s.Preflight().WhyStepsFail(b.Server)) > 0),
-			cmp.Compare(a.slow, b.slow),
+			cmp.Compare(a.excessiveCatchUp, b.excessiveCatchUp),
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),
 			assess.FalseFirst(Crosses(home, a.rule.DataCenter), Crosses(home, b.rule.DataCenter)),
 			cmp.Compare(len(a.lost), len(b.lost)),

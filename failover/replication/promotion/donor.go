@@ -32,15 +32,15 @@ func (x *Candidate) delay() time.Duration {
 func (x *Candidate) judgeDelay(limit time.Duration) {
 	switch {
 	case !x.lagKnown:
-		x.slow = math.MaxInt64
+		x.excessiveCatchUp = math.MaxInt64
 	case x.delay() <= limit:
 		return
 	case x.donor != nil && !x.donor.lagKnown:
-		x.slow = math.MaxInt64
+		x.excessiveCatchUp = math.MaxInt64
 	case x.donor != nil:
-		x.slow = max(x.delay(), x.donor.lag)
+		x.excessiveCatchUp = max(x.delay(), x.donor.lag)
 	default:
-		x.slow = x.delay()
+		x.excessiveCatchUp = x.delay()
 	}
 }
 
@@ -57,7 +57,7 @@ func (s *selection) findDonors(sources []*Candidate) {
 				continue
 			}
 			if x.donor == nil || o.Counted.Compare(x.donor.Counted) == gtid.Ahead {
-				x.level++
+				x.serversAhead++
 			}
 		}
 	}

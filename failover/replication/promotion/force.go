@@ -85,7 +85,7 @@ func LosesRows(r model.Refusal) bool { return overrides[r.Rule].cost == losesRow
 
 // costs lists what a forced promotion of a candidate costs, the worst first.
 func (x *Candidate) costs() []cost {
-	list := slices.Repeat([]cost{losesTransactions}, x.level)
+	list := slices.Repeat([]cost{losesTransactions}, x.serversAhead)
 	for _, r := range x.Refusals {
 		list = append(list, overrides[r.Rule].cost)
 	}

@@ -146,7 +146,7 @@ func outdated(s *selection, x *Candidate) *reason.Reason {
 }
 
 func lagsTooMuch(s *selection, x *Candidate) *reason.Reason {
-	if !s.refusesLag || x.slow == 0 || !x.Fresh() {
+	if !s.refusesLag || x.excessiveCatchUp == 0 || !x.Fresh() {
 		return nil
 	}
 	if !x.lagKnown && !x.Fits(s.Request.Forced) { // another rule refuses it for a certain reason

@@ -192,7 +192,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: model.RuleSilentProxy, Title: "A silent proxy may not notice the promotion of SUBJECT",
 		},
-		Check: "promotion rule", find: silentProxy,
+		Check: "promotion rule", find: cannotFenceSilentProxy,
 	},
 	{
 		Rule: Rule{
@@ -222,7 +222,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "log_in", Title: "Remora cannot log in to SUBJECT",
 		},
-		Check: "writes", phase: usability, find: refusesLogIn, remedy: fixLogIn,
+		Check: "writes", phase: usability, find: failsPreflight, remedy: fixLogIn,
 	},
 	{
 		Rule: Rule{

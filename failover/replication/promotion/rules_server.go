@@ -116,9 +116,9 @@ func withoutPlugin(s *selection, x *Candidate) *reason.Reason {
 		"%s does not have the rpl_semi_sync_source plugin, but the policy requires semi-sync", x.Addr)
 }
 
-// refusesLogIn refuses a switchover for every failure of the preflight. In a failover, a failure
+// failsPreflight refuses a switchover for every failure of the preflight. In a failover, a failure
 // other than a refused login only lowers the rank, because the candidate may have the most data.
-func refusesLogIn(s *selection, x *Candidate) *reason.Reason {
+func failsPreflight(s *selection, x *Candidate) *reason.Reason {
 	t, list := s.Preflight().Tested(x.Addr), s.Preflight().WhyStepsFail(x.Server)
 	if len(list) > 0 && t != nil && (t.Login != "" || s.Request.Kind == model.KindSwitchover) {
 		return reason.New(list[0].Message)
@@ -217,9 +217,9 @@ func remedyForFollowers(s *selection, x *Candidate) string {
 	return ""
 }
 
-// silentProxy does not apply to semi-sync, where the durability fence usually makes a silent proxy
-// harmless. Otherwise the plan waits.
-func silentProxy(s *selection, x *Candidate) *reason.Reason {
+// cannotFenceSilentProxy does not apply to semi-sync, where the durability fence usually makes a
+// silent proxy harmless. Otherwise the plan waits.
+func cannotFenceSilentProxy(s *selection, x *Candidate) *reason.Reason {
 	if s.Request.Kind != model.KindFailover || s.Policy.Durability == policy.SemiSync || !x.Fresh() {
 		return nil
 	}

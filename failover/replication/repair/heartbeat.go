@@ -12,17 +12,17 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// heartbeatPeriodRepair repoints a replica to its present source, which sets the heartbeat period
-// of the policy and the current password. Only one replica at a time reconnects, and none that
-// commits wait for.
-func heartbeatPeriodRepair(c *assess.Cluster) []model.Step {
+// repairPasswordOrHeartbeatPeriod repoints a replica to its present source, which sets the
+// heartbeat period of the policy and the current password. Only one replica at a time reconnects,
+// and none that commits wait for.
+func repairPasswordOrHeartbeatPeriod(c *assess.Cluster) []model.Step {
 	if !c.Primary.Fresh() || !c.Primary.TakesChanges() ||
 		c.Primary.IsReplica() {
 		return nil
 	}
 	for _, r := range c.DirectReplicas {
 		var why *reason.Reason
-		needsPassword := hasOldPassword(c, r) && allReceive(c)
+		needsPassword := hasOldPassword(c, r) && isNewPasswordAccepted(c)
 		if needsPassword {
 			why = reason.Newf("replica %s still has the old replication password", r.Addr)
 		} else if c.Policy.Repair.HeartbeatPeriod {
@@ -51,15 +51,16 @@ func indirectPasswordRepair(c *assess.Cluster) []model.Step {
 		src := r.Channel()
 		step := model.Step{Kind: model.Repoint, Target: a, Source: src.Addr, NewPassword: true,
 			Reason: fmt.Sprintf("replica %s still has the old replication password", a)}
-		if isRepointHarmless(c, r) && allReceive(c) && !IsExhausted(c, step) {
+		if isRepointHarmless(c, r) && isNewPasswordAccepted(c) && !IsExhausted(c, step) {
 			return []model.Step{step}
 		}
 	}
 	return nil
 }
 
-// allReceive says that no replica has failed to connect, as it would with a wrong password.
-func allReceive(c *assess.Cluster) bool {
+// isNewPasswordAccepted says that no replica with the new password gets "access denied". Otherwise
+// that password would break the next replica too.
+func isNewPasswordAccepted(c *assess.Cluster) bool {
 	return !slices.ContainsFunc(c.Servers, func(r *assess.Server) bool {
 		return r.Fresh() && !hasOldPassword(c, r) &&
 			slices.ContainsFunc(r.Channels, func(src *assess.Channel) bool {

@@ -33,7 +33,7 @@ func WrongSourceReason(c *assess.Cluster, i *assess.Server) string {
 	}
 	if c.Divergence().HasLastCopyInRelayLog(i) {
 		return ". Remora will not repoint the replica, because its relay log may contain transactions that the primary " +
-			"does not have. " + phrase.Capitalize(guard.KeepRelayLog(c, i))
+			"does not have. " + phrase.Capitalize(guard.AdviseSavingRelayLog(c, i))
 	}
 	move := model.Step{Kind: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr}
 	if _, no := guard.Check(c, move, guard.Consent{}); no != nil && no.Rule == model.RuleStoppedManually {

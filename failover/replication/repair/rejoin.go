@@ -21,7 +21,7 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 		c = c.Trusting(r.Server)
 	}
 	i := c.Server(r.Server)
-	if no := mayRejoin(c, i, r); no != nil {
+	if no := refuseAnyRejoin(c, i, r); no != nil {
 		return nil, no
 	}
 	if i.HasIDOfPrimary() {
@@ -40,7 +40,7 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 	if no := refuseCloneFromPrimary(c, i); no != nil && r.Clone {
 		return nil, no
 	}
-	consent := guard.Consent{Settings: true, AcceptsLoss: r.AllowDataLoss}
+	consent := guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: r.AllowDataLoss}
 	for act, asked := range map[model.StepKind]bool{model.Clone: r.Clone, model.Discard: r.Discard} {
 		// The last copy of data matters more than the obstacles below.
 		if _, no := guard.Check(c, model.Step{Kind: act, Target: i.Addr, Source: c.PrimaryAddr}, consent); asked &&
@@ -76,7 +76,7 @@ func refuseCloneFromPrimary(c *assess.Cluster, i *assess.Server) *model.Refusal 
 		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
 			Message: fmt.Sprintf("primary %s still has binary log filters (%s), so a copy would miss its next writes",
 				c.PrimaryAddr, c.Primary.BinlogFilters),
-			Remedy: RemoveLogFilters(c)}
+			Remedy: AdviseRemovingLogFilters(c)}
 	}
 	if CloneWouldWait(c, i) {
 		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
@@ -88,8 +88,8 @@ func refuseCloneFromPrimary(c *assess.Cluster, i *assess.Server) *model.Refusal 
 	return nil
 }
 
-// RemoveLogFilters says how to make the primary log all databases without a failover.
-func RemoveLogFilters(c *assess.Cluster) string {
+// AdviseRemovingLogFilters says how to make the primary log all databases without a failover.
+func AdviseRemovingLogFilters(c *assess.Cluster) string {
 	return fmt.Sprintf("first remove binlog_do_db and binlog_ignore_db from the option file of %s, and restart that "+
 		"server while the cluster is paused", c.PrimaryAddr)
 }
@@ -116,7 +116,7 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 			"Remora cannot revert or save the errant transactions %s, because %s has purged them from its binary logs",
 			assess.ClipSet(gone), i.Addr)
 	}
-	if _, no := guard.Check(c, repoint, guard.Consent{Settings: true, AcceptsLoss: r.AllowDataLoss}); no != nil &&
+	if _, no := guard.Check(c, repoint, guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: r.AllowDataLoss}); no != nil &&
 		no.Rule == model.RuleLastCopy {
 		return nil, no // before Remora changes any data
 	}
@@ -157,9 +157,9 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 	}), nil
 }
 
-// HasFailed says why a rejoin would fail as it has before; nil if Remora has seen no such failure.
-// The command still tries, because an operator may have removed the reason.
-func HasFailed(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
+// PredictRejoinFailure says why a rejoin would fail as it has before; nil if Remora has seen no
+// such failure. The command still tries, because an operator may have removed the reason.
+func PredictRejoinFailure(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
 	i := c.Server(r.Server)
 	if saved := c.Divergence().SavingsOf(i.Addr, c.Divergence().ExtraOf(i)); saved.HasGaps() && !r.AllowDataLoss {
 		return &model.Refusal{Rule: "last_copy", Subject: i.Addr,
@@ -197,8 +197,8 @@ func FailsAgain(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
 	}
 }
 
-// mayRejoin returns the refusals that apply to every method of a rejoin.
-func mayRejoin(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) *model.Refusal {
+// refuseAnyRejoin returns the refusals that apply to every method of a rejoin.
+func refuseAnyRejoin(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) *model.Refusal {
 	if c.Observed {
 		no := c.Activity().RefuseObserved()
 		return &no

@@ -58,7 +58,7 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 	}
 	settings := semiSyncRepairs(c)
 	if len(settings) == 0 {
-		settings = heartbeatPeriodRepair(c)
+		settings = repairPasswordOrHeartbeatPeriod(c)
 	}
 	return allowed(c, slices.Concat(steps, settings, restoreSettings(c)))
 }
@@ -194,8 +194,9 @@ func repairReplica(c *assess.Cluster, i *assess.Server, add func(step model.Step
 	add(reconnectStep(c, i))
 }
 
-// fenceRogueWriter sets a server read-only that is writable and no replica. The policy cannot
-// prevent this, because there must be one writer.
+// fenceRogueWriter makes a writable server read-only that is not the primary. Without a source it
+// is a second writer, and no policy can prevent this. A replica is exempt if the policy says so,
+// or if it may be the primary of another cluster.
 func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	why := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, c.PrimaryAddr)
 	if !i.Writable() {

@@ -32,7 +32,7 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 		return nil // the same could happen to the next replica
 	}
 	for _, r := range c.DirectReplicas {
-		if why := WhyNoAcknowledgements(c, r); why != nil && mayChangeSemiSync(c, r) {
+		if why := WhySemiSyncDiffers(c, r); why != nil && mayChangeSemiSync(c, r) {
 			return []model.Step{{Kind: model.SetSemiSync, Target: r.Addr, SemiSync: c.SemiSync().ReplicaSemiSync(r),
 				Reason: why.String()}}
 		}
@@ -157,9 +157,9 @@ func BlockedResolution(c *assess.Cluster) string {
 	}
 }
 
-// WhyNoAcknowledgements says why a replica does not acknowledge what it receives, or waits for
+// WhySemiSyncDiffers says why a replica does not acknowledge what it receives, or waits for
 // acknowledgements itself; nil if its settings match the policy.
-func WhyNoAcknowledgements(c *assess.Cluster, r *assess.Server) *reason.Reason {
+func WhySemiSyncDiffers(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	if !r.Fresh() || r.ManagedBy() != "" || (r.Record.Cloning != nil && !r.Receives(c.PrimaryAddr)) {
 		return nil
 	}

@@ -28,7 +28,7 @@ func PlanWritable(c *assess.Cluster, allowsLoss bool) (model.Step, *model.Refusa
 				Remedy: "follow the next step of `remora status`. To continue without these transactions, add --allow-data-loss"}
 		}
 	}
-	return guard.Check(c, step, guard.Consent{Settings: true, AcceptsLoss: allowsLoss})
+	return guard.Check(c, step, guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: allowsLoss})
 }
 
 func refuseWritable(c *assess.Cluster) *model.Refusal {
