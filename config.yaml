@@ -124,8 +124,8 @@ lease:
   report_interval: 200ms
   # The lease lasts this long without an answer of the leader. The value is at least four
   # such intervals, more than twice raft.election_timeout, and at most 10m. If a sidecar is silent,
-  # a failover
-  # waits for ttl + fence_time. Without a leader, the servers must answer within half of ttl.
+  # a failover waits for ttl + fence_time. Without a leader, the servers must answer within half of
+  # ttl.
   ttl: 2s
   # After its lease has expired, a sidecar may take this long to stop writes. The value is at most
   # 10m.
@@ -408,8 +408,7 @@ policy:
   # `remora failover`.
   failover: automatic
   # After a failover, Remora starts no other automatic failover for this long. `remora recovery ack`
-  # and a
-  # switchover end this time.
+  # and a switchover end this time.
   anti_flap: 10m
   # The leader runs a preflight of a failover at this interval (at least 5s), and after each change.
   preflight_interval: 1m
@@ -549,8 +548,7 @@ policy:
     after_intermediate: []
 
 # With `observe`, Remora only monitors new clusters until you run `remora cluster manage`. With
-# `manage`, it
-# controls them at once. See docs/how-to/manage.md.
+# `manage`, it controls them at once. See docs/how-to/manage.md.
 mode: manage
 
 # These are the replication clusters by name. A node that joins a fleet does not need them.

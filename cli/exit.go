@@ -32,7 +32,7 @@ const exitHelp = `All commands use these exit codes:
        kv            a key-value store is out of date or not responding
        config check  a server rejected the login
        config diff   the file differs from the fleet's configuration
-       leader show   there is no leader
+       fleet leader  there is no leader
        node list     there is no leader
   3  Remora refused the request, you did not confirm it, or a hook stopped it. Nothing was
      changed. The output shows the reason and what to do.

@@ -216,6 +216,10 @@ func viewOperation(p *page, op *model.Operation) {
 	p.label("Why", plain, phrase.When(op.Message != "", "%s", phrase.Sentence(op.DescribeStop())))
 	p.label("Now", plain, op.Progress.String())
 	p.label("Do", bold, phrase.When(op.Remedy != "", "%s", phrase.Sentence(op.Remedy)))
+	if m := op.CurrentMove(); m != nil && !op.IsOpen() {
+		p.label("Do", bold, fmt.Sprintf("Check %s with `remora status`. If this change has left it stopped, Remora starts "+
+			"it again, except in a downtime or a pause.", m.Server))
+	}
 	p.gap()
 	t := &table{head: []string{"SERVER", "PHASE", "SINCE"}}
 	if op.ID == "" {

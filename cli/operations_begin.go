@@ -79,7 +79,7 @@ for this request only.`,
 func (a *app) drainServerCommand() *cobra.Command {
 	var o orderOptions
 	c := a.orderCommand(&cobra.Command{
-		Use: "drain CLUSTER HOST:PORT", Short: "Take a server out of service, so that it can be stopped",
+		Use: "drain CLUSTER HOST:PORT", Short: "Take a server out of service for maintenance",
 		Long: `Returns when the server can be stopped without a client error. It switches over if the server is
 the primary, and waits until the last read has ended. It refuses if the cluster could not commit
 without the server. The server is then in a downtime that lasts until ` + "`remora server undrain`" + `.
@@ -90,7 +90,7 @@ During a downtime, Remora does not promote or repair the server, and sends it no
 its writes, and gets no automatic failover.`,
 		Example: "  remora server drain main db2:3306\n" +
 			"  remora server drain main db2:3306 --downtime-only --for 2h --reason 'new disks'",
-		SuggestFor: []string{"downtime"}, Args: takes("CLUSTER", "HOST:PORT"),
+		SuggestFor: []string{"downtime", "maintenance"}, Args: takes("CLUSTER", "HOST:PORT"),
 	}, model.DrainServer, &o)
 	period := c.Flags().Duration("for", time.Hour, "with --downtime-only: how long the downtime lasts")
 	return a.withDowntimeOnly(c, &o, period, "only begin a downtime, or change its end")

@@ -16,7 +16,7 @@ import (
 func (a *app) rejoinCommand() *cobra.Command {
 	var o orderOptions
 	c := a.orderCommand(&cobra.Command{
-		Use: "rejoin CLUSTER HOST:PORT", Short: "Make a server a replica of the primary again",
+		Use: "rejoin CLUSTER HOST:PORT", Short: "Make an old primary or a diverged server a replica again, or rebuild it",
 		Long: `Makes a server a replica of the primary. If the server has transactions that the primary
 does not have, choose one of these options:
 

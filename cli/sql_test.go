@@ -24,7 +24,7 @@ func TestSQL(t *testing.T) {
 	node.status.Clusters[0].Servers[1].Tags = map[string]string{"role": "a,b"}
 	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
 	const query = "SELECT server, lag_seconds, alias, value FROM servers JOIN tags USING (cluster, server)"
-	c.run(t, "sql", query).want(t, exitOK, "b:3306    0            -      a,b")
+	c.run(t, "sql", query).want(t, exitOK, "b:3306  0            -      a,b")
 	c.run(t, "sql", query, "--csv").want(t, exitOK, "server,lag_seconds,alias,value\nb:3306,0,,\"a,b\"\n")
 	c.run(t, "sql", query, "--json").want(t, exitOK, "\"lag_seconds\": 0,\n    \"alias\": null")
 	c.run(t, "server", "untag", "b:3306", "rol").want(t, exitError, `has no tag "rol"`)

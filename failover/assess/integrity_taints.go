@@ -179,7 +179,7 @@ func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *model.Taint {
 	return c.lacksRowsOf(a, primary)
 }
 
-// KeepsFilteringLog says that the primary still has the binary log filters because of which an
+// KeepsFilteringLog says that the primary still has the binary log filters because of which a
 // server lacks rows. A copy of its data would be incomplete again after the next write.
 func (c Integrity) KeepsFilteringLog(a topology.Addr) bool {
 	return c.Primary.state.BinlogFilters != "" && slices.ContainsFunc(c.taints, func(x model.Taint) bool {

@@ -96,7 +96,7 @@ func (c Membership) WhyNotInMajority(s *Server) *reason.Reason {
 		return s.state.WhyNoWriter(c.Group.ID)
 	case c.isOutnumbered(s):
 		return reason.New("forms a separate group of " + phrase.Count(s.Member().Size, "member"))
-	case c.isAccepted(s):
+	case c.isNamedInForcedFailover(s):
 		return nil
 	}
 	return c.whySeparated(s)
@@ -105,7 +105,7 @@ func (c Membership) WhyNotInMajority(s *Server) *reason.Reason {
 // NeedsConsent says that a separated member would count as the majority if an operator gave up the
 // transactions of the others.
 func (c Membership) NeedsConsent(s *Server) bool {
-	return s.Fresh() && c.whySeparated(s) != nil && !c.isOutnumbered(s) && !c.isAccepted(s)
+	return s.Fresh() && c.whySeparated(s) != nil && !c.isOutnumbered(s) && !c.isNamedInForcedFailover(s)
 }
 
 func (c *Cluster) isOfGroup(s *Server) bool {
@@ -142,8 +142,8 @@ func (c *Cluster) isWithWriter(s *Server) bool {
 	return s == c.Primary || (c.claimsMajority(c.Primary) && c.sees(c.Primary, s) && c.sees(s, c.Primary))
 }
 
-// isAccepted says that an operator has named a member in a forced failover.
-func (c *Cluster) isAccepted(s *Server) bool {
+// isNamedInForcedFailover says that an operator has named a member in a forced failover.
+func (c *Cluster) isNamedInForcedFailover(s *Server) bool {
 	if r := c.Request; r != nil && r.Force && r.Kind == model.KindFailover {
 		return c.Resolve(r.To) == s.Addr
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// DescribeRefusedUsers names the users of the proxies that can log in to the primary but not to an
+// DescribeRefusedUsers names the users of the proxies that can log in to the primary but not to a
 // server; nil if there are none, or if the accounts were not read. The primary itself is
 // compared with all others.
 func (c Preflight) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
@@ -26,7 +26,7 @@ func (c Preflight) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
 	return nil
 }
 
-// CompareAccounts names the users of the proxies that can log in to the reference but not to an
+// CompareAccounts names the users of the proxies that can log in to the reference but not to a
 // server.
 func (c Preflight) CompareAccounts(a, reference topology.Addr) *reason.Reason {
 	here, there := c.Tested(a), c.LastTest(reference)
@@ -42,7 +42,7 @@ func (c Preflight) CompareAccounts(a, reference topology.Addr) *reason.Reason {
 	}))
 }
 
-// DescribeUsersWithoutAccount names the users of the proxies that have no usable account on an
+// DescribeUsersWithoutAccount names the users of the proxies that have no usable account on a
 // server; nil if there are none, or if that is unknown. Some of them may no longer be in use.
 func (c Preflight) DescribeUsersWithoutAccount(a topology.Addr) *reason.Reason {
 	t := c.Tested(a)

@@ -57,7 +57,7 @@ func (c *Cluster) primaryBound() *model.Bound {
 // updateAcks applies the readings of a server and of the primary to the record of the server.
 func (c *Cluster) updateAcks(i *Server, r *model.Record) {
 	isNew, a := r.BootID == "", &r.Acks
-	r.BootID, a.BootID = cmp.Or(a.BootID, r.BootID), "" // that run was accepted when the server began to acknowledge
+	r.BootID, a.BootID = cmp.Or(a.BootID, r.BootID), "" // that boot ID was accepted when the server began to acknowledge
 	if i.state != nil && i.state.BootID() != r.BootID && !c.acceptBootID(i, r) {
 		a.May, a.Until = true, nil
 		return
@@ -103,8 +103,9 @@ func (c *Cluster) mayAcknowledgeUnread(i *Server, isPrimaryLater, isNew bool) bo
 	return ownReadingDecides && i.Acknowledges(c.PrimaryAddr).Answer != No
 }
 
-// acceptBootID records a new run of a server, together with what its restart may have discarded. It
-// is false while nothing limits that: the primary has not been read since the restart.
+// acceptBootID records a new boot ID of a server, together with what its restart may have
+// discarded. It is false while nothing limits that: the primary has not been read since the
+// restart.
 func (c *Cluster) acceptBootID(i *Server, r *model.Record) bool {
 	st, a, ref := i.state, &r.Acks, c.primaryReading()
 	isIndirect := i.IsReplica() && i.ChannelTo(c.PrimaryAddr) == nil && c.Server(i.Channel().Source) != nil

@@ -31,8 +31,8 @@ type Server struct {
 	Channels []*Channel
 	Commits  Commits
 
-	// Restarted says that the server is in another run than the ledger knows. For the primary, that is
-	// the last run in which it accepted writes. No record changes during a recovery.
+	// Restarted says that the server has another boot ID than the ledger knows. For the primary, that
+	// is the last run in which it accepted writes. No record changes during a recovery.
 	Restarted bool
 	// IsTopServer says that the transactions of an upstream enter a standby here, or may. After a
 	// failover, that is also true for the former top server until its channel is removed.
@@ -143,7 +143,7 @@ func (s *Server) Fresh() bool { return s.WasRead() && s.Reach == topology.Up }
 // WasRead says that there is a reading, however old it is.
 func (s *Server) WasRead() bool { return s != nil && s.state != nil }
 
-// BootID identifies the run of the server.
+// BootID changes with each start of the server.
 func (s *Server) BootID() string {
 	if !s.WasRead() {
 		return ""
@@ -151,7 +151,7 @@ func (s *Server) BootID() string {
 	return s.state.BootID()
 }
 
-// RestartedSince says that the server is in another run than a known one.
+// RestartedSince says that the server has another boot ID than a known one.
 func (s *Server) RestartedSince(run string) bool { return s != nil && s.state.RestartedSince(run) }
 
 // RoundTrip returns the longest round trip from a sidecar to the server; zero if none is known.
@@ -342,7 +342,7 @@ func (s *Server) CannotApply() bool {
 // Unapplied returns how many transactions a server has received and not executed.
 func (s *Server) Unapplied() uint64 { return s.state.Unapplied() }
 
-// Running returns how long a server has run, and when it was first read in this run.
+// Running returns how long a server has run, and when it was first read since its start.
 func (s *Server) Running() (uptime time.Duration, firstRead time.Time) {
 	return s.state.Uptime.D(), s.ReadAt.Add(-s.state.ObservedUptime.D())
 }

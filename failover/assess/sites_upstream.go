@@ -326,7 +326,7 @@ func (s *Server) OnlyInUpstreamRelayLog() gtid.Set {
 	return only
 }
 
-// AddrAndBootID identifies a run of a server, see [model.Site.ChannelBoot].
+// AddrAndBootID identifies a server until its next restart, see [model.Site.ChannelBoot].
 func (s *Server) AddrAndBootID() string { return fmt.Sprint(s.Addr, " ", s.BootID()) }
 
 // CodeStandbyDiverged is the finding for [Sites.AheadOfUpstream].

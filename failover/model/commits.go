@@ -20,7 +20,7 @@ type SeenCommits struct {
 	Last time.Time `json:"last,omitzero"`
 
 	run    string
-	count  uint64 // of committed transactions; it never decreases within a run
+	count  uint64 // of committed transactions; it decreases only with a restart
 	readAt time.Time
 }
 

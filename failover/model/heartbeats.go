@@ -56,7 +56,7 @@ type ReplicaHeartbeat struct {
 	Server topology.Addr `json:"server"`
 	// At is the time of the measurement.
 	At time.Time `json:"at"`
-	// BootID is the run of the replica at that time.
+	// BootID is the boot ID of the replica at that time.
 	BootID string `json:"boot_id,omitempty"`
 	// Written is when the leader began to write the heartbeat that the replica was compared with.
 	Written time.Time `json:"written,omitzero"`

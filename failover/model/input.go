@@ -312,7 +312,7 @@ type Claim struct {
 	Set gtid.Set `json:"set"`
 	// Since is the time of the replica's reading.
 	Since time.Time `json:"since"`
-	// BootID is the run of the primary at that time.
+	// BootID is the boot ID of the primary at that time.
 	BootID string `json:"boot_id,omitempty"`
 	// Uptime is the uptime of the primary at that time.
 	Uptime topology.Duration `json:"uptime"`

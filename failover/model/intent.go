@@ -102,7 +102,7 @@ type Intent struct {
 	Durability policy.Durability `json:"durability,omitempty"`
 	// WasUnsynced says that From did not sync its commits to disk before a failover.
 	WasUnsynced bool `json:"was_unsynced,omitempty"`
-	// FromBootID is the last known run of From.
+	// FromBootID is the last known boot ID of From.
 	FromBootID string `json:"from_boot_id,omitempty"`
 	// HasHostSurvived says that only the process of From has ended, so its binary log is whole.
 	HasHostSurvived bool `json:"has_host_survived,omitempty"`

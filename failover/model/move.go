@@ -91,6 +91,10 @@ func (m ManualState) IsHold() bool { return m.Action == MoveStop || m.Action == 
 // DescribeStop says why an operation has not succeeded. For moves, it names the one that has
 // failed.
 func (o *Operation) DescribeStop() string {
+	hasReverted := slices.ContainsFunc(o.Steps, func(r StepResult) bool { return r.Step.Kind == Discard && r.Error == "" })
+	if hasReverted && o.State == OperationCancelled {
+		return o.Message + ", but the extra transactions were already reverted"
+	}
 	m := o.CurrentMove()
 	if m == nil || o.IsOpen() {
 		return o.Message

@@ -170,7 +170,7 @@ type Task struct {
 	Since time.Time `json:"since,omitzero"`
 	// Donor is the server from which it gets a copy.
 	Donor topology.Addr `json:"donor,omitempty"`
-	// BootID is the run of the server before the command.
+	// BootID is the boot ID of the server before the command.
 	BootID string `json:"boot_id,omitempty"`
 	// Series is the release series of the server before the command.
 	Series string `json:"series,omitempty"`

@@ -22,8 +22,8 @@ type Record struct {
 	// Version counts the changes of the record.
 	Version uint64 `json:"version,omitempty"`
 
-	// BootID is the run of the server that Remora knows. Another run means a restart. For the primary
-	// it is the last run in which the server accepted writes.
+	// BootID is the boot ID of the server that Remora knows. Another one means a restart. For the
+	// primary it is the last run in which the server accepted writes.
 	BootID string `json:"boot_id,omitempty"`
 	// RestartedAsPrimary says that the primary has restarted since it got this role.
 	RestartedAsPrimary bool `json:"restarted_as_primary,omitempty"`
@@ -135,7 +135,7 @@ type PrimaryChange struct {
 	Positions bool `json:"positions,omitempty"`
 	// Anchor is the position at which replicas without GTID can change between From and To.
 	Anchor *Anchor `json:"anchor,omitempty"`
-	// FromBootID is the last known run of From.
+	// FromBootID is the last known boot ID of From.
 	FromBootID string `json:"from_boot_id,omitempty"`
 	// HasHostSurvived says that only the process of From had ended.
 	HasHostSurvived bool `json:"has_host_survived,omitempty"`
@@ -278,12 +278,12 @@ func (l Records) withEventsDue(rec *Recovery) Records {
 	return l.With(in.From, mark).With(rec.To, mark)
 }
 
-// KnownRestart returns the run of the server that the record describes.
+// KnownRestart returns the recorded boot ID, and what that restart may have discarded.
 func (r *Record) KnownRestart() Restart {
 	return Restart{BootID: r.BootID, Discarded: r.Acks.Discarded}
 }
 
-// MarkAsAcknowledger notes that the server may acknowledge commits in a run.
+// MarkAsAcknowledger notes that the server may acknowledge commits since a start.
 func (r *Record) MarkAsAcknowledger(in Restart) {
 	r.Acks.May, r.Acks.Until = true, nil
 	if in.BootID != "" && in.BootID != r.BootID {

@@ -71,7 +71,7 @@ type Site struct {
 	Holds bool `json:"holds,omitempty"`
 	// Source is the last server of the upstream that the primary has followed.
 	Source topology.Addr `json:"source,omitempty"`
-	// ChannelBoot identifies the run of the primary in which it did so.
+	// ChannelBoot has the address and the boot ID that the primary had then.
 	ChannelBoot string `json:"channel_boot,omitempty"`
 	// Obstacle says why Remora must not replace the channel from the upstream. It stays known after
 	// the channel is gone, until a person has started another one.

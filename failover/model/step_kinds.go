@@ -133,12 +133,12 @@ const (
 const usual = 10 * time.Second
 
 // StepKinds lists all steps with their descriptions.
-func StepKinds() map[StepKind]StepKindInfo { return maps.Clone(actTable) }
+func StepKinds() map[StepKind]StepKindInfo { return maps.Clone(stepKindTable) }
 
 // Info describes the step.
-func (a StepKind) Info() StepKindInfo { return actTable[a] }
+func (a StepKind) Info() StepKindInfo { return stepKindTable[a] }
 
-var actTable = map[StepKind]StepKindInfo{
+var stepKindTable = map[StepKind]StepKindInfo{
 	FenceProxies: {Name: "proxies: writer MODE", Executor: ByProxies, Limit: usual,
 		Starts: StartsNoReplication},
 	HoldWrites: {Name: "pause writes to TARGET", Executor: ByLedger, Limit: usual,

@@ -22,7 +22,7 @@ func After(op model.Operation, steps []model.StepResult, failure string, now tim
 	switch {
 	case t == nil:
 		return op
-	case failure != "" && op.IsCancelling && t.Phase == model.PhaseCopying:
+	case failure != "" && op.IsCancelling && (t.Phase == model.PhaseCopying || t.Phase == model.PhaseMoving):
 		op.State = model.OperationCancelled
 		return op
 	case failure != "" && t.Phase == model.PhaseMoving:
@@ -92,10 +92,16 @@ func failed(op model.Operation, why string) model.Operation {
 	case model.PhaseCopying:
 		op.Remedy = fmt.Sprintf("correct the cause. Make sure that %s runs, and that no copy is running there. To copy "+
 			"again, %s", t.Server, resumeCommand(&op))
+	case model.PhaseReverting:
+		op.Remedy = "correct the cause. Then " + discardCommand(&op)
 	default:
 		op.Remedy = "correct the cause. Then " + resumeCommand(&op)
 	}
 	return op
+}
+
+func discardCommand(op *model.Operation) string {
+	return fmt.Sprintf("run `remora server rejoin %s %s --discard` again", op.Cluster, op.Server.ShellWord())
 }
 
 func resumeCommand(op *model.Operation) string {
@@ -155,6 +161,8 @@ func resume(c *assess.Cluster, op model.Operation, repeats bool, now time.Time) 
 	case c.Operations.Conflict(&op) != nil:
 		return op, refuseConflict(c.Operations.Conflict(&op))
 	case !hasFailed:
+	case op.Discard && t.Phase == model.PhaseReverting: // the server may have more rows by now
+		return op, refuse("request", op.Server, discardCommand(&op), "a new attempt to revert needs a new confirmation")
 	case repeats:
 		t.Phase = model.PhaseDraining
 	case t.Phase == model.PhaseCommand && i.Fresh() && !i.RestartedSince(t.BootID):

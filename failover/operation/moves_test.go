@@ -24,3 +24,11 @@ func TestACancelledMoveCountsIfItIsComplete(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedRevertNeedsANewConfirmation(t *testing.T) {
+	op := model.Operation{Order: model.Order{Kind: model.RejoinServer, Server: "b:3306", Discard: true},
+		State: model.OperationFailed, Tasks: []model.Task{{Server: "b:3306", Phase: model.PhaseReverting}}}
+	if _, no := Control(scene.Three().Assessed(), op, Resume, "ana", scene.Noon); no == nil {
+		t.Error("it was resumed, although the server may have new rows")
+	}
+}

@@ -145,7 +145,7 @@ func (p *randomLog) recordEvents() any {
 	return r
 }
 
-// clone ends an open clone if there is one. Otherwise few commands would be accepted, because an
+// clone ends an open clone if there is one. Otherwise few commands would be accepted, because a
 // server cannot be promoted during its clone.
 func (p *randomLog) clone() any {
 	cluster := p.cluster()

@@ -38,9 +38,9 @@ func (t *Accounts) Run(ctx context.Context) {
 	}
 }
 
-// eachTries says whether every sidecar tests its passwords on a server. In a large fleet they do so
-// only on primaries.
-func (t *Accounts) eachTries(a topology.Addr) bool {
+// isTestedByEverySidecar says whether every sidecar tests its passwords on a server. In a large
+// fleet they do so only on primaries.
+func (t *Accounts) isTestedByEverySidecar(a topology.Addr) bool {
 	return !t.Observer.Sharing.Load() || t.Ledger.State().Clusters[t.Observer.ClusterOf(a)].Desired().Writer == a
 }
 
@@ -50,7 +50,7 @@ func (t *Accounts) tryServers(ctx context.Context, asked bool) {
 	var running sync.WaitGroup
 	for name := range t.Ledger.State().Specs.Clusters {
 		for _, a := range t.Observer.Servers(name) {
-			if !t.eachTries(a) && !t.refusedBy(a) {
+			if !t.isTestedByEverySidecar(a) && !t.refusedBy(a) {
 				continue
 			}
 			running.Go(func() { t.run(ctx, name, a, testOptions{asked: asked, limit: testLimit}) })
@@ -131,11 +131,11 @@ func (t *Accounts) LoginFailures() *topology.LoginFailures {
 
 // refusedLong returns the refused logins that count against this node as the leader. These are the
 // ones that every sidecar has tested since the first refusal.
-func (t *Accounts) refusedLong(now time.Time, eachTries func(topology.Addr) bool) topology.LoginFailures {
+func (t *Accounts) refusedLong(now time.Time, isTestedByEverySidecar func(topology.Addr) bool) topology.LoginFailures {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	longer := func(than time.Duration) func(topology.Addr, refusal) bool {
-		return func(a topology.Addr, r refusal) bool { return now.Sub(r.first) >= than && eachTries(a) }
+		return func(a topology.Addr, r refusal) bool { return now.Sub(r.first) >= than && isTestedByEverySidecar(a) }
 	}
 	return t.refusals(longer(refusedFor), longer(refusedReplicationFor))
 }

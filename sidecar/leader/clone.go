@@ -60,7 +60,7 @@ type dataCloner struct {
 // because the server itself may report transactions whose data are already deleted. If a clone was
 // refused before it changed anything, the earlier state stays valid.
 func (d *dataCloner) clone(ctx context.Context, step model.Step) error {
-	if why := whyNoCloneCommand(d.cfg.Current(), d.raft.State().Spec(d.cluster), step); why != nil {
+	if why := whyCloneCommandIsForbidden(d.cfg.Current(), d.raft.State().Spec(d.cluster), step); why != nil {
 		return fmt.Errorf("%s: nothing was changed, because %s", step, why)
 	}
 	brokenOff := d.cloneBegun(step.Target)
@@ -81,9 +81,9 @@ func (d *dataCloner) clone(ctx context.Context, step model.Step) error {
 	return errors.Join(err, d.endClone(ctx, step.Target, err != nil))
 }
 
-// whyNoCloneCommand says why the clone command of the policy must not run for a step; nil if it
-// may, or if there is none. The command copies all data and accounts, and may use passwords.
-func whyNoCloneCommand(cfg *config.Config, spec policy.Cluster, step model.Step) *reason.Reason {
+// whyCloneCommandIsForbidden says why the clone command of the policy must not run for a step; nil
+// if it may, or if there is none. The command copies all data and accounts, and may use passwords.
+func whyCloneCommandIsForbidden(cfg *config.Config, spec policy.Cluster, step model.Step) *reason.Reason {
 	for _, a := range []topology.Addr{step.Target, step.Source} {
 		if step.Kind == model.Clone && spec.Policy.Clone.Command != "" && !cfg.Lists(a) {
 			return reason.Newf("the configuration file on %s does not list %s; add it to discovery.allow on each voter, and "+

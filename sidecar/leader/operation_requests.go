@@ -333,7 +333,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 		return op, nil, nil
 	}
 	step := model.Step{Kind: model.Clone, Target: r.Server, Source: op.Tasks[0].Donor}
-	if why := whyNoCloneCommand(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != nil {
+	if why := whyCloneCommandIsForbidden(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != nil {
 		return op, nil, []model.Refusal{{Rule: "command", Message: why.String(), Remedy: "then try again"}}
 	}
 	donor := inventory(step.Source)

@@ -46,7 +46,8 @@ type preparer struct {
 	refresher *refresher
 }
 
-// prepare tells all proxies to let sessions change servers. If the switchover is not possible, it
+// prepare tells all proxies to let sessions change servers, unless applications may depend on
+// LAST_INSERT_ID(). If the switchover is not possible, it
 // returns false without doing that. It does not take the cluster's lock (turn), so a failover can
 // start meanwhile.
 func (p *preparer) prepare(ctx context.Context, r *model.Request) bool {

@@ -225,7 +225,7 @@ func (f *refresher) acquireAdoptionSlot(ctx context.Context) (end func()) {
 }
 
 // readAgain makes the sidecars read a cluster without a route, and waits for the answers. It
-// returns false if it did not: the cluster has a route, some sidecars have not tried yet to read an
+// returns false if it did not: the cluster has a route, some sidecars have not tried yet to read a
 // server, or everything was read a moment ago or in this turn. Otherwise a server that nobody
 // can read again would keep other clusters waiting.
 func (f *refresher) readAgain(ctx context.Context, c *model.Input) bool {

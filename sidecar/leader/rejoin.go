@@ -118,7 +118,7 @@ func (ctl *Controller) readyClone(ctx context.Context, steps []model.Step, mayCh
 	[]model.Step, error) {
 	spec := ctl.Ports.Consensus.State().Spec(ctl.cluster)
 	for _, step := range steps {
-		if why := whyNoCloneCommand(ctl.Config.Current(), spec, step); why != nil {
+		if why := whyCloneCommandIsForbidden(ctl.Config.Current(), spec, step); why != nil {
 			return nil, fmt.Errorf("%s cannot be rebuilt by cloning: %s", step.Target, why)
 		}
 	}

@@ -309,7 +309,7 @@ func TestACloneCommandRunsOnlyForListedServers(t *testing.T) {
 	cfg := &config.Config{Clusters: map[string]policy.Cluster{"main": spec}}
 	for step, isAllowed := range map[[2]topology.Addr]bool{{fake.B, fake.A}: true, {fake.C, fake.A}: false,
 		{fake.B, fake.C}: false} {
-		why := whyNoCloneCommand(cfg, spec, model.Step{Kind: model.Clone, Target: step[0], Source: step[1]}).String()
+		why := whyCloneCommandIsForbidden(cfg, spec, model.Step{Kind: model.Clone, Target: step[0], Source: step[1]}).String()
 		if (why == "") != isAllowed {
 			t.Errorf("%v: %q", step, why)
 		}

@@ -3084,7 +3084,7 @@ export interface components {
             servers?: string[];
             /** @description Nodes are the hosts of sidecars and proxies on which to do it. */
             nodes?: string[];
-            /** @description Source is the server from which the server has to replicate. */
+            /** @description Source is the address from which the server has to replicate. */
             source?: string;
             /**
              * @description Excluded are servers that must not be chosen, because they lack transactions of their
@@ -6321,7 +6321,7 @@ export interface components {
         TopologyOverride: {
             /** @description Node is the name of the sidecar. */
             node: string;
-            /** @description Mode is Open for `remora proxy open`, Fenced for `close` and Observed for `release`. */
+            /** @description Mode is Open for `remora proxy open`, Fenced for `fence` and Observed for `release`. */
             mode: string;
             /** @description Primary is the server that gets the writes. It is empty if the proxy is fenced. */
             primary?: string;

@@ -145,7 +145,7 @@ var shared = []Subject{
 	},
 	{
 		Finding: "ServerReplaced", Rule: "replaced",
-		Meaning: "The server at the address of a known server is not the one that Remora saw there before. Remora " +
+		Meaning: "The server at a known address is not the one that Remora saw there before. Remora " +
 			"does not change or use the new server until it becomes a replica in this cluster.",
 		Remedy: "Make the new server a replica of the primary. To stop monitoring the server instead, run `remora " +
 			"server forget`. See docs/how-to/servers.md#a-server-was-replaced.",

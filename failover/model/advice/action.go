@@ -22,7 +22,7 @@ type Action struct {
 	Servers []topology.Addr `json:"servers,omitempty"`
 	// Nodes are the hosts of sidecars and proxies on which to do it.
 	Nodes []string `json:"nodes,omitempty"`
-	// Source is the server from which the server has to replicate.
+	// Source is the address from which the server has to replicate.
 	Source topology.Addr `json:"source,omitempty"`
 	// Excluded are servers that must not be chosen, because they lack transactions of their
 	// replicas.

@@ -46,7 +46,7 @@ type Detection struct {
 	Interval Duration `yaml:"interval" json:"interval"`
 	// Timeout is the time limit of one probe.
 	Timeout Duration `yaml:"timeout" json:"timeout"`
-	// FailureThreshold is the number of consecutive timeouts after which a sidecar considers an
+	// FailureThreshold is the number of consecutive timeouts after which a sidecar considers a
 	// server dead.
 	FailureThreshold int `yaml:"failure_threshold" json:"failure_threshold"`
 	// MaxAge is the age at which a view is ignored.

@@ -205,8 +205,9 @@ func (s *State) withLost(o *State) *State {
 	return &complete
 }
 
-// withBootHistory adds what another sidecar knows about the same run of the server, from a reading
-// that is `age` older. Otherwise a decision would depend on which sidecar read the server last.
+// withBootHistory adds what another sidecar knows about the server since its start, from a
+// reading that is `age` older. Otherwise a decision would depend on which sidecar read the server
+// last.
 func (s *State) withBootHistory(o *State, age time.Duration) *State {
 	if o == nil || s.Boot == "" || !s.SameServer(o) || !s.sameBoot(o) {
 		return s

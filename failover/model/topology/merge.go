@@ -14,7 +14,7 @@ type MergeOptions struct {
 	// Timeouts is the number of consecutive timeouts after which an observer considers a server
 	// dead. A refused connection is enough without a second attempt.
 	Timeouts int
-	// Observers are the reporting sidecars if each one monitors only a part of the servers. Then an
+	// Observers are the reporting sidecars if each one monitors only a part of the servers. Then a
 	// server is down only after each of them has tried to reach it. TimedOut are the servers for
 	// which the leader no longer waits, because not all of these sidecars have answered in time.
 	Observers []string
@@ -36,7 +36,7 @@ type MergeOptions struct {
 //   - partial if only a minority considers it dead, or some observers have not tried yet,
 //   - unknown otherwise.
 //
-// A server with several addresses is one server. If another server answers at the address of an
+// A server with several addresses is one server. If another server answers at the address of a
 // server, the server counts as unreachable.
 func Merge(taken time.Time, known []Addr, observers []string, views []View, opt MergeOptions) []Server {
 	servers := mergeAll(taken, known, observers, views, opt)

@@ -148,7 +148,7 @@ type Row struct {
 type Override struct {
 	// Node is the name of the sidecar.
 	Node string `json:"node"`
-	// Mode is Open for `remora proxy open`, Fenced for `close` and Observed for `release`.
+	// Mode is Open for `remora proxy open`, Fenced for `fence` and Observed for `release`.
 	Mode Mode `json:"mode"`
 	// Primary is the server that gets the writes. It is empty if the proxy is fenced.
 	Primary Addr   `json:"primary,omitempty"`

@@ -102,7 +102,8 @@ type State struct {
 	// that. Then Lost contains everything that the restart discarded. The value is the time between
 	// that reading and this one.
 	RestartGap Duration `json:"restart_gap,omitempty"`
-	// FormerBootID is the run of the server at that last reading. It is set together with RestartGap.
+	// FormerBootID is the boot ID of the server at that last reading. It is set together with
+	// RestartGap.
 	FormerBootID string `json:"former_boot_id,omitempty"`
 	// LostFor is the time since Lost last grew.
 	LostFor Duration `json:"lost_for,omitempty"`
@@ -404,11 +405,12 @@ func (s *State) IsPastStrictError(src *Source) bool {
 	return src.SQLErrno == OutOfOrderGTID && !s.GTIDStrict
 }
 
-// BootID identifies the run of the server. It is the end of Boot: the start time that the server
-// keeps for UUID_SHORT(), which no change of its clock affects. It is empty if that is unknown.
+// BootID changes with each start of the server. It is the end of Boot: the start time that the
+// server keeps for UUID_SHORT(), which no change of its clock affects. It is empty if that is
+// unknown.
 func (s *State) BootID() string { return s.Boot[strings.LastIndexByte(s.Boot, '-')+1:] }
 
-// RestartedSince is the only definition of a restart: the reading is from another run than the
+// RestartedSince is the only definition of a restart: the reading has another boot ID than the
 // known one. It is false if no run is known.
 func (s *State) RestartedSince(run string) bool { return s != nil && run != "" && s.BootID() != run }
 

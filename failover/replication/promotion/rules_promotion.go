@@ -27,7 +27,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: model.RuleBusy, Title: "SUBJECT is being rejoined",
+			Name: model.RuleBusy, Title: "SUBJECT is in use by an operation",
 		},
 		Check: "candidate replicates directly", find: beingRejoined,
 	},
