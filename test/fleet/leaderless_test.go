@@ -213,7 +213,7 @@ func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 	must(t, err)
 	old, chosen, other := f.DB.Servers[0], f.DB.Servers[2], f.DB.Servers[1]
 	run := func(stdin, line string) output { return remora(t, ctx, f, stdin, strings.Fields(line)...) }
-	run("", "proxy close main --yes").want(t, 3, "controls this proxy", "nothing was changed")
+	run("", "proxy fence main --yes").want(t, 3, "controls this proxy", "nothing was changed")
 	must(t, forAll(f.Sidecars, (*lab.Process).Kill))
 
 	must(t, f.Proxies[0].Restart(ctx))
@@ -224,9 +224,9 @@ func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 	if out := run("", "doctor --without-leader"); strings.Contains(out.stdout, "sidecar is") || out.stderr != "" {
 		t.Errorf("doctor complains about the sidecars: %+v", out)
 	}
-	run("", "proxy close main").want(t, 3, "--yes")
+	run("", "proxy fence main").want(t, 3, "--yes")
 	opens(t, ctx, f.Proxies[0], old.Addr)
-	run("", "proxy close main --yes").want(t, 0, "cannot write")
+	run("", "proxy fence main --yes").want(t, 0, "cannot write")
 	closes(t, ctx, f.Proxies[0], time.Now(), time.Second)
 	run("", "status --without-leader").want(t, 2, "remora proxy open main --primary "+old.Addr)
 	run("", "proxy open main --yes --primary "+other.Addr).want(t, 3, "is read-only")

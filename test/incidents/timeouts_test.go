@@ -32,7 +32,7 @@ func extendTimeouts(t *testing.T, file string) {
 	if config["clusters"] != nil {
 		merge(config, section{"policy": section{
 			"detection":  section{"timeout": "2s", "max_age": "3s"},
-			"switchover": section{"max_lag": "5s", "drain": "5s"},
+			"switchover": section{"max_lag": "5s", "grace_period": "5s"},
 		}})
 	}
 	text, err = yaml.Marshal(config)
