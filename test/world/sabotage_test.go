@@ -117,7 +117,7 @@ var sabotages = []sabotage{
 		skip("failover/model/topology/history.go", "lost = had.SubtractCertain(now)"),
 	}},
 	{"count replicas instead of naming them", "invariant 4", 147, []edit{
-		prefix("failover/assess/semisync_quorum.go", "if ref := c.reference(); SABOTAGED && ref != nil {\n"+
+		prefix("failover/assess/semisync_quorum.go", "if ref := c.primaryReading(); SABOTAGED && ref != nil {\n"+
 			"q.All, q.Known = ref.SemiSync.Clients, Addrs(xslices.Filter(c.Servers, (*Server).Fresh))\n}\n",
 			"q.Needed = q.All - "),
 	}},

@@ -3281,7 +3281,7 @@ export interface components {
              * @description Since is the time of the replica's reading.
              */
             since: string;
-            /** @description BootID is the run of the primary at that time. */
+            /** @description BootID is the boot ID of the primary at that time. */
             boot_id?: string;
             /** @description Uptime is the uptime of the primary at that time. */
             uptime: string;
@@ -4048,7 +4048,7 @@ export interface components {
             durability?: string;
             /** @description WasUnsynced says that From did not sync its commits to disk before a failover. */
             was_unsynced?: boolean;
-            /** @description FromBootID is the last known run of From. */
+            /** @description FromBootID is the last known boot ID of From. */
             from_boot_id?: string;
             /** @description HasHostSurvived says that only the process of From has ended, so its binary log is whole. */
             has_host_survived?: boolean;
@@ -4621,7 +4621,7 @@ export interface components {
             /** @description Timeout is the time limit of one probe. */
             timeout: string;
             /**
-             * @description FailureThreshold is the number of consecutive timeouts after which a sidecar considers an
+             * @description FailureThreshold is the number of consecutive timeouts after which a sidecar considers a
              *     server dead.
              */
             failure_threshold: number;
@@ -4924,7 +4924,7 @@ export interface components {
             positions?: boolean;
             /** @description Anchor is the position at which replicas without GTID can change between From and To. */
             anchor?: components["schemas"]["Anchor"];
-            /** @description FromBootID is the last known run of From. */
+            /** @description FromBootID is the last known boot ID of From. */
             from_boot_id?: string;
             /** @description HasHostSurvived says that only the process of From had ended. */
             has_host_survived?: boolean;
@@ -5299,7 +5299,7 @@ export interface components {
              * @description At is the time of the measurement.
              */
             at: string;
-            /** @description BootID is the run of the replica at that time. */
+            /** @description BootID is the boot ID of the replica at that time. */
             boot_id?: string;
             /**
              * Format: date-time
@@ -5491,8 +5491,8 @@ export interface components {
             /** @description Version counts the changes of the record. */
             version?: number;
             /**
-             * @description BootID is the run of the server that Remora knows. Another run means a restart. For the primary
-             *     it is the last run in which the server accepted writes.
+             * @description BootID is the boot ID of the server that Remora knows. Another one means a restart. For the
+             *     primary it is the last run in which the server accepted writes.
              */
             boot_id?: string;
             /** @description RestartedAsPrimary says that the primary has restarted since it got this role. */
@@ -5733,7 +5733,7 @@ export interface components {
             holds?: boolean;
             /** @description Source is the last server of the upstream that the primary has followed. */
             source?: string;
-            /** @description ChannelBoot identifies the run of the primary in which it did so. */
+            /** @description ChannelBoot has the address and the boot ID that the primary had then. */
             channel_boot?: string;
             /**
              * @description Obstacle says why Remora must not replace the channel from the upstream. It stays known after
@@ -6023,7 +6023,7 @@ export interface components {
             since?: string;
             /** @description Donor is the server from which it gets a copy. */
             donor?: string;
-            /** @description BootID is the run of the server before the command. */
+            /** @description BootID is the boot ID of the server before the command. */
             boot_id?: string;
             /** @description Series is the release series of the server before the command. */
             series?: string;
@@ -6932,7 +6932,10 @@ export interface components {
              *     that reading and this one.
              */
             restart_gap?: string;
-            /** @description FormerBootID is the run of the server at that last reading. It is set together with RestartGap. */
+            /**
+             * @description FormerBootID is the boot ID of the server at that last reading. It is set together with
+             *     RestartGap.
+             */
             former_boot_id?: string;
             /** @description LostFor is the time since Lost last grew. */
             lost_for?: string;

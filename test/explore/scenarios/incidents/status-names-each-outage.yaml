@@ -19,17 +19,17 @@ steps:
   - expect-output status -v | exit code 2 | SOME CLIENTS CANNOT WRITE | Start ProxySQL on node3
   - and repair proxy3
   - expect-output status -v | exit code 0 | clients can write | 3 of 3 sidecars report
-  - expect-command downtime begin main {db1} --reason disks | exit code 0 | no new reads
+  - expect-command server drain --downtime-only main {db1} --reason disks | exit code 0 | no new reads
   - expect-output status main -v | exit code 0 | Downtime | disks
-  - expect-command downtime end main {db1} | exit code 0
+  - expect-command server undrain --downtime-only main {db1} | exit code 0
   - and kill db0
   - expect-output status -v | exit code 7 | clients can write | Blocked | automatic failover is blocked until | Last
   - >-
-    expect-output recoveries main- | exit code 0 | Failover of main | no acknowledged transaction | is down.
+    expect-output recovery show main- | exit code 0 | Failover of main | no acknowledged transaction | is down.
     After you start it | remora recovery ack main
   - and kill sidecar2,sidecar3
   - >-
     expect-output status -v | exit code 2 | Only 1 of 3 sidecars is running, but the quorum is 2. | Start the
     sidecar on node2 and node3. | running, no leader | no response: connection refused | writes open
-  - expect-output recoveries | exit code 0 | failover
+  - expect-output recovery list | exit code 0 | failover
   - expect-output topology | exit code 0 | shows only what node1 sees
