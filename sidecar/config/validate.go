@@ -150,8 +150,8 @@ func isLoopback(host string) bool {
 // validateTimes checks the times that depend on each other.
 func (c *Config) validateTimes(report reportFunc) {
 	r, l := c.Raft, c.Lease
-	if r.ElectionTimeout.D() < 5*time.Millisecond {
-		report("raft.election_timeout", "%s is too short; expected at least 5ms", r.ElectionTimeout)
+	if r.ElectionTimeout < minRaftTime {
+		report("raft.election_timeout", "%s is too short; expected at least %s", r.ElectionTimeout, minRaftTime)
 	}
 	positive(report, "lease.report_interval", l.ReportInterval)
 	positive(report, "lease.fence_time", l.FenceTime)
