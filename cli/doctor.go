@@ -12,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // doctorTimeout is the time limit of the checks. It is long enough for a follower that first waits
@@ -74,6 +75,7 @@ func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes boo
 			return err
 		}
 	}
+	f.timeout += time.Duration(len(fixes)) * model.ConfigureApplier.Info().Limit
 	reply, err := f.askOnce("fix settings", "some settings may have been changed; run the command again to check").
 		ApplyFix(ctx, api.FixRequest{Cluster: cluster, Fixes: fixes, By: a.user()})
 	if err != nil {
@@ -136,6 +138,9 @@ func viewFixes(p *page, fixes []diagnostics.Fix) {
 	for _, f := range fixes {
 		for _, st := range f.Statements() {
 			p.row(2, cell{f.Location() + ":", dim}, st)
+		}
+		if f.RestartsApplier {
+			p.row(2, cell{f.Location() + ":", dim}, "(the SQL thread is stopped meanwhile; the relay log stays)")
 		}
 	}
 }

@@ -60,12 +60,12 @@ func dryRun(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest
 
 // recover starts a recovery, and shows its steps and its result.
 func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest, wait time.Duration) error {
-	bounded, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	id, err := a.begin(bounded, f, cluster, r)
+	id, deadline, err := a.beginAfterCatchUp(ctx, f, cluster, r, wait)
 	if err != nil {
 		return err
 	}
+	bounded, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
 	rec, err := a.follow(bounded, f, id)
 	if err != nil {
 		return exitWith(exitUnknown, fmt.Errorf("the result of the %s of %s is unknown: %w\nthe recovery may still be "+
@@ -76,13 +76,39 @@ func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.Recov
 		exitIf(rec.Outcome == model.NoCommit, exitUnhealthy))
 }
 
+// beginAfterCatchUp repeats a request while its target catches up, and shows the progress. That
+// time does not count for `wait`, whose end is returned.
+func (a *app) beginAfterCatchUp(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest,
+	wait time.Duration) (id string, deadline time.Time, err error) {
+	const showEvery = 2 * time.Second
+	var shownAt time.Time
+	for {
+		deadline = time.Now().Add(wait)
+		bounded, cancel := context.WithDeadline(ctx, deadline)
+		reply, err := a.begin(bounded, f, cluster, r)
+		cancel()
+		progress := reply.Decision.Preparation
+		if err != nil || progress == nil {
+			return cmp.Or(reply.Recovery, r.ID), deadline, err
+		}
+		if !a.flags.json && time.Since(shownAt) >= showEvery {
+			shownAt = time.Now()
+			_ = a.show(func(p *page) { p.say(0, plain, "Writes continue while %s.", progress.Message) })
+		}
+		if !pause(ctx, retryEvery) {
+			return "", deadline, fmt.Errorf("the command was interrupted before writes were paused; Remora restores the "+
+				"settings of %s within a few seconds", progress.Target)
+		}
+	}
+}
+
 // preparation is how long the leader may prepare the proxies before a switchover.
 const preparation = 17 * time.Second
 
-// begin sends the request to one sidecar after the other until one accepts it, and returns the ID
-// of the recovery. All attempts have the same request ID, so that the request is executed only
+// begin sends the request to one sidecar after the other until one accepts it.
+// All attempts have the same request ID, so that the request is executed only
 // once.
-func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest) (id string, err error) {
+func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error) {
 	unanswered := &unansweredError{what: fmt.Sprintf("%s of %s", r.Kind, cluster)}
 	doubt := false // a sidecar may have accepted the request, but the answer was lost
 	timeout := f.timeout
@@ -108,10 +134,10 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 			}
 			if err == nil {
 				f.prefer(node)
-				return cmp.Or(reply.Recovery, r.ID), nil
+				return reply, nil
 			}
 			if final(err) {
-				return "", fmt.Errorf("%s: %w", unanswered.what, err)
+				return api.RecoveryReply{}, fmt.Errorf("%s: %w", unanswered.what, err)
 			}
 			doubt = unanswered.note(node, err) || doubt
 		}
@@ -120,10 +146,10 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 			continue
 		}
 		if doubt {
-			return "", exitWith(exitUnknown, fmt.Errorf("%w\nthe recovery may have started anyway; check `remora recovery list` "+
+			return api.RecoveryReply{}, exitWith(exitUnknown, fmt.Errorf("%w\nthe recovery may have started anyway; check `remora recovery list` "+
 				"before you try again", unanswered))
 		}
-		return "", unanswered
+		return api.RecoveryReply{}, unanswered
 	}
 }
 

@@ -22,6 +22,9 @@ func (a *app) switchoverCommand() *cobra.Command {
 		Long: `Makes another server the primary. The proxies pause writes until the new primary is
 writable. If a step fails before the promotion, the switchover is rolled back.
 
+If the new primary lags, it first catches up while clients still write. Remora relaxes its syncing
+for that time. If it is too slow, the command ends after a few seconds, and Remora undoes that.
+
 With --json, the command prints the result of the switchover or the dry run. If Remora refuses
 the request, the output contains the reasons.
 For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora switchover main --dry-run
@@ -33,7 +36,7 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 			if err != nil {
 				return err
 			}
-			r.Force = force
+			r.Force, r.MayCatchUp = force, !force
 			if at != "" {
 				return a.order(ctx, f, args, &orderOptions{at: at, OperationRequest: api.OperationRequest{DryRun: dry,
 					Order: model.Order{Kind: model.ScheduledSwitchover, To: r.To, Reason: r.Reason,

@@ -238,7 +238,7 @@ func readinessInBrief(c *api.ClusterStatus) string {
 		strings.ToLower(why)) {
 		text = level
 	}
-	return text + phrase.When(c.Durability == policy.SemiSync && c.Readiness.IsReady(), " (semi_sync)")
+	return text + phrase.When(c.Durability == policy.SemiSync && c.Readiness.IsReady(), " (semi_sync)") + outageWords(c.Readiness)
 }
 
 // othersInBrief names the problems that the first screen does not explain.

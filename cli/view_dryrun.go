@@ -32,6 +32,10 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		checks := phrase.When(passed > 0, "%s passed. ", phrase.Count(passed, "check"))
 		p.row(0, cell{what + " of " + cluster + " is possible:", good}, cell{fromTo(d.Intent, d.Intent.To) + ".", bold},
 			strings.TrimSpace(checks+phrase.When(q.DryRun, "Nothing was changed.")))
+		if x := d.Preparation; x != nil {
+			p.label("First", warn, x.Message+". It must catch up while clients write, with relaxed syncing. If it is too slow, "+
+				"the switchover is refused.")
+		}
 		p.label("Clients", plain, clientsNotice(d, r.Plan))
 		viewClients(p, r)
 		for _, c := range d.Checks {

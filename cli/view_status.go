@@ -238,7 +238,12 @@ func viewReadiness(p *page, r model.Readiness) {
 	if r.IsReady() {
 		look = plain
 	}
-	p.label("Failover", look, r.Message)
+	p.label("Failover", look, r.Message+outageWords(r))
+}
+
+// outageWords is the sentence that follows the readiness; empty without an estimate.
+func outageWords(r model.Readiness) string {
+	return phrase.When(r.Outage.Message != "", ". %s", phrase.Sentence(r.Outage.Message))
 }
 
 // pauseWords say who has paused the cluster, and how to end that; empty without a pause.

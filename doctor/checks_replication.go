@@ -208,20 +208,7 @@ var replicationChecks = []Check{
 	},
 	{
 		Name: "appliers",
-		look: servers(func(_ *Cluster, s *Server, add adder) {
-			name, text, ok := s.either("replica_parallel_workers", "slave_parallel_threads", "slave_parallel_workers")
-			workers, _ := strconv.Atoi(text)
-			if ok && workers < 2 {
-				add(diagnostics.Hint, s.optionFileAdvice(), "replication applies one transaction at a time (%s is %d)", name,
-					workers).
-					restartApplier(s, name, "4")
-			}
-			order, value, ok := s.either("replica_preserve_commit_order", "slave_preserve_commit_order")
-			if ok && !s.mariadb() && workers > 1 && off(value) {
-				add(diagnostics.Error, "", "%s is OFF, so the %d applier threads may commit out of order", order,
-					workers).restartApplier(s, order, "ON")
-			}
-		}),
+		look: servers(checkAppliers),
 	},
 	{
 		Name: "relay_log",

@@ -94,21 +94,6 @@ func (s *Server) change(option, value, channel string) []string {
 	return []string{"STOP " + side + " IO_THREAD" + of, change, "START " + side + " IO_THREAD" + of}
 }
 
-// restartApplier adds the statements that set a variable which the SQL thread reads at its start.
-// The relay log stays.
-func (h *hit) restartApplier(s *Server, name, value string) {
-	if !s.is.IsReplica() {
-		h.run(diagnostics.SetVariables, diagnostics.OnServer, s.setting(name, value).Statement())
-		return
-	}
-	side := "REPLICA"
-	if s.mariadb() || !s.since("8.0.22") {
-		side = "SLAVE"
-	}
-	h.run(diagnostics.RestartApplier, diagnostics.OnServer, "STOP "+side+" SQL_THREAD", s.setting(name, value).Statement(),
-		"START "+side+" SQL_THREAD")
-}
-
 // autoFailover is the option with which a replica changes its source automatically.
 const autoFailover = "CONNECTION_AUTO_FAILOVER"
 

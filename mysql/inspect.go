@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/sqltext"
@@ -52,6 +53,10 @@ func (s *Servers) Inspect(ctx context.Context, addr topology.Addr, isReplica boo
 		x := inspection{actor: a, list: list, open: open,
 			sessions: lockHolders(list, open, a.cfg.User, a.cfg.ReplicationUser)}
 		b = x.inspect(ctx, isReplica)
+		if isReplica && !b.IsLocked {
+			b.LacksPrimaryKey = (b.Statement == "UPDATE" || b.Statement == "DELETE") && x.lacksUniqueKey(ctx, b.Table)
+			b.WaitsForCommits = x.mostlyCommits(ctx)
+		}
 		return nil
 	}
 	// A server without free connections can be read only through the idle session of the heartbeats.
@@ -213,4 +218,36 @@ func (x *inspection) busiest() string {
 	oldest := slices.MaxFunc(running[user], func(a, b process) int { return cmp.Compare(a.age, b.age) })
 	return phrase.Clip(fmt.Sprintf("account %s is running %s. The oldest is %s", user,
 		phrase.Count(len(running[user]), "statement"), oldest), 300)
+}
+
+// lacksUniqueKey says that a table, named with its database, is visible and has no key that
+// identifies a row. The servers mark the columns of such a key as PRI, also if it has another name.
+func (x *inspection) lacksUniqueKey(ctx context.Context, table string) bool {
+	database, name, _ := strings.Cut(table, ".")
+	res, err := x.session.QueryOne(ctx, x.session.limited(ctx, fmt.Sprintf("SELECT SUM(COLUMN_KEY = 'PRI') AS keyed"+
+		" FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s", sqltext.Quote(database), sqltext.Quote(name))))
+	return err == nil && res.First()["keyed"] == "0"
+}
+
+const applierStates = "SELECT STATE AS State FROM information_schema.PROCESSLIST WHERE USER = 'system user'"
+
+// mostlyCommits samples the states of the applier threads. It says that nearly each time one was
+// committing, and none was changing rows.
+func (x *inspection) mostlyCommits(ctx context.Context) bool {
+	const samples, exceptions, pause = 8, 2, 5 * time.Millisecond
+	commits := func(line sqltext.Row) bool {
+		return line["State"] == "Commit" || line["State"] == "waiting for handler commit"
+	}
+	changesRows := func(line sqltext.Row) bool { return rowChange.MatchString(line["State"]) }
+	others := 0
+	for range samples {
+		list, err := x.session.QueryOne(ctx, x.session.limited(ctx, applierStates))
+		if !slices.ContainsFunc(list, commits) || slices.ContainsFunc(list, changesRows) {
+			others++
+		}
+		if err != nil || others > exceptions || !async.Sleep(ctx, pause) {
+			return false
+		}
+	}
+	return true
 }

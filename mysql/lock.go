@@ -32,7 +32,8 @@ const (
 
 // heldSteps are the steps for which clients can be waiting. They share one session for each server.
 var heldSteps = []model.StepKind{model.SetReadOnly, model.StopReceiving, model.ApplyRelayLog, model.CatchUp,
-	model.Detach, model.Promote, model.Repoint, model.SetWritable, model.StartReplica}
+	model.Detach, model.Promote, model.Repoint, model.SetWritable, model.StartReplica,
+	model.RelaxSyncing, model.RestoreSyncing, model.ConfigureApplier}
 
 // Hold opens the session that the next steps on a server use, unless one was opened after
 // notBefore. It ends the session that has the leader's lock, and takes the lock. After a success,

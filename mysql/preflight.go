@@ -78,7 +78,7 @@ func (a *actor) testReplicationAccount(ctx context.Context, passwords []password
 // runPreflight checks what the steps of a failover need on this server, apart from the logins.
 func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []password) model.Preflight {
 	found := model.Preflight{At: began, Expiries: a.cfg.TLS.expiries(), Rights: a.rights(ctx),
-		HasOneApplier: a.hasOneApplier(ctx)}
+		Appliers: a.countAppliers(ctx)}
 	obstacle := func(remedy, format string, args ...any) {
 		found.Obstacles = append(found.Obstacles, model.Refusal{Rule: "preflight", Subject: a.addr, Remedy: remedy,
 			Message: fmt.Sprintf(format, args...)})
@@ -195,9 +195,12 @@ func (t TLS) expiries() (list []model.Expiry) {
 	return list
 }
 
-// hasOneApplier says that parallel replication is known to be off.
-func (a *actor) hasOneApplier(ctx context.Context) bool {
-	rows, err := a.session.QueryOne(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name IN"+
+// countAppliers returns how many threads apply transactions; 0 if that cannot be read.
+func (a *actor) countAppliers(ctx context.Context) int {
+	res, _ := a.session.QueryOne(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name IN"+
 		" ('replica_parallel_workers', 'slave_parallel_workers', 'slave_parallel_threads')")
-	return err == nil && len(rows) > 0 && rows.First().Integer("Value") < 2
+	if len(res) == 0 {
+		return 0
+	}
+	return max(1, res.First().Integer("Value"))
 }

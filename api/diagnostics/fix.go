@@ -51,6 +51,8 @@ type Fix struct {
 	Proxy string `json:"proxy,omitempty"`
 	// Settings are the variables with their new values.
 	Settings []Setting `json:"settings"`
+	// RestartsApplier says that the SQL thread is stopped while they are set. The relay log stays.
+	RestartsApplier bool `json:"restarts_applier,omitempty"`
 }
 
 // Location returns the name of the server or proxy.
@@ -92,7 +94,8 @@ func (f Fix) String() string { return strings.Join(f.Statements(), "; ") }
 
 // Same says whether two fixes have the same effect.
 func (f Fix) Same(o Fix) bool {
-	return f.Cluster == o.Cluster && f.Server == o.Server && f.Proxy == o.Proxy && f.String() == o.String()
+	hasSamePlace := f.Cluster == o.Cluster && f.Server == o.Server && f.Proxy == o.Proxy
+	return hasSamePlace && f.RestartsApplier == o.RestartsApplier && f.String() == o.String()
 }
 
 // may says with which statements and values --fix may set a variable.
@@ -116,6 +119,15 @@ var Safe = map[string]may{
 	// This takes effect at the next connection of the receiver. Heartbeats are much more frequent.
 	"slave_net_timeout":   {"global persist", "4..60"},
 	"replica_net_timeout": {"persist", "4..60"},
+	// These take effect at the next start of the applier, see [Fix.RestartsApplier].
+	"slave_parallel_threads":        {"global", "2..64"},
+	"slave_parallel_mode":           {"global", "optimistic"},
+	"slave_parallel_workers":        {"persist", "2..64"},
+	"replica_parallel_workers":      {"persist", "2..64"},
+	"slave_parallel_type":           {"persist", "LOGICAL_CLOCK"},
+	"replica_parallel_type":         {"persist", "LOGICAL_CLOCK"},
+	"slave_preserve_commit_order":   {"persist", "ON"},
+	"replica_preserve_commit_order": {"persist", "ON"},
 
 	"mysql-connect_timeout_server_max":              {"", "20000..3600000"},
 	"mysql-connect_retries_on_failure":              {"", "10..100"},

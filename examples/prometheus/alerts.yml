@@ -79,6 +79,16 @@ groups:
           description: "`remora status {{ $labels.cluster }}` shows the reasons, and how to change them."
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md
 
+      # The limit is `max_failover_time` in the policy.
+      - alert: RemoraFailoverWouldBeSlow
+        expr: max by (job, cluster) (last_over_time(remora_cluster_findings{code="FailoverWouldBeSlow", maintenance=""}[1m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A failover of {{ $labels.cluster }} would stop writes for too long, because the replicas lag"
+          description: "`remora status {{ $labels.cluster }}` names the cause. `remora doctor --fix` adds applier threads."
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/lag.md
+
       - alert: RemoraReadinessWarning
         expr: max by (job, cluster) (last_over_time(remora_cluster_readiness_warnings[5m])) > 0
         for: 1h

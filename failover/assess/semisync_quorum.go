@@ -166,7 +166,7 @@ func (s *Server) keepsAcknowledging() bool {
 		return false
 	}
 	hasRestarted := r.BootID != s.state.BootID()
-	return !hasRestarted && r.Cloning == nil
+	return !hasRestarted && r.Cloning == nil && !s.IsRelaxed()
 }
 
 // hasReached says that a replica has everything within a bound. Without GTID, a bound names no

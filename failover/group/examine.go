@@ -65,6 +65,9 @@ func readiness(c *assess.Cluster) model.Readiness {
 		r = model.NewReadiness(model.NotReady, diagnosis.MainObstacle(obstacles))
 	}
 	r.Target, r.Obstacles = to, obstacles
+	if r.IsReady() {
+		r.Outage = model.UnknownEstimate("it depends on the group's own timeouts")
+	}
 	if c.Preflight().LastTest(to) != nil {
 		r.PreflightAt = c.Preflight().LastTest(to).Preflight.At
 	}

@@ -27,6 +27,9 @@ func (k *check) relayLog() (*reason.Reason, *model.Refusal) {
 	if in := k.Intent; keeper == nil && in != nil && in.To != i.Addr {
 		keeper = k.Server(in.To)
 	}
+	if keeper.IsRelaxed() && !k.Primary.Fresh() { // a power failure could destroy its copy
+		keeper = nil
+	}
 	only := i.OnlyInRelayLog(keeper)
 	if x := k.selectedChannel(); x != nil {
 		only = only.Subtract(only.SubtractLinear(x.Received.Set()))

@@ -48,6 +48,8 @@ var rules = map[model.EffectKind]func(*check) (message *reason.Reason, no *model
 	model.Reconnects:         (*check).connection,
 	model.StartsReceiver:     (*check).receiver,
 	model.StartsApplier:      (*check).applier,
+	model.RestartsApplier:    (*check).applierRestart,
+	model.RelaxesSyncing:     (*check).syncing,
 	model.RemovesDelay:       (*check).delay,
 	model.SetsChannel:        (*check).channel,
 	model.ChangesSemiSync:    (*check).semiSync,

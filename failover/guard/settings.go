@@ -3,11 +3,13 @@ package guard
 import (
 	"fmt"
 
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // refuseHeld refuses a step that would start what a person has stopped.
@@ -116,4 +118,35 @@ func (k *check) canRepointWhileStopped() bool {
 		return false
 	}
 	return k.server.HasAppliedAll() && k.SourceOf(k.step.Target) != k.Resolve(k.step.Source)
+}
+
+// syncing refuses to put the last copy of an acknowledged transaction at risk.
+func (k *check) syncing() (*reason.Reason, *model.Refusal) {
+	message := reason.Newf("lets %s apply without syncing until it has caught up; if it restarts meanwhile, it needs a clone",
+		k.step.Target)
+	if k.SemiSync().MayRelax(k.server) {
+		return message, nil
+	}
+	return message, k.refuse("last_copy", "wait until it has caught up",
+		"%s may have the only copy of acknowledged transactions", k.step.Target)
+}
+
+// applierRestart allows one restart at a time, and only while the source could send the relay log
+// again.
+func (k *check) applierRestart() (*reason.Reason, *model.Refusal) {
+	i := k.server
+	message := reason.Newf("restarts the SQL thread on %s", i.Addr)
+	other, isOtherStopped := xslices.Find(k.Servers, func(o *assess.Server) bool { return o.InterruptedChannel() != nil })
+	switch {
+	case i.Record.Held.Any():
+		return message, k.refuseHeld()
+	case !k.Primary.Fresh() || !i.Replicates() || !i.Receives(k.SourceOf(i.Addr)):
+		return message, k.refuse("last_copy", "repair replication first", "%s is not replicating from a running primary", i.Addr)
+	case isOtherStopped:
+		return message, k.refuse("request", "try again when it replicates", "replication on %s is interrupted", other.Addr)
+	case i.ApplyTime().WhyUnknown != nil && !i.IsDelayed():
+		return message, k.refuse("lag", "try again later", "%s, and a restart would roll back its current transaction",
+			i.ApplyTime().WhyUnknown)
+	}
+	return message, nil
 }

@@ -1,7 +1,9 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -21,6 +23,10 @@ type Blockage struct {
 	Table string `json:"table,omitempty"`
 	// For is how long the statement, or the transaction of the applier, has been running.
 	For topology.Duration `json:"for,omitempty"`
+	// LacksPrimaryKey says that the applier changes rows of Table, which has no unique key.
+	LacksPrimaryKey bool `json:"lacks_primary_key,omitempty"`
+	// WaitsForCommits says that the applier did nothing but commit in most of several samples.
+	WaitsForCommits bool `json:"waits_for_commits,omitempty"`
 	// IsLocked says that it waits for a lock.
 	IsLocked bool `json:"is_locked,omitempty"`
 	// Holder is the session that holds the lock. It is omitted if several sessions may hold it.
@@ -68,7 +74,7 @@ func (b *Blockage) DescribeLock(waiter string) string {
 	return text
 }
 
-// DescribeApplier returns sentences about what delays an applier; nil if it makes progress.
+// DescribeApplier returns sentences about what delays an applier; nil if nothing was found.
 func (b *Blockage) DescribeApplier() *reason.Reason {
 	const slow = 3 * time.Second
 	switch {
@@ -76,13 +82,17 @@ func (b *Blockage) DescribeApplier() *reason.Reason {
 		return nil
 	case b.IsLocked:
 		return reason.New(b.DescribeLock("Its applier is waiting"))
-	case b.For.D() < slow:
-		return nil
 	}
-	what := "transaction"
-	if b.Statement != "" {
-		what = b.Statement
+	var sentences []string
+	if b.For.D() >= slow {
+		sentences = append(sentences, fmt.Sprintf("It has worked for %s on one %s%s.", phrase.Duration(b.For.D()),
+			cmp.Or(b.Statement, "transaction"), phrase.When(b.Table != "", " in %s", b.Table)))
 	}
-	return reason.Newf("It has worked for %s on one %s%s.", phrase.Duration(b.For.D()), what,
-		phrase.When(b.Table != "", " in %s", b.Table))
+	if b.LacksPrimaryKey {
+		sentences = append(sentences, fmt.Sprintf("Table %s has no primary key, so the applier must search for the rows.", b.Table))
+	}
+	if b.WaitsForCommits {
+		sentences = append(sentences, "Its applier spends most of its time in commits, probably waiting for the disk.")
+	}
+	return reason.If(len(sentences) > 0, "%s", strings.Join(sentences, " "))
 }

@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -22,6 +23,10 @@ type Change struct {
 	RemovesDelay topology.Duration `json:"removes_delay,omitempty"`
 	// Suspended replaces that of the record.
 	Suspended *Suspended `json:"suspended,omitempty"`
+	// Relaxes says that the step is about to relax the syncing.
+	Relaxes Relaxed `json:"relaxes,omitzero"`
+	// SyncedIn is the boot ID with which the server has its own sync settings again.
+	SyncedIn string `json:"synced_in,omitempty"`
 }
 
 // TemporaryStop is a stop of replication that Remora has to end.
@@ -86,6 +91,18 @@ func (r *Record) Note(c Change, now time.Time) {
 	if c.Suspended != nil {
 		r.Suspended = *c.Suspended
 	}
+	r.Relaxed = cmp.Or(r.Relaxed, c.Relaxes)
+	if c.SyncedIn != "" {
+		r.endRelaxed(c.SyncedIn, now)
+	}
+}
+
+// endRelaxed taints a server that has restarted before its commits were synced.
+func (r *Record) endRelaxed(bootID string, now time.Time) {
+	if r.Relaxed.IsSet() && r.Relaxed.BootID != bootID {
+		r.Taints = append(slices.Clip(r.Taints), Taint{Server: r.Addr, Since: now, Reason: RestartedWhileRelaxed})
+	}
+	r.Relaxed = Relaxed{}
 }
 
 // On returns the threads of a channel that the stop concerns.

@@ -24,6 +24,8 @@ const (
 const (
 	StartsReceiver  EffectKind = "starts_receiver"
 	StartsApplier   EffectKind = "starts_applier" // which also removes an UNTIL condition
+	RestartsApplier EffectKind = "restarts_applier"
+	RelaxesSyncing  EffectKind = "relaxes_syncing"
 	RemovesDelay    EffectKind = "removes_delay"
 	SetsChannel     EffectKind = "sets_channel" // the account, the heartbeat period and the retries
 	ChangesSemiSync EffectKind = "changes_semi_sync"

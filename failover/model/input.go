@@ -35,6 +35,8 @@ type Input struct {
 	NextID string `json:"next_id,omitempty"`
 	// Request is the current request of an operator.
 	Request *Request `json:"request,omitempty"`
+	// Preparation is the wait of a requested switchover for its target.
+	Preparation *Preparation `json:"preparation,omitempty"`
 	// Downtime lists the servers that are in downtime.
 	Downtime []Downtime `json:"downtime,omitempty"`
 	// Paused is the pause of the cluster or of the fleet; nil: none. It may have ended.
@@ -204,6 +206,8 @@ type Decision struct {
 	Activity string `json:"activity,omitempty"`
 	// Intent is the intent to commit, without its epoch; nil if no recovery starts.
 	Intent *Intent `json:"intent,omitempty"`
+	// Preparation says that the target of Intent has to catch up first, see [Request.MayCatchUp].
+	Preparation *Preparation `json:"preparation,omitempty"`
 	// Candidates are sorted with the best one first.
 	Candidates []Candidate `json:"candidates,omitempty"`
 	// Refusals are the reasons why there is no intent.

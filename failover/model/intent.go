@@ -192,6 +192,9 @@ type Request struct {
 	// Confirmed limits Force to the rules with these codes, which a person has seen in a dry run. If
 	// it is omitted, there is no limit.
 	Confirmed []string `json:"confirmed,omitzero"`
+	// MayCatchUp lets the target of a switchover catch up first. Meanwhile the reply has no recovery,
+	// and its decision has a preparation. Repeat the request within 5 s, or the preparation ends.
+	MayCatchUp bool `json:"may_catch_up,omitempty"`
 	// Timeout is the time limit. With zero, that of the policy applies.
 	Timeout policy.Duration `json:"timeout,omitempty"`
 }

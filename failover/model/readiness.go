@@ -30,6 +30,8 @@ type Readiness struct {
 	Message string `json:"message"`
 	// Target is the server that would be promoted.
 	Target topology.Addr `json:"target,omitempty"`
+	// Outage is how long that failover would stop writes. It is omitted if there are obstacles.
+	Outage Estimate `json:"outage,omitzero"`
 	// Obstacles are the reasons why a failover would not work.
 	Obstacles []Refusal `json:"obstacles,omitempty"`
 	// Warnings name what may become an obstacle, such as a certificate that expires soon.

@@ -40,6 +40,8 @@ type Record struct {
 	Interrupted TemporaryStop `json:"interrupted,omitzero"`
 	// Suspended are settings that the next change of the server's source or role turns on again.
 	Suspended Suspended `json:"suspended,omitzero"`
+	// Relaxed is set from before Remora relaxes the syncing until all commits are on the disk again.
+	Relaxed Relaxed `json:"relaxed,omitzero"`
 	// NeedsSuperReadOnly says that an abandoned promotion may have left super_read_only off.
 	NeedsSuperReadOnly bool `json:"needs_super_read_only,omitempty"`
 	// IsSeparated says that a member has formed its own group beside that of the writer.

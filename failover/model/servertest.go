@@ -88,8 +88,8 @@ type Preflight struct {
 	At time.Time `json:"at"`
 	// Obstacles are the reasons why a step would fail on the server.
 	Obstacles []Refusal `json:"obstacles,omitempty"`
-	// HasOneApplier says that replication applies one transaction at a time there.
-	HasOneApplier bool `json:"has_one_applier,omitempty"`
+	// Appliers is the number of threads that apply transactions there; 0: unknown.
+	Appliers int `json:"appliers,omitempty"`
 	// Expiries are the certificates and passwords with a limited lifetime.
 	Expiries []Expiry `json:"expiries,omitempty"`
 	// Rights has a checksum of the hosts, the unsalted passwords and the write privileges of each
@@ -120,3 +120,7 @@ type PrivilegedSession struct {
 func (s PrivilegedSession) String() string {
 	return s.User + "@" + s.Host
 }
+
+// AdvisedAppliers is the number of applier threads that has kept up with 32 busy writers, see
+// docs/explanation/benchmarks.md.
+const AdvisedAppliers = 32

@@ -77,6 +77,10 @@ type Step struct {
 	Upstream *UpstreamPlan `json:"-"`
 	// Suspended is that of the record of Target. It is set by the executor.
 	Suspended Suspended `json:"-"`
+	// Relaxed is that of the record of Target. It is set by the executor.
+	Relaxed Relaxed `json:"-"`
+	// Assignments are the SET statements of ConfigureApplier.
+	Assignments []string `json:"-"`
 	// Announce commits a temporary change before the adapter makes it. It is set by the executor.
 	Announce func(Change) error `json:"-"`
 	// Limits are set by the guard. The history does not contain this field.

@@ -28,6 +28,12 @@ const (
 	CatchUp StepKind = "catch_up"
 	// ApplyRelayLog stops the IO thread of Target, and waits until Target has applied everything.
 	ApplyRelayLog StepKind = "apply_relay_log"
+	// RelaxSyncing lets Target, a replica, commit without waiting for its disk.
+	RelaxSyncing StepKind = "relax_syncing"
+	// RestoreSyncing ends that, and writes the logs of Target to the disk.
+	RestoreSyncing StepKind = "restore_syncing"
+	// ConfigureApplier restarts the applier of Target with other settings. The receiver keeps running.
+	ConfigureApplier StepKind = "configure_applier"
 	// Locate lets Target apply all that it received, or all that Source, which is read-only, has in
 	// its binary log. Then it stops replication on Target, and commits the position.
 	Locate StepKind = "locate"
@@ -99,7 +105,7 @@ type StepKindInfo struct {
 	// LongRunning acts are repairs that take long and change nothing that a recovery needs. They
 	// continue during a recovery, and nothing waits for them.
 	LongRunning bool
-	// InParts acts are repairs that do a part of their work in each run. Only failed runs count.
+	// InParts steps are repairs that are often needed several times. Only failed runs count.
 	InParts bool
 }
 
@@ -160,6 +166,12 @@ var stepKindTable = map[StepKind]StepKindInfo{
 	ApplyRelayLog: {Name: "apply the relay log on TARGET", Executor: ByServers, Limit: usual,
 		Starts:  StartsNoReplication,
 		Effects: []EffectKind{StartsApplier, RemovesDelay, EndsSessions}},
+	RelaxSyncing: {Name: "relax the syncing on TARGET", Executor: ByServers, Limit: 2 * time.Second,
+		Starts: StartsNoReplication, Effects: []EffectKind{RelaxesSyncing}, InParts: true},
+	RestoreSyncing: {Name: "restore the syncing on TARGET", Executor: ByServers, Limit: usual,
+		Starts: StartsNoReplication},
+	ConfigureApplier: {Name: "configure the applier on TARGET", Executor: ByServers, Limit: usual,
+		Starts: StartsFromAnySource, Effects: []EffectKind{RestartsApplier}},
 	Locate: {Name: "read the position of TARGET", Executor: ByLeader, Limit: usual,
 		Starts:  StartsNoReplication,
 		Effects: []EffectKind{StartsApplier, EndsSessions}},

@@ -34,7 +34,7 @@ type Taint struct {
 // Origin returns the server that the reason describes.
 func (x *Taint) Origin() topology.Addr {
 	switch x.Reason {
-	case OwnTransactionsSkipped, LogWasTruncated, SourceWasFiltered, HeartbeatsMissing, GTIDWasClaimed:
+	case OwnTransactionsSkipped, LogWasTruncated, SourceWasFiltered, HeartbeatsMissing, GTIDWasClaimed, RestartedWhileRelaxed:
 		return cmp.Or(x.FoundOn, x.Server)
 	default:
 		return cmp.Or(x.FoundOn, x.Primary)
@@ -87,6 +87,7 @@ const (
 	GTIDWasClaimed         TaintReason = "gtid_claimed"
 	ErrantWasPromoted      TaintReason = "errant_promoted"
 	HeartbeatsMissing      TaintReason = "heartbeats_missing"
+	RestartedWhileRelaxed  TaintReason = "restarted_while_relaxed"
 )
 
 // String says what happened, as part of a sentence.
@@ -104,6 +105,7 @@ func (r TaintReason) String() string {
 		GTIDWasClaimed:         "an errant transaction has taken a GTID that the primary used later",
 		ErrantWasPromoted:      "errant transactions were written before the promotion, and other servers can skip them",
 		HeartbeatsMissing:      "transactions were skipped, as missing heartbeats showed",
+		RestartedWhileRelaxed:  "a restart happened while Remora had relaxed the syncing of commits",
 	}[r]
 }
 

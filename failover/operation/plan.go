@@ -280,7 +280,7 @@ func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 }
 
 func switchoverRequest(op *model.Operation) *model.Request {
-	return &model.Request{ID: op.Switchover, Kind: model.KindSwitchover, To: op.To, By: op.By,
+	return &model.Request{ID: op.Switchover, Kind: model.KindSwitchover, To: op.To, By: op.By, MayCatchUp: true,
 		Timeout: op.SwitchoverTimeout, Reason: fmt.Sprintf("%s (operation %s)%s", op, op.ID, phrase.Colon(op.Reason))}
 }
 

@@ -116,11 +116,15 @@ func (c *Channel) addPositions(line sqltext.Row, words columnWords) {
 	if c.SourceID == "0" {
 		c.SourceID = "" // not connected since the server started
 	}
-	if c.GTID {
-		return
+	read := line.Coordinates(src+"_Log_File", "Read_"+src+"_Log_Pos")
+	applied := line.Coordinates("Relay_"+src+"_Log_File", "Exec_"+src+"_Log_Pos")
+	c.AppliedOffset = applied.Pos
+	if read.File == applied.File && read.Pos > applied.Pos {
+		c.UnappliedBytes = read.Pos - applied.Pos
 	}
-	c.ReadTo = line.Coordinates(src+"_Log_File", "Read_"+src+"_Log_Pos")
-	c.AppliedTo = line.Coordinates("Relay_"+src+"_Log_File", "Exec_"+src+"_Log_Pos")
+	if !c.GTID {
+		c.ReadTo, c.AppliedTo = read, applied
+	}
 }
 
 func thread(v string) topology.Thread {

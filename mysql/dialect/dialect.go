@@ -35,6 +35,7 @@ type Dialect interface {
 
 	Stop(channel string) sqltext.Statement          // both threads
 	StopReceiver(channel string) sqltext.Statement  // the IO thread
+	StopApplier(channel string) sqltext.Statement   // the SQL thread
 	Start(channel string) sqltext.Statement         // both threads
 	StartReceiver(channel string) sqltext.Statement // the IO thread
 	StartApplier(channel string) sqltext.Statement  // the SQL thread

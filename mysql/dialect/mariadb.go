@@ -98,6 +98,10 @@ func (mariadb) StopReceiver(c string) sqltext.Statement {
 	return sqltext.Plain("STOP SLAVE%s IO_THREAD", connectionName(c))
 }
 
+func (mariadb) StopApplier(c string) sqltext.Statement {
+	return sqltext.Plain("STOP SLAVE%s SQL_THREAD", connectionName(c))
+}
+
 func (mariadb) Start(c string) sqltext.Statement {
 	return sqltext.Plain("START SLAVE%s", connectionName(c))
 }

@@ -117,6 +117,10 @@ func (m *mysql) StopReceiver(c string) sqltext.Statement {
 	return sqltext.Plain("STOP %s IO_THREAD%s", m.replica, forChannel(c))
 }
 
+func (m *mysql) StopApplier(c string) sqltext.Statement {
+	return sqltext.Plain("STOP %s SQL_THREAD%s", m.replica, forChannel(c))
+}
+
 func (m *mysql) Start(c string) sqltext.Statement {
 	return sqltext.Plain("START %s%s", m.replica, forChannel(c))
 }
@@ -148,7 +152,7 @@ func (*mysql) UseGTID(Channel) []sqltext.Statement { return nil }
 func (m *mysql) RemoveDelay(c Channel) []sqltext.Statement {
 	name := forChannel(c.Channel)
 	list := []sqltext.Statement{
-		sqltext.Plain("STOP %s SQL_THREAD%s", m.replica, name),
+		m.StopApplier(c.Channel),
 		sqltext.Plain("%s TO %s_DELAY=0%s", m.changeSource, m.source, name),
 	}
 	if c.IO == topology.ThreadNo {

@@ -53,6 +53,7 @@ func mergeRecords(r, o model.Record) model.Record {
 		cmp.Or(r.PrimaryChange, o.PrimaryChange)
 	r.HasOldPassword = r.HasOldPassword || o.HasOldPassword
 	r.Interrupted, r.Suspended = cmp.Or(r.Interrupted, o.Interrupted), cmp.Or(r.Suspended, o.Suspended)
+	r.Relaxed = cmp.Or(r.Relaxed, o.Relaxed)
 	if o.Acks.May {
 		r.Acks.May, r.Acks.Until, r.Acks.Discarded = true, nil, cmp.Or(r.Acks.Discarded, o.Acks.Discarded)
 	}

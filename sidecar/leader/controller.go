@@ -44,6 +44,7 @@ type Controller struct {
 	turn          turn
 	background    *sync.WaitGroup // goroutines that run in parallel to the cycle
 	memory        *memory
+	catchUp       catchUp
 	job           async.Job
 	adapters      Adapters
 	lastPreflight preflightInputs
@@ -253,6 +254,7 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		return err == nil
 	case statePrimarySuspect:
 		ctl.refresher.askAll(ctx, c.Input)
+		ctl.repairs.startAll(ctx, c, xslices.Filter(v.Repairs, func(s model.Step) bool { return s.Kind == model.RestoreSyncing }))
 		return hasAnsweredSinceFailures(c.Snapshot.Server(c.Snapshot.Route.Writer)) && ctl.maintain(ctx, c, v)
 	case stateRunning:
 		return ctl.maintain(ctx, c, v)

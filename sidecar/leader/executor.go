@@ -92,7 +92,11 @@ func (e *executor) perform(ctx context.Context, step model.Step) error {
 	}
 	state := e.raft.State()
 	step.Upstream = standby.PlanFor(state.Spec(e.cluster).Upstream, state.Clusters[e.cluster].Site)
-	step.Suspended = state.Clusters[e.cluster].Records.Of(step.Target).Suspended
+	record := state.Clusters[e.cluster].Records.Of(step.Target)
+	step.Suspended, step.Relaxed = record.Suspended, record.Relaxed
+	if opens := step.Kind == model.Promote || step.Kind == model.SetWritable; opens && record.Relaxed.IsSet() {
+		return fmt.Errorf("%s: the syncing of that server has not been restored, so nothing was changed", step)
+	}
 	step.Announce = func(change model.Change) error {
 		return e.recordChange(ctx, &step, state.Clusters[e.cluster].Intent, change)
 	}

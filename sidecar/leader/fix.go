@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 )
 
@@ -24,7 +25,11 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 	}
 	ctx, stop := t.detachUntilTermEnds(ctx)
 	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, fixTimeout)
+	limit := fixTimeout
+	if fix.RestartsApplier {
+		limit = model.ConfigureApplier.Info().Limit
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if fix.Proxy != "" {
 		if err := t.Ports.Consensus.Verify(ctx); err != nil {
@@ -48,5 +53,23 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 	if i < 0 || facts.Clusters[i].Writer != writer {
 		return fmt.Errorf("skipped, because the primary of %s has changed; try again", fix.Cluster)
 	}
+	if fix.RestartsApplier {
+		return d.configureApplier(ctx, fix)
+	}
 	return d.adapters.Examiner.ApplyFix(ctx, fix)
+}
+
+// configureApplier applies a fix as a step, so that the guard checks it and the ledger records the stop.
+func (ctl *Controller) configureApplier(ctx context.Context, fix diagnostics.Fix) error {
+	if why := fix.Refused(); why != nil {
+		return fmt.Errorf("skipped: %s", why)
+	}
+	c, _ := ctl.readAll(ctx, nil)
+	step, no := guard.Check(c, model.Step{Kind: model.ConfigureApplier, Target: fix.Server, Assignments: fix.Statements(),
+		Reason: "an operator has asked for this fix"}, guard.Consent{})
+	if no != nil {
+		return fmt.Errorf("skipped, because %s", no)
+	}
+	_, err := ctl.executor.execute(ctx, step)
+	return err
 }

@@ -20,6 +20,7 @@ import (
 func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 	c = ctl.WithHeartbeats(c)
 	ctl.memory.remember(&c, time.Now())
+	c.Preparation = ctl.catchUp.current()
 	ctl.site.facts(&c)
 	c.Operations = ctl.operations.withProgress(c.Operations)
 	c.FirstSeen.Ended = ctl.RecoveryEnds.At(ctl.cluster, c.Last)

@@ -36,6 +36,9 @@ var (
 		"1 if a rule would block a failover right now. `remora help refusals` explains the rules.", "cluster", "rule")
 	readiness = metric.Gauge("cluster_readiness",
 		"1 for the result of the last preflight of a failover, 0 for the other levels.", "cluster", "level")
+	failoverEstimate = metric.Gauge("cluster_failover_estimate_seconds",
+		"How long a failover would stop writes now. The label bound is least, expected or most. The metric is absent "+
+			"if the time is unknown.", "cluster", "bound")
 	readinessWarnings = metric.Gauge("cluster_readiness_warnings",
 		"Number of warnings of the preflight, such as a certificate that expires within two weeks.", "cluster")
 	lastRecovery = metric.Gauge("cluster_last_recovery_timestamp_seconds",
@@ -69,7 +72,7 @@ func Metrics(current func() *Term) metric.Collector {
 		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
 			clusterDowntimes, siteState, upstreamLag, memberState,
 			failoverBlocked, lastRecovery, lostTransactions, serverUp, serverPrimary, serverLag, serverProbe,
-			losses, readiness, readinessWarnings, voterTolerance, agentsTotal, agentsCurrent},
+			losses, readiness, failoverEstimate, readinessWarnings, voterTolerance, agentsTotal, agentsCurrent},
 			publish.StoreMetrics...),
 		Values: func(send metric.Send) {
 			t := current()
@@ -111,6 +114,11 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []model.Recovery) {
 	send(clusterObserved, metric.Bool(c.Observed), ctl.cluster)
 	for _, level := range model.ReadinessLevels {
 		send(readiness, metric.Bool(level == v.Readiness.Level), ctl.cluster, string(level))
+	}
+	if outage := v.Readiness.Outage; outage.IsKnown {
+		send(failoverEstimate, outage.Least.D().Seconds(), ctl.cluster, "least")
+		send(failoverEstimate, outage.Expected.D().Seconds(), ctl.cluster, "expected")
+		send(failoverEstimate, outage.Most.D().Seconds(), ctl.cluster, "most")
 	}
 	send(readinessWarnings, float64(len(v.Readiness.Warnings)), ctl.cluster)
 	if len(v.Blockers) > 0 {

@@ -201,9 +201,10 @@ func (o *operations) work(ctx context.Context, id string, a *operation.Action) {
 
 // switchOver requests a switchover, unless its ID is known, and waits for its end.
 func (o *operations) switchOver(ctx context.Context, r *model.Request) error {
-	if _, err := o.Recover(ctx, api.RecoveryRequest{Request: *r}); errors.Is(err, api.ErrNotLeader) {
+	switch reply, err := o.Recover(ctx, api.RecoveryRequest{Request: *r}); {
+	case errors.Is(err, api.ErrNotLeader), reply.Decision.Preparation != nil:
 		return errRepeat
-	} else if err != nil {
+	case err != nil:
 		return err
 	}
 	return o.awaitLedger(ctx, func(cl *ledger.Cluster) (bool, error) {

@@ -14,6 +14,9 @@ import (
 
 // Recover decides on an operator's request. It starts the recovery unless the request is a dry run.
 func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
+	if r.MayCatchUp && !r.DryRun {
+		return ctl.switchOverAfterCatchUp(ctx, r)
+	}
 	inTerm, cancel := ctl.untilEnd(ctx)
 	defer cancel()
 	prepared := !r.DryRun && r.Kind == model.KindSwitchover && ctl.preparer.prepare(inTerm, &r.Request)

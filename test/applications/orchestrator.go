@@ -145,6 +145,9 @@ func (o *Orchestrator) ask(ctx context.Context, path string) error {
 	return nil
 }
 
+// Servers are the database servers.
+func (o *Orchestrator) Servers() *lab.Topology { return o.db }
+
 // Proxies are those that the hooks set.
 func (o *Orchestrator) Proxies() []*lab.Proxy { return o.list }
 

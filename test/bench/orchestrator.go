@@ -17,14 +17,13 @@ import (
 // semi-sync. orchestrator runs as one node, polls each second, and changes the
 // proxies with hooks.
 func withOrchestrator(ctx context.Context, r *Run, roundTrip time.Duration) error {
-	program, err := exec.LookPath(cmp.Or(r.opts.Orchestrator, os.Getenv("ORCHESTRATOR_BIN"), "orchestrator"))
-	if err != nil || r.Flavor == lab.MySQL {
-		r.Note("not measured: it needs MariaDB, and orchestrator on PATH or in ORCHESTRATOR_BIN")
-		return nil //nolint:nilerr // the comparison is optional
+	program := r.orchestrator()
+	if program == "" {
+		return nil
 	}
 	servers := lab.Spec{Server: lab.ServerOptions{Flavor: r.Flavor, SemiSync: true, DropUnacked: true, Appliers: 16,
 		ExtraArgs: busy}}
-	err = r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+	err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
 		s, err := r.start(ctx, l, fleet.Options{Topology: servers, Policy: "anti_flap: 0s", Binary: r.Binary,
 			Variables: applications.Defaults, Hosts: roundTrip > 0, RoundTrip: roundTrip})
 		if err != nil {
@@ -70,4 +69,14 @@ func measureManager(ctx context.Context, r *Run, l *lab.Lab, tool string, m appl
 		r.Count(name+": client errors", len(seen.Failures))
 	}
 	return nil
+}
+
+// orchestrator returns the program for a comparison; empty if there is none for the flavor.
+func (r *Run) orchestrator() string {
+	program, err := exec.LookPath(cmp.Or(r.opts.Orchestrator, os.Getenv("ORCHESTRATOR_BIN"), "orchestrator"))
+	if err != nil || r.Flavor == lab.MySQL {
+		r.Note("orchestrator is not measured: it needs MariaDB, and the program on PATH or in ORCHESTRATOR_BIN")
+		return ""
+	}
+	return program
 }

@@ -77,7 +77,7 @@ func (c comparison) run(ctx context.Context, r *Run) error {
 func (c comparison) playOn(ctx context.Context, r *Run, l *lab.Lab, binary string, isReference bool) error {
 	ctx, cancel := context.WithTimeout(ctx, roundLimit)
 	defer cancel()
-	in, err := install(ctx, r, l, binary)
+	in, err := install(ctx, r, l, binary, measured().Topology)
 	if err != nil {
 		return err
 	}
@@ -137,6 +137,7 @@ type installation struct {
 	db             *lab.Topology
 	binary, config string
 	load           *lab.Load
+	clients        []string // the addresses of the proxies
 	direct         []*sql.DB
 }
 
@@ -155,7 +156,8 @@ clusters:
 var referenceEnv = []string{"OWN=" + lab.RemoraUser.Password, "REPL=" + lab.ReplUser.Password,
 	"ADMIN=" + lab.AdminUser.Password}
 
-func install(ctx context.Context, r *Run, l *lab.Lab, binary string) (in *installation, err error) {
+func install(ctx context.Context, r *Run, l *lab.Lab, binary string, spec lab.Spec,
+	grants ...string) (in *installation, err error) {
 	in = &installation{lab: l, binary: binary}
 	if binary == "" {
 		in.binary, err = l.BuildTool(ctx, "github.com/remora-ha/remora/cmd/remora")
@@ -163,10 +165,12 @@ func install(ctx context.Context, r *Run, l *lab.Lab, binary string) (in *instal
 			return nil, err
 		}
 	}
-	spec := measured().Topology
 	spec.Server.Flavor = r.Flavor
 	in.db, err = l.Topology(ctx, spec)
 	if err != nil {
+		return nil, err
+	}
+	if err := in.db.Primary().Exec(ctx, grants...); err != nil {
 		return nil, err
 	}
 	variables, err := fleet.Greeting(ctx, in.db.Primary())
@@ -180,14 +184,13 @@ func install(ctx context.Context, r *Run, l *lab.Lab, binary string) (in *instal
 	if err = cmp.Or(err, keysErr); err != nil {
 		return nil, err
 	}
-	var clients []string
 	for i := range 3 {
 		p, err := l.Proxy(ctx, lab.ProxyOptions{Name: fmt.Sprint("proxy", i+1), Monitor: true, Variables: variables,
 			StandIn: r.StandIn})
 		if err != nil {
 			return nil, err
 		}
-		r.Servers, r.Proxies, clients = variables["mysql-server_version"], p.Kind(), append(clients, p.ClientAddr)
+		r.Servers, r.Proxies, in.clients = variables["mysql-server_version"], p.Kind(), append(in.clients, p.ClientAddr)
 		if err := in.startSidecar(ctx, i, keys, func(keys string) string {
 			return fmt.Sprintf(referenceConfig, i+1, nodes, filepath.Join(l.Dir(), fmt.Sprint("data", i)), keys, p.AdminAddr,
 				in.db.Servers[0].Addr, in.db.Servers[1].Addr, in.db.Servers[2].Addr)
@@ -195,7 +198,7 @@ func install(ctx context.Context, r *Run, l *lab.Lab, binary string) (in *instal
 			return nil, err
 		}
 	}
-	in.load, err = l.Load(ctx, lab.LoadOptions{Addrs: clients, Writers: 8, Pace: 20 * time.Millisecond})
+	in.load, err = l.Load(ctx, lab.LoadOptions{Addrs: in.clients, Writers: 8, Pace: 20 * time.Millisecond})
 	return in, err
 }
 

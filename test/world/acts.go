@@ -117,9 +117,13 @@ func (a acts) Do(ctx context.Context, step model.Step) error {
 		w.checks.actOn(a.p, s, step)
 		err = a.act(ctx, s, step)
 	}
+	bootID := s.bootID()
 	// The answer may be lost though the act was done.
 	if lost := w.net.pass(ctx, s.host, host, SQLPort); err == nil {
 		err = lost
+	}
+	if err == nil && step.Kind == model.RestoreSyncing {
+		err = step.Announce(model.Change{SyncedIn: bootID})
 	}
 	if err != nil {
 		return fail(err)
@@ -141,6 +145,8 @@ func (a acts) announce(ctx context.Context, s *server, step model.Step) error {
 	switch step.Kind {
 	case model.Repoint, model.StartReplica:
 		change.StartsReceiver = !running.Receiver && !step.Limits.KeepsReceiver
+	case model.RelaxSyncing:
+		change = model.Change{Relaxes: model.Relaxed{BootID: s.bootID(), SyncBinlog: 1}}
 	case model.SetSemiSync, model.StopReceiving, model.ApplyRelayLog:
 	default:
 		return nil
@@ -172,20 +178,23 @@ func (a acts) act(ctx context.Context, s *server, step model.Step) error {
 // serverActs are the functions for the acts on a server. Clone and Inject are missing, because no
 // simulated policy uses them.
 var serverActs = map[model.StepKind]func(*server, context.Context, model.Step) error{
-	model.SetReadOnly:    (*server).setReadOnly,
-	model.CatchUp:        (*server).catchUp,
-	model.ApplyRelayLog:  (*server).drain,
-	model.Promote:        (*server).promote,
-	model.SetWritable:    (*server).open,
-	model.Repoint:        (*server).repoint,
-	model.StopReceiving:  (*server).stopReceiving,
-	model.StartReplica:   (*server).startReplica,
-	model.SetSemiSync:    (*server).adjustSemiSync,
-	model.DisableEvents:  locked(func(s *server) { s.event = false; s.notify() }),
-	model.EnableEvents:   locked(func(s *server) { s.event = s.event || !s.readOnly; s.notify() }),
-	model.ReleaseCommits: locked(func(s *server) { s.append(&txn{origin: s.id, seq: s.nextSeq()}) }),
-	model.StopReplica:    locked(func(s *server) { s.stopIO(); s.sql = false; s.notify() }),
-	model.Detach:         locked((*server).detach),
+	model.SetReadOnly:      (*server).setReadOnly,
+	model.CatchUp:          (*server).catchUp,
+	model.ApplyRelayLog:    (*server).drain,
+	model.RelaxSyncing:     locked((*server).relaxSyncing),
+	model.RestoreSyncing:   locked(func(s *server) { s.isRelaxed = false }),
+	model.ConfigureApplier: locked(func(s *server) { s.commitTime = 0 }),
+	model.Promote:          (*server).promote,
+	model.SetWritable:      (*server).open,
+	model.Repoint:          (*server).repoint,
+	model.StopReceiving:    (*server).stopReceiving,
+	model.StartReplica:     (*server).startReplica,
+	model.SetSemiSync:      (*server).adjustSemiSync,
+	model.DisableEvents:    locked(func(s *server) { s.event = false; s.notify() }),
+	model.EnableEvents:     locked(func(s *server) { s.event = s.event || !s.readOnly; s.notify() }),
+	model.ReleaseCommits:   locked(func(s *server) { s.append(&txn{origin: s.id, seq: s.nextSeq()}) }),
+	model.StopReplica:      locked(func(s *server) { s.stopIO(); s.sql = false; s.notify() }),
+	model.Detach:           locked((*server).detach),
 
 	model.FollowUpstream: (*server).followUpstream,
 	model.StopUpstream:   locked((*server).stopIO),
@@ -347,6 +356,7 @@ func (s *server) open(_ context.Context, step model.Step) error {
 }
 
 func (s *server) openLocked(plan *model.SemiSyncPlan) {
+	s.checkDurable()
 	s.setSemiSync(plan)
 	s.readOnly, s.closed, s.lost = false, false, nil
 	s.notify()

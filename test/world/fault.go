@@ -113,6 +113,9 @@ func (w *World) strike(f Fault, n int) (heal func()) {
 	if f.Kind == ExpectOneWriter {
 		return w.checks.expectOneWriter(f)
 	}
+	if f.Kind == WhileRelaxed {
+		return w.strikeWhileRelaxed(f, n)
+	}
 	if strike := siteFaults[f.Kind]; strike != nil {
 		return strike(w, f)
 	}
@@ -183,6 +186,8 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 		return func() { w.net.freeze(s.host, false) }
 	case Lag:
 		s.stall(f.For)
+	case SlowApplier:
+		return s.slowApplier(f.Delay)
 	case InvalidAnswers:
 		return set(answersNonsense)
 	case TooManyConnections:

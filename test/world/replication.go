@@ -189,7 +189,7 @@ func (s *server) apply() {
 	}
 	for len(s.relay) > 0 {
 		t := s.relay[0]
-		if early := s.delay - time.Since(s.got[t]); early > 0 {
+		if early := max(s.delay-time.Since(s.got[t]), s.applierPause()); early > 0 {
 			s.wakeAfter(early)
 			return
 		}

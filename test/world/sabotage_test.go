@@ -61,6 +61,17 @@ var (
 )
 
 var sabotages = []sabotage{
+	{"busy: promote without syncing", "invariant 4", 1, []edit{
+		never("sidecar/leader/executor.go", "opens && record.Relaxed.IsSet()"),
+		never("failover/replication/plan/syncing.go", `isOpened || p.failureOf(step) == ""`),
+	}},
+	{"busy: trust a restarted server", "invariant 4", 1, []edit{
+		never("failover/model/change.go", "r.Relaxed.BootID != bootID"),
+		{"failover/assess/integrity.go", "case s.RestartedSince(", "case !SABOTAGED && s.RestartedSince("},
+	}},
+	{"busy: leave the syncing relaxed", "invariant 6", 1, []edit{
+		never("failover/replication/repair/restore.go", "!isWanted && i.IsRelaxed()"),
+	}},
 	// The wait for a proxy that may confirm its route also outlasts a lease from the leader. The
 	// second edit limits that wait to silent proxies.
 	{"skip the wait for leases", twoWriters, 271, []edit{

@@ -43,6 +43,7 @@ type server struct {
 	// removed server.
 	foreign bool
 
+	syncing
 	member     membership
 	isOutdated bool // the other site has purged the logs that it needs
 
@@ -296,6 +297,7 @@ func (s *server) crash(lose bool) {
 	s.born++
 	s.stopIO()
 	s.endSessions()
+	s.loseRelaxedCommits()
 	s.attached = map[topology.Addr]bool{}
 	isSynced := s.semiSource || s.w.options.Syncs
 	if lose && !isSynced && s.synced < len(s.log) && s.source == "" {
@@ -329,7 +331,7 @@ func (s *server) restart(diskLost bool) {
 		}
 		s.log, s.at, s.relay, s.received, s.source, s.synced = nil, map[*txn]int{}, nil, nil, "", 0
 		s.counted, s.heads = 0, nil
-		s.semiSource, s.semiRepl, s.event = false, false, false
+		s.semiSource, s.semiRepl, s.event, s.isDamaged = false, false, false, false
 	}
 	if diskLost || !s.keepsRelayLog() { // it discards its relay log, to receive it again
 		for _, t := range s.relay {
@@ -365,7 +367,7 @@ func (s *server) mariaDBState() *topology.State {
 		Flavor: "mariadb", Version: "10.11.6-MariaDB", ServerID: s.id, ReportedAs: s.name, Machine: s.host,
 		Boot:     strconv.Itoa(s.born),
 		ReadOnly: s.readOnly, LogBin: true, LogReplicaUpdates: true, BinlogFormat: "ROW", GTIDMode: "ON", GTIDStrict: true,
-		Executed: s.set(), MaxConnections: 100, MayLoseCommits: !s.w.options.SemiSync && !s.w.options.Syncs,
+		Executed: s.set(), MaxConnections: 100, MayLoseCommits: s.isRelaxed || (!s.w.options.SemiSync && !s.w.options.Syncs),
 		// Like a real server, it subtracts two times in whole seconds.
 		Uptime: topology.Duration(time.Duration(time.Now().Unix()-s.started.Unix()) * time.Second),
 		SemiSync: topology.SemiSync{

@@ -102,6 +102,8 @@ func (w *World) ledger() (agreed *ledger.State, why string) {
 
 func (w *World) unsettledReplica(s, primary *server) string {
 	switch {
+	case s.isRelaxed:
+		return fmt.Sprintf("the syncing of %s is still relaxed", s.addr)
 	case s == primary:
 		return ""
 	case !s.up:
@@ -230,6 +232,7 @@ func (s *server) copyData(o *server) {
 			s.append(t)
 		}
 	}
+	s.isDamaged = o.isDamaged
 	s.synced, s.readOnly, s.semiSource, s.isOutdated = len(s.log), true, false, o.isOutdated && o.w == s.w
 }
 

@@ -22,7 +22,7 @@ import (
 const (
 	envN      = "SIM_N"      // how many schedules; empty: the 120 of `make test-all`
 	envSeed   = "SIM_SEED"   // the first one's seed
-	envFlavor = "SIM_FLAVOR" // mariadb, mysql, galera, group_replication or sites
+	envFlavor = "SIM_FLAVOR" // mariadb, mysql, galera, group_replication, sites or busy
 	envKeep   = "SIM_KEEP"   // numbers of the faults to be kept, as a shrunk schedule prints them
 )
 
@@ -70,7 +70,7 @@ func TestSchedules(t *testing.T) {
 		short, why, again(*r.failed, short))
 }
 
-// TestKinds plays some schedules for each kind of group and for two sites, with the judge of
+// TestKinds plays some schedules for each kind of group, two sites and a busy database, with the judge of
 // statements.
 func TestKinds(t *testing.T) {
 	bin := newSimulator(t)
@@ -233,14 +233,17 @@ func again(whole, short Schedule) string {
 // scheduleOf returns the schedule of a seed for the requested flavor.
 func scheduleOf(seed uint64) Schedule { return scheduleFor(os.Getenv(envFlavor), seed) }
 
-const sitesFlavor = "sites"
+const sitesFlavor, busyFlavor = "sites", "busy"
 
 // otherKinds are the flavors besides plain replication.
-var otherKinds = []string{topology.Galera, topology.GroupReplication, sitesFlavor}
+var otherKinds = []string{topology.Galera, topology.GroupReplication, sitesFlavor, busyFlavor}
 
 func scheduleFor(flavor string, seed uint64) Schedule {
 	if flavor == topology.Galera || flavor == topology.GroupReplication {
 		return NewSchedule(seed, false).InGroup(flavor)
+	}
+	if flavor == busyFlavor {
+		return NewBusySchedule(seed, seed%2 == 0)
 	}
 	if flavor == sitesFlavor {
 		return NewSchedule(seed, seed%2 == 0).AtSites()

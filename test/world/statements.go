@@ -91,6 +91,8 @@ var truths = map[FaultKind]truth{
 	InvalidAnswers:     {"unknown", unrepaired},
 	FailActs:           {"unknown", unrepaired},
 	Lag:                {"", "flow_control"},
+	SlowApplier:        {"", "flow_control"},
+	WhileRelaxed:       {}, // it declares the fault that it chooses
 	Desync:             {"", "flow_control"},
 	RejectQueries:      {},
 	Bootstrap:          {"", "connection_refused " + unrepaired},

@@ -395,14 +395,18 @@ func (w *World) committed(p *process, cmd ledger.Command, res ledger.Result) {
 
 // Switchover requests a switchover from the leader and returns the result.
 func (w *World) Switchover(id string, to topology.Addr) error {
-	p := w.leaderProcess()
-	if p == nil {
-		return fmt.Errorf("switchover to %s: nobody leads", to)
+	for {
+		p := w.leaderProcess()
+		if p == nil {
+			return fmt.Errorf("switchover to %s: nobody leads", to)
+		}
+		ctx, cancel := context.WithTimeout(w.ctx, 5*time.Second)
+		reply, err := p.sidecar.Recover(ctx, Cluster, api.RecoveryRequest{Request: model.Request{
+			ID: id, Kind: model.KindSwitchover, To: to, By: "the world", MayCatchUp: true,
+		}})
+		cancel()
+		if err != nil || reply.Decision.Preparation == nil || !sleep(w.ctx, time.Second/4) {
+			return err
+		}
 	}
-	ctx, cancel := context.WithTimeout(w.ctx, 5*time.Second)
-	defer cancel()
-	_, err := p.sidecar.Recover(ctx, Cluster, api.RecoveryRequest{Request: model.Request{
-		ID: id, Kind: model.KindSwitchover, To: to, By: "the world",
-	}})
-	return err
 }

@@ -13,6 +13,7 @@ export function Readiness({ cluster: { readiness } }: { cluster: Cluster }): JSX
   return (
     <p id="readiness">
       <Status tone={tones[readiness.level] ?? 'unknown'}>Failover: {level}</Status> {reason && prose(reason)}
+      {readiness.outage && <> {prose(readiness.outage.message)}</>}
     </p>
   );
 }

@@ -10,9 +10,9 @@ var checks = []Subject{
 	},
 	{
 		Check:   "appliers",
-		Meaning: "A replica is single-threaded, or does not preserve commit order.",
-		Why: "A single applier thread may not keep up with concurrent writes. Parallel threads must preserve commit " +
-			"order.",
+		Meaning: "A server has few applier threads, or does not preserve commit order.",
+		Why: "Few applier threads may not keep up with concurrent writes, and a failover has to wait for them. Parallel " +
+			"threads must preserve commit order.",
 		Remedy: "Enable parallel replication, and configure it to preserve commit order.",
 	},
 	{

@@ -348,7 +348,22 @@ var findings = []Subject{
 		Finding: "ReplicaLagging",
 		Meaning: "A replica is lagging by more than lag.max or readers.max_lag. Remora prefers other candidates for " +
 			"promotion. If the lag exceeds readers.max_lag, Remora also stops routing reads to the replica.",
-		Remedy: "Check the load on the replica.",
+		Remedy: "Remove the cause that the finding names: add a missing primary key, split large transactions, or use a " +
+			"faster disk. Otherwise check the load on the replica.",
+	},
+	{
+		Finding: "FailoverWouldBeSlow",
+		Meaning: "The best candidate has to apply its relay log before it can accept writes. Remora expects that to take " +
+			"longer than max_failover_time, or one transaction has already taken longer.",
+		Remedy: "Remove the cause that the finding names: add applier threads or a missing primary key, split large " +
+			"transactions, or use a faster disk. If the time is acceptable, raise max_failover_time.",
+	},
+	{
+		Finding: "SyncingNotRestored",
+		Meaning: "Remora has changed sync_binlog or innodb_flush_log_at_trx_commit so that a replica catches up, and " +
+			"cannot undo that. It does not promote the server, and will not trust its data after a restart.",
+		Remedy: "Correct the error, for example a missing privilege; Remora keeps trying. In observe mode, set both " +
+			"variables to their earlier values yourself.",
 	},
 	{
 		Finding: "ReplicaNotAcknowledging",

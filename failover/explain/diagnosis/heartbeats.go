@@ -67,7 +67,7 @@ func mayBeBlocked(c *assess.Cluster) (list []*assess.Server) {
 		case i.Channel() == nil || i.Channel().SQL != topology.ThreadYes || i.IsDelayed():
 		case isSlow && i.Addr == c.Intent.To && i.Unapplied() > 0:
 			list = slices.Insert(list, 0, i)
-		case isSlow && i.Unapplied() > 0, max(lag, c.Reads().MeasuredLag(i.Addr)) > lagLimit(c):
+		case isSlow && i.Unapplied() > 0, max(lag, c.Reads().MeasuredLag(i.Addr), i.ApplyTime().Longest) > lagLimit(c):
 			list = append(list, i)
 		}
 	}

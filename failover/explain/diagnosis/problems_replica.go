@@ -134,7 +134,7 @@ var replicaProblems = []Problem{
 				}
 				lag, _ := i.Lag()
 				lag = max(lag, c.Reads().MeasuredLag(i.Addr)) - i.Channel().Delay.D()
-				why := c.Writability().BlockageOf(i.Addr).DescribeApplier()
+				why := whyLagging(c, i)
 				if lag > c.Policy.Readers.MaxLag.D() && !i.IsDelayed() && !c.Observed && !c.Snapshot.Route.Reads(i.Addr) {
 					why = reason.New(strings.TrimSpace(why.String() +
 						" It gets no reads, and ProxySQL has ended any query that was running there."))
@@ -144,6 +144,14 @@ var replicaProblems = []Problem{
 					phrase.When(why != nil, ". %s", strings.TrimSuffix(why.String(), "."))), lag > lagLimit(c)
 			})
 		},
+	},
+	{
+		Code: "FailoverWouldBeSlow", Priority: weak, Title: "A failover would wait too long for SUBJECT",
+		propose: reduceLag, match: slowFailover,
+	},
+	{
+		Code: "SyncingNotRestored", Priority: broken, Repaired: true, Title: "SUBJECT may not sync {its|their} commits to disk",
+		match: unrestoredSyncing,
 	},
 	{
 		Code: assess.CodeCannotConnectToSource, Priority: broken, Title: "SUBJECT cannot connect to {its|their} source",
@@ -204,21 +212,6 @@ var replicaProblems = []Problem{
 
 // divergedActions are the ways to make a server with extra transactions a replica again.
 var divergedActions = []advice.Kind{advice.ReviewSaved, advice.Discard, advice.Clone, advice.ForceClone}
-
-// reduceLag proposes what to do about the known reason for the lag of a replica.
-func reduceLag(c *assess.Cluster, h hit) []advice.Action {
-	i, b, t := c.Server(h.server), c.Writability().BlockageOf(h.server), c.Preflight().LastTest(h.server)
-	switch {
-	case b != nil && b.IsLocked:
-		return lockActions(b)
-	case i.SilentFor() != nil:
-		return []advice.Action{repairConnection(i, i.Channel())}
-	case t != nil && t.Preflight.HasOneApplier && i.Unapplied() > 1:
-		return []advice.Action{advice.RunDoctor.On(i.Addr).Saying("%s has only one applier thread. Enable parallel "+
-			"replication; the doctor prints the statements", i.Addr)}
-	}
-	return nil
-}
 
 func lagLimit(c *assess.Cluster) time.Duration {
 	return min(c.Policy.Lag.Max, c.Policy.Readers.MaxLag).D()

@@ -106,16 +106,12 @@ func Applying(c *assess.Cluster, stage model.Stage) *assess.Server {
 	return nil
 }
 
-// ProgressOf returns how much of its relay log a server has applied during the open recovery. The
-// end is estimated from the rate so far, unless one transaction takes long.
+// ProgressOf returns how much of its relay log a server has applied during the open recovery.
 func ProgressOf(c *assess.Cluster, i *assess.Server) *advice.Progress {
-	const measured = 2 * time.Second
 	p := advice.Progress{Total: max(c.FirstSeen.Backlog[i.Addr], i.Unapplied())}
 	p.Done = p.Total - i.Unapplied()
-	if took := i.ReadAt.Sub(c.Activity().RecoveryStart()); p.Done > 0 && took >= measured &&
-		c.Writability().BlockageOf(i.Addr).DescribeApplier() == nil {
-		left := min(took.Seconds()*float64(i.Unapplied())/float64(p.Done), (1000 * time.Hour).Seconds())
-		p.Left = topology.Duration(time.Duration(left+1) * time.Second)
+	if t := i.ApplyTime(); t.IsMeasured {
+		p.Left = topology.Duration(t.Usual.Truncate(time.Second) + time.Second)
 	}
 	return &p
 }

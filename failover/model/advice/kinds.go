@@ -28,6 +28,7 @@ const (
 	ReviewOperation Kind = "review_operation"
 	RunDoctor       Kind = "run_doctor"
 	ApplyFixes      Kind = "apply_fixes"
+	AddAppliers     Kind = "add_appliers"
 	Manage          Kind = "manage"
 )
 
@@ -152,6 +153,8 @@ var kinds = []Info{
 	{Kind: RunDoctor, IsForMany: true, Text: "DETAIL", Meaning: "Let the doctor name the setting and its correction.",
 		Command: "remora doctor CLUSTER"},
 	{Kind: ApplyFixes, IsForMany: true, Text: "Let the doctor correct the setting.", Command: "remora doctor --fix"},
+	{Kind: AddAppliers, IsForMany: true, Text: "Let the doctor add applier threads, on one replica at a time.",
+		Command: "remora doctor CLUSTER --fix"},
 	{Kind: Manage, Text: "To let Remora manage the cluster, stop the other tool while the cluster is healthy.",
 		Command: "remora cluster manage CLUSTER --dry-run"},
 

@@ -33,6 +33,8 @@ type Policy struct {
 	Switchover Switchover     `yaml:"switchover" json:"switchover"`
 	Readers    Readers        `yaml:"readers" json:"readers"`
 	Hooks      Hooks          `yaml:"hooks" json:"hooks"`
+	// MaxFailoverTime is the expected time without writes above which Remora reports a finding.
+	MaxFailoverTime Duration `yaml:"max_failover_time" json:"max_failover_time"`
 	// PreflightInterval is the time between two preflights of a failover.
 	PreflightInterval Duration `yaml:"preflight_interval" json:"preflight_interval"`
 }
@@ -225,7 +227,9 @@ const (
 type Switchover struct {
 	// Timeout is the longest pause of writes. After it, the switchover is rolled back.
 	Timeout Duration `yaml:"timeout" json:"timeout"`
-	// MaxLag is the highest lag of the candidate at which writes are paused.
+	// CatchUpTimeout is how long a lagging target may take to catch up while clients still write.
+	CatchUpTimeout Duration `yaml:"catch_up_timeout" json:"catch_up_timeout"`
+	// MaxLag is how long the target may need for its relay log when writes are paused.
 	MaxLag Duration `yaml:"max_lag" json:"max_lag"`
 	// GracePeriod is how long open transactions may continue. Then Remora ends their sessions.
 	GracePeriod Duration `yaml:"grace_period" json:"grace_period"`
@@ -259,8 +263,8 @@ func Default() Policy {
 			Interval: d(250 * time.Millisecond), Timeout: d(500 * time.Millisecond), FailureThreshold: 2,
 			MaxAge: d(time.Second), HeartbeatPeriod: d(500 * time.Millisecond), MissedHeartbeats: 2,
 		}, Heartbeat: Heartbeat{Interval: d(time.Second), FailoverAfter: d(30 * time.Second)},
-		PreflightInterval: d(time.Minute),
-		Failover:          Automatic, AntiFlap: d(10 * time.Minute), DataCenter: DataCenter{Cross: LastResort,
+		PreflightInterval: d(time.Minute), MaxFailoverTime: d(10 * time.Second),
+		Failover: Automatic, AntiFlap: d(10 * time.Minute), DataCenter: DataCenter{Cross: LastResort,
 			CrossRegion: Forbid},
 		Lag:        Lag{Max: d(10 * time.Second), IfAllLagging: WhenAllWait, Wait: d(time.Minute)},
 		Durability: Async, WaitCount: 1,
@@ -272,9 +276,10 @@ func Default() Policy {
 			Stopped:    StoppedLeave, Grace: d(time.Minute), ReadOnlyPrimary: ReadOnlyRestarted, Ring: RingLeave,
 			Backoff: d(2 * time.Second),
 		},
-		Switchover: Switchover{Timeout: d(10 * time.Second), MaxLag: d(time.Second), GracePeriod: d(2 * time.Second)},
-		Readers:    Readers{MaxLag: d(30 * time.Second), Writer: WriterFallback},
-		Hooks:      Hooks{Timeout: d(10 * time.Second), Retry: d(10 * time.Second)},
+		Switchover: Switchover{Timeout: d(10 * time.Second), MaxLag: d(time.Second), GracePeriod: d(2 * time.Second),
+			CatchUpTimeout: d(5 * time.Minute)},
+		Readers: Readers{MaxLag: d(30 * time.Second), Writer: WriterFallback},
+		Hooks:   Hooks{Timeout: d(10 * time.Second), Retry: d(10 * time.Second)},
 	}
 }
 

@@ -52,6 +52,8 @@ func (p *Policy) Validate() error {
 	notNegative("lag.max", p.Lag.Max)
 	notNegative("switchover.max_lag", p.Switchover.MaxLag)
 	notNegative("switchover.grace_period", p.Switchover.GracePeriod)
+	positive("switchover.catch_up_timeout", p.Switchover.CatchUpTimeout)
+	positive("max_failover_time", p.MaxFailoverTime)
 	positive("lag.wait", p.Lag.Wait)
 	positive("switchover.timeout", p.Switchover.Timeout)
 	positive("readers.max_lag", p.Readers.MaxLag)

@@ -76,6 +76,7 @@ func (h *History) Note(st *State, at time.Time) *State {
 	}
 	complete.RestartGap, complete.FormerBootID = h.restartGap(restarted, at)
 	complete.LogTruncated, complete.LostTail = h.isTruncated(st), h.noteLostTail(st, at)
+	complete.Applier = measureApplier(h.last, st, at.Sub(h.at))
 	complete.noteGuarded(h.last, at.Sub(h.at))
 	h.last, h.at = &complete, at
 	return h.last

@@ -115,6 +115,8 @@ type State struct {
 
 	// Sources contains one entry for each replication channel. A primary has none.
 	Sources []Source `json:"sources,omitempty"`
+	// Applier is the speed of the default channel while that is behind.
+	Applier Applier `json:"applier,omitzero"`
 	// Upstream is the channel [UpstreamChannel], which is not in Sources. Nil: there is none.
 	Upstream *Source `json:"upstream,omitempty"`
 	// Replicas are the connected replicas, by their report_host.
@@ -232,6 +234,10 @@ type Source struct {
 	ReadTo Coordinates `json:"read_to,omitzero"`
 	// AppliedTo is the position in the source's log up to which the replica has applied it.
 	AppliedTo Coordinates `json:"applied_to,omitzero"`
+	// AppliedOffset is the offset of AppliedTo. It is also set with GTID positioning.
+	AppliedOffset uint64 `json:"applied_offset,omitempty"`
+	// UnappliedBytes is the size of the events that wait. It is 0 if they are from several files.
+	UnappliedBytes uint64 `json:"unapplied_bytes,omitempty"`
 	// SourceID identifies the server to which the replica was last connected: its server_uuid, or its
 	// server_id on MariaDB. Empty before the first connection.
 	SourceID string `json:"source_id,omitempty"`

@@ -333,6 +333,8 @@ func decideIdle(c *assess.Cluster, findings []model.Finding) model.Decision {
 		d.Activity = "repairing: " + model.Stage(repairs).String()
 	} else if d.Wait {
 		d.Activity = "waiting to confirm the failure"
+	} else if c.Preparation != nil {
+		d.Activity = fmt.Sprintf("letting %s catch up for a switchover", c.Preparation.Target)
 	}
 	switch {
 	case d.Activity != "":

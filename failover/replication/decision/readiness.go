@@ -46,6 +46,9 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 		r = model.NewReadiness(model.ReadinessOff, off.Message+phrase.When(r.Level != model.ReadinessUnknown,
 			"; otherwise %s", r.Message))
 	}
+	if len(x.obstacles) == 0 {
+		r.Outage = x.outage
+	}
 	promotion.CompleteRefusals(c.Snapshot.Cluster, x.obstacles)
 	r.Target, r.Obstacles, r.PreflightAt, r.Warnings = x.target, x.obstacles, x.testedAt,
 		append(x.warnings, expiries(c)...)
@@ -61,6 +64,7 @@ func isIntended(r model.Refusal) bool {
 type preflight struct {
 	*assess.Cluster
 	target    topology.Addr
+	outage    model.Estimate
 	testedAt  time.Time // zero: a server of the plan has not been tested
 	obstacles []model.Refusal
 	warnings  []string
@@ -102,6 +106,9 @@ func (x *preflight) tryPlan() {
 		return
 	}
 	x.target, x.testedAt = ch.Best.Addr, c.Snapshot.TakenAt
+	if c.Site.State.MayWrite() {
+		x.outage = ch.Outage()
+	}
 	for _, r := range ch.Unusable(ch.Best) {
 		if t := c.Preflight().Tested(x.target); r.Rule == model.RuleWrites && t != nil && t.IsLocked {
 			x.warnings = append(x.warnings, fmt.Sprintf("a failover would end sessions on %s: %s", x.target, t.Write))

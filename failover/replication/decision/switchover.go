@@ -1,6 +1,7 @@
 package decision
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,6 +19,9 @@ import (
 // changed.
 func decideSwitchover(c *assess.Cluster) model.Decision {
 	req, q := c.Request, promotion.CurrentRequest(c)
+	if q.MayCatchUp && c.Preparation != nil {
+		q.Target = cmp.Or(q.Target, c.Preparation.Target)
+	}
 	ch := promotion.Choose(c, q)
 	d := model.Decision{Candidates: ch.List(), Refusals: RefuseRepeated(c), Wait: ch.Wait}
 	var overridden []model.Refusal
@@ -34,6 +38,9 @@ func decideSwitchover(c *assess.Cluster) model.Decision {
 	}
 	if len(d.Refusals) == 0 && !ch.Ok() {
 		d.Refusals = ch.Refusals
+	}
+	if len(d.Refusals) == 0 && q.MayCatchUp {
+		d.Preparation, d.Refusals = prepareTarget(c, ch.Best)
 	}
 	if len(d.Refusals) > 0 {
 		d.Message = fmt.Sprintf("%s: switchover from %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])

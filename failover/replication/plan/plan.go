@@ -55,6 +55,7 @@ func Remaining(c *assess.Cluster) []model.Stage {
 	default:
 		p.switchover()
 	}
+	p.planSyncing()
 	return p.guarded()
 }
 

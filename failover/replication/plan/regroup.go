@@ -63,8 +63,7 @@ func movable(c *assess.Cluster, r, to *assess.Server) bool {
 	if !r.Replicates() || !r.MayBeMoved() || c.Downtime(r.Addr) != nil {
 		return false
 	}
-	lag, known := r.Lag()
-	if !known || lag > c.Policy.Lag.Max.D() {
+	if _, known := r.Lag(); !known || r.ApplyTime().Longest > c.Policy.Switchover.MaxLag.D() {
 		return false
 	}
 	return r.Errant.Empty() && r.Below(to).WouldAcknowledge()
@@ -99,13 +98,12 @@ func whyNotReady(p *Planner) *reason.Reason {
 	if !from.Fresh() || !to.Fresh() {
 		return reason.Newf("Remora needs the current status of both %s and %s", p.In.From, p.In.To)
 	}
-	if lag, known := to.Lag(); !known {
+	if _, known := to.Lag(); !known {
 		return reason.Newf("the lag of %s is unknown", p.In.To)
-	} else if lag > p.Policy.Switchover.MaxLag.D() {
-		return reason.Newf("%s is lagging by %s, which exceeds switchover.max_lag (%s)", p.In.To, phrase.Duration(lag),
-			p.Policy.Switchover.MaxLag)
 	}
-	return nil
+	needed := max(to.ApplyTime().Longest, to.Disconnected())
+	return reason.If(needed > p.Policy.Switchover.MaxLag.D(), "%s is lagging by %s, which exceeds switchover.max_lag (%s)",
+		p.In.To, phrase.Duration(needed), p.Policy.Switchover.MaxLag)
 }
 
 // regroupFails returns the reason why the regrouping cannot continue; nil if it can.

@@ -19,6 +19,8 @@ type Criteria struct {
 	Forced bool
 	Target topology.Addr // only this server may be chosen; empty: the best one
 	Open   bool          // an intent is open: conditions for starting a recovery do not count any more
+	// MayCatchUp says that a switchover waits for a lagging target that makes progress.
+	MayCatchUp bool
 	// intent limits Forced to the rules that it overrides. It is nil for a new request.
 	intent *model.Intent
 }
@@ -38,7 +40,8 @@ func CurrentRequest(c *assess.Cluster) Criteria {
 		}
 		return q
 	case req != nil:
-		return Criteria{Kind: req.Kind, Forced: req.Force, Target: req.To}
+		return Criteria{Kind: req.Kind, Forced: req.Force, Target: req.To,
+			MayCatchUp: req.MayCatchUp && req.Kind == model.KindSwitchover && !req.Force}
 	default:
 		return Criteria{Kind: model.KindFailover}
 	}
@@ -49,12 +52,13 @@ type Candidate struct {
 	*assess.Server
 	rule policy.Server
 
-	Counted  assess.History // its progress, without errant transactions if these are tolerated
-	lag      time.Duration  // in applying what has arrived
-	lagKnown bool
-	direct   bool   // replicates directly from the primary
-	resort   int    // 1: is in another data center, 2: in another region, as the last resort
-	lacks    string // a database of the primary that it does not have
+	Counted   assess.History // its progress, without errant transactions if these are tolerated
+	lag       time.Duration  // in applying what has arrived
+	lagKnown  bool
+	applyTime assess.ApplyTime
+	direct    bool   // replicates directly from the primary
+	resort    int    // 1: is in another data center, 2: in another region, as the last resort
+	lacks     string // a database of the primary that it does not have
 
 	Refusals []model.Refusal
 	// MustBeNamed says that it has errant transactions, and that no operator has named it. They would
@@ -69,7 +73,7 @@ type comparison struct {
 	fetch            uint64          // transactions to fetch from the donor
 	serversAhead     int             // how many others received transactions that this one will lack, also with its donor
 	Late             bool            // it lags, and another one does not
-	excessiveCatchUp time.Duration   // its lag if that is more than allowed; otherwise 0
+	excessiveCatchUp time.Duration   // its time to catch up if that is too long; otherwise 0
 	lost             []topology.Addr // replicas that could not follow it
 }
 
@@ -120,6 +124,7 @@ func (s *selection) candidate(i *assess.Server) *Candidate {
 		x.Counted = i.ProgressWithoutErrant()
 	}
 	x.lag, x.lagKnown = i.ApplyLag()
+	x.applyTime = i.ApplyTime()
 	x.direct = i.ChannelTo(s.PrimaryAddr) != nil
 	// A place that the policy allows only as the last resort lowers the rank.
 	home := s.Policy.Server(s.PrimaryAddr)
@@ -180,7 +185,8 @@ func (s *selection) describe(x *Candidate) model.Candidate {
 		c.Rank = append(c.Rank, "lag unknown")
 	}
 	if x.Backlog() > 0 {
-		c.Rank = append(c.Rank, fmt.Sprintf("%d still to apply", x.Backlog()))
+		c.Rank = append(c.Rank, fmt.Sprintf("%d still to apply%s", x.Backlog(),
+			phrase.When(x.applyTime.IsMeasured, ", in about %s", phrase.Duration(x.applyTime.Longest))))
 	}
 	return c
 }

@@ -284,9 +284,8 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			assess.FalseFirst(a.BinlogFormat != format, b.BinlogFormat != format),
 			assess.FalseFirst(a.lacks != "", b.lacks != ""),
 			assess.FalseFirst(!a.direct, !b.direct),
-			assess.FalseFirst(a.donor != nil, b.donor != nil), // fetching transactions takes time
-			cmp.Compare(a.fetch, b.fetch),
-			cmp.Compare(a.lag, b.lag),
+			cmp.Compare(a.fetch, b.fetch), // fetching transactions takes time
+			cmp.Compare(a.applyTime.Longest, b.applyTime.Longest),
 			assess.FalseFirst(!a.HasAppliedAll(), !b.HasAppliedAll()),
 			cmp.Compare(a.Backlog(), b.Backlog()), // writes wait until it is applied
 			cmp.Compare(a.Addr, b.Addr),

@@ -19,12 +19,13 @@ func quicker(a, b *Candidate) bool {
 	if a.lagKnown != b.lagKnown {
 		return a.lagKnown
 	}
-	return cmp.Or(cmp.Compare(a.lag, b.lag), cmp.Compare(a.Backlog(), b.Backlog()), cmp.Compare(a.Addr, b.Addr)) < 0
+	return cmp.Or(cmp.Compare(a.applyTime.Longest, b.applyTime.Longest),
+		cmp.Compare(a.Backlog(), b.Backlog()), cmp.Compare(a.Addr, b.Addr)) < 0
 }
 
 // delay is the estimated time until x can accept writes.
 func (x *Candidate) delay() time.Duration {
-	return x.lag + time.Duration(min(x.fetch/FetchRate, 1e6))*time.Second
+	return x.applyTime.Longest + time.Duration(min(x.fetch/FetchRate, 1e6))*time.Second
 }
 
 // judgeDelay finds out whether x needs more time than allowed. If it does, and needs a donor, it
@@ -35,10 +36,10 @@ func (x *Candidate) judgeDelay(limit time.Duration) {
 		x.excessiveCatchUp = math.MaxInt64
 	case x.delay() <= limit:
 		return
-	case x.donor != nil && !x.donor.lagKnown:
+	case x.fetch > 0 && !x.donor.lagKnown:
 		x.excessiveCatchUp = math.MaxInt64
-	case x.donor != nil:
-		x.excessiveCatchUp = max(x.delay(), x.donor.lag)
+	case x.fetch > 0:
+		x.excessiveCatchUp = max(x.delay(), x.donor.applyTime.Longest)
 	default:
 		x.excessiveCatchUp = x.delay()
 	}
@@ -49,8 +50,8 @@ func (x *Candidate) judgeDelay(limit time.Duration) {
 func (s *selection) findDonors(sources []*Candidate) {
 	for _, x := range s.All {
 		x.donor = s.PickDonor(x, sources)
-		if x.donor != nil {
-			x.fetch = x.Counted.Missing(x.donor.Counted).Set().Count()
+		if x.donor != nil && !s.keepsReceiving(x) {
+			x.fetch = max(1, x.Counted.Missing(x.donor.Counted).Set().Count())
 		}
 		for _, o := range sources {
 			if o == x || o.Counted.Compare(x.Counted) != gtid.Ahead {
@@ -61,6 +62,12 @@ func (s *selection) findDonors(sources []*Candidate) {
 			}
 		}
 	}
+}
+
+// keepsReceiving says that a candidate may lack transactions of its donor only because it was read
+// earlier, while the primary was writing.
+func (s *selection) keepsReceiving(x *Candidate) bool {
+	return s.Intent == nil && x.Receives(s.PrimaryAddr) && x.ReadAt.Before(x.donor.ReadAt)
 }
 
 // PickDonor finds the server that can send x the most of what it lacks; of equal ones the
@@ -87,7 +94,7 @@ func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 // not matter if its log has GTIDs.
 func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 	logsGTIDs := donor.LogsReplicated && (donor.GTIDMode == "ON" || !donor.Refused(model.RuleGTID))
-	if !logsGTIDs || !donor.Errant.Empty() {
+	if !logsGTIDs || !donor.Errant.Empty() || donor.HasRestartedWhileRelaxed() {
 		return false
 	}
 	hasFilters := donor.Refused(model.RuleFilters) || donor.Refused(model.RuleBinlogFilters)

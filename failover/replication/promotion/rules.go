@@ -125,6 +125,10 @@ var PromotionChecks = []PromotionCheck{
 		return fmt.Sprintf("%s replicates from %s, and both threads are running", x.Addr, s.PrimaryAddr)
 	}},
 	{"lag", func(s *selection, x *Candidate) string {
+		if x.applyTime.IsMeasured {
+			return fmt.Sprintf("%s needs about %s to apply its relay log; writes are paused when that is at most %s", x.Addr,
+				phrase.Duration(x.applyTime.Longest), s.Policy.Switchover.MaxLag)
+		}
 		if !x.lagKnown {
 			return fmt.Sprintf("%s does not report its lag", x.Addr)
 		}

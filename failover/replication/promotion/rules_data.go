@@ -153,9 +153,14 @@ func lagsTooMuch(s *selection, x *Candidate) *reason.Reason {
 		return nil
 	}
 	switch limit := s.maxLag(); {
+	case s.Request.MayCatchUp && x.CanCatchUp():
+		return nil
 	case !x.lagKnown:
 		return reason.Newf("%s has not applied its entire relay log, and its lag is unknown", x.Addr)
-	case x.lag <= limit.D():
+	case x.applyTime.IsMeasured && x.applyTime.Longest > limit.D():
+		return reason.Newf("%s needs about %s to apply its relay log, which exceeds the limit of %s", x.Addr,
+			phrase.Duration(x.applyTime.Longest), limit)
+	case x.applyTime.Longest <= limit.D():
 		return reason.Newf("%s must fetch %s from %s, which may take longer than the lag limit of %s", x.Addr,
 			phrase.Count(x.fetch, "transaction"), x.donor.Addr, limit)
 	default:

@@ -21,14 +21,15 @@ import (
 // it replicate from the writer if its transactions permit that. They never delete transactions that
 // the writer lacks, and never make another server writable. Repairs that have failed too often
 // are missing. In an observed cluster there are none. In a paused one, Remora only sets a server
-// read-only that accepts writes next to the primary. [Due] says whether a repair may run now.
+// read-only that accepts writes next to the primary, and keeps the syncing correct. [Due] says whether a repair may run now.
 func Repairs(c *assess.Cluster) []model.Step {
 	if c.Observed {
 		return nil
 	}
 	paused := c.Activity().RefuseInactive() != nil
 	return slices.DeleteFunc(WantedRepairs(c), func(s model.Step) bool {
-		return (!s.RetriesForever() && IsExhausted(c, s)) || (paused && !fences(c, s))
+		ignoresPause := fences(c, s) || s.Kind == model.RelaxSyncing || s.Kind == model.RestoreSyncing
+		return (!s.RetriesForever() && IsExhausted(c, s)) || (paused && !ignoresPause)
 	})
 }
 
@@ -37,7 +38,7 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 	if c.Intent != nil || c.PrimaryAddr == "" {
 		return nil
 	}
-	var steps []model.Step
+	steps := syncingRepairs(c)
 	add := func(s model.Step, wanted bool) {
 		if wanted {
 			s.BlocksWrites = commitsWaitFor(c, s)

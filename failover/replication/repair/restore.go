@@ -41,3 +41,22 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 	}
 	return steps
 }
+
+// syncingRepairs relaxes the syncing of the replica for which a switchover waits, and restores that
+// of every other server. A new leader knows no preparation, so it restores all.
+func syncingRepairs(c *assess.Cluster) (steps []model.Step) {
+	for _, i := range c.Servers {
+		isAwaited := c.Preparation != nil && c.Preparation.Target == i.Addr
+		isWanted := isAwaited && c.Primary.Fresh() && c.SemiSync().MayRelax(i)
+		switch {
+		case !i.Fresh():
+		case isWanted && !i.IsRelaxed():
+			steps = append(steps, model.Step{Kind: model.RelaxSyncing, Target: i.Addr,
+				Reason: fmt.Sprintf("a switchover waits for %s, which applies faster without syncing", i.Addr)})
+		case !isWanted && i.IsRelaxed():
+			steps = append(steps, model.Step{Kind: model.RestoreSyncing, Target: i.Addr,
+				Reason: fmt.Sprintf("Remora had relaxed the syncing on %s", i.Addr)})
+		}
+	}
+	return steps
+}

@@ -1,0 +1,108 @@
+package assess
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+const (
+	// measuredAfter is how long an applier must have been behind before its rates count.
+	measuredAfter = time.Second
+	// stalledAfter is how long one transaction may take before the rates say nothing about the rest.
+	stalledAfter = 2 * time.Second
+	// longestEstimate keeps an estimate from overflowing.
+	longestEstimate = 1000 * time.Hour
+)
+
+// ApplyTime is how long a replica needs to apply what it has received, at its present speed.
+type ApplyTime struct {
+	topology.Applier
+	// Usual assumes that the waiting transactions are like the last ones.
+	Usual time.Duration
+	// Longest is longer if the waiting transactions are larger. Limits are compared with it.
+	Longest time.Duration
+	// IsMeasured says that both times come from rates. Otherwise Longest is the lag.
+	IsMeasured bool
+	// WhyUnknown says why the times are no estimate; nil if they are one.
+	WhyUnknown *reason.Reason
+}
+
+// ApplyTime is the only answer to "when will this replica have applied its relay log?". The lag in
+// seconds does not answer that, because a replica can be much slower or faster than its source.
+func (s *Server) ApplyTime() ApplyTime {
+	lag, isLagKnown := s.ApplyLag()
+	t := ApplyTime{Longest: lag}
+	if !s.IsReplica() || s.HasAppliedAll() {
+		return t
+	}
+	t.Applier = s.state.Applier
+	byCount, bySize := timeFor(s.Unapplied(), t.ApplyRate), timeFor(s.Channel().raw.UnappliedBytes, t.ByteRate)
+	switch {
+	case s.Channel().SQL != topology.ThreadYes:
+		t.WhyUnknown = reason.Newf("the SQL thread on %s is stopped", s.Addr)
+	case t.StalledFor.D() >= stalledAfter:
+		t.WhyUnknown = reason.Newf("%s has completed no transaction for %s", s.Addr, phrase.Duration(t.StalledFor.D()))
+	case t.BehindFor.D() >= measuredAfter && max(byCount, bySize) > 0:
+		t.Usual, t.Longest, t.IsMeasured = cmp.Or(byCount, bySize), max(byCount, bySize), true
+	case !isLagKnown || lag > time.Second: // the servers count whole seconds
+		t.WhyUnknown = reason.Newf("%s is behind, and its speed has not been measured", s.Addr)
+	}
+	return t
+}
+
+// timeFor returns 0 without a rate.
+func timeFor(amount uint64, perSecond float64) time.Duration {
+	if perSecond <= 0 {
+		return 0
+	}
+	return time.Duration(min(float64(amount)/perSecond, longestEstimate.Seconds()) * float64(time.Second))
+}
+
+// IsRelaxed says that the server may not sync its commits because of Remora. It accepts nil.
+func (s *Server) IsRelaxed() bool { return s != nil && s.Record.Relaxed.IsSet() }
+
+// HasRestartedWhileRelaxed says that its tables and its binary log may each lack other commits.
+func (s *Server) HasRestartedWhileRelaxed() bool {
+	isRecorded := func(x model.Taint) bool { return x.Reason == model.RestartedWhileRelaxed && !x.IsEnded }
+	return s.RestartedSince(s.Record.Relaxed.BootID) || slices.ContainsFunc(s.Record.Taints, isRecorded)
+}
+
+// MayRelax says that a power failure of a replica would lose no transaction that the policy
+// protects. So the replica may apply without syncing.
+func (c SemiSync) MayRelax(s *Server) bool {
+	isPlainReplica := s.Fresh() && s.IsReplica() && !s.TakesChanges() && !s.IsLeftAlone()
+	if !isPlainReplica || !c.UsesGTID || s.HasRestartedWhileRelaxed() {
+		return false
+	}
+	if c.Policy.Durability != policy.SemiSync {
+		return true
+	}
+	return slices.ContainsFunc(c.Servers, func(o *Server) bool { return o != s && c.hasAllAcknowledged(o) })
+}
+
+// hasAllAcknowledged says that a running server has received every acknowledged transaction, and
+// can be trusted to keep it.
+func (c *Cluster) hasAllAcknowledged(s *Server) bool {
+	if !s.Fresh() || s.IsRelaxed() || s.IsTainted() {
+		return false
+	}
+	if s == c.Primary {
+		return !s.Restarted && c.Loss().HasLostData().Answer == No
+	}
+	if !s.IsReplica() || s.CannotApply() || s.Channel().Filters != "" {
+		return false
+	}
+	if q := c.SemiSync().QuorumFor(s, nil); len(q.Known) < q.Needed {
+		return false
+	}
+	return !slices.ContainsFunc(c.Others(), func(o *Server) bool {
+		return o.WasRead() && s.Received.Contains(o.ProgressWithoutErrant()) != Yes
+	})
+}

@@ -1,0 +1,99 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+)
+
+// slowFailover finds that the lag of the best candidate exceeds max_failover_time.
+func slowFailover(c *assess.Cluster) []hit {
+	hasWriter := c.Intent == nil && c.Primary.Fresh() && c.Site.State.MayWrite()
+	isBehind := func(i *assess.Server) bool { return i.ApplyTime().BehindFor > 0 }
+	if !hasWriter || !slices.ContainsFunc(c.Others(), isBehind) {
+		return nil
+	}
+	ch := promotion.Choose(c, promotion.Criteria{Kind: model.KindFailover})
+	if !ch.Ok() {
+		return nil
+	}
+	outage, slowest := ch.Outage(), ch.Slowest().Server
+	if max(outage.Expected, slowest.ApplyTime().StalledFor) <= c.Policy.MaxFailoverTime {
+		return nil
+	}
+	why := whyLagging(c, slowest)
+	return []hit{hitf(slowest.Addr, "%s (max_failover_time is %s)%s", outage.Message, c.Policy.MaxFailoverTime,
+		phrase.When(why != nil, ". %s", strings.TrimSuffix(why.String(), ".")))}
+}
+
+// unrestoredSyncing finds the servers on which Remora cannot undo its own change.
+func unrestoredSyncing(c *assess.Cluster) []hit {
+	return each(c.Servers, func(i *assess.Server) (string, bool) {
+		if !i.IsRelaxed() {
+			return "", false
+		}
+		text := fmt.Sprintf("Remora has relaxed the syncing on %s so that it catches up, and cannot restore it", i.Addr)
+		if t := c.Activity().LastTry(model.Step{Kind: model.RestoreSyncing, Target: i.Addr}); t.Failed() {
+			return text + ": " + t.Error, true
+		}
+		return text + " in observe mode", c.Observed && i.MayLoseCommits
+	})
+}
+
+// whyLagging returns sentences about what slows the applier of a replica; nil if nothing is known.
+func whyLagging(c *assess.Cluster, i *assess.Server) *reason.Reason {
+	var sentences []string
+	if t := i.ApplyTime(); t.IsMeasured && t.ApplyRate >= 1 {
+		sentences = append(sentences, fmt.Sprintf("It applies %.0f transactions a second, and receives %.0f.", t.ApplyRate,
+			t.ReceiveRate))
+	}
+	if n := tooFewAppliers(c, i); n > 0 {
+		sentences = append(sentences, fmt.Sprintf("It has only %s.", phrase.Count(n, "applier thread")))
+	}
+	if why := c.Writability().BlockageOf(i.Addr).DescribeApplier(); why != nil {
+		sentences = append(sentences, why.String())
+	}
+	return reason.If(len(sentences) > 0, "%s", strings.Join(sentences, " "))
+}
+
+// tooFewAppliers returns the number of applier threads if more of them could help; otherwise 0.
+func tooFewAppliers(c *assess.Cluster, i *assess.Server) int {
+	t, b := c.Preflight().LastTest(i.Addr), c.Writability().BlockageOf(i.Addr)
+	hasOtherCause := !i.ApplyTime().IsMeasured || (b != nil && (b.IsLocked || b.LacksPrimaryKey))
+	if t == nil || hasOtherCause || t.Preflight.Appliers >= model.AdvisedAppliers {
+		return 0
+	}
+	return t.Preflight.Appliers
+}
+
+// reduceLag proposes what to do about the known reason for the lag of a replica.
+func reduceLag(c *assess.Cluster, h hit) []advice.Action {
+	switch i, b := c.Server(h.server), c.Writability().BlockageOf(h.server); {
+	case b != nil && b.IsLocked:
+		return lockActions(b)
+	case i.SilentFor() != nil:
+		return []advice.Action{repairConnection(i, i.Channel())}
+	case tooFewAppliers(c, i) > 0:
+		return []advice.Action{advice.AddAppliers.On(i.Addr)}
+	}
+	return nil
+}
+
+// RemedyForLag says in a clause how a replica that makes progress can become faster.
+func RemedyForLag(c *assess.Cluster, i *assess.Server) string {
+	const otherwise = "try again when clients write less"
+	if b := c.Writability().BlockageOf(i.Addr); b != nil && b.LacksPrimaryKey {
+		return fmt.Sprintf("add a primary key to table %s, or %s", b.Table, otherwise)
+	}
+	if tooFewAppliers(c, i) > 0 {
+		return fmt.Sprintf("give it more applier threads with `remora doctor %s --fix`, or %s", c.Snapshot.Cluster, otherwise)
+	}
+	return otherwise
+}

@@ -1,0 +1,78 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+)
+
+// worthRelaxing is the time to catch up from which relaxed syncing saves more than its two commits
+// to the ledger and the flush cost.
+const worthRelaxing = 500 * time.Millisecond
+
+// planSyncing relaxes the syncing of the target while a failover waits for its applier, and
+// restores the syncing of each server before a step relies on it.
+func (p *Planner) planSyncing() {
+	for _, i := range p.Servers {
+		if !i.Fresh() {
+			continue
+		}
+		first, afterLast := p.waitsFor(i)
+		switch {
+		case i.IsRelaxed() && p.SemiSync().MayRelax(i):
+			p.restoreSyncing(i, afterLast)
+		case i.IsRelaxed():
+			p.restoreSyncing(i, 0)
+		case afterLast > 0 && p.shouldRelax(i):
+			p.restoreSyncing(i, afterLast)
+			p.stages = slices.Insert(p.stages, first, model.Stage{relaxStep(i)})
+		}
+	}
+}
+
+// waitsFor returns the range of the stages that wait for the applier of a server; 0, 0 if none does.
+func (p *Planner) waitsFor(i *assess.Server) (first, afterLast int) {
+	isWait := func(s model.Step) bool {
+		return s.Target == i.Addr && !s.OnlyWaits && (s.Kind == model.ApplyRelayLog || s.Kind == model.CatchUp)
+	}
+	for n, stage := range p.stages {
+		if !slices.ContainsFunc(stage, isWait) {
+			continue
+		}
+		if afterLast == 0 {
+			first = n
+		}
+		afterLast = n + 1
+	}
+	return first, afterLast
+}
+
+// shouldRelax allows one attempt for each server, because the failover also works without it.
+func (p *Planner) shouldRelax(i *assess.Server) bool {
+	step := relaxStep(i)
+	wasTried := slices.Contains(p.DoneSteps, step.String()) || p.failureOf(step) != ""
+	if !p.replacesFailedPrimary || wasTried {
+		return false
+	}
+	t := i.ApplyTime()
+	return t.IsMeasured && t.Usual >= worthRelaxing && p.SemiSync().MayRelax(i)
+}
+
+func relaxStep(i *assess.Server) model.Step {
+	return model.Step{Kind: model.RelaxSyncing, Target: i.Addr,
+		Reason: fmt.Sprintf("writes wait for %s, which applies faster without syncing", i.Addr)}
+}
+
+// restoreSyncing adds that step at a stage. After a failure it is left to a repair, unless the
+// server is about to accept writes.
+func (p *Planner) restoreSyncing(i *assess.Server, at int) {
+	step := model.Step{Kind: model.RestoreSyncing, Target: i.Addr,
+		Reason: fmt.Sprintf("%s must have all its transactions on disk", i.Addr)}
+	isOpened := p.planned(model.Promote, i.Addr) || p.planned(model.SetWritable, i.Addr)
+	if isOpened || p.failureOf(step) == "" {
+		p.stages = slices.Insert(p.stages, at, model.Stage{step})
+	}
+}

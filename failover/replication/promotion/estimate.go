@@ -1,0 +1,124 @@
+package promotion
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// These values come from docs/explanation/benchmarks.md.
+const (
+	// stepsTime and stepsRoundTrips are what a failover takes if no replica lags.
+	stepsTime, stepsRoundTrips = 200 * time.Millisecond, 25
+	// usualSpeedup and bestSpeedup are how much faster a replica applies in a failover than before,
+	// because it neither receives nor syncs.
+	usualSpeedup, bestSpeedup = 2, 10
+	// resendTime is how long the new primary takes to send one transaction to a lagging replica.
+	resendTime = 50 * time.Microsecond
+)
+
+// CanCatchUp says that the candidate is working through a backlog at a known speed.
+func (x *Candidate) CanCatchUp() bool { return x.applyTime.IsMeasured && x.Unapplied() > 0 }
+
+// Outage estimates how long writes would stop if the primary failed now. The choice must be Ok.
+func (ch *Choice) Outage() model.Estimate {
+	slowest := ch.Slowest()
+	apply := slowest.applyTime
+	if apply.WhyUnknown != nil {
+		return model.UnknownEstimate(apply.WhyUnknown.String())
+	}
+	steps := stepsTime + stepsRoundTrips*ch.shortestRoundTrip() + ch.timeToAcknowledge()
+	least, expected := apply.Usual/bestSpeedup, apply.Usual/usualSpeedup
+	if slowest.MayLoseCommits || !ch.UsesGTID { // Remora cannot make it faster
+		least, expected = apply.Usual/2, apply.Usual
+	}
+	most := ch.longestWaits() + 2*steps + ch.longestApplyTime()
+	return model.NewEstimate(steps/2+least, steps+expected, most, slowest.describeBacklog())
+}
+
+// Slowest returns the replica for whose applier the failover would wait: the candidate or its donor.
+func (ch *Choice) Slowest() *Candidate {
+	if ch.Best.fetch > 0 && quicker(ch.Best, ch.Donor) {
+		return ch.Donor
+	}
+	return ch.Best
+}
+
+// longestApplyTime is that of all replicas that can receive the last transaction alone. The failover
+// then has to wait for that replica.
+func (ch *Choice) longestApplyTime() time.Duration {
+	longest := ch.Slowest().applyTime.Longest
+	for _, x := range ch.DataSources() {
+		if x.Receives(ch.PrimaryAddr) && !x.IsDelayed() {
+			longest = max(longest, x.applyTime.Longest)
+		}
+	}
+	return longest
+}
+
+func (x *Candidate) describeBacklog() string {
+	t := x.applyTime
+	switch {
+	case !t.IsMeasured:
+		return ""
+	case x.Unapplied() == 0:
+		return fmt.Sprintf("%s must first apply its relay log", x.Addr)
+	}
+	return fmt.Sprintf("%s must first apply %s%s", x.Addr, phrase.Count(x.Unapplied(), "transaction"),
+		phrase.When(t.Longest > 2*t.Usual+time.Second, ", and some of them are large"))
+}
+
+// shortestRoundTrip is that from the nearest sidecar to the candidate.
+func (ch *Choice) shortestRoundTrip() (shortest time.Duration) {
+	for _, v := range ch.Best.Views {
+		if d := v.RoundTrip.D(); d > 0 && (shortest == 0 || d < shortest) {
+			shortest = d
+		}
+	}
+	return shortest
+}
+
+// timeToAcknowledge is how long the first commit waits under semi_sync. A repoint deletes the relay
+// log, so the other replicas have to receive their backlog again. They need not apply it.
+func (ch *Choice) timeToAcknowledge() time.Duration {
+	var backlogs []uint64
+	for _, x := range ch.All {
+		if x != ch.Best && x.Fresh() && x.CanAcknowledge() {
+			backlogs = append(backlogs, min(x.Unapplied(), 1e9))
+		}
+	}
+	needed := ch.SemiSync().WaitCount(ch.Best.Server)
+	if ch.Policy.Durability != policy.SemiSync || len(backlogs) < needed || needed == 0 {
+		return 0
+	}
+	slices.Sort(backlogs)
+	return time.Duration(backlogs[needed-1]) * resendTime
+}
+
+// longestWaits is the time to detect a silent host, plus the limits of hooks and silent proxies.
+func (ch *Choice) longestWaits() time.Duration {
+	d := ch.Policy.Detection
+	bySidecars := time.Duration(d.FailureThreshold) * d.Timeout.D()
+	total := d.Interval.D() + max(bySidecars, ch.longestSilence())
+	for _, hook := range ch.Policy.Hooks.At(model.HooksBefore(model.KindFailover)) {
+		total += cmp.Or(hook.Timeout, ch.Policy.Hooks.Timeout).D()
+	}
+	if slices.ContainsFunc(ch.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Silent }) {
+		total += ch.LeaseTime.D()
+	}
+	return total
+}
+
+// longestSilence is how long the replicas take to notice that the primary sends nothing.
+func (ch *Choice) longestSilence() (longest time.Duration) {
+	for _, r := range ch.DirectReplicas {
+		longest = max(longest, r.ChannelTo(ch.PrimaryAddr).SilenceLimit)
+	}
+	return longest
+}

@@ -1,0 +1,247 @@
+package bench
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/test/applications"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+const (
+	// busyBaseline is the last version that did nothing about lag.
+	busyBaseline = "a7b9606d"
+	// busyTime is how long the load runs before the fault or the switchover.
+	busyTime = 10 * time.Second
+)
+
+// busySetup is a way to configure the servers. All of them sync each commit, and use semi-sync.
+type busySetup struct {
+	isAdvised bool // as after `remora doctor --fix`
+	hasSuper  bool // Remora's account has SUPER on MariaDB
+}
+
+func busyMeasurements() []Measurement {
+	const load = " under a saturating sysbench load, "
+	advised := busySetup{isAdvised: true}
+	return []Measurement{
+		{Name: "busy-kill", About: "SIGKILL to the primary" + load + "with the default appliers", Times: 5, Run: busySetup{}.kills},
+		{Name: "busy-kill-super", About: "the same with the privilege SUPER on MariaDB", Times: 5, Run: busySetup{hasSuper: true}.kills},
+		{Name: "busy-kill-advised", About: "the same with the advised appliers", Times: 5, Run: advised.kills},
+		{Name: "busy-switchover", About: "a switchover" + load + "with the default appliers", Times: 5, Run: busySetup{}.switchovers},
+		{Name: "busy-switchover-super", About: "the same with the privilege SUPER on MariaDB", Times: 5,
+			Run: busySetup{hasSuper: true}.switchovers},
+		{Name: "busy-switchover-advised", About: "the same with the advised appliers", Times: 5, Run: advised.switchovers},
+	}
+}
+
+func (b busySetup) servers(flavor lab.Flavor) lab.Spec {
+	spec := measured().Topology
+	spec.Server.Flavor, spec.Server.Appliers = flavor, 0
+	spec.Server.ExtraArgs = slices.Concat(busy, []string{"--innodb-buffer-pool-size=256M",
+		"--loose-slave-parallel-mode=optimistic"})
+	switch {
+	case b.isAdvised:
+		spec.Server.Appliers = model.AdvisedAppliers
+	case flavor == lab.MySQL:
+		spec.Server.Appliers = 4
+	}
+	return spec
+}
+
+// versions plays one round with this version and one with the baseline, each on new servers under
+// load. isRunning says whether sysbench has had no error.
+func (b busySetup) versions(ctx context.Context, r *Run,
+	play func(ctx context.Context, in *installation, name string, isRunning func() bool) error) error {
+	programs := map[string]string{"this version": r.Binary}
+	if baseline, err := buildCommit(ctx, busyBaseline); err != nil {
+		r.Note("%s is not measured: %v", busyBaseline, err)
+	} else if !b.hasSuper {
+		programs[busyBaseline] = baseline
+	}
+	for _, name := range slices.Sorted(maps.Keys(programs)) {
+		err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+			ctx, cancel := context.WithTimeout(ctx, 2*roundLimit)
+			defer cancel()
+			in, err := install(ctx, r, l, programs[name], b.servers(r.Flavor), b.grants(r.Flavor)...)
+			if err != nil {
+				return err
+			}
+			return saturate(ctx, in.load, in.clients[0], func(isRunning func() bool) error {
+				return cmp.Or(play(ctx, in, name, isRunning), in.verify(ctx))
+			})
+		})
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func (b busySetup) grants(flavor lab.Flavor) []string {
+	if !b.hasSuper || flavor == lab.MySQL {
+		return nil
+	}
+	return []string{"GRANT SUPER ON *.* TO " + lab.RemoraUser.Name}
+}
+
+// saturate calls play after 32 writers have run without a limit for busyTime. They end at their
+// first error.
+func saturate(ctx context.Context, load *lab.Load, proxy string, play func(isRunning func() bool) error) error {
+	if _, err := load.AwaitWrites(ctx, time.Now()); err != nil {
+		return err
+	}
+	host, port, _ := strings.Cut(proxy, ":")
+	writers := sysbench{args: []string{"--db-driver=mysql", "--mysql-host=" + host, "--mysql-port=" + port, "--mysql-db=lab",
+		"--mysql-user=" + lab.AppUser.Name, "--mysql-password=" + lab.AppUser.Password, "--tables=4", "--table-size=10000",
+		"--db-ps-mode=disable", "--auto-inc=off"}}
+	if out, err := writers.run(ctx, "oltp_update_non_index", "prepare"); err != nil {
+		return fmt.Errorf("sysbench prepare: %w\n%s", err, out)
+	}
+	running, stop := context.WithCancel(ctx)
+	var ended sync.WaitGroup
+	defer ended.Wait()
+	defer stop()
+	ended.Go(func() {
+		defer stop()
+		_, _ = writers.run(running, "oltp_update_non_index", "--threads=32", "--time=0", "run")
+	})
+	if err := wait(running, busyTime); err != nil {
+		return fmt.Errorf("sysbench has ended: %w", err)
+	}
+	return play(func() bool { return running.Err() == nil })
+}
+
+func (b busySetup) kills(ctx context.Context, r *Run) error {
+	for range r.N {
+		err := b.versions(ctx, r, func(ctx context.Context, in *installation, name string, _ func() bool) error {
+			var status struct {
+				Clusters []struct{ Readiness model.Readiness }
+			}
+			out, _ := in.remora(ctx, "status", "--json") // its exit code describes the cluster
+			if err := json.NewDecoder(bytes.NewReader(out)).Decode(&status); err != nil || len(status.Clusters) != 1 {
+				return fmt.Errorf("no status: %s", out)
+			}
+			outage, err := timeKill(ctx, r, in, name)
+			if err != nil || name == busyBaseline {
+				return err
+			}
+			compareEstimate(r, status.Clusters[0].Readiness, outage)
+			rec, err := in.lastRecovery(ctx)
+			r.Progress("%s", xslices.Join(rec.Steps, ", ", func(s model.StepResult) string {
+				return fmt.Sprintf("%s %s", s.Step.Kind, phrase.Duration(s.Took.D()))
+			}))
+			return err
+		})
+		if err := cmp.Or(err, b.killWithOrchestrator(ctx, r)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func timeKill(ctx context.Context, r *Run, in *installation, name string) (time.Duration, error) {
+	seen, err := strikePrimary((*lab.Server).Kill)(ctx, in)
+	if err == nil {
+		r.AddTime("time without writes, "+name, seen.Duration())
+		r.Progress("%s: %s without writes", name, phrase.Duration(seen.Duration()))
+	}
+	return seen.Duration(), err
+}
+
+func compareEstimate(r *Run, readiness model.Readiness, outage time.Duration) {
+	e := readiness.Outage
+	r.Progress("%s; %s", readiness.Message, e.Message)
+	ratio := e.Expected.D().Seconds() / outage.Seconds()
+	r.Add("estimate divided by the outage", "%", 100*ratio)
+	isClose := max(ratio, 1/ratio) <= 1.5 || (e.Expected.D()-outage).Abs() <= time.Second/2
+	if e.IsKnown && isClose {
+		r.Count("estimates within a factor of 1.5, or 0.5 s", 1)
+	}
+	if e.Least.D() <= outage && outage <= e.Most.D() {
+		r.Count("outages within the estimated range", 1)
+	}
+}
+
+func (b busySetup) killWithOrchestrator(ctx context.Context, r *Run) error {
+	program := r.orchestrator()
+	if program == "" || b.hasSuper {
+		return nil
+	}
+	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+		ctx, cancel := context.WithTimeout(ctx, roundLimit)
+		defer cancel()
+		o, err := applications.StartOrchestrator(ctx, l, program, b.servers(r.Flavor), 0)
+		if err != nil {
+			return err
+		}
+		in := &installation{db: o.Servers(), clients: xslices.Map(o.Proxies(), func(p *lab.Proxy) string { return p.ClientAddr })}
+		if in.load, err = l.Load(ctx, lab.LoadOptions{Addrs: in.clients, Writers: 8, Pace: 20 * time.Millisecond}); err != nil {
+			return err
+		}
+		return saturate(ctx, in.load, in.clients[0], func(func() bool) error {
+			_, err := timeKill(ctx, r, in, "orchestrator")
+			return err
+		})
+	})
+}
+
+// switchovers runs all rounds on one fleet, under a load that never ends. The first refusal ends them,
+// because the lag only grows after it.
+func (b busySetup) switchovers(ctx context.Context, r *Run) error {
+	return b.versions(ctx, r, func(ctx context.Context, in *installation, name string, isRunning func() bool) error {
+		for range r.N {
+			began := time.Now()
+			pause, err := switchOver(ctx, in)
+			if exit := new(exec.ExitError); errors.As(err, &exit) {
+				r.AddTime("refusal, "+name, time.Since(began))
+				r.Note("%s: %v", name, err)
+				return nil
+			}
+			if err != nil || !isRunning() {
+				return cmp.Or(err, errors.New("sysbench got an error"))
+			}
+			r.AddTime("pause, "+name, pause.Duration())
+			r.AddTime("command, "+name, time.Since(began))
+			if err := wait(ctx, busyTime/2); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// verify requires that the primary has all acknowledged rows, and that all servers sync.
+func (in *installation) verify(ctx context.Context) error {
+	in.load.Stop()
+	for _, s := range xslices.Filter(in.db.Servers, (*lab.Server).Running) {
+		err := lab.Eventually(ctx, s.Name+" syncs", pace, func() (bool, string) {
+			row, err := s.Row(ctx, "SELECT @@sync_binlog = 1 AND @@innodb_flush_log_at_trx_commit = 1 AS syncs")
+			return row["syncs"] == "1", fmt.Sprint(err)
+		})
+		isReadOnly, readErr := s.Closed(ctx)
+		if err := cmp.Or(err, readErr); err != nil {
+			return err
+		}
+		if isReadOnly {
+			continue
+		}
+		if v, err := in.load.Verify(ctx, s.DB()); err != nil || len(v.Lost) > 0 {
+			return cmp.Or(err, fmt.Errorf("acknowledged writes were lost: %s", v))
+		}
+	}
+	return nil
+}
