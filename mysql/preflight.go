@@ -95,6 +95,7 @@ func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []p
 		return found
 	}
 	if grants, err := a.session.QueryOne(ctx, "SHOW GRANTS"); err == nil {
+		found.GainsMostByRelaxing = r.IsMariaDB() && found.Appliers == 1 && parseGrants(grants).has("SUPER")
 		if lacks := parseGrants(grants).lacking(basicPrivileges(r)); len(lacks) > 0 {
 			obstacle("grant the privileges that `remora doctor` lists", "Remora's account lacks %s on %s",
 				phrase.List(lacks), a.addr)

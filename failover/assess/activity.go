@@ -98,8 +98,10 @@ func (c Activity) IsMoving(a topology.Addr) bool {
 // FailedPromotion is the last attempt of the open intent to promote a server, if it failed;
 // otherwise nil.
 func (c Activity) FailedPromotion(a topology.Addr) *model.RepairAttempt {
-	if t := c.LastTry(model.Step{Kind: model.Promote, Target: a}); t.Failed() && c.Intent != nil &&
-		t.Last.After(c.Intent.At) {
+	if c.Intent == nil {
+		return nil
+	}
+	if t := c.LastTry(model.Step{Kind: model.Promote, Target: a}); t.Failed() && t.Last.After(c.Intent.At) {
 		return t
 	}
 	return nil

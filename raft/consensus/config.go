@@ -30,8 +30,7 @@ type Config struct {
 	Heartbeat, Election, Lease time.Duration
 	// CommitTimeout is how long an idle leader waits before it tells the followers what is committed,
 	// if announceCommits could not do that at once. Followers know it after one or two of these
-	// periods. Each period costs a message to each follower: with 10 ms, these messages used a tenth
-	// of the CPU time of an idle leader.
+	// periods. Each period costs a message to each follower: that is much of the work of an idle fleet.
 	CommitTimeout time.Duration
 	// IOTimeout limits each connection attempt and each message.
 	IOTimeout time.Duration
@@ -76,7 +75,7 @@ func (c Config) Defaults() Config {
 	set(&c.Heartbeat, 300*time.Millisecond)
 	set(&c.Election, max(300*time.Millisecond, c.Heartbeat))
 	set(&c.Lease, min(150*time.Millisecond, c.Heartbeat))
-	set(&c.CommitTimeout, 50*time.Millisecond)
+	set(&c.CommitTimeout, 250*time.Millisecond)
 	set(&c.IOTimeout, time.Second)
 	set(&c.SnapshotThreshold, 1024)
 	set(&c.SnapshotInterval, 30*time.Second)

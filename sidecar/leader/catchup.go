@@ -3,7 +3,6 @@ package leader
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -42,23 +41,24 @@ func (c *catchUp) set(p *model.Preparation, lasts time.Duration) {
 
 // switchOverAfterCatchUp answers one request of a client that repeats it while the target lags.
 func (ctl *Controller) switchOverAfterCatchUp(ctx context.Context, r api.RecoveryRequest) (api.RecoveryReply, error) {
+	if known := findRecovery(ctl.Ports.Consensus.State().Clusters[ctl.cluster], r.ID); known != nil {
+		return api.RecoveryReply{Recovery: known.Intent.ID}, nil
+	}
 	defer ctl.wake()
 	c := assess.Of(new(ctl.WithLeaderState(ctl.InputOf(&r.Request))))
 	d := kind.Examine(c).Decision
-	isRepeated := findRecovery(ctl.Ports.Consensus.State().Clusters[ctl.cluster], r.ID) != nil
-	if d.Preparation != nil && !isRepeated {
+	if d.Preparation != nil {
 		ctl.catchUp.set(d.Preparation, abandonedAfter)
 		return api.RecoveryReply{Decision: d}, nil
 	}
-	r.MayCatchUp = false
-	p := c.Preparation
-	if isRepeated || p == nil || cmp.Or(r.To, p.Target) != p.Target {
-		return ctl.Recover(ctx, r)
+	isOwn := c.Preparation != nil && cmp.Or(r.To, c.Preparation.Target) == c.Preparation.Target
+	if isOwn { // the proxies and the hooks still need time
+		ctl.catchUp.set(c.Preparation, c.Policy.Switchover.CatchUpTimeout.D())
 	}
-	defer ctl.catchUp.set(nil, 0)
-	if slices.ContainsFunc(d.Refusals, func(no model.Refusal) bool { return no.Rule == model.RuleLag }) {
-		return api.RecoveryReply{Decision: d}, refusalOf(d)
+	r.MayCatchUp = d.Intent == nil // a target that has caught up only has to stay below switchover.max_lag
+	reply, err := ctl.prepareAndDecide(ctx, r)
+	if isOwn {
+		ctl.catchUp.set(reply.Decision.Preparation, abandonedAfter)
 	}
-	ctl.catchUp.set(p, c.Policy.Switchover.CatchUpTimeout.D()) // the proxies and the hooks still need time
-	return ctl.Recover(ctx, r)
+	return reply, err
 }

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// IdleCycle is the interval between two cycles when nothing happens.
+	// IdleCycle is the interval between two cycles of a cluster that is not settled.
 	IdleCycle = 100 * time.Millisecond
 	// restFactor limits the share of the time that the reports about one cluster can cost: after an
 	// examination, they wait this many times as long as it took. It applies in a large fleet, and
@@ -105,6 +105,7 @@ func (ctl *Controller) start(ctx context.Context, running *sync.WaitGroup) (end 
 			stop()
 		}
 		ctl.job.End(func() {
+			ctl.refresher.unsettled.set(false)
 			ctl.background.Wait()
 			ctl.sessions.release()
 		})

@@ -177,7 +177,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.refresher = &refresher{cluster: cluster, cfg: deps.Config, observer: deps.Observer, evidence: t.Evidence,
 		survey: t.survey, activity: t.activity, wake: ctl.wake, background: ctl.background, memory: ctl.memory,
 		hasRoute: ctl.hasRoute, clock: deps.Ports.Clock, suspected: countedFlag{counter: &t.activity.suspected},
-		active: countedFlag{counter: &t.activity.active}}
+		active: countedFlag{counter: &t.activity.active}, unsettled: countedFlag{counter: &ctl.Evidence.Unsettled}}
 	ctl.preparer = &preparer{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
 		raft: deps.Ports.Consensus, nodeClient: deps.Ports.NodeClient, tester: ctl.adapters.Tester,
 		refresher: ctl.refresher, prepareAgents: t.Receiver.PrepareAgents}

@@ -13,6 +13,9 @@ import (
 const (
 	// fleetIdleCycle is the interval between two cycles of an idle cluster in a large fleet.
 	fleetIdleCycle = 2 * time.Second
+	// settledCycle is the same in a small fleet. A failure does not wait for it: each change of a view
+	// starts a cycle.
+	settledCycle = 500 * time.Millisecond
 	// unchangedFor is how long the leader may skip the cycles of an unchanged cluster without
 	// findings. Then it runs one anyway, because the GTID sets have changed.
 	unchangedFor = 20 * time.Second
@@ -58,11 +61,19 @@ func (f *refresher) idleStateOf(c *model.Input, v *model.Examination, mayIdle bo
 	return state
 }
 
+// isSettled says that a cluster is healthy, and that the leader waits for nothing.
+func isSettled(c *model.Input, v *model.Examination) bool {
+	hasWork := willChange(c, v) || v.Decision.Wait || c.Preparation != nil ||
+		slices.ContainsFunc(c.Operations, func(op model.Operation) bool { return op.IsOpen() })
+	return !hasWork && v.State == model.StateHealthy && v.Readiness.Level != model.ReadinessUnknown
+}
+
 // expectAnswer keeps the next cycle close, even if there are no findings. The leader waits for the
 // answer of a sidecar before it can act, and that answer may be lost.
 func (f *refresher) expectAnswer() {
 	f.idle = idleState{}
 	f.active.set(f.survey.shared())
+	f.unsettled.set(true)
 }
 
 // nextCycle returns when the next cycle runs if no change is reported. The time is random, so that
@@ -70,6 +81,9 @@ func (f *refresher) expectAnswer() {
 func (f *refresher) nextCycle() time.Duration {
 	if f.idle.isIdle {
 		return fleetIdleCycle - rand.N(fleetIdleCycle/4) //nolint:gosec // it only spreads the load
+	}
+	if !f.unsettled.isSet {
+		return settledCycle
 	}
 	return min(fleetIdleCycle, IdleCycle*time.Duration(max(1, f.activity.active.Load()/cyclesAtOnce)))
 }

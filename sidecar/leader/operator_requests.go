@@ -17,6 +17,10 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 	if r.MayCatchUp && !r.DryRun {
 		return ctl.switchOverAfterCatchUp(ctx, r)
 	}
+	return ctl.prepareAndDecide(ctx, r)
+}
+
+func (ctl *Controller) prepareAndDecide(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
 	inTerm, cancel := ctl.untilEnd(ctx)
 	defer cancel()
 	prepared := !r.DryRun && r.Kind == model.KindSwitchover && ctl.preparer.prepare(inTerm, &r.Request)
@@ -103,6 +107,10 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	if v.Decision.Intent == nil {
 		return reply, refusalOf(v.Decision)
 	}
+	if v.Decision.Preparation != nil {
+		return reply, nil
+	}
+	c.Request.MayCatchUp = false // for the decision after the hooks
 	if unread != "" {
 		why := notRead(unread)
 		return reply, &api.RefusedError{Message: fmt.Sprintf("%s of %s: %s", r.Kind, ctl.cluster, why),

@@ -53,7 +53,10 @@ type preparer struct {
 func (p *preparer) prepare(ctx context.Context, r *model.Request) bool {
 	c := p.awaitReady(ctx, r)
 	cl := p.raft.State().Clusters[p.cluster]
-	if cl.Intent != nil || findRecovery(cl, r.ID) != nil || kind.Examine(assess.Of(&c)).Decision.Intent == nil {
+	if cl.Intent != nil || findRecovery(cl, r.ID) != nil {
+		return false
+	}
+	if d := kind.Examine(assess.Of(&c)).Decision; d.Intent == nil || d.Preparation != nil {
 		return false
 	}
 	p.prepareProxies(ctx)

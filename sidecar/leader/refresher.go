@@ -66,6 +66,7 @@ type refresher struct {
 	readInTurn bool      // readAgain was called since the last takeTurn
 	suspected  countedFlag
 	active     countedFlag
+	unsettled  countedFlag
 	idle       idleState // as of the last cycle
 }
 
@@ -95,6 +96,7 @@ func (f *refresher) checkSuspects(ctx context.Context, c *model.Input, v *model.
 	}
 	f.suspected.set(shared && inDoubt)
 	f.idle = f.idleStateOf(c, v, shared && !inDoubt && !otherReaders)
+	f.unsettled.set(inDoubt || otherReaders || !isSettled(c, v))
 	f.active.set(shared && !f.idle.isIdle)
 }
 

@@ -37,6 +37,10 @@ type probeSchedule struct {
 	// waiting is the number of running probes of servers that answered last time.
 	waiting atomic.Int32
 
+	// used gets the first tick that can have a probe. Until then no timer runs.
+	used    chan int64
+	useOnce sync.Once
+
 	mu    sync.Mutex
 	wheel [wheelSize][]scheduledProbe
 }
@@ -48,7 +52,8 @@ type scheduledProbe struct {
 }
 
 func newProbeSchedule() *probeSchedule {
-	return &probeSchedule{first: time.Now().Add(rand.N(tickInterval))} //nolint:gosec // it only spreads the load
+	first := time.Now().Add(rand.N(tickInterval)) //nolint:gosec // it only spreads the load
+	return &probeSchedule{first: first, used: make(chan int64, 1)}
 }
 
 // tickAt returns the number of the tick at a time. It uses the monotonic clock, because somebody
@@ -68,6 +73,7 @@ func (b *probeSchedule) add(w *watcher) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	next := b.tickAt(time.Now()) + 1
+	b.useOnce.Do(func() { b.used <- next })
 	b.insert(w, next+rand.N(ticksIn(w.interval))) //nolint:gosec // it only spreads the load
 }
 
@@ -79,7 +85,13 @@ func (b *probeSchedule) insert(w *watcher, tick int64) {
 
 // run starts probes at each tick until ctx ends. A late tick starts only its own probes.
 func (b *probeSchedule) run(ctx context.Context) {
-	for tick := b.tickAt(time.Now()) + 1; async.Sleep(ctx, time.Until(b.tickTime(tick))); tick++ {
+	var tick int64
+	select {
+	case tick = <-b.used:
+	case <-ctx.Done():
+		return
+	}
+	for ; async.Sleep(ctx, time.Until(b.tickTime(tick))); tick++ {
 		now := time.Now()
 		b.noteDelay(now.Sub(b.tickTime(tick))) // also if the previous tick took too long
 		tick = max(tick, b.tickAt(now)-wheelSize+1)

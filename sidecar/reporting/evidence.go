@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -25,6 +26,10 @@ type Evidence struct {
 	Changed async.Signals
 	// ClusterOf returns the cluster of a server, "" if it is unknown.
 	ClusterOf func(topology.Addr) string
+
+	// Unsettled counts the clusters that need a cycle after each report. The others get one only if a
+	// report has changed a value on which decisions depend.
+	Unsettled atomic.Int32
 
 	termBegan time.Time
 

@@ -31,7 +31,7 @@ func (e *Evidence) Add(h peer.Report, now time.Time) bool {
 	// so only their number counts.
 	hasNodeChanged := len(h.Problems) != len(r.trouble) || !slices.Equal(h.Files, r.files) ||
 		!reflect.DeepEqual(h.LoginFailures, r.logIns)
-	forAll := probesAll || h.ProbeGroup != r.shares || hasNodeChanged
+	forAll := (probesAll && e.Unsettled.Load() > 0) || h.ProbeGroup != r.shares || hasNodeChanged
 	r.files, r.trouble, r.notices, r.shares, r.fenced = h.Files, h.Problems, h.Notices, h.ProbeGroup, false
 	r.id, r.passwordDigest, r.undefined, r.index, r.silentAt = h.ID, h.PasswordDigest, h.Undefined, h.Index, 0
 	r.isStopping = h.IsStopping

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
@@ -38,6 +39,7 @@ func busyMeasurements() []Measurement {
 	const load = " under a saturating sysbench load, "
 	advised := busySetup{isAdvised: true}
 	return []Measurement{
+		{Name: "idle", About: "the CPU time of sidecars and an agent with one idle cluster", Times: 3, Run: idleCost},
 		{Name: "busy-kill", About: "SIGKILL to the primary" + load + "with the default appliers", Times: 5, Run: busySetup{}.kills},
 		{Name: "busy-kill-super", About: "the same with the privilege SUPER on MariaDB", Times: 5, Run: busySetup{hasSuper: true}.kills},
 		{Name: "busy-kill-advised", About: "the same with the advised appliers", Times: 5, Run: advised.kills},
@@ -80,7 +82,7 @@ func (b busySetup) versions(ctx context.Context, r *Run,
 			if err != nil {
 				return err
 			}
-			return saturate(ctx, in.load, in.clients[0], func(isRunning func() bool) error {
+			return in.saturate(ctx, func(isRunning func() bool) error {
 				return cmp.Or(play(ctx, in, name, isRunning), in.verify(ctx))
 			})
 		})
@@ -100,11 +102,17 @@ func (b busySetup) grants(flavor lab.Flavor) []string {
 
 // saturate calls play after 32 writers have run without a limit for busyTime. They end at their
 // first error.
-func saturate(ctx context.Context, load *lab.Load, proxy string, play func(isRunning func() bool) error) error {
-	if _, err := load.AwaitWrites(ctx, time.Now()); err != nil {
+//
+// The servers get a lower priority. On real hosts they would not take the CPU from the failover tool.
+func (in *installation) saturate(ctx context.Context, play func(isRunning func() bool) error) error {
+	_, err := in.load.AwaitWrites(ctx, time.Now())
+	for _, s := range in.db.Servers {
+		err = cmp.Or(err, syscall.Setpriority(syscall.PRIO_PGRP, s.PID(), 10))
+	}
+	if err != nil {
 		return err
 	}
-	host, port, _ := strings.Cut(proxy, ":")
+	host, port, _ := strings.Cut(in.clients[0], ":")
 	writers := sysbench{args: []string{"--db-driver=mysql", "--mysql-host=" + host, "--mysql-port=" + port, "--mysql-db=lab",
 		"--mysql-user=" + lab.AppUser.Name, "--mysql-password=" + lab.AppUser.Password, "--tables=4", "--table-size=10000",
 		"--db-ps-mode=disable", "--auto-inc=off"}}
@@ -192,7 +200,7 @@ func (b busySetup) killWithOrchestrator(ctx context.Context, r *Run) error {
 		if in.load, err = l.Load(ctx, lab.LoadOptions{Addrs: in.clients, Writers: 8, Pace: 20 * time.Millisecond}); err != nil {
 			return err
 		}
-		return saturate(ctx, in.load, in.clients[0], func(func() bool) error {
+		return in.saturate(ctx, func(func() bool) error {
 			_, err := timeKill(ctx, r, in, "orchestrator")
 			return err
 		})

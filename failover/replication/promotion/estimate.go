@@ -16,9 +16,8 @@ import (
 const (
 	// stepsTime and stepsRoundTrips are what a failover takes if no replica lags.
 	stepsTime, stepsRoundTrips = 200 * time.Millisecond, 25
-	// usualSpeedup and bestSpeedup are how much faster a replica applies in a failover than before,
-	// because it neither receives nor syncs.
-	usualSpeedup, bestSpeedup = 2, 10
+	// usualSpeedup and highSpeedup are how much faster a replica applies with relaxed syncing.
+	usualSpeedup, highSpeedup = 2, 10
 	// resendTime is how long the new primary takes to send one transaction to a lagging replica.
 	resendTime = 50 * time.Microsecond
 )
@@ -34,12 +33,20 @@ func (ch *Choice) Outage() model.Estimate {
 		return model.UnknownEstimate(apply.WhyUnknown.String())
 	}
 	steps := stepsTime + stepsRoundTrips*ch.shortestRoundTrip() + ch.timeToAcknowledge()
-	least, expected := apply.Usual/bestSpeedup, apply.Usual/usualSpeedup
-	if slowest.MayLoseCommits || !ch.UsesGTID { // Remora cannot make it faster
-		least, expected = apply.Usual/2, apply.Usual
-	}
+	expected := apply.Usual / ch.speedup(slowest)
 	most := ch.longestWaits() + 2*steps + ch.longestApplyTime()
-	return model.NewEstimate(steps/2+least, steps+expected, most, slowest.describeBacklog())
+	return model.NewEstimate(steps/2+expected/3, steps+expected, most, slowest.describeBacklog())
+}
+
+// speedup returns the factor by which the failover would make a replica faster.
+func (ch *Choice) speedup(x *Candidate) time.Duration {
+	switch t := ch.Preflight().LastTest(x.Addr); {
+	case x.MayLoseCommits || !ch.UsesGTID:
+		return 1
+	case t != nil && t.Preflight.GainsMostByRelaxing:
+		return highSpeedup
+	}
+	return usualSpeedup
 }
 
 // Slowest returns the replica for whose applier the failover would wait: the candidate or its donor.
