@@ -94,7 +94,7 @@ func (c *Cluster) hasAllAcknowledged(s *Server) bool {
 		return false
 	}
 	if s == c.Primary {
-		return !s.Restarted && c.Loss().HasLostData().Answer == No
+		return !s.Restarted && s.state.Lost.Empty()
 	}
 	if !s.IsReplica() || s.CannotApply() || s.Channel().Filters != "" {
 		return false

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
@@ -102,14 +101,8 @@ func (b busySetup) grants(flavor lab.Flavor) []string {
 
 // saturate calls play after 32 writers have run without a limit for busyTime. They end at their
 // first error.
-//
-// The servers get a lower priority. On real hosts they would not take the CPU from the failover tool.
 func (in *installation) saturate(ctx context.Context, play func(isRunning func() bool) error) error {
-	_, err := in.load.AwaitWrites(ctx, time.Now())
-	for _, s := range in.db.Servers {
-		err = cmp.Or(err, syscall.Setpriority(syscall.PRIO_PGRP, s.PID(), 10))
-	}
-	if err != nil {
+	if _, err := in.load.AwaitWrites(ctx, time.Now()); err != nil {
 		return err
 	}
 	host, port, _ := strings.Cut(in.clients[0], ":")
