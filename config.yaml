@@ -412,6 +412,9 @@ policy:
   anti_flap: 10m
   # The leader runs a preflight of a failover at this interval (at least 5s), and after each change.
   preflight_interval: 1m
+  # If lag would make a failover stop writes for longer than this, Remora reports
+  # FailoverWouldBeSlow. It still fails over.
+  max_failover_time: 10s
   # These rules give properties to single servers. `clusters.NAME.policy.servers` describes their
   # keys.
   servers: []
@@ -435,7 +438,8 @@ policy:
     cross_region: forbid
   # These keys say how lag affects the choice of a new primary.
   lag:
-    # A replica with more lag is a candidate only if all replicas have more.
+    # A replica that needs longer to apply its relay log is a candidate only if all replicas do.
+    # Until its speed is measured, its lag counts.
     max: 10s
     # If all replicas have more lag, `wait` promotes the best one if it catches up within lag.wait.
     # `fail` promotes none. `promote` waits for the best one without a limit.
@@ -508,7 +512,10 @@ policy:
   switchover:
     # Writes may be paused for this long. Then Remora restores the old primary.
     timeout: 10s
-    # The new primary may have this much lag when the switchover starts.
+    # A lagging target may catch up for this long while clients still write. Remora gives up earlier
+    # if its progress is too slow for that.
+    catch_up_timeout: 5m
+    # Writes are paused only when the new primary needs at most this long to apply its relay log.
     max_lag: 1s
     # Running transactions may continue for this long before Remora kills them. The value is less
     # than `timeout`.

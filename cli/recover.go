@@ -91,13 +91,14 @@ func (a *app) beginAfterCatchUp(ctx context.Context, f *fleet, cluster string, r
 		if err != nil || progress == nil {
 			return cmp.Or(reply.Recovery, r.ID), deadline, err
 		}
+		r.To = progress.Target // also after a change of the leader or of the primary
 		if !a.flags.json && time.Since(shownAt) >= showEvery {
 			shownAt = time.Now()
 			_ = a.show(func(p *page) { p.say(0, plain, "Writes continue while %s.", progress.Message) })
 		}
 		if !pause(ctx, retryEvery) {
-			return "", deadline, fmt.Errorf("the command was interrupted before writes were paused; Remora restores the "+
-				"settings of %s within a few seconds", progress.Target)
+			return "", deadline, fmt.Errorf("the command was interrupted before writes were paused; the leader will restore the "+
+				"settings of %s", progress.Target)
 		}
 	}
 }
@@ -146,8 +147,9 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 			continue
 		}
 		if doubt {
-			return api.RecoveryReply{}, exitWith(exitUnknown, fmt.Errorf("%w\nthe recovery may have started anyway; check `remora recovery list` "+
-				"before you try again", unanswered))
+			return api.RecoveryReply{}, exitWith(exitUnknown,
+				fmt.Errorf("%w\nthe recovery may have started anyway; check `remora recovery list` "+
+					"before you try again", unanswered))
 		}
 		return api.RecoveryReply{}, unanswered
 	}

@@ -207,7 +207,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "appliers",
+		Name: "appliers", Fixable: true,
 		look: servers(checkAppliers),
 	},
 	{

@@ -107,8 +107,8 @@ var sicknesses = []sick{
 		s.State.Version, s.Variables["rpl_semi_sync_slave_kill_conn_timeout"] = "11.8.9-MariaDB", "5"
 	})},
 	{"net_timeout", diagnostics.Warning, "y:3306", "replica_net_timeout is 3600 s", "SET PERSIST replica_net_timeout = 60", shop(1, variable("replica_net_timeout", "3600"))},
-	{"appliers", diagnostics.Hint, "b:3306", "one transaction at a time", "", main(1, variable("slave_parallel_threads", "0"))},
-	{"appliers", diagnostics.Error, "y:3306", "the 4 applier threads", "", shop(1, variable("replica_preserve_commit_order", "OFF"))},
+	{"appliers", diagnostics.Hint, "b:3306", "1 transaction at a time", "SET GLOBAL slave_parallel_threads = 32", main(1, variable("slave_parallel_threads", "0"))},
+	{"appliers", diagnostics.Error, "y:3306", "the 32 applier threads", "SET PERSIST replica_preserve_commit_order = ON", shop(1, variable("replica_preserve_commit_order", "OFF"))},
 	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is ON", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), shop(1, variable("relay_log_recovery", "ON")))},
 	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is OFF, and this replica does not use GTIDs", "", shop(1, func(s *Server) { s.State.Sources[0].GTID = false })},
 	{"candidate", diagnostics.Error, "cluster main", "no replica can be promoted: b lags", "", func(f *Facts) {

@@ -49,7 +49,7 @@ func well() *Facts {
 	main.Policy.Durability = policy.SemiSync
 	for i, addr := range []topology.Addr{"a:3306", "b:3306", "c:3306"} {
 		s := server(addr, uint32(i+1), "mariadb", "10.11.14-MariaDB-log",
-			map[string]string{"slave_net_timeout": "60", "slave_parallel_threads": "4", "read_only": "ON"})
+			map[string]string{"slave_net_timeout": "60", "slave_parallel_threads": "32", "read_only": "ON"})
 		s.Origins = map[string]string{"read_only": "CONFIG"}
 		if i == 0 {
 			s.Variables["read_only"], s.Origins["read_only"] = "OFF", "SQL"
@@ -66,7 +66,7 @@ func well() *Facts {
 		Policy: policy.Default(), Want: want}
 	for i, addr := range []topology.Addr{"x:3306", "y:3306"} {
 		s := server(addr, uint32(i+1), "mysql", "8.4.3", map[string]string{"replica_net_timeout": "60",
-			"replica_parallel_workers": "4", "replica_preserve_commit_order": "ON",
+			"replica_parallel_workers": "32", "replica_preserve_commit_order": "ON",
 			"relay_log_recovery": "OFF", "replica_skip_errors": "OFF", "skip_replica_start": "OFF", "enforce_gtid_consistency": "ON", "read_only": "ON",
 			"rpl_semi_sync_source_enabled": "OFF", "rpl_semi_sync_replica_enabled": "OFF"})
 		s.State.ServerUUID = string(addr)

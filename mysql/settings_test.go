@@ -24,7 +24,7 @@ func doAsLeader(t *testing.T, step model.Step, r *model.Record, requests int) (i
 		}
 		return nil
 	}
-	step.Suspended = r.Suspended
+	step.Suspended, step.Relaxed = r.Suspended, r.Relaxed
 	step.Announce = func(c model.Change) error {
 		if requests < 0 {
 			return errDeposed
@@ -58,6 +58,39 @@ func TestTemporaryChangesSurviveTheLeader(t *testing.T) {
 				if !known.Receiver || !known.Applier || (isDone && r.Interrupted.Threads.Any()) {
 					t.Errorf("%s after %d requests: running or recorded: %+v, the record: %+v", step, requests, known, r.Interrupted)
 				}
+			}
+		}
+	})
+	t.Run("relaxed syncing is recorded first, and a person's value stays", func(t *testing.T) {
+		must(t, replica.Exec(testContext(t), "SET GLOBAL sync_binlog=1, GLOBAL innodb_flush_log_at_trx_commit=1"))
+		var r model.Record
+		for _, kind := range []model.StepKind{model.RelaxSyncing, model.RestoreSyncing} {
+			for requests, isDone := 0, false; !isDone; requests++ {
+				if kind == model.RelaxSyncing && !look(t, replica).MayLoseCommits {
+					r = model.Record{}
+				}
+				isDone = doAsLeader(t, model.Step{Kind: kind, Target: addr(replica)}, &r, requests)
+				if look(t, replica).MayLoseCommits && !r.Relaxed.IsSet() {
+					t.Fatalf("%s after %d requests: no record", kind, requests)
+				}
+			}
+			if want := kind == model.RelaxSyncing; look(t, replica).MayLoseCommits != want || r.Relaxed.IsSet() != want {
+				t.Fatalf("after %s: %+v", kind, r.Relaxed)
+			}
+		}
+		doAsLeader(t, model.Step{Kind: model.RelaxSyncing, Target: addr(replica)}, &r, 100)
+		must(t, replica.Exec(testContext(t), "SET GLOBAL sync_binlog=7"))
+		doAsLeader(t, model.Step{Kind: model.RestoreSyncing, Target: addr(replica)}, &r, 100)
+		if row, _ := replica.Row(testContext(t), "SELECT @@sync_binlog AS n"); row["n"] != "7" {
+			t.Errorf("sync_binlog is %s", row["n"])
+		}
+	})
+	t.Run("the applier runs after a change of its settings, also a failed one", func(t *testing.T) {
+		for _, variable := range []string{in(replica, "slave_parallel_threads", "replica_parallel_workers"), "unknown"} {
+			err := servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.ConfigureApplier, Target: addr(replica),
+				Assignments: []string{"SET GLOBAL " + variable + "=2"}})
+			if src := look(t, replica).Source(); (err != nil) != (variable == "unknown") || src.SQL != topology.ThreadYes {
+				t.Errorf("%s: %v, %+v", variable, err, src)
 			}
 		}
 	})

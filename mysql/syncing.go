@@ -3,16 +3,17 @@ package mysql
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// The relaxed values. The binary log is still synced now and then, which keeps the last flush short.
-// For InnoDB, 2 is much slower than 0 on MariaDB, and no restart is trusted with either value.
+// The relaxed values. The binary log is still synced now and then, which keeps the last flush
+// short. For InnoDB, 2 is much slower than 0 on MariaDB, and no restart is trusted with either
+// value.
 const relaxedSyncBinlog, relaxedFlushLog = 1000, 0
 
 const (
@@ -50,7 +51,7 @@ func (a *actor) relaxSyncing(ctx context.Context, step model.Step) error {
 		earlier.SyncBinlog = now.SyncBinlog
 		statements = append(statements, sqltext.Plain(setSyncBinlog, relaxedSyncBinlog))
 	}
-	if now.FlushLog == 1 || now.FlushLog == 3 {
+	if syncs := now.FlushLog == 1 || now.FlushLog == 3; syncs && a.maySetFlushLog(ctx) {
 		earlier.FlushLog = now.FlushLog
 		statements = append(statements, sqltext.Plain(setFlushLog, relaxedFlushLog))
 	}
@@ -60,12 +61,12 @@ func (a *actor) relaxSyncing(ctx context.Context, step model.Step) error {
 	if err := a.announce(model.Change{Relaxes: earlier}); err != nil {
 		return err
 	}
-	err = a.do(ctx, statements...)
-	if client.LacksPrivilege(err) {
-		a.log.Info("syncing only partly relaxed", "error", err)
-		return nil
-	}
-	return err
+	return a.do(ctx, statements...)
+}
+
+// maySetFlushLog tries a statement that changes nothing.
+func (a *actor) maySetFlushLog(ctx context.Context) bool {
+	return a.do(ctx, sqltext.Plain("SET GLOBAL innodb_flush_log_at_trx_commit=@@GLOBAL.innodb_flush_log_at_trx_commit")) == nil
 }
 
 // restoreSyncing undoes relaxSyncing. A value that a person or a restart has set since then stays.
@@ -115,7 +116,20 @@ func (a *actor) configureApplier(ctx context.Context, step model.Step) error {
 		a.queue(sqltext.Plain("%s", text))
 	}
 	if err := a.do(ctx, d.StartApplier(c.Channel)); err != nil {
-		return err // a repair starts the applier, if that keeps the relay log
+		return errors.Join(err, a.resumeApplier(ctx))
 	}
 	return a.receives(ctx, model.Step{Source: c.Addr})
+}
+
+// resumeApplier starts the SQL thread after a failure, if that keeps the relay log. Otherwise the
+// stop stays in the ledger for a repair.
+func (a *actor) resumeApplier(ctx context.Context) error {
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	if c := r.DefaultChannel(); c != nil && c.IO != topology.ThreadNo {
+		return a.runApplier(ctx, c)
+	}
+	return nil
 }

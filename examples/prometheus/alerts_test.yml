@@ -166,6 +166,21 @@ tests:
               description: "`remora status main` shows the reasons, and how to change them."
               runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md
 
+  - name: the replicas lag
+    interval: 1m
+    input_series:
+      - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="FailoverWouldBeSlow", priority="4"}', values: 1x10}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RemoraFailoverWouldBeSlow}
+      - eval_time: 6m
+        alertname: RemoraFailoverWouldBeSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: remora, cluster: main}
+            exp_annotations:
+              summary: A failover of main would stop writes for too long, because the replicas lag
+              description: "`remora status main` names the cause. `remora doctor --fix` adds applier threads."
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/lag.md
+
   - name: a certificate expires soon
     interval: 1m
     input_series:

@@ -16,7 +16,7 @@ const (
 	// measuredAfter is how long an applier must have been behind before its rates count.
 	measuredAfter = time.Second
 	// stalledAfter is how long one transaction may take before the rates say nothing about the rest.
-	stalledAfter = 2 * time.Second
+	stalledAfter = time.Second
 	// longestEstimate keeps an estimate from overflowing.
 	longestEstimate = 1000 * time.Hour
 )
@@ -34,6 +34,9 @@ type ApplyTime struct {
 	WhyUnknown *reason.Reason
 }
 
+// IsStalled says that a large transaction, a schema change or a lock occupies the applier.
+func (t ApplyTime) IsStalled() bool { return t.StalledFor.D() >= stalledAfter }
+
 // ApplyTime is the only answer to "when will this replica have applied its relay log?". The lag in
 // seconds does not answer that, because a replica can be much slower or faster than its source.
 func (s *Server) ApplyTime() ApplyTime {
@@ -47,7 +50,7 @@ func (s *Server) ApplyTime() ApplyTime {
 	switch {
 	case s.Channel().SQL != topology.ThreadYes:
 		t.WhyUnknown = reason.Newf("the SQL thread on %s is stopped", s.Addr)
-	case t.StalledFor.D() >= stalledAfter:
+	case t.IsStalled():
 		t.WhyUnknown = reason.Newf("%s has completed no transaction for %s", s.Addr, phrase.Duration(t.StalledFor.D()))
 	case t.BehindFor.D() >= measuredAfter && max(byCount, bySize) > 0:
 		t.Usual, t.Longest, t.IsMeasured = cmp.Or(byCount, bySize), max(byCount, bySize), true
@@ -74,35 +77,42 @@ func (s *Server) HasRestartedWhileRelaxed() bool {
 	return s.RestartedSince(s.Record.Relaxed.BootID) || slices.ContainsFunc(s.Record.Taints, isRecorded)
 }
 
-// MayRelax says that a power failure of a replica would lose no transaction that the policy
-// protects. So the replica may apply without syncing.
+// MayRelax says that a power failure of a replica would leave another copy of the data, with
+// all transactions that the policy protects. So the replica may apply without syncing.
 func (c SemiSync) MayRelax(s *Server) bool {
 	isPlainReplica := s.Fresh() && s.IsReplica() && !s.TakesChanges() && !s.IsLeftAlone()
 	if !isPlainReplica || !c.UsesGTID || s.HasRestartedWhileRelaxed() {
 		return false
 	}
-	if c.Policy.Durability != policy.SemiSync {
-		return true
-	}
-	return slices.ContainsFunc(c.Servers, func(o *Server) bool { return o != s && c.hasAllAcknowledged(o) })
+	return slices.ContainsFunc(c.Servers, func(o *Server) bool {
+		if o == s || !o.IsDurableCopy() {
+			return false
+		}
+		return c.Policy.Durability != policy.SemiSync || c.hasAllAcknowledged(o)
+	})
 }
 
-// hasAllAcknowledged says that a running server has received every acknowledged transaction, and
-// can be trusted to keep it.
-func (c *Cluster) hasAllAcknowledged(s *Server) bool {
+// IsDurableCopy says that a running server has the data of the cluster, and can be trusted to keep
+// them. It may be behind.
+func (s *Server) IsDurableCopy() bool {
 	if !s.Fresh() || s.IsRelaxed() || s.IsTainted() {
 		return false
 	}
-	if s == c.Primary {
+	if s == s.cluster.Primary {
 		return !s.Restarted && s.state.Lost.Empty()
 	}
-	if !s.IsReplica() || s.CannotApply() || s.Channel().Filters != "" {
-		return false
+	return s.IsReplica() && !s.CannotApply() && s.Channel().Filters == ""
+}
+
+// hasAllAcknowledged says that a durable copy has received every acknowledged transaction.
+func (c *Cluster) hasAllAcknowledged(s *Server) bool {
+	if s == c.Primary {
+		return true
 	}
 	if q := c.SemiSync().QuorumFor(s, nil); len(q.Known) < q.Needed {
 		return false
 	}
-	return !slices.ContainsFunc(c.Others(), func(o *Server) bool {
-		return o.WasRead() && s.Received.Contains(o.ProgressWithoutErrant()) != Yes
+	return !slices.ContainsFunc(c.Servers, func(o *Server) bool {
+		return o != c.Primary && o.WasRead() && s.Received.Contains(o.ProgressWithoutErrant()) != Yes
 	})
 }

@@ -76,8 +76,8 @@ type ObservedWriter struct {
 // Failed says that the attempt exists and ended with an error.
 func (t *RepairAttempt) Failed() bool { return t != nil && t.Error != "" }
 
-// RetriesForever are repairs that are repeated without limit: they make servers read-only or durable, and
-// release blocked writes that must not wait.
+// RetriesForever are repairs that are repeated without limit: they make servers read-only or
+// durable, and release blocked writes that must not wait.
 func (s Step) RetriesForever() bool {
 	disablesSemiSync := s.Kind == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})
 	return s.Kind == SetReadOnly || s.Kind == RestoreSyncing || s.BlocksWrites || disablesSemiSync

@@ -55,6 +55,10 @@ type Preparation struct {
 	Target topology.Addr `json:"target"`
 	// Since is when the wait began.
 	Since time.Time `json:"since"`
+	// Request is the ID of the request that waits.
+	Request string `json:"request"`
+	// CheckedAt is when the progress was last found sufficient.
+	CheckedAt time.Time `json:"checked_at"`
 	// Backlog is the number of transactions that the target had to apply at that time.
 	Backlog uint64 `json:"backlog"`
 	// Message describes the progress.

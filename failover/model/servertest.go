@@ -88,7 +88,8 @@ type Preflight struct {
 	At time.Time `json:"at"`
 	// Obstacles are the reasons why a step would fail on the server.
 	Obstacles []Refusal `json:"obstacles,omitempty"`
-	// GainsMostByRelaxing says that MariaDB has one applier, and that Remora may relax InnoDB's log too.
+	// GainsMostByRelaxing says that MariaDB has one applier, and that Remora may relax InnoDB's log
+	// too.
 	GainsMostByRelaxing bool `json:"gains_most_by_relaxing,omitempty"`
 	// Appliers is the number of threads that apply transactions there; 0: unknown.
 	Appliers int `json:"appliers,omitempty"`

@@ -245,7 +245,7 @@ func (t *decider) switching() Action {
 		return t.enter(model.PhaseDone)
 	case t.server != t.Primary:
 		return t.enter(model.PhaseWaiting)
-	case t.Preparation != nil: // the request fails if the target is too slow
+	case t.Preparation != nil && t.Preparation.Request == t.op.Switchover: // the request fails if the target is too slow
 		return Action{Activity: "writes continue while " + t.Preparation.Message, Switchover: switchoverRequest(&t.op)}
 	}
 	if no := refuseSwitchover(t.Cluster, &t.op); no != nil {

@@ -30,7 +30,8 @@ type Config struct {
 	Heartbeat, Election, Lease time.Duration
 	// CommitTimeout is how long an idle leader waits before it tells the followers what is committed,
 	// if announceCommits could not do that at once. Followers know it after one or two of these
-	// periods. Each period costs a message to each follower: that is much of the work of an idle fleet.
+	// periods. Each period costs a message to each follower: that is much of the work of an idle
+	// fleet.
 	CommitTimeout time.Duration
 	// IOTimeout limits each connection attempt and each message.
 	IOTimeout time.Duration

@@ -60,7 +60,7 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 	c.dropName(f.Addr)
 	// The server may return with incomplete data.
 	c.Records = c.Records.With(f.Addr, func(r *model.Record) {
-		*r = model.Record{Addr: r.Addr, Version: r.Version, Cloning: r.Cloning, Taints: r.Taints}
+		*r = model.Record{Addr: r.Addr, Version: r.Version, Cloning: r.Cloning, Taints: r.Taints, Relaxed: r.Relaxed}
 	})
 	c.Properties = withoutProperties(c.Properties, f.Addr)
 	c.Downtimes = without(c.Downtimes, f.Addr)

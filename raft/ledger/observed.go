@@ -51,6 +51,12 @@ func (r *Release) change(s *State, c *Cluster, e entry) Result {
 	case r.Expect != c.Route.Epoch:
 		return c.refuseStale(r.Expect)
 	}
+	for _, a := range c.Servers {
+		if c.Records.Of(a).Relaxed.IsSet() {
+			return refuse(RuleObserved, "Remora has to restore the syncing on %s first; try again when that server "+
+				"answers and no switchover waits for it, or forget the server", a)
+		}
+	}
 	s.interruptMoves(c, e, "the cluster was released")
 	c.Observed, c.Records = true, c.Records.WithAll(endManual)
 	c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)

@@ -121,6 +121,9 @@ func (n *NoteChange) change(_ *State, c *Cluster, e entry) Result {
 	if !c.knows(n.Server) {
 		return c.refuseUnknown(n.Server)
 	}
+	if c.Observed && n.Change.Relaxes.IsSet() { // nobody would undo it
+		return refuse(RuleObserved, "cluster %s is in observe mode", c.Name)
+	}
 	c.Records = c.Records.With(n.Server, func(r *model.Record) { r.Note(n.Change, e.at) })
 	return Result{}
 }

@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -51,7 +50,7 @@ func (ctl *Controller) switchOverAfterCatchUp(ctx context.Context, r api.Recover
 		ctl.catchUp.set(d.Preparation, abandonedAfter)
 		return api.RecoveryReply{Decision: d}, nil
 	}
-	isOwn := c.Preparation != nil && cmp.Or(r.To, c.Preparation.Target) == c.Preparation.Target
+	isOwn := c.Preparation != nil && c.Preparation.Request == r.ID
 	if isOwn { // the proxies and the hooks still need time
 		ctl.catchUp.set(c.Preparation, c.Policy.Switchover.CatchUpTimeout.D())
 	}

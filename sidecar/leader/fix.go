@@ -8,8 +8,8 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
-	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/replication/repair"
 )
 
 // fixTimeout limits a fix. A recovery cancels it earlier.
@@ -59,14 +59,14 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 	return d.adapters.Examiner.ApplyFix(ctx, fix)
 }
 
-// configureApplier applies a fix as a step, so that the guard checks it and the ledger records the stop.
+// configureApplier applies a fix as a step, so that the guard checks it and the ledger records the
+// stop.
 func (ctl *Controller) configureApplier(ctx context.Context, fix diagnostics.Fix) error {
 	if why := fix.Refused(); why != nil {
 		return fmt.Errorf("skipped: %s", why)
 	}
 	c, _ := ctl.readAll(ctx, nil)
-	step, no := guard.Check(c, model.Step{Kind: model.ConfigureApplier, Target: fix.Server, Assignments: fix.Statements(),
-		Reason: "an operator has asked for this fix"}, guard.Consent{})
+	step, no := repair.PlanApplierSettings(c, fix.Server, fix.Statements())
 	if no != nil {
 		return fmt.Errorf("skipped, because %s", no)
 	}

@@ -190,7 +190,8 @@ func (b busySetup) killWithOrchestrator(ctx context.Context, r *Run) error {
 			return err
 		}
 		in := &installation{db: o.Servers(), clients: xslices.Map(o.Proxies(), func(p *lab.Proxy) string { return p.ClientAddr })}
-		if in.load, err = l.Load(ctx, lab.LoadOptions{Addrs: in.clients, Writers: 8, Pace: 20 * time.Millisecond}); err != nil {
+		in.load, err = l.Load(ctx, lab.LoadOptions{Addrs: in.clients, Writers: 8, Pace: 20 * time.Millisecond})
+		if err != nil {
 			return err
 		}
 		return in.saturate(ctx, func(func() bool) error {
@@ -200,8 +201,8 @@ func (b busySetup) killWithOrchestrator(ctx context.Context, r *Run) error {
 	})
 }
 
-// switchovers runs all rounds on one fleet, under a load that never ends. The first refusal ends them,
-// because the lag only grows after it.
+// switchovers runs all rounds on one fleet, under a load that never ends. The first refusal ends
+// them, because the lag only grows after it.
 func (b busySetup) switchovers(ctx context.Context, r *Run) error {
 	return b.versions(ctx, r, func(ctx context.Context, in *installation, name string, isRunning func() bool) error {
 		for range r.N {

@@ -1,6 +1,7 @@
 package scene
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
@@ -182,3 +183,11 @@ var (
 	NoFreeConnection = With(func(st *topology.State) { st.Connections, st.MaxConnections = 100, 100 })
 	BinlogFilter     = With(func(st *topology.State) { st.BinlogFilters = "binlog_ignore_db=shop" })
 )
+
+// Applies lets a replica have a backlog of at most 100 transactions, and a measured rate.
+func Applies(backlog int, perSecond float64) Option {
+	return func(b *Builder, i *topology.Server) {
+		Has("0-1-100", fmt.Sprint("0-1-", 100-backlog))(b, i)
+		i.State.Applier = topology.Applier{BehindFor: topology.Duration(time.Minute), ApplyRate: perSecond, ReceiveRate: 5}
+	}
+}

@@ -56,6 +56,10 @@ func (b *Builder) Effect(s model.Step) {
 				src.Delay = 0
 			}
 		}
+	case model.RelaxSyncing:
+		b.Ledger(s.Target, func(r *model.Record) { r.Relaxed = model.Relaxed{BootID: i.State.BootID(), SyncBinlog: 1} })
+	case model.RestoreSyncing:
+		b.Ledger(s.Target, func(r *model.Record) { r.Note(model.Change{SyncedIn: i.State.BootID()}, Noon) })
 	case model.Retarget:
 		b.Case.Intent.To = s.Target
 	case model.HoldWrites:

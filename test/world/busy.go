@@ -11,7 +11,8 @@ import (
 const (
 	SlowApplier FaultKind = "slow down the applier of" // until its syncing is relaxed
 	// WhileRelaxed waits until Remora has relaxed a server, and for Delay. Then that server loses its
-	// power if Who has "relaxed", another replica crashes for "other", and "leader" and "primary" are killed.
+	// power if Who has "relaxed", another replica crashes for "other", and "leader" and "primary" are
+	// killed.
 	WhileRelaxed FaultKind = "during a catch-up, strike"
 )
 
@@ -55,7 +56,8 @@ func (s *server) relaxSyncing() {
 	}
 }
 
-// loseRelaxedCommits is the effect of a crash. The binary log keeps them, so no GTID shows the loss.
+// loseRelaxedCommits is the effect of a crash. The binary log keeps them, so no GTID shows the
+// loss.
 func (s *server) loseRelaxedCommits() {
 	s.isDamaged = s.isDamaged || (s.isRelaxed && len(s.log) > s.relaxedAt)
 	s.isRelaxed = false

@@ -70,8 +70,8 @@ func TestSchedules(t *testing.T) {
 		short, why, again(*r.failed, short))
 }
 
-// TestKinds plays some schedules for each kind of group, two sites and a busy database, with the judge of
-// statements.
+// TestKinds plays some schedules for each kind of group, two sites and a busy database, with the
+// judge of statements.
 func TestKinds(t *testing.T) {
 	bin := newSimulator(t)
 	for _, kind := range otherKinds {

@@ -3185,6 +3185,10 @@ export interface components {
             table?: string;
             /** @description For is how long the statement, or the transaction of the applier, has been running. */
             for?: string;
+            /** @description LacksPrimaryKey says that the applier changes rows of Table, which has no unique key. */
+            lacks_primary_key?: boolean;
+            /** @description WaitsForCommits says that the applier did nothing but commit in most of several samples. */
+            waits_for_commits?: boolean;
             /** @description IsLocked says that it waits for a lock. */
             is_locked?: boolean;
             /** @description Holder is the session that holds the lock. It is omitted if several sessions may hold it. */
@@ -3461,6 +3465,8 @@ export interface components {
             activity?: string;
             /** @description Intent is the intent to commit, without its epoch; nil if no recovery starts. */
             intent?: components["schemas"]["Intent"];
+            /** @description Preparation says that the target of Intent has to catch up first, see [Request.MayCatchUp]. */
+            preparation?: components["schemas"]["Preparation"];
             /** @description Candidates are sorted with the best one first. */
             candidates?: components["schemas"]["Candidate"][];
             /** @description Refusals are the reasons why there is no intent. */
@@ -3530,6 +3536,8 @@ export interface components {
             /** @description Proxy is the node whose ProxySQL is changed. */
             proxy?: string;
             settings: components["schemas"]["DoctorSetting"][] | null;
+            /** @description RestartsApplier says that the SQL thread is stopped while they are set. The relay log stays. */
+            restarts_applier?: boolean;
         };
         /** @description PinnedSessions are idle sessions of one account and client that keep their connection to a server for the same reason. */
         DoctorPinnedSessions: {
@@ -3628,6 +3636,19 @@ export interface components {
             refusals?: components["schemas"]["Refusal"][];
             /** @description Checks are the results of the preconditions. */
             checks?: components["schemas"]["Check"][];
+        };
+        /** @description Estimate is how long a failover would stop writes. */
+        Estimate: {
+            /** @description IsKnown is false if Remora cannot estimate the time. The durations are then omitted. */
+            is_known: boolean;
+            /** @description Least is the lower end of the range. */
+            least?: string;
+            /** @description Expected is the most likely time after a crash of the primary's process. */
+            expected?: string;
+            /** @description Most is the upper end of the range. It includes the detection of a host that stops answering. */
+            most?: string;
+            /** @description Message is the estimate in words, with its main reason. */
+            message: string;
         };
         /** @description EventsDue says that scheduled events may remain to be enabled on a new primary, or to be disabled on an old one. */
         EventsDue: {
@@ -3882,6 +3903,8 @@ export interface components {
             next_id?: string;
             /** @description Request is the current request of an operator. */
             request?: components["schemas"]["Request"];
+            /** @description Preparation is the wait of a requested switchover for its target. */
+            preparation?: components["schemas"]["Preparation"];
             /** @description Downtime lists the servers that are in downtime. */
             downtime?: components["schemas"]["Downtime"][];
             /** @description Paused is the pause of the cluster or of the fleet; nil: none. It may have ended. */
@@ -4580,6 +4603,8 @@ export interface components {
             readers: components["schemas"]["PolicyReaders"];
             /** @description This setting is described in docs/reference/configuration.md. */
             hooks: components["schemas"]["PolicyHooks"];
+            /** @description MaxFailoverTime is the expected time without writes above which Remora reports a finding. */
+            max_failover_time: string;
             /** @description PreflightInterval is the time between two preflights of a failover. */
             preflight_interval: string;
         };
@@ -4844,7 +4869,9 @@ export interface components {
         PolicySwitchover: {
             /** @description Timeout is the longest pause of writes. After it, the switchover is rolled back. */
             timeout: string;
-            /** @description MaxLag is the highest lag of the candidate at which writes are paused. */
+            /** @description CatchUpTimeout is how long a lagging target may take to catch up while clients still write. */
+            catch_up_timeout: string;
+            /** @description MaxLag is how long the target may need for its relay log when writes are paused. */
             max_lag: string;
             /** @description GracePeriod is how long open transactions may continue. Then Remora ends their sessions. */
             grace_period: string;
@@ -4885,8 +4912,13 @@ export interface components {
             at: string;
             /** @description Obstacles are the reasons why a step would fail on the server. */
             obstacles?: components["schemas"]["Refusal"][];
-            /** @description HasOneApplier says that replication applies one transaction at a time there. */
-            has_one_applier?: boolean;
+            /**
+             * @description GainsMostByRelaxing says that MariaDB has one applier, and that Remora may relax InnoDB's log
+             *     too.
+             */
+            gains_most_by_relaxing?: boolean;
+            /** @description Appliers is the number of threads that apply transactions there; 0: unknown. */
+            appliers?: number;
             /** @description Expiries are the certificates and passwords with a limited lifetime. */
             expiries?: components["schemas"]["Expiry"][];
             /**
@@ -4896,6 +4928,27 @@ export interface components {
             rights?: {
                 [key: string]: number;
             };
+        };
+        /** @description Preparation is a wait of a switchover for its lagging target. */
+        Preparation: {
+            /** @description Target is the replica that catches up. */
+            target: string;
+            /**
+             * Format: date-time
+             * @description Since is when the wait began.
+             */
+            since: string;
+            /** @description Request is the ID of the request that waits. */
+            request: string;
+            /**
+             * Format: date-time
+             * @description CheckedAt is when the progress was last found sufficient.
+             */
+            checked_at: string;
+            /** @description Backlog is the number of transactions that the target had to apply at that time. */
+            backlog: number;
+            /** @description Message describes the progress. */
+            message: string;
         };
         /** @description PrimaryChange is what a recovery has left for the servers that took part in it. */
         PrimaryChange: {
@@ -4994,6 +5047,8 @@ export interface components {
             message: string;
             /** @description Target is the server that would be promoted. */
             target?: string;
+            /** @description Outage is how long that failover would stop writes. It is omitted if there are obstacles. */
+            outage?: components["schemas"]["Estimate"];
             /** @description Obstacles are the reasons why a failover would not work. */
             obstacles?: components["schemas"]["Refusal"][];
             /** @description Warnings name what may become an obstacle, such as a certificate that expires soon. */
@@ -5174,6 +5229,11 @@ export interface components {
              *     it is omitted, there is no limit.
              */
             confirmed?: string[];
+            /**
+             * @description MayCatchUp lets the target of a switchover catch up first. Meanwhile the reply has no recovery,
+             *     and its decision has a preparation. Repeat the request within 5 s, or the preparation ends.
+             */
+            may_catch_up?: boolean;
             /** @description Timeout is the time limit. With zero, that of the policy applies. */
             timeout?: string;
             /** @description DryRun checks the request and changes nothing. */
@@ -5199,6 +5259,15 @@ export interface components {
             overridable?: boolean;
             /** @description Effect says what happens because the refusal is overridden. Other refusals do not have it. */
             effect?: string;
+        };
+        /** @description Relaxed records that Remora may have turned off the syncing of a replica's commits, so that it applies faster. */
+        Relaxed: {
+            /** @description BootID is the boot ID of the server at that time. */
+            boot_id?: string;
+            /** @description SyncBinlog is the earlier value of sync_binlog. It is 0 if Remora does not change it. */
+            sync_binlog?: number;
+            /** @description FlushLog is the same for innodb_flush_log_at_trx_commit. */
+            flush_log?: number;
         };
         /** @description ReloadReply lists the keys that differ between the file of a node and its running configuration. */
         ReloadReply: {
@@ -5330,6 +5399,11 @@ export interface components {
              *     it is omitted, there is no limit.
              */
             confirmed?: string[];
+            /**
+             * @description MayCatchUp lets the target of a switchover catch up first. Meanwhile the reply has no recovery,
+             *     and its decision has a preparation. Repeat the request within 5 s, or the preparation ends.
+             */
+            may_catch_up?: boolean;
             /** @description Timeout is the time limit. With zero, that of the policy applies. */
             timeout?: string;
         };
@@ -5509,6 +5583,8 @@ export interface components {
             interrupted?: components["schemas"]["TemporaryStop"];
             /** @description Suspended are settings that the next change of the server's source or role turns on again. */
             suspended?: components["schemas"]["Suspended"];
+            /** @description Relaxed is set from before Remora relaxes the syncing until all commits are on the disk again. */
+            relaxed?: components["schemas"]["Relaxed"];
             /** @description NeedsSuperReadOnly says that an abandoned promotion may have left super_read_only off. */
             needs_super_read_only?: boolean;
             /** @description IsSeparated says that a member has formed its own group beside that of the writer. */
@@ -6111,6 +6187,19 @@ export interface components {
              * @description Expires is omitted for a token that never expires.
              */
             expires?: string;
+        };
+        /** @description Applier describes the speed of a replica that is behind. */
+        TopologyApplier: {
+            /** @description BehindFor is how long the applier has had work without a break. */
+            behind_for?: string;
+            /** @description StalledFor is how long it has completed no transaction. */
+            stalled_for?: string;
+            /** @description ApplyRate is the number of transactions that it applies in a second. It is 0 without GTID. */
+            apply_rate?: number;
+            /** @description ReceiveRate is the number of transactions that arrive in a second. */
+            receive_rate?: number;
+            /** @description ByteRate is how many bytes of the source's binary log it applies in a second. */
+            byte_rate?: number;
         };
         /** @description Assignment is the part of a route that a proxy without a leader can change. */
         TopologyAssignment: {
@@ -6790,6 +6879,10 @@ export interface components {
             read_to?: components["schemas"]["TopologyCoordinates"];
             /** @description AppliedTo is the position in the source's log up to which the replica has applied it. */
             applied_to?: components["schemas"]["TopologyCoordinates"];
+            /** @description AppliedOffset is the offset of AppliedTo. It is also set with GTID positioning. */
+            applied_offset?: number;
+            /** @description UnappliedBytes is the size of the events that wait. It is 0 if they are from several files. */
+            unapplied_bytes?: number;
             /**
              * @description SourceID identifies the server to which the replica was last connected: its server_uuid, or its
              *     server_id on MariaDB. Empty before the first connection.
@@ -6948,6 +7041,8 @@ export interface components {
             observed_uptime?: string;
             /** @description Sources contains one entry for each replication channel. A primary has none. */
             sources?: components["schemas"]["TopologySource"][];
+            /** @description Applier is the speed of the default channel while that is behind. */
+            applier?: components["schemas"]["TopologyApplier"];
             /** @description Upstream is the channel [UpstreamChannel], which is not in Sources. Nil: there is none. */
             upstream?: components["schemas"]["TopologySource"];
             /** @description Replicas are the connected replicas, by their report_host. */
@@ -7209,6 +7304,7 @@ export type DowntimeRequest = components['schemas']['DowntimeRequest'];
 export type DrainRequest = components['schemas']['DrainRequest'];
 export type Effect = components['schemas']['Effect'];
 export type ErrorReply = components['schemas']['ErrorReply'];
+export type Estimate = components['schemas']['Estimate'];
 export type EventsDue = components['schemas']['EventsDue'];
 export type EventsReply = components['schemas']['EventsReply'];
 export type Expiry = components['schemas']['Expiry'];
@@ -7275,6 +7371,7 @@ export type PolicySiteLink = components['schemas']['PolicySiteLink'];
 export type PolicySwitchover = components['schemas']['PolicySwitchover'];
 export type PolicyUpstream = components['schemas']['PolicyUpstream'];
 export type Preflight = components['schemas']['Preflight'];
+export type Preparation = components['schemas']['Preparation'];
 export type PrimaryChange = components['schemas']['PrimaryChange'];
 export type PrivilegedSession = components['schemas']['PrivilegedSession'];
 export type Progress = components['schemas']['Progress'];
@@ -7287,6 +7384,7 @@ export type RecoveryRecord = components['schemas']['RecoveryRecord'];
 export type RecoveryReply = components['schemas']['RecoveryReply'];
 export type RecoveryRequest = components['schemas']['RecoveryRequest'];
 export type Refusal = components['schemas']['Refusal'];
+export type Relaxed = components['schemas']['Relaxed'];
 export type ReloadReply = components['schemas']['ReloadReply'];
 export type RemoraEvent = components['schemas']['RemoraEvent'];
 export type RemoveRequest = components['schemas']['RemoveRequest'];
@@ -7329,6 +7427,7 @@ export type Threads = components['schemas']['Threads'];
 export type TokenReply = components['schemas']['TokenReply'];
 export type TokenRequest = components['schemas']['TokenRequest'];
 export type TokenStatus = components['schemas']['TokenStatus'];
+export type TopologyApplier = components['schemas']['TopologyApplier'];
 export type TopologyAssignment = components['schemas']['TopologyAssignment'];
 export type TopologyChange = components['schemas']['TopologyChange'];
 export type TopologyConnection = components['schemas']['TopologyConnection'];

@@ -362,8 +362,7 @@ var findings = []Subject{
 		Finding: "SyncingNotRestored",
 		Meaning: "Remora has changed sync_binlog or innodb_flush_log_at_trx_commit so that a replica catches up, and " +
 			"cannot undo that. It does not promote the server, and will not trust its data after a restart.",
-		Remedy: "Correct the error, for example a missing privilege; Remora keeps trying. In observe mode, set both " +
-			"variables to their earlier values yourself.",
+		Remedy: "Correct the error, for example a missing privilege. Remora keeps trying.",
 	},
 	{
 		Finding: "ReplicaNotAcknowledging",

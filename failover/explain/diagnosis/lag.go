@@ -39,11 +39,12 @@ func unrestoredSyncing(c *assess.Cluster) []hit {
 		if !i.IsRelaxed() {
 			return "", false
 		}
-		text := fmt.Sprintf("Remora has relaxed the syncing on %s so that it catches up, and cannot restore it", i.Addr)
-		if t := c.Activity().LastTry(model.Step{Kind: model.RestoreSyncing, Target: i.Addr}); t.Failed() {
-			return text + ": " + t.Error, true
+		t := c.Activity().LastTry(model.Step{Kind: model.RestoreSyncing, Target: i.Addr})
+		if !t.Failed() {
+			return "", false
 		}
-		return text + " in observe mode", c.Observed && i.MayLoseCommits
+		return fmt.Sprintf("Remora has relaxed the syncing on %s so that it catches up, and cannot restore it: %s", i.Addr,
+			t.Error), true
 	})
 }
 

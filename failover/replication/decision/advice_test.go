@@ -75,6 +75,7 @@ func TestAWaitForTheApplierIsNoFailure(t *testing.T) {
 	}
 	b.Change("b", func(st *topology.State) {
 		st.Sources[0].IO, st.Sources[0].IOErrno, st.Sources[0].IOError = topology.ThreadNo, 2003, "no connection"
+		st.Applier = topology.Applier{BehindFor: topology.Duration(10 * time.Second), ApplyRate: 2}
 	})
 	b.Case.FirstSeen.Backlog = map[topology.Addr]uint64{scene.At("b"): 50}
 	v := decision.Examine(b.Assessed())
@@ -84,7 +85,7 @@ func TestAWaitForTheApplierIsNoFailure(t *testing.T) {
 	if p := v.Next.Actions[0].Progress; p.Done != 20 || p.Total != 50 || p.Left.D() != 16*time.Second {
 		t.Errorf("%+v", p)
 	}
-	b.With(blockedBy(model.Blockage{Server: scene.At("b"), For: topology.Duration(9 * time.Second)}))
+	b.Inst("b").State.Applier.StalledFor = topology.Duration(9 * time.Second)
 	if p := decision.Examine(b.Assessed()).Next.Actions[0].Progress; p.Left != 0 {
 		t.Errorf("the end of one long transaction cannot be estimated: %+v", p)
 	}

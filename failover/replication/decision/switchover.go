@@ -39,7 +39,7 @@ func decideSwitchover(c *assess.Cluster) model.Decision {
 	if len(d.Refusals) == 0 && !ch.Ok() {
 		d.Refusals = ch.Refusals
 	}
-	if len(d.Refusals) == 0 && q.MayCatchUp {
+	if len(d.Refusals) == 0 && q.MayCatchUp && ch.CanCatchUp(ch.Best) {
 		d.Preparation, d.Refusals = prepareTarget(c, ch.Best)
 	}
 	if len(d.Refusals) > 0 {

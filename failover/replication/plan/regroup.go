@@ -102,7 +102,7 @@ func whyNotReady(p *Planner) *reason.Reason {
 		return reason.Newf("the lag of %s is unknown", p.In.To)
 	}
 	needed := max(to.ApplyTime().Longest, to.Disconnected())
-	return reason.If(needed > p.Policy.Switchover.MaxLag.D(), "%s is lagging by %s, which exceeds switchover.max_lag (%s)",
+	return reason.If(needed > p.Policy.Switchover.MaxLag.D(), "%s needs about %s to catch up, which exceeds switchover.max_lag (%s)",
 		p.In.To, phrase.Duration(needed), p.Policy.Switchover.MaxLag)
 }
 

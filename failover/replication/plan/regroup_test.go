@@ -187,7 +187,7 @@ func TestTheRegroupingCanFail(t *testing.T) {
 		{"the target falls behind", performStages(regrouping(), 2).Change("b", func(st *topology.State) {
 			st.Sources[0].Lag = new(topology.Duration(time.Hour))
 		}).Pass(half),
-			"b:3306 is lagging by 1h0m0s, which exceeds", back},
+			"b:3306 needs about 1h0m0s to catch up, which exceeds", back},
 		{"the old primary is unavailable", makeUnclear(performStages(regrouping(), 1), "a").Pass(half),
 			"the current status of both a:3306 and b:3306", back},
 		{"a replica has an errant transaction", makeUnclear(performStages(regrouping(), 1).

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
 )
 
 // worthRelaxing is the time to catch up from which relaxed syncing saves more than its two commits
@@ -22,10 +23,11 @@ func (p *Planner) planSyncing() {
 		}
 		first, afterLast := p.waitsFor(i)
 		switch {
-		case i.IsRelaxed() && p.SemiSync().MayRelax(i):
-			p.restoreSyncing(i, afterLast)
-		case i.IsRelaxed():
+		case i.IsRelaxed() && !p.SemiSync().MayRelax(i):
 			p.restoreSyncing(i, 0)
+		case i.IsRelaxed() && p.isRollingBack: // clients must not wait for its disk, so a repair follows
+		case i.IsRelaxed():
+			p.restoreSyncing(i, max(afterLast, p.countFencingStages()))
 		case afterLast > 0 && p.shouldRelax(i):
 			p.restoreSyncing(i, afterLast)
 			p.stages = slices.Insert(p.stages, first, model.Stage{relaxStep(i)})
@@ -33,7 +35,8 @@ func (p *Planner) planSyncing() {
 	}
 }
 
-// waitsFor returns the range of the stages that wait for the applier of a server; 0, 0 if none does.
+// waitsFor returns the range of the stages that wait for the applier of a server; 0, 0 if none
+// does.
 func (p *Planner) waitsFor(i *assess.Server) (first, afterLast int) {
 	isWait := func(s model.Step) bool {
 		return s.Target == i.Addr && !s.OnlyWaits && (s.Kind == model.ApplyRelayLog || s.Kind == model.CatchUp)
@@ -48,6 +51,17 @@ func (p *Planner) waitsFor(i *assess.Server) (first, afterLast int) {
 		afterLast = n + 1
 	}
 	return first, afterLast
+}
+
+// countFencingStages counts the first stages that do nothing but stop writes.
+func (p *Planner) countFencingStages() (n int) {
+	isOther := func(s model.Step) bool {
+		return s.OnlyWaits || !slices.Contains([]model.StepKind{model.FenceProxies, model.StopReceiving}, s.Kind)
+	}
+	for n < len(p.stages) && !slices.ContainsFunc(p.stages[n], isOther) {
+		n++
+	}
+	return n
 }
 
 // shouldRelax allows one attempt for each server, because the failover also works without it.
@@ -72,6 +86,9 @@ func (p *Planner) restoreSyncing(i *assess.Server, at int) {
 	step := model.Step{Kind: model.RestoreSyncing, Target: i.Addr,
 		Reason: fmt.Sprintf("%s must have all its transactions on disk", i.Addr)}
 	isOpened := p.planned(model.Promote, i.Addr) || p.planned(model.SetWritable, i.Addr)
+	if !isOpened {
+		step.Wait = policy.Duration(model.RelaxSyncing.Info().Limit)
+	}
 	if isOpened || p.failureOf(step) == "" {
 		p.stages = slices.Insert(p.stages, at, model.Stage{step})
 	}

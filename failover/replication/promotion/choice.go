@@ -103,7 +103,8 @@ func (ch *Choice) judgeLag() {
 	for _, x := range ch.All {
 		x.judgeDelay(ch.maxLag().D())
 		whole := x.serversAhead == 0 || ch.Policy.Durability != policy.SemiSync
-		inTime = inTime || (x.excessiveCatchUp == 0 && whole && x.Fits(ch.Request.Forced))
+		isPrompt := x.excessiveCatchUp == 0 && !x.applyTime.IsStalled()
+		inTime = inTime || (isPrompt && whole && x.Fits(ch.Request.Forced))
 	}
 	ch.refusesLag = !ch.Request.Open && (inTime || ch.Request.Kind == model.KindSwitchover ||
 		ch.Policy.Lag.IfAllLagging == policy.WhenAllFail)
@@ -276,6 +277,7 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),
 			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.serversAhead, b.serversAhead),
 			assess.FalseFirst(len(s.Preflight().WhyStepsFail(a.Server)) > 0, len(s.Preflight().WhyStepsFail(b.Server)) > 0),
+			assess.FalseFirst(a.applyTime.IsStalled(), b.applyTime.IsStalled()),
 			cmp.Compare(a.excessiveCatchUp, b.excessiveCatchUp),
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),
 			assess.FalseFirst(Crosses(home, a.rule.DataCenter), Crosses(home, b.rule.DataCenter)),

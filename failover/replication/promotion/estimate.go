@@ -22,8 +22,12 @@ const (
 	resendTime = 50 * time.Microsecond
 )
 
-// CanCatchUp says that the candidate is working through a backlog at a known speed.
-func (x *Candidate) CanCatchUp() bool { return x.applyTime.IsMeasured && x.Unapplied() > 0 }
+// CanCatchUp says that a candidate is working through a backlog at a known speed. Once a switchover
+// waits for it, one slow transaction does not change that.
+func (s *selection) CanCatchUp(x *Candidate) bool {
+	isAwaited := s.Preparation != nil && s.Preparation.Target == x.Addr
+	return x.Unapplied() > 0 && (x.applyTime.IsMeasured || isAwaited)
+}
 
 // Outage estimates how long writes would stop if the primary failed now. The choice must be Ok.
 func (ch *Choice) Outage() model.Estimate {
@@ -40,8 +44,9 @@ func (ch *Choice) Outage() model.Estimate {
 
 // speedup returns the factor by which the failover would make a replica faster.
 func (ch *Choice) speedup(x *Candidate) time.Duration {
+	hasOtherCopy := slices.ContainsFunc(ch.All, func(o *Candidate) bool { return o != x && o.IsDurableCopy() && o.Replicates() })
 	switch t := ch.Preflight().LastTest(x.Addr); {
-	case x.MayLoseCommits || !ch.UsesGTID:
+	case x.MayLoseCommits || !ch.UsesGTID || !hasOtherCopy:
 		return 1
 	case t != nil && t.Preflight.GainsMostByRelaxing:
 		return highSpeedup
@@ -49,7 +54,8 @@ func (ch *Choice) speedup(x *Candidate) time.Duration {
 	return usualSpeedup
 }
 
-// Slowest returns the replica for whose applier the failover would wait: the candidate or its donor.
+// Slowest returns the replica for whose applier the failover would wait: the candidate or its
+// donor.
 func (ch *Choice) Slowest() *Candidate {
 	if ch.Best.fetch > 0 && quicker(ch.Best, ch.Donor) {
 		return ch.Donor
@@ -57,8 +63,8 @@ func (ch *Choice) Slowest() *Candidate {
 	return ch.Best
 }
 
-// longestApplyTime is that of all replicas that can receive the last transaction alone. The failover
-// then has to wait for that replica.
+// longestApplyTime is that of all replicas that can receive the last transaction alone. The
+// failover then has to wait for that replica.
 func (ch *Choice) longestApplyTime() time.Duration {
 	longest := ch.Slowest().applyTime.Longest
 	for _, x := range ch.DataSources() {

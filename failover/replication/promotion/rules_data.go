@@ -153,7 +153,7 @@ func lagsTooMuch(s *selection, x *Candidate) *reason.Reason {
 		return nil
 	}
 	switch limit := s.maxLag(); {
-	case s.Request.MayCatchUp && x.CanCatchUp():
+	case s.Request.MayCatchUp && s.CanCatchUp(x):
 		return nil
 	case !x.lagKnown:
 		return reason.Newf("%s has not applied its entire relay log, and its lag is unknown", x.Addr)

@@ -21,7 +21,8 @@ import (
 // it replicate from the writer if its transactions permit that. They never delete transactions that
 // the writer lacks, and never make another server writable. Repairs that have failed too often
 // are missing. In an observed cluster there are none. In a paused one, Remora only sets a server
-// read-only that accepts writes next to the primary, and keeps the syncing correct. [Due] says whether a repair may run now.
+// read-only that accepts writes next to the primary, and keeps the syncing correct. [Due] says
+// whether a repair may run now.
 func Repairs(c *assess.Cluster) []model.Step {
 	if c.Observed {
 		return nil

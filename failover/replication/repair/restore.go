@@ -4,8 +4,10 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -50,7 +52,7 @@ func syncingRepairs(c *assess.Cluster) (steps []model.Step) {
 		isWanted := isAwaited && c.Primary.Fresh() && c.SemiSync().MayRelax(i)
 		switch {
 		case !i.Fresh():
-		case isWanted && !i.IsRelaxed():
+		case isWanted && !i.IsRelaxed() && !hasNothingToRelax(c, i):
 			steps = append(steps, model.Step{Kind: model.RelaxSyncing, Target: i.Addr,
 				Reason: fmt.Sprintf("a switchover waits for %s, which applies faster without syncing", i.Addr)})
 		case !isWanted && i.IsRelaxed():
@@ -59,4 +61,16 @@ func syncingRepairs(c *assess.Cluster) (steps []model.Step) {
 		}
 	}
 	return steps
+}
+
+// hasNothingToRelax says that an earlier attempt has found a person's settings relaxed already.
+func hasNothingToRelax(c *assess.Cluster, i *assess.Server) bool {
+	t := c.Activity().LastTry(model.Step{Kind: model.RelaxSyncing, Target: i.Addr})
+	return i.MayLoseCommits && t != nil && t.Last.After(c.Preparation.Since)
+}
+
+// PlanApplierSettings returns the step for a fix of the doctor, or why it must not run now.
+func PlanApplierSettings(c *assess.Cluster, a topology.Addr, assignments []string) (model.Step, *model.Refusal) {
+	return guard.Check(c, model.Step{Kind: model.ConfigureApplier, Target: a, Assignments: assignments,
+		Reason: "an operator has asked for this fix"}, guard.Consent{})
 }
