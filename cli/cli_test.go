@@ -149,7 +149,7 @@ func TestRequestsContainAllOptions(t *testing.T) {
 	c.run(t, "server", "forget", "main", "d:3307").want(t, exitOK)
 
 	want := model.Request{ID: "S1", Kind: model.KindSwitchover, To: "b:3306", By: "alice (without login)",
-		Reason: "new kernel", Timeout: ms(7000)}
+		Reason: "new kernel", Timeout: ms(7000), MayCatchUp: true}
 	if len(node.asked) != 1 || !reflect.DeepEqual(node.asked[0].Request, want) {
 		t.Errorf("asked %+v, want %+v once", node.asked, want)
 	}

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,8 +32,8 @@ By default, the command changes nothing. With --fix, it lists the available fixe
 them after you confirm. It never restarts a server. For the full list of automatic fixes, see
 docs/how-to/doctor.md.
 
-The exit code is 2 if there are errors or warnings. It is 6 if no problems were found but some
-checks could not run.`,
+The exit code is 2 if there are errors or warnings, or if a fix has failed. It is 6 if no
+problems were found but some checks could not run.`,
 		Example: "  remora doctor main\n  remora doctor --fix", Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			f.timeout = max(f.timeout, doctorTimeout)
@@ -84,7 +86,9 @@ func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes boo
 	if r, err = a.examine(ctx, f, cluster); err != nil {
 		return err
 	}
-	return errors.Join(a.give(fixOutput{r, reply.Results}, func(p *page) { viewFixResults(p, reply, r) }), doctorCode(r))
+	hasFailed := slices.ContainsFunc(reply.Results, func(x api.FixResult) bool { return x.Error != "" })
+	return errors.Join(a.give(fixOutput{r, reply.Results}, func(p *page) { viewFixResults(p, reply, r) }),
+		cmp.Or(doctorCode(r), exitIf(hasFailed, exitUnhealthy)))
 }
 
 // fixOutput is the JSON output of --fix: the results, and a new report with the remaining problems.

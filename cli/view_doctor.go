@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,7 +24,7 @@ func viewReport(p *page, r diagnostics.Report) {
 	p.say(0, bold, "%s", summary(r))
 	for _, c := range r.Readiness {
 		if len(r.Readiness) == 1 || !c.Readiness.IsReady() {
-			p.say(0, plain, "Failover of %s: %s.", c.Cluster, c.Readiness.Message)
+			p.say(0, plain, "Failover of %s: %s%s", c.Cluster, c.Readiness.Message, cmp.Or(outageWords(c.Readiness), "."))
 		}
 	}
 	for _, same := range problems(r) {

@@ -92,7 +92,7 @@ func TestAReplicaOfMariaDB(t *testing.T) {
 		Sources: []topology.Source{{
 			Addr: "db2.example:3306", IO: topology.ThreadConnecting, SQL: topology.ThreadYes, IOError: "error connecting",
 			IOErrno:  2003,
-			Received: gtid.MustParse("0-2-120"), Delay: *second(60), GTID: true,
+			Received: gtid.MustParse("0-2-120"), Delay: *second(60), GTID: true, AppliedOffset: 400, UnappliedBytes: 100,
 			Filters:         "ignore_table=a.b,a.c wild_do_table=x.%",
 			HeartbeatPeriod: topology.Duration(500 * time.Millisecond),
 		}, {

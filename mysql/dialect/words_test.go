@@ -174,6 +174,7 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	from("Start", d.Start(channelName))
 	from("StartApplier", d.StartApplier(channelName))
 	from("StartReceiver", d.StartReceiver(channelName))
+	from("StopApplier", d.StopApplier(channelName))
 	from("StopReceiver", d.StopReceiver(channelName))
 	from("Stop", d.Stop(channelName))
 	before, err := d.KeepRelayLog(r, ch)

@@ -9,7 +9,7 @@ func TestDefaults(t *testing.T) {
 	c := Config{Name: "a", ID: "a", Advertise: "a:1"}.Defaults()
 	if c.Bind != "a:1" || c.Advertise != "a:1" || c.Heartbeat != 300*time.Millisecond ||
 		c.Election != 300*time.Millisecond ||
-		c.Lease != 150*time.Millisecond || c.CommitTimeout != 50*time.Millisecond {
+		c.Lease != 150*time.Millisecond || c.CommitTimeout != 250*time.Millisecond {
 		t.Errorf("%+v", c)
 	}
 	r := c.raft(nil)

@@ -51,6 +51,10 @@ func (ctl *Controller) switchOverAfterCatchUp(ctx context.Context, r api.Recover
 		return api.RecoveryReply{Decision: d}, nil
 	}
 	isOwn := c.Preparation != nil && c.Preparation.Request == r.ID
+	if isTooSlow := len(d.Refusals) > 0 && d.Refusals[0].Rule == model.RuleLag; isOwn && isTooSlow {
+		ctl.catchUp.set(nil, 0)
+		return api.RecoveryReply{Decision: d}, refusalOf(d)
+	}
 	if isOwn { // the proxies and the hooks still need time
 		ctl.catchUp.set(c.Preparation, c.Policy.Switchover.CatchUpTimeout.D())
 	}

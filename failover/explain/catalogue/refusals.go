@@ -156,8 +156,8 @@ var refusals = []Subject{
 	{
 		Rule:    "lag",
 		Meaning: "The server is lagging by more than the policy allows.",
-		Remedy: "Wait until the server has caught up, or raise the lag limit in the policy: lag.max for a " +
-			"failover, or switchover.max_lag for a switchover.",
+		Remedy: "Wait until the server has caught up. `remora status` names the cause of a long lag. A higher lag.max " +
+			"or switchover.max_lag lets writes wait for the server instead.",
 	},
 	{
 		Rule: "last_copy",

@@ -77,8 +77,12 @@ func tooFewAppliers(c *assess.Cluster, i *assess.Server) int {
 // reduceLag proposes what to do about the known reason for the lag of a replica.
 func reduceLag(c *assess.Cluster, h hit) []advice.Action {
 	switch i, b := c.Server(h.server), c.Writability().BlockageOf(h.server); {
-	case b != nil && b.IsLocked:
+	case len(lockActions(b)) > 0:
 		return lockActions(b)
+	case b != nil && b.IsLocked:
+		return []advice.Action{advice.FindLockHolder.On(i.Addr)}
+	case b != nil && b.LacksPrimaryKey:
+		return []advice.Action{advice.AddPrimaryKey.On(i.Addr).Saying("Add a primary key to table %s", b.Table)}
 	case i.SilentFor() != nil:
 		return []advice.Action{repairConnection(i, i.Channel())}
 	case tooFewAppliers(c, i) > 0:

@@ -150,7 +150,7 @@ var replicaProblems = []Problem{
 		propose: reduceLag, match: slowFailover,
 	},
 	{
-		Code: "SyncingNotRestored", Priority: broken, Repaired: true, Title: "SUBJECT may not sync {its|their} commits to disk",
+		Code: "SyncingNotRestored", Priority: broken, Title: "SUBJECT may not sync {its|their} commits to disk",
 		match: unrestoredSyncing,
 	},
 	{

@@ -166,7 +166,7 @@ const (
 type Lag struct {
 	Max          Duration `yaml:"max" json:"max"`
 	IfAllLagging WhenAll  `yaml:"if_all_lagging" json:"if_all_lagging"`
-	// Wait is the time limit for `if_all_lagging: wait`. After it, the failover fails.
+	// Wait is how long a failover waits for one server before it tries another way.
 	Wait Duration `yaml:"wait" json:"wait"`
 }
 
@@ -175,9 +175,9 @@ type WhenAll string
 
 // What to do if all candidates lag too much.
 const (
-	WhenAllWait    WhenAll = "wait"    // wait up to Lag.Wait until the best one has applied its relay log
+	WhenAllWait    WhenAll = "wait"    // wait until the best one has applied its relay log
 	WhenAllFail    WhenAll = "fail"    // refuse the failover and change nothing
-	WhenAllPromote WhenAll = "promote" // wait without a limit until the best one has applied its relay log
+	WhenAllPromote WhenAll = "promote" // the same as WhenAllWait
 )
 
 // Durability is "async" or "semi_sync".

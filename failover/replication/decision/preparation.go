@@ -44,7 +44,7 @@ func prepareTarget(c *assess.Cluster, x *promotion.Candidate) (*model.Preparatio
 	case t.Longest <= limits.MaxLag.D():
 		return nil, nil
 	}
-	return nil, []model.Refusal{{Rule: model.RuleLag, Subject: x.Addr, Overridable: true,
+	return nil, []model.Refusal{{Rule: model.RuleLag, Subject: x.Addr,
 		Message: fmt.Sprintf("%s is too slow to catch up within switchover.catch_up_timeout (%s). After %s it has %s", x.Addr,
 			limits.CatchUpTimeout, phrase.Duration(now.Sub(p.Since)), state),
 		Remedy: diagnosis.RemedyForLag(c, x.Server)}}

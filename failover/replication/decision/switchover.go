@@ -41,6 +41,9 @@ func decideSwitchover(c *assess.Cluster) model.Decision {
 	}
 	if len(d.Refusals) == 0 && q.MayCatchUp && ch.CanCatchUp(ch.Best) {
 		d.Preparation, d.Refusals = prepareTarget(c, ch.Best)
+		if len(d.Refusals) > 0 {
+			d.Checks = nil // they have passed on the assumption that the target catches up
+		}
 	}
 	if len(d.Refusals) > 0 {
 		d.Message = fmt.Sprintf("%s: switchover from %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])

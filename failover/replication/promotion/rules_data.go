@@ -160,6 +160,9 @@ func lagsTooMuch(s *selection, x *Candidate) *reason.Reason {
 	case x.applyTime.IsMeasured && x.applyTime.Longest > limit.D():
 		return reason.Newf("%s needs about %s to apply its relay log, which exceeds the limit of %s", x.Addr,
 			phrase.Duration(x.applyTime.Longest), limit)
+	case x.applyTime.IsStalled() && x.lag > limit.D():
+		return reason.Newf("%s, and is lagging by %s, which exceeds the limit of %s", x.applyTime.WhyUnknown,
+			phrase.Duration(x.lag), limit)
 	case x.applyTime.Longest <= limit.D():
 		return reason.Newf("%s must fetch %s from %s, which may take longer than the lag limit of %s", x.Addr,
 			phrase.Count(x.fetch, "transaction"), x.donor.Addr, limit)
