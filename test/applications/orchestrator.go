@@ -115,8 +115,9 @@ func (o *Orchestrator) config(dir string, isSemiSync bool) map[string]any {
 		"HostnameResolveMethod":       "none", "MySQLHostnameResolveMethod": "", "DiscoverByShowSlaveHosts": true,
 		"InstancePollSeconds": 1, "RecoveryPeriodBlockSeconds": 1, "RecoverMasterClusterFilters": []string{"*"},
 		"ApplyMySQLPromotionAfterMasterFailover": true, "DelayMasterPromotionIfSQLThreadNotUpToDate": true,
-		"DetectSemiSyncEnforcedQuery":  fmt.Sprint("SELECT ", isSemiSync),
-		"PreGracefulTakeoverProcesses": hook("close"), "PostMasterFailoverProcesses": hook("open"),
+		"InstanceBulkOperationsWaitTimeoutSeconds": 300, // for the relay log
+		"DetectSemiSyncEnforcedQuery":              fmt.Sprint("SELECT ", isSemiSync),
+		"PreGracefulTakeoverProcesses":             hook("close"), "PostMasterFailoverProcesses": hook("open"),
 	}
 }
 

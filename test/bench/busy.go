@@ -127,7 +127,8 @@ func (in *installation) saturate(ctx context.Context, play func(isRunning func()
 }
 
 func (b busySetup) kills(ctx context.Context, r *Run) error {
-	for range r.N {
+	hasOrchestrator := r.orchestrator() != "" && !b.hasSuper
+	for round := range r.N {
 		err := b.versions(ctx, r, func(ctx context.Context, in *installation, name string, _ func() bool) error {
 			var status struct {
 				Clusters []struct{ Readiness model.Readiness }
@@ -147,8 +148,15 @@ func (b busySetup) kills(ctx context.Context, r *Run) error {
 			}))
 			return err
 		})
-		if err := cmp.Or(err, b.killWithOrchestrator(ctx, r)); err != nil {
+		if err != nil {
 			return err
+		}
+		if !hasOrchestrator {
+			continue
+		}
+		if err := b.killWithOrchestrator(ctx, r); err != nil { // it gives up on a lagging MariaDB, and cannot read MySQL 8.4
+			r.Note("orchestrator has failed in round %d, and is not measured further: %v", round+1, err)
+			hasOrchestrator = false
 		}
 	}
 	return nil
@@ -178,14 +186,10 @@ func compareEstimate(r *Run, readiness model.Readiness, outage time.Duration) {
 }
 
 func (b busySetup) killWithOrchestrator(ctx context.Context, r *Run) error {
-	program := r.orchestrator()
-	if program == "" || b.hasSuper {
-		return nil
-	}
 	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
 		ctx, cancel := context.WithTimeout(ctx, roundLimit)
 		defer cancel()
-		o, err := applications.StartOrchestrator(ctx, l, program, b.servers(r.Flavor), 0)
+		o, err := applications.StartOrchestrator(ctx, l, r.orchestrator(), b.servers(r.Flavor), 0)
 		if err != nil {
 			return err
 		}
@@ -195,6 +199,8 @@ func (b busySetup) killWithOrchestrator(ctx context.Context, r *Run) error {
 			return err
 		}
 		return in.saturate(ctx, func(func() bool) error {
+			ctx, cancel := context.WithTimeout(ctx, 4*busyTime)
+			defer cancel()
 			_, err := timeKill(ctx, r, in, "orchestrator")
 			return err
 		})

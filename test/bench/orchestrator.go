@@ -18,7 +18,8 @@ import (
 // proxies with hooks.
 func withOrchestrator(ctx context.Context, r *Run, roundTrip time.Duration) error {
 	program := r.orchestrator()
-	if program == "" {
+	if program == "" || r.Flavor == lab.MySQL {
+		r.Note("not measured: it needs MariaDB, and orchestrator on PATH or in ORCHESTRATOR_BIN")
 		return nil
 	}
 	servers := lab.Spec{Server: lab.ServerOptions{Flavor: r.Flavor, SemiSync: true, DropUnacked: true, Appliers: 16,
@@ -71,12 +72,8 @@ func measureManager(ctx context.Context, r *Run, l *lab.Lab, tool string, m appl
 	return nil
 }
 
-// orchestrator returns the program for a comparison; empty if there is none for the flavor.
+// orchestrator returns the program for a comparison; empty if there is none.
 func (r *Run) orchestrator() string {
-	program, err := exec.LookPath(cmp.Or(r.opts.Orchestrator, os.Getenv("ORCHESTRATOR_BIN"), "orchestrator"))
-	if err != nil || r.Flavor == lab.MySQL {
-		r.Note("orchestrator is not measured: it needs MariaDB, and the program on PATH or in ORCHESTRATOR_BIN")
-		return ""
-	}
+	program, _ := exec.LookPath(cmp.Or(r.opts.Orchestrator, os.Getenv("ORCHESTRATOR_BIN"), "orchestrator"))
 	return program
 }
