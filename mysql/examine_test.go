@@ -136,7 +136,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 			mysql: []string{"SET PERSIST_ONLY read_only='ON'"}},
 		{check: "super_read_only", replica: true, fixed: true, says: "but super_read_only is OFF",
 			mysql: []string{"SET GLOBAL super_read_only=OFF"}},
-		{check: "appliers", replica: true, says: "OFF, so the 4 applier threads",
+		{check: "appliers", replica: true, fixed: true, says: "OFF, so the 4 applier threads",
 			mysql: []string{"STOP REPLICA SQL_THREAD", "SET GLOBAL replica_parallel_workers=4",
 				"SET GLOBAL replica_preserve_commit_order=OFF", "START REPLICA SQL_THREAD"}},
 		{check: "channel_retry", replica: true, says: "retry interval is 1m0s",
@@ -196,7 +196,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 			if (found.Fix != nil) != a.fixed {
 				t.Fatalf("its fix is %v", found.Fix)
 			}
-			if a.fixed {
+			if a.fixed && !found.Fix.RestartsApplier { // that is a step, see TestTemporaryChangesSurviveTheLeader
 				must(t, w.ApplyFix(testContext(t), *found.Fix))
 				if still := finds(w.examine(t), a.check, on); still != nil {
 					t.Errorf("after its fix: %+v", still)

@@ -124,6 +124,6 @@ func (s PrivilegedSession) String() string {
 	return s.User + "@" + s.Host
 }
 
-// AdvisedAppliers is the number of applier threads that has kept up with 32 busy writers, see
+// AdvisedAppliers is the number of applier threads beyond which 32 busy writers gained little, see
 // docs/explanation/benchmarks.md.
 const AdvisedAppliers = 32

@@ -29,9 +29,10 @@ type Orchestrator struct {
 }
 
 // StartOrchestrator starts servers, three proxies and a binary of orchestrator. It does not support
-// MySQL 8.4 and later. With a round trip, each proxy and each server has its own host.
+// MySQL 8.4 and later. With a round trip, each proxy and each server has its own host. The
+// settings replace those of its configuration.
 func StartOrchestrator(ctx context.Context, l *lab.Lab, program string, spec lab.Spec,
-	roundTrip time.Duration) (*Orchestrator, error) {
+	roundTrip time.Duration, settings ...map[string]any) (*Orchestrator, error) {
 	nodes := make([]*lab.Host, 3)
 	spec.Name = "orc"
 	if roundTrip > 0 {
@@ -54,7 +55,11 @@ func StartOrchestrator(ctx context.Context, l *lab.Lab, program string, spec lab
 		return nil, err
 	}
 	config := filepath.Join(l.Dir(), "orchestrator.json")
-	text, err := json.Marshal(o.config(l.Dir(), spec.Server.SemiSync))
+	values := o.config(l.Dir(), spec.Server.SemiSync)
+	for _, more := range settings {
+		maps.Copy(values, more)
+	}
+	text, err := json.Marshal(values)
 	if err != nil {
 		return nil, err
 	}
@@ -115,9 +120,8 @@ func (o *Orchestrator) config(dir string, isSemiSync bool) map[string]any {
 		"HostnameResolveMethod":       "none", "MySQLHostnameResolveMethod": "", "DiscoverByShowSlaveHosts": true,
 		"InstancePollSeconds": 1, "RecoveryPeriodBlockSeconds": 1, "RecoverMasterClusterFilters": []string{"*"},
 		"ApplyMySQLPromotionAfterMasterFailover": true, "DelayMasterPromotionIfSQLThreadNotUpToDate": true,
-		"InstanceBulkOperationsWaitTimeoutSeconds": 300, // for the relay log
-		"DetectSemiSyncEnforcedQuery":              fmt.Sprint("SELECT ", isSemiSync),
-		"PreGracefulTakeoverProcesses":             hook("close"), "PostMasterFailoverProcesses": hook("open"),
+		"DetectSemiSyncEnforcedQuery":  fmt.Sprint("SELECT ", isSemiSync),
+		"PreGracefulTakeoverProcesses": hook("close"), "PostMasterFailoverProcesses": hook("open"),
 	}
 }
 

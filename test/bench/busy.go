@@ -189,7 +189,12 @@ func (b busySetup) killWithOrchestrator(ctx context.Context, r *Run) error {
 	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
 		ctx, cancel := context.WithTimeout(ctx, roundLimit)
 		defer cancel()
-		o, err := applications.StartOrchestrator(ctx, l, r.orchestrator(), b.servers(r.Flavor), 0)
+		o, err := applications.StartOrchestrator(ctx, l, r.orchestrator(), b.servers(r.Flavor), 0, map[string]any{
+			// It waits for the relay log, and starts no second recovery meanwhile.
+			"InstanceBulkOperationsWaitTimeoutSeconds": 300, "RecoveryPeriodBlockSeconds": 300,
+			// It does not know the present names of MySQL's semi-sync variables.
+			"DetectSemiSyncEnforcedQuery": fmt.Sprint("SELECT ", r.Flavor != lab.MySQL),
+		})
 		if err != nil {
 			return err
 		}

@@ -55,7 +55,7 @@ func TestAFleetIsWell(t *testing.T) {
 		t.Fatalf("exit code %d, %+v", code, r.Findings)
 	}
 	if r, _ = examined(t, ctx, f, "--fix", "--yes"); saysOf(r, "durability", replica.Addr) ||
-		saysOf(r, "proxy_hold_time", "") {
+		saysOf(r, "proxy_hold_time", "") || saysOf(r, "appliers", "") {
 		t.Errorf("after --fix: %+v", r.Findings)
 	}
 	row, err := replica.Row(ctx, "SELECT @@sync_binlog AS n")

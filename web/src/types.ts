@@ -4732,7 +4732,7 @@ export interface components {
             max: string;
             /** @description This setting is described in docs/reference/configuration.md. */
             if_all_lagging: string;
-            /** @description Wait is the time limit for `if_all_lagging: wait`. After it, the failover fails. */
+            /** @description Wait is how long a failover waits for one server before it tries another way. */
             wait: string;
         };
         /** @description Properties are what the fleet stores about a server, in addition to the policy. */

@@ -75,6 +75,7 @@ func TestAFailoverRelaxesItsTarget(t *testing.T) {
 		"only it has all": {busy(slow, func(b *scene.Builder, i *topology.Server) { slow(b, i); scene.Has("0-1-99", "0-1-10")(b, i) }).Kill("a").Begin(),
 			`^[^|]*\|apply the relay log on b:3306\|promote`},
 		"the other copy dies": {relaxed().Kill("c"), `^restore the syncing on b`},
+		"it is cancelled":     {relaxed().With(func(c *model.Input) { c.Intent.CancelledBy = "ann" }), `^restore the syncing on b`},
 		"it restarts":         {relaxed().Restart(time.Second, "b"), `^restore the syncing on b`},
 	} {
 		if got := strings.Join(scene.PlanLines(plan.Remaining(tt.cluster.Assessed())),

@@ -25,7 +25,7 @@ func (p *Planner) planSyncing() {
 		switch {
 		case i.IsRelaxed() && !p.SemiSync().MayRelax(i):
 			p.restoreSyncing(i, 0)
-		case i.IsRelaxed() && p.isRollingBack: // clients must not wait for its disk, so a repair follows
+		case i.IsRelaxed() && p.isAboutToRollBack(): // clients must not wait for its disk, so a repair follows
 		case i.IsRelaxed():
 			p.restoreSyncing(i, max(afterLast, p.countFencingStages()))
 		case afterLast > 0 && p.shouldRelax(i):
@@ -51,6 +51,12 @@ func (p *Planner) waitsFor(i *assess.Server) (first, afterLast int) {
 		afterLast = n + 1
 	}
 	return first, afterLast
+}
+
+// isAboutToRollBack says that the recovery ends on its old primary, and waits for nothing.
+func (p *Planner) isAboutToRollBack() bool {
+	waits := slices.ContainsFunc(slices.Concat(p.stages...), func(s model.Step) bool { return s.OnlyWaits })
+	return !waits && p.planned(model.RollBack, p.In.From)
 }
 
 // countFencingStages counts the first stages that do nothing but stop writes.
