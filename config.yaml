@@ -441,11 +441,11 @@ policy:
     # A replica that needs longer to apply its relay log is a candidate only if all replicas do.
     # Until its speed is measured, its lag counts.
     max: 10s
-    # If all replicas have more lag, `wait` and `promote` both promote the best one when it has caught
-    # up, however long that takes. `fail` promotes none.
+    # If all replicas have more lag, `wait` and `promote` both promote the best one when it has
+    # caught up, however long that takes. `fail` promotes none.
     if_all_lagging: wait
-    # A failover waits this long for a server with missing transactions, or for a slow candidate before
-    # it tries another one. Writes fail meanwhile.
+    # A failover waits this long for a server with missing transactions, or for a slow candidate
+    # before it tries another one. Writes fail meanwhile.
     wait: 1m
   # With `async`, a failover can lose transactions that no replica has received. With `semi_sync`,
   # replicas acknowledge each commit, and Remora refuses a failover that could lose one.
