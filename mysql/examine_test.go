@@ -163,7 +163,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		like("event_scheduler", true, false, "events are enabled",
 			append(unlogged, "GRANT EVENT ON *.* TO remora@'%'", "CREATE EVENT lab.hourly ON SCHEDULE EVERY 1 HOUR DO DO 1",
 				"SET GLOBAL event_scheduler=ON")...),
-		{check: "appliers", replica: true, says: "one transaction at a time", mariadb: []string{"DO 0"}},
+		{check: "appliers", replica: true, fixed: true, says: "1 transaction at a time", mariadb: []string{"DO 0"}},
 		like("tls", true, false, "valid only until", "DO 0"),
 		like("server_id", true, false, "same server_id as "+w.top.Primary().Addr,
 			fmt.Sprintf("SET GLOBAL server_id=%d", w.top.Primary().ServerID)),
