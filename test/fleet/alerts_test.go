@@ -2,6 +2,7 @@ package fleet_test
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -157,6 +158,7 @@ func TestEveryAlertFiresForItsCause(t *testing.T) {
 	p.fires(t, ctx, "RemoraWebhookFails", false)
 	remora(t, ctx, f, "", "resume", fleet.Cluster).want(t, 0)
 	p.fires(t, ctx, "RemoraPaused", false)
+	p.stallsAppliers(t, ctx, replicas)
 
 	for _, s := range replicas {
 		must(t, s.Kill())
@@ -212,4 +214,23 @@ func (p *alerts) losesTransactions(t *testing.T, ctx context.Context, f *fleet.F
 	p.fires(t, ctx, "RemoraLossPossible", false)
 	remora(t, ctx, f, "", "recovery", "ack", fleet.Cluster).want(t, 0)
 	p.fires(t, ctx, "RemoraTransactionsLost", false)
+}
+
+// stallsAppliers locks a table on all replicas for longer than max_failover_time.
+func (p *alerts) stallsAppliers(t *testing.T, ctx context.Context, replicas []*lab.Server) {
+	t.Helper()
+	var sessions []*sql.Conn
+	for _, s := range replicas {
+		session, err := s.DB().Conn(ctx)
+		must(t, err)
+		_, err = session.ExecContext(ctx, "LOCK TABLES remora.heartbeat READ")
+		must(t, err)
+		sessions = append(sessions, session)
+	}
+	p.fires(t, ctx, "RemoraFailoverWouldBeSlow", true)
+	for _, session := range sessions {
+		_, err := session.ExecContext(ctx, "UNLOCK TABLES")
+		must(t, err)
+		must(t, session.Close())
+	}
 }
