@@ -47,7 +47,7 @@ DEMO_FLAGS = -ldflags=-w -gcflags=all=-dwarf=false $(foreach library,modernc.org
 DEMO_ENV = $(ON_FLAVOR) GOFLAGS="$$(go env GOFLAGS 2>/dev/null) $(DEMO_FLAGS)"
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-all test-long lint generate web sim explore model sabotage bench release test-release clean
+.PHONY: help build demo test test-all test-long lint generate web sim explore model sabotage bench release test-release test-kubernetes clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -106,13 +106,17 @@ generate: ## Update the reference, the OpenAPI document, the schema of the confi
 	go test ./sidecar -run TestEveryMetricIsDocumented -update
 	@$(MAKE) --no-print-directory web
 
-release: ## Build packages, archives, the OCI image, SBOMs and checksums into dist/ (VERSION=1.0.0 PLATFORMS=linux/amd64)
+release: ## Build packages, archives, the OCI image, the Helm chart, SBOMs and checksums into dist/ (VERSION=1.0.0 PLATFORMS=linux/amd64)
 	@scripts/deps build
 	go -C packaging/release run . -version '$(VERSION)' -platforms '$(PLATFORMS)'
 
-test-release: ## Build the release for this machine, and test it and the Kubernetes manifests
+test-release: ## Build the release for this machine, and test it
 	@scripts/deps release
 	go -C packaging/release test -count 1 -timeout 20m ./...
+
+test-kubernetes: ## Test the Helm chart under load in the cluster of KUBECONFIG (REMORA_IMAGE=name:tag; RUN=proxies for some events)
+	@scripts/deps build
+	go test -tags kubernetes -count 1 -timeout 90m -v -run 'TestInACluster/$(value RUN)' ./test/kubernetes
 
 web: ## Build the web UI from web/src into web/dist, which is committed (needs Node.js)
 	@scripts/deps web

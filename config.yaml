@@ -49,6 +49,9 @@ agent:
   confirm_for: 1h
   # On SIGTERM, the agent drains and fences its proxy and leaves the fleet.
   leave_on_stop: true
+  # After proxysql.drain_time, the agent may take this long to leave. Under `remora proxy
+  # supervise`, clients get two thirds of this time to end their transactions.
+  leave_timeout: 15s
 
 # The sidecars authenticate each other with this secret. Create it once with `remora secret new
 # FILE`, and copy it to every node. A sidecar that listens beyond loopback needs `secret` or `tls`.
@@ -83,6 +86,16 @@ api:
   listen: 10.0.0.11:3030 # Example
   # This token has the role `admin`. Use the same one on all nodes. By default there is none.
   token: {env: REMORA_TOKEN} # Example
+  # These tokens are valid from the first start, so that nobody has to run `remora token create`.
+  # Each needs 32 random characters. Use the same ones on all voters. To revoke one, change it and
+  # restart the voters; `remora token` does not know them. By default there are none.
+  role_tokens:
+    # This token is for monitoring.
+    read: {}
+    # This token is for agents.
+    agent: {}
+    # This token is for the hooks of database pods.
+    drain: {}
   # The API also accepts these host names, such as that of a load balancer. It rejects unknown
   # names.
   hosts: []

@@ -17,8 +17,10 @@ type Endpoint struct {
 	// Pattern is the method and the path, in the syntax of net/http.ServeMux.
 	Pattern string
 	// Role is the least role that a caller needs. Without one, no login is needed.
-	Role    string
-	Summary string
+	Role string
+	// AllowsDrainRole says that the role drain is sufficient too.
+	AllowsDrainRole bool
+	Summary         string
 	// Request and Reply are zero values of the JSON bodies; nil: none. A string is the media type of a
 	// body that is not JSON.
 	Request, Reply any
@@ -91,7 +93,7 @@ var (
 	GetTrend = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/trend", Role: "read",
 		Summary: "Get the lag and the commit time of the last hour", Reply: Trend{}})
 	ListOperations = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/operations", Role: "read",
-		Summary: "List the long operations", Reply: model.Operations{}})
+		Summary: "List the long operations", Reply: model.Operations{}, AllowsDrainRole: true})
 	AskSite = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/site-report", Role: "site",
 		Summary: "Ask for the state of this site", Request: SiteQuestion{}, Reply: model.SiteReport{}})
 	ControlOperation = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/operations/{id}/control", Role: "operate",
@@ -160,7 +162,8 @@ func BeginOperation(kind model.OperationKind) Endpoint {
 		role = "admin"
 	}
 	return Endpoint{Pattern: "POST /v1/clusters/{cluster}/operations/" + string(kind), Role: role,
-		Summary: operationSummaries[kind], Request: OperationRequest{}, Reply: model.Operation{}}
+		AllowsDrainRole: kind == model.DrainServer || kind == model.UndrainServer,
+		Summary:         operationSummaries[kind], Request: OperationRequest{}, Reply: model.Operation{}}
 }
 
 // defined does not change after the package is initialized.

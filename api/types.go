@@ -42,6 +42,8 @@ type NodeStatus struct {
 	API string `json:"api"`
 	// Raft is the address of its Raft transport.
 	Raft string `json:"raft"`
+	// Pod is its Kubernetes pod, as namespace/name.
+	Pod topology.Pod `json:"pod,omitempty"`
 	// Role is leader, follower, agent, candidate, silent or unknown.
 	Role string `json:"role"`
 	// Membership is voter, joining, agent, or absent (since the fleet was recovered).

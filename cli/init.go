@@ -89,7 +89,7 @@ one ProxySQL host; it prints the commands to run on the other hosts.`,
 		fl.Lookup(name).DefValue = "0" // the help shows no default
 	}
 	o.placeFlags(c)
-	c.AddCommand(a.initExportCommand(), a.initJoinCommand())
+	c.AddCommand(a.initExportCommand(), a.initJoinCommand(), a.initContainerCommand())
 	return c
 }
 

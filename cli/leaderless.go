@@ -115,7 +115,7 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		if n.Name != s.Node {
-			*n = api.NodeStatus{Name: n.Name, API: n.API, Raft: n.Raft, Witness: n.Witness, Role: "unknown"}
+			*n = api.NodeStatus{Name: n.Name, API: n.API, Raft: n.Raft, Pod: n.Pod, Witness: n.Witness, Role: "unknown"}
 		}
 		for _, a := range answers {
 			switch {
@@ -140,12 +140,16 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 		cause += " No sidecar has any fleet data, which is normal during the first start."
 		actions = append(actions, advice.RestartFleet.Now())
 	}
+	pods := map[string]topology.Pod{}
+	for _, n := range s.Nodes {
+		pods[n.Name] = n.Pod
+	}
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
 		paths := pathsOf(c.Name, s.Nodes)
 		c.PrimaryWrites.Possible = cmp.Or(c.PrimaryWrites.Possible, model.WritesUnknown)
 		c.Writes = c.PrimaryWrites.Through(paths).At(s.TakenAt)
-		c.Writes.Actions = advice.Describe(c.Name, "", actions...)
+		c.Writes.Actions = advice.DescribeIn(pods, c.Name, "", actions...)
 		c.Writes.Cause = joined(" ", c.PrimaryWrites.Cause, cause, c.FailoverWithoutLeader(), describeProxies(paths))
 		c.Message = fmt.Sprintf("%s: %s", c.Name, c.Writes)
 		c.Next = model.NextStep{Cause: c.Writes.Cause, Actions: c.Writes.Actions}
@@ -163,7 +167,8 @@ func withoutLedger(answers []nodeAnswer, newest *api.Status) (nodes []string) {
 			nodes = append(nodes, a.status.Node)
 		}
 	}
-	return nodes
+	slices.Sort(nodes)
+	return slices.Compact(nodes) // a node can answer at two addresses
 }
 
 // shortError says in a few words why a sidecar did not answer.
@@ -173,10 +178,12 @@ func shortError(err error) string {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return notRunning
+	case errors.As(err, &dns) && dns.IsNotFound:
+		return "unknown host"
+	case errors.As(err, &dns):
+		return "DNS does not answer"
 	case errors.Is(err, context.DeadlineExceeded):
 		return "timed out"
-	case errors.As(err, &dns):
-		return "unknown host"
 	case errors.As(err, &answer):
 		return answer.ErrorReply.Error
 	}

@@ -69,6 +69,7 @@ The roles are:
   admin     also manage tokens, nodes and the configuration
   agent     for agents only: register with the fleet and fetch the routes
   site      for the fleet of another site only: exchange the states of the sites
+  drain     for the hooks of database pods only: drain and undrain servers
 
 Create the first token on a host that runs a sidecar. On such a host, you do not need a token if
 you can read the configuration file. If API authentication is not enabled yet, the first token
@@ -87,7 +88,7 @@ must have the admin role, because you will need it to create other tokens.`,
 			return a.createToken(ctx, f, api.TokenRequest{Name: args[0], Role: string(parsed), Expires: until, By: a.user()})
 		}),
 	}
-	c.Flags().StringVar(&role, "role", "", "role of the token: read, operate, admin, agent or site")
+	c.Flags().StringVar(&role, "role", "", "role of the token: read, operate, admin, agent, site or drain")
 	c.Flags().StringVar(&expires, "expires", "", "when the token expires: a `DURATION` such as 30d or 12h, or a "+
 		"date such as 2027-12-31 (default: never)")
 	return c

@@ -3,6 +3,7 @@ package sidecar
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -18,6 +19,7 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
+	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
@@ -63,6 +65,7 @@ type Agent struct {
 	quietUntil    atomic.Pointer[time.Time] // see [peer.Routes.Quiet]
 	isNextInReply atomic.Bool               // see [peer.Routes.NextInReply]; until the next report has ended
 	hasLeft       chan struct{}
+	closesWithin  atomic.Pointer[topology.Duration] // the longest time from Leave to the fence; nil before
 
 	mu       sync.Mutex
 	identity agentIdentity
@@ -149,11 +152,19 @@ func (a *Agent) Run(ctx context.Context) {
 // Leave drains and fences the proxy, and removes the agent from the fleet. Run must still be
 // running. Without a leader the agent stays registered.
 func (a *Agent) Leave(ctx context.Context) error {
+	drainTime, timeout := a.cfg.Current().ProxySQL.DrainTime, a.cfg.Agent.LeaveTimeout
+	a.closesWithin.Store(new(drainTime + timeout))
 	a.isStopping.Store(true)
-	async.Sleep(ctx, a.cfg.Current().ProxySQL.DrainTime.D())
-	a.close()
-	ctx, cancel := context.WithTimeout(ctx, a.cfg.Lease.TTL.D()+a.cfg.Lease.FenceTime.D())
+	a.local.States.Changed.Notify() // sends a report, in case this process is killed early
+	async.Sleep(ctx, drainTime.D())
+	ctx, cancel := context.WithTimeout(ctx, timeout.D())
 	defer cancel()
+	if a.IsSupervised && a.ports.ProxyClients != nil { // otherwise ProxySQL continues, perhaps for other clusters
+		if err := proxy.Disconnect(ctx, a.ports.ProxyClients, timeout.D()*2/3, a.log); err != nil {
+			a.log.Warn("clients not disconnected", "effect", "their running statements may fail", "error", err)
+		}
+	}
+	a.close()
 	select {
 	case <-a.hasLeft:
 		a.mu.Lock()
@@ -162,6 +173,9 @@ func (a *Agent) Leave(ctx context.Context) error {
 		identity.HasLeft = true
 		return a.save(ctx, agentFile, identity)
 	case <-ctx.Done():
+		if a.IsSupervised {
+			return errors.New("the agent could not leave the fleet in time; see docs/how-to/agents.md#automatic-removal")
+		}
 		return fmt.Errorf("the agent could not leave the fleet in time; stop its ProxySQL, then run "+
 			"`remora node remove %s --force`",
 			a.cfg.Node)
@@ -186,6 +200,19 @@ func (a *Agent) position(ids *map[string]string) peer.Position {
 	return peer.Position{Secret: a.identity.Secret, Fleet: state.Fleet, Index: state.Index, Prepared: maps.Clone(*ids)}
 }
 
+// removeAfter returns [ledger.Node.RemoveAfter]. An agent that is leaving fences its proxy soon,
+// even if the servers confirm its routes.
+func (a *Agent) removeAfter() topology.Duration {
+	if !a.IsSupervised {
+		return 0
+	}
+	openFor := a.cfg.Agent.ConfirmFor
+	if limit := a.closesWithin.Load(); limit != nil {
+		openFor = min(openFor, *limit)
+	}
+	return openFor + SupervisionTime
+}
+
 // send sends a report, and chooses the voter for the next one.
 func (a *Agent) send(ctx context.Context, addr string, h peer.Report) (peer.AgentReply, error) {
 	select {
@@ -194,13 +221,10 @@ func (a *Agent) send(ctx context.Context, addr string, h peer.Report) (peer.Agen
 	default:
 	}
 	report := peer.AgentReport{Position: a.position(&a.prepared), Report: h, Clusters: a.identity.Clusters,
-		Leaves: h.IsDrained && a.isStopping.Load()}
+		Leaves: h.IsDrained && a.isStopping.Load(), RemoveAfter: a.removeAfter()}
 	isNextInReply := a.isNextInReply.Load()
 	if isNextInReply { // the reply must still renew the lease in its first half
 		report.Wait = topology.Duration(max(0, a.lease.Left()-a.cfg.Lease.TTL.D()*11/20))
-	}
-	if a.IsSupervised {
-		report.RemoveAfter = a.cfg.Agent.ConfirmFor + SupervisionTime
 	}
 	reply, err := a.voters(addr).SubmitAgentReport(ctx, report)
 	if isNextInReply {

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"errors"
 	"sync/atomic"
 	"time"
@@ -40,6 +41,9 @@ func (r *router) unready() error {
 		unled = errors.New("this node has no valid lease, because no leader has renewed it")
 	} else if _, current := r.lease.LedgerIsCurrent(state.Index); !current {
 		unled = errors.New("this node's Raft log is behind the leader's log")
+	}
+	if r.config.IsAgent() && r.stored.Load().Fleet == "" {
+		return cmp.Or(unled, errors.New("this agent has not received the clusters yet"))
 	}
 	if r.local.Admin == nil || len(specs.Clusters) == 0 {
 		return unled

@@ -45,6 +45,10 @@ type Ports struct {
 	TestLogin func(ctx context.Context, spec policy.Cluster, a topology.Addr) *reason.Reason
 	Proxy     proxy.Admin  // nil on a witness
 	Cutoff    proxy.Cutoff // nil: Remora cannot cut off a ProxySQL that hangs
+	// ProxyClients is nil if the clients of a proxy that ends are not disconnected first.
+	ProxyClients proxy.Clients
+	// LacksDNS is that of [leader.Ports].
+	LacksDNS func(topology.Addr) bool
 	// ProxyExaminer and NodeClient collect the data for `remora doctor`. If one is nil, the report
 	// says what could not be examined.
 	ProxyExaminer leader.ProxyExaminer

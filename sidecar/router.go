@@ -267,7 +267,7 @@ func (r *router) describe() peer.Report {
 	state, stored := r.ledger.State(), r.stored.Load()
 	h := peer.Report{
 		Index: state.Index, LedgerVersion: ledger.Version, Proxy: r.local.Admin != nil, Proxies: r.local.States.All(),
-		Acknowledged: r.local.Acknowledged.All(), Holds: r.local.ObservedClusters(),
+		Acknowledged: r.local.Acknowledged.All(), Holds: r.local.ObservedClusters(), Pod: r.config.Pod,
 	}
 	if stored.Fleet == state.Fleet {
 		h.SpecsVersion = stored.Specs.Version

@@ -85,6 +85,10 @@ func serveVoter(ctx context.Context, cfg config.Config, ports Ports, passwords *
 	if err != nil {
 		return fmt.Errorf("api.token: %w", err)
 	}
+	roleTokens, err := cfg.API.ReadRoleTokens()
+	if err != nil {
+		return fmt.Errorf("api.role_tokens: %w", err)
+	}
 	listener, err := net.Listen("tcp", cfg.API.Listen)
 	if err != nil {
 		return fmt.Errorf("cannot start the API listener on %s: %w", cfg.API.Listen, err)
@@ -113,7 +117,7 @@ func serveVoter(ctx context.Context, cfg config.Config, ports Ports, passwords *
 	options := server.Options{
 		Token: token, Certificates: ports.Fleet.Certified, Hosts: cfg.Hosts(), ToLeader: peerTransport(ports.Fleet),
 		Metrics: s.metricsHandler(log), Pages: web.Files(), Archive: s, Files: ports.Disk,
-		Now: s.sender.FleetTime, AcceptsOld: ports.Fleet.AcceptsOld,
+		Now: s.sender.FleetTime, AcceptsOld: ports.Fleet.AcceptsOld, RoleTokens: roleTokens,
 		Orchestrator:         cfg.API.Orchestrator != config.OrchestratorOff,
 		OrchestratorReadOnly: cfg.API.Orchestrator != config.OrchestratorReadWrite,
 	}
@@ -240,6 +244,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 		}
 	})
 	ports.Proxy, ports.ProxyExaminer, ports.ProxyConnectionLost = admin, admin, broke
+	ports.ProxyClients = admin
 	return nil
 }
 
@@ -247,6 +252,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll func()) {
 	var all sync.Map // a *mysql.Servers for each cluster
 	ports.Commands, ports.Passwords = hooks.Runner{}, passwords.digests
+	ports.LacksDNS = func(a topology.Addr) bool { return dial.LacksDNS(a.Host()) }
 	ports.TestLogin = func(ctx context.Context, spec policy.Cluster, a topology.Addr) *reason.Reason {
 		servers := mysql.NewServers(passwords.current.Load().adapter("", spec), nil)
 		defer servers.Close()
@@ -295,7 +301,8 @@ func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger)
 	ports.Consensus, err = consensus.Start(consensus.Config{
 		Name: cfg.Node, Bind: cfg.Raft.Listen, Advertise: cfg.Self().Raft, Dir: cfg.DataDir, Log: log.With("part", "raft"),
 		Heartbeat: cfg.Raft.ElectionTimeout.D(), Election: cfg.Raft.ElectionTimeout.D(), Lease: cfg.Raft.ElectionTimeout.D(),
-		Network: access.Network{Fleet: ports.Fleet}, Clock: func() time.Duration { return ports.Clock().Boot },
+		Network: access.Network{Fleet: ports.Fleet, Dialer: dialPeer},
+		Clock:   func() time.Duration { return ports.Clock().Boot },
 	})
 	return err
 }

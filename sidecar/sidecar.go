@@ -142,7 +142,7 @@ func (s *Sidecar) newTerm(number uint64) *leader.Term {
 			},
 			NodeClient: s.nodeClient, Peer: s.peer,
 			Commands: p.Commands, Consensus: p.Consensus, Clock: p.Clock,
-			Stores: p.Stores, AskSite: p.AskSite,
+			Stores: p.Stores, AskSite: p.AskSite, LacksDNS: p.LacksDNS,
 		},
 	}, number)
 }

@@ -38,6 +38,9 @@ func (s *Sidecar) Status() api.Status {
 	}
 	for i := range nodes {
 		n := &nodes[i]
+		if n.TTL == 0 && s.cfg.Pod == s.cfg.Pod.Sibling(s.cfg.Node) { // it has never reported, and voters are named after pods
+			n.Pod = s.cfg.Pod.Sibling(n.Name)
+		}
 		ns := leader.NodeStatusOf(n)
 		switch {
 		case t != nil:

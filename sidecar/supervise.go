@@ -48,7 +48,7 @@ func Supervise(ctx context.Context, agent, proxySQL *exec.Cmd, watchdog proxy.Wa
 	defer host.KillGroup(agent)
 	watching, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
-	watchdog.EndOnFailure = true
+	watchdog.IsSupervising = true
 	failed := make(chan error, 1)
 	go func() { failed <- proxy.RunWatchdog(watching, watchdog, log) }()
 	for stopping := ctx.Done(); ; {

@@ -57,6 +57,33 @@ jobs:
       - run: make test
       - run: make test-all ONLY=integrations,fleets-mariadb
 
+  # This job has not run yet.
+  kubernetes:
+    runs-on: ubuntu-24.04 # it has kind, kubectl, Helm and skopeo
+    timeout-minutes: 90
+    env:
+      REMORA_IMAGE: remora.test/remora:1.0.0
+      REMORA_NEXT_TAG: 1.0.1
+      DNS_OFF: kubectl -n kube-system scale deployment/coredns --replicas 0
+      DNS_ON: kubectl -n kube-system scale deployment/coredns --replicas 2
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: kind create cluster --wait 5m
+      - name: Build and load two versions
+        run: |
+          for version in 1.0.0 1.0.1; do
+            make release VERSION="$version" PLATFORMS=linux/amd64
+            skopeo copy "oci-archive:dist/remora_${version}_oci.tar" "docker-archive:dist/image.tar:remora.test/remora:$version"
+            kind load image-archive dist/image.tar
+          done
+      - run: make test-kubernetes
+
   release:
     if: github.ref_type == 'tag'
     needs: test
@@ -89,6 +116,8 @@ jobs:
           skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$GH_TOKEN"
           skopeo copy --all --preserve-digests --digestfile digest "oci-archive:dist/remora_${version}_oci.tar" \
             "docker://ghcr.io/${GITHUB_REPOSITORY,,}:$version"
+          helm registry login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$GH_TOKEN"
+          helm push "dist/remora-$version.tgz" "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
           echo "image=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_OUTPUT"
           echo "digest=$(cat digest)" >>"$GITHUB_OUTPUT"
           options=(--verify-tag --title "Remora $version" --notes-file CHANGELOG.md)

@@ -42,7 +42,7 @@ func Examine(c *assess.Cluster) model.Examination {
 }
 
 func describe(c *assess.Cluster, list []advice.Action) []advice.Action {
-	return advice.Describe(c.Snapshot.Cluster, c.Traits.Client, list...)
+	return advice.DescribeIn(c.Pods, c.Snapshot.Cluster, c.Traits.Client, list...)
 }
 
 // readiness says whether writes would return if the writer died now.

@@ -107,7 +107,7 @@ func Examine(c *assess.Cluster) model.Examination { return Of(c).Examine(c) }
 // that host can write.
 func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 	primary, w := Of(c).DirectWrites(c)
-	w.Actions = advice.Describe(c.Snapshot.Cluster, c.Traits.Client, w.Actions...)
+	w.Actions = advice.DescribeIn(c.Pods, c.Snapshot.Cluster, c.Traits.Client, w.Actions...)
 	return primary, w.At(c.Snapshot.TakenAt)
 }
 

@@ -83,6 +83,10 @@ type Input struct {
 	Promotable []topology.Addr `json:"promotable,omitempty"`
 	// EverListed are the servers that any of these routes lists.
 	EverListed []topology.Addr `json:"ever_listed,omitempty"`
+	// WithoutDNS are the servers for whose names the leader gets no prompt answer from a name server.
+	WithoutDNS []topology.Addr `json:"without_dns,omitempty"`
+	// Pods are the pods of the nodes that run on Kubernetes, by node.
+	Pods map[string]topology.Pod `json:"pods,omitempty"`
 	// Untrusted are the servers that get no password, because the leader's file does not list them.
 	Untrusted []topology.Addr `json:"untrusted,omitempty"`
 	// Properties are the tags and the other stored properties. Policy.Servers already includes them.

@@ -328,6 +328,12 @@ func (o *Operation) Replaces() (list []topology.Addr) {
 	return list
 }
 
+// Supersedes says that the operation leaves nothing to do for an earlier one that has failed.
+func (o *Operation) Supersedes(failed *Operation) bool {
+	endsDrain := o.Kind == UndrainServer && failed.Kind == DrainServer && o.Server == failed.Server
+	return endsDrain || o.Repeats(failed)
+}
+
 // Repeats says that the operation has the same purpose as another one.
 func (o *Operation) Repeats(other *Operation) bool {
 	return o.Server == other.Server && (o.Kind == other.Kind || (o.IsRejoin() && other.IsRejoin()))

@@ -192,7 +192,10 @@ func (f *Fleet) URL(addr string) string {
 }
 
 // Network opens and accepts the connections of Raft.
-type Network struct{ Fleet *Fleet }
+type Network struct {
+	Fleet  *Fleet
+	Dialer Dialer
+}
 
 // Listen accepts the connections of members.
 func (n Network) Listen(addr string) (net.Listener, error) {
@@ -207,5 +210,5 @@ func (n Network) Listen(addr string) (net.Listener, error) {
 func (n Network) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	return n.Fleet.Dial(ctx, (&net.Dialer{}).DialContext, addr)
+	return n.Fleet.Dial(ctx, n.Dialer, addr)
 }

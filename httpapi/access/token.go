@@ -24,6 +24,9 @@ const (
 	Agent Role = "agent"
 	// Site only lets the fleet of another site exchange reports. Only Sidecar includes it.
 	Site Role = "site"
+	// Drain only lets the hooks of a database pod drain and undrain servers, and follow that. It is
+	// valid for the routes that say so, and includes no other role.
+	Drain Role = "drain"
 )
 
 var roles = []Role{Read, Operate, Admin, Sidecar}
@@ -40,10 +43,11 @@ func (r Role) Includes(other Role) bool {
 // ParseTokenRole parses the role of a token. It returns an error for [Sidecar].
 func ParseTokenRole(text string) (Role, error) {
 	switch r := Role(text); r {
-	case Read, Operate, Admin, Agent, Site:
+	case Read, Operate, Admin, Agent, Site, Drain:
 		return r, nil
 	}
-	return "", fmt.Errorf("invalid role %.40q: expected %s, %s, %s, %s or %s", text, Read, Operate, Admin, Agent, Site)
+	return "", fmt.Errorf("invalid role %.40q: expected %s, %s, %s, %s, %s or %s", text, Read, Operate, Admin, Agent,
+		Site, Drain)
 }
 
 // tokenPrefix makes tokens recognisable for people and secret scanners.

@@ -3,7 +3,6 @@ package peer
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"strings"
 
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -18,9 +17,6 @@ func AgentID(secret string) string {
 // AgentName returns the name of an agent in the fleet, such as "web-1.3f9a0c". An agent with a new
 // data directory gets another name, because its predecessor may still route writes.
 func AgentName(node, secret string) string { return node + "." + AgentID(secret)[:6] }
-
-// IsAgent says that a name belongs to an agent. Names of voters contain no dot.
-func IsAgent(name string) bool { return strings.Contains(name, ".") }
 
 // Position identifies an agent and says which routes it has.
 type Position struct {

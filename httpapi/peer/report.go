@@ -20,6 +20,8 @@ type Report struct {
 	ID   string `json:"id,omitempty"`
 	Raft string `json:"raft,omitempty"`
 	API  string `json:"api,omitempty"`
+	// Pod is that of [ledger.Node].
+	Pod topology.Pod `json:"pod,omitempty"`
 	// SpecsVersion is the version of the clusters' configuration that the sidecar has stored.
 	SpecsVersion uint64 `json:"specs_version,omitempty"`
 	// IsStopping says that the sidecar drains its proxy in order to leave the fleet.

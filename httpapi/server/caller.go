@@ -108,6 +108,11 @@ func (s *server) byToken(hash string) (caller, error) {
 		}
 		return caller{name: "api.token", role: role}, nil
 	}
+	for role, token := range s.RoleTokens {
+		if access.SameHash(hash, access.HashToken(token)) {
+			return caller{name: "api.role_tokens." + string(role), role: role}, nil
+		}
+	}
 	for _, t := range s.node.Tokens() {
 		if !access.SameHash(hash, t.Hash) {
 			continue

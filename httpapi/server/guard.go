@@ -35,7 +35,7 @@ func (s *server) guard(mux *http.ServeMux) http.Handler {
 		if !known {
 			need = access.Read // the answer is a redirect or an error
 		}
-		r.Body = bounded(w, r, need)
+		r.Body, r.Pattern = bounded(w, r, need), pattern
 		w = newTimedWriter(w, s.readTime)
 		if err := origins.Check(r); err != nil {
 			s.deny(w, http.StatusForbidden, "cross-origin requests are not allowed to make changes: "+err.Error())
@@ -118,6 +118,7 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 	if err != nil {
 		c, err = s.retryLogin(r, need)
 	}
+	mayDrain := c.role == access.Drain && slices.Contains(s.drainRoutes, r.Pattern)
 	switch {
 	case err != nil:
 		w.Header().Set("WWW-Authenticate", "Bearer")
@@ -126,7 +127,7 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 	case need == access.Sidecar && !c.role.Includes(need):
 		s.deny(w, http.StatusForbidden,
 			fmt.Sprintf("only sidecars can call %s %s, but %s has the %s role", r.Method, r.URL.Path, c.name, c.role))
-	case !c.role.Includes(need):
+	case !c.role.Includes(need) && !mayDrain:
 		s.deny(w, http.StatusForbidden, fmt.Sprintf("%s has the %s role, but %s %s requires the %s role", c.name, c.role,
 			r.Method, r.URL.Path, need))
 	case need == access.Agent:

@@ -43,6 +43,9 @@ func (s *server) handler() http.Handler {
 		s.clusterRoutes(), s.operationRoutes(),
 		s.tokenRoutes(), s.sessionRoutes(), s.pageRoutes()) {
 		s.needs[r.Pattern] = access.Role(r.Role)
+		if r.AllowsDrainRole {
+			s.drainRoutes = append(s.drainRoutes, r.Pattern)
+		}
 		mux.HandleFunc(r.Pattern, r.answer)
 	}
 	mux.HandleFunc("/", s.noRoute(mux))
@@ -271,6 +274,13 @@ func (s *server) clusterRoutes() []route {
 	}
 }
 
+// isPlainDrain says that a request neither chooses a primary nor schedules anything.
+func isPlainDrain(q api.OperationRequest) bool {
+	order := model.Order{Kind: q.Kind, Server: q.Server, Timeout: q.Timeout, EndReadsAfter: q.EndReadsAfter,
+		Reason: q.Reason, By: q.By}
+	return reflect.DeepEqual(q, api.OperationRequest{ID: q.ID, Order: order, DryRun: q.DryRun, Wait: q.Wait})
+}
+
 // operationRoutes are the requests about long operations. To resume one, a caller needs the same
 // role as to begin it.
 func (s *server) operationRoutes() []route {
@@ -279,6 +289,10 @@ func (s *server) operationRoutes() []route {
 		return route{api.BeginOperation(kind),
 			onLeader(s, func(r *http.Request, q api.OperationRequest) (any, error) {
 				q.Kind = kind
+				if callerOf(r).role == access.Drain && !isPlainDrain(q) {
+					return nil, fmt.Errorf("%w: the %s role can set only the server, the reason and the time limits",
+						api.ErrForbidden, access.Drain)
+				}
 				// A forced takeover closes a site that works, and the caller may have no role there.
 				if kind == model.SiteTakeover && q.Force && !callerOf(r).role.Includes(access.Admin) {
 					return nil, fmt.Errorf("%w: a forced takeover requires the %s role", api.ErrForbidden, access.Admin)

@@ -252,6 +252,8 @@ type Archive interface {
 type Options struct {
 	// Token is the token in the configuration, or "". It has the role admin.
 	Token string
+	// RoleTokens are the other tokens in the configuration.
+	RoleTokens map[access.Role]string
 	// Certificates says whether sidecars authenticate with certificates. If it is nil, they use
 	// Token, or nothing if the API is open to everybody on the host.
 	Certificates func() bool
@@ -293,9 +295,11 @@ type server struct {
 	node Node
 	log  *slog.Logger
 	// needs is the role that each route requires, by pattern.
-	needs    map[string]access.Role
-	failures access.Failures
-	wait     func(context.Context, time.Duration) bool // delays the answer to a failed login
+	needs map[string]access.Role
+	// drainRoutes are the patterns that also accept the role drain.
+	drainRoutes []string
+	failures    access.Failures
+	wait        func(context.Context, time.Duration) bool // delays the answer to a failed login
 	// patience is how long a request waits for the leader if this node can answer it too.
 	patience time.Duration
 	readTime time.Duration // how long a client may take to read a part of an answer

@@ -17,6 +17,8 @@ const (
 	lookupPatience = 50 * time.Millisecond
 	// lookupLimit limits a lookup. It allows for several name servers that do not answer.
 	lookupLimit = 30 * time.Second
+	// slowLookup is the duration from which a lookup counts as failed, even if it gets an answer.
+	slowLookup = 2 * time.Second
 	// lookupAgain is how often the name of a connection that is in use is looked up.
 	lookupAgain = 5 * time.Second
 )
@@ -31,6 +33,10 @@ func TCP(ctx context.Context, d *net.Dialer, address string) (net.Conn, error) {
 // waits for a name server. A name without an answer has not moved.
 func HasMoved(address string, peer net.Addr) bool { return system.hasMoved(address, peer) }
 
+// LacksDNS says that the current lookups of a host get no prompt answer. This process may not
+// suffer from that, but other programs do. The answer that a name does not exist is an answer.
+func LacksDNS(host string) bool { return system.lacksDNS(host) }
+
 var system = &resolver{lookUp: net.DefaultResolver.LookupHost}
 
 type resolver struct {
@@ -40,10 +46,11 @@ type resolver struct {
 
 // answers are the results for one host.
 type answers struct {
-	mu      sync.Mutex
-	last    []string // of the last lookup that succeeded
-	running *lookup
-	began   time.Time // of the newest lookup
+	mu       sync.Mutex
+	last     []string // of the last lookup that succeeded
+	running  *lookup
+	began    time.Time // of the newest lookup
+	failedAt time.Time // the end of the last lookup, if it got no prompt answer
 }
 
 type lookup struct {
@@ -116,6 +123,18 @@ func (r *resolver) hasMoved(address string, peer net.Addr) bool {
 	})
 }
 
+func (r *resolver) lacksDNS(host string) bool {
+	stored, isName := r.hosts.Load(host)
+	if !isName {
+		return false
+	}
+	a := stored.(*answers)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	isWaiting := a.running != nil && time.Since(a.began) >= slowLookup
+	return isWaiting || time.Since(a.failedAt) < 2*lookupAgain
+}
+
 // start returns the running lookup, or a new one. The caller holds a.mu.
 func (r *resolver) start(ctx context.Context, host string, a *answers) *lookup {
 	if a.running == nil {
@@ -132,8 +151,13 @@ func (r *resolver) refresh(ctx context.Context, host string, a *answers, l *look
 	ips, err := r.lookUp(ctx, host)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if dns := (*net.DNSError)(nil); err == nil || (errors.As(err, &dns) && dns.IsNotFound) {
-		a.last = ips
+	var dns *net.DNSError
+	isAnswered := err == nil || (errors.As(err, &dns) && dns.IsNotFound)
+	if isAnswered {
+		a.last, a.failedAt = ips, time.Time{}
+	}
+	if !isAnswered || time.Since(l.began) >= slowLookup {
+		a.failedAt = time.Now()
 	}
 	l.err, a.running = err, nil
 	close(l.done)

@@ -80,7 +80,7 @@ func run(version string, platforms []string, dir string) error {
 			}
 		}
 	}
-	return cmp.Or(r.writeImage(linux), r.writeChecksums())
+	return cmp.Or(r.writeImage(linux), r.writeChart(), r.writeChecksums())
 }
 
 func newRelease(version, dir string) (*release, error) {

@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
+	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -16,15 +18,17 @@ import (
 // The types of k8s.io/api are the source of Kubernetes' schemas.
 func TestTheManifestsMatchTheKubernetesSchemas(t *testing.T) {
 	scheme := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{core.AddToScheme, apps.AddToScheme, policy.AddToScheme} {
+	for _, add := range []func(*runtime.Scheme) error{core.AddToScheme, apps.AddToScheme, policy.AddToScheme,
+		batch.AddToScheme, networking.AddToScheme} {
 		must(t, add(scheme))
 	}
 	decoder := serializer.NewCodecFactory(scheme, serializer.EnableStrict).UniversalDeserializer()
-	names, err := filepath.Glob("examples/kubernetes/*.yaml")
-	if err != nil || len(names) == 0 {
-		t.Fatalf("no manifests: %v", err)
-	}
-	for _, name := range names {
+	r := &release{version: "1.2.3", dir: t.TempDir()}
+	must(t, r.writeChart())
+	rendered := filepath.Join(r.dir, "chart.yaml")
+	sh(t, `"$(scripts/helm)" template remora `+r.dir+"/remora-1.2.3.tgz -f examples/kubernetes/values.yaml "+
+		"--set networkPolicy.enabled=true,voters.recover=remora-0 | tee "+rendered, "remora-ha/remora:1.2.3")
+	for _, name := range []string{rendered, "examples/kubernetes/databases.yaml", "examples/kubernetes/application.yaml"} {
 		text, err := os.ReadFile(name)
 		must(t, err)
 		for document := range strings.SplitSeq(string(text), "\n---\n") {

@@ -40,6 +40,10 @@ type Node struct {
 	// RemoveAfter is the time without a lease after which the proxy of an agent certainly routes
 	// nothing; 0 if the proxy can outlive the agent.
 	RemoveAfter topology.Duration `json:"remove_after,omitempty"`
+	// Empty are those of Holds for which such a proxy has no servers, so that it routes nothing.
+	Empty []string `json:"empty,omitempty"`
+	// Pod is where the node runs, for advice.
+	Pod topology.Pod `json:"pod,omitempty"`
 }
 
 // Role says what a node does in the fleet.
@@ -180,6 +184,7 @@ func (r *RegisterNode) Result(s *State) Node {
 		node.Holds = slices.Compact(slices.Sorted(slices.Values(slices.Concat(node.Holds, old.Holds))))
 	}
 	node.Holds, node.Clusters = append([]string(nil), node.Holds...), append([]string(nil), node.Clusters...)
+	node.Empty = append([]string(nil), node.Empty...)
 	return node
 }
 

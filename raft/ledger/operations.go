@@ -56,7 +56,7 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 		c.forgetIdentity(op.Server)
 	}
 	for _, old := range c.Operations {
-		if old.AwaitsNewAttempt() && op.Repeats(&old) {
+		if old.AwaitsNewAttempt() && op.Supersedes(&old) {
 			old.State, old.Message, old.Remedy = model.OperationCancelled, "operation "+op.ID+" has replaced it", ""
 			s.storeOperation(c, e, old)
 		}

@@ -30,6 +30,8 @@ type Agent struct {
 	ConfirmFor topology.Duration `yaml:"confirm_for"`
 	// LeaveOnStop makes SIGTERM drain and fence the proxy, and remove the agent from the fleet.
 	LeaveOnStop bool `yaml:"leave_on_stop"`
+	// LeaveTimeout is how long the agent may take for that after proxysql.drain_time.
+	LeaveTimeout topology.Duration `yaml:"leave_timeout"`
 }
 
 // LongestConfirmation limits agent.confirm_for.
@@ -78,6 +80,9 @@ func (a *Agent) validate(c *Config, report reportFunc) {
 		if _, err := path.Match(pattern, ""); err != nil {
 			report(fmt.Sprintf("agent.clusters[%d]", i), "%q: %v", pattern, err)
 		}
+	}
+	if a.LeaveTimeout.D() < time.Second || a.LeaveTimeout.D() > time.Hour {
+		report("agent.leave_timeout", "%s is out of range; use a value from 1s to 1h", a.LeaveTimeout)
 	}
 	if a.ConfirmFor < 0 || a.ConfirmFor > LongestConfirmation {
 		report("agent.confirm_for", "%s is out of range; use a value from 0s to %s", a.ConfirmFor, LongestConfirmation)

@@ -21,6 +21,8 @@ type Config struct {
 	File string `yaml:"-"` // path of the file; "": none
 	// Invalid is the error in the file, if this is the last valid configuration instead.
 	Invalid error `yaml:"-"`
+	// Pod is the value of [PodVariable].
+	Pod topology.Pod `yaml:"-"`
 	// text is the content of the file without comments.
 	text []byte
 	// latest is shared by all copies, see [Config.Current].
@@ -90,6 +92,8 @@ type Node struct {
 type API struct {
 	Listen string `yaml:"listen"` // default: the node's own `api`
 	Token  Secret `yaml:"token"`  // gives administrator permissions
+	// RoleTokens are valid from the first start, so that nobody has to run `remora token create`.
+	RoleTokens RoleTokens `yaml:"role_tokens"`
 	// Hosts are further host names of the API, such as that of a load balancer.
 	Hosts []string `yaml:"hosts,omitempty"`
 	// Orchestrator is "off", "read_only" or "read_write". It serves orchestrator's API below /api.
@@ -245,7 +249,7 @@ func Default() Config {
 			TLS:       mysql.TLS{Mode: mysql.TLSOff}},
 		Log:    Log{Level: "info", Format: "text"},
 		Policy: policy.Default(), Mode: Manage, Role: RoleVoter,
-		Agent: Agent{ConfirmFor: topology.Duration(time.Hour), LeaveOnStop: true},
+		Agent: Agent{ConfirmFor: topology.Duration(time.Hour), LeaveOnStop: true, LeaveTimeout: ms(15_000)},
 	}
 }
 

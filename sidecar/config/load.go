@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Load reads and checks a configuration file. Each error names the file, the line, the key and the
@@ -68,6 +70,7 @@ func parseKeys(file string, raw []byte) (Config, *yaml.Node, error) {
 		return Config{}, nil, fmt.Errorf("%s: %w", file, err)
 	}
 	cfg.Node = cmp.Or(cfg.Node, HostName())
+	cfg.Pod = topology.Pod(os.Getenv(PodVariable))
 	// The sidecar and the watchdog both derive this default, so they agree without the key.
 	cfg.Lease.File = cmp.Or(cfg.Lease.File, os.Getenv(LeaseFileVariable))
 	if cfg.Lease.File == "" &&
@@ -76,6 +79,9 @@ func parseKeys(file string, raw []byte) (Config, *yaml.Node, error) {
 	}
 	return cfg, doc, nil
 }
+
+// PodVariable names the environment variable with the pod of this sidecar. The Helm chart sets it.
+const PodVariable = "REMORA_POD"
 
 // LeaseFileVariable names the environment variable with the default of lease.file. The systemd
 // units set it.

@@ -37,6 +37,9 @@ func (c *Config) validate(report reportFunc) {
 	case InMemory:
 		c.DataDir = ""
 	}
+	if c.Pod != "" && !c.Pod.IsValid() {
+		report("node", "the environment variable %s must have the form NAMESPACE/NAME", PodVariable)
+	}
 	c.validateStores(report)
 	c.validateWebhooks(report)
 	c.validateSites(report)
@@ -52,6 +55,7 @@ func (c *Config) validate(report reportFunc) {
 		c.validateNodes(report)
 		c.validateListeners(report)
 		c.validateLogin(report)
+		c.validateRoleTokens(report)
 	}
 	c.validateTimes(report)
 	c.validateSecrets(report)

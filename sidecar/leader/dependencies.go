@@ -62,6 +62,8 @@ type Ports struct {
 	Passwords func(cluster string) (own, all string)
 	// IsUntrusted says that a server must not receive passwords; nil: all may.
 	IsUntrusted func(cluster string, a topology.Addr) bool
+	// LacksDNS says that lookups of a server's name fail or are slow; nil: they never do.
+	LacksDNS func(topology.Addr) bool
 	// TestLogin returns why a server refuses the account of a cluster that does not exist yet. It
 	// returns "" if the server accepts it or does not answer. Nil: no test.
 	TestLogin func(ctx context.Context, spec policy.Cluster, a topology.Addr) *reason.Reason

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // WithLeaderState adds to an input what only the leader remembers, such as earlier attempts.
@@ -32,7 +33,28 @@ func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 			return c.Records.Of(a).HasOldPassword && isUntrusted(ctl.cluster, a)
 		})
 	}
+	if ctl.Ports.LacksDNS != nil {
+		c.WithoutDNS = xslices.Filter(c.Snapshot.Route.Servers, ctl.Ports.LacksDNS)
+	}
+	c.Pods = podsOf(ctl.Ports.Consensus.State(), &c.Snapshot)
 	return c
+}
+
+// podsOf returns the pods of the voters and the proxies of a cluster, by node.
+func podsOf(state *ledger.State, s *topology.Snapshot) map[string]topology.Pod {
+	pods := map[string]topology.Pod{}
+	add := func(node string) {
+		if pod := state.Nodes[node].Pod; pod != "" {
+			pods[node] = pod
+		}
+	}
+	for _, node := range s.Observers {
+		add(node)
+	}
+	for n := range s.Proxies {
+		add(s.Proxies[n].Node)
+	}
+	return pods
 }
 
 // WithHeartbeats adds to an input what the leader has measured with heartbeats.

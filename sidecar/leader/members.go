@@ -74,8 +74,8 @@ func (t *Term) removeExpiredAgents(ctx context.Context) {
 	state := t.Ports.Consensus.State()
 	t.Evidence.Forget(state, time.Now())
 	for name, n := range state.Nodes {
-		if n.RemoveAfter == 0 || len(n.Holds) > 0 || t.Evidence.HasOverride(name) ||
-			!t.Evidence.Leases.Withhold(name, t.Ports.Clock().Boot-n.RemoveAfter.D()) {
+		after := t.Evidence.RemoveAfter(&n).D()
+		if after == 0 || !t.Evidence.Leases.Withhold(name, t.Ports.Clock().Boot-after) {
 			continue
 		}
 		if _, err := t.forgetNode(ctx, name, "", true); err != nil {

@@ -16,7 +16,7 @@ const maxExceptions = 20
 // NodeStatusOf returns what the ledger says about a node.
 func NodeStatusOf(n *ledger.Node) api.NodeStatus {
 	return api.NodeStatus{Name: n.Name, API: n.API, Raft: n.Raft, Role: "unknown", Witness: !n.Proxy,
-		Membership: string(n.Role), Phase: string(n.Phase)}
+		Membership: string(n.Role), Phase: string(n.Phase), Pod: n.Pod}
 }
 
 // DescribeNode returns the status of a node and the states of its proxy from its last report.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
@@ -118,7 +118,7 @@ func (g *Grantor) HasMissedReports(name string, now time.Duration) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	interval := g.lease.ReportInterval.D()
-	if peer.IsAgent(name) {
+	if topology.IsAgentName(name) {
 		interval = AgentInterval(g.lease)
 	}
 	return now-max(g.termStart, g.node(name).lastGrant) > maxMissedReports*interval

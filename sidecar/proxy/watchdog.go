@@ -46,10 +46,12 @@ type Watchdog struct {
 	SaveConfirmed func(lease.Record)
 	// Hostgroups are writer hostgroups by cluster, for the time in which there is no lease file.
 	Hostgroups map[string]int
-	TTL, Grace time.Duration
-	Clock      lease.Clock
-	Boot       string // ID of the running kernel
-	Log        *slog.Logger
+	// StartsEmpty says that ProxySQL has no servers until the sidecar has stored a route.
+	StartsEmpty bool
+	TTL, Grace  time.Duration
+	Clock       lease.Clock
+	Boot        string // ID of the running kernel
+	Log         *slog.Logger
 
 	record    lease.Record // the last that could be read
 	stale     error        // why the file contains no lease; nil: it does, though perhaps an expired one
@@ -225,7 +227,7 @@ func (w *Watchdog) writers() map[string]int {
 // due returns the clusters whose lease is half over, sorted.
 func (w *Watchdog) due() (due []*guarded, err error) {
 	writers, before := w.writers(), w.clusters
-	if len(writers)+len(w.record.ObservedHostgroups) == 0 && w.stale != nil {
+	if len(writers)+len(w.record.ObservedHostgroups) == 0 && w.stale != nil && !w.StartsEmpty {
 		return nil, fmt.Errorf("%w. The watchdog cannot block writes, because no hostgroups are known; set "+
 			"`--hostgroup` or `--config`", w.stale)
 	}

@@ -43,8 +43,9 @@ type WatchdogConfig struct {
 	// Once ends the watchdog as soon as nothing is due. UntilRenewed ends it when the sidecar has
 	// renewed its lease.
 	Once, UntilRenewed bool
-	// EndOnFailure ends the watchdog with an error if a running ProxySQL could not be fenced twice.
-	EndOnFailure bool
+	// IsSupervising says that the watchdog starts together with an agent and its ProxySQL. It ends with
+	// an error if a running ProxySQL could not be fenced twice.
+	IsSupervising bool
 }
 
 const (
@@ -96,7 +97,7 @@ func RunWatchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) erro
 	}
 	w := &Watchdog{
 		Proxy: admin, Cutoff: cutoff, Confirmer: cfg.Confirmer, Hostgroups: cfg.Hostgroups, TTL: cfg.TTL, Grace: cfg.Grace,
-		Clock: lease.SystemClock, Boot: boot, Log: log,
+		Clock: lease.SystemClock, Boot: boot, Log: log, StartsEmpty: cfg.IsSupervising,
 		ReadLease: withTimeLimit(cfg.LeaseFile, func() (lease.Record, error) {
 			if _, err := os.Stat(cfg.LeaseFile); errors.Is(err, os.ErrNotExist) && cfg.OtherLeaseFile != "" {
 				return readLease(cfg.OtherLeaseFile)
@@ -136,7 +137,7 @@ func (w *Watchdog) run(ctx context.Context, cfg WatchdogConfig) error {
 		switch {
 		case ctx.Err() != nil, cfg.UntilRenewed && w.Renewal() > started:
 			return nil //nolint:nilerr // an interrupted check has not failed
-		case cfg.Once && (err != nil || !isPending), cfg.EndOnFailure && err != nil && w.failedFences >= 2:
+		case cfg.Once && (err != nil || !isPending), cfg.IsSupervising && err != nil && w.failedFences >= 2:
 			return err
 		case err != nil && err.Error() != logged:
 			logged = err.Error()

@@ -119,7 +119,7 @@ func reportOfAgent(h peer.Report) peer.Report {
 		Node: h.Node, Version: clip(h.Version), Seq: h.Seq, Started: h.Started,
 		Since: h.Since, Proxies: proxies, Acknowledged: h.Acknowledged, Index: h.Index, LedgerVersion: h.LedgerVersion,
 		Proxy: true, TTL: h.TTL, FenceTime: h.FenceTime, Holds: h.Holds, Problems: h.Problems, Notices: h.Notices,
-		SpecsVersion: h.SpecsVersion, IsDrained: h.IsDrained, IsStopping: h.IsStopping,
+		SpecsVersion: h.SpecsVersion, IsDrained: h.IsDrained, IsStopping: h.IsStopping, Pod: h.Pod,
 	}
 }
 

@@ -264,6 +264,10 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 		p.Node, p.LeaseExpired = n.Name, left <= 0 && !p.OutlastsLease
 		p.Silent, p.CanConfirm, p.Agent = e.IsSilent(n.Name, now), !fenced, n.Role == ledger.Agent
 		p.Absent, p.IsLeaving = n.Role == ledger.Absent, p.IsLeaving || n.Phase == ledger.Draining
+		p.RemoveAfter = 0
+		if p.Silent || p.LeaseExpired {
+			p.RemoveAfter = e.RemoveAfter(n)
+		}
 		list = append(list, p)
 	}
 	return list

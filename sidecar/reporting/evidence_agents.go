@@ -1,9 +1,11 @@
 package reporting
 
 import (
+	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
@@ -14,7 +16,7 @@ func (e *Evidence) find(node string) *report { return e.reportsOf(node)[node] }
 // reportsOf returns the map for a node. Agents have their own, because most questions concern only
 // the few voters.
 func (e *Evidence) reportsOf(node string) map[string]*report {
-	if peer.IsAgent(node) {
+	if topology.IsAgentName(node) {
 		return e.agents
 	}
 	return e.Nodes
@@ -67,16 +69,29 @@ func (e *Evidence) Forget(state *ledger.State, now time.Time) {
 	}
 }
 
-// HasOverride says that an operator has turned off the fencing of a node's proxy for a cluster.
-func (e *Evidence) HasOverride(name string) bool {
+// RemoveAfter returns after how long without a lease the proxy of an agent certainly routes no
+// writes. It returns 0 if that never happens: the proxy can outlive the agent, has servers of a
+// cluster that it does not fence, or was opened by an operator.
+func (e *Evidence) RemoveAfter(n *ledger.Node) topology.Duration {
+	hasServers := func(cluster string) bool { return !slices.Contains(n.Empty, cluster) }
+	if n.RemoveAfter == 0 || slices.ContainsFunc(n.Holds, hasServers) {
+		return 0
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if r := e.find(name); r != nil {
+	if r := e.find(n.Name); r != nil {
 		for _, p := range r.Proxies {
 			if p.Override.DisablesFencing() {
-				return true
+				return 0
 			}
 		}
 	}
-	return false
+	return n.RemoveAfter
+}
+
+// emptyClusters returns those of some observed clusters for which a node's proxy has no servers.
+func (e *Evidence) emptyClusters(node string, clusters []string) []string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return xslices.Filter(clusters, func(cluster string) bool { return e.report(node).Proxies[cluster].IsEmpty })
 }

@@ -26,7 +26,7 @@ func (e *Evidence) Add(h peer.Report, now time.Time) bool {
 		r.withoutLeader = h.WithoutLeader.D()
 	}
 	r.seq, r.started, r.version, r.heard, r.clock = h.Seq, h.Started, h.Version, now, h.Clock.Round(0)
-	probesAll := h.ProbeGroup == "" && !peer.IsAgent(h.Node)
+	probesAll := h.ProbeGroup == "" && !topology.IsAgentName(h.Node)
 	// These values can cause findings in every cluster. The texts of the problems change all the time,
 	// so only their number counts.
 	hasNodeChanged := len(h.Problems) != len(r.trouble) || !slices.Equal(h.Files, r.files) ||

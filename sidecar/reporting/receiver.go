@@ -132,6 +132,12 @@ func (r *Receiver) register(ctx context.Context, h peer.Report, want ledger.Node
 	want.Name, want.ID, want.Proxy, want.TTL, want.FenceTime, want.Holds = h.Node, h.ID, h.Proxy, h.TTL, h.FenceTime,
 		h.Holds
 	want.CannotFence = r.Evidence.cannotFence(h.Node)
+	if want.RemoveAfter > 0 {
+		want.Empty = r.Evidence.emptyClusters(h.Node, h.Holds)
+	}
+	if h.Pod.IsValid() {
+		want.Pod = h.Pod
+	}
 	// Before its restart, the node may have led and granted leases with its old TTL.
 	if have.TTL > want.TTL && r.Evidence.Leases.MayHaveEarlierLease(r.Clock().Boot) {
 		want.TTL = have.TTL
@@ -167,7 +173,7 @@ func (r *Receiver) register(ctx context.Context, h peer.Report, want ledger.Node
 // this after the end of the lease.
 func (r *Receiver) leaseRefusal(h peer.Report) *reason.Reason {
 	state := r.Consensus.State()
-	if peer.IsAgent(h.Node) && len(h.Problems) == 0 {
+	if topology.IsAgentName(h.Node) && len(h.Problems) == 0 {
 		return nil // its lease comes with the newest routes
 	}
 	behind := r.Evidence.Leases.LedgerDelay(h.Node, h.Index, state.Index, r.Clock().Boot)

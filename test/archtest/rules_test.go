@@ -241,6 +241,8 @@ var rules = []rule{
 	// Not shipped. test/lab and test/explore test the product as a black box, by the types of its
 	// JSON.
 	{pkg: "examples/prometheus"},
+	{pkg: "test/kubernetes", tests: "api failover/model sidecar/config gopkg.in/yaml.v3"},
+	{pkg: "test/kubernetes/load", imports: "github.com/go-sql-driver/mysql"},
 	{pkg: "packaging/systemd"},
 	{pkg: "packaging/release", tests: "k8s.io/api k8s.io/apimachinery",
 		imports: "github.com/CycloneDX/cyclonedx-go github.com/google/go-containerregistry github.com/goreleaser/nfpm"},

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"path"
 	"reflect"
 	"regexp"
@@ -33,6 +34,7 @@ func Files() (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for name, document := range map[string]any{
 		"api/openapi.json": openAPI(reflector(comments.CommentMap)), "config.schema.json": configSchema(reflector(comments.CommentMap)),
+		"packaging/chart/values.schema.json": chartSchema(),
 	} {
 		text, err := json.MarshalIndent(document, "", "  ")
 		if err != nil {
@@ -42,6 +44,11 @@ func Files() (map[string][]byte, error) {
 	}
 	files["api/openapi.json"] = []byte(strings.ReplaceAll(string(files["api/openapi.json"]), "#/$defs/",
 		"#/components/schemas/"))
+	alerts, err := os.ReadFile("examples/prometheus/alerts.yml")
+	if err != nil {
+		return nil, err
+	}
+	files["packaging/chart/alerts.yml"] = append([]byte("# `make generate` copies this file from examples/prometheus.\n"), alerts...)
 	pages, err := referencePages(files["api/openapi.json"])
 	if err != nil {
 		return nil, err

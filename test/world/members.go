@@ -53,6 +53,7 @@ func configureSpare(cfg *config.Config) {
 	cfg.Nodes, cfg.Clusters = []config.Node{{Name: cfg.Node, Raft: raftAddr(cfg.Node), API: apiAddr(cfg.Node)}}, nil
 	if cfg.Node == spareAgent {
 		cfg.Join = append(cfg.Join, apiAddr(spareVoter)) // followers do not forward here
+		cfg.Agent.LeaveTimeout = cfg.Lease.TTL + cfg.Lease.FenceTime
 		cfg.Role, cfg.Nodes, cfg.Agent.ConfirmFor = config.RoleAgent, nil, topology.Duration(8*time.Second)
 	}
 }

@@ -290,6 +290,18 @@ var findings = []Subject{
 		Remedy: "Remove the conflicting setting from ProxySQL. See docs/reference/proxysql.md#conflicts.",
 	},
 	{
+		Finding: "AgentAwaitsRemoval",
+		Meaning: "An agent that shares a container with its ProxySQL is not reporting. Usually its pod was killed. " +
+			"Until Remora removes the agent, a failover treats its proxy like any silent one.",
+		Remedy: "If the container still runs, check the network to it. Otherwise wait, or run `remora node remove NAME --force`.",
+	},
+	{
+		Finding: "DNSUnavailable",
+		Meaning: "The leader's lookups of server names fail or take seconds. The sidecars use the last known addresses, " +
+			"but ProxySQL and the replicas look the names up themselves. So a failover may wait for DNS.",
+		Remedy: "Restore DNS. To do without it, see docs/how-to/kubernetes.md#fail-over-without-dns.",
+	},
+	{
 		Finding: "ProxyDrift",
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
 		Remedy: "Find and stop the tool that changes these rows. To take the reads from a server, use `remora " +

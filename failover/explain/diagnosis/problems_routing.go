@@ -61,6 +61,7 @@ func leaderIsWrong(c *assess.Cluster, refusals func(*topology.LoginFailures) top
 
 // routingProblems concern sidecars and their proxies.
 var routingProblems = []Problem{
+	dnsProblem,
 	{
 		Code: "SidecarAlone", Priority: weak,
 		Title:  "Some sidecars cannot reach SUBJECT",
@@ -128,11 +129,22 @@ var routingProblems = []Problem{
 				}
 			}
 			return append(found, proxies(func(_ *assess.Cluster, p topology.Proxy) *reason.Reason {
-				isSilent := p.LeaseExpired && p.SidecarProblem == ""
+				isSilent := p.LeaseExpired && p.SidecarProblem == "" && !p.AwaitsRemoval()
 				return reason.If(p.Agent && isSilent, "agent %s is not reporting; if it is permanently gone, see "+
 					"docs/how-to/agents.md#automatic-removal", p.Node)
 			})(c)...)
 		},
+	},
+	{
+		Code: "AgentAwaitsRemoval", Priority: Advice, Title: "{Agent|Agents} SUBJECT {is|are} silent, and will be removed",
+		propose: func(_ *assess.Cluster, h hit) []advice.Action {
+			return []advice.Action{advice.CheckSidecar.At(h.node).Saying("if its container has ended, no action is needed")}
+		},
+		causes: shows(topology.CauseSidecarSilent),
+		match: proxies(func(_ *assess.Cluster, p topology.Proxy) *reason.Reason {
+			return reason.If(p.AwaitsRemoval(), "agent %s is not reporting. The leader removes it after %s of silence, "+
+				"when its proxy can no longer route writes", p.Node, phrase.Duration(p.RemoveAfter.D()))
+		}),
 	},
 	{
 		Code: "ProxyConflict", Priority: serious, Title: "The ProxySQL configuration on SUBJECT conflicts with Remora",
@@ -150,7 +162,9 @@ var routingProblems = []Problem{
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) *reason.Reason {
 			want := expectedEpoch(c)
 			switch {
-			case p.Conflict != "", p.Epoch >= want && !p.RoutesNothing(), isApplying(c, p), p.IsStartingAgent(), isLeaving(p):
+			case p.Conflict != "", p.Epoch >= want && !p.RoutesNothing(), isApplying(c, p):
+				return nil
+			case p.IsStartingAgent(), isLeaving(p), p.AwaitsRemoval():
 				return nil
 			case p.Absent:
 				return reason.Newf("%s has not joined since the fleet was recovered", p.Node)

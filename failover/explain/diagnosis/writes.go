@@ -91,6 +91,7 @@ func Complete(c *assess.Cluster, w model.Writes) model.Writes {
 	default:
 		w.Affected = "All clients"
 	}
+	w = withDNS(c, w)
 	if len(w.Actions) == 0 {
 		w.Actions = []advice.Action{advice.Wait.Now().Saying("Remora is still checking. If this lasts for more than a few " +
 			"seconds, read the logs of the sidecars")}
@@ -394,11 +395,11 @@ func withMeasuredFailure(c *assess.Cluster, w model.Writes) model.Writes {
 
 // proxiesInService leaves out proxies that start or leave, and silent agents, unless no others
 // exist. Agents come and go with their applications, and silent ones have their own finding. Those
-// whose proxies are probably closed remain.
+// whose proxies are probably closed remain, unless the proxy ends with its agent.
 func proxiesInService(c *assess.Cluster) []topology.Proxy {
 	list := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		isOnlySilent := p.Agent && p.LeaseExpired && c.Fencing().WhyFenced(p) == nil
-		return !p.IsStartingAgent() && !p.IsLeaving && !isOnlySilent
+		return !p.IsStartingAgent() && !p.IsLeaving && !isOnlySilent && !p.AwaitsRemoval()
 	})
 	if len(list) == 0 {
 		return c.Snapshot.Proxies

@@ -337,7 +337,7 @@ func BlockingProxyActions(c *assess.Cluster) (list []advice.Action) {
 			_, actions := WhyProxyBlocks(c, p)
 			list = append(list, actions...)
 		case p.Hung && !p.RoutesNothing() && !p.LeaseExpired:
-			list = append(list, advice.RestartProxy.AtProxy(p).Saying("the %s waits for a proxy that does not respond",
+			list = append(list, advice.RestartProxy.At(p.Node).Saying("the %s waits for a proxy that does not respond",
 				c.Intent.Kind))
 		}
 	}
@@ -357,21 +357,21 @@ func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, 
 			"make sure that its ProxySQL is stopped, and run `remora node remove %[1]s --force`. Otherwise run `remora node "+
 			"reset` there before you start its sidecar", p.Node))
 	case p.ProcessEnded:
-		return because("ProxySQL on NODE is not running.", advice.StartProxy.AtProxy(p))
+		return because("ProxySQL on NODE is not running.", advice.StartProxy.At(p.Node))
 	case p.CutoffMethod != "":
-		return because("ProxySQL on NODE stopped responding, so Remora fenced it.", advice.RestartProxy.AtProxy(p))
+		return because("ProxySQL on NODE stopped responding, so Remora fenced it.", advice.RestartProxy.At(p.Node))
 	case p.NeverReached:
-		return because("ProxySQL on NODE is not responding: "+failure+".", advice.StartProxy.AtProxy(p).
+		return because("ProxySQL on NODE is not responding: "+failure+".", advice.StartProxy.At(p.Node).
 			Saying("if it is running, correct proxysql.admin in the sidecar configuration on that host"))
 	case p.Hung:
 		return because("The admin interface of ProxySQL on NODE is not responding, so Remora cannot tell whether that proxy "+
-			"serves clients.", advice.TestProxy.AtProxy(p), advice.RestartProxy.AtProxy(p).Saying("do this only if the query fails"))
+			"serves clients.", advice.TestProxy.At(p.Node), advice.RestartProxy.At(p.Node).Saying("do this only if the query fails"))
 	case p.LeaseExpired && p.SidecarProblem != "":
 		return reason.New(phrase.Sentence(p.DescribeProblem())), []advice.Action{advice.Fix.At(p.Node).
 			Saying("check data_dir and its disk on %s", p.Node)}
 	case p.LeaseExpired:
 		return because("The sidecar on NODE is not reporting"+phrase.When(c.Fencing().WhyFenced(p) != nil,
-			", and its ProxySQL probably blocks writes, because %s", c.Fencing().WhyFenced(p))+".", advice.CheckSidecar.AtProxy(p))
+			", and its ProxySQL probably blocks writes, because %s", c.Fencing().WhyFenced(p))+".", advice.CheckSidecar.At(p.Node))
 	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr || p.HasOwnWriter):
 		return nil, nil
 	case p.Conflict != "":

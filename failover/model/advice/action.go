@@ -40,8 +40,7 @@ type Action struct {
 	// Page is the part of the documentation that explains the action.
 	Page string `json:"page,omitempty"`
 
-	detail   string // complete sentences that are specific to the reason
-	isRemote bool   // the names of the nodes are no host names
+	detail string // complete sentences that are specific to the reason
 }
 
 // Progress counts the transactions that a server has to apply.
@@ -79,14 +78,6 @@ func (k Kind) On(servers ...topology.Addr) Action {
 func (k Kind) At(nodes ...string) Action {
 	a := k.Now()
 	a.Nodes = nodes
-	return a
-}
-
-// AtProxy returns an action on the node of a proxy. An agent may run in a container, so there is no
-// command for its host.
-func (k Kind) AtProxy(p topology.Proxy) Action {
-	a := k.At(p.Node)
-	a.isRemote = p.Agent
 	return a
 }
 
@@ -152,26 +143,34 @@ func union[T comparable](list, more []T) []T {
 // Describe sorts actions, and adds their texts, commands and pages. `client` is the program that
 // runs SQL, such as "mariadb".
 func Describe(cluster, client string, actions ...Action) []Action {
+	return DescribeIn(nil, cluster, client, actions...)
+}
+
+// DescribeIn is [Describe] for actions on nodes, some of which may run in pods.
+func DescribeIn(pods map[string]topology.Pod, cluster, client string, actions ...Action) []Action {
 	list := Sort(actions)
 	for n := range list {
 		a, info := &list[n], list[n].Kind.Info()
 		a.Text = strings.Join(strings.Fields(strings.NewReplacer("SERVER", topology.JoinAddrs(a.Servers),
 			"NODE", phrase.List(a.Nodes), "DETAIL", a.detail).Replace(info.Text)), " ")
-		a.Command, a.Page = cmp.Or(a.Command, a.command(cluster, cmp.Or(client, "mysql"))), info.Page
+		a.Command, a.Page = cmp.Or(a.Command, a.command(pods, cluster, cmp.Or(client, "mysql"))), info.Page
+		if slices.ContainsFunc(a.Nodes, func(node string) bool { return pods[node].IsValid() }) {
+			a.Page = cmp.Or(info.PodPage, a.Page)
+		}
 	}
 	return list
 }
 
 // command repeats the command of the kind for each subject.
-func (a *Action) command(cluster, client string) string {
+func (a *Action) command(pods map[string]topology.Pod, cluster, client string) string {
 	template := strings.ReplaceAll(a.Kind.Info().Command, "CLUSTER", cluster)
 	switch {
 	case a.Statement != "":
 		return xslices.Join(a.Servers, " && ", func(i topology.Addr) string {
 			return strings.Join([]string{client, "-h", i.Host(), "-P", strconv.Itoa(i.Port()), "-e '" + a.Statement + "'"}, " ")
 		})
-	case a.isRemote:
-		return ""
+	case strings.HasPrefix(template, "ssh NODE "):
+		return a.commandOnNodes(pods)
 	case strings.Contains(a.Kind.Info().Command, "SERVER"):
 		return xslices.Join(a.Servers, " && ", func(i topology.Addr) string {
 			return strings.NewReplacer("CLUSTER", cluster, "SERVER", i.ShellWord()).Replace(a.Kind.Info().Command)
@@ -180,6 +179,22 @@ func (a *Action) command(cluster, client string) string {
 		return xslices.Join(a.Nodes, " && ", func(node string) string { return strings.ReplaceAll(template, "NODE", node) })
 	}
 	return template
+}
+
+// commandOnNodes returns the commands for the places where the nodes run. An agent outside of a pod
+// has none, because its name is no host name.
+func (a *Action) commandOnNodes(pods map[string]topology.Pod) string {
+	var commands []string
+	info := a.Kind.Info()
+	for _, node := range a.Nodes {
+		switch pod := pods[node]; {
+		case pod.IsValid() && info.PodCommand != "":
+			commands = append(commands, strings.ReplaceAll(info.PodCommand, "POD", pod.Arguments()))
+		case pod == "" && !topology.IsAgentName(node):
+			commands = append(commands, strings.ReplaceAll(info.Command, "NODE", node))
+		}
+	}
+	return strings.Join(commands, " && ")
 }
 
 // ForOperator returns the first action, unless the operator only has to wait.
@@ -198,8 +213,7 @@ func (a Action) Line() string {
 // canMergeWith says that two actions differ at most in their servers and nodes.
 func (a Action) canMergeWith(o Action) bool {
 	sameWork := o.Kind == a.Kind && o.detail == a.detail && o.Statement == a.Statement
-	samePlace := o.Source == a.Source && o.isRemote == a.isRemote
-	if !sameWork || !samePlace {
+	if !sameWork || o.Source != a.Source {
 		return false
 	}
 	return a.Kind.Info().IsForMany || o.String() == a.String()

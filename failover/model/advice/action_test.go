@@ -34,11 +34,22 @@ func TestAStatementRunsOnEachServer(t *testing.T) {
 	}
 }
 
-func TestThereIsNoCommandForTheHostOfAnAgent(t *testing.T) {
-	for _, isAgent := range []bool{false, true} {
-		action := StartSidecar.AtProxy(topology.Proxy{Node: "s1", Agent: isAgent})
-		if got := Describe("main", "", action)[0].Command; (got == "") != isAgent {
-			t.Errorf("agent %t: the command is %q", isAgent, got)
+func TestACommandFitsThePlaceOfItsNode(t *testing.T) {
+	pods := map[string]topology.Pod{"v0": "db/v0", "p.0a1b2c": "shop/p", "bad.0a1b2c": "a/b; reboot"}
+	for _, c := range []struct {
+		action Action
+		want   string
+	}{
+		{CheckSidecar.At("host"), "ssh host systemctl status remora"},
+		{CheckSidecar.At("web.0a1b2c"), ""},
+		{CheckSidecar.At("v0", "host"), "kubectl describe pod v0 -n db && ssh host systemctl status remora"},
+		{RestartProxy.At("p.0a1b2c"), "kubectl delete pod p -n shop"},
+		{RestartProxy.At("bad.0a1b2c"), ""},
+		{RecoverFleet.At("v0"), ""},
+		{ConfirmFenced.At("p.0a1b2c"), "remora node confirm-fenced p.0a1b2c"},
+	} {
+		if got := DescribeIn(pods, "main", "", c.action)[0].Command; got != c.want {
+			t.Errorf("%s: got %q, want %q", c.action, got, c.want)
 		}
 	}
 }

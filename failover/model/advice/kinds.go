@@ -88,6 +88,8 @@ type Info struct {
 	Kind                Kind
 	Cost                Cost // empty: Harmless
 	Text, Command, Page string
+	// PodCommand replaces a Command with ssh for a node in a pod, and PodPage replaces Page.
+	PodCommand, PodPage string
 	// Meaning describes a kind whose Text is only a placeholder.
 	Meaning string
 	// Forces is the kind that does the same without force.
@@ -145,7 +147,8 @@ var kinds = []Info{
 	{Kind: OpenProxy, Cost: CanLoseData, Page: emergency, Command: "remora proxy open CLUSTER --primary SERVER",
 		Text: "Make sure that SERVER is the primary, and send the writes of this proxy there."},
 	{Kind: RecoverFleet, Cost: Interrupts, Page: emergency, Command: "ssh NODE remora fleet recover",
-		Text: "Stop all sidecars, and ProxySQL on each host that you cannot reach. Then recover the fleet on NODE."},
+		PodPage: "docs/how-to/kubernetes.md#recover-a-fleet",
+		Text:    "Stop all sidecars, and ProxySQL on each host that you cannot reach. Then recover the fleet on NODE."},
 	{Kind: ReviewLoss, Text: "See what the record says about the loss. Then acknowledge it with `remora recovery ack`.",
 		Page: afterFailover},
 	{Kind: ReviewSaved, Page: afterFailover + "#a-diverged-server",
@@ -195,16 +198,17 @@ var kinds = []Info{
 	{Kind: ExcludeServer, Text: "DETAIL", Meaning: "Exclude the server with a rule in the policy."},
 
 	{Kind: StartSidecar, IsForMany: true, Text: "Start the sidecar on NODE. DETAIL",
-		Command: "ssh NODE systemctl start remora"},
+		Command: "ssh NODE systemctl start remora", PodCommand: "kubectl describe pod POD"},
 	{Kind: CheckSidecar, IsForMany: true, Text: "Check the sidecar on NODE, and the network to it. DETAIL",
-		Command: "ssh NODE systemctl status remora"},
+		Command: "ssh NODE systemctl status remora", PodCommand: "kubectl describe pod POD"},
 	{Kind: RestartFleet, Cost: ReplacesData, Page: emergency, Text: "If all voters have lost their data, run `remora " +
 		"fleet restore`. Without a backup, restart all sidecars, and repeat `remora config apply` and `remora cluster manage`."},
-	{Kind: StartProxy, IsForMany: true, Text: "Start ProxySQL on NODE. DETAIL", Command: "ssh NODE systemctl start proxysql"},
+	{Kind: StartProxy, IsForMany: true, Text: "Start ProxySQL on NODE. DETAIL",
+		Command: "ssh NODE systemctl start proxysql", PodCommand: "kubectl describe pod POD"},
 	{Kind: TestProxy, IsForMany: true, Page: hungProxy, Text: "Send a query through ProxySQL on NODE. If it " +
 		"succeeds, only the admin interface is slow: check the load of that host, and do not restart ProxySQL."},
 	{Kind: RestartProxy, Cost: Interrupts, IsForMany: true, Text: "Restart ProxySQL on NODE. DETAIL",
-		Command: "ssh NODE systemctl restart proxysql"},
+		Command: "ssh NODE systemctl restart proxysql", PodCommand: "kubectl delete pod POD"},
 	{Kind: RemoveConflict, IsForMany: true, Text: "Remove the conflicting setting from ProxySQL on NODE.",
 		Page: "docs/reference/proxysql.md#conflicts"},
 

@@ -173,6 +173,10 @@ type Proxy struct {
 	IsStarting bool `json:"is_starting,omitempty"`
 	// IsLeaving says that the node is being drained or stopped on purpose.
 	IsLeaving bool `json:"is_leaving,omitempty"`
+	// RemoveAfter is the time of silence after which the leader removes this silent agent; 0: never.
+	RemoveAfter Duration `json:"remove_after,omitempty"`
+	// IsEmpty says that the hostgroups of an observed cluster have no servers.
+	IsEmpty bool `json:"is_empty,omitempty"`
 	// Absent says that the node was a voter before the fleet was recovered, and has not joined since.
 	Absent bool `json:"absent,omitempty"`
 	// CanConfirm says that the node can keep a route without the leader while the servers confirm it.
@@ -241,6 +245,12 @@ func (p Proxy) MayKeepOlderRoute(epoch uint64) bool {
 // IsSilentAgent says that a switchover does not wait for the proxy. Among hundreds of agents, one
 // is usually silent. The old primary is read-only before the new one opens, so this is safe.
 func (p Proxy) IsSilentAgent() bool { return p.Agent && p.Silent }
+
+// AwaitsRemoval says that an agent is silent, and that no person has to remove it. Its proxy ends
+// with it, so usually a pod was killed.
+func (p Proxy) AwaitsRemoval() bool {
+	return p.RemoveAfter > 0 && !p.OutlastsLease && p.SidecarProblem == ""
+}
 
 // IsStartingAgent says that an agent has not opened its proxy yet, and only waits for it. Among
 // hundreds of agents, one is usually starting.

@@ -47,7 +47,7 @@ func advise(c *assess.Cluster, proposals []advice.Action) []advice.Action {
 		list = append(list, advice.Fix.On(proposals[0].Servers...).Saying("%s %s", phrase.Sentence(refused.Message),
 			phrase.Sentence(refused.Remedy)))
 	}
-	return advice.Describe(c.Snapshot.Cluster, c.Traits.Client, list...)
+	return advice.DescribeIn(c.Pods, c.Snapshot.Cluster, c.Traits.Client, list...)
 }
 
 // dryRun returns the refusal that the command of an action would get. It uses the decision of the

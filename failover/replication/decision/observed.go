@@ -74,6 +74,9 @@ func PlanTakingProxies(c *assess.Cluster) model.ManagePlan {
 	}
 	for _, p := range c.Snapshot.Proxies {
 		switch {
+		case p.IsSilentAgent():
+			refuse("proxy", fmt.Sprintf("start the agent. If its ProxySQL has ended, run `remora node remove %s --force`", p.Node),
+				"agent %s is not reporting", p.Node)
 		case p.Seen.IsZero() || p.Silent || p.LeaseExpired:
 			refuse("proxy", "start the sidecar", "the sidecar on %s is not reporting", p.Node)
 		case p.Conflict != "":

@@ -95,7 +95,7 @@ func refuseUnfenced(c *assess.Cluster) []model.Refusal {
 		if p.Hung && !p.RoutesNothing() {
 			list = append(list, model.Refusal{Rule: "proxies", Message: fmt.Sprintf("ProxySQL on %s is not responding",
 				p.Node),
-				Remedy: "restart ProxySQL on " + p.Node, Action: new(advice.RestartProxy.AtProxy(p))})
+				Remedy: "restart ProxySQL on " + p.Node, Action: new(advice.RestartProxy.At(p.Node))})
 		}
 	}
 	return list

@@ -52,7 +52,7 @@ var (
 	simulation = []string{"./test/world"}
 	model      = []string{"./test/model"}
 	// integrations need other programs, such as Consul, HAProxy, Prometheus and a browser.
-	integrations = []string{"./web", "./templates", "./kv/consul", "./examples/prometheus",
+	integrations = []string{"./web", "./templates", "./kv/consul", "./examples/prometheus", "./test/kubernetes",
 		"./test/incidents", "./test/hostile", "./test/applications", "./test/standin", "./test/demo"}
 	// labs are the tools that start and measure servers.
 	labs = []string{"./test/lab", "./test/bench"}

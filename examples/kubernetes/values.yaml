@@ -1,0 +1,14 @@
+# Values for the Helm chart. See docs/how-to/kubernetes.md.
+config:
+  clusters:
+    main:
+      seeds: ["db-0.db:3306", "db-1.db:3306", "db-2.db:3306"]
+      hostgroups: {writer: 10, reader: 20}
+      policy: {durability: semi_sync}
+  discovery:
+    allow: ["db-?.db"]
+proxysql:
+  variables:
+    server_version: 5.5.5-10.11.14-MariaDB # as your servers announce it
+  users:
+    - {username: app, default_hostgroup: 10}

@@ -1,0 +1,49 @@
+package diagnosis
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// dnsProblem exists although the sidecars may still reach all servers at their last addresses.
+var dnsProblem = Problem{
+	Code: "DNSUnavailable", Priority: weak, Title: "DNS is slow or does not answer",
+	propose: func(*assess.Cluster, hit) []advice.Action { return []advice.Action{restoreDNS()} },
+	match: func(c *assess.Cluster) []hit {
+		if len(c.WithoutDNS) == 0 {
+			return nil
+		}
+		return []hit{{sentence: describeDNS(c)}}
+	},
+}
+
+func describeDNS(c *assess.Cluster) string {
+	return fmt.Sprintf("the leader's DNS lookups of %s fail or take seconds. ProxySQL and the replicas may be unable to "+
+		"open connections for the same reason", topology.JoinAddrs(c.WithoutDNS))
+}
+
+func restoreDNS() advice.Action {
+	return advice.Investigate.Now().Saying("check the name servers, and restore DNS. Do not restart proxies or sidecars " +
+		"before that, because they would forget the addresses of the servers")
+}
+
+// withDNS adds a failure of DNS to an answer that clients may be unable to write. Its action comes
+// first, because the others usually need new connections.
+func withDNS(c *assess.Cluster, w model.Writes) model.Writes {
+	if len(c.WithoutDNS) == 0 {
+		return w
+	}
+	if sentence := phrase.Sentence(describeDNS(c)); !strings.Contains(w.Cause, sentence) {
+		w.Cause += " " + sentence
+	}
+	others := xslices.Filter(w.Actions, func(a advice.Action) bool { return a.Kind != advice.RestartProxy })
+	w.Actions = append([]advice.Action{restoreDNS()}, others...)
+	return w
+}

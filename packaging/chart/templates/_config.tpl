@@ -1,0 +1,114 @@
+{{- define "remora.service" -}}
+{{ .Release.Name }}.{{ .Release.Namespace }}.svc
+{{- end }}
+
+{{/* The addresses of all APIs, separated by commas. */}}
+{{- define "remora.apis" -}}
+{{- range until (int .Values.voters.replicas) -}}
+{{ if . }},{{ end }}{{ $.Release.Name }}-{{ . }}.{{ include "remora.service" $ }}:3030
+{{- end }}
+{{- end }}
+
+{{/* It takes (list $ ORDINAL), and returns the names in a voter's certificate as JSON. */}}
+{{- define "remora.voterNames" -}}
+{{- $service := include "remora.service" (first .) }}
+{{- $pod := printf "%s-%d" (first .).Release.Name (last .) }}
+{{- list $pod (printf "%s.%s" $pod (first .).Release.Name) (printf "%s.%s" $pod $service) $service "localhost" | toJson }}
+{{- end }}
+
+{{/* It takes (list $ ORDINAL), and returns the keys that the chart sets for a voter. */}}
+{{- define "remora.voterConfig" -}}
+{{- $root := first . }}
+{{- $n := last . }}
+{{- $config := $root.Values.config }}
+node: {{ $root.Release.Name }}-{{ $n }}
+nodes:
+{{- range until (int $root.Values.voters.replicas) }}
+{{- $host := printf "%s-%d.%s" $root.Release.Name . (include "remora.service" $root) }}
+  - {name: {{ $root.Release.Name }}-{{ . }}, api: "{{ $host }}:3030", raft: "{{ $host }}:3031", witness: true}
+{{- end }}
+data_dir: /var/lib/remora/data
+raft: {listen: ":3031"}
+tls:
+  ca: /etc/remora-secrets/fleet/ca.crt
+  cert: /etc/remora-secrets/fleet/{{ $n }}.crt
+  key: /etc/remora-secrets/fleet/{{ $n }}.key
+api:
+  listen: ":3030"
+  hosts: {{ concat (include "remora.voterNames" . | fromJsonArray) (dig "api" "hosts" list $config) | toJson }}
+  role_tokens:
+  {{- range list "agent" "drain" "read" }}
+    {{ . }}: {file: /etc/remora-secrets/fleet/{{ . }}-token}
+  {{- end }}
+mysql:
+  password: {file: /etc/remora-secrets/accounts/{{ $config.mysql.user }}}
+  replication_password: {file: /etc/remora-secrets/accounts/{{ $config.mysql.replication_user }}}
+{{- end }}
+
+{{- define "remora.voterFiles" -}}
+{{- $files := deepCopy .Values.files }}
+{{- range until (int .Values.voters.replicas) }}
+{{- $config := mergeOverwrite (deepCopy $.Values.config) (include "remora.voterConfig" (list $ .) | fromYaml) }}
+{{- $_ := set $files (printf "%s-%d.yaml" $.Release.Name .) (toYaml $config) }}
+{{- end }}
+{{- toYaml $files }}
+{{- end }}
+
+{{/* The keys that the chart sets for an agent. ProxySQL gets the last 5 s to stop. */}}
+{{- define "remora.agentConfig" -}}
+role: agent
+join: {{ include "remora.apis" . | splitList "," | toJson }}
+api: {listen: ":3030"}
+data_dir: /var/lib/proxysql/remora
+lease: {file: /run/remora/lease}
+agent:
+  token: {file: /etc/remora-secrets/token}
+  ca: /etc/remora-secrets/ca.crt
+  leave_timeout: {{ sub .Values.proxies.terminationGracePeriodSeconds (add .Values.proxies.drainSeconds 5) }}s
+mysql:
+  password: {file: /etc/remora-secrets/accounts/{{ .Values.proxies.config.mysql.user }}}
+proxysql:
+  admin: "127.0.0.1:6032"
+  password: {file: /etc/remora-secrets/proxysql-admin}
+  drain_time: {{ .Values.proxies.drainSeconds }}s
+{{- end }}
+
+{{/* It turns a dictionary into a group of libconfig. */}}
+{{- define "remora.group" -}}
+{ {{- range $key, $value := . }} {{ $key }}={{ toRawJson $value }};{{ end }} }
+{{- end }}
+
+{{/* There is no mysql_servers, because the agent adds the servers. */}}
+{{- define "remora.proxysqlConfig" -}}
+admin_variables={
+  admin_credentials="admin:${file:/etc/remora-secrets/proxysql-admin}"
+  stats_credentials="stats:${file:/etc/remora-secrets/proxysql-admin}"
+  mysql_ifaces="127.0.0.1:6032"
+  pgsql_ifaces="127.0.0.1:6132"
+}
+pgsql_variables={ interfaces="127.0.0.1:6133" }
+mysql_variables={{ include "remora.group" (mergeOverwrite (dict "interfaces" "0.0.0.0:6033") .variables) }}
+mysql_users=(
+{{- range $n, $user := .users }}{{ if $n }},{{ end }}
+  {{ include "remora.group" (set (deepCopy $user) "password" (printf "${file:/etc/remora-secrets/accounts/%s}" $user.username)) }}
+{{- end }}
+)
+mysql_query_rules=(
+{{- range $n, $rule := .queryRules }}{{ if $n }},{{ end }}
+  {{ include "remora.group" $rule }}
+{{- end }}
+)
+{{ end }}
+
+{{/* sidecar.yaml is for a proxy in the pod of an application, which stops before it. */}}
+{{- define "remora.proxyFiles" -}}
+{{- $voters := deepCopy .Values.config }}
+{{- $inherited := set (pick $voters "lease" "log") "mysql" (pick $voters.mysql "tls" "public_keys") }}
+{{- $agent := mergeOverwrite $inherited (deepCopy .Values.proxies.config) (include "remora.agentConfig" . | fromYaml) }}
+{{- $sidecar := mergeOverwrite (deepCopy $agent) (dict "proxysql" (dict "drain_time" "0s")) }}
+{{- $files := deepCopy .Values.files }}
+{{- $_ := set $files "config.yaml" (toYaml $agent) }}
+{{- $_ = set $files "sidecar.yaml" (toYaml $sidecar) }}
+{{- $_ = set $files "proxysql.cnf" (include "remora.proxysqlConfig" .Values.proxysql) }}
+{{- toYaml $files }}
+{{- end }}

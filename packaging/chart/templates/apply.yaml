@@ -1,0 +1,32 @@
+# The file of a voter only initialises a new fleet. This job applies it to an existing one. It is
+# repeated, because a new seed or account is accepted only after the voters have restarted.
+{{- $spec := include "remora.applySpec" . }}
+{{- $hash := print $spec (include "remora.voterFiles" .) | sha256sum | trunc 8 }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "remora.metadata" (list . "apply" (print "-apply-" $hash)) | nindent 2 }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation
+spec: {{- $spec | nindent 2 }}
+
+{{- define "remora.applySpec" -}}
+backoffLimit: 6
+ttlSecondsAfterFinished: 600
+template:
+  metadata:
+    labels: {{- include "remora.labels" (list . "apply") | nindent 6 }}
+  spec:
+    {{- include "remora.pod" (list . .Values.voters) | nindent 4 }}
+    restartPolicy: Never
+    containers:
+      - name: apply
+        image: {{ include "remora.image" . }}
+        args: [config, apply, --config, /etc/remora/{{ .Release.Name }}-0.yaml]
+        env: [{name: USER, value: helm}]
+        resources: {requests: {cpu: 10m, memory: 64Mi}, limits: {memory: 256Mi}}
+        securityContext: {{ include "remora.containerSecurity" . }}
+        volumeMounts: {{- include "remora.voterMounts" . | nindent 10 }}
+    volumes: {{- include "remora.voterVolumes" . | nindent 6 }}
+{{- end }}

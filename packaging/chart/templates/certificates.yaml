@@ -1,0 +1,25 @@
+{{- if .Values.certManager.enabled }}
+{{- range until (int .Values.voters.replicas) }}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata: {{- include "remora.metadata" (list $ "credentials" (printf "-voter-%d" .)) | nindent 2 }}
+spec:
+  secretName: {{ $.Release.Name }}-voter-{{ . }}
+  issuerRef: {{ toJson $.Values.certManager.issuerRef }}
+  commonName: {{ $.Release.Name }}-{{ . }}
+  dnsNames: {{ include "remora.voterNames" (list $ .) }}
+  ipAddresses: [127.0.0.1]
+  usages: [digital signature, server auth, client auth]
+  privateKey: {algorithm: ECDSA, rotationPolicy: Always}
+{{- end }}
+---
+# Clients take ca.crt from this Secret. Its certificate names no voter, so it permits nothing.
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata: {{- include "remora.metadata" (list $ "credentials" "-ca") | nindent 2 }}
+spec:
+  secretName: {{ .Release.Name }}-ca
+  issuerRef: {{ toJson .Values.certManager.issuerRef }}
+  dnsNames: [unused.{{ include "remora.service" . }}]
+{{- end }}

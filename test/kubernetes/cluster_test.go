@@ -1,0 +1,187 @@
+//go:build kubernetes
+
+package kubernetes
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/model"
+)
+
+// The examples name these images.
+const exampleRemora, exampleProxySQL, exampleMariaDB = "ghcr.io/remora-ha/remora:1.0.0", "proxysql/proxysql:2.7.1", "mariadb:10.11"
+
+var (
+	remoraImage   = os.Getenv("REMORA_IMAGE")
+	proxySQLImage = cmp.Or(os.Getenv("PROXYSQL_IMAGE"), exampleProxySQL)
+	mariaDBImage  = cmp.Or(os.Getenv("MARIADB_IMAGE"), exampleMariaDB)
+)
+
+// cluster is one installation in a namespace of its own.
+type cluster struct {
+	t         *testing.T // of the current event
+	namespace string
+	load      load
+}
+
+func (c *cluster) try(input, line string, more ...string) (string, error) {
+	return run(input, "kubectl", slices.Concat([]string{"-n", c.namespace}, strings.Fields(line), more)...)
+}
+
+func (c *cluster) kubectl(line string, more ...string) string {
+	c.t.Helper()
+	out, err := c.try("", line, more...)
+	must(c.t, err)
+	return out
+}
+
+func (c *cluster) remora(line string) string {
+	c.t.Helper()
+	return c.kubectl("exec remora-0 -- remora " + line)
+}
+
+func (c *cluster) trySQL(pod, text string) (string, error) {
+	return c.try(text, "exec -i "+pod+" -c db -- mariadb -uroot -NB -S /run/mysqld/mysqld.sock")
+}
+
+func (c *cluster) sql(pod, text string) string {
+	c.t.Helper()
+	out, err := c.trySQL(pod, text)
+	must(c.t, err)
+	return out
+}
+
+func (c *cluster) await(what string, isDone func() bool) {
+	c.t.Helper()
+	for began := time.Now(); !isDone(); time.Sleep(time.Second / 2) {
+		if time.Since(began) > 3*time.Minute {
+			status, _ := c.try("", "exec remora-0 -- remora status")
+			c.t.Fatalf("waited in vain for %s\n%s\n%s", what, status, c.kubectl("get pods"))
+		}
+	}
+}
+
+func (c *cluster) awaitServer(pod string) {
+	c.await(pod, func() bool { _, err := c.trySQL(pod, "SELECT 1"); return err == nil })
+}
+
+// status is empty if no sidecar answers.
+func (c *cluster) status() api.ClusterStatus {
+	var s api.Status
+	out, _ := c.try("", "exec remora-0 -- remora status --json") // the exit code depends on the state
+	if json.Unmarshal([]byte(out), &s) != nil || len(s.Clusters) == 0 {
+		return api.ClusterStatus{}
+	}
+	return s.Clusters[0]
+}
+
+func (c *cluster) primary() string {
+	pod, _, _ := strings.Cut(string(c.status().Primary), ".")
+	return pod
+}
+
+// settle waits until no pod starts or stops, and the cluster is healthy.
+func (c *cluster) settle() {
+	c.t.Helper()
+	for _, workload := range []string{"statefulset/remora", "deployment/remora-proxy", "statefulset/db"} {
+		c.kubectl("rollout status --timeout=5m " + workload)
+	}
+	c.await("a healthy cluster", func() bool {
+		return c.kubectl("get pods -o jsonpath={..deletionTimestamp}") == "" && c.status().State == model.StateHealthy
+	})
+}
+
+// applyExample applies a file with the images of the test, and with more pairs of replacements.
+func (c *cluster) applyExample(name string, pairs ...string) {
+	text, err := os.ReadFile(examples + name)
+	must(c.t, err)
+	pairs = append(pairs, exampleRemora, remoraImage, exampleProxySQL, proxySQLImage, exampleMariaDB, mariaDBImage)
+	_, err = c.try(strings.NewReplacer(pairs...).Replace(string(text)), "apply -f -")
+	must(c.t, err)
+}
+
+// password needs quoting in ProxySQL's file.
+var password = rand.Text() + `"$`
+
+// createDatabases starts the example. While the file no-hooks exists, its hooks only test whether
+// the server answers.
+func (c *cluster) createDatabases() {
+	const install = "mariadb-install-db --datadir=$data --skip-test-db "
+	c.applyExample("databases.yaml", install+"--auth-root-socket-user=mysql",
+		cmp.Or(os.Getenv("MARIADB_INSTALL"), install+"--auth-root-authentication-method=normal"),
+		"--gtid-strict-mode", "--gtid-strict-mode --innodb-buffer-pool-size=32M --innodb-log-file-size=4M",
+		"- /opt/remora/remora server", "- test ! -e /var/lib/mysql/no-hooks || "+
+			"exec mariadb -uroot -S /run/mysqld/mysqld.sock -e 'DO 1'; /opt/remora/remora server")
+	guide, err := os.ReadFile("../../docs/how-to/kubernetes.md")
+	must(c.t, err)
+	accounts := regexp.MustCompile("(?s)```sql\n(.*?)```").FindSubmatch(guide)[1]
+	c.awaitServer("db-0")
+	c.sql("db-0", strings.ReplaceAll("SET GLOBAL read_only = OFF;\n"+string(accounts)+`CREATE DATABASE shop;
+		CREATE TABLE shop.t (id BIGINT PRIMARY KEY); CREATE USER app IDENTIFIED BY '…', report IDENTIFIED BY '…';
+		GRANT ALL ON shop.* TO app, report`, "…", password))
+	for _, pod := range []string{"db-1", "db-2"} {
+		c.awaitServer(pod)
+		c.sql(pod, "CHANGE MASTER TO MASTER_HOST = 'db-0.db', MASTER_USER = 'repl', MASTER_PASSWORD = '"+password+
+			"', MASTER_USE_GTID = slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = 0.5; START SLAVE")
+	}
+}
+
+// withoutHooks turns the hooks off until the end of the event.
+func (c *cluster) withoutHooks() {
+	for _, pod := range []string{"db-0", "db-1", "db-2"} {
+		c.kubectl("exec " + pod + " -c db -- touch /var/lib/mysql/no-hooks")
+		c.t.Cleanup(func() { c.kubectl("exec "+pod+" -c db -- sh -c", "rm /var/lib/mysql/no-hooks") })
+	}
+}
+
+func imageValues(key, image string) string {
+	colon := strings.LastIndex(image, ":")
+	return fmt.Sprintf("--set-string=%s.repository=%s,%[1]s.tag=%[3]s", key, image[:colon], image[colon+1:])
+}
+
+func (c *cluster) upgrade(args ...string) error {
+	_, err := helm(append([]string{"upgrade", "remora", chart, "-n", c.namespace, "--reuse-values"}, args...)...)
+	return err
+}
+
+// install follows the guide.
+func install(t *testing.T) *cluster {
+	if !strings.Contains(remoraImage, ":") {
+		t.Fatal("set REMORA_IMAGE to NAME:TAG of an image that the cluster has or can pull; see docs/testing.md")
+	}
+	c := &cluster{t: t, namespace: "remora-test-" + strings.ToLower(rand.Text()[:6])}
+	c.kubectl("create namespace " + c.namespace)
+	t.Cleanup(func() {
+		c.t = t
+		if os.Getenv("KEEP_NAMESPACE") != "" {
+			t.Log("kept the namespace", c.namespace)
+			return
+		}
+		c.kubectl("delete statefulsets,deployments,pods --all --grace-period=1 --cascade=orphan --wait=false")
+		c.kubectl("delete namespace " + c.namespace)
+	})
+	c.kubectl("label namespace " + c.namespace + " pod-security.kubernetes.io/enforce=restricted")
+	c.createDatabases()
+	accounts := strings.ReplaceAll("remora=…\nrepl=…\nremora_agent=…\napp=…\nreport=…\n", "…", password)
+	_, err := c.try(accounts, "create secret generic remora-accounts --from-env-file=/dev/stdin")
+	must(t, err)
+	_, err = helm("install", "remora", chart, "-n", c.namespace, "--wait", "-f", examples+"values.yaml",
+		imageValues("image", remoraImage), imageValues("proxysql.image", proxySQLImage),
+		"--set=voters.onePerNode=false,networkPolicy.enabled=true",
+		"--set=voters.resources.requests.cpu=20m,proxies.resources.requests.cpu=20m")
+	must(t, err)
+	c.remora("cluster manage main")
+	c.remora("switchover main")
+	c.settle()
+	return c
+}
