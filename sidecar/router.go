@@ -154,6 +154,9 @@ func (r *router) storedSpecs() *ledger.Specs { return r.stored.Load().Specs }
 func (r *router) setStored(stored *proxy.StoredSpecs) {
 	r.proxied.Store(stored.Specs.WithProxy()) // first, because a report with the new version must include it
 	r.stored.Store(stored)
+	if r.leaseFile != nil {
+		r.leaseFile.SpecsChanged.Notify()
+	}
 }
 
 // State implements [monitor.Ledger].

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -354,6 +355,29 @@ func TestATimeThatTheLedgerCannotStoreIsABadRequest(t *testing.T) {
 	} {
 		if got := ask(t, s.URL, "POST", path, body, bearer("secret")); got.status != 400 {
 			t.Errorf("%s: %d %s", path, got.status, got.sentence)
+		}
+	}
+}
+
+func TestTheDrainRoleCanOnlyDrainAndUndrain(t *testing.T) {
+	n, token := leading(), access.NewToken()
+	options := Options{Certificates: yes, RoleTokens: map[access.Role]string{access.Drain: token}}
+	url := serveWith(t, n, options, slog.DiscardHandler).URL
+	s := newServer(n, Options{}, slog.New(slog.DiscardHandler))
+	_ = s.handler()
+	const operations = "/v1/clusters/{cluster}/operations"
+	allowed := []string{"GET " + operations, "POST " + operations + "/drain", "POST " + operations + "/undrain"}
+	for pattern, need := range s.needs {
+		method, path, _ := strings.Cut(pattern, " ")
+		got := ask(t, url, method, regexp.MustCompile(`\{\w+\}`).ReplaceAllString(path, "none"), "", bearer(token))
+		if need != anybody && (got.status != http.StatusForbidden) != slices.Contains(allowed, pattern) {
+			t.Errorf("%s: %d %s", pattern, got.status, got.sentence)
+		}
+	}
+	for _, option := range []string{`"to": "b:1"`, `"clone": true`, `"start_at": "2030-01-01T00:00:00Z"`} {
+		got := ask(t, url, "POST", "/v1/clusters/main/operations/drain", `{"id": "1", "server": "a:1", `+option+"}", bearer(token))
+		if got.status != http.StatusForbidden && got.status != http.StatusBadRequest {
+			t.Errorf("%s: %d %s", option, got.status, got.sentence)
 		}
 	}
 }

@@ -67,3 +67,33 @@ func TestAConnectionNoticesThatItsNameHasMoved(t *testing.T) {
 		})
 	}
 }
+
+func TestALookupWithoutAPromptAnswerIsReported(t *testing.T) {
+	for name, tt := range map[string]struct {
+		delay   time.Duration
+		failure error
+		want    bool
+	}{
+		"an answer":               {0, nil, false},
+		"a name that was removed": {0, &net.DNSError{IsNotFound: true}, false},
+		"a refusal":               {0, &net.DNSError{}, true},
+		"a slow answer":           {slowLookup, nil, true},
+		"no answer yet":           {lookupLimit, nil, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := &resolver{lookUp: func(context.Context, string) ([]string, error) {
+				<-time.After(tt.delay)
+				return []string{"10.0.0.1"}, tt.failure
+			}}
+			go func() { _, _ = r.resolve(t.Context(), "db1") }()
+			<-time.After(2 * slowLookup)
+			if got := r.lacksDNS("db1"); got != tt.want {
+				t.Errorf("%s: got %t", name, got)
+			}
+			<-time.After(2 * lookupLimit)
+			if r.lacksDNS("db1") {
+				t.Errorf("%s: an old lookup still counts", name)
+			}
+		})
+	}
+}

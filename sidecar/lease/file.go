@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -92,11 +93,13 @@ func (n *Record) Until(cluster string) time.Duration {
 // File writes the lease of this node to a file, which the watchdog reads. It uses its own
 // goroutine, because a disk that hangs must not prevent the renewal of the lease.
 type File struct {
-	Save    func(Record) error
-	Lease   *Holder
-	Servers func(cluster string) []topology.Addr
-	Specs   func() *ledger.Specs
-	Record  Record // the fields that never change
+	// SpecsChanged makes Keep write at once. The watchdog fences a cluster that has a route and no file.
+	SpecsChanged async.Signal
+	Save         func(Record) error
+	Lease        *Holder
+	Servers      func(cluster string) []topology.Addr
+	Specs        func() *ledger.Specs
+	Record       Record // the fields that never change
 	// Observes says that another tool controls a cluster, so that the watchdog must not fence it. It
 	// may be nil.
 	Observes func(cluster string) bool
@@ -122,6 +125,8 @@ func NewFile(cfg *config.Config, l *Holder, specs func() *ledger.Specs,
 func (f *File) Keep(ctx context.Context, heartbeat time.Duration, log *slog.Logger) {
 	renewed, stop := f.Lease.renewed.Watch()
 	defer stop()
+	changed, stopChanged := f.SpecsChanged.Watch()
+	defer stopChanged()
 	tick := time.NewTicker(heartbeat)
 	defer tick.Stop()
 	var failed string
@@ -146,6 +151,7 @@ func (f *File) Keep(ctx context.Context, heartbeat time.Duration, log *slog.Logg
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+		case <-changed:
 		}
 	}
 }

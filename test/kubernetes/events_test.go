@@ -131,8 +131,10 @@ func (c *cluster) changeProxies(command string) {
 	if strings.Count(nodes, "remora-proxy-") != len(strings.Fields(pods)) {
 		c.t.Errorf("the fleet has other agents than\n%s\n%s", pods, nodes)
 	}
-	if log := c.kubectl("logs --tail=-1 " + proxies); strings.Contains(log, `"level":"ERROR"`) {
-		c.t.Errorf("a proxy has logged an error:\n%s", log)
+	for line := range strings.Lines(c.kubectl("logs --tail=-1 " + proxies)) {
+		if strings.Contains(line, `"level":"ERROR"`) {
+			c.t.Errorf("a proxy has logged %s", line)
+		}
 	}
 }
 

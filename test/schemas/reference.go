@@ -205,6 +205,9 @@ func actionsPage() *page {
 		if k.Command != "" {
 			fmt.Fprintf(p, "\n```text\n%s\n```\n", k.Command)
 		}
+		if k.PodCommand != "" {
+			p.paragraph("On Kubernetes, the command is `%s`.", k.PodCommand)
+		}
 	}
 	return p
 }

@@ -171,6 +171,11 @@ func TestAnalyze(t *testing.T) {
 			st.LogReplicaUpdates = false
 		})), []string{"NoLoggingReplicasStructureWarning a"}},
 		{"a silent sidecar", withoutViewsOf(three(), "s3"), []string{"SidecarSilent"}},
+		{"a silent agent", three().Proxy("s2", func(p *topology.Proxy) { p.Agent, p.LeaseExpired = true, true }),
+			[]string{"SidecarSilent"}},
+		{"a killed pod with an old route", three().Proxy("s2", func(p *topology.Proxy) {
+			p.Agent, p.LeaseExpired, p.Epoch, p.RemoveAfter = true, true, 11, topology.Duration(time.Hour)
+		}), []string{"AgentAwaitsRemoval"}},
 		{"a proxy behind", three().Proxy("s2", func(p *topology.Proxy) { p.Epoch = 11 }), []string{"ProxyBehind"}},
 		{"a proxy that ends connections under semi-sync", three().SemiSync(1).
 			Proxy("s2", func(p *topology.Proxy) { p.KillsOnDisconnect = true }), []string{"ProxyKills"}},
