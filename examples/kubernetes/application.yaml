@@ -33,7 +33,7 @@ spec:
   backoffLimit: 0
   template:
     metadata:
-      labels: {remora-client: remora}
+      labels: {remora-client: remora, remora-agent: remora} # for the network policy, and for advice
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false

@@ -66,7 +66,7 @@ spec:
               exec mariadbd --datadir=$data --socket=/run/mysqld/mysqld.sock --skip-name-resolve \
                 --server-id=10${HOSTNAME##*-} --report-host=$HOSTNAME.db --read-only \
                 --log-bin=binlog --relay-log=relay --log-slave-updates --binlog-format=ROW \
-                --sync-binlog=1 --gtid-strict-mode
+                --sync-binlog=1 --gtid-strict-mode --secure-file-priv=/tmp # SQL must not read the token
           env:
             - {name: REMORA_NODES, value: "remora-0.remora,remora-1.remora,remora-2.remora"}
             - {name: REMORA_CA, value: /etc/remora/ca.crt}

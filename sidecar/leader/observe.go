@@ -84,7 +84,7 @@ func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply 
 	defer ctl.turn.end()
 	c, _ := ctl.readAll(ctx, nil)
 	reply.ManagePlan = decision.PlanRelease(c)
-	reply.Warnings = kind.Of(c).Leftovers(c)
+	reply.Warnings = append(kind.Of(c).Leftovers(c), decision.WarnOfEmptyPods(c)...)
 	if len(reply.Refusals) == 0 {
 		reply.Changes, reply.Refusals = changes, append(reply.Refusals, unplanned...)
 	}

@@ -10,8 +10,9 @@ import (
 type chartValues struct {
 	Config   config.Config `yaml:"config"`
 	Accounts struct {
-		VotersSecret  string `yaml:"votersSecret" jsonschema:"minLength=1"`
-		ProxiesSecret string `yaml:"proxiesSecret" jsonschema:"minLength=1"`
+		VotersSecret  string   `yaml:"votersSecret" jsonschema:"minLength=1"`
+		ProxiesSecret string   `yaml:"proxiesSecret" jsonschema:"minLength=1"`
+		ProxiesKeys   []string `yaml:"proxiesKeys"`
 	} `yaml:"accounts"`
 	Credentials struct {
 		Generate bool `yaml:"generate"`

@@ -189,7 +189,7 @@ func (a *Action) commandOnNodes(pods map[string]topology.Pod) string {
 	for _, node := range a.Nodes {
 		switch pod := pods[node]; {
 		case pod.IsValid() && info.PodCommand != "":
-			commands = append(commands, strings.ReplaceAll(info.PodCommand, "POD", pod.Arguments()))
+			commands = append(commands, pod.Expand(info.PodCommand))
 		case pod == "" && !topology.IsAgentName(node):
 			commands = append(commands, strings.ReplaceAll(info.Command, "NODE", node))
 		}

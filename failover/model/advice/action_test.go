@@ -43,7 +43,7 @@ func TestACommandFitsThePlaceOfItsNode(t *testing.T) {
 		{CheckSidecar.At("host"), "ssh host systemctl status remora"},
 		{CheckSidecar.At("web.0a1b2c"), ""},
 		{CheckSidecar.At("v0", "host"), "kubectl describe pod v0 -n db && ssh host systemctl status remora"},
-		{RestartProxy.At("p.0a1b2c"), "kubectl delete pod p -n shop"},
+		{RestartProxy.At("p.0a1b2c"), "kubectl delete pod -n shop -l remora-agent --field-selector metadata.name=p"},
 		{RestartProxy.At("bad.0a1b2c"), ""},
 		{RecoverFleet.At("v0"), ""},
 		{ConfirmFenced.At("p.0a1b2c"), "remora node confirm-fenced p.0a1b2c"},

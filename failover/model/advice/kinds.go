@@ -198,17 +198,19 @@ var kinds = []Info{
 	{Kind: ExcludeServer, Text: "DETAIL", Meaning: "Exclude the server with a rule in the policy."},
 
 	{Kind: StartSidecar, IsForMany: true, Text: "Start the sidecar on NODE. DETAIL",
-		Command: "ssh NODE systemctl start remora", PodCommand: "kubectl describe pod POD"},
+		Command: "ssh NODE systemctl start remora", PodCommand: "kubectl describe pod POD -n NAMESPACE"},
 	{Kind: CheckSidecar, IsForMany: true, Text: "Check the sidecar on NODE, and the network to it. DETAIL",
-		Command: "ssh NODE systemctl status remora", PodCommand: "kubectl describe pod POD"},
+		Command: "ssh NODE systemctl status remora", PodCommand: "kubectl describe pod POD -n NAMESPACE"},
 	{Kind: RestartFleet, Cost: ReplacesData, Page: emergency, Text: "If all voters have lost their data, run `remora " +
 		"fleet restore`. Without a backup, restart all sidecars, and repeat `remora config apply` and `remora cluster manage`."},
 	{Kind: StartProxy, IsForMany: true, Text: "Start ProxySQL on NODE. DETAIL",
-		Command: "ssh NODE systemctl start proxysql", PodCommand: "kubectl describe pod POD"},
+		Command: "ssh NODE systemctl start proxysql", PodCommand: "kubectl describe pod POD -n NAMESPACE"},
 	{Kind: TestProxy, IsForMany: true, Page: hungProxy, Text: "Send a query through ProxySQL on NODE. If it " +
 		"succeeds, only the admin interface is slow: check the load of that host, and do not restart ProxySQL."},
 	{Kind: RestartProxy, Cost: Interrupts, IsForMany: true, Text: "Restart ProxySQL on NODE. DETAIL",
-		Command: "ssh NODE systemctl restart proxysql", PodCommand: "kubectl delete pod POD"},
+		Command: "ssh NODE systemctl restart proxysql",
+		// An agent can name any pod. With the label, it cannot make an operator delete a database.
+		PodCommand: "kubectl delete pod -n NAMESPACE -l remora-agent --field-selector metadata.name=POD"},
 	{Kind: RemoveConflict, IsForMany: true, Text: "Remove the conflicting setting from ProxySQL on NODE.",
 		Page: "docs/reference/proxysql.md#conflicts"},
 

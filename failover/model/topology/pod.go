@@ -13,10 +13,10 @@ var podPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}/[a-z0-9][a-z0-9.-]
 // IsValid says that Kubernetes could have such a pod. Only then is it safe in a shell command.
 func (p Pod) IsValid() bool { return podPattern.MatchString(string(p)) }
 
-// Arguments returns the arguments of kubectl that select the pod.
-func (p Pod) Arguments() string {
+// Expand replaces POD and NAMESPACE in a command.
+func (p Pod) Expand(command string) string {
 	namespace, name, _ := strings.Cut(string(p), "/")
-	return name + " -n " + namespace
+	return strings.NewReplacer("POD", name, "NAMESPACE", namespace).Replace(command)
 }
 
 // Sibling returns the pod with another name in the same namespace; empty if p is empty.

@@ -2,6 +2,7 @@ package decision
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
@@ -171,4 +172,13 @@ func LeftInStores(c *assess.Cluster) (list []string) {
 // asActive assesses the cluster as if nothing prevented automatic actions.
 func asActive(c *assess.Cluster) *assess.Cluster {
 	return c.With(func(x *model.Input) { x.Paused, x.Observed, x.Request = nil, false, nil })
+}
+
+// WarnOfEmptyPods says what a release means for proxies in pods, which keep nothing.
+func WarnOfEmptyPods(c *assess.Cluster) []string {
+	if !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return c.Pods[p.Node] != "" }) {
+		return nil
+	}
+	return []string{"New proxy pods will get no servers for this cluster, but will become ready. THEIR CLIENTS WILL " +
+		"GET ERRORS. Move the applications to other proxies first, or use `remora pause` instead."}
 }
