@@ -30,11 +30,11 @@ nodes: # Required
 
 # A node with an empty data_dir joins the fleet of the members whose APIs have these addresses. Then
 # `nodes` needs only this node. Without addresses, the nodes in `nodes` start a new fleet. See
-# docs/how-to/members.md.
+# docs/operate/configure.md.
 join: []
 
 # A `voter` monitors the servers and can become the leader. An `agent` only manages its ProxySQL.
-# See docs/how-to/agents.md.
+# See docs/optional/agents.md.
 role: voter
 # These keys apply only to an agent. An agent needs `join`, but neither `nodes` nor `secret`.
 agent:
@@ -65,7 +65,7 @@ tls:
   # This PEM file contains the key of that certificate.
   # key: /etc/remora/node.key # Example
 # While you change `secret` or `tls`, the sidecars can also accept the old method. Set `until` and
-# one of the other keys. See docs/how-to/secrets.md.
+# one of the other keys. See docs/operate/security.md#replace-the-secret.
 accept_old:
   # The old method is accepted until this time, which is at most 31 days ahead.
   # until: 2027-01-31T18:00:00Z # Example
@@ -100,9 +100,9 @@ api:
   # names.
   hosts: []
   # orchestrator's API below /api is `off`, `read_only` or `read_write`. See
-  # docs/how-to/from-orchestrator.md.
+  # docs/start/from-orchestrator.md.
   orchestrator: "off"
-  # Remora can trust a reverse proxy that authenticates users. See docs/how-to/security.md.
+  # Remora can trust a reverse proxy that authenticates users. See docs/operate/security.md.
   proxy_login:
     # This header contains the name of the user, for example X-Forwarded-User.
     header: ""
@@ -115,7 +115,7 @@ api:
     # These users have the role `read`.
     read: []
 
-# Prometheus can scrape /metrics. See docs/how-to/monitoring.md.
+# Prometheus can scrape /metrics. See docs/operate/monitoring.md.
 metrics:
   # The metrics include those of each database server. Turn this off in a large fleet to get fewer
   # time series.
@@ -261,7 +261,7 @@ proxysql:
       command: [/usr/local/bin/cut-off-proxysql] # Example
       timeout: 100ms
 
-# These are the fleets of other sites by name. See docs/how-to/standby.md.
+# These are the fleets of other sites by name. See docs/optional/standby.md.
 sites: # Example
   west:
     # These are the API addresses of its voters.
@@ -271,7 +271,7 @@ sites: # Example
     # This file has the output of `remora secret ca` there.
     ca: /etc/remora/site-ca.pem
 
-# Hooks and `clone` name these commands, which Remora runs with /bin/sh. See docs/how-to/hooks.md.
+# Hooks and `clone` name these commands, which Remora runs with /bin/sh. See docs/optional/hooks.md.
 commands: # Example
   may-fail-over: /usr/local/bin/may-fail-over {failureClusterAlias} {failedHost}
   page: "/usr/local/bin/page 'primary of {failureClusterAlias}: {successorHost}'"
@@ -284,7 +284,7 @@ log:
   format: text
 
 # The leader publishes the routes to each of these Consul clusters. By default there is none. See
-# docs/how-to/consul.md.
+# docs/optional/consul.md.
 consul: # Example
   # Messages use this name. By default it is the first address.
   - name: east # Example
@@ -322,7 +322,7 @@ consul: # Example
     services: false
 
 # These ZooKeeper ensembles get the same keys. By default there is none. See
-# docs/how-to/without-proxysql.md.
+# docs/optional/consul.md#without-proxysql.
 zookeeper: # Example
   # Messages use this name. By default it is the first address.
   - name: west # Example
@@ -360,7 +360,7 @@ templates: # Example
     # The data comes from the entry in `consul` with this name. By default it is the first one.
     consul: east # Example
 
-# The leader sends events to these receivers. By default there are none. See docs/how-to/events.md.
+# The leader sends events to these receivers. By default there are none. See docs/optional/hooks.md#events.
 webhooks: # Example
   # Messages and metrics use this name.
   - name: oncall # Required
@@ -432,7 +432,7 @@ policy:
   # keys.
   servers: []
   # Each of these SELECT statements reads one property from each server. See
-  # docs/how-to/replicas.md.
+  # docs/operate/servers.md#move-a-replica.
   queries:
     # This query returns the data center.
     data_center: ""
@@ -544,7 +544,7 @@ policy:
     # The primary gets reads `never`, as a `fallback` if no replica can serve them, or `always`.
     writer: fallback
   # Hooks run your own commands. Each list has entries like those of
-  # `clusters.NAME.policy.hooks.before_failover`. See docs/how-to/hooks.md.
+  # `clusters.NAME.policy.hooks.before_failover`. See docs/optional/hooks.md.
   hooks:
     # Remora kills a hook after this time, unless the hook has its own timeout. The value is at most
     # 10m.
@@ -569,7 +569,7 @@ policy:
     after_intermediate: []
 
 # With `observe`, Remora only monitors new clusters until you run `remora cluster manage`. With
-# `manage`, it controls them at once. See docs/how-to/manage.md.
+# `manage`, it controls them at once. See docs/operate/configure.md#observe-a-cluster.
 mode: manage
 
 # These are the replication clusters by name. A node that joins a fleet does not need them.
@@ -583,7 +583,7 @@ clusters: # Required
     # in `mysql`.
     account: ""
     # These are servers outside of the cluster from which its primary replicates, now or after a
-    # site switch. See docs/how-to/standby.md.
+    # site switch. See docs/optional/standby.md.
     upstream:
       # Each of these servers can be the source. Discovery stops there.
       addresses: []
@@ -602,7 +602,7 @@ clusters: # Required
       # they refuse writes.
       forward_to: []
     # Only Remora may change these hostgroups of ProxySQL. Leave them out if clients use no
-    # ProxySQL; see docs/how-to/without-proxysql.md.
+    # ProxySQL; see docs/optional/consul.md#without-proxysql.
     hostgroups:
       # This hostgroup contains the primary.
       writer: 10 # Example

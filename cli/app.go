@@ -22,6 +22,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -104,31 +106,12 @@ func (a *app) run(ctx context.Context, args []string) int {
 	root.SetIn(a.in)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
-	err := suggestNoun(root, args)
+	err := suggestCommand(root, args)
 	if err == nil {
 		err = root.ExecuteContext(ctx)
 	}
 	a.report(err)
 	return codeOf(err)
-}
-
-// suggestNoun returns an error with the complete commands if the first argument lacks its noun.
-func suggestNoun(root *cobra.Command, args []string) error {
-	if _, _, err := root.Find(args); err == nil {
-		return nil
-	}
-	var found []string
-	for _, noun := range root.Commands() {
-		for _, verb := range noun.Commands() {
-			if verb.Name() == args[0] || slices.Contains(verb.SuggestFor, args[0]) {
-				found = append(found, "`"+verb.CommandPath()+"`")
-			}
-		}
-	}
-	if len(found) == 0 {
-		return nil
-	}
-	return fmt.Errorf("unknown command %q\ndid you mean %s?", args[0], strings.Join(found, " or "))
 }
 
 // report prints an error to stderr; with --json it also prints a refusal to stdout.
@@ -149,15 +132,29 @@ func viewError(p *page, err error) {
 		return
 	}
 	head, rest, _ := strings.Cut(text, "\n")
-	p.row(0, cell{"remora:", bad}, head)
+	if refused := isRefusal(err); refused != nil && len(refused.Refusals) > 0 {
+		viewRefusedRequest(p, refused.ErrorReply)
+	} else {
+		p.row(0, cell{"remora:", bad}, head)
+	}
 	for line := range strings.SplitSeq(rest, "\n") {
 		if line != "" {
 			p.say(2, plain, "%s", line)
 		}
 	}
-	if refused := isRefusal(err); refused != nil {
-		viewChecks(p, refused.Checks)
-		viewRefusals(p, 2, refused.Refusals)
+}
+
+// viewRefusedRequest begins with the main reason, and shows each reason once. The message of the
+// reply usually says what was refused, and then repeats the first reason.
+func viewRefusedRequest(p *page, reply api.ErrorReply) {
+	main := diagnosis.MainReason(reply.Refusals)
+	p.row(0, cell{"remora: refused:", bad}, main.Message, cell{"(" + main.Rule + ")", dim})
+	viewRemedy(p, 2, main.Remedy, main.Command)
+	viewReasons(p, xslices.Filter(reply.Refusals, func(r model.Refusal) bool { return r.Message != main.Message }))
+	viewForce(p, 2, reply.Refusals)
+	what, _, _ := strings.Cut(reply.Error, reply.Refusals[0].Message)
+	if what = strings.TrimRight(what, ":. "); strings.Contains(what, " ") {
+		p.say(2, dim, "%s.", what)
 	}
 }
 
@@ -174,9 +171,6 @@ func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use: "remora", Short: "High availability for MySQL and MariaDB behind ProxySQL",
 		Long: `Remora provides automatic failover for MySQL and MariaDB clusters behind ProxySQL.
-A sidecar (` + "`remora run`" + `) runs next to each ProxySQL. Most other commands connect to
-one of the sidecars, which forwards the request to the leader.
-
 To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation + `README.md`,
 		SilenceUsage: true, SilenceErrors: true,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
@@ -218,6 +212,8 @@ To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation
 	}
 	root.AddCommand(a.versionCommand(), exitCodesTopic())
 	root.AddCommand(a.catalogueTopics()...)
+	addShortHelp(root)
+	a.addCompletion(root)
 	shortenDefaults(root)
 	return root
 }

@@ -134,7 +134,7 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 			"`remora node remove NODE --force`. On every surviving voter except this one, run `remora node reset` and "+
 			"start the sidecar.")
 		p.say(2, plain, "3. Check the primaries with `remora status`, then run `remora resume --all`.")
-		p.say(2, plain, "4. Add voters until there are three again. See docs/how-to/members.md#recover-a-fleet.")
+		p.say(2, plain, "4. Add voters until there are three again. See docs/on-call/emergency.md#recover-a-fleet.")
 	})
 }
 

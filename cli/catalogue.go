@@ -32,14 +32,15 @@ type entry struct {
 	Forced   bool         `json:"forced,omitempty"`   // a forced request overrides this refusal
 
 	group string // the heading of its group
-	page  string // its page in docs/reference
 	// otherCodes are those under which its subject also appears.
 	otherCodes []string
+	anchor     string // of its subject in the reference
 }
 
 // about adds the texts of the catalogue.
 func (e entry) about(s catalogue.Subject) entry {
 	e.Meaning, e.Reason, e.Remedy = s.Meaning, s.Why, s.Remedy
+	e.anchor = s.Anchor()
 	codes := slices.Compact([]string{s.Finding, s.Check, s.Rule})
 	e.otherCodes = slices.DeleteFunc(codes, func(code string) bool { return code == "" || code == e.Code })
 	return e
@@ -50,7 +51,7 @@ func findingEntries() (list []entry) {
 	for _, p := range kind.Catalogue() {
 		list = append(list, entry{
 			Code: string(p.Code), Variants: p.Variants, Priority: p.Priority,
-			Recovery: p.Recovery, Repaired: p.Repaired, page: "findings",
+			Recovery: p.Recovery, Repaired: p.Repaired,
 			group: fmt.Sprintf("Priority %d: %s", p.Priority, diagnosis.PriorityMeaning(p.Priority)),
 		}.about(p.Subject()))
 	}
@@ -61,7 +62,7 @@ func findingEntries() (list []entry) {
 // checkEntries explain the checks of the doctor.
 func checkEntries() (list []entry) {
 	for _, c := range doctor.Catalogue() {
-		list = append(list, entry{Code: c.Name, Fixable: c.Fixable, group: c.Area, page: "checks"}.about(c.Subject()))
+		list = append(list, entry{Code: c.Name, Fixable: c.Fixable, group: c.Area}.about(c.Subject()))
 	}
 	return list
 }
@@ -69,7 +70,7 @@ func checkEntries() (list []entry) {
 // refusalEntries explain the rules of refusals.
 func refusalEntries() (list []entry) {
 	for _, r := range promotion.Rules() {
-		list = append(list, entry{Code: r.Name, Forced: r.Overridable, page: "refusals"}.about(r.Subject()))
+		list = append(list, entry{Code: r.Name, Forced: r.Overridable}.about(r.Subject()))
 	}
 	return list
 }
@@ -110,7 +111,7 @@ func (a *app) explainCommand() *cobra.Command {
 			return a.give(list, func(p *page) {
 				viewEntries(p, list, a.columns())
 				p.wrapped(4, "Also", strings.Join(list[0].otherCodes, ", "), a.columns())
-				p.say(4, dim, "See  %sreference/%s.md#%s", documentation, list[0].page, strings.ToLower(list[0].Code))
+				p.say(4, dim, "See  %sreference/messages.md#%s", documentation, list[0].anchor)
 			})
 		},
 	}

@@ -30,7 +30,7 @@ The output explains why each problem matters and how to fix it.
 
 By default, the command changes nothing. With --fix, it lists the available fixes and applies
 them after you confirm. It never restarts a server. For the full list of automatic fixes, see
-docs/how-to/doctor.md.
+docs/operate/monitoring.md#the-doctor.
 
 The exit code is 2 if there are errors or warnings, or if a fix has failed. It is 6 if no
 problems were found but some checks could not run.`,

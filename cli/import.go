@@ -24,7 +24,7 @@ The command logs in to each cluster with orchestrator's account, as ` + "`remora
 its servers and its durability. It changes nothing there.
 
 The output shows where to put the passwords. It also lists the hooks that will not run. See
-docs/how-to/from-orchestrator.md.`,
+docs/start/from-orchestrator.md.`,
 		Example: "  remora config import /etc/orchestrator.conf.json --seed main=db1:3306 --hostgroups main=10/20",
 		Args:    takes("ORCHESTRATOR.CONF.JSON"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -26,6 +26,7 @@ type initOptions struct {
 
 	server, user, passwordFile, ca string
 	cluster, account, accountHost  string
+	durability                     string
 	peers                          []string
 	hostgroups                     topology.Hostgroups
 	createAccounts, trustServers   bool
@@ -78,6 +79,8 @@ one ProxySQL host; it prints the commands to run on the other hosts.`,
 	fl.StringVar(&o.accountHost, "account-host", "%", "allow Remora's two accounts to log in from hosts that match "+
 		"`PATTERN`")
 	fl.StringVar(&o.cluster, "cluster", "main", "`NAME` of the cluster in Remora")
+	fl.StringVar(&o.durability, "durability", "", "`MODE` semi_sync loses no acknowledged transaction, and async never "+
+		"waits for a replica (default: ask; in a script, what the cluster uses now)")
 	fl.StringSliceVar(&o.peers, "peer", nil, "address of another node, as `[NAME=]HOST[:PORT]`; can be repeated")
 	fl.IntVar(&o.hostgroups.Writer, "writer-hostgroup", setup.NotChosen,
 		"use `ID` as the writer hostgroup; needed if Remora cannot "+
@@ -144,6 +147,10 @@ func (a *app) initFleet(ctx context.Context, o *initOptions, given func(flag str
 		return err
 	}
 	if err := found.PrepareAccounts(ctx, &fleet.Accounts); err != nil {
+		return err
+	}
+	found.ChosenDurability, err = a.askForDurability(ctx, o.durability, found)
+	if err != nil {
 		return err
 	}
 	fleet.Nodes, err = a.askForNodes(ctx, o, given, found.Servers[0].Addr)

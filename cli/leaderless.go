@@ -135,7 +135,7 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 		cause = "The fleet has not started yet. A new fleet needs all of its sidecars."
 		actions = []advice.Action{advice.CheckSidecar.At(xslices.Map(missing, func(n api.NodeStatus) string {
 			return n.Name
-		})...).Saying("if this fleet has run before, see docs/how-to/emergency.md")}
+		})...).Saying("if this fleet has run before, see docs/on-call/emergency.md")}
 	} else if s.Index == 0 {
 		cause += " No sidecar has any fleet data, which is normal during the first start."
 		actions = append(actions, advice.RestartFleet.Now())
@@ -214,11 +214,11 @@ func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause
 	// A refused connection shows that a sidecar is stopped. Silence can also be a partition.
 	var restore []advice.Action
 	if len(stopped) > 0 {
-		restore = append(restore, advice.StartSidecar.At(stopped...).Saying("if you cannot, see docs/how-to/emergency.md"))
+		restore = append(restore, advice.StartSidecar.At(stopped...).Saying("if you cannot, see docs/on-call/emergency.md"))
 	}
 	if len(silent) > 0 {
 		restore = append(restore, advice.CheckSidecar.At(silent...).Saying("the others may have a leader, so run `remora "+
-			"status` there. If these hosts are lost, see docs/how-to/emergency.md"))
+			"status` there. If these hosts are lost, see docs/on-call/emergency.md"))
 	}
 	switch {
 	case total-len(empty) < need:

@@ -257,7 +257,7 @@ func (e *unansweredError) next() string {
 			"--without-leader`"
 	}
 	return "start a sidecar at one of these addresses, or choose another address with --node or REMORA_NODES\n" +
-		"if the sidecars are down, run `remora status --without-leader` and see docs/how-to/emergency.md"
+		"if the sidecars are down, run `remora status --without-leader` and see docs/on-call/emergency.md"
 }
 
 func (e *unansweredError) Error() string {

@@ -90,7 +90,7 @@ During a downtime, Remora does not promote or repair the server, and sends it no
 its writes, and gets no automatic failover.`,
 		Example: "  remora server drain main db2:3306\n" +
 			"  remora server drain main db2:3306 --downtime-only --for 2h --reason 'new disks'",
-		SuggestFor: []string{"downtime", "maintenance"}, Args: takes("CLUSTER", "HOST:PORT"),
+		Args: takes("CLUSTER", "HOST:PORT"),
 	}, model.DrainServer, &o)
 	period := c.Flags().Duration("for", time.Hour, "with --downtime-only: how long the downtime lasts")
 	return a.withDowntimeOnly(c, &o, period, "only begin a downtime, or change its end")

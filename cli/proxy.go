@@ -56,7 +56,7 @@ server accepts writes.
 
 When the sidecar reconnects to a leader, Remora records this manual override in its history and
 manages the proxy again. If you promoted another server manually, Remora accepts it as the
-primary. See docs/how-to/emergency.md.`,
+primary. See docs/on-call/emergency.md.`,
 		Example: "  remora proxy open main --primary db1:3306",
 	})
 	_ = open.MarkFlagRequired("primary") // the flag exists

@@ -163,8 +163,7 @@ func (a *app) explainDelay(kind model.Kind, isRetrying bool) {
 			"`remora status` shows the cause")
 	case kind == model.KindSwitchover && !a.flags.json:
 		_ = a.show(func(p *page) {
-			p.say(0, plain, "The switchover has not paused writes yet. If a recent INSERT has pinned a backend "+
-				"connection in ProxySQL, Remora first waits up to 12 s for that connection to be released.")
+			p.say(0, plain, "The switchover has not paused writes yet. Remora is checking the servers and the proxies.")
 		})
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 func (a *app) recoveryCommand() *cobra.Command {
 	list := &cobra.Command{
-		Use: "list", Short: "List current and past failovers and switchovers", SuggestFor: []string{"history", "recoveries"},
+		Use: "list", Short: "List current and past failovers and switchovers",
 		Long: `Lists failovers and switchovers, newest first. It also lists primary outages that ended without
 a failover.`, Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {

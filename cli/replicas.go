@@ -90,7 +90,7 @@ The command requires GTID replication. It never changes the primary, and does no
 Remora refuses a move that would create a replication loop or leave too few replicas to
 acknowledge commits. It also refuses if either server has errant transactions, or if the new source
 runs an incompatible version or has purged binary logs that the replica needs. A refused move
-changes nothing. See docs/how-to/replicas.md.`,
+changes nothing. See docs/operate/servers.md#move-a-replica.`,
 		Example: "  remora replica relocate db3:3306 --below db2:3306 --dry-run\n" +
 			"  remora replica relocate --replicas-of db2:3306 --below db1:3306",
 		Args: takes("[REPLICA]"),

@@ -96,7 +96,7 @@ func viewRescuedCheck(p *page, id string, r api.RescuedCheck) {
 	switch {
 	case slices.ContainsFunc(r.Transactions, func(x model.SavedTransaction) bool { return x.IsReusedID }):
 		p.say(0, warn, "These rows need new IDs, and so do the rows that refer to them, even if those apply cleanly.")
-		p.say(0, warn, "See docs/how-to/after-failover.md#reused-auto_increment-values.")
+		p.say(0, warn, "See docs/on-call/after-failover.md#reused-auto_increment-values.")
 	case count[model.SavedApplies] == len(r.Transactions):
 		p.say(0, plain, "To apply them, run the output of `remora rescued show %s` on the primary.", id)
 	}

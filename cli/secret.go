@@ -97,7 +97,7 @@ func writeSecret(file string) error {
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("cannot write a secret to %s: the file already exists and may be in use. Choose another file "+
-			"name. To rotate a secret, see docs/how-to/security.md", file)
+			"name. To rotate a secret, see docs/operate/security.md", file)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot create the secret file: %w", err)

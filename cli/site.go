@@ -11,7 +11,7 @@ import (
 func (a *app) siteCommand() *cobra.Command {
 	c := &cobra.Command{Use: "site", Short: "Pair two sites, and change which one accepts writes",
 		Long: "A standby cluster follows the active site, and serves reads. `remora status` shows the role of\n" +
-			"this site, and how far it is behind. See docs/how-to/standby.md."}
+			"this site, and how far it is behind. See docs/optional/standby.md."}
 	c.AddCommand(a.siteInviteCommand(), a.siteJoinCommand(), a.siteUnpairCommand(), a.siteSwitchCommand(),
 		a.siteTakeoverCommand(), a.siteRejoinCommand(), a.siteRebuildCommand())
 	return c

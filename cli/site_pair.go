@@ -141,7 +141,7 @@ func (a *app) siteUnpairCommand() *cobra.Command {
 			case !spec.Upstream.Paired:
 				return refusePairing("`remora site join` has not paired this cluster; see its `upstream` in the file")
 			case !own.isActive:
-				return refusePairing("this site is not active; see docs/how-to/standby.md#give-up-a-standby")
+				return refusePairing("this site is not active; see docs/optional/standby.md#give-up-a-standby")
 			case !yes:
 				question := fmt.Sprintf("If site %s takes over later, both sites accept writes. Continue? [y/N] ",
 					spec.Upstream.Site)
@@ -335,7 +335,7 @@ func (s *pairedSite) refuseOtherUpstream(other *pairedSite) error {
 	if !u.IsSet() || u.Site == other.name || slices.ContainsFunc(other.servers(), u.Has) {
 		return nil
 	}
-	return refusePairing("%s already has the upstream %s; see docs/how-to/standby.md#give-up-a-standby", s.name,
+	return refusePairing("%s already has the upstream %s; see docs/optional/standby.md#give-up-a-standby", s.name,
 		cmp.Or(u.Site, topology.JoinAddrs(u.Addresses)))
 }
 

@@ -29,7 +29,7 @@ func (a *app) sqlCommand() *cobra.Command {
 		Use: "sql [QUERY]", Short: "Query clusters, servers, findings, recoveries, events and tags with SQL",
 		Long: `Loads the current state into a local SQLite database, and runs a query on it.
 The query never runs on a sidecar or a database server. If QUERY is "-", it is read from stdin.
-Times are in UTC. For examples and the meaning of the columns, see docs/how-to/sql.md.
+Times are in UTC. For examples and the meaning of the columns, see docs/reference/api.md#sql.
 
 Tables:` + xslices.Join(tables.All, "", func(t tables.Table) string {
 			return "\n  " + t.Name + ": " + xslices.Join(strings.Split(t.Columns, ", "), ", ", func(column string) string {

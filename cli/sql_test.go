@@ -41,7 +41,7 @@ func TestSQL(t *testing.T) {
 	c.run(t, "sql", "PRAGMA query_only = OFF; VACUUM INTO '"+file+".new'").want(t, exitError)
 	c.run(t, "sql", "SELECT '=1+1' AS a, -1 AS b", "--csv").want(t, exitOK, "'=1+1,-1\n")
 
-	raw, err := os.ReadFile("../docs/how-to/sql.md")
+	raw, err := os.ReadFile("../docs/reference/api.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestSQL(t *testing.T) {
 		row, _, _ = strings.Cut(row, "\n")
 		for column := range strings.SplitSeq(table.Columns, ", ") {
 			if !strings.Contains(row, "`"+strings.Fields(column)[0]+"`") {
-				t.Errorf("docs/how-to/sql.md lacks %s of %s", column, table.Name)
+				t.Errorf("docs/reference/api.md lacks %s of %s", column, table.Name)
 			}
 		}
 	}

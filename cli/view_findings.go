@@ -81,6 +81,11 @@ func viewRefusals(p *page, in int, list []model.Refusal) {
 		}
 		hasRemedy[r.Subject] = true
 	}
+	viewForce(p, in, list)
+}
+
+// viewForce names the commands that override refusals, if they can override all of them.
+func viewForce(p *page, in int, list []model.Refusal) {
 	if len(list) > 0 && !slices.ContainsFunc(list, func(r model.Refusal) bool {
 		return !r.Overridable || r.Rule == model.RuleDoctor // its remedy names the flag of `remora cluster manage`
 	}) {

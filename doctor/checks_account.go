@@ -30,7 +30,7 @@ func loginAdvice(failure, key, where string) string {
 	}
 	return "If the server is new or was emptied, restore its data or create the account. If other servers refuse the " +
 		"login too, correct " + key + " on " + where + ", and run `remora config reload`. See " +
-		"docs/how-to/security.md#change-a-password."
+		"docs/operate/security.md#change-a-password."
 }
 
 // accountChecks are the checks of logins, privileges and encryption.
@@ -66,7 +66,7 @@ var accountChecks = []Check{
 			if s.ReplicationRefused != "" {
 				add(diagnostics.Error,
 					"If mysql.replication_password is wrong, correct it in Remora's configuration. Otherwise fix the account "+
-						"on the primary. See docs/how-to/security.md#change-a-password.",
+						"on the primary. See docs/operate/security.md#change-a-password.",
 					"replicas would not be able to connect to a new primary, because the current primary rejects the "+
 						"replication account: %s",
 					s.ReplicationRefused)

@@ -56,7 +56,7 @@ var groupChecks = []Check{{
 				"wsrep_gtid_domain_id on all members.", "its replicas cannot move to another member").why = "Its GTIDs differ from theirs."
 		}
 		if c.primary(s) {
-			add(diagnostics.Hint, "See docs/how-to/groups.md#what-a-failure-costs.", "%s decides when writes return after "+
+			add(diagnostics.Hint, "See docs/optional/groups.md#what-a-failure-costs.", "%s decides when writes return after "+
 				"a crash", s.is.ManagedBy()).why = "The group needs six seconds or more, and Remora cannot shorten that."
 		}
 	}),

@@ -82,7 +82,7 @@ var nodeChecks = []Check{
 			for _, name := range configured {
 				if !slices.ContainsFunc(n.Raft.Members, func(m RaftMember) bool { return m.Name == name && m.Voter }) {
 					add(diagnostics.Error, "If the node should be a voter, add it to the fleet as described in "+
-						"docs/how-to/members.md. Otherwise remove it with `remora node remove`.", "%s has no vote", name)
+						"docs/operate/configure.md. Otherwise remove it with `remora node remove`.", "%s has no vote", name)
 				}
 			}
 			for _, m := range n.Raft.Members {
@@ -191,7 +191,7 @@ var storeChecks = []Check{
 			case s.Denied:
 				add(diagnostics.Error,
 					"In the ACL policy of the sidecar's Consul token, add a key_prefix rule that allows writes. See "+
-						"docs/how-to/consul.md.", "%s",
+						"docs/optional/consul.md.", "%s",
 					s.Error)
 			case s.Error != "":
 				add(diagnostics.Unknown, "Check the Consul agent and the network connection to it.", "%s", s.Error)

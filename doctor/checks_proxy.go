@@ -64,7 +64,7 @@ var proxyChecks = []Check{
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.LoginError != "" {
 					found.at("", proxyOf(n))(diagnostics.Error,
-						"Correct proxysql.password and run `remora config reload`. See docs/how-to/security.md#change-a-password.",
+						"Correct proxysql.password and run `remora config reload`. See docs/operate/security.md#change-a-password.",
 						"Remora cannot open a new connection to this proxy: %s", n.Proxy.LoginError)
 				}
 			}
@@ -169,7 +169,7 @@ var proxyChecks = []Check{
 					}
 				}
 				if len(names) > 0 {
-					add(diagnostics.Hint, c.Name, "See docs/explanation/applications.md.",
+					add(diagnostics.Hint, c.Name, "See docs/decide/applications.md.",
 						"some sessions are pinned to the primary: %s%s",
 						strings.Join(names[:min(len(names), 5)], ", "), phrase.When(len(names) > 5, " and %d more", len(names)-5))
 				}

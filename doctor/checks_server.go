@@ -140,7 +140,7 @@ var serverChecks = []Check{
 			switch {
 			case c.Policy.Rejoin != policy.RejoinClone || c.Policy.Clone.Command != "":
 			case s.mariadb():
-				add(diagnostics.Error, "Set clone.command in the policy. See docs/how-to/incidents.md.",
+				add(diagnostics.Error, "Set clone.command in the policy. See docs/on-call/symptoms.md.",
 					"Remora cannot rebuild this server: MariaDB does not support CLONE, and `clone.command` is not set")
 			case !s.since("8.0.17"):
 				add(diagnostics.Error, "Upgrade this server, or set clone.command in the policy.",

@@ -80,7 +80,7 @@ func endsWithReading(cfg *Config, a topology.Addr) bool {
 	return ok && step.(*runningStep).result.Reading != nil
 }
 
-// Clients wait for each of these requests. docs/explanation/round-trips.md explains them.
+// Clients wait for each of these requests. docs/internals/round-trips.md explains them.
 func TestTheRequestsOfASwitchoverAndAFailover(t *testing.T) {
 	top := startReplication(t, lab.Spec{Server: lab.ServerOptions{SemiSync: true}})
 	ctx, old, next, other := testContext(t), top.Servers[0], top.Servers[1], top.Servers[2]

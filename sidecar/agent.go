@@ -174,7 +174,7 @@ func (a *Agent) Leave(ctx context.Context) error {
 		return a.save(ctx, agentFile, identity)
 	case <-ctx.Done():
 		if a.IsSupervised {
-			return errors.New("the agent could not leave the fleet in time; see docs/how-to/agents.md#automatic-removal")
+			return errors.New("the agent could not leave the fleet in time; see docs/optional/agents.md#automatic-removal")
 		}
 		return fmt.Errorf("the agent could not leave the fleet in time; stop its ProxySQL, then run "+
 			"`remora node remove %s --force`",

@@ -77,7 +77,7 @@ func (s *Sidecar) writesWithoutLeader(status *api.ClusterStatus) model.Writes {
 	w.Cause = strings.TrimSpace(w.Cause + " " + s.cfg.Node + " cannot reach a leader. " + status.FailoverWithoutLeader())
 	w.Actions = advice.Describe(cluster, "", advice.Investigate.Now().Saying(
 		"make sure that at least %d of the %d voters "+
-			"are running and can reach each other. See docs/how-to/emergency.md", voters/2+1, voters))
+			"are running and can reach each other. See docs/on-call/emergency.md", voters/2+1, voters))
 	paths := model.ProxyPaths{Unknown: []string{"the other nodes"}}
 	switch p := s.local.States.Of(cluster); {
 	case p.Mode == "" || p.Hung || w.Possible == model.WritesElsewhere:

@@ -20,8 +20,11 @@ func TestAccessibility(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const run = `axe.run(document, {resultTypes: ['violations'], %s}).then(result => result.violations.flatMap(
-		rule => rule.nodes.map(node => rule.id + ': ' + node.failureSummary + ' ' + node.html.slice(0, 200))))`
+	// axe-core does not count text in the colour of its background as a violation.
+	const run = `axe.run(document, {resultTypes: ['violations', 'incomplete'], %s}).then(result => [
+		...result.violations.flatMap(rule => rule.nodes),
+		...result.incomplete.flatMap(rule => rule.nodes).filter(node => node.any[0]?.data?.messageKey === 'equalRatio'),
+	].map(node => node.failureSummary + ' ' + node.html.slice(0, 200)))`
 	const contrast = `runOnly: ['color-contrast', 'link-in-text-block']` // all that depends on the colours
 	for i, view := range views {
 		t.Run(view.name, func(t *testing.T) {
@@ -39,6 +42,11 @@ func TestAccessibility(t *testing.T) {
 					t.Error("axe-core does not find an image without a text")
 				}
 				eval[bool](p, "(document.querySelector('main img').remove(), true)")
+				eval[string](p, "document.querySelector('h2').style.color = 'var(--bg)'")
+				if len(eval[[]string](p, fmt.Sprintf(run, contrast))) != 1 {
+					t.Error("the check does not find invisible text")
+				}
+				eval[string](p, "document.querySelector('h2').style.color = ''")
 			}
 			problems := eval[[]string](p, fmt.Sprintf(run, ""))
 			p.paint(true)

@@ -51,7 +51,7 @@ func TestTheDataCenterOfThePrimaryIsDisplayed(t *testing.T) {
 	m := serve(t, s)
 	open(t, m, "/ui/", desktop).sees("frankfurt")
 	p := open(t, m, "/ui/clusters/orders", desktop)
-	p.sees("Current route: db2:3306, data center paris, epoch 119")
+	p.sees("Primary: db2:3306, data center paris")
 	p.click("Switch over")
 	p.sees("Now: db2:3306, data center paris")
 }

@@ -25,6 +25,14 @@ var views = []struct {
 	{"fleet-nobody", "/ui/", nobody, "orders", nil},
 	{"cluster-partly", "/ui/clusters/orders", partly, "Where writes go", nil},
 	{"cluster-acting", "/ui/clusters/orders", acting, "Where writes go", nil},
+	{"cluster-healthy", "/ui/clusters/catalog", allHealthy, "About 0.3 s", nil},
+	{"cluster-nobody", "/ui/clusters/orders", nobody, "Where writes go", nil},
+	{"cluster-outage", "/ui/clusters/orders", outage, "Can lose data", nil},
+	{"cluster-restarting", "/ui/clusters/orders", restarting, "In maintenance", func(p *tab) {
+		p.sees("1 of 3 done")
+		p.until("!document.querySelector('.bad, .tone-bad, .is-bad') && !/Forget|epoch/.test(document.body.innerText)")
+	}},
+	{"fleet-large", "/ui/", func() *state { return large(200) }, "shop-0001", nil},
 	{"cluster-paused", "/ui/clusters/analytics", allHealthy, "Where writes go", nil},
 	{"server", "/ui/clusters/orders", partly, "db3:3306", func(p *tab) { p.click("db3:3306"); p.sees("Seen by") }},
 	{
@@ -117,7 +125,7 @@ func TestScreenshotsOfIncidents(t *testing.T) {
 		f, old, node := start(t, false)
 		lab.Must(t, f.Converged(ctx))
 		healthy := visit(t, node+cluster, desktop)
-		healthy.sees("Failover: ready")
+		healthy.sees("Ready")
 		healthy.save(filepath.Join(dir, "cluster-healthy.png"), true)
 		healthy.click("Switch over")
 		healthy.sees("checks passed")
@@ -148,17 +156,22 @@ func TestScreenshotsOfIncidents(t *testing.T) {
 		p.sees("Without a leader")
 		p.save(filepath.Join(dir, "no-leader.png"), true)
 	})
-	t.Run("README", func(t *testing.T) { // docs/failover.png
+	t.Run("README", func(t *testing.T) { // docs/images/web-ui.png
 		f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Unencrypted: true,
 			Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true, Appliers: 4}}})
 		lab.Must(t, err)
 		load, err := f.Load(ctx, lab.LoadOptions{Pace: 20 * time.Millisecond})
 		lab.Must(t, err)
-		r, err := f.ApplyFault(ctx, load, "kill", (*lab.Server).Kill, nil)
+		first := f.DB.Primary()
+		_, err = f.ApplyFault(ctx, load, "kill", (*lab.Server).Kill, nil)
 		lab.Must(t, err)
-		p := visit(t, "http://"+f.APIs[0]+"/ui/recoveries/"+r.Recovery.Intent.ID, look{1280, 760, false})
-		p.sees("Writes stopped for")
-		p.save(filepath.Join(dir, "failover.png"), false)
+		lab.Must(t, first.Start(ctx))
+		p := visit(t, "http://"+f.APIs[0]+cluster, look{1280, 800, false})
+		p.click("Allow failover now")
+		p.until("document.querySelector('dialog[open] .main:enabled')")
+		eval[bool](p, "document.querySelector('dialog[open] .main').click() ?? true")
+		p.sees("would be promoted", "2 replicas acknowledge", "An automatic failover is possible")
+		p.save(filepath.Join(dir, "web-ui.png"), false)
 	})
 	t.Run("observe mode", func(t *testing.T) {
 		_, primary, node := start(t, true)

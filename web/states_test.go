@@ -43,10 +43,14 @@ func healthy(name, host string) api.ClusterStatus {
 		Failover: policy.Automatic, Durability: policy.SemiSync, Downtimes: []model.Downtime{},
 		Availability: model.AvailabilityOf(name, model.Writes{Possible: model.WritesPossible}, "", nil),
 	}
+	c.Readiness = model.Readiness{Level: model.Ready, Message: "ready, without loss (semi_sync)", Target: addr(3),
+		Outage: model.Estimate{IsKnown: true, Least: *lasting(time.Second / 10), Expected: *lasting(300 * time.Millisecond),
+			Most: *lasting(4 * time.Second)}}
 	for n, source := range []int{2, 0, 2, 2, 4} {
 		i := api.ServerStatus{Addr: addr(n + 1), Role: "primary", Reach: topology.Up, ServesReads: true,
 			Version: "10.11.14-MariaDB-log", Executed: fmt.Sprintf("0-2-%d", 88412), ReadingAge: lasting(61 * time.Millisecond)}
 		if source > 0 {
+			i.Acknowledges = source == 2
 			i.Role, i.Source, i.ReadOnly, i.IO, i.SQL, i.Lag = "replica", addr(source), true, topology.ThreadYes,
 				topology.ThreadYes, lasting(0)
 		}
@@ -198,6 +202,7 @@ func partly() *state {
 		{Rule: "anti_flap", Message: "no automatic failover for 10m after the last one, until 03:18:16 UTC",
 			Remedy: "acknowledge the last recovery"},
 	}
+	c.Readiness = notReady(c.FailoverBlockers[0].Message)
 	last := pastFailover().Recovery
 	c.Last = &last
 	s.add(c, "ProxySQL on node3 is not responding", &api.LastRecovery{ID: "orders-16", Kind: model.KindFailover,
@@ -210,10 +215,11 @@ func partly() *state {
 func nobody() *state {
 	s := allHealthy()
 	c := healthy("orders", "db")
-	c.State = model.StateWritesBlocked
+	c.State, c.Readiness = model.StateWritesBlocked, notReady("no replica is replicating")
 	for n := range c.Servers {
 		if c.Servers[n].Role == "replica" {
 			c.Servers[n].IO, c.Servers[n].SQL, c.Servers[n].Lag = topology.ThreadNo, topology.ThreadNo, nil
+			c.Servers[n].Acknowledges = false
 		}
 	}
 	c.Availability = model.Availability{
@@ -233,12 +239,59 @@ func nobody() *state {
 	return s
 }
 
+func notReady(why string) model.Readiness {
+	return model.Readiness{Level: model.NotReady, Message: "not ready: " + why}
+}
+
+// withDeadReplica has three servers, of which db3 does not answer.
+func withDeadReplica() api.ClusterStatus {
+	c := healthy("orders", "db")
+	c.Servers = c.Servers[:3]
+	c.Servers[2].Reach, c.Servers[2].Acknowledges = topology.Down, false
+	c.Readiness = notReady("db1:3306 would have too few semi-sync replicas")
+	c.Findings = []model.Finding{{Code: "ReplicaDead", Server: "db3:3306", Priority: 4, Title: "db3:3306 is down",
+		Message: "3 of 3 sidecars cannot reach db3:3306"}}
+	return c
+}
+
+// outage has every element that the red banner can contain.
+func outage() *state {
+	s, c := allHealthy(), withDeadReplica()
+	c.State, c.Servers[1].Reach = model.StateWriterDown, topology.Down
+	c.Servers[0].IO, c.Servers[0].Acknowledges = topology.ThreadConnecting, false
+	force := advice.Failover.Now()
+	force.Cost = advice.CanLoseData
+	c.Availability = model.Availability{Possible: model.WritesImpossible, Headline: "Clients of orders cannot write",
+		Cluster: "orders", Affected: "All clients", Since: ago(time.Minute), Reservation: "one proxy cannot be read",
+		Cause:    "Primary db2:3306 is dead. Remora will not fail over: db3:3306 may have acknowledged more transactions.",
+		Actions:  advice.Describe("orders", "", advice.StartServer.On("db2:3306"), force),
+		Warnings: []string{"db3:3306 of orders is dead."},
+		Losses: []model.LossNotice{{Recovery: "orders-16", Certainty: model.CertaintyKnown,
+			Message: "The failover orders-16 lost 3 transactions."}}}
+	s.add(c, "Primary db2:3306 is dead", nil)
+	return s
+}
+
+// restarting is a fleet in the middle of a rolling restart.
+func restarting() *state {
+	s, c := allHealthy(), withDeadReplica()
+	c.State, c.Findings[0].IsPlanned, c.Availability.Work = model.StateMaintenance, true, "the rolling restart is running"
+	c.Downtimes = []model.Downtime{{Server: "db3:3306", Operation: "orders-op1", Reason: "the rolling restart"}}
+	op := model.Operation{ID: "orders-op1", Cluster: "orders", State: model.OperationRunning,
+		Order: model.Order{Kind: model.RollingRestart}, Tasks: []model.Task{{Server: "db1:3306", Phase: model.PhaseDone},
+			{Server: "db3:3306", Phase: model.PhaseCommand}, {Server: "db2:3306", Phase: model.PhaseWaiting}}}
+	op.Progress.Activity = `running the command "patch" for db3:3306`
+	c.Operations = model.Operations{op}
+	s.add(c, "Maintenance", nil)
+	return s
+}
+
 // acting is a fleet in which a failover is in progress.
 func acting() *state {
 	s := allHealthy()
 	c := healthy("orders", "db")
 	c.State, c.Mode, c.Epoch, c.Activity = model.StateFailingOver, topology.Fenced, 120, "promoting db3:3306"
-	c.Servers[1].Reach = topology.Down
+	c.Servers[1].Reach, c.Readiness = topology.Down, model.Readiness{}
 	open := pastFailover().Recovery
 	open.Intent.ID, open.Intent.From, open.Intent.To = "orders-17", "db2:3306", "db3:3306"
 	open.Intent.At = ago(500 * time.Millisecond)

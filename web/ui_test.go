@@ -16,7 +16,7 @@ func TestTheFirstLineAnswersWhetherClientsCanWrite(t *testing.T) {
 	p.sees("Some clients of orders cannot write", "You: Restart ProxySQL on node3.",
 		"ssh node3 systemctl restart proxysql")
 	p.click("Open orders")
-	p.sees("Where writes go", "last known: db1:3306, epoch 117")
+	p.sees("Where writes go", "last known: writes to db1:3306")
 	if title := eval[string](p, "document.title"); title != "Some clients of orders cannot write – Remora" {
 		t.Errorf("the title is %q", title)
 	}

@@ -62,7 +62,7 @@ type conversion struct {
 func Convert(file string, raw []byte, o Options) (Result, error) {
 	c := &conversion{source: parse(file, raw), options: o, notes: map[string]Setting{},
 		Result: Result{Warnings: []string{}},
-		file:   setup.NewDocument("Converted from an orchestrator configuration file. See docs/how-to/from-orchestrator.md.")}
+		file:   setup.NewDocument("Converted from an orchestrator configuration file. See docs/start/from-orchestrator.md.")}
 	if err := cmp.Or(c.err, c.readClusters()); err != nil {
 		return Result{}, err
 	}

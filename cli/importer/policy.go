@@ -150,7 +150,7 @@ func (c *conversion) hooks() {
 	if len(lists) > 0 {
 		c.Steps = append(c.Steps, "Review the hooks. They run with the limited permissions of Remora's service. Remora "+
 			"kills a hook after 10 s unless you change policy.hooks.timeout. API users can read the hook commands, so "+
-			"move any passwords from the commands into files. See docs/how-to/hooks.md.")
+			"move any passwords from the commands into files. See docs/optional/hooks.md.")
 	}
 	for _, hook := range lists[policy.BeforeFailover] {
 		c.warn("Hook %s stops every failover if it fails, and the service cannot write to directories such as "+
@@ -176,7 +176,7 @@ func (c *conversion) defineHook(key, name, line string) bool {
 	trial := policy.Default()
 	trial.Hooks.OnFailure = []policy.Hook{{Command: line}}
 	if diagnosis.ValidatePolicy(&trial) != nil {
-		c.note(Unsupported, "hook "+name+" has an unknown {placeholder}; see docs/how-to/hooks.md", key)
+		c.note(Unsupported, "hook "+name+" has an unknown {placeholder}; see docs/optional/hooks.md", key)
 		return false
 	}
 	isForProxy := editsProxy.MatchString(line) ||

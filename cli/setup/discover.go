@@ -58,6 +58,8 @@ type Cluster struct {
 	Warnings []string        `json:"warnings,omitempty"`
 	// Group is "galera" or "group_replication" if the servers without a source are members of one.
 	Group string `json:"group,omitempty"`
+	// ChosenDurability is the operator's answer; empty: there is none.
+	ChosenDurability string `json:"-"`
 	// UsesSemiSync says that commits wait for a replica, and that a failover would leave another one.
 	UsesSemiSync bool `json:"-"`
 
@@ -118,7 +120,7 @@ func ReadProxy(ctx context.Context, addr string, a Account) (proxysql.Layout, er
 
 const oldSource = "if the primary is still configured to replicate from an old source, run `STOP REPLICA; " +
 	"RESET REPLICA ALL` on the primary. If you need that source, write the Remora configuration manually; see " +
-	"docs/how-to/replication.md#a-source-outside-of-the-cluster"
+	"docs/on-call/replication.md#a-source-outside-of-the-cluster"
 
 func (c *Cluster) discover(ctx context.Context) error {
 	chain, err := c.chain(ctx, c.source.Server)
@@ -267,7 +269,7 @@ func (c *Cluster) trust(ctx context.Context, s *Server) error {
 	cert, err := mysql.Certificate(ctx, s.Addr)
 	if err != nil {
 		return fmt.Errorf("%w\n"+
-			"without TLS, Remora needs the servers' public keys; see docs/tutorial/empty-servers.md", err)
+			"without TLS, Remora needs the servers' public keys; see docs/start/empty-servers.md", err)
 	}
 	if err := c.source.Trust(s.Addr, fingerprint(cert)); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotTrusted, err)

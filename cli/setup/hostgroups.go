@@ -42,7 +42,7 @@ func (c *Cluster) Hostgroups(chosen topology.Hostgroups) (topology.Hostgroups, e
 	}
 	chosen.Reader, err = only("reader", chosen.Reader, readers)
 	if err == nil && chosen.Reader == 0 {
-		err = errors.New("the reader hostgroup is 0, which Remora cannot manage; see docs/how-to/manage.md#hostgroup-0")
+		err = errors.New("the reader hostgroup is 0, which Remora cannot manage; see docs/reference/proxysql.md#hostgroup-0")
 	}
 	return chosen, err
 }

@@ -1,5 +1,5 @@
 # An application with a proxy of its own, as a native sidecar. The same pod works in a Deployment.
-# The names are for the release "remora" in the same namespace. See docs/how-to/kubernetes.md.
+# The names are for the release "remora" in the same namespace. See docs/start/kubernetes.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:

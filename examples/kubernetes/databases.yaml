@@ -1,5 +1,5 @@
 # Three MariaDB servers that Remora drains before their pods stop. The names are for the release
-# "remora" in the same namespace, and for the cluster "main". See docs/how-to/kubernetes.md.
+# "remora" in the same namespace, and for the cluster "main". See docs/start/kubernetes.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-# Values for the Helm chart. See docs/how-to/kubernetes.md.
+# Values for the Helm chart. See docs/start/kubernetes.md.
 config:
   clusters:
     main:

@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "Writes to {{ $labels.cluster }} fail or cannot be confirmed"
           description: "`remora status {{ $labels.cluster }}` shows the cause, and whether you have to act."
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#at-3-am
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/symptoms.md#at-3-am
 
       - alert: RemoraWritesPartlyBlocked
         expr: max by (job, cluster) (remora_cluster_writes{possible="partly"}) == 1
@@ -19,7 +19,7 @@ groups:
         annotations:
           summary: "Some clients cannot write to {{ $labels.cluster }}"
           description: "`remora status {{ $labels.cluster }}` shows which ProxySQL does not send writes, and why."
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#at-3-am
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/symptoms.md#at-3-am
 
       # A sidecar that cannot be scraped counts as one that does not lead.
       - alert: RemoraNoLeader
@@ -29,7 +29,7 @@ groups:
         annotations:
           summary: No sidecar leads
           description: "Without a leader there is no failover, and writes stop if a replica becomes unreachable."
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/sidecars.md#no-leader
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/emergency.md#no-leader
 
       # Only the leader sends this. Without last_over_time, each change of the leader can end the alert
       # and send it again.
@@ -39,7 +39,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }} has lost transactions"
           description: "`remora recovery list` names the file that has them. `remora recovery ack {{ $labels.cluster }}` ends this alert."
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/after-failover.md#after-a-failover
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/after-failover.md#rejoin-the-old-primary
 
       - alert: RemoraLossPossible
         expr: >-
@@ -51,7 +51,7 @@ groups:
           description: >-
             `remora recovery list` shows which ones. Remora saves them as SQL when the old primary returns.
             `remora recovery ack {{ $labels.cluster }}` ends this alert.
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/after-failover.md#after-a-failover
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/after-failover.md#rejoin-the-old-primary
 
       # A pause without an end is easily forgotten. With last_over_time, the four hours do not begin
       # again when the leader changes.
@@ -64,7 +64,7 @@ groups:
           description: >-
             Remora does not replace a dead primary. `remora status {{ $labels.cluster }}` shows who paused it and why.
             `remora resume {{ $labels.cluster }}` ends the pause.
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/switchover.md#pause-remora
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/switchover.md#pause-remora
 
       # The policy `failover: manual` and a pause have the level "off". After a failover, a cluster is not
       # ready for the time of `anti_flap`, which is 10 minutes by default. A downtime or a pause silences this.
@@ -77,7 +77,7 @@ groups:
         annotations:
           summary: "Remora could not replace the primary of {{ $labels.cluster }} if it died now"
           description: "`remora status {{ $labels.cluster }}` shows the reasons, and how to change them."
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/monitoring.md#would-a-failover-work
 
       # The limit is `max_failover_time` in the policy.
       - alert: RemoraFailoverWouldBeSlow
@@ -87,7 +87,7 @@ groups:
         annotations:
           summary: "A failover of {{ $labels.cluster }} would stop writes for too long, because the replicas lag"
           description: "`remora status {{ $labels.cluster }}` names the cause. `remora doctor --fix` adds applier threads."
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/lag.md
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/switchover.md#replication-lag
 
       - alert: RemoraReadinessWarning
         expr: max by (job, cluster) (last_over_time(remora_cluster_readiness_warnings[5m])) > 0
@@ -96,7 +96,7 @@ groups:
         annotations:
           summary: "A failover of {{ $labels.cluster }} may soon be impossible"
           description: "`remora status {{ $labels.cluster }}` shows the warnings of the preflight."
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md#warnings
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/monitoring.md#warnings
 
       # Priority 5 is advice, see `remora help findings`. A downtime, a pause and a drained node silence
       # their findings, but never the alerts about writes.
@@ -107,7 +107,7 @@ groups:
         annotations:
           summary: "{{ $labels.code }} in {{ $labels.cluster }}{{ with $labels.subject }}: {{ . }}{{ end }}"
           description: "`remora explain {{ $labels.code }}` says what it means and what to do."
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#findings
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/symptoms.md#at-3-am
 
       # An event that was refused does not wait, so the counter must be compared too.
       - alert: RemoraWebhookFails
@@ -119,4 +119,4 @@ groups:
         annotations:
           summary: "Webhook {{ $labels.webhook }} does not get all events"
           description: "`remora events test {{ $labels.webhook }}` shows the error of the receiver."
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/sidecars.md#a-webhook-that-fails
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/optional/hooks.md#a-webhook-that-fails

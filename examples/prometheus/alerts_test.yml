@@ -20,7 +20,7 @@ tests:
             exp_annotations:
               summary: Writes to main fail or cannot be confirmed
               description: "`remora status main` shows the cause, and whether you have to act."
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#at-3-am
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/symptoms.md#at-3-am
 
   - name: some clients cannot write
     interval: 10s
@@ -36,7 +36,7 @@ tests:
             exp_annotations:
               summary: Some clients cannot write to main
               description: "`remora status main` shows which ProxySQL does not send writes, and why."
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#at-3-am
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/symptoms.md#at-3-am
 
   - name: the leader dies and another one leads
     interval: 10s
@@ -68,7 +68,7 @@ tests:
             exp_annotations:
               summary: No sidecar leads
               description: Without a leader there is no failover, and writes stop if a replica becomes unreachable.
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/sidecars.md#no-leader
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/emergency.md#no-leader
 
   - name: all sidecars die
     interval: 10s
@@ -91,7 +91,7 @@ tests:
             exp_annotations:
               summary: main has lost transactions
               description: "`remora recovery list` names the file that has them. `remora recovery ack main` ends this alert."
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/after-failover.md#after-a-failover
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/after-failover.md#rejoin-the-old-primary
 
   - name: a failover may have lost transactions, and somebody acknowledged it
     interval: 10s
@@ -109,7 +109,7 @@ tests:
               description: >-
                 `remora recovery list` shows which ones. Remora saves them as SQL when the old primary returns.
                 `remora recovery ack main` ends this alert.
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/after-failover.md#after-a-failover
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/after-failover.md#rejoin-the-old-primary
       - {eval_time: 40s, alertname: RemoraLossPossible}
 
   # https://github.com/prometheus/prometheus/issues/14085: the series is missing for a moment, and the
@@ -137,7 +137,7 @@ tests:
               description: >-
                 Remora does not replace a dead primary. `remora status main` shows who paused it and why.
                 `remora resume main` ends the pause.
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/switchover.md#pause-remora
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/switchover.md#pause-remora
 
   # https://github.com/cloudflare/pint/issues/966: the series is missing for a moment, and the time
   # after which the alert fires begins again.
@@ -164,7 +164,7 @@ tests:
             exp_annotations:
               summary: Remora could not replace the primary of main if it died now
               description: "`remora status main` shows the reasons, and how to change them."
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/monitoring.md#would-a-failover-work
 
   - name: the replicas lag
     interval: 1m
@@ -179,7 +179,7 @@ tests:
             exp_annotations:
               summary: A failover of main would stop writes for too long, because the replicas lag
               description: "`remora status main` names the cause. `remora doctor --fix` adds applier threads."
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/lag.md
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/switchover.md#replication-lag
 
   - name: a certificate expires soon
     interval: 1m
@@ -194,7 +194,7 @@ tests:
             exp_annotations:
               summary: A failover of main may soon be impossible
               description: "`remora status main` shows the warnings of the preflight."
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md#warnings
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/monitoring.md#warnings
 
   - name: a finding that is more than advice
     interval: 1m
@@ -212,7 +212,7 @@ tests:
             exp_annotations:
               summary: "ReplicaDead in main: db2:3306"
               description: "`remora explain ReplicaDead` says what it means and what to do."
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#findings
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/symptoms.md#at-3-am
 
   - name: one webhook does not answer, one refuses an event, and one is only slow
     interval: 1m
@@ -231,7 +231,7 @@ tests:
             exp_annotations:
               summary: Webhook pager does not get all events
               description: "`remora events test pager` shows the error of the receiver."
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/sidecars.md#a-webhook-that-fails
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/optional/hooks.md#a-webhook-that-fails
       - eval_time: 16m
         alertname: RemoraWebhookFails
         exp_alerts:
@@ -240,4 +240,4 @@ tests:
             exp_annotations:
               summary: Webhook chat does not get all events
               description: "`remora events test chat` shows the error of the receiver."
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/sidecars.md#a-webhook-that-fails
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/optional/hooks.md#a-webhook-that-fails

@@ -1,4 +1,4 @@
-# How Prometheus scrapes Remora. docs/how-to/monitoring.md says where the two files come from.
+# How Prometheus scrapes Remora. docs/operate/monitoring.md says where the two files come from.
 scrape_configs:
   - job_name: remora # the alert rules need this name
     scheme: https # http for a fleet without `secret` and `tls`

@@ -1,4 +1,4 @@
-# A ProxySQL on an application host, with voters elsewhere. See docs/how-to/agents.md.
+# A ProxySQL on an application host, with voters elsewhere. See docs/optional/agents.md.
 role: agent
 join: [10.0.0.11:3030, 10.0.0.12:3030, 10.0.0.13:3030]
 data_dir: /var/lib/remora

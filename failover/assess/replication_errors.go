@@ -120,7 +120,7 @@ var ReplicationErrors = map[int]replicationError{
 	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
 		adviseClone},
 	1950: {ByHand, "a GTID is out of order", "someone probably wrote directly to the replica; see " +
-		"docs/how-to/after-failover.md#a-diverged-server"},
+		"docs/on-call/after-failover.md#a-diverged-server"},
 	1951: {ByHand, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
 		"the replica differ, so " + adviseClone},
 	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the GTID histories of the source " +

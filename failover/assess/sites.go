@@ -75,7 +75,7 @@ func (c Sites) RefuseFirstRoute() *model.Refusal {
 			return &model.Refusal{Rule: "adopt", Subject: i.Addr,
 				Message: fmt.Sprintf("%s is the top server of a standby of %s, but the cluster has no upstream", i.Addr, x.Addr),
 				Remedy: "do not make it writable while the other site may accept writes. Pair the sites again; see " +
-					"docs/how-to/standby.md#a-lost-ledger"}
+					"docs/optional/standby.md#a-lost-ledger"}
 		}
 	}
 	return nil

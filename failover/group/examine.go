@@ -152,7 +152,7 @@ func possibleMajority(c *assess.Cluster) []topology.Addr {
 
 // withoutMajority names the most advanced readable member, and the statement that makes it a group.
 func withoutMajority(c *assess.Cluster) (cause string, _ []advice.Action) {
-	const page = "docs/how-to/groups.md#the-group-has-lost-its-majority"
+	const page = "docs/optional/groups.md#the-group-has-lost-its-majority"
 	readable := xslices.Filter(c.Membership().Members(), (*assess.Server).Fresh)
 	down := assess.Addrs(xslices.Filter(c.Membership().Members(), func(s *assess.Server) bool { return !s.Fresh() }))
 	cause = "the group has no majority"

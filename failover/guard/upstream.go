@@ -69,7 +69,7 @@ func (k *check) keepUpstreamLog(x *assess.Channel) string {
 	keep := "correct any error of the SQL thread of that channel, and start only that thread"
 	if x.GTID && k.server.StartDeletesRelayLogOf(x) {
 		keep = "do not start that channel, because MariaDB would delete its relay log; see " +
-			"docs/how-to/standby.md#an-unapplied-relay-log"
+			"docs/optional/standby.md#an-unapplied-relay-log"
 	}
 	if k.opensSite() {
 		return fmt.Sprintf("%s. To give up these transactions, run `remora site takeover %s --force`", keep,

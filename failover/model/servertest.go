@@ -125,5 +125,5 @@ func (s PrivilegedSession) String() string {
 }
 
 // AdvisedAppliers is the number of applier threads beyond which 32 busy writers gained little, see
-// docs/explanation/benchmarks.md.
+// docs/internals/benchmarks.md.
 const AdvisedAppliers = 32

@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// SiteState says whether the cluster of this site may accept writes. docs/explanation/sites.md
+// SiteState says whether the cluster of this site may accept writes. docs/internals/sites.md
 // describes the transitions, and test/model/sites.pml checks them.
 type SiteState string
 

@@ -150,7 +150,7 @@ func planRejoin(c *assess.Cluster, op *model.Operation) ([]model.Step, *model.Re
 	}
 	if isNew && no != nil && no.Rule == model.RuleCloneCommand {
 		no.Remedy = "define the command, and run `remora config reload` and `remora config apply`; see " +
-			"docs/how-to/servers.md#copy-a-server"
+			"docs/operate/servers.md#copy-a-server"
 	}
 	return steps, no
 }

@@ -33,7 +33,7 @@ func PlanSite(c *assess.Cluster, order model.Order, isForced bool, now time.Time
 	case c.IsGroup():
 		return op, site, c.Membership().RefuseInGroup("site", "use the replication of the group between sites")
 	case !c.Upstream.IsSet() || c.Upstream.Role == policy.RoleWritable:
-		return op, site, refuse("site", "", "see docs/how-to/standby.md", "cluster %s is neither a standby nor an active "+
+		return op, site, refuse("site", "", "see docs/optional/standby.md", "cluster %s is neither a standby nor an active "+
 			"site", op.Cluster)
 	case c.Observed:
 		return op, site, new(c.Activity().RefuseObserved())
@@ -77,7 +77,7 @@ func refuseSiteSwitch(c *assess.Cluster, op *model.Operation) *model.Refusal {
 		return no
 	}
 	if extra := c.Sites().OnlyAtOtherSite(); !extra.Empty() {
-		return refuse("errant", other.Primary, "see docs/how-to/standby.md#transactions-of-the-standby",
+		return refuse("errant", other.Primary, "see docs/optional/standby.md#transactions-of-the-standby",
 			"%s has transactions that primary %s lacks: %s", other.Primary, c.PrimaryAddr, assess.ClipSet(extra))
 	}
 	return nil
@@ -125,7 +125,7 @@ func RefuseActivation(c *assess.Cluster) *model.Refusal {
 // planMigration is the switch from an upstream without a fleet.
 func planMigration(c *assess.Cluster, op *model.Operation, site *model.Site) *model.Refusal {
 	if site.State == model.SiteActive {
-		return refuse("site", "", "see docs/how-to/migrate.md#the-way-back", "this site is already active, and no fleet "+
+		return refuse("site", "", "see docs/optional/migrate.md#the-way-back", "this site is already active, and no fleet "+
 			"manages its upstream")
 	}
 	for _, r := range c.Upstream.Readings {

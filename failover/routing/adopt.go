@@ -124,7 +124,7 @@ func adviseAttaching(primary, i *assess.Server) (advice.Kind, string) {
 		opening, primary.Addr, i.Addr, otherwise, exclude)
 }
 
-const rivalsPage = "docs/how-to/emergency.md#several-servers-may-be-the-primary"
+const rivalsPage = "docs/on-call/emergency.md#several-servers-may-be-the-primary"
 
 // refuseReadOnly explains what to do if no server is writable.
 func refuseReadOnly(c *assess.Cluster) *model.Refusal {
@@ -134,7 +134,7 @@ func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 			"cluster's seeds with `remora config apply`"}
 	action := advice.Fix.Now()
 	if down, ok := xslices.Find(possiblePrimaries(c), func(i *assess.Server) bool { return !i.Fresh() }); ok {
-		const otherwise = "If you cannot, promote a replica manually as described in docs/how-to/emergency.md. If it is " +
+		const otherwise = "If you cannot, promote a replica manually as described in docs/on-call/emergency.md. If it is " +
 			"not a server of this cluster, add a rule with `ignore: true` to policy.servers"
 		r.Remedy = fmt.Sprintf("start %s, which is unreachable and may be the primary. %s", down.Addr, otherwise)
 		r.Action = new(advice.StartServer.On(down.Addr).Saying("it may be the primary. %s", otherwise))
@@ -215,7 +215,7 @@ func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy string
 		default:
 			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. The "+
 					"most recent writes may be lost, or may exist only in the tables of %[1]s, so keep a copy of its data. "+
-					"Promote the most advanced replica manually as described in docs/how-to/emergency.md", top.Addr, i.Addr),
+					"Promote the most advanced replica manually as described in docs/on-call/emergency.md", top.Addr, i.Addr),
 				advice.PromoteByHand.On(top.Addr)
 		}
 	}

@@ -4,7 +4,7 @@
 //
 // The two fleets share no consensus. Each leader records the state of its own site, and tells the
 // other one. [Next] computes the next record from both, and [NextStep] what a server must do for
-// it. docs/explanation/sites.md explains why two sites never both accept writes.
+// it. docs/internals/sites.md explains why two sites never both accept writes.
 package standby
 
 import (

@@ -1,5 +1,5 @@
 // Package orchestrator translates the HTTP API of orchestrator to Remora's API, and converts its
-// configuration file. docs/how-to/from-orchestrator.md describes both.
+// configuration file. docs/start/from-orchestrator.md describes both.
 //
 // The package decides nothing. It sends each request to Remora's API with the caller's credentials,
 // so the checks, the roles and the audit log are the same.
@@ -108,7 +108,7 @@ func (h *Handler) answer(r *http.Request) (any, error) {
 	case isRefused:
 		return nil, fmt.Errorf("Remora does not support %s: %s", c.name, why) //nolint:staticcheck // a name
 	case !isKnown:
-		return nil, fmt.Errorf("unknown API route %.60s; docs/how-to/from-orchestrator.md lists the routes", c.name)
+		return nil, fmt.Errorf("unknown API route %.60s; docs/start/from-orchestrator.md lists the routes", c.name)
 	case cmd.access == public:
 		return cmd.run(c)
 	case cmd.access == changes:

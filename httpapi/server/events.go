@@ -37,7 +37,7 @@ func readEventQuery(r *http.Request) (q api.EventQuery, err error) {
 	q.Priority, q.Audit = int(min(number("priority", v.Get("priority")), 9)), v.Get("audit") == "true"
 	for _, k := range splitAll(v["kind"]) {
 		if !slices.Contains(event.Kinds, event.Kind(k)) {
-			return q, fmt.Errorf("%w: unknown event kind %.50q; see docs/how-to/events.md", api.ErrBadInput, k)
+			return q, fmt.Errorf("%w: unknown event kind %.50q; see docs/optional/hooks.md#events", api.ErrBadInput, k)
 		}
 		q.Kinds = append(q.Kinds, event.Kind(k))
 	}

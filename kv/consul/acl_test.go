@@ -39,11 +39,11 @@ func newToken(t *testing.T, c *lab.Consul, name, rules string) string {
 func TestAccessIsDenied(t *testing.T) {
 	t.Parallel()
 	c := agents(t, lab.ConsulOptions{ACL: true})[0]
-	page, err := os.ReadFile("../../docs/how-to/consul.md")
+	page, err := os.ReadFile("../../docs/optional/consul.md")
 	must(t, err)
 	rules := regexp.MustCompile("(?s)```hcl\n(.*?)```").FindSubmatch(page)
 	if rules == nil {
-		t.Fatal("docs/how-to/consul.md shows no policy")
+		t.Fatal("docs/optional/consul.md shows no policy")
 	}
 	d := open(7, "db1:3306")
 	good := publisher(t, Config{Address: c.Addr, Token: newToken(t, c, "documented", string(rules[1]))})

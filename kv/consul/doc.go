@@ -17,6 +17,6 @@
 //
 // A Publisher uses one Consul. Several data centers have one Publisher each, so a problem in one of
 // them does not delay the others. Only the leader publishes and watches: two publishers with the
-// same epoch would overwrite each other's readers, though never the writer. docs/how-to/consul.md
+// same epoch would overwrite each other's readers, though never the writer. docs/optional/consul.md
 // describes the keys and the document.
 package consul

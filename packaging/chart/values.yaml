@@ -1,4 +1,4 @@
-# The guide is docs/how-to/kubernetes.md. Names of objects begin with the name of the release.
+# The guide is docs/start/kubernetes.md. Names of objects begin with the name of the release.
 
 # This is the configuration of the voters; see docs/reference/configuration.md. The chart sets the
 # nodes, the listeners, data_dir, the certificates, the tokens and the two passwords.
@@ -17,6 +17,8 @@ accounts:
   votersSecret: remora-accounts
   # It has proxies.config.mysql.user and proxysql.users. The proxies see only these keys.
   proxiesSecret: remora-accounts
+  # The proxies also get these keys, for other accounts or client certificates in proxies.config.
+  proxiesKeys: []
 
 credentials:
   # Helm generates the certificates and the tokens once. With `helm template` or Argo CD, create
@@ -113,7 +115,7 @@ networkPolicy:
 # This needs the Prometheus Operator.
 serviceMonitor:
   enabled: false
-  # A PrometheusRule contains the alerts of docs/how-to/monitoring.md.
+  # A PrometheusRule contains the alerts of docs/operate/monitoring.md.
   alerts: true
   # Your Prometheus may select both objects by labels.
   labels: {}

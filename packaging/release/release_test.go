@@ -63,7 +63,7 @@ func TestARelease(t *testing.T) {
 	})
 	t.Run("has complete packages", func(t *testing.T) {
 		files := []string{"/usr/bin/remora", "/system/remora-watchdog.service", "/man1/remora-switchover.1.gz",
-			"/completions/remora", "/usr/share/remora/config.yaml", "/docs/how-to/emergency.md",
+			"/completions/remora", "/usr/share/remora/config.yaml", "/docs/on-call/emergency.md",
 			"/doc/remora/config.yaml", "/usr/share/remora/tools/clone-mariadb", "/doc/remora/examples/kubernetes/values.yaml"}
 		sh(t, "dpkg-deb --contents "+dir+"/*.deb", append(files, "drwxr-x--- root/remora")...)
 		sh(t, "rpm --query --list --verbose --scripts --package "+dir+"/*.rpm", append(files, "useradd")...)

@@ -41,7 +41,7 @@ func (d *Decline) change(s *State, c *Cluster, e entry) Result {
 		return d.Replaces != "" && x.Intent.ID == d.Replaces && x.Outcome == model.Aborted
 	})
 	if i >= 0 {
-		rec.PendingHooks = history[i].PendingHooks
+		rec.Intent.ID, rec.PendingHooks = d.Replaces, history[i].PendingHooks
 		rec.Hooks = filtered(history[i].Hooks, func(r model.HookResult) bool { // the others run once for all attempts
 			return r.Hook != policy.OnDetection && r.Hook != policy.OnFailure
 		})

@@ -1,35 +1,38 @@
 package ledger
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/remora-ha/remora/failover/model"
 )
 
-func TestEachRecoveryHasItsOwnID(t *testing.T) {
+func TestRecoveriesHaveConsecutiveNumbers(t *testing.T) {
 	bk := routed(t)
-	for _, step := range []struct{ declined, request, next string }{
-		{next: "main-10"},
-		{declined: "main-10", next: "main-10.2"},
-		{declined: "main-10.2", request: "disks", next: "main-10.3"},
-		{declined: "KQ3V", next: "main-10.3"},                            // by an older version
-		{declined: "main-10.3", request: "main-10.7", next: "main-10.8"}, // chosen by an operator
-		{declined: "main-1", next: "main-10.8"},
-	} {
-		if step.declined != "" {
-			op := decline(step.declined, "ann", model.KindSwitchover)
-			op.Intent.Request = step.request
-			bk.must(op)
-		}
-		if got := bk.main().NextID(); got != step.next {
-			t.Errorf("after %+v: %s", step, got)
+	want := func(id string) {
+		t.Helper()
+		if got := bk.main().NextID(); got != id {
+			t.Fatalf("got %s, want %s", got, id)
 		}
 	}
-	bk.must(begin(bk.main().NextID(), model.KindFailover, 10))
-	bk.must(&CommitRoute{Cluster: "main", IntentID: "main-10.8", Writer: b})
-	bk.must(&Conclude{Cluster: "main", IntentID: "main-10.8", Outcome: model.Succeeded})
-	if got := bk.main().NextID(); got == "main-10.9" {
-		t.Errorf("a new route has the ID %s", got)
+	want("main-1")
+	bk.must(decline("main-1", "ann", model.KindSwitchover))
+	again := decline("main-2", "ann", model.KindSwitchover)
+	again.Replaces = "main-1"
+	bk.must(again)
+	want("main-2")
+	bk.must(begin("main-2", model.KindFailover, 10))
+	bk.must(&CommitRoute{Cluster: "main", IntentID: "main-2", Writer: b})
+	want("main-3")
+	bk.must(&Conclude{Cluster: "main", IntentID: "main-2", Outcome: model.Succeeded})
+	want("main-3")
+	named := decline("main-3", "ann", model.KindSwitchover)
+	named.Intent.Request = "main-4"
+	bk.must(named)
+	want("main-5")
+	for n := range 2 * KeptRecoveries {
+		bk.must(decline(bk.main().NextID(), "ann", model.KindSwitchover))
+		want(fmt.Sprint("main-", n+6))
 	}
 }
 

@@ -159,25 +159,26 @@ func (c Cluster) Stopped() *model.Recovery {
 	return nil
 }
 
-// NextID returns the ID of the next recovery: the name of the cluster and the epoch of the current
-// route, such as "main-12". If the history already contains this ID, because a recovery was stopped
-// before it changed the route, NextID adds a number: "main-12.2".
+// NextID returns the ID of the next recovery: the name of the cluster and the next number, such as
+// "main-12". An open recovery counts from its route on, because only then can another one follow.
 func (c Cluster) NextID() string {
-	id, used := fmt.Sprintf("%s-%d", c.Name, c.Route.Epoch), 0
-	for i := range c.Recoveries {
-		for _, known := range []string{c.Recoveries[i].Intent.ID, c.Recoveries[i].Intent.Request} {
-			if known == id {
-				used = max(used, 1)
-			} else if number, ok := strings.CutPrefix(known, id+"."); ok {
-				n, _ := strconv.Atoi(number)
-				used = max(used, n)
-			}
+	last := 0
+	count := func(id string) {
+		if n, err := strconv.Atoi(strings.TrimPrefix(id, c.Name+"-")); err == nil {
+			last = max(last, n)
 		}
 	}
-	if used == 0 {
-		return id
+	for i := range c.Recoveries {
+		count(c.Recoveries[i].Intent.ID)
 	}
-	return fmt.Sprintf("%s.%d", id, used+1)
+	if c.Intent != nil && c.Route.Epoch > c.Intent.Epoch {
+		count(c.Intent.ID)
+	}
+	for n := last + 1; ; n++ {
+		if id := fmt.Sprintf("%s-%d", c.Name, n); c.Ended(id) == nil { // a client may have given this ID to a request
+			return id
+		}
+	}
 }
 
 // knows says that an address belongs to a known server of the cluster.

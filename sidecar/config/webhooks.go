@@ -93,7 +93,7 @@ func (c *Config) validateWebhooks(report reportFunc) {
 		positive(report, at+".timeout", w.Timeout)
 		for _, k := range w.Kinds {
 			if !slices.Contains(event.Kinds, k) {
-				report(at+".kinds", "unknown event kind %q; see docs/how-to/events.md", k)
+				report(at+".kinds", "unknown event kind %q; see docs/optional/hooks.md#events", k)
 			}
 		}
 		for _, pattern := range w.Clusters {

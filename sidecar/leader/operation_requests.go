@@ -231,7 +231,7 @@ func (o *operations) checkCopies(ctx context.Context, op *model.Operation) []mod
 		step := model.Step{Kind: model.Clone, Target: t.Server, Source: t.Donor}
 		if _, err := o.readyClone(ctx, []model.Step{step}, false); err != nil {
 			return []model.Refusal{{Rule: "clone", Subject: t.Server, Message: err.Error(),
-				Remedy: "see docs/how-to/servers.md#copy-a-server"}}
+				Remedy: "see docs/operate/servers.md#copy-a-server"}}
 		}
 	}
 	return nil

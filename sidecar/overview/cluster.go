@@ -47,8 +47,8 @@ func Of(c *model.Input, v *model.Examination) Cluster {
 	if c.Intent != nil {
 		x.Row.Epoch = max(x.Row.Epoch, c.Intent.Epoch)
 	}
-	if n := len(v.Findings); n > 0 {
-		x.Row.Findings = api.FindingCount{Priority: v.Findings[0].Priority, Count: n}
+	if unplanned := xslices.Filter(v.Findings, func(f model.Finding) bool { return !f.IsPlanned }); len(unplanned) > 0 {
+		x.Row.Findings = api.FindingCount{Priority: unplanned[0].Priority, Count: len(unplanned)}
 	}
 	for i := range s.Servers {
 		in := &s.Servers[i]

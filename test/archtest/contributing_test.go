@@ -13,7 +13,7 @@ var named = regexp.MustCompile("`((?:[a-z_]+/)+[a-z_]*(?:\\.[a-z]+)?|[a-z_.]+\\.
 // TestNamedFilesExist holds the instructions for contributors to the files that they name.
 func TestNamedFilesExist(t *testing.T) {
 	root := filepath.Join("..", "..")
-	for _, page := range []string{"CONTRIBUTING.md", "docs/architecture.md", "docs/testing.md"} {
+	for _, page := range []string{"CONTRIBUTING.md", "docs/internals/architecture.md", "docs/internals/testing.md"} {
 		text, err := os.ReadFile(filepath.Join(root, page))
 		if err != nil {
 			t.Fatal(err)

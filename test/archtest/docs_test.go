@@ -19,14 +19,14 @@ var promises = []struct {
 	page  string
 	as    string // how the page spells a word
 }{
-	{"every setting that the doctor may make is listed", []string{"api/diagnostics/fix.go"}, `(?m)^\t"([\w-]+)": +\{`, "docs/how-to/doctor.md", "`%s`"},
+	{"every setting that the doctor may make is listed", []string{"api/diagnostics/fix.go"}, `(?m)^\t"([\w-]+)": +\{`, "docs/operate/monitoring.md", "`%s`"},
 	{"every field of the doctor's report is documented", []string{"api/diagnostics/*.go"}, `json:"(\w+)`, "docs/reference/api.md", "%s"},
 	{"every route is documented", []string{"api/routes.go"}, `"((?:GET|POST|DELETE) /v1/[\w/{}]*\w\}?)"`, "docs/reference/api.md", "%s"},
 	{"every field of the API is documented", []string{"api/types.go", "api/fleet.go", "failover/model/availability.go"}, `json:"(\w+)`, "docs/reference/api.md", "%s"},
-	{"every field of a snapshot is documented", []string{"failover/model/topology/s*.go", "failover/model/topology/route.go", "failover/model/topology/view.go", "failover/model/input.go", "failover/model/attempts.go", "failover/model/servertest.go", "failover/model/intent.go", "failover/model/step.go"}, `json:"(\w+)`, "docs/reference/snapshot.md", "`%s`"},
-	{"every kind of step is documented", []string{"failover/model/step_kinds.go"}, `(?m)^\t\w+ +StepKind = "(\w+)"`, "docs/reference/snapshot.md", "\n- `%s`"},
-	{"every placeholder of a hook is documented", []string{"failover/explain/diagnosis/placeholders.go"}, `(?m)^\t\{"(\w+)", (?:true|false)`, "docs/how-to/hooks.md", "`{%s}`"},
-	{"every hook's key is documented", []string{"failover/model/policy/hooks.go"}, `yaml:"(\w+)`, "docs/how-to/hooks.md", "`%s`"},
+	{"every field of a snapshot is documented", []string{"failover/model/topology/s*.go", "failover/model/topology/route.go", "failover/model/topology/view.go", "failover/model/input.go", "failover/model/attempts.go", "failover/model/servertest.go", "failover/model/intent.go", "failover/model/step.go"}, `json:"(\w+)`, "docs/reference/api.md", "`%s`"},
+	{"every kind of step is documented", []string{"failover/model/step_kinds.go"}, `(?m)^\t\w+ +StepKind = "(\w+)"`, "docs/reference/api.md", "\n- `%s`"},
+	{"every placeholder of a hook is documented", []string{"failover/explain/diagnosis/placeholders.go"}, `(?m)^\t\{"(\w+)", (?:true|false)`, "docs/optional/hooks.md", "`{%s}`"},
+	{"every hook's key is documented", []string{"failover/model/policy/hooks.go"}, `yaml:"(\w+)`, "docs/optional/hooks.md", "`%s`"},
 	{"every key is in config.yaml", []string{"sidecar/config/*.go", "failover/model/policy/*.go", "mysql/*.go", "proxysql/*.go", "httpapi/access/*.go"}, `yaml:"(\w+)`, "config.yaml", "%s:"},
 	{"every privilege is documented", []string{"mysql/grants.go"}, `"([A-Z]{3,}(?:[ _][A-Z]+)*)"`, "docs/reference/privileges.md", "%s"},
 	{"every make target of the pages exists", []string{"README.md", "CONTRIBUTING.md", "docs/*.md", "docs/*/*.md"}, "(?m)^(?:    )?make ([a-z]+)", "Makefile", "\n%s:"},
@@ -90,7 +90,7 @@ func TestTestsThatThePagesNameExist(t *testing.T) {
 
 func TestAllLinksLeadSomewhere(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^):]*?)(?:#([^)]*))?\)`)
-	// Messages, comments and alerts name sections such as docs/how-to/replication.md#without-gtid.
+	// Messages, comments and alerts name sections such as docs/on-call/replication.md#without-gtid.
 	mention := regexp.MustCompile(`(?:^|[\s"(]|blob/main/)(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
 	count := 0
 	check := func(f source, file, section string) {
@@ -172,7 +172,7 @@ func read(t *testing.T, name string) string {
 
 func TestTheQueryRulesOfTheTutorialKeepLocksOnThePrimary(t *testing.T) {
 	rules := regexp.MustCompile(`'app', '(\^.*)', (\d+), 1\)`).
-		FindAllStringSubmatch(read(t, "docs/tutorial/empty-servers.md"), -1)
+		FindAllStringSubmatch(read(t, "docs/start/empty-servers.md"), -1)
 	for digest, hostgroup := range map[string]string{
 		"SELECT GET_LOCK(?,?)": "10", "select release_lock (?)": "10", "SELECT RELEASE_ALL_LOCKS()": "10",
 		"SELECT * FROM t FOR UPDATE SKIP LOCKED": "10", "SELECT * FROM t LOCK IN SHARE MODE": "10",
@@ -187,9 +187,9 @@ func TestTheQueryRulesOfTheTutorialKeepLocksOnThePrimary(t *testing.T) {
 
 func TestTheTourOfAFailoverNamesExistingFunctions(t *testing.T) {
 	row := regexp.MustCompile("(?m)^\\| \\d+\\. .* \\| `(.*)` \\| `(.*)` \\|$")
-	rows := row.FindAllStringSubmatch(read(t, "docs/architecture.md"), -1)
+	rows := row.FindAllStringSubmatch(read(t, "docs/internals/architecture.md"), -1)
 	if len(rows) == 0 {
-		t.Fatal("docs/architecture.md has no tour")
+		t.Fatal("docs/internals/architecture.md has no tour")
 	}
 	for _, m := range rows {
 		if file, function := m[1], m[2]; !strings.Contains(read(t, file), strings.Replace(function, ".", ") ", 1)+"(") {

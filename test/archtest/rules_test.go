@@ -11,7 +11,7 @@ type rule struct {
 }
 
 // rules is the whole architecture. A package that is not named here fails: give
-// it a row, and docs/architecture.md its reason.
+// it a row, and docs/internals/architecture.md its reason.
 var rules = []rule{
 	// The model and the decisions. Each imports only those above it.
 	{pkg: "failover/model/gtid", pure: true, tests: "test/lab"},

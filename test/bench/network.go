@@ -42,7 +42,7 @@ var distantKinds = []struct {
 	{"switchover", "a planned change", 16, switchoverOf(fewWriters)},
 }
 
-// farRoundTrip is that between continents. It needs the settings of docs/how-to/configure.md.
+// farRoundTrip is that between continents. It needs the settings of docs/operate/configure.md.
 const farRoundTrip = 100 * time.Millisecond
 
 // distant returns a fleet with a round trip between all hosts.

@@ -180,7 +180,7 @@ func (d *demo) play(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// See docs/how-to/groups.md#what-a-failure-costs.
+	// See docs/optional/groups.md#what-a-failure-costs.
 	own := map[lab.Group]time.Duration{lab.Galera: 6 * time.Second,
 		lab.GroupReplication: 22 * time.Second}[lab.DefaultGroup()]
 	if own > 0 {

@@ -270,7 +270,7 @@ func changePassword(ctx context.Context, r *run, c call) (undo, error) {
 	}, setPassword(ctx, c.component, c.text, "changed-secret")
 }
 
-// rotatePassword follows docs/how-to/security.md: the servers first, then one sidecar after the
+// rotatePassword follows docs/operate/security.md: the servers first, then one sidecar after the
 // other.
 func rotatePassword(ctx context.Context, r *run, _ call) (undo, error) {
 	if slices.ContainsFunc(r.history().episodes, func(e episode) bool { return e.effect&degrades != 0 }) {

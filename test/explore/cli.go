@@ -243,7 +243,7 @@ func (r *run) switchover(ctx context.Context, to *component) output {
 		r.note("the dry run predicts errors: %v %v", plan.Disconnects, plan.Transactions)
 		defer r.end(ctx, r.beginEffect(unhealthy))
 	} else if out.code != 0 && out.code != refused && r.env.ProxySQL == clusteredProxySQL {
-		r.note("the dry run got no answer; docs/how-to/proxysql-cluster.md predicts errors")
+		r.note("the dry run got no answer; docs/reference/proxysql.md#proxysql-cluster predicts errors")
 		defer r.end(ctx, r.beginEffect(unhealthy))
 	}
 	return r.remora(ctx, args...)

@@ -100,7 +100,7 @@ func (r *run) setExcluded(ctx context.Context, servers []string) error {
 	return err
 }
 
-// endExclusions is the last step of docs/how-to/emergency.md#several-servers-may-be-the-primary.
+// endExclusions is the last step of docs/on-call/emergency.md#several-servers-may-be-the-primary.
 func (r *run) endExclusions(ctx context.Context) {
 	if len(r.excluded) == 0 {
 		return
@@ -110,7 +110,7 @@ func (r *run) endExclusions(ctx context.Context) {
 	}
 }
 
-// recoverFleet follows docs/how-to/emergency.md after a majority has lost its data.
+// recoverFleet follows docs/on-call/emergency.md after a majority has lost its data.
 func (r *run) recoverFleet(ctx context.Context, survivor *component) {
 	// The only copy of the ledger is on this host, so the operator has to repair it first.
 	r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool {

@@ -98,7 +98,7 @@ func (r *run) checkChoice(ctx context.Context, chosen *component) {
 	}
 }
 
-// applyRelayLog follows docs/how-to/replication.md#apply-a-relay-log.
+// applyRelayLog follows docs/on-call/replication.md#apply-a-relay-log.
 func (r *run) applyRelayLog(ctx context.Context, c *component) error {
 	isMariaDB := r.env.version(c.index).Flavor() == lab.MariaDB
 	replica, err := c.db.Replica(ctx)

@@ -17,7 +17,7 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// Scenario is an environment and what happens in it. docs/exploration.md describes its file.
+// Scenario is an environment and what happens in it. docs/internals/exploration.md describes its file.
 type Scenario struct {
 	// Name is the file name without its extension, or "seed-N".
 	Name string `yaml:"-"`
@@ -29,7 +29,7 @@ type Scenario struct {
 
 // Environment describes an installation. The zero value has three servers of the default flavor
 // with durable disks, `durability: async`, and one node whose ProxySQL follows
-// docs/tutorial/empty-servers.md.
+// docs/start/empty-servers.md.
 type Environment struct {
 	Version lab.Version `yaml:"version,omitempty"`
 	// ReplicaVersion is the version of all servers except db0; empty for Version.

@@ -258,7 +258,7 @@ func (s *site) startProxies(ctx context.Context, _ feature) error {
 	return err
 }
 
-// configureProxy adds the query rules of docs/tutorial/empty-servers.md, and what the environment
+// configureProxy adds the query rules of docs/start/empty-servers.md, and what the environment
 // asks for.
 func (s *site) configureProxy(ctx context.Context, i int, withRules bool) error {
 	var list []string
@@ -343,7 +343,7 @@ func (s *site) dataDir(i int) string {
 	return filepath.Join(s.lab.Dir(), nodeName(i), "data", "remora")
 }
 
-// config returns the configuration of docs/tutorial/empty-servers.md for a node.
+// config returns the configuration of docs/start/empty-servers.md for a node.
 func (s *site) config(i int, nodes []string, publicKeys string) string {
 	var seeds []string
 	for _, c := range s.servers {

@@ -111,7 +111,7 @@ func speaks(t *testing.T, ctx context.Context, f *fleet.Fleet, i int, files acce
 }
 
 // A fleet changes from a secret to certificates, and then to another authority, as in
-// docs/how-to/incidents.md. Its clients notice nothing. If only one node gets a new authority, that
+// docs/on-call/symptoms.md. Its clients notice nothing. If only one node gets a new authority, that
 // node is cut off until its files are corrected.
 func TestTheAuthorityIsReplacedUnderLoad(t *testing.T) {
 	t.Parallel()

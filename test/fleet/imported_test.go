@@ -204,7 +204,7 @@ func aNewerEpochIsKept(t *testing.T, m *imported, conn *zk.Conn, primary *lab.Se
 	}
 }
 
-// The steps are those of docs/how-to/from-orchestrator.md.
+// The steps are those of docs/start/from-orchestrator.md.
 func TestAMigrationFromOrchestratorAndBack(t *testing.T) {
 	t.Parallel()
 	needsOrchestrator(t)

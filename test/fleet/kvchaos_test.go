@@ -194,7 +194,7 @@ func (c *chaos) editKey() error {
 
 // editDocument puts garbage in place of the document, or one that an older leader might
 // have written. One of a higher epoch is not among them: that keeps Remora out for
-// good, as docs/how-to/consul.md says.
+// good, as docs/optional/consul.md says.
 func (c *chaos) editDocument() error {
 	var s api.ClusterStatus
 	eventually(c.t, c.ctx, "a status", func() (done bool, _ string) { // on a busy machine the leader may just have changed

@@ -205,7 +205,7 @@ func (f guarded) checkOneWriter(t *testing.T, ctx context.Context, cut time.Time
 	routed(t, ctx, f.Fleet, primary.Addr)
 }
 
-// All sidecars are down when the primary dies. An operator follows docs/how-to/emergency.md.
+// All sidecars are down when the primary dies. An operator follows docs/on-call/emergency.md.
 func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 	t.Parallel()
 	ctx, f, load := start(t, fleet.Options{}, lab.LoadOptions{Writers: 3, Pace: 50 * time.Millisecond})

@@ -15,7 +15,7 @@ import (
 	"github.com/remora-ha/remora/test/suite"
 )
 
-// repetitions marks one of the long tests behind docs/explanation/benchmarks.md, and returns how
+// repetitions marks one of the long tests behind docs/internals/benchmarks.md, and returns how
 // often it plays its fault. REMORA_N replaces the default.
 func repetitions(t *testing.T, times int) int {
 	t.Helper()

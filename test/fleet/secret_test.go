@@ -25,7 +25,7 @@ import (
 )
 
 // A fleet without encryption gets a secret, another secret, and certificates, as
-// docs/how-to/incidents.md says, while clients write. No client notices, and no lease ends.
+// docs/on-call/symptoms.md says, while clients write. No client notices, and no lease ends.
 func TestTheFleetChangesItsSecretUnderLoad(t *testing.T) {
 	t.Parallel()
 	oneFlavorIsEnough(t)

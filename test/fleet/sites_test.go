@@ -54,7 +54,7 @@ func standbyServers(o lab.ServerOptions) lab.Spec {
 		Adjust: func(i int, o *lab.ServerOptions) { o.ServerID = 101 + i }}
 }
 
-// startSites follows docs/how-to/standby.md.
+// startSites follows docs/optional/standby.md.
 func startSites(t *testing.T) *sites {
 	lab.NetworkForTest(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
@@ -595,7 +595,7 @@ func start57(t *testing.T, ctx context.Context, l *lab.Lab, program string) (add
 	return addr, db
 }
 
-// TestAMigrationIntoAStandby follows docs/how-to/migrate.md. With REMORA_LONG=1 on MySQL, the
+// TestAMigrationIntoAStandby follows docs/optional/migrate.md. With REMORA_LONG=1 on MySQL, the
 // upstream is 5.7.
 func TestAMigrationIntoAStandby(t *testing.T) {
 	t.Parallel()

@@ -64,7 +64,7 @@ func options(page string) (args []string) {
 	return args
 }
 
-// A reader who follows docs/tutorial/empty-servers.md from empty servers can finally write through
+// A reader who follows docs/start/empty-servers.md from empty servers can finally write through
 // ProxySQL, and the doctor finds nothing.
 func TestTheInstallationPage(t *testing.T) {
 	suite.Long(t, "it follows the page with the default timeouts")

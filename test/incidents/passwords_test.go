@@ -13,7 +13,7 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// Every password is changed as docs/how-to/security.md says. After each change everything is
+// Every password is changed as docs/operate/security.md says. After each change everything is
 // restarted, and a switchover works.
 func TestPasswordsAreChangedAsThePageSays(t *testing.T) {
 	ctx, f := longReplay(t, fleet.Options{Topology: lab.Spec{Servers: 3, Server: lab.ServerOptions{Resumes: true}}})

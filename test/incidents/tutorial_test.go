@@ -69,6 +69,9 @@ func (s *site) run(i int, line, stdin string) (out string, code int) {
 	if err := s.lab.Run(s.hosts[i], cmd); cmd.ProcessState == nil {
 		s.t.Fatalf("%s: %v", line, err)
 	}
+	if testing.Verbose() && !strings.Contains(line, "export") { // for the outputs on the page
+		s.t.Logf("$ %s\n%s", line, &both)
+	}
 	return both.String(), cmd.ProcessState.ExitCode()
 }
 
@@ -157,7 +160,7 @@ func (s *site) answerInit(page string) {
 		{"Address of the ProxySQL admin interface on this host", s.proxies[0].AdminAddr}, {"ProxySQL admin user", ""},
 		{"ProxySQL admin password", lab.AdminUser.Password}, {"Address of any database server in the cluster", s.db.Servers[2].Addr},
 		{"Admin account on that database server", ""}, {"Database admin password", lab.RootUser.Password},
-		{"Address that other nodes use to reach this host", ""},
+		{"Durability", ""}, {"Address that other nodes use to reach this host", ""},
 		{"Addresses of all other hosts", fmt.Sprint(s.hosts[1].IP, ", ", s.hosts[2].IP)}, {"Create the accounts", "yes"},
 	}
 	screen, terminal := openTerminal(s.t)
@@ -253,7 +256,7 @@ func TestInitWithFlags(t *testing.T) {
 	for flags, says := range map[string]string{
 		"--password-file " + file("wrong"): "Access denied", "--proxysql-password-file " + file("wrong"): "cannot query ProxySQL",
 		"--account app": "already exists", "--peer a:b": "invalid node", "--cluster a/b": "a/b",
-		"--reader-hostgroup 10": "hostgroup",
+		"--reader-hostgroup 10": "hostgroup", "--durability none": "invalid durability",
 	} {
 		s.want(0, line+" --create-accounts "+flags, "", 1, says)
 	}

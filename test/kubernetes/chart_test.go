@@ -210,7 +210,8 @@ func TestBadValuesAreRejected(t *testing.T) {
 		"config.clusters.main.policy.durabilty=async": "durabilty", "config.secret.file=/a": "Remove `secret`",
 		"proxysql.users[0].password=a": "password", "proxysql.users[0].username=repl": "password of repl",
 		"proxies.config.mysql.user=remora": "password of remora", "proxies.drainSeconds=50": "at least 20 more",
-		"certManager.enabled=true": "issuerRef",
+		"certManager.enabled=true": "issuerRef", "config.mysql.accounts.b.user=app": "password of app",
+		"config.mysql.tls.key=/etc/remora-secrets/accounts/key": "proxiesKeys",
 	} {
 		_, err := template(set)
 		if _, message, _ := strings.Cut(fmt.Sprint(err), "\n"); !strings.Contains(message, want) {

@@ -122,7 +122,7 @@ func (c *cluster) createDatabases() {
 		"--gtid-strict-mode", "--gtid-strict-mode --innodb-buffer-pool-size=32M --innodb-log-file-size=4M",
 		"- /opt/remora/remora server", "- test ! -e /var/lib/mysql/no-hooks || "+
 			"exec mariadb -uroot -S /run/mysqld/mysqld.sock -e 'DO 1'; /opt/remora/remora server")
-	guide, err := os.ReadFile("../../docs/how-to/kubernetes.md")
+	guide, err := os.ReadFile("../../docs/start/kubernetes.md")
 	must(c.t, err)
 	accounts := regexp.MustCompile("(?s)```sql\n(.*?)```").FindSubmatch(guide)[1]
 	c.awaitServer("db-0")
@@ -157,7 +157,7 @@ func (c *cluster) upgrade(args ...string) error {
 // install follows the guide.
 func install(t *testing.T) *cluster {
 	if !strings.Contains(remoraImage, ":") {
-		t.Fatal("set REMORA_IMAGE to NAME:TAG of an image that the cluster has or can pull; see docs/testing.md")
+		t.Fatal("set REMORA_IMAGE to NAME:TAG of an image that the cluster has or can pull; see docs/internals/testing.md")
 	}
 	c := &cluster{t: t, namespace: "remora-test-" + strings.ToLower(rand.Text()[:6])}
 	c.kubectl("create namespace " + c.namespace)

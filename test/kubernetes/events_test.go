@@ -40,7 +40,7 @@ var events = []struct {
 	{"scale the proxies to 5", noErrors, func(c *cluster) { c.changeProxies("scale --replicas=5") }},
 	{"scale the proxies to 2", idleCloses, func(c *cluster) { c.changeProxies("scale --replicas=2") }},
 	{"application with a native sidecar", noErrors, (*cluster).runApplication},
-	{"helm upgrade", idleCloses, (*cluster).upgradeEverything},
+	{"helm upgrade and rollback", idleCloses, (*cluster).upgradeEverything},
 	{"delete the leader", noErrors, (*cluster).deleteLeader},
 	{"roll the voters", noErrors, func(c *cluster) { c.kubectl("rollout restart statefulset/remora") }},
 	{"delete all voters", noErrors, func(c *cluster) { c.kubectl("delete pods " + voters) }},
@@ -166,6 +166,12 @@ func (c *cluster) upgradeEverything() {
 	c.kubectl("exec client -- mariadb -h remora-proxy -ureport -e", "SELECT COUNT(*) FROM shop.t")
 	c.remora("cluster remove manual --yes")
 	c.t.Log(c.remora("version"))
+	_, err := helm("rollback", "remora", "-n", c.namespace, "--wait")
+	must(c.t, err)
+	if strings.Contains(c.remora("config export"), "47s") {
+		c.t.Error("the rollback has kept the new policy")
+	}
+	c.remora("cluster remove second --yes")
 }
 
 func (c *cluster) deleteLeader() {

@@ -1,5 +1,5 @@
 /* One failover or switchover of Remora with wait_count = 1. Server 0 is the old primary, and clients send it one write.
- * docs/explanation/model.md maps each transition to its code, and says what the model leaves out.
+ * docs/internals/model.md maps each transition to its code, and says what the model leaves out.
  * model_test.go lists the options. Each is 0 or 1, except N, the number of servers. */
 
 #define LEASE 2 /* lease.ttl + lease.fence_time, in ticks */

@@ -1,5 +1,5 @@
 /* Site switches between two fleets that share no consensus. Site 0 begins as the active one.
- * docs/explanation/sites.md describes the states, and failover/standby/site.go implements them.
+ * docs/internals/sites.md describes the states, and failover/standby/site.go implements them.
  * Each transition is one commit or one step, so a leader can die between any two. A report can be
  * delayed for any time, or lost. model_test.go lists the options. N limits the generations. */
 

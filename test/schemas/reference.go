@@ -93,7 +93,7 @@ var keyLine = regexp.MustCompile(`^( *)(- |# )?([\w-]+):(?: (.*?))??(?: # (Examp
 
 func configurationPage(text string) (*page, error) {
 	p := newPage("Configuration", "config.yaml", "This page describes every key. Write durations as `250ms`, `10s`, `5m` "+
-		"or `2h`. Write each secret as `{file: PATH}` or `{env: NAME}`. docs/how-to/configure.md explains how to choose "+
+		"or `2h`. Write each secret as `{file: PATH}` or `{env: NAME}`. docs/operate/configure.md explains how to choose "+
 		"the values, and [config.yaml](../../config.yaml) shows all keys in one file.")
 	var keys []string // the path; each level is indented by two spaces
 	comment := ""
@@ -215,7 +215,7 @@ func actionsPage() *page {
 func checksPage() *page {
 	p := newPage("Checks of the doctor", "the catalogue in failover/explain/catalogue",
 		"`remora doctor` finds settings that would "+
-			"affect a failover. docs/how-to/doctor.md explains its report.")
+			"affect a failover. docs/operate/monitoring.md#the-doctor explains its report.")
 	area := ""
 	for _, c := range doctor.Catalogue() {
 		if c.Area != area {

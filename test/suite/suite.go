@@ -1,5 +1,5 @@
 // Package suite tells a test in which suite it runs, and gives skipped tests the reasons that the
-// summary reports. docs/testing.md describes the suites.
+// summary reports. docs/internals/testing.md describes the suites.
 package suite
 
 import (

@@ -11,7 +11,7 @@ import { Command, Facts, Name, Since, Status, type Tone, marked, prose } from '.
 
 const tones: Record<string, Tone> = { yes: 'ok', standby: 'ok', partly: 'bad', no: 'bad', unknown: 'unknown' };
 
-export const toneOf = (answer: Answer): Tone => tones[answer.possible] ?? 'unknown';
+export const toneOf = (answer: Pick<Answer, 'possible'>): Tone => tones[answer.possible] ?? 'unknown';
 
 /** What to say below the headline while the clients of a cluster can write. */
 export function adviceFor({ paused, observed, readiness }: Cluster): string {
@@ -53,7 +53,7 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
   const tone = answer.has_no_leader || hasLost ? 'bad' : toneOf(answer);
   const waits = answer.possible === 'no' && !!forOperator(answer.actions); // nobody can write until a person acts
   const losses = answer.losses ?? [];
-  const look = { ok: '', bad: waits ? 'is-bad is-all' : 'is-bad' }[tone as string] ?? 'is-unknown';
+  const look = { ok: answer.work ? 'is-planned' : 'is-ok', bad: waits ? 'is-bad is-all' : 'is-bad' }[tone as string] ?? 'is-unknown';
   return (
     <div class={`answer ${look} ${brief ? 'is-brief' : ''}`}>
       <div class="page">
@@ -80,7 +80,7 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
         {!brief &&
           answer.warnings?.map((warning) => (
             <p key={warning} class="warning">
-              <Status tone="warn">Warning</Status> {marked(warning)}
+              <span class="chip tone-warn">Warning</span> {marked(warning)}
             </p>
           ))}
       </div>

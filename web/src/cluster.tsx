@@ -9,7 +9,8 @@ import { Findings } from './findings';
 import { RecoveryTable } from './history';
 import { noCluster, useCluster } from './live';
 import { ClusterMap } from './map';
-import { Durability, Notices, Readiness, pausesOf } from './notices';
+import { Notices, pausesOf } from './notices';
+import { ClusterTiles } from './tiles';
 import { Operations } from './operations';
 import { Page } from './page';
 import type { Act, Action } from './server';
@@ -58,6 +59,8 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
   const center = cluster.servers?.find(({ addr }) => addr === cluster.primary)?.data_center;
   return (
     <>
+<ClusterTiles cluster={cluster} />
+<Operations list={cluster.operations} />
       <Section
         id="map"
         title={cluster.site?.state === 'standby' ? 'Replication at this site' : 'Where writes go'}
@@ -66,17 +69,17 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
             <span class="muted">
               {cluster.primary ? (
                 <>
-                  Current route: <Name>{cluster.primary}</Name>
+                  Primary: <Name>{cluster.primary}</Name>
                   {center && (
                     <>
                       , data center <Name>{center}</Name>
                     </>
                   )}
-                  , epoch {cluster.epoch}
+                  
                   {holds}
                 </>
               ) : (
-                'There is no route yet'
+                'The primary is not known yet'
               )}
             </span>
             <div class="buttons right">
@@ -113,17 +116,14 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
             </div>
           </>
         }>
-        {!cluster.recovery && !paused && !observed && <Readiness cluster={cluster} />}
         {cluster.site && (
           <p id="site">
             <b>This site:</b> {cluster.site.message}.
           </p>
         )}
-        <Durability cluster={cluster} />
         <Notices cluster={cluster} />
         <ClusterMap cluster={cluster} act={act} />
       </Section>
-      <Operations list={cluster.operations} />
       <div class="two">
         <Findings cluster={cluster} act={act} />
         <Changes name={name} list={history} />

@@ -120,7 +120,7 @@ function DoctorItem({ list, tone, word }: { list: Finding[]; tone: Tone; word: s
   const solutions = group(list, ({ advice }) => [advice?.place, advice?.text, advice?.statements]);
   return (
     <li>
-      <Reference page="checks" code={first.check}>
+      <Reference prefix="check-" code={first.check}>
         {first.check}
       </Reference>
       <h3 class={`st ${tone}`}>

@@ -6,7 +6,10 @@ import type { ClusterStatus as Cluster, Finding } from './types';
 import { Steps } from './steps';
 import { Name, Reference, Section, type Tone, marked, prose } from './ui';
 
-const toneOf = (finding: Finding): Tone => (finding.priority <= 2 ? 'bad' : finding.priority <= 4 ? 'warn' : 'paused');
+function toneOf({ priority, is_planned }: Finding): Tone {
+  if (is_planned || priority > 4) return 'info';
+  return priority <= 2 ? 'bad' : 'warn';
+}
 
 export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element {
   const findings = cluster.findings ?? [];
@@ -28,7 +31,7 @@ export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.
             <h3 class="st paused">No automatic failover</h3>
             {held.map((refusal, i) => (
               <p key={i}>
-                <Reference page="refusals" code={refusal.rule}>
+                <Reference prefix="refusal-" code={refusal.rule}>
                   {refusal.rule}
                 </Reference>
                 {prose(refusal.message)}
@@ -113,10 +116,10 @@ function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; 
   const worst = [...same, ...effects].reduce((a, b) => (b.priority < a.priority ? b : a));
   return (
     <li>
-      <Reference page="findings" code={finding.code}>
+      <Reference prefix="" code={finding.code}>
         Code {finding.code}
       </Reference>
-      <h3 class={`st ${toneOf(worst)}`}>{marked(titleOf(finding))}</h3>
+      <h3 class={`st ${toneOf(worst)}`}>{finding.is_planned && 'Planned: '}{marked(titleOf(finding))}</h3>
       {detailsOf(same).map((text) => (
         <p key={text} class="muted">
           {prose(text)}
@@ -146,7 +149,7 @@ function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; 
           </ul>
         </details>
       )}
-      {server && finding.priority < 5 && (
+      {server && !finding.is_planned && finding.priority < 5 && (
         <p class="buttons">
           {server.reach === 'up' && server.role !== 'replica' && !server.member && (
             <button type="button" onClick={() => act('rejoin', server.addr)}>

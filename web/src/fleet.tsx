@@ -6,7 +6,9 @@ import { ClusterTable } from './fleet_table';
 import { get } from './api';
 import { plural, time } from './format';
 import { useFleet } from './live';
-import { Nodes } from './nodes';
+import { toneOf } from './answer';
+import { Nodes, sidecarOf } from './nodes';
+import { Count } from './tiles';
 import { pausesOf } from './notices';
 import { Page } from './page';
 import { clusterLink, navigate, recoveryLink, useLocation, withQuery } from './router';
@@ -16,6 +18,7 @@ import { Name, Section, marked } from './ui';
 const isProblem = (row: Row): boolean =>
   !['yes', 'standby'].includes(row.availability.possible) ||
   !!row.activity ||
+  row.state === 'NotReady' ||
   ((row.findings?.count ?? 0) > 0 && row.findings!.priority < 5);
 
 const filters: [string, string, (row: Row) => boolean][] = [
@@ -34,6 +37,7 @@ export function FleetPage(): JSX.Element {
   const { query } = useLocation();
   const [dialog, setDialog] = useState('');
   const rows = live.data?.clusters ?? [];
+  const voters = (live.data?.nodes ?? []).filter(({ membership }) => membership !== 'agent');
   const state = query.get('state') ?? '';
   const search = query.get('q') ?? '';
   const words = search.toLowerCase().split(/\s+/).filter(Boolean);
@@ -48,6 +52,11 @@ export function FleetPage(): JSX.Element {
       answer={live.data?.availability}
       nodes={live.data?.nodes ?? []}
       advice={`Nothing to do.${paused ? ` ${plural(paused, 'cluster is', 'clusters are')} paused.` : ''}`}>
+<ul class="tiles" aria-label="Summary">
+<Count label="Available clusters" tones={rows.map((row) => toneOf(row.availability))} />
+<Count label="Clusters without problems" tones={rows.map((row) => (isProblem(row) ? 'warn' : 'ok'))} />
+<Count label="Voters that report" tones={voters.map((node) => sidecarOf(node)[0])} />
+</ul>
       <div class="fleet">
         <Section
           id="clusters"

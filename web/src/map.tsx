@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { drawLines, type Line, place } from './map_layout';
 import { plural } from './format';
-import { type Act, serverState, ServerCard, versionOf } from './server';
+import { type Act, lagOf, serverState, ServerCard, versionOf } from './server';
 import type { ClusterStatus as Cluster, ServerStatus as Server, TopologyProxy as Proxy } from './types';
 import { Name, Status, type Tone } from './ui';
 
@@ -22,7 +22,7 @@ export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JS
     return () => observer.disconnect();
   }, []);
   const places = place(cluster.servers ?? [], cluster.primary);
-  const columns = Math.max(3, ...places.map(({ column }) => column));
+  const columns = Math.max(2, ...places.map(({ column }) => column));
   return (
     <div
       class={`map ${dragging ? 'is-dragging' : ''}`}
@@ -65,7 +65,10 @@ const hasRoute = (word: string): boolean => word === current || word === writerD
 export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, string] {
   const epoch = Math.max(proxy.epoch, proxy.last_read_epoch ?? 0);
   const writer = proxy.writer || 'no server';
-  const last = `last known: ${proxy.writer ? `${writer}, ` : ''}epoch ${epoch}`;
+  const last = proxy.writer ? `last known: writes to ${writer}` : 'its writer is not known';
+  if (proxy.remove_after && !proxy.outlasts_lease) return ['unknown', 'Silent', 'Remora will remove it'];
+  if (proxy.is_starting && !proxy.lease_expired) return ['info', 'Starting', 'it has no route yet'];
+  if (proxy.is_leaving && !proxy.hung && !proxy.lease_expired) return ['info', 'Leaving', 'it is being drained'];
   if (proxy.cutoff_method)
     return ['bad', 'Cut off', 'it is not responding, and its sidecar disconnected it from the servers'];
   if (proxy.process_ended) return ['bad', 'Not running', 'sends no writes'];
@@ -73,11 +76,11 @@ export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, strin
   if (proxy.lease_expired || proxy.silent || !proxy.seen) return ['bad', 'Sidecar not reporting', last];
   if (cluster.observed) return ['unknown', 'Not managed', `writes to ${writer}`];
   if (proxy.conflict) return ['bad', 'Conflict', 'managed by another tool'];
-  if (epoch < cluster.epoch) return ['bad', 'Behind', `${writer}, epoch ${epoch} instead of ${cluster.epoch}`];
-  if (proxy.mode === 'paused') return ['warn', 'Writes paused', `for ${writer}, epoch ${epoch}`];
-  if (proxy.mode === 'fenced' || !proxy.writer) return ['warn', 'Sends no writes', `epoch ${epoch}`];
+  if (epoch < cluster.epoch) return ['bad', 'Behind', `an old route, with writes to ${writer}`];
+  if (proxy.mode === 'paused') return ['warn', 'Writes paused', `for ${writer}`];
+  if (proxy.mode === 'fenced' || !proxy.writer) return ['warn', 'Sends no writes', 'it is fenced'];
   const down = cluster.servers?.some(({ addr, reach }) => addr === writer && reach === 'down');
-  return [down ? 'warn' : 'ok', down ? writerDown : current, `writes to ${writer}, epoch ${epoch}`];
+  return [down ? 'warn' : 'ok', down ? writerDown : current, `writes to ${writer}`];
 }
 
 const many = 8; // with more proxies, those that are up to date share one box
@@ -90,7 +93,7 @@ function Proxies({ cluster }: { cluster: Cluster }): JSX.Element {
   return (
     <ul aria-labelledby="h-proxies">
       {grouped && (
-        <li class="box" data-writer={cluster.primary}>
+        <li class={`box tone-${good[0]!.state[0]}`} data-writer={cluster.primary}>
           <b>{plural(good.length, 'proxy', 'proxies')}</b> <Status tone={good[0]!.state[0]}>{good[0]!.state[1]}</Status>
           <small>each {good[0]!.state[2]}</small>
           <details>
@@ -102,7 +105,7 @@ function Proxies({ cluster }: { cluster: Cluster }): JSX.Element {
       {shown.map(({ proxy, state: [tone, word, text] }) => (
         <li
           key={proxy.node}
-          class={`box ${tone === 'bad' ? 'is-bad' : ''}`}
+          class={`box tone-${tone}`}
           data-writer={
             proxy.process_ended || proxy.cutoff_method || proxy.mode === 'fenced' ? '' : (proxy.writer ?? '')
           }
@@ -156,23 +159,35 @@ function Server({
       draggable: true,
       onDragStart: (event: DragEvent) => event.dataTransfer?.setData('text/plain', addr),
     };
-  const look = `${primary ? 'primary' : ''} ${tone === 'bad' ? 'is-bad' : ''} ${over ? 'drop' : ''}`;
+  const look = `${primary ? 'primary' : ''} tone-${tone} ${over ? 'drop' : ''}`;
   return (
     <li
       class={`box ${look}`}
       data-server={addr}
       data-source={primary ? '' : (server.source ?? '')}
-      data-bad={tone === 'bad' || server.io === 'no'}
+      data-bad={tone === 'bad' || (server.io === 'no' && tone !== 'paused')}
       style={{ '--column': column, '--row': row }}
       {...drop}
       {...drag}>
-      <ServerCard server={server} cluster={cluster} act={act} />
+      <span class="icon" aria-hidden="true" />
+<ServerCard server={server} cluster={cluster} act={act} />
       <Status tone={tone}>{word}</Status>
-      <small>
-        {[text, server.acknowledges && 'acknowledges', server.data_center, versionOf(server)]
-          .filter(Boolean)
-          .join(' · ')}
-      </small>
+      <Chips server={server} cluster={cluster} />
+      <small>{[text, server.data_center, versionOf(server)].filter(Boolean).join(' · ')}</small>
     </li>
+  );
+}
+
+/** What a server does for the cluster. The values of an unreachable one would be old. */
+function Chips({ server, cluster }: { server: Server; cluster: Cluster }): JSX.Element | null {
+  if (server.reach !== 'up' && server.reach !== 'partial') return null;
+  const lags = cluster.findings?.some((x) => x.code === 'ReplicaLagging' && x.server === server.addr && !x.is_planned);
+  return (
+    <span class="chips">
+      {server.role === 'replica' && <span class={`chip ${lags ? 'tone-warn' : 'tone-unknown'}`}>{lagOf(server)}</span>}
+      {server.acknowledges && <span class="chip tone-ok">acknowledges</span>}
+      {server.serves_reads && <span class="chip tone-unknown">serves reads</span>}
+      {cluster.readiness?.target === server.addr && <span class="chip tone-info">best candidate</span>}
+    </span>
   );
 }

@@ -20,7 +20,7 @@ const proxies: Record<string, [Tone, string]> = {
   fenced: ['bad', 'Blocks writes'],
 };
 const unknown: [Tone, string] = ['unknown', 'Not known'];
-const sidecarOf = (node: Node): [Tone, string] =>
+export const sidecarOf = (node: Node): [Tone, string] =>
   node.membership === 'joining' ? ['warn', 'Joining'] : (sidecars[node.role] ?? unknown);
 function proxyOf(node: Node): [Tone, string] {
   if (node.phase) return ['warn', capital(node.phase)];

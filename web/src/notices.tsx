@@ -1,40 +1,8 @@
-// Whether Remora would fail over: the result of the preflight, a pause, and the observe mode.
+// What a pause or the observe mode keeps Remora from doing.
 import type { JSX } from 'preact';
 import { capital, time } from './format';
 import type { ClusterStatus as Cluster, Paused as Pause } from './types';
-import { Name, Status, type Tone, marked, prose } from './ui';
-
-const tones: Record<string, Tone> = { ready: 'ok', ready_with_loss: 'info', not_ready: 'warn', off: 'paused' };
-
-/** The result of the last preflight of a failover. */
-export function Readiness({ cluster: { readiness } }: { cluster: Cluster }): JSX.Element | null {
-  if (!readiness?.level) return null;
-  const [, level, reason] = /^([^:]*):? ?(.*)$/s.exec(readiness.message)!;
-  return (
-    <p id="readiness">
-      <Status tone={tones[readiness.level] ?? 'unknown'}>Failover: {level}</Status> {reason && prose(reason)}
-      {readiness.outage && <> {prose(readiness.outage.message)}</>}
-    </p>
-  );
-}
-
-/** The durability of the policy, and the replicas that acknowledge commits now. */
-export function Durability({ cluster: { durability, servers } }: { cluster: Cluster }): JSX.Element {
-  const names = (servers ?? []).filter((i) => i.acknowledges).map((i) => i.addr);
-  const isSemiSync = durability === 'semi_sync';
-  return (
-    <p id="durability">
-      <Status tone={!isSemiSync ? 'info' : names.length > 0 ? 'ok' : 'warn'}>Durability: {durability}</Status>{' '}
-      {names.length > 0 ? (
-        <>
-          Commits are acknowledged by <Name>{names.join(', ')}</Name>.
-        </>
-      ) : (
-        'No replica acknowledges commits.'
-      )}
-    </p>
-  );
-}
+import { Name, Status, marked } from './ui';
 
 /** The pauses that apply to a cluster: its own and that of the fleet. */
 export const pausesOf = (pause: Pause | null | undefined): Pause[] => (pause ? [pause, ...pausesOf(pause.other)] : []);

@@ -43,6 +43,8 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
     state === 'expired' || operation.kind === 'move' || operation.kind?.startsWith('site_')
       ? ['cancel']
       : [state === 'paused' || state === 'failed' ? 'resume' : 'pause', 'cancel'];
+  const tasks = operation.tasks ?? [];
+  const done = tasks.filter(({ phase }) => phase === 'done').length;
   const left = seconds(progress?.remaining);
   return (
     <div class="operation">
@@ -52,7 +54,7 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
         </h3>
         <Status tone={tones[state] ?? 'bad'}>{operation.is_cancelling ? 'Cancelling' : capital(state)}</Status>
         <span class="muted">
-          {id}
+          {tasks.length > 1 && `${done} of ${tasks.length} done · `}{id}
           {!isTime(operation.started_at) && isTime(start_at) && `, starts at ${time(start_at)}\u00a0UTC`}
         </span>
         <div class="buttons right">
@@ -72,8 +74,8 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
         </p>
       )}
       <ol>
-        {operation.tasks?.map((task, index) => (
-          <TaskItem key={index} task={task} />
+        {tasks.map((task, index) => (
+          <TaskItem key={index} task={task} current={tones[state] ?? 'bad'} />
         ))}
       </ol>
       {action && (
@@ -92,10 +94,12 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
   );
 }
 
-const TaskItem = ({ task: { server, phase } }: { task: Task }): JSX.Element => (
-  <li>
+const phaseTones: Record<string, Tone> = { done: 'ok', waiting: 'unknown' };
+
+const TaskItem = ({ task: { server, phase }, current }: { task: Task; current: Tone }): JSX.Element => (
+  <li class={`tone-${phaseTones[phase] ?? current}`}>
     <Name>{server}</Name>{' '}
-    <Status tone={phase === 'done' ? 'ok' : phase === 'waiting' ? 'unknown' : 'info'}>
+    <Status tone={phaseTones[phase] ?? current}>
       {capital(phase === 'command' ? 'running the command' : phase.replace('_', ' '))}
     </Status>
   </li>

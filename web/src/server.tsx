@@ -23,13 +23,13 @@ export type Act = (action: Action, server?: string, below?: string) => void;
 
 export const versionOf = (server: Server): string => (server.version ?? '').replace(/-.*/, '');
 
-const lagOf = (server: Server): string => {
+export const lagOf = (server: Server): string => {
   const lag = seconds(server.lag);
   return lag === undefined ? 'lag not known' : lag === 0 ? 'lag 0\u00a0s' : `lag ${duration(lag)}`;
 };
 
 function threads({ io, sql }: Server): string {
-  if (io === 'yes' && sql === 'yes') return 'IO and SQL run';
+  if (io === 'yes' && sql === 'yes') return 'replicating';
   const words: Record<string, string> = { yes: 'running', no: 'stopped', connecting: 'connecting' };
   return `IO ${words[io ?? ''] ?? 'not known'}, SQL ${words[sql ?? ''] ?? 'not known'}`;
 }
@@ -38,18 +38,22 @@ export function serverState(server: Server, cluster: Cluster): { tone: Tone; wor
   const { reach, role } = server;
   const isPrimary = server.addr === cluster.primary;
   const was = isPrimary ? 'primary' : '';
+  const downtime = cluster.downtimes?.find((entry) => entry.server === server.addr);
+  const isPlanned = !!downtime || cluster.findings?.some((x) => x.server === server.addr && x.is_planned);
+  if (isPlanned && !isPrimary && (reach === 'down' || reach === 'stuck'))
+    return { tone: 'paused', word: 'In maintenance', text: 'not available' };
   if (reach === 'down') return { tone: 'bad', word: 'Down', text: was };
   if (reach === 'stuck') return { tone: 'bad', word: 'Answers with errors', text: was };
   if (reach !== 'up' && reach !== 'partial') return { tone: 'unknown', word: 'Not known', text: was };
   const partly = reach === 'partial' ? 'some sidecars cannot reach it' : '';
-  const downtime = cluster.downtimes?.find((entry) => entry.server === server.addr);
   if (isPrimary) {
+    const isStandby = cluster.site?.state === 'standby';
     const text = partly || (server.read_only ? 'read-only' : 'accepts writes');
-    return { tone: partly || server.read_only ? 'warn' : 'ok', word: 'Primary', text };
+    return { tone: partly || !!server.read_only !== isStandby ? 'warn' : 'ok', word: isStandby ? 'Top server' : 'Primary', text };
   }
   const text =
     server.member ??
-    (role === 'replica' ? `${lagOf(server)} · ${threads(server)}` : server.read_only ? 'read-only' : 'accepts writes');
+    (role === 'replica' ? threads(server) : server.read_only ? 'read-only' : 'accepts writes');
   if (downtime && !downtime.until) return { tone: 'paused', word: 'Drained', text };
   if (downtime?.until)
     return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
@@ -140,6 +144,7 @@ function Details({ server, cluster, act }: { server: Server; cluster: Cluster; a
           ['Last seen', age === undefined ? 'never' : <Ago at={new Date(received - age * 1000).toISOString()} />],
           ['Source', replicates && <Name>{server.source}</Name>],
           ['Position', server.executed ? <Name>{server.executed}</Name> : 'not known'],
+          ['Route epoch', isPrimary && cluster.epoch],
           ['Reads', server.serves_reads ? 'Yes, ProxySQL sends reads to it' : 'No'],
           ['Version', server.version ?? 'not known'],
           ['Data center', server.data_center && <Name>{server.data_center}</Name>],

@@ -1,7 +1,7 @@
 // What an operator can do: the next step, and the ones after it.
 import type { JSX } from 'preact';
 import type { AdviceAction as Action } from './types';
-import { Command, Status, marked } from './ui';
+import { Command, marked } from './ui';
 
 /** The next step, unless the operator only has to wait. */
 export const forOperator = (actions: Action[] = []): Action | undefined =>
@@ -15,7 +15,7 @@ export function Steps({ actions = [] }: { actions: Action[] | undefined }): JSX.
         <div key={text + command} class="step">
           <p>
             <span class="act">{i === 0 ? 'You:' : list[i - 1]!.kind === 'review_saved' ? 'Then:' : 'Otherwise:'}</span>{' '}
-            {cost === 'can_lose_data' && <Status tone="bad">Can lose data.</Status>}{' '}
+            {cost === 'can_lose_data' && <strong class="chip tone-bad">Can lose data</strong>}{' '}
             {marked(page ? `${text} See ${page}.` : text)}
           </p>
           {progress && <progress max={progress.total} value={progress.done} aria-label="Applied transactions" />}

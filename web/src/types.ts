@@ -4690,7 +4690,7 @@ export interface components {
         };
         /** @description Hook is one command. */
         PolicyHook: {
-            /** @description Command names an entry of `commands` in the file of each node, see docs/how-to/hooks.md. */
+            /** @description Command names an entry of `commands` in the file of each node, see docs/optional/hooks.md. */
             command: string;
             /** @description Timeout is the time limit of this hook. With zero, Hooks.Timeout applies. */
             timeout?: string;

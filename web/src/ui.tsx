@@ -199,10 +199,10 @@ export const Missing = ({ from, what }: { from: Loaded<unknown>; what: string })
 };
 
 /** A code, as a link to its section in the reference. */
-export function Reference(props: { page: string; code: string; children: ComponentChildren }): JSX.Element {
-  const section = encodeURIComponent(props.code.toLowerCase());
+export function Reference(props: { prefix: string; code: string; children: ComponentChildren }): JSX.Element {
+  const section = encodeURIComponent(props.prefix + props.code.toLowerCase());
   return (
-    <a class="code" href={`${repository}docs/reference/${props.page}.md#${section}`} target="_blank" rel="noreferrer">
+    <a class="code" href={`${repository}docs/reference/messages.md#${section}`} target="_blank" rel="noreferrer">
       {props.children}
     </a>
   );

@@ -5,7 +5,10 @@
 // The packages diagnosis, doctor and promotion say when a problem exists.
 package catalogue
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Subject is a problem. Its texts are complete sentences.
 type Subject struct {
@@ -44,3 +47,15 @@ func OfCheck(name string) Subject { return byCheck[name] }
 
 // OfRule returns the subject of a refusal; the zero value for an unknown rule.
 func OfRule(name string) Subject { return byRule[name] }
+
+// Anchor names the section of the subject in docs/reference/messages.md. A check and a rule can
+// have the same code, and different subjects.
+func (s Subject) Anchor() string {
+	if s.Finding != "" {
+		return strings.ToLower(s.Finding)
+	}
+	if s.Check != "" {
+		return "check-" + s.Check
+	}
+	return "refusal-" + s.Rule
+}

@@ -68,13 +68,13 @@ var checks = []Subject{
 		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader, so every " +
 			"sidecar needs write access to the cluster's keys.",
 		Remedy: "If Consul denies access, correct the token or its ACL policy. Otherwise check the Consul agent and " +
-			"the network. See docs/how-to/consul.md.",
+			"the network. See docs/optional/consul.md.",
 	},
 	{
 		Check:   "consul_epoch",
 		Meaning: "Consul has a newer epoch (routing version) than the sidecars.",
 		Why:     "Remora never overwrites keys that have a newer epoch, so Consul may point to the wrong primary.",
-		Remedy:  "See docs/how-to/consul.md#every-update-is-refused-as-older.",
+		Remedy:  "See docs/optional/consul.md#every-update-is-refused-as-older.",
 	},
 	{
 		Check:   "discovery",
@@ -110,7 +110,7 @@ var checks = []Subject{
 		Check:   "group_member",
 		Meaning: "A member of Galera or Group Replication has a setting that prevents a failover.",
 		Why:     "Remora can only choose among the members that the group keeps writable.",
-		Remedy:  "See docs/how-to/groups.md.",
+		Remedy:  "See docs/optional/groups.md.",
 	},
 	{
 		Check:   "group_monitor",
@@ -236,7 +236,7 @@ var checks = []Subject{
 		Meaning: "A switchover would disconnect sessions.",
 		Why: "These sessions are pinned to a backend connection. A switchover disconnects them even if they are " +
 			"idle.",
-		Remedy: "See docs/explanation/applications.md.",
+		Remedy: "See docs/decide/applications.md.",
 	},
 	{
 		Check:   "proxy_layers",
@@ -335,7 +335,7 @@ var checks = []Subject{
 		Check:   "raft_members",
 		Meaning: "A node cannot vote, a removed node can still vote, or the number of voters is even.",
 		Why:     "Only voters count toward the majority that every failover needs.",
-		Remedy:  "See docs/how-to/members.md.",
+		Remedy:  "See docs/operate/configure.md.",
 	},
 	{
 		Check:   "raft_peers",
@@ -351,7 +351,7 @@ var checks = []Subject{
 		Why: "A replica acknowledges a transaction after writing it to the relay log. If the replica discards that " +
 			"log during a restart, it loses acknowledged transactions.",
 		Remedy: "In the option file, set relay_log_recovery to OFF if the cluster uses semi-sync, or to ON " +
-			"otherwise. See docs/how-to/doctor.md#relay_log_recovery-under-semi-sync.",
+			"otherwise. See docs/start/requirements.md#settings-in-mycnf.",
 	},
 	{
 		Check:   "replica_start",

@@ -68,7 +68,7 @@ var findings = []Subject{
 		Finding: "GroupHasNoMajority",
 		Meaning: "No member of the Galera cluster or replication group that Remora can reach is able to commit.",
 		Remedy: "Start the missing members, or repair the network. Remora never forces a quorum; see " +
-			"docs/how-to/groups.md#the-group-has-lost-its-majority.",
+			"docs/optional/groups.md#the-group-has-lost-its-majority.",
 	},
 	{
 		Finding: "GroupHasTwoWriters",
@@ -100,7 +100,7 @@ var findings = []Subject{
 		Meaning: "Remora could not update a KV store such as Consul. Applications that look up the primary in that " +
 			"store may get the address of the old primary.",
 		Remedy: "Fix the cause of the error. To check whether the keys list the current primary, run `remora kv " +
-			"show`. See docs/how-to/consul.md.",
+			"show`. See docs/optional/consul.md.",
 	},
 	{
 		Finding: "KVDrift",
@@ -153,7 +153,7 @@ var findings = []Subject{
 			"default, Remora saves these transactions to an SQL file. The server stays out of service.",
 		Remedy: "Review these transactions (`remora rescued list`), and apply the ones that you need on the " +
 			"primary. Then rejoin the server with --discard or --clone. See " +
-			"docs/how-to/after-failover.md#a-diverged-server.",
+			"docs/on-call/after-failover.md#a-diverged-server.",
 	},
 	{
 		Finding: "OperationStopped",
@@ -164,7 +164,7 @@ var findings = []Subject{
 	{
 		Finding: "OtherSiteUnavailable",
 		Meaning: "The fleet of the other site does not answer, or its standby could not take the writes.",
-		Remedy: "Run `remora status` at the other site. docs/how-to/standby.md says how to pair the sites again, to take " +
+		Remedy: "Run `remora status` at the other site. docs/optional/standby.md says how to pair the sites again, to take " +
 			"over from a lost active site, and to give up a standby.",
 	},
 	{
@@ -210,14 +210,14 @@ var findings = []Subject{
 		Finding: "PrimaryHasOutsideSource",
 		Meaning: "The primary replicates from a server outside the cluster. A failover would stop that replication.",
 		Remedy: "Describe that source under `upstream` in the configuration of the cluster. Remora then carries the " +
-			"channel to each new primary. See docs/how-to/standby.md#an-outside-source.",
+			"channel to each new primary. See docs/optional/standby.md#an-outside-source.",
 	},
 	{
 		Finding: "PrimaryHistoryShortened",
 		Meaning: "Transactions have disappeared from the primary's GTID history, for example after `RESET MASTER`. " +
 			"Replicas silently skip new transactions that reuse these GTIDs.",
 		Remedy: "Back up a replica first, because the replicas may have rows that the primary is missing. Then " +
-			"follow docs/reference/missing-rows.md.",
+			"follow docs/on-call/replication.md#missing-rows.",
 	},
 	{
 		Finding: "PrimaryLogClosed",
@@ -225,7 +225,7 @@ var findings = []Subject{
 			"receive these writes, and a failover would lose them.",
 		Remedy: "Find the error in the primary's error log and fix its cause, such as a full disk or too many open " +
 			"files. Run `remora pause` to prevent a failover. Then restart the primary, run `remora resume`, and " +
-			"clone each replica from the primary. See docs/reference/missing-rows.md.",
+			"clone each replica from the primary. See docs/on-call/replication.md#missing-rows.",
 	},
 	{
 		Finding: "PrimaryLostTransactions",
@@ -274,7 +274,7 @@ var findings = []Subject{
 			"updating, or its sidecar may have stopped reporting.",
 		Remedy: "If ProxySQL is hung or stopped, restart it. If its sidecar is not reporting, start the sidecar. " +
 			"Otherwise check the address and password of the ProxySQL admin interface. See " +
-			"docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
+			"docs/on-call/emergency.md#a-proxysql-that-does-not-answer.",
 	},
 	{
 		Finding: "ProxyCannotUseServer",
@@ -299,7 +299,7 @@ var findings = []Subject{
 		Finding: "DNSUnavailable",
 		Meaning: "The leader's lookups of server names fail or take seconds. The sidecars use the last known addresses, " +
 			"but ProxySQL and the replicas look the names up themselves. So a failover may wait for DNS.",
-		Remedy: "Restore DNS. To do without it, see docs/how-to/kubernetes.md#fail-over-without-dns.",
+		Remedy: "Restore DNS. To do without it, see docs/start/kubernetes.md#fail-over-without-dns.",
 	},
 	{
 		Finding: "ProxyDrift",
@@ -325,7 +325,7 @@ var findings = []Subject{
 			"that server. These writes cannot commit at the moment, but they could commit after a rejoin if someone " +
 			"made the old primary writable.",
 		Remedy: "Do not make the old primary writable. Wait until the proxy's lease expires. If ProxySQL is not " +
-			"responding, see docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
+			"responding, see docs/on-call/emergency.md#a-proxysql-that-does-not-answer.",
 	},
 	{
 		Finding: "RenderFailed",
@@ -427,7 +427,7 @@ var findings = []Subject{
 			"longer.",
 		Remedy: "If the sidecar cannot use its data_dir, check that directory, and the free space and inodes of its " +
 			"disk. If the sidecar is too old to read the Raft log, upgrade it. See " +
-			"docs/how-to/sidecars.md#damaged-files.",
+			"docs/on-call/emergency.md#damaged-files.",
 	},
 	{
 		Finding: "TwoActiveSites",
@@ -489,7 +489,7 @@ var findings = []Subject{
 		Finding: "StandbyWasWritten",
 		Meaning: "These transactions were written at this site, and the active site does not have them. Remora saves " +
 			"them as SQL. Replication continues, but the rows of the sites may differ.",
-		Remedy: "Review them with `remora rescued list`. See docs/how-to/standby.md#transactions-of-the-standby.",
+		Remedy: "Review them with `remora rescued list`. See docs/optional/standby.md#transactions-of-the-standby.",
 	},
 	{
 		Finding: "UpstreamDiverged",
@@ -498,7 +498,7 @@ var findings = []Subject{
 			"it also reverts them.",
 		Remedy: "Check that upstream.addresses is right, and review the transactions with `remora rescued list`. " +
 			"Then run `remora site rejoin CLUSTER`, or `remora site rebuild CLUSTER`. See " +
-			"docs/how-to/standby.md#a-diverged-standby.",
+			"docs/optional/standby.md#a-diverged-standby.",
 	},
 	{
 		Finding: "UpstreamLagging",
@@ -510,7 +510,7 @@ var findings = []Subject{
 		Finding: "UpstreamRelayLogKept",
 		Meaning: "A former top server has received transactions that Remora finds nowhere else. Remora does not " +
 			"remove its channel from the upstream, so the server cannot become a replica.",
-		Remedy: "Apply the relay log, or give it up. See docs/how-to/standby.md#an-unapplied-relay-log.",
+		Remedy: "Apply the relay log, or give it up. See docs/optional/standby.md#an-unapplied-relay-log.",
 	},
 	{
 		Finding: "UpstreamStopped",

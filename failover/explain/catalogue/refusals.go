@@ -11,7 +11,7 @@ var refusals = []Subject{
 		Rule:    "adopt",
 		Meaning: "Remora cannot yet tell which server is the primary.",
 		Remedy: "Make exactly one server writable, and make all others replicate from it. If they have diverged, " +
-			"see docs/how-to/emergency.md#several-servers-may-be-the-primary.",
+			"see docs/on-call/emergency.md#several-servers-may-be-the-primary.",
 	},
 	{
 		Rule:    "alive",
@@ -49,7 +49,7 @@ var refusals = []Subject{
 	{
 		Rule:    "command",
 		Meaning: "The operation needs a command that the configuration lacks or does not allow.",
-		Remedy:  "See docs/how-to/host-access.md.",
+		Remedy:  "See docs/operate/rolling-restart.md#access-to-the-database-hosts.",
 	},
 	{
 		Rule:    "contained",
@@ -131,7 +131,7 @@ var refusals = []Subject{
 		Rule: "group",
 		Meaning: "A member of Galera or Group Replication cannot take the writes, or the command applies only to " +
 			"replication.",
-		Remedy: "See docs/how-to/groups.md.",
+		Remedy: "See docs/optional/groups.md.",
 	},
 	{
 		Rule:    "hook",
@@ -325,7 +325,7 @@ var refusals = []Subject{
 	{
 		Rule:    "site",
 		Meaning: "The command needs another state of this site, or of the other one.",
-		Remedy:  "Run `remora status` at both sites, and see docs/how-to/standby.md.",
+		Remedy:  "Run `remora status` at both sites, and see docs/optional/standby.md.",
 	},
 	{
 		Rule: "sources",

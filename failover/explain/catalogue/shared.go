@@ -46,7 +46,7 @@ var shared = []Subject{
 		Meaning: "A replica does not use GTID positioning. If other replicas use GTID positioning, Remora does not " +
 			"promote this replica.",
 		Remedy: "Configure the replica with MASTER_USE_GTID=slave_pos (MariaDB) or SOURCE_AUTO_POSITION=1 (MySQL). " +
-			"See docs/how-to/replication.md#without-gtid.",
+			"See docs/on-call/replication.md#without-gtid.",
 	},
 	{
 		Finding: "MultipleMajorVersionsLoggingReplicasStructureWarning", Check: "versions", Rule: "version",
@@ -148,14 +148,14 @@ var shared = []Subject{
 		Meaning: "The server at a known address is not the one that Remora saw there before. Remora " +
 			"does not change or use the new server until it becomes a replica in this cluster.",
 		Remedy: "Make the new server a replica of the primary. To stop monitoring the server instead, run `remora " +
-			"server forget`. See docs/how-to/servers.md#a-server-was-replaced.",
+			"server forget`. See docs/operate/servers.md#a-server-was-replaced.",
 	},
 	{
 		Finding: "ReplicationBroken", Rule: "sql_error",
 		Meaning: "An error stopped replication on a replica. Remora restarts replication after temporary errors, " +
 			"but not if the data has diverged.",
 		Remedy: "Fix the error shown by `SHOW REPLICA STATUS`, then start replication. See " +
-			"docs/how-to/replication.md#replication-that-stopped.",
+			"docs/on-call/replication.md#replication-that-stopped.",
 	},
 	{
 		Finding: "RejoinUnderWay", Rule: "busy",
@@ -170,20 +170,20 @@ var shared = []Subject{
 			"--to` or `remora switchover --force --to`.",
 		Remedy: "Review the errant transactions first. If Remora has saved them, `remora rescued list` shows them. " +
 			"Then run `remora server rejoin CLUSTER SERVER --discard --dry-run` to see whether they can be reverted. If " +
-			"they cannot, use --clone to replace all data. See docs/how-to/after-failover.md#a-diverged-server.",
+			"they cannot, use --clone to replace all data. See docs/on-call/after-failover.md#a-diverged-server.",
 	},
 	{
 		Finding: "ReplicaIncomplete", Rule: "incomplete",
 		Meaning: "The server may be missing rows that the primary has, even though the server's GTID set looks " +
 			"complete. Remora does not route reads to the server and does not promote it.",
 		Remedy: "Run `remora server rejoin CLUSTER SERVER --clone` to replace its data. See " +
-			"docs/reference/missing-rows.md.",
+			"docs/on-call/replication.md#missing-rows.",
 	},
 	{
 		Finding: "SourceHasPurged", Rule: "purged",
 		Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
 			"purged them, or has never logged them, for example because they were part of a backup.",
-		Remedy: "Run `remora server rejoin CLUSTER SERVER --clone`. See docs/how-to/after-failover.md#clone-a-server.",
+		Remedy: "Run `remora server rejoin CLUSTER SERVER --clone`. See docs/on-call/after-failover.md#clone-a-server.",
 	},
 	{
 		Finding: "ReplicaFiltered", Rule: "filters",
@@ -199,7 +199,7 @@ var shared = []Subject{
 			"this cluster, and promotes the server only in a forced recovery.",
 		Remedy: "Before a promotion, remove all replication channels except the one from the primary. If " +
 			"replication stops on this server, repair it manually. See " +
-			"docs/how-to/replication.md#a-replica-with-several-sources.",
+			"docs/on-call/replication.md#a-replica-with-several-sources.",
 	},
 	{
 		Check: "report_host", Rule: "report_host",

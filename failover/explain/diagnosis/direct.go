@@ -72,7 +72,7 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 				"primary"))
 	}
 	w := impossible("This host cannot reach any writable server.", startFleet, advice.PromoteByHand.On(primary).
-		Saying("if the primary is down, promote a replica manually as described in docs/how-to/emergency.md"))
+		Saying("if the primary is down, promote a replica manually as described in docs/on-call/emergency.md"))
 	w.Affected = "Clients that use the proxy on this host"
 	return primary, w.Because(c.Probes().ProbeFailures(c.Primary)...)
 }
@@ -122,7 +122,7 @@ func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal *reason.Rea
 	case !i.Fresh():
 		return reason.Newf("%s cannot be queried from this host", primary), nil
 	case !i.IsOpen():
-		return reason.Newf("%s is read-only; to promote a replica manually, see docs/how-to/emergency.md", primary), nil
+		return reason.Newf("%s is read-only; to promote a replica manually, see docs/on-call/emergency.md", primary), nil
 	case len(writable) > 1:
 		return reason.Newf("more than one server is writable (%s); first run `SET GLOBAL read_only=1` on all of "+
 			"them except %s",

@@ -270,7 +270,7 @@ func repairReplication(c *assess.Cluster, i *assess.Server) advice.Action {
 		return advice.Wait.Now().Saying("Remora is restarting replication")
 	default:
 		return advice.Fix.On(i.Addr).Saying("%s", cmp.Or(stops[0].Advice, "fix the error, and start replication. See "+
-			"docs/how-to/replication.md#replication-that-stopped"))
+			"docs/on-call/replication.md#replication-that-stopped"))
 	}
 }
 

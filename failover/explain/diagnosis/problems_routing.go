@@ -131,7 +131,7 @@ var routingProblems = []Problem{
 			return append(found, proxies(func(_ *assess.Cluster, p topology.Proxy) *reason.Reason {
 				isSilent := p.LeaseExpired && p.SidecarProblem == "" && !p.AwaitsRemoval()
 				return reason.If(p.Agent && isSilent, "agent %s is not reporting; if it is permanently gone, see "+
-					"docs/how-to/agents.md#automatic-removal", p.Node)
+					"docs/optional/agents.md#automatic-removal", p.Node)
 			})(c)...)
 		},
 	},

@@ -194,11 +194,11 @@ func restorePrimary(c *assess.Cluster) []advice.Action {
 	if c.Primary.ReplacedView() == nil {
 		a := c.Writability().OnlyWritable()
 		return []advice.Action{advice.StartServer.On(c.PrimaryAddr).Saying("%s", phrase.When(a != "", "If you have "+
-			"promoted %s manually, finish the steps in docs/how-to/emergency.md instead.", a))}
+			"promoted %s manually, finish the steps in docs/on-call/emergency.md instead.", a))}
 	}
 	known := c.Primary.Identity
 	return []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("Make sure that %s is the address of the primary. "+
-		"%sSee docs/how-to/servers.md#a-server-was-replaced.", c.PrimaryAddr, phrase.When(known.ServerUUID == "" &&
+		"%sSee docs/operate/servers.md#a-server-was-replaced.", c.PrimaryAddr, phrase.When(known.ServerUUID == "" &&
 		known.ServerID != 0, "If only its server_id has changed, run `SET GLOBAL server_id=%d` there, and correct its "+
 		"option file. ", known.ServerID))}
 }

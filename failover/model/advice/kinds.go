@@ -2,7 +2,7 @@ package advice
 
 import "slices"
 
-// Kind identifies an action. docs/reference/actions.md lists all kinds.
+// Kind identifies an action. docs/reference/messages.md#actions lists all kinds.
 type Kind string
 
 // Remora's own commands. The leader advises them only if it would accept them now.
@@ -99,26 +99,26 @@ type Info struct {
 }
 
 const (
-	emergency     = "docs/how-to/emergency.md"
-	afterFailover = "docs/how-to/after-failover.md"
-	hungProxy     = "docs/how-to/sidecars.md#a-proxysql-that-does-not-answer"
+	emergency     = "docs/on-call/emergency.md"
+	afterFailover = "docs/on-call/after-failover.md"
+	hungProxy     = "docs/on-call/emergency.md#a-proxysql-that-does-not-answer"
 )
 
 var kinds = []Info{
 	{Kind: Wait, Text: "Wait. DETAIL"},
 	{Kind: Failover, Cost: CanLoseData, Text: "Fail over to SERVER. DETAIL",
 		Command: "remora failover CLUSTER --to SERVER"},
-	{Kind: CancelRecovery, Command: "remora recovery cancel CLUSTER", Page: "docs/how-to/incidents.md#a-failover-takes-long",
+	{Kind: CancelRecovery, Command: "remora recovery cancel CLUSTER", Page: "docs/on-call/symptoms.md#a-failover-takes-long",
 		Text: "If you trust SERVER again, cancel the failover. Writes return there, and automatic failover is paused."},
 	{Kind: Switchover, Text: "Switch over to SERVER. DETAIL", Command: "remora switchover CLUSTER --to SERVER"},
 	{Kind: ForceSwitchover, Cost: CanLoseData, Forces: Switchover, Text: "Force a switchover to SERVER. DETAIL",
 		Command: "remora switchover CLUSTER --to SERVER --force"},
-	{Kind: TakeOverSite, Cost: CanLoseData, Page: "docs/how-to/standby.md#take-over",
+	{Kind: TakeOverSite, Cost: CanLoseData, Page: "docs/optional/standby.md#take-over",
 		Text: "If the other site is lost, make this one active.", Command: "remora site takeover CLUSTER"},
-	{Kind: RejoinSite, Cost: ReplacesData, Page: "docs/how-to/standby.md#a-diverged-standby", Command: "remora site rejoin CLUSTER",
+	{Kind: RejoinSite, Cost: ReplacesData, Page: "docs/optional/standby.md#a-diverged-standby", Command: "remora site rejoin CLUSTER",
 		Text: "Review the transactions with `remora rescued list`. If the upstream is the right one, revert them on " +
 			"all servers of this site."},
-	{Kind: RebuildSite, Cost: ReplacesData, Page: "docs/how-to/standby.md#rebuild-a-standby", Command: "remora site rebuild CLUSTER",
+	{Kind: RebuildSite, Cost: ReplacesData, Page: "docs/optional/standby.md#rebuild-a-standby", Command: "remora site rebuild CLUSTER",
 		Text: "Replace the data of all servers of this site with a copy of the upstream. DETAIL"},
 	{Kind: ForceRebuildSite, Cost: CanLoseData, Forces: RebuildSite, Command: "remora site rebuild CLUSTER --allow-data-loss",
 		Text: "Back up this site. Then replace its data with a copy of the upstream. DETAIL"},
@@ -147,14 +147,14 @@ var kinds = []Info{
 	{Kind: OpenProxy, Cost: CanLoseData, Page: emergency, Command: "remora proxy open CLUSTER --primary SERVER",
 		Text: "Make sure that SERVER is the primary, and send the writes of this proxy there."},
 	{Kind: RecoverFleet, Cost: Interrupts, Page: emergency, Command: "ssh NODE remora fleet recover",
-		PodPage: "docs/how-to/kubernetes.md#recover-a-fleet",
+		PodPage: "docs/start/kubernetes.md#recover-a-fleet",
 		Text:    "Stop all sidecars, and ProxySQL on each host that you cannot reach. Then recover the fleet on NODE."},
 	{Kind: ReviewLoss, Text: "See what the record says about the loss. Then acknowledge it with `remora recovery ack`.",
 		Page: afterFailover},
 	{Kind: ReviewSaved, Page: afterFailover + "#a-diverged-server",
 		Text: "Check which of the saved transactions of SERVER the primary needs."},
 	{Kind: ReviewOperation, Text: "See where the operation has stopped. Then resume or cancel it.",
-		Page: "docs/how-to/rolling-restart.md#if-it-stops"},
+		Page: "docs/operate/rolling-restart.md#if-it-stops"},
 	{Kind: RunDoctor, IsForMany: true, Text: "DETAIL", Meaning: "Let the doctor name the setting and its correction.",
 		Command: "remora doctor CLUSTER"},
 	{Kind: ApplyFixes, IsForMany: true, Text: "Let the doctor correct the setting.", Command: "remora doctor --fix"},
@@ -171,7 +171,7 @@ var kinds = []Info{
 	{Kind: KillSession, Cost: Interrupts, Text: "End the session on SERVER that holds the lock. DETAIL"},
 	{Kind: KillStatement, Cost: Interrupts,
 		Text: "Interrupt the statement on SERVER behind which the writes wait. It has changed nothing yet."},
-	{Kind: LimitLoad, Cost: Interrupts, Page: "docs/how-to/incidents.md#the-primary-is-overloaded",
+	{Kind: LimitLoad, Cost: Interrupts, Page: "docs/on-call/symptoms.md#the-primary-is-overloaded",
 		Text: "Stop or limit these reads, or send them to replicas. A failover would move the same load to the next primary."},
 	{Kind: SetReadOnly, IsForMany: true, Text: "Make SERVER read-only. DETAIL"},
 	{Kind: StartReplication, IsForMany: true, Text: "Start replication on SERVER, unless it was stopped on purpose."},
@@ -192,7 +192,7 @@ var kinds = []Info{
 	{Kind: OpenByHand, Text: "DETAIL", Meaning: "Make the server writable that was the primary of a new cluster."},
 	{Kind: AttachByHand, Text: "DETAIL", Meaning: "Make a server of a new cluster a replica of the source."},
 	{Kind: PromoteByHand, Cost: CanLoseData, Text: "DETAIL", Meaning: "Replace the server with a replica by hand."},
-	{Kind: ForceQuorum, Cost: CanLoseData, Page: "docs/how-to/groups.md#the-group-has-lost-its-majority",
+	{Kind: ForceQuorum, Cost: CanLoseData, Page: "docs/optional/groups.md#the-group-has-lost-its-majority",
 		Text: "If the other members are stopped, make SERVER the whole group. DETAIL"},
 	{Kind: ChoosePrimary, Text: "DETAIL", Meaning: "Find out which of the servers was the primary last."},
 	{Kind: ExcludeServer, Text: "DETAIL", Meaning: "Exclude the server with a rule in the policy."},

@@ -27,7 +27,7 @@ type Hooks struct {
 
 // Hook is one command.
 type Hook struct {
-	// Command names an entry of `commands` in the file of each node, see docs/how-to/hooks.md.
+	// Command names an entry of `commands` in the file of each node, see docs/optional/hooks.md.
 	Command string `yaml:"command" json:"command"`
 	// Timeout is the time limit of this hook. With zero, Hooks.Timeout applies.
 	Timeout Duration `yaml:"timeout,omitempty" json:"timeout,omitempty"`

@@ -1,7 +1,7 @@
 package topology
 
 // CauseKind is what Remora has observed of a failure. Each kind needs positive evidence: to exclude
-// the others proves nothing. docs/reference/statements.md lists the evidence for each one.
+// the others proves nothing. docs/internals/statements.md lists the evidence for each one.
 type CauseKind string
 
 // The kinds into which an adapter classifies an error.

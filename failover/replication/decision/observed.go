@@ -139,7 +139,7 @@ func PlanRelease(c *assess.Cluster) model.ManagePlan {
 		if fault := p.Fault(); fault != "" && p.Conflict == "" {
 			refuse("proxy", fmt.Sprintf("make sure that the sidecar and ProxySQL on %s are running and responding. To "+
 				"release the cluster while the sidecars are unavailable, see "+
-				"docs/how-to/emergency.md", p.Node), "the proxy on %s cannot be released while its status is "+
+				"docs/on-call/emergency.md", p.Node), "the proxy on %s cannot be released while its status is "+
 				"\"%s\"", p.Node, fault)
 		}
 	}

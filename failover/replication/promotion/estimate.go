@@ -12,7 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// These values come from docs/explanation/benchmarks.md.
+// These values come from docs/internals/benchmarks.md.
 const (
 	// stepsTime and stepsRoundTrips are what a failover takes if no replica lags.
 	stepsTime, stepsRoundTrips = 200 * time.Millisecond, 25

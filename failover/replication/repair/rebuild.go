@@ -30,7 +30,7 @@ func RefuseRebuild(c *assess.Cluster, allowsLoss bool) *model.Refusal {
 		return no("site", "run `remora status` at the other site", "site %s does not report that it is active",
 			c.Upstream.Site)
 	case whyNoClone(c, c.Primary) != nil:
-		return no("clone_command", "define that command first; see docs/how-to/servers.md#copy-a-server", "%s",
+		return no("clone_command", "define that command first; see docs/operate/servers.md#copy-a-server", "%s",
 			whyNoClone(c, c.Primary))
 	}
 	if why := WhySiteHasLastCopy(c); why != nil && !allowsLoss {

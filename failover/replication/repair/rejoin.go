@@ -70,7 +70,7 @@ func refuseCloneFromPrimary(c *assess.Cluster, i *assess.Server) *model.Refusal 
 	if c.Primary.LogClosed {
 		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
 			Message: fmt.Sprintf("primary %s has closed its binary log, so a copy would miss its next writes", c.PrimaryAddr),
-			Remedy:  "first repair the primary as described in docs/reference/missing-rows.md"}
+			Remedy:  "first repair the primary as described in docs/on-call/replication.md#missing-rows"}
 	}
 	if c.Integrity().KeepsFilteringLog(i.Addr) {
 		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,

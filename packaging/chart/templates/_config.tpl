@@ -23,7 +23,7 @@
 {{- $config := $root.Values.config }}
 node: {{ $root.Release.Name }}-{{ $n }}
 nodes:
-{{- range until (int $root.Values.voters.replicas) }}
+{{- range until (max $root.Values.voters.replicas (add1 $n) | int) }}
 {{- $host := printf "%s-%d.%s" $root.Release.Name . (include "remora.service" $root) }}
   - {name: {{ $root.Release.Name }}-{{ . }}, api: "{{ $host }}:3030", raft: "{{ $host }}:3031", witness: true}
 {{- end }}
@@ -45,9 +45,10 @@ mysql:
   replication_password: {file: /etc/remora-secrets/accounts/{{ $config.mysql.replication_user }}}
 {{- end }}
 
+{{/* Each possible voter has a file, in case GitOps applies this although it cannot remove pods. */}}
 {{- define "remora.voterFiles" -}}
 {{- $files := deepCopy .Values.files }}
-{{- range until (int .Values.voters.replicas) }}
+{{- range until 7 }}
 {{- $config := mergeOverwrite (deepCopy $.Values.config) (include "remora.voterConfig" (list $ .) | fromYaml) }}
 {{- $_ := set $files (printf "%s-%d.yaml" $.Release.Name .) (toYaml $config) }}
 {{- end }}
@@ -95,7 +96,11 @@ mysql_users=(
 )
 mysql_query_rules=(
 {{- range $n, $rule := .queryRules }}{{ if $n }},{{ end }}
-  {{ include "remora.group" $rule }}
+  {{- $quoted := deepCopy $rule }}{{/* ProxySQL puts these texts between double quotes in SQL. */}}
+  {{- range $key, $text := pick $rule "match_digest" "match_pattern" "replace_pattern" "error_msg" "OK_msg" }}
+  {{- $_ := set $quoted $key (replace `"` `""` $text) }}
+  {{- end }}
+  {{ include "remora.group" $quoted }}
 {{- end }}
 )
 {{ end }}
@@ -111,4 +116,13 @@ mysql_query_rules=(
 {{- $_ = set $files "sidecar.yaml" (toYaml $sidecar) }}
 {{- $_ = set $files "proxysql.cnf" (include "remora.proxysqlConfig" .Values.proxysql) }}
 {{- toYaml $files }}
+{{- end }}
+
+{{/* The keys of accounts.proxiesSecret that the proxies get, as JSON. */}}
+{{- define "remora.proxyKeys" -}}
+{{- $keys := prepend .Values.accounts.proxiesKeys .Values.proxies.config.mysql.user }}
+{{- range .Values.proxysql.users }}
+{{- $keys = append $keys .username }}
+{{- end }}
+{{- toJson $keys }}
 {{- end }}

@@ -7,7 +7,7 @@ kind: Job
 metadata:
   {{- include "remora.metadata" (list . "apply" (print "-apply-" $hash)) | nindent 2 }}
   annotations:
-    helm.sh/hook: post-install,post-upgrade
+    helm.sh/hook: post-install,post-upgrade,post-rollback
     helm.sh/hook-delete-policy: before-hook-creation
 spec: {{- $spec | nindent 2 }}
 

@@ -12,11 +12,17 @@
 {{- fail (printf "Remove `%s` from config and proxies.config: the chart takes care of it." .) }}
 {{- end }}
 {{- end }}
-{{- $accounts := list .Values.proxies.config.mysql.user }}
-{{- range .Values.proxysql.users }}
-{{- $accounts = append $accounts .username }}
+{{- $accounts := include "remora.proxyKeys" . | fromJsonArray }}
+{{- range regexFindAll "/etc/remora-secrets/accounts/[\\w.-]+" (include "remora.proxyFiles" .) -1 }}
+{{- if not (has (base .) $accounts) }}
+{{- fail (printf "The agents need %s. Add its key to accounts.proxiesKeys, or change proxies.config." .) }}
 {{- end }}
-{{- range list $config.mysql.user $config.mysql.replication_user }}
+{{- end }}
+{{- $privileged := list }}
+{{- range append (values (default dict $config.mysql.accounts)) $config.mysql }}
+{{- $privileged = concat $privileged (list .user .replication_user) }}
+{{- end }}
+{{- range compact $privileged }}
 {{- if has . $accounts }}
 {{- fail (printf "The proxies must not get the password of %s. Use other accounts for agents and applications." .) }}
 {{- end }}
@@ -39,7 +45,7 @@
 {{- $kubectl := printf "kubectl -n %s" $.Release.Namespace }}
 {{- $steps := list (printf "The fleet has %d voters, and nothing was changed. To get %d, do this:" $have $want) }}
 {{- range untilStep $want $have 1 }}
-{{- $steps = append $steps (printf "%s exec %s-0 -- remora node remove %s-%d" $kubectl $name $name .) }}
+{{- $steps = append $steps (printf "%s exec %s-0 -- remora node remove %s-%d --yes" $kubectl $name $name .) }}
 {{- end }}
 {{- $steps = append $steps (printf "%s delete statefulset %s --cascade=orphan" $kubectl $name) }}
 {{- $steps = append $steps "Repeat this upgrade, with --no-hooks and without --wait." }}
@@ -54,9 +60,10 @@
 {{- $steps = append $steps (printf "%s wait --for=condition=Ready --timeout=5m pod/%s-%d" $kubectl $name .) }}
 {{- end }}
 {{- end }}
+{{- $steps = append $steps "If you have also changed config, upgrade once more with hooks." }}
 {{- fail (join "\n  " $steps) }}
 {{- end }}
 {{- if and $have (ne (get $fixed "remora/cert-manager") (toString $.Values.certManager.enabled)) }}
-{{- fail "certManager.enabled cannot change in a running fleet. See docs/how-to/kubernetes.md#replace-credentials." }}
+{{- fail "certManager.enabled cannot change in a running fleet. See docs/start/kubernetes.md#replace-credentials." }}
 {{- end }}
 {{- end }}

@@ -39,7 +39,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   {{- include "remora.metadata" (list $ "credentials" (print "-" $suffix)) | nindent 2 }}
-  annotations: {helm.sh/resource-policy: keep}
+  annotations: {helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: Prune=false}
 immutable: true
 data: {{- toYaml $data | nindent 2 }}
 {{- end }}

@@ -36,6 +36,7 @@ spec:
   template:
     metadata:
       labels: {{- include "remora.labels" $proxy | nindent 8 }}
+        remora-agent: {{ quote .Release.Name }}
       annotations: {{ merge (dict "checksum/config" (sha256sum $files)) .Values.proxies.podAnnotations | toJson }}
     spec:
       {{- include "remora.pod" (list . .Values.proxies) | nindent 6 }}
@@ -98,6 +99,6 @@ spec:
               - secret:
                   name: {{ quote .Values.accounts.proxiesSecret }}
                   items:
-                    {{- range prepend .Values.proxysql.users (dict "username" .Values.proxies.config.mysql.user) }}
-                    - {key: {{ quote .username }}, path: "accounts/{{ .username }}"}
+                    {{- range include "remora.proxyKeys" . | fromJsonArray }}
+                    - {key: {{ quote . }}, path: "accounts/{{ . }}"}
                     {{- end }}

@@ -1,6 +1,6 @@
 {{- with .Values.voters.recover }}
 {{- if $.Release.IsUpgrade }}
-{{- fail "voters.recover is only for `helm template`. See docs/how-to/kubernetes.md#recover-a-fleet." }}
+{{- fail "voters.recover is only for `helm template`. See docs/start/kubernetes.md#recover-a-fleet." }}
 {{- end }}
 apiVersion: v1
 kind: Pod

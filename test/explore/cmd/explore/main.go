@@ -1,5 +1,5 @@
 // Command explore runs generated or written scenarios against the remora program. See
-// docs/exploration.md.
+// docs/internals/exploration.md.
 //
 // Exit codes: 0 no unexpected failure, 1 a scenario failed, 2 wrong usage or no run was possible,
 // 130 interrupted.

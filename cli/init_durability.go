@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/remora-ha/remora/cli/setup"
+	"github.com/remora-ha/remora/failover/model/phrase"
+)
+
+const durabilityChoices = `What may a failover lose?
+  semi_sync  Nothing that a client has seen committed. Each commit waits one round trip for a
+             replica, and writes stop if no replica is left. A failover needs two working replicas.
+  async      The newest commits. Commits wait for nothing, and one replica is enough.`
+
+// askForDurability returns the flag, or else the answer. A script without the flag gets "", so that
+// it never makes commits wait by accident.
+func (a *app) askForDurability(ctx context.Context, flag string, found *setup.Cluster) (string, error) {
+	switch {
+	case flag != "":
+		return flag, checkDurability(flag, found)
+	case !a.interactive || found.Group != "":
+		return "", nil
+	}
+	recommended := "semi_sync"
+	if checkDurability(recommended, found) != nil {
+		recommended = "async"
+	}
+	_, _ = fmt.Fprintf(a.err, "%s\nWith %s, we recommend %s.\n", durabilityChoices,
+		phrase.Count(len(found.Servers)-1, "replica"), recommended)
+	for {
+		answer, err := a.askFor(ctx, "durability", "Durability", recommended)
+		if err != nil {
+			return "", err
+		}
+		err = checkDurability(answer, found)
+		if err == nil {
+			return answer, nil
+		}
+		a.warn("%v", err)
+	}
+}
+
+func checkDurability(mode string, found *setup.Cluster) error {
+	switch {
+	case mode != "semi_sync" && mode != "async":
+		return fmt.Errorf("invalid durability %q: use semi_sync or async", mode)
+	case found.Group != "":
+		return errors.New("--durability does not apply to Galera or Group Replication; leave it out")
+	case mode == "semi_sync" && len(found.Servers) < 3 && !found.UsesSemiSync:
+		return errors.New("with fewer than two replicas, semi_sync permits no failover; add a replica, or use async")
+	}
+	return nil
+}

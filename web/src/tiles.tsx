@@ -1,0 +1,99 @@
+// The row of tiles at the top of a page: one colour and a few words for each question.
+import type { ComponentChildren, JSX } from 'preact';
+import { duration, seconds } from './format';
+import { proxyState } from './map';
+import { serverState } from './server';
+import type { ClusterStatus as Cluster } from './types';
+import { Name, Status, type Tone, prose } from './ui';
+
+interface TileProps {
+  label: string;
+  tone: Tone;
+  value: string;
+  children?: ComponentChildren;
+}
+
+export const Tile = ({ label, tone, value, children }: TileProps): JSX.Element => (
+  <li class={`tile tone-${tone}`}>
+    <small>{label}</small>
+    <Status tone={tone}>{value}</Status>
+    {children && <p>{children}</p>}
+  </li>
+);
+
+export const ClusterTiles = ({ cluster }: { cluster: Cluster }): JSX.Element => (
+  <ul class="tiles" aria-label="Summary">
+    <Readiness cluster={cluster} />
+    <FailoverTime cluster={cluster} />
+    <Durability cluster={cluster} />
+    <Count label="Healthy servers" tones={(cluster.servers ?? []).map((server) => serverState(server, cluster).tone)} />
+    {!cluster.observed && (
+      <Count label="Healthy proxies" tones={(cluster.proxies ?? []).map((proxy) => proxyState(proxy, cluster)[0])} />
+    )}
+  </ul>
+);
+
+const worstFirst: Tone[] = ['bad', 'warn', 'unknown', 'paused', 'info'];
+
+/** How many things are well. The tile has the colour of the worst one. */
+export function Count({ label, tones }: { label: string; tones: Tone[] }): JSX.Element | null {
+  if (tones.length === 0) return null;
+  const well = tones.filter((tone) => tone === 'ok').length;
+  return (
+    <Tile label={label} tone={worstFirst.find((tone) => tones.includes(tone)) ?? 'ok'} value={`${well} of ${tones.length}`}>
+      {tones.length <= 24 && (
+        <span class="segments" aria-hidden="true">
+          {tones.map((tone, i) => (
+            <span key={i} class={`tone-${tone}`} />
+          ))}
+        </span>
+      )}
+    </Tile>
+  );
+}
+
+const levels: Record<string, [Tone, string]> = {
+  ready: ['ok', 'Ready'],
+  ready_with_loss: ['info', 'Ready, can lose data'],
+  not_ready: ['warn', 'Not ready'],
+  off: ['paused', 'Off'],
+};
+
+function Readiness({ cluster: { readiness, recovery, paused, observed } }: { cluster: Cluster }): JSX.Element {
+  const label = 'Automatic failover';
+  if (recovery?.intent.kind === 'failover') return <Tile label={label} tone="info" value="In progress" />;
+  if (paused || observed) return <Tile label={label} tone="paused" value={observed ? 'Off' : 'Paused'} />;
+  const [tone, value] = levels[readiness?.level ?? ''] ?? ['unknown', 'Not known'];
+  const reason = /:\s(.*)$/s.exec(readiness?.message ?? '')?.[1];
+  return (
+    <Tile label={label} tone={tone} value={value}>
+      {reason ? prose(reason) : readiness?.target && <><Name>{readiness.target}</Name> would be promoted.</>}
+    </Tile>
+  );
+}
+
+function FailoverTime({ cluster: { readiness, findings } }: { cluster: Cluster }): JSX.Element | null {
+  const label = 'A failover would take';
+  const outage = readiness?.outage;
+  if (!outage) return null;
+  if (!outage.is_known) {
+    return <Tile label={label} tone="unknown" value="Not known">{prose(outage.message)}</Tile>;
+  }
+  const [least, expected, most] = [outage.least, outage.expected, outage.most].map((time) => duration(seconds(time) ?? 0));
+  const isSlow = findings?.some(({ code }) => code === 'FailoverWouldBeSlow');
+  return (
+    <Tile label={label} tone={isSlow ? 'warn' : 'ok'} value={`About ${expected}`}>
+      Writes would stop for {least} to {most}.
+    </Tile>
+  );
+}
+
+function Durability({ cluster: { durability, servers } }: { cluster: Cluster }): JSX.Element | null {
+  if (servers?.some(({ member }) => member)) return null; // a group has its own
+  const count = (servers ?? []).filter(({ acknowledges }) => acknowledges).length;
+  const who = ['No replica acknowledges', 'One replica acknowledges'][count] ?? `${count} replicas acknowledge`;
+  if (durability !== 'semi_sync') {
+    return <Tile label="Durability" tone="info" value="Async">{who} commits.</Tile>;
+  }
+  return <Tile label="Durability" tone={count > 0 ? 'ok' : 'warn'} value="Semi-sync">{who} commits.</Tile>;
+}
