@@ -47,7 +47,7 @@ DEMO_FLAGS = -ldflags=-w -gcflags=all=-dwarf=false $(foreach library,modernc.org
 DEMO_ENV = $(ON_FLAVOR) GOFLAGS="$$(go env GOFLAGS 2>/dev/null) $(DEMO_FLAGS)"
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-all test-long lint generate web sim explore model sabotage bench release test-release test-kubernetes clean
+.PHONY: help build demo test test-all test-long lint generate web site docs sim explore model sabotage bench release test-release test-kubernetes clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -121,6 +121,13 @@ test-kubernetes: ## Test the Helm chart under load in the cluster of KUBECONFIG 
 web: ## Build the web UI from web/src into web/dist, which is committed (needs Node.js)
 	@scripts/deps web
 	cd web && npm ci --silent --no-audit --no-fund && npm run --silent types && npm run --silent format && npm run --silent build
+
+site: ## Build the documentation site into packaging/site/.vitepress/dist; fails if a link is broken
+	@scripts/deps web
+	cd packaging/site && npm ci --silent --no-audit --no-fund && npm run --silent build
+
+docs: site ## Serve the documentation with search at http://127.0.0.1:4173
+	@cd packaging/site && npm run --silent serve
 
 clean: ## Remove what the other targets made in this directory
 	rm -rf bin dist bench-report.json bench-report.svg demo-report.json

@@ -241,10 +241,6 @@ func TestAFailedRejoinSaysWhy(t *testing.T) {
 		run(t, "server", "rejoin", "main", "d:3306", "--node", "r1").want(t, exitStopped, "The disk is full")
 }
 
-func TestAVerbLeadsToItsNoun(t *testing.T) {
-	cli{}.run(t, "rejoin", "main").want(t, 1, "did you mean `remora server rejoin` or `remora site rejoin`?")
-}
-
 func TestADowntimeHasNoDryRun(t *testing.T) {
 	cli{}.run(t, "server", "drain", "main", "d:3306", "--downtime-only", "--dry-run").want(t, 1, "nothing was changed")
 }

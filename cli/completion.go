@@ -53,7 +53,7 @@ func argumentNames(c *cobra.Command) []string {
 }
 
 func (a *app) complete(c *cobra.Command, name string, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	if name == "FILE" || name == "DIRECTORY" {
+	if slices.Contains([]string{"FILE", "FILE|-", "DIRECTORY", "ORCHESTRATOR.CONF.JSON"}, name) {
 		return nil, cobra.ShellCompDirectiveDefault
 	}
 	ctx, cancel := context.WithTimeout(c.Context(), completionTime)
@@ -87,7 +87,7 @@ func (a *app) valuesOf(ctx context.Context, noun, kind string, args []string) []
 		return xslices.Map(status.Clusters, func(c api.ClusterStatus) string { return c.Name })
 	case "NODE":
 		return xslices.Map(status.Nodes, func(n api.NodeStatus) string { return n.Name })
-	case "HOST:PORT", "SERVER":
+	case "HOST:PORT", "SERVER", "REPLICA":
 		return serverNames(status.Clusters, args)
 	}
 	return nil

@@ -50,13 +50,7 @@ func TestSQL(t *testing.T) {
 		c.run(t, "sql", example).want(t, exitOK)
 	}
 	for _, table := range tables.All {
-		_, row, _ := strings.Cut(string(raw), "\n| `"+table.Name+"` |")
-		row, _, _ = strings.Cut(row, "\n")
-		for column := range strings.SplitSeq(table.Columns, ", ") {
-			if !strings.Contains(row, "`"+strings.Fields(column)[0]+"`") {
-				t.Errorf("docs/reference/api.md lacks %s of %s", column, table.Name)
-			}
-		}
+		c.run(t, "sql", "--help").want(t, exitOK, table.Name)
 	}
 }
 

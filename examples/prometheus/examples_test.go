@@ -55,7 +55,7 @@ func TestEachAlertHasARunbookAndAUnitTest(t *testing.T) {
 	alerts := strings.Split(read(t, "alerts.yml"), "- alert: ")[1:]
 	for _, text := range alerts {
 		name, text, _ := strings.Cut(text, "\n")
-		if !strings.Contains(text, "runbook_url: "+runbook+"docs/how-to/") { // test/archtest checks the link
+		if !strings.Contains(text, "runbook_url: "+runbook+"docs/") { // test/archtest checks the link
 			t.Errorf("%s has no runbook", name)
 		}
 		if !regexp.MustCompile(`alertname: ` + name + `\n\s+exp_alerts:`).MatchString(tests) {

@@ -2,7 +2,7 @@
 // write. Remora only records one of them as the writer, and moves asynchronous replicas between
 // members. It never sets read_only, bootstraps a group or forces a quorum.
 //
-// Intents, routes and fences are those of every cluster. docs/internals/groups.md describes the
+// Intents, routes and fences are those of every cluster. docs/internals/group-writer.md describes the
 // rules, and test/model/groups.pml checks them.
 package group
 

@@ -45,16 +45,15 @@ func certified(t *testing.T, node string, n *fakeNode, options Options) string {
 	})).URL
 }
 
-// The table in docs/reference/api.md says which role each route needs. The test calls each route
+// The table in testdata/roles.txt says which role each route needs. The test calls each route
 // with each role.
 func TestEveryRouteNeedsTheRoleThatIsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/api.md")
+	page, err := os.ReadFile("testdata/roles.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	documented := map[string]access.Role{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /\\S+)` \\| `?(\\w+)`? \\|$").
-		FindAllStringSubmatch(string(page), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^([A-Z]+ /\S+) (\w+)$`).FindAllStringSubmatch(string(page), -1) {
 		documented[m[1]] = access.Role(m[2])
 	}
 	n := leading()
@@ -68,7 +67,7 @@ func TestEveryRouteNeedsTheRoleThatIsDocumented(t *testing.T) {
 	for pattern := range s.needs {
 		need, ok := documented[pattern]
 		if !ok {
-			t.Errorf("docs/reference/api.md does not say which role %s needs", pattern)
+			t.Errorf("testdata/roles.txt does not say which role %s needs", pattern)
 			continue
 		}
 		method, path, _ := strings.Cut(pattern, " ")

@@ -68,11 +68,14 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 		return dec, err
 	}
 	if n := len(results); n > 0 && stopsRecovery(c.Input, results[n-1]) && !dec.Intent.IgnoresHooks() {
+		record := dec.Intent.ID
+		if isRepeated(c.Input, dec.Intent) {
+			record = c.Stopped.Intent.ID
+		}
 		r := model.Refusal{
 			Rule: "hook", Subject: dec.Intent.From, Message: hookFailed(results[n-1]), Overridable: true,
 			Remedy: fmt.Sprintf("fix the hook, or set `may_fail: true` for it. To see the hook's output, run `remora "+
-				"recovery show %s`",
-				dec.Intent.ID),
+				"recovery show %s`", record),
 		}
 		if dec.Intent.Kind == model.KindFailover {
 			r.Remedy += fmt.Sprintf(". The next `remora failover %s` overrides the hook", ctl.cluster)

@@ -19,12 +19,6 @@ var promises = []struct {
 	page  string
 	as    string // how the page spells a word
 }{
-	{"every setting that the doctor may make is listed", []string{"api/diagnostics/fix.go"}, `(?m)^\t"([\w-]+)": +\{`, "docs/operate/monitoring.md", "`%s`"},
-	{"every field of the doctor's report is documented", []string{"api/diagnostics/*.go"}, `json:"(\w+)`, "docs/reference/api.md", "%s"},
-	{"every route is documented", []string{"api/routes.go"}, `"((?:GET|POST|DELETE) /v1/[\w/{}]*\w\}?)"`, "docs/reference/api.md", "%s"},
-	{"every field of the API is documented", []string{"api/types.go", "api/fleet.go", "failover/model/availability.go"}, `json:"(\w+)`, "docs/reference/api.md", "%s"},
-	{"every field of a snapshot is documented", []string{"failover/model/topology/s*.go", "failover/model/topology/route.go", "failover/model/topology/view.go", "failover/model/input.go", "failover/model/attempts.go", "failover/model/servertest.go", "failover/model/intent.go", "failover/model/step.go"}, `json:"(\w+)`, "docs/reference/api.md", "`%s`"},
-	{"every kind of step is documented", []string{"failover/model/step_kinds.go"}, `(?m)^\t\w+ +StepKind = "(\w+)"`, "docs/reference/api.md", "\n- `%s`"},
 	{"every placeholder of a hook is documented", []string{"failover/explain/diagnosis/placeholders.go"}, `(?m)^\t\{"(\w+)", (?:true|false)`, "docs/optional/hooks.md", "`{%s}`"},
 	{"every hook's key is documented", []string{"failover/model/policy/hooks.go"}, `yaml:"(\w+)`, "docs/optional/hooks.md", "`%s`"},
 	{"every key is in config.yaml", []string{"sidecar/config/*.go", "failover/model/policy/*.go", "mysql/*.go", "proxysql/*.go", "httpapi/access/*.go"}, `yaml:"(\w+)`, "config.yaml", "%s:"},

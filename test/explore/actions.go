@@ -54,7 +54,7 @@ const (
 	blocksRemora
 	// unreadable: Remora cannot log in to the server.
 	unreadable
-	// voidsGuarantee: the conditions of docs/decide/durability.md do not hold any more.
+	// voidsGuarantee: the conditions of docs/internals/guarantees.md do not hold any more.
 	voidsGuarantee
 	// permanent: the effect continues until the end of the scenario.
 	permanent

@@ -102,7 +102,7 @@ func (h *history) wasReplaced(write1 *operation, write2 operation) bool {
 }
 
 // hasResumed says that a paused node has just continued, under async or Galera. Its proxy runs
-// before its sidecar can fence it; see promise 1 in docs/decide/durability.md.
+// before its sidecar can fence it; see promise 1 in docs/internals/guarantees.md.
 func (h *history) hasResumed(o operation) bool {
 	return h.commitsAlone && slices.ContainsFunc(h.episodes, func(e episode) bool {
 		return e.effect&pausesHost != 0 && e.isOnNode() && !e.end.IsZero() && o.done.Sub(e.end).Abs() < 2*shortestTerm
@@ -337,7 +337,7 @@ func (h *history) hasLostReads(server int, at time.Time) (lost bool) {
 
 // cannotConfirmRoute reports whether a node has neither a leader nor a majority of the servers with
 // the primary. It must then close its proxy. See "Writes after further failures" in
-// docs/decide/durability.md.
+// docs/internals/guarantees.md.
 func (h *history) cannotConfirmRoute(node int, from, to time.Time) bool {
 	return h.any(from, to, func(last episode) bool { // all faults must be in force at the same time
 		at, failed, lost := last.begin, map[int]bool{}, map[int]bool{}

@@ -47,7 +47,7 @@ func TestAThawedPrimaryIsKeptOut(t *testing.T) {
 		return
 	}
 	t.Run("with transactions of its own", func(t *testing.T) {
-		awaitUptime(t, ctx, f) // the old primary may have been rebuilt; see docs/decide/durability.md
+		awaitUptime(t, ctx, f) // the old primary may have been rebuilt; see docs/internals/guarantees.md
 		var alone gtid.Set
 		r, err := f.ApplyFault(ctx, load, "freeze", func(p *lab.Server) error {
 			alone = freezeUnsent(t, ctx, f, p)

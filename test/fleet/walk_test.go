@@ -239,7 +239,7 @@ func (w *walker) interrupt(t *testing.T, ctx context.Context, kind, order string
 
 // awaitUptime waits until the restart of the previous round is no longer recent. Only the sidecars
 // that saw a recent restart know that it came before the failure of the primary. If the leader dies
-// too, its successor may refuse the failover; see docs/decide/durability.md.
+// too, its successor may refuse the failover; see docs/internals/guarantees.md.
 func (w *walker) awaitUptime(t *testing.T, ctx context.Context) {
 	t.Helper()
 	for _, s := range w.DB.Servers {

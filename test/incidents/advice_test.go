@@ -234,7 +234,7 @@ func sentences(t *testing.T) (list []string) {
 		}
 	}
 	for page, text := range pages(t) {
-		if slices.Contains([]string{"benchmarks.md", "testing.md", "architecture.md", "snapshot.md"}, page) {
+		if slices.Contains([]string{"benchmarks.md", "testing.md", "architecture.md"}, page) {
 			continue // they tell what Remora or a test does
 		}
 		for _, m := range codeSpan.FindAllStringSubmatch(sqlBlock.ReplaceAllString(text, ""), -1) {

@@ -101,7 +101,7 @@ var shellBlock = regexp.MustCompile("(?ms)^```sh\n# On ([^\n]+)\n(.*?)^```")
 
 // followTheTutorial runs each command of the page. Clients must not notice any of them.
 func (s *site) followTheTutorial() {
-	page, began := pages(s.t)["existing-cluster.md"], time.Now()
+	page, began := pages(s.t)["tutorial.md"], time.Now()
 	for _, block := range shellBlock.FindAllStringSubmatch(page, -1) {
 		for i, h := range s.hosts {
 			for line := range strings.Lines(block[2]) {

@@ -1,6 +1,6 @@
 /* Two proxies and three members of Galera. All members accept writes, so only the routes keep them
  * apart. Each proxy may lose the leader at any time, and then chooses its writer itself.
- * docs/internals/groups.md describes the rules. failover/model/topology/choice.go and failover/group
+ * docs/internals/group-writer.md describes the rules. failover/model/topology/choice.go and failover/group
  * implement them, and model_test.go lists the options. protocol.pml checks the leases, so a proxy
  * here simply has a leader or not. */
 

@@ -125,7 +125,7 @@ var configurations = []configuration{
 	{3, "SEMI HUNG REACH", finishes, false},
 	{3, "SWITCHOVER REACH", finishes, true},
 
-	// The limits that docs/decide/durability.md states.
+	// The limits that docs/internals/guarantees.md states.
 	{3, "PAUSE", twoWriters, true},
 	{3, "SEMI HUNG STOPPED RESTART RESTART_ANY", loss, true},
 	{3, "SEMI HUNG RESTART LATE", loss, true},

@@ -3,19 +3,15 @@ package schemas
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"maps"
 	"os"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/cli"
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
@@ -77,15 +73,13 @@ var mention = regexp.MustCompile(`docs/((?:[\w-]+/)?([\w-]+\.md)(?:#[\w-]+)?)`)
 func linked(text string) string { return mention.ReplaceAllString(text, "[$2](../$1)") }
 
 // referencePages returns the pages by their names.
-func referencePages(openAPI []byte) (map[string]*page, error) {
+func referencePages() (map[string]*page, error) {
 	text, err := os.ReadFile("config.yaml")
 	if err != nil {
 		return nil, err
 	}
 	configuration, err := configurationPage(string(text))
-	routes, routesErr := routesPage(openAPI)
-	return map[string]*page{"configuration": configuration, "commands": commandsPage(), "findings": findingsPage(),
-		"checks": checksPage(), "actions": actionsPage(), "refusals": refusalsPage(), "api-routes": routes}, cmp.Or(err, routesErr)
+	return map[string]*page{"configuration": configuration, "commands": commandsPage(), "messages": messagesPage()}, err
 }
 
 // keyLine matches a key of config.yaml. Keys that need a file are commented out.
@@ -144,37 +138,49 @@ func (p *page) key(keys []string, value, mark, meaning string) {
 
 func commandsPage() *page {
 	root := cli.Commands()
-	p := newPage("Commands", "the help texts in cli", "The same text is available through `--help` "+
-		"and in the man pages. Every command accepts these flags:")
+	p := newPage("Commands", "the help texts in cli", "`remora COMMAND --help` and the man pages explain each command and "+
+		"flag, with examples. Every command accepts these flags:")
 	fmt.Fprintf(p, "\n```text\n%s```\n", root.PersistentFlags().FlagUsagesWrapped(100))
-	var describe func(c *cobra.Command)
-	describe = func(c *cobra.Command) {
-		p.heading(2, c.CommandPath())
-		p.paragraph("%s.", c.Short)
-		var parts []string
-		if c.Runnable() {
-			parts = append(parts, c.UseLine())
-		}
-		parts = append(parts, c.Long, c.LocalFlags().FlagUsagesWrapped(100), phrase.When(c.Example != "", "Examples:\n%s",
-			c.Example))
-		parts = slices.DeleteFunc(parts, func(s string) bool { return s == "" })
-		if len(parts) > 0 {
-			fmt.Fprintf(p, "\n```text\n%s\n```\n", strings.TrimRight(strings.ReplaceAll(strings.Join(parts, "\n\n"), "\n\n\n",
-				"\n\n"), "\n"))
-		}
-		for _, sub := range c.Commands() {
-			describe(sub)
+	for _, g := range root.Groups() {
+		p.heading(2, strings.TrimSuffix(g.Title, ":"))
+		p.table("command", "purpose", "flags")
+		for _, c := range root.Commands() {
+			if c.GroupID == g.ID {
+				p.command(c)
+			}
 		}
 	}
 	for _, c := range root.Commands() {
-		describe(c)
+		if c.IsAdditionalHelpTopicCommand() && c.Long != "" {
+			p.heading(2, c.CommandPath())
+			fmt.Fprintf(p, "\n```text\n%s\n```\n", strings.TrimSpace(c.Long))
+		}
 	}
 	return p
 }
 
-func findingsPage() *page {
-	p := newPage("Findings", "the catalogue in failover/explain/catalogue", "A finding is a problem that exists now. `remora "+
-		"status` lists the findings, and `remora explain CODE` prints these texts. Priority 1 is the most urgent.")
+// command writes the rows of a command and its subcommands.
+func (p *page) command(c *cobra.Command) {
+	var flags []string
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			flags = append(flags, "`--"+f.Name+"`")
+		}
+	})
+	if !c.HasSubCommands() || len(flags) > 0 {
+		p.row("`"+strings.TrimSuffix(c.UseLine(), " [flags]")+"`", c.Short+".", strings.Join(flags, " "))
+	}
+	for _, sub := range c.Commands() {
+		p.command(sub)
+	}
+}
+
+// messagesPage has one section for each subject of the catalogue. The headings give the addresses
+// that Subject.Anchor returns.
+func messagesPage() *page {
+	p := newPage("Messages", "failover/explain/catalogue", "`remora status` lists **findings**: problems that exist now. "+
+		"`remora doctor` runs **checks** of settings. A **refusal** names the rule that prevents a request. Search this "+
+		"page for a code, or run `remora explain CODE`.")
 	list, priority := slices.Clone(kind.Catalogue()), 0
 	slices.SortStableFunc(list, func(a, b diagnosis.Problem) int { return cmp.Compare(a.Priority, b.Priority) })
 	for _, f := range list {
@@ -182,152 +188,47 @@ func findingsPage() *page {
 			priority = f.Priority
 			p.heading(2, fmt.Sprintf("Priority %d: %s", priority, diagnosis.PriorityMeaning(priority)))
 		}
-		p.heading(3, string(f.Code))
-		p.paragraph("%s %s %s", explanation(f.Subject()), phrase.When(f.Recovery != "", "Remora starts a %s.", f.Recovery),
-			phrase.When(f.Repaired, "Remora repairs this if the policy allows it."))
-		p.paragraph("**What to do:** %s", f.Subject().Remedy)
-		if len(f.Variants) > 0 {
-			p.paragraph("Like orchestrator, Remora uses these codes for forms of this problem: %s.",
-				xslices.Join(f.Variants, ", ", func(c model.Code) string { return "`" + string(c) + "`" }))
-		}
+		p.subject(string(f.Code), f.Subject(), phrase.When(f.Recovery != "", "Remora starts a %s.", f.Recovery),
+			phrase.When(f.Repaired, "Remora repairs this if the policy allows it."),
+			phrase.When(len(f.Variants) > 0, "Its forms are %s.",
+				xslices.Join(f.Variants, ", ", func(c model.Code) string { return "`" + string(c) + "`" })))
 	}
-	return p
-}
-
-func actionsPage() *page {
-	p := newPage("Actions", "the table in failover/model/advice", "Each step that `remora status` advises has one of these "+
-		"kinds. Programs can read it from `next.actions` in `remora status --json`. Remora advises its own commands for "+
-		"failovers, switchovers, replicas and rejoins only if it would accept them now.")
-	for _, k := range advice.Kinds() {
-		p.heading(2, string(k.Kind))
-		p.paragraph("%s Cost: `%s`.", cmp.Or(k.Meaning, strings.TrimSpace(strings.ReplaceAll(k.Text, "DETAIL", ""))),
-			k.Kind.Now().Cost)
-		if k.Command != "" {
-			fmt.Fprintf(p, "\n```text\n%s\n```\n", k.Command)
-		}
-		if k.PodCommand != "" {
-			p.paragraph("On Kubernetes, the command is `%s`.", k.PodCommand)
-		}
-	}
-	return p
-}
-
-func checksPage() *page {
-	p := newPage("Checks of the doctor", "the catalogue in failover/explain/catalogue",
-		"`remora doctor` finds settings that would "+
-			"affect a failover. docs/operate/monitoring.md#the-doctor explains its report.")
-	area := ""
+	p.heading(2, "Other checks of the doctor")
 	for _, c := range doctor.Catalogue() {
-		if c.Area != area {
-			area = c.Area
-			p.heading(2, area)
+		if c.Subject().Finding == "" {
+			p.subject("Check "+c.Name, c.Subject())
 		}
-		p.heading(3, c.Name)
-		p.paragraph("%s %s", c.Subject().Meaning, c.Subject().Why)
-		p.paragraph("**What to do:** %s %s", c.Subject().Remedy,
-			phrase.When(c.Fixable, "`remora doctor --fix` can correct this."))
 	}
-	return p
-}
-
-func refusalsPage() *page {
-	p := newPage("Refusals", "the catalogue in failover/explain/catalogue",
-		"When Remora refuses a failover or a request, it names "+
-			"one of these rules.")
+	p.heading(2, "Other refusals")
 	for _, r := range promotion.Rules() {
-		p.heading(2, r.Name)
-		p.paragraph("%s %s", explanation(r.Subject()),
-			phrase.When(r.Overridable, "A forced switchover or failover overrides this rule."))
-		p.paragraph("**What to do:** %s", r.Subject().Remedy)
+		if s := r.Subject(); s.Finding == "" && s.Check == "" {
+			p.subject("Refusal "+r.Name, s)
+		}
+	}
+	p.heading(2, "Actions")
+	p.paragraph("Each step that `remora status` advises has one of these kinds, in `next.actions` of `--json`.")
+	p.table("kind", "meaning", "cost")
+	for _, k := range advice.Kinds() {
+		meaning := cmp.Or(k.Meaning, strings.TrimSpace(strings.ReplaceAll(k.Text, "DETAIL", "")))
+		p.row("`"+string(k.Kind)+"`", meaning, fmt.Sprintf("`%s`", k.Kind.Now().Cost))
 	}
 	return p
 }
 
-// schema is the part of a JSON Schema that the reference shows.
-type schema struct {
-	Ref         string `json:"$ref"`
-	Type        string
-	Description string
-	Items       *schema
-	AnyOf       []*schema
-	Properties  map[string]*schema
-}
-
-// UnmarshalJSON also accepts `true`, the schema of any value.
-func (s *schema) UnmarshalJSON(text []byte) error {
-	type plain schema
-	if string(text) == "true" {
-		return nil
-	}
-	return json.Unmarshal(text, (*plain)(s))
-}
-
-func (s *schema) String() string {
-	switch {
-	case s.Ref != "":
-		return fmt.Sprintf("[%s](#%s)", path.Base(s.Ref), strings.ToLower(path.Base(s.Ref)))
-	case s.Items != nil:
-		return "list of " + s.Items.String()
-	case len(s.AnyOf) > 0:
-		return s.AnyOf[0].String() + " or null"
-	}
-	return cmp.Or(s.Type, "any")
-}
-
-type body struct {
-	Content map[string]struct{ Schema *schema }
-}
-
-func (b body) String() string {
-	for media, c := range b.Content { // it has one
-		return cmp.Or(phrase.When(media != "application/json", "`%s`", media), c.Schema.String())
-	}
-	return "none"
-}
-
-var sentences = regexp.MustCompile(`(?s)^[A-Z].*\.$`)
-
-func routesPage(openAPI []byte) (*page, error) {
-	var document struct {
-		Paths map[string]map[string]struct {
-			RequestBody body
-			Responses   map[string]body
-		}
-		Components struct{ Schemas map[string]*schema }
-	}
-	if err := json.Unmarshal(openAPI, &document); err != nil {
-		return nil, err
-	}
-	p := newPage("Routes and types of the API", "api/openapi.json", "This page lists every route below `/v1` and every "+
-		"field. docs/reference/api.md explains authentication, errors, and the meaning of the answers.")
-	p.heading(2, "Routes")
-	p.table("route", "purpose", "role", "query parameters", "request", "answer")
-	for _, o := range api.Endpoints() {
-		method, route, _ := strings.Cut(o.Pattern, " ")
-		d := document.Paths[route][strings.ToLower(method)]
-		p.row("`"+o.Pattern+"`", o.Summary+".", roleOf(o), strings.ReplaceAll(o.Query, " ", ", "), d.RequestBody.String(),
-			d.Responses["200"].String())
-	}
-	p.heading(2, "Types")
-	var faults []error
-	for _, name := range slices.Sorted(maps.Keys(document.Components.Schemas)) {
-		s := document.Components.Schemas[name]
-		p.heading(3, name)
-		if p.paragraph("%s", s.Description); len(s.Properties) > 0 {
-			p.table("field", "type", "meaning")
-		}
-		for _, field := range slices.Sorted(maps.Keys(s.Properties)) {
-			f := s.Properties[field]
-			if len(f.AnyOf) > 0 {
-				f.Description = f.AnyOf[0].Description
-			}
-			if !sentences.MatchString(f.Description) {
-				faults = append(faults, fmt.Errorf("the comment of %s.%s is not a complete sentence", name, field))
-			}
-			p.row("`"+field+"`", f.String(), f.Description)
+func (p *page) subject(heading string, s catalogue.Subject, notes ...string) {
+	for _, c := range doctor.Catalogue() {
+		if c.Name == s.Check {
+			notes = append(notes, phrase.When(s.Finding != "", "The check is `%s`.", c.Name),
+				phrase.When(c.Fixable, "`remora doctor --fix` can correct this."))
 		}
 	}
-	return p, errors.Join(faults...)
+	for _, r := range promotion.Rules() {
+		if r.Name == s.Rule {
+			notes = append(notes, phrase.When(s.Finding+s.Check != "", "The refusal is `%s`.", r.Name),
+				phrase.When(r.Overridable, "Force overrides it."))
+		}
+	}
+	p.heading(3, heading)
+	p.paragraph("%s %s %s", s.Meaning, s.Why, strings.Join(notes, " "))
+	p.paragraph("**Remedy:** %s", s.Remedy)
 }
-
-func explanation(s catalogue.Subject) string { return strings.TrimSpace(s.Meaning + " " + s.Why) }

@@ -49,7 +49,7 @@ func Files() (map[string][]byte, error) {
 		return nil, err
 	}
 	files["packaging/chart/alerts.yml"] = append([]byte("# `make generate` copies this file from examples/prometheus.\n"), alerts...)
-	pages, err := referencePages(files["api/openapi.json"])
+	pages, err := referencePages()
 	if err != nil {
 		return nil, err
 	}

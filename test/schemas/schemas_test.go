@@ -13,6 +13,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 )
 
 func read(t *testing.T, name string) []byte {
@@ -37,11 +38,11 @@ func TestTheGeneratedFilesAreCurrent(t *testing.T) {
 	}
 }
 
-// A test of the server compares docs/reference/api.md with the routes that it serves.
+// A test of the server compares roles.txt with the routes that it serves.
 func TestTheDocumentHasEveryRouteWithItsRole(t *testing.T) {
 	want, got := map[string]string{}, map[string]string{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /v1/\\S+)` \\| `?(\\w+)`? \\|$").
-		FindAllStringSubmatch(string(read(t, "../../docs/reference/api.md")), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^([A-Z]+ /v1/\S+) (\w+)$`).
+		FindAllStringSubmatch(string(read(t, "../../httpapi/server/testdata/roles.txt")), -1) {
 		want[m[1]] = m[2]
 	}
 	for _, o := range api.Endpoints() {
@@ -76,6 +77,41 @@ func TestTheSchemaAcceptsTheExampleAndRejectsMistakes(t *testing.T) {
 		}
 		if err := schema.Validate(value); (err == nil) != tc.isValid {
 			t.Errorf("with %q: %v", tc.changed, err)
+		}
+	}
+}
+
+func TestASentenceDescribesEachFieldOfTheAPI(t *testing.T) {
+	type field struct {
+		Description string
+		AnyOf       []struct{ Description string }
+	}
+	var document struct {
+		Components struct {
+			Schemas map[string]struct{ Properties map[string]field }
+		}
+	}
+	if err := json.Unmarshal(read(t, "../../api/openapi.json"), &document); err != nil {
+		t.Fatal(err)
+	}
+	sentences := regexp.MustCompile(`(?s)^[A-Z].*\.$`)
+	for name, s := range document.Components.Schemas {
+		for key, f := range s.Properties {
+			if len(f.AnyOf) > 0 {
+				f.Description = f.AnyOf[0].Description
+			}
+			if !sentences.MatchString(f.Description) {
+				t.Errorf("the comment of %s.%s is not a complete sentence", name, key)
+			}
+		}
+	}
+}
+
+func TestEachMessageLinksToItsSection(t *testing.T) {
+	text := strings.ReplaceAll(strings.ToLower(messagesPage().String()), " ", "-")
+	for _, s := range catalogue.Subjects() {
+		if n := strings.Count(text, "###-"+s.Anchor()+"\n"); n != 1 {
+			t.Errorf("%d sections have the address %s", n, s.Anchor())
 		}
 	}
 }

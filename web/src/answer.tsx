@@ -53,7 +53,9 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
   const tone = answer.has_no_leader || hasLost ? 'bad' : toneOf(answer);
   const waits = answer.possible === 'no' && !!forOperator(answer.actions); // nobody can write until a person acts
   const losses = answer.losses ?? [];
-  const look = { ok: answer.work ? 'is-planned' : 'is-ok', bad: waits ? 'is-bad is-all' : 'is-bad' }[tone as string] ?? 'is-unknown';
+  const look =
+    { ok: answer.work ? 'is-planned' : 'is-ok', bad: waits ? 'is-bad is-all' : 'is-bad' }[tone as string] ??
+    'is-unknown';
   return (
     <div class={`answer ${look} ${brief ? 'is-brief' : ''}`}>
       <div class="page">

@@ -59,8 +59,8 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
   const center = cluster.servers?.find(({ addr }) => addr === cluster.primary)?.data_center;
   return (
     <>
-<ClusterTiles cluster={cluster} />
-<Operations list={cluster.operations} />
+      <ClusterTiles cluster={cluster} />
+      <Operations list={cluster.operations} />
       <Section
         id="map"
         title={cluster.site?.state === 'standby' ? 'Replication at this site' : 'Where writes go'}
@@ -75,7 +75,6 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
                       , data center <Name>{center}</Name>
                     </>
                   )}
-                  
                   {holds}
                 </>
               ) : (

@@ -119,7 +119,10 @@ function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; 
       <Reference prefix="" code={finding.code}>
         Code {finding.code}
       </Reference>
-      <h3 class={`st ${toneOf(worst)}`}>{finding.is_planned && 'Planned: '}{marked(titleOf(finding))}</h3>
+      <h3 class={`st ${toneOf(worst)}`}>
+        {finding.is_planned && 'Planned: '}
+        {marked(titleOf(finding))}
+      </h3>
       {detailsOf(same).map((text) => (
         <p key={text} class="muted">
           {prose(text)}

@@ -52,11 +52,11 @@ export function FleetPage(): JSX.Element {
       answer={live.data?.availability}
       nodes={live.data?.nodes ?? []}
       advice={`Nothing to do.${paused ? ` ${plural(paused, 'cluster is', 'clusters are')} paused.` : ''}`}>
-<ul class="tiles" aria-label="Summary">
-<Count label="Available clusters" tones={rows.map((row) => toneOf(row.availability))} />
-<Count label="Clusters without problems" tones={rows.map((row) => (isProblem(row) ? 'warn' : 'ok'))} />
-<Count label="Voters that report" tones={voters.map((node) => sidecarOf(node)[0])} />
-</ul>
+      <ul class="tiles" aria-label="Summary">
+        <Count label="Available clusters" tones={rows.map((row) => toneOf(row.availability))} />
+        <Count label="Clusters without problems" tones={rows.map((row) => (isProblem(row) ? 'warn' : 'ok'))} />
+        <Count label="Voters that report" tones={voters.map((node) => sidecarOf(node)[0])} />
+      </ul>
       <div class="fleet">
         <Section
           id="clusters"

@@ -62,7 +62,9 @@ export function RecoveryTable({ list, clusters = false }: { list: Recovery[]; cl
                 <Status tone={tone}>{outcome}</Status>
               </td>
               <td class="num stopped">{stopped(recovery) || '–'}</td>
-              <td class="lost" title={lostWords(recovery)}><span>{recovery.loss?.has_loss ? <b>{lostWords(recovery)}</b> : lostWords(recovery)}</span></td>
+              <td class="lost" title={lostWords(recovery)}>
+                <span>{recovery.loss?.has_loss ? <b>{lostWords(recovery)}</b> : lostWords(recovery)}</span>
+              </td>
             </tr>
           );
         })}

@@ -170,7 +170,7 @@ function Server({
       {...drop}
       {...drag}>
       <span class="icon" aria-hidden="true" />
-<ServerCard server={server} cluster={cluster} act={act} />
+      <ServerCard server={server} cluster={cluster} act={act} />
       <Status tone={tone}>{word}</Status>
       <Chips server={server} cluster={cluster} />
       <small>{[text, server.data_center, versionOf(server)].filter(Boolean).join(' · ')}</small>

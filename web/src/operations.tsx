@@ -54,7 +54,8 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
         </h3>
         <Status tone={tones[state] ?? 'bad'}>{operation.is_cancelling ? 'Cancelling' : capital(state)}</Status>
         <span class="muted">
-          {tasks.length > 1 && `${done} of ${tasks.length} done · `}{id}
+          {tasks.length > 1 && `${done} of ${tasks.length} done · `}
+          {id}
           {!isTime(operation.started_at) && isTime(start_at) && `, starts at ${time(start_at)}\u00a0UTC`}
         </span>
         <div class="buttons right">

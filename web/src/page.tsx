@@ -38,7 +38,12 @@ export function Page({ nav, live, children, ...answer }: Props): JSX.Element {
       <header class="top">
         <div class="page">
           <a class="brand" href="/ui/">
-<svg viewBox="0 0 32 20" aria-hidden="true"><path fill-rule="evenodd" d="M1 3l7 5c6-7 18-7 23 2-5 9-17 9-23 2l-7 5 2-7zm23 4a1.5 1.5 0 100 3 1.5 1.5 0 000-3z" /></svg>
+            <svg viewBox="0 0 32 20" aria-hidden="true">
+              <path
+                fill-rule="evenodd"
+                d="M1 3l7 5c6-7 18-7 23 2-5 9-17 9-23 2l-7 5 2-7zm23 4a1.5 1.5 0 100 3 1.5 1.5 0 000-3z"
+              />
+            </svg>
             Remora
           </a>
           <nav aria-label="Main">

@@ -49,11 +49,14 @@ export function serverState(server: Server, cluster: Cluster): { tone: Tone; wor
   if (isPrimary) {
     const isStandby = cluster.site?.state === 'standby';
     const text = partly || (server.read_only ? 'read-only' : 'accepts writes');
-    return { tone: partly || !!server.read_only !== isStandby ? 'warn' : 'ok', word: isStandby ? 'Top server' : 'Primary', text };
+    return {
+      tone: partly || !!server.read_only !== isStandby ? 'warn' : 'ok',
+      word: isStandby ? 'Top server' : 'Primary',
+      text,
+    };
   }
   const text =
-    server.member ??
-    (role === 'replica' ? threads(server) : server.read_only ? 'read-only' : 'accepts writes');
+    server.member ?? (role === 'replica' ? threads(server) : server.read_only ? 'read-only' : 'accepts writes');
   if (downtime && !downtime.until) return { tone: 'paused', word: 'Drained', text };
   if (downtime?.until)
     return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };

@@ -40,7 +40,10 @@ export function Count({ label, tones }: { label: string; tones: Tone[] }): JSX.E
   if (tones.length === 0) return null;
   const well = tones.filter((tone) => tone === 'ok').length;
   return (
-    <Tile label={label} tone={worstFirst.find((tone) => tones.includes(tone)) ?? 'ok'} value={`${well} of ${tones.length}`}>
+    <Tile
+      label={label}
+      tone={worstFirst.find((tone) => tones.includes(tone)) ?? 'ok'}
+      value={`${well} of ${tones.length}`}>
       {tones.length <= 24 && (
         <span class="segments" aria-hidden="true">
           {tones.map((tone, i) => (
@@ -67,7 +70,13 @@ function Readiness({ cluster: { readiness, recovery, paused, observed } }: { clu
   const reason = /:\s(.*)$/s.exec(readiness?.message ?? '')?.[1];
   return (
     <Tile label={label} tone={tone} value={value}>
-      {reason ? prose(reason) : readiness?.target && <><Name>{readiness.target}</Name> would be promoted.</>}
+      {reason
+        ? prose(reason)
+        : readiness?.target && (
+            <>
+              <Name>{readiness.target}</Name> would be promoted.
+            </>
+          )}
     </Tile>
   );
 }
@@ -77,9 +86,15 @@ function FailoverTime({ cluster: { readiness, findings } }: { cluster: Cluster }
   const outage = readiness?.outage;
   if (!outage) return null;
   if (!outage.is_known) {
-    return <Tile label={label} tone="unknown" value="Not known">{prose(outage.message)}</Tile>;
+    return (
+      <Tile label={label} tone="unknown" value="Not known">
+        {prose(outage.message)}
+      </Tile>
+    );
   }
-  const [least, expected, most] = [outage.least, outage.expected, outage.most].map((time) => duration(seconds(time) ?? 0));
+  const [least, expected, most] = [outage.least, outage.expected, outage.most].map((time) =>
+    duration(seconds(time) ?? 0),
+  );
   const isSlow = findings?.some(({ code }) => code === 'FailoverWouldBeSlow');
   return (
     <Tile label={label} tone={isSlow ? 'warn' : 'ok'} value={`About ${expected}`}>
@@ -93,7 +108,15 @@ function Durability({ cluster: { durability, servers } }: { cluster: Cluster }):
   const count = (servers ?? []).filter(({ acknowledges }) => acknowledges).length;
   const who = ['No replica acknowledges', 'One replica acknowledges'][count] ?? `${count} replicas acknowledge`;
   if (durability !== 'semi_sync') {
-    return <Tile label="Durability" tone="info" value="Async">{who} commits.</Tile>;
+    return (
+      <Tile label="Durability" tone="info" value="Async">
+        {who} commits.
+      </Tile>
+    );
   }
-  return <Tile label="Durability" tone={count > 0 ? 'ok' : 'warn'} value="Semi-sync">{who} commits.</Tile>;
+  return (
+    <Tile label="Durability" tone={count > 0 ? 'ok' : 'warn'} value="Semi-sync">
+      {who} commits.
+    </Tile>
+  );
 }

@@ -3960,6 +3960,12 @@ export interface components {
             promotable?: string[];
             /** @description EverListed are the servers that any of these routes lists. */
             ever_listed?: string[];
+            /** @description WithoutDNS are the servers for whose names the leader gets no prompt answer from a name server. */
+            without_dns?: string[];
+            /** @description Pods are the pods of the nodes that run on Kubernetes, by node. */
+            pods?: {
+                [key: string]: string;
+            };
             /** @description Untrusted are the servers that get no password, because the leader's file does not list them. */
             untrusted?: string[];
             /** @description Properties are the tags and the other stored properties. Policy.Servers already includes them. */
@@ -4279,6 +4285,8 @@ export interface components {
             api: string;
             /** @description Raft is the address of its Raft transport. */
             raft: string;
+            /** @description Pod is its Kubernetes pod, as namespace/name. */
+            pod?: string;
             /** @description Role is leader, follower, agent, candidate, silent or unknown. */
             role: string;
             /** @description Membership is voter, joining, agent, or absent (since the fleet was recovered). */
@@ -6521,6 +6529,10 @@ export interface components {
             is_starting?: boolean;
             /** @description IsLeaving says that the node is being drained or stopped on purpose. */
             is_leaving?: boolean;
+            /** @description RemoveAfter is the time of silence after which the leader removes this silent agent; 0: never. */
+            remove_after?: string;
+            /** @description IsEmpty says that the hostgroups of an observed cluster have no servers. */
+            is_empty?: boolean;
             /** @description Absent says that the node was a voter before the fleet was recovered, and has not joined since. */
             absent?: boolean;
             /**

@@ -1,0 +1,41 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/remora-ha/remora/failover/model"
+)
+
+func TestTheFirstHelpListsOnlyDailyCommands(t *testing.T) {
+	help := cli{}.run(t, "--help")
+	help.want(t, exitOK, "remora switchover", "remora help commands")
+	if strings.Contains(help.out, "token") {
+		t.Errorf("the first help lists rare commands:\n%s", help.out)
+	}
+	cli{}.run(t, "help", "commands").want(t, exitOK, "remora token create", "--node")
+}
+
+func TestOtherWordsLeadToCommands(t *testing.T) {
+	cli{}.run(t, "rejoin", "main").want(t, exitError, "remora server rejoin", "remora site rejoin")
+	for _, row := range otherWords {
+		for word := range strings.FieldsSeq(row.words) {
+			cli{}.run(t, word, "main").want(t, exitError, row.commands...)
+		}
+	}
+	cli{}.run(t, "--help").want(t, exitOK, dailyCommands...)
+}
+
+func TestCompletion(t *testing.T) {
+	leader := leading()
+	leader.history = [][]model.Recovery{{switchedOver()}}
+	c := cli{transport: wire{"r1:3030": leader.handler()}}
+	for line, want := range map[string]string{
+		"switchover": "main", "switchover main --to": "b:3306", "server drain main": "b:3306",
+		"recovery show": switchedOver().Intent.ID, "explain": "DeadPrimary",
+	} {
+		args := slices.Concat([]string{"__complete", "--node", "r1"}, strings.Fields(line), []string{""})
+		c.run(t, args...).want(t, exitOK, want+"\n")
+	}
+}
