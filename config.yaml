@@ -360,7 +360,8 @@ templates: # Example
     # The data comes from the entry in `consul` with this name. By default it is the first one.
     consul: east # Example
 
-# The leader sends events to these receivers. By default there are none. See docs/optional/hooks.md#events.
+# The leader sends events to these receivers. By default there are none. See
+# docs/optional/hooks.md#events.
 webhooks: # Example
   # Messages and metrics use this name.
   - name: oncall # Required

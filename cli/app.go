@@ -133,7 +133,7 @@ func viewError(p *page, err error) {
 	}
 	head, rest, _ := strings.Cut(text, "\n")
 	if refused := isRefusal(err); refused != nil && len(refused.Refusals) > 0 {
-		viewRefusedRequest(p, refused.ErrorReply)
+		viewRefusedRequest(p, head, refused.Refusals)
 	} else {
 		p.row(0, cell{"remora:", bad}, head)
 	}
@@ -144,17 +144,17 @@ func viewError(p *page, err error) {
 	}
 }
 
-// viewRefusedRequest begins with the main reason, and shows each reason once. The message of the
-// reply usually says what was refused, and then repeats the first reason.
-func viewRefusedRequest(p *page, reply api.ErrorReply) {
-	main := diagnosis.MainReason(reply.Refusals)
+// viewRefusedRequest begins with the main reason, and shows each reason once. The message usually
+// says what was refused, and then repeats the first reason.
+func viewRefusedRequest(p *page, message string, reasons []model.Refusal) {
+	main := diagnosis.MainReason(reasons)
 	p.row(0, cell{"remora: refused:", bad}, main.Message, cell{"(" + main.Rule + ")", dim})
 	viewRemedy(p, 2, main.Remedy, main.Command)
-	viewReasons(p, xslices.Filter(reply.Refusals, func(r model.Refusal) bool { return r.Message != main.Message }))
-	viewForce(p, 2, reply.Refusals)
-	what, _, _ := strings.Cut(reply.Error, reply.Refusals[0].Message)
+	viewReasons(p, xslices.Filter(reasons, func(r model.Refusal) bool { return r.Message != main.Message }))
+	viewForce(p, 2, reasons)
+	what, _, _ := strings.Cut(message, reasons[0].Message)
 	if what = strings.TrimRight(what, ":. "); strings.Contains(what, " ") {
-		p.say(2, dim, "%s.", what)
+		p.say(2, dim, "(%s)", what)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
 )
 
@@ -33,9 +34,19 @@ func TestCompletion(t *testing.T) {
 	c := cli{transport: wire{"r1:3030": leader.handler()}}
 	for line, want := range map[string]string{
 		"switchover": "main", "switchover main --to": "b:3306", "server drain main": "b:3306",
-		"recovery show": switchedOver().Intent.ID, "explain": "DeadPrimary",
+		"recovery show": switchedOver().Intent.ID, "explain": "DeadMaster",
 	} {
 		args := slices.Concat([]string{"__complete", "--node", "r1"}, strings.Fields(line), []string{""})
 		c.run(t, args...).want(t, exitOK, want+"\n")
+	}
+}
+
+func TestARefusalGivesItsReasonOnceAndFirst(t *testing.T) {
+	leader, reason := leading(), refusals()[0].Message
+	leader.refused = &api.RefusedError{Message: "main: no switchover: " + reason, Refusals: refusals(),
+		Checks: []model.Check{{Name: "errant", Message: reason}}}
+	got := cli{transport: wire{"r1:3030": leader.handler()}}.run(t, "switchover", "main", "--node", "r1")
+	if !strings.HasPrefix(got.err, "remora: refused: "+reason) || strings.Count(got.out+got.err, reason) != 1 {
+		t.Error(got.out, got.err)
 	}
 }

@@ -43,7 +43,7 @@ func healthy(name, host string) api.ClusterStatus {
 		Failover: policy.Automatic, Durability: policy.SemiSync, Downtimes: []model.Downtime{},
 		Availability: model.AvailabilityOf(name, model.Writes{Possible: model.WritesPossible}, "", nil),
 	}
-	c.Readiness = model.Readiness{Level: model.Ready, Message: "ready, without loss (semi_sync)", Target: addr(3),
+	c.Readiness = model.Readiness{Level: model.ReadyWithoutLoss, Message: "ready, without loss (semi_sync)", Target: addr(3),
 		Outage: model.Estimate{IsKnown: true, Least: *lasting(time.Second / 10), Expected: *lasting(300 * time.Millisecond),
 			Most: *lasting(4 * time.Second)}}
 	for n, source := range []int{2, 0, 2, 2, 4} {
@@ -259,8 +259,7 @@ func outage() *state {
 	s, c := allHealthy(), withDeadReplica()
 	c.State, c.Servers[1].Reach = model.StateWriterDown, topology.Down
 	c.Servers[0].IO, c.Servers[0].Acknowledges = topology.ThreadConnecting, false
-	force := advice.Failover.Now()
-	force.Cost = advice.CanLoseData
+	force := advice.Failover.On("db1:3306")
 	c.Availability = model.Availability{Possible: model.WritesImpossible, Headline: "Clients of orders cannot write",
 		Cluster: "orders", Affected: "All clients", Since: ago(time.Minute), Reservation: "one proxy cannot be read",
 		Cause:    "Primary db2:3306 is dead. Remora will not fail over: db3:3306 may have acknowledged more transactions.",

@@ -66,8 +66,8 @@ func (c *Cluster) Accounts(name, host string) mysql.NewAccounts {
 		Servers: xslices.Map(c.Servers, func(s *Server) *topology.State { return s.state })}
 }
 
-// Durability is the chosen one. Without a choice, it is semi_sync if the cluster uses semi-sync, and
-// has enough replicas to keep using it after a failover.
+// Durability is the chosen one. Without a choice, it is semi_sync if the cluster uses semi-sync,
+// and has enough replicas to keep using it after a failover.
 func (c *Cluster) Durability() string {
 	if c.ChosenDurability != "" {
 		return c.ChosenDurability

@@ -1,6 +1,6 @@
 // Package tables loads the answers of the API into an embedded SQLite database. Only the command
-// line uses it, so that a query costs the leader no more than `remora status`. docs/reference/api.md#sql
-// describes the tables.
+// line uses it, so that a query costs the leader no more than `remora status`.
+// docs/reference/api.md#sql describes the tables.
 package tables
 
 import (

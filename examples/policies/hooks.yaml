@@ -1,4 +1,5 @@
-# With hooks: one can prevent a failover, the others report what happened. See docs/optional/hooks.md.
+# With hooks: one can prevent a failover, the others report what happened. See
+# docs/optional/hooks.md.
 commands: # in the file of every voter
   detected: "logger -t remora '{failureType} on {failureClusterAlias}, {countReplicas} replicas'"
   allowed: "test ! -e /etc/remora/no-failover-{failureClusterAlias}"

@@ -1,4 +1,5 @@
-# No ProxySQL: clients find the primary through Consul. See docs/optional/consul.md#without-proxysql.
+# No ProxySQL: clients find the primary through Consul. See
+# docs/optional/consul.md#without-proxysql.
 node: node1 # the only line that differs between the nodes
 nodes:
   - {name: node1, raft: 10.0.0.11:3031, api: 10.0.0.11:3030, witness: true}

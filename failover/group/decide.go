@@ -2,8 +2,8 @@
 // write. Remora only records one of them as the writer, and moves asynchronous replicas between
 // members. It never sets read_only, bootstraps a group or forces a quorum.
 //
-// Intents, routes and fences are those of every cluster. docs/internals/group-writer.md describes the
-// rules, and test/model/groups.pml checks them.
+// Intents, routes and fences are those of every cluster. docs/internals/group-writer.md describes
+// the rules, and test/model/groups.pml checks them.
 package group
 
 import (

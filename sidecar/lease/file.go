@@ -93,7 +93,8 @@ func (n *Record) Until(cluster string) time.Duration {
 // File writes the lease of this node to a file, which the watchdog reads. It uses its own
 // goroutine, because a disk that hangs must not prevent the renewal of the lease.
 type File struct {
-	// SpecsChanged makes Keep write at once. The watchdog fences a cluster that has a route and no file.
+	// SpecsChanged makes Keep write at once. The watchdog fences a cluster that has a route and no
+	// file.
 	SpecsChanged async.Signal
 	Save         func(Record) error
 	Lease        *Holder

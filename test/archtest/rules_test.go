@@ -289,7 +289,7 @@ var rules = []rule{
 		pkg: "test/schemas",
 		imports: model + "api api/diagnostics failover/explain/diagnosis failover/kind failover/replication/promotion cli " +
 			"doctor " +
-			"sidecar/config github.com/invopop/jsonschema github.com/spf13/cobra",
+			"sidecar/config github.com/invopop/jsonschema github.com/spf13/cobra github.com/spf13/pflag",
 		tests: "github.com/santhosh-tekuri/jsonschema gopkg.in/yaml.v3",
 	},
 	{pkg: "test/schemas/cmd/manuals", imports: "cli github.com/spf13/cobra"},

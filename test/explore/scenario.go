@@ -17,7 +17,8 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// Scenario is an environment and what happens in it. docs/internals/exploration.md describes its file.
+// Scenario is an environment and what happens in it. docs/internals/exploration.md describes its
+// file.
 type Scenario struct {
 	// Name is the file name without its extension, or "seed-N".
 	Name string `yaml:"-"`

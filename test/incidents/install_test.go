@@ -75,7 +75,8 @@ func TestTheInstallationPage(t *testing.T) {
 
 	servers := map[string]*lab.Server{} // by the address on the page
 	for _, at := range []string{"10.0.1.21", "10.0.1.22", "10.0.1.23"} {
-		s, err := l.Server(ctx, lab.ServerOptions{Name: "db" + at[len(at)-1:], Resumes: true, ExtraArgs: options(pages(t)["requirements.md"])})
+		s, err := l.Server(ctx, lab.ServerOptions{Name: "db" + at[len(at)-1:], Resumes: true,
+			ExtraArgs: options(pages(t)["requirements.md"])})
 		must(t, err)
 		servers[at] = s
 		emptied(t, ctx, s)

@@ -19,7 +19,11 @@ import (
 )
 
 // The examples name these images.
-const exampleRemora, exampleProxySQL, exampleMariaDB = "ghcr.io/remora-ha/remora:1.0.0", "proxysql/proxysql:2.7.1", "mariadb:10.11"
+const (
+	exampleRemora   = "ghcr.io/remora-ha/remora:1.0.0"
+	exampleProxySQL = "proxysql/proxysql:2.7.1"
+	exampleMariaDB  = "mariadb:10.11"
+)
 
 var (
 	remoraImage   = os.Getenv("REMORA_IMAGE")
@@ -63,7 +67,7 @@ func (c *cluster) sql(pod, text string) string {
 
 func (c *cluster) await(what string, isDone func() bool) {
 	c.t.Helper()
-	for began := time.Now(); !isDone(); time.Sleep(time.Second / 2) {
+	for began, poll := time.Now(), time.Tick(time.Second/2); !isDone(); <-poll {
 		if time.Since(began) > 3*time.Minute {
 			status, _ := c.try("", "exec remora-0 -- remora status")
 			c.t.Fatalf("waited in vain for %s\n%s\n%s", what, status, c.kubectl("get pods"))

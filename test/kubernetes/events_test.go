@@ -112,7 +112,7 @@ func (c *cluster) watchStatus(work func()) {
 	defer watching.Wait()
 	defer isOver.Store(true)
 	watching.Go(func() {
-		for ; !isOver.Load(); time.Sleep(200 * time.Millisecond) {
+		for poll := time.Tick(400 * time.Millisecond); !isOver.Load(); <-poll {
 			if s := c.status(); s.State != model.StateHealthy {
 				c.t.Errorf("false alarm: %s: %s", s.State, s.Next.Cause)
 				return
@@ -266,7 +266,8 @@ func (c *cluster) awaitDNSInStatus() {
 func (c *cluster) interruptDNS() {
 	c.outside("DNS_OFF")
 	defer c.outside("DNS_ON")
-	time.Sleep(30 * time.Second)
+	primary, began := c.primary(), time.Now()
+	c.await("30 s without a failover", func() bool { return c.primary() == primary && time.Since(began) > 30*time.Second })
 	c.awaitDNSInStatus()
 }
 
@@ -275,8 +276,10 @@ func (c *cluster) failOverWithoutDNS() {
 	c.outside("DNS_OFF")
 	defer c.outside("DNS_ON")
 	c.awaitDNSInStatus()
-	c.kubectl("delete pod --wait=false " + c.primary())
-	time.Sleep(15 * time.Second)
+	old := c.primary()
+	c.kubectl("delete pod --wait=false " + old)
+	began := time.Now()
+	c.await("a new primary, or 15 s without one", func() bool { return c.primary() != old || time.Since(began) > 15*time.Second })
 	s := c.status()
 	c.t.Logf("%s: %s", s.State, s.Next.Cause)
 	all, _ := json.Marshal(s.Findings)

@@ -138,7 +138,7 @@ func (p *page) key(keys []string, value, mark, meaning string) {
 
 func commandsPage() *page {
 	root := cli.Commands()
-	p := newPage("Commands", "the help texts in cli", "`remora COMMAND --help` and the man pages explain each command and "+
+	p := newPage("Commands", "the help texts in cli", "The flag `--help` and the man pages explain each command and "+
 		"flag, with examples. Every command accepts these flags:")
 	fmt.Fprintf(p, "\n```text\n%s```\n", root.PersistentFlags().FlagUsagesWrapped(100))
 	for _, g := range root.Groups() {

@@ -11,7 +11,8 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// checks verifies the invariants, with their numbers in docs/internals/architecture.md, after every event.
+// checks verifies the invariants, with their numbers in docs/internals/architecture.md, after every
+// event.
 // The world's mutex guards its fields.
 type checks struct {
 	unledAt  time.Time // when a sidecar of a group last had no leader

@@ -3,7 +3,8 @@
 // They run in a testing/synctest bubble, where a simulated minute takes about 50 ms.
 //
 // A [Schedule] is a list of [Fault]s that is generated from a seed. [Schedule.Run] injects the
-// faults while clients write, and checks the invariants of docs/internals/architecture.md after every event.
+// faults while clients write, and checks the invariants of docs/internals/architecture.md after
+// every event.
 // When all faults have ended, the cluster must converge, and every acknowledged write must be in
 // the history of the new primary.
 //

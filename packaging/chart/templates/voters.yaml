@@ -81,7 +81,8 @@ spec:
       kind: PersistentVolumeClaim
       metadata:
         name: data
-        # Kubernetes rejects a change here. That protects the fleet when checks.yaml cannot look it up.
+        # Kubernetes rejects a change here. That protects the fleet when checks.yaml cannot look it
+        # up.
         annotations:
           remora/voters: {{ quote .Values.voters.replicas }}
           remora/cert-manager: {{ quote .Values.certManager.enabled }}

@@ -49,6 +49,7 @@ export default defineConfig({
   title: "Remora",
   description: "High availability for MySQL and MariaDB behind ProxySQL",
   base,
+  head: [["link", { rel: "icon", href: "data:," }]],
   srcDir: "../../docs",
   rewrites: { "README.md": "index.md" },
   markdown: {
@@ -80,6 +81,7 @@ export default defineConfig({
         detailedView: true,
         miniSearch: {
           searchOptions: {
+            fuzzy: false, // otherwise "brain" finds "drain"
             // Guides come before the reference, and the reference before the pages for contributors.
             boostDocument: (id) => (id.includes("/internals/") ? 0.2 : id.includes("/reference/") ? 0.5 : 1),
           },

@@ -1,4 +1,5 @@
-// Command suites runs one of the three test suites of docs/internals/testing.md, from the root of the module:
+// Command suites runs one of the three test suites of docs/internals/testing.md, from the root of
+// the module:
 //
 //	suites [FLAG...] test|test-all|test-long
 //
