@@ -145,14 +145,17 @@ func viewError(p *page, err error) {
 }
 
 // viewRefusedRequest begins with the main reason, and shows each reason once. The message usually
-// says what was refused, and then repeats the first reason.
+// says what was refused, and then repeats a reason.
 func viewRefusedRequest(p *page, message string, reasons []model.Refusal) {
 	main := diagnosis.MainReason(reasons)
 	p.row(0, cell{"remora: refused:", bad}, main.Message, cell{"(" + main.Rule + ")", dim})
 	viewRemedy(p, 2, main.Remedy, main.Command)
 	viewReasons(p, xslices.Filter(reasons, func(r model.Refusal) bool { return r.Message != main.Message }))
 	viewForce(p, 2, reasons)
-	what, _, _ := strings.Cut(message, reasons[0].Message)
+	what := message
+	for _, r := range reasons {
+		what, _, _ = strings.Cut(what, r.Message)
+	}
 	if what = strings.TrimRight(what, ":. "); strings.Contains(what, " ") {
 		p.say(2, dim, "(%s)", what)
 	}

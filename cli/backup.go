@@ -128,6 +128,10 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 	return a.give(map[string]any{"fleet": fleet, "old_log": old, "tokens": names}, func(p *page) {
 		p.say(0, good, "Created fleet %s from %s. The previous Raft log is in %s.", fleet, source, old)
 		showTokens(p, state)
+		if a.getenv(config.PodVariable) != "" {
+			p.say(0, plain, "Continue with docs/start/kubernetes.md#recover-a-fleet.")
+			return
+		}
 		p.say(0, plain, "Next:")
 		p.say(2, plain, "1. Start the sidecar on this host.")
 		p.say(2, plain, "2. For each host that is permanently lost, make sure that its ProxySQL is stopped, and run "+

@@ -42,7 +42,7 @@ func TestCompletion(t *testing.T) {
 }
 
 func TestARefusalGivesItsReasonOnceAndFirst(t *testing.T) {
-	leader, reason := leading(), refusals()[0].Message
+	leader, reason := leading(), refusals()[1].Message
 	leader.refused = &api.RefusedError{Message: "main: no switchover: " + reason, Refusals: refusals(),
 		Checks: []model.Check{{Name: "errant", Message: reason}}}
 	got := cli{transport: wire{"r1:3030": leader.handler()}}.run(t, "switchover", "main", "--node", "r1")

@@ -19,7 +19,8 @@ func TestEachCodeHasExactlyOneSubject(t *testing.T) {
 			t.Errorf("%+v needs a meaning and a remedy in complete sentences", s)
 		}
 	}
-	for form, list := range map[string][]entry{"findings": findingEntries(), "checks": checkEntries(), "refusals": refusalEntries()} {
+	entries := map[string][]entry{"findings": findingEntries(), "checks": checkEntries(), "refusals": refusalEntries()}
+	for form, list := range entries {
 		for _, e := range list {
 			key := form + " " + e.Code
 			if subjects[key] != 1 {

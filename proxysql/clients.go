@@ -9,10 +9,11 @@ import (
 
 // The methods in this file prepare the end of ProxySQL. Nothing reverts or saves their changes.
 
-const stoppingError = "remora: this proxy is stopping, and did not execute the statement; connect again"
+// emptyHostgroup has no servers, so statements wait there.
+const emptyHostgroup = "2147483646"
 
 // CountClients counts the client sessions, and those that are running a statement or waiting for a
-// server.
+// server. Statements that HoldStatements has stopped are not running.
 func (a *Admin) CountClients(ctx context.Context) (all, running int, err error) {
 	end, err := a.begin(ctx)
 	if err != nil {
@@ -20,7 +21,8 @@ func (a *Admin) CountClients(ctx context.Context) (all, running int, err error) 
 	}
 	defer end()
 	rows, err := a.query(ctx, 2, statement{"count clients",
-		"SELECT COUNT(*), COALESCE(SUM(command <> 'Sleep'), 0) FROM stats_mysql_processlist"})
+		"SELECT COUNT(*), COALESCE(SUM(command NOT IN ('Sleep', 'Delay') AND hostgroup <> " + emptyHostgroup + "), 0) " +
+			"FROM stats_mysql_processlist"})
 	if err != nil {
 		return 0, 0, err
 	}
@@ -46,15 +48,19 @@ func (a *Admin) CloseIdleClients(ctx context.Context, idle time.Duration) error 
 	return a.execAll(ctx, "close idle clients", append(set, "LOAD MYSQL VARIABLES TO RUNTIME")...)
 }
 
-// RejectStatements answers all new statements with an error. It has no effect on users with
-// fast_forward.
-func (a *Admin) RejectStatements(ctx context.Context) error {
+// HoldStatements prevents new commits, except for users with fast_forward. The delay holds text
+// statements, also COMMIT. Prepared statements ignore it, and go to an empty hostgroup instead.
+// ProxySQL 2.7.1 crashes if it answers a prepared statement with the error_msg of a rule, or with
+// the error that the session is locked to another hostgroup. So neither must occur.
+func (a *Admin) HoldStatements(ctx context.Context) error {
 	end, err := a.begin(ctx)
 	if err != nil {
 		return err
 	}
 	defer end()
-	return a.execAll(ctx, "reject statements", fmt.Sprintf("INSERT INTO mysql_query_rules (rule_id, active, error_msg, apply) "+
-		"SELECT MIN(0, COALESCE(MIN(rule_id), 0)) - 1, 1, %s, 1 FROM mysql_query_rules", literal(stoppingError)),
+	return a.execAll(ctx, "hold statements",
+		"SET mysql-set_query_lock_on_hostgroup = 0", "LOAD MYSQL VARIABLES TO RUNTIME",
+		"INSERT INTO mysql_query_rules (rule_id, active, delay, destination_hostgroup, apply) "+
+			"SELECT MIN(0, COALESCE(MIN(rule_id), 0)) - 1, 1, 1800000, "+emptyHostgroup+", 1 FROM mysql_query_rules",
 		"LOAD MYSQL QUERY RULES TO RUNTIME")
 }

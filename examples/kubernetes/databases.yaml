@@ -86,6 +86,7 @@ spec:
                 - sh
                 - -c
                 - /opt/remora/remora server undrain main $HOSTNAME.db:3306 --token-file /etc/remora/token
+                  || { test $? -ne 8 || sleep 30; exit 1; } # wait after a failed operation
             periodSeconds: 3
             timeoutSeconds: 120
             failureThreshold: 1000000000 # a problem of Remora must never restart a database

@@ -88,7 +88,7 @@ proxies:
 proxysql:
   image:
     repository: proxysql/proxysql
-    tag: 2.7.1
+    tag: 3.0.11
   # These are mysql_variables without the prefix "mysql-". Add server_version of your servers.
   variables:
     monitor_enabled: false

@@ -50,23 +50,23 @@ func TestDeclined(t *testing.T) {
 	request := decline("s", "ann", model.KindSwitchover)
 	bk.must(request)
 	bk.must(&RecordHook{Cluster: "main", RecoveryID: "main-12", Result: new(hook(policy.OnFailure, 1))})
-	second := decline("main-12.2", "", model.KindFailover)
+	second := decline("main-13", "", model.KindFailover)
 	second.Hooks, second.Replaces = []model.HookResult{hook(policy.BeforeFailover, 2)}, "main-12"
 	bk.must(second)
-	bk.must(second)                                       // repeated by a leader that got no result
-	third := decline("main-12.3", "", model.KindFailover) // for a later failure
-	third.Replaces = "f"                                  // not a declined recovery, so it stays
+	bk.must(second)                                     // repeated by a leader that got no result
+	third := decline("main-13", "", model.KindFailover) // for a later failure
+	third.Replaces = "f"                                // not a declined recovery, so it stays
 	bk.must(third)
 	after := bk.main()
 	want := []string{"f succeeded", "s aborted",
-		"main-12.2 aborted, on_detection 1, on_failure 1, before_failover 2; due on_failure", "main-12.3 aborted"}
+		"main-12 aborted, on_detection 1, on_failure 1, before_failover 2; due on_failure", "main-13 aborted"}
 	if diff := cmp.Diff(want, history(after)); diff != "" {
 		t.Error(diff)
 	}
 	if last := after.Last(); last == nil || last.Intent.ID != "f" {
 		t.Errorf("the last recovery that had begun is %v", last)
 	}
-	if stopped := after.Stopped(); stopped == nil || stopped.Intent.ID != "main-12.3" {
+	if stopped := after.Stopped(); stopped == nil || stopped.Intent.ID != "main-13" {
 		t.Errorf("the automatic one that was stopped is %v", stopped)
 	}
 	if diff := cmp.Diff(before.Desired(), after.Desired()); diff != "" || after.Intent != nil {

@@ -70,13 +70,14 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 	return Result{}
 }
 
-// firstToForget returns the index of the oldest ended move, or else of the oldest ended operation;
-// -1 if there is none. A script can send many moves, which must not push out a failure.
+// firstToForget returns the index of the oldest ended operation of the least interesting kind;
+// -1 if there is none. A script can send many requests, which must not push out a failure.
 func firstToForget(list model.Operations) int {
 	const mayBeFollowed = 5 // a command may not have read the results of the newest ones yet
 	older := list[:max(0, len(list)-mayBeFollowed)]
 	for _, isDispensable := range []func(model.Operation) bool{
 		func(o model.Operation) bool { return !o.IsOpen() && o.Kind == model.MoveReplicas },
+		func(o model.Operation) bool { return o.State == model.OperationCancelled }, // a probe can repeat an undrain
 		func(o model.Operation) bool { return !o.IsOpen() && !o.AwaitsNewAttempt() },
 	} {
 		if n := slices.IndexFunc(older, isDispensable); n >= 0 {

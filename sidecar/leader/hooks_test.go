@@ -36,7 +36,7 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 		s.set(fake.A, true)
 		fake.AdvanceTime(5 * time.Second)
 		s.want("history", s.history(),
-			"main-2 aborted, before_failover 1: 3 asked\nbefore a said no, on_detection 1: 0 ok, on_failure 1: 0 ok")
+			"main-1 aborted, before_failover 1: 3 asked\nbefore a said no, on_detection 1: 0 ok, on_failure 1: 0 ok")
 		s.want("nothing was changed", s.done())
 		if s.main().Intent != nil || s.main().Route.Writer != fake.A {
 			t.Error("an intent was begun")
@@ -96,7 +96,7 @@ func TestAPrimaryThatAnswersWhileHooksRunIsNotFailedOver(t *testing.T) {
 		s.want("it runs", s.lines(), "slow")
 		s.set(fake.A, false)
 		fake.AdvanceTime(10 * time.Second)
-		s.want("history", s.history(), "main-2 aborted, before_failover 1: 0")
+		s.want("history", s.history(), "main-1 aborted, before_failover 1: 0")
 		s.want("nothing was changed", s.done())
 		if words := s.main().Recoveries[0].Error; !strings.Contains(words, "nothing to do") {
 			t.Errorf("the reason is %s", words)
@@ -140,10 +140,10 @@ func TestAHookRefusesASwitchover(t *testing.T) {
 		fake.AdvanceTime(time.Second)
 		s.want("commands", s.lines(), "first", "second", "failed aborted")
 		s.want("history", s.history(),
-			"main-2 aborted, before_switchover 1: 3 asked\nfirst said no, before_switchover 2: 3 asked\nsecond said no, on_failure 1: 3 asked\nfailed aborted said no")
+			"main-1 aborted, before_switchover 1: 3 asked\nfirst said no, before_switchover 2: 3 asked\nsecond said no, on_failure 1: 3 asked\nfailed aborted said no")
 		s.want("nothing was changed", s.done())
 		reply, err := s.Recover(context.Background(), "main", switchover("r1"))
-		if err != nil || reply.Recovery != "main-2" {
+		if err != nil || reply.Recovery != "main-1" {
 			t.Errorf("asked once more: %v, %v", reply.Recovery, err)
 		}
 		if n := len(s.lines()); n != 3 {
@@ -164,7 +164,7 @@ func TestAForcedFailoverIgnoresFailedHooks(t *testing.T) {
 		}
 		fake.AdvanceTime(5 * time.Second)
 		s.want("history", s.history(),
-			"main-2 succeeded, before_failover 1: 3 asked\nfirst said no, before_failover 2: 3 asked\nsecond said no")
+			"main-1 succeeded, before_failover 1: 3 asked\nfirst said no, before_failover 2: 3 asked\nsecond said no")
 	})
 }
 
@@ -176,11 +176,11 @@ func TestAHookContinuesAfterTheClientDisconnects(t *testing.T) {
 		s.lead(1)
 		ctx, hangUp := context.WithTimeout(context.Background(), time.Second)
 		defer hangUp()
-		if reply, err := s.Recover(ctx, "main", switchover("r1")); err != nil || reply.Recovery != "main-2" {
+		if reply, err := s.Recover(ctx, "main", switchover("r1")); err != nil || reply.Recovery != "main-1" {
 			t.Fatalf("%v, %v", reply, err)
 		}
 		fake.AdvanceTime(5 * time.Second)
-		s.want("history", s.history(), "main-2 succeeded, before_switchover 1: 0")
+		s.want("history", s.history(), "main-1 succeeded, before_switchover 1: 0")
 	})
 }
 
@@ -222,15 +222,15 @@ func TestTheNextLeaderRunsTheHooksThatAreDue(t *testing.T) {
 			t.Fatal(err)
 		}
 		fake.AdvanceTime(3 * time.Second)
-		s.want("history", s.history(), "main-2 succeeded, after_switchover 1: 0; due after_switchover")
+		s.want("history", s.history(), "main-1 succeeded, after_switchover 1: 0; due after_switchover")
 		end()
 		s.want("an interrupted one is not on record", s.history(),
-			"main-2 succeeded, after_switchover 1: 0; due after_switchover")
+			"main-1 succeeded, after_switchover 1: 0; due after_switchover")
 		slow = time.Second
 		s.lead(2)
 		fake.AdvanceTime(5 * time.Second)
 		s.want("history", s.history(),
-			"main-2 succeeded, after_switchover 1: 0, after_switchover 2: 0, after_switchover 3: 0")
+			"main-1 succeeded, after_switchover 1: 0, after_switchover 2: 0, after_switchover 3: 0")
 		s.want("commands", s.lines(), "first", "second b", "second b", "third")
 	})
 }
@@ -248,7 +248,7 @@ func TestHooksOnDetectionRunOnceWithoutARecovery(t *testing.T) {
 		s.set(fake.A, true)
 		fake.AdvanceTime(time.Minute)
 		s.want("commands, after it was well for two minutes", s.lines(), "detected DeadMaster", "detected DeadMaster")
-		s.want("history", s.history(), "main-2 aborted, on_detection 1: 0")
+		s.want("history", s.history(), "main-1 aborted, on_detection 1: 0")
 	})
 }
 

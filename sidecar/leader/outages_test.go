@@ -41,7 +41,7 @@ func TestTheHistoryContainsAnOutageWithoutAFailover(t *testing.T) {
 				}
 				s.set(fake.A, false)
 				fake.AdvanceTime(time.Minute)
-				s.want("the history", s.history(), "main-2 aborted")
+				s.want("the history", s.history(), "main-1 aborted")
 				r := s.main().Recoveries[0]
 				if r.Intent.Kind != model.KindOutage || r.Intent.From != fake.A || r.Intent.Code != "DeadMaster" ||
 					!strings.Contains(r.Error, "failover: manual") {
@@ -85,7 +85,7 @@ func TestAnOutageWithAFailoverIsNotRecordedTwice(t *testing.T) {
 		fake.AdvanceTime(10 * time.Second)
 		s.set(fake.A, false)
 		fake.AdvanceTime(time.Minute)
-		s.want("the history", s.history(), "main-2 succeeded")
+		s.want("the history", s.history(), "main-1 succeeded")
 	})
 }
 

@@ -122,7 +122,7 @@ func TestWritesAreNotPausedDuringALongTransaction(t *testing.T) {
 					t.Fatal(err)
 				}
 				fake.AdvanceTime(10 * time.Second)
-				s.want("the history", s.history(), "main-2 succeeded")
+				s.want("the history", s.history(), "main-1 succeeded")
 				drain := s.cfg.Clusters["main"].Policy.Switchover.GracePeriod.D()
 				if waited := primary.quiet.Sub(asked); waited < min(long, drain) || waited > drain+time.Second {
 					t.Errorf("it waited for %s", waited)

@@ -16,8 +16,8 @@ type Clients interface {
 	CountClients(ctx context.Context) (all, running int, err error)
 	// CloseIdleClients closes each session that has been idle for a time outside of a transaction.
 	CloseIdleClients(ctx context.Context, idle time.Duration) error
-	// RejectStatements answers new statements with an error, without sending them to a server.
-	RejectStatements(ctx context.Context) error
+	// HoldStatements lets running statements end, and prevents that new ones commit.
+	HoldStatements(ctx context.Context) error
 }
 
 // idleTimes are tried one after the other. A short one can close a connection between a pool's
@@ -66,7 +66,7 @@ func closeIdle(ctx context.Context, c Clients, idle time.Duration, until time.Ti
 }
 
 func finishStatements(ctx context.Context, c Clients, log *slog.Logger) error {
-	if err := c.RejectStatements(ctx); err != nil {
+	if err := c.HoldStatements(ctx); err != nil {
 		return err
 	}
 	for async.Sleep(ctx, clientPoll) {

@@ -14,7 +14,7 @@ type oneClient struct {
 	runsUntil time.Time
 	failures  int // of the next requests
 
-	isClosed, isRejected bool
+	isClosed, isHeld bool
 }
 
 func (c *oneClient) CountClients(context.Context) (all, running int, err error) {
@@ -36,31 +36,31 @@ func (c *oneClient) CloseIdleClients(_ context.Context, idle time.Duration) erro
 	return nil
 }
 
-func (c *oneClient) RejectStatements(context.Context) error {
-	c.isRejected = true
+func (c *oneClient) HoldStatements(context.Context) error {
+	c.isHeld = true
 	return nil
 }
 
 func TestClientsAreDisconnectedAsGentlyAsPossible(t *testing.T) {
 	const s = time.Second
 	for name, tt := range map[string]struct {
-		client         oneClient
-		runs, took     time.Duration
-		rejects, fails bool
+		client       oneClient
+		runs, took   time.Duration
+		holds, fails bool
 	}{
 		"an idle client":         {client: oneClient{pause: time.Minute}},
 		"a slow admin interface": {client: oneClient{pause: time.Minute, failures: 10}, took: s},
 		"a busy client":          {client: oneClient{pause: s / 10}, took: 20 * s},
-		"a client without pause": {took: 50*s + clientPoll, rejects: true},
-		"a long statement":       {runs: 55 * s, took: 55 * s, rejects: true},
-		"an endless statement":   {runs: time.Hour, took: 60 * s, rejects: true, fails: true},
+		"a client without pause": {took: 50*s + clientPoll, holds: true},
+		"a long statement":       {runs: 55 * s, took: 55 * s, holds: true},
+		"an endless statement":   {runs: time.Hour, took: 60 * s, holds: true, fails: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c, began := tt.client, time.Now()
 			c.runsUntil = began.Add(tt.runs)
 			err := Disconnect(t.Context(), &c, time.Minute, slog.New(slog.DiscardHandler))
-			if took := time.Since(began); took != tt.took || c.isRejected != tt.rejects || (err != nil) != tt.fails {
-				t.Errorf("%s: %v after %s; statements rejected: %t", name, err, took, c.isRejected)
+			if took := time.Since(began); took != tt.took || c.isHeld != tt.holds || (err != nil) != tt.fails {
+				t.Errorf("%s: %v after %s; statements held: %t", name, err, took, c.isHeld)
 			}
 		})
 	}

@@ -205,7 +205,7 @@ func (f guarded) checkOneWriter(t *testing.T, ctx context.Context, cut time.Time
 	routed(t, ctx, f.Fleet, primary.Addr)
 }
 
-// All sidecars are down when the primary dies. An operator follows docs/on-call/emergency.md.
+// All sidecars are down when the primary dies. An operator follows docs/on-call/by-hand.md.
 func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 	t.Parallel()
 	ctx, f, load := start(t, fleet.Options{}, lab.LoadOptions{Writers: 3, Pace: 50 * time.Millisecond})
@@ -236,6 +236,7 @@ func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 	load.Stop()
 	must(t, f.DB.CaughtUp(ctx))
 	must(t, old.Kill())
+	must(t, errors.Join(chosen.StopReceiver(ctx), other.StopReceiver(ctx)))
 	must(t, errors.Join(chosen.StopReplication(ctx), chosen.Exec(ctx, "RESET REPLICA ALL"), chosen.SetWritable(ctx, true),
 		other.StopReplication(ctx), other.Replicate(ctx, chosen, 0)))
 	for node := range f.Nodes {

@@ -49,6 +49,8 @@ var trials = map[string]trial{
 	"SET GLOBAL rpl_semi_sync_master_enabled=1":                 {on: "the primary", flavor: lab.MariaDB},
 	"START REPLICA":                                             {on: "the replica", flavor: lab.MySQL, before: on("the replica", "STOP REPLICA")},
 	"START SLAVE":                                               {on: "the replica", flavor: lab.MariaDB, before: on("the replica", "STOP SLAVE")},
+	"STOP SLAVE IO_THREAD":                                      {in: "TestAnOperatorFailsOverWithoutTheFleet"},
+	"STOP REPLICA IO_THREAD":                                    {in: "TestAnOperatorFailsOverWithoutTheFleet"},
 	"STOP REPLICA":                                              {on: "the primary", before: ring},
 	"UPDATE scheduler SET active = 0":                           {on: "ProxySQL's admin interface"},
 	"SET mysql-kill_backend_connection_when_disconnect='false'": {on: "ProxySQL's admin interface"},
@@ -222,7 +224,7 @@ func TestAllAdviceIsTried(t *testing.T) {
 // imperative matches a complete statement that the reader should run.
 var imperative = regexp.MustCompile(
 	`\b(SET GLOBAL \w+ ?= ?\w+|SET mysql-[\w-]+ ?= ?'?\w+'?|RESET PERSIST IF EXISTS \w+|RESET (?:MASTER|BINARY LOGS AND GTIDS)|FLUSH (?:LOCAL )?(?:STATUS|HOSTS|SSL)|` +
-		`TRUNCATE TABLE [\w.]+|(?:START|STOP) (?:SLAVE|REPLICA)(?:; RESET (?:SLAVE|REPLICA) ALL)?|INSTALL PLUGIN \w+|GRANT [A-Z]+ ON|DROP TABLE \w+|UPDATE scheduler SET active = 0)`)
+		`TRUNCATE TABLE [\w.]+|(?:START|STOP) (?:SLAVE|REPLICA)(?: IO_THREAD|; RESET (?:SLAVE|REPLICA) ALL)?|INSTALL PLUGIN \w+|GRANT [A-Z]+ ON|DROP TABLE \w+|UPDATE scheduler SET active = 0)`)
 
 // sentences returns the statements within sentences of the documentation and of Remora's messages.
 func sentences(t *testing.T) (list []string) {

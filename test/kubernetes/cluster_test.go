@@ -21,7 +21,7 @@ import (
 // The examples name these images.
 const (
 	exampleRemora   = "ghcr.io/remora-ha/remora:1.0.0"
-	exampleProxySQL = "proxysql/proxysql:2.7.1"
+	exampleProxySQL = "proxysql/proxysql:3.0.11"
 	exampleMariaDB  = "mariadb:10.11"
 )
 
@@ -184,6 +184,10 @@ func install(t *testing.T) *cluster {
 		"--set=voters.onePerNode=false,networkPolicy.enabled=true",
 		"--set=voters.resources.requests.cpu=20m,proxies.resources.requests.cpu=20m")
 	must(t, err)
+	c.await("the next step in the status", func() bool {
+		status, _ := c.try("", "exec remora-0 -- remora status")
+		return strings.Contains(status, "remora cluster manage main")
+	})
 	c.remora("cluster manage main")
 	c.remora("switchover main")
 	c.settle()

@@ -56,6 +56,7 @@ var events = []struct {
 	{"DNS is down and the primary is deleted", anyErrors, (*cluster).failOverWithoutDNS},
 	{"kill a proxy", anyErrors, (*cluster).killProxy},
 	{"delete all pods", anyErrors, func(c *cluster) { c.kubectl("delete pods --field-selector=metadata.name!=client") }},
+	{"replace the credentials", idleCloses, (*cluster).replaceCredentials},
 }
 
 func TestInACluster(t *testing.T) {
@@ -305,4 +306,20 @@ func (c *cluster) killProxy() {
 		c.t.Error("the cluster was healthy only after the removal")
 	}
 	c.await("the removal", func() bool { return !strings.Contains(c.remora("node list"), pod) })
+}
+
+// replaceCredentials follows the guide.
+func (c *cluster) replaceCredentials() {
+	c.remora("pause --all --reason credentials")
+	c.kubectl("delete secret remora-voters remora-ca remora-agent remora-drain")
+	must(c.t, c.upgrade("--no-hooks"))
+	c.kubectl("delete pods " + voters)
+	c.kubectl("rollout status --timeout=3m statefulset/remora")
+	c.kubectl("rollout restart deployment/remora-proxy")
+	c.kubectl("rollout status --timeout=3m deployment/remora-proxy")
+	c.remora("resume --all")
+	c.await("the new credentials in a database pod", func() bool {
+		_, err := c.try("", "exec db-0 -c db -- /opt/remora/remora server undrain main db-0.db:3306 --token-file /etc/remora/token")
+		return err == nil
+	})
 }

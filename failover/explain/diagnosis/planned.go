@@ -107,7 +107,7 @@ func describeWork(c *assess.Cluster) string {
 			list = append(list, fmt.Sprintf("%s is in downtime", i.Addr))
 		}
 	}
-	if n := len(xslices.Filter(c.Snapshot.Proxies, topology.Proxy.IsStartingAgent)); n > 0 {
+	if n := len(xslices.Filter(c.Snapshot.Proxies, topology.Proxy.IsStartingAgent)); n > 0 && !c.Observed {
 		list = append(list, phrase.Plural(n, "proxy is starting", "proxies are starting"))
 	}
 	if n := len(xslices.Filter(c.Snapshot.Proxies, isLeaving)); n > 0 {

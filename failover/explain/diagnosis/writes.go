@@ -415,6 +415,10 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 			advice.Investigate.Now().Using("remora node list").Saying("if the sidecars on the ProxySQL hosts are stopped, "+
 				"start one. If the nodes are drained, return one to service"))
 	}
+	if c.Observed && areAllUnused(inService) {
+		return unknown("Clients of these proxies, if there are any yet", "The proxies have no writer, because Remora only "+
+			"observes this cluster. It cannot see clients that connect in another way.", advice.Manage.Now())
+	}
 	w := model.Writes{Possible: model.WritesPossible, Certainty: model.CertaintyPossible}
 	var paths model.ProxyPaths
 	var sentences []string
@@ -445,6 +449,12 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 		w.Cause += fmt.Sprintf(" Clients can write through ProxySQL on %s.", others(len(paths.Open)))
 	}
 	return w
+}
+
+// areAllUnused says that there are only new proxies of agents, which have no writer yet.
+func areAllUnused(proxies []topology.Proxy) bool {
+	isUsed := func(p topology.Proxy) bool { return !p.IsStartingAgent() || p.Writer != "" }
+	return len(proxies) > 0 && !slices.ContainsFunc(proxies, isUsed)
 }
 
 // mayBeOpen reports whether Remora cannot read a proxy, and nothing shows that it blocks writes.

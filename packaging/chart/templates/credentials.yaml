@@ -1,8 +1,10 @@
 {{/*
-Existing Secrets keep their values. `helm template` cannot look them up, so they are immutable:
-Kubernetes then rejects new values, which would separate new pods from the running ones.
+Existing Secrets keep their values. `helm template` cannot look them up, so its Secrets are
+immutable: Kubernetes then rejects new values, which would separate new pods from the running ones.
+Otherwise they are mutable, because a kubelet keeps serving an immutable Secret that was replaced.
 */}}
 {{- if .Values.credentials.generate }}
+{{- $canLookUp := not (empty (lookup "v1" "Secret" .Release.Namespace "")) }}
 {{- $secrets := dict }}
 {{- range list "agent" "drain" "read" }}
 {{- $_ := set $secrets . (dict "token" (randAlphaNum 43 | b64enc)) }}
@@ -40,7 +42,9 @@ kind: Secret
 metadata:
   {{- include "remora.metadata" (list $ "credentials" (print "-" $suffix)) | nindent 2 }}
   annotations: {helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: Prune=false}
+{{- if not $canLookUp }}
 immutable: true
+{{- end }}
 data: {{- toYaml $data | nindent 2 }}
 {{- end }}
 {{- end }}

@@ -12,6 +12,7 @@ spec:
     - name: recover
       image: {{ include "remora.image" $ }}
       args: [fleet, recover, --yes, --config, "/etc/remora/{{ . }}.yaml"]
+      env: [{name: REMORA_POD, value: "{{ $.Release.Namespace }}/{{ $.Release.Name }}-recover"}]
       resources: {{ toJson $.Values.voters.resources }}
       securityContext: {{ include "remora.containerSecurity" $ }}
       volumeMounts:

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/scene"
@@ -20,5 +21,16 @@ func TestAnOutageWithoutDNSNamesIt(t *testing.T) {
 				t.Errorf("without DNS for %v: %s", names, text)
 			}
 		}
+	}
+}
+
+func TestNewProxiesOfAnObservedClusterAreNoOutage(t *testing.T) {
+	b := scene.Primary("a").Replica("b").Replica("c")
+	b.Case.Observed = true
+	for _, node := range []string{"s1", "s2", "s3"} {
+		b.Proxy(node, func(p *topology.Proxy) { p.Agent, p.StoredEpoch, p.Epoch, p.Writer = true, 0, 0, "" })
+	}
+	if w := diagnosis.ClientWrites(b.Assessed()); w.Possible != model.WritesUnknown || w.Actions[0].Kind != advice.Manage {
+		t.Errorf("%+v", w)
 	}
 }
