@@ -270,9 +270,7 @@ func lastRecovery(cl ledger.Cluster) *model.Recovery {
 	if len(cl.Recoveries) == 0 {
 		return nil
 	}
-	r := cl.Recoveries[len(cl.Recoveries)-1]
-	r.Steps, r.Hooks, r.Intent.Evidence = nil, nil, nil
-	return &r
+	return new(cl.Recoveries[len(cl.Recoveries)-1].WithoutDetails())
 }
 
 // running returns the downtimes that have not ended.

@@ -28,7 +28,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No sidecar leads
-          description: "Without a leader there is no failover, and writes stop if a replica becomes unreachable."
+          description: "Without a leader there is no failover, and writes need most of the servers."
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/emergency.md#no-leader
 
       # Only the leader sends this. Without last_over_time, each change of the leader can end the alert

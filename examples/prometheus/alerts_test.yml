@@ -67,7 +67,7 @@ tests:
           - exp_labels: {severity: critical, job: remora}
             exp_annotations:
               summary: No sidecar leads
-              description: Without a leader there is no failover, and writes stop if a replica becomes unreachable.
+              description: Without a leader there is no failover, and writes need most of the servers.
               runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/emergency.md#no-leader
 
   - name: all sidecars die

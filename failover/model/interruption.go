@@ -60,6 +60,14 @@ func (r *Recovery) Interruption() *Interruption {
 	return w
 }
 
+// WithoutDetails returns a small copy of the record, with the same Interruption.
+func (r *Recovery) WithoutDetails() Recovery {
+	short := *r
+	short.Intent.LastWritable = r.lastWritable()
+	short.Steps, short.Hooks, short.Intent.Evidence = nil, nil, nil
+	return short
+}
+
 // followsFailure says that writes had stopped before the recovery began.
 func (i *Intent) followsFailure() bool { return i.Kind == KindOutage || i.WasDead || i.Code != "" }
 

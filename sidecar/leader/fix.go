@@ -16,13 +16,9 @@ import (
 const fixTimeout = 3 * time.Second
 
 // ApplyFix changes a setting as `remora doctor` proposed in facts. The leader changes servers
-// itself, after a quorum round. It lets each sidecar change its own proxy.
+// itself, after a quorum round. It lets each sidecar change its own proxy, also in observe mode,
+// because `remora cluster manage` requires some of these settings.
 func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.Facts) error {
-	for name, d := range t.controllers() {
-		if (fix.Proxy != "" || fix.Cluster == name) && d.observes() {
-			return fmt.Errorf("skipped, because cluster %s is in observe mode; run `remora cluster manage %s` first", name, name)
-		}
-	}
 	ctx, stop := t.detachUntilTermEnds(ctx)
 	defer stop()
 	limit := fixTimeout
@@ -40,6 +36,10 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 	d := t.Controller(fix.Cluster)
 	if d == nil || d.adapters.Examiner == nil {
 		return fmt.Errorf("skipped, because cluster %q does not exist", fix.Cluster)
+	}
+	if d.observes() {
+		return fmt.Errorf("skipped, because Remora changes no server of %s in observe mode; run the statements yourself",
+			fix.Cluster)
 	}
 	// A fix runs as a repair. So it does not run together with another repair of the server, and a
 	// recovery cancels it.

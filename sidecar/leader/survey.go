@@ -71,8 +71,7 @@ func (s *survey) inputOf(cluster string, request *model.Request, rejoining []top
 	}
 	for _, r := range cl.Recoveries {
 		if r.NeedsReview() {
-			r.Steps, r.Hooks, r.Intent.Evidence = nil, nil, nil
-			c.Losses = append(c.Losses, r)
+			c.Losses = append(c.Losses, r.WithoutDetails())
 		}
 	}
 	separateConsumers(&c, &cl, spec.Seeds)

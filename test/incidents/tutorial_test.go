@@ -46,6 +46,7 @@ func newSite(t *testing.T) *site {
 	must(t, s.db.Primary().Exec(ctx, "DROP USER remora@'%'"))
 	variables, err := fleet.Greeting(ctx, s.db.Primary())
 	must(t, err)
+	variables["mysql-kill_backend_connection_when_disconnect"] = "true" // ProxySQL's default
 	var clients []string
 	for _, h := range s.hosts {
 		p, err := s.lab.Proxy(ctx, lab.ProxyOptions{Name: "proxy-" + h.Name, Host: h, Variables: variables,
@@ -129,12 +130,15 @@ func (s *site) follow(i int, line, page string) {
 		s.want(i, line, "", 1, "already exists")
 	case line == "remora status":
 		s.await(line, "Observed")
-		s.await("remora cluster manage main --dry-run", "") // the reader is slower than the test
 	case line == "remora doctor":
+		s.run(i, line, "")
+	case line == "remora doctor --fix":
 		eventually(s.t, s.ctx, line, func() (bool, string) { // it cannot tell while a server is slow
-			out, _ := s.run(i, line, "")
+			s.run(i, line+" --yes", "")
+			out, _ := s.run(i, "remora doctor", "")
 			return strings.Contains(out, "These settings permit a failover") && !strings.Contains(out, "GRANT"), out
 		})
+		s.await("remora cluster manage main --dry-run", "") // the reader is slower than the test
 	case strings.HasPrefix(line, "remora switchover"):
 		s.await("remora status", "Healthy")
 		s.await(line+" --dry-run", "") // Remora refuses while a replica lags
