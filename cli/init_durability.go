@@ -28,7 +28,7 @@ func (a *app) askForDurability(ctx context.Context, flag string, found *setup.Cl
 		recommended = "async"
 	}
 	_, _ = fmt.Fprintf(a.err, "%s\nWith %s, we recommend %s.\n", durabilityChoices,
-		phrase.Count(len(found.Servers)-1, "replica"), recommended)
+		phrase.Count(found.WorkingReplicas(), "working replica"), recommended)
 	for {
 		answer, err := a.askFor(ctx, "durability", "Durability", recommended)
 		if err != nil {
@@ -48,8 +48,8 @@ func checkDurability(mode string, found *setup.Cluster) error {
 		return fmt.Errorf("invalid durability %q: use semi_sync or async", mode)
 	case found.Group != "":
 		return errors.New("--durability does not apply to Galera or Group Replication; leave it out")
-	case mode == "semi_sync" && len(found.Servers) < 3 && !found.UsesSemiSync:
-		return errors.New("with fewer than two replicas, semi_sync permits no failover; add a replica, or use async")
+	case mode == "semi_sync" && found.WorkingReplicas() < 2 && !found.UsesSemiSync:
+		return errors.New("with fewer than two working replicas, semi_sync permits no failover; add a replica, or use async")
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func (a *Admin) CloseIdleClients(ctx context.Context, idle time.Duration) error 
 	set := setVariables(map[string]string{
 		"mysql-wait_timeout": strconv.FormatInt(idle.Milliseconds(), 10), "mysql-poll_timeout": "100",
 	})
-	return a.execAll(ctx, "close idle clients", append(set, "LOAD MYSQL VARIABLES TO RUNTIME")...)
+	return a.changeLocally(ctx, "close idle clients", append(set, "LOAD MYSQL VARIABLES TO RUNTIME")...)
 }
 
 // HoldStatements prevents new commits, except for users with fast_forward. The delay holds text
@@ -58,9 +58,17 @@ func (a *Admin) HoldStatements(ctx context.Context) error {
 		return err
 	}
 	defer end()
-	return a.execAll(ctx, "hold statements",
+	return a.changeLocally(ctx, "hold statements",
 		"SET mysql-set_query_lock_on_hostgroup = 0", "LOAD MYSQL VARIABLES TO RUNTIME",
 		"INSERT INTO mysql_query_rules (rule_id, active, delay, destination_hostgroup, apply) "+
 			"SELECT MIN(0, COALESCE(MIN(rule_id), 0)) - 1, 1, 1800000, "+emptyHostgroup+", 1 FROM mysql_query_rules",
 		"LOAD MYSQL QUERY RULES TO RUNTIME")
+}
+
+// changeLocally does nothing if ProxySQL Cluster would copy the change to the other proxies.
+func (a *Admin) changeLocally(ctx context.Context, purpose string, statements ...string) error {
+	if err := a.readClustering(ctx); err != nil || a.cluster.copies(queryRules, mysqlVariables) {
+		return err
+	}
+	return a.execAll(ctx, purpose, statements...)
 }

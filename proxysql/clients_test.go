@@ -87,3 +87,16 @@ func TestBusyClientsOfAStoppingProxyLearnOfEachCommit(t *testing.T) {
 		}
 	})
 }
+
+func TestAStoppingProxyChangesNothingThatItsPeersWouldCopy(t *testing.T) {
+	onRealProxy(t, func(t *testing.T, b *bench) {
+		sqlExec(t, b.Proxy, "INSERT INTO proxysql_servers (hostname, port) VALUES ('127.0.0.1', 1)",
+			"LOAD PROXYSQL SERVERS TO RUNTIME")
+		const changed = "SELECT COUNT(*) FROM mysql_query_rules UNION ALL " +
+			"SELECT variable_value FROM global_variables WHERE variable_name = 'mysql-wait_timeout'"
+		before := table(t, b.Proxy, changed)
+		must(t, b.admin.CloseIdleClients(within(t), 0))
+		must(t, b.admin.HoldStatements(within(t)))
+		wantText(t, "rules and timeout", table(t, b.Proxy, changed), before)
+	})
+}

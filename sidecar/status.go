@@ -226,7 +226,7 @@ func ServersOf(c *model.Input, route topology.Route, now time.Time) (list []api.
 	for _, inst := range c.Snapshot.Servers {
 		is := serverStatus(inst, route, now)
 		is.ServesReads, is.Lag = diagnosis.GetsReads(assessed, inst.Addr), assessed.Reads().LagOf(&inst)
-		is.Acknowledges = assessed.Primary.Fresh() && assessed.Primary.Commits.IsEnabled &&
+		is.Acknowledges = assessed.Primary.Fresh() && assessed.Primary.Commits.Wait &&
 			slices.Contains(assess.Addrs(assessed.SemiSync().Acknowledgers(route.Writer)), inst.Addr)
 		is.Silence = assessed.Server(inst.Addr).SilentFor()
 		is.Unapplied = inst.State.Unapplied()

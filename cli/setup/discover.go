@@ -366,3 +366,16 @@ func (c *Cluster) warnOfOtherReplicas() {
 		}
 	}
 }
+
+// WorkingReplicas counts the servers that replicate without a delay.
+func (c *Cluster) WorkingReplicas() (n int) {
+	for _, s := range c.Servers[1:] {
+		works := func(x topology.Source) bool {
+			return x.IO == topology.ThreadYes && x.SQL == topology.ThreadYes && x.Delay == 0
+		}
+		if slices.ContainsFunc(s.state.Sources, works) {
+			n++
+		}
+	}
+	return n
+}

@@ -48,6 +48,9 @@ type Recovery struct {
 	At     time.Time
 }
 
+// recoveryGap keeps the IDs of a recovered fleet apart from those that hooks have already seen.
+const recoveryGap = 1000
+
 // Recovered returns the first state of a new fleet that continues this one. This state may be
 // older than the last failover. So the new fleet is paused, has no routes, and has higher epochs.
 // The other voters stay in the ledger without a vote, because their proxies may still route writes.
@@ -76,6 +79,7 @@ func (s *State) Recovered(r Recovery) *State {
 			c.Recoveries = withRecovery(c.Recoveries, rec)
 		}
 		c.Route, c.Promotable, c.EverListed, c.Intent, c.Recovery = topology.Route{}, nil, nil, nil, nil
+		c.SkippedRecoveries = c.lastNumber() + recoveryGap
 		c.Site = s.restoredSite(&c)
 		// What was still to be done may have been done or reverted since.
 		c.Operations = xslices.Filter(c.Operations, func(op model.Operation) bool { return op.Kind != model.MoveReplicas })

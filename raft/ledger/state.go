@@ -81,6 +81,8 @@ type Cluster struct {
 	// Operations are the open long operations and the last ended ones. OperationCount counts all.
 	Operations     model.Operations `json:"operations,omitempty"`
 	OperationCount uint64           `json:"operation_count,omitempty"`
+	// SkippedRecoveries is the highest number that a lost ledger may have given to a recovery.
+	SkippedRecoveries int `json:"skipped_recoveries,omitempty"`
 	// Observed says that Remora only monitors the cluster. Another tool controls it, and the route
 	// follows what that tool does. [Manage] ends this, and [Release] starts it again.
 	Observed bool `json:"observed,omitempty"`
@@ -162,7 +164,15 @@ func (c Cluster) Stopped() *model.Recovery {
 // NextID returns the ID of the next recovery: the name of the cluster and the next number, such as
 // "main-12". An open recovery counts from its route on, because only then can another one follow.
 func (c Cluster) NextID() string {
-	last := 0
+	for n := c.lastNumber() + 1; ; n++ {
+		if id := fmt.Sprintf("%s-%d", c.Name, n); c.Ended(id) == nil { // a client may have given this ID to a request
+			return id
+		}
+	}
+}
+
+func (c Cluster) lastNumber() int {
+	last := c.SkippedRecoveries
 	count := func(id string) {
 		if n, err := strconv.Atoi(strings.TrimPrefix(id, c.Name+"-")); err == nil {
 			last = max(last, n)
@@ -174,11 +184,7 @@ func (c Cluster) NextID() string {
 	if c.Intent != nil && c.Route.Epoch > c.Intent.Epoch {
 		count(c.Intent.ID)
 	}
-	for n := last + 1; ; n++ {
-		if id := fmt.Sprintf("%s-%d", c.Name, n); c.Ended(id) == nil { // a client may have given this ID to a request
-			return id
-		}
-	}
+	return last
 }
 
 // knows says that an address belongs to a known server of the cluster.

@@ -77,7 +77,7 @@ func (c *Counters) Note(before, now *ledger.State, clusters []string) {
 		old, list := before.Clusters[name].Recoveries, now.Clusters[name].Recoveries
 		for i := len(list) - 1; i >= 0 && list[i].EndedAt.After(c.started); i-- {
 			r := &list[i]
-			if slices.ContainsFunc(old, func(x model.Recovery) bool { return x.Intent.ID == r.Intent.ID }) {
+			if slices.ContainsFunc(old, func(x model.Recovery) bool { return x.Intent.ID == r.Intent.ID && x.EndedAt.Equal(r.EndedAt) }) {
 				break
 			}
 			c.count(r)

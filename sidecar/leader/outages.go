@@ -64,7 +64,7 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *model.Examinat
 // record commits an outage. If the last one ended shortly before, both become one entry. Otherwise
 // a server that crashes again and again would remove older recoveries from the history.
 func (o *outages) record(ctx context.Context, c *model.Input, cmd *ledger.Decline) {
-	if last := o.lastOf(&cmd.Intent); last != nil && repeats(&cmd.Intent, last) {
+	if last := o.lastOf(&cmd.Intent); last != nil && len(cmd.Lost) == 0 && repeats(&cmd.Intent, last) {
 		cmd.Intent.IsUnconfirmed = cmd.Intent.IsUnconfirmed && last.Intent.IsUnconfirmed
 		cmd.Replaces, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.LastWritable
 		if !last.Intent.LastWritable.IsZero() { // a lower bound must not contain the time between the two

@@ -103,10 +103,11 @@ function FailoverTime({ cluster: { readiness, findings } }: { cluster: Cluster }
   );
 }
 
-function Durability({ cluster: { durability, servers } }: { cluster: Cluster }): JSX.Element | null {
+function Durability({ cluster: { durability, servers, readiness } }: { cluster: Cluster }): JSX.Element | null {
   if (servers?.some(({ member }) => member)) return null; // a group has its own
   const count = (servers ?? []).filter(({ acknowledges }) => acknowledges).length;
-  const who = ['No replica acknowledges', 'One replica acknowledges'][count] ?? `${count} replicas acknowledge`;
+  const who =
+    ['No replica is known to acknowledge', 'One replica acknowledges'][count] ?? `${count} replicas acknowledge`;
   if (durability !== 'semi_sync') {
     return (
       <Tile label="Durability" tone="info" value="Async">
@@ -114,8 +115,10 @@ function Durability({ cluster: { durability, servers } }: { cluster: Cluster }):
       </Tile>
     );
   }
+  // Only the readiness knows whether these replicas and the timeout are sufficient.
+  const tone = readiness?.level === 'ready' ? 'ok' : 'info';
   return (
-    <Tile label="Durability" tone={count > 0 ? 'ok' : 'warn'} value="Semi-sync">
+    <Tile label="Durability" tone={count > 0 ? tone : 'warn'} value={count > 0 ? 'Semi-sync' : 'Unconfirmed'}>
       {who} commits.
     </Tile>
   );
