@@ -30,8 +30,7 @@ func TestRecoveriesHaveConsecutiveNumbers(t *testing.T) {
 	named.Intent.Request = "main-4"
 	bk.must(named)
 	want("main-5")
-	lost := State{Clusters: map[string]Cluster{"main": bk.main()}, Nodes: map[string]Node{}}
-	if got := lost.Recovered(Recovery{}).Clusters["main"].NextID(); got != "main-1004" {
+	if got := bk.s.Recovered(Recovery{}).Clusters["main"].NextID(); got != "main-1004" {
 		t.Errorf("a recovered fleet continues with %s", got)
 	}
 	for n := range 2 * KeptRecoveries {
