@@ -16,7 +16,6 @@ func (a *app) cancelCommand() *cobra.Command {
 	var wait time.Duration
 	c := &cobra.Command{
 		Use: "cancel CLUSTER", Short: "Cancel the running failover or switchover", Args: takes("CLUSTER"),
-
 		Long: `Cancels the running failover or switchover, unless the new primary is already writable. It also
 pauses the cluster, so that no automatic failover starts until you run ` + "`remora resume`" + `.
 

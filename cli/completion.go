@@ -31,7 +31,7 @@ func (a *app) addCompletion(c *cobra.Command) {
 			return a.complete(c, names[len(args)], args, typed)
 		}
 	}
-	for flag, name := range map[string]string{"to": "HOST:PORT", "from": "HOST:PORT", "below": "HOST:PORT",
+	for flag, name := range map[string]string{"to": "REPLICA", "from": "HOST:PORT", "below": "HOST:PORT",
 		"primary": "HOST:PORT", "replicas-of": "HOST:PORT", "cluster": "CLUSTER", "like": "CLUSTER"} {
 		if c.Flags().Lookup(flag) == nil {
 			continue
@@ -87,8 +87,11 @@ func (a *app) valuesOf(ctx context.Context, noun, kind string, args []string) []
 		return xslices.Map(status.Clusters, func(c api.ClusterStatus) string { return c.Name })
 	case "NODE":
 		return xslices.Map(status.Nodes, func(n api.NodeStatus) string { return n.Name })
-	case "HOST:PORT", "SERVER", "REPLICA":
+	case "HOST:PORT", "SERVER":
 		return serverNames(status.Clusters, args)
+	case "REPLICA":
+		primaries := xslices.Map(status.Clusters, func(c api.ClusterStatus) string { return string(c.Primary) })
+		return slices.DeleteFunc(serverNames(status.Clusters, args), func(name string) bool { return slices.Contains(primaries, name) })
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ func TestTheFirstHelpListsOnlyDailyCommands(t *testing.T) {
 
 func TestOtherWordsLeadToCommands(t *testing.T) {
 	cli{}.run(t, "rejoin", "main").want(t, exitError, "remora server rejoin", "remora site rejoin")
+	cli{}.run(t, "switchover", "main", "b:3306").want(t, exitError, "use --to")
 	for _, row := range otherWords {
 		for word := range strings.FieldsSeq(row.words) {
 			cli{}.run(t, word, "main").want(t, exitError, row.commands...)
@@ -38,6 +39,9 @@ func TestCompletion(t *testing.T) {
 	} {
 		args := slices.Concat([]string{"__complete", "--node", "r1"}, strings.Fields(line), []string{""})
 		c.run(t, args...).want(t, exitOK, want+"\n")
+	}
+	if got := c.run(t, "__complete", "--node", "r1", "switchover", "main", "--to", ""); strings.Contains(got.out, "a:3306") {
+		t.Errorf("the primary is offered as its own successor:\n%s", got.out)
 	}
 }
 

@@ -30,7 +30,7 @@ the request, the output contains the reasons.
 For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora switchover main --dry-run
   remora switchover main --to db2:3306
   remora switchover main --at 03:00
-  remora switchover main --wait-for-transactions 5m`, Args: takes("CLUSTER"),
+  remora switchover main --wait-for-transactions 5m`, Args: takesClusterAndNoTarget,
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r, err := a.request(&o, model.KindSwitchover)
 			if err != nil {
@@ -97,7 +97,7 @@ The command first lists the transactions that may be lost, and each rule that it
 It then asks you to confirm by typing the cluster name. In scripts, add --yes.
 
 With --json, the command changes nothing unless you also add --yes.
-For the exit codes, see ` + "`remora help exit-codes`" + `.`, Args: takes("CLUSTER"),
+For the exit codes, see ` + "`remora help exit-codes`" + `.`, Args: takesClusterAndNoTarget,
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster := args[0]
 			r, err := a.request(&o, model.KindFailover)
@@ -156,4 +156,13 @@ func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.Rec
 	a.interactive = a.interactive && !a.flags.json // --json alone is a dry run
 	return a.confirm(fmt.Sprintf("%s of %s", q.Kind, cluster),
 		fmt.Sprintf("To start the %s, type the name of the cluster (%s): ", q.Kind, cluster), cluster)
+}
+
+// takesClusterAndNoTarget names the flag for a server that was given as a second argument.
+func takesClusterAndNoTarget(c *cobra.Command, args []string) error {
+	err := takes("CLUSTER")(c, args)
+	if len(args) == 2 {
+		return fmt.Errorf("%w\nto choose the new primary, use --to HOST:PORT", err)
+	}
+	return err
 }

@@ -46,3 +46,13 @@ func TestMovesDoNotPushOutAFailedOperation(t *testing.T) {
 		t.Errorf("operation %d is forgotten first, want the oldest move", n)
 	}
 }
+
+func TestRepeatedUndrainsDoNotPushOutOtherOperations(t *testing.T) {
+	list := model.Operations{{Order: model.Order{Kind: model.RollingRestart}, State: model.OperationSucceeded}}
+	for range KeptOperations {
+		list = append(list, model.Operation{Order: model.Order{Kind: model.UndrainServer}, State: model.OperationCancelled})
+	}
+	if n := firstToForget(list); n != 1 {
+		t.Errorf("operation %d is forgotten first, want the oldest undrain", n)
+	}
+}

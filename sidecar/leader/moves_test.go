@@ -2,6 +2,8 @@ package leader
 
 import (
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -56,6 +58,26 @@ func TestMovesAreAnOperationThatCanOnlyBeCancelled(t *testing.T) {
 		r.Moves = []model.Move{{Server: fake.B, Action: model.MoveStart}}
 		if _, err := ctl.BeginOperation(t.Context(), r); !errors.Is(err, api.ErrBadInput) {
 			t.Errorf("another request with the same ID returned %v", err)
+		}
+	})
+}
+
+func TestARefusedOperationIsLoggedUnlessItIsADryRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		s := newStage(t, policy.Hooks{})
+		s.node.log = slog.New(slog.NewTextHandler(&log, nil))
+		ctl, end := s.lead(1)
+		for _, isDryRun := range []bool{true, false} {
+			r := api.OperationRequest{ID: "d", DryRun: isDryRun, Order: model.Order{Kind: model.DrainServer, Server: "other:3306"}}
+			if _, err := ctl.BeginOperation(t.Context(), r); err == nil {
+				t.Fatal("an unknown server was drained")
+			}
+		}
+		end()
+		synctest.Wait()
+		if strings.Count(log.String(), "operation not started") != 1 {
+			t.Error(log.String())
 		}
 	})
 }

@@ -50,6 +50,9 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 	default:
 		op, err = ctl.beginAfterPreflight(ctx, r)
 	}
+	if err != nil && !r.DryRun { // a hook or a script may discard the answer
+		ctl.Log.Warn("operation not started", "kind", r.Kind, "server", r.Server, "by", r.By, "error", err)
+	}
 	if err != nil || r.DryRun || !r.Wait {
 		return op, err
 	}

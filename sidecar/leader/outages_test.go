@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -159,4 +161,28 @@ func TestALaterOutageDoesNotHideAPossibleLoss(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A merged record sends no event, so a loss needs a record of its own.
+func TestARepeatedOutageIsCountedAndMergedUnlessItLosesData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, policy.Hooks{})
+		ctl, _ := s.lead(1)
+		raft, counters := ctl.Ports.Consensus, NewCounters(time.Now())
+		o := outages{cluster: "main", log: ctl.Log, proposer: ctl.Proposer, raft: raft}
+		for _, lost := range [][]model.LostPart{nil, nil, {{Message: "a returned with older data"}}} {
+			fake.AdvanceTime(time.Second)
+			before := raft.State()
+			o.record(t.Context(), &model.Input{NextID: s.main().NextID()}, &ledger.Decline{Lost: lost,
+				Intent: model.Intent{Cluster: "main", Kind: model.KindOutage, From: fake.A, At: time.Now()}})
+			counters.Note(before, raft.State(), []string{"main"})
+		}
+		s.want("the history", s.history(), "main-1 aborted", "main-2 aborted")
+		registry := prometheus.NewRegistry()
+		registry.MustRegister(counters.recoveries.WithLabelValues("outage", "aborted"))
+		families, _ := registry.Gather()
+		if n := families[0].GetMetric()[0].GetCounter().GetValue(); n != 3 {
+			t.Errorf("%v outages were counted, want 3", n)
+		}
+	})
 }

@@ -1,12 +1,14 @@
 package diagnosis_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -32,5 +34,18 @@ func TestNewProxiesOfAnObservedClusterAreNoOutage(t *testing.T) {
 	}
 	if w := diagnosis.ClientWrites(b.Assessed()); w.Possible != model.WritesUnknown || w.Actions[0].Kind != advice.Manage {
 		t.Errorf("%+v", w)
+	}
+}
+
+func TestObserveModeDoesNotAdviseToEnableSemiSync(t *testing.T) {
+	for _, isObserved := range []bool{true, false} {
+		b := scene.Primary("a").Replica("b").Replica("c")
+		b.Case.Observed, b.Case.Policy.Durability = isObserved, policy.SemiSync
+		advisesManage := slices.ContainsFunc(diagnosis.Analyze(b.Assessed()), func(x model.Finding) bool {
+			return x.Code == "NotEnoughValidSemiSyncReplicasStructureWarning" && strings.Contains(x.Actions[0].Command, "manage")
+		})
+		if advisesManage != isObserved {
+			t.Errorf("observed: %t, advice to manage the cluster: %t", isObserved, advisesManage)
+		}
 	}
 }

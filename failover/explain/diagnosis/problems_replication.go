@@ -69,7 +69,7 @@ var semiSyncProblems = []Problem{
 	{
 		Code: tooFewAcknowledgers, Priority: weak, Variants: []model.Code{"LockedSemiSyncMasterHypothesis"},
 		Title: "SUBJECT has too few semi-sync replicas",
-		match: notEnoughSemiSync,
+		match: notEnoughSemiSync, propose: adviseOnAcknowledgers,
 	},
 	{
 		Code: "ReplicaNotAcknowledging", Priority: weak, Repaired: true,
@@ -123,6 +123,16 @@ func notEnoughSemiSync(c *assess.Cluster) []hit {
 			c.PrimaryAddr, s.Required, s.Clients)}
 	}
 	return nil
+}
+
+// adviseOnAcknowledgers keeps an operator from setting up what `remora cluster manage` will set up.
+func adviseOnAcknowledgers(c *assess.Cluster, _ hit) []advice.Action {
+	willEnable := c.Observed && c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage
+	if !willEnable || c.Primary.Commits.IsEnabled {
+		return nil
+	}
+	return []advice.Action{advice.Investigate.Now().Using("remora cluster manage " + c.Snapshot.Cluster + " --dry-run").
+		Saying("Remora enables semi-sync as soon as it manages the cluster. See what else that changes")}
 }
 
 const tooFewAcknowledgers = "NotEnoughValidSemiSyncReplicasStructureWarning"

@@ -46,6 +46,8 @@ func PlanManage(c *assess.Cluster) model.ManagePlan {
 			"semi_sync.timeout.", c.PrimaryAddr))
 	}
 	t.Changes = append(t.Changes, firstServerChanges(c)...)
+	t.Warnings = append(t.Warnings, "For the servers, the list has only the first changes. Remora then continues to "+
+		"correct read_only and the replication settings that differ from the policy.")
 	return t
 }
 
