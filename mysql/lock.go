@@ -20,9 +20,10 @@ import (
 
 const (
 	opHold = "open the session for steps"
-	// lockQuery also prepares the session for a long time, in which the defaults may change.
+	// lockQuery also prepares the session for a long time, in which the defaults may change. It reads
+	// the holder first, or a holder that is just ending could leave neither the lock nor its ID.
 	lockQuery = "SET SESSION wait_timeout=86400;SET SESSION TRANSACTION READ WRITE;" +
-		"SELECT GET_LOCK('remora.leader', 0) AS got, IS_USED_LOCK('remora.leader') AS holder"
+		"SELECT IS_USED_LOCK('remora.leader') AS holder, GET_LOCK('remora.leader', 0) AS got"
 	// holderWait limits the wait for the end of a killed holder, on loopback. It may finish one
 	// statement, but begins no other.
 	holderWait = 200 * time.Millisecond
