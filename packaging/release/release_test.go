@@ -114,7 +114,7 @@ clusters: {main: {seeds: ["127.0.0.1:3306"]}}`), 0o644))
 		mount -t tmpfs -o uid=65532 data var/lib/remora; mount -t tmpfs -o uid=65532 run run/remora; mount -o remount,bind,ro .
 		run() { chroot --userspec=` + config.Config.User + ` . ` + config.Config.Entrypoint[0] + ` "$@"; }
 		run ` + strings.Join(config.Config.Cmd, " ") + ` &
-		for i in $(seq 100); do run leader && exit; sleep 0.1; done; exit 1`
+		for i in $(seq 100); do run fleet leader && exit; sleep 0.1; done; exit 1`
 	must(t, os.WriteFile(dir+"/script", []byte(script), 0o600))
 	sh(t, "unshare --mount --net --pid --fork sh -eu "+dir+"/script", "leadership acquired")
 }

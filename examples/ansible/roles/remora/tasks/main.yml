@@ -60,6 +60,16 @@
   failed_when: remora_status.rc not in [0, 7]
   check_mode: false
 
+# In observe mode, this changes no database server. The next task fails if an error remains.
+- name: Correct the settings of ProxySQL
+  ansible.builtin.command:
+    argv: [remora, doctor, "{{ remora_cluster }}", --fix, --yes]
+  register: remora_doctor
+  failed_when: remora_doctor.rc not in [0, 2, 6]
+  changed_when: true
+  run_once: true
+  when: remora_manage | bool and (remora_status.stdout | from_json).clusters[0].observed
+
 - name: Let Remora manage the cluster
   ansible.builtin.command:
     argv: [remora, cluster, manage, "{{ remora_cluster }}"]
