@@ -66,7 +66,7 @@ func TestARefusedOperationIsLoggedUnlessItIsADryRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		s := newStage(t, policy.Hooks{})
-		s.node.log = slog.New(slog.NewTextHandler(&log, nil))
+		s.log = slog.New(slog.NewTextHandler(&log, nil))
 		ctl, end := s.lead(1)
 		for _, isDryRun := range []bool{true, false} {
 			r := api.OperationRequest{ID: "d", DryRun: isDryRun, Order: model.Order{Kind: model.DrainServer, Server: "other:3306"}}

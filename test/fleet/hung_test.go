@@ -18,7 +18,7 @@ func proxyHangs(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load) 
 	})
 	for _, args := range [][]string{{"switchover", fleet.Cluster}, {"switchover", fleet.Cluster, "--force", "--yes"}} {
 		remora(t, ctx, f, "", args...).want(t, 3, "ProxySQL on node3 is not responding",
-			"Send a query through ProxySQL on node3")
+			"a query through ProxySQL on node3")
 	}
 	if list, err := f.Recoveries(ctx); err != nil || len(list) > 0 {
 		t.Errorf("a recovery was started: %+v, %v", list, err)
