@@ -366,6 +366,9 @@ func number(text string) int {
 
 // isLocalListener recognizes loopback addresses and Unix sockets.
 func isLocalListener(address string) bool {
+	if !strings.Contains(address, ":") {
+		return true // without a port, ProxySQL opens a Unix socket
+	}
 	return slices.ContainsFunc([]string{"127.", "localhost:", "[::1]", "/"}, func(prefix string) bool {
 		return strings.HasPrefix(address, prefix)
 	})
