@@ -56,7 +56,7 @@ build: ## Build bin/remora, a static binary
 	@scripts/deps build
 	CGO_ENABLED=0 go build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o bin/remora ./cmd/remora
 
-demo: ## Start three of each, switch over, kill the primary, and show what clients saw (FLAVOR=mysql, galera or group_replication)
+demo: ## Start three of each, switch over, kill the primary, and show what clients saw (FLAVOR=mysql for MySQL)
 	@$(DEMO_ENV) scripts/deps demo $(DEMO)
 	@$(DEMO_ENV) PROXYSQL_BIN=$$(scripts/proxysql) go run ./test/demo
 

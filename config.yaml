@@ -539,9 +539,6 @@ policy:
   readers:
     # A replica with more lag or more configured delay gets no reads until its lag is half of this.
     max_lag: 30s
-    # A member of a group gets no reads with more unapplied transactions than this. 0: no limit.
-    # `remora init` takes it from max_transactions_behind in ProxySQL.
-    max_queue: 0
     # The primary gets reads `never`, as a `fallback` if no replica can serve them, or `always`.
     writer: fallback
   # Hooks run your own commands. Each list has entries like those of

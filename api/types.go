@@ -98,9 +98,6 @@ type ClusterStatus struct {
 	Writes model.Writes `json:"writes"`
 	// PrimaryWrites is the answer for the primary alone. Only a sidecar without a leader sets it.
 	PrimaryWrites model.Writes `json:"primary_writes,omitzero"`
-	// ProxiesChooseWriter says that each proxy replaces a failed writer itself, as it does in a group.
-	// Only a sidecar without a leader sets it.
-	ProxiesChooseWriter bool `json:"proxies_choose_writer,omitempty"`
 	// Availability is the same answer for people, with what Remora is doing.
 	Availability model.Availability `json:"availability"`
 	// Next is the most urgent problem with the next step, also if clients can write.
@@ -153,10 +150,8 @@ type ServerStatus struct {
 	Addr topology.Addr `json:"addr"`
 	// DataCenter is the data center of the server.
 	DataCenter string `json:"data_center,omitempty"`
-	// Role is "primary", "replica", "member", "detached" or "unknown".
+	// Role is "primary", "replica", "detached" or "unknown".
 	Role string `json:"role"`
-	// Member is the state of a member of Galera or Group Replication.
-	Member topology.MemberState `json:"member,omitempty"`
 	// Reach says whether the sidecars can reach the server.
 	Reach topology.Reachability `json:"reach"`
 	// ReadOnly says that the server is read-only.
@@ -477,13 +472,4 @@ type Session struct {
 	Role string `json:"role"`
 	// Needed says that the API requires a token.
 	Needed bool `json:"needed"`
-}
-
-// FailoverWithoutLeader says in a sentence what happens if the primary fails while no sidecar
-// leads.
-func (c *ClusterStatus) FailoverWithoutLeader() string {
-	if c.ProxiesChooseWriter {
-		return "If the writer fails, each proxy chooses another member."
-	}
-	return "No failover is possible."
 }

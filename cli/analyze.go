@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/kind"
+	"github.com/remora-ha/remora/failover/replication/decision"
 )
 
 func (a *app) analyzeCommand() *cobra.Command {
@@ -28,7 +28,7 @@ same result.`,
 			if err != nil {
 				return err
 			}
-			v := kind.Examine(assess.Of(c))
+			v := decision.Examine(assess.Of(c))
 			return a.give(v, func(p *page) { viewExamination(p, &v) })
 		},
 	}

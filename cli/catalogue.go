@@ -13,7 +13,6 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 )
@@ -48,7 +47,7 @@ func (e entry) about(s catalogue.Subject) entry {
 
 // findingEntries explain the findings, the most urgent first.
 func findingEntries() (list []entry) {
-	for _, p := range kind.Catalogue() {
+	for _, p := range diagnosis.Catalogue() {
 		list = append(list, entry{
 			Code: string(p.Code), Variants: p.Variants, Priority: p.Priority,
 			Recovery: p.Recovery, Repaired: p.Repaired,

@@ -290,7 +290,7 @@ custom policy, define the cluster in a file and run ` + "`remora config apply`" 
 	fl.StringVar(&spec.Account, "account", "", "`NAME` of the account to use, from mysql.accounts in the configuration")
 	fl.StringVar(&like, "like", "", "use the same policy, account and remove_conflicts as `CLUSTER`")
 	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora cluster manage'")
-	fl.BoolVar(&r.DryRun, "dry-run", false, "check whether the cluster can be added, without adding it")
+	fl.BoolVar(&r.DryRun, "dry-run", false, "check the configuration, without a login to the seeds and without adding the cluster")
 	_ = c.MarkFlagRequired("seed") // the flag exists
 	c.MarkFlagsRequiredTogether("writer-hostgroup", "reader-hostgroup")
 	return c

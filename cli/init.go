@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/cli/setup"
-	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -183,8 +182,8 @@ func (a *app) initFleet(ctx context.Context, o *initOptions, given func(flag str
 	res.Next = append(res.Next, o.nextSteps(fleet.Nodes)...)
 	return errors.Join(a.give(res, func(p *page) {
 		p.say(0, good, "Wrote %s. Cluster %s starts in observe mode with these settings: writer hostgroup %d, reader "+
-			"hostgroup %d, %s.", res.Config, o.cluster, fleet.Hostgroups.Writer, fleet.Hostgroups.Reader,
-			cmp.Or(assess.GroupName(found.Group), "durability "+found.Durability()))
+			"hostgroup %d, durability %s.", res.Config, o.cluster, fleet.Hostgroups.Writer, fleet.Hostgroups.Reader,
+			found.Durability())
 		viewNextSteps(p, res.Next)
 	}), err)
 }
@@ -293,8 +292,7 @@ func viewDiscovery(p *page, c *setup.Cluster) {
 	p.heading("Found ProxySQL %s and %s:", c.Proxy.Version, phrase.Count(len(c.Servers), "server"))
 	t := &table{head: []string{"SERVER", "VERSION", "ROLE", "HOSTGROUPS"}}
 	for _, s := range c.Servers {
-		t.add(string(s.Addr), s.Version, cmp.Or(phrase.When(s.Source != "", "replica of %s", s.Source),
-			phrase.When(c.Group != "", "member"), "primary"),
+		t.add(string(s.Addr), s.Version, cmp.Or(phrase.When(s.Source != "", "replica of %s", s.Source), "primary"),
 			xslices.Join(s.Hostgroups, ", ", func(id int) string { return fmt.Sprint(id) }))
 	}
 	p.table(2, t)

@@ -20,7 +20,7 @@ func (a *app) askForDurability(ctx context.Context, flag string, found *setup.Cl
 	switch {
 	case flag != "":
 		return flag, checkDurability(flag, found)
-	case !a.interactive || found.Group != "":
+	case !a.interactive:
 		return "", nil
 	}
 	recommended := "semi_sync"
@@ -46,8 +46,6 @@ func checkDurability(mode string, found *setup.Cluster) error {
 	switch {
 	case mode != "semi_sync" && mode != "async":
 		return fmt.Errorf("invalid durability %q: use semi_sync or async", mode)
-	case found.Group != "":
-		return errors.New("--durability does not apply to Galera or Group Replication; leave it out")
 	case mode == "semi_sync" && found.WorkingReplicas() < 2 && !found.UsesSemiSync:
 		return errors.New("with fewer than two working replicas, semi_sync permits no failover; add a replica, or use async")
 	}

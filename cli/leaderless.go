@@ -150,7 +150,7 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 		c.PrimaryWrites.Possible = cmp.Or(c.PrimaryWrites.Possible, model.WritesUnknown)
 		c.Writes = c.PrimaryWrites.Through(paths).At(s.TakenAt)
 		c.Writes.Actions = advice.DescribeIn(pods, c.Name, "", actions...)
-		c.Writes.Cause = joined(" ", c.PrimaryWrites.Cause, cause, c.FailoverWithoutLeader(), describeProxies(paths))
+		c.Writes.Cause = joined(" ", c.PrimaryWrites.Cause, cause, "No failover is possible.", describeProxies(paths))
 		c.Message = fmt.Sprintf("%s: %s", c.Name, c.Writes)
 		c.Next = model.NextStep{Cause: c.Writes.Cause, Actions: c.Writes.Actions}
 		c.Availability = model.AvailabilityOf(c.Name, c.Writes, "", nil)

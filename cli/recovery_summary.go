@@ -34,7 +34,7 @@ func nowWords(r *model.Recovery, c *api.ClusterStatus) (list []string) {
 	}
 	old := r.Intent.From
 	if i := slices.IndexFunc(c.Servers, func(i api.ServerStatus) bool { return i.Addr == old }); i >= 0 &&
-		old != c.Primary && !r.Intent.IsInGroup {
+		old != c.Primary {
 		list = append(list, oldPrimaryWords(&c.Servers[i], c))
 	}
 	for _, h := range c.FailoverBlockers {

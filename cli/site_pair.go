@@ -317,7 +317,7 @@ func (a *app) checkPair(ctx context.Context, active, standby *pairedSite) error 
 		return refusePairing("Remora knows no server of this site yet; see `remora status`")
 	}
 	for _, i := range slices.Concat(active.snapshot.Servers, standby.snapshot.Servers) {
-		if i.State != nil && i.State.ManagedBy != "" {
+		if i.State != nil && i.State.Group != "" {
 			return refusePairing("%s is a member of a group, which cannot have a standby site", i.Addr)
 		}
 	}

@@ -195,8 +195,6 @@ func stateInBrief(c *api.ClusterStatus, i *api.ServerStatus) (state cell) {
 		if i.ReadingAge != nil {
 			state.text += " for " + long(i.ReadingAge.D())
 		}
-	case i.Member != "":
-		state = memberState(i)
 	case i.Source == "" && i.ReadOnly:
 		state = cell{"read-only", writable(i).tone}
 	case i.Source == "":
@@ -213,10 +211,6 @@ func stateInBrief(c *api.ClusterStatus, i *api.ServerStatus) (state cell) {
 		state.text += cmp.Or(phrase.When(d.IsDrain(), ", drained"), ", in downtime")
 	}
 	return state
-}
-
-func memberState(i *api.ServerStatus) cell {
-	return cell{string(i.Member) + phrase.When(i.ReadOnly, ", read-only"), warnUnless(i.Member == topology.Synced)}
 }
 
 // operationsInBrief describes the operations that run or are scheduled.

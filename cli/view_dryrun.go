@@ -122,11 +122,7 @@ func viewClients(p *page, r *api.RecoveryReply) {
 		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
 	}
 	if len(r.DirectUsers) > 0 {
-		effect := "where they can no longer write"
-		if r.Decision.Intent.IsInGroup {
-			effect = "and do not move to the new one"
-		}
-		p.say(2, plain, "These users are connected directly to the current primary, %s: %s.", effect,
+		p.say(2, plain, "These users are connected directly to the current primary, where they can no longer write: %s.",
 			phrase.List(r.DirectUsers))
 	}
 	if len(r.Transactions) > 0 {

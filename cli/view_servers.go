@@ -41,8 +41,6 @@ func viewServers(p *page, list []api.ServerStatus, watchers bool) {
 // replication shows the source of a server, or why it does not replicate.
 func replication(i *api.ServerStatus) cell {
 	switch {
-	case i.Member != "" && i.Reach == topology.Up:
-		return memberState(i)
 	case i.Source == "":
 		return cell{}
 	case i.Reach != topology.Up:
@@ -67,7 +65,7 @@ func writable(i *api.ServerStatus) cell {
 	c := cell{"rw", plain}
 	if i.ReadOnly {
 		c.text = "ro"
-	} else if i.Role != "primary" && i.Member == "" {
+	} else if i.Role != "primary" {
 		c.tone = bad
 	}
 	switch {

@@ -77,6 +77,8 @@ func (l *refusals) refuseUnread(servers []Server) bool {
 		case !s.read():
 			l.add("stale", s.Addr, "make sure that the server runs, and that the sidecars can log in. A new server needs --user",
 				"Remora cannot query %s: %s", s.Addr, s.Error)
+		case s.is.IsGroupMember():
+			*l = append(*l, *s.is.RefuseGroupMember())
 		case !s.Inventory.SeesAll:
 			l.add("privileges", s.Addr, "grant SELECT ON *.* to that account", "%s may not list the tables of %s",
 				s.Account.Name, s.Addr)

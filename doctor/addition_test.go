@@ -38,6 +38,7 @@ func TestTheChecksBeforeAnAddition(t *testing.T) {
 		want   string // the rules that refuse, or what happens
 	}{
 		"an empty server":        {func(*Addition, *Server) {}, "copy"},
+		"a member of a group":    {func(x *Addition, _ *Server) { x.Target.State.Group = topology.Galera }, "member"},
 		"a restored backup":      {func(x *Addition, _ *Server) { restore(x) }, "attach"},
 		"a backup with --clone":  {func(x *Addition, _ *Server) { restore(x); x.MayDeleteData = true }, "copy"},
 		"data without GTIDs":     {func(x *Addition, _ *Server) { restore(x); x.Target.State.Executed = gtid.Set{} }, "data"},

@@ -29,7 +29,7 @@ func WithoutBinlog(isSuperReadOnly bool, statements ...string) []string {
 func (h *hit) replicated(c *Cluster, s *Server, r diagnostics.Remedy, same func(*Server) bool, statements ...string) {
 	w := c.writer()
 	isSafeOnPrimary := w != nil && same(w) && c.alike()
-	reachesServer := s == w || s.receives() || s.isMember()
+	reachesServer := s == w || s.receives()
 	if !isSafeOnPrimary || !reachesServer {
 		h.run(r, diagnostics.OnServer, WithoutBinlog(s.is.SuperReadOnly, statements...)...)
 		return

@@ -18,7 +18,7 @@ func checkAppliers(_ *Cluster, s *Server, add adder) {
 	case hasOrder && workers > 1 && off(value):
 		add(diagnostics.Error, "", "%s is OFF, so the %d applier threads may commit out of order", order, workers).
 			configureApplier(s, s.orderSettings()...)
-	case isKnown && workers < model.AdvisedAppliers && !s.isMember():
+	case isKnown && workers < model.AdvisedAppliers:
 		settings := append(s.orderSettings(), s.setting(name, strconv.Itoa(model.AdvisedAppliers)))
 		add(diagnostics.Hint, s.optionFileAdvice(), "replication applies at most %s at a time (%s is %d)",
 			phrase.Count(max(1, workers), "transaction"), name, workers).configureApplier(s, settings...)

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -76,13 +77,7 @@ var proxyChecks = []Check{
 			for _, claim := range p.HostgroupRules {
 				for _, c := range f.Clusters {
 					if !c.Observed && (slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup)) {
-						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
-						add(diagnostics.Error, c.Name, "Alternatively, set `hostgroups.remove_conflicts` to `true` in Remora's "+
-							"configuration.",
-							"%s has a row for hostgroups %s, which conflicts with Remora's "+
-								"routing", claim.Table, xslices.Join(claim.Groups, ", ", strconv.Itoa)).
-							run(diagnostics.ReleaseHostgroups, diagnostics.OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where,
-								"LOAD MYSQL SERVERS TO RUNTIME")
+						reportClaim(claim, c.Name, add)
 					}
 				}
 			}
@@ -372,4 +367,20 @@ func isLocalListener(address string) bool {
 	return slices.ContainsFunc([]string{"127.", "localhost:", "[::1]", "/"}, func(prefix string) bool {
 		return strings.HasPrefix(address, prefix)
 	})
+}
+
+// reportClaim reports a row that makes ProxySQL's monitor manage a hostgroup of a cluster.
+func reportClaim(claim HostgroupRule, cluster string, add proxyAdder) {
+	message := fmt.Sprintf("%s has a row for hostgroups %s, which conflicts with Remora's routing", claim.Table,
+		xslices.Join(claim.Groups, ", ", strconv.Itoa))
+	if topology.IsGroupTable(claim.Table) {
+		add(diagnostics.Error, cluster, "Give this cluster other hostgroups. Delete the row only if its group no longer exists.",
+			"%s", message)
+		return
+	}
+	where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
+	add(diagnostics.Error, cluster, "Alternatively, set `hostgroups.remove_conflicts` to `true` in Remora's configuration.",
+		"%s", message).
+		run(diagnostics.ReleaseHostgroups, diagnostics.OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where,
+			"LOAD MYSQL SERVERS TO RUNTIME")
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -25,6 +26,14 @@ var serverChecks = []Check{
 	{
 		Name: "server_unreadable",
 		look: unreadable,
+	},
+	{
+		Name: checkGroupMember,
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			if no := s.is.RefuseGroupMember(); no != nil && !c.Policy.Server(s.Addr).Ignore {
+				add(diagnostics.Error, phrase.Sentence(no.Remedy), "%s", no.Message)
+			}
+		}),
 	},
 	{
 		Name: "binary_log",

@@ -38,17 +38,10 @@ var sicknesses = []sick{
 	{"discovery", diagnostics.Hint, "d:3306", "does not match discovery.allow", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
 	{"binary_log", diagnostics.Error, "b:3306", "log_bin is off", "", main(1, func(s *Server) { s.State.LogBin = false })},
 	{"binary_log", diagnostics.Error, "y:3306", "does not write replicated transactions", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
-	{"group_member", diagnostics.Warning, "a:3306", "fewer than three members", "", main(0, func(s *Server) {
-		s.State.ManagedBy, s.State.Member = topology.Galera, &topology.Member{Group: "g", State: topology.Synced, Size: 2}
-		s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" // no problem in a group
+	{"group_member", diagnostics.Error, "b:3306", "is a member of a Galera cluster", "", main(1, func(s *Server) {
+		s.State.Group = topology.Galera
+		s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" // a member gets no other advice
 	})},
-	{"group_unreplicated", diagnostics.Warning, "b:3306", "shop.m (MyISAM)", "", main(1, func(s *Server) {
-		s.State.ManagedBy, s.State.Member = topology.GroupReplication, &topology.Member{Size: 3, SharesGTIDs: true}
-		s.OtherEngines = []string{"shop.m (MyISAM)"}
-	})},
-	{"group_monitor", diagnostics.Warning, "n1's proxy", "max_transactions_behind is 100", "", func(f *Facts) {
-		f.Nodes[0].Proxy.MaxQueue = map[int]int{f.Clusters[0].WriterGroup: 100}
-	}},
 	{"binlog_format", diagnostics.Warning, "a:3306", "MIXED", "", main(0, func(s *Server) { s.State.BinlogFormat = "MIXED" })},
 	{"binlog_format", diagnostics.Hint, "a:3306", "MINIMAL", "", main(0, variable("binlog_row_image", "MINIMAL"))},
 	{"host_blocking", diagnostics.Warning, "a:3306", "after 100 interrupted", "", main(0, func(s *Server) {

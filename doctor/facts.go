@@ -72,7 +72,7 @@ type Server struct {
 	Plugins   map[string]bool // MySQL: active, by name
 	Account   Account         // the account of Remora
 	// OtherEngines are some tables whose engine is not InnoDB. They are read only where the clone
-	// plugin is used, and on members of Galera; otherwise the list is nil.
+	// plugin is used; otherwise the list is nil.
 	OtherEngines []string
 	// Inventory is read only before a copy to a new server, or before an upgrade.
 	Inventory Inventory
@@ -229,11 +229,6 @@ type Proxy struct {
 	Online         map[int]int                  `json:"online"`
 	Users          []User                       `json:"users,omitempty"`
 	PinnedSessions []diagnostics.PinnedSessions `json:"pinned_sessions,omitempty"`
-	// These are read only beside the monitor of a group, by hostgroup: max_transactions_behind, the
-	// number of queries so far, and the ID of the first query rule that leads there.
-	MaxQueue   map[int]int `json:"max_queue,omitempty"`
-	Queries    map[int]int `json:"queries,omitempty"`
-	QueryRules map[int]int `json:"query_rules,omitempty"`
 	// InsertIDs are statements, without their values, that use LAST_INSERT_ID() not only to read it.
 	InsertIDs []string `json:"insert_ids,omitempty"`
 	// servers that refuse the login of the monitor, with the error

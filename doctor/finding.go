@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Check looks for one problem.
@@ -45,7 +46,7 @@ func Catalogue() (list []Check) {
 		name   string
 		checks []Check
 	}{
-		{"Database servers", serverChecks}, {areaReplication, replicationChecks}, {"Groups", groupChecks}, {"Accounts", accountChecks},
+		{"Database servers", serverChecks}, {"Replication", replicationChecks}, {"Accounts", accountChecks},
 		{"ProxySQL", proxyChecks}, {areaSidecars, nodeChecks}, {areaConsul, storeChecks},
 	} {
 		for _, c := range area.checks {
@@ -81,7 +82,10 @@ func Examine(f *Facts) diagnostics.Report {
 	for _, c := range checks {
 		var found hits
 		c.look(f, &found)
-		for _, h := range slices.DeleteFunc(found, func(h *hit) bool { return f.isNotForGroup(&c, h) }) {
+		for _, h := range found {
+			if c.Name != checkGroupMember && f.isAboutGroupMember(h) {
+				continue // advice for replication, such as read_only, could stop the writes of the group
+			}
 			r.Findings = append(r.Findings, diagnostics.Finding{
 				Check: c.Name, Severity: h.severity, Cluster: h.cluster, Location: h.where, Message: h.sentence,
 				Reason: cmp.Or(h.why, c.Subject().Why), Advice: h.advice, Fix: f.allowed(h),
@@ -92,6 +96,13 @@ func Examine(f *Facts) diagnostics.Report {
 		return cmp.Compare(slices.Index(diagnostics.Severities, a.Severity), slices.Index(diagnostics.Severities, b.Severity))
 	})
 	return r
+}
+
+const checkGroupMember = "group_member"
+
+func (f *Facts) isAboutGroupMember(h *hit) bool {
+	c, _ := xslices.Find(f.Clusters, func(c Cluster) bool { return c.Name == h.cluster })
+	return slices.ContainsFunc(c.Servers, func(s Server) bool { return string(s.Addr) == h.where && s.is.IsGroupMember() })
 }
 
 // allowed returns the fix of a hit if --fix may apply it, or nil.

@@ -53,7 +53,7 @@ func (s *Servers) examine(ctx context.Context, addr topology.Addr, withTables bo
 		if err := e.examine(ctx); err != nil {
 			return err
 		}
-		if withTables || found.State.ManagedBy == topology.Galera {
+		if withTables {
 			found.OtherEngines = a.tablesWithoutInnoDB(ctx)
 		}
 		return nil

@@ -105,7 +105,7 @@ func copyPrivileges(r *dialect.Reading) []string {
 func (g granted) account(me string, r *dialect.Reading) doctor.Account {
 	a := doctor.Account{Name: accountOf(me), Missing: map[doctor.Use][]string{}, Grant: map[doctor.Use][]string{}}
 	need := map[doctor.Use][]string{
-		doctor.UseAlways: slices.Concat(basicPrivileges(r), groupPrivileges(r.State)),
+		doctor.UseAlways: basicPrivileges(r),
 		doctor.UseRescue: mariadbRescue, doctor.UseEvents: mariadbEvents,
 		doctor.UseDiscard: append([]string{"SELECT"}, discardPrivileges...),
 	}

@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"github.com/remora-ha/remora/failover/model/gtid"
-	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Each privilege with its purpose.
@@ -27,14 +26,6 @@ var mysqlPrivileges = []string{
 	"CONNECTION_ADMIN", // KILL, super_read_only, and a connection when all are taken
 	"SYSTEM_USER",      // KILL of root's sessions, and of an SQL thread that waits for the rest of a transaction
 	"RELOAD",           // RESET REPLICA
-}
-
-// groupPrivileges are needed to ask for an election.
-func groupPrivileges(s *topology.State) []string {
-	if s.ManagedBy != topology.GroupReplication {
-		return nil
-	}
-	return []string{"GROUP_REPLICATION_ADMIN"}
 }
 
 // tablePrivileges are the privileges that Remora needs for a table.

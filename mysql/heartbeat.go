@@ -267,7 +267,7 @@ func (s *Servers) CheckCommits(ctx context.Context, addr topology.Addr) (locked 
 			}
 		}
 		hangs := func(line sqltext.Row) bool {
-			return isStuckInCommit(line) || isWriteBehindBackup(line) || waitsForGroup(line)
+			return isStuckInCommit(line) || isWriteBehindBackup(line)
 		}
 		if err == nil && slices.ContainsFunc(list, hangs) {
 			return fmt.Errorf("%w: client writes are hanging", ErrCannotCommit)

@@ -272,17 +272,17 @@ func TestAGroupReplicationMemberIsRecognised(t *testing.T) {
 		return err == nil && row["state"] == "ONLINE" && row["role"] == "PRIMARY", fmt.Sprint(row, err)
 	})
 	st := look(t, s)
-	if st.ManagedBy != "group_replication" || st.IsReplica() {
+	if st.Group != "group_replication" || st.IsReplica() {
 		t.Errorf("the group's primary: %+v", st)
 	}
 	err = servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Repoint, Target: addr(s),
 		Source: "127.0.0.1:1"})
-	if st := look(t, s); err == nil || !strings.Contains(err.Error(), "managed by group_replication") || !st.Writable() ||
+	if st := look(t, s); err == nil || !strings.Contains(err.Error(), "a member of a Group Replication cluster") || !st.Writable() ||
 		st.IsReplica() {
 		t.Errorf("a repoint of it: %v; %+v", err, st)
 	}
 	must(t, s.Exec(testContext(t), "STOP GROUP_REPLICATION"))
-	if st := look(t, s); st.ManagedBy != "" || !st.SuperReadOnly {
+	if st := look(t, s); st.Group != "" || !st.SuperReadOnly {
 		t.Errorf("it has left its group, and the name alone remains: %+v", st)
 	}
 }

@@ -40,7 +40,6 @@ type Prober struct {
 	gap         logGap
 	lasting     lasting
 	lastLag     topology.LagMemory
-	backlog     topology.Backlog
 	oversizedAt time.Time
 }
 
@@ -129,7 +128,6 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 			p.lasting.note(v.At, r)
 			p.stall.Note(v.At, r.State)
 			p.lastLag.Note(v.At, r.State)
-			p.backlog.Note(v.At, r.State.Member)
 			r.State.Unread = p.session.failures()
 			if p.events != nil {
 				p.events.note(v.At, r.State)

@@ -32,7 +32,7 @@ func TestAReadingOfAReplicationTopology(t *testing.T) {
 		ss.Timeout.D() != 10*time.Second {
 		t.Errorf("the primary's semi-sync: %+v", ss)
 	}
-	if st.MaxConnections != 200 || st.Connections < 1 || st.ManagedBy != "" || st.Executed.Empty() {
+	if st.MaxConnections != 200 || st.Connections < 1 || st.Group != "" || st.Executed.Empty() {
 		t.Errorf("the primary's figures: %+v", st)
 	}
 

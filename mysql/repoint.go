@@ -132,10 +132,9 @@ func (a *actor) mayRepoint(r *dialect.Reading, source topology.Addr) error {
 	case r.State.MultiSource():
 		return a.finalError(fmt.Sprintf("manually repoint the channel for this cluster to %s", source),
 			"the replica has several sources, and Remora does not reconfigure multi-source replicas")
-	case r.State.ManagedBy != "":
-		return a.finalError(fmt.Sprintf("use the tool that manages this server to repoint the replication channel to "+
-			"%s", source),
-			"the server is managed by %s, so Remora does not change it", r.State.ManagedBy)
+	case r.State.Group != "":
+		no := model.RefuseGroupMember(a.addr, r.State.Group)
+		return a.finalError(no.Remedy, "%s", no.Message)
 	}
 	return nil
 }

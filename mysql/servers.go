@@ -89,11 +89,6 @@ var acts = map[model.StepKind]func(*actor, context.Context, model.Step) error{
 	model.FollowUpstream:   (*actor).followUpstream,
 	model.StopUpstream:     (*actor).stopUpstream,
 	model.LeaveUpstream:    (*actor).leaveUpstream,
-
-	model.AwaitTransactions: (*actor).awaitTransactions,
-	model.EndClients:        (*actor).endClients,
-	model.ElectPrimary:      (*actor).electPrimary,
-	model.AwaitMember:       (*actor).awaitMember,
 }
 
 // Do executes a step on a server. A step without a function in acts is ErrNotServerStep.

@@ -29,9 +29,6 @@ type session struct {
 	addr     topology.Addr
 	opened   time.Time
 
-	group       string // the kind of group that the last reading has shown
-	isRepeating bool   // see readAgain
-
 	// Only for a session of a step:
 	hasLock   bool                      // it has the leader's lock, see [Servers.Hold]
 	isAltered bool                      // an error has left it unfit for another step
@@ -153,9 +150,6 @@ func (s *session) parse(ctx context.Context, b *batch, queries []string, results
 	if err != nil {
 		return nil, err
 	}
-	if s.noteGroup(r) {
-		return s.readAgain(ctx)
-	}
 	changed := s.writable != r.State.Writable()
 	s.writable = r.State.Writable()
 	if changed && s.rare != nil && b != s.batches[1] { // SET PERSIST may have made this change
@@ -231,9 +225,8 @@ func (s *session) newBatch(rare bool) *batch {
 	}
 	key := struct {
 		dialect.Dialect
-		rare  bool
-		group string
-	}{s.dialect, rare, s.group}
+		rare bool
+	}{s.dialect, rare}
 	if b, ok := batches.Load(key); ok {
 		return b.(*batch)
 	}
@@ -246,8 +239,7 @@ func (s *session) compose(rare bool) *batch {
 	var texts []string
 	for _, p := range s.dialect.Parts() {
 		isDue := rare || !p.Rare
-		fitsServer := p.Of == "" || p.Of == s.group
-		if isDue && fitsServer && s.denied[p.Name] == nil {
+		if isDue && s.denied[p.Name] == nil {
 			b.parts, texts = append(b.parts, p), append(texts, p.SQL)
 		}
 	}
@@ -286,9 +278,6 @@ func (s *session) readOneByOne(ctx context.Context) (*dialect.Reading, error) {
 	r, err := s.dialect.Parse(s.withRare(byName))
 	if err != nil {
 		return nil, err
-	}
-	if s.noteGroup(r) {
-		return s.readAgain(ctx)
 	}
 	r.Detach()
 	return r, s.measure(r, byName)

@@ -99,7 +99,7 @@ func (a NewAccounts) privileges() []string {
 			releases = append(releases, (&dialect.Reading{State: s}).Release())
 		}
 		oldest, newest := slices.Min(releases), slices.Max(releases)
-		list = slices.Concat(mysqlPrivileges, mysqlRescue, mysqlClone, []string{"EVENT"}, groupPrivileges(a.Servers[0]))
+		list = slices.Concat(mysqlPrivileges, mysqlRescue, mysqlClone, []string{"EVENT"})
 		switch {
 		case oldest >= 80300:
 			list = append(slices.Concat(list, mysqlEvents), mysqlTag)

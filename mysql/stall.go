@@ -77,9 +77,6 @@ func (a *actor) stallIn(list sqltext.Result, st *topology.State) StalledServer {
 		found.Cause = topology.CauseAcknowledgement
 	case heartbeat(waitsForLock), !found.IsWaiting && has(isWriteBehindBackup):
 		found.Cause = topology.CauseLock
-	case st.Member != nil && has(waitsForGroup) && has(isLongSchemaChange):
-		found.Cause = topology.CauseSchemaChange
-	case st.Member != nil && !has(waitsForSpace): // a commit also waits for the other members
 	case heartbeat(isCommitting) || has(isStuckInCommit):
 		found.Cause, found.IsProven = topology.CauseStorage, has(waitsForSpace)
 	}
@@ -89,15 +86,6 @@ func (a *actor) stallIn(list sqltext.Result, st *topology.State) StalledServer {
 func waitsForSpace(line sqltext.Row) bool {
 	state := strings.ToLower(line["State"])
 	return strings.Contains(state, "free space") || strings.Contains(state, "disk space")
-}
-
-// waitsForGroup says that a write has waited seconds for its turn in the total order of Galera.
-func waitsForGroup(line sqltext.Row) bool {
-	return isSlow(line) && strings.Contains(strings.ToLower(line["State"]), "certif")
-}
-
-func isLongSchemaChange(line sqltext.Row) bool {
-	return line.Integer("Time") > 0 && slices.Contains(schemaStatements, statementKind(line["Info"]))
 }
 
 // loadIn returns the reads of applications, and the largest groups of their slow statements. Schema

@@ -12,7 +12,6 @@ func TestTheCauseOfAStallNeedsEvidence(t *testing.T) {
 		return sqltext.Row{"Id": "7", "User": user, "Command": "Query", "Time": "20", "State": state, "Info": statement}
 	}
 	heartbeat := func(state string) sqltext.Row { return session("remora", state, heartbeatMark+"INSERT") }
-	member := topology.State{Member: &topology.Member{}}
 	for name, tt := range map[string]struct {
 		state topology.State
 		list  sqltext.Result
@@ -24,9 +23,6 @@ func TestTheCauseOfAStallNeedsEvidence(t *testing.T) {
 		"a backup":            {want: topology.CauseLock, list: sqltext.Result{heartbeat("Waiting for backup lock")}},
 		"semi-sync": {want: topology.CauseAcknowledgement, list: sqltext.Result{heartbeat("Commit")},
 			state: topology.State{SemiSync: topology.SemiSync{Waiting: 1}}},
-		"a commit in a group": {want: topology.CauseUnknown, state: member, list: sqltext.Result{heartbeat("Commit")}},
-		"a schema change in a group": {want: topology.CauseSchemaChange, state: member, list: sqltext.Result{
-			session("app", "Waiting for certification", "INSERT INTO t"), session("dba", "altering table", "ALTER TABLE t")}},
 	} {
 		a := &actor{cfg: &Config{User: "remora"}}
 		if got := a.stallIn(tt.list, &tt.state).Cause; got != tt.want {

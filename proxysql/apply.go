@@ -216,7 +216,7 @@ func (a *Admin) resolveConflicts(ctx context.Context, tasks []*task) error {
 		sentence := conflict(t.state.claims, t.hg, a.cluster)
 		switch {
 		case sentence == "":
-		case !a.cluster.canResolve(t.hg):
+		case !a.cluster.canResolve(t.hg, t.state.claims):
 			t.finish(fmt.Errorf("proxysql %s: %w: %s", a.cfg.Addr, ErrConflict, sentence))
 		default:
 			a.log.Warn("removing a conflict", "conflict", sentence)
@@ -272,9 +272,6 @@ func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []
 		p.Readers = s.readers(hg)
 	}
 	p.Drift, p.Failures, p.Users = drift, a.experience.failures(route, hg), a.experience.usersOf(hg)
-	if s.isClaimedByGroup() { // a shunned member has not failed
-		p.Failures = slices.DeleteFunc(p.Failures, func(x topology.ServerFailure) bool { return x.Errno == 0 })
-	}
 	p.Unused = a.experience.unused(route, hg)
 	p.Version, p.KillsOnDisconnect, p.NewestEpoch, p.Rows = a.version, a.kills, s.epoch, notableRows(s, route, hg)
 	return withServers(p, route.Rows)

@@ -17,6 +17,11 @@ func conflict(claims []claim, hg Hostgroups, c clustering) string {
 			"ProxySQL's monitor would move servers between hostgroups. Delete that row in memory and on disk, then run "+
 			"`LOAD MYSQL SERVERS TO RUNTIME`. Alternatively, set `hostgroups.remove_conflicts` to `true` in "+
 			"Remora's configuration", x.table, x.writer, x.reader, named(x, hg))
+		if x.isOfGroup() {
+			sentence = fmt.Sprintf("%s has a row (writer_hostgroup %d, reader_hostgroup %d) that uses hostgroup %s. "+
+				"Remora leaves the hostgroups of a group to ProxySQL. Give this cluster other hostgroups, or delete that "+
+				"row if its group no longer exists", x.table, x.writer, x.reader, named(x, hg))
+		}
 		if !slices.Contains(list, sentence) { // the same row can be in memory and in runtime
 			list = append(list, sentence)
 		}
@@ -38,9 +43,13 @@ func conflict(claims []claim, hg Hostgroups, c clustering) string {
 	return strings.Join(list, "; ")
 }
 
-// canResolve says that Remora may remove all conflicts, and is able to.
-func (c clustering) canResolve(hg Hostgroups) bool {
-	return hg.RemoveConflicts && !c.isReadOnly && (!c.syncs() || !c.copies(adminVariables))
+// canResolve reports whether Remora may remove all conflicts, and is able to. It never removes the
+// row of a group.
+func (c clustering) canResolve(hg Hostgroups, claims []claim) bool {
+	if !hg.RemoveConflicts || slices.ContainsFunc(claims, claim.isOfGroup) {
+		return false
+	}
+	return !c.isReadOnly && (!c.syncs() || !c.copies(adminVariables))
 }
 
 // removals describes how Remora would remove the conflicts.
@@ -48,9 +57,6 @@ func removals(claims []claim, c clustering) (list []string) {
 	for _, x := range claims {
 		list = append(list, fmt.Sprintf("delete the row in %s with writer_hostgroup %d, so that ProxySQL's monitor no "+
 			"longer moves servers", strings.TrimPrefix(x.table, "runtime_"), x.writer))
-		if isGroupTable(x.table) {
-			list = append(list, "no longer fill the backup writer hostgroup and the offline hostgroup of that row")
-		}
 	}
 	if c.syncs() {
 		list = append(list, fmt.Sprintf("set %s to 0, so that ProxySQL Cluster no longer overwrites the "+

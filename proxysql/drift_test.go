@@ -146,9 +146,6 @@ func TestAConflictIsRefusedOrTakenOver(t *testing.T) {
 			{"gone from memory only", "runtime_mysql_replication_hostgroups has a row",
 				[]string{"INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 11)",
 					"LOAD MYSQL SERVERS TO RUNTIME", "DELETE FROM mysql_replication_hostgroups"}, nil},
-			{"galera", "mysql_galera_hostgroups has a row (writer_hostgroup 7, reader_hostgroup 9) that uses hostgroup 10 or 11",
-				[]string{
-					"INSERT INTO mysql_galera_hostgroups (writer_hostgroup, backup_writer_hostgroup, reader_hostgroup, offline_hostgroup) VALUES (7, 8, 9, 11)"}, nil},
 			{"ProxySQL Cluster", "admin-cluster_mysql_servers_diffs_before_sync is 3",
 				[]string{"INSERT INTO proxysql_servers (hostname, port) VALUES ('127.0.0.1', 1)",
 					"LOAD PROXYSQL SERVERS TO RUNTIME", strings.Replace(cluster, "%", "3", 1), keepAdminVariablesLocal,
@@ -185,6 +182,39 @@ func TestAConflictIsRefusedOrTakenOver(t *testing.T) {
 				wantText(t, "disk", table(t, b.Proxy, "SELECT writer_hostgroup FROM disk.mysql_replication_hostgroups"), "20")
 			})
 		}
+	})
+}
+
+func TestTheRowOfAGroupIsNeverRemoved(t *testing.T) {
+	onProxies(t, func(t *testing.T, b *bench) {
+		sqlExec(t, b.Proxy, "INSERT INTO mysql_galera_hostgroups "+
+			"(writer_hostgroup, backup_writer_hostgroup, reader_hostgroup, offline_hostgroup) VALUES (7, 8, 9, 11)")
+		mine := tens
+		mine.RemoveConflicts = true
+		p, err := b.admin.Apply(within(t), route(5, "db1:3306", topology.Open), mine)
+		wantErr(t, err, ErrConflict)
+		if !strings.Contains(p.Conflict, "mysql_galera_hostgroups has a row") {
+			t.Errorf("conflict: %s", p.Conflict)
+		}
+		wantText(t, "the row", table(t, b.Proxy, "SELECT writer_hostgroup FROM mysql_galera_hostgroups"), "7")
+	})
+}
+
+func TestALoadKeepsTheMonitorsChoiceInOtherHostgroups(t *testing.T) {
+	const others = " WHERE hostgroup_id > 100 ORDER BY 1, 2"
+	onProxies(t, func(t *testing.T, b *bench) {
+		// The runtime table has one writer, as after a check of the monitor. Memory has all members.
+		sqlExec(t, b.Proxy, "INSERT INTO mysql_servers (hostgroup_id, hostname) VALUES (110, 'g1'), (111, 'g2')", loadServers,
+			"UPDATE mysql_servers SET hostgroup_id = 110", "INSERT INTO mysql_galera_hostgroups (writer_hostgroup, "+
+				"backup_writer_hostgroup, reader_hostgroup, offline_hostgroup, active) VALUES (110, 111, 112, 113, 0)")
+		rows := func(from string) string { return table(t, b.Proxy, "SELECT hostgroup_id, hostname FROM "+from+others) }
+		runtime, memory := rows("runtime_mysql_servers"), rows("mysql_servers")
+		r := route(5, "db1:3306", topology.Open)
+		_, err := b.admin.Apply(within(t), r, tens)
+		must(t, err)
+		must(t, b.admin.Fence(within(t), r.Cluster, tens, true))
+		wantText(t, "runtime", rows("runtime_mysql_servers"), runtime)
+		wantText(t, "memory", rows("mysql_servers"), memory)
 	})
 }
 

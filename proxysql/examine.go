@@ -26,7 +26,7 @@ func (a *Admin) Examine(ctx context.Context) doctor.Proxy {
 	defer end()
 	p := doctor.Proxy{Version: a.version, LoginError: a.LoginRefused(ctx)}
 	for _, look := range []func(context.Context, *doctor.Proxy) error{a.examineVariables, a.examineTables, a.examineUsers,
-		a.examineSessions, a.examineGroups} {
+		a.examineSessions} {
 		if err := look(ctx, &p); err != nil {
 			return doctor.Proxy{Error: topology.ErrorText(err)}
 		}
@@ -106,24 +106,6 @@ func (a *Admin) examineTables(ctx context.Context, p *doctor.Proxy) error {
 	if a.tables["runtime_mysql_hostgroup_attributes"] {
 		p.Online, err = a.byGroup(ctx, "SELECT hostgroup_id, max_num_online_servers FROM runtime_mysql_hostgroup_attributes")
 	}
-	return err
-}
-
-// examineGroups reads what depends on the monitor of a group.
-func (a *Admin) examineGroups(ctx context.Context, p *doctor.Proxy) (err error) {
-	if !slices.ContainsFunc(p.HostgroupRules, func(r doctor.HostgroupRule) bool { return isGroupTable(r.Table) }) {
-		return nil
-	}
-	read := func(query string) (values map[int]int) {
-		if err == nil {
-			values, err = a.byGroup(ctx, query)
-		}
-		return values
-	}
-	p.MaxQueue = read(readMaxQueue)
-	p.Queries = read("SELECT hostgroup, SUM(Queries) FROM stats_mysql_connection_pool GROUP BY hostgroup")
-	p.QueryRules = read("SELECT destination_hostgroup, MIN(rule_id) FROM runtime_mysql_query_rules " +
-		"WHERE destination_hostgroup IS NOT NULL GROUP BY destination_hostgroup")
 	return err
 }
 

@@ -86,7 +86,7 @@ func (a *Admin) fenceOnce(ctx context.Context, tasks []*task) error {
 	if len(soft) > 0 {
 		list = append(list, fence(writersOf(soft), false))
 	}
-	if err := a.exec(ctx, append(list, statement{"load servers", loadServers})...); err != nil {
+	if err := a.change(ctx, all, append(list, statement{"load servers", loadServers})...); err != nil {
 		return err
 	}
 	states, err := a.read(ctx, reading{of: all, brief: true, blind: true})

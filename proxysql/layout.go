@@ -11,10 +11,8 @@ import (
 type Layout struct {
 	Version string
 	Servers []Member     // without those that are OFFLINE_HARD
-	Pairs   []Hostgroups // the rows of mysql_replication_hostgroups, and of the tables for groups
+	Pairs   []Hostgroups // the rows of mysql_replication_hostgroups
 	Used    []int        // the hostgroups of all servers, users and query rules
-	// MaxQueue is max_transactions_behind of the groups, by writer hostgroup.
-	MaxQueue map[int]int
 }
 
 // Member is a server in a hostgroup.
@@ -46,21 +44,14 @@ func (a *Admin) Layout(ctx context.Context) (l Layout, err error) {
 		}
 	}
 	for _, r := range read("the replication hostgroups", 2,
-		"SELECT writer_hostgroup, reader_hostgroup FROM runtime_mysql_replication_hostgroups "+
-			"UNION SELECT writer_hostgroup, reader_hostgroup FROM runtime_mysql_galera_hostgroups "+
-			"UNION SELECT writer_hostgroup, reader_hostgroup FROM runtime_mysql_group_replication_hostgroups") {
+		"SELECT writer_hostgroup, reader_hostgroup FROM runtime_mysql_replication_hostgroups") {
 		l.Pairs = append(l.Pairs, Hostgroups{Writer: ints(r)[0], Reader: ints(r)[1]})
 	}
-	for _, r := range read("the hostgroups", 1, "SELECT hostgroup_id FROM mysql_servers "+
-		"UNION SELECT default_hostgroup FROM mysql_users UNION SELECT reader_hostgroup FROM mysql_replication_hostgroups "+
+	for _, r := range read("the hostgroups", 1, "SELECT hostgroup_id FROM mysql_servers UNION "+
+		monitoredHostgroups(a.tables)+" "+
+		"UNION SELECT default_hostgroup FROM mysql_users "+
 		"UNION SELECT destination_hostgroup FROM mysql_query_rules WHERE destination_hostgroup IS NOT NULL") {
 		l.Used = append(l.Used, ints(r)[0])
 	}
-	if err == nil {
-		l.MaxQueue, err = a.byGroup(ctx, readMaxQueue)
-	}
 	return l, err
 }
-
-const readMaxQueue = "SELECT writer_hostgroup, max_transactions_behind FROM runtime_mysql_galera_hostgroups " +
-	"UNION SELECT writer_hostgroup, max_transactions_behind FROM runtime_mysql_group_replication_hostgroups"

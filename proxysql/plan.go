@@ -20,9 +20,6 @@ type plan struct {
 // makePlan compares a state with a route.
 func makePlan(s *state, route topology.Route, hg Hostgroups, hasAttributes bool) plan {
 	wanted := want(route, hg)
-	if s.isClaimedByGroup() {
-		keepGroupWeights(wanted, s, hg)
-	}
 	p := plan{rows: wantRows(s.memory, s.runtime, wanted, hg)}
 	p.memory = diff(s.memory, p.rows)
 	loaded, runtime := slices.Clone(p.rows), byKey(s.runtime)
@@ -112,10 +109,7 @@ func (p plan) drift(s *state, hg Hostgroups) []string {
 // warnings lists problems that an operator must correct, because Remora does not manage these
 // settings.
 func warnings(s *state, hg Hostgroups) []string {
-	var list []string
-	if !s.isClaimedByGroup() { // its monitor keeps the rows of two more hostgroups only in runtime
-		list = slices.Clone(s.pending)
-	}
+	list := slices.Clone(s.pending)
 	for _, r := range s.memory {
 		if r.Hostgroup == hg.Writer && r.Status == online && r.Weight == 0 {
 			list = append(list, fmt.Sprintf("%s in hostgroup %d has weight 0, so the primary receives no queries",

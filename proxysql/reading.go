@@ -75,9 +75,10 @@ func (q reading) sql() string {
 
 // surroundings selects rows that Remora does not manage, but that can affect its work.
 func (q reading) surroundings(groups string) []string {
+	others := fmt.Sprintf("hostgroup_id NOT IN (%s) AND hostgroup_id NOT IN (%s)", groups, monitoredHostgroups(q.tables))
 	parts := []string{
-		fmt.Sprintf("SELECT * FROM (%s)", unpublished("mysql_servers", "runtime_mysql_servers", kindPending, groups)),
-		fmt.Sprintf("SELECT * FROM (%s)", unpublished("runtime_mysql_servers", "mysql_servers", kindLost, groups)),
+		fmt.Sprintf("SELECT * FROM (%s)", unpublished("mysql_servers", "runtime_mysql_servers", kindPending, others)),
+		fmt.Sprintf("SELECT * FROM (%s)", unpublished("runtime_mysql_servers", "mysql_servers", kindLost, others)),
 	}
 	for _, c := range claimTables {
 		for _, table := range []string{c.table, "runtime_" + c.table} {
@@ -92,11 +93,11 @@ func (q reading) surroundings(groups string) []string {
 
 // unpublished selects rows of other hostgroups that exist in only one of the two tables, as LOAD
 // compares them.
-func unpublished(in, notIn, kind, groups string) string {
+func unpublished(in, notIn, kind, where string) string {
 	side := func(table string) string {
 		status := fmt.Sprintf("CASE upper(status) WHEN '%s' THEN '%s' ELSE upper(status) END", shunned, online)
-		return fmt.Sprintf("SELECT '%s', %s FROM %s WHERE hostgroup_id NOT IN (%s) AND upper(status) <> '%s'",
-			kind, strings.Replace(columns, "status", status, 1), table, groups, offlineHard)
+		return fmt.Sprintf("SELECT '%s', %s FROM %s WHERE %s AND upper(status) <> '%s'",
+			kind, strings.Replace(columns, "status", status, 1), table, where, offlineHard)
 	}
 	return fmt.Sprintf("%s EXCEPT %s LIMIT %d", side(in), side(notIn), pendingRows)
 }

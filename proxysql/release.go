@@ -1,7 +1,6 @@
 package proxysql
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,13 +37,7 @@ func (a *Admin) saveUndo(ctx context.Context, parts []part) {
 		}
 		for _, c := range claimTables {
 			if p.hg.RemoveConflicts && p.state.claimedBy(c.table) {
-				text, err := a.undoRows(ctx, p.subject, c.table, names(c.hg, groupsOf([]subject{p.subject})),
-					"'with writer_hostgroup ' || writer_hostgroup")
-				list, failed = append(list, text), errors.Join(failed, err)
-			}
-			if p.hg.RemoveConflicts && p.state.claimedBy(c.table) && isGroupTable(c.table) { // weights choose its writer
-				text, err := a.undoRows(ctx, p.subject, "mysql_servers", fmt.Sprint("hostgroup_id = ", p.hg.Writer),
-					"'for ' || hostname || ':' || port")
+				text, err := a.undoRows(ctx, p.subject, c.table, names(c.hg, groupsOf([]subject{p.subject})))
 				list, failed = append(list, text), errors.Join(failed, err)
 			}
 		}
@@ -68,24 +61,22 @@ func (a *Admin) runUndo(ctx context.Context, failed error, statements ...string)
 	}
 }
 
-// undoRows returns a statement that saves some rows of a table. `name` is the SQL that tells them
-// apart. It names the columns, because a later version of ProxySQL may have more.
-func (a *Admin) undoRows(ctx context.Context, of subject, table, where, name string) (string, error) {
+// undoRows returns a statement that saves some rows of a table in claimTables. It names the
+// columns, because a later version of ProxySQL may have more.
+func (a *Admin) undoRows(ctx context.Context, of subject, table, where string) (string, error) {
 	rows, err := a.query(ctx, 1, statement{"read columns", "SELECT name FROM pragma_table_info(" + literal(table) + ")"})
 	columns := xslices.Map(rows, func(r []string) string { return `"` + r[0] + `"` })
 	values := xslices.Join(columns, " || ', ' || ", func(c string) string { return "quote(" + c + ")" })
 	insert := fmt.Sprintf("INSERT OR IGNORE INTO main.%s (%s) VALUES (", table, strings.Join(columns, ", "))
-	return fmt.Sprintf("%sSELECT %d, 'restore the row of %s ' || %s, %s || %s || ')' FROM main.%[3]s WHERE %[7]s",
-		saveUndo,
-		of.hg.Writer, table, name, literal(insert), values, where), err
+	return fmt.Sprintf("%sSELECT %d, 'restore the row of %s with writer_hostgroup ' || writer_hostgroup, "+
+		"%s || %s || ')' FROM main.%[3]s WHERE %[6]s", saveUndo, of.hg.Writer, table, literal(insert), values, where), err
 }
 
 // releasePlan contains the changes of a release in words, and their statements.
 type releasePlan struct {
-	changes    []string
-	memory     []string // change memory, and the disk if they name the database main
-	loads      []string
-	groupTable string // the table of the monitor that manages the hostgroups again; empty: none
+	changes []string
+	memory  []string // change memory, and the disk if they name the database main
+	loads   []string
 }
 
 func (p *releasePlan) add(change string, statements ...string) {
@@ -118,13 +109,12 @@ func (a *Admin) Release(ctx context.Context, route topology.Route, hg Hostgroups
 	var p releasePlan
 	p.addRows(states[0], withNames(route, states[0]), hg)
 	isLast, err := a.addSettings(ctx, &p, of, states[0].hasTable)
-	if p.groupTable != "" {
-		p.keepWriter(withNames(route, states[0]).Writer, hg)
-	}
 	if err != nil || dryRun {
 		return p.changes, err
 	}
-	if err := a.execAll(ctx, "release "+route.Cluster, p.statements(of, states[0].hasTable, isLast)...); err != nil {
+	list := xslices.Map(p.statements(of, states[0].hasTable, isLast),
+		func(text string) statement { return statement{"release " + route.Cluster, text} })
+	if err := a.change(ctx, []subject{of}, list...); err != nil {
 		return p.changes, err
 	}
 	a.tables["remora_epoch"] = states[0].hasTable && !isLast
@@ -132,7 +122,7 @@ func (a *Admin) Release(ctx context.Context, route topology.Route, hg Hostgroups
 		return p.changes, err
 	}
 	wanted := withNames(route, states[0]).Destinations()
-	if !states[0].isClaimedByGroup() && !states[0].sendsWritesOnlyTo(wanted, hg) {
+	if !states[0].sendsWritesOnlyTo(wanted, hg) {
 		return p.changes, fmt.Errorf("proxysql %s: cannot release cluster %s: %w (writes are not routed to %s)", a.cfg.Addr,
 			route.Cluster, ErrNotReadBack, topology.JoinAddrs(wanted))
 	}
@@ -179,29 +169,6 @@ func (p *releasePlan) addRows(s *state, route topology.Route, hg Hostgroups) {
 	p.loads = append(p.loads, loadServers)
 }
 
-// keepWriter makes the monitor of a group continue with the present writer. It prefers the highest
-// weight, and would change each proxy at another moment. Until its first check, all rows of the
-// writer hostgroup get writes. So the other members enter runtime as backup writers.
-func (p *releasePlan) keepWriter(writer topology.Addr, hg Hostgroups) {
-	isWriter := fmt.Sprintf("(LOWER(hostname) = %s AND port = %d)", literal(writer.Host()), writer.Port())
-	backup := fmt.Sprintf("(SELECT backup_writer_hostgroup FROM main.%s WHERE writer_hostgroup = %d)", p.groupTable,
-		hg.Writer)
-	highest := fmt.Sprintf("(SELECT MAX(weight) FROM main.mysql_servers WHERE hostgroup_id IN (%d, %s) AND NOT %s)",
-		hg.Writer, backup, isWriter)
-	move := func(from, to any) string {
-		return fmt.Sprintf("UPDATE OR IGNORE main.mysql_servers SET hostgroup_id = %v WHERE hostgroup_id = %v AND NOT %s "+
-			"AND 'restore the row of mysql_servers for ' || hostname || ':' || port IN (SELECT description FROM %s)",
-			to, from, isWriter, undoTable)
-	}
-	p.add(fmt.Sprintf("give %s the highest weight in hostgroup %d if it has a lower one, so that it stays the writer",
-		writer, hg.Writer),
-		fmt.Sprintf("UPDATE main.mysql_servers SET weight = MIN(%s + 1, %d) WHERE hostgroup_id = %d AND %s AND weight <= "+
-			"%[1]s",
-			highest, maxWeight, hg.Writer, isWriter),
-		move(hg.Writer, backup))
-	p.loads = append(p.loads, move(backup, hg.Writer))
-}
-
 // addSettings plans the changes of the other tables. isLast says that the proxy has no
 // other managed
 // cluster.
@@ -231,7 +198,6 @@ func (a *Admin) addSettings(ctx context.Context, p *releasePlan, of subject, has
 		switch {
 		case isOwn(r):
 			p.add(r[1], r[2])
-			p.groupTable = cmp.Or(p.groupTable, groupTableIn(r[1]))
 		case r[0] != fmt.Sprint(wholeProxy) || !isLast:
 		case a.cluster.copies(adminVariables):
 			p.add(r[1]+"; this takes effect the next time you run `LOAD ADMIN VARIABLES TO RUNTIME`", r[2])

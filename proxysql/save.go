@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -82,7 +83,7 @@ func (a *Admin) unsaved(ctx context.Context, of []subject) (int, error) {
 	}
 	if over := takingOver(of); len(over) > 0 {
 		for _, c := range claimTables {
-			if a.tables[c.table] {
+			if a.tables[c.table] && !topology.IsGroupTable(c.table) {
 				parts = append(parts, fmt.Sprintf("SELECT COUNT(*) FROM disk.%s WHERE %s", c.table, names(c.hg, groupsOf(over))))
 			}
 		}
@@ -123,7 +124,7 @@ func (a *Admin) disk(of []subject) []statement {
 	}
 	if over := takingOver(of); len(over) > 0 {
 		for _, c := range claimTables {
-			if a.tables[c.table] {
+			if a.tables[c.table] && !topology.IsGroupTable(c.table) {
 				list = append(list, statement{"delete conflicting rows on disk",
 					fmt.Sprintf("DELETE FROM disk.%s WHERE %s", c.table, names(c.hg, groupsOf(over)))})
 			}

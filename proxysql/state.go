@@ -3,7 +3,6 @@ package proxysql
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -34,6 +33,8 @@ type claim struct {
 	writer, reader int
 }
 
+func (c claim) isOfGroup() bool { return topology.IsGroupTable(c.table) }
+
 // claimTables are the tables that make ProxySQL's monitor manage hostgroups, with their columns.
 var claimTables = []struct {
 	table string
@@ -58,7 +59,7 @@ func names(columns []string, groups string) string {
 func (s *state) proxy(route topology.Route, hg Hostgroups) topology.Proxy {
 	p := topology.Proxy{Epoch: s.applied, Mode: topology.Fenced}
 	for _, r := range s.runtime {
-		if r.Hostgroup != hg.Writer || forwards(route, r) || (r.Status == shunned && s.isClaimedByGroup()) {
+		if r.Hostgroup != hg.Writer || forwards(route, r) {
 			continue
 		}
 		a := r.addr()
@@ -88,19 +89,4 @@ func (s *state) readers(hg Hostgroups) (list []topology.Addr) {
 // claimedBy reports whether the table contains a claim on the cluster's hostgroups.
 func (s *state) claimedBy(table string) bool {
 	return slices.ContainsFunc(s.claims, func(c claim) bool { return c.table == table })
-}
-
-// isClaimedByGroup reports whether ProxySQL's own monitor of a group manages the hostgroups. It
-// keeps the members that are no writer as SHUNNED.
-func (s *state) isClaimedByGroup() bool {
-	return slices.ContainsFunc(s.claims, func(c claim) bool { return isGroupTable(c.table) })
-}
-
-func isGroupTable(name string) bool { return groupTableIn(name) != "" }
-
-// groupTableIn returns the table for groups that a text names; empty if it names none.
-func groupTableIn(text string) string {
-	table, _ := xslices.Find([]string{"mysql_galera_hostgroups", "mysql_group_replication_hostgroups"},
-		func(table string) bool { return strings.Contains(text, table) })
-	return table
 }

@@ -67,7 +67,7 @@ func (a *Admin) statusOf(t *task) topology.Proxy {
 			p.Writer, p.Mode = route.Writer, topology.Open
 		}
 		p.Readers = withServers(topology.Proxy{Readers: s.readers(hg)}, route.Rows).Readers
-		if p.Conflict != "" && a.cluster.canResolve(hg) {
+		if p.Conflict != "" && a.cluster.canResolve(hg, s.claims) {
 			p.Conflict, p.Drift = "", removals(s.claims, a.cluster)
 		}
 		if route.Writer != "" {

@@ -204,17 +204,3 @@ func firstIn(rows []row, hostgroup int) (row, bool) {
 	}
 	return best, ok
 }
-
-// keepGroupWeights gives each new reader the weight of its row as a writer. ProxySQL's monitor of a
-// group does the same when it makes a member a reader.
-func keepGroupWeights(wanted map[place]wantedRow, s *state, hg Hostgroups) {
-	have := index(s.memory)
-	for _, r := range s.memory {
-		at := place{hg.Reader, r.addr()}
-		_, exists := have[at]
-		if w, isWanted := wanted[at]; isWanted && !exists {
-			w.Weight = cmp.Or(w.Weight, r.Weight)
-			wanted[at] = w
-		}
-	}
-}

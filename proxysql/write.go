@@ -101,6 +101,7 @@ func (a *Admin) write(ctx context.Context, tasks []*task) {
 		parts = append(parts, part{guard{t.subject, t.route.Epoch, ticket}, t.state, t.plan})
 	}
 	a.saveUndo(ctx, parts)
+	changed := xslices.Map(now, func(t *task) subject { return t.subject })
 	for _, st := range statements(parts) {
 		if slices.ContainsFunc(now, (*task).gone) {
 			// Nothing may be opened without a waiting caller. The other tasks start again, after the
@@ -110,7 +111,7 @@ func (a *Admin) write(ctx context.Context, tasks []*task) {
 			}
 			return
 		}
-		if err := a.exec(ctx, st); err != nil {
+		if err := a.change(ctx, changed, st); err != nil {
 			a.fail(now, err)
 			return
 		}

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/remora-ha/remora/doctor"
-	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/proxysql"
@@ -88,7 +88,7 @@ func checkCluster(ctx context.Context, c *config.Config, name string, servers le
 		next = nil
 		for _, s := range found {
 			all = append(all, LoginCheck{Cluster: name, Server: s.Addr, Refused: s.SessionsRefused, Error: s.Error,
-				Denied: s.Denied, Unsupported: whyUnsupported(s.State).String()})
+				Denied: s.Denied, Unsupported: whyUnsupported(s)})
 			for _, a := range reportedBy(s.State) {
 				if !known[a] && !slices.Contains(next, a) && c.Discovery.Allows(a) && !policy.Server(a).Ignore {
 					next = append(next, a)
@@ -99,11 +99,11 @@ func checkCluster(ctx context.Context, c *config.Config, name string, servers le
 	return all
 }
 
-func whyUnsupported(state *topology.State) *reason.Reason {
-	if state == nil || state.Member == nil || !state.Member.IsMultiPrimary {
-		return nil
+func whyUnsupported(s doctor.Server) string {
+	if s.State == nil || s.State.Group == "" {
+		return ""
 	}
-	return reason.New("its group is in multi-primary mode")
+	return model.RefuseGroupMember(s.Addr, s.State.Group).String()
 }
 
 // reportedBy returns the sources and replicas that a server reports.
@@ -111,7 +111,7 @@ func reportedBy(state *topology.State) []topology.Addr {
 	if state == nil {
 		return nil
 	}
-	named := slices.Clone(state.Neighbors())
+	named := slices.Clone(state.Replicas)
 	for _, s := range state.Sources {
 		named = append(named, s.Addr)
 	}

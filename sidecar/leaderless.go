@@ -74,7 +74,7 @@ func (s *Sidecar) writesWithoutLeader(status *api.ClusterStatus) model.Writes {
 	cluster, w := status.Name, status.PrimaryWrites
 	voters := len(slices.DeleteFunc(s.ports.Consensus.Peers(), func(p consensus.Peer) bool { return p.NonVoter }))
 	voters = cmp.Or(voters, len(s.cfg.Nodes))
-	w.Cause = strings.TrimSpace(w.Cause + " " + s.cfg.Node + " cannot reach a leader. " + status.FailoverWithoutLeader())
+	w.Cause = strings.TrimSpace(w.Cause + " " + s.cfg.Node + " cannot reach a leader. No failover is possible.")
 	w.Actions = advice.Describe(cluster, "", advice.Investigate.Now().Saying(
 		"make sure that at least %d of the %d voters "+
 			"are running and can reach each other. See docs/on-call/emergency.md", voters/2+1, voters))

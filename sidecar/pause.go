@@ -89,9 +89,7 @@ func (s *Sidecar) Manage(ctx context.Context, cluster string, r api.ManageReques
 			return api.ManageReply{}, err
 		}
 	}
-	reply, err := d.Manage(ctx, r, doctor.Refusals(&report))
-	reply.Warnings = append(reply.Warnings, doctor.Warnings(&report)...)
-	return reply, err
+	return d.Manage(ctx, r, doctor.Refusals(&report))
 }
 
 // TestHook runs a hook inside the service of the leader.

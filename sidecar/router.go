@@ -66,14 +66,6 @@ func newRouter(cfg *config.Config, ports *Ports, state ledgerCopy, servers func(
 	r.setStored(&stored)
 	routes := cmp.Or(ports.Routes, proxy.NewAcknowledged(nil))
 	routes.NeedsLeader = cfg.IsAgent()
-	lastRoute := func(cluster string) topology.Route {
-		route := routes.Route(cluster)
-		if !route.AllowsChoice() || ports.ReadConfirmed == nil {
-			return route
-		}
-		record := ports.ReadConfirmed()
-		return record.WithChoice(route, ports.BootID, ports.Clock())
-	}
 	r.local = &proxy.Local{Started: time.Now(), Dependencies: proxy.Dependencies{
 		Config: cfg, Admin: ports.Proxy, Cutoff: ports.Cutoff, Ledger: state, Specs: r.proxied.Load, MustClose: r.mustClose,
 		Lease: r.lease, LedgerChanged: &r.agreed, Log: log, States: proxy.NewStates(), Acknowledged: routes,
@@ -81,7 +73,6 @@ func newRouter(cfg *config.Config, ports *Ports, state ledgerCopy, servers func(
 		Servers: func(cluster string) []topology.Addr {
 			return topology.SortAddrs(slices.Concat(servers(cluster), routes.Route(cluster).Servers))
 		},
-		LastRoute: lastRoute,
 		WatchdogLeft: func(cluster string) time.Duration {
 			if ports.ReadConfirmed == nil {
 				return 0
@@ -92,7 +83,7 @@ func newRouter(cfg *config.Config, ports *Ports, state ledgerCopy, servers func(
 	}}
 	r.keeper = &lease.Keeper{
 		Lease: r.lease, Node: cfg.Node, TTL: cfg.Lease.TTL.D(), Log: log, Specs: r.storedSpecs, State: state.State,
-		Stored: lastRoute, Confirmer: lease.NewConfirmer(func(cluster string, a topology.Addr) lease.Prober {
+		Stored: routes.Route, Confirmer: lease.NewConfirmer(func(cluster string, a topology.Addr) lease.Prober {
 			return ports.Prober(cluster, a, func() {})
 		}),
 	}

@@ -99,7 +99,7 @@ func (s *Sidecar) build() {
 	s.observer = monitor.New(&s.cfg, s.router, s.ports.Prober, s.ports.Disk, &s.agreed, s.log)
 	s.local.ReadsManageable = func(cluster string) bool {
 		return slices.ContainsFunc(s.observer.Views(s.observer.Servers(cluster)), func(v topology.View) bool {
-			return v.State != nil && whyUnsupported(v.State) == nil
+			return v.State != nil && v.State.Group == ""
 		})
 	}
 	s.local.RoundTrip = func(a topology.Addr) time.Duration {
@@ -136,7 +136,7 @@ func (s *Sidecar) newTerm(number uint64) *leader.Term {
 		Config: &s.cfg, Version: s.version, Observer: s.observer, LedgerChanged: &s.agreed, Tests: s.tests,
 		RecoveryEnds: &s.endings, Counters: s.counters, Webhooks: s.webhooks, Problems: s.troubles,
 		NextHandover: &s.nextHandover, Log: s.log, Ports: leader.Ports{
-			Adapters: p.Adapters, Passwords: p.Passwords, TestLogin: p.TestLogin,
+			Adapters: p.Adapters, Passwords: p.Passwords, ExamineSeed: p.ExamineSeed,
 			IsUntrusted: func(_ string, a topology.Addr) bool {
 				return !s.cfg.Current().Lists(a)
 			},

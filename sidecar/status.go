@@ -167,7 +167,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	if ctl := controllerOf(t, name); ctl == nil {
 		cs.State, cs.Readiness = model.StateUnknown, model.NewReadiness(model.ReadinessUnknown,
 			"only the leader knows")
-		if stored := s.local.Acknowledged.Route(name); stored.Epoch > cs.Epoch || stored.HasOwnWriter() {
+		if stored := s.local.Acknowledged.Route(name); stored.Epoch > cs.Epoch { // the ledger is not loaded yet
 			cs.Epoch, cs.Primary, cs.Mode, cs.Observed = stored.Epoch, stored.Writer, stored.Mode,
 				stored.Mode == topology.Observed
 			cl.Route, c.Snapshot.Route = stored, stored
@@ -176,7 +176,6 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		c.Snapshot.TakenAt, c.Policy, c.ObservedWriter.Commits = now, s.Specs().Clusters[name].Policy, s.commits.of(name)
 		cs.PrimaryWrites = diagnosis.LocalWrites(assess.Of(&c))
 		cs.PrimaryWrites.Actions = advice.Describe(name, "", cs.PrimaryWrites.Actions...)
-		cs.ProxiesChooseWriter = cl.Route.AllowsChoice()
 		cs.Writes = s.writesWithoutLeader(&cs)
 		if t != nil {
 			cs.Writes = model.Writes{Possible: model.WritesUnknown,
@@ -295,16 +294,12 @@ func serverStatus(inst topology.Server, route topology.Route, now time.Time) api
 	src := state.Source()
 	switch {
 	case is.Role == "primary":
-	case state.Member != nil:
-		is.Role = "member"
 	case src != nil:
 		is.Role = "replica"
 	case route.Writer != "": // otherwise it may be the primary
 		is.Role = "detached"
 	}
-	if state.Member != nil {
-		is.Member = state.Member.State
-	} else if src != nil {
+	if src != nil {
 		is.Source, is.IO, is.SQL = src.Addr, src.IO, src.SQL
 	}
 	return is

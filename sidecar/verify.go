@@ -21,8 +21,7 @@ func CheckIdentity(ports *Ports, cluster string) func(a topology.Addr, id string
 		case known != "" && known != id:
 			return fmt.Errorf("the server at %s is not the one that Remora expected: its ID is %s instead of %s; "+
 				"nothing was changed", a, id, known)
-		// The nodes of a Galera cluster often share their server_id.
-		case a != cl.Route.Writer && id == primary.Identity.ID() && server.Identity.Group == "":
+		case a != cl.Route.Writer && id == primary.Identity.ID():
 			return fmt.Errorf("%s has the same ID as primary %s and may be the same server; nothing was changed", a,
 				cl.Route.Writer)
 		}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql"
@@ -56,8 +57,6 @@ type Cluster struct {
 	Servers  []*Server       `json:"servers"` // the primary is the first
 	Proxy    proxysql.Layout `json:"-"`
 	Warnings []string        `json:"warnings,omitempty"`
-	// Group is "galera" or "group_replication" if the servers without a source are members of one.
-	Group string `json:"group,omitempty"`
 	// ChosenDurability is the operator's answer; empty: there is none.
 	ChosenDurability string `json:"-"`
 	// UsesSemiSync says that commits wait for a replica, and that a failover would leave another one.
@@ -98,7 +97,7 @@ func Discover(ctx context.Context, s Source) (c *Cluster, err error) {
 	}
 	c.warnOfOtherReplicas()
 	semi := c.Servers[0].state.SemiSync
-	c.UsesSemiSync = c.Group == "" && semi.SourceEnabled && max(len(c.Servers)-1, semi.Clients) >= 2
+	c.UsesSemiSync = semi.SourceEnabled && max(len(c.Servers)-1, semi.Clients) >= 2
 	return c, nil
 }
 
@@ -129,10 +128,6 @@ func (c *Cluster) discover(ctx context.Context) error {
 	}
 	slices.Reverse(chain)
 	c.Servers = chain
-	if m := chain[0].state.Member; m != nil && m.IsMultiPrimary {
-		return fmt.Errorf("the group of %s is in multi-primary mode; Remora needs single-primary mode", chain[0].Addr)
-	}
-	defer c.putWriterFirst()
 	if c.noteHostgroups(ctx); len(chain) > 1 && len(chain[0].Hostgroups) == 0 && c.source.Proxy != "" {
 		return fmt.Errorf("cannot identify the primary: %s replicates from %s, which is not in any ProxySQL "+
 			"hostgroup\n%s", chain[1].Addr, chain[0].Addr, oldSource)
@@ -163,7 +158,7 @@ func (c *Cluster) mayBeMember(ctx context.Context, row proxysql.Member) bool {
 		slices.ContainsFunc(c.Proxy.Pairs, func(p topology.Hostgroups) bool {
 			return p.Reader == row.Hostgroup && len(c.inHostgroup(p.Writer)) > 0
 		}) || slices.ContainsFunc(c.Servers, func(s *Server) bool {
-		return slices.ContainsFunc(s.state.Neighbors(), isIt) ||
+		return slices.ContainsFunc(s.state.Replicas, isIt) ||
 			(len(s.replicaHosts) > len(s.state.Replicas) && slices.ContainsFunc(s.replicaHosts, isItsHost)) // no report_host
 	})
 }
@@ -174,7 +169,7 @@ func (c *Cluster) addReplica(ctx context.Context, addr topology.Addr) error {
 	if err != nil {
 		return err
 	}
-	if top := chain[len(chain)-1]; top != c.Servers[0] && !top.isInGroupOf(c.Servers[0]) {
+	if chain[len(chain)-1] != c.Servers[0] {
 		return fmt.Errorf("%s will not receive queries after `remora cluster manage`, because it does not replicate from the "+
 			"primary %s", addr,
 			c.Servers[0].Addr)
@@ -185,20 +180,6 @@ func (c *Cluster) addReplica(ctx context.Context, addr topology.Addr) error {
 		}
 	}
 	return nil
-}
-
-func (s *Server) isInGroupOf(o *Server) bool {
-	return s.state.Member != nil && o.state.Member != nil && s.state.Member.Group == o.state.Member.Group
-}
-
-// putWriterFirst makes a member that accepts writes the primary of the result.
-func (c *Cluster) putWriterFirst() {
-	n := slices.IndexFunc(c.Servers, func(s *Server) bool {
-		return s.isInGroupOf(c.Servers[0]) && s.state.WhyNoWriter(s.state.Member.Group) == nil
-	})
-	if n >= 0 {
-		c.Servers[0], c.Servers[n], c.Group = c.Servers[n], c.Servers[0], c.Servers[n].state.ManagedBy
-	}
 }
 
 // chain returns a server and its sources. The last one is the primary, which has no source.
@@ -212,6 +193,9 @@ func (c *Cluster) chain(ctx context.Context, addr topology.Addr) (list []*Server
 				list[len(list)-1].Addr, err, oldSource)
 		case err != nil:
 			return nil, fmt.Errorf("%w\ncheck that the MySQL account can log in over TCP from this host", err)
+		case s.state.Group != "":
+			no := model.RefuseGroupMember(addr, s.state.Group)
+			return nil, fmt.Errorf("%s\n%s", no.Message, no.Remedy)
 		case slices.Contains(list, s):
 			return nil, fmt.Errorf("%s and its sources form a replication loop\n"+
 				"%s", addr, oldSource)

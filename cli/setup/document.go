@@ -56,11 +56,8 @@ func (d Document) Observe(clusters ...NewCluster) {
 			set(entry, "hostgroups.reader", c.Hostgroups.Reader)
 			set(entry, "hostgroups.remove_conflicts", true) // also in a proxy that joins after `remora cluster manage`
 		}
-		if c.Found != nil && c.Found.Group == "" {
+		if c.Found != nil {
 			set(entry, "policy.durability", c.Found.Durability())
-		}
-		if limit := cmp.Or(c.Found, &Cluster{}).Proxy.MaxQueue[c.Hostgroups.Writer]; limit > 0 {
-			set(entry, "policy.readers.max_queue", limit)
 		}
 		entries.Content = append(entries.Content, encode(c.Name), entry)
 	}

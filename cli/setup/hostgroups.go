@@ -27,7 +27,7 @@ func (c *Cluster) Hostgroups(chosen topology.Hostgroups) (topology.Hostgroups, e
 		readers = append(readers, s.Hostgroups...)
 	}
 	if pairs := xslices.Filter(c.Proxy.Pairs, func(p topology.Hostgroups) bool {
-		return slices.Contains(primary.Hostgroups, p.Writer) || (c.Group != "" && len(c.inHostgroup(p.Writer)) > 0)
+		return slices.Contains(primary.Hostgroups, p.Writer)
 	}); len(pairs) > 0 {
 		writers = xslices.Map(pairs, func(p topology.Hostgroups) int { return p.Writer })
 		readers = xslices.Map(pairs, func(p topology.Hostgroups) int { return p.Reader })

@@ -32,8 +32,7 @@ type Cluster struct {
 	// Case is the input. Decisions use all of it except the servers of its snapshot.
 	*model.Input
 	// Site is the record of the site. It is the zero value for a cluster without an upstream.
-	Site  model.Site
-	Group Group
+	Site model.Site
 	// Servers are all servers that the policy does not ignore, sorted by address.
 	Servers []*Server
 	// PrimaryAddr is the routed writer. While an intent is open and its end is not routed, it is the
@@ -90,11 +89,10 @@ func (c *Cluster) Receivers(source topology.Addr) []*Server {
 
 // IsDead is the only definition of a dead server: a majority of all sidecars cannot reach it, none
 // can, and no replica still receives from it. So a frozen server is dead once its replicas receive
-// no heartbeats. A server that only the sidecars cannot reach is not dead, except in a group, where
-// another writer loses nothing.
+// no heartbeats. A server that only the sidecars cannot reach is not dead.
 func (c *Cluster) IsDead(a topology.Addr) bool {
 	i := c.Server(a)
-	return i != nil && i.Reach == topology.Down && (c.IsMember(i) || len(c.Receivers(a)) == 0)
+	return i != nil && i.Reach == topology.Down && len(c.Receivers(a)) == 0
 }
 
 // Downtime is the current downtime of a server; nil without one.
@@ -142,10 +140,7 @@ func Of(input *model.Input) *Cluster {
 	c.addHistories()
 	c.updateRecords()
 	for _, s := range c.Servers {
-		s.Integrity = yes
-		if !c.IsGroup() { // GTIDs do not show what a member has
-			s.Errant, s.Integrity = c.errant(s), c.integrityOf(s, c.taints)
-		}
+		s.Errant, s.Integrity = c.errant(s), c.integrityOf(s, c.taints)
 	}
 	return c
 }
@@ -156,7 +151,6 @@ func (c *Cluster) findRoles() {
 		c.PrimaryAddr = c.Intent.From
 	}
 	c.Primary, c.DirectReplicas = c.Server(c.PrimaryAddr), c.ReplicasOf(c.PrimaryAddr)
-	c.Group = c.findGroup()
 	if h := c.Promotion(); h != nil && h.TargetDied {
 		c.Orphans = c.Under(h.From)
 	}
@@ -212,12 +206,11 @@ func (c *Cluster) SourceOf(a topology.Addr) topology.Addr {
 	return ""
 }
 
-// ReplicatesFrom says whether a server replicates from `root`, directly or through others. In a
-// group, each member stands for all.
+// ReplicatesFrom says whether a server replicates from `root`, directly or through others.
 func (c *Cluster) ReplicatesFrom(a, root topology.Addr) bool {
 	for range c.Servers { // a ring has no end
 		a = c.SourceOf(a)
-		if a == "" || a == root || (c.IsMember(c.Server(a)) && c.IsMember(c.Server(root))) {
+		if a == "" || a == root {
 			return a != ""
 		}
 	}

@@ -17,7 +17,7 @@ func (c Divergence) ExtraOf(i *Server) gtid.Set {
 	switch {
 	case !c.Primary.Fresh() || !i.Fresh():
 		return gtid.Set{}
-	case i.Addr == c.PrimaryAddr || i.TakesChanges() || i.state.ManagedBy != "": // its history still grows
+	case i.Addr == c.PrimaryAddr || i.TakesChanges() || i.state.Group != "": // its history still grows
 		return gtid.Set{}
 	case c.ReplicatesFrom(i.Addr, c.PrimaryAddr):
 		return i.Errant

@@ -16,7 +16,6 @@
 //   - [Probes]: Who can reach a server, and why do the others fail?
 //   - [Reads]: How far behind is a replica, and can it serve reads?
 //   - [Preflight]: What have the tests of logins, accounts and steps found?
-//   - [Membership]: Which members of a Galera cluster or a replication group are usable?
 //   - [Sites]: Which role does this site have, and can it follow its upstream?
 //   - [Positions]: Where can a replica without GTID continue?
 //   - [Activity]: What is Remora doing, what has it tried, and may it act by itself?

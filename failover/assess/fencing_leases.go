@@ -134,7 +134,7 @@ func (c Fencing) Contradiction() *reason.Reason {
 // WhyFenced says why the servers probably do not confirm the route of a proxy whose sidecar is
 // silent; nil if they probably do.
 func (c Fencing) WhyFenced(p topology.Proxy) *reason.Reason {
-	if p.Writer != "" && c.Resolve(p.Writer) != c.PrimaryAddr && !c.Snapshot.Route.AllowsChoice() {
+	if p.Writer != "" && c.Resolve(p.Writer) != c.PrimaryAddr {
 		return reason.Newf("it does not know that %s has replaced %s", c.PrimaryAddr, p.Writer)
 	}
 	return c.Contradiction()

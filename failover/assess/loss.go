@@ -20,7 +20,7 @@ import (
 // reported as a possible loss. With semi_sync it is not, because no client knows these transactions
 // to be committed.
 func (c Loss) LostTransactions() []model.LostPart {
-	if c.Intent == nil || c.hasOtherCopies() {
+	if c.Intent == nil || c.Site.State == model.SiteStandby { // a standby gets them from its upstream again
 		return nil
 	}
 	to := c.Server(c.Intent.To)
@@ -32,7 +32,7 @@ func (c Loss) LostTransactions() []model.LostPart {
 	}
 	var lost []model.LostPart
 	for _, i := range c.Servers {
-		if i.Addr == c.Intent.To || i.state == nil || i.state.ManagedBy != "" || i.Record.Cloning != nil {
+		if i.Addr == c.Intent.To || i.state == nil || i.state.Group != "" || i.Record.Cloning != nil {
 			continue
 		}
 		rest := c.leftOn(i, to)
@@ -68,9 +68,6 @@ func (c *Cluster) leftOn(i, to *Server) gtid.Set {
 	return rest
 }
 
-// hasOtherCopies says that a group or an upstream has all transactions of the primary.
-func (c *Cluster) hasOtherCopies() bool { return c.IsGroup() || c.Site.State == model.SiteStandby }
-
 // discardedTransactions names transactions that servers had received and have lost, and that
 // neither the old nor the new primary is known to have.
 func (c *Cluster) discardedTransactions(to *Server) []model.LostPart {
@@ -80,7 +77,7 @@ func (c *Cluster) discardedTransactions(to *Server) []model.LostPart {
 	}
 	var lost []model.LostPart
 	for _, i := range c.Servers {
-		if i.Addr == c.Intent.From || i.state == nil || i.state.ManagedBy != "" || c.hasForgottenHistory(i) {
+		if i.Addr == c.Intent.From || i.state == nil || i.state.Group != "" || c.hasForgottenHistory(i) {
 			continue
 		}
 		forgotten := keepOrigin(i.state.Lost, c.Server(c.Intent.From))
@@ -106,7 +103,7 @@ func (c *Cluster) hasForgottenHistory(i *Server) bool {
 // commits that it had not flushed before a restart. What the replicas lack is no loss then.
 func (c Loss) LostDespiteRollback() []model.LostPart {
 	in, from := c.Intent, c.Server(c.Intent.From)
-	if !from.Fresh() || c.IsGroup() {
+	if !from.Fresh() {
 		return nil
 	}
 	if part := c.lossByRestart(from, in); !part.IsZero() {
@@ -176,7 +173,7 @@ func (c Loss) MayHaveReleasedCommits() *reason.Reason {
 // Comparisons returns what Remora has found on old primaries that have returned, as soon as it has
 // tried to save their extra transactions.
 func (c Loss) Comparisons() (list []model.Comparison) {
-	if c.Intent != nil || c.IsGroup() || !c.Primary.Fresh() {
+	if c.Intent != nil || !c.Primary.Fresh() {
 		return nil
 	}
 	for _, i := range c.Servers {

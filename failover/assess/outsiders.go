@@ -67,7 +67,7 @@ func (c Outsiders) StrangersLeftBehind() model.Strangers {
 		return model.Strangers{}
 	}
 	current := xslices.Filter(c.Servers, func(i *Server) bool {
-		return i.Fresh() && (i == c.Primary || c.IsMember(i) || c.ReplicatesFrom(i.Addr, c.PrimaryAddr))
+		return i.Fresh() && (i == c.Primary || c.ReplicatesFrom(i.Addr, c.PrimaryAddr))
 	})
 	if last.Intent.Kind == model.KindSwitchover && slices.Contains(current, c.Server(last.Intent.From)) {
 		return model.Strangers{} // they have never lost their source

@@ -161,7 +161,6 @@ const lostConnectionAfter = 5 * time.Second
 const (
 	CodeCannotConnectToPrimary model.Code = "FirstTierReplicaFailingToConnectToMaster"
 	CodeCannotConnectToSource  model.Code = "ReplicaFailingToConnect"
-	CodeGroupReplicaStopped    model.Code = "GroupReplicaStopped"
 	CodeUpstreamStopped        model.Code = "UpstreamStopped"
 )
 
@@ -222,8 +221,7 @@ func (c Probes) KeepsConnecting(i *Server, x *Channel) bool {
 	if x == nil || x.IO != topology.ThreadConnecting || x.IOErrno == topology.AccessDenied {
 		return false
 	}
-	codes := []model.Code{CodeCannotConnectToPrimary, CodeCannotConnectToSource, CodeGroupReplicaStopped,
-		CodeUpstreamStopped}
+	codes := []model.Code{CodeCannotConnectToPrimary, CodeCannotConnectToSource, CodeUpstreamStopped}
 	return i.Fresh() && slices.ContainsFunc(c.ActiveFindings, func(f model.ActiveFinding) bool {
 		return f.Server == i.Addr && slices.Contains(codes, f.Code) && i.ReadAt.Sub(f.Since) >= connectTime
 	})

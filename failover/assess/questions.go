@@ -56,12 +56,6 @@ type Preflight struct{ *Cluster }
 // Preflight returns the answers of [Preflight].
 func (c *Cluster) Preflight() Preflight { return Preflight{c} }
 
-// Membership answers: Which members of a Galera cluster or a replication group are usable?
-type Membership struct{ *Cluster }
-
-// Membership returns the answers of [Membership].
-func (c *Cluster) Membership() Membership { return Membership{c} }
-
 // Sites answers: Which role does this site have, and can it follow its upstream?
 type Sites struct{ *Cluster }
 

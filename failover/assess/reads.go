@@ -34,8 +34,6 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 		return i.Addr != c.Intent.From || c.Intent.Kind == model.KindSwitchover
 	case i.state == nil:
 		return serves
-	case c.IsMember(i):
-		return (!i.Fresh() && serves) || (c.Membership().WhyNotInMajority(i) == nil && i.Member().State.Answers())
 	}
 	return i.IsReplica() && (c.ReplicatesFrom(i.Addr, writer) || c.Related(i.Addr)) &&
 		!c.Outsiders().MayBeForeignPrimary(i)
@@ -53,9 +51,6 @@ func (c *Cluster) isStale(i *Server) bool {
 	serves := c.Reads().IsReader(i)
 	if i.state == nil || (c.Intent != nil && c.Snapshot.Route.Serves(i.Addr)) {
 		return false
-	}
-	if c.IsMember(i) {
-		return i.Fresh() && c.Membership().WhyNotSynced(i) != nil
 	}
 	src := i.state.Source()
 	if src == nil { // the open recovery has detached it

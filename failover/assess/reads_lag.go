@@ -88,9 +88,6 @@ func (c *Cluster) staleness(s *Server) (time.Duration, bool) {
 
 // LagOf returns how far a replica lags; nil if neither the replica nor a measurement shows that.
 func (c Reads) LagOf(i *topology.Server) *topology.Duration {
-	if i.State != nil && i.State.Member != nil {
-		return &i.State.Member.Lag
-	}
 	src := i.State.Source()
 	if src == nil {
 		return nil

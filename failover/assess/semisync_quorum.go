@@ -324,7 +324,6 @@ func (c *Cluster) wasMovedAway(i *Server) bool {
 // the policy; -1 without semi-sync.
 func (c SemiSync) NeededAcknowledgers() int {
 	switch commits := c.Primary.Commits; {
-	case c.IsGroup():
 	case c.Policy.Durability == policy.SemiSync:
 		return max(c.WaitCount(c.Primary), commits.Required)
 	case commits.IsEnabled:

@@ -85,8 +85,6 @@ type Channel struct {
 	Stops []Stop
 	// LacksGTID says that the channel does not use GTID positioning although the cluster does.
 	GTID, LacksGTID, NeverConnected bool
-	// ChoosesSource says that MySQL changes the source itself.
-	ChoosesSource bool
 	// HasUntil says that a person has told the applier where to stop.
 	HasUntil               bool
 	Delay, HeartbeatPeriod topology.Duration
@@ -134,7 +132,7 @@ func (c *Cluster) newChannel(src *topology.Source) *Channel {
 		IO: src.IO, SQL: src.SQL, IOError: src.IOError, SQLError: src.SQLError, Filters: src.Filters, IOErrno: src.IOErrno,
 		SQLErrno: src.SQLErrno, Stops: stoppedBy(src), GTID: src.GTID, NeverConnected: src.NeverConnected, Delay: src.Delay,
 		HeartbeatPeriod: src.HeartbeatPeriod, Silence: src.Silence, SilenceLimit: c.silenceLimit(src), Applied: src.AppliedTo,
-		HasUntil: src.HasUntil, ChoosesSource: src.AutoFailover, raw: src}
+		HasUntil: src.HasUntil, raw: src}
 }
 
 // Fresh says that the server is up, so that its reading is recent.
@@ -259,12 +257,15 @@ func (s *Server) StoppedChannel() (*Channel, []Stop) {
 	return nil, nil
 }
 
-// ManagedBy names the clustering software that manages the server; empty if there is none.
-func (s *Server) ManagedBy() string {
-	if !s.WasRead() || s.state.ManagedBy == "" {
-		return ""
+// IsGroupMember reports whether the last reading shows a member of a group.
+func (s *Server) IsGroupMember() bool { return s.WasRead() && s.state.Group != "" }
+
+// RefuseGroupMember returns why Remora leaves the server alone; nil unless it is a member of a group.
+func (s *Server) RefuseGroupMember() *model.Refusal {
+	if !s.IsGroupMember() {
+		return nil
 	}
-	return cmp.Or(GroupName(s.state.ManagedBy), s.state.ManagedBy)
+	return model.RefuseGroupMember(s.Addr, s.state.Group)
 }
 
 // ReplacedView returns a view that found another server at this address; nil if there is none.

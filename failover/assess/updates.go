@@ -25,7 +25,6 @@ func (c *Cluster) updateRecords() {
 	for _, s := range c.Servers {
 		r := s.Record
 		c.updateTemporary(s, r)
-		c.updateSeparated(s, r)
 		c.updateEvents(s)
 		if s == c.Primary {
 			c.updatePrimary(r)
@@ -98,10 +97,7 @@ func (c Updates) ChangedRecords(unsettled ...topology.Addr) (changed []model.Rec
 		}
 		return changed
 	}
-	taints := c.Records
-	if !c.IsGroup() {
-		taints = c.Records.WithTaints(c.updatedTaints(unsettled))
-	}
+	taints := c.Records.WithTaints(c.updatedTaints(unsettled))
 	for _, i := range c.Servers {
 		r := *i.Record
 		r.Taints = taints.Of(i.Addr).Taints

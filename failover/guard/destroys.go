@@ -126,10 +126,6 @@ func (k *check) sessions() (*reason.Reason, *model.Refusal) {
 	if k.step.Kind == model.SetReadOnly {
 		return reason.New(k.limitKillsForReadOnly()), nil
 	}
-	if k.step.Kind == model.EndClients {
-		return reason.Newf("ends all sessions of applications on %s%s", i.Addr,
-			phrase.When(k.step.GracePeriod > 0, ", if they delay the election")), nil
-	}
 	limits.NeedsEvidence, limits.KeepsClients = !k.isOutage(), i.IsReplica()
 	switch {
 	case !k.step.BlocksWrites && k.step.Kind != model.Promote:

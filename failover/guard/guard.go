@@ -3,7 +3,7 @@
 //
 // A step may destroy only what exists elsewhere, or what the server rolls back. It may change a
 // setting of a person only if writes depend on that, or if an operator asks for it. The guard never
-// refuses a fence.
+// refuses a fence, except on a member of a group, where it refuses every step.
 package guard
 
 import (
@@ -64,6 +64,9 @@ func Check(c *assess.Cluster, step model.Step, consent Consent) (model.Step, *mo
 	record := c.Record(step.Target)
 	k.step.Limits.Restart = record.KnownRestart()
 	var refusal *model.Refusal
+	if step.Kind.Info().Executor == model.ByServers {
+		refusal = k.server.RefuseGroupMember()
+	}
 	for _, kind := range step.Kind.Info().Effects {
 		if !k.server.WasRead() { // only steps that wait or fence are planned for it
 			break

@@ -170,3 +170,16 @@ func TestTheGuardSeesEachChannelOfAReplica(t *testing.T) {
 		}
 	}
 }
+
+func TestNoStepChangesAMemberOfAGroup(t *testing.T) {
+	c := scene.Three().Change("b", func(st *topology.State) { st.Group = topology.Galera }).Assessed()
+	for kind, info := range model.StepKinds() {
+		if info.Executor != model.ByServers {
+			continue
+		}
+		_, no := guard.Check(c, model.Step{Kind: kind, Target: scene.At("b"), Source: scene.At("a")}, guard.Consent{})
+		if no == nil || !strings.Contains(no.String(), "mysql_galera_hostgroups") {
+			t.Errorf("%s: %v", kind, no)
+		}
+	}
+}

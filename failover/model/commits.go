@@ -52,9 +52,6 @@ func (s *SeenCommits) Note(snapshot *topology.Snapshot, h *Heartbeats) {
 
 // countCommits returns the number of transactions of a server, and of those that wait for nothing.
 func countCommits(st *topology.State) (all, committed uint64, ok bool) {
-	if st.ManagedBy == topology.Galera && st.Member != nil { // it needs no binary log
-		return st.Member.OwnCommits, st.Member.OwnCommits, true
-	}
 	all = st.Executed.Count()
 	committed = all
 	if st.SemiSync.Waiting > 0 { // MariaDB shows a GTID before its commit has been acknowledged

@@ -56,7 +56,7 @@ type Intent struct {
 	// Chosen says that an operator named To. No other server replaces it; one with more
 	// transactions becomes its donor.
 	Chosen bool `json:"chosen,omitempty"`
-	// ChosenWithoutLeader says that an operator or the proxies chose To while there was no leader.
+	// ChosenWithoutLeader says that an operator promoted To while there was no leader.
 	// Nobody knows for how long writes were impossible.
 	ChosenWithoutLeader bool `json:"chosen_without_leader,omitempty"`
 	// Replicas are the replicas of From at the time of the decision.
@@ -67,10 +67,6 @@ type Intent struct {
 	Settings []ServerSettings `json:"settings,omitempty"`
 	// IsInStandby says that the cluster is a standby, so that no client writes to From.
 	IsInStandby bool `json:"is_in_standby,omitempty"`
-	// IsInGroup says that From and To are members of a group, which loses no transaction.
-	IsInGroup bool `json:"is_in_group,omitempty"`
-	// IsFenced says that the proxies of a switchover end the sessions that the pause has left.
-	IsFenced bool `json:"is_fenced,omitempty"`
 	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.
 	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
 	// Strangers are the replicas of From that are not members of the cluster. They keep their source.
@@ -171,7 +167,7 @@ func (i *Intent) Is(id string) bool { return id != "" && (i.ID == id || i.Reques
 
 // Mode returns what the proxies do with the writer while the intent blocks writes.
 func (i *Intent) Mode() topology.Mode {
-	if i.Kind == KindSwitchover && !i.IsFenced {
+	if i.Kind == KindSwitchover {
 		return topology.Paused
 	}
 	return topology.Fenced

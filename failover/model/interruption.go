@@ -105,9 +105,6 @@ func (r *Recovery) firstBlocked() time.Time {
 
 // lastBlocked is a time at which writes had not returned yet; zero if there is none.
 func (r *Recovery) lastBlocked() time.Time {
-	if r.Intent.IsInGroup && r.Outcome == Succeeded { // proxies may have chosen the writer earlier
-		return time.Time{}
-	}
 	if r.Outcome == Succeeded || r.Outcome == InProgress {
 		return r.RoutedAt
 	}

@@ -79,7 +79,7 @@ func (r *Recovery) lossInWords() Loss {
 		return Loss{Summary: "no acknowledged transactions (durability: semi_sync)", Certainty: CertaintyKnown}
 	case r.Outcome == InProgress:
 		return Loss{Summary: "not known yet", Certainty: CertaintyUnknown}
-	case r.IsCompared, r.Intent.IsInGroup && !r.Intent.Forced:
+	case r.IsCompared:
 	case isFailover && r.Intent.Forced:
 		return Loss{Summary: "nothing known, but a forced failover can lose transactions", Certainty: CertaintyUnknown}
 	case isFailover || r.Intent.Kind == KindOutage:

@@ -44,8 +44,6 @@ type Record struct {
 	Relaxed Relaxed `json:"relaxed,omitzero"`
 	// NeedsSuperReadOnly says that an abandoned promotion may have left super_read_only off.
 	NeedsSuperReadOnly bool `json:"needs_super_read_only,omitempty"`
-	// IsSeparated says that a member has formed its own group beside that of the writer.
-	IsSeparated bool `json:"is_separated,omitempty"`
 	// Held are the replication threads that a person has stopped. An applier with an UNTIL condition
 	// counts as stopped.
 	Held Threads `json:"held,omitzero"`
@@ -268,7 +266,7 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 // withEventsDue marks the servers whose scheduled events a recovery has begun to change.
 func (l Records) withEventsDue(rec *Recovery) Records {
 	in := &rec.Intent
-	if in.IsInGroup || in.IsInStandby || rec.To == "" {
+	if in.IsInStandby || rec.To == "" {
 		return l
 	}
 	wasReopened := slices.ContainsFunc(rec.Steps, func(s StepResult) bool { return s.Step.Kind == SetWritable })

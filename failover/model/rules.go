@@ -1,5 +1,11 @@
 package model
 
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
 // The rules of a [Refusal] that other decisions depend on. promotion.Rules explains all rules.
 const (
 	RuleAcknowledgements = "acknowledgements"
@@ -17,7 +23,6 @@ const (
 	RuleFilters          = "filters"
 	RuleFlavor           = "flavor"
 	RuleForgotten        = "forgotten"
-	RuleGroup            = "group"
 	RuleGTID             = "gtid"
 	RuleHook             = "hook"
 	RuleIndirect         = "indirect"
@@ -47,3 +52,12 @@ const (
 	RuleVersion          = "version"
 	RuleWrites           = "writes"
 )
+
+// RefuseGroupMember returns the refusal to manage, change or promote a member of a group.
+func RefuseGroupMember(a topology.Addr, kind topology.GroupKind) *Refusal {
+	return &Refusal{
+		Rule: RuleMember, Subject: a,
+		Message: fmt.Sprintf("%s is a member of a %s cluster, so Remora neither changes nor promotes it", a, kind.Name()),
+		Remedy:  fmt.Sprintf("use ProxySQL's table %s for that cluster instead of Remora", kind.Table()),
+	}
+}

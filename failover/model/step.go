@@ -20,8 +20,6 @@ type Step struct {
 	// Source is the new source for Repoint, and the old primary for Locate. For StopReceiving it is
 	// the old source, by the name that Target uses.
 	Source topology.Addr `json:"source,omitempty"`
-	// SourceID is the server_uuid of Source for AwaitMember.
-	SourceID string `json:"-"`
 	// Until is what Target must have executed for CatchUp. For SaveErrant, Discard and Inject it
 	// contains the transactions concerned, and for ReleaseCommits those that the replicas have.
 	Until gtid.Set `json:"until,omitzero"`
@@ -34,7 +32,7 @@ type Step struct {
 	// Wait is how long the step may take. With zero, the default of the executor applies.
 	Wait policy.Duration `json:"wait,omitempty"`
 	// GracePeriod is how long open transactions may continue before SetReadOnly ends them. 0: it ends
-	// them at once. It is also how long AwaitTransactions waits.
+	// them at once.
 	GracePeriod policy.Duration `json:"grace_period,omitempty"`
 	// ProxiesAreIdle says that no proxy can send another statement, so SetReadOnly need not wait until
 	// the sessions are idle.

@@ -72,16 +72,6 @@ const (
 	StopUpstream StepKind = "stop_upstream"
 	// LeaveUpstream removes that channel.
 	LeaveUpstream StepKind = "leave_upstream"
-	// AwaitTransactions waits for the end of the transactions on Target, the old writer of a group.
-	AwaitTransactions StepKind = "await_transactions"
-	// FenceWrites commits that the proxies end the sessions that still use Target after a pause.
-	FenceWrites StepKind = "fence_writes"
-	// EndClients ends all sessions of applications on Target.
-	EndClients StepKind = "end_clients"
-	// ElectPrimary asks Group Replication to elect Target.
-	ElectPrimary StepKind = "elect_primary"
-	// AwaitMember waits until Target can write, and has applied all that its group has committed.
-	AwaitMember StepKind = "await_member"
 	// BeginReopening commits that a failover returns to Target, its old primary.
 	BeginReopening StepKind = "begin_reopening"
 	// AbandonReopening commits that the failover does not return to Target after all.
@@ -219,16 +209,6 @@ var stepKindTable = map[StepKind]StepKindInfo{
 		Starts: StartsNoReplication, Effects: []EffectKind{DeletesUpstreamLog}}, // see StopReplica
 	LeaveUpstream: {Name: "remove the upstream channel of TARGET", Executor: ByServers, Limit: usual,
 		Starts: StartsNoReplication, Effects: []EffectKind{DeletesUpstreamLog}},
-	AwaitTransactions: {Name: "wait for the transactions on TARGET", Executor: ByServers, Limit: usual,
-		Starts: StartsNoReplication},
-	FenceWrites: {Name: "disconnect the proxies from TARGET", Executor: ByLedger, Limit: usual,
-		Starts: StartsNoReplication},
-	EndClients: {Name: "end the sessions on TARGET", Executor: ByServers, Limit: usual,
-		Starts: StartsNoReplication, Effects: []EffectKind{EndsSessions}},
-	ElectPrimary: {Name: "ask the group to elect TARGET", Executor: ByServers, Limit: usual,
-		Starts: StartsNoReplication},
-	AwaitMember: {Name: "wait until TARGET can take the writes", Executor: ByServers, Limit: usual,
-		Starts: StartsNoReplication},
 	BeginReopening: {Name: "begin to reopen TARGET", Executor: ByLedger, Limit: usual,
 		Starts: StartsNoReplication},
 	AbandonReopening: {Name: "stop reopening TARGET", Executor: ByLedger, Limit: usual,

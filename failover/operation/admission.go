@@ -40,6 +40,9 @@ func refuseAdmission(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	if !c.Primary.Fresh() || c.Intent != nil {
 		return refuse("primary", a, "wait until `remora status` shows a healthy primary", "the primary is unavailable")
 	}
+	if no := i.RefuseGroupMember(); no != nil {
+		return no
+	}
 	if !c.ReplicatesFrom(a, c.PrimaryAddr) || i.IsLeftAlone() {
 		return refuse("target", a, "check the report_host of the replica, and its replication channels",
 			"the server at %s is not a plain replica of cluster %s", a, op.Cluster)
@@ -50,7 +53,7 @@ func refuseAdmission(c *assess.Cluster, op *model.Operation) *model.Refusal {
 		}
 	}
 	// A writable server with replicas may be the primary of another cluster.
-	mayBeClosed := c.Policy.Repair.WritableReplica && !c.IsGroup() && !i.HasReplicas()
+	mayBeClosed := c.Policy.Repair.WritableReplica && !i.HasReplicas()
 	if i.Writable() && !mayBeClosed {
 		return refuse("writable", a, "if no application writes there, run `SET GLOBAL read_only=1` on it",
 			"%s is writable%s", a, phrase.When(i.HasReplicas(), ", and other servers replicate from it"))

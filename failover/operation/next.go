@@ -381,7 +381,6 @@ func (t *decider) attaching() Action {
 	switch i := t.server; {
 	case i == t.Primary:
 		return t.enter(model.PhaseDone)
-	case t.IsMember(i): // it joins its group on its own
 	case t.op.IsRejoin() || (i.Fresh() && !i.IsReplica() && !i.Record.Manual.IsHold()):
 		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), model.RejoinRequest{Server: i.Addr,
 			Restored: t.op.Restored, AllowDataLoss: t.op.AllowDataLoss})
@@ -406,9 +405,6 @@ func (t *decider) catchingUp() Action {
 	i := t.server
 	if i == t.Primary {
 		return t.enter(model.PhaseDone)
-	}
-	if t.IsMember(i) {
-		return t.joining()
 	}
 	if no := t.refuseBroken(); no != nil {
 		return t.blocked(no)
@@ -438,19 +434,6 @@ func (t *decider) catchingUp() Action {
 	no = cmp.Or(no, t.refuseUnused())
 	if no != nil {
 		return t.blocked(no)
-	}
-	return t.enter(model.PhaseDone)
-}
-
-// joining is [turn.catchingUp] for a member of a group. Its donor must be synced again too.
-func (t *decider) joining() Action {
-	for _, i := range t.Membership().Members() {
-		if why := t.Membership().WhyNotSynced(i); why != nil && (i == t.server || t.Membership().WhyNotInMajority(i) == nil) {
-			return t.await("see the error log of that member", "%s, which %s", i.Addr, why)
-		}
-	}
-	if !routing.AllSendReads(&t.Snapshot, t.server.Addr) {
-		return t.blocked(refuse("readers", t.server.Addr, seeStatus, "%s gets no reads yet", t.server.Addr))
 	}
 	return t.enter(model.PhaseDone)
 }

@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -195,10 +195,8 @@ func refuseUnhealthy(c *assess.Cluster, op *model.Operation, next *assess.Server
 			return refuseConflict(c.Activity().OperationOn(i.Addr))
 		case i.IsTainted():
 			return refuse("incomplete", i.Addr, remedy, "%s", i.Integrity.Message)
-		case c.IsMember(i):
-			if why := c.Membership().WhyNotSynced(i); why != nil {
-				return refuse("group", i.Addr, remedy, "%s %s", i.Addr, why)
-			}
+		case i.IsGroupMember():
+			return i.RefuseGroupMember()
 		case i != c.Primary && i != next && (!i.Replicates() || !c.ReplicatesFrom(i.Addr, c.PrimaryAddr)):
 			return refuse("stopped", i.Addr, remedy, "%s does not replicate from primary %s", i.Addr, c.PrimaryAddr)
 		}
@@ -288,7 +286,7 @@ func switchoverRequest(op *model.Operation) *model.Request {
 func refuseSwitchover(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	r := switchoverRequest(op)
 	r.ID = ""
-	d := kind.Examine(c.With(func(x *model.Input) { x.Request = r })).Decision
+	d := decision.Examine(c.With(func(x *model.Input) { x.Request = r })).Decision
 	switch {
 	case d.Intent == nil && len(d.Refusals) > 0:
 		return &d.Refusals[0]
@@ -307,7 +305,7 @@ func refuse(rule string, subject topology.Addr, remedy, format string, args ...a
 }
 
 func isNeededForFailover(c *assess.Cluster, i *assess.Server) bool {
-	if !c.Primary.Fresh() || c.IsGroup() {
+	if !c.Primary.Fresh() {
 		return false
 	}
 	if countWithout(c, c.DirectReplicas, i) < 1 {

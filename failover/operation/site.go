@@ -30,8 +30,6 @@ func PlanSite(c *assess.Cluster, order model.Order, isForced bool, now time.Time
 	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
 	site := c.Site
 	switch other := c.Operations.Conflict(&op); {
-	case c.IsGroup():
-		return op, site, c.Membership().RefuseInGroup("site", "use the replication of the group between sites")
 	case !c.Upstream.IsSet() || c.Upstream.Role == policy.RoleWritable:
 		return op, site, refuse("site", "", "see docs/optional/standby.md", "cluster %s is neither a standby nor an active "+
 			"site", op.Cluster)

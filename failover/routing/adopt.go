@@ -28,10 +28,8 @@ func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 			down = append(down, i.Addr)
 		case !i.Fresh():
 			return topology.Route{}, RefuseUnreadable(c, i)
-		case i.ManagedBy() != "":
-			return refuse(i.Addr, "exclude the group or its source: add a rule with `ignore: true` to policy.servers",
-				"%s is managed by %s",
-				i.Addr, i.ManagedBy())
+		case i.IsGroupMember():
+			return topology.Route{}, i.RefuseGroupMember()
 		case i.TakesChanges():
 			writable = append(writable, i.Addr)
 		}

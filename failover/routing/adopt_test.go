@@ -49,8 +49,8 @@ func TestAdopt(t *testing.T) {
 			i := &c.Snapshot.Servers[0]
 			i.Reach, i.Views[0].Reach, i.Views[0].Error = topology.Unclear, topology.Denied, "Error 1045"
 		}), "", "a:3306 rejects Remora's login: Error 1045"},
-		{"managed elsewhere", scene.Primary("a", scene.With(func(st *topology.State) { st.ManagedBy = "galera" })),
-			"", "a:3306 is managed by Galera"},
+		{"managed elsewhere", scene.Primary("a", scene.With(func(st *topology.State) { st.Group = "galera" })),
+			"", "a:3306 is a member of a Galera cluster"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

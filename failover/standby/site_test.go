@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
 	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/standby"
 )
 
@@ -250,7 +250,7 @@ func TestANewLedgerFindsItsRole(t *testing.T) {
 			}
 		})
 		getsNoRoute := tc.isWritable && tc.other == ""
-		if _, no := kind.Of(c).Adopt(c); (no != nil) != getsNoRoute || cmp.Or(c.Site.State, active) != tc.want {
+		if _, no := routing.Adopt(c); (no != nil) != getsNoRoute || cmp.Or(c.Site.State, active) != tc.want {
 			t.Errorf("%s: the site is %q, want %s: %v", name, c.Site.State, tc.want, no)
 		}
 	}

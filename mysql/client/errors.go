@@ -36,7 +36,7 @@ const (
 	TooManyConnections     = 1040
 	databaseDenied         = 1044
 	AccessDenied           = 1045
-	NotReady               = 1047 // a Galera node that is not part of its cluster
+	NotReady               = 1047 // the server executes no statements yet
 	NoSuchDatabase         = 1049
 	ShuttingDown           = 1053
 	NoSuchColumn           = 1054
@@ -85,18 +85,6 @@ func LacksPrivilege(err error) bool {
 		return true
 	}
 	return false
-}
-
-// IsMissingTable says that a table or its database does not exist.
-func IsMissingTable(err error) bool {
-	return ErrorNumber(err) == NoSuchTable || ErrorNumber(err) == NoSuchDatabase
-}
-
-// IsAbortedByGroup says that Galera has aborted a statement, as it does while its view changes.
-func IsAbortedByGroup(err error) bool {
-	const errorDuringCommit, deadlock = 1180, 1213
-	n := ErrorNumber(err)
-	return n == NotReady || n == LockWaitTimeout || n == errorDuringCommit || n == deadlock
 }
 
 // vague says whether an error of the driver only means that the connection cannot be used. Other

@@ -12,6 +12,7 @@ import (
 // Channel is a replication channel, with the details that the steps need.
 type Channel struct {
 	topology.Source
+	AutoFailover    bool   // the replica changes its source automatically (MySQL)
 	Activity        string // changes with everything that arrives from the source
 	ApplierState    string // the state of the SQL thread, in the words of the server
 	SourceLog       string // the binary log of the source that is read; empty until the first connection

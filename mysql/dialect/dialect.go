@@ -122,7 +122,6 @@ type Part struct {
 	Name, SQL string
 	Privilege string // for the message if it is denied
 	Essential bool   // without it there is no state
-	Of        string // it is read only on members of this kind of group
 	Rare      bool   // it hardly changes: probers read it once a minute
 }
 

@@ -148,8 +148,8 @@ func TestGaleraMembers(t *testing.T) {
 	r, err := mariadb{}.Parse(map[string]sqltext.Result{partVariables: {{}},
 		partStatus: variables("wsrep_cluster_size", "3")})
 	must(t, err)
-	if r.State.ManagedBy != "galera" {
-		t.Error(r.State.ManagedBy)
+	if r.State.Group != "galera" {
+		t.Error(r.State.Group)
 	}
 }
 

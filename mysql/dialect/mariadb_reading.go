@@ -15,7 +15,7 @@ type mariadb struct{}
 
 func (mariadb) Parts() []Part { return mariadbParts }
 
-var mariadbParts = append([]Part{
+var mariadbParts = []Part{
 	{Name: partVariables, Essential: true, Privilege: "a login", SQL: "SELECT VERSION() AS version" +
 		selectGlobals("server_id", "read_only", "tx_read_only", "log_bin", "log_slave_updates", "binlog_format",
 			"gtid_strict_mode", "sync_binlog", "innodb_flush_log_at_trx_commit",
@@ -28,7 +28,7 @@ var mariadbParts = append([]Part{
 		"'Uptime','Threads_connected','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients'," +
 		"'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_slave_status'," + galeraStatus + ")"},
 	{Name: partReplicas, Privilege: "REPLICATION MASTER ADMIN ON *.*", SQL: "SHOW SLAVE HOSTS"},
-}, groupParts[:2]...)
+}
 
 // selectGlobals returns the columns for variables that every version has.
 func selectGlobals(names ...string) string {
@@ -63,7 +63,7 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	st.Machine, st.Boot = runOf(vars, vars["port"])
 	st.Uptime, _ = status.Seconds("uptime")
 	if inGalera(status) {
-		st.ManagedBy, st.Member = topology.Galera, galeraMember(results)
+		st.Group = topology.Galera
 	}
 	binlog, err1 := gtid.ParseMariaDB(vars["gtid_binlog_state"])
 	applied, err2 := gtid.ParseMariaDB(vars["gtid_slave_pos"])

@@ -25,8 +25,7 @@ const mysqlVariables = "SHOW GLOBAL VARIABLES WHERE Variable_name IN (" +
 	"'rpl_semi_sync_master_enabled','rpl_semi_sync_master_timeout','rpl_semi_sync_master_wait_for_slave_count'," +
 	"'rpl_semi_sync_source_wait_point','rpl_semi_sync_source_wait_no_replica'," +
 	"'rpl_semi_sync_master_wait_point','rpl_semi_sync_master_wait_no_slave'," +
-	"'rpl_semi_sync_replica_enabled','rpl_semi_sync_slave_enabled','group_replication_group_name'," +
-	"'group_replication_single_primary_mode','group_replication_local_address')"
+	"'rpl_semi_sync_replica_enabled','rpl_semi_sync_slave_enabled','group_replication_group_name')"
 
 const mysqlStatus = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Uptime','Threads_connected'," +
 	"'Rpl_semi_sync_source_status','Rpl_semi_sync_source_clients','Rpl_semi_sync_source_wait_sessions'," +
@@ -58,7 +57,7 @@ const mysqlGroup = "SELECT @@GLOBAL.performance_schema AS told, (SELECT MAX(MEMB
 	" FROM performance_schema.replication_group_members WHERE MEMBER_ID = @@GLOBAL.server_uuid) AS state"
 
 func mysqlParts(replication, replicas string) []Part {
-	return append([]Part{
+	return []Part{
 		{Name: partVariables, Essential: true, Privilege: "a login", SQL: mysqlVariables},
 		{Name: partSets, Essential: true, Privilege: "a login", SQL: mysqlSets},
 		{Name: partReplication, Essential: true, Privilege: "REPLICATION CLIENT ON *.*", SQL: replication},
@@ -69,7 +68,7 @@ func mysqlParts(replication, replicas string) []Part {
 		{Name: partGroup, Privilege: "SELECT ON performance_schema.replication_group_members", SQL: mysqlGroup},
 		{Name: partPersisted, Rare: true, Privilege: "SELECT ON performance_schema.persisted_variables",
 			SQL: mysqlPersisted},
-	}, groupParts...)
+	}
 }
 
 func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
@@ -107,9 +106,9 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	st.Uptime, _ = status.Seconds("uptime")
 	switch {
 	case inGroup(vars, results[partGroup].First()):
-		st.ManagedBy, st.Member = topology.GroupReplication, groupMember(results, vars)
+		st.Group = topology.GroupReplication
 	case inGalera(status): // Percona XtraDB Cluster
-		st.ManagedBy, st.Member = topology.Galera, galeraMember(results)
+		st.Group = topology.Galera
 	}
 	st.PersistedWritable = persistedOpen(results[partPersisted].Pairs())
 	r := &Reading{State: st, semiSync: mysqlSemiSync(vars)}

@@ -135,7 +135,7 @@ func TestARecordedMemberOfAClusterIsKnown(t *testing.T) {
 		"pxc-8.0": "galera", "pxc-8.0-joining": "galera", "mariadb-10.11-galera-left": "galera", "pxc-8.0-no-provider": "",
 		"mariadb-10.11": "", "mysql-8.0": "",
 	} {
-		if r := readRecorded(t, file); r.State.ManagedBy != member || (len(r.Channels) > 0 && member != "") {
+		if r := readRecorded(t, file); string(r.State.Group) != member || (len(r.Channels) > 0 && member != "") {
 			t.Errorf("%s: %+v", file, r.State)
 		}
 	}

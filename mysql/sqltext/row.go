@@ -114,11 +114,3 @@ func Quote(s string) string {
 
 // QuoteName writes an identifier.
 func QuoteName(s string) string { return "`" + strings.ReplaceAll(s, "`", "``") + "`" }
-
-// HostAndPort returns a text if it is a valid address, so that it can be part of a statement.
-func HostAndPort(text string) string {
-	if _, err := topology.ParseAddr(text); err != nil {
-		return ""
-	}
-	return text
-}

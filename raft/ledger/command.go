@@ -190,8 +190,6 @@ type Retarget struct {
 type HoldWrites struct {
 	Cluster  string `json:"cluster"`
 	IntentID string `json:"intent_id"`
-	// Fences says instead that the proxies must now end the sessions that the pause has left.
-	Fences bool `json:"fences,omitempty"`
 }
 
 // Anchor records the binary log position of To from which the other replicas continue. The leader

@@ -122,11 +122,11 @@ func (p *HoldWrites) cluster() string { return p.Cluster }
 func (p *HoldWrites) intent() string  { return p.IntentID }
 
 func (p *HoldWrites) change(_ *State, c *Cluster, e entry) Result {
-	if !c.Intent.Regroups() && (!p.Fences || c.Intent.IsFenced || c.Routed()) {
+	if !c.Intent.Regroups() {
 		return Result{Epoch: c.Intent.Epoch} // an earlier command has paused the writes
 	}
 	in, rec := *c.Intent, *c.Recovery
-	in.Regroup, in.Epoch, in.IsFenced = nil, e.epoch, p.Fences
+	in.Regroup, in.Epoch = nil, e.epoch
 	c.setIntent(in, &rec)
 	return Result{Epoch: in.Epoch}
 }

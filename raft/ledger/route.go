@@ -75,9 +75,6 @@ func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, repl
 	}
 	c.Route = topology.Route{Cluster: c.Name, Epoch: e.epoch, Writer: writer, Mode: topology.Open, Readers: readers,
 		Replication: append([]topology.ListedServer(nil), replication...), Rows: old.Rows, At: e.at, Since: since}
-	if c.Route.CommitsAlone() {
-		c.Route.Mode = topology.Fenced
-	}
 	c.Route = c.Site.ApplyToRoute(c.Route)
 	c.Records = c.Records.With(writer, endManual)
 	listed := c.Route.Listed()

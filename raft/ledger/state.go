@@ -130,9 +130,6 @@ func (c Cluster) Desired() topology.Route {
 	}
 	if c.Intent != nil && !c.Intent.Regroups() && r.Epoch < c.Intent.Epoch {
 		r.Epoch, r.Mode, r.At = c.Intent.Epoch, c.Intent.Mode(), c.Intent.At
-		if r.AllowsChoice() {
-			r.Successor = c.Intent.To
-		}
 	}
 	return r
 }

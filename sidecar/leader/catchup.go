@@ -7,8 +7,8 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/replication/decision"
 )
 
 // abandonedAfter is how long a preparation lasts without a request. So an interrupted command
@@ -45,7 +45,7 @@ func (ctl *Controller) switchOverAfterCatchUp(ctx context.Context, r api.Recover
 	}
 	defer ctl.wake()
 	c := assess.Of(new(ctl.WithLeaderState(ctl.InputOf(&r.Request))))
-	d := kind.Examine(c).Decision
+	d := decision.Examine(c).Decision
 	if d.Preparation != nil {
 		ctl.catchUp.set(d.Preparation, abandonedAfter)
 		return api.RecoveryReply{Decision: d}, nil

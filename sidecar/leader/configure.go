@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -49,7 +50,9 @@ func (t *Term) Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigRe
 		reply.Warnings, err = t.checkDefinitions(ctx, state, cmd.Put)
 	}
 	if err == nil && !r.DryRun { // a login to another host needs an entry in the audit log
-		reply.Warnings = append(reply.Warnings, t.testNewClusters(ctx, state, cmd.Put)...)
+		var warnings []string
+		warnings, err = t.checkNewClusters(ctx, state, cmd.Put)
+		reply.Warnings = append(reply.Warnings, warnings...)
 	}
 	for _, name := range cmd.Remove {
 		reply.Warnings = append(reply.Warnings, state.SavedFilesOf(name)...)
@@ -156,24 +159,41 @@ func (t *Term) checkDefinitions(ctx context.Context, state *ledger.State,
 	return warnings, nil
 }
 
-// testNewClusters names the new clusters whose first seed refuses Remora's login. It tests as many
-// as it can within askClients.
-func (t *Term) testNewClusters(ctx context.Context, state *ledger.State,
-	clusters map[string]policy.Cluster) (warnings []string) {
+// checkNewClusters refuses a new cluster with a seed that is a member of a group. The warnings name
+// those whose first seed refuses Remora's login. It reads as many seeds as it can within askClients.
+func (t *Term) checkNewClusters(ctx context.Context, state *ledger.State,
+	clusters map[string]policy.Cluster) (warnings []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, askClients)
 	defer cancel()
 	for _, name := range slices.Sorted(maps.Keys(clusters)) {
-		spec := clusters[name]
-		if _, exists := state.Specs.Clusters[name]; exists || t.Ports.TestLogin == nil || ctx.Err() != nil {
+		if _, exists := state.Specs.Clusters[name]; exists || t.Ports.ExamineSeed == nil || ctx.Err() != nil {
 			continue
 		}
-		if why := t.Ports.TestLogin(ctx, spec, spec.Seeds[0]); why != nil {
+		seeds := t.examineSeeds(ctx, clusters[name])
+		for _, s := range seeds {
+			if s.State != nil && s.State.Group != "" {
+				no := model.RefuseGroupMember(s.Addr, s.State.Group)
+				return nil, &api.RefusedError{Refusals: []model.Refusal{*no},
+					Message: fmt.Sprintf("cannot add cluster %s: %s", name, no)}
+			}
+		}
+		if seeds[0].Denied {
 			warnings = append(warnings, fmt.Sprintf("%s in cluster %s rejects Remora's login (%s). Check the "+
 				"password. If the account does not exist, create it on the cluster's primary, or use another "+
-				"account from mysql.accounts", spec.Seeds[0], name, why))
+				"account from mysql.accounts", seeds[0].Addr, name, seeds[0].Error))
 		}
 	}
-	return warnings
+	return warnings, nil
+}
+
+func (t *Term) examineSeeds(ctx context.Context, spec policy.Cluster) []doctor.Server {
+	seeds := make([]doctor.Server, len(spec.Seeds))
+	var reading sync.WaitGroup
+	for n, a := range spec.Seeds {
+		reading.Go(func() { seeds[n] = t.Ports.ExamineSeed(ctx, spec, a) })
+	}
+	reading.Wait()
+	return seeds
 }
 
 // releaseForRemoval releases the proxies of a cluster, and waits until all of them have registered

@@ -8,9 +8,9 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/internal/async"
@@ -192,7 +192,7 @@ const (
 	stateRecovering                       // a recovery is open
 	stateDiscovering                      // there is no route, and found servers must be recorded first
 	stateUnadopted                        // there is no route
-	stateUninformed                       // a sidecar may still report that it has another writer
+	stateUninformed                       // another server is writable, and a sidecar may still report why
 	stateHandingOver                      // a recovery is due, and the next leader starts it
 	stateFailed                           // a recovery is due
 	statePrimarySuspect                   // some sidecars cannot reach the primary
@@ -215,7 +215,7 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.
 	case c.Snapshot.Route.Epoch == 0:
 		return stateUnadopted
 	case !c.Observed && !ctl.Evidence.AllReported(ctl.Ports.Consensus.State().Voters(), time.Now()) &&
-		kind.Of(c).NeedsReports(c):
+		decision.NewPrimary(c) != "":
 		return stateUninformed
 	case v.Decision.Intent != nil && isHandingOver:
 		return stateHandingOver
@@ -319,7 +319,7 @@ func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cl
 		began := time.Now()
 		c = ctl.assessed()
 		if ok = c.Policy.Detection.Interval != 0; ok { // otherwise the cluster has just been removed
-			v = kind.Examine(c)
+			v = decision.Examine(c)
 		}
 		if ctl.isCostly(c.Input) {
 			ctl.restUntil = time.Now().Add(min(IdleCycle/2, restFactor*time.Since(began)))
@@ -351,7 +351,7 @@ func willChange(c *model.Input, v *model.Examination) bool {
 
 // adopt commits the first route of a cluster.
 func (ctl *Controller) adopt(ctx context.Context, c *assess.Cluster) bool {
-	route, refusal := kind.Of(c).Adopt(c)
+	route, refusal := routing.Adopt(c)
 	if refusal != nil {
 		return false // the sentence of the decision explains it
 	}

@@ -7,10 +7,10 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
 )
@@ -57,7 +57,7 @@ func (ctl *Controller) begin(ctx context.Context, c *model.Input, dec model.Deci
 func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.Decision) (model.Decision,
 	error) {
 	point := model.HooksBefore(dec.Intent.Kind)
-	if len(c.Policy.Hooks.At(point)) == 0 || c.Membership().FollowsElection(dec.Intent) {
+	if len(c.Policy.Hooks.At(point)) == 0 {
 		return dec, ctl.begin(ctx, c.Input, dec, nil)
 	}
 	ctx, stop := ctl.detachUntilTermEnds(ctx)
@@ -89,7 +89,7 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 		return dec, ctl.decline(ctx, c.Input, dec.Intent, results, r)
 	}
 	now, unread := ctl.readAll(ctx, c.Request)
-	v := kind.Examine(now)
+	v := decision.Examine(now)
 	if v.Decision.Intent == nil {
 		r := model.Refusal{
 			Rule: "hook", Subject: dec.Intent.From,

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/overview"
 )
@@ -105,5 +105,5 @@ func (ctl *Controller) ExaminationFor(c model.Input) model.Examination {
 	if c.Intent == nil || age < IdleCycle {
 		return v
 	}
-	return kind.Examine(assess.Of(new(ctl.WithLeaderState(c))))
+	return decision.Examine(assess.Of(new(ctl.WithLeaderState(c))))
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -32,8 +31,7 @@ func (ctl *Controller) updateReadRoute(ctx context.Context, c *assess.Cluster, r
 	// The registration of such a sidecar first raises the epochs of the ledger.
 	state, newest := ctl.Ports.Consensus.State(), ctl.Evidence.NewestEpoch(ctl.cluster)
 	lost := newest > cl.Route.Epoch && newest <= state.Base+state.Index
-	// A new epoch also calls back the proxies whose own writer the leader has not accepted.
-	if want.SameServers(cl.Route) && !lost && !c.Snapshot.HasOwnWriters() {
+	if want.SameServers(cl.Route) && !lost {
 		ctl.readersAt = time.Time{}
 		return false
 	}
@@ -42,7 +40,7 @@ func (ctl *Controller) updateReadRoute(ctx context.Context, c *assess.Cluster, r
 	}
 	isAwaited := c.Operations.CurrentMove() != nil || c.IsDraining() ||
 		slices.ContainsFunc(repairs, func(s model.Step) bool { return routing.MustWithdrawReads(c, s) })
-	isUrgent := lost || isAwaited || want.CommitsAlone()
+	isUrgent := lost || isAwaited
 	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.checkOrRequestReadings(ctx, c.Input) {
 		return false
 	}
@@ -95,7 +93,7 @@ func (ctl *Controller) AwaitEndOfReads(ctx context.Context, a topology.Addr) {
 // wantedRoute returns the servers that the route should have now.
 func (ctl *Controller) wantedRoute(c *assess.Cluster, repairs []model.Step) topology.Route {
 	return topology.Route{Readers: routing.ReadersOf(c, repairs...), Rows: ctl.names.rows(c.Input),
-		Replication: kind.Of(c).Links(c, c.Snapshot.Route.Writer)}
+		Replication: routing.ReplicationOf(c, c.Snapshot.Route.Writer)}
 }
 
 // recordRouteStored commits that every sidecar has stored the route, if older routes list other
@@ -110,7 +108,7 @@ func (ctl *Controller) recordRouteStored(ctx context.Context, c *assess.Cluster)
 // recordOverride commits an operator's change of a proxy when that proxy can get the route again.
 // It skips every second cycle, so that a stream of changes cannot prevent a failover.
 func (ctl *Controller) recordOverride(ctx context.Context, c *assess.Cluster) bool {
-	o := decision.OverrideToRecord(c, kind.Of(c).OperatorsPrimary(c), ctl.lastOverridden,
+	o := decision.OverrideToRecord(c, ctl.lastOverridden,
 		ctl.Ports.Consensus.State().Clusters[ctl.cluster].HasRecorded)
 	ctl.hasRecorded = !ctl.hasRecorded && o != nil && ctl.commit(ctx, "cannot record manual proxy override",
 		ledger.Command{RecordOverride: &ledger.RecordOverride{Cluster: ctl.cluster, Override: *o}})

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -64,9 +65,9 @@ type Ports struct {
 	IsUntrusted func(cluster string, a topology.Addr) bool
 	// LacksDNS says that lookups of a server's name fail or are slow; nil: they never do.
 	LacksDNS func(topology.Addr) bool
-	// TestLogin returns why a server refuses the account of a cluster that does not exist yet. It
-	// returns "" if the server accepts it or does not answer. Nil: no test.
-	TestLogin func(ctx context.Context, spec policy.Cluster, a topology.Addr) *reason.Reason
+	// ExamineSeed reads a server with the account of a cluster that does not exist yet; nil: it is not
+	// read.
+	ExamineSeed func(ctx context.Context, spec policy.Cluster, a topology.Addr) doctor.Server
 
 	// AskSite returns the report of the fleet of another site; nil: none.
 	AskSite func(ctx context.Context, site, cluster string, hasNews bool) (model.SiteReport, error)

@@ -155,7 +155,7 @@ func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 				named = append(named, c.Snapshot.SourceOf(i.Addr))
 			}
 		}
-		for _, a := range i.State.Neighbors() {
+		for _, a := range i.State.Replicas {
 			if !c.Snapshot.Server(c.Snapshot.Resolve(a)).Fresh() {
 				named = append(named, a)
 			}

@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -9,9 +8,9 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -83,7 +82,6 @@ func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (
 	c, unread := ctl.readAll(ctx, nil)
 	ctl.turn.end()
 	step, no := repair.PlanWritable(c, r.AllowDataLoss)
-	no = cmp.Or(c.Membership().RefuseInGroup("set-writable", "change read_only yourself"), no)
 	if no == nil && unread != "" && !r.AllowDataLoss {
 		no = new(notRead(unread))
 	}
@@ -205,5 +203,5 @@ func (ctl *Controller) assessed() *assess.Cluster {
 // RunPreflight tests the servers now, and returns whether a failover would work.
 func (ctl *Controller) RunPreflight(ctx context.Context) model.Readiness {
 	ctl.Tests.testNow(ctx, ctl.cluster)
-	return kind.Examine(ctl.assessed()).Readiness
+	return decision.Examine(ctl.assessed()).Readiness
 }

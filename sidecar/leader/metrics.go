@@ -58,9 +58,6 @@ var (
 	serverPrimary = metric.Gauge("server_primary", "1 for the primary of the cluster.", "cluster", "address")
 	serverLag     = metric.Gauge("server_lag_seconds",
 		"Replication lag. Absent if the lag is unknown.", "cluster", "address")
-	memberState = metric.Gauge("server_member_state",
-		"Always 1 for a member of Galera or Group Replication. The state label contains its state.", "cluster", "address",
-		"state")
 	serverProbe = metric.Gauge("server_probe_seconds",
 		"Duration of the last successful probe on the slowest sidecar.", "cluster", "address")
 )
@@ -70,7 +67,7 @@ var (
 func Metrics(current func() *Term) metric.Collector {
 	return metric.Collector{
 		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
-			clusterDowntimes, siteState, upstreamLag, memberState,
+			clusterDowntimes, siteState, upstreamLag,
 			failoverBlocked, lastRecovery, lostTransactions, serverUp, serverPrimary, serverLag, serverProbe,
 			losses, readiness, failoverEstimate, readinessWarnings, voterTolerance, agentsTotal, agentsCurrent},
 			publish.StoreMetrics...),
@@ -162,10 +159,7 @@ func sendServer(send metric.Send, s *topology.Snapshot, i *topology.Server) {
 	if !i.Fresh() {
 		return
 	}
-	if m := i.State.Member; m != nil {
-		send(memberState, 1, cluster, addr, string(m.State))
-		send(serverLag, m.Lag.D().Seconds(), cluster, addr)
-	} else if src := i.State.Source(); src != nil && src.Lag != nil {
+	if src := i.State.Source(); src != nil && src.Lag != nil {
 		send(serverLag, src.Lag.D().Seconds(), cluster, addr)
 	}
 	slowest := time.Duration(0)

@@ -23,10 +23,10 @@ func (ctl *Controller) follow(ctx context.Context, c *assess.Cluster) bool {
 	if !c.Observed {
 		return false
 	}
-	writer := kind.Of(c).NewPrimary(c)
+	writer := decision.NewPrimary(c)
 	if writer == "" || !ctl.commit(ctx, "new primary not recorded", ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: ctl.cluster, Expect: c.Snapshot.Route.Epoch, Writer: writer, Readers: routing.RouteTo(c, writer).Readers,
-		Replication: kind.Of(c).Links(c, writer)}}) {
+		Replication: routing.ReplicationOf(c, writer)}}) {
 		return false
 	}
 	ctl.Log.Info("another tool changed the primary", "from", c.Snapshot.Route.Writer, "to", writer)

@@ -382,8 +382,8 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) *mode
 	known, of := c.Server(c.Resolve(a)), o.Observer.ClusterOf(a)
 	hasData := known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty()
 	switch {
-	case c.IsGroup():
-		return c.Membership().RefuseInGroup("server add", "let the server join the group, and add it to discovery.allow")
+	case c.Primary.IsGroupMember():
+		return c.Primary.RefuseGroupMember()
 	case c.Activity().RefuseInactive() != nil:
 		return c.Activity().RefuseInactive()
 	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:

@@ -7,8 +7,8 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
@@ -60,7 +60,7 @@ func (ctl *Controller) answerDuringRecovery(r api.RecoveryRequest) (reply api.Re
 	if c.Intent == nil {
 		return reply, false, nil
 	}
-	v := kind.Examine(c)
+	v := decision.Examine(c)
 	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
 	if r.DryRun {
 		reply.Readiness = v.Readiness
@@ -94,7 +94,7 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	if ctl.hasEnded() { // all sidecars would seem silent, because they report to the next leader
 		return reply, fmt.Errorf("%w: the leader changed before the %s started; try again", api.ErrNotLeader, r.Kind)
 	}
-	v := kind.Examine(c)
+	v := decision.Examine(c)
 	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
 	if r.DryRun {
 		reply.Readiness = v.Readiness
@@ -185,10 +185,10 @@ func (ctl *Controller) Cancel(ctx context.Context, r api.CancelRequest) (api.Can
 }
 
 func (ctl *Controller) planCancel(c *assess.Cluster, id string) (api.CancelReply, error) {
-	if no := kind.RefuseCancel(c, id); no != nil {
+	if no := decision.RefuseCancel(c, id); no != nil {
 		return api.CancelReply{}, ctl.refused(no)
 	}
-	effect, ends := kind.Of(c).DescribeCancel(c)
+	effect, ends := decision.DescribeCancel(c)
 	return api.CancelReply{Recovery: c.Intent.ID, Effect: effect, Ends: ends}, nil
 }
 

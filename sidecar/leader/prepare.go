@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
@@ -56,7 +56,7 @@ func (p *preparer) prepare(ctx context.Context, r *model.Request) bool {
 	if cl.Intent != nil || findRecovery(cl, r.ID) != nil {
 		return false
 	}
-	if d := kind.Examine(assess.Of(&c)).Decision; d.Intent == nil || d.Preparation != nil {
+	if d := decision.Examine(assess.Of(&c)).Decision; d.Intent == nil || d.Preparation != nil {
 		return false
 	}
 	p.prepareProxies(ctx)
@@ -122,8 +122,7 @@ func (p *preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 // awaitEmptyTransactions waits for transactions that MariaDB does not report, because they have
 // executed no statement yet. It returns the step with the time that is left for the others.
 func (p *preparer) awaitEmptyTransactions(ctx context.Context, step model.Step) model.Step {
-	if (step.Kind != model.SetReadOnly && step.Kind != model.AwaitTransactions) || step.GracePeriod <= 0 ||
-		step.ProxiesAreIdle {
+	if step.Kind != model.SetReadOnly || step.GracePeriod <= 0 || step.ProxiesAreIdle {
 		return step
 	}
 	c := p.refresher.inputOf(nil)
@@ -147,7 +146,7 @@ func (p *preparer) awaitEmptyTransactions(ctx context.Context, step model.Step) 
 func (p *preparer) awaitReady(ctx context.Context, r *model.Request) model.Input {
 	for began := time.Now(); ; async.Sleep(ctx, behindPoll) {
 		c := p.refresher.inputOf(r)
-		refusals := kind.Examine(assess.Of(&c)).Decision.Refusals
+		refusals := decision.Examine(assess.Of(&c)).Decision.Refusals
 		lasting := func(f model.Refusal) bool {
 			return f.Rule != model.RuleProxies && (f.Rule != model.RuleLag || !mayCatchUp(&c, f.Subject))
 		}

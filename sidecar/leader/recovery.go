@@ -11,7 +11,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -244,12 +243,10 @@ func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.S
 		cmd.Reopen = &ledger.Reopen{Cluster: r.cluster, IntentID: id, State: model.ReopeningAbandoned}
 	case model.HoldWrites:
 		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id}
-	case model.FenceWrites:
-		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id, Fences: true}
 	case model.CommitRoute:
 		route := routing.RouteTo(c, step.Target)
 		cmd.CommitRoute = &ledger.CommitRoute{Cluster: r.cluster, IntentID: id, Writer: step.Target,
-			Readers: route.Readers, Replication: kind.Of(c).Links(c, step.Target), Steps: steps}
+			Readers: route.Readers, Replication: route.Replication, Steps: steps}
 		if st := c.Snapshot.State(step.Target); st != nil {
 			cmd.CommitRoute.BootID = st.BootID()
 		}

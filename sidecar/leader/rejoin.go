@@ -42,7 +42,6 @@ func (ctl *Controller) storeRejoin(ctx context.Context, r api.OperationRequest) 
 	c, unread := ctl.readAll(ctx, nil)
 	r.Server = c.Snapshot.Resolve(r.Server)
 	steps, refusal := repair.PlanRejoin(c, r.RejoinRequest())
-	refusal = cmp.Or(c.Membership().RefuseInGroup("rejoin", "restart the member, so that the group copies its data"), refusal)
 	refusal = cmp.Or(refusal, repair.FailsAgain(c, r.RejoinRequest()))
 	if refusal == nil {
 		op, refusal = operation.Plan(c, r.Order, ctl.operations.now())

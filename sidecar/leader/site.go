@@ -64,7 +64,7 @@ func (s *site) note(change func(*model.Upstream)) {
 // startIfNeeded starts the goroutines, which end with ctx, if the cluster has an upstream or a
 // channel from one.
 func (s *site) startIfNeeded(ctx context.Context, c *assess.Cluster) {
-	if s.adapters.Upstream == nil || c.IsGroup() || (!c.Upstream.IsSet() && c.Primary.UpstreamChannel() == nil) {
+	if s.adapters.Upstream == nil || (!c.Upstream.IsSet() && c.Primary.UpstreamChannel() == nil) {
 		return
 	}
 	s.once.Do(func() {

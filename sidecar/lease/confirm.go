@@ -38,8 +38,6 @@ type Confirmer struct {
 	// replaced are the epochs of the routes whose writers were seen as replicas, by cluster. If such a
 	// server is promoted again, it must get no writes before its new route is committed.
 	replaced sync.Map
-	// lastVotes are the newest votes by address.
-	lastVotes sync.Map
 	// connected ends with Disconnect. It limits probes that outlast their confirmation.
 	connected  context.Context
 	disconnect context.CancelFunc
@@ -50,74 +48,29 @@ func NewConfirmer(newProber func(cluster string, addr topology.Addr) Prober) *Co
 	return &Confirmer{newProber: newProber, limit: make(async.Limit, maxConfirmations)}
 }
 
-// Confirm reads the servers that a route lists, and returns the route that the caller may use for
-// one TTL from before the call. Only that of a group can differ, see [topology.Route.Choose]. It
-// returns an error if the servers confirm none before the deadline of ctx.
-func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) (topology.Route, error) {
+// Confirm reads the servers that a route lists. It returns an error unless they confirm the route
+// before the deadline of ctx, see [topology.Route.Contradiction]. The caller may then keep the
+// route for one TTL from before the call.
+func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) error {
 	if !route.IsConfirmable() {
-		return route, errors.New("this node has no stored route that the database servers can confirm")
+		return errors.New("this node has no stored route that the database servers can confirm")
 	}
 	if epoch, _ := c.replaced.Load(route.Cluster); epoch == route.Epoch {
-		return route, fmt.Errorf("%s has been a replica since this route was made, so only a leader can open it",
-			route.Writer)
+		return fmt.Errorf("%s has been a replica since this route was made, so only a leader can open it", route.Writer)
 	}
 	end, ok := c.limit.Take(ctx)
 	if !ok {
-		return route, errors.New("timed out before the database servers could be queried")
+		return errors.New("timed out before the database servers could be queried")
 	}
 	defer end()
+	type ballot struct {
+		from topology.Addr
+		vote topology.Vote
+	}
 	ballots := make(chan ballot, len(route.Replication))
 	for _, link := range route.Replication {
-		c.probe(ctx, route.Cluster, link.Addr, func(v topology.View) {
-			vote := route.VoteOf(link, v)
-			if v.Reach != topology.Unknown {
-				c.lastVotes.Store(link.Addr, vote)
-			}
-			ballots <- ballot{link.Addr, vote}
-		})
+		c.probe(ctx, route.Cluster, link.Addr, func(v topology.View) { ballots <- ballot{link.Addr, route.VoteOf(link, v)} })
 	}
-	if route.AllowsChoice() {
-		return c.choose(ctx, route, ballots)
-	}
-	return route, c.count(route, ballots)
-}
-
-type ballot struct {
-	from topology.Addr
-	vote topology.Vote
-}
-
-// choose waits for the present writer. If that must be replaced, it waits for the other members
-// too, but only for half of the time, so that the caller can still apply the result.
-func (c *Confirmer) choose(ctx context.Context, route topology.Route, ballots <-chan ballot) (topology.Route, error) {
-	votes := map[topology.Addr]topology.Vote{}
-	for _, link := range route.Replication {
-		last, _ := c.lastVotes.Load(link.Addr)
-		vote, _ := last.(topology.Vote)
-		votes[link.Addr] = vote.Outdated(link.Addr)
-	}
-	deadline, _ := ctx.Deadline()
-	halfTime, isLate := time.After(time.Until(deadline)/2), false
-	for missing := len(route.Replication); ; {
-		select {
-		case b := <-ballots:
-			votes[b.from] = b.vote
-			missing--
-		case <-halfTime:
-			isLate = true
-		}
-		chosen, why := route.Choose(votes)
-		switch {
-		case why == nil && (missing == 0 || isLate || route.KeepsWriter(votes)):
-			return chosen, nil
-		case missing == 0:
-			return route, errors.New(why.String())
-		}
-	}
-}
-
-// count returns an error unless the ballots confirm the route, see [topology.Route.Contradiction].
-func (c *Confirmer) count(route topology.Route, ballots <-chan ballot) error {
 	votes := map[topology.Addr]topology.Vote{}
 	for range route.Replication {
 		b := <-ballots
@@ -182,7 +135,6 @@ func (c *Confirmer) Disconnect() {
 	c.probers = nil
 	if probers != nil {
 		c.disconnect()
-		c.lastVotes.Clear()
 	}
 	c.mu.Unlock()
 	for _, p := range probers {
@@ -258,7 +210,7 @@ func (k *Keeper) due(ctx context.Context, last map[string]attempt) (routes []top
 	for cluster := range k.Specs().Clusters {
 		route, stored := state.Clusters[cluster].Desired(), k.Stored(cluster)
 		isBehind := route.Epoch < stored.Epoch
-		if isBehind || (stored.Agreed != nil && stored.Epoch == route.Epoch) {
+		if isBehind {
 			route = stored
 		}
 		// A leader waits only for nodes that it knows, and only for the time that it knows.
@@ -269,8 +221,8 @@ func (k *Keeper) due(ctx context.Context, last map[string]attempt) (routes []top
 		case last[cluster].isRunning:
 		case leaderConfirms || !serversMayConfirm:
 			delete(last, cluster)
-		default:
-			routes = k.appendIfDue(routes, route)
+		case !k.isJustConfirmed(route):
+			routes = append(routes, route)
 		}
 	}
 	if len(last)+len(routes) == 0 {
@@ -279,16 +231,9 @@ func (k *Keeper) due(ctx context.Context, last map[string]attempt) (routes []top
 	return routes
 }
 
-// appendIfDue appends a route unless the servers have just confirmed it.
-func (k *Keeper) appendIfDue(routes []topology.Route, route topology.Route) []topology.Route {
+func (k *Keeper) isJustConfirmed(route topology.Route) bool {
 	old, left := k.Lease.Confirmed(route.Cluster)
-	switch {
-	case old.Epoch != route.Epoch || left <= 0:
-		return append(routes, route)
-	case left <= route.LeaseTTL.D()*3/4:
-		return append(routes, route.WithWriter(old.Writer)) // the last choice may not be stored yet
-	}
-	return routes
+	return old.Epoch == route.Epoch && left > route.LeaseTTL.D()*3/4
 }
 
 // connectEarly logs in to the servers if the leader is late, and otherwise closes the connections.
@@ -307,8 +252,7 @@ func (k *Keeper) confirm(ctx context.Context, route topology.Route) (result stri
 	ctx, cancel := context.WithTimeout(ctx, route.LeaseTTL.D()/2)
 	defer cancel()
 	asked := k.Lease.StampRequest()
-	route, err := k.Confirmer.Confirm(ctx, route)
-	if err != nil {
+	if err := k.Confirmer.Confirm(ctx, route); err != nil {
 		return err.Error()
 	}
 	k.Lease.Confirm(asked, route, route.LeaseTTL.D())

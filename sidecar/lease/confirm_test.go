@@ -72,7 +72,7 @@ func TestAConfirmationDoesNotWaitForAMinority(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		began := time.Now()
-		_, err := c.Confirm(ctx, topology.Route{Writer: "a:1", Mode: topology.Open,
+		err := c.Confirm(ctx, topology.Route{Writer: "a:1", Mode: topology.Open,
 			Replication: []topology.ListedServer{{Addr: "a:1"}, {Addr: "b:1"}, {Addr: "c:1"}}})
 		if err != nil || time.Since(began) > 0 {
 			t.Errorf("after %s: %v", time.Since(began), err)
@@ -102,11 +102,11 @@ func TestARouteIsNeverConfirmedAfterItsWriterWasAReplica(t *testing.T) {
 	route := topology.Route{Epoch: 5, Writer: "a:1", Mode: topology.Open, Replication: []topology.ListedServer{{Addr: "a:1"}}}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	_, asReplica := c.Confirm(ctx, route)
+	asReplica := c.Confirm(ctx, route)
 	*primary = topology.State{}
-	_, promotedAgain := c.Confirm(ctx, route)
+	promotedAgain := c.Confirm(ctx, route)
 	route.Epoch++
-	if _, err := c.Confirm(ctx, route); asReplica == nil || promotedAgain == nil || err != nil {
+	if err := c.Confirm(ctx, route); asReplica == nil || promotedAgain == nil || err != nil {
 		t.Errorf("as a replica: %v; after its promotion: %v", asReplica, promotedAgain)
 	}
 }

@@ -27,8 +27,6 @@ type Record struct {
 	ObservedHostgroups []int `json:"observed_hostgroups,omitempty"`
 	// ConfirmedNs are later ends than UntilBoottimeNs, for clusters whose servers confirm the route.
 	ConfirmedNs map[string]time.Duration `json:"confirmed_ns,omitempty"`
-	// Choices are the writers that the watchdog has chosen among the members of groups, by cluster.
-	Choices map[string]Choice `json:"choices,omitempty"`
 	// Servers are the servers of each cluster. If ProxySQL hangs, the watchdog blocks its
 	// connections to them.
 	Servers         map[string][]topology.Addr `json:"servers,omitempty"`
@@ -209,18 +207,4 @@ func (n *Record) Left(cluster, boot string, now Instant) time.Duration {
 		return 0
 	}
 	return min(n.Until(cluster), n.At.Boot+config.LongestLease.D()) - now.Boot
-}
-
-// Choice is a writer that replaces the one of the route with an epoch.
-type Choice struct {
-	Epoch  uint64        `json:"epoch"`
-	Writer topology.Addr `json:"writer"`
-}
-
-// WithChoice returns a stored route with the writer that the watchdog is using instead, if any.
-func (n *Record) WithChoice(route topology.Route, boot string, now Instant) topology.Route {
-	if c := n.Choices[route.Cluster]; c.Epoch == route.Epoch && n.Left(route.Cluster, boot, now) > 0 {
-		return route.WithWriter(c.Writer)
-	}
-	return route
 }

@@ -144,7 +144,7 @@ func (l *Holder) Confirm(asked Request, route topology.Route, ttl time.Duration)
 	}
 	l.mu.Unlock()
 	l.renewed.Notify()
-	if before.until <= now || before.route.Epoch != route.Epoch || !before.route.SameAssignment(route) {
+	if before.until <= now || before.route.Epoch != route.Epoch {
 		l.Reconfirmed.Notify(route.Cluster)
 	}
 }

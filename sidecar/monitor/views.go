@@ -29,8 +29,7 @@ func differs(a, b *topology.State) bool {
 	sameWritability := a.ReadOnly == b.ReadOnly && a.SuperReadOnly == b.SuperReadOnly &&
 		(a.Obstacle() == nil) == (b.Obstacle() == nil)
 	sameSemiSync := a.UsesSemiSync() == b.UsesSemiSync() && a.SemiSync.SourceActive == b.SemiSync.SourceActive
-	sameTopology := (a.Upstream == nil) == (b.Upstream == nil) && place(a.Member) == place(b.Member) &&
-		slices.Equal(a.Replicas, b.Replicas)
+	sameTopology := (a.Upstream == nil) == (b.Upstream == nil) && a.Group == b.Group && slices.Equal(a.Replicas, b.Replicas)
 	if !sameWritability || !sameSemiSync || !sameTopology {
 		return true
 	}
@@ -38,14 +37,6 @@ func differs(a, b *topology.State) bool {
 		sameThreads := x.IO == y.IO && x.SQL == y.SQL && x.IOError == y.IOError && x.SQLError == y.SQLError
 		return x.Addr == y.Addr && sameThreads
 	})
-}
-
-// place is the state of a member, and the primary that it names.
-func place(m *topology.Member) string {
-	if m == nil {
-		return ""
-	}
-	return string(m.State) + m.Primary
 }
 
 // Views returns the newest views of the given servers. It omits servers without a view.

@@ -94,8 +94,7 @@ func (a *Acknowledged) Note(route topology.Route) {
 	defer a.mu.Unlock()
 	old := a.want[route.Cluster]
 	route.LeaseTTL = cmp.Or(route.LeaseTTL, old.LeaseTTL)
-	hasOtherChoice := route.AllowsChoice() && !route.SameAssignment(old)
-	isRevised := hasOtherChoice || route.LeaseTTL != old.LeaseTTL || old.NeedsLeader
+	isRevised := route.LeaseTTL != old.LeaseTTL || old.NeedsLeader
 	if route.Epoch > old.Epoch || (route.Epoch == old.Epoch && isRevised) {
 		a.want[route.Cluster], a.isChanged = route, true
 	}

@@ -24,14 +24,12 @@ type Dependencies struct {
 	// MustClose says that the node is drained or removed, so that its proxy must route no writes.
 	MustClose func(*ledger.State) bool
 	Lease     *lease.Holder
-	// LastRoute returns the last route that this node has applied, also through its watchdog.
-	LastRoute func(cluster string) topology.Route
 	// WatchdogLeft returns for how long the watchdog's last confirmation permits a cluster's writes.
 	WatchdogLeft  func(cluster string) time.Duration
 	LedgerChanged *async.Signals // notified when the ledger changes, by cluster
 	// Servers returns the servers of a cluster.
 	Servers func(cluster string) []topology.Addr
-	// ReadsManageable says that this node has read a server that no other tool manages. It is nil
+	// ReadsManageable says that this node has read a server that is in no group. It is nil
 	// on an agent.
 	ReadsManageable func(cluster string) bool
 	// RoundTrip returns the round trip from this node to a server; zero if it is unknown. It is nil on

@@ -63,8 +63,7 @@ func (p *States) set(cluster string, now topology.Proxy) {
 	p.mu.Unlock()
 	sameEpochs := before.Epoch == now.Epoch && before.LedgerEpoch == now.LedgerEpoch &&
 		before.LastReadEpoch == now.LastReadEpoch && before.NewestEpoch == now.NewestEpoch
-	sameRouting := before.Mode == now.Mode && (before.Override == nil) == (now.Override == nil) &&
-		before.HasOwnWriter == now.HasOwnWriter
+	sameRouting := before.Mode == now.Mode && (before.Override == nil) == (now.Override == nil)
 	sameHealth := before.RoutesNothing() == now.RoutesNothing() && before.Hung == now.Hung && before.Error == now.Error
 	if !sameEpochs || !sameRouting || !sameHealth {
 		p.Changed.Notify()
@@ -250,7 +249,7 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 		k.Lease.Ended(bounded)
 		cancel(errLeaseEnds)
 	}()
-	wait := k.keep(bounded, want.Keeping(k.LastRoute(k.cluster)))
+	wait := k.keep(bounded, want)
 	k.prepare(bounded, cl.Intent)
 	cancel(nil)
 	return max(0, min(k.Lease.Left(), wait))
@@ -373,9 +372,8 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	if k.Config.IsAgent() && want.Mode == topology.Paused { // the leader asks only voters to do this
 		_ = k.AwaitTransactions(whole, k.cluster, k.gracePeriod) // the old primary waits for them as well
 	}
-	hasChanged := k.isRouteApplied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route)
-	if hasChanged || want.Agreed != nil {
-		p.Drift = nil // not a change by another tool: servers were discovered, or this node has chosen
+	if k.isRouteApplied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route) {
+		p.Drift = nil // not a change by another tool: servers were discovered, and have no rows yet
 	}
 	k.route, k.isRouteApplied, k.verifiedEpoch, k.leased, k.since = want, true, p.Epoch, true, began
 	k.report(p)
@@ -510,7 +508,6 @@ func (k *reconciler) setState(p topology.Proxy) {
 	p.Node, p.LedgerEpoch, p.CutoffMethod = k.Config.Node, k.ledgerEpoch, k.cut.Method
 	p.Error, p.Override, p.Rows = cmp.Or(p.Error, k.unsaved), k.override, k.rows
 	p.Epoch, p.NewestEpoch = min(p.Epoch, k.Acknowledged.epoch(k.cluster)), max(p.NewestEpoch, k.newestEpoch)
-	p.HasOwnWriter = k.isRouteApplied && k.route.HasOwnWriter()
 	k.States.set(k.cluster, p)
 }
 

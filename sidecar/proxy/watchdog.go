@@ -81,7 +81,6 @@ type guarded struct {
 	failure  error         // of the last confirmation, unless the writer was fenced since
 	retryAt  time.Duration // nothing is due before
 	cut      CutoffResult
-	chosen   topology.Route // what the proxy of a group has had since the sidecar was last seen
 }
 
 // Check does what is due. isPending says that a lease is about to end, so that Check must be called
@@ -314,13 +313,9 @@ func (w *Watchdog) saveConfirmed(start lease.Instant) {
 	if w.SaveConfirmed == nil {
 		return
 	}
-	record := lease.Record{BootID: w.Boot, TTLNs: w.ttl(), At: start, ConfirmedNs: map[string]time.Duration{},
-		Choices: map[string]lease.Choice{}}
+	record := lease.Record{BootID: w.Boot, TTLNs: w.ttl(), At: start, ConfirmedNs: map[string]time.Duration{}}
 	for name, g := range w.clusters {
 		record.ConfirmedNs[name] = g.until
-		if g.chosen.Agreed != nil {
-			record.Choices[name] = lease.Choice{Epoch: g.chosen.Epoch, Writer: g.chosen.Writer}
-		}
 	}
 	w.SaveConfirmed(record)
 }
@@ -333,45 +328,15 @@ func (w *Watchdog) confirmOne(ctx context.Context, g *guarded, store Store) erro
 	if o := store.Overrides.Of(g.name); o != nil {
 		return errors.New(o.String())
 	}
-	if g.lookedAt != w.record.At.Boot {
-		g.chosen = topology.Route{}
-	}
 	isAlone, hg := w.isSidecarSilent(), store.Specs.Clusters[g.name].Hostgroups
 	if isAlone {
 		g.lookedAt = w.record.At.Boot
 	}
 	mayOpen := isAlone && hg.Writer == g.writer && hg.Validate() == nil
-	if mayOpen && route.AllowsChoice() {
-		return w.choose(ctx, g, route, hg)
-	}
-	route, err := w.Confirmer.Confirm(ctx, route)
-	if err != nil {
+	if err := w.Confirmer.Confirm(ctx, route); err != nil {
 		return err
 	}
 	return w.verify(ctx, g, route, hg, mayOpen)
-}
-
-// choose lets the members of a group decide the route, and applies it. It begins with the writer of
-// the proxy, because an earlier watchdog cannot have stored its choice in data_dir.
-func (w *Watchdog) choose(ctx context.Context, g *guarded, stored topology.Route, hg proxysql.Hostgroups) error {
-	if g.chosen.Epoch != stored.Epoch {
-		g.chosen = stored
-		p, err := w.Proxy.Status(ctx, topology.Route{Cluster: g.name, Rows: stored.Rows}, hg)
-		if err == nil && p.Mode == topology.Open && p.Epoch == stored.Epoch {
-			g.chosen = stored.WithWriter(p.Writer)
-		}
-	}
-	route, err := w.Confirmer.Confirm(ctx, g.chosen)
-	if err != nil {
-		return err
-	}
-	if !route.SameAssignment(g.chosen) || g.verified == 0 {
-		g.chosen, g.verified = route, 0
-		if err := w.open(ctx, g, route, hg); err != nil && !isRefused(err) {
-			return err
-		}
-	}
-	return w.verify(ctx, g, route, hg, true)
 }
 
 // verify returns an error if the proxy has another writer than a confirmed route.

@@ -153,8 +153,7 @@ func viewChanged(a, b topology.View) bool {
 
 func sameState(x, y *topology.State) bool {
 	sameServer := sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x, y) && x.Unread == y.Unread
-	sameGroup := x.ManagedBy == y.ManagedBy && sameMember(x.Member, y.Member)
-	return sameServer && sameGroup && sameLosses(x, y) && sameReplication(x, y)
+	return sameServer && x.Group == y.Group && sameLosses(x, y) && sameReplication(x, y)
 }
 
 func sameLosses(x, y *topology.State) bool {
@@ -165,16 +164,6 @@ func sameReplication(x, y *topology.State) bool {
 	sameSources := slices.EqualFunc(x.Sources, y.Sources, func(a, b topology.Source) bool { return sameSource(&a, &b) })
 	return sameSources && sameUpstream(x.Upstream, y.Upstream) && sameReplicas(x, y) &&
 		sameSemiSync(x.SemiSync, y.SemiSync)
-}
-
-func sameMember(x, y *topology.Member) bool {
-	if x == nil || y == nil {
-		return x == y
-	}
-	other := *y // the counters change all the time
-	other.Applied, other.Queue, other.OwnCommits, other.Lag = x.Applied, x.Queue, x.OwnCommits, x.Lag
-	other.IsThrottled = x.IsThrottled
-	return similarLags(&x.Lag, &y.Lag) && reflect.DeepEqual(x, &other)
 }
 
 func sameUpstream(x, y *topology.Source) bool {
@@ -230,7 +219,7 @@ func sameSource(x, y *topology.Source) bool {
 	if x.Channel != y.Channel || x.Addr != y.Addr || x.SourceID != y.SourceID {
 		return false
 	}
-	sameConnection := x.GTID == y.GTID && x.AutoFailover == y.AutoFailover && x.HeartbeatPeriod == y.HeartbeatPeriod
+	sameConnection := x.GTID == y.GTID && x.HeartbeatPeriod == y.HeartbeatPeriod
 	sameApplierOptions := x.Delay == y.Delay && x.Filters == y.Filters
 	if !sameConnection || !sameApplierOptions || !sameThreads(x, y) {
 		return false

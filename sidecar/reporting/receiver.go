@@ -28,7 +28,6 @@ type Consensus interface {
 	Watch() (*ledger.State, <-chan struct{})
 	// Verify confirms with a majority that this node still leads.
 	Verify(ctx context.Context) error
-	Stats() consensus.Stats
 }
 
 // Receiver processes reports at the leader during one term.
@@ -47,7 +46,6 @@ type Receiver struct {
 
 	feed   routeFeed
 	rounds sharedRounds
-	stall  commitStall
 }
 
 // Receive stores the report of a voter and grants a lease.
@@ -103,7 +101,7 @@ func (r *Receiver) grant(ctx context.Context, h peer.Report, want ledger.Node,
 	if err := r.register(ctx, h, want); err != nil {
 		return none, fmt.Errorf("register %s: %w", h.Node, err)
 	}
-	if reason := cmp.Or(r.whyCannotLead(), r.leaseRefusal(h)); reason != nil {
+	if reason := r.leaseRefusal(h); reason != nil {
 		return none, api.Refusef("%s did not renew the lease of %s: %s", r.Config.Node, h.Node, reason)
 	}
 	// The confirmation must start after the request arrived. A leader that was replaced or frozen may

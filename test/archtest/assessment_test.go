@@ -12,7 +12,7 @@ import (
 )
 
 // deciders are the packages that learn about servers only from the assessment.
-const deciders = "replication/* explain/* routing guard group standby kind operation"
+const deciders = "replication/* explain/* routing guard standby kind operation"
 
 // rawSelectors give access to readings, or to what the assessment has already taken into account.
 var rawSelectors = regexp.MustCompile(`^(topology\.(State|Server|Source|SemiSync)|Policy\.GTID|` +

@@ -56,14 +56,10 @@ var rules = []rule{
 			"failover/replication/promotion failover/replication/repair failover/replication/moves",
 		tests: "failover/routing test/scene",
 	},
-	{pkg: "failover/group", pure: true, imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis " +
-		"failover/guard failover/replication/plan failover/replication/promotion failover/replication/repair failover/routing", tests: "raft/ledger"},
 	{pkg: "failover/kind", pure: true,
-		imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis failover/group failover/routing " +
-			"failover/standby",
-		tests: "test/scene"},
+		imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis failover/standby"},
 	{pkg: "failover/operation", pure: true,
-		imports: model + "failover/assess failover/replication/decision failover/kind failover/replication/moves " +
+		imports: model + "failover/assess failover/replication/decision failover/replication/moves " +
 			"failover/replication/repair failover/routing failover/guard failover/standby",
 		tests: "test/scene"},
 

@@ -1,5 +1,5 @@
-// Command demo shows Remora's main job on real servers. Three sidecars keep a MariaDB, MySQL or
-// Galera cluster writable through three proxies: during a switchover, after the primary is killed,
+// Command demo shows Remora's main job on real servers. Three sidecars keep a MariaDB or MySQL
+// cluster writable through three proxies: during a switchover, after the primary is killed,
 // and when it returns. The demo measures what the clients see, and writes demo-report.json. It
 // fails only for a lost or repeated write, or an unexpected client error.
 //
@@ -7,7 +7,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -67,8 +66,7 @@ func (d *demo) run(ctx context.Context) (err error) {
 	if noConsul != nil {
 		d.out.say("Without Consul and HAProxy: %v", noConsul)
 	}
-	d.out.say("Starting 3 %s servers, 3 proxies, 3 sidecars, Consul and 3 HAProxys …",
-		cmp.Or(string(lab.DefaultGroup()), lab.DefaultFlavor().String()))
+	d.out.say("Starting 3 %s servers, 3 proxies, 3 sidecars, Consul and 3 HAProxys …", lab.DefaultFlavor())
 	l, err := lab.New(ctx, lab.Options{})
 	if err != nil {
 		return err
@@ -98,13 +96,13 @@ func (d *demo) run(ctx context.Context) (err error) {
 	d.out.fleet(d.fleet)
 
 	d.load, err = l.Load(bounded,
-		lab.LoadOptions{Addrs: d.fleet.ClientAddrs(), Writers: d.writers, Pace: pace()})
+		lab.LoadOptions{Addrs: d.fleet.ClientAddrs(), Writers: d.writers, Pace: pace})
 	if err != nil {
 		return interrupted(ctx, err)
 	}
 	if noConsul == nil {
 		d.haproxy, err = l.Load(bounded,
-			lab.LoadOptions{Addrs: d.fleet.HAProxyAddrs(), Writers: 3, Pace: pace(), RejectsReadOnly: true})
+			lab.LoadOptions{Addrs: d.fleet.HAProxyAddrs(), Writers: 3, Pace: pace, RejectsReadOnly: true})
 		if err != nil {
 			return interrupted(ctx, err)
 		}
@@ -131,9 +129,6 @@ func (d *demo) run(ctx context.Context) (err error) {
 }
 
 func servers() lab.Spec {
-	if group := lab.DefaultGroup(); group != "" {
-		return lab.Spec{Group: group}
-	}
 	return lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true, Appliers: 16}}
 }
 
@@ -145,19 +140,13 @@ func interrupted(ctx context.Context, err error) error {
 	return err
 }
 
-// pace is the time between two writes of a client. Group Replication needs several times as much
-// processor time, and a returning member never catches up with a group that is saturated.
-func pace() time.Duration {
-	if lab.DefaultGroup() == lab.GroupReplication {
-		return 200 * time.Millisecond
-	}
-	return 20 * time.Millisecond
-}
+// pace is the time between two writes of a client.
+const pace = 20 * time.Millisecond
 
 // play runs the three scenes.
 func (d *demo) play(ctx context.Context) error {
 	// Servers that have just started answer much more slowly than servers in production.
-	warm := int(40 * time.Second / pace())
+	warm := int(40 * time.Second / pace)
 	err := lab.Eventually(ctx, "the servers are warm", 100*time.Millisecond, func() (bool, string) {
 		acked := d.load.Snapshot().Acked
 		return acked >= warm, fmt.Sprintf("%d of %d writes", acked, warm)
@@ -170,8 +159,7 @@ func (d *demo) play(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	forHAProxy := map[lab.Group]time.Duration{lab.Galera: time.Second}[lab.DefaultGroup()]
-	if err := d.add(ctx, r, promise{pause: forHAProxy + 2*time.Second, noErrors: true}); err != nil {
+	if err := d.add(ctx, r, promise{pause: 2 * time.Second, noErrors: true}); err != nil {
 		return err
 	}
 
@@ -180,13 +168,7 @@ func (d *demo) play(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// See docs/optional/groups.md#what-a-failure-costs.
-	own := map[lab.Group]time.Duration{lab.Galera: 6 * time.Second,
-		lab.GroupReplication: 22 * time.Second}[lab.DefaultGroup()]
-	if own > 0 {
-		d.out.say("The group itself needs about %s to notice a crash. Remora cannot shorten that.", own)
-	}
-	if err := d.add(ctx, r, promise{pause: own + 2*time.Second}); err != nil {
+	if err := d.add(ctx, r, promise{pause: 2 * time.Second}); err != nil {
 		return err
 	}
 
@@ -201,7 +183,7 @@ func (d *demo) play(ctx context.Context) error {
 	}
 	d.out.say("%s gets reads %s after its start. %s remains the primary.", r.From.Name, took.Round(time.Millisecond),
 		r.To.Name)
-	if r.From.Flavor() == lab.MySQL && !r.From.IsMember() {
+	if r.From.Flavor() == lab.MySQL {
 		d.out.say(
 			"After a crash, MySQL keeps unacknowledged transactions that no replica received. " +
 				"If the server had any, Remora did not rejoin it, and the demo rebuilt it.")

@@ -101,10 +101,10 @@ func (h *history) wasReplaced(write1 *operation, write2 operation) bool {
 	})
 }
 
-// hasResumed says that a paused node has just continued, under async or Galera. Its proxy runs
+// hasResumed says that a paused node has just continued, under async. Its proxy runs
 // before its sidecar can fence it; see promise 1 in docs/internals/guarantees.md.
 func (h *history) hasResumed(o operation) bool {
-	return h.commitsAlone && slices.ContainsFunc(h.episodes, func(e episode) bool {
+	return !h.isDurable && slices.ContainsFunc(h.episodes, func(e episode) bool {
 		return e.effect&pausesHost != 0 && e.isOnNode() && !e.end.IsZero() && o.done.Sub(e.end).Abs() < 2*shortestTerm
 	})
 }

@@ -133,7 +133,7 @@ func (r *run) checkLoss(ctx context.Context, h *history, holder string, rows row
 // servers that were never the primary and have no rows of their own. After a restart, a disk fault
 // or lasting damage, a finding that says how to repair the server is enough.
 func (r *run) checkReplicasFollow(ctx context.Context, h *history, primary *component) {
-	if r.env.ReplicaVersion != "" || r.env.Group != "" {
+	if r.env.ReplicaVersion != "" {
 		return
 	}
 	rows, _ := readRows(ctx, primary)

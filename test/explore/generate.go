@@ -89,14 +89,11 @@ var (
 
 type generator struct{ *rand.Rand }
 
-// Generate returns the scenario of a seed, for a group or for replication. It is the same on every
-// machine, until the tables in this file change.
-func Generate(seed uint64, group lab.Group) Scenario {
+// Generate returns the scenario of a seed. It is the same on every machine, until
+// the tables in this file change.
+func Generate(seed uint64) Scenario {
 	g := generator{rand.New(rand.NewPCG(seed, 0))}
 	s := Scenario{Name: fmt.Sprint("seed-", seed), Environment: g.environment()}
-	if group != "" {
-		s.Name, s.Environment = fmt.Sprint(group, "-", seed), g.asGroup(s.Environment, group)
-	}
 	for round := range pick(g, 1, 1, 2, 2, 2) {
 		if round > 0 {
 			s.Steps = append(s.Steps, g.aftermath(s.Steps)...)
@@ -109,7 +106,7 @@ func Generate(seed uint64, group lab.Group) Scenario {
 				Step{Action: "close-proxy", Target: "leader", For: pick[time.Duration](g, 3, 15) * time.Second, AtOnce: true})
 		}
 		// The replica that has received the most has applied the least.
-		if group == "" && s.Environment.Servers > 2 && g.percent(10) {
+		if s.Environment.Servers > 2 && g.percent(10) {
 			s.Steps = append(s.Steps, Step{Action: g.word("lock-table lock stop-applier"), Target: "replica1"},
 				Step{Action: "wait", Text: g.word("1s 9s")},
 				Step{Action: g.word("cut-from-primary stop-receiver"), Target: "replica2"})
@@ -158,18 +155,6 @@ func (g generator) environment() Environment {
 	newer := map[lab.Version]lab.Version{"mariadb": "mariadb-11.8", "mysql-8.0": "mysql-8.4", "mysql-8.4": "mysql-9"}
 	if g.percent(25) {
 		e.ReplicaVersion = newer[e.Version]
-	}
-	return e
-}
-
-// asGroup keeps the parts of an environment that a group has too.
-func (g generator) asGroup(e Environment, group lab.Group) Environment {
-	e = Environment{Group: group, Servers: 3, Nodes: pick(g, 1, 3, 3), DNS: e.DNS, TLS: e.TLS, NoDataDir: e.NoDataDir,
-		Delay: e.Delay, ProxySQL: e.ProxySQL}
-	e.SharedHosts = e.Nodes > 1 && g.percent(30)
-	if group == lab.GroupReplication {
-		e.Version = pick[lab.Version](g, "mysql-8.0", "mysql-8.4", "mysql-8.4")
-		e.Options = pick(g, "", "--loose-group-replication-member-expel-timeout=0")
 	}
 	return e
 }

@@ -15,8 +15,6 @@ type history struct {
 	records        []record // `remora recovery list` at the end
 	// isDurable says that the policy is semi_sync, and hasFastDisks that commits are not synced.
 	isDurable, hasFastDisks bool
-	// commitsAlone says that a replaced writer can still commit.
-	commitsAlone bool
 	// hasChain says that the last server replicates from db1.
 	hasChain bool
 	// replicasNeeded is how many replicas must be healthy, so that enough of them acknowledge.

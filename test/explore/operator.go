@@ -127,21 +127,8 @@ func (r *run) whyNoWrites(ctx context.Context) string {
 		return "too few nodes are healthy"
 	case r.has(nil, blocksRemora) || r.has(r.primary(), blocksPrimary):
 		return "an administrator prevents them"
-	case r.env.Group != "":
-		return r.whyGroupCannotCommit(ctx)
 	}
 	return r.whyServersCannotCommit(ctx)
-}
-
-// whyGroupCannotCommit tries a write on each member that the nodes can use.
-func (r *run) whyGroupCannotCommit(ctx context.Context) string {
-	for _, c := range r.servers {
-		if !r.has(c, unusable) && execute(ctx, c, fmt.Sprintf("INSERT INTO lab.other VALUES (%d)",
-			r.clients.newToken())) == nil {
-			return ""
-		}
-	}
-	return "no reachable member can commit"
 }
 
 func (r *run) whyServersCannotCommit(ctx context.Context) string {
@@ -192,8 +179,6 @@ func (e Environment) serversForCommit() int {
 // not acknowledge.
 func (e Environment) replicasNeeded() int {
 	switch {
-	case e.Group != "": // the failure of any member stalls commits, and aborts some
-		return e.servers() - 1
 	case !e.SemiSync && !e.OwnSemiSync:
 		return 0
 	case e.Chain:
@@ -256,11 +241,6 @@ func (r *run) follow(ctx context.Context, a advice.Action) error {
 			return nil
 		},
 	}[a.Kind]
-	// The operator forces a quorum only after a look at all members.
-	if a.Kind == advice.ForceQuorum && slices.ContainsFunc(r.servers,
-		func(c *component) bool { return r.has(c, unusable) }) {
-		return errCannot
-	}
 	if how == nil && (a.Command == "" || a.Kind == advice.Investigate || a.Kind == advice.ReviewSaved) {
 		return errCannot
 	}

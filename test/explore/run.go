@@ -89,8 +89,7 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 	}
 	r := &run{show: rn.Timeline, cuts: map[*[]lab.Cut]bool{}, roles: roles{oldPrimary: -1}, lastSeen: map[[2]int]string{}}
 	r.log = history{nodes: s.Environment.nodes(), servers: s.Environment.servers(), start: time.Now(),
-		hasChain: s.Environment.Chain, isDurable: s.Environment.SemiSync || s.Environment.Group != "",
-		commitsAlone:        !s.Environment.SemiSync && s.Environment.Group != lab.GroupReplication,
+		hasChain: s.Environment.Chain, isDurable: s.Environment.SemiSync,
 		isRepeatable:        rn.Repeatable,
 		hasFastDisks:        s.Environment.FastDisks,
 		replicasNeeded:      s.Environment.replicasNeeded(),

@@ -36,8 +36,6 @@ type Environment struct {
 	// ReplicaVersion is the version of all servers except db0; empty for Version.
 	ReplicaVersion lab.Version `yaml:"replica_version,omitempty"`
 	Servers        int         `yaml:"servers,omitempty"` // 2 to 5
-	// Group makes all servers members of Galera or Group Replication.
-	Group lab.Group `yaml:"group,omitempty"`
 	// Chain lets the last server replicate from db1.
 	Chain    bool `yaml:"chain,omitempty"`
 	SemiSync bool `yaml:"semi_sync,omitempty"`
@@ -82,11 +80,7 @@ func (e Environment) version(server int) lab.Version {
 	if server > 0 && e.ReplicaVersion != "" {
 		return e.ReplicaVersion
 	}
-	return cmp.Or(e.Version, lab.Version(e.Group.Flavor()), lab.Version(lab.DefaultFlavor()))
-}
-
-func (e Environment) fitsGroup() bool {
-	return e.Group == "" || (e.Group.Flavor() == e.version(0).Flavor() && !e.Chain && !e.SemiSync && !e.OwnSemiSync)
+	return cmp.Or(e.Version, lab.Version(lab.DefaultFlavor()))
 }
 
 func (e Environment) validate() error {
@@ -98,8 +92,6 @@ func (e Environment) validate() error {
 		return errors.New("replica_version needs a version of the same flavor")
 	case e.servers() < 2 || e.servers() > 5:
 		return errors.New("servers must be between 2 and 5")
-	case !e.fitsGroup():
-		return errors.New("group must be galera on MariaDB or group_replication on MySQL, without a chain or semi-sync")
 	case e.Chain && e.servers() < 3:
 		return errors.New("a chain needs at least 3 servers")
 	case e.nodes() != 1 && e.nodes() != 3:
@@ -190,20 +182,12 @@ func (s *Step) UnmarshalYAML(node *yaml.Node) (err error) {
 	return nil
 }
 
-// needsReplication are the actions that change replication, or one server without the others.
-var needsReplication = strings.Fields(`stop-receiver stop-applier delay unstore-account create-myisam slow-commits revoke
-	write-directly restore-backup interrupt-clone reset-logs purge-logs lose-relay-log consume consume-with-acks
-	privileged-tool change-password rotate-password restart-with replace-server replace-certificate replicate`)
-
 // Validate checks the environment, and that each target exists in it and fits its action.
 func (s Scenario) Validate() error {
 	if err := s.Environment.validate(); err != nil {
 		return err
 	}
 	for _, step := range s.Steps {
-		if s.Environment.Group != "" && slices.Contains(needsReplication, step.Action) {
-			return fmt.Errorf("%s does not apply to a group", step.Action)
-		}
 		if !s.Environment.DNS && (step.Action == "silence-dns" || step.Action == "change-address") {
 			return fmt.Errorf("%s needs `dns: true`", step.Action)
 		}

@@ -25,11 +25,10 @@ func parse(t *testing.T, text string) Scenario {
 func TestAGeneratedScenarioIsReplayedByItsFile(t *testing.T) {
 	used := map[string]bool{}
 	for seed := range uint64(1000) {
-		group := []lab.Group{"", "", "", lab.Galera, lab.GroupReplication}[seed%5]
-		s := Generate(seed, group)
+		s := Generate(seed)
 		read := parse(t, s.String())
 		read.Name = s.Name
-		if diff := cmp.Diff(Generate(seed, group), read); diff != "" {
+		if diff := cmp.Diff(Generate(seed), read); diff != "" {
 			t.Fatalf("seed %d: %s", seed, diff)
 		}
 		for _, step := range s.Steps {
@@ -148,7 +147,7 @@ func TestAFailurePrintsTheCommandThatRepeatsIt(t *testing.T) {
 	b := Batch{Machine: machineWithout(nil), Jobs: 1, Variables: []string{"FLAVOR=mysql"}, Out: io.Discard,
 		Run: func(context.Context, Scenario, bool) Result { return Result{Err: io.EOF, Logs: "logs"} }}
 	var summary strings.Builder
-	Summarize(&summary, b.Play(t.Context(), []Scenario{{Name: "a", File: "a.yaml"}, Generate(7, "")}), time.Second)
+	Summarize(&summary, b.Play(t.Context(), []Scenario{{Name: "a", File: "a.yaml"}, Generate(7)}), time.Second)
 	for _, want := range []string{
 		"make explore FILE=a.yaml FLAVOR=mysql", "make explore N=1 SEED=7 FLAVOR=mysql", "logs/scenario.yaml",
 	} {

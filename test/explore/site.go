@@ -134,9 +134,6 @@ func (s *site) serverArgs(i int) []string {
 	if isMySQL {
 		args = append(args, strings.Fields(smallMySQL)...)
 	}
-	if s.env.Group == lab.Galera {
-		args = append(args, "--wsrep-auto-increment-control=OFF")
-	}
 	if s.env.DNS && s.servers[i].host != nil { // a step can give the host a second address
 		args = append(args, "--bind-address=0.0.0.0")
 	}
@@ -191,7 +188,7 @@ func (s *site) startServers(ctx context.Context, needs feature) (err error) {
 			o.Disk = diskSize
 		}
 	}}
-	spec.Server.SemiSync, spec.Group = s.env.OwnSemiSync, s.env.Group
+	spec.Server.SemiSync = s.env.OwnSemiSync
 	if s.env.Chain {
 		spec.Chain = map[int]int{len(s.servers) - 1: 1}
 	}
@@ -215,7 +212,7 @@ func (s *site) startServers(ctx context.Context, needs feature) (err error) {
 
 // createAccounts completes the lab's accounts on MySQL.
 func (s *site) createAccounts(ctx context.Context, c *component) error {
-	if c.db.Flavor() != lab.MySQL || s.env.Group != "" {
+	if c.db.Flavor() != lab.MySQL {
 		return nil
 	}
 	list := []string{"GRANT CLONE_ADMIN, BACKUP_ADMIN ON *.* TO remora@'%'"}
@@ -273,8 +270,8 @@ func (s *site) configureProxy(ctx context.Context, i int, withRules bool) error 
 	if s.env.ProxySQL != "" {
 		for _, c := range s.servers {
 			list = append(list, fmt.Sprintf("INSERT INTO mysql_servers (hostgroup_id, hostname, port, weight, "+
-				"max_replication_lag, use_ssl) VALUES (20, '%s', %d, %d, %d, %t)", c.db.HostName(), c.db.Port, 1+c.index%2,
-				map[bool]int{true: 10}[s.env.Group == ""], s.env.TLS))
+				"max_replication_lag, use_ssl) VALUES (20, '%s', %d, %d, 10, %t)", c.db.HostName(), c.db.Port, 1+c.index%2,
+				s.env.TLS))
 		}
 		list = append(list, "LOAD MYSQL SERVERS TO RUNTIME", "SAVE MYSQL SERVERS TO DISK")
 	}

@@ -19,13 +19,13 @@ import (
 var truths = []struct{ actions, causes, effects string }{
 	{"kill stop restart restart-with break-config lose-relay-log reinstall replace-disk remove-node",
 		"connection_refused sidecar_silent proxy_stopped", "other_server"},
-	{"freeze pause-host", "timeout sidecar_silent proxy_timeout", "proxy_stopped flow_control connection_limit"},
+	{"freeze pause-host", "timeout sidecar_silent proxy_timeout", "proxy_stopped connection_limit"},
 	{"power-off", "timeout sidecar_silent", "connection_refused proxy_stopped"},
-	{"fill-disk stall-disk", "storage timeout", "connection_refused lock flow_control connection_limit"},
+	{"fill-disk stall-disk", "storage timeout", "connection_refused lock connection_limit"},
 	{"isolate drop-incoming drop-outgoing cut-from-nodes cut-from-servers cut-from-primary block-incoming " +
-		"block-outgoing cut-site", "timeout sidecar_silent not_receiving acknowledgement", "flow_control connection_limit"},
+		"block-outgoing cut-site", "timeout sidecar_silent not_receiving acknowledgement", "connection_limit"},
 	{"reject", "connection_refused sidecar_silent", "connection_refused"},
-	{"lock lock-table", "lock", "flow_control connection_limit"},
+	{"lock lock-table", "lock", "connection_limit"},
 	{"long-read", "", "lock"},
 	{"long-alter", "lock schema_change", "connection_limit"},
 	{"silence-dns", "name_resolution timeout", ""},
@@ -38,7 +38,7 @@ var truths = []struct{ actions, causes, effects string }{
 	{"restore-backup interrupt-clone rolling-restart replace-server", "",
 		"connection_refused other_server login_refused stopped_by_person"},
 	{"sql session run replicate", "", "lock schema_change connection_limit login_refused tls storage overload " +
-		"stopped_by_person other_server connection_refused flow_control"},
+		"stopped_by_person other_server connection_refused"},
 	{"delay unstore-account reset-logs", "", "stopped_by_person"},
 	{"shift-clock flush purge-logs revoke write-directly consume-with-acks privileged-tool sync-proxies failover pause " +
 		"release close-proxy drain change-policy downtime", "", ""},
@@ -47,7 +47,7 @@ var truths = []struct{ actions, causes, effects string }{
 }
 
 // unrepaired can be true after each action that a recovery or a repair may follow.
-const unrepaired = " read_only acknowledgement not_receiving no_majority"
+const unrepaired = " read_only acknowledgement not_receiving"
 
 // keepPrimary are the actions that no failover would repair.
 var keepPrimary = []string{"overload", "long-alter", "slow-login", "silence-dns"}

@@ -83,9 +83,6 @@ func (f *Fleet) unwellServer(c api.ClusterStatus) string {
 		}
 		healthy := inst.Reach == "up" && ((inst.Addr == c.Primary && inst.ReadOnly == (c.Writes.Possible == "standby")) ||
 			(inst.Addr != c.Primary && inst.ReadOnly && inst.IO == "yes" && inst.SQL == "yes"))
-		if srv.IsMember() {
-			healthy = inst.Reach == "up" && inst.Member == "synced" && !(inst.Addr == c.Primary && inst.ReadOnly)
-		}
 		if !healthy {
 			return fmt.Sprintf("%s is %s and %s, IO %q, SQL %q; %s", inst.Addr, inst.Role, inst.Reach, inst.IO,
 				inst.SQL, c.Message)

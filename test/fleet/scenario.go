@@ -216,7 +216,7 @@ func (f *Fleet) ReturnServer(ctx context.Context, s *lab.Server) (time.Duration,
 	} else if err := s.Start(ctx); err != nil {
 		return 0, err
 	}
-	if !s.IsMember() && (s.Flavor() == lab.MySQL || f.RenewDiverged) {
+	if s.Flavor() == lab.MySQL || f.RenewDiverged {
 		if err := f.renewDiverged(ctx, s); err != nil {
 			return 0, fmt.Errorf("return of %s: %w", s.Name, err)
 		}

@@ -30,7 +30,7 @@ func (f *Fault) isNamedBy(x model.Cause) bool {
 
 // lasting are the causes that can remain after the end of their fault, until somebody repairs them.
 var lasting = []topology.CauseKind{topology.CauseReadOnly, topology.CauseAcknowledgement, topology.CauseNotReceiving,
-	topology.CauseStoppedByPerson, topology.CauseNoMajority}
+	topology.CauseStoppedByPerson}
 
 // oldestEvidence is the age from which evidence no longer supports a known cause.
 const oldestEvidence = time.Minute

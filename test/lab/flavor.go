@@ -31,7 +31,7 @@ func (f Flavor) String() string {
 // DefaultFlavor returns the flavor in the environment variable REMORA_FLAVOR, otherwise MariaDB.
 func DefaultFlavor() Flavor {
 	if named := os.Getenv("REMORA_FLAVOR"); named != "" {
-		return orDefault(DefaultGroup().Flavor(), Flavor(named))
+		return Flavor(named)
 	}
 	return MariaDB
 }

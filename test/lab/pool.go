@@ -45,7 +45,7 @@ type pooled struct {
 	initial serverState
 }
 
-// Topology is [Lab.Topology] until the end of a test. It supports neither groups nor hosts.
+// Topology is [Lab.Topology] until the end of a test. It supports no hosts.
 func (p *Pool) Topology(t TB, spec Spec) *Topology {
 	t.Helper()
 	l := ForTest(t, Options{}) // this skips the test if programs are missing

@@ -62,8 +62,6 @@ type ServerOptions struct {
 	ShiftableClock bool
 	// ExtraArgs are added last, so they override all other arguments.
 	ExtraArgs []string
-
-	member *member // nil: it is in no group
 }
 
 // Server is a database server with its own data directory. The methods of Process stop, freeze and
@@ -114,9 +112,6 @@ func (l *Lab) Server(ctx context.Context, opts ServerOptions) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 	}
-	if opts.member != nil {
-		port = opts.member.ports[0]
-	}
 	if opts.ServerID == 0 {
 		opts.ServerID = int(l.serverIDs.Add(1))
 	}
@@ -142,11 +137,6 @@ func (l *Lab) Server(ctx context.Context, opts ServerOptions) (*Server, error) {
 }
 
 func (s *Server) start(ctx context.Context, p ProcessOptions) (err error) {
-	if s.opts.member != nil {
-		if err := s.opts.member.prepare(s, &p); err != nil {
-			return err
-		}
-	}
 	s.Process, err = s.lab.Process(ctx, p)
 	return err
 }
@@ -208,10 +198,7 @@ func (s *Server) args(l *Lab, data string) []string {
 	if l.account == nil {
 		args = append(args, "--user=root") // what it would refuse without being told; others' it ignores
 	}
-	if s.opts.member != nil {
-		args = append(args, s.opts.member.args(s)...)
-	}
-	return s.opts.member.wrap(s, append(args, s.opts.ExtraArgs...))
+	return append(args, s.opts.ExtraArgs...)
 }
 
 // Flavor returns the database product of the server.

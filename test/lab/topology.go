@@ -16,9 +16,6 @@ type Spec struct {
 	Name string
 	// Servers is how many there are; 0 for 3.
 	Servers int
-	// Group makes the servers members of a group, except for the last Replicas of them.
-	Group    Group
-	Replicas int
 	// Chain names the source of a replica; the others replicate from the primary. A source has a
 	// lower number than its replica.
 	Chain map[int]int
@@ -76,12 +73,6 @@ func (l *Lab) Topology(ctx context.Context, spec Spec) (*Topology, error) {
 		}
 	}
 	t := &Topology{Servers: make([]*Server, spec.Servers), spec: spec}
-	if spec.Group != "" {
-		if err := l.startGroup(ctx, t); err != nil {
-			return nil, err
-		}
-		return t, t.createTable(ctx)
-	}
 	start, startCtx := errgroup.WithContext(ctx)
 	for i := range t.Servers {
 		opts := l.optionsOf(spec, i)
@@ -196,9 +187,6 @@ func (t *Topology) delayed(i int) bool {
 func (s *Server) Applied(ctx context.Context, pos string) error {
 	w := s.engine.words()
 	query := fmt.Sprintf(w.applied, pos)
-	if s.IsMember() && s.Flavor() == MariaDB {
-		return s.Exec(ctx, "SET STATEMENT wsrep_sync_wait=1 FOR SELECT 1 FROM mysql.user")
-	}
 	if s.opts.NoGTID {
 		file, offset, _ := strings.Cut(pos, ":")
 		query = fmt.Sprintf("SELECT IF(%s('%s', %s, 0.02) >= 0, 0, 1) AS waited, 'behind' AS pos", w.awaitLog, file, offset)

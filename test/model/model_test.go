@@ -61,13 +61,6 @@ var options = []string{
 	"NO_DECLINE", // mistake: open because the other site is a standby now
 	"NO_RECHECK", // mistake: undo a seal although the other site has more transactions
 
-	// groups.pml, which also has NO_WAIT. It always has three members.
-	"GROUPS",
-	"NO_SIZE",   // mistake: a proxy takes a member whose group lacks most of the others
-	"NO_RECALL", // mistake: a returning leader ignores the choice of a proxy
-	"NO_FENCE",  // mistake: ignore sessions that keep their connection in a pause
-	"NO_QUEUE",  // mistake: open the new writer before it has applied its queue
-
 	"REACH", // report when the new primary confirms a write, to show that the protocol can finish
 }
 
@@ -153,14 +146,6 @@ var configurations = []configuration{
 	{1, "SITES RESTORE NO_ASK", twoWriters, true},
 	{1, "SITES RESTORE NO_DECLINE", twoWriters, true},
 	{1, "SITES RESTORE NO_RECHECK", loss, true},
-
-	{3, "GROUPS", holds, false},
-	{3, "GROUPS REACH", finishes, true},
-	{3, "GROUPS NO_SIZE", loss, false},
-	{3, "GROUPS NO_RECALL", twoWriters, false},
-	{3, "GROUPS NO_WAIT", twoWriters, true},
-	{3, "GROUPS NO_FENCE", twoWriters, true},
-	{3, "GROUPS NO_QUEUE", loss, true},
 }
 
 func TestModel(t *testing.T) {
@@ -177,7 +162,7 @@ func TestModel(t *testing.T) {
 		t.Run(strconv.Itoa(c.servers)+" "+c.options, func(t *testing.T) {
 			t.Parallel()
 			s := search{t, t.TempDir(), c}
-			file := map[string]string{"SITES": "sites.pml", "GROUPS": "groups.pml"}[strings.Fields(c.options)[0]]
+			file := map[string]string{"SITES": "sites.pml"}[strings.Fields(c.options)[0]]
 			model, err := os.ReadFile(cmp.Or(file, "protocol.pml"))
 			if err != nil {
 				t.Fatal(err)

@@ -16,7 +16,6 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -181,7 +180,7 @@ func messagesPage() *page {
 	p := newPage("Messages", "failover/explain/catalogue", "`remora status` lists **findings**: problems that exist now. "+
 		"`remora doctor` runs **checks** of settings. A **refusal** names the rule that prevents a request. Search this "+
 		"page for a code, or run `remora explain CODE`.")
-	list, priority := slices.Clone(kind.Catalogue()), 0
+	list, priority := slices.Clone(diagnosis.Catalogue()), 0
 	slices.SortStableFunc(list, func(a, b diagnosis.Problem) int { return cmp.Compare(a.Priority, b.Priority) })
 	for _, f := range list {
 		if f.Priority != priority {

@@ -199,12 +199,6 @@ var serverActs = map[model.StepKind]func(*server, context.Context, model.Step) e
 	model.FollowUpstream: (*server).followUpstream,
 	model.StopUpstream:   locked((*server).stopIO),
 	model.LeaveUpstream:  locked((*server).leaveUpstream),
-
-	model.AwaitMember:  (*server).awaitMember,
-	model.ElectPrimary: (*server).electPrimary,
-	// The clients have no open transactions, and use only the proxies.
-	model.AwaitTransactions: locked(func(*server) {}),
-	model.EndClients:        locked(func(*server) {}),
 }
 
 // locked turns a change into an act that runs under the mutex.

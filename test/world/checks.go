@@ -15,8 +15,7 @@ import (
 // event.
 // The world's mutex guards its fields.
 type checks struct {
-	unledAt  time.Time // when a sidecar of a group last had no leader
-	hasAgent bool      // in the newest ledger
+	hasAgent bool // in the newest ledger
 
 	actor   *process // who executed the last step on a server
 	actedAt time.Time
@@ -85,7 +84,7 @@ func (c *checks) writerChanged(writer topology.Addr) {
 	}
 	s := c.w.server(writer)
 	wasBlocked := s != nil && !s.blockedSince().IsZero() && s.blockedSince().Before(c.opened[writer])
-	if wasBlocked && c.w.group == nil && c.mayWrite() { // Remora ends no lock on a member
+	if wasBlocked && c.mayWrite() {
 		c.w.failLocked("promotion: the route to %s was committed at epoch %d, and clients cannot write there", writer,
 			c.now.Route.Epoch)
 	}
@@ -95,9 +94,6 @@ func (c *checks) writerChanged(writer topology.Addr) {
 // look checks invariant 1: two servers are never both writable and routed. A server that waits
 // for acknowledgements with too few replicas does not count as writable.
 func (c *checks) look(format string, args ...any) {
-	if c.w.group != nil {
-		return // see oneWriter
-	}
 	c.oneActiveSite()
 	var open []topology.Addr
 	for _, s := range c.w.servers {
@@ -313,7 +309,7 @@ func (c *checks) acknowledged(id int, writer topology.Addr) {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
 	by := c.w.server(writer)
-	if by.semiSource || c.w.group != nil {
+	if by.semiSource {
 		return
 	}
 	c = by.w.checks

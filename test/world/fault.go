@@ -110,9 +110,6 @@ func (f Fault) String() string {
 // strike begins a fault; the returned function ends it.
 func (w *World) strike(f Fault, n int) (heal func()) {
 	w.event("fault: %s", f)
-	if f.Kind == ExpectOneWriter {
-		return w.checks.expectOneWriter(f)
-	}
 	if f.Kind == WhileRelaxed {
 		return w.strikeWhileRelaxed(f, n)
 	}
@@ -196,9 +193,7 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 		return set(failsActs)
 	case TakeLock, KeepLock, TakeConnections:
 		return s.block(f.Kind)
-	case Bootstrap:
-		return s.bootstrap()
-	case Overload, ChangeSchema, StallDisk, StallSilently, SlowLogin, ChangeAddress, Desync, RejectQueries:
+	case Overload, ChangeSchema, StallDisk, StallSilently, SlowLogin, ChangeAddress:
 		return w.afflict(ailment{f.Kind, s.host})
 	case Relocate:
 		move := model.Move{Server: s.addr, Action: model.MoveRelocate, Source: w.serverNamed(f.OtherSide[0]).addr}

@@ -113,9 +113,6 @@ type reading struct {
 func (p *process) hasSeen(route topology.Route) bool {
 	ttl, seen := p.node.w.config(p.node.name).Lease.TTL.D(), map[topology.Addr]bool{}
 	for r, at := range p.readings {
-		if route.AllowsChoice() && time.Since(at) <= ttl {
-			return true // any member can speak for its group
-		}
 		if isWriter := r.addr == route.Writer; time.Since(at) <= ttl && r.readOnly != (isWriter && !route.IsStandby) &&
 			(isWriter || r.source != "") && slices.Contains(route.Listed(), r.addr) {
 			seen[r.addr] = true

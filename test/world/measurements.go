@@ -208,16 +208,12 @@ func (m measurements) ReadHeartbeats(ctx context.Context, a topology.Addr, _ str
 }
 
 func (m measurements) CheckCommits(ctx context.Context, a topology.Addr) (locked int, err error) {
-	var hanging error
 	err = m.query(ctx, a, func(s *server) {
-		if s.w.group != nil && s.suffers(StallDisk) && len(s.row) > 0 { // elsewhere, the heartbeat shows that first
-			hanging = mysql.ErrCannotCommit
-		}
 		if s.lock != nil || s.suffers(ChangeSchema) {
 			locked = len(s.row)
 		}
 	})
-	return locked, cmp.Or(err, hanging)
+	return locked, err
 }
 
 func (m measurements) Inspect(ctx context.Context, a topology.Addr, _ bool) (b model.Blockage, err error) {
@@ -240,7 +236,7 @@ func (m measurements) ExplainStall(ctx context.Context, a topology.Addr, _ time.
 			found.Cause = topology.CauseAcknowledgement
 		case s.lock != nil:
 			found.Cause = topology.CauseLock
-		case s.suffers(StallDisk) && s.w.group == nil:
+		case s.suffers(StallDisk):
 			found.Cause = topology.CauseStorage
 		}
 	})

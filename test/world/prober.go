@@ -29,7 +29,6 @@ type prober struct {
 	pulseAt  time.Time
 	stall    topology.Stall
 	lastLag  topology.LagMemory
-	backlog  topology.Backlog
 }
 
 func (p *process) prober(_ string, addr topology.Addr, onBreak func()) monitor.Prober {
@@ -115,7 +114,6 @@ func (x *prober) read(ctx context.Context, light bool) (*topology.State, topolog
 		x.listen(st)
 		x.stall.Note(time.Now(), st)
 		x.lastLag.Note(time.Now(), st)
-		x.backlog.Note(time.Now(), st.Member)
 		if x.life.Err() == nil {
 			s.probers[x] = true
 		}

@@ -211,19 +211,6 @@ var sabotages = []sabotage{
 	{"statements: invent a loss", judged + "loss: invented", 33, []edit{
 		always("failover/model/lost.go", "known > 0"),
 	}},
-	{"galera: choose a member that was bootstrapped alone", "invariant 4|invariant 13", 14, []edit{
-		never("failover/model/topology/choice.go", "!m.HasMostOf(len(r.Replication))"),
-	}},
-	{"galera: keep a proxy's own writer against the leader", "invariant 1:|invariant 6", 21, []edit{
-		always("failover/model/topology/choice.go", "r.Epoch == own.Epoch"),
-	}},
-	{"group_replication: follow no election without a leader", "invariant 13", 2, []edit{
-		never("failover/model/topology/choice.go", "v.Member.Queue == 0"),
-	}},
-	{"group_replication: do not wait for the queue of the new writer", "invariant 8", 2, []edit{
-		skip("failover/group/plan.go",
-			`p.add(await, "waiting until the group can commit, and %s has applied its queue", to)`),
-	}},
 	{"sites: open without all transactions of the seal", "invariant 4", 1, []edit{
 		always("failover/standby/site.go", "t.isReadyToOpen(other.Executed)"),
 	}},

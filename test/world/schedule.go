@@ -1,7 +1,6 @@
 package world
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -18,7 +17,6 @@ type Schedule struct {
 	Seed          uint64
 	Servers       int
 	MySQL         bool
-	Group         string
 	HasSites      bool
 	SemiSync      bool
 	WaitCount     int
@@ -374,7 +372,6 @@ func (s Schedule) String() string {
 	if s.MySQL {
 		durability += fmt.Sprintf(" on MySQL, wait count %d", max(1, s.WaitCount))
 	}
-	durability = cmp.Or(s.Group, durability)
 	durability += phrase.When(s.HasSites, ", two sites")
 	if s.KillHungProxy {
 		durability += ", with a cutoff method"
@@ -409,7 +406,7 @@ type Outcome struct {
 func (s Schedule) Run(o Options) Outcome {
 	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.Share = s.Seed, s.Servers, s.SemiSync, s.KillHungProxy, s.Share
 	o.MySQL, o.WaitCount, o.Syncs, o.Manual = s.MySQL, s.WaitCount, s.Syncs, s.Manual
-	o.IsJudged, o.Group = s.IsJudged, s.Group
+	o.IsJudged = s.IsJudged
 	create := New
 	if s.HasSites {
 		create = NewSites

@@ -44,7 +44,6 @@ type server struct {
 	foreign bool
 
 	syncing
-	member     membership
 	isOutdated bool // the other site has purged the logs that it needs
 
 	up         bool
@@ -201,9 +200,6 @@ func (s *server) commit(born int, t *txn) (before int, err error) {
 	if s.w.net.thawed(s.w.ctx, s.host, s.w.ctx.Done()) != nil || !s.unlocked(s.w.ctx, t.write != 0) {
 		return 0, errLost
 	}
-	if g := s.w.group; g != nil {
-		return g.commit(s, born, t)
-	}
 	s.w.mu.Lock()
 	switch {
 	case !s.up || s.born != born:
@@ -351,9 +347,6 @@ func (s *server) state() *topology.State {
 	st := s.mariaDBState()
 	if s.w.options.MySQL {
 		s.asMySQL(st)
-	}
-	if g := s.w.group; g != nil {
-		g.describe(s, st)
 	}
 	if s.followsUpstream() {
 		st.Upstream, st.Sources = &st.Sources[0], nil

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -108,8 +107,6 @@ func (w *World) unsettledReplica(s, primary *server) string {
 		return ""
 	case !s.up:
 		return fmt.Sprintf("%s is down", s.addr)
-	case w.group != nil:
-		return phrase.When(w.group.stateOf(s) != topology.Synced, "%s is %s", s.addr, w.group.stateOf(s))
 	case !s.readOnly:
 		return fmt.Sprintf("%s accepts writes and is not the primary", s.addr)
 	case !primary.has(s):
@@ -181,7 +178,7 @@ func (w *World) openByHand() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.server(w.checks.now.Route.Writer)
-	if w.checks.now.Intent != nil || w.group != nil || !w.checks.mayWrite() {
+	if w.checks.now.Intent != nil || !w.checks.mayWrite() {
 		return false
 	}
 	if s == nil || !s.up || !s.readOnly || s.source != "" {

@@ -14,15 +14,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // The environment of `make sim`.
 const (
 	envN      = "SIM_N"      // how many schedules; empty: the 120 of `make test-all`
 	envSeed   = "SIM_SEED"   // the first one's seed
-	envFlavor = "SIM_FLAVOR" // mariadb, mysql, galera, group_replication, sites or busy
+	envFlavor = "SIM_FLAVOR" // mariadb, mysql, sites or busy
 	envKeep   = "SIM_KEEP"   // numbers of the faults to be kept, as a shrunk schedule prints them
 )
 
@@ -70,8 +68,7 @@ func TestSchedules(t *testing.T) {
 		short, why, again(*r.failed, short))
 }
 
-// TestKinds plays some schedules for each kind of group, two sites and a busy database, with the
-// judge of statements.
+// TestKinds plays some schedules for two sites and a busy database, with the judge of statements.
 func TestKinds(t *testing.T) {
 	bin := newSimulator(t)
 	for _, kind := range otherKinds {
@@ -236,12 +233,9 @@ func scheduleOf(seed uint64) Schedule { return scheduleFor(os.Getenv(envFlavor),
 const sitesFlavor, busyFlavor = "sites", "busy"
 
 // otherKinds are the flavors besides plain replication.
-var otherKinds = []string{topology.Galera, topology.GroupReplication, sitesFlavor, busyFlavor}
+var otherKinds = []string{sitesFlavor, busyFlavor}
 
 func scheduleFor(flavor string, seed uint64) Schedule {
-	if flavor == topology.Galera || flavor == topology.GroupReplication {
-		return NewSchedule(seed, false).InGroup(flavor)
-	}
 	if flavor == busyFlavor {
 		return NewBusySchedule(seed, seed%2 == 0)
 	}

@@ -37,12 +37,6 @@ func (s Schedule) WithJudge() Schedule {
 	default:
 		f.Who = []string{"primary"}
 	}
-	if slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Kind == ExpectOneWriter }) {
-		return s
-	}
-	if s.Group != "" && f.Kind == ChangeAddress { // it affects only replicas
-		f.Kind = Crash
-	}
 	switch shape {
 	case 0, 1:
 		s.Faults, s.Faulty = []Fault{f}, ""
@@ -62,7 +56,7 @@ type truth struct{ causes, effects string }
 
 const (
 	// unrepaired can be true after each fault that a recovery or a repair may follow.
-	unrepaired = "read_only acknowledgement not_receiving no_majority"
+	unrepaired = "read_only acknowledgement not_receiving"
 	// stoppedClock can be true for a sidecar that continues after a pause, and finds its time is up.
 	stoppedClock = "timeout proxy_timeout sidecar_silent"
 )
@@ -90,13 +84,9 @@ var truths = map[FaultKind]truth{
 	Slow:               {"", "timeout sidecar_silent " + unrepaired},
 	InvalidAnswers:     {"unknown", unrepaired},
 	FailActs:           {"unknown", unrepaired},
-	Lag:                {"", "flow_control"},
-	SlowApplier:        {"", "flow_control"},
+	Lag:                {},
+	SlowApplier:        {},
 	WhileRelaxed:       {}, // it declares the fault that it chooses
-	Desync:             {"", "flow_control"},
-	RejectQueries:      {},
-	Bootstrap:          {"", "connection_refused " + unrepaired},
-	ExpectOneWriter:    {},
 	StopReplica:        {"stopped_by_person", unrepaired},
 	Hold:               {"stopped_by_person", unrepaired},
 	Detach:             {"stopped_by_person", unrepaired},

@@ -1,7 +1,10 @@
 package world
 
 import (
+	"encoding/json"
+	"errors"
 	"os"
+	"path/filepath"
 	"runtime"
 	"sync"
 	"testing"
@@ -42,4 +45,23 @@ func TestStatements(t *testing.T) {
 		}
 	}
 	t.Logf("%d schedules from seed %d:\n%s", n, from, report)
+}
+
+// A seed means nothing after the generator has changed, so schedules that failed are stored.
+func TestStoredSchedules(t *testing.T) {
+	files, err := filepath.Glob("testdata/*.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	bin := newSimulator(t)
+	for _, file := range files {
+		var s Schedule
+		text, err := os.ReadFile(file)
+		if err := errors.Join(err, json.Unmarshal(text, &s)); err != nil {
+			t.Fatal(err)
+		}
+		for _, failure := range bin.play(t.Context(), s).Failures {
+			t.Errorf("%s: %s", file, failure)
+		}
+	}
 }

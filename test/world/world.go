@@ -29,7 +29,6 @@ type Options struct {
 	Seed          uint64
 	Servers       int    // 3 to 5
 	MySQL         bool   // otherwise MariaDB
-	Group         string // the kind of a group; empty for replication
 	Site          string // east or west; empty without a second site
 	SemiSync      bool
 	WaitCount     int  // 0 means 1
@@ -82,7 +81,6 @@ type World struct {
 	checks   *checks
 	nodes    []*node
 	servers  []*server
-	group    *group                    // nil for replication
 	usurpers map[topology.Addr]*server // of other applications, by the address that they got
 
 	backup *ledger.State // from before the first fault
@@ -140,9 +138,6 @@ func newWorld(o Options, common *shared) *World {
 		s.delay = pick(rng, 0, 0, 10*time.Millisecond, 300*time.Millisecond)
 		s.startSQL()
 		s.startIO()
-	}
-	if o.Group != "" {
-		w.group = newGroup(w)
 	}
 	return w
 }

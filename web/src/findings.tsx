@@ -154,7 +154,7 @@ function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; 
       )}
       {server && !finding.is_planned && finding.priority < 5 && (
         <p class="buttons">
-          {server.reach === 'up' && server.role !== 'replica' && !server.member && (
+          {server.reach === 'up' && server.role !== 'replica' && (
             <button type="button" onClick={() => act('rejoin', server.addr)}>
               Rejoin <Name>{server.addr}</Name>…
             </button>

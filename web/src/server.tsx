@@ -55,13 +55,10 @@ export function serverState(server: Server, cluster: Cluster): { tone: Tone; wor
       text,
     };
   }
-  const text =
-    server.member ?? (role === 'replica' ? threads(server) : server.read_only ? 'read-only' : 'accepts writes');
+  const text = role === 'replica' ? threads(server) : server.read_only ? 'read-only' : 'accepts writes';
   if (downtime && !downtime.until) return { tone: 'paused', word: 'Drained', text };
   if (downtime?.until)
     return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
-  if (server.member)
-    return { tone: server.member === 'synced' && !partly ? 'ok' : 'warn', word: 'Member', text: partly || text };
   if (role !== 'replica') return { tone: 'warn', word: 'Not replicating', text };
   if (partly) return { tone: 'warn', word: 'Replica', text: partly };
   if (server.io === 'connecting' && server.sql === 'yes') return { tone: 'warn', word: 'Not connected', text };

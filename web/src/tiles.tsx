@@ -103,8 +103,7 @@ function FailoverTime({ cluster: { readiness, findings } }: { cluster: Cluster }
   );
 }
 
-function Durability({ cluster: { durability, servers, readiness } }: { cluster: Cluster }): JSX.Element | null {
-  if (servers?.some(({ member }) => member)) return null; // a group has its own
+function Durability({ cluster: { durability, servers, readiness } }: { cluster: Cluster }): JSX.Element {
   const count = (servers ?? []).filter(({ acknowledges }) => acknowledges).length;
   const who =
     ['No replica is known to acknowledge', 'One replica acknowledges'][count] ?? `${count} replicas acknowledge`;

@@ -27,12 +27,7 @@ const acts: Record<string, string> = {
   enable_events: 'Enable events on TARGET',
   inject: 'Commit empty transactions on TARGET',
   detach: 'Remove the source of TARGET',
-  await_transactions: 'Wait for the transactions on TARGET',
-  fence_writes: 'Disconnect the proxies from TARGET',
-  end_clients: 'End the sessions on TARGET',
   revoke_routes: 'Revoke the old route through TARGET',
-  elect_primary: 'Ask the group to elect TARGET',
-  await_member: 'Wait until TARGET can take the writes',
   roll_back: 'Roll back to TARGET',
   conclude: 'Finish',
 };

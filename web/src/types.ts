@@ -3359,11 +3359,6 @@ export interface components {
             writes: components["schemas"]["Writes"];
             /** @description PrimaryWrites is the answer for the primary alone. Only a sidecar without a leader sets it. */
             primary_writes?: components["schemas"]["Writes"];
-            /**
-             * @description ProxiesChooseWriter says that each proxy replaces a failed writer itself, as it does in a group.
-             *     Only a sidecar without a leader sets it.
-             */
-            proxies_choose_writer?: boolean;
             /** @description Availability is the same answer for people, with what Remora is doing. */
             availability: components["schemas"]["Availability"];
             /** @description Next is the most urgent problem with the next step, also if clients can write. */
@@ -4012,7 +4007,7 @@ export interface components {
              */
             chosen?: boolean;
             /**
-             * @description ChosenWithoutLeader says that an operator or the proxies chose To while there was no leader.
+             * @description ChosenWithoutLeader says that an operator promoted To while there was no leader.
              *     Nobody knows for how long writes were impossible.
              */
             chosen_without_leader?: boolean;
@@ -4024,10 +4019,6 @@ export interface components {
             settings?: components["schemas"]["ServerSettings"][];
             /** @description IsInStandby says that the cluster is a standby, so that no client writes to From. */
             is_in_standby?: boolean;
-            /** @description IsInGroup says that From and To are members of a group, which loses no transaction. */
-            is_in_group?: boolean;
-            /** @description IsFenced says that the proxies of a switchover end the sessions that the pause has left. */
-            is_fenced?: boolean;
             /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
             outside_sources?: string[];
             /** @description Strangers are the replicas of From that are not members of the cluster. They keep their source. */
@@ -4787,11 +4778,6 @@ export interface components {
         PolicyReaders: {
             /** @description MaxLag is the lag above which a replica gets no reads. */
             max_lag: string;
-            /**
-             * @description MaxQueue is the number of unapplied transactions above which a member of a group gets no reads;
-             *     0: no limit.
-             */
-            max_queue?: number;
             /** @description This setting is described in docs/reference/configuration.md. */
             writer: string;
         };
@@ -5595,8 +5581,6 @@ export interface components {
             relaxed?: components["schemas"]["Relaxed"];
             /** @description NeedsSuperReadOnly says that an abandoned promotion may have left super_read_only off. */
             needs_super_read_only?: boolean;
-            /** @description IsSeparated says that a member has formed its own group beside that of the writer. */
-            is_separated?: boolean;
             /**
              * @description Held are the replication threads that a person has stopped. An applier with an UNTIL condition
              *     counts as stopped.
@@ -5645,10 +5629,8 @@ export interface components {
             addr: string;
             /** @description DataCenter is the data center of the server. */
             data_center?: string;
-            /** @description Role is "primary", "replica", "member", "detached" or "unknown". */
+            /** @description Role is "primary", "replica", "detached" or "unknown". */
             role: string;
-            /** @description Member is the state of a member of Galera or Group Replication. */
-            member?: string;
             /** @description Reach says whether the sidecars can reach the server. */
             reach: string;
             /** @description ReadOnly says that the server is read-only. */
@@ -5969,7 +5951,7 @@ export interface components {
             wait?: string;
             /**
              * @description GracePeriod is how long open transactions may continue before SetReadOnly ends them. 0: it ends
-             *     them at once. It is also how long AwaitTransactions waits.
+             *     them at once.
              */
             grace_period?: string;
             /** @description Mode is what the proxies must acknowledge for FenceProxies. */
@@ -6209,13 +6191,6 @@ export interface components {
             /** @description ByteRate is how many bytes of the source's binary log it applies in a second. */
             byte_rate?: number;
         };
-        /** @description Assignment is the part of a route that a proxy without a leader can change. */
-        TopologyAssignment: {
-            /** @description Writer is the server that gets writes. */
-            writer: string;
-            /** @description Readers are sorted by address. */
-            readers?: components["schemas"]["TopologyReader"][];
-        };
         /** @description Change is a key in an external store whose value differs from the correct one. */
         TopologyChange: {
             /** @description Cluster is the name of the cluster. */
@@ -6320,7 +6295,7 @@ export interface components {
             /**
              * @description RemoveConflicts lets Remora remove what would change the same hostgroups: rows of
              *     mysql_replication_hostgroups and similar tables, and the synchronisation of servers by ProxySQL
-             *     Cluster. Without it Remora does not change such a proxy.
+             *     Cluster. It never removes the row of a group. Without it Remora does not change such a proxy.
              */
             remove_conflicts?: boolean;
         };
@@ -6332,11 +6307,6 @@ export interface components {
             server_id?: number;
             /** @description Machine identifies the host by a network card, together with the port of the server. */
             machine?: string;
-            /**
-             * @description Group identifies the group of a member. It is the same server as long as it is in that group,
-             *     because the group replaces its data when that is necessary.
-             */
-            group?: string;
             /**
              * @description History is the newest transaction of each origin that the server had executed when the ledger
              *     recorded the identity.
@@ -6353,14 +6323,6 @@ export interface components {
             source?: string;
             /** @description Parent is the address under which the route lists that source, if it is spelled differently. */
             parent?: string;
-            /** @description GroupKind is "galera" or "group_replication" for a member of a group. */
-            group_kind?: string;
-            /** @description Group identifies that group. */
-            group?: string;
-            /** @description IsExcluded says that a proxy must not choose the member as its next writer. */
-            is_excluded?: boolean;
-            /** @description CommitsAlone says that the writer accepts writes outside of that group, so the route is fenced. */
-            commits_alone?: boolean;
         };
         /** @description LoginFailures are the logins that failed with the passwords in the configuration of one sidecar. */
         TopologyLoginFailures: {
@@ -6370,49 +6332,6 @@ export interface components {
             replication?: components["schemas"]["TopologyRefusals"];
             /** @description Proxy is the error of a ProxySQL that refuses proxysql.password. */
             proxy?: string;
-        };
-        /** @description Member is what a server of Galera or Group Replication says about its group. */
-        TopologyMember: {
-            /** @description Group is wsrep_cluster_state_uuid or group_replication_group_name. */
-            group: string;
-            /** @description State is synced, donor, desynced, catching up, maintenance, rejecting, joining or outside. */
-            state: string;
-            /** @description View increases with each change of the membership. */
-            view?: number;
-            /** @description Size is the number of members in that view. */
-            size?: number;
-            /** @description Arbitrators is how many of them have no data (garbd). */
-            arbitrators?: number;
-            /** @description Peers are the addresses that these members report for their clients. */
-            peers?: string[];
-            /** @description Primary is the server_uuid of the member that Group Replication has elected. */
-            primary?: string;
-            /** @description IsMultiPrimary says that Group Replication is not in single-primary mode. */
-            is_multi_primary?: boolean;
-            /** @description LocalAddress is group_replication_local_address. */
-            local_address?: string;
-            /** @description SharesGTIDs says that a transaction has the same GTID on all members with this property. */
-            shares_gtids?: boolean;
-            /**
-             * @description Applied is wsrep_last_committed. In Group Replication it counts only since the member has
-             *     joined.
-             */
-            applied?: number;
-            /** @description Queue is the number of transactions that the member has received and not applied. */
-            queue?: number;
-            /** @description Lag is about how long these transactions wait. */
-            lag?: string;
-            /** @description IsThrottled says that Galera's flow control holds commits. */
-            is_throttled?: boolean;
-            /** @description OwnCommits is wsrep_local_commits. */
-            own_commits?: number;
-            /**
-             * @description IsWriting says that clients of this Galera node have committed several times in the last three
-             *     seconds.
-             */
-            is_writing?: boolean;
-            /** @description Stalled is how long it has been throttled or a donor without any commit, in whole seconds. */
-            stalled?: string;
         };
         /** @description Override is an operator's change of one proxy while its sidecar had no leader. */
         TopologyOverride: {
@@ -6549,11 +6468,6 @@ export interface components {
             stored_epoch?: number;
             /** @description NewestEpoch is the highest epoch that the proxy or its sidecar has, even if it is not applied. */
             newest_epoch?: number;
-            /**
-             * @description HasOwnWriter says that the proxy has chosen Writer among the members of a group, while it had no
-             *     leader. It keeps that writer until the next epoch.
-             */
-            has_own_writer?: boolean;
             /** @description Override is an operator's change that replaces the route in this proxy; nil: none. */
             override?: components["schemas"]["TopologyOverride"];
             /** @description Rows are the rows that have other settings than the defaults, or whose name is no server. */
@@ -6664,17 +6578,9 @@ export interface components {
             servers?: string[];
             /**
              * @description Replication lists the writer and the replicas that could replace it, sorted by address. Without
-             *     a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction]. For a
-             *     group, it lists the members in the order in which they become the writer.
+             *     a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction].
              */
             replication?: components["schemas"]["TopologyListedServer"][];
-            /** @description Successor is the member of a group to which a change leads while the route is closed. */
-            successor?: string;
-            /**
-             * @description Agreed is what the ledger has at this epoch, if a proxy without a leader has chosen among the
-             *     members of a group. Only a stored route has it.
-             */
-            agreed?: components["schemas"]["TopologyAssignment"];
             /**
              * @description LeaseTTL is the last lease.ttl that a leader has granted to the sidecar that stores this route.
              *     A confirmation never lasts longer. It is 0 in the ledger.
@@ -6880,8 +6786,6 @@ export interface components {
             delay?: string;
             /** @description GTID says that GTID positioning is on. */
             gtid: boolean;
-            /** @description AutoFailover says that the replica changes its source automatically (MySQL). */
-            auto_failover?: boolean;
             /** @description Filters describes the replication filters of the channel. */
             filters?: string;
             /**
@@ -7080,13 +6984,8 @@ export interface components {
             events_error?: string;
             /** @description Unread says which optional parts of this reading are missing, with the errors of the server. */
             unread?: string;
-            /**
-             * @description ManagedBy is the cluster technology that manages the server: "group_replication" or "galera".
-             *     Empty: normal replication.
-             */
-            managed_by?: string;
-            /** @description Member describes the group of such a server. */
-            member?: components["schemas"]["TopologyMember"];
+            /** @description Group is "galera" or "group_replication" if the server is a member of such a cluster. */
+            group?: string;
         };
         /** @description Stored is the content of an external store, such as Consul, for a cluster. */
         TopologyStored: {
@@ -7440,7 +7339,6 @@ export type TokenReply = components['schemas']['TokenReply'];
 export type TokenRequest = components['schemas']['TokenRequest'];
 export type TokenStatus = components['schemas']['TokenStatus'];
 export type TopologyApplier = components['schemas']['TopologyApplier'];
-export type TopologyAssignment = components['schemas']['TopologyAssignment'];
 export type TopologyChange = components['schemas']['TopologyChange'];
 export type TopologyConnection = components['schemas']['TopologyConnection'];
 export type TopologyCoordinates = components['schemas']['TopologyCoordinates'];
@@ -7452,7 +7350,6 @@ export type TopologyHostgroups = components['schemas']['TopologyHostgroups'];
 export type TopologyIdentity = components['schemas']['TopologyIdentity'];
 export type TopologyListedServer = components['schemas']['TopologyListedServer'];
 export type TopologyLoginFailures = components['schemas']['TopologyLoginFailures'];
-export type TopologyMember = components['schemas']['TopologyMember'];
 export type TopologyOverride = components['schemas']['TopologyOverride'];
 export type TopologyPastLag = components['schemas']['TopologyPastLag'];
 export type TopologyProxy = components['schemas']['TopologyProxy'];

@@ -108,21 +108,9 @@ var checks = []Subject{
 	},
 	{
 		Check:   "group_member",
-		Meaning: "A member of Galera or Group Replication has a setting that prevents a failover.",
-		Why:     "Remora can only choose among the members that the group keeps writable.",
-		Remedy:  "See docs/optional/groups.md.",
-	},
-	{
-		Check:   "group_monitor",
-		Meaning: "A user, a query rule or a limit depends on ProxySQL's own monitor of the group.",
-		Why:     "Remora replaces that monitor, and fills only the writer hostgroup and the reader hostgroup.",
-		Remedy:  "Move the users and the query rules to these hostgroups, and set readers.max_queue.",
-	},
-	{
-		Check:   "group_unreplicated",
-		Meaning: "A member has binary log filters, or tables whose engine is not InnoDB.",
-		Why:     "The group does not replicate these data, so a new writer lacks them.",
-		Remedy:  "Remove the filters, and convert the tables to InnoDB.",
+		Meaning: "A server is a member of Galera or Group Replication.",
+		Why:     "Such a cluster has its own consensus. Remora neither changes nor promotes its members.",
+		Remedy:  "Use ProxySQL's monitor for that cluster, and remove it from Remora.",
 	},
 	{
 		Check:   "host_blocking",

@@ -40,12 +40,6 @@ var findings = []Subject{
 		Remedy: "Remora normally fails over automatically. If it does not, run `remora status` to see what to do.",
 	},
 	{
-		Finding: "DeadReplicationGroupMemberWithReplicas",
-		Meaning: "A member of a replication group is dead, and replicas outside the group replicate from it.",
-		Remedy: "Repoint these replicas to another member. Remora does that only if the group is a cluster of its " +
-			"own.",
-	},
-	{
 		Finding: "EventsLeft",
 		Meaning: "Writes do not wait for scheduled events. After a change of the primary, repairs enable the " +
 			"remaining events on the new primary, and disable those on the old one.",
@@ -65,28 +59,11 @@ var findings = []Subject{
 		Remedy:  "Remove the cause of the error that the replica reports.",
 	},
 	{
-		Finding: "GroupHasNoMajority",
-		Meaning: "No member of the Galera cluster or replication group that Remora can reach is able to commit.",
-		Remedy: "Start the missing members, or repair the network. Remora never forces a quorum; see " +
-			"docs/optional/groups.md#the-group-has-lost-its-majority.",
-	},
-	{
-		Finding: "GroupHasTwoWriters",
-		Meaning: "A proxy without a leader can choose another Galera writer than the rest. Galera certifies the " +
-			"writes of both, so they lose no data, but they can cause deadlocks.",
-		Remedy: "Start each sidecar that is not reporting, or repair the network to it. Remora then returns to one " +
-			"writer. If you cannot, stop ProxySQL on that host.",
-	},
-	{
-		Finding: "GroupReplicaStopped",
-		Meaning: "An asynchronous replica of a member is down or stopped, or its source has left the group. Remora " +
-			"moves it to another member where GTIDs make that safe.",
-		Remedy: "Correct the cause that the finding names, or repoint the replica yourself.",
-	},
-	{
-		Finding: "GroupWriterUnusable",
-		Meaning: "The writer of a group is dead, outside of the majority or read-only, or it rejects queries.",
-		Remedy:  "Remora chooses another member. If it does not, `remora status` says why.",
+		Finding: "GroupMember",
+		Meaning: "A server is a member of Galera or Group Replication. Remora neither changes nor promotes it. If it " +
+			"is the primary, there is no failover.",
+		Remedy: "Use ProxySQL's monitor for that cluster. If the server is the primary, run `remora cluster remove " +
+			"CLUSTER`. Otherwise add a rule with `ignore: true` to policy.servers.",
 	},
 	{
 		Finding: "HeartbeatUnavailable",
@@ -118,21 +95,6 @@ var findings = []Subject{
 		Meaning: "A session of another account holds the named lock by which a leader stops the statements of the " +
 			"leader before it. Recoveries still work, but need more round trips.",
 		Remedy: "Stop that program, or give its lock another name.",
-	},
-	{
-		Finding: "MemberNotSynced",
-		Meaning: "A member is joining, a donor, desynced or too far behind. It gets no reads meanwhile.",
-		Remedy:  "Wait for the end of the state transfer or the backup. Otherwise check the load of that member.",
-	},
-	{
-		Finding: "MemberUnavailable",
-		Meaning: "A member is down, or outside of the majority. The group tolerates fewer failures meanwhile.",
-		Remedy:  "Start the member, or check its error log and its network. Remora does not rejoin members.",
-	},
-	{
-		Finding: "MemberUnknown",
-		Meaning: "The group is larger than the list of its servers. Arbitrators do not count.",
-		Remedy:  "Add each member to the seeds, or to discovery.allow.",
 	},
 	{
 		Finding: "NoWriteableMaster",
@@ -260,13 +222,6 @@ var findings = []Subject{
 			"same clients would connect to the new primary.",
 		Remedy: "Find the client that is using the most connections, or increase max_connections or " +
 			"max_user_connections.",
-	},
-	{
-		Finding: "ProxiesDisagree",
-		Meaning: "Each ProxySQL chooses the writer of an observed group alone. Concurrent writes on two members " +
-			"cause deadlocks.",
-		Remedy: "Compare the weights in the proxies, and check that each reaches all members. After `remora cluster manage " +
-			"CLUSTER` the leader decides for all.",
 	},
 	{
 		Finding: "ProxyBehind",

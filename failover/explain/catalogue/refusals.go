@@ -128,12 +128,6 @@ var refusals = []Subject{
 		Remedy: "Run `remora server rejoin CLUSTER SERVER --clone`.",
 	},
 	{
-		Rule: "group",
-		Meaning: "A member of Galera or Group Replication cannot take the writes, or the command applies only to " +
-			"replication.",
-		Remedy: "See docs/optional/groups.md.",
-	},
-	{
 		Rule:    "hook",
 		Meaning: "A hook stopped the recovery, or the recovery was no longer needed after the hooks ran.",
 		Remedy: "Check the hook's output with `remora recovery show ID`. To fail over despite the hook, run `remora " +
@@ -181,7 +175,7 @@ var refusals = []Subject{
 	{
 		Rule:    "member",
 		Meaning: "The server belongs to a Group Replication or Galera cluster, which handles its own failover.",
-		Remedy:  "Configure the group as a cluster of its own.",
+		Remedy:  "Use mysql_galera_hostgroups or mysql_group_replication_hostgroups in ProxySQL instead of Remora.",
 	},
 	{
 		Rule:    "mode",

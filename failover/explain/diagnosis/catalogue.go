@@ -37,42 +37,13 @@ type Problem struct {
 	// Repaired says that Remora corrects the problem itself, where the policy allows that.
 	Repaired bool
 	match    func(*assess.Cluster) []hit
-	// Find replaces match in the problems of other packages.
-	Find func(*assess.Cluster) []Found
 }
 
 // Subject returns the meaning and the remedy of the problem.
 func (p *Problem) Subject() catalogue.Subject { return catalogue.OfFinding(string(p.Code)) }
 
-// Found is one place where [Problem.Find] has found its problem.
-type Found struct {
-	Server  topology.Addr // empty: the cluster
-	Message string
-	Causes  []model.Cause
-}
-
-func (p *Problem) hits(c *assess.Cluster) []hit {
-	if p.Find == nil {
-		return p.match(c)
-	}
-	return xslices.Map(p.Find(c), func(x Found) hit {
-		h := hitAt(x.Server, x.Message)
-		h.causes = x.Causes
-		return h
-	})
-}
-
-// Common returns the problems that every kind of cluster can have.
-func Common() []Problem {
-	others := xslices.Filter(allProblems, func(p Problem) bool {
-		return p.Code == "LogInRefused" || p.Code == "OperationStopped" || p.Code == "ServerReplaced"
-	})
-	return slices.Concat(others, routingProblems, clientProblems, publicationProblems, strangerProblems, pauseProblems)
-}
-
 // hit is one place where a problem was found.
 type hit struct {
-	causes   []model.Cause // of [Found]
 	server   topology.Addr
 	node     string
 	sentence string
@@ -127,13 +98,10 @@ func Explain(code model.Code) (Problem, bool) {
 
 // Analyze compares the catalogue with the input. The most urgent finding comes first. The order of
 // the lists in the input does not matter. The actions are only proposals.
-func Analyze(c *assess.Cluster) []model.Finding { return Match(c, allProblems) }
-
-// Match is [Analyze] with other problems.
-func Match(c *assess.Cluster, problems []Problem) []model.Finding {
+func Analyze(c *assess.Cluster) []model.Finding {
 	var found []model.Finding
-	for _, p := range problems {
-		for _, h := range p.hits(c) {
+	for _, p := range allProblems {
+		for _, h := range p.match(c) {
 			if words := promotion.DescribeDowntime(c, h.server); words != nil {
 				h.sentence += "; " + words.String()
 			}
@@ -144,7 +112,7 @@ func Match(c *assess.Cluster, problems []Problem) []model.Finding {
 				Code: p.Code, Server: h.server, Node: h.node, Priority: p.Priority,
 				Title:   phrase.Title(p.Title, cmp.Or(string(h.server), h.node)),
 				Message: h.sentence, Evidence: h.evidence, Recovery: p.Recovery,
-				Actions: p.actionsFor(c, h), Causes: h.causes,
+				Actions: p.actionsFor(c, h),
 			}
 			if h.variant != "" && h.variant != p.Code {
 				x.Code, x.Situation = h.variant, p.Code

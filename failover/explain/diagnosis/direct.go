@@ -41,7 +41,7 @@ func LocalWrites(c *assess.Cluster) (w model.Writes) {
 		return model.Writes{Possible: model.WritesUnknown}
 	case !c.Primary.Fresh():
 		return unknown("", fmt.Sprintf("Primary %s cannot be read.", c.PrimaryAddr)).Because(c.Probes().ProbeFailures(c.Primary)...)
-	case !c.Primary.TakesChanges(), c.IsGroup() && c.Membership().IsUnusable(c.Primary): // a leader elsewhere may have replaced it
+	case !c.Primary.TakesChanges(): // a leader elsewhere may have replaced it
 		return unknown("", fmt.Sprintf("The last known primary %s accepts no writes.", c.PrimaryAddr))
 	}
 	w = writesOnServer(c)

@@ -29,14 +29,11 @@ type HeartbeatPlan struct {
 // replicas, clients already use the new primary, so it gets heartbeats too.
 func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 	plan.Blocked = mayBeBlocked(c)
-	if c.IsChangingPrimary() || c.PrimaryAddr == "" || (!c.IsGroup() && c.Primary.ManagedBy() != "") {
+	if c.IsChangingPrimary() || c.PrimaryAddr == "" || c.Primary.IsGroupMember() {
 		return plan
 	}
 	if c.Policy.Heartbeat.Interval > 0 && c.Primary.IsOpen() && c.Site.State.MayWrite() {
 		plan.Watched = c.Primary
-	}
-	if c.IsGroup() { // a write to a member that has just left would keep it from joining again
-		return plan
 	}
 	if plan.Watched != nil && !c.Observed {
 		plan.Primary, plan.Replicated = c.PrimaryAddr, mayReplicateHeartbeats(c)
@@ -113,8 +110,6 @@ func DescribeStall(c *assess.Cluster, s *model.Stall) string {
 		cause = "commits are waiting for a semi-sync acknowledgement"
 	case topology.CauseLargeTransaction:
 		cause = "a large transaction may be committing"
-	case topology.CauseSchemaChange:
-		cause, namesLoad = "the whole group is waiting for a schema change", true
 	case topology.CauseOverload:
 		cause, namesLoad = "it is overloaded by slow reads, which still finish", true
 	case topology.CauseStorage:
@@ -147,11 +142,8 @@ func writesThatStall(c *assess.Cluster, s *model.Stall) model.Writes {
 			"the disk has failed")}, failoverActions(c)...)
 	case s.Cause == topology.CauseOverload:
 		w.Actions = []advice.Action{advice.LimitLoad.On(c.PrimaryAddr)}
-	case s.Cause == topology.CauseSchemaChange:
-		w.Actions = []advice.Action{advice.Wait.Now().Saying("writes return when the schema change has ended. If it waits " +
-			"for a lock, end the holder of that lock. Do not kill the schema change, because the members would differ")}
 	case c.Intent != nil:
-	case left > 0 && c.Primary.GTIDMode == "ON" && !c.IsGroup() && len(HeldBack(c)) == 0:
+	case left > 0 && c.Primary.GTIDMode == "ON" && len(HeldBack(c)) == 0:
 		w.Cause += fmt.Sprintf(" Remora will fail over in %s unless a commit succeeds.", phrase.Duration(left))
 		w.Actions = []advice.Action{advice.Wait.Now(), checkDisk(c)}
 	default:

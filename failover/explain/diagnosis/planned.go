@@ -35,8 +35,8 @@ func isLeaving(p topology.Proxy) bool { return p.IsLeaving && !p.Hung && !p.Leas
 // server is a problem during planned work too.
 var expected = []model.Code{"ReplicaDead", "ReplicaUnreadable", "ReplicationStopped", "ReplicaLagging",
 	"SidecarAlone",
-	"LeaderCannotSee", "NewConnectionsFail", "PolicyMismatch", "ReplicaNotAcknowledging", "MemberUnavailable",
-	"MemberNotSynced", assess.CodeCannotConnectToPrimary, assess.CodeGroupReplicaStopped}
+	"LeaderCannotSee", "NewConnectionsFail", "PolicyMismatch", "ReplicaNotAcknowledging",
+	assess.CodeCannotConnectToPrimary}
 
 // markPlanned marks the findings that planned work explains, and replaces their actions.
 func markPlanned(c *assess.Cluster, list []model.Finding) {
@@ -64,8 +64,7 @@ func isPlannedObstacle(c *assess.Cluster, no model.Refusal) bool {
 	if no.Rule == model.RuleDurability && len(c.Others()) <= c.Policy.WaitCount {
 		return false // it has too few replicas even with all of them
 	}
-	lacksServers := no.Rule == model.RuleNoCandidate || no.Rule == model.RuleDurability ||
-		no.Rule == model.RuleGroup
+	lacksServers := no.Rule == model.RuleNoCandidate || no.Rule == model.RuleDurability
 	return isOutOfService(c, no.Subject) || (lacksServers && lacksOnlyPlanned(c))
 }
 

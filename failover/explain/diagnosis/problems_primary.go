@@ -89,15 +89,15 @@ var primaryProblems = []Problem{
 		},
 	},
 	{
-		Code: "DeadReplicationGroupMemberWithReplicas", Priority: serious,
-		Title: "Replicas depend on SUBJECT, which {is|are} down",
-		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				n := len(c.ReplicasOf(i.Addr))
-				return fmt.Sprintf("%s, a member of a %s cluster, is down but is still the source for %s",
-						i.Addr, i.ManagedBy(), phrase.Count(n, "replica")),
-					i.ManagedBy() != "" && n > 0 && c.IsDead(i.Addr)
-			})
+		Code: "GroupMember", Priority: serious,
+		Title: "SUBJECT {belongs|belong} to a group, which Remora does not manage",
+		match: func(c *assess.Cluster) (found []hit) {
+			for _, i := range c.Servers {
+				if no := i.RefuseGroupMember(); no != nil {
+					found = append(found, hitAt(i.Addr, no.Message, no.Remedy))
+				}
+			}
+			return found
 		},
 	},
 }

@@ -72,7 +72,7 @@ var structureProblems = []Problem{
 		Code: "MultiSourceReplica", Priority: Advice, Title: "SUBJECT {replicates|replicate} from several sources",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				if !i.Fresh() || !i.MultiSource() || i.ManagedBy() != "" {
+				if !i.Fresh() || !i.MultiSource() || i.IsGroupMember() {
 					return "", false
 				}
 				return fmt.Sprintf("%s replicates from several sources (%s)", i.Addr, i.ChannelNames()), true
@@ -213,19 +213,13 @@ func policyMismatch(c *assess.Cluster) []hit {
 	if c.Policy.Durability == policy.SemiSync && c.Primary.Fresh() {
 		semiSyncMismatch(c, add)
 	}
-	for _, i := range c.Servers {
-		if m := i.ManagedBy(); m != "" {
-			add(i.Addr, "%s is managed by %s, which elects its own primary, so Remora does not promote this "+
-				"server", i.Addr, m)
-		}
-	}
 	for _, r := range c.DirectReplicas {
 		if r.IsDelayed() {
 			continue // it is not promoted, and a new period could delete its relay log
 		}
 		if slow := repair.WrongHeartbeatPeriod(c, r); slow != nil {
 			add(r.Addr, "%s", slow)
-		} else if r.Fresh() && r.ManagedBy() == "" && r.ChannelTo(c.PrimaryAddr).HeartbeatPeriod == 0 {
+		} else if r.Fresh() && !r.IsGroupMember() && r.ChannelTo(c.PrimaryAddr).HeartbeatPeriod == 0 {
 			add(r.Addr, "Remora does not see replication heartbeats on replica %s, so detecting a hung primary will take "+
 				"longer; run `remora doctor`", r.Addr)
 		}
@@ -254,7 +248,7 @@ func semiSyncMismatch(c *assess.Cluster, add func(a topology.Addr, format string
 	for _, r := range c.DirectReplicas {
 		if why := repair.WhySemiSyncDiffers(c, r); why != nil {
 			add(r.Addr, "%s", why)
-		} else if r.Fresh() && r.ManagedBy() == "" && r.LacksReplicaPlugin() {
+		} else if r.Fresh() && !r.IsGroupMember() && r.LacksReplicaPlugin() {
 			add(r.Addr, "replica %s cannot acknowledge transactions, because the rpl_semi_sync_replica plugin is not "+
 				"installed; run `remora doctor`", r.Addr)
 		}

@@ -465,18 +465,14 @@ func mayBeOpen(p topology.Proxy) bool {
 }
 
 // isReportOutdated says that a proxy may use the writer although its last report does not show it.
-// It may have applied the route since, or have chosen the writer of a group itself.
+// It may have applied the route since.
 func isReportOutdated(c *assess.Cluster, p topology.Proxy) bool {
 	route := c.Snapshot.Route
 	isFaulty := p.Fault() != "" && p.Fault() != topology.SidecarSilent
 	if isFaulty || p.Writer == c.PrimaryAddr {
 		return false
 	}
-	if p.Error == "" && p.Epoch < route.Epoch && p.Seen.Before(route.At) {
-		return true
-	}
-	isFencedNow := p.Mode == topology.Fenced && p.Epoch >= route.Epoch
-	return route.AllowsChoice() && p.CanConfirm && !isFencedNow
+	return p.Error == "" && p.Epoch < route.Epoch && p.Seen.Before(route.At)
 }
 
 func others(n int) string {

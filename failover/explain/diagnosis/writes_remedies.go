@@ -214,7 +214,7 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 			ch = promotion.Choose(c, q)
 		}
 	}
-	if !ch.Ok() || c.Observed || c.Primary.ManagedBy() != "" {
+	if !ch.Ok() || c.Observed || c.Primary.IsGroupMember() {
 		return nil
 	}
 	to := ch.Best
@@ -372,7 +372,7 @@ func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, 
 	case p.LeaseExpired:
 		return because("The sidecar on NODE is not reporting"+phrase.When(c.Fencing().WhyFenced(p) != nil,
 			", and its ProxySQL probably blocks writes, because %s", c.Fencing().WhyFenced(p))+".", advice.CheckSidecar.At(p.Node))
-	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr || p.HasOwnWriter):
+	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr):
 		return nil, nil
 	case p.Conflict != "":
 		return because("Remora cannot manage ProxySQL on NODE: "+p.Conflict+".", advice.RemoveConflict.At(p.Node))

@@ -59,7 +59,6 @@ const (
 	ForceRebuildSite Kind = "force_rebuild_site"
 	PromoteByHand    Kind = "promote_by_hand"
 	ChoosePrimary    Kind = "choose_primary"
-	ForceQuorum      Kind = "force_quorum"
 	ExcludeServer    Kind = "exclude_server"
 )
 
@@ -192,8 +191,6 @@ var kinds = []Info{
 	{Kind: OpenByHand, Text: "DETAIL", Meaning: "Make the server writable that was the primary of a new cluster."},
 	{Kind: AttachByHand, Text: "DETAIL", Meaning: "Make a server of a new cluster a replica of the source."},
 	{Kind: PromoteByHand, Cost: CanLoseData, Text: "DETAIL", Meaning: "Replace the server with a replica by hand."},
-	{Kind: ForceQuorum, Cost: CanLoseData, Page: "docs/optional/groups.md#the-group-has-lost-its-majority",
-		Text: "If the other members are stopped, make SERVER the whole group. DETAIL"},
 	{Kind: ChoosePrimary, Text: "DETAIL", Meaning: "Find out which of the servers was the primary last."},
 	{Kind: ExcludeServer, Text: "DETAIL", Meaning: "Exclude the server with a rule in the policy."},
 

@@ -238,11 +238,8 @@ type Switchover struct {
 // Readers says which servers get reads.
 type Readers struct {
 	// MaxLag is the lag above which a replica gets no reads.
-	MaxLag Duration `yaml:"max_lag" json:"max_lag"`
-	// MaxQueue is the number of unapplied transactions above which a member of a group gets no reads;
-	// 0: no limit.
-	MaxQueue uint32      `yaml:"max_queue" json:"max_queue,omitempty"`
-	Writer   WriterReads `yaml:"writer" json:"writer"`
+	MaxLag Duration    `yaml:"max_lag" json:"max_lag"`
+	Writer WriterReads `yaml:"writer" json:"writer"`
 }
 
 // WriterReads is "never", "fallback" or "always".

@@ -24,8 +24,6 @@ const (
 	CauseSchemaChange     CauseKind = "schema_change"
 	CauseOverload         CauseKind = "overload"
 	CauseStorage          CauseKind = "storage"
-	CauseFlowControl      CauseKind = "flow_control"
-	CauseNoMajority       CauseKind = "no_majority"
 )
 
 // The other kinds.

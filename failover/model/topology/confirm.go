@@ -16,14 +16,6 @@ type ListedServer struct {
 	Source Addr `json:"source,omitempty"`
 	// Parent is the address under which the route lists that source, if it is spelled differently.
 	Parent Addr `json:"parent,omitempty"`
-	// GroupKind is "galera" or "group_replication" for a member of a group.
-	GroupKind string `json:"group_kind,omitempty"`
-	// Group identifies that group.
-	Group string `json:"group,omitempty"`
-	// IsExcluded says that a proxy must not choose the member as its next writer.
-	IsExcluded bool `json:"is_excluded,omitempty"`
-	// CommitsAlone says that the writer accepts writes outside of that group, so the route is fenced.
-	CommitsAlone bool `json:"commits_alone,omitempty"`
 }
 
 // Listed returns the addresses in r.Replication, sorted.
@@ -35,14 +27,8 @@ func (r Route) Listed() []Addr {
 	return SortAddrs(list)
 }
 
-// IsConfirmable says that the servers can confirm the route. It must list its writer, and be open
-// unless a proxy can choose the writer itself.
-func (r Route) IsConfirmable() bool {
-	if r.NeedsLeader || !r.Lists(r.Writer) {
-		return false
-	}
-	return r.Mode == Open || (r.AllowsChoice() && r.Mode != Observed)
-}
+// IsConfirmable reports whether the servers can confirm the route: it is open, and lists its writer.
+func (r Route) IsConfirmable() bool { return r.Mode == Open && !r.NeedsLeader && r.Lists(r.Writer) }
 
 // Lists says that r.Replication contains a server.
 func (r Route) Lists(a Addr) bool {
@@ -57,24 +43,16 @@ type Vote struct {
 	Against *reason.Reason
 	// IsDemoted says that the writer has become a replica, so the route has been replaced.
 	IsDemoted bool
-	// Member is what a member of a group says. It is nil unless its group has most of the members.
-	Member *Member
-	// MayRun says that the server cannot be read, and that this does not show a failure yet.
-	MayRun bool
 }
 
 // VoteOf returns the vote of a listed server from a probe.
 func (r Route) VoteOf(l ListedServer, v View) Vote {
 	against := func(format string, args ...any) Vote { return Vote{Against: reason.Newf(format, args...)} }
 	if v.Reach != Answered || v.State == nil {
-		vote := against("%s cannot be read: %s", l.Addr, cmp.Or(v.Error, "no response"))
-		vote.MayRun = v.Reach != Refused && v.Failures < toleratedTimeouts
-		return vote
+		return against("%s cannot be read: %s", l.Addr, cmp.Or(v.Error, "no response"))
 	}
 	source := cmp.Or(v.State.Source(), &Source{}).Addr
 	switch isWriter := l.Addr == r.Writer; {
-	case l.GroupKind != "":
-		return r.voteOfMember(l, v.State)
 	case l.ID != "" && v.State.ID() != l.ID:
 		return against("the server_uuid or server_id of %s has changed", l.Addr)
 	case isWriter && source != "" && source != l.Source:
@@ -112,10 +90,6 @@ func (s *State) isTopServer() bool { return s.Upstream != nil && !s.Writable() }
 // is left, and then waits until earlier confirmations have expired. So a sidecar without a leader
 // may keep a confirmed route for one lease. test/model checks this rule.
 func (r Route) Contradiction(votes map[Addr]Vote) *reason.Reason {
-	if r.AllowsChoice() {
-		_, why := r.Choose(votes)
-		return why
-	}
 	if why := r.dissent(r.Writer, votes); why != nil {
 		return why
 	}

@@ -19,9 +19,6 @@ type Identity struct {
 	ServerID uint32 `json:"server_id,omitempty"`
 	// Machine identifies the host by a network card, together with the port of the server.
 	Machine string `json:"machine,omitempty"`
-	// Group identifies the group of a member. It is the same server as long as it is in that group,
-	// because the group replaces its data when that is necessary.
-	Group string `json:"group,omitempty"`
 	// History is the newest transaction of each origin that the server had executed when the ledger
 	// recorded the identity.
 	History gtid.Set `json:"history,omitzero"`
@@ -29,11 +26,7 @@ type Identity struct {
 
 // Identity returns the identity of the server.
 func (s *State) Identity() Identity {
-	d := Identity{ServerUUID: s.ServerUUID, ServerID: s.ServerID, Machine: s.Machine, History: s.Executed.Last()}
-	if s.Member != nil {
-		d.Group, d.History = s.Member.Group, gtid.Set{}
-	}
-	return d
+	return Identity{ServerUUID: s.ServerUUID, ServerID: s.ServerID, Machine: s.Machine, History: s.Executed.Last()}
 }
 
 // IsZero says that the identity is unknown.
@@ -56,7 +49,7 @@ func idOf(uuid string, id uint32) string {
 // SameIDs says that two identities differ at most in their History. Then the ledger need not record
 // the new one.
 func (d Identity) SameIDs(o Identity) bool {
-	return d.ServerUUID == o.ServerUUID && d.ServerID == o.ServerID && d.Machine == o.Machine && d.Group == o.Group
+	return d.ServerUUID == o.ServerUUID && d.ServerID == o.ServerID && d.Machine == o.Machine
 }
 
 // Matches says whether a reading can be from this server. On MariaDB, the server_id is not enough,
@@ -64,7 +57,7 @@ func (d Identity) SameIDs(o Identity) bool {
 // empty and run on the same machine.
 func (d Identity) Matches(st *State) bool {
 	switch {
-	case d.IsZero(), st.Member != nil && d.Group != "" && d.Group == st.Member.Group:
+	case d.IsZero():
 		return true
 	case d.ServerUUID != "" || st.ServerUUID != "":
 		return d.ServerUUID == st.ServerUUID
@@ -143,8 +136,8 @@ func sameServer(a, b *Server) bool {
 	if b.Fresh() {
 		a, b = b, a
 	}
-	// The members of a Galera cluster often have the same server_id.
-	return a.Fresh() && !b.Fresh() && a.State.Member == nil && a.State.Executed.Contains(b.lastHistory())
+	// The members of a group often have the same server_id.
+	return a.Fresh() && !b.Fresh() && a.State.Group == "" && a.State.Executed.Contains(b.lastHistory())
 }
 
 func (i *Server) machine() string {

@@ -54,8 +54,8 @@ func (n *Node) facts() string {
 		if src := st.Source(); (src != nil && src.GTID) || (src == nil && st.GTIDMode == "ON") {
 			words = append(words, "GTID")
 		}
-		if st.Member != nil {
-			words = append(words, st.ManagedBy+":"+string(st.Member.State))
+		if st.Group != "" {
+			words = append(words, string(st.Group))
 		}
 		if semi := st.SemiSync.words(); semi != "" {
 			words = append(words, semi)

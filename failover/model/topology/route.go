@@ -27,14 +27,8 @@ type Route struct {
 	// change only its status.
 	Servers []Addr `json:"servers,omitempty"`
 	// Replication lists the writer and the replicas that could replace it, sorted by address. Without
-	// a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction]. For a
-	// group, it lists the members in the order in which they become the writer.
+	// a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction].
 	Replication []ListedServer `json:"replication,omitempty"`
-	// Successor is the member of a group to which a change leads while the route is closed.
-	Successor Addr `json:"successor,omitempty"`
-	// Agreed is what the ledger has at this epoch, if a proxy without a leader has chosen among the
-	// members of a group. Only a stored route has it.
-	Agreed *Assignment `json:"agreed,omitempty"`
 	// LeaseTTL is the last lease.ttl that a leader has granted to the sidecar that stores this route.
 	// A confirmation never lasts longer. It is 0 in the ledger.
 	LeaseTTL Duration `json:"lease_ttl,omitempty"`
@@ -113,7 +107,7 @@ func (r Route) Serves(a Addr) bool {
 
 // SameAssignment says that two routes differ at most in their epoch and times.
 func (r Route) SameAssignment(o Route) bool {
-	hasSameWriter := r.Writer == o.Writer && r.Mode == o.Mode && r.Successor == o.Successor
+	hasSameWriter := r.Writer == o.Writer && r.Mode == o.Mode
 	return r.Cluster == o.Cluster && hasSameWriter && slices.Equal(r.Readers, o.Readers) &&
 		slices.Equal(r.Servers, o.Servers)
 }
@@ -201,7 +195,7 @@ type Hostgroups struct {
 	Reader int `json:"reader" yaml:"reader"`
 	// RemoveConflicts lets Remora remove what would change the same hostgroups: rows of
 	// mysql_replication_hostgroups and similar tables, and the synchronisation of servers by ProxySQL
-	// Cluster. Without it Remora does not change such a proxy.
+	// Cluster. It never removes the row of a group. Without it Remora does not change such a proxy.
 	RemoveConflicts bool `json:"remove_conflicts,omitempty" yaml:"remove_conflicts"`
 }
 

@@ -189,9 +189,6 @@ type Proxy struct {
 	StoredEpoch uint64 `json:"stored_epoch,omitempty"`
 	// NewestEpoch is the highest epoch that the proxy or its sidecar has, even if it is not applied.
 	NewestEpoch uint64 `json:"newest_epoch,omitempty"`
-	// HasOwnWriter says that the proxy has chosen Writer among the members of a group, while it had no
-	// leader. It keeps that writer until the next epoch.
-	HasOwnWriter bool `json:"has_own_writer,omitempty"`
 	// Override is an operator's change that replaces the route in this proxy; nil: none.
 	Override *Override `json:"override,omitempty"`
 	// Rows are the rows that have other settings than the defaults, or whose name is no server.
@@ -261,18 +258,8 @@ func (p Proxy) IsStartingAgent() bool {
 	return (p.StoredEpoch == 0 && p.Error == "") || p.IsStarting
 }
 
-// IsOpenedTo says that the proxy sends writes to a server without a route from the leader.
-func (p Proxy) IsOpenedTo(a Addr) bool {
-	return (p.Override != nil || p.HasOwnWriter) && p.Mode == Open && p.Writer == a
-}
-
-// HasOwnWriters says that a proxy waits for the leader's decision about the writer that it has
-// chosen.
-func (s *Snapshot) HasOwnWriters() bool {
-	return slices.ContainsFunc(s.Proxies, func(p Proxy) bool {
-		return p.HasOwnWriter && !p.Silent && p.Epoch == s.Route.Epoch
-	})
-}
+// IsOpenedTo reports whether an operator has made the proxy send writes to a server.
+func (p Proxy) IsOpenedTo(a Addr) bool { return p.Override != nil && p.Mode == Open && p.Writer == a }
 
 // Satisfies says whether no lease from a leader lets the proxy use a route from before an epoch.
 // This is so if it has applied the epoch, if its lease has expired, or if it is off and its sidecar

@@ -143,11 +143,8 @@ type State struct {
 
 	// Unread says which optional parts of this reading are missing, with the errors of the server.
 	Unread string `json:"unread,omitempty"`
-	// ManagedBy is the cluster technology that manages the server: "group_replication" or "galera".
-	// Empty: normal replication.
-	ManagedBy string `json:"managed_by,omitempty"`
-	// Member describes the group of such a server.
-	Member *Member `json:"member,omitempty"`
+	// Group is "galera" or "group_replication" if the server is a member of such a cluster.
+	Group GroupKind `json:"group,omitempty"`
 }
 
 // Events are the scheduled events of a server.
@@ -224,8 +221,6 @@ type Source struct {
 	Delay Duration `json:"delay,omitempty"`
 	// GTID says that GTID positioning is on.
 	GTID bool `json:"gtid"`
-	// AutoFailover says that the replica changes its source automatically (MySQL).
-	AutoFailover bool `json:"auto_failover,omitempty"`
 	// Filters describes the replication filters of the channel.
 	Filters string `json:"filters,omitempty"`
 
@@ -309,8 +304,8 @@ func (s *State) IsReplica() bool { return s != nil && len(s.Sources) > 0 }
 func (s *State) MultiSource() bool { return s != nil && len(s.Sources) > 1 }
 
 // IsUnmanaged says that Remora must not change the replication of the server, because it has
-// several sources or another cluster technology manages it.
-func (s *State) IsUnmanaged() bool { return s.MultiSource() || (s != nil && s.ManagedBy != "") }
+// several sources or is a member of a group.
+func (s *State) IsUnmanaged() bool { return s.MultiSource() || (s != nil && s.Group != "") }
 
 // Writable says that the server is not read-only.
 func (s *State) Writable() bool { return s != nil && !s.ReadOnly && !s.SuperReadOnly }

@@ -88,8 +88,8 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 		d.Refusals = append(d.Refusals, model.Refusal{Rule: "request", Message: fmt.Sprintf("unknown request kind %q",
 			req.Kind), Remedy: "request a failover or a switchover"})
 	}
-	if m := c.Primary.ManagedBy(); m != "" {
-		d.Refusals = append(d.Refusals, promotion.FailoverGuards(c)[0])
+	if no := c.Primary.RefuseGroupMember(); no != nil {
+		d.Refusals = append(d.Refusals, *no)
 	}
 	ofPrimary := refuseReplacing(c)
 	if !req.Force {

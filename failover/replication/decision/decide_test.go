@@ -70,7 +70,7 @@ func TestAutomaticFailover(t *testing.T) {
 		{"all lag and the policy fails", scene.Primary("a").Replica("b", scene.Lag(time.Minute)).Kill("a").
 			Change("b", func(st *topology.State) { st.Sources[0].Lag = new(topology.Duration(time.Minute)) }).
 			Policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }), "", []string{"no_candidate", "lag"}},
-		{"Group Replication", scene.Primary("a", scene.With(func(st *topology.State) { st.ManagedBy = "group_replication" })).
+		{"Group Replication", scene.Primary("a", scene.With(func(st *topology.State) { st.Group = "group_replication" })).
 			Replica("b").Kill("a"), "", []string{"member"}},
 		{"semi-sync, all replicas readable", scene.Primary("a").Replica("b").Replica("c").SemiSync(1).Kill("a"),
 			scene.At("b"), nil},

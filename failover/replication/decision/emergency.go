@@ -22,15 +22,15 @@ func decideOperatorsChoice(c *assess.Cluster, o *topology.Override) model.Decisi
 }
 
 // OverrideToRecord returns an override that can end now, so that its proxy gets the route again;
-// nil if there is none. A proxy that is open for the server `chosen` keeps its override
+// nil if there is none. A proxy that is open for the only writable server keeps its override
 // until that server is the primary of the route. Overrides that are recorded already are skipped.
 // Of the others, the one after the node `previous` comes first, so that no node can delay another.
-func OverrideToRecord(c *assess.Cluster, chosen topology.Addr, previous string,
+func OverrideToRecord(c *assess.Cluster, previous string,
 	isRecorded func(*topology.Override) bool) *topology.Override {
 	var first *topology.Override
 	for _, p := range c.Snapshot.Proxies {
 		switch o := p.Override; {
-		case o == nil || c.Snapshot.Route.Epoch == 0 || isRecorded(o) || !canEnd(c, o, chosen):
+		case o == nil || c.Snapshot.Route.Epoch == 0 || isRecorded(o) || !canEnd(c, o):
 		case o.Node > previous:
 			return o
 		case first == nil:
@@ -40,9 +40,9 @@ func OverrideToRecord(c *assess.Cluster, chosen topology.Addr, previous string,
 	return first
 }
 
-func canEnd(c *assess.Cluster, o *topology.Override, chosen topology.Addr) bool {
+func canEnd(c *assess.Cluster, o *topology.Override) bool {
 	primary := c.Resolve(o.Primary)
-	isRouted := c.Intent == nil && primary == c.PrimaryAddr && !c.Snapshot.HasOwnWriters()
+	isRouted := c.Intent == nil && primary == c.PrimaryAddr
 	if o.Mode != topology.Open || c.Observed || isRouted {
 		return true
 	}
@@ -50,5 +50,5 @@ func canEnd(c *assess.Cluster, o *topology.Override, chosen topology.Addr) bool 
 		i := c.Server(a)
 		return i != nil && (i.Reach == topology.Unclear || i.Reach == topology.Partial)
 	}
-	return primary != chosen && !slices.ContainsFunc([]topology.Addr{primary, c.PrimaryAddr}, isUnread)
+	return primary != c.Writability().OnlyWritable() && !slices.ContainsFunc([]topology.Addr{primary, c.PrimaryAddr}, isUnread)
 }

@@ -32,13 +32,18 @@ func NewPrimary(c *assess.Cluster) topology.Addr {
 // PlanManage says what Remora will change when it takes over an observed cluster, and what
 // prevents that. Clients notice nothing if every proxy already sends writes to the primary.
 func PlanManage(c *assess.Cluster) model.ManagePlan {
-	t := PlanTakingProxies(c)
+	t := planTakingProxies(c)
 	if !c.Observed {
 		return t
 	}
 	if c.PrimaryAddr == "" {
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
 		return t
+	}
+	for _, i := range c.Servers {
+		if no := i.RefuseGroupMember(); no != nil {
+			t.Refusals = append(t.Refusals, *no)
+		}
 	}
 	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage {
 		t.Warnings = append(t.Warnings, fmt.Sprintf("Remora will enable semi-sync on all replicas, and then on %s. "+
@@ -51,8 +56,8 @@ func PlanManage(c *assess.Cluster) model.ManagePlan {
 	return t
 }
 
-// PlanTakingProxies is the part of [PlanManage] that applies to every kind of cluster.
-func PlanTakingProxies(c *assess.Cluster) model.ManagePlan {
+// planTakingProxies is the part of [PlanManage] that concerns the proxies.
+func planTakingProxies(c *assess.Cluster) model.ManagePlan {
 	t := model.ManagePlan{Changes: []model.ManageChange{}, Refusals: []model.Refusal{}, Warnings: []string{
 		"Stop the tool that currently manages the cluster. Otherwise that tool and Remora may start conflicting " +
 			"failovers.",
@@ -162,7 +167,7 @@ func Leftovers(c *assess.Cluster) []string {
 	return append(list, LeftInStores(c)...)
 }
 
-// LeftInStores is the part of [Leftovers] that applies to every kind of cluster.
+// LeftInStores is the part of [Leftovers] that also applies to a standby.
 func LeftInStores(c *assess.Cluster) (list []string) {
 	if len(c.Snapshot.Publications) > 0 {
 		list = append(list, "Remora will stop updating this cluster's keys in KV stores such as Consul. It will not "+

@@ -19,7 +19,7 @@ func OutageOf(c *assess.Cluster, v *model.Examination) (in *model.Intent, why st
 	if v.Writes.Possible == model.WritesElsewhere {
 		return nil, ""
 	}
-	if in := unsyncedRestart(c); in != nil && !c.IsGroup() && v.State != model.StateWriterDown {
+	if in := unsyncedRestart(c); in != nil && v.State != model.StateWriterDown {
 		return in, "the primary restarted, and its settings are not crash-safe (`sync_binlog` or " +
 			"`innodb_flush_log_at_trx_commit` is not 1)"
 	}

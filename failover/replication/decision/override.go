@@ -62,7 +62,7 @@ func RefuseDuringRecovery(c *assess.Cluster) *model.Refusal {
 	case in.CancelledBy != "":
 		no.Message = fmt.Sprintf("%s %s, but has not ended yet", what, in.DescribeState())
 		no.Remedy = fmt.Sprintf("follow the next step of `remora status %s`", in.Cluster)
-	case !c.IsGroup() && !HasPassed(c):
+	case !HasPassed(c):
 		no.Remedy += fmt.Sprintf(", or cancel it with `remora recovery cancel %s`", in.Cluster)
 	}
 	return no
@@ -146,4 +146,23 @@ func refusalsOfPlan(c *assess.Cluster, in model.Intent) []model.Refusal {
 	}
 	return []model.Refusal{{Rule: "durability", Subject: in.To, Overridable: true, Message: message,
 		Remedy: "start the servers that are down"}}
+}
+
+// RefuseCancel says why an operator cannot cancel a recovery now; nil if that is possible. An empty
+// ID means the open recovery.
+func RefuseCancel(c *assess.Cluster, id string) *model.Refusal {
+	in := c.Intent
+	no := &model.Refusal{Rule: "cannot_cancel", Remedy: "run `remora recovery list` to see the result of the last one"}
+	switch {
+	case in == nil:
+		no.Message = "no recovery is running"
+	case id != "" && !in.Is(id):
+		no.Message = fmt.Sprintf("the running recovery is now %s", in.ID)
+	case in.CancelledBy == "" && HasPassed(c):
+		no.Message = fmt.Sprintf("%s %s has passed its point of no return", in.Kind, in.ID)
+		no.Remedy = fmt.Sprintf("wait for its end. When %s is healthy, a switchover can return to it", in.From)
+	default:
+		return nil
+	}
+	return no
 }

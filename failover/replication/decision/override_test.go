@@ -66,14 +66,14 @@ func TestNoProxyDelaysTheEndOfAnotherProxysOverride(t *testing.T) {
 	}
 	first, second := b.Case.Snapshot.Proxies[0].Node, b.Case.Snapshot.Proxies[1].Node
 	none := func(*topology.Override) bool { return false }
-	if o := decision.OverrideToRecord(b.Assessed(), b.Assessed().Writability().OnlyWritable(), "",
+	if o := decision.OverrideToRecord(b.Assessed(), "",
 		func(o *topology.Override) bool { return o.Node == first }); o.Node != second {
 		t.Errorf("a recorded override hides the next one: %+v", o)
 	}
-	if o := decision.OverrideToRecord(b.Assessed(), b.Assessed().Writability().OnlyWritable(), first, none); o.Node != second {
+	if o := decision.OverrideToRecord(b.Assessed(), first, none); o.Node != second {
 		t.Errorf("a node with ever new overrides hides the next one: %+v", o)
 	}
-	if o := decision.OverrideToRecord(b.Assessed(), b.Assessed().Writability().OnlyWritable(), "z", none); o.Node != first {
+	if o := decision.OverrideToRecord(b.Assessed(), "z", none); o.Node != first {
 		t.Errorf("after the last node: %+v", o)
 	}
 }

@@ -63,8 +63,8 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 	case c.Sites().IsChangingRole():
 		checks = append(checks, assess.FailedCheck("site", model.Refusal{Rule: "site",
 			Message: fmt.Sprintf("the state of this site is %s", c.Site.State), Remedy: "wait for the end of the site switch"}))
-	case c.Primary.ManagedBy() != "":
-		checks = append(checks, assess.FailedCheck("plain replication", promotion.FailoverGuards(c)[0]))
+	case c.Primary.IsGroupMember():
+		checks = append(checks, assess.FailedCheck("plain replication", *c.Primary.RefuseGroupMember()))
 	case !c.Primary.Fresh():
 		checks = append(checks, assess.FailedCheck("primary reachable", model.Refusal{
 			Rule: "primary", Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is unavailable (%s)", c.PrimaryAddr,

@@ -85,9 +85,8 @@ func refuseUnusable(c *assess.Cluster, a topology.Addr) *model.Refusal {
 			"%s is not a server of cluster %s", a, c.Snapshot.Cluster)
 	case !i.Fresh():
 		return refuse("stale", a, tryLater, "%s cannot be read (%s)", a, i.Reach.Describe())
-	case i.ManagedBy() != "":
-		return refuse("member", a, "use the Group Replication or Galera tools "+
-			"instead", "%s is managed by %s", a, i.ManagedBy())
+	case i.IsGroupMember():
+		return i.RefuseGroupMember()
 	case c.Activity().ActiveRejoin(a) != nil || c.Record(a).Cloning != nil:
 		return refuse("busy", a, "complete the rejoin first", "%s is being rejoined", a)
 	}

@@ -327,7 +327,7 @@ func (p *Planner) repoints(late bool) []model.Step {
 // fromReturns says that the old primary becomes a replica now: always after a switchover, after a
 // failover if the policy allows it.
 func (p *Planner) fromReturns(from *assess.Server) bool {
-	return from.ManagedBy() == "" && (p.In.Kind == model.KindSwitchover || p.Policy.Rejoin != policy.RejoinManual)
+	return !from.IsGroupMember() && (p.In.Kind == model.KindSwitchover || p.Policy.Rejoin != policy.RejoinManual)
 }
 
 // needsMove says that a server must be moved to the target. These are the old primary, its

@@ -32,7 +32,7 @@ func TestAFailoverDoesNotWaitForReplicasThatCannotAcknowledge(t *testing.T) {
 
 func TestAForcedPromotionDoesNotWaitForReplicasThatAreNotMoved(t *testing.T) {
 	for name, other := range map[string]scene.Option{
-		"several sources": scene.AlsoFrom("x"), "a member": scene.With(func(st *topology.State) { st.ManagedBy = "galera" }),
+		"several sources": scene.AlsoFrom("x"), "a member": scene.With(func(st *topology.State) { st.Group = "galera" }),
 	} {
 		b := scene.Primary("a").Replica("b").Replica("c", other).SemiSync(1).Kill("a").
 			Ask(model.Request{ID: "r", Kind: model.KindFailover, Force: true, To: scene.At("b")}).Begin()
@@ -54,7 +54,7 @@ func TestAForcedPromotionDoesNotWaitForReplicasThatAreNotMoved(t *testing.T) {
 
 // A server that belongs to a Galera or Group Replication cluster may replicate from the primary.
 func TestGaleraAndGroupReplicationMembersAreNotChanged(t *testing.T) {
-	member := scene.With(func(st *topology.State) { st.ManagedBy, st.ReadOnly = "galera", false })
+	member := scene.With(func(st *topology.State) { st.Group, st.ReadOnly = "galera", false })
 	touched := func(steps []model.Step) bool {
 		return slices.ContainsFunc(steps, func(s model.Step) bool {
 			return s.Target == scene.At("c") &&

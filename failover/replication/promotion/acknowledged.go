@@ -123,7 +123,7 @@ func (ch *Choice) awaitMore() {
 	}
 	for _, i := range ch.Servers {
 		isStillAway := i.WasRead() && !i.Fresh() && started.After(i.ReadAt)
-		if !isStillAway || i.ManagedBy() != "" || i.Record.Cloning != nil {
+		if !isStillAway || i.IsGroupMember() || i.Record.Cloning != nil {
 			continue
 		}
 		if i.Addr != ch.PrimaryAddr && !ch.Related(i.Addr) {

@@ -149,7 +149,7 @@ func TestCandidates(t *testing.T) {
 		{"another flavor", two(scene.With(func(st *topology.State) { st.Flavor, st.Version = "mysql", "8.4.3" }),
 			scene.Has(scene.UUID("b")+":1-9", scene.UUID("b")+":1-9")), []string{"c", "-b flavor errant"}},
 		{"Group Replication chooses for itself",
-			two(scene.With(func(st *topology.State) { st.ManagedBy = "group_replication" })), []string{"c", "-b member"}},
+			two(scene.With(func(st *topology.State) { st.Group = "group_replication" })), []string{"c", "-b member"}},
 		{"not in this cluster", two(scene.Under("x")), []string{"c", "-b no_replica"}},
 		{"no replica at all", scene.Primary("a").Replica("c").Orphan("b"), []string{"c", "-b no_replica"}},
 		{"one that lags too much", two(scene.Lag(time.Minute)), []string{"c", "-b lag"}},

@@ -37,7 +37,6 @@ const (
 // overrides has an entry for each overridable promotion rule, and for other rules with an effect.
 var overrides = map[string]override{
 	"lag":                 {costsTime, "writes wait until SERVER has caught up"},
-	"group":               {costsTime, "writes wait until SERVER can commit them in its group"},
 	"must_not":            {breaksPolicy, followsAnyway},
 	"downtime":            {breaksPolicy, followsAnyway + ", and the downtime continues"},
 	"data_center":         {breaksPolicy, followsAnyway},
@@ -103,23 +102,6 @@ func (s *selection) CompareCosts(a, b *Candidate) int {
 		return 0
 	}
 	return slices.Compare(a.costs(), b.costs())
-}
-
-// CompareRefusals is negative if force costs less for the refusals a than for b. A refusal that it
-// cannot lift costs most.
-func CompareRefusals(a, b []model.Refusal) int {
-	costs := func(refusals []model.Refusal) (list []cost) {
-		for _, r := range refusals {
-			if !r.Overridable {
-				return []cost{losesRows + 1}
-			}
-			list = append(list, overrides[r.Rule].cost)
-		}
-		slices.Sort(list)
-		slices.Reverse(list)
-		return list
-	}
-	return slices.Compare(costs(a), costs(b))
 }
 
 // isNamed says that an operator has named the candidate as the new primary.

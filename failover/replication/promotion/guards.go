@@ -14,12 +14,8 @@ import (
 // candidate.
 func FailoverGuards(c *assess.Cluster) []model.Refusal {
 	var list []model.Refusal
-	if m := c.Primary.ManagedBy(); m != "" {
-		list = append(list, model.Refusal{
-			Rule: "member", Subject: c.PrimaryAddr, Message: fmt.Sprintf("%s is managed by %s, which elects its own primary",
-				c.PrimaryAddr, m),
-			Remedy: "release and remove the cluster, and add it again as a group",
-		})
+	if no := c.Primary.RefuseGroupMember(); no != nil {
+		list = append(list, *no)
 	}
 	if r := c.Activity().RefuseInactive(); r != nil {
 		list = append(list, *r)

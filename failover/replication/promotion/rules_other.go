@@ -51,9 +51,6 @@ var otherRules = []Rule{
 		Name: model.RuleObserved, Title: "The cluster is in observe mode",
 	},
 	{
-		Name: model.RuleGroup, Title: "The state of the group does not allow this",
-	},
-	{
 		Name: "site", Title: "The state of a site does not allow this",
 	},
 	{

@@ -17,7 +17,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: model.RuleMember, Title: "SUBJECT is a Group Replication or Galera member",
 		},
-		Check: "candidate replicates directly", find: managedElsewhere,
+		Check: "candidate replicates directly", find: groupMember,
 	},
 	{
 		Rule: Rule{

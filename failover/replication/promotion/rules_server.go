@@ -23,8 +23,11 @@ func unread(s *selection, x *Candidate) *reason.Reason {
 		s.Probes().WhyUnreadable(x.Addr), s.Probes().LastSeen(x.Server))
 }
 
-func managedElsewhere(_ *selection, x *Candidate) *reason.Reason {
-	return reason.If(x.ManagedBy() != "", "%s is managed by %s, which elects its own primary", x.Addr, x.ManagedBy())
+func groupMember(_ *selection, x *Candidate) *reason.Reason {
+	if no := x.RefuseGroupMember(); no != nil {
+		return reason.New(no.Message)
+	}
+	return nil
 }
 
 func otherFlavor(s *selection, x *Candidate) *reason.Reason {

@@ -74,7 +74,7 @@ func isNewPasswordAccepted(c *assess.Cluster) bool {
 func WrongHeartbeatPeriod(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	src, want := r.ChannelTo(c.PrimaryAddr), c.Policy.Detection.HeartbeatPeriod
 	switch {
-	case !r.Fresh() || r.ManagedBy() != "":
+	case !r.Fresh() || r.IsGroupMember():
 	case src.HeartbeatPeriod.D() >= want.D()+time.Millisecond: // the precision of the servers
 		return reason.Newf(
 			"replica %s has a heartbeat period of %s instead of %s, so Remora will be slower to detect a frozen primary", r.Addr,

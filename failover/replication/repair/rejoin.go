@@ -230,10 +230,8 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r model.RejoinRequest
 	case !i.Fresh():
 		return no("stale", "start the server, and wait until it is reachable", "%s is unavailable (%s)", i.Addr,
 			i.Reach.Describe())
-	case i.ManagedBy() != "":
-		return no("member", "rejoin the server with the Group Replication or Galera "+
-			"tools", "%s is managed by %s", i.Addr,
-			i.ManagedBy())
+	case i.IsGroupMember():
+		return i.RefuseGroupMember()
 	case i.MultiSource():
 		return no("channels", "remove all replication channels except one, or configure the replica manually",
 			"%s replicates from several sources: %s. Remora does not reconfigure multi-source "+

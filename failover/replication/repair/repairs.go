@@ -98,7 +98,7 @@ func repairServer(c *assess.Cluster, i *assess.Server, add func(step model.Step,
 
 // mayBeMember says that a server is in a group, or may be joining that of the primary.
 func mayBeMember(c *assess.Cluster, i *assess.Server) bool {
-	return i.ManagedBy() != "" || (c.Primary.ManagedBy() != "" && !i.IsReplica())
+	return i.IsGroupMember() || (c.Primary.IsGroupMember() && !i.IsReplica())
 }
 
 // allowed returns the steps that the guard allows, and that do not undo an operator's move.

@@ -48,7 +48,7 @@ func describeInterruption(i *assess.Server) string {
 }
 
 // Resume ends a stop that an interrupted step has left on a replica that Remora does not start
-// otherwise, because it has several sources or follows a group.
+// otherwise, because it has several sources.
 func Resume(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	x := i.InterruptedChannel()
 	if x == nil || !i.Fresh() || c.Downtime(i.Addr) != nil {
@@ -80,16 +80,6 @@ func whyReconnect(c *assess.Cluster, i *assess.Server) *reason.Reason {
 		return reason.Newf("%s is still connecting to its source, although the sidecars can reach that server", i.Addr)
 	}
 	return nil
-}
-
-// Reconnect returns the restart of a receiver, if it is needed and allowed. It changes no setting.
-func Reconnect(c *assess.Cluster, i *assess.Server) []model.Step {
-	step, isWanted := reconnectStep(c, i)
-	if !isWanted || i.IsLeftAlone() || c.Activity().RefuseInactive() != nil {
-		return nil
-	}
-	step.SemiSync = nil
-	return allowed(c, []model.Step{step})
 }
 
 // WhyNotRestart says why stopped replication is not started; nil if it is. On MariaDB a start

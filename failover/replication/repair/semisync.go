@@ -25,7 +25,7 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 				c.PrimaryAddr, topology.JoinAddrs(have))}}
 	}
 	isPrimaryInService := c.Primary.Fresh() && c.Primary.TakesChanges() && !c.Primary.IsReplica()
-	if !c.Policy.SemiSync.Manage || !isPrimaryInService || c.Primary.ManagedBy() != "" {
+	if !c.Policy.SemiSync.Manage || !isPrimaryInService || c.Primary.IsGroupMember() {
 		return nil
 	}
 	if !c.Primary.Commits.IsEnabled && hasLostConnection(c) {
@@ -160,7 +160,7 @@ func BlockedResolution(c *assess.Cluster) string {
 // WhySemiSyncDiffers says why a replica does not acknowledge what it receives, or waits for
 // acknowledgements itself; nil if its settings match the policy.
 func WhySemiSyncDiffers(c *assess.Cluster, r *assess.Server) *reason.Reason {
-	if !r.Fresh() || r.ManagedBy() != "" || (r.Record.Cloning != nil && !r.Receives(c.PrimaryAddr)) {
+	if !r.Fresh() || r.IsGroupMember() || (r.Record.Cloning != nil && !r.Receives(c.PrimaryAddr)) {
 		return nil
 	}
 	plan := c.SemiSync().ReplicaSemiSync(r)

@@ -85,7 +85,7 @@ func (o *options) environment() []string {
 
 func (o *options) serverEnvironment(flavor lab.Flavor, program string) []string {
 	var env []string
-	if o.packages == "" { // otherwise the caller has chosen the flavor, which can be a kind of group
+	if o.packages == "" { // otherwise the caller has chosen the flavor
 		env = append(env, "REMORA_FLAVOR="+string(flavor))
 	}
 	if flavor == lab.MariaDB {

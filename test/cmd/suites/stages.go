@@ -131,12 +131,6 @@ func isSequential(pkg string) bool {
 		func(prefix string) bool { return strings.HasPrefix(pkg, prefix) })
 }
 
-func kindStage(kind string, seed uint64) stage {
-	return stage{name: "simulated-" + kind, about: "1,000 random schedules for this kind, with the judge of statements",
-		env: []string{"SIM_N=1000", "SIM_FLAVOR=" + kind, fmt.Sprint("SIM_SEED=", seed)}, packages: simulation,
-		flags: "-run ^TestStatements$"}
-}
-
 func longStages(unit []string, seed uint64) []stage {
 	return []stage{
 		{name: "properties", about: "the unit tests with a random seed and ten times as many cases",
@@ -145,13 +139,13 @@ func longStages(unit []string, seed uint64) []stage {
 			env: []string{"SIM_N=2000", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation, flags: "-run ^TestSchedules$"},
 		{name: "statements", about: "2,000 random schedules with the judge of statements",
 			env: []string{"SIM_N=2000", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation, flags: "-run ^TestStatements$"},
-		kindStage("galera", seed), kindStage("group_replication", seed), kindStage("sites", seed),
+		{name: "simulated-sites", about: "1,000 random schedules for two sites, with the judge of statements",
+			env: []string{"SIM_N=1000", "SIM_FLAVOR=sites", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation,
+			flags: "-run ^TestStatements$"},
 		{name: "sabotage", about: "the simulation must find each deliberate mistake",
 			packages: simulation, flags: "-run ^TestSabotages$"},
 		{name: "model", about: "all configurations of the models", packages: model},
 		{name: "fuzz", about: "each parser for 30 s", command: "scripts/fuzz 30s"},
-		{name: "group-replication", about: "the tests of groups on Group Replication", server: "mysql",
-			env: []string{"REMORA_FLAVOR=group_replication"}, packages: fleets, flags: "-parallel 1 -run Group|Galera"},
 		{name: "rounds", about: "many disturbances, moves of replicas, and faults of Consul and HAProxy",
 			server: "mariadb", packages: fleets, flags: "-parallel 1 -run " + rounds},
 		{name: "hostile", about: "invalid traffic on all ports for 10 minutes", server: "mariadb",

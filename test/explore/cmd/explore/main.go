@@ -6,7 +6,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -102,7 +101,7 @@ func selectScenarios() (scenarios []explore.Scenario, err error) {
 			return nil, errors.New("-n must be between 1 and 1,000,000")
 		}
 		for i := range *count {
-			scenarios = append(scenarios, explore.Generate(*seed+i, lab.DefaultGroup()))
+			scenarios = append(scenarios, explore.Generate(*seed+i))
 		}
 	}
 	for _, path := range flag.Args() {
@@ -117,7 +116,7 @@ func selectScenarios() (scenarios []explore.Scenario, err error) {
 
 // makeVariables returns the settings with which `make explore` runs scenarios as this process does.
 func makeVariables() []string {
-	variables := []string{"FLAVOR=" + cmp.Or(string(lab.DefaultGroup()), string(lab.DefaultFlavor()))}
+	variables := []string{"FLAVOR=" + string(lab.DefaultFlavor())}
 	if *repeatable {
 		variables = append(variables, "ARGS=-repeatable")
 	}

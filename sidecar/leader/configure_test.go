@@ -1,0 +1,27 @@
+package leader
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/raft/ledger"
+)
+
+func TestANewClusterWithAMemberOfAGroupIsRefused(t *testing.T) {
+	var term Term
+	term.Ports.ExamineSeed = func(_ context.Context, _ policy.Cluster, a topology.Addr) doctor.Server {
+		if a == "member:1" {
+			return doctor.Server{Addr: a, State: &topology.State{Group: topology.GroupReplication}}
+		}
+		return doctor.Server{Addr: a}
+	}
+	clusters := map[string]policy.Cluster{"main": {Seeds: []topology.Addr{"away:1", "member:1"}}}
+	_, err := term.checkNewClusters(t.Context(), &ledger.State{}, clusters)
+	if err == nil || !strings.Contains(err.Error(), "mysql_group_replication_hostgroups") {
+		t.Errorf("got %v", err)
+	}
+}
