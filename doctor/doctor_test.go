@@ -171,6 +171,12 @@ var sicknesses = []sick{
 	{"proxy_monitor_tables", diagnostics.Error, "n2's proxy", "mysql_galera_hostgroups has a row for", "", func(f *Facts) {
 		f.Nodes[1].Proxy.HostgroupRules = []HostgroupRule{{"mysql_galera_hostgroups", []int{10, 11, 12, 13}}}
 	}},
+	{"proxy_monitor_tables", diagnostics.Error, "n2's proxy", "mysql_replication_hostgroups has a row for",
+		"DELETE FROM mysql_replication_hostgroups WHERE writer_hostgroup = 10; " +
+			"DELETE FROM disk.mysql_replication_hostgroups WHERE writer_hostgroup = 10; LOAD MYSQL SERVERS TO RUNTIME",
+		func(f *Facts) {
+			f.Nodes[1].Proxy.HostgroupRules = []HostgroupRule{{"mysql_replication_hostgroups", []int{10, 11}}}
+		}},
 	{"proxy_cluster_sync", diagnostics.Error, "n2's proxy", "proxysql_servers has 2 rows",
 		"UPDATE global_variables SET variable_value = '0' WHERE variable_name = 'admin-cluster_mysql_servers_diffs_before_sync'; LOAD ADMIN VARIABLES TO RUNTIME; " +
 			"REPLACE INTO disk.global_variables VALUES ('admin-cluster_mysql_servers_diffs_before_sync', '0')",

@@ -260,7 +260,8 @@ func (s *Server) StoppedChannel() (*Channel, []Stop) {
 // IsGroupMember reports whether the last reading shows a member of a group.
 func (s *Server) IsGroupMember() bool { return s.WasRead() && s.state.Group != "" }
 
-// RefuseGroupMember returns why Remora leaves the server alone; nil unless it is a member of a group.
+// RefuseGroupMember returns why Remora leaves the server alone; nil unless it is a member of a
+// group.
 func (s *Server) RefuseGroupMember() *model.Refusal {
 	if !s.IsGroupMember() {
 		return nil

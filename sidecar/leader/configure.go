@@ -160,7 +160,8 @@ func (t *Term) checkDefinitions(ctx context.Context, state *ledger.State,
 }
 
 // checkNewClusters refuses a new cluster with a seed that is a member of a group. The warnings name
-// those whose first seed refuses Remora's login. It reads as many seeds as it can within askClients.
+// those whose first seed refuses Remora's login. It reads as many seeds as it can within
+// askClients.
 func (t *Term) checkNewClusters(ctx context.Context, state *ledger.State,
 	clusters map[string]policy.Cluster) (warnings []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, askClients)

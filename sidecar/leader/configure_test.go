@@ -20,7 +20,7 @@ func TestANewClusterWithAMemberOfAGroupIsRefused(t *testing.T) {
 		return doctor.Server{Addr: a}
 	}
 	clusters := map[string]policy.Cluster{"main": {Seeds: []topology.Addr{"away:1", "member:1"}}}
-	_, err := term.checkNewClusters(t.Context(), &ledger.State{}, clusters)
+	_, err := term.checkNewClusters(t.Context(), &ledger.State{Specs: &ledger.Specs{}}, clusters)
 	if err == nil || !strings.Contains(err.Error(), "mysql_group_replication_hostgroups") {
 		t.Errorf("got %v", err)
 	}

@@ -39,7 +39,7 @@ var rules = []rule{
 	{pkg: "failover/replication/moves", pure: true, imports: model + "failover/assess failover/guard failover/replication/repair",
 		tests: "test/scene"},
 	{pkg: "failover/standby", pure: true, imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis " +
-		"failover/guard", tests: "failover/kind failover/operation raft/ledger"},
+		"failover/guard", tests: "failover/kind failover/operation failover/routing raft/ledger"},
 	{pkg: "failover/replication/plan", pure: true, imports: model + "failover/assess failover/guard failover/replication/promotion",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/repair test/scene"},
 	{
@@ -221,8 +221,8 @@ var rules = []rule{
 	},
 	{
 		pkg: "cli/setup",
-		imports: "failover/model/phrase failover/model/topology httpapi/access mysql/login mysql proxysql sidecar/config " +
-			"gopkg.in/yaml.v3",
+		imports: "failover/model failover/model/phrase failover/model/topology httpapi/access mysql/login mysql proxysql " +
+			"sidecar/config gopkg.in/yaml.v3",
 	},
 	{
 		pkg: "cli",

@@ -166,7 +166,8 @@ var sabotages = []sabotage{
 		prefix("sidecar/lease/holder.go", "if SABOTAGED {\nasked.At = now\n}\n", "if asked.jumps == l.jumps {"),
 	}},
 	{"without a leader, let the watchdog keep any route", twoWriters, 10, []edit{
-		{"sidecar/proxy/watchdog.go", "Confirm(ctx, route)\n", "Confirm(ctx, route)\nif SABOTAGED && err != nil {\nreturn nil\n}\n"},
+		{"sidecar/proxy/watchdog.go", "Confirm(ctx, route); err != nil {\n",
+			"Confirm(ctx, route); err != nil {\nif SABOTAGED {\nreturn nil\n}\n"},
 	}},
 	{"without a leader, never confirm", "invariant 13", 1309, []edit{
 		skip("sidecar/lease/confirm.go", "k.Lease.Confirm(asked, route, route.LeaseTTL.D())"),

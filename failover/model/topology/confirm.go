@@ -27,7 +27,8 @@ func (r Route) Listed() []Addr {
 	return SortAddrs(list)
 }
 
-// IsConfirmable reports whether the servers can confirm the route: it is open, and lists its writer.
+// IsConfirmable reports whether the servers can confirm the route: it is open, and lists its
+// writer.
 func (r Route) IsConfirmable() bool { return r.Mode == Open && !r.NeedsLeader && r.Lists(r.Writer) }
 
 // Lists says that r.Replication contains a server.
