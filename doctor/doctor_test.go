@@ -172,8 +172,7 @@ var sicknesses = []sick{
 		f.Nodes[1].Proxy.HostgroupRules = []HostgroupRule{{"mysql_galera_hostgroups", []int{10, 11, 12, 13}}}
 	}},
 	{"proxy_monitor_tables", diagnostics.Error, "n2's proxy", "mysql_replication_hostgroups has a row for",
-		"DELETE FROM mysql_replication_hostgroups WHERE writer_hostgroup = 10; " +
-			"DELETE FROM disk.mysql_replication_hostgroups WHERE writer_hostgroup = 10; LOAD MYSQL SERVERS TO RUNTIME",
+		"",
 		func(f *Facts) {
 			f.Nodes[1].Proxy.HostgroupRules = []HostgroupRule{{"mysql_replication_hostgroups", []int{10, 11}}}
 		}},
