@@ -323,7 +323,7 @@ func forced() api.RecoveryReply {
 	overridden := refusals()[:1]
 	overridden[0].Effect = "all replicas and all writes move to b:3306"
 	in := failedOver().Intent
-	in.Forced, in.By = true, "alice"
+	in.Waived, in.By = model.Waived{model.RuleAlive}, "alice"
 	return api.RecoveryReply{
 		Decision: model.Decision{
 			Message: "failing over to b:3306", Intent: &in, Candidates: candidates(), Overridden: overridden,

@@ -59,7 +59,8 @@ func dryRun(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest
 }
 
 // recover starts a recovery, and shows its steps and its result.
-func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest, wait time.Duration) error {
+func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest, planned topology.Addr,
+	wait time.Duration) error {
 	id, deadline, err := a.beginAfterCatchUp(ctx, f, cluster, r, wait)
 	if err != nil {
 		return err
@@ -71,7 +72,7 @@ func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.Recov
 		return exitWith(exitUnknown, fmt.Errorf("the result of the %s of %s is unknown: %w\nthe recovery may still be "+
 			"running; check with `remora recovery show %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
 	}
-	return errors.Join(a.give(rec, func(p *page) { viewEnd(p, &rec) }),
+	return errors.Join(a.give(rec, func(p *page) { viewEnd(p, &rec); viewOtherTarget(p, &rec, planned) }),
 		exitIf(rec.Outcome == model.RolledBack, exitRolledBack), exitIf(rec.Outcome == model.Aborted, exitRefused),
 		exitIf(rec.Outcome == model.NoCommit, exitUnhealthy))
 }

@@ -42,6 +42,7 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 					Order: model.Order{Kind: model.ScheduledSwitchover, To: r.To, Reason: r.Reason,
 						SwitchoverTimeout: r.Timeout}}})
 			}
+			planned := r.To
 			if dry || force {
 				reply, err := dryRun(ctx, f, args[0], r)
 				r.DryRun = dry
@@ -54,13 +55,14 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 				if err != nil {
 					return err
 				}
+				planned = reply.Decision.Intent.To
 			}
 			if transactions > 0 {
 				if err := a.awaitTransactions(ctx, f, args[0], r, transactions); err != nil {
 					return err
 				}
 			}
-			return a.recover(ctx, f, args[0], r, o.wait)
+			return a.recover(ctx, f, args[0], r, planned, o.wait)
 		}),
 	}
 	o.flags(c)
@@ -116,7 +118,7 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Args: takesCluster
 			if err := a.confirmForced(cluster, &reply, &r, yes, verbose); err != nil {
 				return err
 			}
-			return a.recover(ctx, f, cluster, r, o.wait)
+			return a.recover(ctx, f, cluster, r, reply.Decision.Intent.To, o.wait)
 		}),
 	}
 	o.flags(c)
@@ -133,24 +135,23 @@ func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.Rec
 	if !a.flags.json || !would || !yes {
 		err := a.give(reply, func(p *page) {
 			viewDryRun(p, cluster, reply, q, verbose)
-			if would && reply.Decision.Intent.Forced && len(reply.Decision.Loss) == 0 && q.Kind == model.KindFailover {
-				p.heading("Expected loss")
-				p.say(2, plain, "Remora does not expect to lose any transactions, but a forced failover can still lose some.")
-			}
 			p.gap()
 		})
 		if err != nil {
 			return err
 		}
 	}
-	if !would || yes {
+	if !would {
 		return exitIf(!would, exitRefused)
 	}
-	q.Confirmed = []string{} // the situation can change while the person reads
+	q.Confirmed = []string{} // the situation can change after the dry run
 	for _, r := range reply.Decision.Overridden {
 		q.Confirmed = append(q.Confirmed, r.Rule)
 	}
-	if reply.Decision.Intent.Forced {
+	if yes {
+		return nil
+	}
+	if len(q.Confirmed) > 0 {
 		q.To = reply.Decision.Intent.To // the same rules can cost more on another server
 	}
 	a.interactive = a.interactive && !a.flags.json // --json alone is a dry run

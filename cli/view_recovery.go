@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // viewRecoveries lists the history, newest first. `durability` is by cluster.
@@ -38,10 +39,7 @@ func kindInWords(in *model.Intent) string {
 	if in.Kind == model.KindSuppressed {
 		return "suppressed failover"
 	}
-	if in.Forced {
-		return "forced " + string(in.Kind)
-	}
-	return string(in.Kind)
+	return in.Title()
 }
 
 func outcomeOf(r *model.Recovery) cell {
@@ -181,4 +179,18 @@ func viewEnd(p *page, r *model.Recovery) {
 	if r.PendingHooks != "" {
 		p.say(2, plain, "The %s hooks are running. To see their output, run `remora recovery show %s`.", r.PendingHooks, in.ID)
 	}
+}
+
+// viewOtherTarget says why a recovery has promoted another server than the plan named, if it did.
+func viewOtherTarget(p *page, r *model.Recovery, planned topology.Addr) {
+	if planned == "" || !r.Outcome.HasPromoted() || r.To == planned {
+		return
+	}
+	why := "the servers changed between the plan and the start"
+	for _, s := range r.Steps {
+		if s.Step.Kind == model.Retarget {
+			why = s.Step.Reason
+		}
+	}
+	p.say(2, plain, "The plan named %s, but %s was promoted, because %s.", planned, r.To, why)
 }

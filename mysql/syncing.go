@@ -69,7 +69,7 @@ func (a *actor) maySetFlushLog(ctx context.Context) bool {
 	return a.do(ctx, sqltext.Plain("SET GLOBAL innodb_flush_log_at_trx_commit=@@GLOBAL.innodb_flush_log_at_trx_commit")) == nil
 }
 
-// restoreSyncing undoes relaxSyncing. A value that a person or a restart has set since then stays.
+// restoreSyncing undoes relaxSyncing. Any other value that was set since then stays.
 //
 // Setting the variables syncs nothing. The flushes have to follow them, because MariaDB does not
 // sync InnoDB's log while its variable is relaxed.
@@ -78,9 +78,6 @@ func (a *actor) restoreSyncing(ctx context.Context, step model.Step) error {
 	_, now, err := a.readWithSyncing(ctx)
 	if err != nil || !earlier.IsSet() {
 		return err
-	}
-	if now.BootID != earlier.BootID {
-		return a.announce(model.Change{SyncedIn: cmp.Or(now.BootID, "unknown")})
 	}
 	if earlier.SyncBinlog != 0 && now.SyncBinlog == relaxedSyncBinlog {
 		a.queue(sqltext.Plain(setSyncBinlog, earlier.SyncBinlog))
@@ -92,7 +89,7 @@ func (a *actor) restoreSyncing(ctx context.Context, step model.Step) error {
 	if err != nil {
 		return err
 	}
-	return a.announce(model.Change{SyncedIn: now.BootID})
+	return a.announce(model.Change{SyncedIn: cmp.Or(now.BootID, "unknown")})
 }
 
 // configureApplier stops only the SQL thread. The relay log stays, because the IO thread runs.

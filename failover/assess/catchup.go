@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 const (
@@ -74,22 +75,30 @@ func (s *Server) IsRelaxed() bool { return s != nil && s.Record.Relaxed.IsSet() 
 // HasRestartedWhileRelaxed says that its tables and its binary log may each lack other commits.
 func (s *Server) HasRestartedWhileRelaxed() bool {
 	isRecorded := func(x model.Taint) bool { return x.Reason == model.RestartedWhileRelaxed && !x.IsEnded }
-	return s.RestartedSince(s.Record.Relaxed.BootID) || slices.ContainsFunc(s.Record.Taints, isRecorded)
+	return s.mayHaveLostRelaxedCommits() || slices.ContainsFunc(s.Record.Taints, isRecorded)
 }
 
-// MayRelax says that a power failure of a replica would leave another copy of the data, with
-// all transactions that the policy protects. So the replica may apply without syncing.
-func (c SemiSync) MayRelax(s *Server) bool {
-	isPlainReplica := s.Fresh() && s.IsReplica() && !s.TakesChanges() && !s.IsLeftAlone()
-	if !isPlainReplica || !c.UsesGTID || s.HasRestartedWhileRelaxed() {
+// mayHaveLostRelaxedCommits says that a restart may have lost what the server applied while it was
+// relaxed. InnoDB's relaxed setting keeps commits in the memory of the process.
+func (s *Server) mayHaveLostRelaxedCommits() bool {
+	relaxed := s.Record.Relaxed
+	if !s.RestartedSince(relaxed.BootID) {
 		return false
 	}
-	return slices.ContainsFunc(c.Servers, func(o *Server) bool {
-		if o == s || !o.IsDurableCopy() {
-			return false
-		}
-		return c.Policy.Durability != policy.SemiSync || c.hasAllAcknowledged(o)
-	})
+	return relaxed.FlushLog != 0 || !s.state.HasKeptCommitsOf(relaxed.BootID)
+}
+
+// MayRelax says that a power failure of a replica would cost no transaction, because another server
+// has them all. So the replica may apply without syncing.
+func (c SemiSync) MayRelax(s *Server) bool { return len(c.SpareCopies(s)) > 0 }
+
+// SpareCopies returns the servers because of which [SemiSync.MayRelax] is true.
+func (c SemiSync) SpareCopies(s *Server) []*Server {
+	isPlainReplica := s.Fresh() && s.IsReplica() && !s.TakesChanges() && !s.IsLeftAlone()
+	if !isPlainReplica || !c.UsesGTID || s.HasRestartedWhileRelaxed() {
+		return nil
+	}
+	return xslices.Filter(c.Servers, func(o *Server) bool { return o != s && o.IsDurableCopy() && c.hasAllReceived(o) })
 }
 
 // IsDurableCopy says that a running server has the data of the cluster, and can be trusted to keep
@@ -104,12 +113,12 @@ func (s *Server) IsDurableCopy() bool {
 	return s.IsReplica() && !s.CannotApply() && s.Channel().Filters == ""
 }
 
-// hasAllAcknowledged says that a durable copy has received every acknowledged transaction.
-func (c *Cluster) hasAllAcknowledged(s *Server) bool {
+// hasAllReceived says that a durable copy has every transaction that a replica has received.
+func (c *Cluster) hasAllReceived(s *Server) bool {
 	if s == c.Primary {
 		return true
 	}
-	if q := c.SemiSync().QuorumFor(s, nil); len(q.Known) < q.Needed {
+	if q := c.SemiSync().QuorumFor(s, nil); c.Policy.Durability == policy.SemiSync && len(q.Known) < q.Needed {
 		return false
 	}
 	return !slices.ContainsFunc(c.Servers, func(o *Server) bool {

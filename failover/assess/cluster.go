@@ -2,11 +2,14 @@ package assess
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -103,6 +106,22 @@ func (c *Cluster) Downtime(a topology.Addr) *model.Downtime {
 		}
 	}
 	return nil
+}
+
+// DescribeDowntime describes the downtime of a server; nil without one.
+func (c *Cluster) DescribeDowntime(a topology.Addr) *reason.Reason {
+	d := c.Downtime(a)
+	if d == nil {
+		return nil
+	}
+	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(c.Snapshot.TakenAt)))
+	if d.IsDrain() {
+		words = fmt.Sprintf("%s is drained", a)
+	}
+	if d.By != "" {
+		words += ", set by " + d.By
+	}
+	return reason.New(words + phrase.Colon(d.Reason))
 }
 
 // IsBeingPromoted says that a server is the target of the open intent.

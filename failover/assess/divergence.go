@@ -103,7 +103,7 @@ func (c Divergence) LackingErrant(candidate topology.Addr) (list []topology.Addr
 		return nil
 	}
 	errant := to.Errant
-	if (c.Request != nil && c.Request.Force) || (c.Intent != nil && c.Intent.Forced) {
+	if (c.Request != nil && c.Request.Force) || (c.Intent != nil && len(c.Intent.Waived) > 0) {
 		errant = errant.Union(c.savedErrant(to))
 	}
 	if errant.Empty() || c.Policy.ToleratesErrant() || c.IsHarmless(candidate, errant) {

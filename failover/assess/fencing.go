@@ -173,8 +173,9 @@ func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *
 	might := Addrs(xslices.Filter(c.Servers, func(s *Server) bool {
 		return s.Addr != from && (!s.Fresh() || !hasLeft(s))
 	}))
+	// An unknown name counts even if it may be that of a member.
 	unknown := len(xslices.Filter(ref.Replicas, func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }))
-	unknown += c.Outsiders().StrangersOf(c.Primary).Unnamed
+	unknown += c.nonMembers(c.Primary, func(topology.Addr) bool { return true }).Unnamed
 	unknown = max(unknown+ref.SemiSync.Unlisted, ref.SemiSync.Clients-(len(c.Servers)-1))
 	if len(might)+unknown < ref.SemiSync.WaitCount {
 		return nil

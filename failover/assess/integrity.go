@@ -166,7 +166,7 @@ func (c *Cluster) integrityOf(s *Server, taints []model.Taint) Verdict {
 			"cloned data as incomplete", x.Donor, a, c.Ago(x.Since))
 	case s == c.Primary:
 		return yes
-	case s.RestartedSince(s.Record.Relaxed.BootID): // a taint follows
+	case s.mayHaveLostRelaxedCommits(): // a taint follows
 		return verdict(Unknown, Incomplete, "the rows on %s may differ from its GTIDs, because %s", a, model.RestartedWhileRelaxed)
 	case s.IsReplica() && !s.Channel().raw.Forgotten.Empty():
 		return verdict(No, Forgotten, "some transactions that %s applied are no longer in its GTID set. Either its GTID "+

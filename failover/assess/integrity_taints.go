@@ -107,8 +107,7 @@ func (c *Cluster) whySkips(i *Server) model.TaintReason {
 	if i.Fresh() && !i.Record.Errant.Intersect(c.Primary.state.Executed).Empty() {
 		return model.GTIDWasClaimed
 	}
-	if h := c.Promotion(); h != nil && h.Forced && c.Primary.state.BinlogFilters != "" {
-		// Only a forced recovery promotes a server that logs less than its predecessor.
+	if h := c.Promotion(); h != nil && h.Waived.Has(model.RuleBinlogFilters) && c.Primary.state.BinlogFilters != "" {
 		if old := c.stateOf(h.From); old != nil && old.BinlogFilters != c.Primary.state.BinlogFilters {
 			return model.LogWasFiltered
 		}

@@ -9,16 +9,14 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // LostTransactions describes the transactions that the new primary lacks at the end of a recovery.
-// Writes of the old primary after its last reading are unknown. With durability: async, this is
-// reported as a possible loss. With semi_sync it is not, because no client knows these transactions
-// to be committed.
+// Writes of the old primary after its last reading are unknown. They are a possible loss unless the
+// guarantee holds: then no client knows them to be committed.
 func (c Loss) LostTransactions() []model.LostPart {
 	if c.Intent == nil || c.Site.State == model.SiteStandby { // a standby gets them from its upstream again
 		return nil
@@ -30,6 +28,7 @@ func (c Loss) LostTransactions() []model.LostPart {
 	if !to.WasRead() || (c.Intent.Kind == model.KindSwitchover && c.handedOver(to)) {
 		return nil
 	}
+	guarantee := c.Guarantee(to)
 	var lost []model.LostPart
 	for _, i := range c.Servers {
 		if i.Addr == c.Intent.To || i.state == nil || i.state.Group != "" || i.Record.Cloning != nil {
@@ -42,7 +41,7 @@ func (c Loss) LostTransactions() []model.LostPart {
 		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(),
 			"transaction"), i.Addr, c.Ago(i.ReadAt), c.Intent.To, ClipSet(rest))
 		part := model.LostPart{Message: sentence, Server: i.Addr, Set: rest, Precision: model.LossEstimated}
-		if i.Addr == c.Intent.From && c.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
+		if i.Addr == c.Intent.From && guarantee.Holds {
 			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged any of these "+
 				"transactions", true
 		}
@@ -117,7 +116,7 @@ func (c Loss) LostDespiteRollback() []model.LostPart {
 func (c *Cluster) unknownLoss(in *model.Intent) model.LostPart {
 	from := c.Server(in.From)
 	switch {
-	case c.Policy.Durability == policy.SemiSync && !in.Forced:
+	case c.Loss().Guarantee(c.Server(in.To)).Holds:
 		return model.LostPart{}
 	case from == nil || from.state == nil:
 		return model.LostPart{Server: in.From, Precision: model.LossPossible,
@@ -134,7 +133,9 @@ func (c *Cluster) unknownLoss(in *model.Intent) model.LostPart {
 
 // lossByRestart says that the old primary may have lost commits; empty if it has not.
 func (c *Cluster) lossByRestart(from *Server, in *model.Intent) model.LostPart {
-	if (c.hasFailedAndReturned(from) && (in.WasUnsynced || from.state.MayLoseCommits)) || !from.state.Lost.Empty() {
+	wasUnsynced := in.WasUnsynced || from.state.MayLoseCommits
+	mayHaveLostCache := c.hasFailedAndReturned(from) && !from.state.HasKeptCommitsOf(in.FromBootID)
+	if (wasUnsynced && mayHaveLostCache) || !from.state.Lost.Empty() {
 		return model.LostPart{Precision: model.LossPossible, Message: fmt.Sprintf(
 			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
 	}
@@ -253,7 +254,7 @@ func (c *Cluster) hasWholeHistory(i *Server) bool {
 	if i == c.Primary || st.GTIDMode != "ON" || st.IsReplica() || st.Executed.Empty() {
 		return false
 	}
-	mayHaveLostTail := c.wasUnsynced(i) && !h.HasHostSurvived && !i.logsEveryCommit()
+	mayHaveLostTail := c.wasUnsynced(i) && !st.HasKeptCommitsOf(h.FromBootID) && !i.logsEveryCommit()
 	hasShrunk := !st.Lost.Empty() || !st.Executed.Contains(i.Identity.History)
 	isCopy := !keepOrigin(st.Executed.Subtract(i.Identity.History), c.Primary).Empty()
 	return !mayHaveLostTail && !hasShrunk && !isCopy && len(i.Record.Taints) == 0

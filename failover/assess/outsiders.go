@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -16,19 +17,31 @@ const maxStrangers = 100
 // StrangersOf returns the replicas in the last reading of a server that are not members, and that
 // the configuration does not explain either.
 func (c Outsiders) StrangersOf(source *Server) model.Strangers {
+	return c.nonMembers(source, c.isUnknown)
+}
+
+// nonMembers is the only answer to which replicas of a server are not members. It returns the
+// unnamed ones, and those whose address is selected.
+func (c *Cluster) nonMembers(source *Server, isSelected func(topology.Addr) bool) model.Strangers {
 	if !source.WasRead() {
 		return model.Strangers{}
 	}
-	s := model.Strangers{Addrs: xslices.Filter(source.state.Replicas, c.isUnknown),
-		Unnamed: source.state.UnnamedReplicas}
+	s := model.Strangers{Unnamed: source.state.UnnamedReplicas,
+		Addrs: xslices.Filter(source.state.Replicas, func(a topology.Addr) bool {
+			return c.Server(c.Resolve(a)) == nil && isSelected(a)
+		})}
 	if s.IsZero() {
 		return model.Strangers{}
 	}
-	members := c.countUnrecognized(source)
-	if len(s.Addrs)+s.Unnamed <= members {
+	members := len(xslices.Filter(c.Servers, func(i *Server) bool { return c.mayBeUnrecognized(i, source) }))
+	if s.Count() <= members {
 		return model.Strangers{}
 	}
 	return model.Strangers{Addrs: s.Addrs[:min(len(s.Addrs), maxStrangers)], Unnamed: max(0, s.Unnamed-members)}
+}
+
+func (c *Cluster) isIgnored(a topology.Addr) bool {
+	return c.Policy.Server(c.Snapshot.Resolve(a)).Ignore
 }
 
 func (c *Cluster) isUnknown(a topology.Addr) bool {
@@ -36,13 +49,74 @@ func (c *Cluster) isUnknown(a topology.Addr) bool {
 	return !isServer && !c.Policy.Server(a).Ignore && !slices.Contains(c.Foreign, a)
 }
 
-// countUnrecognized counts the members that a source can list under an unknown name or under none,
-// because they have no unique report_host. MariaDB then lists the address of the connection.
-func (c *Cluster) countUnrecognized(source *Server) int {
-	return len(xslices.Filter(c.ReplicasOf(source.Addr), func(i *Server) bool {
-		isIt := func(a topology.Addr) bool { return c.Resolve(a) == i.Addr }
-		return !isIt(i.ReportedAs) && !slices.ContainsFunc(source.state.Replicas, isIt)
-	}))
+// mayBeUnrecognized says that the last reading of a source can list a member under an unknown name
+// or under none, because it has no unique report_host. MariaDB then lists the address of the
+// connection.
+func (c *Cluster) mayBeUnrecognized(i, source *Server) bool {
+	isIt := func(a topology.Addr) bool { return c.Resolve(a) == i.Addr }
+	if i == source || isIt(i.ReportedAs) || slices.ContainsFunc(source.state.Replicas, isIt) {
+		return false
+	}
+	x := i.ChannelTo(source.Addr)
+	switch {
+	case x != nil && x.IO == topology.ThreadYes && i.Reach != topology.Down:
+		return true
+	case source.Fresh() || (i.WasRead() && source.ReadAt.After(i.ReadAt)):
+		return false
+	}
+	// It may have left after the last reading of the source. The ledger has the state from before.
+	r := c.Records.Of(i.Addr)
+	if source == c.Primary && c.Policy.Durability == policy.SemiSync {
+		return r.Acks.May && r.Acks.Until == nil
+	}
+	return x != nil && !r.Held.Receiver
+}
+
+// acknowledgingOutsiders counts the semi-sync clients in the last reading of the primary that are
+// not members: the strangers, and the servers that the policy ignores.
+func (c *Cluster) acknowledgingOutsiders() (strangers, ignored int) {
+	ref := c.primaryReading()
+	if ref == nil {
+		return 0, 0
+	}
+	members := xslices.Filter(c.Servers, func(i *Server) bool {
+		mayAcknowledge := i.Record.Acks.May || c.Records.Of(i.Addr).Acks.May
+		return mayAcknowledge && (c.isListed(i) || c.mayBeUnrecognized(i, c.Primary))
+	})
+	others := max(0, ref.SemiSync.Clients-len(members))
+	strangers = min(others, c.notIgnored().Count()) + ref.SemiSync.Unlisted
+	return strangers, min(others, len(xslices.Filter(ref.Replicas, c.isIgnored)))
+}
+
+// notIgnored returns the replicas of the primary that are neither members nor ignored.
+func (c *Cluster) notIgnored() model.Strangers {
+	return c.nonMembers(c.Primary, func(a topology.Addr) bool { return !c.isIgnored(a) })
+}
+
+// updateOutsideAcks records who may have acknowledged commits of the primary besides the members.
+// That outlives the reading that showed it, until enough members have these commits.
+func (c *Cluster) updateOutsideAcks(r *model.Record) {
+	if n := len(c.ignoredAcknowledgers()); n > 0 {
+		r.Excluded = r.Excluded.With(n)
+	}
+	if c.Intent != nil || c.primaryReading() == nil {
+		return
+	}
+	strangers, ignored := c.acknowledgingOutsiders()
+	r.Strangers, r.Excluded = c.updatedOutsideAcks(r.Strangers, strangers), c.updatedOutsideAcks(r.Excluded, ignored)
+}
+
+func (c *Cluster) updatedOutsideAcks(a model.OutsideAcks, connected int) model.OutsideAcks {
+	switch {
+	case connected > 0:
+		return a.With(connected)
+	case a.Count > 0 && a.Until == nil && c.showsAllSent():
+		a.Until = c.primaryBound()
+	}
+	if a.Until = c.updatedBound(a.Until); c.isHeld(a.Until) {
+		return model.OutsideAcks{}
+	}
+	return a
 }
 
 // Strangers returns those that are connected to the readable servers.

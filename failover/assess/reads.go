@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // IsReader says that a server is a reader that may stay. A stale one is judged like a new one.
@@ -109,4 +110,35 @@ func (c Reads) MeasuredLag(a topology.Addr) time.Duration {
 		return r.Lag.D()
 	}
 	return 0
+}
+
+// CanWriterServe says that the writer of a route can answer reads: it is not dead, and has not lost
+// transactions that a replica has.
+func (c Reads) CanWriterServe(writer topology.Addr) bool {
+	if c.IsDead(writer) {
+		return false
+	}
+	if writer != c.PrimaryAddr {
+		return true
+	}
+	if c.Intent != nil {
+		return c.Loss().HasLostData().Answer != Yes
+	}
+	holder, _ := c.Loss().LostByPrimary()
+	return holder == nil
+}
+
+// LastResort returns the running replicas whose data are trusted, however old they are. They get
+// the reads that a writer should serve and cannot.
+func (c Reads) LastResort(writer topology.Addr) []*Server {
+	return xslices.Filter(c.Servers, func(i *Server) bool {
+		isInService := i.Fresh() && i.Addr != writer && !c.isWithdrawn(i) && !i.IsDelayed()
+		return isInService && c.isUsable(i, writer) && !i.CannotApply() && !i.Record.Held.Applier
+	})
+}
+
+// AgeOfData returns a lower bound for the age of a replica's data while the primary cannot serve.
+func (c Reads) AgeOfData(i *Server) time.Duration {
+	lag, _ := i.ApplyLag()
+	return max(lag, i.state.UnchangedFor.D())
 }

@@ -3,7 +3,6 @@ package assess
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -141,20 +140,22 @@ func (c *Cluster) updatedBound(b *model.Bound) *model.Bound {
 
 // clearAcks removes the bounds that enough servers hold which still acknowledge.
 func (c *Cluster) clearAcks() {
-	isHeld := func(b *model.Bound) bool {
-		return b != nil && c.requiredAcknowledgements() <= len(xslices.Filter(c.Servers, func(o *Server) bool {
-			return o.keepsAcknowledging() && c.hasReached(o, b)
-		}))
-	}
 	for _, i := range c.Servers {
 		a := &i.Record.Acks
-		if isHeld(a.Discarded) {
+		if c.isHeld(a.Discarded) {
 			a.Discarded = nil
 		}
-		if a.Discarded == nil && isHeld(a.Until) {
+		if a.Discarded == nil && c.isHeld(a.Until) {
 			*a = model.Acks{}
 		}
 	}
+}
+
+// isHeld says that enough servers which still acknowledge have everything within a bound.
+func (c *Cluster) isHeld(b *model.Bound) bool {
+	return b != nil && c.requiredAcknowledgements() <= len(xslices.Filter(c.Servers, func(o *Server) bool {
+		return o.keepsAcknowledging() && c.hasReached(o, b)
+	}))
 }
 
 // keepsAcknowledging says that a failover would wait for this server, and that it still has all
@@ -246,40 +247,26 @@ func (c SemiSync) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 		}
 	}
 	q.Needed = q.All - c.requiredAcknowledgements() + 1
-	q.Strangers = c.describeStrangers(len(q.Known) - q.Needed)
+	q.Strangers = c.describeStrangers(has, len(q.Known)-q.Needed)
 	return q
 }
 
-// describeStrangers names semi-sync clients that belong to another cluster or cannot be discovered,
+// describeStrangers names the strangers that may have acknowledged commits which a history lacks,
 // if there are more than `spare`; otherwise it is nil.
-func (c *Cluster) describeStrangers(spare int) *reason.Reason {
-	ref := c.primaryReading()
-	if ref == nil {
+func (c *Cluster) describeStrangers(has gtid.Set, spare int) *reason.Reason {
+	if !c.UsesGTID {
+		has = gtid.Set{}
+	}
+	if c.Record(c.PrimaryAddr).Strangers.Beyond(has) <= max(0, spare) {
 		return nil
 	}
-	var list []string
-	for _, a := range ref.Replicas {
-		if c.Server(c.Resolve(a)) == nil && !c.Policy.Server(a).Ignore {
-			list = append(list, string(a))
-		}
+	if connected, _ := c.acknowledgingOutsiders(); connected == 0 {
+		return reason.Newf("a replica that is unknown to Remora was connected to primary %s. It may have the only copy "+
+			"of some acknowledged transactions", c.PrimaryAddr)
 	}
-	for range ref.UnnamedReplicas {
-		list = append(list, "a replica without a unique report_host")
-	}
-	known := xslices.Filter(c.Servers, func(i *Server) bool {
-		a := i.Record.Acks
-		if !c.Primary.Fresh() && i.Fresh() && !a.May { // it may have stopped after the last reading of the primary
-			a = c.Records.Of(i.Addr).Acks
-		}
-		return a.May && (a.Until == nil || c.isListed(i))
-	})
-	n := min(len(list), max(0, ref.SemiSync.Clients-len(known)))
-	if ref.SemiSync.Unlisted > 0 {
-		n, list = n+ref.SemiSync.Unlisted, append(list, "a semi-sync client")
-	}
-	return reason.If(n > max(0, spare), "at least one replica is unknown to Remora: %s. An unknown replica may have "+
-		"the only copy of some acknowledged transactions from primary %s", strings.Join(slices.Compact(list), ", "),
-		c.PrimaryAddr)
+	return reason.Newf("at least one replica is unknown to Remora: %s. An unknown replica may have "+
+		"the only copy of some acknowledged transactions from primary %s",
+		cmp.Or(c.notIgnored().String(), "a semi-sync client"), c.PrimaryAddr)
 }
 
 // mayHaveDiscarded says that a replica may have lost acknowledged commits that no other one has.
@@ -291,8 +278,13 @@ func (c *Cluster) mayHaveDiscarded(i *Server) bool {
 // canBound says that the last reading of the primary contains all that a server has acknowledged,
 // if it was absent then: Remora has not started it since, and the primary has lost nothing.
 func (c *Cluster) canBound(i *Server) bool {
+	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && c.showsAllSent()
+}
+
+// showsAllSent says that the last reading of the primary has all transactions that it has sent.
+func (c *Cluster) showsAllSent() bool {
 	ref := c.primaryReading()
-	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && (c.wasTakingChanges() || (!ref.MayLoseCommits && ref.Lost.Empty()))
+	return c.wasTakingChanges() || (!ref.MayLoseCommits && ref.Lost.Empty())
 }
 
 // ackPositionIsFinal says that a server cannot have acknowledged a client's commit since it was

@@ -31,12 +31,16 @@ func (c *Cluster) updateRecords() {
 			c.updateRestore(s, r)
 			continue
 		}
-		r.RestartedAsPrimary, r.SetReadOnlyBy = false, ""
+		r.RestartedAsPrimary, r.SetReadOnlyBy, r.WasDetached = false, "", false
+		r.Strangers, r.Excluded = model.OutsideAcks{}, model.OutsideAcks{}
 		c.updateAcks(s, r)
 		c.updateReplication(s, r)
 		c.updateHeld(s, r)
 		c.updateRestore(s, r)
 		c.updateErrant(s, r)
+	}
+	if c.Primary != nil {
+		c.updateOutsideAcks(c.Primary.Record)
 	}
 	c.clearAcks()
 }
@@ -50,6 +54,9 @@ func (c *Cluster) updatePrimary(r *model.Record) {
 	r.RestartedAsPrimary = r.RestartedAsPrimary || c.Primary.Restarted
 	if c.Primary.Fresh() && c.Primary.TakesChanges() {
 		r.BootID = c.Primary.state.BootID()
+		isSourceOfPerson := c.Primary.IsReplica() && !r.RestartedAsPrimary
+		isRemovalOnDisk := !c.Primary.IsReplica() && r.RestartedAsPrimary
+		r.WasDetached = r.WasDetached && !isSourceOfPerson && !isRemovalOnDisk
 		if c.Primary.ReadAt.Sub(c.endOf(r.PrimaryChange)) > lateFor {
 			r.SetReadOnlyBy = ""
 		}
@@ -104,6 +111,10 @@ func (c Updates) ChangedRecords(unsettled ...topology.Addr) (changed []model.Rec
 		if !reflect.DeepEqual(r, c.Records.Of(i.Addr)) {
 			changed = append(changed, r)
 		}
+	}
+	for _, r := range c.ignoredAcknowledgers() { // the record of the primary accounts for them now
+		r.Acks = model.Acks{}
+		changed = append(changed, r)
 	}
 	return changed
 }

@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
@@ -224,4 +225,17 @@ func (c Writability) OperatorsChoice() *topology.Override {
 		}
 	}
 	return nil
+}
+
+// HasSourceAgain says that a restart has undone the promotion of the primary: it has a source in
+// the cluster, which no person has set, and no other server has taken over.
+func (c Writability) HasSourceAgain() bool {
+	p := c.Primary
+	if !p.Fresh() || !p.Record.WasDetached || !p.Record.RestartedAsPrimary {
+		return false
+	}
+	if p.MultiSource() || c.Server(c.SourceOf(p.Addr)) == nil || c.Downtime(p.Addr) != nil {
+		return false
+	}
+	return !slices.ContainsFunc(c.Others(), func(i *Server) bool { return i.Fresh() && i.TakesChanges() })
 }

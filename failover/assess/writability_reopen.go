@@ -9,13 +9,11 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// WhyNotReopen says why the open failover must not make its old primary writable again; nil if it
-// may. The step that does so adds a test write.
-func (c Writability) WhyNotReopen() *reason.Reason {
+// WhyUnfitForReturn says why the open failover cannot return to its old primary, which must be
+// readable; nil if nothing about that server or the candidates prevents it.
+func (c Writability) WhyUnfitForReturn() *reason.Reason {
 	from := c.Primary
 	switch {
-	case !from.Fresh():
-		return reason.Newf("%s is unavailable (%s)", c.PrimaryAddr, c.Probes().WhyUnreadable(c.PrimaryAddr))
 	case c.Intent.Reopening == model.ReopeningAbandoned:
 		return reason.Newf("an attempt to reopen %s was abandoned", from.Addr)
 	case !c.lossByRestart(from, c.Intent).IsZero():
@@ -30,10 +28,7 @@ func (c Writability) WhyNotReopen() *reason.Reason {
 	if s, ok := xslices.Find(c.Servers, c.mayHaveBeenOpened); ok {
 		return reason.Newf("%s may already have been promoted", s.Addr)
 	}
-	if why := c.WhyOthersKeepItReadOnly(); why != nil {
-		return why
-	}
-	return c.whyCommitsWouldWait()
+	return nil
 }
 
 // mayHaveBeenOpened says that the open recovery may have made a candidate writable. A promotion
@@ -46,9 +41,9 @@ func (c *Cluster) mayHaveBeenOpened(s *Server) bool {
 	return slices.Contains(c.Intent.Replicas, s.Addr) && s.WasRead() && !isUntouched
 }
 
-// whyCommitsWouldWait says why the old primary could not commit under semi-sync after its replicas
+// WhyCommitsWouldWait says why the old primary could not commit under semi-sync after its replicas
 // have returned to it; nil if it could.
-func (c *Cluster) whyCommitsWouldWait() *reason.Reason {
+func (c Writability) WhyCommitsWouldWait() *reason.Reason {
 	if c.Policy.Durability != policy.SemiSync {
 		return nil
 	}

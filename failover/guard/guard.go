@@ -63,6 +63,9 @@ func Check(c *assess.Cluster, step model.Step, consent Consent) (model.Step, *mo
 	k.step.Effects, k.step.Limits = nil, model.Limits{RoundTrip: k.server.RoundTrip()}
 	record := c.Record(step.Target)
 	k.step.Limits.Restart = record.KnownRestart()
+	if k.server.IsRelaxed() && !k.server.HasRestartedWhileRelaxed() {
+		k.step.Limits.KeptRelaxedIn = k.server.BootID()
+	}
 	var refusal *model.Refusal
 	if step.Kind.Info().Executor == model.ByServers {
 		refusal = k.server.RefuseGroupMember()

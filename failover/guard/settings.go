@@ -93,8 +93,12 @@ func (k *check) semiSync() (*reason.Reason, *model.Refusal) {
 }
 
 func (k *check) writes() (*reason.Reason, *model.Refusal) {
-	return reason.If(k.server.Obstacle != nil, "changes what prevents writes on %s: %s", k.step.Target,
-		k.server.Obstacle), nil
+	message := reason.If(k.server.Obstacle != nil, "changes what prevents writes on %s: %s", k.step.Target,
+		k.server.Obstacle)
+	if k.step.Kind == model.Promote {
+		return message, RefuseWritable(k.Cluster, Promotion)
+	}
+	return message, nil
 }
 
 // proxies reports a step after which the servers no longer confirm the route of a silent sidecar.

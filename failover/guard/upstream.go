@@ -56,7 +56,7 @@ func (k *check) isFence() bool {
 		return false
 	}
 	if in := k.Intent; in != nil {
-		return in.Forced || k.isOutage()
+		return in.Waived.Has(model.RuleAlive, model.RuleSources, model.RuleDurability) || k.isOutage()
 	}
 	return !k.server.IsReadOnly()
 }

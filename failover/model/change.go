@@ -56,6 +56,9 @@ func RunningThreads(src *topology.Source) Threads {
 // Its intent already says that Remora stops replicas, so a usual failover needs no further commit.
 func (c Change) ToRecord(step *Step, r *Record, in *Intent) Change {
 	c.HasResumed = c.HasResumed && r.Interrupted.Threads.Any()
+	if c.SyncedIn != "" && c.SyncedIn == step.Limits.KeptRelaxedIn {
+		c.SyncedIn = r.Relaxed.BootID
+	}
 	_, restarts := step.Starts()
 	var held Threads // by a reading from before the recovery
 	if in == nil {

@@ -63,6 +63,8 @@ type Limits struct {
 	RoundTrip topology.Duration
 	// Restart is what the assessment has concluded about the last start of the target.
 	Restart Restart
+	// KeptRelaxedIn is the boot ID of a later run of a relaxed target that has lost no commits.
+	KeptRelaxedIn string
 }
 
 // Threads selects replication threads.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -48,11 +49,12 @@ type Intent struct {
 	Code Code `json:"code,omitempty"`
 	// Evidence are the observations on which the decision was based.
 	Evidence []string `json:"evidence,omitempty"`
-	// Forced says that an operator overrode refusals; By names who asked.
-	Forced bool   `json:"forced,omitempty"`
-	By     string `json:"by,omitempty"`
-	// Overridden are the codes of the rules that an operator has overridden.
-	Overridden []string `json:"overridden,omitempty"`
+	// By names who asked.
+	By string `json:"by,omitempty"`
+	// Waived are the codes of the rules that do not apply to this recovery.
+	Waived Waived `json:"waived,omitempty"`
+	// Guarantee says whether To has every acknowledged transaction. It can only become weaker.
+	Guarantee Guarantee `json:"guarantee,omitzero"`
 	// Chosen says that an operator named To. No other server replaces it; one with more
 	// transactions becomes its donor.
 	Chosen bool `json:"chosen,omitempty"`
@@ -94,14 +96,10 @@ type Intent struct {
 	// IsUnconfirmed says of an outage that only the sidecars noticed it. The primary did not restart,
 	// and no proxy reported an error, so clients may have written all the time.
 	IsUnconfirmed bool `json:"is_unconfirmed,omitempty"`
-	// Durability is the durability setting of the policy when the recovery started.
-	Durability policy.Durability `json:"durability,omitempty"`
 	// WasUnsynced says that From did not sync its commits to disk before a failover.
 	WasUnsynced bool `json:"was_unsynced,omitempty"`
 	// FromBootID is the last known boot ID of From.
 	FromBootID string `json:"from_boot_id,omitempty"`
-	// HasHostSurvived says that only the process of From has ended, so its binary log is whole.
-	HasHostSurvived bool `json:"has_host_survived,omitempty"`
 	// Deadline is when a switchover is rolled back.
 	Deadline time.Time `json:"deadline,omitzero"`
 	// WasDead says that From was dead at the start. Otherwise it is replaced although it answers.
@@ -121,23 +119,18 @@ const (
 	ReopeningAbandoned Reopening = "abandoned" // the failover continues, and does not try that again
 )
 
-// Overrides says that a rule does not stop the recovery. A rule that begins to apply later needs
-// another request. A forced intent without a list completes what a person has done by hand. A
-// forced intent without a list overrides every rule.
-func (i *Intent) Overrides(rule string) bool {
-	return i.Forced && (len(i.Overridden) == 0 || slices.Contains(i.Overridden, rule))
+// Title names the kind of the recovery for people, such as "forced failover". No decision may
+// depend on it.
+func (i *Intent) Title() string {
+	isForced := slices.ContainsFunc(i.Waived, func(rule string) bool { return !slices.Contains(postponing, rule) })
+	return phrase.When(isForced, "forced ") + string(i.Kind)
 }
 
-// IgnoresHooks says that a failed hook does not stop the recovery.
-func (i *Intent) IgnoresHooks() bool { return i.Forced || slices.Contains(i.Overridden, "hook") }
-
-// AddOverridden adds the rules of refusals to Overridden. Copies of the intent stay unchanged.
-func (i *Intent) AddOverridden(refusals []Refusal) {
-	for _, r := range refusals {
-		if !slices.Contains(i.Overridden, r.Rule) {
-			i.Overridden = append(slices.Clip(i.Overridden), r.Rule)
-		}
-	}
+// Waive adds the rules of refusals to Waived, and weakens the guarantee. Copies of the intent stay
+// unchanged.
+func (i *Intent) Waive(refusals ...Refusal) {
+	i.Waived = i.Waived.With(refusals...)
+	i.Guarantee = i.Guarantee.Waiving(i.Waived)
 }
 
 // Continue makes a reversed recovery promote To again.

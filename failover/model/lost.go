@@ -7,7 +7,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -75,13 +74,11 @@ func (r *Recovery) lossInWords() Loss {
 	}
 	isFailover := r.Intent.Kind == KindFailover && r.Outcome.HasPromoted()
 	switch {
-	case isFailover && r.Intent.isDurable():
+	case isFailover && r.Intent.Guarantee.Holds:
 		return Loss{Summary: "no acknowledged transactions (durability: semi_sync)", Certainty: CertaintyKnown}
 	case r.Outcome == InProgress:
 		return Loss{Summary: "not known yet", Certainty: CertaintyUnknown}
 	case r.IsCompared:
-	case isFailover && r.Intent.Forced:
-		return Loss{Summary: "nothing known, but a forced failover can lose transactions", Certainty: CertaintyUnknown}
 	case isFailover || r.Intent.Kind == KindOutage:
 		return Loss{Summary: "nothing known", Certainty: CertaintyUnknown}
 	}
@@ -171,9 +168,6 @@ func (r *Recovery) MayHaveLost() bool {
 		slices.ContainsFunc(r.Lost, func(x LostPart) bool { return !x.IsUnacknowledged })
 }
 
-// isDurable says that the recovery has kept every transaction that a replica acknowledged.
-func (i *Intent) isDurable() bool { return i.Durability == policy.SemiSync && !i.Forced }
-
 // Comparison is what Remora has found on the old primary of a recovery after its return.
 type Comparison struct {
 	Recovery string        `json:"recovery"`
@@ -200,7 +194,7 @@ func (r Recovery) Corrected(x Comparison) Recovery {
 		}
 	}
 	for _, part := range x.Lost {
-		part.IsUnacknowledged = r.Intent.isDurable()
+		part.IsUnacknowledged = r.Intent.Guarantee.Holds
 		parts = append(parts, part)
 	}
 	return r.WithLoss(parts, x.IsComplete)

@@ -59,10 +59,10 @@ func TestALossIsASetWithACertainty(t *testing.T) {
 		"semi-sync, a replica has more": {parts{unacked, onReplica}, nil, policy.SemiSync, false,
 			"possibly about 2 transactions", true},
 		"forced, nothing known": {nil, nil, policy.SemiSync, true,
-			"nothing known, but a forced failover can lose transactions", false},
+			"nothing known", false},
 	} {
-		r := model.Recovery{Intent: model.Intent{Kind: model.KindFailover, Durability: tc.durability,
-			Forced: tc.forced},
+		r := model.Recovery{Intent: model.Intent{Kind: model.KindFailover,
+			Guarantee: model.Guarantee{Holds: tc.durability == policy.SemiSync && !tc.forced}},
 			Outcome: model.Succeeded, Lost: tc.lost}
 		if tc.found != nil {
 			r = r.Corrected(*tc.found)

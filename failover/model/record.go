@@ -30,6 +30,14 @@ type Record struct {
 	// Acks says whether the server may have the only other copy of acknowledged commits.
 	Acks Acks `json:"acks,omitzero"`
 
+	// Strangers are the acknowledgements that the primary may have got from its strangers.
+	Strangers OutsideAcks `json:"strangers,omitzero"`
+	// Excluded are those from servers that a person has ignored or forgotten. A failover does not wait
+	// for them, but has no guarantee without their transactions.
+	Excluded OutsideAcks `json:"excluded,omitzero"`
+	// WasDetached says that a promotion has removed the sources of the primary. A server does not sync
+	// that to disk, so a source can return after a power failure.
+	WasDetached bool `json:"was_detached,omitempty"`
 	// PrimaryChange is the last recovery in which the server took part.
 	PrimaryChange *PrimaryChange `json:"primary_change,omitempty"`
 	// Source is the source that the server should have, because a recovery could not move it there.
@@ -98,6 +106,25 @@ type Acks struct {
 	BootID string `json:"boot_id,omitempty"`
 }
 
+// OutsideAcks records the semi-sync acknowledgements of replicas that are not members.
+type OutsideAcks struct {
+	// Count is how many of them may have acknowledged commits that too few members have.
+	Count int `json:"count,omitempty"`
+	// Until is set when all of them have left. They have acknowledged at most these transactions.
+	Until *Bound `json:"until,omitempty"`
+}
+
+// With returns the record while n of these replicas may acknowledge.
+func (a OutsideAcks) With(n int) OutsideAcks { return OutsideAcks{Count: max(a.Count, n)} }
+
+// Beyond returns how many of these replicas may have acknowledged commits that a history lacks.
+func (a OutsideAcks) Beyond(history gtid.Set) int {
+	if a.Until.IsIn(history) {
+		return 0
+	}
+	return a.Count
+}
+
 // Bound is an upper limit for the transactions that a server has acknowledged.
 type Bound struct {
 	// Set contains the GTIDs of the transactions.
@@ -127,8 +154,8 @@ type PrimaryChange struct {
 	To topology.Addr `json:"to"`
 	// EndedAt is when the recovery ended.
 	EndedAt time.Time `json:"ended_at,omitzero"`
-	// Forced says that an operator overrode refusals.
-	Forced bool `json:"forced,omitempty"`
+	// Waived are the rules that the promotion of To has waived.
+	Waived Waived `json:"waived,omitempty"`
 	// TargetDied says that To died before the replicas had been moved to it.
 	TargetDied bool `json:"target_died,omitempty"`
 	// Positions says that the replicas used file and offset instead of GTID.
@@ -137,8 +164,6 @@ type PrimaryChange struct {
 	Anchor *Anchor `json:"anchor,omitempty"`
 	// FromBootID is the last known boot ID of From.
 	FromBootID string `json:"from_boot_id,omitempty"`
-	// HasHostSurvived says that only the process of From had ended.
-	HasHostSurvived bool `json:"has_host_survived,omitempty"`
 	// AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
 	// primary to correct the recorded loss.
 	AwaitsComparison bool `json:"awaits_comparison,omitempty"`
@@ -218,8 +243,11 @@ func (l Records) WithTaints(list []Taint) Records {
 func (l Records) AfterRecovery(rec *Recovery) Records {
 	in := &rec.Intent
 	h := PrimaryChange{Recovery: in.ID, Kind: in.Kind, Code: in.Code, Epoch: in.Epoch, From: in.From, To: in.To,
-		EndedAt: rec.EndedAt, Forced: in.Forced && rec.Outcome.HasPromoted(), TargetDied: rec.NewPrimaryDied(),
+		EndedAt: rec.EndedAt, TargetDied: rec.NewPrimaryDied(),
 		Positions: in.Positions, Anchor: in.Anchor}
+	if rec.Outcome.HasPromoted() {
+		h.Waived = in.Waived
+	}
 	l = l.WithAll(func(r *Record) {
 		if r.Source != "" {
 			r.Source = rec.To
@@ -254,7 +282,7 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 	})
 	return l.With(in.From, func(r *Record) {
 		own := h
-		own.FromBootID, own.HasHostSurvived = in.FromBootID, in.HasHostSurvived
+		own.FromBootID = in.FromBootID
 		own.AwaitsComparison = rec.Outcome.HasPromoted() && (in.Kind == KindFailover || len(rec.Lost) > 0)
 		r.PrimaryChange, r.WasUnsynced = &own, r.WasUnsynced || in.WasUnsynced
 		if rec.Outcome == RolledBack {

@@ -15,8 +15,11 @@ type Strangers struct {
 	Unnamed int `json:"unnamed,omitempty"`
 }
 
+// Count returns their number.
+func (s Strangers) Count() int { return len(s.Addrs) + s.Unnamed }
+
 // IsZero says that there are none.
-func (s Strangers) IsZero() bool { return len(s.Addrs)+s.Unnamed == 0 }
+func (s Strangers) IsZero() bool { return s.Count() == 0 }
 
 // String lists them for a sentence.
 func (s Strangers) String() string {

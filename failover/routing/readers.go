@@ -146,9 +146,16 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 		}
 		list = append(list, r)
 	}
-	if c.Policy.Readers.Writer == policy.WriterAlways || (c.Policy.Readers.Writer == policy.WriterFallback &&
-		!canAllRead(c, serving)) {
+	needsWriter := c.Policy.Readers.Writer == policy.WriterAlways ||
+		(c.Policy.Readers.Writer == policy.WriterFallback && !canAllRead(c, serving))
+	switch {
+	case needsWriter && c.Reads().CanWriterServe(writer):
 		list = append(list, topology.Reader{Addr: writer, Weight: c.Policy.Server(writer).Weight})
+	case needsWriter && len(serving) == 0:
+		for _, i := range c.Reads().LastResort(writer) {
+			list = slices.DeleteFunc(list, func(r topology.Reader) bool { return r.Addr == i.Addr })
+			list = append(list, topology.Reader{Addr: i.Addr, Weight: c.Policy.Server(i.Addr).Weight})
+		}
 	}
 	slices.SortFunc(list, func(a, b topology.Reader) int { return cmp.Compare(a.Addr, b.Addr) })
 	return list

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -255,7 +256,7 @@ func (t *decider) sealing() {
 		return
 	}
 	isReadOnly := t.Intent == nil && t.Primary.IsReadOnly() && t.Upstream.StepError == ""
-	if isReadOnly && !t.Primary.IsTainted() && t.Writability().WhyOthersKeepItReadOnly() == nil {
+	if isReadOnly && !t.Primary.IsTainted() && guard.RefuseWritable(t.Cluster, guard.SiteSwitch) == nil {
 		t.enter(model.SiteSealed, "%s is read-only", t.PrimaryAddr)
 		t.next.Final = t.Primary.Executed.Set()
 	}

@@ -86,13 +86,15 @@ func setPrimaryReadOnly(c *assess.Cluster) *model.Step {
 
 // open makes the primary writable. After a takeover, it first applies all that it has received.
 func open(c *assess.Cluster) *model.Step {
-	step := &model.Step{Kind: model.SetWritable, Events: c.Site.Events, Reason: c.Site.Message}
-	if c.Policy.Durability == policy.SemiSync {
-		step.SemiSync = c.SemiSync().SourceSemiSync(c.SemiSync().WaitCount(c.Primary))
+	cause := guard.SiteSwitch
+	if c.Site.IsTakeover {
+		cause = guard.Takeover
 	}
+	step, no := guard.MakeWritable(c, cause, c.Site.Message)
+	step.Events = c.Site.Events
 	switch x := c.Primary.UpstreamChannel(); {
 	case x == nil:
-		if c.Primary.IsOpen() || (!c.Site.IsTakeover && c.Writability().WhyOthersKeepItReadOnly() != nil) {
+		if c.Primary.IsOpen() || no != nil {
 			return nil
 		}
 	case x.IO != topology.ThreadYes && isApplying(c.Primary):
@@ -106,7 +108,7 @@ func open(c *assess.Cluster) *model.Step {
 	default:
 		step.Kind, step.BlocksWrites = model.Promote, true
 	}
-	return step
+	return &step
 }
 
 // isApplying says that a server is still applying the relay log of its channel from the upstream.

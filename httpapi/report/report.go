@@ -56,11 +56,7 @@ var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 // New collects the content of a report.
 func New(in *Incident) *Report {
 	r, i := &in.Recovery, &in.Recovery.Intent
-	what := string(i.Kind)
-	if i.Forced {
-		what = "forced " + what
-	}
-	out := &Report{Title: fmt.Sprintf("%s of %s on %s", capital(what), i.Cluster, i.At.UTC().Format(time.DateOnly)),
+	out := &Report{Title: fmt.Sprintf("%s of %s on %s", capital(i.Title()), i.Cluster, i.At.UTC().Format(time.DateOnly)),
 		Evidence: i.Evidence}
 	out.Summary = in.summary()
 	add := func(name, value string) {

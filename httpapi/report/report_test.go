@@ -17,7 +17,7 @@ func incident() *Incident {
 	after := func(ms int) time.Time { return at.Add(time.Duration(ms) * time.Millisecond) }
 	return &Incident{
 		Recovery: model.Recovery{
-			Intent: model.Intent{Durability: policy.SemiSync,
+			Intent: model.Intent{Guarantee: model.Guarantee{Holds: true},
 				ID: "main-16", Cluster: "main", Kind: model.KindFailover, From: "a:3306", To: "b:3306",
 				Reason: "primary a:3306 is dead", Code: "DeadMaster", Evidence: []string{"n1: <script>alert(1)</script> | refused"},
 				At: at, LastWritable: after(-300)},

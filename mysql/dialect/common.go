@@ -25,19 +25,23 @@ const (
 	partGroup       = "Group Replication state"
 )
 
-// selectRun reads values that differ between any two running servers. UUID() ends with a random
-// number of each start and the address of a network card. The upper half of UUID_SHORT() is the
-// start time.
-const selectRun = ", UUID() AS uuid, UUID_SHORT() AS uuid_short"
+// selectRun returns columns that differ between any two running servers, for a schema with the
+// table of the global status. UUID() ends with a random number of each start and the address of a
+// network card. The server computes Uptime from the start of the statement (show_starttime), so the
+// difference is exactly the start time that it has stored.
+func selectRun(schema string) string {
+	return ", UUID() AS uuid, (SELECT UNIX_TIMESTAMP() - CAST(VARIABLE_VALUE AS SIGNED) FROM " + schema +
+		".global_status WHERE VARIABLE_NAME = 'Uptime') AS started"
+}
 
 // runOf returns the machine of a server and an ID of its current run; empty if they are not known.
 func runOf(r sqltext.Row, port string) (machine, boot string) {
 	parts := strings.Split(r["uuid"], "-")
-	short, err := strconv.ParseUint(r["uuid_short"], 10, 64)
+	started, err := strconv.ParseUint(r["started"], 10, 64)
 	if len(parts) != 5 || err != nil || port == "" {
 		return "", ""
 	}
-	return parts[4] + ":" + port, parts[3] + "-" + strconv.FormatUint(short>>24, 16)
+	return parts[4] + ":" + port, parts[3] + "-" + strconv.FormatUint(started, 16)
 }
 
 // galeraStatus names the status variables of a Galera node. A server without a provider may have

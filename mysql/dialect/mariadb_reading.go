@@ -22,7 +22,8 @@ var mariadbParts = []Part{
 			// In this order, the binary log is never behind the position only because time has passed.
 			"gtid_slave_pos", "gtid_binlog_state", "report_host", "report_port", "max_connections", "slave_parallel_threads",
 			"rpl_semi_sync_master_enabled", "rpl_semi_sync_master_timeout", "rpl_semi_sync_master_wait_point",
-			"rpl_semi_sync_master_wait_no_slave", "rpl_semi_sync_slave_enabled", "port") + selectRun},
+			"rpl_semi_sync_master_wait_no_slave", "rpl_semi_sync_slave_enabled", "port") +
+		selectRun("information_schema")},
 	{Name: partReplication, Essential: true, Privilege: "SLAVE MONITOR ON *.*", SQL: "SHOW ALL SLAVES STATUS"},
 	{Name: partStatus, Essential: true, Privilege: "a login", SQL: "SHOW GLOBAL STATUS WHERE Variable_name IN (" +
 		"'Uptime','Threads_connected','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients'," +

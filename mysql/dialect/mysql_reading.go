@@ -12,7 +12,8 @@ import (
 )
 
 // mysqlSets: SHOW GLOBAL VARIABLES would truncate them after 1,024 characters without a warning.
-const mysqlSets = "SELECT @@GLOBAL.gtid_executed AS executed, @@GLOBAL.gtid_purged AS purged" + selectRun
+var mysqlSets = "SELECT @@GLOBAL.gtid_executed AS executed, @@GLOBAL.gtid_purged AS purged" +
+	selectRun("performance_schema")
 
 // mysqlVariables may be absent: SHOW GLOBAL VARIABLES accepts that, @@name would not. Some were
 // renamed within a series and have both names.

@@ -83,6 +83,7 @@ func (r *Reading) addCommon(results map[string]sqltext.Result, vars sqltext.Row)
 		return vars[name] == "" || slices.Contains(values, vars[name])
 	}
 	r.State.MayLoseCommits = !isSynced("sync_binlog", "1") || !isSynced("innodb_flush_log_at_trx_commit", "1", "3")
+	r.State.BuffersCommits = vars["innodb_flush_log_at_trx_commit"] == "0"
 }
 
 // noteMissingRelayLog gives both threads an error if the relay log was missing when the server

@@ -14,7 +14,7 @@ import (
 func TestAReadingKeepsNoAnswerInMemory(t *testing.T) {
 	// These texts are not parts of an answer, or combine several parts.
 	made := map[string]bool{"Flavor": true, "ManagedBy": true, "Filters": true, "BinlogFilters": true,
-		"FormerBootID": true, "Unread": true, "EventsError": true}
+		"FormerBootID": true, "KeptCommitsOf": true, "Unread": true, "EventsError": true}
 	answer := strings.Repeat("x", 4096)
 	each := func(v reflect.Value, do func(name string, text reflect.Value)) {
 		for _, part := range []reflect.Value{v, v.FieldByName("SemiSync"), v.FieldByName("ReadTo"),

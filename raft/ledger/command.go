@@ -176,11 +176,10 @@ type Retarget struct {
 	IntentID string        `json:"intent_id"`
 	To       topology.Addr `json:"to"`
 	// By is the operator who asked for the change. It is empty if Remora decided it. Chosen says that
-	// the operator named To. With By, Forced and Overridden replace those of the intent.
-	By         string   `json:"by,omitempty"`
-	Chosen     bool     `json:"chosen,omitempty"`
-	Forced     bool     `json:"forced,omitempty"`
-	Overridden []string `json:"overridden,omitempty"`
+	// the operator named To. With By, Waived replaces that of the intent.
+	By     string       `json:"by,omitempty"`
+	Chosen bool         `json:"chosen,omitempty"`
+	Waived model.Waived `json:"waived,omitempty"`
 	// LackingErrant replaces [model.Intent.LackingErrant].
 	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`
 }
@@ -218,6 +217,8 @@ type CommitRoute struct {
 	Steps       []model.StepResult      `json:"steps,omitempty"`   // executed steps that are not recorded yet
 	BootID      string                  `json:"boot_id,omitempty"` // of the writer
 	Replication []topology.ListedServer `json:"replication,omitempty"`
+	// Guarantee is that of the promotion. It can only weaken that of the intent.
+	Guarantee model.Guarantee `json:"guarantee,omitzero"`
 }
 
 // Conclude ends the open intent. The outcome must be Succeeded after CommitRoute, and RolledBack

@@ -56,10 +56,7 @@ func clearedMessage(f *Finding, at time.Time) string {
 
 // startedEvent describes the start of a recovery.
 func startedEvent(in *model.Intent) event.Event {
-	what := string(in.Kind)
-	if in.Forced {
-		what = "forced " + what
-	}
+	what := in.Title()
 	return event.Event{
 		At: in.At, Kind: event.RecoveryStarted, Cluster: in.Cluster, Server: in.From, Code: in.Code, Recovery: in.ID,
 		By: in.By, Title: fmt.Sprintf("Started a %s from %s to %s", what, orNone(in.From), orNone(in.To)),

@@ -58,6 +58,9 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 	c.Servers = slices.Concat(c.Servers[:i], c.Servers[i+1:])
 	c.Records = c.Records.WithTaints(c.withoutDataOf(f.Addr, c.Records.Taints()))
 	c.dropName(f.Addr)
+	if c.Records.Of(f.Addr).Acks.May && c.Route.Writer != "" {
+		c.Records = c.Records.With(c.Route.Writer, func(r *model.Record) { r.Excluded = r.Excluded.With(1) })
+	}
 	// The server may return with incomplete data.
 	c.Records = c.Records.With(f.Addr, func(r *model.Record) {
 		*r = model.Record{Addr: r.Addr, Version: r.Version, Cloning: r.Cloning, Taints: r.Taints, Relaxed: r.Relaxed}

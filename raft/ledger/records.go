@@ -51,6 +51,7 @@ func mergeRecords(r, o model.Record) model.Record {
 	r.Taints, r.Errant = slices.Concat(r.Taints, o.Taints), r.Errant.Union(o.Errant)
 	r.Cloning, r.Manual, r.PrimaryChange = cmp.Or(r.Cloning, o.Cloning), cmp.Or(r.Manual, o.Manual),
 		cmp.Or(r.PrimaryChange, o.PrimaryChange)
+	r.Strangers, r.Excluded = cmp.Or(r.Strangers, o.Strangers), cmp.Or(r.Excluded, o.Excluded)
 	r.HasOldPassword = r.HasOldPassword || o.HasOldPassword
 	r.Interrupted, r.Suspended = cmp.Or(r.Interrupted, o.Interrupted), cmp.Or(r.Suspended, o.Suspended)
 	r.Relaxed = cmp.Or(r.Relaxed, o.Relaxed)

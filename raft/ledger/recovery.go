@@ -89,7 +89,7 @@ func (r *Retarget) change(s *State, c *Cluster, e entry) Result {
 	in, rec := *c.Intent, *c.Recovery
 	in.To, in.LackingErrant, in.Chosen = r.To, r.LackingErrant, r.Chosen
 	if r.By != "" {
-		in.Forced, in.Overridden, in.By = r.Forced, r.Overridden, r.By
+		in.Waived, in.Guarantee, in.By = r.Waived, in.Guarantee.Waiving(r.Waived), r.By
 	}
 	if in.IsReversed() {
 		in.Continue()
@@ -174,7 +174,11 @@ func (r *CommitRoute) change(s *State, c *Cluster, e entry) Result {
 		rec.RoutedAt = latest(e.at, rec.Intent.At)
 		c.Records = c.Records.WithTaints(c.afterPromotion(rec.RoutedAt)).With(r.Writer, func(x *model.Record) {
 			x.BootID, x.RestartedAsPrimary, x.Acks, x.Errant = r.BootID, false, model.Acks{}, gtid.Set{}
+			x.WasDetached = true
 		})
+		in := *c.Intent
+		in.Guarantee = in.Guarantee.And(r.Guarantee)
+		c.setIntent(in, &rec)
 	}
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, r.Steps...)
 	c.Recovery = &rec

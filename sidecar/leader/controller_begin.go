@@ -67,7 +67,7 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 	if err != nil {
 		return dec, err
 	}
-	if n := len(results); n > 0 && stopsRecovery(c.Input, results[n-1]) && !dec.Intent.IgnoresHooks() {
+	if n := len(results); n > 0 && stopsRecovery(c.Input, results[n-1]) && !dec.Intent.Waived.Has(model.RuleHook) {
 		record := dec.Intent.ID
 		if isRepeated(c.Input, dec.Intent) {
 			record = c.Stopped.Intent.ID

@@ -85,7 +85,7 @@ func (h *hookRunner) before(ctx context.Context, c *assess.Cluster, p policy.Hoo
 		}
 		h.background.Go(func() { _ = h.noteRun(ctx, c, r) }) // without it, the warning stays
 		results = append(results, r)
-		if (stopsRecovery(c.Input, r) && !in.IgnoresHooks()) || h.pauseOf(c.Input) != nil {
+		if (stopsRecovery(c.Input, r) && !in.Waived.Has(model.RuleHook)) || h.pauseOf(c.Input) != nil {
 			break
 		}
 	}

@@ -152,19 +152,25 @@ func TestAHookRefusesASwitchover(t *testing.T) {
 	})
 }
 
-func TestAForcedFailoverIgnoresFailedHooks(t *testing.T) {
+func TestAFailoverIgnoresFailedHooksOnlyAfterItHasListedThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, policy.Hooks{BeforeFailover: []policy.Hook{{Command: "first"}, {Command: "second"}}})
 		s.answers(no)
 		s.lead(1)
 		r := switchover("r1")
 		r.Kind, r.Force = model.KindFailover, true
-		if _, err := s.Recover(context.Background(), "main", r); err != nil {
-			t.Fatal(err)
+		if _, err := s.Recover(context.Background(), "main", r); err == nil {
+			t.Fatal("force for a running primary has also lifted the hook")
+		}
+		r.ID = "r2"
+		reply, err := s.Recover(context.Background(), "main", r)
+		if err != nil || !reply.Decision.Intent.Waived.Has(model.RuleHook) {
+			t.Fatalf("%+v: %v", reply.Decision, err)
 		}
 		fake.AdvanceTime(5 * time.Second)
-		s.want("history", s.history(),
-			"main-1 succeeded, before_failover 1: 3 asked\nfirst said no, before_failover 2: 3 asked\nsecond said no")
+		if history := s.history(); !strings.Contains(history, "succeeded") || !strings.Contains(history, "second said no") {
+			t.Error(history)
+		}
 	})
 }
 

@@ -148,12 +148,12 @@ func (ctl *Controller) retargetRecovery(ctx context.Context, in *model.Intent) e
 	// This replaces a command of the plan whose outcome is unknown.
 	_, err := ctl.recovery.commit(ctx, in.ID,
 		ledger.Command{Retarget: &ledger.Retarget{Cluster: ctl.cluster, IntentID: in.ID,
-			To: in.To, By: in.By, Chosen: in.Chosen, Forced: in.Forced, Overridden: in.Overridden,
+			To: in.To, By: in.By, Chosen: in.Chosen, Waived: in.Waived,
 			LackingErrant: in.LackingErrant}})
 	if err != nil {
 		return fmt.Errorf("%s: change the %s: %w", ctl.cluster, in.Kind, err)
 	}
-	ctl.Log.Warn("recovery changed by operator", "intent", in.ID, "to", in.To, "by", in.By, "forced", in.Forced)
+	ctl.Log.Warn("recovery changed by operator", "intent", in.ID, "to", in.To, "by", in.By, "waived", in.Waived)
 	return nil
 }
 

@@ -246,7 +246,8 @@ func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.S
 	case model.CommitRoute:
 		route := routing.RouteTo(c, step.Target)
 		cmd.CommitRoute = &ledger.CommitRoute{Cluster: r.cluster, IntentID: id, Writer: step.Target,
-			Readers: route.Readers, Replication: route.Replication, Steps: steps}
+			Readers: route.Readers, Replication: route.Replication, Steps: steps,
+			Guarantee: c.Loss().Guarantee(c.Server(step.Target))}
 		if st := c.Snapshot.State(step.Target); st != nil {
 			cmd.CommitRoute.BootID = st.BootID()
 		}

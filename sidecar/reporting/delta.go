@@ -189,6 +189,8 @@ func sameSettings(x, y *topology.State) bool {
 		x.LogReplicaUpdates == y.LogReplicaUpdates,
 		x.BinlogFormat == y.BinlogFormat,
 		x.MayLoseCommits == y.MayLoseCommits,
+		x.BuffersCommits == y.BuffersCommits,
+		x.KeptCommitsOf == y.KeptCommitsOf,
 		x.LogTruncated == y.LogTruncated,
 		x.GTIDMode == y.GTIDMode,
 		x.GTIDStrict == y.GTIDStrict,

@@ -93,7 +93,7 @@ func pairs(list string, of func(in *Instance, name string) (string, bool)) comma
 	}}
 }
 
-var alias = regexp.MustCompile(`(?is)^(.*?)\s+AS\s+(\S+)$`)
+var alias = regexp.MustCompile(`(?is)^(.*)\s+AS\s+([^\s)]+)$`)
 
 // aliases are the names of a select list's columns.
 func aliases(list string) []string {
@@ -150,8 +150,8 @@ func expression(expr string) func(in *Instance) (string, bool) {
 		return fixed("1")
 	case upper == "UUID()":
 		return func(in *Instance) (string, bool) { return in.uuid, false }
-	case upper == "UUID_SHORT()":
-		return func(in *Instance) (string, bool) { return strconv.FormatInt(in.born.Unix()<<24, 10), false }
+	case strings.HasPrefix(upper, "(SELECT UNIX_TIMESTAMP() - "):
+		return func(in *Instance) (string, bool) { return strconv.FormatInt(in.born.Unix(), 10), false }
 	case strings.HasPrefix(upper, "WAIT_FOR_EXECUTED_GTID_SET("):
 		return fixed("0") // nothing lags here
 	}

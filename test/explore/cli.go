@@ -76,7 +76,7 @@ func (s status) summary() string {
 type record struct {
 	Intent struct {
 		ID, Kind string
-		Forced   bool
+		Forced   bool // it has waived a rule that protects data
 	}
 	EndedAt time.Time `json:"ended_at"`
 	from    int       // the number of the old primary
@@ -99,7 +99,8 @@ func (r *run) readRecords(ctx context.Context) (list []record, err error) {
 	}
 	for _, rec := range all {
 		x := record{EndedAt: rec.EndedAt, from: r.numberOf(string(rec.Intent.From)), Loss: rec.Loss(), whole: rec}
-		x.Intent.ID, x.Intent.Kind, x.Intent.Forced = rec.Intent.ID, string(rec.Intent.Kind), rec.Intent.Forced
+		x.Intent.ID, x.Intent.Kind = rec.Intent.ID, string(rec.Intent.Kind)
+		x.Intent.Forced = !model.Guarantee{Holds: true}.Waiving(rec.Intent.Waived).Holds
 		if w := rec.Interruption(); w != nil {
 			x.Writes = &outage{From: w.From, To: w.To, AtLeast: w.AtLeast}
 		}

@@ -212,8 +212,8 @@ func operator(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load) {
 	remora(t, ctx, f, "", "failover", fleet.Cluster, "--to", others[1].Addr, "--yes").
 		want(t, 0, "Expected loss", others[1].Addr)
 	rec := newest(t, ctx, f)
-	if rec.Outcome != model.Succeeded || !rec.Intent.Forced || string(rec.To) != others[1].Addr {
-		t.Errorf("the failover is recorded as %s to %s, forced: %v", rec.Outcome, rec.To, rec.Intent.Forced)
+	if rec.Outcome != model.Succeeded || !rec.Intent.Waived.Has(model.RuleAlive) || string(rec.To) != others[1].Addr {
+		t.Errorf("the failover is recorded as %s to %s, waived: %v", rec.Outcome, rec.To, rec.Intent.Waived)
 	}
 	remora(t, ctx, f, "", "recovery", "show", rec.Intent.ID, "--verbose").want(t, 0, primary.Addr, others[1].Addr, "promote")
 	routed(t, ctx, f, others[1].Addr)

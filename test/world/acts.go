@@ -319,6 +319,7 @@ func (s *server) promote(_ context.Context, step model.Step) error {
 	}
 	s.w.checks.promoted(s)
 	s.openLocked(step.SemiSync)
+	s.w.checks.checkWaivers(s)
 	s.event = step.Events != nil
 	return nil
 }
@@ -368,10 +369,7 @@ func (s *server) setSemiSync(plan *model.SemiSyncPlan) {
 		s.semiWait = plan.WaitCount
 	}
 	if !plan.Source {
-		for t, c := range s.commits { // nobody waits any more
-			delete(s.commits, t)
-			close(c.done)
-		}
+		s.confirmWaiting()
 	}
 }
 

@@ -69,7 +69,7 @@ func (s *server) checkDurable() {
 	if s.isRelaxed {
 		s.w.failLocked("invariant 4: %s is opened with relaxed syncing", s.addr)
 	}
-	if s.isDamaged && (in == nil || !in.Forced) {
+	if s.isDamaged && (in == nil || !in.Waived.Has("incomplete")) {
 		s.w.failLocked("invariant 4: %s is opened although it crashed with relaxed syncing", s.addr)
 	}
 }

@@ -115,7 +115,10 @@ func (c *checks) canCommit(s *server) bool {
 			acking++
 		}
 	}
-	return !s.semiSource || acking >= s.semiWait
+	if s.hasStranger {
+		acking++
+	}
+	return !s.semiSource || acking >= s.semiWait || s.w.options.AckTimeout > 0
 }
 
 // routed reports whether a proxy sends writes to a server because Remora routed it.
@@ -224,7 +227,7 @@ func (c *checks) granted(p *process, to string, asked bool) {
 func (c *checks) promoted(s *server) {
 	c.opened[s.addr] = time.Now()
 	in := c.now.Intent
-	if in == nil || in.Forced || in.From == s.addr {
+	if in == nil || in.From == s.addr || risksData(in.Waived) {
 		return
 	}
 	from := c.w.server(in.From)

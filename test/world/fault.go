@@ -176,6 +176,12 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 		s.crash(false)
 		s.rename()
 		return func() { s.restart(false) }
+	case Stranger:
+		return s.attachStranger()
+	case Ignore:
+		return w.ignoreAsAdvised(s)
+	case ForceFailover, ForceSwitchover:
+		return w.forceDowntime(f.Kind, s)
 	case ReuseAddress:
 		return w.giveAway(s)
 	case Freeze:

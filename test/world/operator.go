@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -97,9 +98,13 @@ func (w *World) runAdvisedFailover() {
 }
 
 func (w *World) failOverAsAdvised(a advice.Action) error {
-	r := model.Request{ID: fmt.Sprint("advice-", time.Since(w.began)), Kind: model.KindFailover, To: a.Server(),
-		Force: true, By: "the world"}
-	return w.command(a.Command, func(ctx context.Context, p *process) error {
+	return w.force(model.KindFailover, a.Server(), a.Cost == advice.CanLoseData)
+}
+
+// force runs a dry run, and confirms the rules that it lists.
+func (w *World) force(kind model.Kind, to topology.Addr, acceptsLoss bool) error {
+	r := model.Request{ID: fmt.Sprint("advice-", time.Since(w.began)), Kind: kind, To: to, Force: true, By: "the world"}
+	return w.command(fmt.Sprintf("a %s to %s", kind, to), func(ctx context.Context, p *process) error {
 		dry, err := p.sidecar.Recover(ctx, Cluster, api.RecoveryRequest{Request: r, DryRun: true})
 		if err != nil {
 			return err
@@ -107,7 +112,7 @@ func (w *World) failOverAsAdvised(a advice.Action) error {
 		if dry.Decision.Intent == nil {
 			return api.Refusef("the dry run fails: %s", dry.Decision.Message)
 		}
-		if dry.Decision.Intent.Forced && a.Cost != advice.CanLoseData {
+		if risksData(dry.Decision.Intent.Waived) && !acceptsLoss {
 			return fmt.Errorf("the dry run overrides %v, so the operator reads the status again", dry.Decision.Overridden)
 		}
 		r.Confirmed = []string{}
@@ -115,7 +120,7 @@ func (w *World) failOverAsAdvised(a advice.Action) error {
 			r.Confirmed = append(r.Confirmed, no.Rule)
 		}
 		w.mu.Lock()
-		w.opened = w.opened || dry.Decision.Intent.Forced
+		w.confirmed, w.opened = append(w.confirmed, r.Confirmed...), w.opened || risksData(r.Confirmed)
 		w.mu.Unlock()
 		_, err = p.sidecar.Recover(ctx, Cluster, api.RecoveryRequest{Request: r})
 		return err

@@ -61,13 +61,25 @@ var (
 )
 
 var sabotages = []sabotage{
+	{"guarantee: let one waived rule lift another", "invariant 15", 1, []edit{
+		prefix("failover/model/guarantee.go", "if SABOTAGED {\nreturn len(w) > 0\n}\n", "return w.Has(RuleTooFewReplicas"),
+	}},
+	{"guarantee: trust the policy", "invariant 16", 1, []edit{
+		always("failover/assess/guarantee.go", "why == nil"),
+	}},
+	{"guarantee: forget an ignored server", "invariant 16", 1, []edit{
+		never("failover/assess/guarantee.go", "wasIgnoredSince || c.Primary.Record.Excluded.Beyond(has) > 0"),
+	}},
+	{"guarantee: forget a stranger", "invariant 4|invariant 16", 1, []edit{
+		always("failover/assess/outsiders.go", "c.isHeld(a.Until)"),
+	}},
 	{"busy: promote without syncing", "invariant 4", 1, []edit{
 		never("sidecar/leader/executor.go", "opens && record.Relaxed.IsSet()"),
 		never("failover/replication/plan/syncing.go", `isOpened || p.failureOf(step) == ""`),
 	}},
 	{"busy: trust a restarted server", "invariant 4", 1, []edit{
 		never("failover/model/change.go", "r.Relaxed.BootID != bootID"),
-		{"failover/assess/integrity.go", "case s.RestartedSince(", "case !SABOTAGED && s.RestartedSince("},
+		never("failover/assess/integrity.go", "s.mayHaveLostRelaxedCommits()"),
 	}},
 	{"busy: leave the syncing relaxed", "invariant 6", 1, []edit{
 		never("failover/replication/repair/restore.go", "!isWanted && i.IsRelaxed()"),

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,6 +84,8 @@ type server struct {
 	attached    map[topology.Addr]bool // replicas that read the log; true: as semi-sync replicas
 	semiSource  bool
 	semiWait    int
+	hasTimedOut bool // semi-sync is enabled, but commits do not wait
+	hasStranger bool // a semi-sync replica without report_host that no sidecar knows
 	semiRepl    bool
 	semiAtStart bool // semiRepl when the receiver started
 
@@ -213,9 +216,10 @@ func (s *server) commit(born int, t *txn) (before int, err error) {
 	t.origin, t.seq = s.id, s.nextSeq()
 	s.w.history.logged(t.write)
 	c := &commit{acks: map[topology.Addr]bool{}, done: make(chan struct{}), killed: make(chan struct{})}
-	waits := s.semiSource
+	waits := s.semiSource && !s.hasTimedOut
 	if waits {
 		s.commits[t] = c
+		s.endWaitLater(t)
 	} else {
 		time.AfterFunc(syncDelay, func() { s.sync(born, t) })
 	}
@@ -260,6 +264,7 @@ func (s *server) register() int {
 // not count the position of a replica as an acknowledgement, and replicas do not acknowledge what
 // they skip. TestWhatAReplicaHasAlreadyIsNotAcknowledged in package mysql verifies that.
 func (s *server) acknowledge(t *txn, by topology.Addr) {
+	s.hasTimedOut = s.hasTimedOut && t != s.head()
 	for waiting, c := range s.commits {
 		if s.at[waiting] > s.at[t] {
 			continue
@@ -294,8 +299,8 @@ func (s *server) crash(lose bool) {
 	s.stopIO()
 	s.endSessions()
 	s.loseRelaxedCommits()
-	s.attached = map[topology.Addr]bool{}
-	isSynced := s.semiSource || s.w.options.Syncs
+	s.attached, s.hasStranger, s.hasTimedOut = map[topology.Addr]bool{}, false, false
+	isSynced := s.semiSource || s.w.options.Syncs || s.w.options.Degrades
 	if lose && !isSynced && s.synced < len(s.log) && s.source == "" {
 		for _, t := range s.log[s.synced:] {
 			delete(s.at, t)
@@ -360,13 +365,16 @@ func (s *server) mariaDBState() *topology.State {
 		Flavor: "mariadb", Version: "10.11.6-MariaDB", ServerID: s.id, ReportedAs: s.name, Machine: s.host,
 		Boot:     strconv.Itoa(s.born),
 		ReadOnly: s.readOnly, LogBin: true, LogReplicaUpdates: true, BinlogFormat: "ROW", GTIDMode: "ON", GTIDStrict: true,
-		Executed: s.set(), MaxConnections: 100, MayLoseCommits: s.isRelaxed || (!s.w.options.SemiSync && !s.w.options.Syncs),
+		BuffersCommits: s.isRelaxed,
+		Executed:       s.set(), MaxConnections: 100, MayLoseCommits: s.isRelaxed || (!s.w.options.SemiSync && !s.w.options.Syncs),
 		// Like a real server, it subtracts two times in whole seconds.
 		Uptime: topology.Duration(time.Duration(time.Now().Unix()-s.started.Unix()) * time.Second),
 		SemiSync: topology.SemiSync{
-			SourceEnabled: s.semiSource, SourceActive: s.semiSource, WaitCount: s.semiWait, Waiting: len(s.commits),
+			SourceEnabled: s.semiSource, SourceActive: s.semiSource && !s.hasTimedOut,
+			WaitCount: s.semiWait, Waiting: len(s.commits),
 			ReplicaEnabled: s.semiRepl, ReplicaActive: s.acknowledges(),
-			Timeout: topology.Forever, WaitPoint: "AFTER_SYNC", WaitsWithoutReplicas: true,
+			Timeout:   cmp.Or(topology.Duration(s.w.options.AckTimeout), topology.Forever),
+			WaitPoint: "AFTER_SYNC", WaitsWithoutReplicas: true,
 		},
 	}
 	for a, semi := range s.attached {
@@ -376,6 +384,9 @@ func (s *server) mariaDBState() *topology.State {
 		}
 	}
 	st.Replicas = topology.SortAddrs(st.Replicas)
+	if s.hasStranger {
+		st.UnnamedReplicas, st.SemiSync.Clients = 1, st.SemiSync.Clients+1
+	}
 	if !s.crowded.IsZero() {
 		st.Connections = st.MaxConnections
 	}

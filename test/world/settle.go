@@ -269,8 +269,11 @@ func (w *World) account() {
 		}
 	}
 	named := w.opened || slices.ContainsFunc(w.sites(), (*World).reportsLoss)
+	isWeakened := w.options.Degrades || w.options.AckTimeout > 0 || w.hasIgnored
+	isAccepted := isWeakened || w.opened || w.isTakenOver
+	w.checkUnacknowledged(slices.DeleteFunc(slices.Clone(lost), func(id int) bool { return slices.Contains(own, id) }))
 	switch {
-	case len(lost) > len(own) && w.options.SemiSync && !w.opened && !w.isTakenOver:
+	case len(lost) > len(own) && w.options.SemiSync && !isAccepted:
 		w.failLocked("invariant 4: acknowledged writes %v are not in the history of %s", lost, primary.addr)
 	case len(lost) > len(own) && !named:
 		w.failLocked(
@@ -284,7 +287,7 @@ func (w *World) account() {
 }
 
 func (w *World) reportsLoss() bool {
-	return slices.ContainsFunc(w.checks.now.Recoveries, func(r model.Recovery) bool { return len(r.Lost) > 0 })
+	return slices.ContainsFunc(w.checks.now.Recoveries, func(r model.Recovery) bool { return r.MayHaveLost() })
 }
 
 // wasUnsynced says that a primary has lost a write in a power failure, and has kept its role.

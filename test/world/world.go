@@ -35,6 +35,9 @@ type Options struct {
 	KillHungProxy bool // a proxy that hangs is killed
 	Syncs         bool // the servers sync each commit even without SemiSync
 	Manual        bool // the policy has `failover: manual`, and an operator runs the advised failover
+	Degrades      bool // the policy has `semi_sync.blocked: degrade`
+	// AckTimeout is semi_sync.timeout; 0: commits wait without a limit.
+	AckTimeout time.Duration
 	// IsJudged adds heartbeats, login tests and the saving of transactions, a judge of the statements,
 	// and an operator who follows the first advice.
 	IsJudged bool
@@ -103,6 +106,8 @@ type shared struct {
 	failures    []string
 	vouchers    map[int]map[topology.Addr]bool // who acknowledged a client's write and has not lost its disk since
 	opened      bool                           // an operator chose to lose what the routed primary lacked
+	confirmed   []string                       // the rules that an operator has waived
+	hasIgnored  bool                           // an operator has set `ignore: true` to accept a loss
 	isTakenOver bool                           // an operator has ordered a takeover
 }
 
@@ -234,6 +239,12 @@ func (w *World) config(name string) config.Config {
 	p.Repair.Stopped, p.Repair.Grace, p.Repair.ReadOnlyPrimary = policy.StoppedStart, d(time.Second), policy.ReadOnlyAlways
 	if w.options.SemiSync {
 		p.Durability, p.WaitCount = policy.SemiSync, max(1, w.options.WaitCount)
+	}
+	if w.options.Degrades {
+		p.SemiSync.Blocked, p.SemiSync.DegradeAfter = policy.BlockedDegrade, d(time.Second)
+	}
+	if w.options.AckTimeout > 0 {
+		p.SemiSync.Timeout = policy.AckTimeout(w.options.AckTimeout)
 	}
 	if w.options.Manual {
 		p.Failover = policy.Manual

@@ -43,7 +43,7 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
   const chosen = to || decision?.intent?.to || '';
   const possible = !dry.loading && !dry.error && !!decision?.intent;
   const overridden = decision?.overridden ?? [];
-  const forced = failover ? !!decision?.intent?.forced : force;
+  const forced = failover ? !!decision?.intent?.waived?.length : force;
   const words = [
     'remora',
     kind,

@@ -84,7 +84,7 @@ function entriesOf(recovery: Recovery): { entries: Entry[]; scale: Scale } {
     entries.unshift({
       at: dead - begin,
       took: decided - dead,
-      name: intent.forced || intent.request ? 'Wait for an operator' : `Detect that ${intent.from} is dead`,
+      name: intent.by || intent.request ? 'Wait for an operator' : `Detect that ${intent.from} is dead`,
       why: '',
     });
   }

@@ -351,6 +351,12 @@ var findings = []Subject{
 			"MySQL plugin, the variable is rpl_semi_sync_master_enabled.",
 	},
 	{
+		Finding: "ReadsAreOld",
+		Meaning: "The primary is dead or has lost transactions, so it cannot serve reads. A replica serves them, " +
+			"although it lags by more than `readers.max_lag` or receives nothing.",
+		Remedy: "Follow the next step of `remora status` to get a working primary.",
+	},
+	{
 		Finding: "ReplicationStopped",
 		Meaning: "Replication is stopped on a replica, but no error is reported. This usually means that someone " +
 			"stopped replication manually.",

@@ -357,6 +357,11 @@ var refusals = []Subject{
 		Remedy:  "Follow the next step that `remora operation show` prints.",
 	},
 	{
+		Rule:    "too_few_replicas",
+		Meaning: "Fewer semi-sync replicas can follow the new primary than its commits must wait for.",
+		Remedy:  "Start the replicas that are down, or accept that commits wait for fewer replicas until they return.",
+	},
+	{
 		Rule:    "unconfirmed",
 		Meaning: "The request would now override a rule that its dry run did not list.",
 		Remedy:  "Repeat the command, and read the overridden rules again.",

@@ -14,7 +14,6 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -102,7 +101,7 @@ func Analyze(c *assess.Cluster) []model.Finding {
 	var found []model.Finding
 	for _, p := range allProblems {
 		for _, h := range p.match(c) {
-			if words := promotion.DescribeDowntime(c, h.server); words != nil {
+			if words := c.DescribeDowntime(h.server); words != nil {
 				h.sentence += "; " + words.String()
 			}
 			if words := describeHold(c, h.server); words != nil {

@@ -46,9 +46,9 @@ func TestExpand(t *testing.T) {
 	sly := asked
 	sly.Recovery.Intent.By = "x A=b cat /secret"
 	forced, chosen, ring := asked, asked, before
-	forced.Recovery.Intent.Kind, forced.Recovery.Intent.Forced = model.KindFailover, true
-	chosen.Recovery.Intent.Kind, chosen.Recovery.Intent.Forced, chosen.Recovery.Intent.Chosen = model.KindFailover,
-		true, true
+	forced.Recovery.Intent.Kind, forced.Recovery.Intent.By = model.KindFailover, "ann"
+	chosen.Recovery.Intent.Kind, chosen.Recovery.Intent.By, chosen.Recovery.Intent.Chosen = model.KindFailover,
+		"ann", true
 	ring.Recovery.Intent.Code = "DeadCoMasterAndSomeReplicas"
 	for _, tt := range []struct {
 		name, command, want string

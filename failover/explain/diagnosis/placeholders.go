@@ -166,7 +166,7 @@ var placeholders = []placeholder{
 		switch in := &o.Recovery.Intent; {
 		case in.Kind == model.KindSwitchover:
 			return "graceful-master-takeover"
-		case !in.Forced && in.Request == "":
+		case in.By == "" && in.Request == "":
 			return ""
 		case in.Chosen:
 			return "force-master-takeover"

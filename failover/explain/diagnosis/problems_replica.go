@@ -146,6 +146,22 @@ var replicaProblems = []Problem{
 		},
 	},
 	{
+		Code: "ReadsAreOld", Priority: weak, Title: "SUBJECT {serves|serve} reads with old data",
+		match: func(c *assess.Cluster) []hit {
+			if c.Observed || c.Reads().CanWriterServe(c.PrimaryAddr) {
+				return nil
+			}
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				if i == c.Primary || !i.Fresh() || !c.Snapshot.Route.Serves(i.Addr) {
+					return "", false
+				}
+				age := c.Reads().AgeOfData(i)
+				return fmt.Sprintf("%s serves reads because primary %s cannot. Its data are at least %s old", i.Addr,
+					c.PrimaryAddr, phrase.Duration(age)), age > c.Policy.Readers.MaxLag.D()
+			})
+		},
+	},
+	{
 		Code: "FailoverWouldBeSlow", Priority: weak, Title: "A failover would wait too long for SUBJECT",
 		propose: reduceLag, match: slowFailover,
 	},

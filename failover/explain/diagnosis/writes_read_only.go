@@ -2,18 +2,20 @@ package diagnosis
 
 import (
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/repair"
 )
 
 // unblockPrimary proposes what lets Remora change the read-only primary itself.
 func unblockPrimary(c *assess.Cluster) (list []advice.Action) {
 	switch no := c.Activity().RefuseInactive(); {
-	case no != nil && (c.Observed || repair.WhyLeftReadOnly(c) == nil):
+	case no != nil && (c.Observed || guard.RefuseWritable(c, guard.Repair) == nil):
 		list = append(list, actionOf(*no))
 	case c.Downtime(c.PrimaryAddr) != nil:
 		list = append(list, advice.EndDowntime.On(c.PrimaryAddr))
+	case c.Writability().HasSourceAgain() && no == nil:
+		list = append(list, advice.Wait.Now().Saying("Remora is removing the old source of %s", c.PrimaryAddr))
 	case c.Primary.IsReplica() && !c.Primary.MultiSource() && c.Writability().WhyOthersKeepItReadOnly() == nil:
 		list = append(list, advice.RemoveSource.On(c.PrimaryAddr).Running("STOP REPLICA; RESET REPLICA ALL").
 			Saying("do this only if it should no longer replicate from %s", c.SourceOf(c.PrimaryAddr)))

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/plan"
@@ -83,7 +83,7 @@ func reversedActions(c *assess.Cluster) []advice.Action {
 
 // cancelActions proposes to cancel a failover if that would restore writes on the old primary.
 func cancelActions(c *assess.Cluster) []advice.Action {
-	if !c.Intent.WasDead || c.Writability().WhyNotReopen() != nil {
+	if !c.Intent.WasDead || guard.RefuseWritable(c, guard.Cancellation) != nil {
 		return nil
 	}
 	return []advice.Action{advice.CancelRecovery.On(c.PrimaryAddr)}
@@ -206,7 +206,7 @@ func restorePrimary(c *assess.Cluster) []advice.Action {
 // failoverActions proposes the failover that `remora failover` would choose. If that command needs
 // the name of a server, it proposes the best one. It proposes nothing if none can be promoted.
 func failoverActions(c *assess.Cluster) []advice.Action {
-	q := promotion.Criteria{Kind: model.KindFailover, Forced: true}
+	q := promotion.Criteria{Kind: model.KindFailover, Force: true}
 	ch := promotion.Choose(c, q)
 	for _, x := range ch.All {
 		if !ch.Ok() {
@@ -226,11 +226,12 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 			cost = phrase.Sentence(r.Effect) + " " + cost
 		}
 	}
+	guarantee := c.Loss().Guarantee(to.Server)
 	switch lacks := c.Integrity().DescribeMissingDatabases(to.Addr); {
 	case lacks != nil:
 		return []advice.Action{advice.Investigate.On(to.Addr).Saying("check why %s", lacks),
 			a.Saying("do this only if no application needs that data. %s", cost)}
-	case c.Policy.Durability == policy.SemiSync && len(ch.Overridden) == 0 && c.IsDead(c.PrimaryAddr):
+	case guarantee.Holds && len(ch.Overridden) == 0 && c.IsDead(c.PrimaryAddr):
 		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
 	}
 	return []advice.Action{a.Saying("%s", cost)}

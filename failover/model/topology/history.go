@@ -22,6 +22,34 @@ type History struct {
 	lostBeforeReset gtid.Set
 	// resumed is when a server with a LostTail first executed transactions again; zero if it has not.
 	resumed time.Time
+	// hostSeen is the time until which the host has run without a break since the last reading.
+	hostSeen time.Time
+}
+
+// shortestBoot is less than any host needs to restart.
+const shortestBoot = 5 * time.Second
+
+// NoteReach notes the result of a probe. A host that refuses every connection between two runs of
+// a server has kept running, so its cache still has what the server wrote without syncing.
+func (h *History) NoteReach(reach Reach, at time.Time) {
+	switch {
+	case reach == TimedOut:
+		h.hostSeen = time.Time{}
+	case reach == Refused && at.Sub(h.hostSeen) < shortestBoot:
+		h.hostSeen = at
+	}
+}
+
+// keptCommitsOf computes [State.KeptCommitsOf].
+func (h *History) keptCommitsOf(restarted bool, at time.Time) string {
+	if !restarted {
+		return h.last.KeptCommitsOf
+	}
+	hasHostSurvived := h.hostSeen.After(h.at) && at.Sub(h.hostSeen) < shortestBoot
+	if !hasHostSurvived || h.last.BuffersCommits {
+		return ""
+	}
+	return h.last.BootID()
 }
 
 // lostTailKeptFor is how long LostTail is still reported after the position of the server has
@@ -44,7 +72,7 @@ func (h *History) Note(st *State, at time.Time) *State {
 	case h.last != nil && at.Equal(h.at):
 		return h.last
 	case h.last == nil || !h.last.SameServer(st):
-		*h = History{last: st, at: at, began: at}
+		*h = History{last: st, at: at, began: at, hostSeen: at}
 		return st
 	}
 	restarted := st.RestartedSince(h.last.BootID())
@@ -75,10 +103,11 @@ func (h *History) Note(st *State, at time.Time) *State {
 		complete.Recent = now.SubtractCertain(h.changes[0])
 	}
 	complete.RestartGap, complete.FormerBootID = h.restartGap(restarted, at)
+	complete.KeptCommitsOf = h.keptCommitsOf(restarted, at)
 	complete.LogTruncated, complete.LostTail = h.isTruncated(st), h.noteLostTail(st, at)
 	complete.Applier = measureApplier(h.last, st, at.Sub(h.at))
 	complete.noteGuarded(h.last, at.Sub(h.at))
-	h.last, h.at = &complete, at
+	h.last, h.at, h.hostSeen = &complete, at, at
 	return h.last
 }
 

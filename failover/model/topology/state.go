@@ -57,6 +57,12 @@ type State struct {
 	// MayLoseCommits says that commits are not synced to disk: sync_binlog or
 	// innodb_flush_log_at_trx_commit is not 1.
 	MayLoseCommits bool `json:"may_lose_commits,omitempty"`
+	// BuffersCommits says that even a crash of the process loses commits:
+	// innodb_flush_log_at_trx_commit is 0.
+	BuffersCommits bool `json:"buffers_commits,omitempty"`
+	// KeptCommitsOf is the boot ID of the previous run, if its unsynced commits have survived the
+	// restart. See [History.NoteReach].
+	KeptCommitsOf string `json:"kept_commits_of,omitempty"`
 	// GTIDMode is gtid_mode of MySQL. It is "ON" on MariaDB, which always writes GTIDs.
 	GTIDMode string `json:"gtid_mode,omitempty"`
 	// GTIDStrict is the value of gtid_strict_mode on MariaDB. It is always true on MySQL.
@@ -407,13 +413,17 @@ func (s *State) IsPastStrictError(src *Source) bool {
 }
 
 // BootID changes with each start of the server. It is the end of Boot: the start time that the
-// server keeps for UUID_SHORT(), which no change of its clock affects. It is empty if that is
+// server keeps, which neither a client nor a change of its clock affects. It is empty if that is
 // unknown.
 func (s *State) BootID() string { return s.Boot[strings.LastIndexByte(s.Boot, '-')+1:] }
 
 // RestartedSince is the only definition of a restart: the reading has another boot ID than the
 // known one. It is false if no run is known.
 func (s *State) RestartedSince(run string) bool { return s != nil && run != "" && s.BootID() != run }
+
+// HasKeptCommitsOf is the only answer to whether the unsynced commits of an earlier run have
+// survived the restart. It is false if that is unknown.
+func (s *State) HasKeptCommitsOf(run string) bool { return run != "" && s.KeptCommitsOf == run }
 
 // UsesSemiSync says that a replica acknowledges what it receives, or will when it connects. A
 // running IO thread keeps the setting with which it started (MySQL's semisync_replica.cc).

@@ -65,9 +65,7 @@ func decideFailover(c *assess.Cluster, why model.Finding) model.Decision {
 			Message: "the finding " + string(why.Code) + " does not trigger an automatic failover",
 			Remedy:  "to replace the primary anyway, run `remora failover " + c.Snapshot.Cluster + "`"})
 	}
-	if ch.Best != nil {
-		d.Loss = ch.ExpectedLoss()
-	}
+	d.Loss = expectedLoss(c, &ch, ch.Refusals)
 	if len(d.Refusals) > 0 {
 		d.Message = fmt.Sprintf("%s: %s; no failover: %s", c.Snapshot.Cluster, why.Message, d.Refusals[0])
 		return d
@@ -96,18 +94,13 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 		d.Refusals = append(d.Refusals, ofPrimary...)
 	}
 	d.Refusals = append(d.Refusals, ch.Refusals...)
-	if ch.Best != nil {
-		d.Loss = ch.ExpectedLoss()
-	}
+	d.Loss = expectedLoss(c, &ch, slices.Concat(ofPrimary, ch.Refusals, ch.Overridden))
 	if len(d.Refusals) > 0 {
 		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
 		return d
 	}
 	ch.Overridden = slices.Concat(ofPrimary, ch.Overridden)
 	d.Overridden = slices.Concat(ch.Overridden, postponements(c))
-	if len(ch.Overridden) == 0 && keepsAcknowledged(c) {
-		d.Loss = ch.SuspectedLoss()
-	}
 	d.Intent = newIntent(c, model.KindFailover, &ch, RequestReason(c, len(ch.Overridden) > 0))
 	d.Intent.Evidence = slices.Concat(c.Probes().ObserverEvidence(c.Primary), c.Probes().ReplicaEvidence(c.PrimaryAddr),
 		describeRanking(d.Candidates))
@@ -116,9 +109,12 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 	return d
 }
 
-// keepsAcknowledged says that a failover which passes all rules loses no acknowledged transaction.
-func keepsAcknowledged(c *assess.Cluster) bool {
-	return c.Primary.WasRead() && (&preflight{Cluster: c}).whyLoss() == nil
+// expectedLoss describes what a failover to the best candidate would lose in spite of refusals.
+func expectedLoss(c *assess.Cluster, ch *promotion.Choice, refusals []model.Refusal) []string {
+	if ch.Best == nil {
+		return nil
+	}
+	return ch.ExpectedLoss(c.Loss().Guarantee(ch.Best.Server).Waiving(model.Waived{}.With(refusals...)))
 }
 
 // refuseReplacing says why a failover of this primary needs force, whatever the candidate is.
@@ -130,7 +126,7 @@ func refuseReplacing(c *assess.Cluster) []model.Refusal {
 		return nil
 	}
 	return []model.Refusal{{
-		Rule: "alive", Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is not considered dead, because %s",
+		Rule: model.RuleAlive, Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is not considered dead, because %s",
 			c.PrimaryAddr, signsOfLife(c)),
 		Remedy: "run a switchover, which loses no data, or force the failover", Overridable: true,
 	}}
@@ -178,19 +174,19 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 		From: c.PrimaryAddr, To: ch.Best.Addr, Reason: reason, Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
 		Stopped: stoppedReplicas(c), At: c.Snapshot.TakenAt, Positions: !c.UsesGTID,
 		IsInStandby: c.Site.State == model.SiteStandby, OutsideSources: c.Outsiders().OutsideSources(), Settings: manualSettings(c),
-		Durability: c.Policy.Durability, LackingErrant: c.Divergence().LackingErrant(ch.Best.Addr),
+		Guarantee: c.Loss().Guarantee(ch.Best.Server), LackingErrant: c.Divergence().LackingErrant(ch.Best.Addr),
 		Strangers: c.Outsiders().StrangersOf(c.Primary),
 	}
 	if req := c.Request; req != nil {
-		in.Request, in.Forced, in.By, in.Chosen = req.ID, len(ch.Overridden) > 0, byWhom(req), req.To != ""
+		in.Request, in.By, in.Chosen = req.ID, byWhom(req), req.To != ""
 	}
 	if kind == model.KindFailover {
 		in.LastWritable, in.WasUnsynced = lastWritable(c), c.Primary.WasRead() && c.Primary.MayLoseCommits
-		in.WasDead, in.FromBootID, in.HasHostSurvived = c.IsDead(c.PrimaryAddr), c.Primary.BootID(), hasHostSurvived(c)
+		in.WasDead, in.FromBootID = c.IsDead(c.PrimaryAddr), c.Primary.BootID()
 	}
 	if kind == model.KindSwitchover {
 		in.Deadline = c.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(c).D())
-		if !in.Forced {
+		if len(ch.Overridden) == 0 {
 			in.Regroup = plan.Regroup(c, ch.Best.Server)
 		}
 	}
@@ -351,27 +347,6 @@ func stoppedReplicas(c *assess.Cluster) []topology.Addr {
 		src, _ := r.StoppedChannel()
 		return r.Record.StoppedBy == "" && (!r.Fresh() || src != nil)
 	}))
-}
-
-// hasHostSurvived says that the host of the primary has refused all connections so soon after its
-// last reading that it cannot have restarted. Its cache then still has all of the binary log.
-func hasHostSurvived(c *assess.Cluster) bool {
-	const shortestBoot = 5 * time.Second
-	if !c.Primary.WasRead() || c.Primary.Restarted {
-		return false
-	}
-	hasRefused := false
-	for _, v := range c.Primary.Views {
-		after := v.At.Sub(c.Primary.ReadAt)
-		switch {
-		case after < 0:
-		case v.Reach == topology.TimedOut:
-			return false
-		case v.Reach == topology.Refused && after < shortestBoot:
-			hasRefused = true
-		}
-	}
-	return hasRefused
 }
 
 // manualSettings returns what a person has set, and a recovery might change.

@@ -15,8 +15,8 @@ func decideOperatorsChoice(c *assess.Cluster, o *topology.Override) model.Decisi
 	in := &model.Intent{
 		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: model.KindFailover, From: c.PrimaryAddr, To: o.Primary,
 		Reason: o.String() + " while there was no leader", Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
-		At: c.Snapshot.TakenAt, Positions: !c.UsesGTID, Forced: true, Chosen: true, ChosenWithoutLeader: true, By: o.By,
-		Durability: c.Policy.Durability, Settings: manualSettings(c),
+		At: c.Snapshot.TakenAt, Positions: !c.UsesGTID, Chosen: true, ChosenWithoutLeader: true, By: o.By,
+		Waived: model.Waived{model.AllRules}, Guarantee: model.Guarantee{Reason: o.String()}, Settings: manualSettings(c),
 	}
 	return model.Decision{Intent: in, Message: fmt.Sprintf("%s: %s; completing that failover", in.Cluster, in.Reason)}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // CheckOverrides describes the overridden rules of a decision. It refuses the request if the person
@@ -17,7 +18,11 @@ func CheckOverrides(c *assess.Cluster, d model.Decision) model.Decision {
 		return d
 	}
 	d.Overridden = slices.Concat(d.Overridden, overriddenHooks(c))
-	d.Intent.AddOverridden(d.Overridden)
+	d.Intent.Waive(d.Overridden...)
+	if no := refuseWithoutAcknowledgers(c, *d.Intent); no != nil {
+		d.Overridden = append(d.Overridden, *no)
+		d.Intent.Waive(*no)
+	}
 	promotion.DescribeOverridden(c.Snapshot.Cluster, d.Intent.To, d.Overridden)
 	for _, r := range d.Overridden {
 		if c.Request.Confirmed == nil || slices.Contains(c.Request.Confirmed, r.Rule) {
@@ -30,6 +35,17 @@ func CheckOverrides(c *assess.Cluster, d model.Decision) model.Decision {
 			Refusals: []model.Refusal{no}, Candidates: d.Candidates}
 	}
 	return d
+}
+
+// refuseWithoutAcknowledgers returns the rule that a forced recovery also waives, so that its new
+// primary can commit although too few replicas can follow it; nil if there is no need.
+func refuseWithoutAcknowledgers(c *assess.Cluster, in model.Intent) *model.Refusal {
+	if len(in.Waived) == 0 || in.Waived.AllowsFewerAcknowledgers() || !plan.LacksAcknowledgers(Proposing(c, &in)) {
+		return nil
+	}
+	return &model.Refusal{Rule: model.RuleTooFewReplicas, Subject: in.To, Overridable: true,
+		Message: fmt.Sprintf("too few replicas could acknowledge the commits of %s", in.To),
+		Remedy:  "start the replicas that are down"}
 }
 
 // overriddenHooks returns the refusal of a hook that a request with force overrides. Every
@@ -87,7 +103,7 @@ func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 		return no
 	}
 	in, req := c.Intent, c.Request
-	ch := promotion.Choose(c, promotion.Criteria{Kind: model.KindFailover, Forced: true, Target: req.To, Open: true})
+	ch := promotion.Choose(c, promotion.Criteria{Kind: model.KindFailover, Force: true, Target: req.To, Open: true})
 	if !ch.Ok() {
 		return &ch.Refusals[0]
 	}
@@ -96,8 +112,7 @@ func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 	changed.LackingErrant = c.Divergence().LackingErrant(changed.To)
 	changed.Continue()
 	overridden := ch.Overridden
-	changed.Forced = in.Forced || len(overridden) > 0
-	changed.AddOverridden(overridden)
+	changed.Waive(overridden...)
 	overridden = append(overridden, refusalsOfPlan(c, changed)...)
 	if in.Reopening == model.ReopeningStarted {
 		overridden = append(overridden, refuseReplacing(c)...)
@@ -105,14 +120,17 @@ func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 	if len(overridden) == 0 && changed.To == in.To && !in.IsReversed() {
 		return RefuseDuringRecovery(c)
 	}
-	changed.Forced = in.Forced || len(overridden) > 0
-	d.Intent, d.Overridden, d.Candidates, d.Loss = &changed, overridden, ch.List(), ch.ExpectedLoss()
-	if !changed.Forced && keepsAcknowledged(c) {
-		d.Loss = ch.SuspectedLoss()
-	}
+	d.Intent, d.Overridden, d.Candidates = &changed, slices.Concat(overridden, remainingPause(c)), ch.List()
+	d.Loss = expectedLoss(c, &ch, overridden)
 	d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, as requested by %s", c.Snapshot.Cluster, in.Kind,
 		in.ID, changed.To, changed.By)
 	return nil
+}
+
+// remainingPause returns the pause that applies again when the open recovery has ended.
+func remainingPause(c *assess.Cluster) []model.Refusal {
+	afterwards := c.With(func(input *model.Input) { input.Intent = nil })
+	return xslices.Filter(postponements(afterwards), func(r model.Refusal) bool { return r.Rule == model.RulePaused })
 }
 
 func refuseOverride(c *assess.Cluster) *model.Refusal {
@@ -134,8 +152,7 @@ func refuseOverride(c *assess.Cluster) *model.Refusal {
 // target; nothing if force does not change the next stage.
 func refusalsOfPlan(c *assess.Cluster, in model.Intent) []model.Refusal {
 	stages := forecast(c, in)
-	in.Forced = true
-	in.AddOverridden([]model.Refusal{{Rule: "durability"}})
+	in.Waive(model.Refusal{Rule: model.RuleDurability})
 	forced := forecast(c, in)
 	if len(stages) == 0 || len(forced) == 0 || stages[0].String() == forced[0].String() {
 		return nil

@@ -47,7 +47,7 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 			continue
 		}
 		in := d.Intent
-		if in.ID != old.ID || in.Epoch != old.Epoch || in.To != scene.At(c.to) || in.Forced != (c.b == waits) ||
+		if in.ID != old.ID || in.Epoch != old.Epoch || in.To != scene.At(c.to) || in.Waived.Has(model.RuleDurability) != (c.b == waits) ||
 			in.By != "ann" ||
 			in.Chosen != (c.ask.To != "") {
 			t.Errorf("%s: it is %+v", c.name, in)
@@ -88,7 +88,7 @@ func TestOverridingOneRuleAcceptsNoLaterLoss(t *testing.T) {
 			t.Errorf("%s, although only b has an acknowledged transaction", step)
 		}
 	}
-	if d := b.Forcing(""); d.Intent == nil || !d.Intent.Overrides("durability") {
+	if d := b.Forcing(""); d.Intent == nil || !d.Intent.Waived.Has("durability") {
 		t.Errorf("a second request does not accept the loss: %s", d.Message)
 	}
 }
@@ -98,8 +98,8 @@ func TestAManualFailoverOverridesOnlyAHookThatHasFailed(t *testing.T) {
 	b.Case.Policy.Hooks.BeforeFailover = []policy.Hook{{Command: "fence"}}
 	first := b.Forcing("").Intent
 	b.Case.Stopped = &model.Recovery{Intent: *first, Outcome: model.Aborted, Error: "hook failed"}
-	if second := b.Forcing("").Intent; first.IgnoresHooks() || !second.IgnoresHooks() || second.Forced {
-		t.Errorf("the first request overrides %v, and the second %v", first.Overridden, second.Overridden)
+	if second := b.Forcing("").Intent; len(first.Waived) > 0 || !slices.Equal(second.Waived, model.Waived{model.RuleHook}) {
+		t.Errorf("the first request overrides %v, and the second %v", first.Waived, second.Waived)
 	}
 }
 

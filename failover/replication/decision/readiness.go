@@ -11,7 +11,6 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
-	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -77,8 +76,9 @@ func (x *preflight) result() model.Readiness {
 		return model.NewReadiness(model.NotReady, diagnosis.MainObstacle(x.obstacles))
 	case x.testedAt.IsZero():
 		return model.NewReadiness(model.ReadinessUnknown, "the preflight has not finished")
-	case x.whyLoss() != nil:
-		return model.NewReadiness(model.ReadyWithLoss, x.whyLoss().String())
+	}
+	if g := x.Loss().Guarantee(x.Server(x.target)); !g.Holds {
+		return model.NewReadiness(model.ReadyWithLoss, g.Reason)
 	}
 	return model.NewReadiness(model.ReadyWithoutLoss, "")
 }
@@ -237,25 +237,6 @@ func (x *preflight) tryHooks() {
 				"run `%s`", h.Name, command))
 		}
 	}
-}
-
-// whyLoss says why a failover can lose acknowledged transactions; nil if it cannot.
-func (x *preflight) whyLoss() *reason.Reason {
-	switch {
-	case x.Policy.Durability != policy.SemiSync:
-		return reason.New("the policy sets `durability: async`")
-	case !x.Primary.Commits.Wait:
-		return reason.New("semi-sync is not in effect on the primary")
-	case !x.Primary.Commits.WaitForever || x.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return reason.New("commits continue without a replica after a timeout")
-	case !x.Integrity().TrustsHistories():
-		return reason.New("the `gtid` mode of the policy cannot prove that a replica has every transaction")
-	case x.Primary.BinlogFilters != "" || x.Primary.LogClosed:
-		return reason.New("the primary does not write every transaction to its binary log")
-	case x.Primary.MayLoseCommits:
-		return reason.New("the primary does not sync its commits to disk")
-	}
-	return nil
 }
 
 // expiries names the certificates and the passwords that have expired, or will soon.

@@ -184,13 +184,6 @@ func TestTheAdviceForAServerIDKeepsTheRelayLog(t *testing.T) {
 	}
 }
 
-func TestARecoveryRecordsItsDurability(t *testing.T) {
-	b := scene.Three().Kill("a")
-	if in := decision.Examine(b.Assessed()).Decision.Intent; in.Durability != b.Case.Policy.Durability {
-		t.Errorf("durability %q, want %q", in.Durability, b.Case.Policy.Durability)
-	}
-}
-
 func TestARecoveryRecordsWhyItChoseItsTarget(t *testing.T) {
 	b := scene.Three().Downtime("b").Kill("a")
 	got := strings.Join(decision.Examine(b.Assessed()).Decision.Intent.Evidence, "\n")

@@ -100,7 +100,7 @@ func whyRetarget(p *Planner, kept promotion.Choice) string {
 // target may be opened.
 func attachReplicas(p *Planner) bool {
 	impatient := !p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(Patience))
-	if p.Policy.Durability != policy.SemiSync || (impatient && (p.by.usesGTID() || p.In.Forced)) {
+	if p.Policy.Durability != policy.SemiSync || (impatient && (p.by.usesGTID() || p.In.Waived.AllowsFewerAcknowledgers())) {
 		return true
 	}
 	attached, acking := countAttached(p)
@@ -133,7 +133,8 @@ func attachReplicas(p *Planner) bool {
 			step.Target, p.In.From, p.target)
 		steps = append(steps, step)
 	}
-	if !p.by.usesGTID() && attached+counted < p.SemiSync().WaitCount(p.Server(p.target)) && !p.In.Forced {
+	areTooFew := attached+counted < p.SemiSync().WaitCount(p.Server(p.target))
+	if !p.by.usesGTID() && areTooFew && !p.In.Waived.AllowsFewerAcknowledgers() {
 		awaitFollowers(p)
 		return false
 	}

@@ -14,7 +14,7 @@ import (
 func (p *Planner) check(step model.Step) (model.Step, *model.Refusal) {
 	i, isTarget := p.Server(step.Target), step.Target == p.target && !p.isRollingBack
 	return guard.Check(p.Cluster, step, guard.Consent{IsPromotionOrCommand: isTarget,
-		AcceptsLoss: isTarget && p.In.Overrides(model.RuleDurability), MayStartReceiver: i != nil && i.Record.Held.Any() &&
+		AcceptsLoss: isTarget && p.In.Waived.Has(model.RuleDurability), MayStartReceiver: i != nil && i.Record.Held.Any() &&
 			p.needsReceiver(i)})
 }
 

@@ -189,10 +189,26 @@ func (p *Planner) followBeside(to *assess.Server) []model.Step {
 	return steps
 }
 
-// primarySemiSync is the semi-sync setting of the new primary; nil leaves it as it is. After a
-// forced promotion without enough replicas, the primary waits for as many as there are, so that it
-// can commit. So does a primary with durability: async, which uses its own settings.
+// primarySemiSync is the semi-sync setting of the new primary; nil leaves it as it is. If an
+// operator has accepted that too few replicas follow it, it waits for as many as there are, so that
+// it can commit. So does a primary with durability: async, which uses its own settings.
 func (p *Planner) primarySemiSync(to *assess.Server) *model.SemiSyncPlan {
+	others := p.countAcknowledgers(to)
+	if p.Policy.Durability != policy.SemiSync {
+		return relievedSemiSync(to, others)
+	}
+	n := p.SemiSync().WaitCount(to)
+	if p.In.Waived.AllowsFewerAcknowledgers() {
+		n = min(n, others)
+		if n == 0 || (to.WasRead() && to.Commits.HasNoPlugin) {
+			return &model.SemiSyncPlan{}
+		}
+	}
+	return p.SemiSync().SourceSemiSync(n)
+}
+
+// countAcknowledgers counts the replicas that will acknowledge the commits of the new primary.
+func (p *Planner) countAcknowledgers(to *assess.Server) int {
 	others := 0
 	for _, i := range p.Servers {
 		willUseSemiSync := i.CanAcknowledge() && (p.Policy.Durability == policy.SemiSync || i.IsSemiSyncReplica())
@@ -200,17 +216,16 @@ func (p *Planner) primarySemiSync(to *assess.Server) *model.SemiSyncPlan {
 			others++
 		}
 	}
-	if p.Policy.Durability != policy.SemiSync {
-		return relievedSemiSync(to, others)
-	}
-	n := p.SemiSync().WaitCount(to)
-	if p.In.Forced {
-		n = min(n, others)
-		if n == 0 || (to.WasRead() && to.Commits.HasNoPlugin) {
-			return &model.SemiSyncPlan{}
-		}
-	}
-	return p.SemiSync().SourceSemiSync(n)
+	return others
+}
+
+// LacksAcknowledgers says that the commits of the open intent's target would wait for more replicas
+// than can follow it.
+func LacksAcknowledgers(c *assess.Cluster) bool {
+	p := NewPlanner(c)
+	p.target, p.replacesFailedPrimary = p.In.To, p.In.Kind == model.KindFailover || p.hasFailed()
+	to := p.Server(p.target)
+	return p.Policy.Durability == policy.SemiSync && p.countAcknowledgers(to) < p.SemiSync().WaitCount(to)
 }
 
 // relievedSemiSync disables semi-sync on a primary with durability: async that would wait for more

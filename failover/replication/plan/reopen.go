@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -29,7 +29,8 @@ func (p *Planner) age() time.Duration { return p.Snapshot.TakenAt.Sub(p.Activity
 
 // reopenIfStalled replaces the plan of a delayed failover if its old primary can take writes now.
 func (p *Planner) reopenIfStalled() {
-	if p.isRollingBack || !p.mayReopenItself() || p.Writability().WhyNotReopen() != nil || !p.isDelayed() {
+	hasFailedAgain := p.Last.HasReopened() && p.In.At.Sub(p.Activity().LastRecoveryEnd()) < reopenInterval
+	if p.isRollingBack || hasFailedAgain || guard.RefuseWritable(p.Cluster, guard.Reopening) != nil || !p.isDelayed() {
 		return
 	}
 	if p.isOldPrimaryWritable() {
@@ -40,15 +41,6 @@ func (p *Planner) reopenIfStalled() {
 	}
 	p.stages = nil
 	p.add(model.Step{Kind: model.BeginReopening, Target: p.In.From, Reason: p.whyReversed()})
-}
-
-// mayReopenItself says that Remora may choose the old primary without an operator.
-func (p *Planner) mayReopenItself() bool {
-	hasFailedAgain := p.Last.HasReopened() && p.In.At.Sub(p.Activity().LastRecoveryEnd()) < reopenInterval
-	if !p.In.WasDead || hasFailedAgain {
-		return false
-	}
-	return p.Policy.Repair.ReadOnlyPrimary != policy.ReadOnlyNever && p.Downtime(p.In.From) == nil
 }
 
 // isDelayed says that the next stage waits, or has already failed or timed out. Any other stage is
@@ -82,8 +74,12 @@ func (p *Planner) whyReversed() string {
 func (p *Planner) reopenOldPrimary() {
 	p.target, p.isRollingBack = p.In.To, true
 	from := p.Server(p.In.From)
-	open := model.Step{Kind: model.SetWritable, Target: p.In.From, SemiSync: returningSemiSync(p, from),
-		Events: &topology.Events{}, TestsCommit: true, BlocksWrites: true, Reason: p.whyReversed()}
+	cause := guard.Reopening
+	if p.In.CancelledBy != "" {
+		cause = guard.Cancellation
+	}
+	open, no := guard.MakeWritable(p.Cluster, cause, p.whyReversed())
+	open.Events, open.TestsCommit, open.BlocksWrites = &topology.Events{}, true, true
 	end := model.Step{Kind: model.RollBack, Target: p.In.From, Reason: p.whyReversed()}
 	isOpen := from.Fresh() && from.TakesChanges() && from.Unmet(open.SemiSync) == nil
 	if isOpen && from.StillLost().Empty() && !p.IsPastPointOfNoReturn() {
@@ -94,8 +90,8 @@ func (p *Planner) reopenOldPrimary() {
 		p.abandonReopening(failure)
 		return
 	}
-	if why := p.Writability().WhyNotReopen(); why != nil {
-		p.delayReopening(why.String())
+	if no != nil {
+		p.delayReopening(no.Message)
 		return
 	}
 	switch starts := p.restoreReceivers(); {
@@ -145,6 +141,7 @@ func (p *Planner) idle(why string) model.Step {
 // cancel plans the end of a recovery that an operator has cancelled.
 func (p *Planner) cancel() {
 	p.target, p.isRollingBack = p.In.To, true
+	no := guard.RefuseWritable(p.Cluster, guard.Cancellation)
 	switch why, stays := p.whyReversed(), p.whyCancelWaits(); {
 	case p.IsPastPointOfNoReturn():
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.To, Reason: why})
@@ -157,8 +154,8 @@ func (p *Planner) cancel() {
 	case p.isOldPrimaryWritable():
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s must not accept writes while Remora compares it with its replicas", p.In.From)})
-	case p.Writability().WhyNotReopen() != nil:
-		p.endLeavingReadOnly(p.Writability().WhyNotReopen().String())
+	case no != nil:
+		p.endLeavingReadOnly(no.Message)
 	default:
 		p.add(model.Step{Kind: model.BeginReopening, Target: p.In.From, Reason: why})
 	}
@@ -191,7 +188,7 @@ func (p *Planner) endLeavingReadOnly(obstacle string) {
 // DescribeCancel says what happens to writes if the open recovery is cancelled now, and whether it
 // then ends by itself.
 func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
-	p := NewPlanner(c)
+	p, no := NewPlanner(c), guard.RefuseWritable(c, guard.Cancellation)
 	switch stays := p.whyCancelWaits(); {
 	case stays != nil:
 		return stays.String(), false
@@ -200,8 +197,8 @@ func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
 	case p.isOldPrimaryWritable() && p.failureOf(p.setOldPrimaryReadOnly()) != "":
 		return fmt.Sprintf("writes stay blocked while Remora cannot set %s read-only: %s", p.In.From,
 			p.failureOf(p.setOldPrimaryReadOnly())), false
-	case c.Writability().WhyNotReopen() != nil:
-		return fmt.Sprintf("%s stays read-only, because %s", p.In.From, c.Writability().WhyNotReopen()), true
+	case no != nil:
+		return fmt.Sprintf("%s stays read-only, because %s", p.In.From, no.Message), true
 	}
 	return fmt.Sprintf("writes return to %s if it commits a test write", p.In.From), true
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -43,7 +44,7 @@ func TestWhenAFailoverReopensItsOldPrimary(t *testing.T) {
 			b := scene.SlowFailover()
 			c.change(b)
 			if step := plan.Remaining(b.Assessed())[0][0]; (step.Kind == reopens) != c.isAutomatic {
-				t.Errorf("the next step is %q: %s", step, b.Assessed().Writability().WhyNotReopen())
+				t.Errorf("the next step is %q: %s", step, guard.RefuseWritable(b.Assessed(), guard.Reopening))
 			}
 			b.Case.Intent.CancelledBy = "ann"
 			if step := plan.Remaining(b.Assessed())[0][0]; step.Kind != c.afterCancel {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -30,14 +31,6 @@ func followAgain(p *Planner, from, to *assess.Server) []model.Step {
 	}
 	back.Reason = fmt.Sprintf("%s follows %s again", p.In.To, p.In.From)
 	return []model.Step{back}
-}
-
-// returningSemiSync is the semi-sync setting with which the old primary opens again.
-func returningSemiSync(p *Planner, from *assess.Server) *model.SemiSyncPlan {
-	if p.Policy.Durability != policy.SemiSync || (from.WasRead() && from.Commits.HasNoPlugin) {
-		return nil // it was open without, and cannot be opened otherwise
-	}
-	return p.SemiSync().SourceSemiSync(p.SemiSync().WaitCount(from))
 }
 
 // hasDiverged says that a replica has transactions that the old primary lacks. While the old
@@ -81,11 +74,17 @@ func ReceiveAgain(p *Planner) []model.Step {
 // failover follows the rollback. The result is the reason of the rollback.
 func reopen(p *Planner, why string) string {
 	from := p.Server(p.In.From)
-	var obstacle *reason.Reason
-	if p.Writability().HasReturned() && (!from.TakesChanges() || !from.StillLost().Empty()) {
-		obstacle = p.Writability().WhyOthersKeepItReadOnly()
+	cause := guard.Rollback
+	if p.Writability().HasReturned() && !from.TakesChanges() {
+		cause = guard.RestartRollback
 	}
-	plan := returningSemiSync(p, from)
+	open, no := guard.MakeWritable(p.Cluster, cause,
+		fmt.Sprintf("%s must be writable again. Reason for the rollback: %s", p.In.From, why))
+	open.Events = &topology.Events{}
+	var lacks *reason.Reason
+	if p.Writability().HasReturned() && !from.StillLost().Empty() {
+		lacks = p.Writability().WhyOthersKeepItReadOnly()
+	}
 	switch {
 	case !from.Fresh() && p.In.Regroups():
 		return why // it was not closed
@@ -94,17 +93,16 @@ func reopen(p *Planner, why string) string {
 			"again. Reason for the rollback: %s", p.In.From, p.Probes().WhyUnreadable(p.In.From), why))
 		wait.EndsWithFailover = p.IsDead(p.In.From)
 		p.add(wait)
-	case obstacle != nil && !from.TakesChanges():
-		return fmt.Sprintf("%s. %s stays read-only after its restart, because %s", why, p.In.From, obstacle)
-	case obstacle != nil && !p.In.Regroups():
+	case no != nil:
+		return fmt.Sprintf("%s. %s stays read-only after its restart, because %s", why, p.In.From, no.Message)
+	case lacks != nil && !p.In.Regroups():
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.From,
-			Reason: fmt.Sprintf("%s has lost transactions and must not accept writes, because %s", p.In.From, obstacle)})
+			Reason: fmt.Sprintf("%s has lost transactions and must not accept writes, because %s", p.In.From, lacks)})
 		return why
-	case from.TakesChanges() && (from.Unmet(plan) == nil || !isWithinRetryWindow(p)):
+	case from.TakesChanges() && (from.Unmet(open.SemiSync) == nil || !isWithinRetryWindow(p)):
 		return why
 	}
-	p.add(model.Step{Kind: model.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
-		Reason: fmt.Sprintf("%s must be writable again. Reason for the rollback: %s", p.In.From, why)})
+	p.add(open)
 	return why
 }
 

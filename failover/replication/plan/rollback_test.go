@@ -38,7 +38,7 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 	t.Run("a sidecar fell silent before its proxy paused", func(t *testing.T) {
 		b := scene.LateSwitchover(0).Pass(-time.Minute).Proxy("s2", func(p *topology.Proxy) { p.LeaseExpired = true })
 		expectPlan(t, plan.Remaining(b.Assessed()), "roll back to a:3306")
-		b.Case.Intent.Forced = true // then it counts as fenced, because the operator accepts the risk
+		b.Case.Intent.Waived = model.Waived{model.RuleProxies} // then it counts as fenced, because the operator accepts the risk
 		if first := plan.Remaining(b.Assessed())[0]; first.String() != "proxies: writer paused" ||
 			!strings.Contains(first[0].Reason, "on s1 and s3 must") {
 			t.Errorf("forced, the first stage is %s: %s", first, first[0].Reason)

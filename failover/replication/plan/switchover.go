@@ -28,7 +28,7 @@ func (p *Planner) isTargetDetached() bool {
 }
 
 // continuesAsFailover says that a switchover whose From has failed promotes To with what it has
-// received: if that loses nothing, if an operator forced it, or if the policy would start a
+// received: if that loses nothing, if an operator accepts the loss, or if the policy would start a
 // failover. A From that accepts no connections may be disconnected only for a moment. It has until
 // the deadline to return with its last transactions.
 func (p *Planner) continuesAsFailover() bool {
@@ -42,7 +42,8 @@ func (p *Planner) continuesAsFailover() bool {
 	if hasFinalHistory && to.Fresh() {
 		handedOver = to.HasApplied(from.Executed) && to.Progress().Contains(from.Executed) != assess.Unknown
 	}
-	if p.Policy.Durability == policy.SemiSync || p.In.Forced || p.IsPastPointOfNoReturn() || handedOver {
+	acceptsLoss := p.In.Waived.Has(model.RuleDurability)
+	if p.Policy.Durability == policy.SemiSync || acceptsLoss || p.IsPastPointOfNoReturn() || handedOver {
 		return true
 	}
 	return len(promotion.FailoverGuards(p.Cluster)) == 0 &&
@@ -68,7 +69,7 @@ func whyRollBack(p *Planner) *reason.Reason {
 		}
 	}
 	switch silent := silentSidecars(p); {
-	case len(silent) > 0 && p.isOldPrimaryWritable() && !p.In.Forced:
+	case len(silent) > 0 && p.isOldPrimaryWritable() && !p.In.Waived.Has(model.RuleProxies):
 		return reason.Newf("Remora cannot pause writes in ProxySQL on %s, because its sidecar's lease has expired. "+
 			"Writes through that ProxySQL would fail once %s is read-only", phrase.List(silent), p.In.From)
 	case to == nil:
@@ -81,7 +82,7 @@ func whyRollBack(p *Planner) *reason.Reason {
 	q := promotion.CurrentRequest(p.Cluster)
 	q.Target = p.In.To
 	ch := promotion.Choose(p.Cluster, q)
-	if x := ch.Find(p.In.To); x != nil && !x.Fits(q.Forced) {
+	if x := ch.Find(p.In.To); x != nil && !ch.Fits(x) {
 		return reason.New(x.Refusals[0].Message)
 	}
 	return nil
@@ -183,7 +184,7 @@ func (p *Planner) switchover() {
 func (p *Planner) lostByPromotion() *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	wasOpenedLate := p.IsPastPointOfNoReturn() && p.FirstSeen.Unpromoted
-	if !wasOpenedLate || p.In.Forced || p.Writability().OperatorsChoice() != nil {
+	if !wasOpenedLate || p.In.Waived.Has(model.RuleDurability) || p.Writability().OperatorsChoice() != nil {
 		return nil
 	}
 	canGoBack := from.Fresh() && from.RefusesChanges() && !from.IsReplica()

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/replication/promotion"
 )
 
 // worthRelaxing is the time to catch up from which relaxed syncing saves more than its two commits
@@ -23,7 +24,7 @@ func (p *Planner) planSyncing() {
 		}
 		first, afterLast := p.waitsFor(i)
 		switch {
-		case i.IsRelaxed() && !p.SemiSync().MayRelax(i):
+		case i.IsRelaxed() && !p.mayRelax(i):
 			p.restoreSyncing(i, 0)
 		case i.IsRelaxed() && p.isAboutToRollBack(): // clients must not wait for its disk, so a repair follows
 		case i.IsRelaxed():
@@ -78,7 +79,19 @@ func (p *Planner) shouldRelax(i *assess.Server) bool {
 		return false
 	}
 	t := i.ApplyTime()
-	return t.IsMeasured && t.Usual >= worthRelaxing && p.SemiSync().MayRelax(i)
+	return t.IsMeasured && t.Usual >= worthRelaxing && p.mayRelax(i)
+}
+
+// mayRelax says that the recovery would still have a primary after a restart of a relaxed server.
+func (p *Planner) mayRelax(i *assess.Server) bool {
+	spares := p.SemiSync().SpareCopies(i)
+	if len(spares) == 0 || !p.replacesFailedPrimary {
+		return len(spares) > 0
+	}
+	ch := promotion.Choose(p.Cluster, promotion.Criteria{Kind: model.KindFailover, Open: true})
+	return slices.ContainsFunc(ch.All, func(x *promotion.Candidate) bool {
+		return ch.Fits(x) && slices.Contains(spares, x.Server)
+	})
 }
 
 func relaxStep(i *assess.Server) model.Step {

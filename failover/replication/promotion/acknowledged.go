@@ -84,7 +84,11 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 	v := ch.SemiSync().QuorumFor(ch.Best.Server, donor)
 	if v.Strangers != nil && !ch.Request.Open {
-		refuse(v.Strangers.String(), phrase.Clause(catalogue.OfFinding("UnlistedReplicaAcknowledges").Remedy))
+		remedy := start // only the primary can show what they have acknowledged
+		if ch.Primary.Fresh() {
+			remedy = phrase.Clause(catalogue.OfFinding("UnlistedReplicaAcknowledges").Remedy)
+		}
+		refuse(v.Strangers.String(), remedy)
 	}
 	if len(v.Known) >= v.Needed {
 		return

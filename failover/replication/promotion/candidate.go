@@ -16,31 +16,31 @@ import (
 // Criteria contains the conditions for the selection of a new primary.
 type Criteria struct {
 	Kind   model.Kind
-	Forced bool
+	Force  bool          // a new request, which may waive every rule that can be waived
 	Target topology.Addr // only this server may be chosen; empty: the best one
 	Open   bool          // an intent is open: conditions for starting a recovery do not count any more
 	// MayCatchUp says that a switchover waits for a lagging target that makes progress.
 	MayCatchUp bool
-	// intent limits Forced to the rules that it overrides. It is nil for a new request.
-	intent *model.Intent
+	// waived are the rules that the open intent has waived.
+	waived model.Waived
 }
 
-// mayOverride says that force is not limited to other rules.
-func (q Criteria) mayOverride(rule string) bool {
-	return !q.Forced || q.intent == nil || q.intent.Overrides(rule)
-}
+// mayWaive says that a rule need not apply.
+func (q Criteria) mayWaive(rule string) bool { return q.Force || q.waived.Has(rule) }
+
+func (q Criteria) mayWaiveAny() bool { return q.Force || len(q.waived) > 0 }
 
 // CurrentRequest returns the criteria of the open intent, or else of the operator's request.
 func CurrentRequest(c *assess.Cluster) Criteria {
 	switch in, req := c.Intent, c.Request; {
 	case in != nil:
-		q := Criteria{Kind: in.Kind, Forced: in.Forced, Open: true, intent: in}
+		q := Criteria{Kind: in.Kind, Open: true, waived: in.Waived}
 		if in.Chosen {
 			q.Target = in.To
 		}
 		return q
 	case req != nil:
-		return Criteria{Kind: req.Kind, Forced: req.Force, Target: req.To,
+		return Criteria{Kind: req.Kind, Force: req.Force, Target: req.To,
 			MayCatchUp: req.MayCatchUp && req.Kind == model.KindSwitchover && !req.Force}
 	default:
 		return Criteria{Kind: model.KindFailover}
@@ -77,12 +77,10 @@ type comparison struct {
 	lost             []topology.Addr // replicas that could not follow it
 }
 
-// Fits says that no rule forbids the promotion. A forced request overrides some rules.
-func (x *Candidate) Fits(forced bool) bool {
-	if x.MustBeNamed {
-		return false
-	}
-	return !slices.ContainsFunc(x.Refusals, func(r model.Refusal) bool { return !forced || !r.Overridable })
+// Fits says that no rule forbids the promotion of a candidate, except those that may be waived.
+func (s *selection) Fits(x *Candidate) bool {
+	applies := func(r model.Refusal) bool { return !r.Overridable || !s.Request.mayWaive(r.Rule) }
+	return !x.MustBeNamed && !slices.ContainsFunc(x.Refusals, applies)
 }
 
 // Refused says whether a rule forbids its promotion.
@@ -120,7 +118,7 @@ func canBeMoved(c *assess.Cluster, x *Candidate) bool {
 
 func (s *selection) candidate(i *assess.Server) *Candidate {
 	x := &Candidate{Server: i, rule: s.Policy.Server(i.Addr), Counted: i.Progress()}
-	if s.Request.Forced || s.Policy.ToleratesErrant() {
+	if s.Request.mayWaive(model.RuleErrant) || s.Policy.ToleratesErrant() {
 		x.Counted = i.ProgressWithoutErrant()
 	}
 	x.lag, x.lagKnown = i.ApplyLag()
@@ -151,7 +149,7 @@ func (s *selection) cannotFollow(x *Candidate) []topology.Addr {
 
 // describe lists what determines the rank of a candidate.
 func (s *selection) describe(x *Candidate) model.Candidate {
-	c := model.Candidate{Addr: x.Addr, Eligible: x.Fits(s.Request.Forced), Refusals: x.Refusals}
+	c := model.Candidate{Addr: x.Addr, Eligible: s.Fits(x), Refusals: x.Refusals}
 	if !c.Eligible {
 		return c
 	}

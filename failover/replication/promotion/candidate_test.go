@@ -221,7 +221,7 @@ func TestIncomparableSetsAreNeverPromotedWithoutForce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := scene.DrawCase(t)
 		d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
-		if d.Intent == nil || d.Intent.Forced || d.Intent.Kind != model.KindFailover {
+		if d.Intent == nil || len(d.Intent.Waived) > 0 || d.Intent.Kind != model.KindFailover {
 			return
 		}
 		f := b.Assessed()

@@ -45,8 +45,8 @@ func (ch *Choice) Ok() bool { return ch.Best != nil && len(ch.Refusals) == 0 }
 // candidate wins whose refusals cost least.
 func Choose(c *assess.Cluster, q Criteria) Choice {
 	unforced := q
-	unforced.Forced = false
-	if ch := choose(c, unforced); ch.Ok() || !q.Forced {
+	unforced.Force, unforced.waived = false, nil
+	if ch := choose(c, unforced); ch.Ok() || !q.mayWaiveAny() {
 		return ch
 	}
 	return choose(c, q)
@@ -90,7 +90,7 @@ func (ch *Choice) checkLossAndApplyForce(sources []*Candidate) {
 		ch.wouldLose()
 		ch.refuseLoss()
 	}
-	if ch.Request.Forced {
+	if ch.Request.mayWaiveAny() {
 		ch.liftRefusals()
 	}
 }
@@ -104,14 +104,14 @@ func (ch *Choice) judgeLag() {
 		x.judgeDelay(ch.maxLag().D())
 		whole := x.serversAhead == 0 || ch.Policy.Durability != policy.SemiSync
 		isPrompt := x.excessiveCatchUp == 0 && !x.applyTime.IsStalled()
-		inTime = inTime || (isPrompt && whole && x.Fits(ch.Request.Forced))
+		inTime = inTime || (isPrompt && whole && ch.Fits(x))
 	}
 	ch.refusesLag = !ch.Request.Open && (inTime || ch.Request.Kind == model.KindSwitchover ||
 		ch.Policy.Lag.IfAllLagging == policy.WhenAllFail)
 	for _, x := range ch.All {
 		x.Late = inTime && x.excessiveCatchUp > 0 && x.Fresh()
 		if refusals := ch.refusalsOf(x, lagging); len(refusals) > 0 {
-			ch.Wait = ch.Wait || x.Fits(ch.Request.Forced)
+			ch.Wait = ch.Wait || ch.Fits(x)
 			x.Refusals = append(x.Refusals, refusals...)
 		}
 	}
@@ -192,13 +192,13 @@ func Candidates(c *assess.Cluster) []model.Candidate {
 
 // Eligible says that a candidate can be chosen.
 func (s *selection) Eligible(x *Candidate) bool {
-	return x.Fits(s.Request.Forced) && (s.Request.Target == "" || s.Request.Target == x.Addr)
+	return s.Fits(x) && (s.Request.Target == "" || s.Request.Target == x.Addr)
 }
 
 // Keep returns the choice for a candidate that an earlier decision has selected.
 func (s *selection) Keep(a topology.Addr) Choice {
 	ch := Choice{selection: s, Best: s.Find(a)}
-	if ch.Best != nil && !ch.Best.Fits(s.Request.Forced) {
+	if ch.Best != nil && !s.Fits(ch.Best) {
 		ch.Best = nil
 	}
 	if ch.Best != nil {
@@ -226,7 +226,7 @@ func (s *selection) DataSources() []*Candidate {
 		if !x.Fresh() || isIncomparable || isIncomplete {
 			continue
 		}
-		if !x.Refused(model.RuleErrant) || s.Request.Forced {
+		if !x.Refused(model.RuleErrant) || s.Request.mayWaive(model.RuleErrant) {
 			list = append(list, x)
 		}
 	}
@@ -271,7 +271,7 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 	series := s.MostCommon(func(x *assess.Server) string { return x.Series })
 	format := s.MostCommon(func(x *assess.Server) string { return x.BinlogFormat })
 	return func(a, b *Candidate) int {
-		return cmp.Or(assess.FalseFirst(!a.Fits(s.Request.Forced), !b.Fits(s.Request.Forced)),
+		return cmp.Or(assess.FalseFirst(!s.Fits(a), !s.Fits(b)),
 			s.CompareCosts(a, b),
 			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
 			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),

@@ -44,7 +44,9 @@ func (ch *Choice) Outage() model.Estimate {
 
 // speedup returns the factor by which the failover would make a replica faster.
 func (ch *Choice) speedup(x *Candidate) time.Duration {
-	hasOtherCopy := slices.ContainsFunc(ch.All, func(o *Candidate) bool { return o != x && o.IsDurableCopy() && o.Replicates() })
+	hasOtherCopy := slices.ContainsFunc(ch.All, func(o *Candidate) bool {
+		return o != x && o.IsDurableCopy() && o.Replicates() && ch.Fits(o)
+	})
 	switch t := ch.Preflight().LastTest(x.Addr); {
 	case x.MayLoseCommits || !ch.UsesGTID || !hasOtherCopy:
 		return 1

@@ -61,6 +61,7 @@ var overrides = map[string]override{
 	"binlog_filters":   {losesRows, "the other servers receive no more changes of the filtered databases"},
 	"errant":           {losesRows, "its errant transactions can change or delete acknowledged rows on all servers"},
 
+	"too_few_replicas":   {effect: "commits wait only for the replicas that follow SERVER, so a failover can lose them"},
 	"divergent":          {effect: newestLost},
 	"known_loss":         {effect: newestLost},
 	"alive":              {effect: "Remora fences the old primary, and its open transactions are lost"},
@@ -98,7 +99,7 @@ func (x *Candidate) costs() []cost {
 
 // CompareCosts is negative if force costs less for a than for b. It is zero without force.
 func (s *selection) CompareCosts(a, b *Candidate) int {
-	if !s.Request.Forced {
+	if !s.Request.mayWaiveAny() {
 		return 0
 	}
 	return slices.Compare(a.costs(), b.costs())
@@ -114,7 +115,7 @@ func (s *selection) isNamed(x *Candidate) bool {
 
 // nameErrant is the remedy for errant transactions if a forced request does not name the server.
 func nameErrant(s *selection, x *Candidate) string {
-	if !s.Request.Forced || s.isNamed(x) {
+	if !s.Request.Force || s.isNamed(x) {
 		return ""
 	}
 	return "choose another server, or name this one with `--to SERVER`. In that case, " + overrides["errant"].effect
@@ -127,7 +128,7 @@ func (ch *Choice) liftRefusals() {
 	var remaining []model.Refusal
 	for _, r := range ch.Refusals {
 		needsName := r.Rule == model.RuleDivergent && ch.Request.Target == ""
-		if needsName || !ch.Request.mayOverride(r.Rule) {
+		if needsName || !ch.Request.mayWaive(r.Rule) {
 			remaining = append(remaining, r)
 		} else {
 			ch.Overridden = append(ch.Overridden, r)

@@ -39,7 +39,7 @@ func TestForceChoosesWhatAnAutomaticFailoverChooses(t *testing.T) {
 		if automatic == nil {
 			return
 		}
-		if d.Intent == nil || d.Intent.To != automatic.To || d.Intent.Forced || len(d.Overridden) > 0 {
+		if d.Intent == nil || d.Intent.To != automatic.To || len(d.Intent.Waived) > 0 || len(d.Overridden) > 0 {
 			t.Fatalf("the automatic failover chooses %s. With force: %s; overridden: %v", automatic.To, d.Message, d.Overridden)
 		}
 		if a := advisedFailover(b); a.Server() != automatic.To {
@@ -74,8 +74,8 @@ func TestForceTakesTheCheapestRefusalsAndListsThem(t *testing.T) {
 				t.Fatalf("%s; the advice is %q", d.Message, advisedFailover(b).Command)
 			}
 			rules := xslices.Map(d.Overridden, func(r model.Refusal) string { return r.Rule })
-			if !slices.Equal(rules, c.overridden) || d.Intent.Forced != (len(rules) > 0) {
-				t.Errorf("overridden: %v, forced: %t; want %v", rules, d.Intent.Forced, c.overridden)
+			if !slices.Equal(rules, c.overridden) || !slices.Equal(d.Intent.Waived, model.Waived{}.With(d.Overridden...)) {
+				t.Errorf("overridden: %v, waived: %v; want %v", rules, d.Intent.Waived, c.overridden)
 			}
 		})
 	}
@@ -106,7 +106,7 @@ func TestForceOverridesOnlyWhatWasConfirmed(t *testing.T) {
 func TestAForcedSwitchoverPrefersAFitReplica(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.DrainedByOperator()).Replica("c")
 	b.Ask(model.Request{ID: "r", Kind: model.KindSwitchover, Force: true})
-	if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil || d.Intent.To != scene.At("c") || d.Intent.Forced {
+	if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil || d.Intent.To != scene.At("c") || len(d.Intent.Waived) > 0 {
 		t.Error(d.Message)
 	}
 }

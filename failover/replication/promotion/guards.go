@@ -30,7 +30,7 @@ func FailoverGuards(c *assess.Cluster) []model.Refusal {
 			Overridable: true,
 		})
 	}
-	if words := DescribeDowntime(c, c.PrimaryAddr); words != nil {
+	if words := c.DescribeDowntime(c.PrimaryAddr); words != nil {
 		list = append(list, model.Refusal{
 			Rule: "downtime", Subject: c.PrimaryAddr, Message: "primary " + words.String(),
 			Remedy: fmt.Sprintf("run `remora server undrain --downtime-only %s %s` to end the downtime, or run `remora failover %s` to "+

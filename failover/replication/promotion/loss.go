@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 )
 
@@ -43,9 +44,9 @@ func (ch *Choice) wouldLose() {
 	}
 }
 
-// SuspectedLoss describes the transactions of replicas, the databases and the rows that the chosen
+// suspectedLoss describes the transactions of replicas, the databases and the rows that the chosen
 // candidate lacks or may lack.
-func (ch *Choice) SuspectedLoss() []string {
+func (ch *Choice) suspectedLoss() []string {
 	loss := slices.Clone(ch.lost)
 	if lacks := ch.Integrity().DescribeMissingDatabases(ch.Best.Addr); lacks != nil {
 		loss = append(loss, lacks.String())
@@ -56,9 +57,13 @@ func (ch *Choice) SuspectedLoss() []string {
 	return loss
 }
 
-// ExpectedLoss adds the transactions that only the old primary has, as far as they are known.
-func (ch *Choice) ExpectedLoss() []string {
-	loss := ch.SuspectedLoss()
+// ExpectedLoss describes what a failover with a guarantee would lose. Unless that holds, this
+// includes the transactions that only the old primary has, as far as they are known.
+func (ch *Choice) ExpectedLoss(g model.Guarantee) []string {
+	loss := ch.suspectedLoss()
+	if g.Holds {
+		return loss
+	}
 	if !ch.Primary.WasRead() {
 		return append(loss, fmt.Sprintf("Remora does not know which writes primary %s committed, because it never read the "+
 			"primary's status", ch.PrimaryAddr))

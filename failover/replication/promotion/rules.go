@@ -103,7 +103,7 @@ func (s *selection) refusalsOf(x *Candidate, p phase) []model.Refusal {
 			}
 			list = append(list, model.Refusal{
 				Rule: r.Name, Subject: x.Addr, Message: sentence.String(), Remedy: WithNames(remedy, s.Snapshot.Cluster, x.Addr),
-				Overridable: r.Overridable && s.Request.mayOverride(r.Name),
+				Overridable: r.Overridable,
 			})
 		}
 	}

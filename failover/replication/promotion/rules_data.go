@@ -149,7 +149,7 @@ func lagsTooMuch(s *selection, x *Candidate) *reason.Reason {
 	if !s.refusesLag || x.excessiveCatchUp == 0 || !x.Fresh() {
 		return nil
 	}
-	if !x.lagKnown && !x.Fits(s.Request.Forced) { // another rule refuses it for a certain reason
+	if !x.lagKnown && !s.Fits(x) { // another rule refuses it for a certain reason
 		return nil
 	}
 	switch limit := s.maxLag(); {

@@ -91,6 +91,9 @@ var otherRules = []Rule{
 		Name: "cannot_follow", Title: "SUBJECT cannot replicate from the requested source",
 	},
 	{
+		Name: model.RuleTooFewReplicas, Overridable: true, Title: "Too few replicas can acknowledge the commits of SUBJECT",
+	},
+	{
 		Name: model.RuleAcknowledgements, Title: "Commits depend on semi-sync acknowledgements from SUBJECT",
 	},
 	{

@@ -46,23 +46,7 @@ func mustNot(_ *selection, x *Candidate) *reason.Reason {
 }
 
 func inDowntime(s *selection, x *Candidate) *reason.Reason {
-	return DescribeDowntime(s.Cluster, x.Addr)
-}
-
-// DescribeDowntime describes the downtime of a server; nil without one.
-func DescribeDowntime(c *assess.Cluster, a topology.Addr) *reason.Reason {
-	d := c.Downtime(a)
-	if d == nil {
-		return nil
-	}
-	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(c.Snapshot.TakenAt)))
-	if d.IsDrain() {
-		words = fmt.Sprintf("%s is drained", a)
-	}
-	if d.By != "" {
-		words += ", set by " + d.By
-	}
-	return reason.New(words + phrase.Colon(d.Reason))
+	return s.DescribeDowntime(x.Addr)
 }
 
 func withoutLog(_ *selection, x *Candidate) *reason.Reason {

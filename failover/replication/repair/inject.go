@@ -8,7 +8,6 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
-	"github.com/remora-ha/remora/failover/replication/promotion"
 )
 
 // injectLimit bounds the empty transactions of one injection.
@@ -49,7 +48,7 @@ func WhyNotInject(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	case !c.ReplicatesFrom(i.Addr, c.PrimaryAddr):
 		return reason.Newf("the replica does not replicate from primary %s", c.PrimaryAddr)
 	case c.Downtime(i.Addr) != nil:
-		return promotion.DescribeDowntime(c, i.Addr)
+		return c.DescribeDowntime(i.Addr)
 	case extra.Count() > injectLimit:
 		return reason.Newf("there are %d errant transactions, and the limit is %d", extra.Count(), injectLimit)
 	case c.Policy.Repair.SaveErrant && !c.Divergence().IsSaved(i.Addr, extra):

@@ -74,7 +74,7 @@ func repairServer(c *assess.Cluster, i *assess.Server, add func(step model.Step,
 	case c.Sites().IsRewritingHistory():
 	case i.Addr == c.PrimaryAddr:
 		add(openPrimary(c))
-		add(breakRing(c))
+		add(detachPrimary(c))
 		add(primaryEvents(c))
 	// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
 	case c.Activity().ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.Activity().ActiveRejoin(i.Addr).Current() != nil):
@@ -279,10 +279,10 @@ func couldReleaseCommits(c *assess.Cluster, i *assess.Server) bool {
 }
 
 // canFollowPrimary says that a server can replicate from the primary: it has no errant
-// transactions and can apply what the primary writes.
+// transactions and can apply what the primary writes. As in a recovery, a replica with a taint
+// stays a replica, and may acknowledge. A failover then accounts for it like for any other.
 func canFollowPrimary(c *assess.Cluster, i *assess.Server) bool {
-	return i.Below(c.Primary).CanMove() &&
-		(c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr))
+	return i.Below(c.Primary).CanMove() && (i.IsReplica() || c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil)
 }
 
 // wrongSource says what is wrong with the source of a replica. It is nil if the replica

@@ -1,15 +1,16 @@
 package repair
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/promotion"
 )
 
 // restartStep starts replication on a replica with the right source that stopped without an error,
@@ -90,7 +91,7 @@ func WhyNotRestart(c *assess.Cluster, i *assess.Server, src *assess.Channel) *re
 	source := c.Server(c.SourceOf(i.Addr))
 	switch {
 	case c.Downtime(i.Addr) != nil:
-		return promotion.DescribeDowntime(c, i.Addr)
+		return c.DescribeDowntime(i.Addr)
 	case i.Record.Manual.IsHold():
 		return reason.New("an operator used a Remora command to stop replication")
 	case i.MultiSource() && !i.IsInterrupted(src):
@@ -186,22 +187,16 @@ func wasAheadOfPrimary(c *assess.Cluster, i *assess.Server) bool {
 
 // openPrimary makes a read-only routed writer writable again.
 func openPrimary(c *assess.Cluster) (model.Step, bool) {
-	if c.Primary.TakesChanges() || WhyNotOpen(c) != nil {
+	if c.Primary.TakesChanges() || c.Activity().RefuseInactive() != nil {
 		return model.Step{}, false
 	}
-	step := model.Step{
-		Kind: model.SetWritable, Target: c.PrimaryAddr,
-		Reason: fmt.Sprintf(
-			"primary %s is read-only, although writes are routed to it. "+
-				"No other server is writable, and no replica is ahead of the primary",
-			c.PrimaryAddr),
-	}
-	step.SemiSync = semiSyncOfPrimary(c)
+	step, no := guard.MakeWritable(c, guard.Repair, fmt.Sprintf("primary %s is read-only, although writes are routed "+
+		"to it. No other server is writable, and no replica is ahead of the primary", c.PrimaryAddr))
 	if step.SemiSync == nil && c.Primary.Restarted {
 		step.Reason += ". The primary has restarted. If its host crashed, acknowledged transactions that were not flushed " +
 			"to disk may be lost"
 	}
-	return step, true
+	return step, no == nil
 }
 
 // WhyNotOpen says why a read-only writer stays read-only; nil if it becomes writable. A pause
@@ -211,31 +206,19 @@ func WhyNotOpen(c *assess.Cluster) *reason.Reason {
 	if r != nil && c.Observed {
 		return reason.New(r.Message)
 	}
-	if why := WhyLeftReadOnly(c); why != nil || r == nil {
-		return why
+	if r = cmp.Or(guard.RefuseWritable(c, guard.Repair), r); r == nil {
+		return nil
 	}
 	return reason.New(r.Message)
 }
 
-// WhyLeftReadOnly is WhyNotOpen without a pause. All other servers must be known to be read-only,
-// and must have nothing that the writer may have lost.
-func WhyLeftReadOnly(c *assess.Cluster) *reason.Reason {
-	hand := c.Writability().WhyReadOnlyOnPurpose()
-	switch rules := c.Policy.Repair.ReadOnlyPrimary; {
-	case c.Sites().IsChangingRole():
-		return reason.Newf("the state of this site is %s", c.Site.State)
-	case rules == policy.ReadOnlyNever:
-		return reason.New("`repair.read_only_primary` is set to `never` in the policy")
-	case rules == policy.ReadOnlyRestarted && hand != nil:
-		return hand
-	case c.Snapshot.Route.Mode != topology.Open:
-		return reason.Newf("its route is %s", c.Snapshot.Route.Mode)
-	case c.Downtime(c.PrimaryAddr) != nil:
-		return promotion.DescribeDowntime(c, c.PrimaryAddr)
-	case c.Primary.IsReplica():
-		return reason.Newf("it replicates from %s", c.SourceOf(c.PrimaryAddr))
+// detachPrimary removes a source that the primary must not have.
+func detachPrimary(c *assess.Cluster) (model.Step, bool) {
+	if !c.Writability().HasSourceAgain() {
+		return breakRing(c)
 	}
-	return c.Writability().WhyOthersKeepItReadOnly()
+	return model.Step{Kind: model.Detach, Target: c.PrimaryAddr, Reason: fmt.Sprintf(
+		"primary %s has restarted with the source that its promotion had removed", c.PrimaryAddr)}, true
 }
 
 // breakRing ends replication of the primary from one of its own replicas, if that is read-only and

@@ -89,7 +89,7 @@ func sourceAdjustment(c *assess.Cluster) (*model.SemiSyncPlan, string) {
 			c.Primary.Unmet(plan), readyWords(ready))
 	case c.Primary.IsTopServer && !s.IsEnabled: // no client commits there, and its applier would wait
 		return nil, ""
-	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.IsEnabled && !wasForced(c):
+	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.IsEnabled && !mayLackAcknowledgers(c):
 		return c.SemiSync().SourceSemiSync(want), fmt.Sprintf(
 			"semi-sync is off on primary %s. Remora is turning it on even though commits may block, because "+
 				"`semi_sync.blocked` is set to `wait`. Currently, %s",
@@ -115,10 +115,10 @@ func sourceAdjustment(c *assess.Cluster) (*model.SemiSyncPlan, string) {
 	return nil, ""
 }
 
-// wasForced says that an operator forced the promotion of the primary. Then commits may wait for
-// fewer replicas until enough have returned.
-func wasForced(c *assess.Cluster) bool {
-	return c.Promotion() != nil && c.Promotion().Forced
+// mayLackAcknowledgers says that an operator has accepted at the promotion that commits wait for
+// fewer replicas, until enough have returned.
+func mayLackAcknowledgers(c *assess.Cluster) bool {
+	return c.Promotion() != nil && c.Promotion().Waived.AllowsFewerAcknowledgers()
 }
 
 // isNeeded says that a delayed replica still acknowledges, and that commits would be blocked

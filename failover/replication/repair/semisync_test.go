@@ -22,7 +22,7 @@ import (
 // forcedOpen simulates that an operator has forced the promotion of the primary.
 func forcedOpen(b *scene.Builder) *scene.Builder {
 	scene.EndRecovery(&b.Case, &model.Recovery{Intent: model.Intent{ID: "main-10", Kind: model.KindFailover,
-		Forced: true,
+		Waived: model.Waived{model.RuleTooFewReplicas},
 		To:     scene.At("a")}, Outcome: model.Succeeded,
 		To: scene.At("a"), EndedAt: scene.Noon.Add(-time.Hour)})
 	return b

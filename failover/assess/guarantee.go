@@ -1,0 +1,73 @@
+package assess
+
+import (
+	"slices"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+)
+
+// Guarantee is the only answer to whether a failover to a server keeps every acknowledged
+// transaction, if it passes all rules. During a recovery it is at most that of the intent. The
+// server may be nil.
+func (c Loss) Guarantee(to *Server) model.Guarantee {
+	switch {
+	case c.Intent == nil:
+		return guaranteeUnless(c.whyPrimaryCannotGuarantee()).And(guaranteeUnless(c.whyOthersMayHaveMore(to)))
+	case c.IsNewRouteCommitted():
+		return c.Intent.Guarantee
+	}
+	return c.Intent.Guarantee.And(guaranteeUnless(c.whyOthersMayHaveMore(to)))
+}
+
+func guaranteeUnless(why *reason.Reason) model.Guarantee {
+	return model.Guarantee{Holds: why == nil, Reason: why.String()}
+}
+
+// whyPrimaryCannotGuarantee says why the primary may confirm commits that no replica has.
+func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
+	switch {
+	case c.Policy.Durability != policy.SemiSync:
+		return reason.New("the policy sets `durability: async`")
+	case !c.Primary.WasRead():
+		return reason.New("Remora has not read the primary")
+	case !c.Primary.Commits.Wait:
+		return reason.New("semi-sync is not in effect on the primary")
+	case !c.Primary.Commits.WaitForever || c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
+		return reason.New("commits continue without a replica after a timeout")
+	case !c.Integrity().TrustsHistories():
+		return reason.New("the `gtid` mode of the policy cannot prove that a replica has every transaction")
+	case c.Primary.BinlogFilters != "" || c.Primary.LogClosed:
+		return reason.New("the primary does not write every transaction to its binary log")
+	case c.Primary.MayLoseCommits:
+		return reason.New("the primary does not sync its commits to disk")
+	}
+	return c.Loss().MayHaveReleasedCommits()
+}
+
+// whyOthersMayHaveMore says why the rules of a failover do not cover every server that may have
+// acknowledged commits.
+func (c *Cluster) whyOthersMayHaveMore(to *Server) *reason.Reason {
+	if c.Primary == nil {
+		return reason.Newf("the policy ignores primary %s", c.PrimaryAddr)
+	}
+	if o := c.Writability().OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
+		return reason.New(o.String())
+	}
+	var has gtid.Set
+	if to.WasRead() && c.UsesGTID {
+		has = to.state.Received()
+	}
+	wasIgnoredSince := c.Intent != nil && slices.ContainsFunc(c.Intent.Replicas, c.isIgnored)
+	return reason.If(wasIgnoredSince || c.Primary.Record.Excluded.Beyond(has) > 0,
+		"an ignored or forgotten server may have acknowledged transactions that no other replica has")
+}
+
+// ignoredAcknowledgers returns the records of ignored servers that may have acknowledged commits.
+func (c *Cluster) ignoredAcknowledgers() []model.Record {
+	return slices.DeleteFunc(slices.Clone(c.Records), func(r model.Record) bool {
+		return !r.Acks.May || !c.Policy.Server(r.Addr).Ignore
+	})
+}

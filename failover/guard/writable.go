@@ -1,0 +1,174 @@
+package guard
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Cause is why a server is to become writable. Except in a promotion, that server is the primary.
+type Cause int
+
+// The causes.
+const (
+	Promotion       Cause = iota // a recovery opens its target
+	Reopening                    // a failover returns to its old primary by itself
+	Cancellation                 // an operator makes it return
+	Rollback                     // a recovery undoes its own closing of the old primary
+	RestartRollback              // the same after that server has restarted
+	Repair
+	Command
+	CommandWithLoss // `set-writable --allow-data-loss`
+	SiteSwitch
+	Takeover
+)
+
+// conditions lists what keeps a server read-only, with the causes to which that applies. Every
+// other cause skips the condition. The first refusal is reported.
+var conditions = []struct {
+	refuse func(*assess.Cluster) *model.Refusal
+	causes []Cause
+}{
+	{refuseReversed, []Cause{Promotion}},
+	{refuseDuringSiteSwitch, []Cause{Repair, Command, CommandWithLoss}},
+	{refuseByPolicy, []Cause{Reopening, RestartRollback, Repair}},
+	{refuseSetOnPurpose, []Cause{Repair}},
+	{refuseOverruling, []Cause{Reopening}},
+	{refuseWithoutRoute, []Cause{Repair, Command, CommandWithLoss}},
+	{refuseInDowntime, []Cause{Reopening, RestartRollback, Repair}},
+	{refuseUnread, []Cause{Reopening, Cancellation, Command, CommandWithLoss}},
+	{refuseAnySource, []Cause{Repair}},
+	{refuseSourceOutsideOfRing, []Cause{Command, CommandWithLoss}},
+	{refuseUnfitForReturn, []Cause{Reopening, Cancellation}},
+	{refuseSecondWriter, []Cause{Command, CommandWithLoss}},
+	{refuseIfOthersHaveMore, []Cause{Reopening, Cancellation, RestartRollback, Repair, Command, SiteSwitch}},
+	{refuseIfCommitsWouldWait, []Cause{Reopening, Cancellation}},
+}
+
+// RefuseWritable is the only answer to whether a server may become writable; nil if it may.
+func RefuseWritable(c *assess.Cluster, cause Cause) *model.Refusal {
+	for _, x := range conditions {
+		if !slices.Contains(x.causes, cause) {
+			continue
+		}
+		if no := x.refuse(c); no != nil {
+			return no
+		}
+	}
+	return nil
+}
+
+// MakeWritable returns the step that makes the primary writable, and the refusal of
+// [RefuseWritable]. No other function builds that step.
+func MakeWritable(c *assess.Cluster, cause Cause, why string) (model.Step, *model.Refusal) {
+	step := model.Step{Kind: model.SetWritable, Target: c.PrimaryAddr, Reason: why}
+	// A recovery may open an old primary as it was before, which can be without the plugin.
+	wasOpenWithout := c.Intent != nil && c.Primary.WasRead() && c.Primary.Commits.HasNoPlugin
+	if c.Policy.Durability == policy.SemiSync && !wasOpenWithout {
+		step.SemiSync = c.SemiSync().SourceSemiSync(c.SemiSync().WaitCount(c.Primary))
+	}
+	return step, RefuseWritable(c, cause)
+}
+
+const seeStatus = "see `remora status`"
+
+func keepReadOnly(c *assess.Cluster, rule, remedy string, why *reason.Reason) *model.Refusal {
+	if why == nil {
+		return nil
+	}
+	return &model.Refusal{Rule: rule, Subject: c.PrimaryAddr, Message: why.String(), Remedy: remedy}
+}
+
+func refuseReversed(c *assess.Cluster) *model.Refusal {
+	if in := c.Intent; in != nil && in.IsReversed() {
+		return keepReadOnly(c, "open_intent", seeStatus, reason.Newf("%s %s %s", in.Kind, in.ID, in.DescribeState()))
+	}
+	return nil
+}
+
+func refuseDuringSiteSwitch(c *assess.Cluster) *model.Refusal {
+	return keepReadOnly(c, "site", "see `remora site --help`",
+		reason.If(c.Sites().IsChangingRole(), "the state of this site is %s", c.Site.State))
+}
+
+func refuseByPolicy(c *assess.Cluster) *model.Refusal {
+	return keepReadOnly(c, model.RuleManual, seeStatus, reason.If(c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever,
+		"`repair.read_only_primary` is set to `never` in the policy"))
+}
+
+func refuseSetOnPurpose(c *assess.Cluster) *model.Refusal {
+	if c.Policy.Repair.ReadOnlyPrimary != policy.ReadOnlyRestarted {
+		return nil
+	}
+	return keepReadOnly(c, model.RuleManual, seeStatus, c.Writability().WhyReadOnlyOnPurpose())
+}
+
+// refuseOverruling keeps the choice of a person, and the decision to replace a running primary.
+func refuseOverruling(c *assess.Cluster) *model.Refusal {
+	in := c.Intent
+	return keepReadOnly(c, model.RuleTarget, seeStatus,
+		reason.If(in.Chosen || !in.WasDead, "%s %s was started to make %s the primary", in.Kind, in.ID, in.To))
+}
+
+func refuseWithoutRoute(c *assess.Cluster) *model.Refusal {
+	if c.PrimaryAddr == "" {
+		return keepReadOnly(c, "route", seeStatus, reason.New("the proxies have no primary to send writes to"))
+	}
+	mode := c.Snapshot.Route.Mode
+	return keepReadOnly(c, "route", seeStatus, reason.If(mode != topology.Open, "its route is %s", mode))
+}
+
+func refuseInDowntime(c *assess.Cluster) *model.Refusal {
+	if c.Downtime(c.PrimaryAddr) == nil {
+		return nil
+	}
+	return keepReadOnly(c, model.RuleDowntime, seeStatus, c.DescribeDowntime(c.PrimaryAddr))
+}
+
+func refuseUnread(c *assess.Cluster) *model.Refusal {
+	if c.Primary.Fresh() {
+		return nil
+	}
+	return keepReadOnly(c, model.RuleStale, seeStatus,
+		reason.Newf("%s is unavailable (%s)", c.PrimaryAddr, c.Probes().WhyUnreadable(c.PrimaryAddr)))
+}
+
+func refuseAnySource(c *assess.Cluster) *model.Refusal {
+	return keepReadOnly(c, model.RuleSources, seeStatus,
+		reason.If(c.Primary.IsReplica(), "it replicates from %s", c.SourceOf(c.PrimaryAddr)))
+}
+
+func refuseSourceOutsideOfRing(c *assess.Cluster) *model.Refusal {
+	return keepReadOnly(c, model.RuleSources, "if it is the primary, run `STOP REPLICA; RESET REPLICA ALL` on it first",
+		reason.If(c.Primary.IsReplica() && c.RingPartner() == nil, "%s replicates from %s", c.PrimaryAddr,
+			c.SourceOf(c.PrimaryAddr)))
+}
+
+func refuseUnfitForReturn(c *assess.Cluster) *model.Refusal {
+	return keepReadOnly(c, model.RuleWrites, seeStatus, c.Writability().WhyUnfitForReturn())
+}
+
+func refuseSecondWriter(c *assess.Cluster) *model.Refusal {
+	i, ok := xslices.Find(c.Others(), func(i *assess.Server) bool { return i.Reach != topology.Down && i.TakesChanges() })
+	if !ok {
+		return nil
+	}
+	return &model.Refusal{Rule: "writable", Subject: i.Addr, Remedy: "make it read-only first, or stop it",
+		Message: fmt.Sprintf("%s accepted writes when Remora last read it", i.Addr)}
+}
+
+func refuseIfOthersHaveMore(c *assess.Cluster) *model.Refusal {
+	return keepReadOnly(c, model.RuleLastCopy,
+		"follow the next step of `remora status`. To continue without these transactions, add --allow-data-loss",
+		c.Writability().WhyOthersKeepItReadOnly())
+}
+
+func refuseIfCommitsWouldWait(c *assess.Cluster) *model.Refusal {
+	return keepReadOnly(c, model.RuleAcknowledgements, seeStatus, c.Writability().WhyCommitsWouldWait())
+}
