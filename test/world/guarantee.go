@@ -181,7 +181,7 @@ func risksData(rules []string) bool {
 	return slices.ContainsFunc(rules, func(rule string) bool { return !slices.Contains(harmless, rule) })
 }
 
-// checkWaivers checks invariant 15 when a server is promoted: a recovery waives only what it has
+// checkWaivers checks invariant 16 when a server is promoted: a recovery waives only what it has
 // listed. The caller holds the mutex.
 func (c *checks) checkWaivers(s *server) {
 	in, confirmed := c.now.Intent, model.Waived(c.w.confirmed)
@@ -190,16 +190,16 @@ func (c *checks) checkWaivers(s *server) {
 	}
 	for _, rule := range in.Waived {
 		if !confirmed.Has(rule) {
-			c.w.failLocked("invariant 15: %s waives %s, which nobody has confirmed", in.ID, rule)
+			c.w.failLocked("invariant 16: %s waives %s, which nobody has confirmed", in.ID, rule)
 		}
 	}
 	mayOpenAlone := confirmed.Has(model.RuleTooFewReplicas, model.RuleDurability)
 	if c.w.options.SemiSync && !s.semiSource && c.mayWrite() && !mayOpenAlone {
-		c.w.failLocked("invariant 15: %s opens without semi-sync, and %s waives only %v", s.addr, in.ID, in.Waived)
+		c.w.failLocked("invariant 16: %s opens without semi-sync, and %s waives only %v", s.addr, in.ID, in.Waived)
 	}
 }
 
-// checkUnacknowledged checks invariant 16 for the lost writes that a client saw succeed: no record
+// checkUnacknowledged checks invariant 17 for the lost writes that a client saw succeed: no record
 // calls one unacknowledged. The caller holds the mutex.
 func (w *World) checkUnacknowledged(lost []int) {
 	for _, site := range w.sites() {
@@ -209,7 +209,7 @@ func (w *World) checkUnacknowledged(lost []int) {
 			}
 			for _, t := range w.server(r.Intent.From).log {
 				if slices.Contains(lost, t.write) && w.isCalledUnacknowledged(&r, t) {
-					w.failLocked("invariant 16: a client saw %s succeed, and %s says: %s", t.gtid(), r.Intent.ID, r.DescribeLoss())
+					w.failLocked("invariant 17: a client saw %s succeed, and %s says: %s", t.gtid(), r.Intent.ID, r.DescribeLoss())
 					return
 				}
 			}

@@ -61,16 +61,16 @@ var (
 )
 
 var sabotages = []sabotage{
-	{"guarantee: let one waived rule lift another", "invariant 15", 1, []edit{
+	{"guarantee: let one waived rule lift another", "invariant 16", 1, []edit{
 		prefix("failover/model/guarantee.go", "if SABOTAGED {\nreturn len(w) > 0\n}\n", "return w.Has(RuleTooFewReplicas"),
 	}},
-	{"guarantee: trust the policy", "invariant 16", 1, []edit{
+	{"guarantee: trust the policy", "invariant 17", 1, []edit{
 		always("failover/assess/guarantee.go", "why == nil"),
 	}},
-	{"guarantee: forget an ignored server", "invariant 16", 1, []edit{
+	{"guarantee: forget an ignored server", "invariant 17", 1, []edit{
 		never("failover/assess/guarantee.go", "wasIgnoredSince || c.Primary.Record.Excluded.Beyond(has) > 0"),
 	}},
-	{"guarantee: forget a stranger", "invariant 4|invariant 16", 1, []edit{
+	{"guarantee: forget a stranger", "invariant 4|invariant 17", 1, []edit{
 		always("failover/assess/outsiders.go", "c.isHeld(a.Until)"),
 	}},
 	{"busy: promote without syncing", "invariant 4", 1, []edit{

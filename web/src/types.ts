@@ -3808,6 +3808,13 @@ export interface components {
             agents?: components["schemas"]["AgentSummary"];
             clusters: components["schemas"]["ClusterRow"][] | null;
         };
+        /** @description Guarantee says whether every acknowledged transaction is on the new primary. */
+        Guarantee: {
+            /** @description Holds says that no acknowledged transaction is lost. */
+            holds: boolean;
+            /** @description Reason says why that is not known, as a part of a sentence. */
+            reason?: string;
+        };
         /** @description Heartbeats is what the leader has measured with the heartbeat table. */
         Heartbeats: {
             /** @description Primary is the server on which the heartbeats are written. */
@@ -3995,12 +4002,12 @@ export interface components {
             code?: string;
             /** @description Evidence are the observations on which the decision was based. */
             evidence?: string[];
-            /** @description Forced says that an operator overrode refusals; By names who asked. */
-            forced?: boolean;
-            /** @description By names the person or program that made the request. */
+            /** @description By names who asked. */
             by?: string;
-            /** @description Overridden are the codes of the rules that an operator has overridden. */
-            overridden?: string[];
+            /** @description Waived are the codes of the rules that do not apply to this recovery. */
+            waived?: components["schemas"]["Waived"];
+            /** @description Guarantee says whether To has every acknowledged transaction. It can only become weaker. */
+            guarantee?: components["schemas"]["Guarantee"];
             /**
              * @description Chosen says that an operator named To. No other server replaces it; one with more
              *     transactions becomes its donor.
@@ -4064,14 +4071,10 @@ export interface components {
              *     and no proxy reported an error, so clients may have written all the time.
              */
             is_unconfirmed?: boolean;
-            /** @description Durability is the durability setting of the policy when the recovery started. */
-            durability?: string;
             /** @description WasUnsynced says that From did not sync its commits to disk before a failover. */
             was_unsynced?: boolean;
             /** @description FromBootID is the last known boot ID of From. */
             from_boot_id?: string;
-            /** @description HasHostSurvived says that only the process of From has ended, so its binary log is whole. */
-            has_host_survived?: boolean;
             /**
              * Format: date-time
              * @description Deadline is when a switchover is rolled back.
@@ -4510,6 +4513,13 @@ export interface components {
         };
         /** @description Operations are those of one cluster, the newest last. */
         Operations: components["schemas"]["Operation"][];
+        /** @description OutsideAcks records the semi-sync acknowledgements of replicas that are not members. */
+        OutsideAcks: {
+            /** @description Count is how many of them may have acknowledged commits that too few members have. */
+            count?: number;
+            /** @description Until is set when all of them have left. They have acknowledged at most these transactions. */
+            until?: components["schemas"]["Bound"];
+        };
         /** @description PauseReply lists the recoveries that have already started. */
         PauseReply: {
             running: string[] | null;
@@ -4963,8 +4973,8 @@ export interface components {
              * @description EndedAt is when the recovery ended.
              */
             ended_at?: string;
-            /** @description Forced says that an operator overrode refusals. */
-            forced?: boolean;
+            /** @description Waived are the rules that the promotion of To has waived. */
+            waived?: components["schemas"]["Waived"];
             /** @description TargetDied says that To died before the replicas had been moved to it. */
             target_died?: boolean;
             /** @description Positions says that the replicas used file and offset instead of GTID. */
@@ -4973,8 +4983,6 @@ export interface components {
             anchor?: components["schemas"]["Anchor"];
             /** @description FromBootID is the last known boot ID of From. */
             from_boot_id?: string;
-            /** @description HasHostSurvived says that only the process of From had ended. */
-            has_host_survived?: boolean;
             /**
              * @description AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
              *     primary to correct the recorded loss.
@@ -5567,6 +5575,18 @@ export interface components {
             restarted_as_primary?: boolean;
             /** @description Acks says whether the server may have the only other copy of acknowledged commits. */
             acks?: components["schemas"]["Acks"];
+            /** @description Strangers are the acknowledgements that the primary may have got from its strangers. */
+            strangers?: components["schemas"]["OutsideAcks"];
+            /**
+             * @description Excluded are those from servers that a person has ignored or forgotten. A failover does not wait
+             *     for them, but has no guarantee without their transactions.
+             */
+            excluded?: components["schemas"]["OutsideAcks"];
+            /**
+             * @description WasDetached says that a promotion has removed the sources of the primary. A server does not sync
+             *     that to disk, so a source can return after a power failure.
+             */
+            was_detached?: boolean;
             /** @description PrimaryChange is the last recovery in which the server took part. */
             primary_change?: components["schemas"]["PrimaryChange"];
             /** @description Source is the source that the server should have, because a recovery could not move it there. */
@@ -6875,6 +6895,16 @@ export interface components {
              *     innodb_flush_log_at_trx_commit is not 1.
              */
             may_lose_commits?: boolean;
+            /**
+             * @description BuffersCommits says that even a crash of the process loses commits:
+             *     innodb_flush_log_at_trx_commit is 0.
+             */
+            buffers_commits?: boolean;
+            /**
+             * @description KeptCommitsOf is the boot ID of the previous run, if its unsynced commits have survived the
+             *     restart. See [History.NoteReach].
+             */
+            kept_commits_of?: string;
             /** @description GTIDMode is gtid_mode of MySQL. It is "ON" on MariaDB, which always writes GTIDs. */
             gtid_mode?: string;
             /** @description GTIDStrict is the value of gtid_strict_mode on MariaDB. It is always true on MySQL. */
@@ -7126,6 +7156,8 @@ export interface components {
              */
             unchanged_since?: string;
         };
+        /** @description Waived are the codes of the rules that a command has listed and a person has confirmed. */
+        Waived: string[];
         /** @description WritableReply is the result of a WritableRequest. */
         WritableReply: {
             /** @description See the description of Step. */
@@ -7228,6 +7260,7 @@ export type FixRequest = components['schemas']['FixRequest'];
 export type FixResult = components['schemas']['FixResult'];
 export type Fleet = components['schemas']['Fleet'];
 export type FleetChange = components['schemas']['FleetChange'];
+export type Guarantee = components['schemas']['Guarantee'];
 export type Heartbeats = components['schemas']['Heartbeats'];
 export type HookResult = components['schemas']['HookResult'];
 export type HookTestRequest = components['schemas']['HookTestRequest'];
@@ -7257,6 +7290,7 @@ export type Observer = components['schemas']['Observer'];
 export type Operation = components['schemas']['Operation'];
 export type OperationRequest = components['schemas']['OperationRequest'];
 export type Operations = components['schemas']['Operations'];
+export type OutsideAcks = components['schemas']['OutsideAcks'];
 export type PauseReply = components['schemas']['PauseReply'];
 export type PauseRequest = components['schemas']['PauseRequest'];
 export type Paused = components['schemas']['Paused'];
@@ -7373,6 +7407,7 @@ export type UpgradeReply = components['schemas']['UpgradeReply'];
 export type UpgradeRequest = components['schemas']['UpgradeRequest'];
 export type Upstream = components['schemas']['Upstream'];
 export type UpstreamReading = components['schemas']['UpstreamReading'];
+export type Waived = components['schemas']['Waived'];
 export type WritableReply = components['schemas']['WritableReply'];
 export type WritableRequest = components['schemas']['WritableRequest'];
 export type Writes = components['schemas']['Writes'];
