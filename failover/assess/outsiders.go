@@ -113,7 +113,8 @@ func (c *Cluster) updatedOutsideAcks(a model.OutsideAcks, connected int) model.O
 	case a.Count > 0 && a.Until == nil && c.showsAllSent():
 		a.Until = c.primaryBound()
 	}
-	if a.Until = c.updatedBound(a.Until); c.isHeld(a.Until) {
+	a.Until = c.updatedBound(a.Until)
+	if c.isHeld(a.Until) {
 		return model.OutsideAcks{}
 	}
 	return a

@@ -25,7 +25,8 @@ func TestALaggingReplicaServesIfThePrimaryCannot(t *testing.T) {
 		route.Readers = []topology.Reader{{Addr: scene.At("a")}}
 		change(b)
 		for range 2 { // the result is stable
-			if route.Readers = routing.ReadersOf(b.Assessed()); route.Reads(scene.At("a")) || !route.Serves(scene.At("b")) {
+			route.Readers = routing.ReadersOf(b.Assessed())
+			if route.Reads(scene.At("a")) || !route.Serves(scene.At("b")) {
 				t.Errorf("%s: the readers are %v", name, route.Readers)
 			}
 		}

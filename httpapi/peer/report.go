@@ -210,7 +210,8 @@ func shareTexts(v *topology.View) {
 	if st == nil {
 		return
 	}
-	for _, text := range []*string{&st.Flavor, &st.Version, &st.ServerUUID, &st.Machine, &st.Boot, &st.KeptCommitsOf, &st.BinlogFormat,
+	for _, text := range []*string{&st.Flavor, &st.Version, &st.ServerUUID, &st.Machine, &st.Boot, &st.KeptCommitsOf,
+		&st.BinlogFormat,
 		&st.GTIDMode, &st.SemiSync.WaitPoint} {
 		unify(text)
 	}

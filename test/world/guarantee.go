@@ -44,7 +44,8 @@ func NewGuaranteeSchedule(seed uint64, isMySQL bool) Schedule {
 
 // weakenedSemiSync lets the primary confirm commits alone, and then fail.
 func (d *drawer) weakenedSemiSync() []Fault {
-	if d.s.Degrades = d.r.IntN(2) == 0; !d.s.Degrades {
+	d.s.Degrades = d.r.IntN(2) == 0
+	if !d.s.Degrades {
 		d.s.AckTimeout = pick(d.r, time.Second/10, time.Second, 3*time.Second)
 	}
 	crash := d.between(3*time.Second, 9*time.Second)

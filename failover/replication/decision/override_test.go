@@ -47,7 +47,8 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 			continue
 		}
 		in := d.Intent
-		if in.ID != old.ID || in.Epoch != old.Epoch || in.To != scene.At(c.to) || in.Waived.Has(model.RuleDurability) != (c.b == waits) ||
+		if in.ID != old.ID || in.Epoch != old.Epoch || in.To != scene.At(c.to) ||
+			in.Waived.Has(model.RuleDurability) != (c.b == waits) ||
 			in.By != "ann" ||
 			in.Chosen != (c.ask.To != "") {
 			t.Errorf("%s: it is %+v", c.name, in)

@@ -27,10 +27,12 @@ func TestAnUnsyncedPrimaryIsReopenedOnlyIfItHasKeptItsCommits(t *testing.T) {
 
 func TestOnlyACancellationReopensAgainstTheChoiceOfAnOperator(t *testing.T) {
 	b := scene.SlowFailover()
-	if b.Case.Intent.Chosen = true; plans(b, model.BeginReopening) {
+	b.Case.Intent.Chosen = true
+	if plans(b, model.BeginReopening) {
 		t.Error("the reopening overrules --to")
 	}
-	if b.Case.Intent.CancelledBy = "ann"; !plans(b, model.BeginReopening) {
+	b.Case.Intent.CancelledBy = "ann"
+	if !plans(b, model.BeginReopening) {
 		t.Error("the cancellation does not reopen a")
 	}
 }
