@@ -151,7 +151,7 @@ func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.Rec
 	if yes {
 		return nil
 	}
-	if len(q.Confirmed) > 0 {
+	if reply.Decision.Intent.Waived.IsMoreThanPostponement() {
 		q.To = reply.Decision.Intent.To // the same rules can cost more on another server
 	}
 	a.interactive = a.interactive && !a.flags.json // --json alone is a dry run

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -111,7 +112,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 		p.took = p.now().Sub(start)
 	}
 	v := topology.View{Observer: p.observer, Server: p.addr, At: p.now(), Reach: client.Reach(err),
-		Cause: client.Classify(err)}
+		Cause: client.Classify(err), IsPortClosed: errors.Is(err, syscall.ECONNREFUSED)}
 	if !isOfStep {
 		v.Took = topology.Duration(p.took)
 	}

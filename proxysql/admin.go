@@ -47,6 +47,7 @@ type Admin struct {
 	recent        [manyChanges]time.Time // times of the last writes of routes, the newest at the end
 	version       string
 	tables        map[string]bool // the tables of this ProxySQL
+	unrestored    []statement     // see restoreMonitored
 	cluster       clustering
 	experience    experience
 	kills         bool            // mysql-kill_backend_connection_when_disconnect is on
@@ -146,6 +147,7 @@ func (a *Admin) introduce(ctx context.Context) error {
 	for _, r := range rows {
 		a.tables[r[0]] = true
 	}
+	a.restoreMonitored(ctx)
 	return a.readClustering(ctx)
 }
 

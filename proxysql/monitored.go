@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -47,30 +48,53 @@ func (a *Admin) loadServers(ctx context.Context, of []subject) error {
 	load := statement{"load servers", loadServers}
 	monitored := fmt.Sprintf("hostgroup_id IN (%s) AND hostgroup_id NOT IN (%s)",
 		monitoredHostgroups(a.tables), groupsOf(of))
-	configured, err := a.serverRows(ctx, "mysql_servers", monitored)
+	configured, err := a.serverRows(ctx, columns, "mysql_servers", monitored)
 	var chosen [][]string
 	if len(configured) > 0 {
-		chosen, err = a.serverRows(ctx, "runtime_mysql_servers", monitored)
+		chosen, err = a.serverRows(ctx, a.chosenColumns(), "runtime_mysql_servers", monitored)
 	}
 	if len(chosen) > 0 {
+		a.unrestored = replaceRows(monitored, configured)
 		err = a.exec(ctx, replaceRows(monitored, chosen)...)
 	}
 	if err != nil && !errors.Is(err, ErrRefused) { // a refusal must not prevent a fence
 		return err
 	}
 	err = a.exec(ctx, load)
-	if len(chosen) == 0 {
-		return err
-	}
-	if failure := a.exec(ctx, replaceRows(monitored, configured)...); failure != nil {
-		a.log.Warn("mysql_servers keeps the runtime rows of the hostgroups that ProxySQL monitors", "error", failure)
-	}
+	a.restoreMonitored(ctx)
 	return err
 }
 
-func (a *Admin) serverRows(ctx context.Context, table, where string) ([][]string, error) {
+// restoreMonitored restores the rows that loadServers has replaced. If the connection is lost, the
+// next one does that.
+func (a *Admin) restoreMonitored(ctx context.Context) {
+	err := a.exec(ctx, a.unrestored...)
+	if err != nil {
+		a.log.Warn("mysql_servers has the runtime rows of the hostgroups that ProxySQL monitors", "error", err)
+	}
+	if err == nil || errors.Is(err, ErrRefused) {
+		a.unrestored = nil
+	}
+}
+
+// chosenColumns selects a runtime row as the monitor has chosen it. The monitor of a group shuns
+// the members that must not write. Any other server is shunned for errors or lag, and would stay so
+// if it were loaded with that status.
+func (a *Admin) chosenColumns() string {
+	writers := []string{"SELECT -1"}
+	for _, c := range claimTables {
+		if topology.IsGroupTable(c.table) && a.tables[c.table] {
+			writers = append(writers, "SELECT writer_hostgroup FROM "+c.table)
+		}
+	}
+	return strings.Replace(columns, "status", fmt.Sprintf(
+		"CASE WHEN status = '%s' AND hostgroup_id NOT IN (%s) THEN '%s' ELSE status END",
+		shunned, strings.Join(writers, " UNION "), online), 1)
+}
+
+func (a *Admin) serverRows(ctx context.Context, selected, table, where string) ([][]string, error) {
 	return a.query(ctx, strings.Count(columns, ",")+1,
-		statement{"read monitored hostgroups", fmt.Sprintf("SELECT %s FROM %s WHERE %s", columns, table, where)})
+		statement{"read monitored hostgroups", fmt.Sprintf("SELECT %s FROM %s WHERE %s", selected, table, where)})
 }
 
 // replaceRows replaces the rows of mysql_servers that meet a condition. It inserts first, so that a

@@ -3,7 +3,6 @@ package sidecar
 import (
 	"context"
 
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -39,12 +38,12 @@ type Ports struct {
 	// Prober returns the prober of a cluster's server. The prober calls onBreak as soon as its
 	// permanent connection breaks.
 	Prober func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober
-	// Adapters, Passwords and ExamineSeed are those of [leader.Ports].
-	Adapters    func(cluster string) leader.Adapters
-	Passwords   func(cluster string) (own, all string)
-	ExamineSeed func(ctx context.Context, spec policy.Cluster, a topology.Addr) doctor.Server
-	Proxy       proxy.Admin  // nil on a witness
-	Cutoff      proxy.Cutoff // nil: Remora cannot cut off a ProxySQL that hangs
+	// Adapters, Passwords and ReadSeed are those of [leader.Ports].
+	Adapters  func(cluster string) leader.Adapters
+	Passwords func(cluster string) (own, all string)
+	ReadSeed  func(ctx context.Context, spec policy.Cluster, a topology.Addr) topology.View
+	Proxy     proxy.Admin  // nil on a witness
+	Cutoff    proxy.Cutoff // nil: Remora cannot cut off a ProxySQL that hangs
 	// ProxyClients is nil if the clients of a proxy that ends are not disconnected first.
 	ProxyClients proxy.Clients
 	// LacksDNS is that of [leader.Ports].

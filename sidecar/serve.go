@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
@@ -253,10 +252,10 @@ func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll fu
 	var all sync.Map // a *mysql.Servers for each cluster
 	ports.Commands, ports.Passwords = hooks.Runner{}, passwords.digests
 	ports.LacksDNS = func(a topology.Addr) bool { return dial.LacksDNS(a.Host()) }
-	ports.ExamineSeed = func(ctx context.Context, spec policy.Cluster, a topology.Addr) doctor.Server {
-		servers := mysql.NewServers(passwords.current.Load().adapter("", spec), nil)
-		defer servers.Close()
-		return servers.Examine(ctx, a)
+	ports.ReadSeed = func(ctx context.Context, spec policy.Cluster, a topology.Addr) topology.View {
+		prober := mysql.NewProber(a, passwords.current.Load().adapter("", spec), "", nil)
+		defer prober.Close()
+		return prober.Probe(ctx)
 	}
 	ports.Adapters = func(cluster string) leader.Adapters {
 		known, ok := all.Load(cluster)

@@ -136,7 +136,7 @@ func (s *Sidecar) newTerm(number uint64) *leader.Term {
 		Config: &s.cfg, Version: s.version, Observer: s.observer, LedgerChanged: &s.agreed, Tests: s.tests,
 		RecoveryEnds: &s.endings, Counters: s.counters, Webhooks: s.webhooks, Problems: s.troubles,
 		NextHandover: &s.nextHandover, Log: s.log, Ports: leader.Ports{
-			Adapters: p.Adapters, Passwords: p.Passwords, ExamineSeed: p.ExamineSeed,
+			Adapters: p.Adapters, Passwords: p.Passwords, ReadSeed: p.ReadSeed,
 			IsUntrusted: func(_ string, a topology.Addr) bool {
 				return !s.cfg.Current().Lists(a)
 			},

@@ -37,14 +37,14 @@ func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 		return reason.New("semi-sync is not in effect on the primary")
 	case !c.Primary.Commits.WaitForever || c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
 		return reason.New("commits continue without a replica after a timeout")
-	case !c.Integrity().TrustsHistories():
+	case c.Policy.GTID != policy.GTIDStrict:
 		return reason.New("the `gtid` mode of the policy cannot prove that a replica has every transaction")
 	case c.Primary.BinlogFilters != "" || c.Primary.LogClosed:
 		return reason.New("the primary does not write every transaction to its binary log")
 	case c.Primary.MayLoseCommits:
 		return reason.New("the primary does not sync its commits to disk")
 	}
-	return c.Loss().MayHaveReleasedCommits()
+	return nil
 }
 
 // whyOthersMayHaveMore says why the rules of a failover do not cover every server that may have
@@ -56,12 +56,15 @@ func (c *Cluster) whyOthersMayHaveMore(to *Server) *reason.Reason {
 	if o := c.Writability().OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
 		return reason.New(o.String())
 	}
+	if why := c.Loss().MayHaveReleasedCommits(); why != nil {
+		return why
+	}
 	var has gtid.Set
-	if to.WasRead() && c.UsesGTID {
+	if to.WasRead() {
 		has = to.state.Received()
 	}
 	wasIgnoredSince := c.Intent != nil && slices.ContainsFunc(c.Intent.Replicas, c.isIgnored)
-	return reason.If(wasIgnoredSince || c.Primary.Record.Excluded.Beyond(has) > 0,
+	return reason.If(wasIgnoredSince || c.countBeyond(c.Primary.Record.Excluded, has) > 0,
 		"an ignored or forgotten server may have acknowledged transactions that no other replica has")
 }
 
@@ -70,4 +73,10 @@ func (c *Cluster) ignoredAcknowledgers() []model.Record {
 	return slices.DeleteFunc(slices.Clone(c.Records), func(r model.Record) bool {
 		return !r.Acks.May || !c.Policy.Server(r.Addr).Ignore
 	})
+}
+
+// IsInterruptedSwitchover says that the primary of the open switchover may have commits that a
+// server lacks. To continue as a failover, it must pass the checks that one passes at its start.
+func (c Loss) IsInterruptedSwitchover(to *Server) bool {
+	return c.Intent != nil && c.Intent.Kind == model.KindSwitchover && !c.handedOver(to)
 }

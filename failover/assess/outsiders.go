@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -199,4 +200,13 @@ func (c Outsiders) ReplicatesFromOutside(a topology.Addr) bool {
 	return !slices.ContainsFunc(c.stateOf(a).Sources, func(src topology.Source) bool {
 		return !c.Policy.Server(src.Addr).Ignore && !slices.Contains(c.Foreign, src.Addr)
 	})
+}
+
+// countBeyond returns how many replicas that are not members may have acknowledged commits which a
+// history lacks. Without GTID, a bound names no transactions.
+func (c *Cluster) countBeyond(a model.OutsideAcks, history gtid.Set) int {
+	if c.UsesGTID && a.Until.IsIn(history) {
+		return 0
+	}
+	return a.Count
 }

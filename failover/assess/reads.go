@@ -118,14 +118,9 @@ func (c Reads) CanWriterServe(writer topology.Addr) bool {
 	if c.IsDead(writer) {
 		return false
 	}
-	if writer != c.PrimaryAddr {
-		return true
-	}
-	if c.Intent != nil {
-		return c.Loss().HasLostData().Answer != Yes
-	}
-	holder, _ := c.Loss().LostByPrimary()
-	return holder == nil
+	isReadOnlyPrimary := writer == c.PrimaryAddr && c.Primary.WasRead() && !c.Primary.TakesChanges()
+	mayHaveLost := isReadOnlyPrimary && (c.Primary.Restarted || !c.Primary.state.Lost.Empty())
+	return !mayHaveLost || c.holderOfLost() == nil
 }
 
 // LastResort returns the running replicas whose data are trusted, however old they are. They get

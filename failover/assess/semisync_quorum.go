@@ -254,10 +254,7 @@ func (c SemiSync) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 // describeStrangers names the strangers that may have acknowledged commits which a history lacks,
 // if there are more than `spare`; otherwise it is nil.
 func (c *Cluster) describeStrangers(has gtid.Set, spare int) *reason.Reason {
-	if !c.UsesGTID {
-		has = gtid.Set{}
-	}
-	if c.Record(c.PrimaryAddr).Strangers.Beyond(has) <= max(0, spare) {
+	if c.countBeyond(c.Record(c.PrimaryAddr).Strangers, has) <= max(0, spare) {
 		return nil
 	}
 	if connected, _ := c.acknowledgingOutsiders(); connected == 0 {

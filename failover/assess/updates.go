@@ -52,15 +52,27 @@ const lateFor = time.Minute
 func (c *Cluster) updatePrimary(r *model.Record) {
 	r.Acks, r.Source, r.StoppedBy, r.Held, r.StartedIdle = model.Acks{}, "", "", model.Threads{}, false
 	r.RestartedAsPrimary = r.RestartedAsPrimary || c.Primary.Restarted
+	r.WasDetached = r.WasDetached && !c.isDetachmentSettled(r)
 	if c.Primary.Fresh() && c.Primary.TakesChanges() {
 		r.BootID = c.Primary.state.BootID()
-		isSourceOfPerson := c.Primary.IsReplica() && !r.RestartedAsPrimary
-		isRemovalOnDisk := !c.Primary.IsReplica() && r.RestartedAsPrimary
-		r.WasDetached = r.WasDetached && !isSourceOfPerson && !isRemovalOnDisk
 		if c.Primary.ReadAt.Sub(c.endOf(r.PrimaryChange)) > lateFor {
 			r.SetReadOnlyBy = ""
 		}
 	}
+}
+
+// writtenBackAfter is longer than a kernel keeps a change of a directory only in its cache.
+const writtenBackAfter = 5 * time.Minute
+
+// isDetachmentSettled says that any source of the primary from now on is that of a person.
+func (c *Cluster) isDetachmentSettled(r *model.Record) bool {
+	switch {
+	case c.Intent != nil || !c.Primary.Fresh() || c.primaryReading() == nil:
+		return false
+	case r.RestartedAsPrimary:
+		return !c.Primary.IsReplica()
+	}
+	return c.Primary.IsReplica() || c.Primary.ReadAt.Sub(c.endOf(r.PrimaryChange)) > writtenBackAfter
 }
 
 // settleTime is how long the last optional steps may continue after the end of a recovery.

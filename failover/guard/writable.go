@@ -128,7 +128,7 @@ func refuseInDowntime(c *assess.Cluster) *model.Refusal {
 	if c.Downtime(c.PrimaryAddr) == nil {
 		return nil
 	}
-	return keepReadOnly(c, model.RuleDowntime, seeStatus, c.DescribeDowntime(c.PrimaryAddr))
+	return keepReadOnly(c, model.RulePrimaryDowntime, seeStatus, c.DescribeDowntime(c.PrimaryAddr))
 }
 
 func refuseUnread(c *assess.Cluster) *model.Refusal {

@@ -36,7 +36,12 @@ func (w Waived) AllowsFewerAcknowledgers() bool {
 }
 
 // postponing are the rules that only delay a recovery.
-var postponing = []string{RuleAntiFlap, RuleHook, RulePaused}
+var postponing = []string{RuleAntiFlap, RuleHook, RulePaused, RulePrimaryDowntime}
+
+// IsMoreThanPostponement reports whether a rule is waived that does more than delay a recovery.
+func (w Waived) IsMoreThanPostponement() bool {
+	return slices.ContainsFunc(w, func(rule string) bool { return !slices.Contains(postponing, rule) })
+}
 
 // keepingData are the other rules whose waiver cannot lose an acknowledged transaction.
 var keepingData = []string{RuleTooFewReplicas, "binlog_format", "channels", "data_center", "delayed", RuleDowntime,

@@ -2,7 +2,6 @@ package model
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -122,8 +121,7 @@ const (
 // Title names the kind of the recovery for people, such as "forced failover". No decision may
 // depend on it.
 func (i *Intent) Title() string {
-	isForced := slices.ContainsFunc(i.Waived, func(rule string) bool { return !slices.Contains(postponing, rule) })
-	return phrase.When(isForced, "forced ") + string(i.Kind)
+	return phrase.When(i.Waived.IsMoreThanPostponement(), "forced ") + string(i.Kind)
 }
 
 // Waive adds the rules of refusals to Waived, and weakens the guarantee. Copies of the intent stay

@@ -117,14 +117,6 @@ type OutsideAcks struct {
 // With returns the record while n of these replicas may acknowledge.
 func (a OutsideAcks) With(n int) OutsideAcks { return OutsideAcks{Count: max(a.Count, n)} }
 
-// Beyond returns how many of these replicas may have acknowledged commits that a history lacks.
-func (a OutsideAcks) Beyond(history gtid.Set) int {
-	if a.Until.IsIn(history) {
-		return 0
-	}
-	return a.Count
-}
-
 // Bound is an upper limit for the transactions that a server has acknowledged.
 type Bound struct {
 	// Set contains the GTIDs of the transactions.

@@ -38,6 +38,7 @@ const (
 	RuleOlder            = "older"
 	RulePaused           = "paused"
 	RulePosition         = "position"
+	RulePrimaryDowntime  = "primary_downtime"
 	RuleProxies          = "proxies"
 	RulePurged           = "purged"
 	RulePreflight        = "preflight"

@@ -26,6 +26,19 @@ func ReadersOf(c *assess.Cluster, repairs ...model.Step) []topology.Reader {
 	return uninterruptedReaders(c, c.PrimaryAddr, stopped...)
 }
 
+// InsteadOfWriter returns the readers that replace a primary which gets reads and cannot serve
+// them; nil if there is no need, or no replica.
+func InsteadOfWriter(c *assess.Cluster) []topology.Reader {
+	if !c.Snapshot.Route.Serves(c.PrimaryAddr) || c.Reads().CanWriterServe(c.PrimaryAddr) {
+		return nil
+	}
+	readers := ReadersOf(c)
+	if !slices.ContainsFunc(readers, isServing) {
+		return nil
+	}
+	return readers
+}
+
 // uninterruptedReaders sends no new reads to the replicas that will be stopped, or to those that
 // were withdrawn and have not reconnected yet. It uses them anyway if no other reader remains.
 func uninterruptedReaders(c *assess.Cluster, writer topology.Addr, stopped ...topology.Addr) []topology.Reader {

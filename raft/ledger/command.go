@@ -147,6 +147,8 @@ type RecordOverride struct {
 type Begin struct {
 	Intent model.Intent `json:"intent"`
 	Expect uint64       `json:"expect"` // as in [SetRoute]
+	// Readers replace those of the route, so that a failed primary gets no reads; nil: they stay.
+	Readers []topology.Reader `json:"readers,omitempty"`
 	// Hooks are the results of the hooks that have run before the recovery.
 	Hooks []model.HookResult `json:"hooks,omitempty"`
 	// Appeared are findings that no event has announced yet, so that their events come before that of

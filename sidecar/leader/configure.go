@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -167,31 +166,31 @@ func (t *Term) checkNewClusters(ctx context.Context, state *ledger.State,
 	ctx, cancel := context.WithTimeout(ctx, askClients)
 	defer cancel()
 	for _, name := range slices.Sorted(maps.Keys(clusters)) {
-		if _, exists := state.Specs.Clusters[name]; exists || t.Ports.ExamineSeed == nil || ctx.Err() != nil {
+		if _, exists := state.Specs.Clusters[name]; exists || t.Ports.ReadSeed == nil || ctx.Err() != nil {
 			continue
 		}
-		seeds := t.examineSeeds(ctx, clusters[name])
+		seeds := t.readSeeds(ctx, clusters[name])
 		for _, s := range seeds {
 			if s.State != nil && s.State.Group != "" {
-				no := model.RefuseGroupMember(s.Addr, s.State.Group)
+				no := model.RefuseGroupMember(s.Server, s.State.Group)
 				return nil, &api.RefusedError{Refusals: []model.Refusal{*no},
 					Message: fmt.Sprintf("cannot add cluster %s: %s", name, no)}
 			}
 		}
-		if seeds[0].Denied {
+		if seeds[0].Reach == topology.Denied {
 			warnings = append(warnings, fmt.Sprintf("%s in cluster %s rejects Remora's login (%s). Check the "+
 				"password. If the account does not exist, create it on the cluster's primary, or use another "+
-				"account from mysql.accounts", seeds[0].Addr, name, seeds[0].Error))
+				"account from mysql.accounts", seeds[0].Server, name, seeds[0].Error))
 		}
 	}
 	return warnings, nil
 }
 
-func (t *Term) examineSeeds(ctx context.Context, spec policy.Cluster) []doctor.Server {
-	seeds := make([]doctor.Server, len(spec.Seeds))
+func (t *Term) readSeeds(ctx context.Context, spec policy.Cluster) []topology.View {
+	seeds := make([]topology.View, len(spec.Seeds))
 	var reading sync.WaitGroup
 	for n, a := range spec.Seeds {
-		reading.Go(func() { seeds[n] = t.Ports.ExamineSeed(ctx, spec, a) })
+		reading.Go(func() { seeds[n] = t.Ports.ReadSeed(ctx, spec, a) })
 	}
 	reading.Wait()
 	return seeds

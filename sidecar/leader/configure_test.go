@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -13,11 +12,11 @@ import (
 
 func TestANewClusterWithAMemberOfAGroupIsRefused(t *testing.T) {
 	var term Term
-	term.Ports.ExamineSeed = func(_ context.Context, _ policy.Cluster, a topology.Addr) doctor.Server {
+	term.Ports.ReadSeed = func(_ context.Context, _ policy.Cluster, a topology.Addr) topology.View {
 		if a == "member:1" {
-			return doctor.Server{Addr: a, State: &topology.State{Group: topology.GroupReplication}}
+			return topology.View{Server: a, State: &topology.State{Group: topology.GroupReplication}}
 		}
-		return doctor.Server{Addr: a}
+		return topology.View{Server: a}
 	}
 	clusters := map[string]policy.Cluster{"main": {Seeds: []topology.Addr{"away:1", "member:1"}}}
 	_, err := term.checkNewClusters(t.Context(), &ledger.State{Specs: &ledger.Specs{}}, clusters)

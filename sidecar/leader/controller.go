@@ -256,6 +256,9 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 	case statePrimarySuspect:
 		ctl.refresher.askAll(ctx, c.Input)
 		ctl.repairs.startAll(ctx, c, xslices.Filter(v.Repairs, func(s model.Step) bool { return s.Kind == model.RestoreSyncing }))
+		if ctl.replaceDeadReader(ctx, c) {
+			return true
+		}
 		return hasAnsweredSinceFailures(c.Snapshot.Server(c.Snapshot.Route.Writer)) && ctl.maintain(ctx, c, v)
 	case stateRunning:
 		return ctl.maintain(ctx, c, v)

@@ -11,14 +11,16 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
 // begin commits the intent of a recovery after a quorum round. The results are those of the hooks
 // that ran before it.
-func (ctl *Controller) begin(ctx context.Context, c *model.Input, dec model.Decision,
+func (ctl *Controller) begin(ctx context.Context, assessed *assess.Cluster, dec model.Decision,
 	results []model.HookResult) error {
+	c := assessed.Input
 	// During a recovery, a server with a new identity would count as foreign.
 	if slices.ContainsFunc(c.Snapshot.Servers, func(i topology.Server) bool {
 		return i.Fresh() && !i.Identity.Matches(i.State)
@@ -40,7 +42,8 @@ func (ctl *Controller) begin(ctx context.Context, c *model.Input, dec model.Deci
 	}
 	ctl.repairs.cancelShortRepairs()
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{Begin: &ledger.Begin{Intent: *dec.Intent,
-		Expect: epoch, Hooks: results, Appeared: ctl.Recorder.Unannounced(ctl.cluster, dec.Intent.Code)}})
+		Readers: routing.InsteadOfWriter(assessed),
+		Expect:  epoch, Hooks: results, Appeared: ctl.Recorder.Unannounced(ctl.cluster, dec.Intent.Code)}})
 	if err != nil {
 		ctl.Log.Warn("recovery not committed", "intent", dec.Intent.ID, "error", err)
 		return fmt.Errorf("%s: commit the %s: %w", ctl.cluster, dec.Intent.Kind, err)
@@ -58,7 +61,7 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 	error) {
 	point := model.HooksBefore(dec.Intent.Kind)
 	if len(c.Policy.Hooks.At(point)) == 0 {
-		return dec, ctl.begin(ctx, c.Input, dec, nil)
+		return dec, ctl.begin(ctx, c, dec, nil)
 	}
 	ctx, stop := ctl.detachUntilTermEnds(ctx)
 	defer stop()
@@ -101,7 +104,7 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 	if unread != "" {
 		return v.Decision, ctl.decline(ctx, now.Input, dec.Intent, results, notRead(unread))
 	}
-	return v.Decision, ctl.begin(ctx, now.Input, v.Decision, results)
+	return v.Decision, ctl.begin(ctx, now, v.Decision, results)
 }
 
 // decline records in the history that a recovery did not start. Its error is the refusal.

@@ -62,6 +62,18 @@ func (ctl *Controller) updateReadRoute(ctx context.Context, c *assess.Cluster, r
 	return true
 }
 
+// replaceDeadReader takes the reads from a dead primary that no failover replaces. The rest of the
+// route stays, because it needs a reading of the primary.
+func (ctl *Controller) replaceDeadReader(ctx context.Context, c *assess.Cluster) bool {
+	route, readers := c.Snapshot.Route, routing.InsteadOfWriter(c)
+	if readers == nil {
+		return false
+	}
+	return ctl.commit(ctx, "read replica list not saved", ledger.Command{SetRoute: &ledger.SetRoute{
+		Cluster: ctl.cluster, Expect: route.Epoch, Writer: route.Writer, Readers: readers, Replication: route.Replication,
+	}})
+}
+
 // reportEndedReads records the readers that a new route removes while proxies still use them.
 func (ctl *Controller) reportEndedReads(c *assess.Cluster, old, want topology.Route) {
 	for _, r := range old.Readers {

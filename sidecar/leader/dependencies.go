@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -65,9 +64,9 @@ type Ports struct {
 	IsUntrusted func(cluster string, a topology.Addr) bool
 	// LacksDNS says that lookups of a server's name fail or are slow; nil: they never do.
 	LacksDNS func(topology.Addr) bool
-	// ExamineSeed reads a server with the account of a cluster that does not exist yet; nil: it is not
+	// ReadSeed reads a server with the account of a cluster that does not exist yet; nil: it is not
 	// read.
-	ExamineSeed func(ctx context.Context, spec policy.Cluster, a topology.Addr) doctor.Server
+	ReadSeed func(ctx context.Context, spec policy.Cluster, a topology.Addr) topology.View
 
 	// AskSite returns the report of the fleet of another site; nil: none.
 	AskSite func(ctx context.Context, site, cluster string, hasNews bool) (model.SiteReport, error)

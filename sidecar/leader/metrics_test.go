@@ -58,7 +58,8 @@ func TestTheMetricsShowEveryLossThatTheHistoryShows(t *testing.T) {
 	} {
 		got := map[*metric.Metric]float64{}
 		sendRecoveries(func(m *metric.Metric, v float64, _ ...string) { got[m] = v }, "main",
-			[]model.Recovery{{Intent: model.Intent{Kind: model.KindFailover, Durability: tt.durability},
+			[]model.Recovery{{Intent: model.Intent{Kind: model.KindFailover,
+				Guarantee: model.Guarantee{Holds: tt.durability == policy.SemiSync}},
 				Outcome: model.Succeeded, Lost: []model.LostPart{tt.part}}})
 		if got[losses] != tt.losses || got[lostTransactions] != tt.transactions {
 			t.Errorf("%s: %v losses, %v transactions", name, got[losses], got[lostTransactions])

@@ -124,7 +124,7 @@ func (w *watcher) probe(ctx context.Context, due bool) {
 		return // The watcher stops: the result says nothing about the server.
 	}
 	after.RoundTrip = roundTripAfter(before.RoundTrip, after)
-	w.history.NoteReach(after.Reach, after.At)
+	w.history.NoteReach(&after)
 	if complete := w.history.Note(after.State, after.StateAt); complete != after.State {
 		after.State, after.StateAt = w.history.Last()
 	}

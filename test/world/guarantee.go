@@ -178,7 +178,8 @@ func (w *World) forceDowntime(fault FaultKind, s *server) (end func()) {
 
 // risksData reports whether a person who waives these rules must expect a loss.
 func risksData(rules []string) bool {
-	harmless := []string{model.RuleDowntime, model.RulePaused, model.RuleAntiFlap, model.RuleTooFewReplicas}
+	harmless := []string{model.RuleDowntime, model.RulePrimaryDowntime, model.RulePaused,
+		model.RuleAntiFlap, model.RuleTooFewReplicas}
 	return slices.ContainsFunc(rules, func(rule string) bool { return !slices.Contains(harmless, rule) })
 }
 

@@ -56,7 +56,7 @@ func (x *prober) look(ctx context.Context, light bool) topology.View {
 	v.At, v.Reach = time.Now(), reach
 	v.Took = topology.Duration(v.At.Sub(began))
 	if err != nil {
-		v.Error, v.Cause = err.Error(), classify(err)
+		v.Error, v.Cause, v.IsPortClosed = err.Error(), classify(err), errors.Is(err, errRefused)
 	}
 	if errors.Is(err, errTooManyConnections) {
 		v.Errno = 1040

@@ -152,3 +152,30 @@ func TestACancelledFailoverPromotesNothingUntilAnOperatorContinuesIt(t *testing.
 		a.restart(false)
 	})
 }
+
+func TestLaggingReplicasServeTheReadsOfADeadPrimary(t *testing.T) {
+	for _, isPaused := range []bool{false, true} {
+		inBubble(t, func(t *testing.T) {
+			w := New(Options{Seed: 1, SemiSync: true})
+			defer w.Close()
+			if err := w.Start(); err != nil {
+				t.Fatal(err)
+			}
+			for _, r := range w.servers[1:] {
+				r.stall(10 * time.Minute)
+			}
+			a, b := w.servers[0], w.servers[1]
+			w.awaitLedger(t, "reads on the primary", 2*time.Minute, func(cl ledger.Cluster) bool { return cl.Route.Serves(a.addr) })
+			if isPaused {
+				_ = w.command("pause", func(ctx context.Context, p *process) error {
+					_, err := p.sidecar.Pause(ctx, Cluster, api.PauseRequest{Reason: "a test"})
+					return err
+				})
+			}
+			a.crash(false)
+			w.awaitLedger(t, "reads on a replica", 5*time.Second, func(cl ledger.Cluster) bool {
+				return isRecovering(cl) != isPaused && cl.Desired().Serves(b.addr) && !cl.Desired().Reads(a.addr)
+			})
+		})
+	}
+}

@@ -68,7 +68,7 @@ var sabotages = []sabotage{
 		always("failover/assess/guarantee.go", "why == nil"),
 	}},
 	{"guarantee: forget an ignored server", "invariant 17", 1, []edit{
-		never("failover/assess/guarantee.go", "wasIgnoredSince || c.Primary.Record.Excluded.Beyond(has) > 0"),
+		never("failover/assess/guarantee.go", "wasIgnoredSince || c.countBeyond(c.Primary.Record.Excluded, has) > 0"),
 	}},
 	{"guarantee: forget a stranger", "invariant 4|invariant 17", 1, []edit{
 		always("failover/assess/outsiders.go", "c.isHeld(a.Until)"),

@@ -88,10 +88,9 @@ var refusals = []Subject{
 		Remedy:  "Choose another donor, or let Remora choose.",
 	},
 	{
-		Rule: "downtime",
-		Meaning: "The server is in downtime, so Remora does not promote it. If the primary is in downtime, Remora " +
-			"does not fail over automatically.",
-		Remedy: "Run `remora server undrain --downtime-only CLUSTER SERVER`.",
+		Rule:    "downtime",
+		Meaning: "The server is in downtime, so Remora does not promote it.",
+		Remedy:  "Run `remora server undrain --downtime-only CLUSTER SERVER`.",
 	},
 	{
 		Rule:    "drained",
@@ -99,11 +98,9 @@ var refusals = []Subject{
 		Remedy:  "Return the server to service first.",
 	},
 	{
-		Rule: "durability",
-		Meaning: "Acknowledged transactions could be lost, or the new primary would have too few semi-sync " +
-			"replicas.",
-		Remedy: "Start the missing replicas or the old primary. A cluster needs one replica more than wait_count. " +
-			"If it has fewer, add a replica, or change wait_count or durability in the policy.",
+		Rule:    "durability",
+		Meaning: "Acknowledged transactions could be lost.",
+		Remedy:  "Start the missing replicas or the old primary.",
 	},
 	{
 		Rule:    "empty",
@@ -253,6 +250,11 @@ var refusals = []Subject{
 		Remedy: "Fix the cause shown in the error.",
 	},
 	{
+		Rule:    "primary_downtime",
+		Meaning: "The primary is in downtime, so Remora does not fail over automatically.",
+		Remedy:  "Run `remora server undrain --downtime-only CLUSTER SERVER`.",
+	},
+	{
 		Rule: "proxies",
 		Meaning: "A proxy cannot pause writes because it is not responding, its routing is outdated, or its sidecar " +
 			"is not reporting.",
@@ -357,9 +359,11 @@ var refusals = []Subject{
 		Remedy:  "Follow the next step that `remora operation show` prints.",
 	},
 	{
-		Rule:    "too_few_replicas",
-		Meaning: "Fewer semi-sync replicas can follow the new primary than its commits must wait for.",
-		Remedy:  "Start the replicas that are down, or accept that commits wait for fewer replicas until they return.",
+		Rule: "too_few_replicas",
+		Meaning: "The new primary would have too few semi-sync replicas. Force lowers the wait count, or turns semi-sync " +
+			"off if no replica can follow. Remora restores it when the replicas return.",
+		Remedy: "Start the missing replicas or the old primary. A cluster needs one replica more than wait_count. " +
+			"If it has fewer, add a replica, or change wait_count or durability in the policy.",
 	},
 	{
 		Rule:    "unconfirmed",

@@ -61,10 +61,10 @@ func lacksOnlyPlanned(c *assess.Cluster) bool {
 
 // isPlannedObstacle says that a failover lacks only the servers that are out of service.
 func isPlannedObstacle(c *assess.Cluster, no model.Refusal) bool {
-	if no.Rule == model.RuleDurability && len(c.Others()) <= c.Policy.WaitCount {
+	if no.Rule == model.RuleTooFewReplicas && len(c.Others()) <= c.Policy.WaitCount {
 		return false // it has too few replicas even with all of them
 	}
-	lacksServers := no.Rule == model.RuleNoCandidate || no.Rule == model.RuleDurability
+	lacksServers := no.Rule == model.RuleNoCandidate || isOfSemiSync(no)
 	return isOutOfService(c, no.Subject) || (lacksServers && lacksOnlyPlanned(c))
 }
 

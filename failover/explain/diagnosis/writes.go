@@ -287,9 +287,9 @@ func actionsInsteadOfFailover(c *assess.Cluster, first model.Refusal, held []mod
 		return append([]advice.Action{*first.Action}, failoverActions(c)...)
 	case first.Rule == model.RuleManual:
 		return append(failoverActions(c), withoutCandidate(c, held)...)
-	case promotion.CheckOf(first.Rule) != "" && first.Rule != model.RuleDurability:
+	case promotion.CheckOf(first.Rule) != "" && !isOfSemiSync(first):
 		return withoutCandidate(c, held)
-	case first.Rule == model.RuleDurability && c.IsDead(c.PrimaryAddr):
+	case isOfSemiSync(first) && c.IsDead(c.PrimaryAddr):
 		list := startServers(c)
 		if len(list) == 1 { // all replicas are readable
 			list = slices.Insert(list, 0, actionOf(first))
@@ -332,11 +332,16 @@ func MainReason(held []model.Refusal) model.Refusal {
 	// A server that lacks only semi-sync replicas is closest to a promotion without force.
 	for _, r := range held[1:] {
 		isOther := func(o model.Refusal) bool { return o.Subject == r.Subject && o.Rule != r.Rule }
-		if r.Rule == model.RuleDurability && !slices.ContainsFunc(held, isOther) {
+		if r.Rule == model.RuleTooFewReplicas && !slices.ContainsFunc(held, isOther) {
 			return r
 		}
 	}
 	return held[1] // why the first server is not fit
+}
+
+// isOfSemiSync says that a failover is refused because semi-sync replicas are missing.
+func isOfSemiSync(no model.Refusal) bool {
+	return no.Rule == model.RuleDurability || no.Rule == model.RuleTooFewReplicas
 }
 
 // writesUnread is the answer for a primary that cannot be read but is not dead.

@@ -270,7 +270,7 @@ func repairWithoutPrimary(c *assess.Cluster, no model.Refusal) []advice.Action {
 	switch src := i.Channel(); {
 	case no.Rule == model.RuleLogBin:
 		a = advice.EnableBinlog.On(no.Subject)
-	case !i.Fresh(),
+	case !i.Fresh(), i.HasRestartedWhileRelaxed(),
 		slices.Contains([]string{model.RuleClone, model.RulePurged, model.RuleIndirect, model.RuleStopped},
 			no.Rule): // these need the primary
 		return nil

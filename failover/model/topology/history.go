@@ -31,12 +31,13 @@ const shortestBoot = 5 * time.Second
 
 // NoteReach notes the result of a probe. A host that refuses every connection between two runs of
 // a server has kept running, so its cache still has what the server wrote without syncing.
-func (h *History) NoteReach(reach Reach, at time.Time) {
+// A connection that is accepted and then closed proves nothing, because a forwarder does that too.
+func (h *History) NoteReach(v *View) {
 	switch {
-	case reach == TimedOut:
+	case v.Reach == TimedOut:
 		h.hostSeen = time.Time{}
-	case reach == Refused && at.Sub(h.hostSeen) < shortestBoot:
-		h.hostSeen = at
+	case v.IsPortClosed && v.At.Sub(h.hostSeen) < shortestBoot:
+		h.hostSeen = v.At
 	}
 }
 
@@ -251,11 +252,12 @@ func (s *State) withBootHistory(o *State, age time.Duration) *State {
 	filters := cmp.Or(s.BinlogFilters, o.BinlogFilters) // only a restart changes them, but their query can fail
 	gap := s.LogGap.Union(o.LogGap.Intersect(s.Executed))
 	knowsSameDamage := isTruncated == s.LogTruncated && tail.Equal(s.LostTail) && gap.Equal(s.LogGap)
-	if knowsSameDamage && uptime == s.ObservedUptime && filters == s.BinlogFilters {
+	kept := cmp.Or(s.KeptCommitsOf, o.KeptCommitsOf)
+	if knowsSameDamage && uptime == s.ObservedUptime && filters == s.BinlogFilters && kept == s.KeptCommitsOf {
 		return s
 	}
 	complete := *s
-	complete.ObservedUptime, complete.LogTruncated = uptime, isTruncated
+	complete.ObservedUptime, complete.LogTruncated, complete.KeptCommitsOf = uptime, isTruncated, kept
 	complete.BinlogFilters, complete.LostTail, complete.LogGap = filters, tail, gap
 	return &complete
 }

@@ -26,7 +26,7 @@ func TestUnsyncedCommitsSurviveOnlyIfTheHostRefusedEveryProbe(t *testing.T) {
 		h.Note(&topology.State{Boot: "1", BuffersCommits: tt.buffers}, at)
 		for _, reach := range tt.probes {
 			at = at.Add(tt.interval)
-			h.NoteReach(reach, at)
+			h.NoteReach(&topology.View{Reach: reach, At: at, IsPortClosed: reach == refused})
 		}
 		h.Note(&topology.State{Boot: "2"}, at.Add(time.Second))
 		if st := h.Note(&topology.State{Boot: "2"}, at.Add(time.Hour)); st.HasKeptCommitsOf("1") != tt.want {

@@ -43,6 +43,8 @@ type View struct {
 	State *State `json:"state,omitempty"`
 	// StateAt is the time of State. It can be older than At.
 	StateAt time.Time `json:"state_at,omitzero"`
+	// IsPortClosed says that the kernel has refused the connection. Reports do not contain it.
+	IsPortClosed bool `json:"-"`
 }
 
 // Allow returns the time limit for work on a server: its limit on loopback, and 30 round trips. The

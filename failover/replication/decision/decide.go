@@ -136,7 +136,7 @@ func refuseReplacing(c *assess.Cluster) []model.Refusal {
 // overrides them, and still gets every protection of an automatic failover.
 func postponements(c *assess.Cluster) []model.Refusal {
 	return xslices.Filter(promotion.FailoverGuards(c), func(r model.Refusal) bool {
-		return slices.Contains([]string{model.RulePaused, model.RuleDowntime, model.RuleAntiFlap}, r.Rule)
+		return slices.Contains([]string{model.RulePaused, model.RulePrimaryDowntime, model.RuleAntiFlap}, r.Rule)
 	})
 }
 

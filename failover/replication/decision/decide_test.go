@@ -60,7 +60,7 @@ func TestAutomaticFailover(t *testing.T) {
 		{"nobody to promote", scene.Primary("a").Replica("b").Kill("a", "b"), "", []string{"no_candidate", "stale"}},
 		{"the policy is manual", dead().Policy(func(p *policy.Policy) { p.Failover = policy.Manual }), "",
 			[]string{"manual"}},
-		{"the primary is in downtime", dead().Downtime("a"), "", []string{"downtime"}},
+		{"the primary is in downtime", dead().Downtime("a"), "", []string{"primary_downtime"}},
 		{"soon after a failover", dead().Last(ended(time.Minute, model.KindFailover, false)), "", []string{"anti_flap"}},
 		{"soon after a failover that was acknowledged", dead().Last(ended(time.Minute, model.KindFailover, true)),
 			scene.At("b"), nil},

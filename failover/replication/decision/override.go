@@ -19,10 +19,6 @@ func CheckOverrides(c *assess.Cluster, d model.Decision) model.Decision {
 	}
 	d.Overridden = slices.Concat(d.Overridden, overriddenHooks(c))
 	d.Intent.Waive(d.Overridden...)
-	if no := refuseWithoutAcknowledgers(c, *d.Intent); no != nil {
-		d.Overridden = append(d.Overridden, *no)
-		d.Intent.Waive(*no)
-	}
 	promotion.DescribeOverridden(c.Snapshot.Cluster, d.Intent.To, d.Overridden)
 	for _, r := range d.Overridden {
 		if c.Request.Confirmed == nil || slices.Contains(c.Request.Confirmed, r.Rule) {
@@ -35,17 +31,6 @@ func CheckOverrides(c *assess.Cluster, d model.Decision) model.Decision {
 			Refusals: []model.Refusal{no}, Candidates: d.Candidates}
 	}
 	return d
-}
-
-// refuseWithoutAcknowledgers returns the rule that a forced recovery also waives, so that its new
-// primary can commit although too few replicas can follow it; nil if there is no need.
-func refuseWithoutAcknowledgers(c *assess.Cluster, in model.Intent) *model.Refusal {
-	if len(in.Waived) == 0 || in.Waived.AllowsFewerAcknowledgers() || !plan.LacksAcknowledgers(Proposing(c, &in)) {
-		return nil
-	}
-	return &model.Refusal{Rule: model.RuleTooFewReplicas, Subject: in.To, Overridable: true,
-		Message: fmt.Sprintf("too few replicas could acknowledge the commits of %s", in.To),
-		Remedy:  "start the replicas that are down"}
 }
 
 // overriddenHooks returns the refusal of a hook that a request with force overrides. Every

@@ -126,7 +126,7 @@ func TestWhatPreventsTheNextFailover(t *testing.T) {
 			SemiSync(1)), "durability"},
 		"the policy": {scene.Primary("a").Replica("b").
 			Policy(func(p *policy.Policy) { p.Failover = policy.Manual }), "manual"},
-		"a downtime":            {scene.Primary("a").Replica("b").Downtime("a"), "downtime"},
+		"a downtime":            {scene.Primary("a").Replica("b").Downtime("a"), "primary_downtime"},
 		"soon after a failover": {scene.Primary("a").Replica("b").After(time.Minute), "anti_flap"},
 		"long after a failover": {scene.Primary("a").Replica("b").After(time.Hour), ""},
 		"no replica":            {scene.Primary("a"), "no_candidate"},

@@ -81,7 +81,7 @@ func TestASwitchoverToTheOnlyUpgradedReplicaAsksForAnotherUpgrade(t *testing.T) 
 		Ask(model.Request{Kind: model.KindSwitchover, To: scene.At("b")})
 	refusals := decision.Examine(b.Assessed()).Decision.Refusals
 	if !slices.ContainsFunc(refusals, func(r model.Refusal) bool {
-		return r.Rule == "durability" && strings.HasPrefix(r.Remedy, "upgrade c:3306")
+		return r.Rule == "too_few_replicas" && strings.HasPrefix(r.Remedy, "upgrade c:3306")
 	}) {
 		t.Errorf("%+v", refusals)
 	}

@@ -219,15 +219,6 @@ func (p *Planner) countAcknowledgers(to *assess.Server) int {
 	return others
 }
 
-// LacksAcknowledgers says that the commits of the open intent's target would wait for more replicas
-// than can follow it.
-func LacksAcknowledgers(c *assess.Cluster) bool {
-	p := NewPlanner(c)
-	p.target, p.replacesFailedPrimary = p.In.To, p.In.Kind == model.KindFailover || p.hasFailed()
-	to := p.Server(p.target)
-	return p.Policy.Durability == policy.SemiSync && p.countAcknowledgers(to) < p.SemiSync().WaitCount(to)
-}
-
 // relievedSemiSync disables semi-sync on a primary with durability: async that would wait for more
 // replicas than there are.
 func relievedSemiSync(to *assess.Server, others int) *model.SemiSyncPlan {

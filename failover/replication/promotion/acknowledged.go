@@ -69,10 +69,15 @@ func (ch *Choice) refuseLoss() {
 	if words := ch.Loss().DescribeLacking(ch.Best.Server, ch.final()); words != nil && !ch.Request.Open {
 		refuse("acknowledged transactions may be lost: "+words.String(), start)
 	}
-	if words := ch.Loss().MayHaveReleasedCommits(); words != nil && !ch.Request.Open {
+	if words := ch.Loss().MayHaveReleasedCommits(); words != nil && ch.isFirstCheck() {
 		refuse("acknowledged transactions may be lost: "+words.String(), start)
 	}
 	ch.refuseUnsure(refuse, start)
+}
+
+// isFirstCheck says that no failover has been started on the last reading of the primary.
+func (ch *Choice) isFirstCheck() bool {
+	return !ch.Request.Open || ch.Loss().IsInterruptedSwitchover(ch.Best.Server)
 }
 
 // refuseUnsure refuses if too few semi-sync replicas certainly have everything that they
@@ -83,7 +88,7 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 		donor = ch.Donor.Server
 	}
 	v := ch.SemiSync().QuorumFor(ch.Best.Server, donor)
-	if v.Strangers != nil && !ch.Request.Open {
+	if v.Strangers != nil && ch.isFirstCheck() {
 		remedy := start // only the primary can show what they have acknowledged
 		if ch.Primary.Fresh() {
 			remedy = phrase.Clause(catalogue.OfFinding("UnlistedReplicaAcknowledges").Remedy)

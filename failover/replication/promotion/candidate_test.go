@@ -121,7 +121,7 @@ func TestCandidates(t *testing.T) {
 		{"delayed", two(scene.Delay(time.Hour)), []string{"c", "-b delayed"}},
 		{"errant", two(scene.Has("0-1-100", "0-1-100,0-2-101")), []string{"c", "-b errant"}},
 		{"errant, and no other replica could acknowledge", two(scene.Has("0-1-100", "0-1-100,0-2-101")).SemiSync(1),
-			[]string{"-b errant", "-c durability"}},
+			[]string{"-b errant", "-c too_few_replicas"}},
 		{"errant, tolerated", two(scene.Has("0-1-100", "0-1-100,0-2-101")).
 			Policy(func(p *policy.Policy) { p.Errant = policy.ErrantTolerate }), []string{"b", "c"}},
 		{"no GTID positioning", two(func(_ *scene.Builder, i *topology.Server) { scene.Source(i).GTID = false }),
@@ -158,7 +158,7 @@ func TestCandidates(t *testing.T) {
 		{"all are lagging: the policy fails", scene.Primary("a").Replica("b", scene.Lag(time.Minute)).
 			Replica("c", scene.Lag(2*time.Minute)).Policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }),
 			[]string{"-b lag", "-c lag"}},
-		{"semi-sync: no replica could acknowledge", scene.Primary("a").Replica("b").SemiSync(1), []string{"-b durability"}},
+		{"semi-sync: no replica could acknowledge", scene.Primary("a").Replica("b").SemiSync(1), []string{"-b too_few_replicas"}},
 		{"in downtime", two().Downtime("b"), []string{"c", "-b downtime"}},
 		{"a ring changes nothing", scene.Ring().Rule("c", policy.ServerRule{Promotion: policy.Prefer}), []string{"c", "b"}},
 	}

@@ -48,6 +48,7 @@ var overrides = map[string]override{
 	"replication_account": {harmsService, "the other servers cannot replicate until the account is corrected"},
 	"users":               {harmsService, "these users cannot write until their accounts are corrected"},
 	"writes":              {harmsService, "Remora changes the settings and ends the sessions that block writes"},
+	"too_few_replicas":    {harmsService, "commits wait only for the replicas that follow SERVER, or for none"},
 	"durability": {harmsService, "acknowledged transactions that SERVER lacks are lost, and its commits wait " +
 		"only for the replicas that can follow it"},
 	"channels":         {undoesSetting, "no server receives the transactions of the other sources any more"},
@@ -61,7 +62,6 @@ var overrides = map[string]override{
 	"binlog_filters":   {losesRows, "the other servers receive no more changes of the filtered databases"},
 	"errant":           {losesRows, "its errant transactions can change or delete acknowledged rows on all servers"},
 
-	"too_few_replicas":   {effect: "commits wait only for the replicas that follow SERVER, so a failover can lose them"},
 	"divergent":          {effect: newestLost},
 	"known_loss":         {effect: newestLost},
 	"alive":              {effect: "Remora fences the old primary, and its open transactions are lost"},
@@ -69,6 +69,7 @@ var overrides = map[string]override{
 	"sources":            {effect: "SERVER does not replicate from the external source"},
 	"privileged_session": {effect: "later writes of that client exist only on the old primary"},
 	"hook":               {effect: "the hooks run, but cannot stop the recovery"},
+	"primary_downtime":   {effect: "the downtime of the old primary continues"},
 	"paused":             {effect: "the pause continues, so Remora repairs nothing after the failover"},
 }
 

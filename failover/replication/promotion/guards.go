@@ -32,7 +32,7 @@ func FailoverGuards(c *assess.Cluster) []model.Refusal {
 	}
 	if words := c.DescribeDowntime(c.PrimaryAddr); words != nil {
 		list = append(list, model.Refusal{
-			Rule: "downtime", Subject: c.PrimaryAddr, Message: "primary " + words.String(),
+			Rule: model.RulePrimaryDowntime, Subject: c.PrimaryAddr, Message: "primary " + words.String(),
 			Remedy: fmt.Sprintf("run `remora server undrain --downtime-only %s %s` to end the downtime, or run `remora failover %s` to "+
 				"fail over now", c.Snapshot.Cluster, c.PrimaryAddr,
 				c.Snapshot.Cluster), Overridable: true, Action: new(advice.EndDowntime.On(c.PrimaryAddr)),

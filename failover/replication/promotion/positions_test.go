@@ -42,7 +42,7 @@ func TestCandidatesByPosition(t *testing.T) {
 		{"a replica without GTIDs is no candidate if another one has them", two().ByPosition().
 			Change("b", func(st *topology.State) { st.Sources[0].GTID = true }), []string{"b", "-c gtid"}},
 		{"semi-sync: a replica that is behind could not acknowledge", scene.Primary("a").
-			Replica("b", scene.AtPosition(90, 90)).Replica("c").SemiSync(1).ByPosition(), []string{"b", "-c durability"}},
+			Replica("b", scene.AtPosition(90, 90)).Replica("c").SemiSync(1).ByPosition(), []string{"b", "-c too_few_replicas"}},
 		{"semi-sync: a replica that can still catch up could acknowledge, and goes last", scene.Primary("a").
 			Replica("b", scene.AtPosition(100, 90)).Replica("c").SemiSync(1).ByPosition(), []string{"c", "b"}},
 	}

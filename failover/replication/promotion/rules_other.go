@@ -66,6 +66,10 @@ var otherRules = []Rule{
 		Name: model.RulePaused, Overridable: true, Title: "Automatic failover is paused",
 	},
 	{
+		Name: model.RulePrimaryDowntime, Overridable: true, Title: "SUBJECT is in downtime",
+		Command: "remora server undrain --downtime-only CLUSTER SERVER",
+	},
+	{
 		Name: "primary", Overridable: true, Title: "The primary is not ready for this operation",
 	},
 	{
@@ -91,7 +95,7 @@ var otherRules = []Rule{
 		Name: "cannot_follow", Title: "SUBJECT cannot replicate from the requested source",
 	},
 	{
-		Name: model.RuleTooFewReplicas, Overridable: true, Title: "Too few replicas can acknowledge the commits of SUBJECT",
+		Name: model.RuleDurability, Overridable: true, Title: "Semi-sync durability cannot be guaranteed",
 	},
 	{
 		Name: model.RuleAcknowledgements, Title: "Commits depend on semi-sync acknowledgements from SUBJECT",

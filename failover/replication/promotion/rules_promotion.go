@@ -177,7 +177,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: model.RuleDurability, Overridable: true, Title: "Semi-sync durability cannot be guaranteed",
+			Name: model.RuleTooFewReplicas, Overridable: true, Title: "SUBJECT would have too few semi-sync replicas",
 		},
 		Check: "wait count", find: tooFewAcknowledge, remedy: remedyForFollowers,
 	},
