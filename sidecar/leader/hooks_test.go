@@ -168,7 +168,8 @@ func TestAFailoverIgnoresFailedHooksOnlyAfterItHasListedThem(t *testing.T) {
 			t.Fatalf("%+v: %v", reply.Decision, err)
 		}
 		fake.AdvanceTime(5 * time.Second)
-		if history := strings.Join(s.history(), "\n"); !strings.Contains(history, "succeeded") || !strings.Contains(history, "second said no") {
+		history := strings.Join(s.history(), "\n")
+		if !strings.Contains(history, "succeeded") || !strings.Contains(history, "second said no") {
 			t.Error(history)
 		}
 	})

@@ -158,6 +158,11 @@ func TestLaggingReplicasServeTheReadsOfADeadPrimary(t *testing.T) {
 		inBubble(t, func(t *testing.T) {
 			w := New(Options{Seed: 1, SemiSync: true})
 			defer w.Close()
+			defer func() {
+				if t.Failed() {
+					t.Log(strings.Join(w.trace, "\n"), w.sentence())
+				}
+			}()
 			if err := w.Start(); err != nil {
 				t.Fatal(err)
 			}
@@ -168,7 +173,7 @@ func TestLaggingReplicasServeTheReadsOfADeadPrimary(t *testing.T) {
 			w.awaitLedger(t, "reads on the primary", 2*time.Minute, func(cl ledger.Cluster) bool { return cl.Route.Serves(a.addr) })
 			if isPaused {
 				_ = w.command("pause", func(ctx context.Context, p *process) error {
-					_, err := p.sidecar.Pause(ctx, Cluster, api.PauseRequest{Reason: "a test"})
+					_, err := p.sidecar.Pause(ctx, Cluster, api.PauseRequest{Reason: "a test", By: "the world"})
 					return err
 				})
 			}
