@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -197,6 +198,8 @@ type Recovery struct {
 	Steps []StepResult `json:"steps"`
 	// RoutedAt is when the new route was committed.
 	RoutedAt time.Time `json:"routed_at,omitzero"`
+	// PromotedWith are the transactions that To had at that time.
+	PromotedWith gtid.Set `json:"promoted_with,omitzero"`
 	// EndedAt is when the recovery ended.
 	EndedAt time.Time `json:"ended_at,omitzero"`
 	// WritesHeldAt is when the first proxy held writes, and WritesOpenedAt when the last one opened

@@ -72,3 +72,22 @@ func TestALossIsASetWithACertainty(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyWhatTheNewPrimaryLackedIsCalledUnacknowledged(t *testing.T) {
+	for name, tt := range map[string]struct {
+		saved     string
+		isStandby bool
+		isLost    bool
+	}{
+		"after the promotion":   {"0-1-(101..105)", false, false},
+		"lost by a later event": {"0-1-(95..105)", false, true},
+		"in a standby":          {"0-1-(101..105)", true, true},
+	} {
+		r := model.Recovery{Outcome: model.Succeeded, PromotedWith: gtid.MustParse("0-1-100"),
+			Intent: model.Intent{Kind: model.KindFailover, Guarantee: model.Guarantee{Holds: true}, IsInStandby: tt.isStandby}}
+		r = r.Corrected(model.Comparison{Lost: []model.LostPart{{Set: gtid.MustParse(tt.saved), Precision: model.LossExact}}})
+		if r.MayHaveLost() != tt.isLost {
+			t.Errorf("%s: %s", name, r.DescribeLoss())
+		}
+	}
+}

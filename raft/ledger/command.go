@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -219,6 +220,8 @@ type CommitRoute struct {
 	Steps       []model.StepResult      `json:"steps,omitempty"`   // executed steps that are not recorded yet
 	BootID      string                  `json:"boot_id,omitempty"` // of the writer
 	Replication []topology.ListedServer `json:"replication,omitempty"`
+	// Executed are the transactions of Writer.
+	Executed gtid.Set `json:"executed,omitzero"`
 	// Guarantee is that of the promotion. It can only weaken that of the intent.
 	Guarantee model.Guarantee `json:"guarantee,omitzero"`
 }

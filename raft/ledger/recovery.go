@@ -178,7 +178,7 @@ func (r *CommitRoute) change(s *State, c *Cluster, e entry) Result {
 	}
 	rec := *c.Recovery
 	if !c.Routed() {
-		rec.RoutedAt = latest(e.at, rec.Intent.At)
+		rec.RoutedAt, rec.PromotedWith = latest(e.at, rec.Intent.At), r.Executed
 		c.Records = c.Records.WithTaints(c.afterPromotion(rec.RoutedAt)).With(r.Writer, func(x *model.Record) {
 			x.BootID, x.RestartedAsPrimary, x.Acks, x.Errant = r.BootID, false, model.Acks{}, gtid.Set{}
 			x.WasDetached = true

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -76,6 +77,19 @@ func (ctl *Controller) DisallowedServers() []topology.Addr { return ctl.discover
 // SetWritable makes the read-only primary writable for an operator, after new readings of all
 // servers.
 func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (api.WritableReply, error) {
+	reply, err := ctl.trySetWritable(ctx, r)
+	if errors.Is(err, errRouteChanged) { // usually only the readers have changed
+		reply, err = ctl.trySetWritable(ctx, r)
+	}
+	if errors.Is(err, errRouteChanged) {
+		return reply, api.Refusef("%s: %v; try again", ctl.cluster, err)
+	}
+	return reply, err
+}
+
+var errRouteChanged = errors.New("the routing has just changed")
+
+func (ctl *Controller) trySetWritable(ctx context.Context, r api.WritableRequest) (api.WritableReply, error) {
 	if err := ctl.takeTurnUnlessRecovering(ctx); err != nil {
 		return api.WritableReply{}, err
 	}
@@ -99,7 +113,7 @@ func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (
 	defer ctl.repairs.finish(running)
 	// From now on a recovery cancels the step. One may have ended since the readings.
 	if ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Epoch != c.Snapshot.Route.Epoch {
-		return api.WritableReply{}, api.Refusef("%s: the routing has just changed; try again", ctl.cluster)
+		return api.WritableReply{}, errRouteChanged
 	}
 	if res, _ := ctl.executor.execute(ctx, step); res.Error != "" {
 		return api.WritableReply{}, fmt.Errorf("%s: %s may still be read-only: %s", ctl.cluster, step.Target, res.Error)

@@ -249,7 +249,7 @@ func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.S
 			Readers: route.Readers, Replication: route.Replication, Steps: steps,
 			Guarantee: c.Loss().Guarantee(c.Server(step.Target))}
 		if st := c.Snapshot.State(step.Target); st != nil {
-			cmd.CommitRoute.BootID = st.BootID()
+			cmd.CommitRoute.BootID, cmd.CommitRoute.Executed = st.BootID(), st.Executed
 		}
 	case model.RollBack:
 		cmd.Conclude = &ledger.Conclude{

@@ -146,7 +146,7 @@ var sabotages = []sabotage{
 	}},
 	// The last readings of the primary and of the replica often prevent this loss too.
 	{"clear \"may acknowledge\" before others have the transactions", "invariant 4", 31, []edit{
-		{"failover/assess/semisync_quorum.go", "&& isHeld(a.Until)", "&& (isHeld(a.Until) || SABOTAGED && a.Until != nil)"},
+		{"failover/assess/semisync_quorum.go", "&& c.isHeld(a.Until)", "&& (c.isHeld(a.Until) || SABOTAGED && a.Until != nil)"},
 		{"failover/replication/promotion/acknowledged.go", "lost := ch.lost\n", "lost := ch.lost\nif SABOTAGED {\nlost = nil\n}\n"},
 		trustLastReading,
 	}},

@@ -5077,6 +5077,8 @@ export interface components {
              * @description RoutedAt is when the new route was committed.
              */
             routed_at?: string;
+            /** @description PromotedWith are the transactions that To had at that time. */
+            promoted_with?: string;
             /**
              * Format: date-time
              * @description EndedAt is when the recovery ended.
@@ -5137,6 +5139,8 @@ export interface components {
              * @description RoutedAt is when the new route was committed.
              */
             routed_at?: string;
+            /** @description PromotedWith are the transactions that To had at that time. */
+            promoted_with?: string;
             /**
              * Format: date-time
              * @description EndedAt is when the recovery ended.
