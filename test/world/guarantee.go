@@ -66,11 +66,11 @@ func (d *drawer) leavingStranger() []Fault {
 
 // ignoredAcknowledger lets only b acknowledge. It fails while the failover waits for its applier.
 func (d *drawer) ignoredAcknowledger() []Fault {
-	const end = 20 * time.Second
-	crash := d.between(3*time.Second, 4*time.Second)
+	const cut, end = 3 * time.Second, 20 * time.Second
+	crash := d.between(4*time.Second, 5*time.Second)
 	second := crash + d.between(time.Second, 4*time.Second)
-	return []Fault{{At: faultsFrom, For: crash - faultsFrom, Kind: Partition, Who: []string{"a"}, OtherSide: d.replicas()[1:]},
-		{At: faultsFrom, For: second - faultsFrom, Kind: Lag, Who: []string{"b"}},
+	return []Fault{{At: cut, For: crash - cut, Kind: Partition, Who: []string{"a"}, OtherSide: d.replicas()[1:]},
+		{At: cut, For: second - cut, Kind: Lag, Who: []string{"b"}},
 		{At: crash, For: end - crash, Kind: Crash, Who: []string{"a"}},
 		{At: second, For: end - second, Kind: Crash, Who: []string{"b"}},
 		{At: second, For: end - second, Kind: Ignore, Who: []string{"b"}}}
