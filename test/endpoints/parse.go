@@ -25,6 +25,7 @@ var patterns = []struct {
 		return empty("Id", "User", "Host", "db", "Command", "Time", "State", "Info"), true
 	}},
 	{re(`SHOW OPEN TABLES .*`), func([]string) (command, bool) { return empty("Database", "Table", "In_use", "Name_locked"), true }},
+	{re(`SELECT (.*\) AS started)`), func(m []string) (command, bool) { return expressions(m[1]) }},
 	{re(`SELECT (.*?) FROM performance_schema\.replication_\S+ .*`), func(m []string) (command, bool) { return heartbeats(m[1]), true }},
 	{re(`\(?SELECT (.*?) FROM (?:performance_schema|information_schema|mysql)\..*`), func(m []string) (command, bool) { return empty(aliases(m[1])...), true }},
 	{re(`SELECT MAX\(sequence\) .*`), func([]string) (command, bool) { return empty("newest", "gaps"), true }},

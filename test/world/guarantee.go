@@ -2,6 +2,7 @@ package world
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -155,8 +156,12 @@ func (w *World) setServerRules(rules ...policy.ServerRule) error {
 		specs := p.raft.State().Specs
 		spec := specs.Clusters[Cluster]
 		spec.Policy.Servers = rules
-		_, err := p.raft.Apply(ctx, ledger.Command{Configure: &ledger.Configure{Expect: specs.Version,
-			Put: map[string]policy.Cluster{Cluster: spec}}})
+		res, err := p.raft.Apply(ctx, ledger.Command{ID: fmt.Sprint("rules-", time.Since(w.began)),
+			Configure: &ledger.Configure{Expect: specs.Version,
+				Put: map[string]policy.Cluster{Cluster: spec}}})
+		if res.IsRefused() {
+			return api.Refusef("%s", res.Refused)
+		}
 		return err
 	})
 }
