@@ -21,6 +21,7 @@ import (
 // affects no decision. (Before the leader acts, the sidecars read all servers again.)
 var ignoredFields = map[string]string{
 	"View.RoundTrip":            "changes with every probe, and only scales time limits",
+	"View.IsPortClosed":         "matters only for KeptCommitsOf, which is sent",
 	"State.Siblings":            "only the assessment sets it",
 	"State.Executed":            "grows with every transaction",
 	"State.Purged":              "grows with every purge",
