@@ -146,7 +146,7 @@ func TestACancelledFailoverPromotesNothingUntilAnOperatorContinuesIt(t *testing.
 		w.Wait(backlog)
 		w.awaitLedger(t, "the wait", 0, isRecovering)
 		resume()
-		if cl := w.awaitLedger(t, "the promotion", 10*time.Second, hasPromoted); !cl.Last().Intent.Guarantee.Holds {
+		if cl := w.awaitLedger(t, "the promotion", 10*time.Second, hasPromoted); cl.Last().Intent.Waived.IsMoreThanPostponement() {
 			t.Error("the failover is forced, although it overrides no rule about data")
 		}
 		a.restart(false)
