@@ -55,3 +55,13 @@ func TestScreens(t *testing.T) {
 		})
 	}
 }
+
+func TestTheFirstScreenSaysHowOldTheReadsAre(t *testing.T) {
+	s := api.Status{Leader: "n1", Clusters: []api.ClusterStatus{{Name: "main",
+		Findings: []model.Finding{{Code: "ReadsAreOld", Message: "its data are at least 34 s old"}}}}}
+	p := &page{zone: time.UTC}
+	viewStatus(p, &s, detail{columns: 100})
+	if !strings.Contains(p.b.String(), "Reads     Its data are at least 34 s old.") {
+		t.Error(p.b.String())
+	}
+}

@@ -87,6 +87,7 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	b.gap()
 	b.table(briefIndent, serversInBrief(c))
 	b.gap()
+	b.field("Reads", warn, oldReadsInBrief(c))
 	b.field("Paused", plain, pauseWords(b.page, c, s.TakenAt))
 	b.field("Failover", plain, readinessInBrief(c))
 	b.field("Also", plain, othersInBrief(s, c))
@@ -236,6 +237,12 @@ func readinessInBrief(c *api.ClusterStatus) string {
 }
 
 // othersInBrief names the problems that the first screen does not explain.
+// oldReadsInBrief says how old the data of a replica are that serves reads instead of the primary.
+func oldReadsInBrief(c *api.ClusterStatus) string {
+	x, isFound := xslices.Find(c.Findings, func(x model.Finding) bool { return x.Code == "ReadsAreOld" })
+	return phrase.When(isFound, "%s", phrase.Sentence(x.Message))
+}
+
 func othersInBrief(s *api.Status, c *api.ClusterStatus) string {
 	var list []string
 	for _, g := range diagnosis.GroupFindings(c.Findings) {
