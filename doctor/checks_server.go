@@ -327,17 +327,17 @@ func (c *Clock) off() (string, bool) {
 	if c == nil {
 		return "", false
 	}
-	ahead := c.Ahead.D()
+	ahead := c.Ahead
 	word := "ahead of"
 	if ahead < 0 {
 		ahead, word = -ahead, "behind"
 	}
-	if ahead-c.Uncertainty.D() <= clockLimit {
+	if ahead-c.Uncertainty <= clockLimit {
 		return "", false
 	}
 	return fmt.Sprintf("%s %s the clock of the sidecar that ran this check (measurement error: "+
 		"±%s)", ahead.Round(time.Millisecond), word,
-		c.Uncertainty.D().Round(time.Millisecond)), true
+		c.Uncertainty.Round(time.Millisecond)), true
 }
 
 // older compares versions by their three numbers.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -82,8 +83,8 @@ var sicknesses = []sick{
 			f.Clusters[1].Servers[i].State.Version = "8.0.16"
 		}
 	}},
-	{"server_clock", diagnostics.Warning, "b:3306", "3s behind", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: -3 * second} })},
-	{"server_clock", diagnostics.Warning, "b:3306", "3s ahead", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: 3 * second, Uncertainty: second} })},
+	{"server_clock", diagnostics.Warning, "b:3306", "3s behind", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: -3 * time.Second} })},
+	{"server_clock", diagnostics.Warning, "b:3306", "3s ahead", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: 3 * time.Second, Uncertainty: time.Second} })},
 
 	{"channel_retry", diagnostics.Warning, "b:3306", "retry interval is 1m0s", "", main(1, func(s *Server) { s.Channels[0].ConnectRetry = 60 * second })},
 	{"channel_retry", diagnostics.Error, "y:3306", "after 5 failed attempts", "", shop(1, func(s *Server) { s.Channels[0].Retries = &number5 })},

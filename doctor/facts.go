@@ -157,8 +157,8 @@ const (
 // Clock is the difference between another clock and that of the sidecar which collected the facts,
 // with the maximum error of the measurement.
 type Clock struct {
-	Ahead       topology.Duration `json:"ahead"`
-	Uncertainty topology.Duration `json:"uncertainty"`
+	Ahead       time.Duration `json:"ahead"` // negative if the other clock is behind
+	Uncertainty time.Duration `json:"uncertainty"`
 }
 
 // Node is what a sidecar reports about itself, its host, and its ProxySQL.

@@ -20,7 +20,7 @@ func well() *Facts {
 	for _, name := range []string{"n1", "n2", "n3"} {
 		n := Node{Name: name, Version: "1.0", Disk: &Disk{Median: second / 1000},
 			Settings: map[string]string{"lease": "a", "clusters.main.policy": "b"},
-			Clock:    &Clock{Ahead: second / 10, Uncertainty: second / 100},
+			Clock:    &Clock{Ahead: time.Second / 10, Uncertainty: time.Second / 100},
 			Stores:   []Store{{Name: "east", Agent: "c:8500", Epochs: map[string]uint64{"main": 7}}}}
 		n.Raft = Raft{Leader: "n1", Members: []RaftMember{{Name: "n1", Voter: true}, {Name: "n2", Voter: true},
 			{Name: "n3", Voter: true}}, Entries: 9, Bytes: 1 << 20}

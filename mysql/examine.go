@@ -294,8 +294,7 @@ func (e *examiner) clock(ctx context.Context, _ *dialect.Reading) error {
 	if err != nil {
 		return e.failed("%w: its time is %q", sqltext.ErrMalformed, res.First()["now"])
 	}
-	e.found.Clock = &doctor.Clock{Ahead: topology.Duration(now.Sub(began.Add(took / 2))),
-		Uncertainty: topology.Duration(took / 2)}
+	e.found.Clock = &doctor.Clock{Ahead: now.Sub(began.Add(took / 2)), Uncertainty: took / 2}
 	return nil
 }
 

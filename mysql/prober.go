@@ -110,6 +110,10 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 		start = p.now()
 		r, err = p.readLimited(ctx, light)
 		p.took = p.now().Sub(start)
+		if deadline, _ := ctx.Deadline(); err == nil && time.Now().After(deadline) {
+			// This process was frozen, so the answer may be much older than its arrival.
+			r, err = nil, context.DeadlineExceeded
+		}
 	}
 	v := topology.View{Observer: p.observer, Server: p.addr, At: p.now(), Reach: client.Reach(err),
 		Cause: client.Classify(err), IsPortClosed: errors.Is(err, syscall.ECONNREFUSED)}

@@ -194,8 +194,7 @@ func (e *examiner) askNode(ctx context.Context, name string) doctor.Node {
 	// The other node reads its clock at the end of its examination. So only the time that request and
 	// answer travelled is uncertain.
 	travelTime := max(0, took-n.Took.D())
-	n.Name, n.Clock = name, &doctor.Clock{Ahead: topology.Duration(n.Now.Sub(began.Add(took - travelTime/2))),
-		Uncertainty: topology.Duration(travelTime / 2)}
+	n.Name, n.Clock = name, &doctor.Clock{Ahead: n.Now.Sub(began.Add(took - travelTime/2)), Uncertainty: travelTime / 2}
 	return n
 }
 

@@ -84,13 +84,11 @@ func TestDecodeRefuses(t *testing.T) {
 
 // A command that nodes cannot decode must not get into the log, because it would stop every node.
 func TestEncodeRefusesWhatCannotBeDecoded(t *testing.T) {
-	negative := model.StepResult{Took: -1}
 	for name, tc := range map[string]struct {
 		op   any
 		want string
 	}{
 		"a malformed address": {&Forget{Cluster: "main", Addr: "a; drop table"}, `decode command i: address "a; drop table": "a; drop table" is not a host name or an IP address`},
-		"a negative duration": {&Conclude{Steps: []model.StepResult{negative}}, `decode command i: "-1ns" is negative; the minimum is 0s`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := command("i", epochZero, tc.op).Encode(); err == nil || err.Error() != tc.want {
@@ -101,6 +99,14 @@ func TestEncodeRefusesWhatCannotBeDecoded(t *testing.T) {
 	if _, err := DecodeCommand([]byte(
 		`{"id":"i","at":"2026-03-01T12:00:00Z","forget":{"cluster":"main","addr":"a:1","why":"?"}}`)); err == nil {
 		t.Error("an unknown field was skipped")
+	}
+}
+
+// The old primary can be read after the new route was stored, so a bound can be negative.
+func TestTimesInAnUnexpectedOrderDoNotPreventTheEndOfARecovery(t *testing.T) {
+	conclude := &Conclude{Steps: []model.StepResult{{Took: -1}}, Lost: []model.LostPart{{Precision: model.LossPossible, Within: -1}}}
+	if _, err := command("i", epochZero, conclude).Encode(); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -20,8 +20,10 @@ func (d Duration) Endless() bool { return d >= Duration(30*24*time.Hour) }
 
 func (d Duration) String() string { return time.Duration(d).String() }
 
-// MarshalText returns the duration in the format of Go: "1m30s".
-func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
+// MarshalText returns the duration in the format of Go: "1m30s". A negative duration is written as
+// "0s", so that UnmarshalText accepts every result. Two times can be in an unexpected order, and
+// that must not prevent a command from being stored.
+func (d Duration) MarshalText() ([]byte, error) { return []byte(max(d, 0).String()), nil }
 
 // UnmarshalText reads the format of MarshalText. A negative duration is an error.
 func (d *Duration) UnmarshalText(text []byte) error {
