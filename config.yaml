@@ -237,8 +237,8 @@ proxysql:
     key: ""
     # The certificate must contain this name. By default it is the host in `admin`.
     server_name: ""
-  # Remora keeps a query rule that lets sessions change servers after they have read system
-  # variables.
+  # Remora keeps two query rules, with which sessions can change servers after they have read
+  # system variables or inserted rows.
   query_rule: true
   # If the admin interface does not answer, Remora tries these methods in order to stop writes. By
   # default there are none, and a failover waits until ProxySQL answers or has ended.

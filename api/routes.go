@@ -96,6 +96,10 @@ var (
 		Summary: "List the long operations", Reply: model.Operations{}, AllowsDrainRole: true})
 	AskSite = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/site-report", Role: "site",
 		Summary: "Ask for the state of this site", Request: SiteQuestion{}, Reply: model.SiteReport{}})
+	GetPairing = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/pairing", Role: "pair",
+		Summary: "Describe a cluster for its future standby", Reply: Pairing{}})
+	Pair = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/pairing", Role: "pair",
+		Summary: "Pair an active cluster with a standby site", Request: PairRequest{}, Reply: TokenReply{}})
 	ControlOperation = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/operations/{id}/control", Role: "operate",
 		Summary: "Pause, resume or cancel an operation", Request: ControlRequest{}, Reply: model.Operation{}})
 	SetProperties = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/properties", Role: "operate",

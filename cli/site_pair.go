@@ -17,7 +17,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
@@ -36,15 +35,12 @@ type siteCard struct {
 	Proxies []topology.Addr `json:"proxies"`
 }
 
-// invitation lets `remora site join` configure the active site. Its token has the admin role.
+// invitation lets `remora site join` pair one cluster of the active site, and nothing else.
 type invitation struct {
 	siteCard
 	Cluster string `json:"cluster"`
 	Standby string `json:"standby"` // the name of the invited site
 }
-
-func invitationToken(cluster string) string { return "invitation-" + cluster }
-func siteToken(cluster string) string       { return "other-site-" + cluster }
 
 func proxiesFlag(c *cobra.Command, to *[]string) {
 	c.Flags().StringSliceVar(to, "proxies", nil, "this site's ProxySQLs as `HOST:PORT,...`, to which the other site "+
@@ -56,18 +52,18 @@ func (a *app) siteInviteCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "invite CLUSTER STANDBY_NAME", Short: "Print an invitation for a standby site",
 		Long: "Run this on a voter of the active site, and pass the output to `remora site join` at the standby.\n" +
-			"The invitation contains an admin token, so keep it secret. It ends with the join, or after an hour.",
+			"Whoever has it can become the standby, so keep it secret. It ends with the join, or after an hour.",
 		Example: "  (umask 077; remora site invite main west > invitation)", Args: takes("CLUSTER", "STANDBY_NAME"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			own := &pairedSite{fleet: f, cluster: args[0], name: "this site"}
 			if err := a.describeSite(ctx, own, proxies); err != nil {
 				return err
 			}
-			if !own.isActive {
+			if !own.state.IsActive {
 				return refusePairing("this site does not accept writes; run the command at the active site")
 			}
-			token, err := own.replaceToken(ctx, api.TokenRequest{Name: invitationToken(own.cluster),
-				Role: string(access.Admin), Expires: time.Now().Add(invitationLasts), By: a.user()})
+			token, err := own.replaceToken(ctx, api.TokenRequest{Name: api.InvitationToken(own.cluster),
+				Role: string(access.Pair), Expires: time.Now().Add(invitationLasts), By: a.user()})
 			if err != nil {
 				return err
 			}
@@ -115,7 +111,7 @@ func (a *app) siteJoinCommand() *cobra.Command {
 				return a.done("%s can become the standby of %s. Nothing was changed.", standby.name, active.name)
 			}
 			if err := a.pair(ctx, active, standby); err != nil {
-				return fmt.Errorf("%w\nthe pairing is incomplete; repeat this command", err)
+				return fmt.Errorf("%w\nthe pairing is incomplete; run `remora site invite` and this command again", err)
 			}
 			return a.done("%s is now the standby of %s. `remora status` shows when it follows.", standby.name, active.name)
 		}),
@@ -136,11 +132,11 @@ func (a *app) siteUnpairCommand() *cobra.Command {
 			if err := own.read(ctx); err != nil {
 				return err
 			}
-			spec := own.config.Clusters[own.cluster]
+			spec := own.state.Cluster
 			switch {
 			case !spec.Upstream.Paired:
 				return refusePairing("`remora site join` has not paired this cluster; see its `upstream` in the file")
-			case !own.isActive:
+			case !own.state.IsActive:
 				return refusePairing("this site is not active; see docs/optional/standby.md#give-up-a-standby")
 			case !yes:
 				question := fmt.Sprintf("If site %s takes over later, both sites accept writes. Continue? [y/N] ",
@@ -158,16 +154,16 @@ func (a *app) siteUnpairCommand() *cobra.Command {
 
 // unpair keeps ignoring the servers of the standby, because its top server may still be a replica.
 func (a *app) unpair(ctx context.Context, own *pairedSite) error {
-	spec := own.config.Clusters[own.cluster]
+	spec := own.state.Cluster
 	standby := spec.Upstream
 	spec.Policy, spec.Upstream = spec.Policy.Excluding(standby), policy.Upstream{}
-	r := api.ConfigRequest{Clusters: map[string]policy.Cluster{own.cluster: spec}, Version: own.config.Version,
+	r := api.ConfigRequest{Clusters: map[string]policy.Cluster{own.cluster: spec}, Version: own.state.Version,
 		By: a.user()}
 	own.fleet.timeout = max(own.fleet.timeout, slowRequest)
 	if _, err := own.fleet.ask("end the pairing").Configure(ctx, r); err != nil {
 		return err
 	}
-	if err := own.revokeToken(ctx, siteToken(own.cluster)); err != nil {
+	if err := own.revokeToken(ctx, api.SiteToken(own.cluster)); err != nil {
 		return err
 	}
 	return a.done("This site no longer knows site %s. New rules in the policy ignore its servers. Remove its hosts from "+
@@ -211,42 +207,23 @@ type pairedSite struct {
 	role          policy.UpstreamRole
 	card          siteCard
 
-	config   api.Config
-	voters   []api.NodeStatus
-	snapshot topology.Snapshot
-	isActive bool
+	state api.Pairing
 }
 
-func (s *pairedSite) read(ctx context.Context) error {
-	client := s.fleet.ask("read the state of " + s.name)
-	status, err := client.Status(ctx)
+func (s *pairedSite) read(ctx context.Context) (err error) {
+	s.state, err = s.fleet.ask("read the state of "+s.name).Pairing(ctx, s.cluster)
 	if errors.Is(err, api.ErrUnauthorized) && s.role == policy.RoleActive {
 		return errors.New("the invitation has expired, or was used or replaced; run `remora site invite` again")
 	}
-	if err != nil {
-		return err
-	}
-	c, exists := xslices.Find(status.Clusters, func(c api.ClusterStatus) bool { return c.Name == s.cluster })
-	if !exists {
-		return fmt.Errorf("%s has no cluster %.60q; see `remora status`", s.name, s.cluster)
-	}
-	s.isActive = c.Primary != "" && (c.Site == nil || c.Site.State == model.SiteActive)
-	s.voters = xslices.Filter(status.Nodes, func(n api.NodeStatus) bool { return n.Membership == "voter" })
-	s.config, err = client.Config(ctx)
-	if err != nil {
-		return err
-	}
-	reply, err := client.Topology(ctx, s.cluster)
-	s.snapshot = reply.Snapshot
 	return err
 }
 
 // servers returns those of the site itself.
 func (s *pairedSite) servers() (list []topology.Addr) {
-	spec := s.config.Clusters[s.cluster]
+	spec := s.state.Cluster
 	rules := spec.Policy.Excluding(spec.Upstream)
-	for _, i := range s.snapshot.Servers {
-		isOtherTop := s.isActive && i.State != nil && i.State.Upstream != nil
+	for _, i := range s.state.Snapshot.Servers {
+		isOtherTop := s.state.IsActive && i.State != nil && i.State.Upstream != nil
 		if !rules.Server(i.Addr).Ignore && !isOtherTop {
 			list = append(list, i.Addr)
 		}
@@ -273,9 +250,9 @@ func (a *app) describeSite(ctx context.Context, s *pairedSite, proxies []string)
 	}
 	s.card.CA = string(ca)
 	var usual []string
-	for _, n := range s.voters {
+	for _, n := range s.state.Voters {
 		s.card.API = append(s.card.API, topology.Addr(n.API))
-		if slices.ContainsFunc(s.snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == n.Name }) {
+		if slices.ContainsFunc(s.state.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == n.Name }) {
 			usual = append(usual, net.JoinHostPort(topology.Addr(n.API).Host(), proxyClientPort))
 		}
 	}
@@ -308,42 +285,33 @@ func reachProxies(ctx context.Context, proxies []topology.Addr) error {
 
 func (a *app) checkPair(ctx context.Context, active, standby *pairedSite) error {
 	switch {
-	case !active.isActive:
+	case !active.state.IsActive:
 		return refusePairing("%s is no longer active", active.name)
-	case standby.isActive:
+	case standby.state.IsActive:
 		return refusePairing("this site has a primary, so it cannot become a standby. Run the command at the other site. "+
 			"Or run `remora cluster remove %s`, set all its servers read-only, and run `remora config apply`", standby.cluster)
 	case len(standby.servers()) == 0:
 		return refusePairing("Remora knows no server of this site yet; see `remora status`")
 	}
-	for _, i := range slices.Concat(active.snapshot.Servers, standby.snapshot.Servers) {
+	for _, i := range slices.Concat(active.state.Snapshot.Servers, standby.state.Snapshot.Servers) {
 		if i.State != nil && i.State.Group != "" {
 			return refusePairing("%s is a member of a group, which cannot have a standby site", i.Addr)
 		}
 	}
-	if err := cmp.Or(active.refuseOtherUpstream(standby), standby.refuseOtherUpstream(active),
-		refuseSameIDs(active, standby), reachProxies(ctx, active.card.Proxies)); err != nil {
+	if err := standby.state.Cluster.Upstream.CheckReplacement(active.name, active.servers()); err != nil {
+		return refusePairing("%s %s", standby.name, err)
+	}
+	if err := cmp.Or(refuseSameIDs(active, standby), reachProxies(ctx, active.card.Proxies)); err != nil {
 		return err
 	}
-	check := api.ConfigRequest{DryRun: true, By: a.user()}
-	return errors.Join(active.link(ctx, standby, "dry run", check), standby.link(ctx, active, "dry run", check))
-}
-
-// refuseOtherUpstream keeps an earlier pairing. Without it, nobody would notice a takeover there.
-func (s *pairedSite) refuseOtherUpstream(other *pairedSite) error {
-	u := s.config.Clusters[s.cluster].Upstream
-	if !u.IsSet() || u.Site == other.name || slices.ContainsFunc(other.servers(), u.Has) {
-		return nil
-	}
-	return refusePairing("%s already has the upstream %s; see docs/optional/standby.md#give-up-a-standby", s.name,
-		cmp.Or(u.Site, topology.JoinAddrs(u.Addresses)))
+	return a.link(ctx, active, standby, "")
 }
 
 // refuseSameIDs refuses two servers with one server_id, which would skip each other's transactions.
 func refuseSameIDs(active, standby *pairedSite) error {
 	for _, a := range active.servers() {
 		for _, b := range standby.servers() {
-			x, y := active.snapshot.State(a), standby.snapshot.State(b)
+			x, y := active.state.Snapshot.State(a), standby.state.Snapshot.State(b)
 			if x != nil && y != nil && x.ServerID == y.ServerID {
 				return refusePairing("%s at %s and %s at %s have the same server_id", a, active.name, b, standby.name)
 			}
@@ -352,36 +320,32 @@ func refuseSameIDs(active, standby *pairedSite) error {
 	return nil
 }
 
-// pair configures the active site first, so that it never takes the other servers for its own.
 func (a *app) pair(ctx context.Context, active, standby *pairedSite) error {
-	if err := cmp.Or(active.tryToken(ctx, a.user()), standby.tryToken(ctx, a.user())); err != nil {
+	if err := standby.tryToken(ctx, a.user()); err != nil {
 		return err
 	}
-	for _, sites := range [][2]*pairedSite{{active, standby}, {standby, active}} {
-		own, other := sites[0], sites[1]
-		token, err := other.replaceToken(ctx, api.TokenRequest{Name: siteToken(own.cluster), Role: string(access.Site),
-			By: a.user()})
-		if err != nil {
-			return err
-		}
-		if err := own.link(ctx, other, token, api.ConfigRequest{By: a.user()}); err != nil {
-			return err
-		}
+	token, err := standby.replaceToken(ctx, api.TokenRequest{Name: api.SiteToken(standby.cluster),
+		Role: string(access.Site), By: a.user()})
+	if err != nil {
+		return err
 	}
-	return active.revokeToken(ctx, invitationToken(active.cluster))
+	return a.link(ctx, active, standby, token)
 }
 
-// link makes the other site the upstream of this one.
-func (s *pairedSite) link(ctx context.Context, other *pairedSite, token string, r api.ConfigRequest) error {
-	spec := s.config.Clusters[s.cluster]
-	spec.Upstream = policy.Upstream{Role: s.role, Site: other.name, Paired: true, Addresses: other.servers(),
-		Account: spec.Upstream.Account}
-	if spec.UsesProxy() {
-		spec.Upstream.ForwardTo = other.card.Proxies
+// link makes each site the upstream of the other. The active one comes first, so that it never
+// takes the other servers for its own. Without a token of the standby, link is a dry run.
+func (a *app) link(ctx context.Context, active, standby *pairedSite, token string) error {
+	describe := func(s *pairedSite, secret string) api.PairRequest {
+		return api.PairRequest{Site: s.name, Servers: s.servers(), Proxies: s.card.Proxies, DryRun: token == "", By: a.user(),
+			Link: policy.SiteLink{API: s.card.API, CA: s.card.CA, Token: cmp.Or(secret, "dry run")}}
 	}
-	r.Version, r.Clusters = s.config.Version, map[string]policy.Cluster{s.cluster: spec}
-	r.SiteLinks = map[string]policy.SiteLink{s.cluster: {API: other.card.API, CA: other.card.CA, Token: token}}
-	_, err := s.fleet.ask("configure site "+s.name).Configure(ctx, r)
+	reply, err := active.fleet.askOnce("configure site "+active.name, "check `remora status` there").
+		Pair(ctx, active.cluster, describe(standby, token))
+	if err != nil {
+		return err
+	}
+	change := describe(active, reply.Token).Configuration(standby.cluster, standby.state, policy.RoleStandby)
+	_, err = standby.fleet.ask("configure site "+standby.name).Configure(ctx, change)
 	return err
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/httpapi/access"
 )
@@ -41,6 +42,10 @@ func (a *app) revokeToken(ctx context.Context, f *fleet, name string) error {
 	if err != nil { // the caller may have revoked its own token
 		return a.done("Revoked token %s. To see whether it has left operations, run `remora status`.", name)
 	}
+	message := "Revoked token " + name + "."
+	if created := createdBy(ctx, f, name); len(created) > 0 {
+		message += " These tokens that it has created are still valid: " + strings.Join(created, ", ") + "."
+	}
 	var open []string
 	for _, c := range status.Clusters {
 		for _, op := range c.Operations {
@@ -50,10 +55,21 @@ func (a *app) revokeToken(ctx context.Context, f *fleet, name string) error {
 		}
 	}
 	if len(open) == 0 {
-		return a.done("Revoked token %s", name)
+		return a.done("%s", message)
 	}
-	return a.done("Revoked token %s. These operations of it have not ended: %s. To end one, run "+
-		"`remora operation cancel ID`.", name, strings.Join(open, ", "))
+	return a.done("%s These operations of it have not ended: %s. To end one, run "+
+		"`remora operation cancel ID`.", message, strings.Join(open, ", "))
+}
+
+// createdBy returns the names of the tokens that a token has created, as far as they can be read.
+func createdBy(ctx context.Context, f *fleet, name string) (names []string) {
+	tokens, _ := f.ask("tokens").Tokens(ctx)
+	for _, t := range tokens {
+		if model.IsSignedByToken(t.By, name) {
+			names = append(names, t.Name)
+		}
+	}
+	return names
 }
 
 func (a *app) createTokenCommand() *cobra.Command {

@@ -96,13 +96,11 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_kills", Fixable: true,
+		Name: checkKills, Fixable: true, RisksData: true,
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
-				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) &&
-					p.Runtime[varKills] == "true" {
-					add(diagnostics.Error, c.Name, "", "ProxySQL kills the running statement when a client disconnects").
-						onProxy(n.Name, diagnostics.Setting{Name: varKills, Value: "false"})
+				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) {
+					require(n, c.Name, diagnostics.Setting{Name: varKills, Value: "false"}, add)
 					return
 				}
 			}
@@ -131,49 +129,40 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_query_retries",
-		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
-			if have, ok := p.Runtime[varQueryRetries]; ok && number(have) > 0 {
-				add(diagnostics.Warning, "",
-					"This change also disables retries for reads. To keep those retries, set the `retries` column in the "+
-						"query rules for reads. Alternatively, leave the variable unchanged and set `retries = 0` in the query "+
-						"rules for writes.",
-					"%s is %s", varQueryRetries, have).
-					setProxy(varQueryRetries, "0")
+		Name: checkRetries, Fixable: true, RisksData: true,
+		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
+			require(n, "", diagnostics.Setting{Name: varQueryRetries, Value: "0"}, add)
+			for _, c := range f.Clusters {
+				if id, exists := p.RetryingRules[c.WriterGroup]; exists {
+					add(diagnostics.Error, c.Name, "Remove `retries` from the rule. To keep them for reads, give the rule "+
+						"the reader hostgroup as its destination, and `apply = 1`.",
+						"query rule %d sets `retries`, and can reach writer hostgroup %d", id, c.WriterGroup)
+				}
 			}
 		}),
 	},
 	{
 		Name: "proxy_insert_ids",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
-			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && len(p.InsertIDs) > 0 {
+			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && p.UsesInsertIDs {
 				add(diagnostics.Error, "", "Alternatively, call LAST_INSERT_ID() only in the same transaction as the INSERT.",
-					"these statements can get the wrong ID from LAST_INSERT_ID(): %s",
-					strings.Join(p.InsertIDs, "; ")).setProxy(varInsertDelay, "5")
+					"applications use LAST_INSERT_ID() in later statements, and %s is 0", varInsertDelay).
+					setProxy(varInsertDelay, "5")
 			}
 		}),
 	},
 	{
-		Name: "proxy_kept_sessions",
-		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
-			for _, c := range f.Clusters {
-				var names []string
-				for _, s := range p.PinnedSessions {
-					if s.Hostgroup == c.WriterGroup && s.Reason != "" {
-						names = append(names, s.String())
-					}
-				}
-				if len(names) > 0 {
-					add(diagnostics.Hint, c.Name, "See docs/decide/applications.md.",
-						"some sessions are pinned to the primary: %s%s",
-						strings.Join(names[:min(len(names), 5)], ", "), phrase.When(len(names) > 5, " and %d more", len(names)-5))
-				}
+		Name: "proxy_passwords",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			if len(p.DefaultPasswords) > 0 {
+				add(diagnostics.Warning, "", "See docs/reference/proxysql.md#passwords.", "there is a default password in %s",
+					phrase.List(p.DefaultPasswords))
 			}
 		}),
 	},
 	{
-		Name: "proxy_server_version",
-		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+		Name: "proxy_server_version", Fixable: true,
+		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			have, ok := p.Runtime[varVersion]
 			var primary *Server
 			for _, c := range f.Clusters {
@@ -190,7 +179,8 @@ var proxyChecks = []Check{
 			}
 			version := primary.greeting()
 			add(diagnostics.Warning, "", "After this change, existing client connections still see the old version.",
-				"%s is %s, but %s reports %s", varVersion, have, primary.Addr, version).setProxy(varVersion, version)
+				"%s is %s, but %s reports %s", varVersion, have, primary.Addr, version).
+				onProxy(n.Name, diagnostics.Setting{Name: varVersion, Value: version})
 		}),
 	},
 	{
@@ -231,6 +221,7 @@ var proxyChecks = []Check{
 			for _, name := range slices.Sorted(maps.Keys(p.Runtime)) {
 				have, class := p.Runtime[name], diagnostics.Fix{Settings: []diagnostics.Setting{{Name: name}}}.Class()
 				switch {
+				case name == varQueryRetries: // its own check compares all layers
 				case name == varInsertDelay && number(have) == 0: // for the time of a switchover; it must not be saved
 				case p.Memory[name] != have:
 					add(diagnostics.Warning, "",
@@ -285,13 +276,13 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_other_hostgroup",
+		Name: "proxy_other_hostgroup", RisksData: true,
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); w != nil {
 					for _, group := range p.Servers[w.Addr] {
 						if group != c.WriterGroup && group != c.ReaderGroup {
-							add(diagnostics.Warning, c.Name, fmt.Sprintf("Route this hostgroup's clients to the "+
+							add(severityOfUnmanaged(p, group), c.Name, fmt.Sprintf("Route this hostgroup's clients to the "+
 								"writer hostgroup %d.", c.WriterGroup),
 								"hostgroup %d contains the primary %s, but Remora does not update this hostgroup during a failover", group, w.Addr)
 						}
@@ -300,6 +291,45 @@ var proxyChecks = []Check{
 			}
 		}),
 	},
+}
+
+// The checks of the variables that `remora cluster manage` sets.
+const (
+	checkKills   = "proxy_kills"
+	checkRetries = "proxy_query_retries"
+)
+
+// require reports a variable that has another value at runtime, or would get one at the next LOAD
+// or start.
+func require(n *Node, cluster string, want diagnostics.Setting, add proxyAdder) {
+	p := n.Proxy
+	for _, layer := range []struct {
+		values map[string]string
+		words  string
+	}{{p.Runtime, ""}, {p.Memory, " in memory"}, {p.Disk, " on disk"}} {
+		have, isKnown := layer.values[want.Name]
+		if !isKnown || have == want.Value {
+			continue
+		}
+		h := add(diagnostics.Error, cluster, "This affects all hostgroups, and also reads.", "%s is %s%s", want.Name, have,
+			layer.words)
+		if p.WhyNoLoad != "" {
+			h.advice.Precondition = phrase.Sentence("Remora does not set it, because " + p.WhyNoLoad)
+			h.setProxy(want.Name, want.Value)
+			return
+		}
+		h.onProxy(n.Name, want)
+		return
+	}
+}
+
+// severityOfUnmanaged rates a hostgroup that nothing fences. The default hostgroup of a user gets
+// writes.
+func severityOfUnmanaged(p *Proxy, group int) diagnostics.Severity {
+	if slices.ContainsFunc(p.Users, func(u User) bool { return u.Group == group }) {
+		return diagnostics.Error
+	}
+	return diagnostics.Warning
 }
 
 type proxyAdder = func(severity diagnostics.Severity, cluster, advice, format string, args ...any) *hit

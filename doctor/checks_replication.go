@@ -149,11 +149,11 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "channel_failover",
+		Name: "channel_failover", RisksData: true,
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				if ch.AutoFailover {
-					add(diagnostics.Warning, "", "%sthe replica can change its source automatically (SOURCE_CONNECTION_AUTO_FAILOVER)",
+					add(diagnostics.Error, "", "%sthe replica can change its source automatically (SOURCE_CONNECTION_AUTO_FAILOVER)",
 						of(ch.Name)).
 						change(s, autoFailover, "0", ch.Name)
 				}
@@ -211,31 +211,31 @@ var replicationChecks = []Check{
 		look: servers(checkAppliers),
 	},
 	{
-		Name: "relay_log",
+		Name: "relay_log", RisksData: true,
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			recovers, known := s.Variables["relay_log_recovery"]
 			switch {
 			case !known || s.mariadb():
 			case c.Policy.Durability == policy.SemiSync && !off(recovers):
-				add(diagnostics.Warning, "Set `relay_log_recovery = OFF` in the server's option file. Remora repairs a "+
+				add(diagnostics.Error, "Set `relay_log_recovery = OFF` in the server's option file. Remora repairs a "+
 					"damaged relay log automatically.",
 					"relay_log_recovery is ON, so a restart discards transactions that this replica has acknowledged but not applied")
 			case c.Policy.Durability != policy.SemiSync && s.is.IsReplica() && !s.is.Channel().GTID && off(recovers):
-				h := add(diagnostics.Warning, "Set `relay_log_recovery = ON` in the server's option file.",
+				h := add(diagnostics.Error, "Set `relay_log_recovery = ON` in the server's option file.",
 					"relay_log_recovery is OFF, and this replica does not use GTIDs")
 				h.why = "Without GTIDs, a replica may apply transactions twice after a crash."
 			}
 		}),
 	},
 	{
-		Name: "skipped_errors",
+		Name: "skipped_errors", RisksData: true,
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if name, v, ok := s.either("replica_skip_errors", "slave_skip_errors"); ok && !off(v) {
 				add(diagnostics.Error, "Remove "+name+" from the option file and restart the server. Then compare the server's "+
 					"data with the primary's.", "%s is %s", name, v)
 			}
 			if name, v, ok := s.either("replica_exec_mode", "slave_exec_mode"); ok && strings.EqualFold(v, "IDEMPOTENT") {
-				add(diagnostics.Warning, "", "%s is IDEMPOTENT, which suppresses duplicate-key and row-not-found errors", name).
+				add(diagnostics.Error, "", "%s is IDEMPOTENT, which suppresses duplicate-key and row-not-found errors", name).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL "+name+" = 'STRICT'")
 			}
 		}),
@@ -252,7 +252,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "semi_sync_at_start",
+		Name: "semi_sync_at_start", RisksData: true,
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			name, value, ok := s.either("rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled")
 			origin, persisted := strings.ToUpper(s.Origins[name]), s.Persisted[name]
@@ -260,7 +260,7 @@ var replicationChecks = []Check{
 			isPersisted := persisted != "" && !off(persisted)
 			isInOptionFile := !off(value) && origin != "" && origin != "SQL" && origin != "DYNAMIC"
 			if ok && isManaged && (isPersisted || isInOptionFile) {
-				add(diagnostics.Hint, "Remove "+name+" from the option file, and from the persisted variables. Remora "+
+				add(diagnostics.Error, "Remove "+name+" from the option file, and from the persisted variables. Remora "+
 					"enables it after each start.", "%s is ON at startup, so this server acknowledges commits before "+
 					"Remora has checked its source", name)
 			}

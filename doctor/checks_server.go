@@ -48,10 +48,14 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "binlog_format",
+		Name: "binlog_format", RisksData: true,
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.is.BinlogFormat; s.is.LogBin && f != "" && f != "ROW" {
-				add(diagnostics.Warning, "The change affects only new sessions. Also set `binlog_format = ROW` in the "+
+				severity := diagnostics.Warning
+				if f == "STATEMENT" { // MIXED logs the rows of a statement that is not deterministic
+					severity = diagnostics.Error
+				}
+				add(severity, "The change affects only new sessions. Also set `binlog_format = ROW` in the "+
 					"server's option file.",
 					"binlog_format is %s", f).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_format = 'ROW'")
@@ -80,7 +84,7 @@ var serverChecks = []Check{
 		look: reportHost,
 	},
 	{
-		Name: "read_only_at_boot", Fixable: true,
+		Name: "read_only_at_boot", Fixable: true, RisksData: true,
 		look: servers(readOnlyAtBoot),
 	},
 	{
@@ -114,7 +118,7 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "durability", Fixable: true,
+		Name: "durability", Fixable: true, RisksData: true,
 		look: servers(durability),
 	},
 	{
@@ -249,7 +253,7 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 	}
 	if value, origin := s.Variables["read_only"], strings.ToUpper(s.Origins["read_only"]); off(value) && origin != "" &&
 		origin != "SQL" && origin != "DYNAMIC" {
-		add(diagnostics.Warning, "Set `read_only = ON` in the server's option "+
+		add(diagnostics.Error, "Set `read_only = ON` in the server's option "+
 			"file.", "this server is writable at startup, "+
 			"because read_only is OFF (variable source: %s)", strings.ToLower(origin))
 	}
@@ -289,7 +293,7 @@ func durability(c *Cluster, s *Server, add adder) {
 	for _, v := range []struct{ name, enough string }{{"sync_binlog", "1"}, {"innodb_flush_log_at_trx_commit", "1 3"}} {
 		value, ok := s.Variables[v.name]
 		if ok && !diagnostics.Listed(v.enough, value) {
-			add(diagnostics.Warning, s.optionFileAdvice(), "%s is %s", v.name, value).onServer(s.Addr, s.setting(v.name, "1"))
+			add(diagnostics.Error, s.optionFileAdvice(), "%s is %s", v.name, value).onServer(s.Addr, s.setting(v.name, "1"))
 		}
 	}
 }

@@ -51,7 +51,7 @@ var sicknesses = []sick{
 	})},
 	{"report_host", diagnostics.Warning, "b:3306", "not set", "", main(1, func(s *Server) { s.State.ReportedAs = "" })},
 	{"report_host", diagnostics.Warning, "b:3306", "specify other:3306", "", main(1, func(s *Server) { s.State.ReportedAs = "other:3306" })},
-	{"read_only_at_boot", diagnostics.Warning, "b:3306", "is writable at startup, because read_only is OFF (variable source: compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
+	{"read_only_at_boot", diagnostics.Error, "b:3306", "is writable at startup, because read_only is OFF (variable source: compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
 	{"read_only_at_boot", diagnostics.Error, "x:3306", "because `read_only = OFF` is persisted", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
 	{"read_only_at_boot", diagnostics.Hint, "x:3306", "but belongs in the option file", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
 	{"read_only_at_boot", diagnostics.Warning, "x:3306", "is set to `never`", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever }),
@@ -62,8 +62,8 @@ var sicknesses = []sick{
 	{"gtid", diagnostics.Warning, "a:3306", "gtid_strict_mode is off", "", main(0, func(s *Server) { s.State.GTIDStrict = false })},
 	{"gtid", diagnostics.Error, "y:3306", "OFF_PERMISSIVE", "", shop(1, func(s *Server) { s.State.GTIDMode = "OFF_PERMISSIVE" })},
 	{"gtid", diagnostics.Warning, "y:3306", "WARN", "", shop(1, variable("enforce_gtid_consistency", "WARN"))},
-	{"durability", diagnostics.Warning, "b:3306", "sync_binlog is 1000", "SET GLOBAL sync_binlog = 1", main(1, variable("sync_binlog", "1000"))},
-	{"durability", diagnostics.Warning, "y:3306", "innodb_flush_log_at_trx_commit is 2", "SET PERSIST innodb_flush_log_at_trx_commit = 1",
+	{"durability", diagnostics.Error, "b:3306", "sync_binlog is 1000", "SET GLOBAL sync_binlog = 1", main(1, variable("sync_binlog", "1000"))},
+	{"durability", diagnostics.Error, "y:3306", "innodb_flush_log_at_trx_commit is 2", "SET PERSIST innodb_flush_log_at_trx_commit = 1",
 		all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
 			shop(1, variable("innodb_flush_log_at_trx_commit", "2")))},
 	{"event_scheduler", diagnostics.Warning, "b:3306", "event_scheduler is OFF on this server but ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
@@ -88,7 +88,7 @@ var sicknesses = []sick{
 
 	{"channel_retry", diagnostics.Warning, "b:3306", "retry interval is 1m0s", "", main(1, func(s *Server) { s.Channels[0].ConnectRetry = 60 * second })},
 	{"channel_retry", diagnostics.Error, "y:3306", "after 5 failed attempts", "", shop(1, func(s *Server) { s.Channels[0].Retries = &number5 })},
-	{"channel_failover", diagnostics.Warning, "y:3306", "can change its source automatically", "", shop(1, func(s *Server) { s.Channels[0].AutoFailover = true })},
+	{"channel_failover", diagnostics.Error, "y:3306", "can change its source automatically", "", shop(1, func(s *Server) { s.Channels[0].AutoFailover = true })},
 	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeats are disabled", "", main(1, func(s *Server) { s.State.Sources[0].HeartbeatPeriod = 0 })},
 	{"channel_heartbeat", diagnostics.Error, "y:3306", "heartbeats are disabled", "", shop(1, func(s *Server) { s.State.Sources[0].HeartbeatPeriod = 0 })},
 	{"channel_heartbeat", diagnostics.Error, "y:3306", "performance_schema is OFF", "", shop(1, func(s *Server) { s.State.Sources[0].HeartbeatPeriod, s.Variables["performance_schema"] = 0, "OFF" })},
@@ -103,8 +103,8 @@ var sicknesses = []sick{
 	{"net_timeout", diagnostics.Warning, "y:3306", "replica_net_timeout is 3600 s", "SET PERSIST replica_net_timeout = 60", shop(1, variable("replica_net_timeout", "3600"))},
 	{"appliers", diagnostics.Hint, "b:3306", "1 transaction at a time", "SET GLOBAL slave_parallel_threads = 32", main(1, variable("slave_parallel_threads", "0"))},
 	{"appliers", diagnostics.Error, "y:3306", "the 32 applier threads", "SET PERSIST replica_preserve_commit_order = ON", shop(1, variable("replica_preserve_commit_order", "OFF"))},
-	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is ON", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), shop(1, variable("relay_log_recovery", "ON")))},
-	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is OFF, and this replica does not use GTIDs", "", shop(1, func(s *Server) { s.State.Sources[0].GTID = false })},
+	{"relay_log", diagnostics.Error, "y:3306", "relay_log_recovery is ON", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), shop(1, variable("relay_log_recovery", "ON")))},
+	{"relay_log", diagnostics.Error, "y:3306", "relay_log_recovery is OFF, and this replica does not use GTIDs", "", shop(1, func(s *Server) { s.State.Sources[0].GTID = false })},
 	{"candidate", diagnostics.Error, "cluster main", "no replica can be promoted: b lags", "", func(f *Facts) {
 		f.Clusters[0].Readiness.Obstacles = []model.Refusal{{Rule: "no_candidate"}, {Rule: "lag", Message: "b lags"}}
 	}},
@@ -120,9 +120,9 @@ var sicknesses = []sick{
 	}},
 	{"paused", diagnostics.Warning, "cluster main", "paused by ann: new disks", "", func(f *Facts) { f.Clusters[0].Paused = &model.Paused{By: "ann", Reason: "new disks"} }},
 	{"skipped_errors", diagnostics.Error, "y:3306", "replica_skip_errors is 1062", "", shop(1, variable("replica_skip_errors", "1062"))},
-	{"skipped_errors", diagnostics.Warning, "b:3306", "IDEMPOTENT", "", main(1, variable("slave_exec_mode", "IDEMPOTENT"))},
+	{"skipped_errors", diagnostics.Error, "b:3306", "IDEMPOTENT", "", main(1, variable("slave_exec_mode", "IDEMPOTENT"))},
 	{"replica_start", diagnostics.Warning, "y:3306", "skip_replica_start is ON", "", shop(1, variable("skip_replica_start", "ON"))},
-	{"semi_sync_at_start", diagnostics.Hint, "y:3306", "is ON at startup", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
+	{"semi_sync_at_start", diagnostics.Error, "y:3306", "is ON at startup", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
 		shop(1, variable("rpl_semi_sync_replica_enabled", "ON")),
 		shop(1, func(s *Server) { s.Origins = map[string]string{"rpl_semi_sync_replica_enabled": "GLOBAL"} }))},
 	{"discovery", diagnostics.Hint, "cluster main", "discovery.allow is empty", "", func(f *Facts) { f.Clusters[0].AllowsAll = true }},
@@ -181,22 +181,21 @@ var sicknesses = []sick{
 		"UPDATE global_variables SET variable_value = '0' WHERE variable_name = 'admin-cluster_mysql_servers_diffs_before_sync'; LOAD ADMIN VARIABLES TO RUNTIME; " +
 			"REPLACE INTO disk.global_variables VALUES ('admin-cluster_mysql_servers_diffs_before_sync', '0')",
 		func(f *Facts) { f.Nodes[1].Proxy.Peers = 2 }},
-	{"proxy_kills", diagnostics.Error, "n1's proxy", "kills the running statement", repaired(varKills, "false"), proxy(0, varKills, "true")},
+	{"proxy_kills", diagnostics.Error, "n1's proxy", "disconnect is true", repaired(varKills, "false"), proxy(0, varKills, "true")},
 	{"proxy_hold_time", diagnostics.Warning, "n1's proxy", "is 10000 ms", repaired(varHold, "20000"), proxy(0, varHold, "10000")},
 	{"proxy_hold_time", diagnostics.Warning, "n1's proxy", "is 20000 ms", repaired(varHold, "35000"), all(withPolicy(func(p *policy.Policy) { p.Switchover.Timeout = 30 * second }), proxy(1, varHold, "40000"))},
 	{"proxy_connect_retries", diagnostics.Warning, "n1's proxy", "is 0", repaired(varConnectRetries, "10"), proxy(0, varConnectRetries, "0")},
-	{"proxy_query_retries", diagnostics.Warning, "n1's proxy", "is 1", "", proxy(0, varQueryRetries, "1")},
-	{"proxy_insert_ids", diagnostics.Error, "n1's proxy", "INSERT INTO lines", "", all(proxy(0, varInsertDelay, "0"), func(f *Facts) {
-		f.Nodes[0].Proxy.InsertIDs = []string{"INSERT INTO lines VALUES (LAST_INSERT_ID(),?)"}
+	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "is 1", repaired(varQueryRetries, "0"), proxy(0, varQueryRetries, "1")},
+	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "is 1 on disk", repaired(varQueryRetries, "0"), func(f *Facts) { f.Nodes[0].Proxy.Disk[varQueryRetries] = "1" }},
+	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "is 1", "", all(proxy(0, varQueryRetries, "1"), func(f *Facts) { f.Nodes[0].Proxy.WhyNoLoad = "it is copied" })},
+	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "query rule 7", "", func(f *Facts) { f.Nodes[0].Proxy.RetryingRules = map[int]int{10: 7, 20: 3} }},
+	{"proxy_passwords", diagnostics.Warning, "n1's proxy", "mysql-monitor_password", "", func(f *Facts) { f.Nodes[0].Proxy.DefaultPasswords = []string{"mysql-monitor_password"} }},
+	{"proxy_insert_ids", diagnostics.Error, "n1's proxy", "use LAST_INSERT_ID()", "", all(proxy(0, varInsertDelay, "0"), func(f *Facts) {
+		f.Nodes[0].Proxy.UsesInsertIDs = true
 	})},
-	{"proxy_kept_sessions", diagnostics.Hint, "n1's proxy", "2 from shop@10.0.0.7 (temporary table)", "", func(f *Facts) {
-		f.Nodes[0].Proxy.PinnedSessions = []diagnostics.PinnedSessions{{User: "shop", Client: "10.0.0.7", Hostgroup: 10,
-			Reason: "temporary table",
-			Count:  2}, {User: "x", Hostgroup: 10}}
-	}},
-	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 8.0.11, but a:3306 reports 5.5.5-10.11", "",
+	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 8.0.11, but a:3306 reports 5.5.5-10.11", repaired(varVersion, "5.5.5-10.11.14-MariaDB-log"),
 		proxy(0, varVersion, "8.0.11")},
-	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 10.11.14-MariaDB, but a:3306 reports 5.5.5-10.11", "",
+	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 10.11.14-MariaDB, but a:3306 reports 5.5.5-10.11", repaired(varVersion, "5.5.5-10.11.14-MariaDB-log"),
 		proxy(0, varVersion, "10.11.14-MariaDB")},
 	{"proxy_one_writer", diagnostics.Error, "n1's proxy", "for hostgroup 30 is not 1", "", func(f *Facts) { delete(f.Nodes[0].Proxy.Online, 30) }},
 	{"proxy_one_writer", diagnostics.Warning, "n1's proxy", "ProxySQL 2.5.5 ignores", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "2.5.5" }},
@@ -234,7 +233,7 @@ var sicknesses = []sick{
 	{"raft_log", diagnostics.Warning, "n2", "is 1024 MiB", "", func(f *Facts) { f.Nodes[1].Raft.Bytes = 1 << 30 }},
 	{"node_versions", diagnostics.Warning, "n2", "runs version 0.9, but n1 runs 1.0", "", func(f *Facts) { f.Nodes[1].Version = "0.9" }},
 	{"node_settings", diagnostics.Warning, "n2", "n1 have different settings in these configuration sections: clusters.main.policy, lease", "", func(f *Facts) { f.Nodes[1].Settings = map[string]string{"lease": "z"} }},
-	{"node_clock", diagnostics.Warning, "n2", "2s ahead", "", func(f *Facts) { f.Nodes[1].Clock.Ahead = 2 * second }},
+	{"node_clock", diagnostics.Warning, "n2", "2s ahead", "", func(f *Facts) { f.Nodes[1].Clock.Ahead = 2 * time.Second }},
 	{"consul_access", diagnostics.Error, "n2's store east (c:8500)", "denied", "", func(f *Facts) {
 		f.Nodes[1].Stores[0] = Store{Name: "east", Agent: "c:8500", Error: "denied", Denied: true}
 	}},

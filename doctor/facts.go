@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -226,11 +225,16 @@ type Proxy struct {
 	Servers        map[topology.Addr][]int `json:"servers,omitempty"` // the hostgroups that use each server
 	// Online is max_num_online_servers by hostgroup, in runtime. Nil: this version of ProxySQL does
 	// not have it.
-	Online         map[int]int                  `json:"online"`
-	Users          []User                       `json:"users,omitempty"`
-	PinnedSessions []diagnostics.PinnedSessions `json:"pinned_sessions,omitempty"`
-	// InsertIDs are statements, without their values, that use LAST_INSERT_ID() not only to read it.
-	InsertIDs []string `json:"insert_ids,omitempty"`
+	Online map[int]int `json:"online"`
+	Users  []User      `json:"users,omitempty"`
+	// UsesInsertIDs is true if a statement has used LAST_INSERT_ID() not only to read it.
+	UsesInsertIDs bool `json:"uses_insert_ids,omitempty"`
+	// RetryingRules has the first query rule with retries that can reach each hostgroup.
+	RetryingRules map[int]int `json:"retrying_rules,omitempty"`
+	// DefaultPasswords are the variables that contain a default password.
+	DefaultPasswords []string `json:"default_passwords,omitempty"`
+	// WhyNoLoad says why Remora cannot set the variables that it requires.
+	WhyNoLoad string `json:"why_no_load,omitempty"`
 	// servers that refuse the login of the monitor, with the error
 	MonitorLoginErrors []string `json:"monitor_login_errors,omitempty"`
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -17,7 +18,9 @@ type Check struct {
 	Name    string
 	Area    string // what it checks, such as "ProxySQL"; set by [Catalogue]
 	Fixable bool   // --fix can correct it, or a part of it
-	look    func(*Facts, *hits)
+	// RisksData is true if an error of this check is a setting that can lose or repeat a write.
+	RisksData bool
+	look      func(*Facts, *hits)
 }
 
 // Subject returns the meaning and the remedy of the problem.
@@ -86,6 +89,9 @@ func Examine(f *Facts) diagnostics.Report {
 			if c.Name != checkGroupMember && f.isAboutGroupMember(h) {
 				continue // advice for replication, such as read_only, could stop the writes of the group
 			}
+			if c.RisksData && h.severity == diagnostics.Error {
+				lowerReadiness(&r, h)
+			}
 			r.Findings = append(r.Findings, diagnostics.Finding{
 				Check: c.Name, Severity: h.severity, Cluster: h.cluster, Location: h.where, Message: h.sentence,
 				Reason: cmp.Or(h.why, c.Subject().Why), Advice: h.advice, Fix: f.allowed(h),
@@ -96,6 +102,37 @@ func Examine(f *Facts) diagnostics.Report {
 		return cmp.Compare(slices.Index(diagnostics.Severities, a.Severity), slices.Index(diagnostics.Severities, b.Severity))
 	})
 	return r
+}
+
+// lowerReadiness removes "without loss" from the clusters that a risk concerns.
+func lowerReadiness(r *diagnostics.Report, risk *hit) {
+	for i := range r.Readiness {
+		c := &r.Readiness[i]
+		if c.Readiness.Level == model.ReadyWithoutLoss && (risk.cluster == "" || risk.cluster == c.Cluster) {
+			lower := model.NewReadiness(model.ReadyWithLoss, fmt.Sprintf("on %s, %s", risk.where, risk.sentence))
+			c.Readiness.Level, c.Readiness.Message = lower.Level, lower.Message
+		}
+	}
+}
+
+// Risks describes the settings with which a server can lose a write in spite of semi-sync. It needs
+// the state, the variables with their origins, and the channels.
+func Risks(s Server) (list []string) {
+	f := &Facts{Clusters: []Cluster{{Policy: policy.Default(), Servers: []Server{s}}}}
+	f.Clusters[0].Policy.Durability = policy.SemiSync
+	f.Clusters[0].assess()
+	var found hits
+	for _, c := range Catalogue() {
+		if c.RisksData {
+			c.look(f, &found)
+		}
+	}
+	for _, h := range found {
+		if h.severity == diagnostics.Error {
+			list = append(list, h.sentence)
+		}
+	}
+	return list
 }
 
 const checkGroupMember = "group_member"
@@ -159,7 +196,8 @@ func (h *hit) onProxy(node string, s ...diagnostics.Setting) {
 // Refusals returns the errors of a report as reasons against `remora cluster manage`.
 func Refusals(r *diagnostics.Report) (list []model.Refusal) {
 	for _, f := range r.Findings {
-		if f.Severity == diagnostics.Error {
+		isFixedByManage := (f.Check == checkKills || f.Check == checkRetries) && f.Fix != nil
+		if f.Severity == diagnostics.Error && !isFixedByManage {
 			list = append(list, model.Refusal{Rule: "doctor", Overridable: true, Title: "The doctor reports an error",
 				Message: fmt.Sprintf("%s (%s)", f.Message, f.Location),
 				Remedy:  "follow the advice of `remora doctor`, or run `remora cluster manage` with --force"})

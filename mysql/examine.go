@@ -111,17 +111,7 @@ func (e *examiner) examine(ctx context.Context) error {
 		return err
 	}
 	e.found.State = r.State
-	unstored := e.unstoredAccounts(ctx, r)
-	for _, c := range r.Channels {
-		e.found.Channels = append(e.found.Channels, doctor.Channel{
-			Name: c.Channel, User: c.User,
-			ConnectRetry: topology.Duration(time.Duration(c.ConnectRetry) * time.Second), Retries: c.Retries,
-			AutoFailover: c.AutoFailover, IsUnstored: slices.Contains(unstored, c.Channel),
-			TLS: c.TLS.On, Files: doctor.ChannelFiles{CA: c.TLS.CA, Cert: c.TLS.Cert, Key: c.TLS.Key},
-			Verifies: c.TLS.Verify,
-			OtherTLS: c.OtherTLS,
-		})
-	}
+	e.found.Channels = channelFacts(r, e.unstoredAccounts(ctx, r))
 	if missing := e.session.missing(); missing != "" {
 		e.found.ReadErrors = append(e.found.ReadErrors, missing)
 	}
@@ -134,6 +124,29 @@ func (e *examiner) examine(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func channelFacts(r *dialect.Reading, unstored []string) (list []doctor.Channel) {
+	for _, c := range r.Channels {
+		list = append(list, doctor.Channel{
+			Name: c.Channel, User: c.User,
+			ConnectRetry: topology.Duration(time.Duration(c.ConnectRetry) * time.Second), Retries: c.Retries,
+			AutoFailover: c.AutoFailover, IsUnstored: slices.Contains(unstored, c.Channel),
+			TLS: c.TLS.On, Files: doctor.ChannelFiles{CA: c.TLS.CA, Cert: c.TLS.Cert, Key: c.TLS.Key},
+			Verifies: c.TLS.Verify,
+			OtherTLS: c.OtherTLS,
+		})
+	}
+	return list
+}
+
+// risks returns [model.Preflight.Risks]. A setting that cannot be read is not among them.
+func (a *actor) risks(ctx context.Context, r *dialect.Reading) []string {
+	e := &examiner{actor: a, found: &doctor.Server{Addr: a.addr, State: r.State, Channels: channelFacts(r, nil)}}
+	if e.variables(ctx, r) == nil {
+		_ = e.origins(ctx, r)
+	}
+	return doctor.Risks(*e.found)
 }
 
 // query sends a query. If it is denied, ask adds the missing privilege to the result and returns

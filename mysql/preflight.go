@@ -94,6 +94,7 @@ func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []p
 			topology.ErrorText(err))
 		return found
 	}
+	found.Risks = a.risks(ctx, r)
 	if grants, err := a.session.QueryOne(ctx, "SHOW GRANTS"); err == nil {
 		found.GainsMostByRelaxing = r.IsMariaDB() && found.Appliers == 1 && parseGrants(grants).has("SUPER")
 		if lacks := parseGrants(grants).lacking(basicPrivileges(r)); len(lacks) > 0 {

@@ -39,7 +39,9 @@ type Admin struct {
 	arrived  chan struct{} // notifies work of a new task
 	// answeredAt is when the last statement succeeded, and askedAt when the last task arrived.
 	answeredAt, askedAt atomic.Pointer[time.Time]
-	lastRound           time.Duration // only work uses it
+	// listingSince is when an unanswered query of the process list began; nil if there is none.
+	listingSince atomic.Pointer[time.Time]
+	lastRound    time.Duration // only work uses it
 
 	// The following fields belong to the holder of the token.
 	conn          *client.Conn // nil: not connected
@@ -50,18 +52,22 @@ type Admin struct {
 	unrestored    []statement     // see restoreMonitored
 	cluster       clustering
 	experience    experience
-	kills         bool            // mysql-kill_backend_connection_when_disconnect is on
-	checked       time.Time       // when cluster and kills were last read
-	ruleChecked   time.Time       // when the query rule was last checked
+	checked       time.Time       // when cluster and variables were last read
+	ruleChecked   time.Time       // when the query rules were last checked
 	easing        map[string]bool // the clusters that are being switched over, see AllowSessionMoves
-	insertIDsRead time.Time       // when insertIDs was last read
-	// insertIDs: an application uses LAST_INSERT_ID() in a later statement, or this is still unknown.
-	insertIDs         bool
-	hasReadStatements bool                   // a reading of insertIDs has succeeded
-	statementsRetried time.Time              // when a switchover last tried that reading
-	warned            map[string]string      // the last logged warning of each cluster
-	lastReadings      map[string]lastReading // by cluster
-	refused           map[refusal]bool       // operations that ProxySQL refused, see refusal
+	usesInsertIDs bool            // an application has used LAST_INSERT_ID() in a later statement
+
+	variables     map[string]string // the runtime values of the requirements
+	whyNoLoad     string            // why Remora cannot meet them; empty if it can
+	setUpWriters  map[int]bool      // the writer hostgroups with the row isSetUp
+	setUpFailedAt time.Time
+	// lastOldSession is the highest ID of a session that began while ProxySQL still repeated
+	// statements; 0 if no such session is left.
+	lastOldSession uint32
+
+	warned       map[string]string      // the last logged warning of each cluster
+	lastReadings map[string]lastReading // by cluster
+	refused      map[refusal]bool       // operations that ProxySQL refused, see refusal
 }
 
 // New returns an Admin, which connects at the first use. onBreak is called at once, from a
@@ -74,7 +80,8 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 	}
 	a := &Admin{cfg: cfg, log: log.With("proxysql", cfg.Addr), onBreak: onBreak, token: make(chan struct{}, 1),
 		id: rand.Text()[:12], arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{},
-		easing: map[string]bool{}, lastReadings: map[string]lastReading{}, readAt: map[string]time.Time{}, insertIDs: true}
+		easing: map[string]bool{}, lastReadings: map[string]lastReading{}, readAt: map[string]time.Time{},
+		setUpWriters: map[int]bool{}}
 	a.token <- struct{}{}
 	return a
 }
@@ -108,18 +115,12 @@ func (a *Admin) connect(ctx context.Context) error {
 		return nil
 	}
 	a.drop()
-	dctx, cancel := context.WithTimeout(ctx, a.cfg.Timeout)
-	defer cancel()
-	user, password := a.cfg.User, a.cfg.Password
-	if a.cfg.LatestLogin != nil {
-		user, password = a.cfg.LatestLogin()
-	}
-	// ProxySQL knows the password of its admin in clear text, so the response to a challenge is
-	// sufficient.
-	conn, err := client.Connect(dctx, user, login.Options{Server: a.cfg.Addr, Password: password, TLS: a.cfg.TLS,
-		Advice: "check which service is listening on the address in proxysql.admin"})
+	conn, err := a.dial(ctx)
 	if err != nil {
 		return a.explain("connect", err)
+	}
+	if conn.ID < a.lastOldSession { // ProxySQL has restarted
+		a.lastOldSession = 0
 	}
 	a.conn = conn
 	conn.OnEnd(a.onBreak)
@@ -128,6 +129,19 @@ func (a *Admin) connect(ctx context.Context) error {
 		return err
 	}
 	return nil
+}
+
+func (a *Admin) dial(ctx context.Context) (*client.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, a.cfg.Timeout)
+	defer cancel()
+	user, password := a.cfg.User, a.cfg.Password
+	if a.cfg.LatestLogin != nil {
+		user, password = a.cfg.LatestLogin()
+	}
+	// ProxySQL knows the password of its admin in clear text, so the response to a challenge is
+	// sufficient.
+	return client.Connect(ctx, user, login.Options{Server: a.cfg.Addr, Password: password, TLS: a.cfg.TLS,
+		Advice: "check which service is listening on the address in proxysql.admin"})
 }
 
 // introduce reads the version, the tables and the ProxySQL Cluster settings.
@@ -152,7 +166,7 @@ func (a *Admin) introduce(ctx context.Context) error {
 }
 
 func (a *Admin) readClustering(ctx context.Context) error {
-	a.cluster, a.kills, a.checked = clustering{}, false, time.Now()
+	a.cluster, a.checked = clustering{}, time.Now()
 	if !a.tables["runtime_proxysql_servers"] {
 		return nil
 	}
@@ -166,6 +180,7 @@ func (a *Admin) readClustering(ctx context.Context) error {
 	if rows, err = a.query(ctx, 2, statement{"read settings", readSettings}); err != nil {
 		return err
 	}
+	variables := map[string]string{}
 	for _, r := range rows { // the stand-in of the tests may not have these variables
 		switch {
 		case r[0] == syncLimit:
@@ -176,16 +191,17 @@ func (a *Admin) readClustering(ctx context.Context) error {
 			if a.cluster.peers > 0 && r[1] != "0" {
 				a.cluster.synced = append(a.cluster.synced, r[0])
 			}
-		case r[0] == killOnDisconnect:
-			a.kills = r[1] == "true"
+		case r[0] == killOnDisconnect, r[0] == queryRetries:
+			variables[r[0]] = phrase.Clip(r[1], 20)
 		}
 	}
-	return nil
+	return a.noteVariables(ctx, variables)
 }
 
 // drop closes the connection.
 func (a *Admin) drop() {
 	clear(a.lastReadings)
+	clear(a.setUpWriters)
 	if a.conn != nil {
 		a.conn.Close()
 		a.conn = nil
@@ -200,6 +216,7 @@ func (a *Admin) query(ctx context.Context, columns int, st statement) ([][]strin
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.Timeout)
 	defer cancel()
+	a.log.Debug("admin query", "statement", st.name, "text", st.text)
 	table, err := a.conn.Table(ctx, columns, st.text)
 	if err != nil {
 		return nil, a.explain(st.name, err)

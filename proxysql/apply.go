@@ -19,8 +19,8 @@ const attempts = 3
 // Apply configures ProxySQL for the route and verifies the result. It returns the state of
 // ProxySQL, also with an error if the state is known. If nothing differs, Apply only reads.
 //
-// Apply also ends the sessions on servers that may no longer receive writes. It returns after they
-// have ended. It does not look for sessions again if a pause has just found none.
+// For the servers that may no longer receive writes, Apply then does what [Admin.EndSessions] does,
+// unless a pause has just found no session there.
 //
 // Errors: ErrStaleEpoch, ErrConflict (both: nothing was changed), ErrUnreachable, ErrRefused,
 // ErrNotReadBack.
@@ -184,7 +184,7 @@ func (a *Admin) awaitIdleWriter(ctx context.Context, hg Hostgroups, limit time.D
 			return err == nil && len(rows) == 1, nil
 		}
 	}
-	rows, _ := a.query(ctx, 3, statement{"read sessions", fmt.Sprintf( // without them, the next route ends the sessions
+	rows, _ := a.listSessions(ctx, 3, statement{"read sessions", fmt.Sprintf( // without them, the next route ends the sessions
 		"SELECT user, l_srv_host, l_srv_port FROM stats_mysql_processlist WHERE hostgroup = %d AND l_srv_port > 0 LIMIT %d",
 		hg.Writer, topology.MaxAttached)})
 	return false, xslices.Map(rows, func(r []string) topology.Connection {
@@ -273,6 +273,7 @@ func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []
 	}
 	p.Drift, p.Failures, p.Users = drift, a.experience.failures(route, hg), a.experience.usersOf(hg)
 	p.Unused = a.experience.unused(route, hg)
-	p.Version, p.KillsOnDisconnect, p.NewestEpoch, p.Rows = a.version, a.kills, s.epoch, notableRows(s, route, hg)
+	p.KillsOnDisconnect, p.RepeatsWrites = a.variables[killOnDisconnect] == "true", a.whyRepeats(hg)
+	p.Version, p.NewestEpoch, p.Rows = a.version, s.epoch, notableRows(s, route, hg)
 	return withServers(p, route.Rows)
 }

@@ -102,13 +102,12 @@ func (c clustering) copies(modules ...string) bool {
 func (c clustering) syncs() bool { return c.peers > 0 && c.diffs > 0 }
 
 const (
-	readPeers = "SELECT COUNT(*) FROM runtime_proxysql_servers"
-	syncLimit = "admin-cluster_mysql_servers_diffs_before_sync"
-	// If on, ProxySQL sends KILL for a running statement when its client disconnects.
-	killOnDisconnect = "mysql-kill_backend_connection_when_disconnect"
-	readOnly         = "admin-read_only"
-	readSettings     = "SELECT variable_name, variable_value FROM runtime_global_variables WHERE variable_name IN ('" +
-		readOnly + "', '" + killOnDisconnect + "') OR variable_name LIKE 'admin-cluster_%_diffs_before_sync'"
+	readPeers    = "SELECT COUNT(*) FROM runtime_proxysql_servers"
+	syncLimit    = "admin-cluster_mysql_servers_diffs_before_sync"
+	readOnly     = "admin-read_only"
+	readSettings = "SELECT variable_name, variable_value FROM runtime_global_variables WHERE variable_name IN ('" +
+		readOnly + "', '" + killOnDisconnect + "', '" + queryRetries + "') " +
+		"OR variable_name LIKE 'admin-cluster_%_diffs_before_sync'"
 )
 
 // leaveCluster stops the synchronisation of servers. Other settings are still synchronised.

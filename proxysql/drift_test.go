@@ -84,19 +84,6 @@ func TestRowsOfOthersAreReportedAndNotChanged(t *testing.T) {
 	})
 }
 
-func TestKillSettingIsReported(t *testing.T) {
-	onProxies(t, func(t *testing.T, b *bench) {
-		for _, value := range []string{"true", "false"} { // the last value is the default of the lab
-			sqlExec(t, b.Proxy, "UPDATE global_variables SET variable_value='"+value+
-				"' WHERE variable_name='mysql-kill_backend_connection_when_disconnect'", "LOAD MYSQL VARIABLES TO RUNTIME")
-			p, err := newBench(t, b.Proxy).admin.Status(within(t), route(5, "db1:3306", topology.Open), tens)
-			if err != nil || p.KillsOnDisconnect != (value == "true") {
-				t.Errorf("set to %s: it kills %v, %v", value, p.KillsOnDisconnect, err)
-			}
-		}
-	})
-}
-
 // keepAdminVariablesLocal lets Remora load admin variables on a member of a ProxySQL Cluster.
 var keepAdminVariablesLocal = "UPDATE global_variables SET variable_value='0'" +
 	" WHERE variable_name='" + syncLimitOf(adminVariables) + "'"

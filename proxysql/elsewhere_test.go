@@ -1,7 +1,6 @@
 package proxysql
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -70,12 +69,8 @@ func TestSessionsOnAnUnexpectedWriterAreEnded(t *testing.T) {
 		if p := b.apply(t, r); p.Epoch != 1 || p.Writer != r.Writer {
 			t.Errorf("applied: %+v", p)
 		}
-		left := table(t, b.Proxy,
-			fmt.Sprintf(
-				"SELECT SessionID FROM stats_mysql_processlist WHERE hostgroup = 10 AND srv_host <> '' AND srv_port = %d",
-				old.Port()))
-		if left != "" {
-			t.Errorf("attached to the old writer is session %s", left)
+		if c.ping() == nil {
+			t.Error("the session on the unexpected writer has executed another statement")
 		}
 	})
 }

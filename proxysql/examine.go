@@ -1,16 +1,12 @@
 package proxysql
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
-	"time"
 
-	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -26,7 +22,7 @@ func (a *Admin) Examine(ctx context.Context) doctor.Proxy {
 	defer end()
 	p := doctor.Proxy{Version: a.version, LoginError: a.LoginRefused(ctx)}
 	for _, look := range []func(context.Context, *doctor.Proxy) error{a.examineVariables, a.examineTables, a.examineUsers,
-		a.examineSessions} {
+		a.examineRules, a.examinePasswords} {
 		if err := look(ctx, &p); err != nil {
 			return doctor.Proxy{Error: topology.ErrorText(err)}
 		}
@@ -80,7 +76,7 @@ func (a *Admin) examineTables(ctx context.Context, p *doctor.Proxy) error {
 	if err := a.readClustering(ctx); err != nil {
 		return err
 	}
-	p.Peers = a.cluster.peers
+	p.Peers, p.WhyNoLoad = a.cluster.peers, a.whyNoLoad
 	if err := a.examineServers(ctx, p); err != nil {
 		return err
 	}
@@ -137,16 +133,26 @@ func (a *Admin) byGroup(ctx context.Context, query string) (map[int]int, error) 
 	return values, nil
 }
 
-func (a *Admin) examineSessions(ctx context.Context, p *doctor.Proxy) (err error) {
-	p.PinnedSessions, err = a.keptSessions(ctx)
-	if err != nil {
+func (a *Admin) examineRules(ctx context.Context, p *doctor.Proxy) (err error) {
+	if _, err := a.readInsertIDs(ctx); err != nil {
 		return err
 	}
-	rows, err := a.query(ctx, 1, statement{"read statements", "SELECT DISTINCT SUBSTR(digest_text, 1, 100) " +
-		insertIDDigests + " LIMIT 3"})
-	for _, r := range rows {
-		p.InsertIDs = append(p.InsertIDs, r[0])
-	}
+	p.UsesInsertIDs = a.usesInsertIDs
+	p.RetryingRules, err = a.byGroup(ctx, readRetryingRules)
+	return err
+}
+
+// examinePasswords compares within ProxySQL, so that no password is read. The accounts of the
+// monitors can log in to the admin interface, even if the monitors are off.
+func (a *Admin) examinePasswords(ctx context.Context, p *doctor.Proxy) error {
+	const has = "INSTR(';' || variable_value || ';', '%s') > 0"
+	rows, err := a.query(ctx, 1, statement{"look for default passwords", fmt.Sprintf(
+		"SELECT variable_name FROM runtime_global_variables WHERE "+
+			"(variable_name IN ('mysql-monitor_password', 'pgsql-monitor_password') AND variable_value = 'monitor') OR "+
+			"(variable_name = 'admin-stats_credentials' AND "+has+") OR "+
+			"(variable_name = 'admin-admin_credentials' AND ("+has+" OR "+has+")) ORDER BY 1",
+		";stats:stats;", ";admin:admin;", ";radmin:radmin;")})
+	p.DefaultPasswords = xslices.Map(rows, func(r []string) string { return r[0] })
 	return err
 }
 
@@ -169,64 +175,6 @@ func (a *Admin) examineUsers(ctx context.Context, p *doctor.Proxy) error {
 	for _, r := range rows {
 		if strings.Contains(r[3], "Access denied") {
 			p.MonitorLoginErrors = append(p.MonitorLoginErrors, fmt.Sprintf("%s:%s (%s)", r[0], r[1], r[3]))
-		}
-	}
-	return nil
-}
-
-// ApplyFix sets variables for a fix of the doctor in memory, runtime and on disk, and verifies
-// them. A LOAD also publishes what others have changed in memory, so in that case ApplyFix changes
-// nothing.
-func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
-	if why := fix.Refused(); why != nil || fix.Proxy == "" {
-		return fmt.Errorf("proxysql %s: nothing was changed: %s", a.cfg.Addr,
-			cmp.Or(why.String(), "the fix does not specify a "+
-				"proxy"))
-	}
-	end, err := a.begin(ctx)
-	if err != nil {
-		return err
-	}
-	defer end()
-	if err := a.readClustering(ctx); err != nil {
-		return err
-	}
-	if a.cluster.copies(strings.ToLower(fix.Class()) + "_variables") {
-		return fmt.Errorf("proxysql %s: nothing was changed, because ProxySQL Cluster would copy all of this proxy's "+
-			"variables to the other proxies, not just the changed ones. "+
-			"Run the statements manually on a proxy whose variables are correct", a.cfg.Addr)
-	}
-	names := xslices.Map(fix.Settings, func(s diagnostics.Setting) string { return s.Name })
-	rows, err := a.query(ctx, 1, statement{"compare memory and runtime", fmt.Sprintf(
-		"SELECT m.variable_name FROM main.global_variables m JOIN runtime_global_variables r ON r.variable_name = m.variable_name "+
-			"WHERE m.variable_value <> r.variable_value AND m.variable_name LIKE '%s-%%' AND m.variable_name NOT IN (%s)",
-		strings.ToLower(fix.Class()), literals(names))})
-	if err != nil {
-		return err
-	}
-	if len(rows) > 0 {
-		return fmt.Errorf(
-			"proxysql %s: nothing was changed, because %s has a pending change in memory that LOAD would activate. Load or "+
-				"revert that change first",
-			a.cfg.Addr, rows[0][0])
-	}
-	for _, text := range fix.Statements() {
-		if err := a.exec(ctx, statement{"apply the fix", text}); err != nil {
-			return err
-		}
-		a.log.Info("doctor fix statement executed", "statement", text)
-	}
-	a.checked = time.Time{} // the fix may have changed the cached settings
-	rows, err = a.query(ctx, 2, statement{"read back",
-		"SELECT variable_name, variable_value FROM runtime_global_variables WHERE variable_name IN (" +
-			literals(names) + ")"})
-	if err != nil {
-		return err
-	}
-	for _, s := range fix.Settings {
-		if !slices.ContainsFunc(rows, func(r []string) bool { return r[0] == s.Name && r[1] == s.Value }) {
-			return fmt.Errorf("proxysql %s: cannot set %s to %s: %w (runtime values: %v)", a.cfg.Addr, s.Name, s.Value,
-				ErrNotReadBack, rows)
 		}
 	}
 	return nil

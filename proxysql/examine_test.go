@@ -67,15 +67,16 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		}{
 			{"proxy_hold_time", "is 10000 ms", set("mysql-connect_timeout_server_max", "10000"), true},
 			{"proxy_connect_retries", "is 0", set("mysql-connect_retries_on_failure", "0"), true},
-			{"proxy_kills", "kills the running statement", set("mysql-kill_backend_connection_when_disconnect", "true"), true},
+			{"proxy_kills", "disconnect is true", set("mysql-kill_backend_connection_when_disconnect", "true"), true},
 			{"proxy_monitor", "is 600", set("mysql-shun_recovery_time_sec", "600"), true},
-			{"proxy_query_retries", "is 3", set("mysql-query_retries_on_failure", "3"), false},
+			{"proxy_query_retries", "is 3", set("mysql-query_retries_on_failure", "3"), true},
+			{"proxy_passwords", "admin-stats_credentials", set("admin-stats_credentials", "stats:stats"), false},
 			{"proxy_monitor_tables", "mysql_replication_hostgroups has a row for hostgroups 10, 11",
 				[]string{"INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 11)",
 					"LOAD MYSQL SERVERS TO RUNTIME"}, false},
 			{"proxy_cluster_sync", "proxysql_servers has 1 row,", append(set("admin-cluster_mysql_servers_diffs_before_sync", "3"),
 				keepAdminVariablesLocal, "LOAD ADMIN VARIABLES TO RUNTIME",
-				"INSERT INTO proxysql_servers (hostname, port) VALUES ('127.0.0.1', 1)", "LOAD PROXYSQL SERVERS TO RUNTIME"), true},
+				"REPLACE INTO proxysql_servers (hostname, port) VALUES ('127.0.0.1', 1)", "LOAD PROXYSQL SERVERS TO RUNTIME"), true},
 			{"proxy_one_writer", "for hostgroup 10 is not 1", []string{"DELETE FROM mysql_hostgroup_attributes", "LOAD MYSQL SERVERS TO RUNTIME"}, false},
 			{"proxy_hostgroups", "hostgroup 10 has no servers", []string{"DELETE FROM mysql_servers", "LOAD MYSQL SERVERS TO RUNTIME"}, false},
 			{"proxy_users", "user stray uses the reader hostgroup", []string{"INSERT INTO mysql_users (username, password, default_hostgroup) VALUES ('stray', 'x', 11)", "LOAD MYSQL USERS TO RUNTIME"}, false},
@@ -93,7 +94,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 				continue
 			}
 			t.Logf("%s %s: %s; advice: %s", found.Severity, found.Location, found.Message, found.Advice)
-			if statements := found.Advice.Statements; len(statements) > 0 && !a.fixed {
+			if statements := found.Advice.Statements; len(statements) > 0 {
 				sqlExec(t, b.Proxy, statements...)
 				followed[found.Advice.Remedy] = true
 				if still := ofProxy(b.examine(t), a.check); still != nil && still.Message == found.Message {
@@ -103,6 +104,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 			if !a.fixed {
 				continue
 			}
+			sqlExec(t, b.Proxy, a.spoil...)
 			must(t, b.admin.ApplyFix(within(t), *found.Fix))
 			r := b.examine(t)
 			if still := ofProxy(r, a.check); still != nil {

@@ -1,7 +1,6 @@
 package proxysql
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -24,14 +23,6 @@ const (
 
 	readPool = "SELECT hostgroup, srv_host, srv_port, status, ConnERR, Queries, ConnUsed" +
 		" FROM stats_mysql_connection_pool WHERE status <> 'OFFLINE_HARD'"
-	// readErrors omits errors that a correct server returns to a wrong statement: syntax, values,
-	// constraints, privileges, conflicts and SIGNAL. Their texts are not read, because they may
-	// contain values.
-	readErrors = "SELECT hostgroup, hostname, port, errno, SUM(count_star) FROM stats_mysql_errors WHERE errno NOT IN" +
-		" (1044, 1046, 1048, 1050, 1052, 1054, 1055, 1060, 1061, 1062, 1064, 1091, 1136, 1142, 1143, 1193, 1205, 1213," +
-		" 1227, 1264, 1265, 1292, 1305, 1364, 1366, 1406, 1451, 1452, 1644, 3572, 3819, 4025) GROUP BY 1, 2, 3, 4"
-	// leastErrors is how many statements must fail, so that a person who mistypes causes no report.
-	leastErrors = 5
 	// shunnedByLag is the status that ends only when ProxySQL's monitor measures less lag.
 	shunnedByLag = "SHUNNED_REPLICATION_LAG"
 	readUsers    = "SELECT DISTINCT username, default_hostgroup FROM runtime_mysql_users WHERE active = 1 ORDER BY 1"
@@ -48,21 +39,14 @@ type counters struct {
 	isShunned, isLagged    bool
 	isUnused               bool // it gets no new sessions, and has none
 	connectErrors, queries int
-	errors                 map[int]int // by error number
 }
 
 // usage is what ProxySQL has experienced with a server.
 type usage struct {
 	counters
 	since, last time.Time // the first and the last reading with failures; zero: it works
-	errno       int
-	isCertain   bool // otherwise only statements have failed, `failed` so far
-	failed      int
-	isNew       bool // it has just joined the hostgroup, so there is no reading to compare with
+	isNew       bool      // it has just joined the hostgroup, so there is no reading to compare with
 }
-
-// hasEvidence says that the failures are not just a few mistyped statements.
-func (u usage) hasEvidence() bool { return u.isCertain || u.failed >= leastErrors }
 
 // experience compares consecutive statistics to find the servers that fail for clients. A status
 // alone proves nothing: ProxySQL shows a server as shunned until a client needs it again.
@@ -71,6 +55,8 @@ type experience struct {
 	took        [3]time.Duration // the last readings
 	of          map[poolKey]usage
 	users       map[int][]string // by default hostgroup
+	// retryingRules has the first query rule with retries that can reach each hostgroup.
+	retryingRules map[int]int
 }
 
 // note adds a reading.
@@ -82,18 +68,13 @@ func (e *experience) note(now time.Time, reading map[poolKey]counters) {
 	next := make(map[poolKey]usage, len(reading))
 	for key, c := range reading {
 		u, isKnown := e.of[key]
-		queries, errs, errno := c.queries-u.queries, 0, 0
-		for n, count := range c.errors {
-			if more := count - u.errors[n]; more > 0 {
-				errs, errno = errs+more, max(errno, n)
-			}
-		}
+		queries := c.queries - u.queries
 		cannotConnect := c.connectErrors > u.connectErrors || (c.isShunned && isUsed[key.hostgroup])
 		isUnusable := c.isLagged || (queries <= 0 && cannotConnect)
 		switch {
 		case !isKnown:
-		case isUnusable, errs > 0 && 2*errs >= queries:
-			u.last, u.errno, u.failed, u.isCertain = now, cmp.Or(errno, u.errno), u.failed+errs, u.isCertain || isUnusable
+		case isUnusable:
+			u.last = now
 			if u.since.IsZero() {
 				u.since = now
 			}
@@ -110,7 +91,7 @@ func (e *experience) note(now time.Time, reading map[poolKey]counters) {
 // or while a new server or failure needs confirmation: an incident also makes ProxySQL slow.
 func (e *experience) interval() time.Duration {
 	for _, u := range e.of {
-		if u.isNew || (u.hasEvidence() && e.at.Sub(u.since) < failingFor) {
+		if u.isNew || e.at.Sub(u.since) < failingFor {
 			return experienceEvery
 		}
 	}
@@ -120,9 +101,9 @@ func (e *experience) interval() time.Duration {
 // failures returns the servers of a route that fail in its hostgroups.
 func (e *experience) failures(route topology.Route, hg Hostgroups) (list []topology.ServerFailure) {
 	add := func(hostgroup int, a topology.Addr) {
-		if u := e.of[poolKey{hostgroup, a}]; u.last.Sub(u.since) >= failingFor && u.hasEvidence() {
+		if u := e.of[poolKey{hostgroup, a}]; u.last.Sub(u.since) >= failingFor {
 			list = append(list, topology.ServerFailure{Server: a, Writer: hostgroup == hg.Writer, Shunned: u.isShunned,
-				Lagged: u.isLagged, Errno: u.errno})
+				Lagged: u.isLagged})
 		}
 	}
 	add(hg.Writer, route.Writer)
@@ -149,20 +130,33 @@ func (e *experience) usersOf(hg Hostgroups) []string {
 }
 
 // readExperience reads the statistics if that is due. A ProxySQL that refuses has none.
+//
+// It never reads stats_mysql_errors. That table has a row for each schema name and error number
+// that a client has used, and nothing else shows its size.
 func (a *Admin) readExperience(ctx context.Context) error {
 	err := a.readStatistics(ctx)
 	if err == nil && time.Since(a.experience.usersAt) >= usersEvery {
-		var rows [][]string
-		if rows, err = a.query(ctx, 2, statement{"read users", readUsers}); err == nil {
-			a.experience.users, a.experience.usersAt = map[int][]string{}, time.Now()
-		}
-		for _, r := range rows {
-			group := ints(r[1:])[0]
-			a.experience.users[group] = append(a.experience.users[group], r[0])
-		}
+		err = a.readUsersAndRules(ctx)
 	}
 	if errors.Is(err, ErrRefused) {
 		return nil
+	}
+	return err
+}
+
+func (a *Admin) readUsersAndRules(ctx context.Context) error {
+	rows, err := a.query(ctx, 2, statement{"read users", readUsers})
+	if err != nil {
+		return err
+	}
+	a.experience.users, a.experience.usersAt = map[int][]string{}, time.Now()
+	for _, r := range rows {
+		group := ints(r[1:])[0]
+		a.experience.users[group] = append(a.experience.users[group], r[0])
+	}
+	rules, err := a.byGroup(ctx, readRetryingRules)
+	if err == nil {
+		a.experience.retryingRules = rules
 	}
 	return err
 }
@@ -176,10 +170,6 @@ func (a *Admin) readStatistics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	errs, err := a.query(ctx, 5, statement{"read errors", readErrors})
-	if err != nil {
-		return err
-	}
 	keyOf := func(r []string) poolKey {
 		return poolKey{ints(r[:1])[0], row{Host: r[1], Port: ints(r[2:3])[0]}.addr()}
 	}
@@ -187,14 +177,7 @@ func (a *Admin) readStatistics(ctx context.Context) error {
 	for _, r := range pool {
 		n := ints(r[4:])
 		reading[keyOf(r)] = counters{isShunned: r[3] != string(online) && r[3] != string(offlineSoft), connectErrors: n[0],
-			isLagged: r[3] == shunnedByLag, queries: n[1], isUnused: r[3] == string(offlineSoft) && n[2] == 0,
-			errors: map[int]int{}}
-	}
-	for _, r := range errs {
-		if c, ok := reading[keyOf(r)]; ok {
-			n := ints(r[3:])
-			c.errors[n[0]] = n[1]
-		}
+			isLagged: r[3] == shunnedByLag, queries: n[1], isUnused: r[3] == string(offlineSoft) && n[2] == 0}
 	}
 	a.experience.note(time.Now(), reading)
 	a.experience.took = [3]time.Duration{time.Since(began), a.experience.took[0], a.experience.took[1]}

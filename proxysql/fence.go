@@ -11,8 +11,8 @@ import (
 // lease, with an unknown epoch, or after a restart of ProxySQL.
 //
 // A soft fence (OFFLINE_SOFT) lets running transactions finish. A hard fence (OFFLINE_HARD)
-// abandons running statements within seconds, but the server may still commit them. Call
-// [Admin.EndSessions] after a hard fence to end idle transactions too. A soft fence does not
+// abandons running statements, but the server may still commit them. Call
+// [Admin.EndSessions] after a hard fence. A soft fence does not
 // replace a hard one.
 //
 // Fence works in spite of conflicts and of any content of memory. It deletes the applied epoch, so

@@ -173,7 +173,8 @@ func TestAFrozenProxy(t *testing.T) {
 	onProxies(t, func(t *testing.T, b *bench) {
 		r := route(5, "db1:3306", topology.Open)
 		b.apply(t, r)
-		admin := New(Config{Addr: b.AdminAddr, User: "admin", Password: "admin", Timeout: 500 * time.Millisecond}, nil, nil)
+		admin := New(Config{Addr: b.AdminAddr, User: lab.AdminUser.Name, Password: lab.AdminUser.Password,
+			Timeout: 500 * time.Millisecond}, nil, nil)
 		defer admin.Close()
 		eventually(t, "a connection", func() (bool, string) { // a busy machine can exceed the timeout too
 			_, err := admin.Status(within(t), r, tens)
@@ -197,7 +198,7 @@ func TestAFrozenProxy(t *testing.T) {
 	})
 }
 
-// TestSessions tests which sessions EndSessions ends, with real servers and clients.
+// TestSessions tests which sessions a pause and a fence end, with real servers and clients.
 func TestSessions(t *testing.T) {
 	s := database(t)
 	onProxies(t, func(t *testing.T, b *bench) {
@@ -226,13 +227,8 @@ func TestSessions(t *testing.T) {
 			return len(kept) == 1 && kept[0].User == lab.AppUser.Name && kept[0].Count == 1 &&
 				(b.Kind() == lab.StandIn || strings.Contains(kept[0].Reason, "user variable")), fmt.Sprintf("%+v", kept)
 		})
-		r.Epoch, r.Mode = 4, topology.Paused
+		r.Epoch, r.Mode = 4, topology.Fenced
 		b.apply(t, r)
-		n, err := b.admin.EndSessions(within(t), tens, writer)
-		must(t, err)
-		if n != 1 {
-			t.Errorf("%d sessions ended, want 1", n)
-		}
 		if busy.ping() == nil {
 			t.Error("the ended session lives")
 		}
@@ -252,6 +248,26 @@ func TestSessions(t *testing.T) {
 		}
 		if !slices.Contains([]string{"", writer.Host()}, string(b.status(t, r).Writer)) {
 			t.Error("a writer")
+		}
+	})
+}
+
+// Such a session passes packets to an OFFLINE_HARD server until ProxySQL's next maintenance.
+func TestAFenceEndsSessionsWithFastForward(t *testing.T) {
+	onRealProxy(t, func(t *testing.T, b *bench) {
+		s := database(t)
+		sqlExec(t, b.Proxy, "UPDATE mysql_users SET fast_forward = 1", "LOAD MYSQL USERS TO RUNTIME")
+		r := topology.Route{Cluster: "main", Writer: topology.MustParseAddr(s.Addr)}
+		for range 5 {
+			r.Epoch, r.Mode = r.Epoch+1, topology.Open
+			b.apply(t, r)
+			client := openClient(t, b)
+			client.exec(t, "DO 1")
+			r.Epoch, r.Mode = r.Epoch+1, topology.Fenced
+			b.apply(t, r)
+			if client.ping() == nil {
+				t.Fatal("the session lives")
+			}
 		}
 	})
 }

@@ -20,11 +20,7 @@ func (a *Admin) PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSession
 		return nil, err
 	}
 	defer end()
-	return a.keptSessions(ctx)
-}
-
-func (a *Admin) keptSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error) {
-	rows, err := a.query(ctx, 5, statement{"read idle sessions",
+	rows, err := a.listSessions(ctx, 5, statement{"read idle sessions",
 		"SELECT user, cli_host, hostgroup, status_flags, COUNT(*) FROM stats_mysql_processlist " +
 			fmt.Sprintf("WHERE (command = 'Sleep' OR status_flags & %d) AND srv_host <> '' GROUP BY 1, 2, 3, 4 "+
 				"ORDER BY status_flags & %[1]d DESC, 5 DESC LIMIT %d", advisoryLock, maxKeptGroups)})

@@ -58,6 +58,7 @@ func (a *Admin) lookAll(ctx context.Context, tasks []*task) error {
 			return err
 		}
 	}
+	a.setUp(ctx, tasks)
 	states, err := a.read(ctx, q)
 	if err != nil {
 		return err
@@ -124,17 +125,11 @@ func (a *Admin) check(ctx context.Context, mayChange bool) error {
 	}
 	if a.cfg.QueryRule && time.Since(a.ruleChecked) > checkRule {
 		a.ruleChecked = time.Now()
-		if err := a.shareReaders(ctx); err != nil {
-			a.log.Warn("query rule not added", "error", err)
+		if err := a.addRules(ctx); err != nil {
+			a.log.Warn("query rules not added", "error", err)
 		}
 		if _, err := a.adjustInserts(ctx); err != nil {
 			a.log.Warn("insert delay not adjusted", "error", err)
-		}
-	}
-	if a.cfg.QueryRule && time.Since(a.insertIDsRead) > insertIDsEvery {
-		a.insertIDsRead = time.Now()
-		if err := a.findInsertIDs(ctx); err != nil {
-			a.log.Warn("statements not read", "error", err)
 		}
 	}
 	return nil

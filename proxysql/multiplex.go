@@ -22,32 +22,15 @@ const (
 	insertDelay   = "mysql-auto_increment_delay_multiplex"
 	insertTimeout = "mysql-auto_increment_delay_multiplex_timeout_ms"
 	// usesInsertID finds statements that use the ID; ProxySQL itself answers those that only read it.
-	usesInsertID = `^(INSERT|UPDATE|DELETE|REPLACE|SET|DO|CALL|SELECT .*WHERE) .*(LAST_INSERT_ID|@@.*IDENTITY)`
-	// insertIDDigests finds such statements among those that were executed.
-	insertIDDigests = "FROM stats_mysql_query_digest WHERE " +
-		"(digest_text LIKE '%LAST_INSERT_ID%' OR digest_text LIKE '%@@%IDENTITY%') " +
-		"AND digest_text NOT LIKE 'SELECT LAST_INSERT_ID()%' AND digest_text NOT LIKE 'SELECT @@IDENTITY%'"
+	usesInsertID  = `^(INSERT|UPDATE|DELETE|REPLACE|SET|DO|CALL|SELECT .*WHERE) .*(LAST_INSERT_ID|@@.*IDENTITY)`
 	insertIDError = "remora: a switchover is in progress, and LAST_INSERT_ID() is not available on the new primary; " +
 		"retry the transaction"
-	insertIDsEvery = 10 * time.Minute // how often the statements of all applications are read
-	// insertIDsRetry is the shortest time between two additional readings. They may be slow, and would
-	// delay the routes of the switchover.
-	insertIDsRetry = 30 * time.Second
 )
 
 // easedTo are the values during a switchover. A session returns its connection immediately after an
 // INSERT. If the INSERT was before the switchover, the session returns it after its next statement
 // and the timeout.
 var easedTo = map[string]string{insertDelay: "0", insertTimeout: "100"}
-
-// findInsertIDs looks whether applications use LAST_INSERT_ID() in later statements.
-func (a *Admin) findInsertIDs(ctx context.Context) error {
-	rows, err := a.query(ctx, 1, statement{"read statements", "SELECT COUNT(*) " + insertIDDigests})
-	if err == nil && len(rows) == 1 {
-		a.insertIDs, a.hasReadStatements = ints(rows[0])[0] > 0, true
-	}
-	return err
-}
 
 // AllowSessionMoves lets sessions that insert change servers during a switchover of any cluster. It
 // does nothing if an application uses LAST_INSERT_ID() in later statements, or if somebody else has
@@ -65,13 +48,10 @@ func (a *Admin) AllowSessionMoves(ctx context.Context, cluster string, on bool) 
 		return false, err
 	}
 	defer end()
-	if on && !a.hasReadStatements && time.Since(a.statementsRetried) > insertIDsRetry {
-		a.statementsRetried = time.Now()
-		if err := a.findInsertIDs(ctx); err != nil {
+	if on {
+		if err := a.addRules(ctx); err != nil {
 			return false, err
 		}
-	}
-	if on {
 		a.easing[cluster] = true
 	} else {
 		delete(a.easing, cluster)
@@ -108,8 +88,11 @@ func (a *Admin) adjustInserts(ctx context.Context) (eased bool, err error) {
 		return false, nil
 	case comment != "", runtime[insertDelay] == "0":
 		return true, nil
-	case pending, a.insertIDs:
+	case pending:
 		return false, nil
+	}
+	if isCounted, err := a.readInsertIDs(ctx); !isCounted || a.usesInsertIDs {
+		return false, err
 	}
 	if err := a.ease(ctx, memory); err != nil {
 		return false, errors.Join(err, a.restore(ctx, memory))
@@ -178,7 +161,7 @@ func (a *Admin) CountPinnedSessions(ctx context.Context, hg Hostgroups, idle tim
 	for _, k := range connectionFlags {
 		mask |= k.flag
 	}
-	rows, err := a.query(ctx, 1, statement{"read idle sessions",
+	rows, err := a.listSessions(ctx, 1, statement{"read idle sessions",
 		fmt.Sprintf("SELECT COUNT(*) FROM stats_mysql_processlist "+
 			"WHERE command = 'Sleep' AND srv_host <> '' AND hostgroup = %d AND time_ms >= %d AND (status_flags & %d) = 0 "+
 			"AND user NOT IN (SELECT username FROM mysql_users WHERE fast_forward = 1) AND NOT EXISTS "+

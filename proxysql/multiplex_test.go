@@ -14,10 +14,6 @@ func TestEaseLetsInsertingSessionsChangeServers(t *testing.T) {
 	onProxies(t, func(t *testing.T, b *bench) {
 		b.apply(t, route(1, "db1:3306", topology.Open))
 		b.admin.cfg.QueryRule = true
-		end, err := b.admin.begin(within(t))
-		must(t, err)
-		must(t, b.admin.findInsertIDs(within(t)))
-		end()
 		delay := func() string {
 			return strings.ReplaceAll(table(t, b.Proxy,
 				"SELECT variable_value FROM runtime_global_variables WHERE variable_name LIKE 'mysql-auto_increment_delay_multiplex%' ORDER BY variable_name"), "\n", " ")
@@ -57,7 +53,7 @@ func TestEaseLetsInsertingSessionsChangeServers(t *testing.T) {
 		sqlExec(t, b.Proxy, "SAVE MYSQL QUERY RULES TO DISK")
 		ease("main", false, false)
 		sqlExec(t, b.Proxy, "LOAD MYSQL QUERY RULES FROM DISK", "LOAD MYSQL QUERY RULES TO RUNTIME")
-		end, err = b.admin.begin(within(t))
+		end, err := b.admin.begin(within(t))
 		must(t, err)
 		b.admin.ruleChecked = time.Time{}
 		must(t, b.admin.check(within(t), true))
@@ -74,19 +70,21 @@ func TestEaseLetsInsertingSessionsChangeServers(t *testing.T) {
 	})
 }
 
-// The periodic reading of the statements may have failed, and the next one is minutes away.
-func TestASwitchoverReadsTheStatementsIfTheyAreUnknown(t *testing.T) {
+func TestSessionsKeepTheirConnectionsIfAnApplicationReusesInsertIDs(t *testing.T) {
+	s := database(t)
 	onProxies(t, func(t *testing.T, b *bench) {
-		b.apply(t, route(1, "db1:3306", topology.Open))
+		r := topology.Route{Cluster: "main", Epoch: 1, Writer: topology.MustParseAddr(s.Addr), Mode: topology.Open}
 		b.admin.cfg.QueryRule = true
-		for _, on := range []bool{true, false} {
-			if eased, err := b.admin.AllowSessionMoves(within(t), "main", on); err != nil || eased != on {
-				t.Errorf("requested: %v, eased: %v, error: %v", on, eased, err)
-			}
-		}
-		b.admin.insertIDs, b.admin.hasReadStatements = true, false // as if this reading had failed too
+		b.apply(t, r)
+		b.status(t, r)
+		client := openClient(t, b)
+		eventually(t, "ProxySQL has counted the statement", func() (bool, string) {
+			client.exec(t, "DO LAST_INSERT_ID() + 1")
+			hits := table(t, b.Proxy, "SELECT SUM(hits) FROM stats_mysql_query_rules")
+			return hits != "0", hits
+		})
 		if eased, err := b.admin.AllowSessionMoves(within(t), "main", true); err != nil || eased {
-			t.Errorf("the statements were read again at once: %v", err)
+			t.Errorf("eased: %v, error: %v", eased, err)
 		}
 	})
 }

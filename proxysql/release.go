@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -117,7 +118,8 @@ func (a *Admin) Release(ctx context.Context, route topology.Route, hg Hostgroups
 	if err := a.change(ctx, []subject{of}, list...); err != nil {
 		return p.changes, err
 	}
-	a.tables["remora_epoch"] = states[0].hasTable && !isLast
+	a.tables["remora_epoch"], a.checked = states[0].hasTable && !isLast, time.Time{}
+	delete(a.setUpWriters, hg.Writer)
 	if states, err = a.read(ctx, reading{of: []subject{of}}); err != nil {
 		return p.changes, err
 	}
@@ -176,10 +178,10 @@ func (a *Admin) addSettings(ctx context.Context, p *releasePlan, of subject, has
 	none := func(from string) string { return "SELECT 0, '', '' FROM " + from }
 	found := map[string][][]string{}
 	for name, text := range map[string]string{
-		"undo":   "SELECT hostgroup, description, statement FROM " + undoTable + " ORDER BY 1, 2",
+		"undo":   "SELECT hostgroup, description, statement FROM " + undoTable + " WHERE statement <> '' ORDER BY 1, 2",
 		"limits": fmt.Sprintf("SELECT hostgroup_id, '', '' FROM main.%s WHERE comment = '%s'", attributesTable, ownRow),
 		"epochs": none("remora_epoch WHERE cluster <> " + literal(of.cluster)),
-		"rules":  none("main.mysql_query_rules WHERE comment = " + literal(variablesComment)),
+		"rules":  none("main.mysql_query_rules WHERE " + isOwnRule),
 	} {
 		// ProxySQL refuses the statement if the table does not exist.
 		found[name], err = a.query(ctx, 3, statement{"read " + name, text})
@@ -195,15 +197,12 @@ func (a *Admin) addSettings(ctx context.Context, p *releasePlan, of subject, has
 			fmt.Sprintf("DELETE FROM main.%s WHERE hostgroup_id = %d", attributesTable, of.hg.Writer))
 	}
 	for _, r := range found["undo"] {
-		switch {
-		case isOwn(r):
+		if isOwn(r) {
 			p.add(r[1], r[2])
-		case r[0] != fmt.Sprint(wholeProxy) || !isLast:
-		case a.cluster.copies(adminVariables):
-			p.add(r[1]+"; this takes effect the next time you run `LOAD ADMIN VARIABLES TO RUNTIME`", r[2])
-		default:
-			p.add(r[1], r[2])
-			p.loads = append(p.loads, "LOAD ADMIN VARIABLES TO RUNTIME")
+		} else if isLast && r[0] == fmt.Sprint(wholeProxy) {
+			if err := a.addVariable(ctx, p, r[1], r[2]); err != nil {
+				return false, err
+			}
 		}
 	}
 	if !isLast || len(found["rules"]) == 0 {
@@ -212,16 +211,35 @@ func (a *Admin) addSettings(ctx context.Context, p *releasePlan, of subject, has
 	return true, a.addRule(ctx, p)
 }
 
-// addRule plans the removal of Remora's query rule. It never loads the rules of others.
+// addVariable plans the statement that restores a variable. It never loads the changes of others.
+func (a *Admin) addVariable(ctx context.Context, p *releasePlan, description, restore string) error {
+	class := "MYSQL"
+	if strings.Contains(restore, "'admin-") {
+		class = "ADMIN"
+	}
+	load := "LOAD " + class + " VARIABLES TO RUNTIME"
+	why, err := a.whyNotLoad(ctx, class, queryRetries, killOnDisconnect, syncLimit)
+	if why != "" {
+		p.add(description+"; this takes effect the next time you run `"+load+"`", restore)
+		return nil
+	}
+	p.add(description, restore)
+	if !slices.Contains(p.loads, load) {
+		p.loads = append(p.loads, load)
+	}
+	return err
+}
+
+// addRule plans the removal of Remora's query rules. It never loads the rules of others.
 func (a *Admin) addRule(ctx context.Context, p *releasePlan) error {
-	remove := "DELETE FROM main.mysql_query_rules WHERE comment = " + literal(variablesComment)
+	remove := "DELETE FROM main.mysql_query_rules WHERE " + isOwnRule
 	pending, err := a.pendingRules(ctx)
 	if pending || a.cluster.copies(queryRules) {
-		p.add("delete Remora's query rule from memory; this takes effect the next time you run `LOAD MYSQL QUERY RULES "+
+		p.add("delete Remora's query rules from memory; this takes effect the next time you run `LOAD MYSQL QUERY RULES "+
 			"TO RUNTIME`", remove)
 		return err
 	}
-	p.add("remove Remora's query rule", remove)
+	p.add("remove Remora's query rules", remove)
 	p.loads = append(p.loads, "LOAD MYSQL QUERY RULES TO RUNTIME")
 	return err
 }

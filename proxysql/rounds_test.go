@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"regexp"
 	"slices"
 	"sync"
@@ -275,6 +276,7 @@ func TestFenceDoesNotWaitForTheEndOfManySessions(t *testing.T) {
 			openClient(t, b).exec(t, "SET @kept = 1") // disables multiplexing for this session
 		}
 		wantText(t, "attached", attached(), "3")
+		b.admin.lastOldSession = math.MaxUint32 // otherwise, ProxySQL ends them by itself
 		read := h.shut(t)
 		ended, fenced := make(chan error, 1), make(chan error, 1)
 		go func() { _, err := b.admin.EndSessions(within(t), tens, writer); ended <- err }()
@@ -312,6 +314,7 @@ func TestASessionThatIsGoneIsEnded(t *testing.T) {
 		writer := topology.MustParseAddr(s.Addr)
 		b.apply(t, topology.Route{Cluster: "main", Epoch: 1, Writer: writer, Mode: topology.Open})
 		openClient(t, b).exec(t, "SET @kept = 1") // disables multiplexing for this session
+		b.admin.lastOldSession = math.MaxUint32   // otherwise, ProxySQL ends them by itself
 		read := h.shut(t)
 		ended := make(chan error, 1)
 		go func() { _, err := b.admin.EndSessions(within(t), tens, writer); ended <- err }()

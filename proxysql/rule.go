@@ -17,15 +17,36 @@ const (
 	variablesComment = "remora: a session that reads a system variable can still use any connection"
 )
 
-// checkRule is how often Remora checks whether the rule exists.
+// insertIDComment marks the rule that only counts the statements that match usesInsertID. The
+// digests have the same information, but an application controls the size of that table.
+const insertIDComment = "remora: counts the statements that reuse LAST_INSERT_ID()"
+
+// isOwnRule is the SQL condition for Remora's permanent rules.
+var isOwnRule = "comment IN (" + literals([]string{variablesComment, insertIDComment}) + ")"
+
+// checkRule is how often Remora checks whether its rules exist.
 const checkRule = time.Minute
 
-// shareReaders adds the rule if it is missing. It comes before all others, because ProxySQL may
-// stop at one of them.
-func (a *Admin) shareReaders(ctx context.Context) error {
-	rows, err := a.query(ctx, 1, statement{"read query rules",
-		"SELECT COUNT(*) FROM runtime_mysql_query_rules WHERE match_digest = " + literal(variablesPattern)})
-	if err != nil || len(rows) != 1 || rows[0][0] != "0" {
+// addRules adds the rules that are missing. They come before all others, because ProxySQL may stop
+// at one of those.
+func (a *Admin) addRules(ctx context.Context) error {
+	var inserts []string
+	for _, r := range []struct{ pattern, multiplex, comment string }{
+		{variablesPattern, "2", variablesComment}, {usesInsertID, "NULL", insertIDComment},
+	} {
+		rows, err := a.query(ctx, 1, statement{"read query rules", "SELECT 1 FROM runtime_mysql_query_rules " +
+			"WHERE error_msg IS NULL AND match_digest = " + literal(r.pattern)})
+		if err != nil {
+			return err
+		}
+		if len(rows) == 0 {
+			inserts = append(inserts, fmt.Sprintf("INSERT INTO mysql_query_rules (rule_id, active, match_digest, multiplex, "+
+				"apply, comment) SELECT MIN(0, COALESCE(MIN(rule_id), 0)) - 1, 1, %s, %s, 0, %s FROM mysql_query_rules",
+				literal(r.pattern), r.multiplex, literal(r.comment)))
+		}
+	}
+	if len(inserts) == 0 {
+		_, err := a.readInsertIDs(ctx) // anybody's LOAD resets the counter
 		return err
 	}
 	if err := a.readClustering(ctx); err != nil || a.cluster.copies(queryRules) {
@@ -34,15 +55,21 @@ func (a *Admin) shareReaders(ctx context.Context) error {
 	if pending, err := a.pendingRules(ctx); err != nil || pending {
 		return err
 	}
-	insert := fmt.Sprintf("INSERT INTO mysql_query_rules (rule_id, active, match_digest, multiplex, apply, comment) "+
-		"SELECT MIN(0, COALESCE(MIN(rule_id), 0)) - 1, 1, %s, 2, 0, %s FROM mysql_query_rules", literal(variablesPattern),
-		literal(variablesComment))
-	if err := a.exec(ctx, statement{"add a query rule", insert},
-		statement{"load query rules", "LOAD MYSQL QUERY RULES TO RUNTIME"}); err != nil {
+	if err := a.execAll(ctx, "add query rules", append(inserts, "LOAD MYSQL QUERY RULES TO RUNTIME")...); err != nil {
 		return err
 	}
-	a.log.Info("query rule added", "match_digest", variablesPattern, "multiplex", 2)
+	a.log.Info("query rules added", "rules", len(inserts))
 	return nil
+}
+
+// readInsertIDs updates usesInsertIDs. isCounted is false if the rule for that is missing.
+func (a *Admin) readInsertIDs(ctx context.Context) (isCounted bool, err error) {
+	rows, err := a.query(ctx, 1, statement{"read the hits of a query rule", "SELECT COALESCE(hits, 0) FROM " +
+		"runtime_mysql_query_rules LEFT JOIN stats_mysql_query_rules USING (rule_id) WHERE comment = " + literal(insertIDComment)})
+	for _, r := range rows {
+		a.usesInsertIDs = a.usesInsertIDs || r[0] != "0"
+	}
+	return len(rows) > 0, err
 }
 
 // pendingRules reports whether a LOAD of the query rules would publish changes by others, or take

@@ -18,12 +18,7 @@ func TestProxySQLAppliesItsRulesToLongStatements(t *testing.T) {
 			"UPDATE global_variables SET variable_value = '1048576' WHERE variable_name = 'mysql-query_digests_max_digest_length'",
 			"LOAD MYSQL VARIABLES TO RUNTIME")
 		b.admin.cfg.QueryRule = true
-		end, err := b.admin.begin(within(t))
-		must(t, err)
-		must(t, b.admin.shareReaders(within(t)))
-		must(t, b.admin.findInsertIDs(within(t)))
-		end()
-		_, err = b.admin.AllowSessionMoves(within(t), "main", true)
+		_, err := b.admin.AllowSessionMoves(within(t), "main", true)
 		must(t, err)
 		c := openClient(t, b)
 		c.exec(t, "SELECT 1"+strings.Repeat(", @@sql_mode", 3000))

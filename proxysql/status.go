@@ -71,7 +71,7 @@ func (a *Admin) statusOf(t *task) topology.Proxy {
 			p.Conflict, p.Drift = "", removals(s.claims, a.cluster)
 		}
 		if route.Writer != "" {
-			p.Drift = append(p.Drift, a.plan(s, route, hg).describe(hg)...)
+			p.Drift = slices.Concat(p.Drift, a.describeSetUp(), a.plan(s, route, hg).describe(hg))
 		}
 		return p
 	}

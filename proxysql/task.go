@@ -103,7 +103,9 @@ func (a *Admin) ask(ctx context.Context, t *task) bool {
 
 // abandoned returns the error for a caller that does not wait any longer.
 func (a *Admin) abandoned(ctx context.Context, t *task) error {
-	if at := a.answeredAt.Load(); at != nil && time.Since(*at) < a.cfg.Timeout/2 {
+	at := a.answeredAt.Load()
+	hasJustAnswered := at != nil && time.Since(*at) < a.cfg.Timeout/2
+	if hasJustAnswered || a.isListingWithin(longestListing) {
 		return fmt.Errorf("proxysql %s: %s: %w; %w (%w)", a.cfg.Addr, t.what, ErrUnreachable, ErrBusy,
 			context.Cause(ctx))
 	}

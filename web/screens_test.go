@@ -158,7 +158,7 @@ func TestScreenshotsOfIncidents(t *testing.T) {
 	})
 	t.Run("README", func(t *testing.T) { // docs/images/web-ui.png
 		f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Unencrypted: true,
-			Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true, Appliers: 4}}})
+			Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, Appliers: 4}}})
 		lab.Must(t, err)
 		load, err := f.Load(ctx, lab.LoadOptions{Pace: 20 * time.Millisecond})
 		lab.Must(t, err)

@@ -86,7 +86,8 @@ jobs:
 
   release:
     if: github.ref_type == 'tag'
-    needs: test
+    needs: [test, proxysql, kubernetes]
+    environment: release # give it required reviewers, and permit only version tags
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     permissions:
@@ -103,6 +104,7 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache: false # a release uses nothing that another job has stored
+      - run: scripts/vulncheck --strict
       - run: make release VERSION="$GITHUB_REF_NAME"
       - uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
         with:

@@ -2,6 +2,7 @@ package diagnostics
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -129,12 +130,19 @@ var Safe = map[string]may{
 	"slave_preserve_commit_order":   {"persist", "ON"},
 	"replica_preserve_commit_order": {"persist", "ON"},
 
+	"mysql-query_retries_on_failure":                {"", "0"},
+	"mysql-server_version":                          {"", anyVersion},
 	"mysql-connect_timeout_server_max":              {"", "20000..3600000"},
 	"mysql-connect_retries_on_failure":              {"", "10..100"},
 	"mysql-kill_backend_connection_when_disconnect": {"", "false"},
 	"mysql-shun_recovery_time_sec":                  {"", "1..10"},
 	"admin-cluster_mysql_servers_diffs_before_sync": {"", "0"},
 }
+
+// anyVersion stands for the values that match version. A server supplies them.
+const anyVersion = "VERSION"
+
+var version = regexp.MustCompile(`^[0-9][A-Za-z0-9.+~_-]{0,99}$`)
 
 // Refused returns the reason why --fix must not apply the fix; nil if it may.
 func (f Fix) Refused() *reason.Reason {
@@ -157,6 +165,7 @@ func (f Fix) Refused() *reason.Reason {
 		case onProxy && s.Method != "", !onProxy && !Listed(row.how, string(s.Method)):
 			return reason.Newf("an automatic fix cannot set %s using the %q method", s.Name, s.Method)
 		case s.Method == Reset && s.Value == "":
+		case row.values == anyVersion && version.MatchString(s.Value):
 		case !Listed(row.values, s.Value):
 			return reason.Newf("%s cannot be set to %q automatically", s.Name, s.Value)
 		}

@@ -13,15 +13,14 @@ data:
       mysql_ifaces="127.0.0.1:6032"
       pgsql_ifaces="127.0.0.1:6132"
     }
-    pgsql_variables={ interfaces="127.0.0.1:6133" }
+    pgsql_variables={ interfaces="127.0.0.1:6133"; monitor_password="${file:/etc/remora-secrets/proxysql-admin}" }
     mysql_variables={
       interfaces="127.0.0.1:6033"
       threads=1
       server_version="5.5.5-10.11.14-MariaDB"
       monitor_enabled=false
+      monitor_password="${file:/etc/remora-secrets/proxysql-admin}" # it can log in to the admin interface
       connect_timeout_server_max=20000
-      query_retries_on_failure=0
-      kill_backend_connection_when_disconnect=false
     }
     mysql_users=({username="app", password="${file:/etc/remora-secrets/accounts/app}", default_hostgroup=10})
 ---

@@ -7,6 +7,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Guarantee is the only answer to whether a failover to a server keeps every acknowledged
@@ -44,7 +46,15 @@ func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 	case c.Primary.MayLoseCommits:
 		return reason.New("the primary does not sync its commits to disk")
 	}
+	if p, ok := xslices.Find(c.Snapshot.Proxies, c.Loss().CanEndWaits); ok {
+		return reason.Newf("the proxy on %s kills statements, which can end the wait for a replica", p.Node)
+	}
 	return nil
+}
+
+// CanEndWaits reports whether a proxy can make the primary confirm commits that no replica has.
+func (c Loss) CanEndWaits(p topology.Proxy) bool {
+	return p.KillsOnDisconnect && c.Policy.Durability == policy.SemiSync && c.Traits.KillEndsWaits
 }
 
 // whyOthersMayHaveMore says why the rules of a failover do not cover every server that may have

@@ -29,6 +29,10 @@ func (c Preflight) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
 // CompareAccounts names the users of the proxies that can log in to the reference but not to a
 // server.
 func (c Preflight) CompareAccounts(a, reference topology.Addr) *reason.Reason {
+	return c.compareAccounts(a, reference, c.Snapshot.Proxies)
+}
+
+func (c Preflight) compareAccounts(a, reference topology.Addr, proxies []topology.Proxy) *reason.Reason {
 	here, there := c.Tested(a), c.LastTest(reference)
 	if here == nil || len(here.Accounts) == 0 || there == nil {
 		return nil
@@ -37,7 +41,7 @@ func (c Preflight) CompareAccounts(a, reference topology.Addr) *reason.Reason {
 		// Proxies report their users only when they have a route. Until then every account counts, if
 		// the primary can take the reads.
 		isUsed := (c.PrimaryAddr == "" && c.Policy.Readers.Writer != policy.WriterNever) ||
-			slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return slices.Contains(p.Users, user) })
+			slices.ContainsFunc(proxies, func(p topology.Proxy) bool { return slices.Contains(p.Users, user) })
 		return isUsed && !slices.Contains(here.Accounts, user)
 	}))
 }

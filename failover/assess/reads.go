@@ -78,7 +78,9 @@ func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
 	if i.WasRead() && i.state.OfflineMode {
 		return true
 	}
-	lacksAccounts := i != c.Primary && c.Preflight().CompareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer)) != nil
+	// The report of an agent must not change the readers of other proxies.
+	ofVoters := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool { return !p.Agent })
+	lacksAccounts := i != c.Primary && c.Preflight().compareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer), ofVoters) != nil
 	return lacksAccounts
 }
 

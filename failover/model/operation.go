@@ -255,7 +255,12 @@ func (o *Operation) IsOpen() bool {
 // IsByToken says that a request with this API token has begun the operation. The server writes the
 // end of By, so a client cannot forge it.
 func (o *Operation) IsByToken(name string) bool {
-	return o.By == "token "+name || strings.HasSuffix(o.By, " (token "+name+")")
+	return IsSignedByToken(o.By, name)
+}
+
+// IsSignedByToken reports whether the API has added the name of a token to the name of a requester.
+func IsSignedByToken(by, token string) bool {
+	return by == "token "+token || strings.HasSuffix(by, " (token "+token+")")
 }
 
 // Current returns the task that has begun and not ended; nil if there is none.

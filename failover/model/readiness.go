@@ -13,7 +13,7 @@ type ReadinessLevel string
 // The levels.
 const (
 	ReadyWithoutLoss ReadinessLevel = "ready"
-	ReadyWithLoss    ReadinessLevel = "ready_with_loss" // acknowledged transactions can be lost
+	ReadyWithLoss    ReadinessLevel = "ready_with_loss" // writes can be lost or repeated
 	NotReady         ReadinessLevel = "not_ready"
 	ReadinessOff     ReadinessLevel = "off" // an operator has turned automatic failovers off
 	ReadinessUnknown ReadinessLevel = "unknown"

@@ -88,6 +88,8 @@ type Preflight struct {
 	At time.Time `json:"at"`
 	// Obstacles are the reasons why a step would fail on the server.
 	Obstacles []Refusal `json:"obstacles,omitempty"`
+	// Risks are the settings with which the server can lose a write in spite of semi-sync.
+	Risks []string `json:"risks,omitempty"`
 	// GainsMostByRelaxing says that MariaDB has one applier, and that Remora may relax InnoDB's log
 	// too.
 	GainsMostByRelaxing bool `json:"gains_most_by_relaxing,omitempty"`

@@ -175,10 +175,10 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 }
 
 // canAllRead says that every proxy can use one of the readers. ProxySQL shuns a server by its own
-// rules, such as max_replication_lag.
+// rules, such as max_replication_lag. Agents do not count, because all proxies get the route.
 func canAllRead(c *assess.Cluster, readers []topology.Addr) bool {
 	return len(readers) > 0 && !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		return !p.Silent && !slices.ContainsFunc(readers, func(a topology.Addr) bool {
+		return !p.Silent && !p.Agent && !slices.ContainsFunc(readers, func(a topology.Addr) bool {
 			return !slices.ContainsFunc(p.Failures, func(x topology.ServerFailure) bool {
 				return x.Server == a && !x.Writer && (x.Shunned || x.Lagged)
 			})

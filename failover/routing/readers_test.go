@@ -311,6 +311,21 @@ func TestThePrimaryReadsIfAProxyShunsAllReplicas(t *testing.T) {
 			t.Errorf("with %d shunned replicas, the primary reads: %t", n+1, got)
 		}
 	}
+	b.Case.Snapshot.Proxies[1].Agent = true
+	if (topology.Route{Readers: routing.ReadersOf(b.Assessed())}).Serves(scene.At("a")) {
+		t.Error("the report of an agent has changed the route of all proxies")
+	}
+}
+
+func TestTheUsersOfAnAgentTakeNoReaderFromOtherProxies(t *testing.T) {
+	for _, isAgent := range []bool{false, true} {
+		b := scene.Three().Tested("a", model.ServerTest{Accounts: []string{"remora", "shop"}}).
+			Tested("b", model.ServerTest{Accounts: []string{"remora"}}).
+			Proxy("s1", func(p *topology.Proxy) { p.Users, p.Agent = []string{"shop"}, isAgent })
+		if got := (topology.Route{Readers: routing.ReadersOf(b.Assessed())}).Serves(scene.At("b")); got != isAgent {
+			t.Errorf("agent: %t; b reads: %t", isAgent, got)
+		}
+	}
 }
 
 func TestReadsAreWithdrawnBeforeAClone(t *testing.T) {

@@ -27,6 +27,8 @@ const (
 	// Drain only lets the hooks of a database pod drain and undrain servers, and follow that. It is
 	// valid for the routes that say so, and includes no other role.
 	Drain Role = "drain"
+	// Pair only lets an invitation pair one cluster with a standby site. Admin includes it.
+	Pair Role = "pair"
 )
 
 var roles = []Role{Read, Operate, Admin, Sidecar}
@@ -36,6 +38,9 @@ func (r Role) Includes(other Role) bool {
 	if other == Agent || other == Site {
 		return r == other || r == Sidecar
 	}
+	if other == Pair {
+		return r == Pair || r.Includes(Admin)
+	}
 	have := slices.Index(roles, r)
 	return have >= 0 && have >= slices.Index(roles, other)
 }
@@ -43,7 +48,7 @@ func (r Role) Includes(other Role) bool {
 // ParseTokenRole parses the role of a token. It returns an error for [Sidecar].
 func ParseTokenRole(text string) (Role, error) {
 	switch r := Role(text); r {
-	case Read, Operate, Admin, Agent, Site, Drain:
+	case Read, Operate, Admin, Agent, Site, Drain, Pair:
 		return r, nil
 	}
 	return "", fmt.Errorf("invalid role %.40q: expected %s, %s, %s, %s, %s or %s", text, Read, Operate, Admin, Agent,

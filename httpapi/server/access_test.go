@@ -380,3 +380,24 @@ func TestTheDrainRoleCanOnlyDrainAndUndrain(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInvitationCanOnlyPairItsCluster(t *testing.T) {
+	n, token := leading(), access.NewToken()
+	if err := n.CreateToken(t.Context(), ledger.Token{Name: api.InvitationToken("main"), Role: string(access.Pair),
+		Hash: access.HashToken(token)}); err != nil {
+		t.Fatal(err)
+	}
+	url := serveWith(t, n, Options{Certificates: yes}, slog.DiscardHandler).URL
+	s := newServer(n, Options{}, slog.New(slog.DiscardHandler))
+	_ = s.handler()
+	for pattern, need := range s.needs {
+		method, path, _ := strings.Cut(pattern, " ")
+		for _, cluster := range []string{"main", "other"} {
+			got := ask(t, url, method, regexp.MustCompile(`\{\w+\}`).ReplaceAllString(path, cluster), `{"dry_run": true}`, bearer(token))
+			isAllowed := need == access.Pair && cluster == "main"
+			if need != anybody && (got.status != http.StatusForbidden) != isAllowed {
+				t.Errorf("%s of %s: %d %s", pattern, cluster, got.status, got.sentence)
+			}
+		}
+	}
+}

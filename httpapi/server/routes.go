@@ -40,7 +40,7 @@ func unlisted(pattern string, need access.Role) api.Endpoint {
 func (s *server) handler() http.Handler {
 	mux := http.NewServeMux()
 	for _, r := range slices.Concat(s.healthRoutes(), s.sidecarRoutes(s.node), s.fleetRoutes(), s.memberRoutes(),
-		s.clusterRoutes(), s.operationRoutes(),
+		s.clusterRoutes(), s.operationRoutes(), s.pairingRoutes(),
 		s.tokenRoutes(), s.sessionRoutes(), s.pageRoutes()) {
 		s.needs[r.Pattern] = access.Role(r.Role)
 		if r.AllowsDrainRole {

@@ -41,11 +41,11 @@ func (s *server) createToken(r *http.Request, q api.TokenRequest) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", api.ErrBadInput, err)
 	}
+	if err := s.refuseTokens(q.Name); err != nil {
+		return nil, err
+	}
 	now := s.Now()
 	switch {
-	case s.AcceptsOld != nil && s.AcceptsOld(): // whoever has the old secret can act as any caller
-		return nil, api.Refusef("cannot create token %s while the fleet still accepts the old secret or certificates; "+
-			"remove accept_old on all nodes first", q.Name)
 	case !q.Expires.IsZero() && !q.Expires.After(now):
 		return nil, fmt.Errorf("%w: the expiry time %s is in the past (it is now %s)", api.ErrBadInput,
 			q.Expires.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
@@ -61,4 +61,13 @@ func (s *server) createToken(r *http.Request, q api.TokenRequest) (any, error) {
 		return nil, err
 	}
 	return api.TokenReply{TokenStatus: tokenStatus(t), Token: secret}, nil
+}
+
+// refuseTokens refuses a new token while whoever has the old secret can act as any caller.
+func (s *server) refuseTokens(name string) error {
+	if s.AcceptsOld == nil || !s.AcceptsOld() {
+		return nil
+	}
+	return api.Refusef("cannot create token %s while the fleet still accepts the old secret or certificates; "+
+		"remove accept_old on all nodes first", name)
 }

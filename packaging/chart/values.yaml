@@ -93,8 +93,6 @@ proxysql:
   variables:
     monitor_enabled: false
     connect_timeout_server_max: 20000
-    query_retries_on_failure: 0
-    kill_backend_connection_when_disconnect: false
     # ProxySQL would otherwise use the old address of a database pod for up to five minutes.
     monitor_local_dns_cache_ttl: 2000
     monitor_local_dns_cache_refresh_interval: 1000

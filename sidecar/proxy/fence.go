@@ -93,8 +93,8 @@ func (k *reconciler) close(ctx context.Context) time.Duration {
 	return wait
 }
 
-// fenceWriter fences the writer through the admin interface. A hard fence also ends the sessions on
-// the writer, because one with an open transaction could still commit it.
+// fenceWriter fences the writer through the admin interface. A hard fence also ends the sessions
+// that could still commit there.
 func (k *reconciler) fenceWriter(ctx context.Context, hard bool) error {
 	if err := k.Admin.Fence(ctx, k.cluster, k.hostgroups(), hard); err != nil || !hard {
 		return err

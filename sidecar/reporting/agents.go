@@ -101,19 +101,7 @@ func (r *Receiver) voters(state *ledger.State) []string {
 func reportOfAgent(h peer.Report) peer.Report {
 	proxies := maps.Clone(h.Proxies)
 	for cluster, p := range proxies {
-		p.Rows, p.Drift, p.Users = nil, truncateMessages(p.Drift), truncateMessages(p.Users)
-		p.Attached = slices.Clone(p.Attached[:min(len(p.Attached), maxAgentAttached)])
-		if p.Override != nil {
-			// The audit log limits the events of each signature, which is the text in the last
-			// parentheses. So an agent can neither sign as an operator nor displace other events.
-			signed := *p.Override
-			signed.By = phrase.Clip(signed.By, maxAgentUser) + " (reported by an agent)"
-			p.Override = &signed
-		}
-		if raw, err := json.Marshal(p); err != nil || len(raw) > maxProxyReport || !isValidOverride(p.Override) {
-			p = topology.Proxy{Hung: true, Error: "the agent's report is invalid or too large"}
-		}
-		proxies[cluster] = p
+		proxies[cluster] = proxyOfAgent(p)
 	}
 	return peer.Report{
 		Node: h.Node, Version: clip(h.Version), Seq: h.Seq, Started: h.Started,
@@ -121,6 +109,31 @@ func reportOfAgent(h peer.Report) peer.Report {
 		Proxy: true, TTL: h.TTL, FenceTime: h.FenceTime, Holds: h.Holds, Problems: h.Problems, Notices: h.Notices,
 		SpecsVersion: h.SpecsVersion, IsDrained: h.IsDrained, IsStopping: h.IsStopping, Pod: h.Pod,
 	}
+}
+
+// proxyOfAgent copies the fields that an agent may report about its own proxy. So a new field is
+// ignored until it is listed here.
+func proxyOfAgent(p topology.Proxy) topology.Proxy {
+	listed := topology.Proxy{
+		Epoch: p.Epoch, LastReadEpoch: p.LastReadEpoch, LedgerEpoch: p.LedgerEpoch, NewestEpoch: p.NewestEpoch,
+		Writer: p.Writer, Mode: p.Mode, Readers: p.Readers, Unused: p.Unused, IsEmpty: p.IsEmpty,
+		IsWriterIdle: p.IsWriterIdle, Attached: slices.Clone(p.Attached[:min(len(p.Attached), maxAgentAttached)]),
+		ProcessEnded: p.ProcessEnded, Hung: p.Hung, NeverReached: p.NeverReached, LoginRefused: p.LoginRefused,
+		CutoffMethod: p.CutoffMethod, Error: p.Error, Conflict: p.Conflict, Drift: truncateMessages(p.Drift),
+		Failures: p.Failures, Users: truncateMessages(p.Users), Version: p.Version,
+		KillsOnDisconnect: p.KillsOnDisconnect, RepeatsWrites: clip(p.RepeatsWrites),
+	}
+	if p.Override != nil {
+		// The audit log limits the events of each signature, which is the text in the last
+		// parentheses. So an agent can neither sign as an operator nor displace other events.
+		signed := *p.Override
+		signed.By = phrase.Clip(signed.By, maxAgentUser) + " (reported by an agent)"
+		listed.Override = &signed
+	}
+	if raw, err := json.Marshal(listed); err != nil || len(raw) > maxProxyReport || !isValidOverride(listed.Override) {
+		return topology.Proxy{Hung: true, Error: "the agent's report is invalid or too large"}
+	}
+	return listed
 }
 
 // isValidOverride says that an override is nil, or that `remora proxy` can have written it.

@@ -1,6 +1,7 @@
 package reporting
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -49,5 +50,13 @@ func TestTheLeaderKeepsFewConnectionsOfAnAgent(t *testing.T) {
 	got := reportOfAgent(peer.Report{Proxies: map[string]topology.Proxy{"main": p}}).Proxies["main"]
 	if got.Error != "" || len(got.Attached) != maxAgentAttached || cap(got.Attached) > 2*maxAgentAttached {
 		t.Errorf("%d connections, memory for %d, error %q", len(got.Attached), cap(got.Attached), got.Error)
+	}
+}
+
+func TestOnlyListedFieldsOfAnAgentAreUsed(t *testing.T) {
+	forged := topology.Proxy{Node: "node1", Rows: []topology.Row{{Name: "a:1"}}, StoredEpoch: 9, LeaseExpired: true,
+		FencedAt: time.Now(), IsLeaving: true}
+	if got := proxyOfAgent(forged); !reflect.DeepEqual(got, topology.Proxy{}) {
+		t.Errorf("%+v", got)
 	}
 }

@@ -93,7 +93,6 @@ func (o *Orchestrator) startProxies(ctx context.Context, l *lab.Lab) error {
 	for _, s := range o.db.Servers {
 		servers = append(servers, lab.ProxyServer{Hostgroup: fleet.ReaderHostgroup, Addr: s.Addr})
 	}
-	maps.Copy(variables, Defaults)
 	for i := range 3 {
 		p, err := l.Proxy(ctx, lab.ProxyOptions{Name: fmt.Sprint("orcproxy", i), Servers: servers, Variables: variables,
 			Host: o.Nodes[i], Clustered: true})

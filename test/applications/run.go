@@ -14,10 +14,6 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// Defaults are ProxySQL's default settings, which replace those of the lab.
-var Defaults = map[string]string{"mysql-query_retries_on_failure": "1",
-	"mysql-kill_backend_connection_when_disconnect": "true"}
-
 // Options configure a run.
 type Options struct {
 	Switchovers int // planned, one after the other

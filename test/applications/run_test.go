@@ -13,11 +13,10 @@ func TestApplications(t *testing.T) {
 	ctx := t.Context()
 	l := lab.ForTest(t, lab.Options{})
 	f, err := fleet.Start(ctx, l, fleet.Options{
-		Variables: Defaults, Policy: "anti_flap: 0s\nswitchover: {max_lag: 10s}",
+		Policy:   "anti_flap: 0s\nswitchover: {max_lag: 10s}",
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}},
 	})
 	lab.Must(t, err)
-	f.RenewDiverged = true
 	reports, err := Run(ctx, l, Remora{Fleet: f},
 		Options{Switchovers: 3, Kills: 1, Only: []string{"database/sql", "get_lock"}})
 	lab.Must(t, err)

@@ -39,7 +39,7 @@ var busy = []string{"--loose-innodb-log-file-size=128M", "--loose-innodb-redo-lo
 // behind. A failover would then measure that lag, because it waits until the target has applied
 // everything.
 func measured() fleet.Options {
-	return fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true, Appliers: 16,
+	return fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, Appliers: 16,
 		ExtraArgs: busy}}, Policy: "anti_flap: 0s"}
 }
 

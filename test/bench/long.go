@@ -21,7 +21,7 @@ func longTests() []Measurement {
 		{Name: "stall", About: "all servers of a large fleet pause", Times: 1, NoServers: true, Run: atScale(scale.StallAll)},
 		{Name: "agents", About: "switchovers with 3, 50 and 500 agents", Times: 10, Run: manyAgents},
 		{Name: "large", About: "servers with 20,000 tables, 20,000 events and 2,000 sessions", Times: 1, Run: large},
-		{Name: "hostile", About: "every port gets hostile traffic while clients write", Times: 1, Run: attack},
+		{Name: "hostile", About: "large tables in ProxySQL, and hostile traffic on every port", Times: 1, Run: attack},
 		{Name: "applications", About: "client libraries work through switchovers and failovers", Times: 20, Run: runClients},
 		{Name: "steady", About: "a round trip of 30 ms between all hosts, for 30 minutes", Times: 1, Run: steady},
 	}
@@ -73,6 +73,9 @@ func (r *Run) duration() time.Duration {
 }
 
 func attack(ctx context.Context, r *Run) error {
+	if err := fillProxyTables(ctx, r); err != nil {
+		return err
+	}
 	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
 		f, err := fleet.Start(ctx, l, fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{Flavor: r.Flavor}}})
 		if err != nil {
@@ -130,12 +133,12 @@ func playClients(ctx context.Context, r *Run, opts applications.Options) error {
 		return err
 	}
 	err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
-		f, err := fleet.Start(ctx, l, fleet.Options{Variables: applications.Defaults, Policy: "anti_flap: 0s",
+		f, err := fleet.Start(ctx, l, fleet.Options{Policy: "anti_flap: 0s",
 			Topology: servers})
 		if err != nil {
 			return err
 		}
-		f.RenewDiverged, r.Proxies = true, f.ProxyKind()
+		r.Proxies = f.ProxyKind()
 		return play(ctx, l, "Remora", applications.Remora{Fleet: f, Wait: r.opts.Wait})
 	})
 	if err != nil || r.opts.Orchestrator == "" {

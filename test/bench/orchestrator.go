@@ -26,7 +26,7 @@ func withOrchestrator(ctx context.Context, r *Run, roundTrip time.Duration) erro
 		ExtraArgs: busy}}
 	err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
 		s, err := r.start(ctx, l, fleet.Options{Topology: servers, Policy: "anti_flap: 0s", Binary: r.Binary,
-			Variables: applications.Defaults, Hosts: roundTrip > 0, RoundTrip: roundTrip})
+			Hosts: roundTrip > 0, RoundTrip: roundTrip})
 		if err != nil {
 			return err
 		}

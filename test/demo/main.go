@@ -129,7 +129,7 @@ func (d *demo) run(ctx context.Context) (err error) {
 }
 
 func servers() lab.Spec {
-	return lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true, Appliers: 16}}
+	return lab.Spec{Server: lab.ServerOptions{SemiSync: true, Appliers: 16}}
 }
 
 // interrupted prefers the user's Ctrl-C to the errors that it causes.

@@ -95,6 +95,7 @@ func (r *run) conclude(ctx context.Context) error {
 		return fmt.Errorf("read the rows of the primary: %w", err)
 	}
 	r.apply(EqualData)
+	r.checkRepeatedWrites(ctx, primary)
 	r.checkFailedWrites(h, rows)
 	r.checkStatements(h, rows)
 	r.checkOwnSemiSync(ctx, primary)
@@ -105,6 +106,15 @@ func (r *run) conclude(ctx context.Context) error {
 		r.checkEqualData(ctx, primary)
 	}
 	return nil
+}
+
+// checkRepeatedWrites looks for a write with two rows. No client sends a token twice.
+func (r *run) checkRepeatedWrites(ctx context.Context, primary *component) {
+	tokens, _ := query(ctx, primary, "SELECT token FROM lab.writes GROUP BY token HAVING COUNT(*) > 1")
+	if len(tokens) > 0 {
+		r.report(Violation{Check: Durability, Rule: "repeated write",
+			Detail: fmt.Sprintf("%d writes were executed twice, such as %s", len(tokens), tokens[0][0])})
+	}
 }
 
 // checkLoss is the check of durability. Remora has truthTime to report a loss, because it finds

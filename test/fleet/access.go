@@ -1,9 +1,11 @@
 package fleet
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 
@@ -92,6 +94,20 @@ func (f *Fleet) User(i int, token string) (*api.Client, error) {
 		}
 	}
 	return f.client(s, i, f.APIs[i], token)
+}
+
+// IsReady asks /health/ready of node i, which must run on the machine itself.
+func (f *Fleet) IsReady(ctx context.Context, i int) bool {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+f.APIs[i]+"/health/ready", nil)
+	if err != nil {
+		return false
+	}
+	answer, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return false
+	}
+	defer answer.Body.Close()
+	return answer.StatusCode == http.StatusOK
 }
 
 // Client connects to a node from the node's own host, so cuts do not affect it.

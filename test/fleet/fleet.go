@@ -6,6 +6,7 @@ package fleet
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -99,11 +101,6 @@ type Fleet struct {
 	Network    *lab.Network   // nil without hosts
 	Nodes      []*lab.Host    // of the sidecars, nil where they run on the machine itself
 
-	// RenewDiverged makes ReturnServer rebuild diverged servers of any flavor, not only MySQL. It is
-	// the default without semi-sync, where a killed primary may have a transaction that no
-	// replica has.
-	RenewDiverged bool
-
 	opts      Options
 	variables map[string]string // of each proxy
 	clients   []*api.Client
@@ -118,8 +115,7 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 	if opts.Nodes == 0 {
 		opts.Nodes = 3
 	}
-	f := &Fleet{Lab: l, Binary: opts.Binary, Nodes: make([]*lab.Host, opts.Nodes),
-		RenewDiverged: !opts.Topology.Server.SemiSync}
+	f := &Fleet{Lab: l, Binary: opts.Binary, Nodes: make([]*lab.Host, opts.Nodes)}
 	var err error
 	if opts.Host != nil {
 		f.Nodes = slices.Repeat([]*lab.Host{opts.Host}, opts.Nodes)
@@ -174,7 +170,23 @@ func (f *Fleet) awaitService(ctx context.Context, opts Options) error {
 			return err
 		}
 	}
-	return f.Converged(ctx)
+	if err := f.Converged(ctx); err != nil || !opts.Topology.Server.SemiSync {
+		return err
+	}
+	return f.semiSyncStarted(ctx)
+}
+
+// semiSyncStarted waits until Remora has no setting left to change on the servers.
+func (f *Fleet) semiSyncStarted(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	err := lab.Eventually(ctx, "semi-sync", 20*time.Millisecond, func() (bool, string) {
+		s, err := f.Status(ctx)
+		c := cluster(s)
+		isPending := slices.ContainsFunc(c.Findings, func(x model.Finding) bool { return x.Code == "PolicyMismatch" })
+		return err == nil && !isPending, c.Message
+	})
+	return errors.Join(err, f.Converged(ctx))
 }
 
 func startServers(ctx context.Context, l *lab.Lab, opts *Options) (*lab.Topology, error) {
@@ -186,7 +198,14 @@ func startServers(ctx context.Context, l *lab.Lab, opts *Options) (*lab.Topology
 		server.ExtraArgs = slices.Concat(server.ExtraArgs, []string{"--ssl-cert=" + cert, "--ssl-key=" + key})
 		server.SourceTLS = true
 	}
-	return l.Topology(ctx, opts.Topology)
+	return l.Topology(ctx, AsInTheTutorial(opts.Topology))
+}
+
+// AsInTheTutorial gives servers the option file of the requirements. They start replication by
+// themselves, and only Remora enables semi-sync.
+func AsInTheTutorial(spec lab.Spec) lab.Spec {
+	spec.Server.SemiSync, spec.Server.DropUnacked, spec.Server.Resumes = false, false, true
+	return spec
 }
 
 // newProxy starts a proxy with the variables of the fleet.

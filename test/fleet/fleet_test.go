@@ -75,7 +75,7 @@ func nothingLost(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Lo
 func TestTheMainJob(t *testing.T) {
 	t.Parallel()
 	ctx, f, load := start(t, fleet.Options{
-		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true}}, Policy: "anti_flap: 0s"},
+		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}}, Policy: "anti_flap: 0s"},
 		forSwitchover(lab.LoadOptions{Writers: 6, Pace: 5 * time.Millisecond}))
 
 	r, err := f.Switchover(ctx, load, 1, "")

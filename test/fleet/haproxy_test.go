@@ -16,7 +16,7 @@ func TestHAProxyFollowsAFailover(t *testing.T) {
 	oneFlavorIsEnough(t)
 	lab.ConsulForTest(t)
 	ctx, f, _ := start(t, fleet.Options{
-		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true, Appliers: 4}},
+		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, Appliers: 4}},
 		Policy:   "anti_flap: 0s", HAProxy: true,
 	}, lab.LoadOptions{Writers: 1, Pace: 20 * time.Millisecond})
 	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: f.HAProxyAddrs(), Writers: 6, Pace: 10 * time.Millisecond,

@@ -42,7 +42,7 @@ hooks:
 `, file("detected"), file("yes"), writes("switchover"), file("ran"), dir, file("open"), file("yes"),
 		writes("failover"))
 	ctx, f, load := start(t,
-		fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true}}, Policy: policy},
+		fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}}, Policy: policy},
 		forSwitchover(lab.LoadOptions{Writers: 4, Pace: 5 * time.Millisecond}))
 	before := ledState(t, ctx, f)
 

@@ -79,7 +79,7 @@ func ms(f figures) []float64 {
 	return out
 }
 
-var measured = fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true,
+var measured = fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true,
 	Appliers: 4}}, Policy: "anti_flap: 0s"}
 
 func verify(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) lab.Verdict {

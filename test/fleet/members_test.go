@@ -128,7 +128,7 @@ func (c *changing) changePasswords() {
 			edit(c.t, s, "{env: REMORA_"+name+"_PASSWORD}", fmt.Sprintf("{file: %q}", file))
 		}
 		must(c.t, c.Proxies[i].Exec(c.ctx,
-			"UPDATE global_variables SET variable_value = 'admin:admin;admin2:changed-secret' "+
+			"UPDATE global_variables SET variable_value = 'admin:admin-secret;admin2:changed-secret' "+
 				"WHERE variable_name = 'admin-admin_credentials'", "LOAD ADMIN VARIABLES TO RUNTIME"))
 		edit(c.t, s, "  user: admin\n", "  user: admin2\n")
 		if out := remoraOn(c.t, c.ctx, c.Fleet, i, "", "config", "reload"); c.disturb == nil && s.Running() {
@@ -168,11 +168,10 @@ func (c *changing) oldPasswords() (names []string) {
 func changeEverything(t *testing.T, limit time.Duration, disturb func(c *changing) (repair func())) {
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
-	semiSync := lab.ServerOptions{SemiSync: true, DropUnacked: true}
+	semiSync := lab.ServerOptions{SemiSync: true}
 	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Nodes: 1, Policy: "anti_flap: 0s",
 		Topology: lab.Spec{Server: semiSync}})
 	must(t, err)
-	f.RenewDiverged = true
 	c, began := &changing{Fleet: f, t: t, ctx: ctx, dice: rand.New(rand.NewPCG(suite.Seed(), 0))}, time.Now()
 	c.addLoad()
 	remora(t, ctx, f, "", "node", "drain", "node1").want(t, 3, "the last one in service")

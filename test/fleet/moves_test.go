@@ -177,7 +177,6 @@ func TestRandomMovesLoseNothing(t *testing.T) {
 			c, err := state(ctx, f)
 			return err == nil && string(c.Primary) != primary.Addr && c.Recovery == nil, c.Message
 		})
-		f.RenewDiverged = true
 		_, err = f.ReturnServer(ctx, primary)
 		must(t, err)
 		t.Logf("after %d moves: %v", i, counts)

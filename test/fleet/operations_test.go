@@ -231,7 +231,7 @@ func TestARollingRestartThroughItsTroubles(t *testing.T) {
 	w.run("cluster", "rolling-restart", fleet.Cluster, "--command", "patch", "--pause-before-switchover").want(t, 8, "is unknown")
 	eventually(t, w.ctx, "the status to show the restarted server", func() (bool, string) {
 		out := remora(t, w.ctx, w.Fleet, "", "status").stdout
-		return strings.Contains(out, "stopped, drained") && strings.Contains(out, "remora operation show"), out
+		return strings.Contains(out, ", drained") && strings.Contains(out, "remora operation show"), out
 	})
 	w.run("operation", "resume").want(t, 8, "needs a confirmation")
 	w.wantRecoveries(0)

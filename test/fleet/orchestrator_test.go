@@ -318,7 +318,6 @@ func runClientCommands(t *testing.T, endpoints int) {
 		results[name] = cmp.Or(results[name], result)
 		if strings.HasPrefix(name, "graceful-") ||
 			strings.HasPrefix(name, "force-") {
-			f.RenewDiverged = true
 			must(t, f.Converged(ctx))
 		}
 	}

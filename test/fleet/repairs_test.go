@@ -64,6 +64,9 @@ func lockWait(t *testing.T, ctx context.Context, f *fleet.Fleet, primary, replic
 	}
 	must(t, replica.StopApplier(ctx))
 	must(t, replica.Exec(ctx, "SET GLOBAL innodb_lock_wait_timeout=1", "SET GLOBAL "+retries+"=0"))
+	if replica.Flavor() == lab.MariaDB { // the optimistic mode needs retries for its own conflicts
+		must(t, replica.Exec(ctx, "SET GLOBAL slave_parallel_mode=conservative"))
+	}
 	must(t, replica.StartApplier(ctx))
 	lock, err := replica.DB().BeginTx(ctx, nil)
 	must(t, err)

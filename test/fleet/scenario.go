@@ -205,8 +205,7 @@ func (f *Fleet) finish(ctx context.Context, load *lab.Load, r Result, began time
 }
 
 // ReturnServer starts a killed server or continues a frozen one, and waits until it replicates.
-// MySQL keeps transactions that no replica acknowledged, also after a crash. Remora then does not
-// accept the server, and ReturnServer rebuilds it, as its operator would.
+// If it has transactions that the primary lacks, ReturnServer discards them, as the tutorial says.
 func (f *Fleet) ReturnServer(ctx context.Context, s *lab.Server) (time.Duration, error) {
 	began := time.Now()
 	if s.Frozen() {
@@ -216,10 +215,8 @@ func (f *Fleet) ReturnServer(ctx context.Context, s *lab.Server) (time.Duration,
 	} else if err := s.Start(ctx); err != nil {
 		return 0, err
 	}
-	if s.Flavor() == lab.MySQL || f.RenewDiverged {
-		if err := f.renewDiverged(ctx, s); err != nil {
-			return 0, fmt.Errorf("return of %s: %w", s.Name, err)
-		}
+	if err := f.discardIfDiverged(ctx, s); err != nil {
+		return 0, fmt.Errorf("return of %s: %w", s.Name, err)
 	}
 	if err := f.Converged(ctx); err != nil {
 		return 0, fmt.Errorf("return of %s: %w", s.Name, err)
@@ -251,9 +248,8 @@ func (f *Fleet) CaughtUp(ctx context.Context) error {
 	return nil
 }
 
-// renewDiverged waits until a server replicates or has been reported as diverged, and then rebuilds
-// it.
-func (f *Fleet) renewDiverged(ctx context.Context, s *lab.Server) error {
+// discardIfDiverged waits until a server replicates or has been reported as diverged.
+func (f *Fleet) discardIfDiverged(ctx context.Context, s *lab.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	diverged := false
@@ -272,14 +268,10 @@ func (f *Fleet) renewDiverged(ctx context.Context, s *lab.Server) error {
 	if err != nil || !diverged {
 		return err
 	}
-	if err := s.Renew(ctx); err != nil {
-		return err
-	}
-	primary, err := f.Primary(ctx)
-	if err != nil {
-		return err
-	}
-	return s.Replicate(ctx, primary, 0) // it is another server now, and is left alone until it replicates
+	return lab.Eventually(ctx, s.Name+" rejoins", 200*time.Millisecond, func() (bool, string) {
+		err := f.Discard(ctx, s) // Remora refuses while it still saves the transactions
+		return err == nil, fmt.Sprint(err)
+	})
 }
 
 // Recoveries returns the recorded recoveries, newest first.

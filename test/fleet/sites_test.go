@@ -263,7 +263,6 @@ func TestTwoSites(t *testing.T) {
 	if n, err := s.primary(s.east).SemiSyncClients(s.ctx); n != 2 || err != nil {
 		t.Errorf("%d replicas acknowledge: %v", n, err)
 	}
-	s.east.RenewDiverged = true
 	fmt.Printf("MEASURED the standby follows %v after the death of the active primary\n", s.replace(s.east))
 	if lost := s.verify(); len(lost) > 0 {
 		t.Errorf("acknowledged writes are lost: %v", lost)
@@ -529,7 +528,7 @@ func TestAnOutsideSourceSurvives(t *testing.T) {
 	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
 	outside, err := l.Topology(ctx, lab.Spec{Name: "outside", Servers: 1})
 	must(t, err)
-	spec := standbyServers(lab.ServerOptions{SemiSync: true, DropUnacked: true})
+	spec := standbyServers(lab.ServerOptions{SemiSync: true})
 	if lab.DefaultFlavor() == lab.MariaDB {
 		spec.Server.ExtraArgs = []string{"--gtid-domain-id=2"}
 	}

@@ -138,7 +138,7 @@ func TestTheNewPrimaryDiesWithTheLeader(t *testing.T) {
 // keeps up with the clients: a target that lags by seconds has a switchover rolled
 // back before it holds any writes.
 func durable(durability string) lab.ServerOptions {
-	return lab.ServerOptions{SemiSync: durability == "semi_sync", DropUnacked: durability == "semi_sync", Appliers: 4}
+	return lab.ServerOptions{SemiSync: durability == "semi_sync", Appliers: 4}
 }
 
 // walker walks the recoveries of one fleet.

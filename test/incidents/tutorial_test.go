@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -27,11 +28,13 @@ type site struct {
 	hosts   []*lab.Host
 	proxies []*lab.Proxy
 	load    *lab.Load
+	// prepared uses prepared statements, in sessions that are older than Remora.
+	prepared *lab.Load
 	// command converts a line of the tutorial to what runs on node i; nil: nothing has to run.
 	command func(i int, line string) *exec.Cmd
 }
 
-func newSite(t *testing.T) *site {
+func newSite(t *testing.T, argsOfDB1 ...string) *site {
 	t.Helper()
 	lab.NetworkForTest(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -40,21 +43,21 @@ func newSite(t *testing.T) *site {
 	network, err := s.lab.Network(ctx, "node1", "node2", "node3", "db0", "db1", "db2")
 	must(t, err)
 	s.hosts = network.Hosts[:3]
-	s.db, err = s.lab.Topology(ctx, lab.Spec{Hosts: network.Hosts[3:], Server: lab.ServerOptions{SemiSync: true},
-		ServerArgs: map[int][]string{1: {"--report-host="}}})
+	s.db, err = s.lab.Topology(ctx, fleet.AsInTheTutorial(lab.Spec{Hosts: network.Hosts[3:],
+		ServerArgs: map[int][]string{1: argsOfDB1}}))
 	must(t, err)
 	must(t, s.db.Primary().Exec(ctx, "DROP USER remora@'%'"))
-	variables, err := fleet.Greeting(ctx, s.db.Primary())
-	must(t, err)
-	variables["mysql-kill_backend_connection_when_disconnect"] = "true" // ProxySQL's default
 	var clients []string
 	for _, h := range s.hosts {
-		p, err := s.lab.Proxy(ctx, lab.ProxyOptions{Name: "proxy-" + h.Name, Host: h, Variables: variables,
+		p, err := s.lab.Proxy(ctx, lab.ProxyOptions{Name: "proxy-" + h.Name, Host: h, Monitor: true, KeepsPasswords: true,
 			Servers: fleet.Routed(s.db.Primary(), s.db.Servers)})
 		must(t, err)
 		s.proxies, clients = append(s.proxies, p), append(clients, p.ClientAddr)
 	}
 	s.load, err = s.lab.Load(ctx, lab.LoadOptions{Addrs: clients, Hosts: s.hosts, Writers: 3, Pace: 20 * time.Millisecond})
+	must(t, err)
+	s.prepared, err = s.lab.Load(ctx, lab.LoadOptions{Addrs: clients, Hosts: s.hosts, Writers: 3,
+		Pace: 20 * time.Millisecond, Prepares: true})
 	must(t, err)
 	return s
 }
@@ -103,6 +106,7 @@ var shellBlock = regexp.MustCompile("(?ms)^```sh\n# On ([^\n]+)\n(.*?)^```")
 // followTheTutorial runs each command of the page. Clients must not notice any of them.
 func (s *site) followTheTutorial() {
 	page, began := pages(s.t)["tutorial.md"], time.Now()
+	s.prepareProxies(page)
 	for _, block := range shellBlock.FindAllStringSubmatch(page, -1) {
 		for i, h := range s.hosts {
 			for line := range strings.Lines(block[2]) {
@@ -114,6 +118,94 @@ func (s *site) followTheTutorial() {
 	}
 	s.want(0, "remora recovery list", "", 0, "switchover", "succeeded")
 	s.wantUnnoticed("the tutorial", began)
+	s.await("remora doctor", "These settings permit a failover") // a warning has another exit code
+}
+
+func (s *site) prepareProxies(page string) {
+	for _, p := range s.proxies {
+		for _, statement := range blocks(s.t, "tutorial.md", page)[0].statements() {
+			if !strings.Contains(statement, " PGSQL ") || strings.HasPrefix(p.Kind(), "3.") {
+				must(s.t, p.Exec(s.ctx, statement))
+			}
+		}
+	}
+}
+
+var scriptBlock = regexp.MustCompile("(?ms)^```bash\n(.*?)^```")
+
+// prove follows the last step of the tutorial.
+func (s *site) prove() {
+	page := pages(s.t)["tutorial.md"]
+	scripts := scriptBlock.FindAllStringSubmatch(page, -1)
+	_, port, _ := strings.Cut(s.proxies[0].ClientAddr, ":")
+	script := strings.NewReplacer("6033", port, "shop", "lab", "mysql -h", "mariadb --no-defaults --skip-ssl -h").
+		Replace(scripts[0][1] + "read -r\n" + scripts[1][1])
+	shell, ended := exec.CommandContext(s.ctx, "bash", "-c", script), make(chan error, 1)
+	var result bytes.Buffer
+	shell.Dir, shell.Env = s.t.TempDir(), append(os.Environ(), "MYSQL_PWD="+lab.AppUser.Password)
+	shell.Stdout, shell.Stderr = &result, &result
+	proceed, err := shell.StdinPipe()
+	must(s.t, err)
+	defer proceed.Close()
+	go func() { ended <- s.lab.Run(s.hosts[0], shell) }()
+	eventually(s.t, s.ctx, "a confirmed write", func() (bool, string) {
+		confirmed, err := os.ReadFile(filepath.Join(shell.Dir, "confirmed"))
+		return len(confirmed) > 0, fmt.Sprint(err)
+	})
+
+	old := s.killPrimaryWhileCommitsWait()
+	s.await("remora recovery show main-2", "succeeded")
+	must(s.t, old.Start(s.ctx))
+	eventually(s.t, s.ctx, "the return of the old primary", func() (bool, string) {
+		out, _ := s.run(0, "remora status", "")
+		if discard := "remora server rejoin main " + old.Addr + " --discard"; strings.Contains(out, discard) {
+			s.run(0, discard+" --yes", "")
+		}
+		return strings.Count(out, "replicating from") == 2, out
+	})
+	must(s.t, proceed.Close())
+	if err := <-ended; err != nil || !strings.Contains(page, "```text\n"+result.String()+"```") {
+		s.t.Errorf("the comparison: %v\n%s", err, &result)
+	}
+	s.want(0, "remora recovery ack main", "", 0)
+	s.await("remora status", "ready, without loss")
+	for _, load := range []*lab.Load{s.load, s.prepared} {
+		load.Stop()
+		verdict, err := load.Verify(s.ctx, s.primary().DB())
+		if s.t.Log(verdict); err != nil || len(verdict.Lost) > 0 || verdict.Doubled > 0 {
+			s.t.Errorf("%v, %v", verdict, err)
+		}
+	}
+}
+
+func (s *site) primary() *lab.Server {
+	primary, exists := xslices.Find(s.db.Servers, func(server *lab.Server) bool {
+		row, _ := server.Row(s.ctx, "SELECT @@read_only + 0 AS closed")
+		return row["closed"] == "0"
+	})
+	if !exists {
+		s.t.Fatal("no server is writable")
+	}
+	return primary
+}
+
+// killPrimaryWhileCommitsWait kills the primary when the replicas were sent writes for which no
+// client has an answer. A proxy that sends these again executes them twice.
+func (s *site) killPrimaryWhileCommitsWait() *lab.Server {
+	primary := s.primary()
+	replicas := xslices.Filter(s.db.Servers, func(server *lab.Server) bool { return server != primary })
+	for _, replica := range replicas {
+		must(s.t, replica.Freeze())
+	}
+	eventually(s.t, s.ctx, "commits that wait", func() (bool, string) {
+		row, err := primary.Row(s.ctx, "SELECT COUNT(*) >= 6 AS waits FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT%'")
+		return row["waits"] == "1", fmt.Sprint(err)
+	})
+	must(s.t, primary.Kill())
+	for _, replica := range replicas {
+		must(s.t, replica.Thaw())
+	}
+	return primary
 }
 
 func (s *site) follow(i int, line, page string) {
@@ -136,9 +228,10 @@ func (s *site) follow(i int, line, page string) {
 		eventually(s.t, s.ctx, line, func() (bool, string) { // it cannot tell while a server is slow
 			s.run(i, line+" --yes", "")
 			out, _ := s.run(i, "remora doctor", "")
-			return strings.Contains(out, "These settings permit a failover") && !strings.Contains(out, "GRANT"), out
+			return !strings.Contains(out, "ERROR") && !strings.Contains(out, "UNKNOWN") && !strings.Contains(out, "GRANT"), out
 		})
-		s.await("remora cluster manage main --dry-run", "") // the reader is slower than the test
+	case strings.HasSuffix(line, "manage main --dry-run"):
+		s.await(line, "") // the reader is slower than the test
 	case strings.HasPrefix(line, "remora switchover"):
 		s.await("remora status", "Healthy")
 		s.await(line+" --dry-run", "") // Remora refuses while a replica lags
@@ -242,11 +335,12 @@ func TestTheTutorial(t *testing.T) {
 	s := newSite(t)
 	s.withProcesses()
 	s.followTheTutorial()
+	s.prove()
 }
 
 // The first node runs alone, and the others join later. Mistakes change nothing.
 func TestInitWithFlags(t *testing.T) {
-	s := newSite(t)
+	s := newSite(t, "--report-host=")
 	s.withProcesses()
 	file := func(content string) string {
 		name := filepath.Join(t.TempDir(), "password")

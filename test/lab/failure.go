@@ -23,9 +23,6 @@ const (
 	ServerError Class = "SQL error"
 	// TimedOut: no answer came in time.
 	TimedOut Class = "timeout"
-	// Doubled: the row already existed, so its statement was executed twice. This is a server error,
-	// but it has its own class because the write succeeded.
-	Doubled Class = "executed twice"
 )
 
 // Failure is an error that a client saw.
@@ -44,9 +41,6 @@ func (f Failure) String() string {
 	}
 	return fmt.Sprintf("writer %d, row %d, %s: %v", f.Writer, f.Seq, f.Class, f.Err)
 }
-
-// duplicateKey is the server's error number for a duplicate row.
-const duplicateKey = 1062
 
 func isReadOnly(err error) bool {
 	const optionPreventsStatement = 1290
@@ -68,8 +62,6 @@ func classify(err error) Class {
 	var answer *mysql.MySQLError
 	var network net.Error
 	switch {
-	case errors.As(err, &answer) && answer.Number == duplicateKey:
-		return Doubled
 	case errors.As(err, &answer):
 		return ServerError
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded),

@@ -118,7 +118,7 @@ func commonArgs(s *Server, data string) []string {
 		"--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1",
 		"--skip-name-resolve", "--max-connections=" + strconv.Itoa(orDefault(s.opts.MaxConnections, 200)),
 		"--innodb-buffer-pool-size=16M", "--innodb-log-buffer-size=2M", "--key-buffer-size=64K",
-		"--table-open-cache=200", "--innodb-fast-shutdown=2",
+		"--table-open-cache=200",
 		"--innodb-buffer-pool-dump-at-shutdown=0", "--innodb-buffer-pool-load-at-startup=0",
 	}
 }

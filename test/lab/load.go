@@ -29,6 +29,8 @@ type LoadOptions struct {
 	// RejectsReadOnly makes a writer connect again if its server is read-only, like the option
 	// rejectReadOnly of the driver.
 	RejectsReadOnly bool
+	// Prepares makes each writer use prepared statements after its first write.
+	Prepares bool
 	// User is the account of the writers; the zero value for AppUser.
 	User User
 }

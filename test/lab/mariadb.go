@@ -53,7 +53,7 @@ func (mariadbEngine) args(s *Server, data string) []string {
 		args = append(args, "--init-rpl-role=SLAVE") // with rpl_semi_sync_slave_enabled it means just that
 	}
 	if s.opts.Appliers > 0 {
-		args = append(args, "--slave-parallel-mode=conservative", "--slave-parallel-threads="+strconv.Itoa(s.opts.Appliers))
+		args = append(args, "--slave-parallel-threads="+strconv.Itoa(s.opts.Appliers))
 	}
 	return args
 }

@@ -21,7 +21,7 @@ const StandIn = "stand-in"
 const standInPackage = "github.com/remora-ha/remora/test/standin/cmd/standin"
 
 // AdminUser is the account for the admin interface of every proxy.
-var AdminUser = User{Name: "admin", Password: "admin"}
+var AdminUser = User{Name: "admin", Password: "admin-secret"}
 
 // ClusterUser is the account with which the proxies of a ProxySQL Cluster read each other.
 var ClusterUser = User{Name: "cluster", Password: "cluster-secret"}
@@ -38,6 +38,8 @@ type ProxyOptions struct {
 	Servers []ProxyServer
 	// Monitor turns ProxySQL's own monitor on.
 	Monitor bool
+	// KeepsPasswords leaves the default passwords that the tutorial replaces.
+	KeepsPasswords bool
 	// ServesOtherHosts makes it accept clients at the address of its Host.
 	ServesOtherHosts bool
 	// Host is where it runs, listening on its loopback interface; nil for the machine itself.
@@ -210,7 +212,8 @@ func (l *Lab) newProxy(ctx context.Context, opts ProxyOptions) (*Proxy, error) {
 		if err != nil {
 			return nil, err
 		}
-		run.Args = []string{"--admin", p.AdminAddr, "--listen", p.ClientAddr, "--data", data}
+		run.Args = []string{"--admin", p.AdminAddr, "--listen", p.ClientAddr, "--data", data,
+			"--admin-credentials", AdminUser.Name + ":" + AdminUser.Password}
 	} else {
 		config := filepath.Join(dir, "proxysql.cnf")
 		if err := os.WriteFile(config, []byte(p.config()), 0o644); err != nil {
@@ -237,6 +240,10 @@ func (p *Proxy) config() string {
 			admin = strings.Replace(admin, "127.0.0.1", "0.0.0.0", 1)
 		}
 	}
+	pgsqlPassword := MonitorUser.Password
+	if p.opts.KeepsPasswords {
+		pgsqlPassword = "monitor"
+	}
 	return fmt.Sprintf(`admin_variables=
 {
 	admin_credentials="%s"
@@ -257,8 +264,9 @@ pgsql_variables=
 	threads=1
 	interfaces="pgsql.sock"
 	monitor_enabled=false
+	monitor_password="%s"
 }
-`, accounts, admin, p.ClientAddr)
+`, accounts, admin, p.ClientAddr, pgsqlPassword)
 }
 
 func (p *Proxy) ready(ctx context.Context) (bool, string) {
@@ -282,11 +290,9 @@ func provision(opts ProxyOptions) ([]string, error) {
 	variables := map[string]string{
 		"mysql-monitor_enabled":  fmt.Sprint(opts.Monitor),
 		"mysql-monitor_username": MonitorUser.Name, "mysql-monitor_password": MonitorUser.Password,
-		// By default ProxySQL repeats a write whose connection broke, though it may be committed. Then
-		// one write has two rows.
-		"mysql-query_retries_on_failure": "0",
-		// Ending a session that waits for an acknowledgement lets others commit without it.
-		"mysql-kill_backend_connection_when_disconnect": "false",
+	}
+	if !opts.KeepsPasswords {
+		variables["admin-stats_credentials"] = "stats:stats-secret"
 	}
 	for name, value := range opts.Variables {
 		variables[name] = value

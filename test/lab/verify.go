@@ -26,7 +26,7 @@ type Verdict struct {
 	Lost  []Write
 	// Unknown counts the writes that ended with an error, and Present those of them whose row exists.
 	Unknown, Present int
-	// Doubled counts the writes that were executed twice, which the table's key turned into an error.
+	// Doubled counts the writes that were executed twice.
 	Doubled int
 }
 
@@ -48,14 +48,6 @@ func (ld *Load) Verify(ctx context.Context, db *sql.DB) (Verdict, error) {
 	for _, w := range ld.writers {
 		known[w.id] = w.snapshot()
 	}
-	ld.mu.Lock()
-	for _, f := range ld.failures {
-		if f.Class == Doubled {
-			v.Doubled++
-		}
-	}
-	ld.mu.Unlock()
-
 	rows, err := ld.rows(ctx, db)
 	if err != nil {
 		return v, fmt.Errorf("compare the acknowledged writes with the rows: %w", err)
@@ -63,6 +55,11 @@ func (ld *Load) Verify(ctx context.Context, db *sql.DB) (Verdict, error) {
 	for _, w := range ld.writers {
 		present, r := rows[w.id], known[w.id]
 		v.Acked += len(r.acked)
+		for _, isDoubled := range present {
+			if isDoubled {
+				v.Doubled++
+			}
+		}
 		for _, a := range r.acked {
 			if _, ok := present[a.seq]; !ok {
 				v.Lost = append(v.Lost, Write{Writer: w.id, Seq: a.seq, At: ld.begin.Add(a.at)})
@@ -78,12 +75,12 @@ func (ld *Load) Verify(ctx context.Context, db *sql.DB) (Verdict, error) {
 	return v, nil
 }
 
-// rows reads the rows of the load's writers.
-func (ld *Load) rows(ctx context.Context, db *sql.DB) (map[int]map[int64]struct{}, error) {
+// rows reads the rows of the load's writers. A value is true if the write was executed twice.
+func (ld *Load) rows(ctx context.Context, db *sql.DB) (map[int]map[int64]bool, error) {
 	first, last := ld.writers[0].id, ld.writers[len(ld.writers)-1].id
-	all := make(map[int]map[int64]struct{}, len(ld.writers))
+	all := make(map[int]map[int64]bool, len(ld.writers))
 	for id := first; id <= last; id++ {
-		all[id] = map[int64]struct{}{}
+		all[id] = map[int64]bool{}
 	}
 	rows, err := db.QueryContext(ctx,
 		fmt.Sprintf("SELECT writer, seq FROM lab.writes WHERE writer BETWEEN %d AND %d", first, last))
@@ -97,7 +94,7 @@ func (ld *Load) rows(ctx context.Context, db *sql.DB) (map[int]map[int64]struct{
 		if err := rows.Scan(&writer, &seq); err != nil {
 			return nil, err
 		}
-		all[writer][seq] = struct{}{}
+		all[writer][max(seq, -seq)] = all[writer][max(seq, -seq)] || seq < 0
 	}
 	return all, rows.Err()
 }

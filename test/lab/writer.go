@@ -12,10 +12,11 @@ import (
 // writer is one client of a load. It uses the driver's connection directly, because a pool would
 // reconnect and repeat a statement unnoticed.
 type writer struct {
-	load      *Load
-	id        int
-	connector driver.Connector
-	patience  time.Duration // time limit for one answer
+	load       *Load
+	id         int
+	connector  driver.Connector
+	patience   time.Duration // time limit for one answer
+	hasWritten bool
 
 	mu      sync.Mutex
 	acked   []ack
@@ -51,7 +52,7 @@ func (w *writer) run(ctx context.Context, offset time.Duration) {
 		} else {
 			class := classify(err)
 			w.failed(ctx, seq, class, err)
-			if (class != ServerError && class != Doubled) || (w.load.opts.RejectsReadOnly && isReadOnly(err)) {
+			if class != ServerError || (w.load.opts.RejectsReadOnly && isReadOnly(err)) {
 				drop(conn)
 				conn = nil
 			}
@@ -88,11 +89,23 @@ func (w *writer) connect(ctx context.Context) (driver.Conn, error) {
 func (w *writer) write(ctx context.Context, conn driver.Conn, seq int64) error {
 	ctx, cancel := context.WithTimeout(ctx, w.patience)
 	defer cancel()
-	execer, ok := conn.(driver.ExecerContext)
-	if !ok {
-		return fmt.Errorf("the driver's %T cannot execute", conn)
+	// A second execution makes the number negative. The client sees no error, as with most statements.
+	const insert = "INSERT INTO lab.writes (writer, seq) VALUES (%v, %v) ON DUPLICATE KEY UPDATE seq = -seq"
+	if w.load.opts.Prepares && w.hasWritten {
+		return execPrepared(ctx, conn, fmt.Sprintf(insert, w.id, "?"), seq)
 	}
-	_, err := execer.ExecContext(ctx, fmt.Sprintf("INSERT INTO lab.writes (writer, seq) VALUES (%d, %d)", w.id, seq), nil)
+	_, err := conn.(driver.ExecerContext).ExecContext(ctx, fmt.Sprintf(insert, w.id, seq), nil)
+	w.hasWritten = true
+	return err
+}
+
+func execPrepared(ctx context.Context, conn driver.Conn, query string, value int64) error {
+	statement, err := conn.(driver.ConnPrepareContext).PrepareContext(ctx, query)
+	if err != nil {
+		return err
+	}
+	defer statement.Close()
+	_, err = statement.(driver.StmtExecContext).ExecContext(ctx, []driver.NamedValue{{Ordinal: 1, Value: value}})
 	return err
 }
 

@@ -27,7 +27,6 @@ type admin struct {
 	connMu sync.Mutex
 	conns  map[net.Conn]struct{}
 	closed bool
-	nextID uint32
 	wg     sync.WaitGroup
 	tick   scheduler
 	// defaults determine the type of each variable.
@@ -78,9 +77,8 @@ func (a *admin) admit(nc net.Conn) (uint32, bool) {
 	if a.closed {
 		return 0, false
 	}
-	a.nextID++
 	a.conns[nc] = struct{}{}
-	return a.nextID, true
+	return a.router.lastID.Add(1), true
 }
 
 func (a *admin) leave(nc net.Conn) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/remora-ha/remora/test/standin/wire"
 )
@@ -70,6 +71,7 @@ func (a *admin) applyServers(ctx context.Context) error {
 		maxOnline[r.number("hostgroup_id")] = r.number("max_num_online_servers")
 	}
 	a.router.groups.load(rows, maxOnline)
+	a.router.maintain() // ProxySQL wakes its threads
 	return nil
 }
 
@@ -106,6 +108,7 @@ func (a *admin) applyRules(ctx context.Context) error {
 		}
 		all.needDigest = all.needDigest || digest != nil
 		all.list = append(all.list, rule{
+			id: r.number("rule_id"), hits: new(atomic.Int64),
 			username: r["username"], schemaname: r["schemaname"], flagIn: r.number("flagIN"), digest: digest,
 			pattern: pattern, negate: r.number("negate_match_pattern") == 1, flagOut: r.optional("flagOUT"),
 			destination: r.optional("destination_hostgroup"), retries: r.optional("retries"),

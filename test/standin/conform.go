@@ -105,6 +105,10 @@ func (s *session) maintain() {
 	if s.inflight != nil && s.inflight.server.offline.Load() {
 		s.inflight.close()
 	}
+	isOffline := func(b *backend) bool { return b.server.offline.Load() }
+	if !s.busy && slices.ContainsFunc(s.attached, isOffline) {
+		_ = s.client.Close()
+	}
 	if s.busy || s.until.IsZero() || time.Now().Before(s.until) {
 		return
 	}

@@ -24,6 +24,7 @@ func (a *admin) refresh(ctx context.Context, command string, admin bool) error {
 			return a.fillErrors(ctx, strings.Contains(command, "stats_mysql_errors_reset"))
 		}},
 		{"stats_mysql_global", a.fillGlobal},
+		{"stats_mysql_query_rules", a.fillHits},
 		{"stats_mysql_users", a.fillUsers},
 	} {
 		if strings.Contains(command, f.name) {
@@ -184,6 +185,18 @@ func (a *admin) fillGlobal(ctx context.Context) error {
 		{"MySQL_Monitor_Workers", 0},
 	} {
 		if err := a.store.insert(ctx, "stats.stats_mysql_global", row.name, strconv.FormatUint(row.value, 10)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *admin) fillHits(ctx context.Context) error {
+	if err := a.store.exec(ctx, "DELETE FROM stats.stats_mysql_query_rules"); err != nil {
+		return err
+	}
+	for _, r := range a.router.rules.Load().list {
+		if err := a.store.insert(ctx, "stats.stats_mysql_query_rules", r.id, r.hits.Load()); err != nil {
 			return err
 		}
 	}

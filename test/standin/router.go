@@ -23,7 +23,7 @@ type router struct {
 
 	mu       sync.Mutex
 	sessions map[uint32]*session
-	nextID   uint32
+	lastID   atomic.Uint32 // of the sessions of clients and of the admin interface
 	created  uint64
 	closed   bool
 	wg       sync.WaitGroup
@@ -73,12 +73,11 @@ func (r *router) admit(nc net.Conn) *session {
 	if r.closed {
 		return nil
 	}
-	r.nextID++
 	r.created++
 	s := &session{
-		router: r, id: r.nextID, client: wire.NewConn(nc), autocommit: true, locked: -1, group: -1,
+		router: r, id: r.lastID.Add(1), client: wire.NewConn(nc), autocommit: true, locked: -1, group: -1,
 		statements: make(map[uint32]*prepared), killed: make(chan struct{}), watched: map[*backend]chan struct{}{},
-		since: time.Now(), command: "Connect",
+		since: time.Now(), command: "Connect", retries: map[int]int{},
 	}
 	r.sessions[s.id] = s
 	return s

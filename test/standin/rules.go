@@ -5,10 +5,13 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 )
 
 // rule contains the columns of mysql_query_rules that the stand-in supports.
 type rule struct {
+	id          int
+	hits        *atomic.Int64
 	username    string
 	schemaname  string
 	flagIn      int
@@ -52,6 +55,7 @@ func (r *rules) match(s *session, text []byte) target {
 		if rule.flagIn != flag || !rule.matches(s, text, digested) {
 			continue
 		}
+		rule.hits.Add(1)
 		if rule.destination != nil && *rule.destination >= 0 {
 			t.group = *rule.destination
 		}

@@ -34,10 +34,6 @@ type target struct {
 // it as far as that is allowed. An error ends the session.
 func (s *session) run(r request) (outcome, error) {
 	set := s.router.settings()
-	retries := set.queryRetries
-	if r.route.retries >= 0 {
-		retries = r.route.retries
-	}
 	s.describe(r)
 	for {
 		b, err := s.connection(r.route.group, set)
@@ -57,8 +53,8 @@ func (s *session) run(r request) (outcome, error) {
 			s.drop(b)
 			return o, err
 		}
-		again := retries > 0 && b.shareable() && b.token == 0 && !o.started
-		retries--
+		again := s.retries[r.route.group] > 0 && b.shareable() && b.token == 0 && !o.started
+		s.retries[r.route.group]--
 		s.lost(b, o)
 		s.drop(b)
 		switch {

@@ -28,6 +28,9 @@ type session struct {
 	locked        int
 	statements    map[uint32]*prepared
 	lastStatement uint32
+	// retries is how often a statement may still be repeated, by hostgroup. Only a text statement sets
+	// it, so a prepared one uses what the last of those has left.
+	retries map[int]int
 
 	// mu guards the fields that the maintenance, KILL and the process list read.
 	mu       sync.Mutex
@@ -165,6 +168,10 @@ func (s *session) query(p []byte) error {
 		}
 	}
 	target := s.route(text)
+	s.retries[target.group] = s.router.settings().queryRetries
+	if target.retries >= 0 {
+		s.retries[target.group] = target.retries
+	}
 	_, err := s.run(request{
 		text: text, route: target,
 		build: func(*backend) ([][]byte, error) { return [][]byte{p}, nil },

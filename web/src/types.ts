@@ -1091,6 +1091,88 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/clusters/{cluster}/pairing": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Describe a cluster for its future standby */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Pairing"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /** Pair an active cluster with a standby site */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["PairRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["TokenReply"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/clusters/{cluster}/pause": {
         parameters: {
             query?: never;
@@ -4520,6 +4602,39 @@ export interface components {
             /** @description Until is set when all of them have left. They have acknowledged at most these transactions. */
             until?: components["schemas"]["Bound"];
         };
+        /** @description PairRequest describes the other site. */
+        PairRequest: {
+            /** @description Site is its name. */
+            site: string;
+            servers: string[] | null;
+            /** @description Proxies are the addresses to which a standby forwards writes. */
+            proxies?: string[];
+            /** @description Link says how to reach its fleet. */
+            link: components["schemas"]["PolicySiteLink"];
+            /** @description DryRun checks the request and changes nothing. */
+            dry_run?: boolean;
+            /** @description By names the person or program that made the request. */
+            by?: string;
+        };
+        /** @description Pairing is what `remora site join` must know about one cluster of a site. */
+        Pairing: {
+            /** @description IsActive is true if the cluster accepts writes at this site. */
+            is_active: boolean;
+            /** @description Version is the version of the fleet's configuration. */
+            version: number;
+            /** @description Cluster is the configuration of the cluster. */
+            cluster: components["schemas"]["PolicyCluster"];
+            voters: components["schemas"]["PairingVoter"][] | null;
+            /** @description Snapshot has the servers and the proxies of the cluster. */
+            snapshot: components["schemas"]["TopologySnapshot"];
+        };
+        /** @description PairingVoter is a voter that the other site can ask. */
+        PairingVoter: {
+            /** @description Name is the name of the node. */
+            name: string;
+            /** @description API is its address, as host:port. */
+            api: string;
+        };
         /** @description PauseReply lists the recoveries that have already started. */
         PauseReply: {
             running: string[] | null;
@@ -4916,6 +5031,8 @@ export interface components {
             at: string;
             /** @description Obstacles are the reasons why a step would fail on the server. */
             obstacles?: components["schemas"]["Refusal"][];
+            /** @description Risks are the settings with which the server can lose a write in spite of semi-sync. */
+            risks?: string[];
             /**
              * @description GainsMostByRelaxing says that MariaDB has one applier, and that Remora may relax InnoDB's log
              *     too.
@@ -6526,6 +6643,11 @@ export interface components {
              *     disconnects.
              */
             kills_on_disconnect?: boolean;
+            /**
+             * @description RepeatsWrites names the setting with which the proxy executes a write again after its connection
+             *     broke. It is empty if there is none.
+             */
+            repeats_writes?: string;
             /** @description Version is the version of ProxySQL. */
             version?: string;
         };
@@ -6719,8 +6841,6 @@ export interface components {
             shunned?: boolean;
             /** @description Lagged says that the server is shunned because of max_replication_lag. */
             lagged?: boolean;
-            /** @description Errno is the error that the server returns for most statements or logins; 0: there is none. */
-            errno?: number;
         };
         /** @description Sidecar is the health of a sidecar, as the sidecar reports it. */
         TopologySidecar: {
@@ -7295,6 +7415,9 @@ export type Operation = components['schemas']['Operation'];
 export type OperationRequest = components['schemas']['OperationRequest'];
 export type Operations = components['schemas']['Operations'];
 export type OutsideAcks = components['schemas']['OutsideAcks'];
+export type PairRequest = components['schemas']['PairRequest'];
+export type Pairing = components['schemas']['Pairing'];
+export type PairingVoter = components['schemas']['PairingVoter'];
 export type PauseReply = components['schemas']['PauseReply'];
 export type PauseRequest = components['schemas']['PauseRequest'];
 export type Paused = components['schemas']['Paused'];

@@ -220,13 +220,6 @@ var checks = []Subject{
 		Remedy: "Set mysql-auto_increment_delay_multiplex = 5.",
 	},
 	{
-		Check:   "proxy_kept_sessions",
-		Meaning: "A switchover would disconnect sessions.",
-		Why: "These sessions are pinned to a backend connection. A switchover disconnects them even if they are " +
-			"idle.",
-		Remedy: "See docs/decide/applications.md.",
-	},
-	{
 		Check:   "proxy_layers",
 		Meaning: "A ProxySQL variable's runtime value differs from its value in memory or on disk.",
 		Why:     "The runtime value will change at the next LOAD statement or ProxySQL restart.",
@@ -271,12 +264,11 @@ var checks = []Subject{
 			"the unmanaged hostgroup.",
 	},
 	{
-		Check:   "proxy_query_retries",
-		Meaning: "mysql-query_retries_on_failure is above 0.",
-		Why: "If a connection breaks during a write, ProxySQL retries the write. If the write was already " +
-			"committed, it is applied twice.",
-		Remedy: "Set the variable to 0. To keep retrying reads, set the `retries` column in the query rules that " +
-			"match reads.",
+		Check:   "proxy_passwords",
+		Meaning: "An account of ProxySQL's admin interface has its default password.",
+		Why: "Each of these accounts can read all passwords of the proxy. The accounts of the monitors can log in even " +
+			"if the monitors are off.",
+		Remedy: "Replace the password. See docs/reference/proxysql.md#passwords.",
 	},
 	{
 		Check:   "proxy_server_version",

@@ -233,7 +233,7 @@ var findings = []Subject{
 	},
 	{
 		Finding: "ProxyCannotUseServer",
-		Meaning: "ProxySQL cannot connect to a server or has shunned it, or most statements fail on that server. " +
+		Meaning: "ProxySQL cannot connect to a server or has shunned it. " +
 			"Clients get errors even if Remora itself can use the server.",
 		Remedy: "Check stats_mysql_errors and the ProxySQL error log.",
 	},

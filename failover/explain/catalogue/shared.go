@@ -122,6 +122,14 @@ var shared = []Subject{
 			"VARIABLES TO DISK`.",
 	},
 	{
+		Finding: "ProxyRepeatsWrites", Check: "proxy_query_retries",
+		Meaning: "mysql-query_retries_on_failure is above 0, or a query rule with `retries` can reach the writer.",
+		Why: "If a connection breaks during a write, ProxySQL sends the write again. After a failover, the new primary " +
+			"may already have it, and the client sees no error.",
+		Remedy: "Run `remora doctor`. Its option --fix corrects the variable. Remora never edits your query rules, so " +
+			"remove `retries` from the rule yourself.",
+	},
+	{
 		Finding: "SidecarSilent", Check: "node_unreachable",
 		Meaning: "A sidecar is not reporting. With fewer sidecars, Remora may lose the majority that a failover " +
 			"requires.",

@@ -112,16 +112,11 @@ func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
 	switch {
 	case x.Lagged:
 		return fmt.Sprintf("ProxySQL on %s has shunned %s because of max_replication_lag", p.Node, x.Server)
-	case x.Errno != 0:
-		return fmt.Sprintf("ProxySQL on %s is getting error %d from %s", p.Node, x.Errno, x.Server)
 	case x.Shunned:
 		return fmt.Sprintf("ProxySQL on %s has shunned %s", p.Node, x.Server)
 	}
 	return fmt.Sprintf("ProxySQL on %s cannot connect to %s", p.Node, x.Server)
 }
-
-// isSchemaError says that an error number means a missing database or table.
-func isSchemaError(errno int) bool { return errno == 1049 || errno == 1146 }
 
 // writerFailure says why the clients of a proxy cannot use the primary, and proposes what to do.
 // The cause is nil if they can.
@@ -135,10 +130,6 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 	case x.Lagged:
 		return cause, []advice.Action{advice.Fix.At(p.Node).Saying("set max_replication_lag to 0 for the writer " +
 			"hostgroup in ProxySQL")}
-	case isSchemaError(x.Errno):
-		actions, holders := switchBack(c)
-		return reason.New(cause.String() + holders), append(actions, advice.RestoreBackup.On(c.PrimaryAddr).
-			Saying("restore the missing database or table on %s", c.PrimaryAddr))
 	case users != nil:
 		return reason.New(cause.String() + " " + phrase.Sentence(users.String())),
 			[]advice.Action{advice.RepairAccount.On(c.PrimaryAddr)}
@@ -148,7 +139,7 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 		cause = reason.Newf("%s %s", cause, phrase.Sentence(users.String()))
 		actions = append(actions, advice.RepairAccount.On(c.PrimaryAddr).Saying("check whether applications still need it"))
 	}
-	if x.Errno != 0 {
+	if !slices.Contains(c.Probes().SidecarsCutOff(c.Primary), p.Node) { // so the login may be what fails
 		return cause, append(actions, advice.Investigate.At(p.Node).Saying("check stats_mysql_errors in ProxySQL"))
 	}
 	actions = append(actions, checkNetwork(p.Node, c.PrimaryAddr))
@@ -157,24 +148,6 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 		actions = append(actions, advice.Switchover.On(ch.Best.Addr))
 	}
 	return cause, actions
-}
-
-// switchBack proposes the replicas with a database that the primary lacks, and the old primary. It
-// also returns sentences about these replicas, each after a space.
-func switchBack(c *assess.Cluster) (list []advice.Action, holders string) {
-	for _, i := range c.Others() {
-		if name, t := c.Integrity().MissingDatabase(c.PrimaryAddr, i.Addr), c.Preflight().Tested(i.Addr); t != nil &&
-			slices.Contains(t.Databases, name) {
-			holders += fmt.Sprintf(" %s has database %s, which the primary lacks.", i.Addr, phrase.Quote(name))
-			list = append(list, advice.Switchover.On(i.Addr).Saying("do this only if applications miss that database"))
-		}
-	}
-	if h := c.Promotion(); h != nil {
-		const condition = "do this only if this old primary still has the missing data"
-		list = append(list, advice.Switchover.On(h.From).Saying(condition),
-			advice.ForceSwitchover.On(h.From).Saying(condition))
-	}
-	return list, holders
 }
 
 // GetsReads says that a proxy sends reads to a server, and can use it.

@@ -122,10 +122,10 @@ func TestWhatTheProxiesExperience(t *testing.T) {
 		command  string
 		reads    bool
 	}{
-		{"no proxy can log in to the writer", fails(topology.ServerFailure{Server: scene.At("a"), Writer: true, Errno: 1524},
+		{"no proxy can log in to the writer", fails(topology.ServerFailure{Server: scene.At("a"), Writer: true},
 			3), model.WritesImpossible, "", true},
 		{"one cannot connect to it", fails(topology.ServerFailure{Server: scene.At("a"), Writer: true}, 1),
-			model.WritesPartly, "remora switchover main --to b:3306", true},
+			model.WritesPartly, "", true},
 		{"one shuns a reader", fails(topology.ServerFailure{Server: scene.At("b"), Shunned: true}, 1),
 			model.WritesPossible, "", true},
 		{"one shuns a dead reader", fails(topology.ServerFailure{Server: scene.At("b"), Shunned: true}, 1).Kill("b"),

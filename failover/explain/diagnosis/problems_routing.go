@@ -204,12 +204,19 @@ var routingProblems = []Problem{
 		Code: "ProxyKills", Priority: serious, Title: "ProxySQL on SUBJECT can break semi-sync",
 		Actions: []advice.Kind{advice.ApplyFixes},
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) *reason.Reason {
-			if !p.KillsOnDisconnect || c.Policy.Durability != policy.SemiSync || !c.Traits.KillEndsWaits {
+			if !c.Loss().CanEndWaits(p) || c.Observed {
 				return nil
 			}
 			return reason.Newf("the proxy on %s kills statements when clients disconnect, which also ends the semi-sync "+
 				"wait of other sessions. MariaDB may then report a commit as successful before any replica has received it",
 				p.Node)
+		}),
+	},
+	{
+		Code: "ProxyRepeatsWrites", Priority: serious, Title: "ProxySQL on SUBJECT can execute a write twice",
+		match: proxies(func(c *assess.Cluster, p topology.Proxy) *reason.Reason {
+			return reason.If(p.RepeatsWrites != "" && !c.Observed, "the proxy on %s executes a write again if its connection "+
+				"breaks, because %s", p.Node, p.RepeatsWrites)
 		}),
 	},
 	{

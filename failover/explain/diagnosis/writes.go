@@ -373,7 +373,7 @@ func writesUnread(c *assess.Cluster) model.Writes {
 
 // withMeasuredFailure replaces an unknown answer if a proxy has measured that writes fail. A
 // failover is then the last resort. For a primary that responds, that requires that no proxy can
-// write, and that the cause is neither a connection limit nor the schema.
+// write, and that the cause is not a connection limit.
 func withMeasuredFailure(c *assess.Cluster, w model.Writes) model.Writes {
 	n := slices.IndexFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		return failureAt(p, c.PrimaryAddr, true) != nil
@@ -390,8 +390,7 @@ func withMeasuredFailure(c *assess.Cluster, w model.Writes) model.Writes {
 		w.Possible, w.Affected = measured.Possible, measured.Affected
 	}
 	w.Cause += " " + phrase.Sentence(describeProxyFailure(p, failureAt(p, c.PrimaryAddr, true)))
-	if len(w.Actions) == 0 || (isStuck(c) && (w.Possible != model.WritesImpossible ||
-		isSchemaError(failureAt(p, c.PrimaryAddr, true).Errno))) {
+	if len(w.Actions) == 0 || (isStuck(c) && w.Possible != model.WritesImpossible) {
 		return w
 	}
 	w.Actions = append(w.Actions, failoverActions(c)...)

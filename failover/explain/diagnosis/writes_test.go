@@ -119,8 +119,8 @@ func TestWrites(t *testing.T) {
 		"locked out of every database": {denied("a")(denied("b")(denied("c")(three()))), model.WritesUnknown,
 			"Access denied", "fix a:3306"},
 		"locked out, and writes fail": {closed3(denied("a")(three()), func(p *topology.Proxy) {
-			p.Failures = []topology.ServerFailure{{Server: scene.At("a"), Writer: true, Errno: 1290}}
-		}), model.WritesImpossible, "is getting error 1290", "fix a:3306, failover b:3306"},
+			p.Failures = []topology.ServerFailure{{Server: scene.At("a"), Writer: true}}
+		}), model.WritesImpossible, "cannot connect", "fix a:3306, failover b:3306"},
 		"locked out, and one proxy fails": {denied("a")(three()).Proxy("s1", func(p *topology.Proxy) {
 			p.Failures = []topology.ServerFailure{{Server: scene.At("a"), Writer: true}}
 		}), model.WritesPartly, "s1 cannot connect", "fix a:3306"},

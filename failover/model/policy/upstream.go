@@ -1,6 +1,8 @@
 package policy
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -82,4 +84,14 @@ func KeepPairings(fleet, file map[string]Cluster) map[string]Cluster {
 		}
 	}
 	return file
+}
+
+// CheckReplacement returns an error if a pairing with a site and its servers would replace another
+// upstream. Nobody would then notice a takeover there. The text follows the name of a site.
+func (u Upstream) CheckReplacement(site string, servers []topology.Addr) error {
+	if !u.IsSet() || u.Site == site || slices.ContainsFunc(servers, u.Has) {
+		return nil
+	}
+	return fmt.Errorf("already has the upstream %s; see docs/optional/standby.md#give-up-a-standby",
+		cmp.Or(u.Site, topology.JoinAddrs(u.Addresses)))
 }

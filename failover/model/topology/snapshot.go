@@ -215,6 +215,9 @@ type Proxy struct {
 	// KillsOnDisconnect says that the proxy ends a running statement with KILL if its client
 	// disconnects.
 	KillsOnDisconnect bool `json:"kills_on_disconnect,omitempty"`
+	// RepeatsWrites names the setting with which the proxy executes a write again after its connection
+	// broke. It is empty if there is none.
+	RepeatsWrites string `json:"repeats_writes,omitempty"`
 	// Version is the version of ProxySQL.
 	Version string `json:"version,omitempty"`
 }
@@ -229,8 +232,6 @@ type ServerFailure struct {
 	Shunned bool `json:"shunned,omitempty"`
 	// Lagged says that the server is shunned because of max_replication_lag.
 	Lagged bool `json:"lagged,omitempty"`
-	// Errno is the error that the server returns for most statements or logins; 0: there is none.
-	Errno int `json:"errno,omitempty"`
 }
 
 // MayKeepOlderRoute says that the proxy may keep a route from before an epoch for as long as the

@@ -80,6 +80,17 @@ func (x *preflight) result() model.Readiness {
 	if g := x.Loss().Guarantee(x.Server(x.target)); !g.Holds {
 		return model.NewReadiness(model.ReadyWithLoss, g.Reason)
 	}
+	for _, t := range x.ServerTests {
+		if risks := t.Preflight.Risks; len(risks) > 0 && x.Server(t.Server) != nil {
+			return model.NewReadiness(model.ReadyWithLoss, fmt.Sprintf("on %s, %s", t.Server, risks[0]))
+		}
+	}
+	for _, p := range x.Snapshot.Proxies {
+		if p.RepeatsWrites != "" {
+			return model.Readiness{Level: model.ReadyWithLoss,
+				Message: fmt.Sprintf("ready, but can repeat writes: in the proxy on %s, %s", p.Node, p.RepeatsWrites)}
+		}
+	}
 	return model.NewReadiness(model.ReadyWithoutLoss, "")
 }
 
@@ -191,9 +202,9 @@ func (x *preflight) tryProxies() {
 
 // tryTargetIn examines whether a proxy can connect to the future primary.
 func (x *preflight) tryTargetIn(p *topology.Proxy) {
-	if f, ok := xslices.Find(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target }); ok {
+	if slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target }) {
 		x.fail("check the accounts and the TLS settings of ProxySQL", "ProxySQL on %s fails to use %s, which would be "+
-			"promoted (error %d)", p.Node, x.target, f.Errno)
+			"promoted", p.Node, x.target)
 	}
 	if slices.ContainsFunc(p.Rows, func(r topology.Row) bool {
 		return r.Writer && r.MaxConnections == 0 && x.Resolve(r.Name) == x.target

@@ -50,6 +50,13 @@ func TestReadiness(t *testing.T) {
 		"manual":     {func(b *scene.Builder) { b.Case.Policy.Failover = policy.Manual }, model.ReadinessOff, "manual", 0},
 		"no replica": {func(b *scene.Builder) { b.Kill("b", "c") }, model.NotReady, "cannot read", 0},
 
+		"a setting can lose writes": {tested("c", model.ServerTest{Preflight: model.Preflight{Risks: []string{"sync_binlog is 0"}}}),
+			model.ReadyWithLoss, "on c:3306, sync_binlog is 0", 0},
+		"a proxy repeats writes": {func(b *scene.Builder) { b.Case.Snapshot.Proxies[0].RepeatsWrites = "x is 1" },
+			model.ReadyWithLoss, "can repeat writes: in the proxy on s1, x is 1", 0},
+		"a proxy kills statements": {func(b *scene.Builder) { b.Case.Snapshot.Proxies[0].KillsOnDisconnect = true },
+			model.ReadyWithLoss, "s1 kills statements", 0},
+
 		"new connections fail":          {both(expired), model.NotReady, "certificate has expired", 0},
 		"they fail where commits wait":  {tested("c", expired), model.NotReady, "new connection to c:3306", 0},
 		"they fail only on the primary": {tested("a", expired), model.ReadyWithoutLoss, "", 0},

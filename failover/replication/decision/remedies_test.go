@@ -48,20 +48,6 @@ func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
 	}
 }
 
-func TestAMissingTableAfterAFailoverLeadsBackToTheOldPrimary(t *testing.T) {
-	b := scene.Primary("a").Replica("b").SemiSync(1)
-	scene.EndRecovery(&b.Case,
-		&model.Recovery{Intent: model.Intent{Kind: model.KindFailover, From: scene.At("b"), To: scene.At("a")},
-			Outcome: model.Succeeded, To: scene.At("a"), EndedAt: scene.Noon.Add(-time.Minute)})
-	for n := range b.Case.Snapshot.Proxies {
-		b.Case.Snapshot.Proxies[n].Failures = []topology.ServerFailure{{Server: scene.At("a"), Writer: true, Errno: 1146}}
-	}
-	w := decision.Examine(b.Assessed()).Writes
-	if scene.Actions(w.Actions) != "restore_backup a:3306, force_switchover b:3306" {
-		t.Errorf("%+v", w)
-	}
-}
-
 func TestTheStatusSaysHowToGetACandidateIfNotEvenForceHelps(t *testing.T) {
 	for name, b := range map[string]*scene.Builder{
 		"no other problem":    scene.Primary("a").Replica("b"),
@@ -306,20 +292,5 @@ func TestTheEndOfAPauseComesBeforeANewServerID(t *testing.T) {
 	b.Case.Paused = &model.Paused{By: "ann"}
 	if w := decision.Examine(b.Assessed()).Writes; !strings.HasPrefix(scene.Commands(w.Actions), "remora resume") {
 		t.Errorf("%#v", w)
-	}
-}
-
-func TestTheStatusNamesAReplicaWithTheDatabaseThatClientsMiss(t *testing.T) {
-	b := scene.Three()
-	b.Case.ServerTests = []model.ServerTest{{Server: scene.At("a"), At: scene.Noon, Databases: []string{"mysql"}},
-		{Server: scene.At("c"), At: scene.Noon, Databases: []string{"mysql", "shop"}}}
-	b.Case.Snapshot.Proxies[0].Failures = []topology.ServerFailure{{Server: scene.At("a"), Writer: true, Errno: 1146}}
-	if w := decision.Examine(b.Assessed()).Writes; scene.Commands(w.Actions) != "remora switchover main --to c:3306" {
-		t.Errorf("%#v", w)
-	}
-	scene.Source(b.Inst("c")).Filters = "replicate_do_db=shop"
-	if w := decision.Examine(b.Assessed()).Writes; scene.Commands(w.Actions) != "" ||
-		!strings.Contains(w.Cause, `c:3306 has database "shop"`) {
-		t.Errorf("a filtered replica: %#v", w)
 	}
 }

@@ -149,8 +149,11 @@ func (p *Planner) secureFence() {
 // undoes the promotion: the target has no transaction of its own, so the next plan can treat it as
 // a candidate again. The result says that the route must wait.
 func fenceAgain(p *Planner, ch *promotion.Choice) bool {
+	hasClients := slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool {
+		return x.IsOpenedTo(p.target) && !x.Agent // the word of an agent must not weaken a fence
+	})
 	if p.Policy.Durability != policy.SemiSync || !p.IsPastPointOfNoReturn() || p.In.Waived.Has(model.RuleDurability) ||
-		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.IsOpenedTo(p.target) }) {
+		hasClients {
 		return false
 	}
 	var steps []model.Step

@@ -80,15 +80,17 @@ proxysql:
 {{- end }}
 
 {{/* There is no mysql_servers, because the agent adds the servers. */}}
+{{/* The accounts of the monitors can log in to the admin interface, even if the monitors are off. */}}
 {{- define "remora.proxysqlConfig" -}}
+{{- $password := "${file:/etc/remora-secrets/proxysql-admin}" -}}
 admin_variables={
-  admin_credentials="admin:${file:/etc/remora-secrets/proxysql-admin}"
-  stats_credentials="stats:${file:/etc/remora-secrets/proxysql-admin}"
+  admin_credentials="admin:{{ $password }}"
+  stats_credentials="stats:{{ $password }}"
   mysql_ifaces="127.0.0.1:6032"
   pgsql_ifaces="127.0.0.1:6132"
 }
-pgsql_variables={ interfaces="127.0.0.1:6133" }
-mysql_variables={{ include "remora.group" (mergeOverwrite (dict "interfaces" "0.0.0.0:6033") .variables) }}
+pgsql_variables={ interfaces="127.0.0.1:6133"; monitor_password="{{ $password }}" }
+mysql_variables={{ include "remora.group" (mergeOverwrite (dict "interfaces" "0.0.0.0:6033" "monitor_password" $password) .variables) }}
 mysql_users=(
 {{- range $n, $user := .users }}{{ if $n }},{{ end }}
   {{ include "remora.group" (set (deepCopy $user) "password" (printf "${file:/etc/remora-secrets/accounts/%s}" $user.username)) }}
