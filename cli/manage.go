@@ -62,10 +62,13 @@ func (a *app) releaseCommand() *cobra.Command {
 		Use: "release CLUSTER", Short: "Stop managing a cluster, and remove Remora's changes from every ProxySQL",
 		Long: `Returns a cluster to observe mode, in which Remora performs no failovers. Clients are not affected.
 
-Remora removes the rows and the query rule that it added to each ProxySQL, both in memory and on
+Remora removes the rows and the query rules that it added to each ProxySQL, both in memory and on
 disk. It restores any ProxySQL settings that ` + "`remora cluster manage`" + ` removed, such as rows in
 mysql_replication_hostgroups. The current primary stays in the writer hostgroup. From then on,
 ProxySQL accepts writes immediately after a restart, without waiting for its sidecar.
+
+The two variables that Remora requires get their former values. Other variables that you changed
+with ` + "`remora doctor --fix`" + ` stay.
 
 To manage the cluster again, run ` + "`remora cluster manage`" + `.`,
 		Example: `  remora cluster release main --dry-run

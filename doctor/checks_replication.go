@@ -111,9 +111,8 @@ var replicationChecks = []Check{
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				if want := c.Want.ReplicationUser; ch.Name == "" && ch.User != "" && want != "" && ch.User != want {
-					add(diagnostics.Warning, "Switch the replica to the account "+want+" with `CHANGE REPLICATION "+
-						"SOURCE` or its MariaDB equivalent, or change "+
-						"mysql.replication_user. Until then, do not drop the account "+ch.User+".",
+					add(diagnostics.Hint, "Do not drop the account "+ch.User+" yet. Remora switches the account when it "+
+						"next gives this replica a source, as in a switchover.",
 						"this replica uses the replication account %s instead of %s", ch.User, want)
 				}
 			}

@@ -217,7 +217,7 @@ var sicknesses = []sick{
 	{"leader", diagnostics.Warning, "n2", "this sidecar reports that the leader is n3, but n1 reports that the leader is n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
 	{"raft_members", diagnostics.Error, "n2", "n9 was removed, but it is still a Raft voter", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
 	{"raft_members", diagnostics.Error, "n2", "n3 has no vote", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
-	{"channel_account", diagnostics.Warning, "b:3306", "the replication account old instead of repl", "", func(f *Facts) { f.Clusters[0].Servers[1].Channels[0].User = "old" }},
+	{"channel_account", diagnostics.Hint, "b:3306", "the replication account old instead of repl", "", func(f *Facts) { f.Clusters[0].Servers[1].Channels[0].User = "old" }},
 	{"channel_password", diagnostics.Warning, "b:3306", "does not use the new replication password", "", func(f *Facts) { f.Clusters[0].OldPassword = []topology.Addr{"b:3306"} }},
 	{"raft_members", diagnostics.Error, "n2", "has stopped applying the Raft log", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
 	{"raft_members", diagnostics.Hint, "n1", "this fleet of 2 tolerates no more node failures than a fleet of 1", "", func(f *Facts) {

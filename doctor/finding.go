@@ -147,6 +147,10 @@ func (f *Facts) allowed(h *hit) *diagnostics.Fix {
 	if h.fix == nil || h.fix.Refused() != nil {
 		return nil
 	}
+	c, _ := xslices.Find(f.Clusters, func(c Cluster) bool { return c.Name == h.cluster })
+	if c.Observed && h.fix.Server != "" {
+		return nil // Remora changes no server in observe mode
+	}
 	h.fix.Cluster = h.cluster
 	return h.fix
 }

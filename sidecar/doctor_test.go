@@ -258,7 +258,7 @@ func TestAnExaminationListsNodesThatDoNotAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"unknown n3 node_unreachable", "error fleet leader", "error n1 raft_disk",
-		"error n1's store east consul_access", "warning a:3306 durability"} {
+		"error n1's store east consul_access", "error a:3306 durability"} {
 		if !slices.ContainsFunc(r.Findings,
 			func(x diagnostics.Finding) bool { return string(x.Severity)+" "+x.Location+" "+x.Check == want }) {
 			t.Errorf("no %q in %+v", want, r.Findings)

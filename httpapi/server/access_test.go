@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -398,6 +400,31 @@ func TestAnInvitationCanOnlyPairItsCluster(t *testing.T) {
 			if need != anybody && (got.status != http.StatusForbidden) != isAllowed {
 				t.Errorf("%s of %s: %d %s", pattern, cluster, got.status, got.sentence)
 			}
+		}
+	}
+}
+
+func TestAnInvitationCannotNameThePrimaryAndWorksOnce(t *testing.T) {
+	n, token := leading(), access.NewToken()
+	n.status.Clusters = []api.ClusterStatus{{Name: "main", Primary: "db1:3306"}}
+	if err := n.CreateToken(t.Context(), ledger.Token{Name: api.InvitationToken("main"), Role: string(access.Pair),
+		Hash: access.HashToken(token)}); err != nil {
+		t.Fatal(err)
+	}
+	url := serveWith(t, n, Options{Certificates: yes}, slog.DiscardHandler).URL
+	for _, step := range []struct {
+		server topology.Addr
+		says   string
+		works  bool
+	}{
+		{"db1:3306", "is a primary of the active site", false},
+		{"west:3306", "", true},
+		{"west:3306", "", false},
+	} {
+		body := fmt.Sprintf(`{"site": "west", "servers": [%q]}`, step.server)
+		got := ask(t, url, http.MethodPost, "/v1/clusters/main/pairing", body, bearer(token))
+		if (got.status == http.StatusOK) != step.works || !strings.Contains(got.sentence, step.says) {
+			t.Errorf("%s: %d %s", step.server, got.status, got.sentence)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -60,18 +62,37 @@ func (s *server) pair(r *http.Request, q api.PairRequest) (any, error) {
 	if err := s.refuseTokens(token.Name); err != nil {
 		return nil, err
 	}
-	_, err = s.node.Configure(r.Context(), q.Configuration(cluster, own, policy.RoleActive))
-	if err != nil || q.DryRun {
+	if primary := s.firstPrimary(q.Servers); primary != "" {
+		return nil, api.Refusef("cannot pair cluster %s: %s is a primary of the active site", cluster, primary)
+	}
+	change := q.Configuration(cluster, own, policy.RoleActive)
+	trial := change
+	trial.DryRun = true
+	if _, err := s.node.Configure(r.Context(), trial); err != nil || q.DryRun {
 		return api.TokenReply{}, err
 	}
-	for _, name := range []string{token.Name, api.InvitationToken(cluster)} {
-		exists := slices.ContainsFunc(s.tokens(), func(t api.TokenStatus) bool { return t.Name == name })
-		if !exists {
-			continue
-		}
-		if err := s.node.RevokeToken(r.Context(), name); err != nil {
-			return nil, err
-		}
+	// The invitation ends first, so that only one request can use it.
+	err = s.node.RevokeToken(r.Context(), api.InvitationToken(cluster))
+	needsNoInvitation := callerOf(r).role != access.Pair && errors.Is(err, api.ErrNotFound)
+	if err != nil && !needsNoInvitation {
+		return nil, err
+	}
+	if _, err := s.node.Configure(r.Context(), change); err != nil {
+		return nil, err
+	}
+	if err := s.node.RevokeToken(r.Context(), token.Name); err != nil && !errors.Is(err, api.ErrNotFound) {
+		return nil, err
 	}
 	return s.createToken(r, token)
+}
+
+// firstPrimary returns one of the servers that is the primary of a cluster here, if there is any.
+// Remora does not manage the servers of another site, so that cluster could not fail over.
+func (s *server) firstPrimary(servers []topology.Addr) topology.Addr {
+	for _, c := range s.node.Status().Clusters {
+		if slices.Contains(servers, c.Primary) {
+			return c.Primary
+		}
+	}
+	return ""
 }

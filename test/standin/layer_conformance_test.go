@@ -19,7 +19,8 @@ var layerCases = []spec{
 	}},
 	{"after a restart a stale writer is served, and one's own tables are gone", func(f *fixture) {
 		f.serve(online(f.a))
-		f.admin("SAVE MYSQL SERVERS TO DISK", "CREATE TABLE ha_epoch (id INT)")
+		f.set("kill_backend_connection_when_disconnect", "false")
+		f.admin("SAVE MYSQL SERVERS TO DISK", "SAVE MYSQL VARIABLES TO DISK", "CREATE TABLE ha_epoch (id INT)")
 		f.serve(online(f.b))
 		check(f.T, f.proxy.Restart(f.ctx))
 		f.client().expect("a")

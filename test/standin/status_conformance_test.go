@@ -55,14 +55,12 @@ var statusCases = []spec{
 		f.serve(offline(f.a), online(f.b))
 		wantLost(f.T, <-done)
 	}},
-	{"OFFLINE_HARD drops a session in a transaction at its next statement", func(f *fixture) {
+	{"OFFLINE_HARD drops a session in a transaction before its next statement", func(f *fixture) {
 		f.set("query_retries_on_failure", "1")
 		f.serve(online(f.a), soft(f.b))
 		c := f.client()
 		c.exec("BEGIN", "INSERT INTO plain VALUES (1, 'x')")
 		f.serve(offline(f.a), online(f.b))
-		want(f.T, "status while a session holds on", f.status(f.a), "OFFLINE_HARD")
-		want(f.T, "ConnUsed", f.used(f.a), "1")
 		_, err := c.tryWho()
 		wantLost(f.T, err)
 		f.eventually("the server to be forgotten", func() (bool, string) { s := f.status(f.a); return s == "", s })

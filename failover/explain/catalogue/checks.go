@@ -26,8 +26,7 @@ var checks = []Subject{
 		Meaning: "A replica uses an account other than mysql.replication_user.",
 		Why: "Remora tests only the account in mysql.replication_user. When Remora gives a replica another source, " +
 			"the replica switches to that account.",
-		Remedy: "Set mysql.replication_user to the account that the replicas use, or change the account on the " +
-			"replica.",
+		Remedy: "Keep the replica's account until the next switchover or failover.",
 	},
 	{
 		Check:   "channel_failover",
