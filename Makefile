@@ -47,7 +47,7 @@ DEMO_FLAGS = -ldflags=-w -gcflags=all=-dwarf=false $(foreach library,modernc.org
 DEMO_ENV = $(ON_FLAVOR) GOFLAGS="$$(go env GOFLAGS 2>/dev/null) $(DEMO_FLAGS)"
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-all test-long lint generate web site docs sim explore model sabotage bench release test-release test-kubernetes clean
+.PHONY: help build demo test test-all test-long lint generate web site docs sim explore soak model sabotage bench release test-release test-kubernetes clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -76,6 +76,9 @@ lint: ## Run the linters, and look for known vulnerabilities; builds the pinned 
 	@scripts/deps build
 	@scripts/lint $(PKG)
 	@scripts/vulncheck
+
+soak: ## Run one fleet through everyday events, and count the pages (FOR=1h SEED=1 FLAVOR=mysql ARGS=-v)
+	@$(MAKE) --no-print-directory explore REDUCE=false ARGS='-soak $(or $(FOR),1h) $(ARGS)'
 
 explore: ## Run generated scenarios on real servers, and reduce those that fail (N=20 SEED=100, or FILE=scenario.yaml)
 	@scripts/deps test-all >&2

@@ -238,9 +238,10 @@ func init() { // some of the functions read the table
 		"follow-advice": {"remora server rejoin, as the findings advise", 0, "", 0, false, 0, followAdvice},
 
 		// Order and time.
-		"wait":   {"nothing happens for a time", 0, durationText, 0, false, 0, wait},
-		"settle": {"waits until all faults with a duration have ended", 0, "", 0, false, 0, settle},
-		"repair": {"ends all lasting steps of the target", anyProcess, "", 0, false, 0, repair},
+		"wait":     {"nothing happens for a time", 0, durationText, 0, false, 0, wait},
+		"settle":   {"waits until all faults with a duration have ended", 0, "", 0, false, 0, settle},
+		healAction: {"the same, and counts a page unless the cluster becomes ready", 0, "", 0, false, 0, heal},
+		"repair":   {"ends all lasting steps of the target", anyProcess, "", 0, false, 0, repair},
 
 		// Expectations of written scenarios, in addition to the checks.
 		"expect-writes":  {"clients write again without a remedy", 0, "", 0, false, expects, expectWrites},

@@ -103,6 +103,10 @@ func (b Batch) play(ctx context.Context, s Scenario) Outcome {
 
 // command returns the command that runs a scenario again. It names a file if the scenario has one.
 func (b Batch) command(s Scenario) string {
+	if s.Length > 0 && s.File == "" {
+		return fmt.Sprintf("make soak FOR=%s SEED=%s %s", s.Length, strings.TrimPrefix(s.Name, "soak-"),
+			strings.Join(b.Variables, " "))
+	}
 	selection := "FILE=" + s.File
 	if s.File == "" {
 		selection = "N=1 SEED=" + strings.TrimPrefix(s.Name, "seed-")
@@ -152,6 +156,9 @@ func comment(text string) string {
 
 func (b Batch) print(position string, o Outcome) {
 	fmt.Fprintf(b.Out, "%s %-5s %s (%.0f s, %d writes)\n", position, o.Verdict, o.Name, o.Seconds, o.Writes)
+	for _, line := range o.Figures {
+		fmt.Fprintf(b.Out, "    %s\n", line)
+	}
 	if !o.Failed() {
 		return
 	}
@@ -201,7 +208,7 @@ func Summarize(w io.Writer, outcomes []Outcome, took time.Duration) (passed bool
 	}
 	fmt.Fprintln(w, statements)
 	var counts, totals []string
-	for _, check := range slices.Concat(Checks[:1], []Check{zeroLoss}, Checks[1:len(Checks)-1]) {
+	for _, check := range slices.Concat(Checks[:1], []Check{zeroLoss}, Checks[1:slices.Index(Checks, Page)]) {
 		counts = append(counts, fmt.Sprint(check, " ", applied[check]))
 	}
 	fmt.Fprintf(w, "Scenarios in which each check applied: %s\n", strings.Join(counts, ", "))

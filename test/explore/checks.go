@@ -25,12 +25,14 @@ const (
 	NoHarm      Check = "no-harm"
 	Ready       Check = "ready"
 	SideEffects Check = "side-effects"
+	// Page is an event after which the cluster did not become ready by itself.
+	Page Check = "page"
 	// Expectation is an "expect" step of a written scenario.
 	Expectation Check = "expectation"
 )
 
 // Checks are all values of Check.
-var Checks = []Check{Durability, OneWriter, EqualData, Truth, Progress, NoHarm, Ready, SideEffects, Expectation}
+var Checks = []Check{Durability, OneWriter, EqualData, Truth, Progress, NoHarm, Ready, SideEffects, Page, Expectation}
 
 // zeroLoss is the part of [Durability] that applies if no event of a run excuses any loss.
 const zeroLoss Check = "zero loss"

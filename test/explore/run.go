@@ -47,6 +47,8 @@ type Result struct {
 	Applied []Check `json:"applied,omitempty"`
 	// Statements counts what Remora has said.
 	Statements judge.Report `json:"statements"`
+	// Figures are the lines of the report of a soak.
+	Figures []string `json:"figures,omitempty"`
 	// Writes is the number of acknowledged writes.
 	Writes int    `json:"writes"`
 	Logs   string `json:"logs,omitempty"` // the directory with the logs of a failed run
@@ -62,6 +64,7 @@ type run struct {
 	background sync.WaitGroup // goroutines that end with the run's context
 	temporary  sync.WaitGroup // steps with a duration
 	show       func(line string)
+	figures    []string
 	excluded   []string // the servers for which the operator has added a rule with `ignore: true`
 
 	switching      sync.Mutex
@@ -83,7 +86,11 @@ type run struct {
 
 // Run runs a scenario that fits the machine. It stops all its processes before it returns.
 func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
-	l, err := lab.New(context.WithoutCancel(ctx), lab.Options{Dir: lab.MemoryDir()})
+	var options lab.Options
+	if s.Length == 0 {
+		options.Dir = lab.MemoryDir()
+	}
+	l, err := lab.New(context.WithoutCancel(ctx), options)
 	if err != nil {
 		return Result{Err: err}
 	}
@@ -94,7 +101,7 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 		hasFastDisks:        s.Environment.FastDisks,
 		replicasNeeded:      s.Environment.replicasNeeded(),
 		shunsBrokenReplicas: s.Environment.ProxySQL != "" && s.Environment.version(0).Flavor() == lab.MariaDB}
-	running, cancel := context.WithTimeout(ctx, runTimeout)
+	running, cancel := context.WithTimeout(ctx, runTimeout+s.Length)
 	needs := s.needs()
 	if rn.Machine.lacks(network) == nil {
 		needs |= network // with its own address, a server treats clients as in production
@@ -113,6 +120,7 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 	}
 	r.background.Wait()
 	result.Violations, result.Applied, result.Statements = r.violations, r.applied, r.statements
+	result.Figures = r.figures
 	for _, o := range r.log.operations {
 		if o.isAcknowledgedWrite() {
 			result.Writes++
@@ -203,6 +211,9 @@ func awaitUptime(ctx context.Context, c *component) error {
 // fails, because the expectations would then test something else.
 func (r *run) play(ctx context.Context, s Scenario) error {
 	isStrict := slices.ContainsFunc(s.Steps, func(step Step) bool { return actions[step.Action].effect&expects != 0 })
+	if s.Length > 0 {
+		r.noteResources(ctx, "at the start")
+	}
 	for i, step := range s.Steps {
 		isExpectation := actions[step.Action].effect&expects != 0
 		if i == 0 || (!step.AtOnce && !isExpectation) {
@@ -219,6 +230,10 @@ func (r *run) play(ctx context.Context, s Scenario) error {
 		}
 		if err != nil && isStrict {
 			return fmt.Errorf("%s: %w", step, err)
+		}
+		if s.Length > 0 && step.Action == healAction && time.Since(r.log.start) > s.Length {
+			r.noteTotals(ctx)
+			break
 		}
 	}
 	r.temporary.Wait()

@@ -26,6 +26,8 @@ type Scenario struct {
 	File        string      `yaml:"-"`
 	Environment Environment `yaml:"environment,flow"`
 	Steps       []Step      `yaml:"steps"`
+	// Length makes it a soak, which ends with the first "heal" after this time, and uses real disks.
+	Length time.Duration `yaml:"length,omitempty"`
 }
 
 // Environment describes an installation. The zero value has three servers of the default flavor

@@ -36,7 +36,7 @@ func TestAGeneratedScenarioIsReplayedByItsFile(t *testing.T) {
 		}
 	}
 	for name, a := range actions {
-		isForFiles := slices.Contains([]string{"sql", "session", "run", "replicate", "wait"}, name)
+		isForFiles := slices.Contains([]string{"sql", "session", "run", "replicate", "wait", healAction}, name)
 		if !used[name] && a.effect&expects == 0 && !isForFiles {
 			t.Errorf("the generator never uses %s", name)
 		}

@@ -34,6 +34,7 @@ var (
 	verbose = flag.Bool("v", false, "print each event, and run one scenario at a time")
 	asJSON  = flag.Bool("json", false, "print the results as JSON, and the progress on stderr")
 	show    = flag.Bool("print", false, "print the scenarios instead of running them")
+	soak    = flag.Duration("soak", 0, "run one fleet through everyday events for this time")
 	list    = flag.Bool("list", false, "list the actions")
 
 	repeatable = flag.Bool("repeatable", false, "use long timeouts and deadlines, so that a busy machine fails no check")
@@ -82,7 +83,7 @@ func run(ctx context.Context) (passed bool, err error) {
 	began := time.Now()
 	outcomes := batch.Play(ctx, scenarios)
 	passed = explore.Summarize(batch.Out, outcomes, time.Since(began))
-	if flag.NArg() == 0 {
+	if flag.NArg() == 0 && *soak == 0 {
 		next := 0
 		for next < len(outcomes) && outcomes[next].Name == scenarios[next].Name {
 			next++
@@ -96,6 +97,9 @@ func run(ctx context.Context) (passed bool, err error) {
 }
 
 func selectScenarios() (scenarios []explore.Scenario, err error) {
+	if *soak > 0 {
+		return []explore.Scenario{explore.Soak(*seed, *soak)}, nil
+	}
 	if flag.NArg() == 0 {
 		if *count < 1 || *count > 1e6 {
 			return nil, errors.New("-n must be between 1 and 1,000,000")

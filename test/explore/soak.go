@@ -1,0 +1,144 @@
+package explore
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// everyday are faults whose failed part comes back with its disk, and routine work.
+var everyday = []choice{
+	{8, "kill stop freeze freeze power-off isolate", "primary", ""},
+	{5, "kill stop freeze power-off isolate", "replica1 replica2", ""},
+	{5, "kill stop freeze power-off isolate cut-from-primary", "leader follower", ""},
+	{2, "kill freeze", "proxy1 proxy2 proxy3", ""},
+	{3, "switchover switchover transfer-leader alter-table", "", ""},
+}
+
+// healingTime is how long the cluster may take to become ready after the end of a fault.
+const healingTime = 90 * time.Second
+
+// Soak returns a scenario that runs one fleet through everyday events for a time. One event in five
+// overlaps another, and one in forty lasts for minutes.
+func Soak(seed uint64, length time.Duration) Scenario {
+	random := rand.New(rand.NewPCG(seed, 0))
+	draw := func() Step {
+		var rows []choice
+		for _, row := range everyday {
+			rows = append(rows, slices.Repeat([]choice{row}, row.weight)...)
+		}
+		word := func(list string) string {
+			words := strings.Split(list, " ")
+			return words[random.IntN(len(words))]
+		}
+		row := rows[random.IntN(len(rows))]
+		step := Step{Action: word(row.actions), Target: word(row.targets)}
+		if actions[step.Action].lasts {
+			step.For = time.Duration(1+random.IntN(8)) * time.Second
+		}
+		if step.For > 0 && random.IntN(40) == 0 {
+			step.For += 2 * time.Minute
+		}
+		return step
+	}
+	s := Scenario{Name: fmt.Sprint("soak-", seed), Length: length,
+		Environment: Environment{Nodes: 3, SemiSync: true, ServerDefaults: true, Policy: "anti_flap: 10s"}}
+	for range 1 + length/stepPause {
+		s.Steps = append(s.Steps, draw())
+		if random.IntN(5) == 0 {
+			s.Steps = append(s.Steps, draw())
+		}
+		s.Steps = append(s.Steps, Step{AtOnce: true, Action: healAction})
+	}
+	return s
+}
+
+const healAction = "heal"
+
+// heal waits until all faults have ended and the cluster is ready. If it does not become ready by
+// itself, that is a page, and the operator follows the advice.
+func heal(ctx context.Context, r *run, _ call) (undo, error) {
+	r.temporary.Wait()
+	isHealed := func(limit time.Duration) bool {
+		for began := time.Now(); time.Since(began) < limit && sleep(ctx, time.Second); {
+			h := r.history()
+			if last := h.samples[len(h.samples)-1]; last.at.After(began) && last.isReady(time.Time{}) && r.clientsWrite(began) {
+				return true
+			}
+		}
+		return ctx.Err() != nil
+	}
+	if isHealed(r.deadline(healingTime)) {
+		return nil, nil
+	}
+	s := r.sample(ctx)
+	r.report(Violation{Page, fmt.Sprintf("after %.0f s", time.Since(r.history().start).Seconds()), s.summary()})
+	r.note("%s", r.cli(ctx, commandTimeout, "status"))
+	r.followFindings(ctx, s)
+	r.awaitProgress(ctx)
+	isHealed(r.deadline(healingTime))
+	return nil, nil
+}
+
+// noteResources adds what each sidecar uses to the figures of the result.
+func (r *run) noteResources(ctx context.Context, when string) {
+	for i, c := range r.sidecars {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.PID())) // a missing process shows no values
+		descriptors, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", c.PID()))
+		memory := strings.Join(strings.Fields(string(residentMemory.Find(status))), " ")
+		r.figures = append(r.figures, fmt.Sprintf("%s, %s (PID %d): %s, %d descriptors, %s", when, c.Name,
+			c.PID(), memory, len(descriptors), r.diskUsage(ctx, r.dataDir(i))))
+	}
+}
+
+var residentMemory = regexp.MustCompile(`VmRSS:.*`)
+
+// diskUsage describes a directory, which may be on a disk that only the lab has mounted.
+func (r *run) diskUsage(ctx context.Context, dir string) string {
+	var out strings.Builder
+	count := exec.CommandContext(ctx, "sh", "-c", `echo "$(find "$0" -type f | wc -l) files with $(du -sk "$0" | cut -f1) kB"`, dir)
+	count.Stdout = &out
+	if err := r.lab.Run(nil, count); err != nil {
+		return err.Error()
+	}
+	return strings.TrimSpace(out.String())
+}
+
+// noteTotals adds the figures of a whole soak.
+func (r *run) noteTotals(ctx context.Context) {
+	r.noteResources(ctx, "at the end")
+	h := r.history()
+	const shortestGap = 500 * time.Millisecond
+	var total, longest time.Duration
+	last := h.start
+	for _, o := range h.operations {
+		if !o.isAcknowledgedWrite() {
+			continue
+		}
+		if gap := o.done.Sub(last); gap > shortestGap {
+			total, longest = total+gap, max(longest, gap)
+		}
+		last = o.done
+	}
+	events, pages := 0, 0
+	for _, e := range h.episodes {
+		if e.step.Action == healAction {
+			events++
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, v := range r.violations {
+		if v.Check == Page {
+			pages++
+		}
+	}
+	r.figures = append(r.figures, fmt.Sprintf("%d events, %d pages; no proxy could write for %.1f s, at most %.1f s at a time",
+		events, pages, total.Seconds(), longest.Seconds()))
+}
