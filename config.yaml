@@ -421,8 +421,8 @@ policy:
   # With `automatic`, Remora replaces a dead primary. With `manual`, writes fail until somebody runs
   # `remora failover`.
   failover: automatic
-  # After a failover, Remora starts no other automatic failover for this long. `remora recovery ack`
-  # and a switchover end this time.
+  # Within this time, Remora starts no second automatic failover that could lose transactions, and
+  # no fourth one. `remora recovery ack` and a switchover end this time.
   anti_flap: 10m
   # The leader runs a preflight of a failover at this interval (at least 5s), and after each change.
   preflight_interval: 1m
@@ -485,8 +485,9 @@ policy:
   # `tolerate` promotes it, although other replicas can then stop or differ. On MySQL, `inject`
   # refuses, and commits empty transactions with the same GTIDs on the primary.
   errant: refuse
-  # If an old primary returns, `auto` makes it a replica unless that loses data. `manual` only sets
-  # it read-only. `clone` works like `auto`, but replaces all data of a server that has diverged.
+  # If an old primary returns, `auto` makes it a replica. For that, it reverts only transactions
+  # that change no data, or that no client saw succeed. `manual` only sets it read-only. `clone`
+  # works like `auto`, but replaces all data of a server that has diverged in any other way.
   # With `manual`, a site also waits for `remora site rejoin` before it reverts transactions.
   rejoin: auto
   # These keys say how Remora replaces all data of a server.

@@ -48,8 +48,8 @@ func (a *app) ackCommand() *cobra.Command {
 	var comment string
 	c := &cobra.Command{
 		Use: "ack CLUSTER [ID]", Short: "Acknowledge past failovers to allow automatic failover again",
-		Long: `After a failover, Remora blocks further automatic failovers for the period set by
-policy.anti_flap (default: 10m). Acknowledging the failover lifts this block and clears any
+		Long: `Within the period of policy.anti_flap (default: 10m), Remora starts no second failover that could
+lose transactions, and no fourth failover. Acknowledging the failover lifts this block and clears any
 related warning about lost transactions. Specify an ID to acknowledge a single failover,
 or omit it to acknowledge all of the cluster's past failovers.
 

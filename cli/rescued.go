@@ -111,6 +111,9 @@ func viewRescued(p *page, files []api.RescuedFile) {
 		p.row(0, cell{f.ID, bold})
 		p.say(2, plain, "%s from %s in cluster %s, saved on node %s at %s", phrase.Count(f.Transactions, "transaction"),
 			f.Server, f.Cluster, f.Node, p.instant(f.At))
+		if f.IsUnacknowledged {
+			p.say(2, plain, "No client saw that succeed, so do not apply it. The application may have repeated it.")
+		}
 		if f.IsCopy {
 			p.say(2, warn, "An earlier file has the same transactions. Apply only one of the two.")
 		}

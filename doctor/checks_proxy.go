@@ -97,7 +97,7 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: checkKills, Fixable: true, RisksData: true,
-		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
+		look: proxies(func(f *Facts, n *Node, _ *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) {
 					require(n, c.Name, diagnostics.Setting{Name: varKills, Value: "false"}, add)

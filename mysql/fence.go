@@ -69,6 +69,7 @@ func (a *actor) makeReadOnly(ctx context.Context) error {
 			"writable again", set.Redacted)
 	default:
 		if err = a.endAll(ctx); err == nil {
+			defer a.noteUnconfirmed(ctx, r.State.Executed)
 			return a.endOwnWrites(ctx, r)
 		}
 	}
@@ -166,7 +167,14 @@ func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
 		if a.isReading(ctx, helper) {
 			continue
 		}
+		if err := a.readConfirmed(ctx, helper); err != nil {
+			a.log.Warn("confirmed commits not read", "error", err)
+			helper.Close()
+			helper = nil
+			continue
+		}
 		if err := a.endBlockingWrites(ctx, helper, looks); err != nil {
+			a.confirmed.isKnown = false // the remaining clients may see their commits succeed
 			a.log.Warn("cannot kill sessions blocking read_only", "error", err)
 			return <-done
 		}
@@ -239,6 +247,7 @@ func (a *actor) end(ctx context.Context, s *session, sessions []process) (ended 
 		case client.KillDenied:
 			// MySQL protects the sessions of accounts with SYSTEM_USER. The server is read-only
 			// nevertheless.
+			a.confirmed.isKnown = false // its client may see its commit succeed
 			a.log.Warn("session not ended", "id", p.id, "user", p.user, "from", p.host, "error", err)
 		default:
 			a.noteUnanswered(s, s.dialect.Kill(p.id), err)

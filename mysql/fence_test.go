@@ -113,26 +113,6 @@ func TestSetReadOnlyEndsLocksAndLongStatements(t *testing.T) {
 	suite.Within(t, "the step", time.Since(start), 10*time.Second)
 }
 
-func TestSetReadOnlyEndsACommitThatWaitsForAnAcknowledgement(t *testing.T) {
-	top := startReplication(t, lab.Spec{Servers: 2, Server: lab.ServerOptions{SemiSync: true, SemiSyncTimeout: time.Hour}})
-	primary := top.Primary()
-	must(t, top.Servers[1].Freeze())
-	c := sessionOf(t, primary, lab.AppUser)
-	ended := make(chan error, 1)
-	go func() {
-		_, err := c.ExecContext(context.Background(), "INSERT INTO lab.writes VALUES (3, 3)")
-		ended <- err
-	}()
-	eventually(t, "the commit to wait", func() (bool, string) { return look(t, primary).SemiSync.Waiting == 1, "" })
-	start := time.Now()
-	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.SetReadOnly, Target: addr(primary)}))
-	t.Logf("it took %v", time.Since(start))
-	if err := <-ended; err == nil {
-		t.Error("the client was told that its commit is done, and no replica has it")
-	}
-	must(t, top.Servers[1].Thaw())
-}
-
 // If SetReadOnly fails, its statement must not take effect later, after the rollback.
 func TestSetReadOnlyThatFailsLeavesNothingBehind(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 1})

@@ -19,8 +19,12 @@ type Saved struct {
 	// Heartbeats counts Remora's heartbeats, and Idle the transactions that change no data.
 	Heartbeats, Idle int
 	Irreversible     int // the part of Transactions that Discard would refuse
+	// LacksKeys says that a changed table has no primary key.
+	LacksKeys bool
 	// Data are the GTIDs of the transactions that Transactions counts.
 	Data gtid.Set
+	// BeforeCrash are those that may all have been waiting for a replica when the server crashed.
+	BeforeCrash gtid.Set
 	// Purged are the requested transactions whose binary logs were purged.
 	Purged gtid.Set
 	// NotFound are the other requested transactions that are in no binary log.
@@ -65,13 +69,14 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 			if slices.ContainsFunc(t.Changes, func(c binlog.Change) bool { return c.Fixed != "" }) {
 				saved.Irreversible++
 			}
+			saved.LacksKeys = saved.LacksKeys || slices.ContainsFunc(t.Changes, func(c binlog.Change) bool { return c.LacksKey })
 			saved.Comments += len(notes)
 			if saved.Why == "" && len(notes) > 0 {
 				saved.Why = notes[0]
 			}
 			_, err := w.Write(text)
 			return err
-		}})
+		}, BeforeCrash: func(set gtid.Set) { saved.BeforeCrash = set }})
 		saved.Purged = purged
 		mayBeUnlogged := purged.Empty() && r.State.Executed.Contains(want.Ends()) // a failed commit uses up a GTID
 		if errors.Is(err, binlog.ErrTooLarge) {

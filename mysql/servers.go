@@ -219,6 +219,7 @@ type actor struct {
 	planned      bool // the step is part of a planned change, so commits may finish
 	limits       model.Limits
 	upstream     model.UpstreamPlan
+	confirmed    confirmedCommits
 	isIdle       bool                // no transaction was open when the proxies had paused
 	enableAcks   sqltext.Statement   // has to be executed if the server does not become read-only
 	restart      sqltext.Statement   // starts the replication that the step has stopped for a setting

@@ -48,6 +48,9 @@ func (r *router) unready() error {
 	if r.local.Admin == nil || len(specs.Clusters) == 0 {
 		return unled
 	}
+	if r.lease.IsCutOff() {
+		return errors.New("this node cannot reach a primary that other nodes reach")
+	}
 	proxies := r.local.States.All()
 	for name := range specs.Clusters {
 		want, p := state.Clusters[name].Desired(), proxies[name]

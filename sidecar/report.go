@@ -24,5 +24,7 @@ func (s *Sidecar) SubmitReport(ctx context.Context, h peer.Report) (peer.ReportR
 	if t == nil {
 		return peer.ReportReply{}, s.errFollower("accept the report")
 	}
-	return t.Receiver.Receive(ctx, h)
+	reply, err := t.Receiver.Receive(ctx, h)
+	reply.IsCutOff = t.IsCutOff(h.Node)
+	return reply, err
 }

@@ -87,10 +87,18 @@ func (c Divergence) IsSaved(a topology.Addr, set gtid.Set) bool {
 // IsHarmless says that the binary log has proved that a set of transactions changes no data of
 // users.
 func (c Divergence) IsHarmless(a topology.Addr, set gtid.Set) bool {
+	return c.isSavedAs(a, set, (*model.Rescued).IsHarmless)
+}
+
+// MayBeReverted says that a set of transactions is saved, and that no client can miss it.
+func (c Divergence) MayBeReverted(a topology.Addr, set gtid.Set) bool {
+	return c.isSavedAs(a, set, (*model.Rescued).MayBeReverted)
+}
+
+// isSavedAs says that a set is completely saved, and that each of its files meets a condition.
+func (c Divergence) isSavedAs(a topology.Addr, set gtid.Set, meets func(*model.Rescued) bool) bool {
 	s := c.SavingsOf(a, set)
-	return !set.Empty() && s.unsafe.Empty() && !slices.ContainsFunc(s.files, func(r *model.Rescued) bool {
-		return !r.IsHarmless()
-	})
+	return !set.Empty() && s.unsafe.Empty() && len(xslices.Filter(s.files, meets)) == len(s.files)
 }
 
 // LackingErrant lists the servers that may never receive the errant transactions of a replica if

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -27,6 +28,8 @@ type Change struct {
 	Relaxes Relaxed `json:"relaxes,omitzero"`
 	// SyncedIn is the boot ID with which the server has its own sync settings again.
 	SyncedIn string `json:"synced_in,omitempty"`
+	// Unconfirmed is added to that of the record.
+	Unconfirmed *gtid.Set `json:"unconfirmed,omitempty"`
 }
 
 // TemporaryStop is a stop of replication that Remora has to end.
@@ -93,6 +96,9 @@ func (r *Record) Note(c Change, now time.Time) {
 	r.Restore.Delay = cmp.Or(c.RemovesDelay, r.Restore.Delay)
 	if c.Suspended != nil {
 		r.Suspended = *c.Suspended
+	}
+	if c.Unconfirmed != nil {
+		r.Unconfirmed = r.Unconfirmed.Union(*c.Unconfirmed)
 	}
 	r.Relaxed = cmp.Or(r.Relaxed, c.Relaxes)
 	if c.SyncedIn != "" {

@@ -29,6 +29,8 @@ type Input struct {
 	Intent *Intent `json:"intent,omitempty"`
 	// Last is the last ended recovery that had started.
 	Last *Recovery `json:"last,omitempty"`
+	// ChainStart is the [ChainStart] of the history.
+	ChainStart time.Time `json:"chain_start,omitzero"`
 	// Stopped is a failover after Last that a hook stopped before it started.
 	Stopped *Recovery `json:"stopped,omitempty"`
 	// NextID is the ID of the next recovery.

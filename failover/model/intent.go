@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -229,6 +230,29 @@ type Recovery struct {
 	// Acknowledged is set when an operator has acknowledged the recovery. This ends the anti-flap
 	// period.
 	Acknowledged *Acknowledgement `json:"acknowledged,omitempty"`
+}
+
+// FailoversPerPeriod is how many automatic failovers without loss the anti-flap period allows.
+const FailoversPerPeriod = 3
+
+// ChainStart returns the end of the first of the last [FailoversPerPeriod] failovers in a history
+// that begins with its oldest recovery. It is zero if there were fewer since an operator last
+// acknowledged a recovery or switched over.
+func ChainStart(history []Recovery) time.Time {
+	count := 0
+	for _, r := range slices.Backward(history) {
+		hasFailed := r.Intent.Kind == KindFailover && r.Outcome == RolledBack && !r.Intent.IsReversed()
+		if !r.Outcome.HasPromoted() && !hasFailed && r.Acknowledged == nil {
+			continue
+		}
+		if r.Acknowledged != nil || r.Intent.Kind != KindFailover {
+			break
+		}
+		if count++; count == FailoversPerPeriod {
+			return r.EndedAt
+		}
+	}
+	return time.Time{}
 }
 
 // NewPrimaryDied says that the new primary died before the recovery had ended. Its death is a new

@@ -168,10 +168,10 @@ func (r *Recovery) MayHaveLost() bool {
 		slices.ContainsFunc(r.Lost, func(x LostPart) bool { return !x.IsUnacknowledged })
 }
 
-// provesUnacknowledged says that no client saw transactions of the old primary succeed. The
+// ProvesUnacknowledged says that no client saw transactions of the old primary succeed. The
 // guarantee proves that only for those which the new primary lacked at its promotion; others may
 // have been lost later. In a standby it proves nothing, because clients commit at the upstream.
-func (r *Recovery) provesUnacknowledged(set gtid.Set) bool {
+func (r *Recovery) ProvesUnacknowledged(set gtid.Set) bool {
 	return r.Intent.Guarantee.Holds && !r.Intent.IsInStandby && set.Intersect(r.PromotedWith).Empty()
 }
 
@@ -201,7 +201,7 @@ func (r Recovery) Corrected(x Comparison) Recovery {
 		}
 	}
 	for _, part := range x.Lost {
-		part.IsUnacknowledged = r.provesUnacknowledged(part.Set)
+		part.IsUnacknowledged = r.ProvesUnacknowledged(part.Set)
 		parts = append(parts, part)
 	}
 	return r.WithLoss(parts, x.IsComplete)

@@ -40,6 +40,9 @@ type Record struct {
 	WasDetached bool `json:"was_detached,omitempty"`
 	// PrimaryChange is the last recovery in which the server took part.
 	PrimaryChange *PrimaryChange `json:"primary_change,omitempty"`
+	// Unconfirmed are the transactions that were not committed yet when a fence ended their sessions.
+	// It is kept until the server is compared with the primary, or is the primary.
+	Unconfirmed gtid.Set `json:"unconfirmed,omitzero"`
 	// Source is the source that the server should have, because a recovery could not move it there.
 	Source topology.Addr `json:"source,omitempty"`
 	// StoppedBy is the recovery that may have left replication stopped.
@@ -270,6 +273,7 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 		l = l.With(in.To, func(r *Record) { r.NeedsSuperReadOnly = true })
 	}
 	l = l.With(rec.To, func(r *Record) {
+		r.Unconfirmed = gtid.Set{}
 		r.StoppedBy, r.Held, r.Restore = "", Threads{}, ManualSettings{SemiSync: in.SettingsOf(in.From).SemiSync}
 	})
 	return l.With(in.From, func(r *Record) {

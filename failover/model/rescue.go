@@ -36,8 +36,14 @@ type Rescued struct {
 	Idle int `json:"idle,omitempty"`
 	// Irreversible is the number of saved transactions that Remora could not revert, such as DDL.
 	Irreversible int `json:"irreversible,omitempty"`
+	// LacksKeys says that a changed table has no primary key. The repetition of an interrupted revert
+	// could then insert a row twice.
+	LacksKeys bool `json:"lacks_keys,omitempty"`
 	// Data contains the GTIDs of the transactions that change data. It is omitted if it is very large.
 	Data gtid.Set `json:"data,omitzero"`
+	// IsUnacknowledged says that no client saw any of the transactions in Data succeed. Both the
+	// guarantee of the failover and the server itself show that.
+	IsUnacknowledged bool `json:"is_unacknowledged,omitempty"`
 	// IsCopy says that an earlier file has the same transactions.
 	IsCopy bool `json:"is_copy,omitempty"`
 	// Obsolete says that the server no longer has these transactions. It may use their GTIDs again.
@@ -49,6 +55,12 @@ func (r Rescued) IsHarmless() bool {
 	return r.IsComplete() && r.Transactions == 0 && r.Heartbeats+r.Idle > 0
 }
 
+// MayBeReverted says that Remora can revert the transactions, and needs no operator to allow that.
+func (r Rescued) MayBeReverted() bool {
+	isReversible := r.IsComplete() && r.Irreversible == 0 && !r.LacksKeys
+	return r.IsHarmless() || (isReversible && r.IsUnacknowledged)
+}
+
 // IsComplete says that the file contains all transactions of the set. So the server may lose them.
 func (r Rescued) IsComplete() bool { return r.Note == "" }
 
@@ -57,6 +69,9 @@ func (r Rescued) String() string {
 	words := fmt.Sprintf("saved as SQL in %s on %s (%s with %s%s)", r.File, r.Node,
 		phrase.Count(uint64(r.Transactions), "transaction"), phrase.Count(r.Changes, "change"),
 		phrase.When(r.Heartbeats+r.Idle > 0, "; %d more changed no data of users", r.Heartbeats+r.Idle))
+	if r.IsUnacknowledged {
+		words += "; no client saw that succeed"
+	}
 	if !r.IsComplete() {
 		words = "not all " + words
 		words += "; " + r.Note

@@ -169,6 +169,9 @@ type ReportReply struct {
 	// ProbeNow are servers that the sidecar must read immediately. It repeats a [ProbeRequest],
 	// because that one does not arrive if the leader cannot connect to the sidecar.
 	ProbeNow []topology.Addr `json:"probe_now,omitempty"`
+	// IsCutOff says that the sidecar cannot reach a primary, while another node with a proxy reaches
+	// all of them.
+	IsCutOff bool `json:"is_cut_off,omitempty"`
 }
 
 // PrepareRequest asks a sidecar to prepare its proxy for a switchover.

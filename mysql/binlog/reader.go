@@ -35,6 +35,9 @@ type Visitor struct {
 	Wanted func(*Transaction) error
 	// Other receives the IDs of other transactions. It may be nil.
 	Other func(id gtid.Set)
+	// BeforeCrash receives, at the end, the wanted transactions that may all have been waiting for a
+	// replica when the server crashed. It may be nil.
+	BeforeCrash func(gtid.Set)
 	// Revert requests the statements that revert rows, instead of those that repeat them.
 	Revert bool
 }
@@ -81,6 +84,9 @@ func (l *Logs) readFrom(ctx context.Context, file string, want gtid.Set, v Visit
 	for {
 		event, err := s.next(r.needs)
 		if errors.Is(err, errLogsEnd) {
+			if v.BeforeCrash != nil {
+				v.BeforeCrash(r.last.found)
+			}
 			return r.end()
 		}
 		if err == nil {
@@ -147,7 +153,8 @@ type transactionReader struct {
 	tables map[string]*table
 	now    *Transaction // the wanted transaction whose events are read; nil between such transactions
 	note   string       // for the next change
-	size   int          // of the changes of this transaction, in bytes
+	last   lastCommits
+	size   int // of the changes of this transaction, in bytes
 }
 
 // TransactionLimit limits the SQL of one transaction in bytes. A transaction is kept in memory
@@ -158,7 +165,7 @@ const TransactionLimit = 64 << 20
 func (r *transactionReader) needs(t replication.EventType) bool {
 	switch t {
 	case replication.GTID_EVENT, replication.ANONYMOUS_GTID_EVENT, replication.GTID_TAGGED_LOG_EVENT,
-		replication.MARIADB_GTID_EVENT:
+		replication.MARIADB_GTID_EVENT, replication.FORMAT_DESCRIPTION_EVENT, replication.STOP_EVENT:
 		return true
 	case replication.ROTATE_EVENT, replication.HEARTBEAT_EVENT, replication.HEARTBEAT_LOG_EVENT_V2:
 		return false
@@ -173,6 +180,7 @@ func (r *transactionReader) add(ctx context.Context, event *replication.BinlogEv
 		return fmt.Errorf("%w: %w", sqltext.ErrMalformed, err)
 	}
 	if !begins {
+		r.last.add(event, r.now)
 		if r.now == nil {
 			return nil
 		}
@@ -181,7 +189,9 @@ func (r *transactionReader) add(ctx context.Context, event *replication.BinlogEv
 	if err := r.end(); err != nil {
 		return err
 	}
-	if id.Empty() || !r.want.Contains(id) {
+	isWanted := !id.Empty() && r.want.Contains(id)
+	r.last.begin(event, id, isWanted)
+	if !isWanted {
 		if r.Other != nil {
 			r.Other(id)
 		}

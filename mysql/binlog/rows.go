@@ -36,7 +36,7 @@ func (r *transactionReader) addRows(ctx context.Context, e *replication.RowsEven
 		} else {
 			c.Revert = ""
 		}
-		c.Table, r.note = t.name, ""
+		c.Table, c.LacksKey, r.note = t.name, !t.hasKey, ""
 		if err := r.append(c); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package binlog
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -30,22 +31,30 @@ func (r *transactionReader) addStatement(ctx context.Context, e *replication.Que
 			collation)
 		c.note, c.do = c.note+"\n"+c.Fixed+":\n"+text, ""
 	}
+	isIdle, err := r.isIdle(ctx, &c)
+	if err != nil {
+		return err
+	}
+	c.isIdle = isIdle
 	if r.Revert {
 		idle, err := r.changesNothing(ctx, text)
 		if err != nil {
 			return err
 		}
-		if idle {
+		if idle || c.isIdle {
 			c.Fixed = ""
 		}
 	}
 	return r.append(c)
 }
 
-// idleStatement matches statements that are logged but change no permanent row. Clients may add a
-// comment before them, but not one that a server executes. ANALYZE without TABLE executes the next
-// statement in MariaDB.
-var idleStatement = regexp.MustCompile(`^(?is:(\s*/\*([^!M*][^*]*)?\*/)*\s*` +
+// comments matches the comments that clients add before a statement, but none that a server
+// executes.
+const comments = `(?:\s*/\*(?:[^!M*][^*]*)?\*/)*\s*`
+
+// idleStatement matches statements that are logged but change no permanent row. ANALYZE without
+// TABLE executes the next statement in MariaDB.
+var idleStatement = regexp.MustCompile(`^(?is:` + comments +
 	`((ANALYZE|OPTIMIZE)\s+((NO_WRITE_TO_BINLOG|LOCAL)\s+)?TABLES?|FLUSH|(CREATE|DROP)\s+TEMPORARY\s+TABLE)\b` +
 	// Every primary creates the heartbeat table in the same way.
 	"|/\\* remora heartbeat \\*/ CREATE (DATABASE IF NOT EXISTS `remora`|TABLE IF NOT EXISTS `remora`\\.`heartbeat`" +
@@ -54,6 +63,37 @@ var idleStatement = regexp.MustCompile(`^(?is:(\s*/\*([^!M*][^*]*)?\*/)*\s*` +
 // temporaryTable matches statements of which a later one may use the result. They can also call
 // functions that change rows.
 var temporaryTable = regexp.MustCompile(`(?i)\bTEMPORARY\s+TABLE\b`)
+
+// identifier matches a name with or without backticks. A name that needs more is not recognized.
+const identifier = "(?:`([^`,]+)`|([\\w$]+))"
+
+var (
+	repairTables = regexp.MustCompile(`^(?is:` + comments + `REPAIR\s+TABLES?\s+(.*?)(?:\s+(?:QUICK|EXTENDED))*)$`)
+	tableName    = regexp.MustCompile(`^\s*(?:` + identifier + `\.)?` + identifier + `\s*$`)
+)
+
+// isIdle says that a statement changes no data, and that no later statement depends on it. REPAIR
+// TABLE can delete damaged rows, but not in InnoDB.
+func (r *transactionReader) isIdle(ctx context.Context, c *Change) (bool, error) {
+	repair := repairTables.FindStringSubmatch(c.do)
+	if repair == nil {
+		return idleStatement.MatchString(c.do) && !temporaryTable.MatchString(c.do), nil
+	}
+	for text := range strings.SplitSeq(repair[1], ",") {
+		name := tableName.FindStringSubmatch(text)
+		if name == nil {
+			return false, nil
+		}
+		t, err := r.table(ctx, cmp.Or(name[1], name[2], c.schema), cmp.Or(name[3], name[4]))
+		if err != nil {
+			return false, err
+		}
+		if !strings.EqualFold(t.engine, "InnoDB") {
+			return false, nil
+		}
+	}
+	return true, nil
+}
 
 // emptied matches the statement that a server logs when a MEMORY table is first used after a start.
 var emptied = regexp.MustCompile("^(?i:TRUNCATE TABLE|DELETE FROM) `([^`]+)`\\.`([^`]+)`( /\\*[^*]*\\*/)?$")

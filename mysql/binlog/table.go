@@ -10,6 +10,7 @@ import (
 
 // table is the current definition of a table in the binary logs.
 type table struct {
+	hasKey  bool
 	name    string // `db`.`table`
 	columns []column
 	engine  string
@@ -38,7 +39,7 @@ func (r *transactionReader) table(ctx context.Context, db, name string) (*table,
 	}
 	where := " WHERE TABLE_SCHEMA=" + sqltext.Quote(db) + " AND TABLE_NAME=" + sqltext.Quote(name)
 	query := "SELECT COLUMN_NAME AS name, DATA_TYPE AS kind, COLUMN_TYPE AS full, CHARACTER_SET_NAME AS charset," +
-		" EXTRA AS extra," +
+		" EXTRA AS extra, COLUMN_KEY AS column_key," +
 		" CHARACTER_OCTET_LENGTH AS octets FROM information_schema.COLUMNS" + where + " ORDER BY ORDINAL_POSITION;" +
 		"SELECT COUNT(*) AS n FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA=" + sqltext.Quote(db) +
 		" AND EVENT_OBJECT_TABLE=" + sqltext.Quote(name) + ";" +
@@ -55,6 +56,7 @@ func (r *transactionReader) table(ctx context.Context, db, name string) (*table,
 	}
 	t := &table{name: key, engine: results[3].First()["engine"]}
 	for _, line := range results[0] {
+		t.hasKey = t.hasKey || line["column_key"] == "PRI"
 		t.columns = append(t.columns, column{
 			name: line["name"], kind: strings.ToLower(line["kind"]), charset: line["charset"],
 			unsigned: strings.Contains(strings.ToLower(line["full"]), "unsigned"),

@@ -25,10 +25,14 @@ type Change struct {
 	Fixed  string // why the change cannot be reverted; empty if Revert is sufficient
 	Table  string // of a row, quoted: `db`.`table`
 
+	// LacksKey says that the table of a row has no primary key. Then Revert can succeed twice.
+	LacksKey bool
+
 	do      string // SQL; empty if there is only a note
 	note    string // written as a comment before the statement
 	schema  string // the default database of a statement
 	modes   string // the parts of sql_mode that change how a statement is parsed
+	isIdle  bool   // a statement that changes no data
 	inexact string // what the statement does not reproduce exactly
 }
 
@@ -46,9 +50,7 @@ func (t *Transaction) ChangesOnly(table string) bool {
 
 // IsIdle says that the transaction consists of statements that change no data, such as FLUSH.
 func (t *Transaction) IsIdle() bool {
-	return len(t.Changes) > 0 && !slices.ContainsFunc(t.Changes, func(c Change) bool {
-		return c.Table != "" || !idleStatement.MatchString(c.do) || temporaryTable.MatchString(c.do)
-	})
+	return len(t.Changes) > 0 && !slices.ContainsFunc(t.Changes, func(c Change) bool { return !c.isIdle })
 }
 
 // notReplayable begins the comment that stands for a change without a statement.

@@ -67,7 +67,7 @@ groups:
             `remora resume {{ $labels.cluster }}` ends the pause.
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/switchover.md#pause-remora
 
-      # The policy `failover: manual` and a pause have the level "off". After a failover, a cluster is not
+      # The policy `failover: manual` and a pause have the level "off". After a failover, a cluster may not be
       # ready for the time of `anti_flap`, which is 10 minutes by default. A downtime or a pause silences this.
       - alert: RemoraNotReady
         expr: >-

@@ -295,6 +295,9 @@ type RecordHook struct {
 type Rescue struct {
 	Cluster string        `json:"cluster"`
 	Rescued model.Rescued `json:"rescued"` // zero At: the time of the command
+	// BeforeCrash are the transactions that may all have been waiting for a replica when the server
+	// crashed.
+	BeforeCrash gtid.Set `json:"before_crash,omitzero"`
 }
 
 // ExpireRescues records that servers no longer have the transactions in some files.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -145,7 +146,7 @@ func (x *CorrectLoss) change(s *State, c *Cluster, e entry) Result {
 	}
 	done := *h
 	done.AwaitsComparison = false
-	c.Records = c.Records.With(a, func(r *model.Record) { r.PrimaryChange = &done })
+	c.Records = c.Records.With(a, func(r *model.Record) { r.PrimaryChange, r.Unconfirmed = &done, gtid.Set{} })
 	c.Recoveries = slices.Clone(c.Recoveries)
 	if rec := c.Ended(id); rec != nil {
 		before := rec.Loss().Summary

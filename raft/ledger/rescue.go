@@ -3,6 +3,7 @@ package ledger
 import (
 	"slices"
 
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 )
 
@@ -25,9 +26,23 @@ func (r *Rescue) change(_ *State, c *Cluster, e entry) Result {
 			earlier = earlier.Union(old.Set)
 		}
 	}
-	x.IsCopy = earlier.Contains(x.Set)
+	x.IsCopy, x.IsUnacknowledged = earlier.Contains(x.Set), c.provesUnacknowledged(x, r.BeforeCrash)
 	c.Rescued = keepNewest(KeptRescues, c.Rescued, x)
 	return Result{}
+}
+
+// provesUnacknowledged returns [model.Rescued.IsUnacknowledged]. That can be known only at the
+// first return of an old primary: later, somebody else may have written there.
+func (c *Cluster) provesUnacknowledged(x model.Rescued, beforeCrash gtid.Set) bool {
+	record := c.Records.Of(x.Server)
+	if record.PrimaryChange == nil || !record.PrimaryChange.AwaitsComparison || x.Data.Empty() {
+		return false
+	}
+	failover := c.Ended(record.PrimaryChange.Recovery)
+	if failover == nil || !failover.ProvesUnacknowledged(x.Data) {
+		return false
+	}
+	return record.Unconfirmed.Union(beforeCrash).Contains(x.Data)
 }
 
 func (x *ExpireRescues) cluster() string { return x.Cluster }

@@ -326,7 +326,11 @@ func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o t
 	defer cancel()
 	account := o.asked || t.accountDue(a, began, interval)
 	found := test(bounded, a, account)
-	if ctx.Err() == nil && t.screenResult(&found, bounded.Err() != nil, o.asked) && t.keep(found, account, o.writes) {
+	hasPreflight := account && found.Login+found.Failure == "" // before screenResult hides a failure
+	if ctx.Err() != nil || !t.screenResult(&found, bounded.Err() != nil, o.asked) {
+		return
+	}
+	if t.keep(found, hasPreflight, o.writes) {
 		t.Changed(cluster)
 	}
 }

@@ -78,6 +78,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
 		File: filepath.Join(dir, fmt.Sprintf("%s-%s-%x-%s.sql", e.cluster, server, id[:6],
 			time.Now().UTC().Format("20060102T150405.000"))),
 	}
+	var beforeCrash gtid.Set
 	err = atomicfile.Write(r.File, 0o600, func(w io.Writer) error {
 		if _, err := io.WriteString(w, e.rescueHeader(step)); err != nil {
 			return err
@@ -90,7 +91,8 @@ func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
 		r.LacksOnlyUnlogged = len(notes) == 1 && !saved.NotFound.Empty()
 		r.Heartbeats, r.Idle, r.Data = saved.Heartbeats, saved.Idle, unlessTooLarge(saved.Data)
-		r.Irreversible = saved.Irreversible
+		r.Irreversible, r.LacksKeys = saved.Irreversible, saved.LacksKeys
+		beforeCrash = unlessTooLarge(saved.BeforeCrash)
 		_, err = fmt.Fprintf(w, "\n-- Total: %s, %s. %s\n", phrase.Count(r.Transactions, "transaction"),
 			phrase.Count(r.Changes, "change"), r.Note)
 		return err
@@ -98,7 +100,8 @@ func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
 	if err != nil {
 		return err
 	}
-	_, err = e.proposer.Commit(ctx, ledger.Command{Rescue: &ledger.Rescue{Cluster: e.cluster, Rescued: r}})
+	_, err = e.proposer.Commit(ctx, ledger.Command{Rescue: &ledger.Rescue{Cluster: e.cluster, Rescued: r,
+		BeforeCrash: beforeCrash}})
 	if err != nil {
 		return fmt.Errorf("the transactions from %s were saved in %s, but Remora could not record this: %w", step.Target,
 			r.File, err)

@@ -62,7 +62,7 @@ func (s *survey) inputOf(cluster string, request *model.Request, rejoining []top
 		Records:    cl.Records, Properties: cl.Properties, NeedsProxy: spec.UsesProxy(),
 		Policy: spec.Policy.WithProperties(cl.Properties, now).Excluding(spec.Upstream), Intent: cl.Intent,
 		Site: cl.Site, Upstream: model.Upstream{Upstream: spec.Upstream},
-		Last: cl.Last(), Stopped: cl.Stopped(), NextID: cl.NextID(),
+		Last: cl.Last(), ChainStart: model.ChainStart(cl.Recoveries), Stopped: cl.Stopped(), NextID: cl.NextID(),
 		Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued,
 		Request: request, Paused: s.evidence.Paused(state.PauseOf(cluster), now),
 		Observed: state.Observes(cluster), Promotable: cl.Promotable, EverListed: cl.EverListed,

@@ -48,7 +48,8 @@ type Holder struct {
 	// previousUntil is the end of the lease that the previous process of this sidecar had. 0:
 	// unknown.
 	previousUntil time.Duration
-	losses        int // leases that ended before they were renewed, without the current one
+	isCutOff      bool // from the last answer of the leader
+	losses        int  // leases that ended before they were renewed, without the current one
 }
 
 // NewHolder returns a Holder with an expired lease, because a sidecar starts fenced.
@@ -110,7 +111,7 @@ func (l *Holder) Renew(asked Request, reply peer.ReportReply) {
 			l.losses++
 		}
 	}
-	l.newest = max(l.newest, reply.Index)
+	l.newest, l.isCutOff = max(l.newest, reply.Index), reply.IsCutOff
 	if until := asked.At + ttl; until > l.Until {
 		l.Until, l.TTL = until, ttl
 	}
@@ -119,6 +120,14 @@ func (l *Holder) Renew(asked Request, reply peer.ReportReply) {
 	if wasOver {
 		l.Changed.Notify()
 	}
+}
+
+// IsCutOff returns [peer.ReportReply.IsCutOff] of the current lease.
+func (l *Holder) IsCutOff() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.readClocks()
+	return l.isCutOff && now < l.Until
 }
 
 // Reset ends the lease and forgets the indexes of the ledger, because they belong to another fleet.

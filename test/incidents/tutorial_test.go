@@ -158,16 +158,12 @@ func (s *site) prove() {
 	must(s.t, old.Start(s.ctx))
 	eventually(s.t, s.ctx, "the return of the old primary", func() (bool, string) {
 		out, _ := s.run(0, "remora status", "")
-		if discard := "remora server rejoin main " + old.Addr + " --discard"; strings.Contains(out, discard) {
-			s.run(0, discard+" --yes", "")
-		}
 		return strings.Count(out, "replicating from") == 2, out
 	})
 	must(s.t, proceed.Close())
 	if err := <-ended; err != nil || !strings.Contains(page, "```text\n"+result.String()+"```") {
 		s.t.Errorf("the comparison: %v\n%s", err, &result)
 	}
-	s.want(0, "remora recovery ack main", "", 0)
 	s.await("remora status", "ready, without loss")
 	for _, load := range []*lab.Load{s.load, s.prepared} {
 		load.Stop()
@@ -358,7 +354,7 @@ func TestInitWithFlags(t *testing.T) {
 	} {
 		s.want(0, line+" --create-accounts "+flags, "", 1, says)
 	}
-	s.want(0, line, "", 0, "Create the accounts", "writer hostgroup 10, reader hostgroup 20, durability semi_sync")
+	s.want(0, line, "", 0, "Create the accounts", "writer hostgroup 10, reader hostgroup 20, durability async")
 	s.want(0, "remora config check", "", 2) // nothing has created the accounts
 	accounts, err := os.ReadFile(filepath.Join(s.lab.Dir(), "root-node1", "accounts.sql"))
 	must(t, err)

@@ -215,15 +215,18 @@ func (c *cluster) resizeFleet() {
 	}
 }
 
-// movePrimary deletes two primaries, so that anti_flap keeps the second one.
+// movePrimary deletes primaries until anti_flap keeps one.
 func (c *cluster) movePrimary() {
 	c.withoutHooks()
-	c.kubectl("delete pod " + c.primary())
-	c.awaitWrites()
 	pod := c.primary()
-	c.await("both replicas", func() bool {
-		return strings.HasSuffix(c.sql(pod, "SHOW STATUS LIKE 'Rpl_semi_sync_master_clients'"), "2")
-	})
+	for range model.FailoversPerPeriod {
+		c.kubectl("delete pod " + pod)
+		c.awaitWrites()
+		pod = c.primary()
+		c.await("both replicas", func() bool {
+			return strings.HasSuffix(c.sql(pod, "SHOW STATUS LIKE 'Rpl_semi_sync_master_clients'"), "2")
+		})
+	}
 	c.kubectl("delete pod " + pod)
 	c.awaitServer(pod)
 	answered, from := time.Now(), len(c.load.all())

@@ -104,7 +104,7 @@ func execPrepared(ctx context.Context, conn driver.Conn, query string, value int
 	if err != nil {
 		return err
 	}
-	defer statement.Close()
+	defer func() { _ = statement.Close() }() // its connection may be broken
 	_, err = statement.(driver.StmtExecContext).ExecContext(ctx, []driver.NamedValue{{Ordinal: 1, Value: value}})
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -261,18 +262,27 @@ func (s *server) setReadOnly(ctx context.Context, step model.Step) error {
 	if busy && !ro && !sleep(ctx, killAfter) {
 		return ctx.Err()
 	}
+	unconfirmed, err := s.fence()
+	if !unconfirmed.Empty() && step.Announce != nil {
+		_ = step.Announce(model.Change{Unconfirmed: &unconfirmed}) // otherwise an operator reverts them
+	}
+	return err
+}
+
+func (s *server) fence() (unconfirmed gtid.Set, err error) {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	if !s.up {
-		return errLost
+		return unconfirmed, errLost
 	}
+	unconfirmed = s.unconfirmed()
 	s.endSessions()
 	s.closed = s.closed || !s.readOnly
 	s.event = false
 	s.readOnly = true
 	s.leaveUpstream()
 	s.notify()
-	return nil
+	return unconfirmed, nil
 }
 
 func (s *server) drain(ctx context.Context, _ model.Step) error {

@@ -277,6 +277,7 @@ func (s *server) idOf(t *txn) gtid.Set {
 func (m measurements) SaveTransactions(ctx context.Context, a topology.Addr, want gtid.Set, _ io.Writer,
 	_ int) (saved mysql.Saved, err error) {
 	err = m.query(ctx, a, func(s *server) {
+		saved.BeforeCrash = s.beforeCrash(want)
 		for _, t := range s.log {
 			switch {
 			case !want.Contains(s.idOf(t)):
@@ -299,6 +300,7 @@ func (m measurements) Discard(ctx context.Context, a topology.Addr, extra gtid.S
 		if isDry || !s.readOnly {
 			return
 		}
+		s.checkRevert(extra)
 		kept := xslices.Filter(s.log, func(t *txn) bool { return !extra.Contains(s.idOf(t)) })
 		s.w.eventLocked("%s: %s reverts %s", m.p.node.name, s.addr, extra)
 		s.forget()

@@ -89,6 +89,7 @@ func (s *server) keepsRelayLog() bool { return s.w.options.MySQL && s.id%2 == 1 
 // successful. Remora can only know of those that have waited for a while.
 func (s *server) shutDown() {
 	s.w.mu.Lock()
+	s.shutdowns = append(s.shutdowns, s.born)
 	isWatched := !slices.ContainsFunc(s.w.nodes, func(n *node) bool { return s.w.struck[n.host] })
 	for t, c := range s.commits {
 		if s.w.options.MySQL {

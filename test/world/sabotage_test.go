@@ -64,6 +64,12 @@ var sabotages = []sabotage{
 	{"guarantee: let one waived rule lift another", "invariant 16", 1, []edit{
 		prefix("failover/model/guarantee.go", "if SABOTAGED {\nreturn len(w) > 0\n}\n", "return w.Has(RuleTooFewReplicas"),
 	}},
+	{"return: revert without a look at the server", "invariant 18", 1, []edit{
+		always("raft/ledger/rescue.go", "record.Unconfirmed.Union(beforeCrash).Contains(x.Data)"),
+	}},
+	{"return: revert without a guarantee", "invariant 18", 1, []edit{
+		never("raft/ledger/rescue.go", "!failover.ProvesUnacknowledged(x.Data)"),
+	}},
 	{"guarantee: trust the policy", "invariant 17", 1, []edit{
 		always("failover/assess/guarantee.go", "why == nil"),
 	}},

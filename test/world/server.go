@@ -21,6 +21,7 @@ type txn struct {
 	seq       uint64
 	write     int    // the client's, from 1; 0: an operator's own
 	heartbeat uint64 // the sequence number of a heartbeat; otherwise 0
+	wasKilled bool   // its session ended while it waited
 	errant    bool   // written where nothing should have been written
 }
 
@@ -50,6 +51,8 @@ type server struct {
 	up         bool
 	born       int // counts starts: connections from before a restart are broken
 	started    time.Time
+	runOf      map[*txn]int // the value of born when each was logged
+	shutdowns  []int        // the runs that ended cleanly
 	readOnly   bool
 	closed     bool   // by Remora, and nothing happened to it since
 	log        []*txn // the binary log: everything executed, in order
@@ -124,7 +127,7 @@ func newServer(w *World, host string, id uint32) *server {
 		w: w, addr: addr, name: addr, host: host, id: id, up: true,
 		started: time.Now(), io: topology.ThreadNo,
 		at: map[*txn]int{}, got: map[*txn]time.Time{}, attached: map[topology.Addr]bool{}, row: make(chan struct{}, 1),
-		commits: map[*txn]*commit{},
+		commits: map[*txn]*commit{}, runOf: map[*txn]int{},
 		probers: map[*prober]bool{}, changed: make(chan struct{}), semiWait: 1, unsynced: map[int]bool{},
 	}
 }
@@ -142,7 +145,7 @@ func (s *server) head() *txn {
 }
 
 func (s *server) append(t *txn) {
-	s.at[t] = len(s.log)
+	s.at[t], s.runOf[t] = len(s.log), s.born
 	s.note(t)
 	s.log = append(s.log, t)
 	s.notify()
@@ -282,6 +285,7 @@ func (s *server) acknowledge(t *txn, by topology.Addr) {
 func (s *server) endSessions() {
 	for t, c := range s.commits {
 		delete(s.commits, t)
+		t.wasKilled = true
 		close(c.killed)
 	}
 }

@@ -20,7 +20,7 @@ import (
 const (
 	envN      = "SIM_N"      // how many schedules; empty: the 120 of `make test-all`
 	envSeed   = "SIM_SEED"   // the first one's seed
-	envFlavor = "SIM_FLAVOR" // mariadb, mysql, sites, busy or guarantee
+	envFlavor = "SIM_FLAVOR" // mariadb, mysql, sites, busy, guarantee or return
 	envKeep   = "SIM_KEEP"   // numbers of the faults to be kept, as a shrunk schedule prints them
 )
 
@@ -68,11 +68,11 @@ func TestSchedules(t *testing.T) {
 		short, why, again(*r.failed, short))
 }
 
-// TestKinds plays some schedules of each other kind, most of them with the judge of statements.
+// TestKinds plays some schedules of each other kind, some of them with the judge of statements.
 func TestKinds(t *testing.T) {
 	bin := newSimulator(t)
 	for _, kind := range otherKinds {
-		r := run{bin: bin, n: 20, from: 1, flavor: kind, isJudged: kind != guaranteeFlavor}
+		r := run{bin: bin, n: 20, from: 1, flavor: kind, isJudged: kind == sitesFlavor || kind == busyFlavor}
 		if r.play(t); r.failed != nil {
 			t.Errorf("make sim RUN=%s FLAVOR=%s SEED=%d: %s", map[bool]string{true: "Statements", false: "Schedules"}[r.isJudged],
 				kind, r.failed.Seed, r.why)
@@ -231,10 +231,10 @@ func again(whole, short Schedule) string {
 // scheduleOf returns the schedule of a seed for the requested flavor.
 func scheduleOf(seed uint64) Schedule { return scheduleFor(os.Getenv(envFlavor), seed) }
 
-const sitesFlavor, busyFlavor, guaranteeFlavor = "sites", "busy", "guarantee"
+const sitesFlavor, busyFlavor, guaranteeFlavor, returnFlavor = "sites", "busy", "guarantee", "return"
 
 // otherKinds are the flavors besides plain replication.
-var otherKinds = []string{sitesFlavor, busyFlavor, guaranteeFlavor}
+var otherKinds = []string{sitesFlavor, busyFlavor, guaranteeFlavor, returnFlavor}
 
 func scheduleFor(flavor string, seed uint64) Schedule {
 	if flavor == busyFlavor {
@@ -242,6 +242,9 @@ func scheduleFor(flavor string, seed uint64) Schedule {
 	}
 	if flavor == guaranteeFlavor {
 		return NewGuaranteeSchedule(seed, seed%2 == 0)
+	}
+	if flavor == returnFlavor {
+		return NewReturnSchedule(seed, seed%2 == 0)
 	}
 	if flavor == sitesFlavor {
 		return NewSchedule(seed, seed%2 == 0).AtSites()

@@ -341,6 +341,9 @@ var commands = map[advice.Kind]func(ctx context.Context, p *process, a advice.Ac
 		return err
 	},
 	advice.Discard: func(ctx context.Context, p *process, a advice.Action, _ string) error {
+		p.node.w.mu.Lock()
+		p.node.w.hasDiscarded = true
+		p.node.w.mu.Unlock()
 		r := model.RejoinRequest{Server: a.Server(), Discard: true}
 		_, err := p.sidecar.BeginOperation(ctx, Cluster, api.OperationRequest{ID: rand.Text(), Order: r.Order(), Wait: true})
 		return err

@@ -3981,6 +3981,11 @@ export interface components {
             intent?: components["schemas"]["Intent"];
             /** @description Last is the last ended recovery that had started. */
             last?: components["schemas"]["Recovery"];
+            /**
+             * Format: date-time
+             * @description ChainStart is the [ChainStart] of the history.
+             */
+            chain_start?: string;
             /** @description Stopped is a failover after Last that a hook stopped before it started. */
             stopped?: components["schemas"]["Recovery"];
             /** @description NextID is the ID of the next recovery. */
@@ -4693,8 +4698,8 @@ export interface components {
             /** @description This setting is described in docs/reference/configuration.md. */
             failover: string;
             /**
-             * @description AntiFlap is the time after a recovery in which Remora starts no automatic failover, unless an
-             *     operator acknowledges the recovery.
+             * @description AntiFlap is the time after a recovery in which Remora starts no automatic failover that could
+             *     lose transactions, and no fourth one, unless an operator acknowledges the recovery.
              */
             anti_flap: string;
             /** @description This setting is described in docs/reference/configuration.md. */
@@ -5562,8 +5567,18 @@ export interface components {
             idle?: number;
             /** @description Irreversible is the number of saved transactions that Remora could not revert, such as DDL. */
             irreversible?: number;
+            /**
+             * @description LacksKeys says that a changed table has no primary key. The repetition of an interrupted revert
+             *     could then insert a row twice.
+             */
+            lacks_keys?: boolean;
             /** @description Data contains the GTIDs of the transactions that change data. It is omitted if it is very large. */
             data?: string;
+            /**
+             * @description IsUnacknowledged says that no client saw any of the transactions in Data succeed. Both the
+             *     guarantee of the failover and the server itself show that.
+             */
+            is_unacknowledged?: boolean;
             /** @description IsCopy says that an earlier file has the same transactions. */
             is_copy?: boolean;
             /** @description Obsolete says that the server no longer has these transactions. It may use their GTIDs again. */
@@ -5611,8 +5626,18 @@ export interface components {
             idle?: number;
             /** @description Irreversible is the number of saved transactions that Remora could not revert, such as DDL. */
             irreversible?: number;
+            /**
+             * @description LacksKeys says that a changed table has no primary key. The repetition of an interrupted revert
+             *     could then insert a row twice.
+             */
+            lacks_keys?: boolean;
             /** @description Data contains the GTIDs of the transactions that change data. It is omitted if it is very large. */
             data?: string;
+            /**
+             * @description IsUnacknowledged says that no client saw any of the transactions in Data succeed. Both the
+             *     guarantee of the failover and the server itself show that.
+             */
+            is_unacknowledged?: boolean;
             /** @description IsCopy says that an earlier file has the same transactions. */
             is_copy?: boolean;
             /** @description Obsolete says that the server no longer has these transactions. It may use their GTIDs again. */
@@ -5710,6 +5735,11 @@ export interface components {
             was_detached?: boolean;
             /** @description PrimaryChange is the last recovery in which the server took part. */
             primary_change?: components["schemas"]["PrimaryChange"];
+            /**
+             * @description Unconfirmed are the transactions that were not committed yet when a fence ended their sessions.
+             *     It is kept until the server is compared with the primary, or is the primary.
+             */
+            unconfirmed?: string;
             /** @description Source is the source that the server should have, because a recovery could not move it there. */
             source?: string;
             /** @description StoppedBy is the recovery that may have left replication stopped. */

@@ -20,8 +20,9 @@ var refusals = []Subject{
 			"failover CLUSTER`.",
 	},
 	{
-		Rule:    "anti_flap",
-		Meaning: "Automatic failover is blocked for the `anti_flap` period after each failover.",
+		Rule: "anti_flap",
+		Meaning: "Within the `anti_flap` period, Remora starts no second failover that could lose transactions, " +
+			"and no fourth failover.",
 		Remedy: "To allow the next automatic failover, run `remora recovery ack CLUSTER`. To fail over now, run `remora " +
 			"failover CLUSTER`.",
 	},

@@ -6,7 +6,6 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/repair"
 )
@@ -143,7 +142,7 @@ var writerProblems = []Problem{
 				if c.Sites().IsRewritingHistory() {
 					return "", false
 				}
-				if extra.Empty() || (c.Divergence().IsHarmless(i.Addr, extra) && c.Policy.Rejoin != policy.RejoinManual) {
+				if extra.Empty() || repair.IsRevertedAutomatically(c, i, extra) {
 					return "", false
 				}
 				words := fmt.Sprintf("%s has %s that primary %s does not have: %s",

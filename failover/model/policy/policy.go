@@ -14,8 +14,8 @@ type Policy struct {
 	Detection Detection    `yaml:"detection" json:"detection"`
 	Heartbeat Heartbeat    `yaml:"heartbeat" json:"heartbeat"`
 	Failover  FailoverMode `yaml:"failover" json:"failover"`
-	// AntiFlap is the time after a recovery in which Remora starts no automatic failover, unless an
-	// operator acknowledges the recovery.
+	// AntiFlap is the time after a recovery in which Remora starts no automatic failover that could
+	// lose transactions, and no fourth one, unless an operator acknowledges the recovery.
 	AntiFlap   Duration     `yaml:"anti_flap" json:"anti_flap"`
 	Servers    []ServerRule `yaml:"servers" json:"servers,omitempty"`
 	Queries    Queries      `yaml:"queries" json:"queries,omitzero"`

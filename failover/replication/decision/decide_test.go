@@ -62,6 +62,9 @@ func TestAutomaticFailover(t *testing.T) {
 			[]string{"manual"}},
 		{"the primary is in downtime", dead().Downtime("a"), "", []string{"primary_downtime"}},
 		{"soon after a failover", dead().Last(ended(time.Minute, model.KindFailover, false)), "", []string{"anti_flap"}},
+		{"a second failover without loss", chain(0), scene.At("b"), nil},
+		{"the fourth one within the period", chain(9 * time.Minute), "", []string{"anti_flap"}},
+		{"the fourth one after the period", chain(11 * time.Minute), scene.At("b"), nil},
 		{"soon after a failover that was acknowledged", dead().Last(ended(time.Minute, model.KindFailover, true)),
 			scene.At("b"), nil},
 		{"long after a failover", dead().Last(ended(time.Hour, model.KindFailover, false)), scene.At("b"), nil},
@@ -513,6 +516,34 @@ func TestAFailoverSaysThatItLeavesAStrangerBehind(t *testing.T) {
 		scene.EndRecovery(&tt.b.Case, &last)
 		if v := decision.Examine(tt.b.Assessed()); scene.HasFinding(&v, "UnlistedReplicaLeftBehind") != tt.want {
 			t.Errorf("%s: the findings are %v", name, v.Findings)
+		}
+	}
+}
+
+// chain is a failure with semi-sync a minute after a failover. The first of the last three ended
+// some time ago, or there were fewer.
+func chain(firstAgo time.Duration) *scene.Builder {
+	b := scene.Primary("a").Replica("b").Replica("c").SemiSync(1).Kill("a").Last(ended(time.Minute, model.KindFailover, false))
+	if firstAgo > 0 {
+		b.Case.ChainStart = scene.Noon.Add(-firstAgo)
+	}
+	return b
+}
+
+func TestAChainOfFailoversEndsWhereAnOperatorActed(t *testing.T) {
+	failover, switchover := *ended(time.Minute, model.KindFailover, false), *ended(0, model.KindSwitchover, false)
+	first, acknowledged := *ended(time.Hour, model.KindFailover, false), *ended(0, model.KindFailover, true)
+	for name, tt := range map[string]struct {
+		history []model.Recovery
+		want    time.Time
+	}{
+		"two":                   {[]model.Recovery{first, failover}, time.Time{}},
+		"three":                 {[]model.Recovery{switchover, first, failover, failover}, first.EndedAt},
+		"with a switchover":     {[]model.Recovery{first, failover, switchover, failover}, time.Time{}},
+		"with one acknowledged": {[]model.Recovery{first, acknowledged, failover}, time.Time{}},
+	} {
+		if got := model.ChainStart(tt.history); !got.Equal(tt.want) {
+			t.Errorf("%s: %v, want %v", name, got, tt.want)
 		}
 	}
 }

@@ -53,10 +53,12 @@ func FailoverGuards(c *assess.Cluster) []model.Refusal {
 	return list
 }
 
-// antiFlap refuses a second automatic failover soon after the last one. The period starts at its
-// end, and an acknowledgement ends the period. Switchovers do not count. Neither does the death of
-// the new primary before the failover had ended, a rollback that left the primary read-only, or a
-// failover that was cancelled or has reopened the old primary.
+// antiFlap stops a chain of failovers. Within the period after the last one, it refuses a failover
+// that could lose transactions, and each one after [model.FailoversPerPeriod].
+//
+// An acknowledgement ends the period. Switchovers do not count. Neither does the death of the new
+// primary before the failover had ended, a rollback that left the primary read-only, or a failover
+// that was cancelled or has reopened the old primary.
 func antiFlap(c *assess.Cluster) *model.Refusal {
 	last := c.Last
 	if last == nil || last.Intent.Kind != model.KindFailover || last.Acknowledged != nil {
@@ -67,14 +69,23 @@ func antiFlap(c *assess.Cluster) *model.Refusal {
 		return nil
 	}
 	ended := c.Activity().LastRecoveryEnd()
-	until := ended.Add(c.Policy.AntiFlap.D())
+	began, why := ended, fmt.Sprintf("failover %s ended %s, and the next one could lose transactions", last.Intent.ID,
+		c.Ago(ended))
+	if c.Loss().Guarantee(nil).Holds {
+		if c.ChainStart.IsZero() {
+			return nil
+		}
+		began = ended.Add(-max(0, last.EndedAt.Sub(c.ChainStart)))
+		why = fmt.Sprintf("the first of the last %d failovers ended %s", model.FailoversPerPeriod, c.Ago(began))
+	}
+	until := began.Add(c.Policy.AntiFlap.D())
 	if !until.After(c.Snapshot.TakenAt) {
 		return nil
 	}
 	return &model.Refusal{
 		Rule: "anti_flap", Subject: c.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("failover %s ended %s, so automatic failover is blocked until %s (anti_flap is %s)",
-			last.Intent.ID, c.Ago(ended), until.UTC().Format("15:04:05 UTC"), c.Policy.AntiFlap),
+		Message: fmt.Sprintf("%s, so automatic failover is blocked until %s (anti_flap is %s)", why,
+			until.UTC().Format("15:04:05 UTC"), c.Policy.AntiFlap),
 		Remedy: fmt.Sprintf("run `remora recovery ack %s` to allow a failover now", c.Snapshot.Cluster),
 		Action: new(advice.Acknowledge.Now()),
 	}

@@ -382,5 +382,5 @@ func needsClone(c *assess.Cluster, i *assess.Server) bool {
 	if extra.Empty() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 		return false
 	}
-	return !c.Divergence().IsHarmless(i.Addr, extra) || IsExhausted(c, model.Step{Kind: model.Discard, Target: i.Addr})
+	return !IsRevertedAutomatically(c, i, extra)
 }

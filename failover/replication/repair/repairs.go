@@ -184,7 +184,7 @@ func repairReplica(c *assess.Cluster, i *assess.Server, add func(step model.Step
 	add(injectExtra(c, i))
 	repoint := repointByPosition
 	if c.UsesGTID {
-		add(discardHarmless(c, i))
+		add(autoRevert(c, i))
 		add(autoClone(c, i))
 		repoint = repointByGTID
 	}

@@ -10,19 +10,30 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 )
 
-// discardHarmless reverts the extra transactions of an old primary if they change no data of users,
-// so that it can rejoin. Usually they are heartbeats that no replica has received.
-func discardHarmless(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
+// IsRevertedAutomatically says that Remora reverts the extra transactions of an old primary without
+// an operator, and has not given up.
+func IsRevertedAutomatically(c *assess.Cluster, i *assess.Server, extra gtid.Set) bool {
+	return c.Policy.Rejoin != policy.RejoinManual && c.Divergence().MayBeReverted(i.Addr, extra) &&
+		!IsExhausted(c, model.Step{Kind: model.Discard, Target: i.Addr})
+}
+
+// autoRevert reverts the extra transactions of an old primary, so that it can rejoin. They are
+// heartbeats, or commits that were still waiting for a replica.
+func autoRevert(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	extra := c.Divergence().ExtraOf(i)
 	isLeftToOperator := c.Policy.Rejoin == policy.RejoinManual || c.Downtime(i.Addr) != nil
 	isInUse := i.IsReplica() || !i.RefusesChanges() || len(c.ReplicasOf(i.Addr)) > 0
-	if isLeftToOperator || isInUse || !c.Divergence().IsHarmless(i.Addr, extra) {
+	if isLeftToOperator || isInUse || !c.Divergence().MayBeReverted(i.Addr, extra) {
 		return model.Step{}, false
+	}
+	why := "no client saw that succeed"
+	if c.Divergence().IsHarmless(i.Addr, extra) {
+		why = "the revert changes no user data"
 	}
 	return model.Step{
 		Kind: model.Discard, Target: i.Addr, Until: c.Divergence().Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s does not have (%s); the revert changes no user data", i.Addr,
-			phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra)),
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have (%s); %s", i.Addr,
+			phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra), why),
 	}, true
 }
 
