@@ -50,7 +50,7 @@ func fillProxyTables(ctx context.Context, r *Run) error {
 	}
 	for _, table := range largeTables {
 		err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
-			s, err := r.start(ctx, l, fleet.Options{Nodes: 1, Binary: r.Binary,
+			s, err := r.start(ctx, l, fleet.Options{Nodes: 1, Binary: r.Binary, Unencrypted: true,
 				Topology: lab.Spec{Server: lab.ServerOptions{Flavor: r.Flavor, SemiSync: true}}})
 			if err != nil {
 				return err

@@ -96,7 +96,7 @@ func (f *Fleet) User(i int, token string) (*api.Client, error) {
 	return f.client(s, i, f.APIs[i], token)
 }
 
-// IsReady asks /health/ready of node i, which must run on the machine itself.
+// IsReady asks /health/ready of node i, which must run unencrypted on the machine itself.
 func (f *Fleet) IsReady(ctx context.Context, i int) bool {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+f.APIs[i]+"/health/ready", nil)
 	if err != nil {
