@@ -111,7 +111,10 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 	opens(t, ctx, proxy, r.To.Addr)
 	_, err = behind.AwaitWrites(ctx, time.Now())
 	must(t, err)
-	found(t, ctx, f, "OldPrimaryDiverged", r.From.Addr) // unacknowledged writes of its clients
+	eventually(t, ctx, "the unacknowledged writes of its clients to be found", func() (bool, string) {
+		failover := newest(t, ctx, f)
+		return failover.IsCompared && len(failover.Lost) > 0, failover.DescribeLoss()
+	})
 	nothingLost(t, ctx, f, behind)
 	nothingLost(t, ctx, f, load)
 }

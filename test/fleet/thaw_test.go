@@ -56,10 +56,13 @@ func TestAThawedPrimaryIsKeptOut(t *testing.T) {
 		must(t, err)
 		t.Log(r)
 		stop := neverRouted(t, ctx, f, r.From.Addr)
-		must(t, r.From.Thaw())
-
-		keptOut(t, ctx, f, r.From, alone)
+		_, err = f.ReturnServer(ctx, r.From)
+		must(t, err)
 		stop()
+		saved := snapshot(t, ctx, f).Rescued
+		if !slices.ContainsFunc(saved, func(file model.Rescued) bool { return file.Set.Contains(alone) }) {
+			t.Errorf("%s has rejoined, but %s is not saved: %v", r.From.Name, alone, saved)
+		}
 		nothingLost(t, ctx, f, load)
 	})
 }
