@@ -16,7 +16,8 @@ func NewReturnSchedule(seed uint64, isMySQL bool) Schedule {
 	d, a := drawer{r: r, s: &s}, []string{"a"}
 	cut := d.between(3*time.Second, 4*time.Second)
 	fails, returns := cut+d.between(time.Second/10, time.Second), d.between(9*time.Second, 10*time.Second)
-	s.Faults = []Fault{{At: cut, For: returns - cut, Kind: Partition, Who: a, OtherSide: pick(r, d.replicas(), nil)},
+	others := append(d.replicas(), pick(r, nil, []string{"n1", "n2", "n3"})...)
+	s.Faults = []Fault{{At: cut, For: returns - cut, Kind: Partition, Who: a, OtherSide: others},
 		{At: fails, For: returns - fails, Kind: pick(r, Crash, PowerLoss, Freeze, ShutDown, ShutDown), Who: a}}
 	soon := returns + d.between(0, pick(r, time.Second/20, time.Second))
 	switch r.IntN(6) {
@@ -27,7 +28,8 @@ func NewReturnSchedule(seed uint64, isMySQL bool) Schedule {
 	case 2:
 		s.Faults = append(s.Faults, Fault{At: soon, For: 3 * time.Second, Kind: Kill, Who: []string{"leader"}})
 	case 3:
-		s.AckTimeout = time.Second / 20
+		s.AckTimeout = time.Second / 20 // few commits follow it, so the binary log shows nothing
+		s.Faults[1].At, s.Faults[1].Kind = cut+d.between(s.AckTimeout, 3*s.AckTimeout), Crash
 	}
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s

@@ -257,6 +257,7 @@ func TestSabotages(t *testing.T) {
 			if kind, _, _ := strings.Cut(s.name, ":"); slices.Contains(otherKinds, kind) {
 				r.flavor = kind
 			}
+			r.isJudged = r.isJudged || r.flavor == returnFlavor // only then does Remora save and revert
 			r.play(t)
 			if r.failed == nil {
 				t.Fatalf("not found in %d schedules", r.n)

@@ -68,11 +68,11 @@ func TestSchedules(t *testing.T) {
 		short, why, again(*r.failed, short))
 }
 
-// TestKinds plays some schedules of each other kind, some of them with the judge of statements.
+// TestKinds plays some schedules of each other kind, most of them with the judge of statements.
 func TestKinds(t *testing.T) {
 	bin := newSimulator(t)
 	for _, kind := range otherKinds {
-		r := run{bin: bin, n: 20, from: 1, flavor: kind, isJudged: kind == sitesFlavor || kind == busyFlavor}
+		r := run{bin: bin, n: 20, from: 1, flavor: kind, isJudged: kind != guaranteeFlavor}
 		if r.play(t); r.failed != nil {
 			t.Errorf("make sim RUN=%s FLAVOR=%s SEED=%d: %s", map[bool]string{true: "Statements", false: "Schedules"}[r.isJudged],
 				kind, r.failed.Seed, r.why)

@@ -147,7 +147,7 @@ func longStages(unit []string, seed uint64) []stage {
 			flags: "-run ^TestSchedules$"},
 		{name: "returns", about: "1,000 random schedules in which an old primary returns with commits that waited",
 			env: []string{"SIM_N=1000", "SIM_FLAVOR=return", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation,
-			flags: "-run ^TestSchedules$"},
+			flags: "-run ^TestStatements$"},
 		{name: "sabotage", about: "the simulation must find each deliberate mistake",
 			packages: simulation, flags: "-run ^TestSabotages$"},
 		{name: "model", about: "all configurations of the models", packages: model},
