@@ -183,6 +183,9 @@ func (c Loss) Comparisons() (list []model.Comparison) {
 		if h == nil || !h.AwaitsComparison || !hasFinalHistory {
 			continue
 		}
+		if i.state.SemiSync.Waiting > 0 { // MySQL reports read_only before these commits have their GTIDs
+			continue
+		}
 		x := model.Comparison{Recovery: h.Recovery, Server: i.Addr, IsComplete: c.hasWholeHistory(i)}
 		for _, r := range c.Rescued {
 			if r.Server != i.Addr || r.IsCopy || r.At.Before(h.EndedAt) {

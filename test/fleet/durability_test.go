@@ -111,9 +111,8 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 	opens(t, ctx, proxy, r.To.Addr)
 	_, err = behind.AwaitWrites(ctx, time.Now())
 	must(t, err)
-	eventually(t, ctx, "the unacknowledged writes of its clients to be found", func() (bool, string) {
-		failover := newest(t, ctx, f)
-		return failover.IsCompared && len(failover.Lost) > 0, failover.DescribeLoss()
+	eventually(t, ctx, "the unacknowledged writes of its clients to be saved", func() (bool, string) {
+		return len(snapshot(t, ctx, f).Rescued) > 0, "there is no file"
 	})
 	nothingLost(t, ctx, f, behind)
 	nothingLost(t, ctx, f, load)
