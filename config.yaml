@@ -487,7 +487,8 @@ policy:
   errant: refuse
   # If an old primary returns, `auto` makes it a replica. For that, it reverts only transactions
   # that change no data, or that no client saw succeed. `manual` only sets it read-only. `clone`
-  # works like `auto`, but replaces all data of a server that has diverged in any other way.
+  # works like `auto`, but replaces all data of a server that has diverged in any other way, is
+  # empty, or needs binary logs that the primary has purged.
   # With `manual`, a site also waits for `remora site rejoin` before it reverts transactions.
   rejoin: auto
   # These keys say how Remora replaces all data of a server.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/sqltext"
@@ -25,6 +26,24 @@ func (a *actor) usableAccounts(ctx context.Context) []string {
 // databases returns the names of the databases, sorted; nil if they cannot be read.
 func (a *actor) databases(ctx context.Context) []string {
 	return a.names(ctx, "SELECT SCHEMA_NAME AS name FROM information_schema.SCHEMATA", model.MaxDatabases)
+}
+
+// hasTables returns [model.ServerTest.HasTables]. The cost of the query grows with the number of
+// tables, so servers in service never get it.
+func (a *actor) hasTables(ctx context.Context) *bool {
+	r, err := a.read(ctx)
+	if err != nil || r.State.Writable() {
+		return nil
+	}
+	if c := r.DefaultChannel(); c != nil && max(c.IOErrno, c.SQLErrno) == 0 {
+		return nil
+	}
+	const query = "SELECT TABLE_NAME FROM information_schema.TABLES WHERE " + doctor.OfApplications + " LIMIT 1"
+	rows, err := a.session.QueryOne(ctx, a.session.dialect.Limited(query, timeLeft(ctx)/3))
+	if err != nil {
+		return nil
+	}
+	return new(len(rows) > 0)
 }
 
 // names returns the column `name` of a query, sorted; nil after an error, or above the limit.

@@ -245,14 +245,6 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step model.St
 	case nil:
 		p.TLS = a.cfg.channelTLS()
 		p.RequestKey, p.Checks = !p.TLS.On, a.checksOf(ctx, step.Model)
-		if !p.At.IsZero() {
-			break // no GTID position is needed
-		}
-		adopt, err := d.ReplicateFromExecuted(r)
-		if err != nil {
-			return a.finalError("clone the server", "the server cannot become a replica: %w", err)
-		}
-		a.queue(adopt...)
 	default:
 		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""
 		if c.IO == topology.ThreadNo && c.SQL == topology.ThreadNo {
@@ -262,6 +254,13 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step model.St
 		if err != nil {
 			return err
 		}
+	}
+	if needsPosition(r, step) {
+		adopt, err := d.ReplicateFromExecuted(r)
+		if err != nil {
+			return a.finalError("clone the server", "the server cannot become a replica: %w", err)
+		}
+		a.queue(adopt...)
 	}
 	if err := a.restoreSettings(ctx); err != nil {
 		return err
@@ -275,6 +274,15 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step model.St
 		a.queue(d.KillDumpThreads(r, p.User)) // a replica that still uses this server connects again
 	}
 	return a.do(ctx)
+}
+
+// needsPosition reports whether a server must first set its GTID position to what it has executed.
+// A replica keeps its position, unless the leader has compared exactly these transactions.
+func needsPosition(r *dialect.Reading, step model.Step) bool {
+	if c := r.DefaultChannel(); c != nil {
+		return c.HasOldPosition && step.Until.Equal(r.State.Executed)
+	}
+	return step.Position.IsZero()
 }
 
 // checksOf reads which checks the applier of another replica makes. If that fails, the server

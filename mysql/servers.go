@@ -194,10 +194,15 @@ func (s *Servers) admit(a *actor) error {
 		return nil
 	}
 	if err := s.CheckIdentity(a.addr, a.session.serverID); err != nil {
-		return a.failed("%w", err)
+		return a.failed("%w", otherServerError{err})
 	}
 	return nil
 }
+
+// otherServerError reports that the server at an address is not the recorded one.
+type otherServerError struct{ error }
+
+func (e otherServerError) Unwrap() error { return e.error }
 
 // actor executes one step on one server. It has many methods because the steps of most acts are
 // parts of others, and all of them use the same session, permission and log.

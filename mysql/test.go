@@ -49,11 +49,19 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		if writes {
 			found.Privileged = a.privilegedSessions(ctx)
 			found.Databases = a.databases(ctx)
+			found.HasTables = a.hasTables(ctx)
 			found.Write, found.IsLocked = a.writesFail(ctx)
 			found.Purged, found.HasReadLogs = a.purged(ctx)
 		}
 		return nil
 	})
+	if errors.As(err, new(otherServerError)) && writes {
+		// Remora may still read another server. After an error, the answer stays unknown.
+		_ = s.as(ctx, opExamine, addr, func(ctx context.Context, a *actor) error {
+			found.HasTables = a.hasTables(ctx)
+			return nil
+		})
+	}
 	if err != nil {
 		found.Cause = model.CauseOn(addr, client.Classify(err), found.At).Quoting(topology.ErrorText(cause(err)))
 		found.Login = refusedLogIn(err)

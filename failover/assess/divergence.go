@@ -76,6 +76,14 @@ func (s Savings) String() string {
 // HasFiles says that some of the transactions are saved.
 func (s Savings) HasFiles() bool { return len(s.files) > 0 }
 
+// Irreversible returns the number of saved transactions that a revert would refuse, such as DDL.
+func (s Savings) Irreversible() (n int) {
+	for _, file := range s.files {
+		n += file.Irreversible
+	}
+	return n
+}
+
 // HasGaps says that Remora has tried to save all transactions, and could not save some.
 func (s Savings) HasGaps() bool { return s.Untried.Empty() && !s.unsafe.Empty() }
 

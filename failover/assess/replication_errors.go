@@ -255,3 +255,14 @@ var errorPosition = regexp.MustCompile(`^Worker \d+ failed executing transaction
 func Gist(text string) string {
 	return strings.TrimRight(errorPosition.ReplaceAllString(text, ""), ". ")
 }
+
+// purgedLogs matches the texts with which MariaDB and MySQL refuse a position that is older than
+// their binary logs. They are not translated.
+var purgedLogs = regexp.MustCompile(`Could not find GTID state requested by slave|` +
+	`(master|source) (has )?purged (required )?binary logs`)
+
+// NeedsPurgedLogs reports whether the source has refused the channel, because it has purged the
+// binary logs after its position.
+func (x *Channel) NeedsPurgedLogs() bool {
+	return x.IO == topology.ThreadNo && purgedLogs.MatchString(x.IOError)
+}

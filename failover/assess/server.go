@@ -85,6 +85,8 @@ type Channel struct {
 	Stops []Stop
 	// LacksGTID says that the channel does not use GTID positioning although the cluster does.
 	GTID, LacksGTID, NeverConnected bool
+	// HasOldPosition is [topology.Source.HasOldPosition].
+	HasOldPosition bool
 	// HasUntil says that a person has told the applier where to stop.
 	HasUntil               bool
 	Delay, HeartbeatPeriod topology.Duration
@@ -132,7 +134,8 @@ func (c *Cluster) newChannel(src *topology.Source) *Channel {
 		IO: src.IO, SQL: src.SQL, IOError: src.IOError, SQLError: src.SQLError, Filters: src.Filters, IOErrno: src.IOErrno,
 		SQLErrno: src.SQLErrno, Stops: stoppedBy(src), GTID: src.GTID, NeverConnected: src.NeverConnected, Delay: src.Delay,
 		HeartbeatPeriod: src.HeartbeatPeriod, Silence: src.Silence, SilenceLimit: c.silenceLimit(src), Applied: src.AppliedTo,
-		HasUntil: src.HasUntil, raw: src}
+		HasUntil:       src.HasUntil,
+		HasOldPosition: src.HasOldPosition, raw: src}
 }
 
 // Fresh says that the server is up, so that its reading is recent.
@@ -267,6 +270,18 @@ func (s *Server) RefuseGroupMember() *model.Refusal {
 		return nil
 	}
 	return model.RefuseGroupMember(s.Addr, s.state.Group)
+}
+
+// IsEmpty reports whether the server at this address has no tables of users, and is not the one
+// that had the history of the cluster. Its setup may have left GTIDs of its own.
+func (s *Server) IsEmpty() bool {
+	c := s.cluster
+	t := c.Preflight().Tested(s.Addr)
+	if t == nil || t.HasTables == nil || *t.HasTables {
+		return false
+	}
+	hasLostHistory := s.Fresh() && s.Executed.Empty() && c.Primary.WasRead() && !c.Primary.Executed.Empty()
+	return hasLostHistory || s.ReplacedView() != nil
 }
 
 // ReplacedView returns a view that found another server at this address; nil if there is none.

@@ -373,6 +373,9 @@ func (l Operations) Conflict(o *Operation) *Operation {
 		if (x.Kind == MoveReplicas) != (o.Kind == MoveReplicas) {
 			continue // another operation may be waiting for this move, and each step is checked anyway
 		}
+		if (x.Kind == UndrainServer && o.IsRejoin()) || (o.Kind == UndrainServer && x.IsRejoin()) {
+			continue // an undrain waits for the rejoin of its server
+		}
 		isSameWork := x.IsOpen() && o.Repeats(x)
 		usesServer := x.Uses(o.Server) || x.Uses(t.Server)
 		usesDonor := t.Phase == PhaseCopying && x.Uses(t.Donor)

@@ -72,6 +72,9 @@ func (r Rescued) String() string {
 	if r.IsUnacknowledged {
 		words += "; no client saw that succeed"
 	}
+	if r.Irreversible > 0 {
+		words += fmt.Sprintf("; Remora can neither revert %d of them, nor prove that the data are unchanged", r.Irreversible)
+	}
 	if !r.IsComplete() {
 		words = "not all " + words
 		words += "; " + r.Note
@@ -116,8 +119,8 @@ type Cloning struct {
 	Donor topology.Addr `json:"donor"`
 	// Since is when the clone started.
 	Since time.Time `json:"since"`
-	// AwaitsOperator says that the policy must not repeat the clone. An operator has cancelled it, or
-	// its command may still be running.
+	// AwaitsOperator says that the policy must not repeat the clone. It has failed, or an
+	// operator has cancelled it.
 	AwaitsOperator bool `json:"awaits_operator,omitempty"`
 	// IsOutdated says that no copy has begun. A rebuild of the site has given up the data.
 	IsOutdated bool `json:"is_outdated,omitempty"`

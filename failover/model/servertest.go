@@ -43,6 +43,9 @@ type ServerTest struct {
 	HasOldAccounts bool `json:"has_old_accounts,omitempty"`
 	// Databases are the names of the databases at ListedAt, sorted. Empty: they were never read.
 	Databases []string `json:"databases,omitempty"`
+	// HasTables reports whether the server has tables of users. It is read only on a read-only server
+	// without a source, or with a replication error. Nil: it was not read.
+	HasTables *bool `json:"has_tables,omitempty"`
 	// ListedAt is when the databases were listed.
 	ListedAt time.Time `json:"listed_at,omitzero"`
 	// Dropped has the last time at which a test first missed a database that the test before had.

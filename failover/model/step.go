@@ -22,6 +22,7 @@ type Step struct {
 	Source topology.Addr `json:"source,omitempty"`
 	// Until is what Target must have executed for CatchUp. For SaveErrant, Discard and Inject it
 	// contains the transactions concerned, and for ReleaseCommits those that the replicas have.
+	// For Repoint, a replica with an old GTID position continues after them.
 	Until gtid.Set `json:"until,omitzero"`
 	// Without GTID. CatchUp: the position of its source's binary log that Target must have executed.
 	// Repoint: the position in the log of Source at which Target continues, if it is at

@@ -95,6 +95,9 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 		return t.blocked(new(c.Activity().RefuseObserved()))
 	case op.Kind == model.SiteRebuild:
 		return t.rebuilding()
+	case op.Kind == model.UndrainServer && c.Activity().ActiveRejoin(op.Server) != nil:
+		rejoin := c.Activity().ActiveRejoin(op.Server)
+		return Action{Activity: fmt.Sprintf("waiting for %s (operation %s)", rejoin, rejoin.ID)}
 	case t.task == nil:
 		return t.begin()
 	case t.server == nil:
@@ -321,6 +324,10 @@ func (t *decider) starting() Action {
 	case isInSameRun && i.ReadAt.Sub(t.task.Since) > stopTime:
 		return t.fail(refuse("not_restarted", i.Addr, "restart the server yourself, or correct the command and use --repeat",
 			"the command has succeeded, but %s has not restarted within %s", i.Addr, phrase.Duration(stopTime)))
+	case t.op.Kind == model.UndrainServer && i.IsEmpty(): // a drain would prevent its copy
+		a := t.enter(model.PhaseAttaching)
+		a.Change.Undrain = i.Addr
+		return a
 	case isInSameRun, !i.Fresh():
 		return t.await("start the server", "%s to %s", i.Addr, cmp.Or(phrase.When(i.Fresh(), "restart"), "start"))
 	case t.op.Series != "" && i.Series != t.op.Series:
@@ -381,6 +388,9 @@ func (t *decider) attaching() Action {
 	switch i := t.server; {
 	case i == t.Primary:
 		return t.enter(model.PhaseDone)
+	case !t.op.IsRejoin() && i.IsEmpty(): // the policy may begin a copy
+		no = refuse("stopped", i.Addr, fmt.Sprintf("run `remora server add %s %s`", t.op.Cluster, i.Addr.ShellWord()),
+			"%s is empty", i.Addr)
 	case t.op.IsRejoin() || (i.Fresh() && !i.IsReplica() && !i.Record.Manual.IsHold()):
 		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), model.RejoinRequest{Server: i.Addr,
 			Restored: t.op.Restored, AllowDataLoss: t.op.AllowDataLoss})

@@ -133,7 +133,7 @@ func planRestarts(c *assess.Cluster, op *model.Operation) *model.Refusal {
 // planRejoin returns the steps that replace the data of a server, or else the one that attaches it.
 func planRejoin(c *assess.Cluster, op *model.Operation) ([]model.Step, *model.Refusal) {
 	c = without(c, op)
-	if op.IsAutomatic {
+	if op.IsAutomatic && op.Kind == model.RejoinServer {
 		steps := xslices.Filter(repair.WantedRepairs(c), func(s model.Step) bool {
 			return isClone(s) && s.Target == op.Server
 		})

@@ -57,6 +57,16 @@ func (r *Reading) addExecuted(binlog gtid.Set) {
 	r.State.Executed, r.State.LogEmpty = binlog.Union(applied), binlog.Empty()
 }
 
+// markOldPosition sets [topology.Source.HasOldPosition].
+func (r *Reading) markOldPosition() {
+	if len(r.Channels) != 1 {
+		return
+	}
+	c := &r.Channels[0]
+	isRefused := c.GTID && c.IO == topology.ThreadNo && c.IOErrno == positionMissing
+	c.HasOldPosition = isRefused && !r.State.Executed.Heads().AheadOf(r.SlavePos).Empty()
+}
+
 // Logged returns gtid_binlog_state. It is empty on MySQL.
 func (r *Reading) Logged() gtid.Set { return r.binlogState }
 

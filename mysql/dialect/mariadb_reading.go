@@ -87,6 +87,7 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 		r.Channels = append(r.Channels, *c)
 	}
 	r.addExecuted(binlog)
+	r.markOldPosition()
 	for _, c := range r.Channels {
 		st.Sources = append(st.Sources, c.Source)
 	}

@@ -49,7 +49,13 @@ func (d *EndClone) change(_ *State, c *Cluster, _ entry) Result {
 }
 
 // forgetIdentity accepts whichever server answers next at an address, because its data are
-// replaced.
+// replaced. The new data cannot show what an earlier failover from that server has lost.
 func (c *Cluster) forgetIdentity(a topology.Addr) {
-	c.Records = c.Records.With(a, func(r *model.Record) { r.Addr, r.Names, r.Identity = a, nil, topology.Identity{} })
+	c.Records = c.Records.With(a, func(r *model.Record) {
+		r.Addr, r.Names, r.Identity = a, nil, topology.Identity{}
+		if r.PrimaryChange != nil {
+			r.PrimaryChange, r.Unconfirmed = new(*r.PrimaryChange), gtid.Set{}
+			r.PrimaryChange.AwaitsComparison = false
+		}
+	})
 }

@@ -130,7 +130,7 @@ func (c *Cluster) updateCloning(op *model.Operation) {
 	if x := c.Records.Of(op.Server).Cloning; x != nil && op.IsRejoin() {
 		c.Records = c.Records.With(op.Server, func(r *model.Record) {
 			r.Cloning = new(*x)
-			r.Cloning.AwaitsOperator = x.IsOutdated || op.IsInterrupted || op.State == model.OperationCancelled
+			r.Cloning.AwaitsOperator = x.IsOutdated || op.State == model.OperationFailed || op.State == model.OperationCancelled
 		})
 	}
 }

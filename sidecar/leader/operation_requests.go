@@ -168,18 +168,28 @@ func (o *operations) begin(ctx context.Context, op model.Operation, site *model.
 	return op, errors.Join(err, fmt.Errorf("%w: the operation may have begun; try again", api.ErrNotLeader))
 }
 
-// beginClone makes the clone that a repair asks for an operation.
-func (o *operations) beginClone(ctx context.Context, c *assess.Cluster, step model.Step) {
-	op := model.Operation{Request: rand.Text(), Cluster: o.cluster, IsAutomatic: true, State: model.OperationRunning,
-		StartedAt: o.now(), Tasks: []model.Task{{Server: step.Target, Phase: model.PhaseWaiting}},
-		Order: model.Order{Kind: model.RejoinServer, Server: step.Target, Clone: true, Reason: step.Reason,
-			Timeout: c.Policy.Clone.Timeout}}
-	if c.Operations.Conflict(&op) != nil {
-		return
+// beginClone begins the operation for a clone that the policy asks for: the addition of an empty
+// server, or else a rejoin.
+func (o *operations) beginClone(ctx context.Context, step model.Step) error {
+	c := o.assessed()
+	order := model.Order{Kind: model.RejoinServer, Server: step.Target, Clone: true, Reason: step.Reason,
+		Timeout: c.Policy.Clone.Timeout}
+	op := model.Operation{Cluster: o.cluster, Order: order, State: model.OperationRunning, StartedAt: o.now(),
+		Tasks: []model.Task{{Server: step.Target, Phase: model.PhaseWaiting}}}
+	if i := c.Server(step.Target); i != nil && i.IsEmpty() {
+		r := api.OperationRequest{Order: model.Order{Kind: model.AddServer, Server: step.Target, Reason: step.Reason}}
+		var refusals []model.Refusal
+		op, _, refusals = o.planAddition(ctx, c, &r)
+		if len(refusals) > 0 {
+			return errors.New(refusals[0].String())
+		}
+		if !op.Clone {
+			return fmt.Errorf("%s is no longer empty", step.Target)
+		}
 	}
-	if _, err := o.begin(ctx, op, nil); err != nil {
-		o.Log.Warn("clone not started", "server", step.Target, "error", err)
-	}
+	op.Request, op.IsAutomatic = rand.Text(), true
+	_, err := o.begin(ctx, op, nil)
+	return err
 }
 
 // ControlOperation pauses, resumes or cancels an operation.
@@ -380,7 +390,7 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) *mode
 	}
 	state := o.Ports.Consensus.State()
 	known, of := c.Server(c.Resolve(a)), o.Observer.ClusterOf(a)
-	hasData := known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty()
+	hasData := known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty() && !known.IsEmpty()
 	switch {
 	case c.Primary.IsGroupMember():
 		return c.Primary.RefuseGroupMember()

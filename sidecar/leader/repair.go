@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/assess"
@@ -38,7 +39,7 @@ type repairs struct {
 	memory         *memory
 	handoverReason func() *reason.Reason
 	raft           Consensus
-	beginClone     func(context.Context, *assess.Cluster, model.Step)
+	beginClone     func(context.Context, model.Step) error
 
 	executor *executor
 
@@ -52,7 +53,7 @@ type repairs struct {
 // working. Long steps, such as saving transactions, conflict only with the same step.
 func (m *runningRepair) conflictsWith(step model.Step) bool {
 	switch {
-	case m.step.String() == step.String():
+	case m.step.String() == step.String(), m.step.Kind == model.Clone && step.Kind == model.Clone:
 		return true
 	case m.step.Kind.Info().LongRunning || step.Kind.Info().LongRunning:
 		return false
@@ -68,13 +69,10 @@ func (m *runningRepair) conflictsWith(step model.Step) bool {
 func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []model.Step) {
 	for _, step := range steps {
 		// A repair counts its attempt before it ends. In this order, one of the first two checks sees it.
-		switch {
-		case r.isRunning(step) || r.isPostponed(c, step) || routing.AwaitsWithdrawal(c, step) || r.handoverReason() != nil:
-		case step.Kind == model.Clone:
-			r.beginClone(ctx, c, step)
-		default:
-			r.start(ctx, step)
+		if r.isRunning(step) || r.isPostponed(c, step) || routing.AwaitsWithdrawal(c, step) || r.handoverReason() != nil {
+			continue
 		}
+		r.start(ctx, step)
 	}
 }
 
@@ -109,7 +107,7 @@ func (r *repairs) start(ctx context.Context, step model.Step) {
 // run returns why a repair failed; empty if it succeeded. A cancelled repair does not count as an
 // attempt.
 func (r *repairs) run(ctx context.Context, m *runningRepair) string {
-	res, err := r.executor.execute(ctx, m.step)
+	res, err := r.execute(ctx, m.step)
 	r.mu.Lock()
 	broken, tried := m.isCancelled && res.Error != "", 0
 	r.mu.Unlock()
@@ -121,10 +119,25 @@ func (r *repairs) run(ctx context.Context, m *runningRepair) string {
 		r.log.Info("repair cancelled for a recovery", "step", m.step.String(), "why", m.step.Reason, "error", res.Error)
 	case res.Error != "":
 		r.log.Warn("repair failed", "step", m.step.String(), "why", m.step.Reason, "attempt", tried, "error", res.Error)
+	case m.step.Kind == model.Clone:
+		r.log.Info("rebuild started", "server", m.step.Target, "why", m.step.Reason)
 	default:
 		r.log.Info("repair done", "step", m.step.String(), "why", m.step.Reason, "attempt", tried, "took", res.Took)
 	}
 	return res.Error
+}
+
+// execute runs a step. For a clone, it only begins the operation.
+func (r *repairs) execute(ctx context.Context, step model.Step) (model.StepResult, error) {
+	if step.Kind != model.Clone {
+		return r.executor.execute(ctx, step)
+	}
+	res := model.StepResult{Step: step, Started: time.Now()}
+	err := r.beginClone(ctx, step)
+	if err != nil {
+		res.Error = topology.ErrorText(err)
+	}
+	return res, err
 }
 
 // begin registers a repair and returns the context that cancels it. The repair is nil if another

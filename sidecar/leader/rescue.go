@@ -1,6 +1,8 @@
 package leader
 
 import (
+	"bufio"
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -50,8 +52,9 @@ type extraTransactions struct {
 	rescuer  Rescuer
 }
 
-// rescue saves the transactions of a step as SQL and commits where the file is. Each attempt writes
-// a new file, because a later attempt may find fewer transactions. An incomplete file is committed
+// rescue saves the transactions of a step as SQL and commits where the file is. Each attempt reads
+// them again, because a server can reuse GTIDs, but a second file with the same SQL is not kept.
+// An incomplete file is committed
 // too, but rescue returns an error.
 func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
 	if e.cfg.DataDir == "" {
@@ -100,6 +103,9 @@ func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
 	if err != nil {
 		return err
 	}
+	if e.isDuplicate(r) {
+		return os.Remove(r.File)
+	}
 	_, err = e.proposer.Commit(ctx, ledger.Command{Rescue: &ledger.Rescue{Cluster: e.cluster, Rescued: r,
 		BeforeCrash: beforeCrash}})
 	if err != nil {
@@ -112,6 +118,41 @@ func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
 		return fmt.Errorf("the transactions are %s", r)
 	}
 	return nil
+}
+
+// isDuplicate reports whether this node has an earlier, complete file with the same SQL.
+func (e *extraTransactions) isDuplicate(r model.Rescued) bool {
+	for _, old := range e.raft.State().Clusters[e.cluster].Rescued {
+		isSameSet := old.Server == r.Server && old.Set.Equal(r.Set) && !old.Obsolete
+		if !isSameSet || old.Node != r.Node || !old.IsComplete() || old.File == r.File {
+			continue
+		}
+		before, oldErr := checksumOfSQL(old.File)
+		now, err := checksumOfSQL(r.File)
+		if oldErr == nil && err == nil && bytes.Equal(before, now) {
+			return true
+		}
+	}
+	return false
+}
+
+// checksumOfSQL returns the SHA-256 of a saved file without the comment at its start.
+func checksumOfSQL(name string) ([]byte, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	text := bufio.NewReader(file)
+	for line := "--"; strings.HasPrefix(line, "--"); {
+		line, err = text.ReadString('\n')
+		if err != nil {
+			return nil, err
+		}
+	}
+	sum := sha256.New()
+	_, err = io.Copy(sum, text)
+	return sum.Sum(nil), err
 }
 
 // notesAbout says what a saved file lacks. `limit` is its largest size in bytes.
@@ -146,7 +187,8 @@ func (e *extraTransactions) rescueHeader(step model.Step) string {
 	return fmt.Sprintf(`-- Transactions on %s (cluster %s) that %s does not have:
 -- %s
 -- Extracted from the binary logs at %s by %s (Remora %s).
--- Compare each transaction with the primary's data, and run
+-- If "remora rescued list" says that no client saw them succeed, do not apply them: the clients
+-- may have repeated them. Otherwise compare each transaction with the primary's data, and run
 -- those that you need on the primary with the mysql client. The UPDATE and DELETE statements below
 -- skip rows that no longer have their original values.
 SET NAMES utf8mb4;

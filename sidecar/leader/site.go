@@ -325,7 +325,7 @@ func (ctl *Controller) SiteReport(hasNews bool) (model.SiteReport, error) {
 // switchover, and checks again.
 func (s *site) plan(ctx context.Context, c *assess.Cluster, r *api.OperationRequest) (model.Operation,
 	*model.Site, *model.Refusal) {
-	op, next, no := operation.PlanSite(c, r.Order, r.Force, s.operations.now())
+	op, next, no := s.planWhenReady(ctx, c, r)
 	if no != nil || r.DryRun || r.Kind != model.SiteSwitch {
 		return op, &next, no
 	}
@@ -333,6 +333,23 @@ func (s *site) plan(ctx context.Context, c *assess.Cluster, r *api.OperationRequ
 	if next.State == model.SitePausing {
 		s.preparer.awaitEndOfLongTransactions(ctx, &model.Intent{Kind: model.KindSwitchover, From: c.PrimaryAddr})
 	}
-	op, next, no = operation.PlanSite(s.assessed(), r.Order, r.Force, s.operations.now())
+	op, next, no = s.planWhenReady(ctx, s.assessed(), r)
 	return op, &next, no
+}
+
+// planWhenReady waits like [preparer.awaitReady]. The proxies of both sites are behind for a moment
+// after each change of their readers.
+func (s *site) planWhenReady(ctx context.Context, c *assess.Cluster, r *api.OperationRequest) (model.Operation,
+	model.Site, *model.Refusal) {
+	for began := time.Now(); ; c = s.assessed() {
+		op, next, no := operation.PlanSite(c, r.Order, r.Force, s.operations.now())
+		if no == nil || r.Kind != model.SiteSwitch {
+			return op, next, no
+		}
+		other := c.Sites().OtherSite()
+		mayPass := no.Rule == model.RuleProxies || (other != nil && other.Obstacle != "")
+		if !mayPass || time.Since(began) > maxBehind || !async.Sleep(ctx, behindPoll) {
+			return op, next, no
+		}
+	}
 }

@@ -211,9 +211,7 @@ func awaitUptime(ctx context.Context, c *component) error {
 // fails, because the expectations would then test something else.
 func (r *run) play(ctx context.Context, s Scenario) error {
 	isStrict := slices.ContainsFunc(s.Steps, func(step Step) bool { return actions[step.Action].effect&expects != 0 })
-	if s.Length > 0 {
-		r.noteResources(ctx, "at the start")
-	}
+	var resourcesNoted time.Time
 	for i, step := range s.Steps {
 		isExpectation := actions[step.Action].effect&expects != 0
 		if i == 0 || (!step.AtOnce && !isExpectation) {
@@ -231,9 +229,16 @@ func (r *run) play(ctx context.Context, s Scenario) error {
 		if err != nil && isStrict {
 			return fmt.Errorf("%s: %w", step, err)
 		}
-		if s.Length > 0 && step.Action == healAction && time.Since(r.log.start) > s.Length {
+		if s.Length == 0 || step.Action != healAction {
+			continue
+		}
+		if time.Since(r.log.start) > s.Length {
 			r.noteTotals(ctx)
 			break
+		}
+		if time.Since(resourcesNoted) > resourcesEvery {
+			r.noteResources(ctx)
+			resourcesNoted = time.Now()
 		}
 	}
 	r.temporary.Wait()

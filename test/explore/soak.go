@@ -3,13 +3,17 @@ package explore
 import (
 	"context"
 	"fmt"
+	"io"
+	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/httpapi/access"
 )
 
 // everyday are faults whose failed part comes back with its disk, and routine work.
@@ -86,18 +90,56 @@ func heal(ctx context.Context, r *run, _ call) (undo, error) {
 	return nil, nil
 }
 
-// noteResources adds what each sidecar uses to the figures of the result.
-func (r *run) noteResources(ctx context.Context, when string) {
+// resourcesEvery is the time between two notes of what the sidecars use.
+const resourcesEvery = 10 * time.Minute
+
+// noteResources adds what each sidecar and its watchdog use to the figures of the result.
+func (r *run) noteResources(ctx context.Context) {
+	when := time.Since(r.history().start).Round(time.Minute)
 	for i, c := range r.sidecars {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.PID())) // a missing process shows no values
-		descriptors, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", c.PID()))
-		memory := strings.Join(strings.Fields(string(residentMemory.Find(status))), " ")
-		r.figures = append(r.figures, fmt.Sprintf("%s, %s (PID %d): %s, %d descriptors, %s", when, c.Name,
-			c.PID(), memory, len(descriptors), r.diskUsage(ctx, r.dataDir(i))))
+		metrics := r.metrics(ctx, i)
+		r.figures = append(r.figures, fmt.Sprintf("after %s, %s (PID %d): %s, heap limit %.0f MB, %.0f goroutines, %s; watchdog: %s",
+			when, c.Name, c.PID(), usage(c.PID()), valueOf(metrics, "go_memstats_next_gc_bytes")/1e6,
+			valueOf(metrics, "go_goroutines"), r.diskUsage(ctx, r.dataDir(i)), usage(r.watchdogs[i].PID())))
 	}
 }
 
-var residentMemory = regexp.MustCompile(`VmRSS:.*`)
+// usage describes the memory and the descriptors of a process. A missing process shows zeros.
+func usage(pid int) string {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	descriptors, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
+	return fmt.Sprintf("RSS %.0f MB, %d descriptors", valueOf(string(status), "VmRSS:")/1e3, len(descriptors))
+}
+
+// valueOf returns the number that follows a name at the start of a line; 0 without such a line.
+func valueOf(text, name string) (value float64) {
+	_, rest, _ := strings.Cut(text, "\n"+name)
+	_, _ = fmt.Sscan(rest, &value)
+	return value
+}
+
+// metrics returns the metrics of a sidecar; nothing if it does not answer.
+func (r *run) metrics(ctx context.Context, node int) string {
+	host := r.sidecars[node].host
+	address := host.Addr(r.ports["api"][node])
+	secret, _ := os.ReadFile(r.secretFile("fleet"))
+	settings := access.Settings{Node: nodeName(node), Members: []access.Member{{Name: nodeName(node), Addrs: []string{address}}}}
+	settings.Method.Secret = strings.TrimSpace(string(secret))
+	members, err := access.New(settings, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return ""
+	}
+	client := http.Client{Transport: members.Transport(host.Dial), Timeout: statementTimeout}
+	defer client.CloseIdleConnections()
+	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, members.URL(address)+"/metrics", nil)
+	answer, err := client.Do(request)
+	if err != nil {
+		return ""
+	}
+	defer answer.Body.Close()
+	text, _ := io.ReadAll(answer.Body)
+	return string(text)
+}
 
 // diskUsage describes a directory, which may be on a disk that only the lab has mounted.
 func (r *run) diskUsage(ctx context.Context, dir string) string {
@@ -112,7 +154,7 @@ func (r *run) diskUsage(ctx context.Context, dir string) string {
 
 // noteTotals adds the figures of a whole soak.
 func (r *run) noteTotals(ctx context.Context) {
-	r.noteResources(ctx, "at the end")
+	r.noteResources(ctx)
 	h := r.history()
 	const shortestGap = 500 * time.Millisecond
 	var total, longest time.Duration

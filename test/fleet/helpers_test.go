@@ -228,6 +228,6 @@ func (o output) want(t *testing.T, code int, words ...string) {
 	t.Helper()
 	missing := slices.DeleteFunc(words, func(w string) bool { return strings.Contains(o.stdout+o.stderr, w) })
 	if o.code != code || len(missing) > 0 {
-		t.Errorf("exit code %d, want %d; missing: %q; stdout:\n%s\nstderr:\n%s", o.code, code, missing, o.stdout, o.stderr)
+		t.Errorf("exit code %d, want %d; missing: %q; stderr: %q; stdout:\n%s", o.code, code, missing, o.stderr, o.stdout)
 	}
 }

@@ -34,7 +34,7 @@ type workshop struct {
 	during func(s *lab.Server) error
 }
 
-func newWorkshop(t *testing.T, version, upgrade lab.Version) *workshop {
+func newWorkshop(t *testing.T, version, upgrade lab.Version, policy ...string) *workshop {
 	t.Helper()
 	program, err := version.Program()
 	newer, missing := upgrade.Program()
@@ -48,8 +48,9 @@ func newWorkshop(t *testing.T, version, upgrade lab.Version) *workshop {
 		return w.serve(ctx, args[0], args[1], newer)
 	})
 	must(t, err)
-	o := fleet.Options{Policy: "anti_flap: 0s", Commands: map[string]string{"patch": w.service + " restart {server}",
-		"upgrade": w.service + " upgrade {server}", "fence": "false {donorPort}"},
+	o := fleet.Options{Policy: strings.Join(append(policy, "anti_flap: 0s"), "\n"),
+		Commands: map[string]string{"patch": w.service + " restart {server}",
+			"upgrade": w.service + " upgrade {server}", "fence": "false {donorPort}"},
 		Topology: lab.Spec{Server: lab.ServerOptions{Flavor: version.Flavor(), Program: program, SemiSync: true,
 			ExtraArgs: []string{"--innodb-fast-shutdown=1"}}}}
 	o.Policy += clonePolicy(t, l, version.Flavor())
@@ -270,23 +271,29 @@ func (w *workshop) emptyServer(name string, willBeCloned bool) *lab.Server {
 	s, err := w.Lab.Server(w.ctx, lab.ServerOptions{Name: name, SemiSync: true, ExtraArgs: []string{"--read-only=ON"}})
 	must(w.t, err)
 	must(w.t, s.Exec(w.ctx, w.unlocked("DROP USER remora, repl, app, monitor")...))
-	if ended := s.Ended(); s.Flavor() == lab.MySQL && willBeCloned {
+	w.mu.Lock()
+	w.DB.Servers = append(w.DB.Servers, s)
+	w.mu.Unlock()
+	if willBeCloned {
+		w.prepareCopy(s)
+	}
+	return s
+}
+
+// prepareCopy gives the clone command its access, or starts MySQL again after its next CLONE.
+func (w *workshop) prepareCopy(target *lab.Server) {
+	if ended := target.Ended(); target.Flavor() == lab.MySQL {
 		go func() {
 			<-ended
-			_ = s.Start(w.ctx) // the test notices a server that is missing
+			_ = target.Start(w.ctx) // the test notices a server that is missing
 		}()
+		return
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.DB.Servers = append(w.DB.Servers, s)
 	forced, err := filepath.Abs("../../packaging/tools/remora-host")
 	must(w.t, err)
 	for _, s := range w.DB.Servers {
-		if s.Flavor() == lab.MariaDB {
-			must(w.t, s.WriteShell(filepath.Join(w.Lab.Dir(), fmt.Sprint("ssh-", s.Port)), forced, w.service))
-		}
+		must(w.t, s.WriteShell(filepath.Join(w.Lab.Dir(), fmt.Sprint("ssh-", s.Port)), forced, w.service))
 	}
-	return s
 }
 
 func (w *workshop) addCommand(s *lab.Server, more ...string) []string {
@@ -352,6 +359,56 @@ func TestAServerIsAdded(t *testing.T) {
 				t.Errorf("%s contains the password, or is missing: %v", file, err)
 			}
 		}
+	}
+}
+
+func TestThePolicyRebuildsMembers(t *testing.T) {
+	t.Parallel()
+	w := newWorkshop(t, defaultVersion(), defaultVersion(), "rejoin: clone")
+	w.fill()
+	primary, behind, empty := w.DB.Servers[0], w.DB.Servers[1], w.DB.Servers[2]
+	isMySQL := primary.Flavor() == lab.MySQL
+
+	// A pod gets a new volume between its two hooks. Its setup leaves GTIDs.
+	w.run("server", "drain", fleet.Cluster, empty.Addr).want(t, 0)
+	empty.SetArgs("--read-only=ON")
+	must(t, empty.Renew(w.ctx))
+	setup := "CREATE USER setup"
+	if isMySQL {
+		setup = "GRANT CLONE_ADMIN, BACKUP_ADMIN ON *.* TO remora@`%`"
+	}
+	must(t, empty.Exec(w.ctx, w.unlocked(setup)...))
+	w.prepareCopy(empty)
+	if w.run("server", "undrain", fleet.Cluster, empty.Addr).want(t, 0, "succeeded"); t.Failed() {
+		t.FailNow()
+	}
+	must(t, w.Converged(w.ctx))
+
+	// A replica misses transactions that the primary then purges.
+	must(t, behind.Stop(w.ctx))
+	must(t, primary.Exec(w.ctx, "DELETE FROM lab.large LIMIT 1", "FLUSH BINARY LOGS"))
+	eventually(t, w.ctx, "purged logs", func() (bool, string) {
+		before, _ := primary.Row(w.ctx, "SHOW BINARY LOGS")
+		err := primary.Exec(w.ctx, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
+		after, _ := primary.Row(w.ctx, "SHOW BINARY LOGS")
+		return before["Log_name"] != after["Log_name"], fmt.Sprint(after, err)
+	})
+	must(t, behind.Start(w.ctx))
+	w.prepareCopy(behind)
+	must(t, behind.StartReplication(w.ctx))
+	found(t, w.ctx, w.Fleet, "RejoinUnderWay", behind.Addr)
+	w.run("operation", "show", "--wait").want(t, 0, "succeeded")
+
+	if !isMySQL { // an old position gets the same error, but needs no copy
+		w.run("pause", fleet.Cluster, "--reason", "a test").want(t, 0)
+		must(t, behind.Exec(w.ctx, "STOP SLAVE", "SET GLOBAL gtid_strict_mode=0",
+			fmt.Sprintf("SET GLOBAL gtid_slave_pos='0-%d-1'", primary.ServerID), "SET GLOBAL gtid_strict_mode=1", "START SLAVE"))
+		found(t, w.ctx, w.Fleet, "ReplicationBroken", behind.Addr)
+		w.run("resume", fleet.Cluster).want(t, 0)
+	}
+	w.verify(false, "lab.writes lab.large")
+	if out := w.run("operation", "list", "--json").stdout; strings.Count(out, `"is_automatic": true`) != 2 {
+		t.Errorf("the policy has not begun exactly two copies: %s", out)
 	}
 }
 

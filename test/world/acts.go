@@ -176,8 +176,8 @@ func (a acts) act(ctx context.Context, s *server, step model.Step) error {
 	return do(s, ctx, step)
 }
 
-// serverActs are the functions for the acts on a server. Clone and Inject are missing, because no
-// simulated policy uses them.
+// serverActs are the functions for the acts on a server. Inject is missing, because no simulated
+// policy uses it.
 var serverActs = map[model.StepKind]func(*server, context.Context, model.Step) error{
 	model.SetReadOnly:      (*server).setReadOnly,
 	model.CatchUp:          (*server).catchUp,
@@ -196,6 +196,7 @@ var serverActs = map[model.StepKind]func(*server, context.Context, model.Step) e
 	model.ReleaseCommits:   locked(func(s *server) { s.append(&txn{origin: s.id, seq: s.nextSeq()}) }),
 	model.StopReplica:      locked(func(s *server) { s.stopIO(); s.sql = false; s.notify() }),
 	model.Detach:           locked((*server).detach),
+	model.Clone:            (*server).clone,
 
 	model.FollowUpstream: (*server).followUpstream,
 	model.StopUpstream:   locked((*server).stopIO),

@@ -8,8 +8,8 @@ import (
 )
 
 func TestTheSimulationKnowsEachActOnServers(t *testing.T) {
-	// No simulated policy clones or injects, and no simulated cluster is a site.
-	unused := []model.StepKind{model.Clone, model.Inject, model.FollowUpstream, model.StopUpstream,
+	// No simulated policy injects, and no simulated cluster is a site.
+	unused := []model.StepKind{model.Inject, model.FollowUpstream, model.StopUpstream,
 		model.LeaveUpstream}
 	for act, info := range model.StepKinds() {
 		if info.Executor == model.ByServers && !slices.Contains(unused, act) && serverActs[act] == nil {

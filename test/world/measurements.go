@@ -284,6 +284,7 @@ func (m measurements) SaveTransactions(ctx context.Context, a topology.Addr, wan
 			case t.write == 0 && !t.errant:
 				saved.Heartbeats++
 			default:
+				t.isSaved = true
 				saved.Transactions, saved.Data = saved.Transactions+1, saved.Data.Union(s.idOf(t))
 			}
 		}

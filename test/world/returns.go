@@ -1,9 +1,11 @@
 package world
 
 import (
+	"context"
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 )
 
@@ -13,6 +15,7 @@ func NewReturnSchedule(seed uint64, isMySQL bool) Schedule {
 	r := draws(seed, 43)
 	s := Schedule{Seed: seed, Servers: 3, SemiSync: true, Syncs: true}
 	s.setFlavor(isMySQL)
+	s.Clones = isMySQL && seed%4 == 0
 	d, a := drawer{r: r, s: &s}, []string{"a"}
 	cut := d.between(3*time.Second, 4*time.Second)
 	fails, returns := cut+d.between(time.Second/10, time.Second), d.between(9*time.Second, 10*time.Second)
@@ -72,9 +75,29 @@ func (s *server) checkRevert(extra gtid.Set) {
 		return
 	}
 	for _, t := range s.log {
-		hasSucceeded := t.errant || (t.write != 0 && !t.wasKilled)
-		if hasSucceeded && extra.Contains(s.idOf(t)) {
+		if t.hasSucceeded() && extra.Contains(s.idOf(t)) {
 			s.w.failLocked("invariant 18: %s has succeeded on %s, and Remora reverts it", t.gtid(), s.addr)
 		}
 	}
 }
+
+// clone replaces the data with those of the donor. It checks invariant 18: each transaction that
+// has succeeded is on the primary, or is saved.
+func (s *server) clone(_ context.Context, step model.Step) error {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	donor, primary := s.w.server(step.Source), s.w.server(s.w.checks.now.Route.Writer)
+	if !donor.up {
+		return errRefused
+	}
+	for _, t := range s.log {
+		if t.hasSucceeded() && !t.isSaved && !slices.Contains(primary.log, t) {
+			s.w.failLocked("invariant 18: %s has succeeded on %s, and a clone deletes its last copy", t.gtid(), s.addr)
+		}
+	}
+	s.forget()
+	s.copyData(donor)
+	return nil
+}
+
+func (t *txn) hasSucceeded() bool { return t.errant || (t.write != 0 && !t.wasKilled) }

@@ -70,6 +70,9 @@ var sabotages = []sabotage{
 	{"return: revert without a guarantee", "invariant 18", 1, []edit{
 		never("raft/ledger/rescue.go", "!failover.ProvesUnacknowledged(x.Data)"),
 	}},
+	{"return: clone before the transactions are saved", "invariant 18", 4, []edit{
+		never("failover/guard/destroys.go", "!k.IsPromotionOrCommand && !k.Divergence().IsSaved(k.step.Target, extra)"),
+	}},
 	{"guarantee: trust the policy", "invariant 17", 1, []edit{
 		always("failover/assess/guarantee.go", "why == nil"),
 	}},

@@ -23,6 +23,7 @@ type Schedule struct {
 	KillHungProxy bool
 	Syncs, Manual bool // see [Options]
 	Degrades      bool
+	Clones        bool
 	AckTimeout    time.Duration
 	IsJudged      bool
 	Share         int
@@ -384,6 +385,7 @@ func (s Schedule) String() string {
 	if s.Manual {
 		durability += ", failover: manual"
 	}
+	durability += phrase.When(s.Clones, ", rejoin: clone")
 	durability += phrase.When(s.Degrades, ", blocked: degrade") + phrase.When(s.AckTimeout > 0, ", timeout %s", s.AckTimeout)
 	if s.Share > 0 {
 		durability += fmt.Sprintf(", the primary watched by %d", s.Share)
@@ -409,7 +411,7 @@ type Outcome struct {
 func (s Schedule) Run(o Options) Outcome {
 	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.Share = s.Seed, s.Servers, s.SemiSync, s.KillHungProxy, s.Share
 	o.MySQL, o.WaitCount, o.Syncs, o.Manual = s.MySQL, s.WaitCount, s.Syncs, s.Manual
-	o.IsJudged, o.Degrades, o.AckTimeout = s.IsJudged, s.Degrades, s.AckTimeout
+	o.IsJudged, o.Degrades, o.AckTimeout, o.Clones = s.IsJudged, s.Degrades, s.AckTimeout, s.Clones
 	create := New
 	if s.HasSites {
 		create = NewSites

@@ -22,6 +22,7 @@ type txn struct {
 	write     int    // the client's, from 1; 0: an operator's own
 	heartbeat uint64 // the sequence number of a heartbeat; otherwise 0
 	wasKilled bool   // its session ended while it waited
+	isSaved   bool   // Remora has written it to a file
 	errant    bool   // written where nothing should have been written
 }
 

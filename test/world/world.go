@@ -35,6 +35,7 @@ type Options struct {
 	KillHungProxy bool // a proxy that hangs is killed
 	Syncs         bool // the servers sync each commit even without SemiSync
 	Manual        bool // the policy has `failover: manual`, and an operator runs the advised failover
+	Clones        bool // the policy has `rejoin: clone`
 	Degrades      bool // the policy has `semi_sync.blocked: degrade`
 	// AckTimeout is semi_sync.timeout; 0: commits wait without a limit.
 	AckTimeout time.Duration
@@ -246,6 +247,9 @@ func (w *World) config(name string) config.Config {
 	}
 	if w.options.AckTimeout > 0 {
 		p.SemiSync.Timeout = policy.AckTimeout(w.options.AckTimeout)
+	}
+	if w.options.Clones {
+		p.Rejoin = policy.RejoinClone
 	}
 	if w.options.Manual {
 		p.Failover = policy.Manual

@@ -275,6 +275,12 @@ var findings = []Subject{
 		Remedy:  "Fix the cause of the error, and run `remora server rejoin` again.",
 	},
 	{
+		Finding: "RejoinIsManual",
+		Meaning: "A server has no replication source. With `rejoin: manual`, Remora does not give it one. Until it " +
+			"replicates, it serves no reads and cannot be promoted.",
+		Remedy: "Run `remora server rejoin`.",
+	},
+	{
 		Finding: "RejoinWaits",
 		Meaning: "Remora is waiting to make the old primary a replica, because a proxy may still send writes to " +
 			"that server. These writes cannot commit at the moment, but they could commit after a rejoin if someone " +
@@ -444,7 +450,8 @@ var findings = []Subject{
 		Meaning: "Some sidecars cannot reach the primary, but Remora cannot confirm that the primary is dead, so it " +
 			"does not fail over. Either too few sidecars report the failure, or a replica is still receiving events " +
 			"from the primary. If all replicas are lagging, these may be old events.",
-		Remedy: "Check the load on the primary, and the network between it and the sidecars.",
+		Remedy: "If somebody is stopping a MySQL primary, wait: it keeps its replicas connected for about 10 s. " +
+			"Otherwise check the load on the primary, and the network between it and the sidecars.",
 	},
 	{
 		Finding: "StandbyWasWritten",

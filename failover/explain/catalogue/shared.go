@@ -155,7 +155,8 @@ var shared = []Subject{
 		Finding: "ServerReplaced", Rule: "replaced",
 		Meaning: "The server at a known address is not the one that Remora saw there before. Remora " +
 			"does not change or use the new server until it becomes a replica in this cluster.",
-		Remedy: "Make the new server a replica of the primary. To stop monitoring the server instead, run `remora " +
+		Remedy: "If it is empty, copy the data with `remora server add`; `rejoin: clone` does that by itself. " +
+			"Otherwise make it a replica of the primary. To stop monitoring the server instead, run `remora " +
 			"server forget`. See docs/operate/servers.md#a-server-was-replaced.",
 	},
 	{

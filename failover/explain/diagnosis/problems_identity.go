@@ -18,6 +18,9 @@ var identityProblems = []Problem{
 				if view == nil {
 					return "", false
 				}
+				if i.IsEmpty() && i != c.Primary {
+					return fmt.Sprintf("the server at %s is a new one without tables: %s", i.Addr, view.Error), true
+				}
 				return fmt.Sprintf("%s appears to have been replaced: %s", i.Addr, view.Error), true
 			})
 		},

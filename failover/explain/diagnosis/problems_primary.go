@@ -107,6 +107,10 @@ func stillReceives(c *assess.Cluster) string {
 	sentence := fmt.Sprintf("%d of %d sidecars cannot reach primary %s, but %s events from it",
 		len(c.Probes().ObserversOfFailure(c.Primary)), len(c.Snapshot.Observers), c.PrimaryAddr,
 		ReceiversWords(c.Receivers(c.PrimaryAddr)))
+	if mayBeShuttingDown(c) {
+		return sentence + ". It refuses connections, as MySQL does for about 10 s during a shutdown. Remora waits until " +
+			"the replicas are disconnected, because a shutdown without them confirms commits that no replica has"
+	}
 	for _, r := range c.Receivers(c.PrimaryAddr) {
 		src := r.ChannelTo(c.PrimaryAddr)
 		limit := src.SilenceLimit
@@ -123,6 +127,13 @@ func stillReceives(c *assess.Cluster) string {
 		}
 	}
 	return sentence
+}
+
+// mayBeShuttingDown reports whether a MySQL primary refuses all probes. During a shutdown, it closes
+// its port first and the connections of its replicas last (close_connections in sql/mysqld.cc).
+func mayBeShuttingDown(c *assess.Cluster) bool {
+	failsOtherwise := func(v topology.View) bool { return v.Reach != topology.Refused && v.Reach != topology.Unknown }
+	return c.Product == "mysql" && !slices.ContainsFunc(c.Primary.Views, failsOtherwise)
 }
 
 // ReceiversWords returns a part of a sentence: "b:3306 and c:3306 are still receiving".

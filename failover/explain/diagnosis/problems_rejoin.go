@@ -46,6 +46,21 @@ var rejoinProblems = []Problem{
 		},
 	},
 	{
+		Code: "RejoinIsManual", Priority: broken, Title: "SUBJECT {is|are} waiting for a manual rejoin",
+		Actions: []advice.Kind{advice.Rejoin},
+		match: func(c *assess.Cluster) []hit {
+			if c.Intent != nil || c.Policy.Rejoin != policy.RejoinManual || !c.Primary.Fresh() {
+				return nil
+			}
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				isDetached := i.Fresh() && !i.IsReplica() && !i.TakesChanges() && c.Divergence().ExtraOf(i).Empty()
+				isInUse := i.Record.Manual.IsHold() || i.Record.Cloning != nil || c.Activity().ActiveRejoin(i.Addr) != nil
+				return fmt.Sprintf("%s has no replication source, and the policy has `rejoin: manual`", i.Addr),
+					isDetached && !isInUse
+			})
+		},
+	},
+	{
 		Code: "RejoinFailed", Priority: broken, Title: "SUBJECT {has|have} not rejoined",
 		match: func(c *assess.Cluster) []hit {
 			var found []hit

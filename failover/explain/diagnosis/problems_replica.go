@@ -86,6 +86,9 @@ var replicaProblems = []Problem{
 				if src == nil || len(stops) == 0 || isStoppedByRecovery(c, i, src) {
 					return "", false
 				}
+				if c.Activity().ActiveRejoin(i.Addr) != nil { // see RejoinUnderWay
+					return "", false
+				}
 				return fmt.Sprintf("replica %s: %s", i.Addr, describeReplicationError(c, i, src, stops)), true
 			})
 		},

@@ -14,6 +14,7 @@ const (
 	SetWritable     Kind = "set_writable"
 	ForceWritable   Kind = "force_writable"
 	StartReplica    Kind = "start_replica"
+	Rejoin          Kind = "rejoin"
 	Discard         Kind = "discard"
 	Clone           Kind = "clone"
 	ForceClone      Kind = "force_clone"
@@ -128,6 +129,7 @@ var kinds = []Info{
 		Command: "remora cluster set-writable CLUSTER --allow-data-loss"},
 	{Kind: StartReplica, IsForMany: true, Text: "Start replication on SERVER, unless it was stopped on purpose.",
 		Command: "remora replica start SERVER"},
+	{Kind: Rejoin, Text: "Make SERVER a replica again. It keeps its data.", Command: "remora server rejoin CLUSTER SERVER"},
 	{Kind: Discard, Cost: ReplacesData, Page: afterFailover + "#a-diverged-server",
 		Text:    "Revert the extra transactions on SERVER. Remora saves them first.",
 		Command: "remora server rejoin CLUSTER SERVER --discard"},

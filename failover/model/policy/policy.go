@@ -220,7 +220,7 @@ type Rejoin string
 const (
 	RejoinAuto   Rejoin = "auto"   // make it a replica, unless it has diverged
 	RejoinManual Rejoin = "manual" // wait for an operator
-	RejoinClone  Rejoin = "clone"  // make it a replica; if it has diverged, replace its data
+	RejoinClone  Rejoin = "clone"  // make it a replica; replace the data of each server that needs a copy
 )
 
 // Switchover contains the time limits of a switchover.

@@ -215,6 +215,10 @@ type Source struct {
 	// on MySQL, Gtid_IO_Pos on MariaDB.
 	Received gtid.Set `json:"received"`
 
+	// HasOldPosition reports whether the source has refused a gtid_slave_pos that is behind the
+	// replica's own binary log (MariaDB). A primary does not update that position.
+	HasOldPosition bool `json:"has_old_position,omitempty"`
+
 	// Forgotten are transactions that the replica applied but no longer counts as executed (MySQL).
 	Forgotten gtid.Set `json:"forgotten,omitzero"`
 

@@ -63,9 +63,9 @@ func dryRun(c *assess.Cluster, a advice.Action) (no *model.Refusal) {
 		_, no = repair.PlanWritable(c, a.Kind == advice.ForceWritable)
 	case advice.StartReplica:
 		_, no = moves.Remaining(c, model.Move{Server: a.Server(), Action: model.MoveStart})
-	case advice.Discard, advice.Clone, advice.ForceClone:
+	case advice.Rejoin, advice.Discard, advice.Clone, advice.ForceClone:
 		r := model.RejoinRequest{Server: a.Server(), Discard: a.Kind == advice.Discard,
-			Clone: a.Kind != advice.Discard, AllowDataLoss: a.Kind == advice.ForceClone}
+			Clone: a.Kind == advice.Clone || a.Kind == advice.ForceClone, AllowDataLoss: a.Kind == advice.ForceClone}
 		_, no = repair.PlanRejoin(c, r)
 		if no == nil {
 			no = repair.PredictRejoinFailure(c, r)

@@ -106,6 +106,9 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 		Kind: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, SemiSync: c.SemiSync().ReplicaSemiSync(i),
 		Model: c.ModelFor(i, c.PrimaryAddr), Reason: fmt.Sprintf("%s follows primary %s again", i.Addr, c.PrimaryAddr),
 	}
+	if hasOldPosition(c, i) {
+		repoint.Until = i.Executed.Set()
+	}
 	extra, pair := c.Divergence().ExtraOf(i), i.Below(c.Primary)
 	refuse := func(rule, change, format string, args ...any) ([]model.Step, *model.Refusal) {
 		return nil, &model.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: change}
@@ -161,10 +164,16 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 // such failure. The command still tries, because an operator may have removed the reason.
 func PredictRejoinFailure(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
 	i := c.Server(r.Server)
-	if saved := c.Divergence().SavingsOf(i.Addr, c.Divergence().ExtraOf(i)); saved.HasGaps() && !r.AllowDataLoss {
+	saved := c.Divergence().SavingsOf(i.Addr, c.Divergence().ExtraOf(i))
+	if saved.HasGaps() && !r.AllowDataLoss {
 		return &model.Refusal{Rule: "last_copy", Subject: i.Addr,
 			Message: fmt.Sprintf("Remora cannot save or revert all extra transactions of %s", i.Addr),
 			Remedy:  "back up that server. Then " + replaceAllData(c, i) + " --allow-data-loss"}
+	}
+	if n := saved.Irreversible(); r.Discard && n > 0 {
+		return &model.Refusal{Rule: "divergent", Subject: i.Addr, Remedy: replaceAllData(c, i),
+			Message: fmt.Sprintf("Remora cannot revert %s of %s, and cannot prove that its data equal those of the primary",
+				phrase.Count(n, "extra transaction"), i.Addr)}
 	}
 	for _, op := range c.Operations {
 		isSameRevert := r.Discard && op.Discard && op.Server == i.Addr
@@ -352,35 +361,4 @@ func canDonate(c *assess.Cluster, r, i *assess.Server) bool {
 	op := c.Activity().OperationOn(r.Addr)
 	isFree := op == nil || op.Server == i.Addr
 	return r != i && isFree && c.Integrity().MayDonate(r) && i.Below(r).CanCopy()
-}
-
-// autoClone clones a diverged server if the policy allows it and all its transactions are saved,
-// and a server whose clone was interrupted. A server with a source outside of the cluster is
-// left alone, and so is one that may have the last copy of rows.
-func autoClone(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	if c.Policy.Rejoin != policy.RejoinClone || !needsClone(c, i) {
-		return model.Step{}, false
-	}
-	awaitsOperator := i.Record.Cloning != nil && i.Record.Cloning.AwaitsOperator
-	if awaitsOperator || c.Activity().ActiveRejoin(i.Addr) != nil || c.Downtime(i.Addr) != nil {
-		return model.Step{}, false
-	}
-	hasOutsideSource := i.IsReplica() && c.Server(c.SourceOf(i.Addr)) == nil
-	isInUse := hasOutsideSource || !i.RefusesChanges() || len(c.ReplicasOf(i.Addr)) > 0
-	if isInUse || !c.Primary.Fresh() || refuseCloneFromPrimary(c, i) != nil {
-		return model.Step{}, false
-	}
-	return cloneStep(c, i, ""), true
-}
-
-// needsClone says that a clone was interrupted, or that no automatic revert lets a server rejoin.
-func needsClone(c *assess.Cluster, i *assess.Server) bool {
-	if i.Record.Cloning != nil {
-		return true
-	}
-	extra := c.Divergence().ExtraOf(i)
-	if extra.Empty() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
-		return false
-	}
-	return !IsRevertedAutomatically(c, i, extra)
 }

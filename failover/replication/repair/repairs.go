@@ -28,10 +28,10 @@ func Repairs(c *assess.Cluster) []model.Step {
 		return nil
 	}
 	paused := c.Activity().RefuseInactive() != nil
-	return slices.DeleteFunc(WantedRepairs(c), func(s model.Step) bool {
+	return withOneClone(c, slices.DeleteFunc(WantedRepairs(c), func(s model.Step) bool {
 		ignoresPause := fences(c, s) || s.Kind == model.RelaxSyncing || s.Kind == model.RestoreSyncing
 		return (!s.RetriesForever() && IsExhausted(c, s)) || (paused && !ignoresPause)
-	})
+	}))
 }
 
 // WantedRepairs returns all repairs that the policy allows, also those that have failed too often.
@@ -62,7 +62,7 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 	if len(settings) == 0 {
 		settings = repairPasswordOrHeartbeatPeriod(c)
 	}
-	return allowed(c, slices.Concat(steps, settings, restoreSettings(c)))
+	return append(allowed(c, slices.Concat(steps, settings, restoreSettings(c))), emptyServerClones(c)...)
 }
 
 func repairServer(c *assess.Cluster, i *assess.Server, add func(step model.Step, wanted bool)) {
@@ -245,7 +245,7 @@ func sourceFor(c *assess.Cluster, i *assess.Server) (source topology.Addr, why *
 		return "", nil
 	}
 	if !i.IsReplica() {
-		return c.PrimaryAddr, reason.If(c.Policy.Rejoin != policy.RejoinManual,
+		return c.PrimaryAddr, reason.If(c.Policy.Rejoin != policy.RejoinManual && !mayBeEmpty(c, i),
 			"%s has no replication source, and all of its transactions are on primary %s", i.Addr, c.PrimaryAddr)
 	}
 	source = c.SourceOf(i.Addr)

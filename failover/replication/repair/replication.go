@@ -41,7 +41,21 @@ func restartStep(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 		step.Reason = fmt.Sprintf("replication on %s stopped with %s; the transactions can be fetched again from the "+
 			"source", i.Addr, stops[0])
 	}
+	if hasOldPosition(c, i) {
+		step.Kind, step.Source, step.Until = model.Repoint, c.PrimaryAddr, i.Executed.Set()
+		step.Reason = fmt.Sprintf("gtid_slave_pos on %s is older than its own binary log", i.Addr)
+	}
 	return step, true
+}
+
+// hasOldPosition reports whether the primary has refused a replica only for a position from before
+// its time as a primary. The replica can continue after what it has executed.
+func hasOldPosition(c *assess.Cluster, i *assess.Server) bool {
+	x := i.ChannelTo(c.PrimaryAddr)
+	if x == nil || !x.HasOldPosition || !c.Primary.Fresh() {
+		return false
+	}
+	return i.Errant.Empty() && i.Below(c.Primary).IsContained()
 }
 
 func describeInterruption(i *assess.Server) string {
@@ -169,8 +183,10 @@ func NeedsRepairByHand(c *assess.Cluster, i *assess.Server, stops []assess.Stop)
 		return false
 	}
 	remedy := assess.RemedyOf(stops)
-	return remedy == assess.ByHand ||
-		(remedy == assess.AwaitIt && c.SourceOf(i.Addr) == c.PrimaryAddr && !wasAheadOfPrimary(c, i))
+	if remedy != assess.AwaitIt {
+		return remedy == assess.ByHand
+	}
+	return c.SourceOf(i.Addr) == c.PrimaryAddr && !wasAheadOfPrimary(c, i) && !hasOldPosition(c, i)
 }
 
 // wasAheadOfPrimary says that a replica stopped during the last recovery, and that the new primary

@@ -1,0 +1,69 @@
+package repair_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
+	"github.com/remora-ha/remora/test/scene"
+)
+
+// refusedPosition stops a replica with the error for a position before the source's binary logs.
+func refusedPosition(b *scene.Builder, i *topology.Server) {
+	scene.FailedBy(1236, 0)(b, i)
+	scene.Source(i).IOError = "Could not find GTID state requested by slave in any binlog files"
+}
+
+func TestWhichMembersAreRebuilt(t *testing.T) {
+	clones := func(p *policy.Policy) { p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy" }
+	hasTables := func(has bool) model.ServerTest { return model.ServerTest{HasTables: &has} }
+	purged := func(opts ...scene.Option) *scene.Builder {
+		return scene.Primary("a").Replica("b").Replica("c", append(opts, refusedPosition)...).Policy(clones)
+	}
+	replaced := func() *scene.Builder { return scene.Three().Replaced("c").Policy(clones) }
+	withoutGTIDs := func() *scene.Builder {
+		return scene.Primary("a").Replica("b").Orphan("c").Change("c", scene.Executed("")).Policy(clones)
+	}
+	otherCopy := func(state model.OperationState) func(*model.Input) {
+		return func(c *model.Input) {
+			c.Operations = model.Operations{{State: state, Order: model.Order{Kind: model.AddServer, Server: "d:3306", Clone: true}}}
+		}
+	}
+	const clone = "clone c:3306 from b:3306"
+	for name, tt := range map[string]struct {
+		b    *scene.Builder
+		want string
+	}{
+		"purged logs":        {purged(), clone},
+		"not by default":     {purged().Policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinAuto }), ""},
+		"not for other 1236": {scene.Primary("a").Replica("b").Replica("c", scene.FailedBy(1236, 0)).Policy(clones), ""},
+		"not if delayed":     {purged(scene.Delay(time.Hour)), ""},
+		"not in a downtime":  {purged().Downtime("c"), ""},
+		"not during a pause": {purged().Paused(time.Hour), ""},
+		"not if stopped": {purged(scene.Threads(topology.ThreadNo, topology.ThreadNo)).
+			Ledger("c:3306", func(r *model.Record) { r.Held.Applier = true }), ""},
+		"not beside a copy":   {purged().With(otherCopy(model.OperationRunning)), ""},
+		"not after a failure": {purged().With(otherCopy(model.OperationFailed)), ""},
+		"one at a time":       {purged().Replica("d", refusedPosition), clone},
+		"not the only other copy of commits": {scene.Primary("a").Replica("c", refusedPosition).Policy(clones).
+			Ledger("c:3306", func(r *model.Record) { r.Acks.May = true }), ""},
+		"an old position is corrected": {purged(func(_ *scene.Builder, i *topology.Server) {
+			scene.Source(i).HasOldPosition = true
+		}), "repoint c:3306 to a:3306"},
+
+		"a new server without tables":  {replaced().Tested("c", hasTables(false)), "clone c:3306 from a:3306"},
+		"not a new server with tables": {replaced().Tested("c", hasTables(true)), ""},
+		"not before a test":            {replaced(), ""},
+		"not an empty drained server":  {replaced().Tested("c", hasTables(false)).Downtime("c"), ""},
+		"no GTIDs and no tables":       {withoutGTIDs().Tested("c", hasTables(false)), clone},
+		"no GTIDs, but tables":         {withoutGTIDs().Tested("c", hasTables(true)), "repoint c:3306 to a:3306"},
+		"no GTIDs, and no test yet":    {withoutGTIDs(), ""},
+	} {
+		if got := model.Stage(repair.Repairs(tt.b.Assessed())).String(); got != tt.want {
+			t.Errorf("%s: repairs are %q, want %q", name, got, tt.want)
+		}
+	}
+}
