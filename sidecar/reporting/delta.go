@@ -232,7 +232,7 @@ func sameSource(x, y *topology.Source) bool {
 }
 
 func sameThreads(x, y *topology.Source) bool {
-	sameReceiver := x.IO == y.IO && x.IOError == y.IOError && x.IOErrno == y.IOErrno
+	sameReceiver := x.IO == y.IO && x.IOError == y.IOError && x.IOErrno == y.IOErrno && x.HasOldPosition == y.HasOldPosition
 	sameApplier := x.SQL == y.SQL && x.SQLError == y.SQLError && x.SQLErrno == y.SQLErrno && x.HasUntil == y.HasUntil
 	return sameReceiver && sameApplier
 }

@@ -58,7 +58,7 @@ var checks = []Subject{
 	{
 		Check:   "clone",
 		Meaning: "`rejoin: clone` is set, but a server is not ready for cloning.",
-		Why:     "With `rejoin: clone`, Remora rebuilds a diverged server by cloning another server.",
+		Why:     "With `rejoin: clone`, Remora copies another server to one that has diverged, is empty, or needs purged logs.",
 		Remedy:  "On MariaDB, set clone.command. On MySQL, install the clone plugin.",
 	},
 	{
