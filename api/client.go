@@ -285,6 +285,7 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) error
 		return fmt.Errorf("%s: expected status 204 but got %s; check that the address points to Remora's API", what,
 			res.Status)
 	case out == nil:
+		return nil
 	default:
 		if err = json.Unmarshal(body, out); err != nil && !strings.HasPrefix(kind, "application/json") {
 			return fmt.Errorf("%s: expected JSON but got %q; check that the address points to Remora's API", what, kind)

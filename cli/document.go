@@ -134,8 +134,10 @@ func jsonFields(t reflect.Type) map[string]reflect.Type {
 	fields := map[string]reflect.Type{}
 	for f := range t.Fields() {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if name == "-" || (!f.IsExported() && !f.Anonymous) {
+			continue
+		}
 		switch {
-		case name == "-" || (!f.IsExported() && !f.Anonymous):
 		case name == "" && f.Anonymous:
 			maps.Copy(fields, jsonFields(f.Type))
 		case name == "":

@@ -198,8 +198,10 @@ const notRunning = "connection refused"
 func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause string, _ []advice.Action) {
 	var runs, stopped, silent []string
 	for _, n := range nodes {
+		if n.Membership != "" && n.Membership != "voter" { // this node has no vote
+			continue
+		}
 		switch {
-		case n.Membership != "" && n.Membership != "voter": // this node has no vote
 		case n.Role != "unknown":
 			runs = append(runs, n.Name)
 		case n.Error == notRunning:
@@ -246,8 +248,11 @@ func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause
 // answer.
 func pathsOf(cluster string, nodes []api.NodeStatus) (p model.ProxyPaths) {
 	for _, n := range nodes {
-		switch mode, known := n.WriterModes[cluster]; {
-		case n.Witness:
+		mode, known := n.WriterModes[cluster]
+		if n.Witness {
+			continue
+		}
+		switch {
 		case !known:
 			p.Unknown = append(p.Unknown, n.Name)
 		case mode == topology.Open:

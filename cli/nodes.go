@@ -166,14 +166,14 @@ type clientConfig struct {
 func (a *app) readConfigText(file string) ([]byte, error) {
 	a.secretsError = loadSecrets(file)
 	raw, invalid, err := config.ReadForClients(file)
-	switch {
-	case invalid == nil || a.hasWarned:
-	case errors.Is(invalid, config.ErrForeignCopy):
-		a.warn("%s is invalid; to use the last valid configuration, run this command as the sidecar's user, for "+
-			"example with `sudo -u remora`", file)
-	default:
-		a.warn("%s is invalid, so this command uses the last valid configuration; to see the errors, run "+
-			"`remora config check`", file)
+	if invalid != nil && !a.hasWarned {
+		if errors.Is(invalid, config.ErrForeignCopy) {
+			a.warn("%s is invalid; to use the last valid configuration, run this command as the sidecar's user, for "+
+				"example with `sudo -u remora`", file)
+		} else {
+			a.warn("%s is invalid, so this command uses the last valid configuration; to see the errors, run "+
+				"`remora config check`", file)
+		}
 	}
 	a.hasWarned = invalid != nil
 	return raw, err

@@ -156,11 +156,11 @@ func awaitNoReads(ctx context.Context, f *fleet, cluster string, server topology
 	ctx, cancel := context.WithTimeout(ctx, withdrawTime)
 	defer cancel()
 	for {
-		switch s, err := clusterStatus(ctx, f, cluster); {
-		case err != nil:
-		case !readThrough(&s, server):
+		s, err := clusterStatus(ctx, f, cluster)
+		if err == nil && !readThrough(&s, server) {
 			return "Unless it is the primary, it receives no new reads"
-		case s.Clusters[0].State == model.StateFailingOver:
+		}
+		if err == nil && s.Clusters[0].State == model.StateFailingOver {
 			return "A failover is running, so the proxies may send reads to it until that has ended"
 		}
 		if !pause(ctx, retryEvery) {

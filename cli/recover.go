@@ -195,13 +195,13 @@ func (a *app) follow(ctx context.Context, f *fleet, id string) (model.Recovery, 
 				}
 			}
 		}
-		switch {
-		case pause(ctx, followEvery):
-		case errors.Is(ctx.Err(), context.Canceled):
-			return rec, errors.New("the command was interrupted")
-		default:
-			return rec, last
+		if pause(ctx, followEvery) {
+			continue
 		}
+		if errors.Is(ctx.Err(), context.Canceled) {
+			return rec, errors.New("the command was interrupted")
+		}
+		return rec, last
 	}
 }
 

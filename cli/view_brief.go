@@ -110,12 +110,12 @@ func (b screen) headline(s *api.Status, c *api.ClusterStatus) {
 		state = fmt.Sprintf("for %s, since %s", long(s.TakenAt.Sub(since)), b.clock(since, s.TakenAt))
 	}
 	isKnown := func(x model.LossNotice) bool { return x.Certainty == model.CertaintyKnown }
-	switch {
-	case !c.Writes.Possible.IsNormal():
-	case slices.ContainsFunc(c.Next.Losses, isKnown):
-		head.tone, loss = warn, "TRANSACTIONS WERE LOST"
-	case len(c.Next.Losses) > 0:
-		loss = "a loss is possible"
+	if c.Writes.Possible.IsNormal() {
+		if slices.ContainsFunc(c.Next.Losses, isKnown) {
+			head.tone, loss = warn, "TRANSACTIONS WERE LOST"
+		} else if len(c.Next.Losses) > 0 {
+			loss = "a loss is possible"
+		}
 	}
 	b.row(0, cell{c.Name + ":", bold}, head, joined(" · ", state, c.Next.Work, loss))
 }

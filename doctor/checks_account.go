@@ -189,12 +189,13 @@ func (c *Cluster) needs(s *Server) []need {
 		list = append(list, need{UseEvents, diagnostics.Warning,
 			"After a failover, scheduled events would not run, or would run on a replica."})
 	}
-	switch {
-	case s.mariadb() || c.Policy.Clone.Command != "" || !s.since("8.0.17"):
-	case c.clonesItself():
+	if s.mariadb() || c.Policy.Clone.Command != "" || !s.since("8.0.17") {
+		return list
+	}
+	if c.clonesItself() {
 		list = append(list, need{UseClone, diagnostics.Warning, "Remora would not be able to clone a server, although " +
 			"the policy sets `rejoin: clone`."})
-	default:
+	} else {
 		list = append(list, need{UseClone, diagnostics.Hint,
 			"`remora server rejoin --clone` would not be able to replace a server's data."})
 	}

@@ -241,8 +241,11 @@ func stores(look func(*Facts, *Store, adder)) func(*Facts, *hits) {
 func (f *Facts) answered() *Node {
 	var first *Node
 	for i := range f.Nodes {
-		switch n := &f.Nodes[i]; {
-		case n.Error != "":
+		n := &f.Nodes[i]
+		if n.Error != "" {
+			continue
+		}
+		switch {
 		case n.Name == f.Node:
 			return n
 		case first == nil:

@@ -187,8 +187,10 @@ var proxyChecks = []Check{
 		Name: "proxy_one_writer",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
+				if c.Epoch == 0 {
+					continue
+				}
 				switch {
-				case c.Epoch == 0:
 				case p.Online == nil || older(p.Version, "2.6.3"):
 					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.11 or newer.",
 						"ProxySQL %s ignores max_num_online_servers", p.Version)
@@ -220,9 +222,13 @@ var proxyChecks = []Check{
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, name := range slices.Sorted(maps.Keys(p.Runtime)) {
 				have, class := p.Runtime[name], diagnostics.Fix{Settings: []diagnostics.Setting{{Name: name}}}.Class()
+				if name == varQueryRetries { // its own check compares all layers
+					continue
+				}
+				if name == varInsertDelay && number(have) == 0 { // for the time of a switchover; it must not be saved
+					continue
+				}
 				switch {
-				case name == varQueryRetries: // its own check compares all layers
-				case name == varInsertDelay && number(have) == 0: // for the time of a switchover; it must not be saved
 				case p.Memory[name] != have:
 					add(diagnostics.Warning, "",
 						"This statement copies the runtime value to memory. To activate the memory value instead, run `LOAD "+

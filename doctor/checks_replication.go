@@ -90,8 +90,10 @@ var replicationChecks = []Check{
 		Name: "channel_password",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			src := s.is.Channel()
+			if src == nil {
+				return
+			}
 			switch {
-			case src == nil:
 			case src.IOErrno == topology.AccessDenied:
 				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise "+setPassword,
 					"the source rejects this replica's replication password")
@@ -213,8 +215,10 @@ var replicationChecks = []Check{
 		Name: "relay_log", RisksData: true,
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			recovers, known := s.Variables["relay_log_recovery"]
+			if !known || s.mariadb() {
+				return
+			}
 			switch {
-			case !known || s.mariadb():
 			case c.Policy.Durability == policy.SemiSync && !off(recovers):
 				add(diagnostics.Error, "Set `relay_log_recovery = OFF` in the server's option file. Remora repairs a "+
 					"damaged relay log automatically.",

@@ -150,8 +150,10 @@ var serverChecks = []Check{
 	{
 		Name: "clone",
 		look: servers(func(c *Cluster, s *Server, add adder) {
+			if c.Policy.Rejoin != policy.RejoinClone || c.Policy.Clone.Command != "" {
+				return
+			}
 			switch {
-			case c.Policy.Rejoin != policy.RejoinClone || c.Policy.Clone.Command != "":
 			case s.mariadb():
 				add(diagnostics.Error, "Set clone.command in the policy. See docs/on-call/symptoms.md.",
 					"Remora cannot rebuild this server: MariaDB does not support CLONE, and `clone.command` is not set")
@@ -232,8 +234,10 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 	for _, name := range []string{"read_only", "super_read_only"} {
 		value, persisted := s.Persisted[name]
 		reset := diagnostics.Setting{Method: diagnostics.Reset, Name: name}.Statement()
+		if !persisted {
+			continue
+		}
 		switch {
-		case !persisted:
 		case off(value):
 			add(diagnostics.Error, "", "this server may accept writes at startup, because `%s = OFF` is persisted", name).
 				onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Reset, Name: name})

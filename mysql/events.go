@@ -211,24 +211,25 @@ func (a *actor) eventsBefore(step model.Step) *topology.Events {
 // unknown. An operator may have disabled the latter.
 func (a *actor) dueEvents(all []scheduledEvent, step model.Step) (due, unknown []scheduledEvent) {
 	waiting := xslices.Filter(all, func(e scheduledEvent) bool { return e.isWaiting })
-	switch {
-	case step.EventsOf == a.addr:
+	if step.EventsOf == a.addr {
 		return xslices.Filter(waiting, func(e scheduledEvent) bool { return e.isOwn }), nil
-	case step.Events.HasNames():
-	case a.cfg.EnableEvents:
-		return waiting, nil
-	default:
+	}
+	if !step.Events.HasNames() {
+		if a.cfg.EnableEvents {
+			return waiting, nil
+		}
 		return nil, waiting
 	}
 	idle, readAt := slices.Sorted(slices.Values(step.Events.Idle)), step.Events.AlteredAt
 	for _, e := range waiting {
 		_, wasIdle := slices.BinarySearch(idle, e.String())
 		isNewer := readAt > 0 && e.alteredAt > readAt
-		switch {
-		case wasIdle:
-		case isNewer && e.wasAltered && !e.isOwn:
+		if wasIdle {
+			continue
+		}
+		if isNewer && e.wasAltered && !e.isOwn {
 			unknown = append(unknown, e)
-		default:
+		} else {
 			due = append(due, e)
 		}
 	}

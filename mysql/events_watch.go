@@ -99,9 +99,14 @@ func (w *eventWatch) keep(now time.Time, found eventListing) {
 
 func (w *eventWatch) show(st *topology.State) {
 	st.Events = w.last.events
-	switch err := w.last.err; {
-	case err == nil, w.last.role.boot != st.Boot:
-	case client.Reach(err) == topology.Denied: // the tests of logins and the doctor report it
+	err := w.last.err
+	if err == nil || w.last.role.boot != st.Boot {
+		return
+	}
+	if client.Reach(err) == topology.Denied { // the tests of logins and the doctor report it
+		return
+	}
+	switch {
 	case client.ErrorNumber(err) != 0:
 		if st.Unread != "" {
 			st.Unread += "; "

@@ -62,12 +62,11 @@ func (a *actor) makeReadOnly(ctx context.Context) error {
 		}
 		return err
 	}, queries...)
-	switch {
-	case err != nil:
-	case !a.session.dialect.IsReadOnly(r.State):
+	if err == nil && !a.session.dialect.IsReadOnly(r.State) {
 		err = a.failed("the server is not read-only, although %q succeeded; someone else must have made it "+
 			"writable again", set.Redacted)
-	default:
+	}
+	if err == nil {
 		if err = a.endAll(ctx); err == nil {
 			defer a.noteUnconfirmed(ctx, r.State.Executed)
 			return a.endOwnWrites(ctx, r)
@@ -133,11 +132,12 @@ func (a *actor) endUnanswered(ctx context.Context, readOnlyFor time.Duration, sp
 	}
 	var due []process
 	for _, p := range list {
-		switch {
-		case spared(p):
-		case p.command != "Sleep" && !p.waits && p.sinceAtMost >= readOnlyFor:
+		if spared(p) {
+			continue
+		}
+		if p.command != "Sleep" && !p.waits && p.sinceAtMost >= readOnlyFor {
 			awaited++
-		default:
+		} else {
 			due = append(due, p)
 		}
 	}

@@ -132,8 +132,11 @@ func (x *inspection) transaction(line sqltext.Row) sqltext.Row {
 // transaction.
 func (x *inspection) slowestApplier() (found sqltext.Row) {
 	for _, line := range x.list {
-		switch t := x.transaction(line); {
-		case line["User"] != "system user" || line["Command"] == "Daemon":
+		t := x.transaction(line)
+		if line["User"] != "system user" || line["Command"] == "Daemon" {
+			continue
+		}
+		switch {
 		case waitsForLock(line) || t["state"] == "LOCK WAIT":
 			return line
 		case t != nil && (found == nil || t.Integer("age") > x.transaction(found).Integer("age")):

@@ -198,8 +198,10 @@ func (a *actor) becomeTop(ctx context.Context, r *dialect.Reading, step model.St
 func (a *actor) refuseWeakerChannel(ctx context.Context, r *dialect.Reading, target topology.Addr) error {
 	own := a.cfg.channelTLS()
 	for _, c := range a.upstreamChannels(r) {
+		if c.Channel == topology.UpstreamChannel {
+			continue
+		}
 		switch {
-		case c.Channel == topology.UpstreamChannel:
 		case (c.TLS.On && !own.On) || (c.TLS.Verify && !own.Verify):
 			return a.failed("its present channel uses stricter TLS options than mysql.replication_tls")
 		case r.State.Executed.Flavor() == gtid.MySQL && a.checksOf(ctx, target) != dialect.ApplierChecks{}:

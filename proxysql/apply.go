@@ -214,11 +214,12 @@ func (a *Admin) resolveConflicts(ctx context.Context, tasks []*task) error {
 	leave := false
 	for _, t := range tasks {
 		sentence := conflict(t.state.claims, t.hg, a.cluster)
-		switch {
-		case sentence == "":
-		case !a.cluster.canResolve(t.hg, t.state.claims):
+		if sentence == "" {
+			continue
+		}
+		if !a.cluster.canResolve(t.hg, t.state.claims) {
 			t.finish(fmt.Errorf("proxysql %s: %w: %s", a.cfg.Addr, ErrConflict, sentence))
-		default:
+		} else {
 			a.log.Warn("removing a conflict", "conflict", sentence)
 			leave = a.cluster.syncs()
 		}

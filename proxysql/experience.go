@@ -71,15 +71,15 @@ func (e *experience) note(now time.Time, reading map[poolKey]counters) {
 		queries := c.queries - u.queries
 		cannotConnect := c.connectErrors > u.connectErrors || (c.isShunned && isUsed[key.hostgroup])
 		isUnusable := c.isLagged || (queries <= 0 && cannotConnect)
-		switch {
-		case !isKnown:
-		case isUnusable:
-			u.last = now
-			if u.since.IsZero() {
-				u.since = now
+		if isKnown {
+			if isUnusable {
+				u.last = now
+				if u.since.IsZero() {
+					u.since = now
+				}
+			} else if queries > 0 || u.isLagged || now.Sub(u.last) > failureLasts {
+				u = usage{}
 			}
-		case queries > 0 || u.isLagged || now.Sub(u.last) > failureLasts:
-			u = usage{}
 		}
 		u.counters, u.isNew = c, !isKnown
 		next[key] = u

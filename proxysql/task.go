@@ -147,12 +147,11 @@ const (
 // do not wait. At least one task must be waiting.
 func (a *Admin) gather() {
 	wait, isUrgent := min(longestGather, a.cfg.Timeout/2), (*task).isFence
-	switch {
-	case a.hasManyChanges():
-	case len(a.warned) >= manyChanges: // it has an entry for each cluster
+	if !a.hasManyChanges() {
+		if len(a.warned) < manyChanges { // it has an entry for each cluster
+			return
+		}
 		wait, isUrgent = routineGather, func(t *task) bool { return t.apply || t.isFence() }
-	default:
-		return
 	}
 	a.mu.Lock()
 	oldest := slices.MinFunc(a.waiting, func(x, y *task) int { return x.asked.Compare(y.asked) })
@@ -324,11 +323,12 @@ func anyOf(tasks []*task) (ctx context.Context, stop func()) {
 func (a *Admin) fail(tasks []*task, err error) {
 	several := len(tasks) > 1 && !errors.Is(err, ErrUnreachable)
 	for _, t := range tasks {
-		switch {
-		case t.finished:
-		case several:
+		if t.finished {
+			continue
+		}
+		if several {
 			t.alone = true
-		default:
+		} else {
 			if !errors.Is(err, ErrUnreachable) {
 				a.refused[t.refusal()] = true
 			}

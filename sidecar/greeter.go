@@ -202,6 +202,7 @@ func (g *greeter) found(ctx context.Context, self peer.Hello, replies map[string
 		g.setNotice("this node is waiting to join, but the fleet has no leader; if a majority of the voters is " +
 			"permanently lost, see `remora fleet recover`")
 	case hasMetFleet || !wasQuiet:
+		return
 	case len(cfg.Join) > 0:
 		g.setNotice("this node is waiting to join, but no member responds at " + phrase.List(cfg.Join) + "; check " +
 			"`join` and the fleet secret")

@@ -79,14 +79,14 @@ func (s *Sidecar) writesWithoutLeader(status *api.ClusterStatus) model.Writes {
 		"make sure that at least %d of the %d voters "+
 			"are running and can reach each other. See docs/on-call/emergency.md", voters/2+1, voters))
 	paths := model.ProxyPaths{Unknown: []string{"the other nodes"}}
-	switch p := s.local.States.Of(cluster); {
-	case p.Mode == "" || p.Hung || w.Possible == model.WritesElsewhere:
-	case p.Mode == topology.Open:
-		paths.Open = []string{s.cfg.Node}
-		w.Cause += fmt.Sprintf(" ProxySQL on %s still sends writes to %s.", s.cfg.Node, p.Writer)
-	default:
-		paths.Blocked = []string{s.cfg.Node}
-		w.Cause += fmt.Sprintf(" ProxySQL on %s is blocking writes.", s.cfg.Node)
+	if p := s.local.States.Of(cluster); p.Mode != "" && !p.Hung && w.Possible != model.WritesElsewhere {
+		if p.Mode == topology.Open {
+			paths.Open = []string{s.cfg.Node}
+			w.Cause += fmt.Sprintf(" ProxySQL on %s still sends writes to %s.", s.cfg.Node, p.Writer)
+		} else {
+			paths.Blocked = []string{s.cfg.Node}
+			w.Cause += fmt.Sprintf(" ProxySQL on %s is blocking writes.", s.cfg.Node)
+		}
 	}
 	return w.Through(paths).At(time.Now())
 }

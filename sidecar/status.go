@@ -224,9 +224,9 @@ func ServersOf(c *model.Input, route topology.Route, now time.Time) (list []api.
 	assessed := assess.Of(c)
 	for _, inst := range c.Snapshot.Servers {
 		is := serverStatus(inst, route, now)
-		is.ServesReads, is.Lag = diagnosis.GetsReads(assessed, inst.Addr), assessed.Reads().LagOf(&inst)
+		is.ServesReads, is.Lag = diagnosis.GetsReads(assessed, inst.Addr), assessed.LagOf(&inst)
 		is.Acknowledges = assessed.Primary.Fresh() && assessed.Primary.Commits.Wait &&
-			slices.Contains(assess.Addrs(assessed.SemiSync().Acknowledgers(route.Writer)), inst.Addr)
+			slices.Contains(assess.Addrs(assessed.Acknowledgers(route.Writer)), inst.Addr)
 		is.Silence = assessed.Server(inst.Addr).SilentFor()
 		is.Unapplied = inst.State.Unapplied()
 		list = append(list, is)
@@ -292,12 +292,12 @@ func serverStatus(inst topology.Server, route topology.Route, now time.Time) api
 	is.ReadOnly, is.Version, is.Executed = !state.Writable(), state.Version, state.Executed.String()
 	is.ReadingAge = since(inst.ReadAt, now)
 	src := state.Source()
-	switch {
-	case is.Role == "primary":
-	case src != nil:
-		is.Role = "replica"
-	case route.Writer != "": // otherwise it may be the primary
-		is.Role = "detached"
+	if is.Role != "primary" {
+		if src != nil {
+			is.Role = "replica"
+		} else if route.Writer != "" { // otherwise it may be the primary
+			is.Role = "detached"
+		}
 	}
 	if src != nil {
 		is.Source, is.IO, is.SQL = src.Addr, src.IO, src.SQL

@@ -60,7 +60,7 @@ func (t *logTap) Write(p []byte) (int, error) {
 		if _, err := io.WriteString(t.before, text); err != nil {
 			return 0, err
 		}
-	case m[1] == "TRACE" || m[1] == "DEBUG":
+	case m[1] == "TRACE" || m[1] == "DEBUG": // these lines are dropped
 	case standardHandler(t.logger):
 		// This handler would write to the standard logger again, whose lock is held.
 		_, _ = io.WriteString(os.Stderr, text)

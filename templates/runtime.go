@@ -134,6 +134,7 @@ func (s *haproxy) workers(ctx context.Context) (now, old []string, err error) {
 		case strings.HasPrefix(line, "# "):
 			section = strings.TrimSpace(line)
 		case len(fields) < 2 || fields[1] != "worker":
+			continue
 		case section == "# workers":
 			now = append(now, "@!"+fields[0]+" ")
 		case section == "# old workers":

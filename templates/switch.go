@@ -79,14 +79,16 @@ func (r *Runner) noteSwitch(a Assignment) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	last, ok := r.switched[a.Cluster]
-	switch {
-	case !ok && a.Writer != "", last.Assignment == a:
-	case r.fenced[a.Cluster]: // a new worker would open the writer of the file
-		last.reloadAt = time.Now().Add(math.MaxInt64)
-	case a.Writer == "":
-		last.reloadAt = time.Now().Add(waitLimit)
-	default:
-		last.reloadAt = time.Now().Add(settleTime)
+	isNewAssignment := last.Assignment != a && (ok || a.Writer == "")
+	if isNewAssignment {
+		switch {
+		case r.fenced[a.Cluster]: // a new worker would open the writer of the file
+			last.reloadAt = time.Now().Add(math.MaxInt64)
+		case a.Writer == "":
+			last.reloadAt = time.Now().Add(waitLimit)
+		default:
+			last.reloadAt = time.Now().Add(settleTime)
+		}
 	}
 	last.Assignment = a
 	r.switched[a.Cluster] = last
@@ -177,6 +179,7 @@ func (r *Runner) newWorkers(ctx context.Context, before string) error {
 		case err == nil && now != before:
 			return nil
 		case async.Sleep(ctx, workerPoll):
+			continue
 		case err != nil:
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		default:

@@ -69,8 +69,11 @@ func (w *watchdog) onSwitch() bool {
 
 // updateDeadline starts or stops the time limit for newer data.
 func (w *watchdog) updateDeadline() {
-	switch behind := w.state != Waiting && w.r.behind() != ""; {
-	case w.state == Waiting: // the time limit for the first answer is running
+	behind := w.state != Waiting && w.r.behind() != ""
+	if w.state == Waiting { // the time limit for the first answer is running
+		return
+	}
+	switch {
 	case !behind:
 		w.overdue.Stop()
 		w.late = false

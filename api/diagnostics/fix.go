@@ -165,7 +165,9 @@ func (f Fix) Refused() *reason.Reason {
 		case onProxy && s.Method != "", !onProxy && !Listed(row.how, string(s.Method)):
 			return reason.Newf("an automatic fix cannot set %s using the %q method", s.Name, s.Method)
 		case s.Method == Reset && s.Value == "":
+			continue
 		case row.values == anyVersion && version.MatchString(s.Value):
+			continue
 		case !Listed(row.values, s.Value):
 			return reason.Newf("%s cannot be set to %q automatically", s.Name, s.Value)
 		}

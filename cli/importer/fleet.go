@@ -79,8 +79,10 @@ func (c *conversion) readClusters() error {
 	const writerKey, readerKey = "ProxySQLWriterHostgroup", "ProxySQLReaderHostgroup"
 	w, r := c.number(writerKey), c.number(readerKey)
 	areValid := w > 0 && r > 0 && w != r
+	if w == 0 && r == 0 {
+		return c.err
+	}
 	switch {
-	case w == 0 && r == 0:
 	case len(c.clusters) == 1 && !c.usesProxy() && areValid:
 		c.clusters[0].groups = topology.Hostgroups{Writer: w, Reader: r}
 		c.note(Converted, "clusters."+c.clusters[0].name+".hostgroups", writerKey, readerKey)

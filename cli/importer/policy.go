@@ -73,11 +73,12 @@ func (c *conversion) queries() {
 	} {
 		trial := policy.Default()
 		trial.Queries.Alias = strings.TrimRight(c.text(x[0]), "; ")
-		switch {
-		case trial.Queries.Alias == "":
-		case trial.Validate() != nil:
+		if trial.Queries.Alias == "" {
+			continue
+		}
+		if trial.Validate() != nil {
 			c.note(Unsupported, "policy."+x[1]+" must be a single SELECT statement", x[0])
-		default:
+		} else {
 			c.set("policy."+x[1], trial.Queries.Alias, x[0])
 		}
 	}

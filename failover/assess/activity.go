@@ -11,11 +11,11 @@ import (
 
 // HasPendingStatement says that the last reading of a server proves nothing about its replication,
 // because a pending statement may still start that.
-func (c Activity) HasPendingStatement(i *Server) bool { return !c.isSettledAt(i.Addr, i.ReadAt) }
+func (c *Cluster) HasPendingStatement(i *Server) bool { return !c.isSettledAt(i.Addr, i.ReadAt) }
 
 // LastRecoveryEnd returns the end of the last recovery; zero if the only known time is from a wrong
 // clock.
-func (c Activity) LastRecoveryEnd() time.Time {
+func (c *Cluster) LastRecoveryEnd() time.Time {
 	if seen := c.FirstSeen.Ended; !seen.IsZero() {
 		return seen
 	}
@@ -24,7 +24,7 @@ func (c Activity) LastRecoveryEnd() time.Time {
 
 // SwitchoverDeadline is the deadline of the open intent, at most its time limit after this leader
 // saw it.
-func (c Activity) SwitchoverDeadline() time.Time {
+func (c *Cluster) SwitchoverDeadline() time.Time {
 	in := c.Intent
 	if own := c.RecoveryStart().Add(in.Deadline.Sub(in.At)); own.Before(in.Deadline) {
 		return own
@@ -34,7 +34,7 @@ func (c Activity) SwitchoverDeadline() time.Time {
 
 // RecoveryStart is the start of the open intent or later, so that every newer reading is newer than
 // the intent.
-func (c Activity) RecoveryStart() time.Time {
+func (c *Cluster) RecoveryStart() time.Time {
 	if seen := c.FirstSeen.Intent; !seen.IsZero() {
 		return seen
 	}
@@ -43,7 +43,7 @@ func (c Activity) RecoveryStart() time.Time {
 
 // LastTry returns the attempts of a step within [policy.RepairWindow]; nil if there were
 // none.
-func (c Activity) LastTry(step model.Step) *model.RepairAttempt {
+func (c *Cluster) LastTry(step model.Step) *model.RepairAttempt {
 	for i := range c.RepairAttempts {
 		if t := &c.RepairAttempts[i]; t.AppliesTo(step) && c.Snapshot.TakenAt.Sub(t.First) < policy.RepairWindow {
 			return t
@@ -60,7 +60,7 @@ func (c *Cluster) isSettledAt(a topology.Addr, t time.Time) bool {
 }
 
 // ActiveRejoin returns the operation that is making a server a replica; nil if there is none.
-func (c Activity) ActiveRejoin(a topology.Addr) *model.Operation {
+func (c *Cluster) ActiveRejoin(a topology.Addr) *model.Operation {
 	for n := range c.Operations {
 		if op := &c.Operations[n]; slices.Contains(op.Replaces(), a) {
 			return op
@@ -70,7 +70,7 @@ func (c Activity) ActiveRejoin(a topology.Addr) *model.Operation {
 }
 
 // OperationOn returns the open operation that uses a server; nil if there is none.
-func (c Activity) OperationOn(a topology.Addr) *model.Operation {
+func (c *Cluster) OperationOn(a topology.Addr) *model.Operation {
 	for n := range c.Operations {
 		if op := &c.Operations[n]; op.Uses(a) {
 			return op
@@ -80,7 +80,7 @@ func (c Activity) OperationOn(a topology.Addr) *model.Operation {
 }
 
 // OpenOperation returns the open operation of a kind; nil if there is none.
-func (c Activity) OpenOperation(kind model.OperationKind) *model.Operation {
+func (c *Cluster) OpenOperation(kind model.OperationKind) *model.Operation {
 	for n := range c.Operations {
 		if op := &c.Operations[n]; op.Kind == kind && op.IsOpen() {
 			return op
@@ -90,14 +90,14 @@ func (c Activity) OpenOperation(kind model.OperationKind) *model.Operation {
 }
 
 // IsMoving says that an operator's move is changing a server.
-func (c Activity) IsMoving(a topology.Addr) bool {
+func (c *Cluster) IsMoving(a topology.Addr) bool {
 	m := c.Operations.CurrentMove()
 	return m != nil && m.Server == a
 }
 
 // FailedPromotion is the last attempt of the open intent to promote a server, if it failed;
 // otherwise nil.
-func (c Activity) FailedPromotion(a topology.Addr) *model.RepairAttempt {
+func (c *Cluster) FailedPromotion(a topology.Addr) *model.RepairAttempt {
 	if c.Intent == nil {
 		return nil
 	}
@@ -109,7 +109,7 @@ func (c Activity) FailedPromotion(a topology.Addr) *model.RepairAttempt {
 
 // AwaitsRejoin says that a former primary has returned without a source, and that only the lack of
 // a primary keeps Remora from making it a replica. So a failover can count on its acknowledgements.
-func (c Activity) AwaitsRejoin(i *Server) bool {
+func (c *Cluster) AwaitsRejoin(i *Server) bool {
 	h := i.Record.PrimaryChange
 	wasReplaced := h != nil && h.From == i.Addr && i.Addr != c.PrimaryAddr
 	hasReturnedReadOnly := i.Fresh() && !i.IsReplica() && i.RefusesChanges()
@@ -123,16 +123,16 @@ func (c Activity) AwaitsRejoin(i *Server) bool {
 	if isLeftToOperator {
 		return false
 	}
-	mayDiffer := i.IsTainted() || i.Record.WasUnsynced || c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil
+	mayDiffer := i.IsTainted() || i.Record.WasUnsynced || c.RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil
 	if mayDiffer || !i.Errant.Empty() {
 		return false
 	}
-	return len(c.Fencing().ProxiesStillWritingTo(i)) == 0
+	return len(c.ProxiesStillWritingTo(i)) == 0
 }
 
 // LeftBehind says that a recovery ended before it had moved a replica to the primary. The replica
 // still replicates from another server of that recovery. Other chains are intended.
-func (c Activity) LeftBehind(replica, source topology.Addr) bool {
+func (c *Cluster) LeftBehind(replica, source topology.Addr) bool {
 	r, h := c.Record(replica), c.Record(source).PrimaryChange
 	awaitsMove := r.Source != "" && r.PrimaryChange != nil
 	if !awaitsMove || source == c.PrimaryAddr {
@@ -143,7 +143,7 @@ func (c Activity) LeftBehind(replica, source topology.Addr) bool {
 
 // MayBeTarget says that a server without a source may be the target of the open intent, or an
 // earlier target.
-func (c Activity) MayBeTarget(a topology.Addr) bool {
+func (c *Cluster) MayBeTarget(a topology.Addr) bool {
 	return c.IsBeingPromoted(a) || (c.Intent != nil && slices.Contains(c.Intent.Replicas, a))
 }
 

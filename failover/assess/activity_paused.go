@@ -12,7 +12,7 @@ import (
 // primary, and changes nothing on servers, proxies and external stores.
 
 // RefuseObserved is the refusal to change a cluster in observe mode.
-func (c Activity) RefuseObserved() model.Refusal {
+func (c *Cluster) RefuseObserved() model.Refusal {
 	return model.Refusal{
 		Rule: "observed", Subject: c.PrimaryAddr, Message: fmt.Sprintf("cluster %s is in observe mode", c.Snapshot.Cluster),
 		Remedy: fmt.Sprintf("stop the other failover tool, then run `remora cluster manage %s`", c.Snapshot.Cluster),
@@ -22,7 +22,7 @@ func (c Activity) RefuseObserved() model.Refusal {
 
 // RefuseInactive says why Remora does nothing on its own in this cluster; nil if it may. A recovery
 // that has started is always completed.
-func (c Activity) RefuseInactive() *model.Refusal {
+func (c *Cluster) RefuseInactive() *model.Refusal {
 	p := c.Paused
 	if c.Observed {
 		r := c.RefuseObserved()

@@ -90,10 +90,10 @@ func (s *Server) mayHaveLostRelaxedCommits() bool {
 
 // MayRelax says that a power failure of a replica would cost no transaction, because another server
 // has them all. So the replica may apply without syncing.
-func (c SemiSync) MayRelax(s *Server) bool { return len(c.SpareCopies(s)) > 0 }
+func (c *Cluster) MayRelax(s *Server) bool { return len(c.SpareCopies(s)) > 0 }
 
-// SpareCopies returns the servers because of which [SemiSync.MayRelax] is true.
-func (c SemiSync) SpareCopies(s *Server) []*Server {
+// SpareCopies returns the servers because of which [Cluster.MayRelax] is true.
+func (c *Cluster) SpareCopies(s *Server) []*Server {
 	isPlainReplica := s.Fresh() && s.IsReplica() && !s.TakesChanges() && !s.IsLeftAlone()
 	if !isPlainReplica || !c.UsesGTID || s.HasRestartedWhileRelaxed() {
 		return nil
@@ -118,7 +118,7 @@ func (c *Cluster) hasAllReceived(s *Server) bool {
 	if s == c.Primary {
 		return true
 	}
-	if q := c.SemiSync().QuorumFor(s, nil); c.Policy.Durability == policy.SemiSync && len(q.Known) < q.Needed {
+	if q := c.QuorumFor(s, nil); c.Policy.Durability == policy.SemiSync && len(q.Known) < q.Needed {
 		return false
 	}
 	return !slices.ContainsFunc(c.Servers, func(o *Server) bool {

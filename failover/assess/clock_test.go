@@ -15,11 +15,11 @@ func TestTheLastReadingOfAPrimaryUsesTheClockOfTheLeader(t *testing.T) {
 	b.Kill("a")
 	const unread = "its semi-sync settings are unknown"
 	b.Case.Intent = &model.Intent{From: scene.At("a"), To: scene.At("b"), At: scene.Noon}
-	if b.Assessed().Fencing().WhyMayCommit().String() == unread {
+	if b.Assessed().WhyMayCommit().String() == unread {
 		t.Error("the primary counts as never read")
 	}
 	b.Inst("a").ReadAt = scene.Noon.Add(-time.Hour)
-	if b.Assessed().Fencing().WhyMayCommit().String() != unread {
+	if b.Assessed().WhyMayCommit().String() != unread {
 		t.Error("a reading from before this leader saw the route counts")
 	}
 }
@@ -32,7 +32,7 @@ func TestARouteWithAWrongClockDoesNotKeepAPrimaryReadOnly(t *testing.T) {
 	b.Case.ObservedWriter = model.ObservedWriter{Since: scene.Noon.Add(-time.Hour)}
 	b.Inst("a").State.ReadOnly = true
 	b.Inst("a").State.Boot = "2"
-	if why := b.Assessed().Writability().WhyReadOnlyOnPurpose().String(); why != "" {
+	if why := b.Assessed().WhyReadOnlyOnPurpose().String(); why != "" {
 		t.Error(why)
 	}
 }

@@ -173,7 +173,7 @@ func (c *Cluster) findRoles() {
 	if h := c.Promotion(); h != nil && h.TargetDied {
 		c.Orphans = c.Under(h.From)
 	}
-	c.UsesGTID = !c.Positions().WithoutGTIDPositioning()
+	c.UsesGTID = !c.WithoutGTIDPositioning()
 	if c.Primary.WasRead() {
 		c.Product = c.Primary.Product
 	} else {

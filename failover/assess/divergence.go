@@ -13,7 +13,7 @@ import (
 // ExtraOf returns the transactions that a read-only server has and the primary will never get:
 // the errant ones of a replica, or everything beyond the primary for a server that does not
 // follow it. Empty if unknown.
-func (c Divergence) ExtraOf(i *Server) gtid.Set {
+func (c *Cluster) ExtraOf(i *Server) gtid.Set {
 	switch {
 	case !c.Primary.Fresh() || !i.Fresh():
 		return gtid.Set{}
@@ -36,7 +36,7 @@ type Savings struct {
 
 // SavingsOf searches the saved files for a set of transactions: complete files first, then newer
 // ones.
-func (c Divergence) SavingsOf(a topology.Addr, set gtid.Set) Savings {
+func (c *Cluster) SavingsOf(a topology.Addr, set gtid.Set) Savings {
 	s := Savings{unsafe: set, Untried: set}
 	for _, whole := range []bool{true, false} {
 		for n := len(c.Rescued) - 1; n >= 0; n-- {
@@ -88,23 +88,23 @@ func (s Savings) Irreversible() (n int) {
 func (s Savings) HasGaps() bool { return s.Untried.Empty() && !s.unsafe.Empty() }
 
 // IsSaved says that a set of transactions was completely saved, so that the server may lose them.
-func (c Divergence) IsSaved(a topology.Addr, set gtid.Set) bool {
+func (c *Cluster) IsSaved(a topology.Addr, set gtid.Set) bool {
 	return c.SavingsOf(a, set).unsafe.Empty()
 }
 
 // IsHarmless says that the binary log has proved that a set of transactions changes no data of
 // users.
-func (c Divergence) IsHarmless(a topology.Addr, set gtid.Set) bool {
+func (c *Cluster) IsHarmless(a topology.Addr, set gtid.Set) bool {
 	return c.isSavedAs(a, set, (*model.Rescued).IsHarmless)
 }
 
 // MayBeReverted says that a set of transactions is saved, and that no client can miss it.
-func (c Divergence) MayBeReverted(a topology.Addr, set gtid.Set) bool {
+func (c *Cluster) MayBeReverted(a topology.Addr, set gtid.Set) bool {
 	return c.isSavedAs(a, set, (*model.Rescued).MayBeReverted)
 }
 
 // isSavedAs says that a set is completely saved, and that each of its files meets a condition.
-func (c Divergence) isSavedAs(a topology.Addr, set gtid.Set, meets func(*model.Rescued) bool) bool {
+func (c *Cluster) isSavedAs(a topology.Addr, set gtid.Set, meets func(*model.Rescued) bool) bool {
 	s := c.SavingsOf(a, set)
 	return !set.Empty() && s.unsafe.Empty() && len(xslices.Filter(s.files, meets)) == len(s.files)
 }
@@ -113,7 +113,7 @@ func (c Divergence) isSavedAs(a topology.Addr, set gtid.Set, meets func(*model.R
 // that replica is promoted. MariaDB sends only what follows the position of a replica in each
 // domain. After the next write of the new primary, no GTID shows the gap any more. A policy that
 // tolerates errant transactions has accepted such differences.
-func (c Divergence) LackingErrant(candidate topology.Addr) (list []topology.Addr) {
+func (c *Cluster) LackingErrant(candidate topology.Addr) (list []topology.Addr) {
 	to := c.Server(candidate)
 	if !to.WasRead() {
 		return nil
@@ -156,7 +156,7 @@ func (s Savings) HasHeartbeats() bool {
 
 // PurgedExtra returns the transactions that only a server has, and that its binary logs no
 // longer contain.
-func (c Divergence) PurgedExtra(i *Server) gtid.Set {
+func (c *Cluster) PurgedExtra(i *Server) gtid.Set {
 	if !i.Fresh() {
 		return gtid.Set{}
 	}
@@ -166,7 +166,7 @@ func (c Divergence) PurgedExtra(i *Server) gtid.Set {
 // Whole extends a set to everything that the same servers may have written. MariaDB reports only
 // the last transaction of each server; without strict mode, earlier ones may have numbers between
 // those of the primary. The binary log shows which numbers exist.
-func (c Divergence) Whole(i *Server, set gtid.Set) gtid.Set {
+func (c *Cluster) Whole(i *Server, set gtid.Set) gtid.Set {
 	if i.state.GTIDStrict || !c.Primary.Fresh() {
 		return set
 	}

@@ -12,7 +12,7 @@ import (
 // WhyLastCopy returns the reason why a server may have rows that the primary lacks and that no
 // GTID identifies; nil if there is none. It does not depend on a replication error, because a
 // crash can leave such rows without any symptom.
-func (c Divergence) WhyLastCopy(i *Server) *reason.Reason {
+func (c *Cluster) WhyLastCopy(i *Server) *reason.Reason {
 	isRecorded := func(reason model.TaintReason) bool {
 		return slices.ContainsFunc(c.taints, func(x model.Taint) bool {
 			return x.Server == i.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(c.taints, c.PrimaryAddr)
@@ -21,7 +21,7 @@ func (c Divergence) WhyLastCopy(i *Server) *reason.Reason {
 	switch lacking := c.lacksRowsOf(c.PrimaryAddr, i.Addr); {
 	case i.Record.Cloning.HasUncheckedData():
 		return reason.New("it was unavailable when its site was rebuilt, so Remora has not checked its data")
-	case c.Loss().HasLostTransactions(i) || c.mayHoldLostHistory(i):
+	case c.HasLostTransactions(i) || c.mayHoldLostHistory(i):
 		return reason.New("the primary lost transactions, or a GTID history was reset")
 	case hasReusedGTIDs(i.state):
 		return reason.New("it lost transactions and then reused their GTIDs for new transactions")
@@ -58,7 +58,7 @@ func (c *Cluster) hasUnexplainedRows(i *Server) bool {
 	const duplicateKey, outOfOrder = 1062, topology.OutOfOrderGTID
 	src := i.state.Source()
 	hasConflict := src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder)
-	return hasConflict && c.wasPrimary(i) && c.Divergence().ExtraOf(i).Empty()
+	return hasConflict && c.wasPrimary(i) && c.ExtraOf(i).Empty()
 }
 
 // unknownToSource matches the texts of error 1236 with which MariaDB and MySQL refuse a replica
@@ -69,7 +69,7 @@ var unknownToSource = regexp.MustCompile(`is not in the master's binlog|has more
 // not errant. The error stays visible even after the source has reused their GTIDs.
 func (c *Cluster) wasAheadOfSource(i *Server) bool {
 	src := i.state.Source()
-	return src != nil && unknownToSource.MatchString(src.IOError) && c.Divergence().ExtraOf(i).Empty()
+	return src != nil && unknownToSource.MatchString(src.IOError) && c.ExtraOf(i).Empty()
 }
 
 // mayHoldLostHistory says that a primary of the server has lost a part of its history. Each
@@ -83,7 +83,7 @@ func (c *Cluster) mayHoldLostHistory(i *Server) bool {
 
 // StartMayDeleteLastCopy says that the primary may be unable to send a stopped replica's relay log
 // again. MariaDB discards the relay log of a GTID replica if both threads were stopped.
-func (c Divergence) StartMayDeleteLastCopy(i *Server) bool {
+func (c *Cluster) StartMayDeleteLastCopy(i *Server) bool {
 	x, _ := i.StoppedChannel()
 	if x == nil || !i.Traits.DropsRelayLog || !x.GTID {
 		return false
@@ -99,6 +99,6 @@ func (c Divergence) StartMayDeleteLastCopy(i *Server) bool {
 
 // HasLastCopyInRelayLog says that a repoint to the primary would delete transactions that are
 // neither there nor saved. Remora can save only transactions that were applied.
-func (c Divergence) HasLastCopyInRelayLog(i *Server) bool {
+func (c *Cluster) HasLastCopyInRelayLog(i *Server) bool {
 	return c.Primary.Fresh() && c.SourceOf(i.Addr) != c.PrimaryAddr && !i.OnlyInRelayLog(c.Primary).Empty()
 }

@@ -33,10 +33,9 @@ func (c *Cluster) EventsLeft(i *Server) EventsLeft {
 	switch before := c.EventsBefore(due); {
 	case due.From == i.Addr:
 		left = i.Events.OwnWaitingCount
-	case before == nil:
-	case i.Events.LacksNames:
+	case before != nil && i.Events.LacksNames:
 		left -= len(before.Idle)
-	default:
+	case before != nil:
 		for _, name := range before.Idle {
 			if _, isWaiting := slices.BinarySearch(i.Events.Waiting, name); isWaiting {
 				left--

@@ -19,7 +19,7 @@ import (
 
 // ProxiesStillWritingTo names the proxies that may still send writes to an old primary that waits
 // for acknowledgements, or can be configured to.
-func (c Fencing) ProxiesStillWritingTo(i *Server) (nodes []string) {
+func (c *Cluster) ProxiesStillWritingTo(i *Server) (nodes []string) {
 	in := c.lastChange(i)
 	if in == nil || c.Policy.Durability != policy.SemiSync || !c.mayWaitForReplicas(i, in) {
 		return nil
@@ -57,8 +57,8 @@ func (c *Cluster) mayWaitForReplicas(i *Server, in *model.PrimaryChange) bool {
 
 // KeepWaitingForReplicas sets semi-sync on an old primary, so that its commits wait without a time
 // limit.
-func (c Fencing) KeepWaitingForReplicas(i *Server, nodes []string) (model.Step, bool) {
-	plan := c.SemiSync().SourceSemiSync(c.SemiSync().WaitCount(i))
+func (c *Cluster) KeepWaitingForReplicas(i *Server, nodes []string) (model.Step, bool) {
+	plan := c.SourceSemiSync(c.WaitCount(i))
 	unmet := plan.Unmet(i.state)
 	return model.Step{
 		Kind: model.SetSemiSync, Target: i.Addr, SemiSync: plan,
@@ -104,25 +104,25 @@ func FenceProxiesAdvice(nodes []string) string {
 
 // WhyMayCommit says why the old primary of the open recovery might still report commits to clients;
 // nil if the durability fence holds.
-func (c Fencing) WhyMayCommit() *reason.Reason {
+func (c *Cluster) WhyMayCommit() *reason.Reason {
 	return c.whyMayCommit(c.Intent.From, c.HasLeft)
 }
 
-// WhyMayCommitLater is [Fencing.WhyMayCommit] after the replicas have started again that can return
-// to the old primary, see [Fencing.CanReturn].
-func (c Fencing) WhyMayCommitLater() *reason.Reason {
+// WhyMayCommitLater is [Cluster.WhyMayCommit] after the replicas have started again that can return
+// to the old primary, see [Cluster.CanReturn].
+func (c *Cluster) WhyMayCommitLater() *reason.Reason {
 	return c.whyMayCommit(c.Intent.From, func(s *Server) bool { return c.HasLeft(s) && !c.CanReturn(s) })
 }
 
-// WhyNoDurabilityFence is [Fencing.WhyMayCommit] for a failover that would begin now, after it has
+// WhyNoDurabilityFence is [Cluster.WhyMayCommit] for a failover that would begin now, after it has
 // stopped the receivers that it can stop.
-func (c Fencing) WhyNoDurabilityFence() *reason.Reason {
+func (c *Cluster) WhyNoDurabilityFence() *reason.Reason {
 	return c.whyMayCommit(c.PrimaryAddr, func(s *Server) bool { return !s.IsReplica() || s.Channel().SQLError == "" })
 }
 
 // CanReturn says that a start would make a replica acknowledge commits of the old primary. If a
 // person has stopped it before, only its present setting counts, not its option file.
-func (c Fencing) CanReturn(s *Server) bool {
+func (c *Cluster) CanReturn(s *Server) bool {
 	oldPrimary := c.Intent.From
 	if s.ChannelTo(oldPrimary) == nil || s.Addr == oldPrimary {
 		return false
@@ -135,9 +135,9 @@ func (c Fencing) CanReturn(s *Server) bool {
 
 // HasLeft says that a server was read after the intent, did not receive from the old primary,
 // under any address, and cannot be started by an earlier statement.
-func (c Fencing) HasLeft(i *Server) bool {
+func (c *Cluster) HasLeft(i *Server) bool {
 	in := c.Intent
-	if in == nil || i.state == nil || !i.ReadAt.After(c.Activity().RecoveryStart()) || c.Activity().HasPendingStatement(i) {
+	if in == nil || i.state == nil || !i.ReadAt.After(c.RecoveryStart()) || c.HasPendingStatement(i) {
 		return false
 	}
 	for _, src := range i.state.Sources {
@@ -153,7 +153,7 @@ func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *
 	if c.Policy.Durability != policy.SemiSync {
 		return reason.New("the policy does not require semi-sync")
 	}
-	ref, want := c.primaryReading(), c.SemiSync().WaitCount(c.Primary)
+	ref, want := c.primaryReading(), c.WaitCount(c.Primary)
 	if ref == nil {
 		return reason.New("its semi-sync settings are unknown")
 	}

@@ -14,7 +14,7 @@ import (
 // ProxiesKeepingRoute names the nodes that will not acknowledge a failover, and whose proxies may
 // keep the old route while the servers confirm it. A read-only old primary makes that harmless,
 // unless a late statement of an abandoned reopening can still make it writable.
-func (c Fencing) ProxiesKeepingRoute() (nodes []string) {
+func (c *Cluster) ProxiesKeepingRoute() (nodes []string) {
 	mayOpenLate := c.IsChangingPrimary() && c.Intent.Reopening == model.ReopeningAbandoned
 	if c.Primary.Fresh() && c.Primary.RefusesChanges() && !mayOpenLate {
 		return nil
@@ -35,11 +35,14 @@ func (c Fencing) ProxiesKeepingRoute() (nodes []string) {
 // replicas for which hasLeft is true no longer confirm it; nil if no majority is possible. A silent
 // proxy may hold any list between [model.Input.Promotable] and [model.Input.EverListed]. The
 // worst one has all servers that may confirm, and as few others as possible.
-func (c Fencing) Confirmers(hasLeft func(*Server) bool) []topology.Addr {
+func (c *Cluster) Confirmers(hasLeft func(*Server) bool) []topology.Addr {
 	may, left := []topology.Addr{c.PrimaryAddr}, 0
 	for _, a := range c.EverListed {
-		switch s := c.Server(c.Resolve(a)); {
-		case a == c.PrimaryAddr:
+		s := c.Server(c.Resolve(a))
+		if a == c.PrimaryAddr {
+			continue
+		}
+		switch {
 		case s == nil || s == c.Primary || !hasLeft(s):
 			may = append(may, a)
 		case slices.Contains(c.Promotable, a):
@@ -54,7 +57,7 @@ func (c Fencing) Confirmers(hasLeft func(*Server) bool) []topology.Addr {
 
 // DescribeConfirmers says that a silent proxy could keep its route to the primary after the
 // replicas for which hasLeft is true have left; nil if there is no such proxy.
-func (c Fencing) DescribeConfirmers(hasLeft func(*Server) bool) *reason.Reason {
+func (c *Cluster) DescribeConfirmers(hasLeft func(*Server) bool) *reason.Reason {
 	nodes, may := c.ProxiesKeepingRoute(), c.Confirmers(hasLeft)
 	if len(nodes) == 0 || may == nil {
 		return nil
@@ -68,7 +71,7 @@ func (c Fencing) DescribeConfirmers(hasLeft func(*Server) bool) *reason.Reason {
 }
 
 // DescribeSilence says why some nodes acknowledge no route.
-func (c Fencing) DescribeSilence(nodes []string) string {
+func (c *Cluster) DescribeSilence(nodes []string) string {
 	for _, p := range c.Snapshot.Proxies {
 		if p.SidecarProblem != "" && slices.Contains(nodes, p.Node) {
 			return "no sidecar can store the new route on " + phrase.List(nodes)
@@ -80,7 +83,7 @@ func (c Fencing) DescribeSilence(nodes []string) string {
 // HaveConfirmationsEnded says that no proxy has a lease from the servers for the old primary of the
 // open failover: for the lease time, the new primary has had no source, and no majority was
 // possible.
-func (c Fencing) HaveConfirmationsEnded() bool {
+func (c *Cluster) HaveConfirmationsEnded() bool {
 	hasLeft := func(s *Server) bool {
 		since := c.LeftSince(s)
 		return !since.IsZero() && c.Snapshot.TakenAt.Sub(since) >= c.LeaseTime.D()
@@ -91,9 +94,9 @@ func (c Fencing) HaveConfirmationsEnded() bool {
 
 // LeftSince returns since when the readings during the open recovery show that a server does not
 // replicate from the old primary, not even through others; zero if it may.
-func (c Fencing) LeftSince(s *Server) (since time.Time) {
+func (c *Cluster) LeftSince(s *Server) (since time.Time) {
 	for range c.Servers { // a ring has no end
-		if s == nil || s == c.Primary || c.FirstSeen.Sources[s.Addr].IsZero() || c.Activity().HasPendingStatement(s) {
+		if s == nil || s == c.Primary || c.FirstSeen.Sources[s.Addr].IsZero() || c.HasPendingStatement(s) {
 			break
 		}
 		if at := c.FirstSeen.Sources[s.Addr]; at.After(since) {
@@ -124,7 +127,7 @@ func (c *Cluster) votes() map[topology.Addr]topology.Vote {
 
 // Contradiction says why the current readings do not confirm the route; nil if they do, or if the
 // route lists no servers.
-func (c Fencing) Contradiction() *reason.Reason {
+func (c *Cluster) Contradiction() *reason.Reason {
 	if len(c.Snapshot.Route.Replication) == 0 {
 		return nil
 	}
@@ -133,7 +136,7 @@ func (c Fencing) Contradiction() *reason.Reason {
 
 // WhyFenced says why the servers probably do not confirm the route of a proxy whose sidecar is
 // silent; nil if they probably do.
-func (c Fencing) WhyFenced(p topology.Proxy) *reason.Reason {
+func (c *Cluster) WhyFenced(p topology.Proxy) *reason.Reason {
 	if p.Writer != "" && c.Resolve(p.Writer) != c.PrimaryAddr {
 		return reason.Newf("it does not know that %s has replaced %s", c.PrimaryAddr, p.Writer)
 	}
@@ -142,7 +145,7 @@ func (c Fencing) WhyFenced(p topology.Proxy) *reason.Reason {
 
 // ProxiesFencedBy names the nodes whose proxies depend on the servers now, and would close if a
 // server got another source, or none, or became the primary.
-func (c Fencing) ProxiesFencedBy(s *Server, source topology.Addr, isPromoted bool) (nodes []string) {
+func (c *Cluster) ProxiesFencedBy(s *Server, source topology.Addr, isPromoted bool) (nodes []string) {
 	for _, p := range c.Snapshot.Proxies {
 		dependsOnServers := p.Silent && p.CanConfirm && !p.RoutesNothing()
 		if dependsOnServers && (isPromoted || c.WhyFenced(p) == nil) {

@@ -51,7 +51,7 @@ func (c *Cluster) Trusting(a topology.Addr) *Cluster {
 		x.Records = c.Records.WithTaints(model.AfterCopy(c.taints, a, c.PrimaryAddr)).
 			With(a, func(r *model.Record) { r.Cloning, r.Errant = nil, gtid.Set{} })
 		x.Heartbeats.Replicas, x.ServerTests, x.Claims = nil, nil, nil
-		if t := c.Preflight().LastTest(c.PrimaryAddr); t != nil { // a restore does not change the binary logs of the primary
+		if t := c.LastTest(c.PrimaryAddr); t != nil { // a restore does not change the binary logs of the primary
 			x.ServerTests = []model.ServerTest{{Server: t.Server, At: t.At, Purged: t.Purged}}
 		}
 	})

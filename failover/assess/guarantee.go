@@ -14,7 +14,7 @@ import (
 // Guarantee is the only answer to whether a failover to a server keeps every acknowledged
 // transaction, if it passes all rules. During a recovery it is at most that of the intent. The
 // server may be nil.
-func (c Loss) Guarantee(to *Server) model.Guarantee {
+func (c *Cluster) Guarantee(to *Server) model.Guarantee {
 	switch {
 	case c.Intent == nil:
 		return guaranteeUnless(c.whyPrimaryCannotGuarantee()).And(guaranteeUnless(c.whyOthersMayHaveMore(to)))
@@ -46,14 +46,14 @@ func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 	case c.Primary.MayLoseCommits:
 		return reason.New("the primary does not sync its commits to disk")
 	}
-	if p, ok := xslices.Find(c.Snapshot.Proxies, c.Loss().CanEndWaits); ok {
+	if p, ok := xslices.Find(c.Snapshot.Proxies, c.CanEndWaits); ok {
 		return reason.Newf("the proxy on %s kills statements, which can end the wait for a replica", p.Node)
 	}
 	return nil
 }
 
 // CanEndWaits reports whether a proxy can make the primary confirm commits that no replica has.
-func (c Loss) CanEndWaits(p topology.Proxy) bool {
+func (c *Cluster) CanEndWaits(p topology.Proxy) bool {
 	return p.KillsOnDisconnect && c.Policy.Durability == policy.SemiSync && c.Traits.KillEndsWaits
 }
 
@@ -63,10 +63,10 @@ func (c *Cluster) whyOthersMayHaveMore(to *Server) *reason.Reason {
 	if c.Primary == nil {
 		return reason.Newf("the policy ignores primary %s", c.PrimaryAddr)
 	}
-	if o := c.Writability().OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
+	if o := c.OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
 		return reason.New(o.String())
 	}
-	if why := c.Loss().MayHaveReleasedCommits(); why != nil {
+	if why := c.MayHaveReleasedCommits(); why != nil {
 		return why
 	}
 	var has gtid.Set
@@ -87,6 +87,6 @@ func (c *Cluster) ignoredAcknowledgers() []model.Record {
 
 // IsInterruptedSwitchover says that the primary of the open switchover may have commits that a
 // server lacks. To continue as a failover, it must pass the checks that one passes at its start.
-func (c Loss) IsInterruptedSwitchover(to *Server) bool {
+func (c *Cluster) IsInterruptedSwitchover(to *Server) bool {
 	return c.Intent != nil && c.Intent.Kind == model.KindSwitchover && !c.handedOver(to)
 }

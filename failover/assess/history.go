@@ -121,7 +121,7 @@ func (c *Cluster) lastOf(st *topology.State, set gtid.Set) gtid.Set {
 // boundOf returns the part of a set that another server must have for a [model.Bound]. With
 // gtid: declarative, servers may lack old transactions forever.
 func (c *Cluster) boundOf(st *topology.State, set gtid.Set) gtid.Set {
-	if !c.Integrity().TrustsHistories() {
+	if !c.TrustsHistories() {
 		return c.lastOf(st, set)
 	}
 	return c.history(st, set).decides
@@ -130,7 +130,7 @@ func (c *Cluster) boundOf(st *topology.State, set gtid.Set) gtid.Set {
 // unavailable returns what a source cannot send to a replica that continues at a position. Only the
 // default gtid mode considers that.
 func (c *Cluster) unavailable(source *Server, position gtid.Set) gtid.Set {
-	if c.Policy.GTID == policy.GTIDLastExecuted || !c.Integrity().TrustsHistories() || !source.WasRead() {
+	if c.Policy.GTID == policy.GTIDLastExecuted || !c.TrustsHistories() || !source.WasRead() {
 		return gtid.Set{}
 	}
 	st, purged := source.state, c.purged(source)
@@ -152,7 +152,7 @@ func (c *Cluster) unavailable(source *Server, position gtid.Set) gtid.Set {
 // purged returns the transactions that the binary logs of a server no longer contain, as far as
 // that is known.
 func (c *Cluster) purged(s *Server) gtid.Set {
-	if t := c.Preflight().LastTest(s.Addr); t != nil && !t.Purged.Empty() && s.state.Executed.Contains(t.Purged) {
+	if t := c.LastTest(s.Addr); t != nil && !t.Purged.Empty() && s.state.Executed.Contains(t.Purged) {
 		return t.Purged
 	}
 	return s.state.Purged

@@ -26,7 +26,7 @@ func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T)
 	b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Server: scene.At("b"), Primary: scene.At("a"),
 		Reason: model.HistoryShortened}})
 	r := model.Recovery{Intent: *b.Case.Intent, Outcome: model.Succeeded,
-		Lost: append(b.Assessed().Loss().LostTransactions(),
+		Lost: append(b.Assessed().LostTransactions(),
 			model.LostPart{Set: gtid.MustParse("0-1-30"), Precision: model.LossExact})}
 	if got := r.Loss().Summary; got != "30 transactions, possibly more" {
 		t.Errorf("the loss is %q", got)
@@ -41,7 +41,7 @@ func TestACloneDoesNotEndTheLossWhileThePrimaryLogsTooLittle(t *testing.T) {
 		b.Case.Records = b.Case.Records.WithTaints([]model.Taint{{Server: scene.At("b"), Primary: scene.At("a"),
 			Reason:  reason,
 			IsEnded: true}})
-		lost := b.Assessed().Loss().LostTransactions()
+		lost := b.Assessed().LostTransactions()
 		if slices.ContainsFunc(lost, func(x model.LostPart) bool {
 			return x.Server == "" &&
 				x.Precision == model.LossPossible
@@ -72,7 +72,7 @@ func TestARelayLogWithoutALastCopyDoesNotPreventARejoin(t *testing.T) {
 		"saved and reverted":                missed("0-1-105", "0-1-100").Rescued("c", "0-1-105", ""),
 		"an errant transaction and backlog": missed("0-1-100", "0-1-90,1-3-1"),
 	} {
-		if f := b.Assessed(); f.Divergence().HasLastCopyInRelayLog(f.Server(scene.At("c"))) {
+		if f := b.Assessed(); f.HasLastCopyInRelayLog(f.Server(scene.At("c"))) {
 			t.Error(name)
 		}
 	}
@@ -87,7 +87,7 @@ func TestARollbackLosesOnlyWhatThePrimaryHadNotFlushed(t *testing.T) {
 			Change("a", func(st *topology.State) { st.Boot = tt.run })
 		b.Case.Intent = &model.Intent{Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
 			At: b.Case.Snapshot.TakenAt.Add(-time.Minute), WasUnsynced: tt.isUnsynced}
-		if lost := b.Assessed().Loss().LostDespiteRollback(); (len(lost) > 0) != tt.isLoss {
+		if lost := b.Assessed().LostDespiteRollback(); (len(lost) > 0) != tt.isLoss {
 			t.Errorf("%+v: %v", tt, lost)
 		}
 	}

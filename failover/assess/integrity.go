@@ -36,7 +36,7 @@ const relatedDrops = 10 * time.Minute
 // primary; nil if there is none. This happens when a restore is interrupted. Both servers must
 // have been tested again since, so that a replicated DROP DATABASE does not count.
 func (c *Cluster) describeDroppedDatabase(a topology.Addr) *reason.Reason {
-	here, primary := c.Preflight().LastTest(a), c.Preflight().LastTest(c.PrimaryAddr)
+	here, primary := c.LastTest(a), c.LastTest(c.PrimaryAddr)
 	if here == nil || primary == nil {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (c *Cluster) describeDroppedDatabase(a topology.Addr) *reason.Reason {
 // MissingDatabase names a database that `reference` had at its last test and that server `a`
 // lacks; empty if there is none. If the databases of the reference are unknown, those of all
 // servers count. The difference may be intended, so it justifies no refusal.
-func (c Integrity) MissingDatabase(a, reference topology.Addr) string {
+func (c *Cluster) MissingDatabase(a, reference topology.Addr) string {
 	if names, _ := c.missingDatabases(a, reference); len(names) > 0 {
 		return names[0]
 	}
@@ -65,8 +65,8 @@ func (c Integrity) MissingDatabase(a, reference topology.Addr) string {
 }
 
 // DescribeMissingDatabases says which databases of the primary a server lacks, by the rule of
-// [Integrity.MissingDatabase]; nil if it lacks none.
-func (c Integrity) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
+// [Cluster.MissingDatabase]; nil if it lacks none.
+func (c *Cluster) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
 	const most = 5
 	names, holders := c.missingDatabases(a, c.PrimaryAddr)
 	shown := xslices.Map(names[:min(len(names), most)], phrase.Quote)
@@ -76,14 +76,14 @@ func (c Integrity) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
 	return reason.If(len(names) > 0, "%s lacks %s of the databases on %s", a, phrase.List(shown), phrase.List(holders))
 }
 
-// missingDatabases returns all names for [Integrity.MissingDatabase], and the servers that have
+// missingDatabases returns all names for [Cluster.MissingDatabase], and the servers that have
 // some.
 func (c *Cluster) missingDatabases(a, reference topology.Addr) (names []string, holders []topology.Addr) {
-	here, references := c.Preflight().LastTest(a), c.ServerTests
+	here, references := c.LastTest(a), c.ServerTests
 	if here == nil || len(here.Databases) == 0 {
 		return nil, nil
 	}
-	if t := c.Preflight().LastTest(reference); t != nil && len(t.Databases) > 0 {
+	if t := c.LastTest(reference); t != nil && len(t.Databases) > 0 {
 		references = []model.ServerTest{*t}
 	}
 	for _, t := range references {
@@ -189,7 +189,7 @@ func (c *Cluster) integrityOf(s *Server, taints []model.Taint) Verdict {
 }
 
 // DescribeBinlogFilters says that a server logs less than the primary; nil if it does not.
-func (c Integrity) DescribeBinlogFilters(i *Server) *reason.Reason {
+func (c *Cluster) DescribeBinlogFilters(i *Server) *reason.Reason {
 	if i.state == nil {
 		return nil
 	}
@@ -201,7 +201,7 @@ func (c Integrity) DescribeBinlogFilters(i *Server) *reason.Reason {
 
 // DescribeOwnFilters says that a replica filters what it receives from the cluster. Remora cannot
 // know whether applications read the data that it leaves out.
-func (c Integrity) DescribeOwnFilters(i *Server) *reason.Reason {
+func (c *Cluster) DescribeOwnFilters(i *Server) *reason.Reason {
 	for _, x := range i.Channels {
 		if x.Filters != "" && c.Server(x.Source) != nil {
 			return reason.Newf("%s replicates with filters%s", i.Addr, phrase.Colon(x.Filters))
@@ -212,7 +212,7 @@ func (c Integrity) DescribeOwnFilters(i *Server) *reason.Reason {
 
 // ForgottenToRestore returns the GTIDs that a replica has applied and forgotten, if they would give
 // it a history without gaps. With a gap, all other servers would look diverged.
-func (c Integrity) ForgottenToRestore(i *Server) gtid.Set {
+func (c *Cluster) ForgottenToRestore(i *Server) gtid.Set {
 	applied := i.Channel().raw.Forgotten
 	restored := i.Executed.set.Union(applied)
 	if missing := c.Primary.Executed.set.Subtract(restored); !missing.Equal(missing.NewerThan(restored)) {
@@ -222,7 +222,7 @@ func (c Integrity) ForgottenToRestore(i *Server) gtid.Set {
 }
 
 // MayDonate says that a replica is in service, and has the same rows as the primary.
-func (c Integrity) MayDonate(r *Server) bool {
+func (c *Cluster) MayDonate(r *Server) bool {
 	if !r.Replicates() || c.Downtime(r.Addr) != nil || r.IsDelayed() {
 		return false
 	}
@@ -231,4 +231,4 @@ func (c Integrity) MayDonate(r *Server) bool {
 
 // TrustsHistories says that histories may refuse a promotion or a move. With gtid: declarative they
 // are only reported.
-func (c Integrity) TrustsHistories() bool { return c.Policy.GTID != policy.GTIDDeclarative }
+func (c *Cluster) TrustsHistories() bool { return c.Policy.GTID != policy.GTIDDeclarative }

@@ -20,7 +20,7 @@ func (c *Cluster) newReasons(i *Server, list []model.Taint) []model.TaintReason 
 			reasons = append(reasons, x.Reason)
 		}
 	}
-	recorded, differs := len(reasons), c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr)
+	recorded, differs := len(reasons), c.RowsMayDiffer(i.Addr, c.PrimaryAddr)
 	isUnexplained := differs == nil || differs.Reason == model.HeartbeatsMissing
 	lacking := c.whyLacksRows(i)
 	// Any other damage can also look like skipped transactions.
@@ -67,7 +67,7 @@ func (c *Cluster) whyHasOwnRows(i *Server) model.TaintReason {
 	switch {
 	case i.Fresh() && c.hasUnloggedRows(i.state):
 		return model.LogWasTruncated
-	case i.Fresh() && hasReusedGTIDs(i.state), c.whyIncomplete() != "" && c.Loss().HasLostTransactions(i):
+	case i.Fresh() && hasReusedGTIDs(i.state), c.whyIncomplete() != "" && c.HasLostTransactions(i):
 		return model.HistoryShortened
 	}
 	return ""
@@ -82,7 +82,7 @@ func (c *Cluster) hasUnloggedRows(st *topology.State) bool {
 
 // whyLacksRows returns the reason why a server may lack rows; empty if there is none.
 func (c *Cluster) whyLacksRows(i *Server) model.TaintReason {
-	if reason := c.whyIncomplete(); reason != "" && (reason != model.HistoryShortened || c.Loss().HasLostTransactions(i)) {
+	if reason := c.whyIncomplete(); reason != "" && (reason != model.HistoryShortened || c.HasLostTransactions(i)) {
 		return reason
 	}
 	return c.whySkips(i)
@@ -149,7 +149,7 @@ func (c *Cluster) whyIncomplete() model.TaintReason {
 
 // RowsMayDiffer says that one of two servers may lack rows of the other, though their GTIDs do
 // not show it; nil if nothing suggests that.
-func (c Integrity) RowsMayDiffer(a, b topology.Addr) *model.Taint {
+func (c *Cluster) RowsMayDiffer(a, b topology.Addr) *model.Taint {
 	return cmp.Or(c.lacksRowsOf(a, b), c.lacksRowsOf(b, a))
 }
 
@@ -180,7 +180,7 @@ func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *model.Taint {
 
 // KeepsFilteringLog says that the primary still has the binary log filters because of which a
 // server lacks rows. A copy of its data would be incomplete again after the next write.
-func (c Integrity) KeepsFilteringLog(a topology.Addr) bool {
+func (c *Cluster) KeepsFilteringLog(a topology.Addr) bool {
 	return c.Primary.state.BinlogFilters != "" && slices.ContainsFunc(c.taints, func(x model.Taint) bool {
 		return x.Server == a && x.Primary == c.PrimaryAddr && x.Reason == model.LogWasFiltered && !x.IsEnded
 	})
@@ -190,14 +190,17 @@ func (c Integrity) KeepsFilteringLog(a topology.Addr) bool {
 func (c *Cluster) remainingTaints() (list []model.Taint) {
 	for _, x := range c.taints {
 		i := c.Server(x.Server)
-		switch {
-		case x.IsEnded && (c.whyIncomplete()+c.whySkips(i) == "" || x.Primary != c.PrimaryAddr):
-		case x.IsEnded && !x.Lost.Empty() && i.Fresh() && !x.Lost.Contains(c.lostOn(i)): // it has happened again
-		case x.Reason == model.HeartbeatsMissing && c.hasAllHeartbeats(&x):
-		default:
-			x.IsEnded = x.IsEnded || c.skipsNothing(&x)
-			list = append(list, x)
+		if x.IsEnded && (c.whyIncomplete()+c.whySkips(i) == "" || x.Primary != c.PrimaryAddr) {
+			continue
 		}
+		if x.IsEnded && !x.Lost.Empty() && i.Fresh() && !x.Lost.Contains(c.lostOn(i)) { // it has happened again
+			continue
+		}
+		if x.Reason == model.HeartbeatsMissing && c.hasAllHeartbeats(&x) {
+			continue
+		}
+		x.IsEnded = x.IsEnded || c.skipsNothing(&x)
+		list = append(list, x)
 	}
 	return list
 }
@@ -242,7 +245,7 @@ func (c *Cluster) lostOn(i *Server) gtid.Set {
 
 // IsResetHarmless says that measurements have ended every suspicion about the history of the
 // primary.
-func (c Integrity) IsResetHarmless() bool {
+func (c *Cluster) IsResetHarmless() bool {
 	list := xslices.Filter(c.taints, func(x model.Taint) bool {
 		return x.Reason == model.HistoryShortened && x.Primary == c.PrimaryAddr
 	})

@@ -72,7 +72,7 @@ func (p Link) follows(fetch Verdict) Verdict {
 
 // IsCovered says whether the source has received everything that the replica has executed.
 func (p Link) IsCovered() bool {
-	return !p.replica.cluster.Integrity().TrustsHistories() || p.source.Received.Contains(p.replica.Executed) == Yes
+	return !p.replica.cluster.TrustsHistories() || p.source.Received.Contains(p.replica.Executed) == Yes
 }
 
 // CanMove says that a repoint may be tried now.
@@ -168,14 +168,14 @@ func (s *Server) OnlyInRelayLog(keeper *Server) gtid.Set {
 		kept = keeper.Received.With(kept)
 	}
 	only := kept.Missing(s.Received).set
-	switch {
-	case !c.Primary.Fresh():
-	case c.Primary.TakesChanges():
-		only = dropOrigin(only, c.Primary)
-	default:
-		only = dropOrigin(only, c.Primary).Union(only.Intersect(s.Below(c.Primary).Lost()))
+	if c.Primary.Fresh() {
+		if c.Primary.TakesChanges() {
+			only = dropOrigin(only, c.Primary)
+		} else {
+			only = dropOrigin(only, c.Primary).Union(only.Intersect(s.Below(c.Primary).Lost()))
+		}
 	}
-	if c.Divergence().IsSaved(s.Addr, only) {
+	if c.IsSaved(s.Addr, only) {
 		return gtid.Set{}
 	}
 	return only

@@ -17,7 +17,7 @@ import (
 // LostTransactions describes the transactions that the new primary lacks at the end of a recovery.
 // Writes of the old primary after its last reading are unknown. They are a possible loss unless the
 // guarantee holds: then no client knows them to be committed.
-func (c Loss) LostTransactions() []model.LostPart {
+func (c *Cluster) LostTransactions() []model.LostPart {
 	if c.Intent == nil || c.Site.State == model.SiteStandby { // a standby gets them from its upstream again
 		return nil
 	}
@@ -100,7 +100,7 @@ func (c *Cluster) hasForgottenHistory(i *Server) bool {
 
 // LostDespiteRollback describes what may be lost although the old primary stays the primary: the
 // commits that it had not flushed before a restart. What the replicas lack is no loss then.
-func (c Loss) LostDespiteRollback() []model.LostPart {
+func (c *Cluster) LostDespiteRollback() []model.LostPart {
 	in, from := c.Intent, c.Server(c.Intent.From)
 	if !from.Fresh() {
 		return nil
@@ -116,7 +116,7 @@ func (c Loss) LostDespiteRollback() []model.LostPart {
 func (c *Cluster) unknownLoss(in *model.Intent) model.LostPart {
 	from := c.Server(in.From)
 	switch {
-	case c.Loss().Guarantee(c.Server(in.To)).Holds:
+	case c.Guarantee(c.Server(in.To)).Holds:
 		return model.LostPart{}
 	case from == nil || from.state == nil:
 		return model.LostPart{Server: in.From, Precision: model.LossPossible,
@@ -156,7 +156,7 @@ func (c *Cluster) handedOver(to *Server) bool {
 // MayHaveReleasedCommits says that only the primary may have commits that it has confirmed; nil
 // if not. When MySQL shuts down, it confirms all commits that wait for an acknowledgement. From
 // outside, a shutdown looks like a crash.
-func (c Loss) MayHaveReleasedCommits() *reason.Reason {
+func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 	if !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !c.wasTakingChanges() {
 		return nil
 	}
@@ -173,7 +173,7 @@ func (c Loss) MayHaveReleasedCommits() *reason.Reason {
 
 // Comparisons returns what Remora has found on old primaries that have returned, as soon as it has
 // tried to save their extra transactions.
-func (c Loss) Comparisons() (list []model.Comparison) {
+func (c *Cluster) Comparisons() (list []model.Comparison) {
 	if c.Intent != nil || !c.Primary.Fresh() {
 		return nil
 	}
@@ -196,7 +196,7 @@ func (c Loss) Comparisons() (list []model.Comparison) {
 				x.Lost = append(x.Lost, savedParts(r, i.logsEveryCommit())...)
 			}
 		}
-		unsaved := c.Divergence().ExtraOf(i).Subtract(x.Extra)
+		unsaved := c.ExtraOf(i).Subtract(x.Extra)
 		if !unsaved.Empty() && c.Policy.Repair.SaveErrant {
 			continue
 		}
@@ -243,8 +243,8 @@ func savedParts(r model.Rescued, isLogWhole bool) (parts []model.LostPart) {
 
 // LostInTakeover returns what the saved files show about the transactions of the primary that the
 // other site has taken over without.
-func (c Loss) LostInTakeover() (parts []model.LostPart) {
-	for _, r := range c.Divergence().SavingsOf(c.PrimaryAddr, c.Sites().AheadOfUpstream()).files {
+func (c *Cluster) LostInTakeover() (parts []model.LostPart) {
+	for _, r := range c.SavingsOf(c.PrimaryAddr, c.AheadOfUpstream()).files {
 		parts = append(parts, savedParts(*r, false)...)
 	}
 	return parts
@@ -266,7 +266,7 @@ func (c *Cluster) hasWholeHistory(i *Server) bool {
 // DescribeLacking says which transactions that clients may know of a candidate lacks, by the last
 // reading of the primary; nil: none. `final` is its history at the promotion. With semi-sync,
 // MariaDB logs a transaction before it is acknowledged, so the newest ones do not count there.
-func (c Loss) DescribeLacking(best *Server, final History) *reason.Reason {
+func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 	if !c.Primary.WasRead() {
 		return reason.If(!c.Policy.Server(c.PrimaryAddr).Ignore, "no running sidecar has read primary %s, so Remora "+
 			"cannot tell whether its commits waited for a replica", c.PrimaryAddr)
@@ -279,7 +279,7 @@ func (c Loss) DescribeLacking(best *Server, final History) *reason.Reason {
 	}
 	known := c.history(st, told)
 	switch has := final.Contains(known); {
-	case has == Yes || !c.Integrity().TrustsHistories():
+	case has == Yes || !c.TrustsHistories():
 		return nil
 	case has == Unknown:
 		return reason.If(ref != nil && !waits, "semi-sync was off when primary %s was last seen (%s). Without GTID, "+
@@ -309,7 +309,7 @@ func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
 
 // DescribeMissingRows says why the promotion of a server may lose rows of a primary that its GTIDs
 // do not show; nil if nothing suggests that.
-func (c Loss) DescribeMissingRows(a, primary topology.Addr) *reason.Reason {
+func (c *Cluster) DescribeMissingRows(a, primary topology.Addr) *reason.Reason {
 	if x := c.mayLackRowsOf(a, primary); x != nil {
 		return reason.Newf("%s may be missing more rows than the GTID sets show: %s", x.Server, x.Reason)
 	}
@@ -318,12 +318,12 @@ func (c Loss) DescribeMissingRows(a, primary topology.Addr) *reason.Reason {
 
 // LostByPrimary returns a replica with transactions that the primary wrote and has lost in its
 // restart, and these transactions; nil if there is none. Such a primary is still read-only.
-func (c Loss) LostByPrimary() (*Server, gtid.Set) {
+func (c *Cluster) LostByPrimary() (*Server, gtid.Set) {
 	isReadOnlyPrimary := c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.Primary.IsReplica()
 	if c.Intent != nil || !isReadOnlyPrimary {
 		return nil, gtid.Set{}
 	}
-	if c.Writability().WhyReadOnlyOnPurpose() != nil && !hasReusedGTIDs(c.Primary.state) {
+	if c.WhyReadOnlyOnPurpose() != nil && !hasReusedGTIDs(c.Primary.state) {
 		return nil, gtid.Set{}
 	}
 	for _, i := range c.Under(c.PrimaryAddr) {
@@ -339,7 +339,7 @@ func (c Loss) LostByPrimary() (*Server, gtid.Set) {
 // LostUnobserved returns the transactions that a writable primary seems to have lost while no
 // sidecar was reading it, for example by `RESET MASTER`. All its readable replicas had them well
 // before the primary was read without them. These replicas skip new transactions.
-func (c Loss) LostUnobserved() (lost gtid.Set) {
+func (c *Cluster) LostUnobserved() (lost gtid.Set) {
 	const longestReading = 2 * time.Second
 	if c.Primary == nil || !c.Primary.TakesChanges() || !c.UsesGTID {
 		return gtid.Set{}
@@ -359,9 +359,9 @@ func (c Loss) LostUnobserved() (lost gtid.Set) {
 
 // HasLostData says whether the old primary of the open recovery has returned read-only without
 // transactions that another server has.
-func (c Loss) HasLostData() Verdict {
+func (c *Cluster) HasLostData() Verdict {
 	switch {
-	case !c.Writability().HasReturned() || c.Primary.TakesChanges():
+	case !c.HasReturned() || c.Primary.TakesChanges():
 		return Verdict{Answer: No}
 	case !c.UsesGTID:
 		return verdict(Unknown, Incomplete, "%s has restarted, and without GTID Remora cannot tell whether it lost "+
@@ -375,11 +375,11 @@ func (c Loss) HasLostData() Verdict {
 
 // HasLostTransactions says that a server has transactions that the primary has lost. It would
 // skip new transactions with the same numbers.
-func (c Loss) HasLostTransactions(i *Server) bool { return !c.lostOn(i).Empty() }
+func (c *Cluster) HasLostTransactions(i *Server) bool { return !c.lostOn(i).Empty() }
 
 // RefuseUnread refuses to replace a primary that has lost transactions while a replica cannot be
 // read. The primary no longer shows whether that replica has more.
-func (c Loss) RefuseUnread() (list []model.Refusal) {
+func (c *Cluster) RefuseUnread() (list []model.Refusal) {
 	for _, i := range c.Under(c.PrimaryAddr) {
 		if !i.Fresh() {
 			list = append(list, model.Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
@@ -410,14 +410,14 @@ func (c *Cluster) aheadOfPrimary(r *Server) gtid.Set {
 // CodePrimaryHistoryShortened is the finding about a primary that lacks GTIDs which it had.
 const CodePrimaryHistoryShortened model.Code = "PrimaryHistoryShortened"
 
-// confirmedLoss is [Loss.LostUnobserved] after later readings have confirmed it. One reading is
+// confirmedLoss is [Cluster.LostUnobserved] after later readings have confirmed it. One reading is
 // not enough, because a delayed report makes it seem newer than it is.
 func (c *Cluster) confirmedLoss() gtid.Set {
 	const confirmation = 2 * time.Second
 	for _, x := range c.ActiveFindings {
 		if x.Code == CodePrimaryHistoryShortened && x.Server == c.PrimaryAddr && c.Primary != nil &&
 			c.Primary.ReadAt.Sub(x.Since) >= confirmation {
-			return c.Loss().LostUnobserved()
+			return c.LostUnobserved()
 		}
 	}
 	return gtid.Set{}

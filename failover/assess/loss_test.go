@@ -59,7 +59,7 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			lost := tt.b.Assessed().Loss().LostTransactions()
+			lost := tt.b.Assessed().LostTransactions()
 			if len(lost) != len(tt.want) {
 				t.Fatalf("lost is %q, want %q", lost, tt.want)
 			}
@@ -72,17 +72,17 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 	}
 	turned := promoted(three())
 	turned.Case.Intent.Kind = model.KindSwitchover
-	if lost := assess.Of(&turned.Case).Loss().LostTransactions(); len(lost) != 2 || !strings.Contains(lost[1].Message,
+	if lost := assess.Of(&turned.Case).LostTransactions(); len(lost) != 2 || !strings.Contains(lost[1].Message,
 		"may have committed more writes after that") {
 		t.Errorf("of a switchover whose primary died before it was closed %q is lost", lost)
 	}
 	turned.Inst("a").State.ReadOnly = true
 	turned.Inst("b").State.Executed = turned.Inst("a").State.Executed
-	if lost := assess.Of(&turned.Case).Loss().LostTransactions(); lost != nil {
+	if lost := assess.Of(&turned.Case).LostTransactions(); lost != nil {
 		t.Errorf("of a switchover whose primary died when it was handed over %q is lost", lost)
 	}
 	if lost := scene.Primary("a").Replica("b").Ask(model.Request{Kind: model.KindSwitchover, ID: "x"}).
-		Pass(time.Second).Assessed().Loss().LostTransactions(); lost != nil {
+		Pass(time.Second).Assessed().LostTransactions(); lost != nil {
 		t.Errorf("without an intent %q is lost", lost)
 	}
 }
@@ -118,7 +118,7 @@ func TestAnOldPrimaryIsComparedOnce(t *testing.T) {
 		"it was restored from an old backup": {returned(scene.Executed("0-1-80")), isPartial, ""},
 	} {
 		got, lost := isWaiting, gtid.Set{}
-		for _, x := range tt.b.Assessed().Loss().Comparisons() {
+		for _, x := range tt.b.Assessed().Comparisons() {
 			got = isPartial
 			if x.IsComplete {
 				got = isComplete
@@ -133,7 +133,7 @@ func TestAnOldPrimaryIsComparedOnce(t *testing.T) {
 
 func TestASwitchoverReportsWhatARestartHasLost(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-95", "0-1-95")).SwitchingOver().ReturnsWith("0-1-95")
-	if len(b.Assessed().Loss().LostTransactions()) == 0 {
+	if len(b.Assessed().LostTransactions()) == 0 {
 		t.Error("no loss is reported")
 	}
 }

@@ -17,7 +17,7 @@ const maxStrangers = 100
 
 // StrangersOf returns the replicas in the last reading of a server that are not members, and that
 // the configuration does not explain either.
-func (c Outsiders) StrangersOf(source *Server) model.Strangers {
+func (c *Cluster) StrangersOf(source *Server) model.Strangers {
 	return c.nonMembers(source, c.isUnknown)
 }
 
@@ -122,13 +122,13 @@ func (c *Cluster) updatedOutsideAcks(a model.OutsideAcks, connected int) model.O
 }
 
 // Strangers returns those that are connected to the readable servers.
-func (c Outsiders) Strangers() model.Strangers {
+func (c *Cluster) Strangers() model.Strangers {
 	return c.strangersBelow(xslices.Filter(c.Servers, (*Server).Fresh))
 }
 
 func (c *Cluster) strangersBelow(sources []*Server) (all model.Strangers) {
 	for _, source := range sources {
-		s := c.Outsiders().StrangersOf(source)
+		s := c.StrangersOf(source)
 		all.Addrs, all.Unnamed = append(all.Addrs, s.Addrs...), all.Unnamed+s.Unnamed
 	}
 	all.Addrs = topology.SortAddrs(all.Addrs)
@@ -137,7 +137,7 @@ func (c *Cluster) strangersBelow(sources []*Server) (all model.Strangers) {
 
 // StrangersLeftBehind returns the strangers of the last recovery's old primary that are not
 // connected to a server with the new transactions.
-func (c Outsiders) StrangersLeftBehind() model.Strangers {
+func (c *Cluster) StrangersLeftBehind() model.Strangers {
 	last := c.Last
 	if last == nil || last.Intent.Strangers.IsZero() || last.Intent.From == c.PrimaryAddr || !c.Primary.Fresh() {
 		return model.Strangers{}
@@ -155,7 +155,7 @@ func (c Outsiders) StrangersLeftBehind() model.Strangers {
 
 // ForeignSourcesNote names the replicas whose source is not in this cluster. An operator may have
 // made that source the primary.
-func (c Outsiders) ForeignSourcesNote() string {
+func (c *Cluster) ForeignSourcesNote() string {
 	var words strings.Builder
 	for _, i := range c.Servers {
 		if source := c.SourceOf(i.Addr); i.Fresh() && source != "" && c.Server(source) == nil {
@@ -168,7 +168,7 @@ func (c Outsiders) ForeignSourcesNote() string {
 // MayBeForeignPrimary says that a replica is probably the primary of another cluster, though no
 // configuration says so: it is writable, has transactions of its own, and has replicas that are
 // unknown here. Setting it read-only could end all writes there.
-func (c Outsiders) MayBeForeignPrimary(i *Server) bool {
+func (c *Cluster) MayBeForeignPrimary(i *Server) bool {
 	isWritableReplica := i.Fresh() && i.TakesChanges() && i.IsReplica()
 	if !isWritableReplica || i.Addr == c.PrimaryAddr || c.Snapshot.Route.Reads(i.Addr) {
 		return false
@@ -182,7 +182,7 @@ func (c Outsiders) MayBeForeignPrimary(i *Server) bool {
 
 // OutsideSources returns the sources of the primary that are not part of the cluster, by its last
 // reading.
-func (c Outsiders) OutsideSources() (list []topology.Addr) {
+func (c *Cluster) OutsideSources() (list []topology.Addr) {
 	if c.Primary == nil || c.Primary.state == nil {
 		return nil
 	}
@@ -196,7 +196,7 @@ func (c Outsiders) OutsideSources() (list []topology.Addr) {
 
 // ReplicatesFromOutside says that a server replicates only from sources that the configuration
 // excludes from this cluster.
-func (c Outsiders) ReplicatesFromOutside(a topology.Addr) bool {
+func (c *Cluster) ReplicatesFromOutside(a topology.Addr) bool {
 	return !slices.ContainsFunc(c.stateOf(a).Sources, func(src topology.Source) bool {
 		return !c.Policy.Server(src.Addr).Ignore && !slices.Contains(c.Foreign, src.Addr)
 	})

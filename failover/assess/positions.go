@@ -12,7 +12,7 @@ import (
 
 // WithoutGTIDPositioning says that no replica of the cluster uses GTID positioning. For an open
 // recovery, the intent says what was true at its start.
-func (c Positions) WithoutGTIDPositioning() bool {
+func (c *Cluster) WithoutGTIDPositioning() bool {
 	if c.Intent != nil {
 		return c.Intent.Positions
 	}
@@ -68,10 +68,10 @@ func (c *Cluster) sameSource(src *topology.Source, source topology.Addr) bool {
 
 // RepointAt is a repoint without GTID to position `at` in the log of the source. The target must be
 // at position `stands`.
-func (c Positions) RepointAt(a, source topology.Addr, at, stands topology.Coordinates) model.Step {
+func (c *Cluster) RepointAt(a, source topology.Addr, at, stands topology.Coordinates) model.Step {
 	return model.Step{
 		Kind: model.Repoint, Target: a, Source: source, Position: at, CurrentPosition: stands,
-		SemiSync: c.SemiSync().ReplicaSemiSync(c.Server(a)), Optional: true,
+		SemiSync: c.ReplicaSemiSync(c.Server(a)), Optional: true,
 		Reason: fmt.Sprintf("the replication position of %s corresponds to %[3]s in the binary log of %[2]s", a, source, at),
 	}
 }
@@ -149,8 +149,8 @@ func (c *Cluster) lastAnchor() *model.PrimaryChange {
 // JoinAtAnchor repoints a server that is at the anchor of the last recovery. Otherwise it says
 // why that is impossible. Both are empty if the server is where it belongs. For a server
 // without a source, the executor checks the position in the binary log.
-func (c Positions) JoinAtAnchor(i *Server) (step model.Step, why *reason.Reason) {
-	if c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !c.Activity().LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
+func (c *Cluster) JoinAtAnchor(i *Server) (step model.Step, why *reason.Reason) {
+	if c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !c.LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
 		return model.Step{}, nil
 	}
 	in := c.lastAnchor()
@@ -205,11 +205,14 @@ func (s *Server) PositionIn(source topology.Addr) *Position {
 
 // DescribeIncomparable says why the position of a readable replica cannot be compared with those of
 // others; nil if it can.
-func (c Positions) DescribeIncomparable(s *Server) *reason.Reason {
-	switch p := s.PositionIn(c.PrimaryAddr); {
-	case c.UsesGTID:
+func (c *Cluster) DescribeIncomparable(s *Server) *reason.Reason {
+	p := s.PositionIn(c.PrimaryAddr)
+	if c.UsesGTID {
+		return nil
+	}
+	switch {
 	case !s.IsReplica():
-		return reason.If(c.Activity().MayBeTarget(s.Addr) && c.heldLog(s).IsZero(),
+		return reason.If(c.MayBeTarget(s.Addr) && c.heldLog(s).IsZero(),
 			"%s no longer has a replication source, and its position in the binary log of %s is unknown", s.Addr, c.PrimaryAddr)
 	case p == nil:
 		return reason.Newf("%s replicates from %s instead of primary %s, so its position cannot be compared without GTID",
@@ -239,7 +242,7 @@ func (p Link) DescribeBehind() *reason.Reason {
 // MayHaveDisabledGTID says that a step of the open recovery may have disabled GTID positioning on a
 // replica, which MariaDB needs to apply a relay log without a source. The replica applies
 // everything before it is promoted, so its position is known by then.
-func (c Positions) MayHaveDisabledGTID(i *Server) bool {
+func (c *Cluster) MayHaveDisabledGTID(i *Server) bool {
 	in, src := c.Intent, i.state.Source()
 	isInGTIDRecovery := in != nil && !in.Positions && slices.Contains(in.Replicas, i.Addr)
 	return isInGTIDRecovery && src != nil && src.IO == topology.ThreadNo

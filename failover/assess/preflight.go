@@ -15,7 +15,7 @@ const testedFor = time.Minute
 
 // WhyStepsFail returns what the last preflight has found on a server that Remora can read through
 // its old connection.
-func (c Preflight) WhyStepsFail(i *Server) []model.Refusal {
+func (c *Cluster) WhyStepsFail(i *Server) []model.Refusal {
 	t := c.LastTest(i.Addr)
 	if t == nil || !i.Fresh() {
 		return nil
@@ -34,8 +34,8 @@ func (c Preflight) WhyStepsFail(i *Server) []model.Refusal {
 	return []model.Refusal{refusal}
 }
 
-// Tested is the last test of a server; nil without a recent one.
-func (c Preflight) Tested(a topology.Addr) *model.ServerTest {
+// RecentTest is the last test of a server; nil without a recent one.
+func (c *Cluster) RecentTest(a topology.Addr) *model.ServerTest {
 	if t := c.LastTest(a); t != nil && c.Snapshot.TakenAt.Sub(t.At) < testedFor {
 		return t
 	}
@@ -43,7 +43,7 @@ func (c Preflight) Tested(a topology.Addr) *model.ServerTest {
 }
 
 // LastTest is the last test of a server, however old it is; nil without one.
-func (c Preflight) LastTest(a topology.Addr) *model.ServerTest {
+func (c *Cluster) LastTest(a topology.Addr) *model.ServerTest {
 	if n := slices.IndexFunc(c.ServerTests, func(t model.ServerTest) bool { return t.Server == a }); n >= 0 {
 		return &c.ServerTests[n]
 	}

@@ -14,7 +14,7 @@ import (
 // DescribeRefusedUsers names the users of the proxies that can log in to the primary but not to a
 // server; nil if there are none, or if the accounts were not read. The primary itself is
 // compared with all others.
-func (c Preflight) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
+func (c *Cluster) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
 	if a != c.PrimaryAddr {
 		return c.CompareAccounts(a, c.PrimaryAddr)
 	}
@@ -28,12 +28,12 @@ func (c Preflight) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
 
 // CompareAccounts names the users of the proxies that can log in to the reference but not to a
 // server.
-func (c Preflight) CompareAccounts(a, reference topology.Addr) *reason.Reason {
+func (c *Cluster) CompareAccounts(a, reference topology.Addr) *reason.Reason {
 	return c.compareAccounts(a, reference, c.Snapshot.Proxies)
 }
 
-func (c Preflight) compareAccounts(a, reference topology.Addr, proxies []topology.Proxy) *reason.Reason {
-	here, there := c.Tested(a), c.LastTest(reference)
+func (c *Cluster) compareAccounts(a, reference topology.Addr, proxies []topology.Proxy) *reason.Reason {
+	here, there := c.RecentTest(a), c.LastTest(reference)
 	if here == nil || len(here.Accounts) == 0 || there == nil {
 		return nil
 	}
@@ -48,8 +48,8 @@ func (c Preflight) compareAccounts(a, reference topology.Addr, proxies []topolog
 
 // DescribeUsersWithoutAccount names the users of the proxies that have no usable account on a
 // server; nil if there are none, or if that is unknown. Some of them may no longer be in use.
-func (c Preflight) DescribeUsersWithoutAccount(a topology.Addr) *reason.Reason {
-	t := c.Tested(a)
+func (c *Cluster) DescribeUsersWithoutAccount(a topology.Addr) *reason.Reason {
+	t := c.RecentTest(a)
 	// The anonymous account matches every name, for example with PAM.
 	if t == nil || len(t.Accounts) == 0 || t.HasOldAccounts || slices.Contains(t.Accounts, "") {
 		return nil

@@ -25,7 +25,7 @@ var reachWords = map[topology.Reach]string{
 }
 
 // ObserverEvidence lists what each sidecar saw of a server, and when.
-func (c Probes) ObserverEvidence(i *Server) []string {
+func (c *Cluster) ObserverEvidence(i *Server) []string {
 	if i == nil {
 		return nil
 	}
@@ -44,7 +44,7 @@ func (c Probes) ObserverEvidence(i *Server) []string {
 }
 
 // ReplicaEvidence lists what the replicas report about their source.
-func (c Probes) ReplicaEvidence(source topology.Addr) []string {
+func (c *Cluster) ReplicaEvidence(source topology.Addr) []string {
 	var lines []string
 	for _, r := range c.ReplicasOf(source) {
 		src := r.ChannelTo(source)
@@ -70,7 +70,7 @@ func OrUnknown(t topology.Thread) string {
 }
 
 // ObserversOfFailure lists the sidecars that consider a server dead.
-func (c Probes) ObserversOfFailure(i *Server) []string {
+func (c *Cluster) ObserversOfFailure(i *Server) []string {
 	var names []string
 	for _, v := range i.Views {
 		if c.Snapshot.TakenAt.Sub(v.At) <= c.Policy.Detection.MaxAge.D() && v.Dead(c.Policy.Detection.FailureThreshold) {
@@ -108,7 +108,7 @@ func (c *Cluster) Ago(t time.Time) string {
 }
 
 // LastSeen says when a server was last read: "last seen 3 s ago" or "never seen".
-func (c Probes) LastSeen(i *Server) string {
+func (c *Cluster) LastSeen(i *Server) string {
 	if i == nil || i.ReadAt.IsZero() {
 		return "never seen"
 	}
@@ -116,7 +116,7 @@ func (c Probes) LastSeen(i *Server) string {
 }
 
 // ProbeFailures returns why the current probes of a server have failed, once for each kind.
-func (c Probes) ProbeFailures(i *Server) (list []model.Cause) {
+func (c *Cluster) ProbeFailures(i *Server) (list []model.Cause) {
 	if i == nil {
 		return nil
 	}
@@ -169,7 +169,7 @@ const connectTime = 3 * time.Second
 
 // SidecarsCutOff names the sidecars that cannot reach a server which others reach. A probe from
 // before the start of the server says nothing about the network.
-func (c Probes) SidecarsCutOff(i *Server) []string {
+func (c *Cluster) SidecarsCutOff(i *Server) []string {
 	if i.Reach != topology.Up && i.Reach != topology.Stuck {
 		return nil
 	}
@@ -185,7 +185,7 @@ func (c Probes) SidecarsCutOff(i *Server) []string {
 
 // WhyUnreadable says why there is no recent reading of a server, with the server's error if it
 // responds.
-func (c Probes) WhyUnreadable(a topology.Addr) string {
+func (c *Cluster) WhyUnreadable(a topology.Addr) string {
 	if i := c.Server(a); i != nil && i.Reach == topology.Stuck {
 		if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Alive() && v.Error != "" }); ok {
 			return v.Error
@@ -198,7 +198,7 @@ func (c Probes) WhyUnreadable(a topology.Addr) string {
 // replica notices this only after replica_net_timeout, which is 60 s by default. Silence alone
 // proves nothing, because the source may be sending a large event. The source's list alone proves
 // nothing either: it omits replicas without report_host, and is empty if a privilege is missing.
-func (c Probes) HasLostConnection(i *Server) bool {
+func (c *Cluster) HasLostConnection(i *Server) bool {
 	x, source := i.Channel(), c.Server(c.SourceOf(i.Addr))
 	seemsConnected := i.Fresh() && x != nil && x.IO == topology.ThreadYes
 	if !seemsConnected || x.raw.PartialTransaction {
@@ -217,7 +217,7 @@ func (c Probes) HasLostConnection(i *Server) bool {
 
 // KeepsConnecting says that a receiver has had time to connect, and that a new attempt could
 // succeed. An attempt at a former address of the source lasts for replica_net_timeout.
-func (c Probes) KeepsConnecting(i *Server, x *Channel) bool {
+func (c *Cluster) KeepsConnecting(i *Server, x *Channel) bool {
 	if x == nil || x.IO != topology.ThreadConnecting || x.IOErrno == topology.AccessDenied {
 		return false
 	}
@@ -230,7 +230,7 @@ func (c Probes) KeepsConnecting(i *Server, x *Channel) bool {
 // WouldDisconnect says which replica would lose its connection if a server connected to a
 // source; nil if none would. A source keeps one connection for each ID. The two replicas would
 // disconnect each other without end, and MariaDB can hang then.
-func (c Probes) WouldDisconnect(i *Server, source topology.Addr) *reason.Reason {
+func (c *Cluster) WouldDisconnect(i *Server, source topology.Addr) *reason.Reason {
 	for _, r := range c.ReplicasOf(source) {
 		if r != i && r.Fresh() && r.ChannelTo(source).IO != topology.ThreadNo && i.SharesID(r) {
 			return reason.Newf("%s has the same server ID as replica %s, so the two servers would disconnect each other from "+
@@ -245,7 +245,7 @@ func (c Probes) WouldDisconnect(i *Server, source topology.Addr) *reason.Reason 
 func (c *Cluster) UnreachableBySidecar() map[string][]topology.Addr {
 	blind := map[string][]topology.Addr{}
 	for _, i := range c.Servers {
-		for _, name := range c.Probes().SidecarsCutOff(i) {
+		for _, name := range c.SidecarsCutOff(i) {
 			blind[name] = append(blind[name], i.Addr)
 		}
 	}

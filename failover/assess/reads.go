@@ -11,7 +11,7 @@ import (
 )
 
 // IsReader says that a server is a reader that may stay. A stale one is judged like a new one.
-func (c Reads) IsReader(i *Server) bool {
+func (c *Cluster) IsReader(i *Server) bool {
 	return slices.ContainsFunc(c.Snapshot.Route.Readers, func(r topology.Reader) bool {
 		return r.Addr == i.Addr && !r.Stale
 	})
@@ -27,7 +27,7 @@ func (c *Cluster) isWithdrawn(i *Server) bool {
 // isUsable says that a server is a replica of the writer that can answer reads. A reader that a
 // new leader has not heard of yet stays. During a recovery only a dead one is removed.
 func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
-	serves := c.Reads().IsReader(i)
+	serves := c.IsReader(i)
 	switch {
 	case i.Reach == topology.Down, c.wouldFailReads(i, writer):
 		return false
@@ -37,7 +37,7 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 		return serves
 	}
 	return i.IsReplica() && (c.ReplicatesFrom(i.Addr, writer) || c.Related(i.Addr)) &&
-		!c.Outsiders().MayBeForeignPrimary(i)
+		!c.MayBeForeignPrimary(i)
 }
 
 // isStale says that the data of a usable replica are too old, or are no longer updated.
@@ -49,7 +49,7 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 // A replica without a source continues to serve while the primary is dead. While the primary is
 // alive, it serves until its data are older than max_lag.
 func (c *Cluster) isStale(i *Server) bool {
-	serves := c.Reads().IsReader(i)
+	serves := c.IsReader(i)
 	if i.state == nil || (c.Intent != nil && c.Snapshot.Route.Serves(i.Addr)) {
 		return false
 	}
@@ -72,7 +72,7 @@ func (c *Cluster) isStale(i *Server) bool {
 
 // wouldFailReads says that a server lacks data or refuses applications.
 func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
-	if i.IsTainted() || c.Integrity().DescribeOwnFilters(i) != nil {
+	if i.IsTainted() || c.DescribeOwnFilters(i) != nil {
 		return true
 	}
 	if i.WasRead() && i.state.OfflineMode {
@@ -80,7 +80,7 @@ func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
 	}
 	// The report of an agent must not change the readers of other proxies.
 	ofVoters := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool { return !p.Agent })
-	lacksAccounts := i != c.Primary && c.Preflight().compareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer), ofVoters) != nil
+	lacksAccounts := i != c.Primary && c.compareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer), ofVoters) != nil
 	return lacksAccounts
 }
 
@@ -92,7 +92,7 @@ func (c *Cluster) hasStoppedSource(i *Server) bool {
 
 // Serves says whether a server can answer the reads of a route to a writer. It is unknown if the
 // server gets no new reads, but may finish the running ones.
-func (c Reads) Serves(i *Server, writer topology.Addr) Verdict {
+func (c *Cluster) Serves(i *Server, writer topology.Addr) Verdict {
 	switch isWithdrawn := c.isWithdrawn(i); {
 	case !c.isUsable(i, writer), isWithdrawn && !c.IsReader(i):
 		return Verdict{Answer: No}
@@ -107,7 +107,7 @@ func (c Reads) Serves(i *Server, writer topology.Addr) Verdict {
 }
 
 // MeasuredLag returns the lag that the heartbeats or the lag query show; 0 if it was not measured.
-func (c Reads) MeasuredLag(a topology.Addr) time.Duration {
+func (c *Cluster) MeasuredLag(a topology.Addr) time.Duration {
 	if r := c.heartbeatOf(a); r != nil && c.Snapshot.TakenAt.Sub(r.At) < c.Policy.Heartbeat.Interval.D()+measuredFor {
 		return r.Lag.D()
 	}
@@ -116,7 +116,7 @@ func (c Reads) MeasuredLag(a topology.Addr) time.Duration {
 
 // CanWriterServe says that the writer of a route can answer reads: it is not dead, and has not lost
 // transactions that a replica has.
-func (c Reads) CanWriterServe(writer topology.Addr) bool {
+func (c *Cluster) CanWriterServe(writer topology.Addr) bool {
 	if c.IsDead(writer) {
 		return false
 	}
@@ -127,7 +127,7 @@ func (c Reads) CanWriterServe(writer topology.Addr) bool {
 
 // LastResort returns the running replicas whose data are trusted, however old they are. They get
 // the reads that a writer should serve and cannot.
-func (c Reads) LastResort(writer topology.Addr) []*Server {
+func (c *Cluster) LastResort(writer topology.Addr) []*Server {
 	return xslices.Filter(c.Servers, func(i *Server) bool {
 		isInService := i.Fresh() && i.Addr != writer && !c.isWithdrawn(i) && !i.IsDelayed()
 		return isInService && c.isUsable(i, writer) && !i.CannotApply() && !i.Record.Held.Applier
@@ -135,7 +135,7 @@ func (c Reads) LastResort(writer topology.Addr) []*Server {
 }
 
 // AgeOfData returns a lower bound for the age of a replica's data while the primary cannot serve.
-func (c Reads) AgeOfData(i *Server) time.Duration {
+func (c *Cluster) AgeOfData(i *Server) time.Duration {
 	lag, _ := i.ApplyLag()
 	return max(lag, i.state.UnchangedFor.D())
 }

@@ -83,11 +83,11 @@ func (c *Cluster) staleness(s *Server) (time.Duration, bool) {
 		lag, sure := o.Lag()
 		worst, known = max(worst, lag), known && sure
 	}
-	return max(worst, c.Reads().MeasuredLag(s.Addr)), known
+	return max(worst, c.MeasuredLag(s.Addr)), known
 }
 
 // LagOf returns how far a replica lags; nil if neither the replica nor a measurement shows that.
-func (c Reads) LagOf(i *topology.Server) *topology.Duration {
+func (c *Cluster) LagOf(i *topology.Server) *topology.Duration {
 	src := i.State.Source()
 	if src == nil {
 		return nil
@@ -113,7 +113,7 @@ func (s *Server) SilentFor() *topology.Duration {
 
 // DescribeBacklog says what a replica still lacks of a goal, or by how much it lags; nil if it
 // has caught up. A delayed replica only has to receive the goal.
-func (c Reads) DescribeBacklog(s *Server, goal gtid.Set) *reason.Reason {
+func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) *reason.Reason {
 	has := s.Executed
 	if s.IsDelayed() {
 		has = s.Received
@@ -132,10 +132,10 @@ func (c Reads) DescribeBacklog(s *Server, goal gtid.Set) *reason.Reason {
 
 // CountMissing counts the transactions of a goal that the primary has and a history lacks. It
 // returns zero if GTIDs prove nothing in this cluster.
-func (c Reads) CountMissing(has History, goal gtid.Set) uint64 {
+func (c *Cluster) CountMissing(has History, goal gtid.Set) uint64 {
 	// A MariaDB replica from a backup does not know the last transactions of earlier primaries.
 	goal = goal.Intersect(c.Primary.Executed.set)
-	if !c.UsesGTID || !c.Integrity().TrustsHistories() || has.set.Contains(goal.Heads()) {
+	if !c.UsesGTID || !c.TrustsHistories() || has.set.Contains(goal.Heads()) {
 		return 0
 	}
 	return max(1, goal.SubtractLinear(has.set).Count())

@@ -148,7 +148,7 @@ func TestATaintFollowsItsServer(t *testing.T) {
 		t.Errorf("taints: %+v", b.Case.Records.Taints())
 	}
 	b.Case.Records = scene.RecordsAfter(&b.Case)
-	if changed := b.Assessed().Updates().ChangedRecords(); len(changed) > 0 {
+	if changed := b.Assessed().ChangedRecords(); len(changed) > 0 {
 		t.Errorf("the records change again: %+v", changed)
 	}
 }

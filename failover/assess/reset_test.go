@@ -71,10 +71,10 @@ func TestHowLongAReplicaHasReceivedNothing(t *testing.T) {
 // Remora reverts transactions with two statements, and between them the server has no GTIDs.
 func TestAReadingInTheMiddleOfARevertOfThePrimaryRaisesNoTaint(t *testing.T) {
 	c := scene.Three().Change("a", func(st *topology.State) { st.Lost, st.Executed = st.Executed, gtid.Set{} }).Assessed()
-	if records := c.Updates().ChangedRecords(); len(records) == 0 || len(records[0].Taints) == 0 {
+	if records := c.ChangedRecords(); len(records) == 0 || len(records[0].Taints) == 0 {
 		t.Errorf("after a reset by somebody else, the ledger records %+v", records)
 	}
-	if records := c.Updates().ChangedRecords(c.PrimaryAddr); len(records) > 0 {
+	if records := c.ChangedRecords(c.PrimaryAddr); len(records) > 0 {
 		t.Errorf("during the revert, the ledger records %+v", records)
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // SourceSemiSync is the setting of a primary that waits for n acknowledgements.
-func (c SemiSync) SourceSemiSync(n int) *model.SemiSyncPlan {
+func (c *Cluster) SourceSemiSync(n int) *model.SemiSyncPlan {
 	plan := &model.SemiSyncPlan{Source: true, WaitCount: n}
 	if c.Policy.SemiSync.Manage {
 		plan.Timeout = policy.Duration(c.Policy.SemiSync.Timeout)
@@ -23,7 +23,7 @@ func (c SemiSync) SourceSemiSync(n int) *model.SemiSyncPlan {
 // ReplicaSemiSync is the semi-sync setting of a replica. It acknowledges if
 // [Server.CanAcknowledge]. With durability: async, only a setting is changed that could stop
 // replication: a replica must not wait for acknowledgements itself.
-func (c SemiSync) ReplicaSemiSync(i *Server) *model.SemiSyncPlan {
+func (c *Cluster) ReplicaSemiSync(i *Server) *model.SemiSyncPlan {
 	if c.needsOwnTransactions(i) {
 		return &model.SemiSyncPlan{Replica: true}
 	}
@@ -38,7 +38,7 @@ func (c SemiSync) ReplicaSemiSync(i *Server) *model.SemiSyncPlan {
 
 // Unacknowledged returns the replicas that already have the transactions of the blocked commits, if
 // there are enough of them. They will not acknowledge these transactions any more.
-func (c SemiSync) Unacknowledged() []topology.Addr {
+func (c *Cluster) Unacknowledged() []topology.Addr {
 	if c.Primary.CanCommit().Reason != Stalled {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (c *Cluster) hasWaiting(r *Server) bool {
 // IsFirstCatchUp says that the primary never had enough replicas: there are too few, or they still
 // receive old transactions. They acknowledge new commits only after that, which may take hours, and
 // waiting would make no commit safer. After a restart of the primary this is unknown, and false.
-func (c SemiSync) IsFirstCatchUp(want int) bool {
+func (c *Cluster) IsFirstCatchUp(want int) bool {
 	filled := 0
 	for _, i := range c.Servers {
 		if i.Addr != c.PrimaryAddr && i.Record.Cloning == nil && c.hasCaughtUpOnce(i) {
@@ -133,8 +133,10 @@ func (s *Server) CanCommit() Verdict {
 			"acknowledgement")
 	}
 	clients := func() string { return phrase.Plural(x.Clients, "semi-sync replica is", "semi-sync replicas are") }
+	if !x.Wait {
+		return yes
+	}
 	switch {
-	case !x.Wait:
 	case x.Waiting > 0 && (x.LackReplicas() || receivers == 0):
 		return verdict(No, Blocked, "commits on primary %s are blocked: %s. Currently, %s connected, and %s transactions",
 			s.Addr, waiting(), clients(), phrase.Plural(receivers, "replica is receiving", "replicas are receiving"))
@@ -179,7 +181,7 @@ func (s *Server) Acknowledges(source topology.Addr) Verdict {
 }
 
 // Acknowledgers returns the replicas that certainly acknowledge the commits of a source.
-func (c SemiSync) Acknowledgers(source topology.Addr) []*Server {
+func (c *Cluster) Acknowledgers(source topology.Addr) []*Server {
 	return xslices.Filter(c.Servers, func(s *Server) bool { return s.Acknowledges(source).Answer == Yes })
 }
 
@@ -224,7 +226,7 @@ func (s *Server) HasWaitingCommits() bool {
 
 // WaitCount is how many acknowledgements a commit on a server waits for. On MariaDB it is always
 // one.
-func (c SemiSync) WaitCount(s *Server) int {
+func (c *Cluster) WaitCount(s *Server) int {
 	if s.WasRead() && !s.Traits.HasWaitCount {
 		return 1
 	}

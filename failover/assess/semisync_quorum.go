@@ -80,7 +80,7 @@ func (c *Cluster) updateAcks(i *Server, r *model.Record) {
 // later one of the primary; nil if neither shows it.
 func (c *Cluster) stoppedAt(i *Server, isPrimaryLater bool) *model.Bound {
 	switch {
-	case c.ackPositionIsFinal(i) && i.Record.Cloning == nil && !c.Activity().HasPendingStatement(i) && !c.hasUnnamedRelayLog(i):
+	case c.ackPositionIsFinal(i) && i.Record.Cloning == nil && !c.HasPendingStatement(i) && !c.hasUnnamedRelayLog(i):
 		return &model.Bound{Set: c.boundOf(i.state, i.Received.set.Union(i.state.Lost))}
 	case isPrimaryLater && c.isAbsent(i) && c.canBound(i):
 		return c.primaryBound()
@@ -193,7 +193,7 @@ func (c *Cluster) hasUnnamedRelayLog(i *Server) bool {
 
 // requiredAcknowledgements is how many replicas have acknowledged each commit.
 func (c *Cluster) requiredAcknowledgements() int {
-	k := c.SemiSync().WaitCount(c.Primary)
+	k := c.WaitCount(c.Primary)
 	if ref := c.primaryReading(); ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.WaitCount > 0 {
 		k = min(k, ref.SemiSync.WaitCount) // it may have been degraded
 	}
@@ -217,7 +217,7 @@ type AckQuorum struct {
 
 // QuorumFor says whether the servers with a promoted server and its donor, which may be nil, have
 // every acknowledged commit. It is the only answer to "who may have acknowledged?".
-func (c SemiSync) QuorumFor(promoted, donor *Server) (q AckQuorum) {
+func (c *Cluster) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 	var has gtid.Set
 	for _, i := range []*Server{promoted, donor} {
 		if i != nil {
@@ -293,10 +293,10 @@ func (c *Cluster) ackPositionIsFinal(i *Server) bool {
 // wasStoppedForGood says that the open recovery has stopped a replica, and that a restart of that
 // replica would change nothing: it cannot acknowledge again, or no proxy sends writes any more.
 func (c *Cluster) wasStoppedForGood(i *Server) bool {
-	if !c.Fencing().HasLeft(i) {
+	if !c.HasLeft(i) {
 		return false
 	}
-	return !c.Fencing().CanReturn(i) || c.Snapshot.WasFencedBefore(i.ReadAt, c.Intent.Epoch)
+	return !c.CanReturn(i) || c.Snapshot.WasFencedBefore(i.ReadAt, c.Intent.Epoch)
 }
 
 // wasMovedAway says that a replica has lost its channel to the old primary in the open recovery.
@@ -306,12 +306,12 @@ func (c *Cluster) wasMovedAway(i *Server) bool {
 		return false
 	}
 	wasReadSince := i.WasRead() && i.ReadAt.After(in.At)
-	return wasReadSince && !c.Activity().HasPendingStatement(i) && i.ChannelTo(c.PrimaryAddr) == nil
+	return wasReadSince && !c.HasPendingStatement(i) && i.ChannelTo(c.PrimaryAddr) == nil
 }
 
 // NeededAcknowledgers returns for how many replicas a commit on the primary waits, or must wait by
 // the policy; -1 without semi-sync.
-func (c SemiSync) NeededAcknowledgers() int {
+func (c *Cluster) NeededAcknowledgers() int {
 	switch commits := c.Primary.Commits; {
 	case c.Policy.Durability == policy.SemiSync:
 		return max(c.WaitCount(c.Primary), commits.Required)

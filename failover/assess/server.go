@@ -276,7 +276,7 @@ func (s *Server) RefuseGroupMember() *model.Refusal {
 // that had the history of the cluster. Its setup may have left GTIDs of its own.
 func (s *Server) IsEmpty() bool {
 	c := s.cluster
-	t := c.Preflight().Tested(s.Addr)
+	t := c.RecentTest(s.Addr)
 	if t == nil || t.HasTables == nil || *t.HasTables {
 		return false
 	}

@@ -32,7 +32,7 @@ func (c *Cluster) firstSite() model.Site {
 		configured = model.Site{State: model.SiteStandby, Message: "it is configured as a standby"}
 	}
 	asking := model.Site{State: model.SiteAsking, Message: "its ledger is new"}
-	switch other := c.Sites().OtherSite(); {
+	switch other := c.OtherSite(); {
 	case follows && !isWritable:
 		return model.Site{State: model.SiteStandby, Message: "its servers follow the upstream"}
 	case c.Upstream.Site == "" || c.Observed:
@@ -50,7 +50,7 @@ func (c *Cluster) firstSite() model.Site {
 }
 
 // RefuseFirstRoute says why the role of a new site is unclear; nil if it is clear.
-func (c Sites) RefuseFirstRoute() *model.Refusal {
+func (c *Cluster) RefuseFirstRoute() *model.Refusal {
 	hasAsked := c.Upstream.Report != nil || c.Upstream.ReportError != ""
 	if c.isNewSite() && c.Upstream.Site != "" && !hasAsked {
 		return &model.Refusal{Rule: "adopt", Remedy: "wait", Action: new(advice.Wait.Now()),
@@ -92,8 +92,8 @@ func (c *Cluster) IsStandby() bool {
 
 // NextTopServer returns the server that a rebuild is filling from the upstream; empty if there is
 // none.
-func (c Sites) NextTopServer() topology.Addr {
-	op := c.Activity().OpenOperation(model.SiteRebuild)
+func (c *Cluster) NextTopServer() topology.Addr {
+	op := c.OpenOperation(model.SiteRebuild)
 	if op == nil || !c.IsStandby() {
 		return ""
 	}
@@ -105,13 +105,13 @@ func (c Sites) NextTopServer() topology.Addr {
 
 // IsRewritingHistory says that the servers differ on purpose, because a revert or a rebuild has
 // changed only some of them so far. No repair may connect them meanwhile.
-func (c Sites) IsRewritingHistory() bool {
+func (c *Cluster) IsRewritingHistory() bool {
 	return !c.Site.Reverting.Empty() || c.NextTopServer() != ""
 }
 
 // RemovedFrom returns all that a server lacks on purpose, directly after a revert or a copy. On
 // MariaDB, that includes the numbers that other servers had used between its own ones.
-func (c Sites) RemovedFrom(s *Server) gtid.Set {
+func (c *Cluster) RemovedFrom(s *Server) gtid.Set {
 	earlier := c.Site.Reverted.Subtract(s.Executed.Set())
 	return earlier.Union(c.Site.Reverting).Union(s.Shortened())
 }

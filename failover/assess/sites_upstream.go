@@ -18,12 +18,12 @@ import (
 const upstreamValidFor = 3 * time.Second
 
 // FollowsUpstream says that the primary must replicate from the upstream.
-func (c Sites) FollowsUpstream() bool {
+func (c *Cluster) FollowsUpstream() bool {
 	return c.Upstream.IsSet() && (c.Upstream.Role == policy.RoleWritable || c.Site.State == model.SiteStandby)
 }
 
 // IsChangingRole says that the site is between its roles, so that its primary gets no writes.
-func (c Sites) IsChangingRole() bool {
+func (c *Cluster) IsChangingRole() bool {
 	return c.Site.State != "" && c.Site.State != model.SiteActive && c.Site.State != model.SiteStandby
 }
 
@@ -66,7 +66,7 @@ func (c *Cluster) isTopServer(s *Server) bool {
 // relaysUpstream says that the transactions of the upstream enter the cluster at a server.
 func (c *Cluster) relaysUpstream(s *Server) bool {
 	leads := s.Addr == c.Snapshot.Route.Writer || (c.IsBeingPromoted(s.Addr) && !s.IsReplica())
-	return leads && (c.Sites().FollowsUpstream() || c.Site.State == model.SiteOpening)
+	return leads && (c.FollowsUpstream() || c.Site.State == model.SiteOpening)
 }
 
 // originsExcept returns the IDs of the other servers. The list is never nil.
@@ -94,7 +94,7 @@ func originOf(entry string) string {
 
 // withoutRelayed removes the transactions that the primary can get from its upstream.
 func (c *Cluster) withoutRelayed(set gtid.Set) gtid.Set {
-	if !c.Sites().FollowsUpstream() {
+	if !c.FollowsUpstream() {
 		return set
 	}
 	local := c.originsExcept("")
@@ -129,7 +129,7 @@ func (s *Server) UpstreamLag() time.Duration {
 func (h History) Has(set gtid.Set) bool { return h.Contains(whole(set.Heads())) == Yes }
 
 // OtherSite returns the current report of the other site; nil if there is none.
-func (c Sites) OtherSite() *model.SiteReport {
+func (c *Cluster) OtherSite() *model.SiteReport {
 	if c.Upstream.Site == "" || c.Snapshot.TakenAt.Sub(c.Upstream.HeardAt) > upstreamValidFor {
 		return nil
 	}
@@ -137,7 +137,7 @@ func (c Sites) OtherSite() *model.SiteReport {
 }
 
 // ReadableUpstream returns the current readings of the upstream that have succeeded.
-func (c Sites) ReadableUpstream() []model.UpstreamReading {
+func (c *Cluster) ReadableUpstream() []model.UpstreamReading {
 	return xslices.Filter(c.Upstream.Readings, func(r model.UpstreamReading) bool {
 		return r.Error == "" && c.Upstream.Has(r.Addr) && c.Snapshot.TakenAt.Sub(r.At) <= upstreamValidFor
 	})
@@ -145,7 +145,7 @@ func (c Sites) ReadableUpstream() []model.UpstreamReading {
 
 // UpstreamSource returns the server that the primary must follow. That is the primary of the other
 // site, or else the only writable server, or else the present source. Without one, it says why.
-func (c Sites) UpstreamSource() (_ *model.UpstreamReading, why *reason.Reason) {
+func (c *Cluster) UpstreamSource() (_ *model.UpstreamReading, why *reason.Reason) {
 	readable, present := c.ReadableUpstream(), c.Site.Source
 	if x := c.Primary.UpstreamChannel(); x != nil {
 		present = x.Addr
@@ -184,17 +184,17 @@ func (c *Cluster) whyNoSource(wanted topology.Addr, writable int) string {
 // AheadOfUpstream returns the transactions that the primary must lose before it can follow its
 // source. Those that were written at a standby count only if they may have stopped the channel, or
 // if an operator gives them up.
-func (c Sites) AheadOfUpstream() gtid.Set {
+func (c *Cluster) AheadOfUpstream() gtid.Set {
 	x := c.Primary.UpstreamChannel()
 	hasFailed := x != nil && (x.SQLErrno != 0 || x.isRefused())
-	if hasFailed || c.Activity().OpenOperation(model.SiteRejoin) != nil {
+	if hasFailed || c.OpenOperation(model.SiteRejoin) != nil {
 		return c.OnlyAtThisSite()
 	}
 	return c.lostByUpstream()
 }
 
 // OnlyAtThisSite returns all transactions of the primary that its source lacks.
-func (c Sites) OnlyAtThisSite() gtid.Set {
+func (c *Cluster) OnlyAtThisSite() gtid.Set {
 	source, _ := c.UpstreamSource()
 	if source == nil || !c.IsStandby() || !c.Primary.Fresh() {
 		return c.lostByUpstream()
@@ -208,9 +208,9 @@ func (c Sites) OnlyAtThisSite() gtid.Set {
 // lostByUpstream returns the transactions of the primary that its source has lost, or without which
 // that has taken over.
 func (c *Cluster) lostByUpstream() gtid.Set {
-	source, _ := c.Sites().UpstreamSource()
+	source, _ := c.UpstreamSource()
 	x := c.Primary.UpstreamChannel()
-	if !c.Sites().FollowsUpstream() || source == nil || !c.Primary.Fresh() {
+	if !c.FollowsUpstream() || source == nil || !c.Primary.Fresh() {
 		return gtid.Set{}
 	}
 	// A running channel delivers what is newer than the reading of the source. After a release, it
@@ -232,7 +232,7 @@ func (c *Cluster) lostByUpstream() gtid.Set {
 
 // OnlyAtOtherSite returns the transactions that the other site reports and the primary lacks. Those
 // that an open primary has written do not count, because the report may be newer than its reading.
-func (c Sites) OnlyAtOtherSite() gtid.Set {
+func (c *Cluster) OnlyAtOtherSite() gtid.Set {
 	other := c.OtherSite()
 	if other == nil || !c.Primary.WasRead() {
 		return gtid.Set{}
@@ -262,7 +262,7 @@ func (c *Cluster) isUpstreamHeld(x *Channel) bool {
 
 // WhyNotFollow says why Remora does not point the channel of the readable primary to the right
 // source; nil if it may.
-func (c Sites) WhyNotFollow() *reason.Reason {
+func (c *Cluster) WhyNotFollow() *reason.Reason {
 	source, why := c.UpstreamSource()
 	x := c.Primary.UpstreamChannel()
 	switch {
@@ -284,9 +284,10 @@ func (c Sites) WhyNotFollow() *reason.Reason {
 
 // WhyNotReplaceChannel says why a new channel would apply other transactions than the present one,
 // or than the last one that has run; nil if it would not.
-func (c Sites) WhyNotReplaceChannel() *reason.Reason {
+func (c *Cluster) WhyNotReplaceChannel() *reason.Reason {
 	switch x := c.Primary.UpstreamChannel(); {
 	case x == nil:
+		return reason.Reported(c.Site.Obstacle)
 	case x.Name != topology.UpstreamChannel && (!x.GTID || x.Filters != "" || x.Delay > 0):
 		return reason.New("the channel from the upstream has had a filter or a delay, or no GTIDs, which Remora cannot carry")
 	case unknownToSource.MatchString(x.IOError):
@@ -314,7 +315,7 @@ func (s *Server) OnlyInUpstreamRelayLog() gtid.Set {
 		return only
 	}
 	c, x := s.cluster, s.UpstreamChannel()
-	for _, r := range c.Sites().ReadableUpstream() {
+	for _, r := range c.ReadableUpstream() {
 		if r.Addr == x.Addr && x.IO == topology.ThreadYes { // the reading may be older than what it has sent
 			return gtid.Set{}
 		}
@@ -329,12 +330,12 @@ func (s *Server) OnlyInUpstreamRelayLog() gtid.Set {
 // AddrAndBootID identifies a server until its next restart, see [model.Site.ChannelBoot].
 func (s *Server) AddrAndBootID() string { return fmt.Sprint(s.Addr, " ", s.BootID()) }
 
-// CodeStandbyDiverged is the finding for [Sites.AheadOfUpstream].
+// CodeStandbyDiverged is the finding for [Cluster.AheadOfUpstream].
 const CodeStandbyDiverged model.Code = "UpstreamDiverged"
 
 // HasDiverged says that the primary has been ahead of its upstream for so long that the order of
 // the readings cannot explain it.
-func (c Sites) HasDiverged() bool {
+func (c *Cluster) HasDiverged() bool {
 	return !c.AheadOfUpstream().Empty() && slices.ContainsFunc(c.ActiveFindings, func(x model.ActiveFinding) bool {
 		return x.Code == CodeStandbyDiverged && c.Snapshot.TakenAt.Sub(x.Since) > upstreamValidFor
 	})
@@ -342,8 +343,8 @@ func (c Sites) HasDiverged() bool {
 
 // WhyNotRevert says why transactions of the primary cannot be reverted; nil if nothing is known
 // against it.
-func (c Sites) WhyNotRevert(extra gtid.Set) *reason.Reason {
-	saved := c.Divergence().SavingsOf(c.PrimaryAddr, extra)
+func (c *Cluster) WhyNotRevert(extra gtid.Set) *reason.Reason {
+	saved := c.SavingsOf(c.PrimaryAddr, extra)
 	if saved.HasGaps() {
 		return reason.New("Remora could not save all of them")
 	}
@@ -356,7 +357,7 @@ func (c Sites) WhyNotRevert(extra gtid.Set) *reason.Reason {
 }
 
 // NeedsNewCopy says that the channel from the upstream will not run again with the present data.
-func (c Sites) NeedsNewCopy() bool {
+func (c *Cluster) NeedsNewCopy() bool {
 	x := c.Primary.UpstreamChannel()
 	isRefused := x != nil && x.isRefused()
 	return c.IsStandby() && (isRefused || c.Site.Obstacle != "" || c.Primary.IsTainted())

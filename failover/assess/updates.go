@@ -10,7 +10,7 @@ import (
 )
 
 // Decisions use the records as they are after the current readings. The leader commits the
-// difference, see [Updates.ChangedRecords], so that the next leader knows it too.
+// difference, see [Cluster.ChangedRecords], so that the next leader knows it too.
 
 // Record returns the current record of a server, which may be ignored or unknown.
 func (c *Cluster) Record(a topology.Addr) *model.Record {
@@ -94,7 +94,7 @@ func (c *Cluster) endOf(h *model.PrimaryChange) time.Time {
 	case h == nil:
 		return time.Time{}
 	case last != nil && last.Intent.ID == h.Recovery:
-		return c.Activity().LastRecoveryEnd()
+		return c.LastRecoveryEnd()
 	}
 	return c.LocalTime(h.EndedAt)
 }
@@ -103,12 +103,12 @@ func (c *Cluster) endOf(h *model.PrimaryChange) time.Time {
 // records from before the failure. So there are none during a recovery, and only new acknowledgers
 // without a reading of the primary. The readings of the `unsettled` servers may show the middle
 // of a step, and so raise no taint. For the primary, such a reading counts as none.
-func (c Updates) ChangedRecords(unsettled ...topology.Addr) (changed []model.Record) {
+func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []model.Record) {
 	if c.Intent != nil {
 		return nil
 	}
 	if !c.Primary.Fresh() || slices.Contains(unsettled, c.PrimaryAddr) {
-		for _, i := range c.SemiSync().Acknowledgers(c.PrimaryAddr) {
+		for _, i := range c.Acknowledgers(c.PrimaryAddr) {
 			if r := c.Records.Of(i.Addr); !r.Acks.May || r.Acks.Until != nil {
 				r.MarkAsAcknowledger(i.Record.KnownRestart())
 				changed = append(changed, r)
@@ -133,7 +133,7 @@ func (c Updates) ChangedRecords(unsettled ...topology.Addr) (changed []model.Rec
 
 // NextClaims returns what the leader has to remember until the next cycle to find errant
 // transactions.
-func (c Updates) NextClaims() (list []model.Claim) {
+func (c *Cluster) NextClaims() (list []model.Claim) {
 	for _, i := range c.Under(c.PrimaryAddr) {
 		if x := c.claimOf(i); !x.Set.Empty() {
 			list = append(list, x)
@@ -144,7 +144,7 @@ func (c Updates) NextClaims() (list []model.Claim) {
 
 // ObsoleteRescues returns the files of transactions that their server no longer has, for example
 // after a discard. These files say nothing about later transactions with the same GTIDs.
-func (c Updates) ObsoleteRescues() (files []string) {
+func (c *Cluster) ObsoleteRescues() (files []string) {
 	for n := range c.Rescued {
 		r := &c.Rescued[n]
 		if i := c.Server(r.Server); !r.Obsolete && i.Fresh() && i.ReadAt.After(r.At) &&

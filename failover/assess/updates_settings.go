@@ -50,7 +50,7 @@ func (c *Cluster) updateTemporary(i *Server, r *model.Record) {
 	}
 	// Until its time limit, the step may still stop the threads that a reading shows running.
 	deadline := c.LocalTime(r.Interrupted.At).Add(model.Repoint.Info().Limit)
-	isOver := i.ReadAt.After(deadline) && !c.Activity().HasPendingStatement(i)
+	isOver := i.ReadAt.After(deadline) && !c.HasPendingStatement(i)
 	if r.Manual.IsHold() || (isOver && i.InterruptedChannel() == nil) {
 		r.Interrupted = model.TemporaryStop{}
 	}
@@ -90,8 +90,8 @@ func (c *Cluster) mayHaveStopped(i *Server) bool {
 		return t.Server == i.Addr && t.Failed() && i.Channel().Source != c.PrimaryAddr
 	})
 	wasLeftStopped := hasFailed || r.StoppedBy != "" || i.Channel().NeverConnected
-	isBeingStarted := r.Manual.Action == model.MoveStart || c.Activity().HasPendingStatement(i)
-	isBeingChanged := r.Cloning != nil || c.Activity().IsMoving(i.Addr) || c.Activity().ActiveRejoin(i.Addr) != nil
+	isBeingStarted := r.Manual.Action == model.MoveStart || c.HasPendingStatement(i)
+	isBeingChanged := r.Cloning != nil || c.IsMoving(i.Addr) || c.ActiveRejoin(i.Addr) != nil
 	return wasLeftStopped || isBeingStarted || isBeingChanged
 }
 
@@ -102,7 +102,7 @@ func (c *Cluster) updateRestore(i *Server, r *model.Record) {
 		!i.ReadAt.After(c.endOf(r.PrimaryChange)) {
 		return
 	}
-	if i != c.Primary && c.Activity().HasPendingStatement(i) { // a step may have announced a change that it has not made yet
+	if i != c.Primary && c.HasPendingStatement(i) { // a step may have announced a change that it has not made yet
 		return
 	}
 	x, todo := i.Channel(), &r.Restore
@@ -123,8 +123,11 @@ func (c *Cluster) updateRestore(i *Server, r *model.Record) {
 
 // DescribeChangedSettings says what Remora still has to restore on a server; nil if nothing.
 func (s *Server) DescribeChangedSettings() *reason.Reason {
-	switch todo := s.Record.Restore; {
-	case !s.Fresh():
+	todo := s.Record.Restore
+	if !s.Fresh() {
+		return nil
+	}
+	switch {
 	case todo.SemiSync && !s.Commits.IsEnabled:
 		return reason.Newf("semi-sync is off on %s since the last recovery, so a failover can lose more transactions",
 			s.Addr)

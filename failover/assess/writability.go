@@ -18,7 +18,7 @@ const unwatched = 10 * time.Minute
 
 // WhyReadOnlyOnPurpose says why somebody may have set the writer read-only; nil if Remora did so,
 // or its configuration at a restart.
-func (c Writability) WhyReadOnlyOnPurpose() *reason.Reason {
+func (c *Cluster) WhyReadOnlyOnPurpose() *reason.Reason {
 	r, term := c.Record(c.PrimaryAddr), c.ObservedWriter.Since
 	switch uptime := c.Primary.state.Uptime.D(); {
 	case r.SetReadOnlyBy != "" && term.Sub(c.endOf(r.PrimaryChange)) < lateFor:
@@ -40,7 +40,7 @@ func (c *Cluster) hasFailedAndReturned(from *Server) bool {
 
 // WhyOthersKeepItReadOnly names a server that may accept writes or has more than the read-only
 // primary; nil if there is none.
-func (c Writability) WhyOthersKeepItReadOnly() *reason.Reason {
+func (c *Cluster) WhyOthersKeepItReadOnly() *reason.Reason {
 	for _, i := range c.Servers {
 		switch {
 		case i.Addr == c.PrimaryAddr:
@@ -74,7 +74,7 @@ func (c Writability) WhyOthersKeepItReadOnly() *reason.Reason {
 // transactions must not block all writes. Without GTID, a replica that receives has no more than
 // the primary, which sends nothing to a replica that asks for a position after the end of its
 // binary log.
-func (c Writability) HasMore(i *Server) *reason.Reason {
+func (c *Cluster) HasMore(i *Server) *reason.Reason {
 	if src := c.channelByPosition(i, c.PrimaryAddr); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
 		return reason.Newf("%s is not replicating from the primary. Without GTIDs, Remora cannot tell whether %s has "+
 			"transactions that the primary does not have",
@@ -125,7 +125,7 @@ func (c *Cluster) lastServed() time.Time {
 
 // HasOnlyErrantAhead says that some replicas have more than the primary, but only what was written
 // on themselves, and that no other server may accept writes.
-func (c Writability) HasOnlyErrantAhead() (found bool) {
+func (c *Cluster) HasOnlyErrantAhead() (found bool) {
 	if !c.Primary.state.Lost.Empty() {
 		return false
 	}
@@ -144,7 +144,7 @@ func (c Writability) HasOnlyErrantAhead() (found bool) {
 }
 
 // HasReturned says that the old primary of the open recovery is readable and has restarted.
-func (c Writability) HasReturned() bool {
+func (c *Cluster) HasReturned() bool {
 	return c.Primary.Fresh() && c.hasFailedAndReturned(c.Primary)
 }
 
@@ -156,7 +156,7 @@ func (s *Server) StillLost() gtid.Set { return s.state.Lost.Subtract(s.state.Exe
 
 // BlockageOf returns what the leader has recently found in the process list of a server; nil if
 // there is nothing.
-func (c Writability) BlockageOf(a topology.Addr) *model.Blockage {
+func (c *Cluster) BlockageOf(a topology.Addr) *model.Blockage {
 	const validFor = 6 * time.Second
 	for n := range c.Heartbeats.Blockages {
 		if b := &c.Heartbeats.Blockages[n]; b.Server == a && c.Snapshot.TakenAt.Sub(b.At) < validFor {
@@ -168,14 +168,14 @@ func (c Writability) BlockageOf(a topology.Addr) *model.Blockage {
 
 // RefusesWrites says why applications cannot write to a server that is not read-only, or could
 // not if it were the primary.
-func (c Writability) RefusesWrites(i *Server) *reason.Reason {
+func (c *Cluster) RefusesWrites(i *Server) *reason.Reason {
 	if !i.Fresh() {
 		return nil
 	}
 	if why := i.state.Obstacle(); why != nil {
 		return why
 	}
-	t := c.Preflight().Tested(i.Addr)
+	t := c.RecentTest(i.Addr)
 	if t == nil {
 		return nil
 	}
@@ -192,12 +192,12 @@ func (c Writability) RefusesWrites(i *Server) *reason.Reason {
 
 // OnlyWritable returns the one server that accepts writes as a primary. It is empty if there are
 // none or several, or if the primary of the route is neither readable nor down.
-func (c Writability) OnlyWritable() (primary topology.Addr) {
+func (c *Cluster) OnlyWritable() (primary topology.Addr) {
 	if c.Primary == nil || (!c.Primary.Fresh() && c.Primary.Reach != topology.Down) {
 		return ""
 	}
 	for _, i := range c.Servers {
-		if !i.Fresh() || !i.TakesChanges() || (i.IsReplica() && !c.Outsiders().ReplicatesFromOutside(i.Addr)) {
+		if !i.Fresh() || !i.TakesChanges() || (i.IsReplica() && !c.ReplicatesFromOutside(i.Addr)) {
 			continue
 		}
 		if primary != "" {
@@ -211,7 +211,7 @@ func (c Writability) OnlyWritable() (primary topology.Addr) {
 // OperatorsChoice returns the override with which an operator has opened a proxy for the only
 // writable server; nil if there is none. Clients may have written there for hours, so that
 // server stays or becomes the primary.
-func (c Writability) OperatorsChoice() *topology.Override {
+func (c *Cluster) OperatorsChoice() *topology.Override {
 	if c.Observed {
 		return nil
 	}
@@ -229,7 +229,7 @@ func (c Writability) OperatorsChoice() *topology.Override {
 
 // HasSourceAgain says that a restart has undone the promotion of the primary: it has a source in
 // the cluster, which no person has set, and no other server has taken over.
-func (c Writability) HasSourceAgain() bool {
+func (c *Cluster) HasSourceAgain() bool {
 	p := c.Primary
 	if !p.Fresh() || !p.Record.WasDetached || !p.Record.RestartedAsPrimary {
 		return false

@@ -11,7 +11,7 @@ import (
 
 // WhyUnfitForReturn says why the open failover cannot return to its old primary, which must be
 // readable; nil if nothing about that server or the candidates prevents it.
-func (c Writability) WhyUnfitForReturn() *reason.Reason {
+func (c *Cluster) WhyUnfitForReturn() *reason.Reason {
 	from := c.Primary
 	switch {
 	case c.Intent.Reopening == model.ReopeningAbandoned:
@@ -43,7 +43,7 @@ func (c *Cluster) mayHaveBeenOpened(s *Server) bool {
 
 // WhyCommitsWouldWait says why the old primary could not commit under semi-sync after its replicas
 // have returned to it; nil if it could.
-func (c Writability) WhyCommitsWouldWait() *reason.Reason {
+func (c *Cluster) WhyCommitsWouldWait() *reason.Reason {
 	if c.Policy.Durability != policy.SemiSync {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (c Writability) WhyCommitsWouldWait() *reason.Reason {
 		canReceive := s != c.Primary && s.Fresh() && !s.Record.Held.Receiver
 		return canReceive && s.Below(c.Primary).WouldAcknowledge()
 	})
-	if len(able) < c.SemiSync().WaitCount(c.Primary) {
+	if len(able) < c.WaitCount(c.Primary) {
 		return reason.Newf("too few replicas can acknowledge the commits of %s", c.PrimaryAddr)
 	}
 	return nil

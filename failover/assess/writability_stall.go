@@ -27,7 +27,7 @@ func (c *Cluster) heartbeatOf(a topology.Addr) *model.ReplicaHeartbeat {
 const stallReportedAfter = 3 * time.Second
 
 // StallOf returns the current stall of the primary; nil if it commits, or if that is unknown.
-func (c Writability) StallOf() *model.Stall {
+func (c *Cluster) StallOf() *model.Stall {
 	s := c.Heartbeats.Stall
 	if s == nil || c.IsChangingPrimary() || c.Heartbeats.Primary != c.PrimaryAddr {
 		return nil
@@ -45,7 +45,7 @@ func (c Writability) StallOf() *model.Stall {
 
 // CannotCommit says that the primary has to be replaced although it answers. Without GTID, Remora
 // does not see the commits of clients, so it leaves the decision to an operator.
-func (c Writability) CannotCommit() bool {
+func (c *Cluster) CannotCommit() bool {
 	s, limit := c.StallOf(), c.Policy.Heartbeat.FailoverAfter.D()
 	if s == nil || s.IsExcused() || c.Intent != nil {
 		return false
@@ -54,7 +54,7 @@ func (c Writability) CannotCommit() bool {
 }
 
 // SeenCommits returns the evidence that the primary commits.
-func (c Writability) SeenCommits() model.SeenCommits {
+func (c *Cluster) SeenCommits() model.SeenCommits {
 	if c.ObservedWriter.Commits.Primary != c.PrimaryAddr {
 		return model.SeenCommits{}
 	}

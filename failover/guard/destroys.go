@@ -83,13 +83,13 @@ func AdviseSavingRelayLog(c *assess.Cluster, i *assess.Server) string {
 // are not saved. An operator's rejoin saves them in the step before.
 func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 	message := fmt.Sprintf("deletes the binary logs of %s", k.step.Target)
-	if holder, lost := k.Loss().LostByPrimary(); holder != nil {
+	if holder, lost := k.LostByPrimary(); holder != nil {
 		return reason.New(message), &model.Refusal{Rule: "last_copy", Subject: holder.Addr,
 			Message: fmt.Sprintf("primary %s has lost %s that %s still has", k.PrimaryAddr,
 				phrase.Count(lost.Count(), "transaction"), holder.Addr),
 			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", k.Snapshot.Cluster)}
 	}
-	if extra := k.Divergence().ExtraOf(k.server); !k.IsPromotionOrCommand && !k.Divergence().IsSaved(k.step.Target, extra) {
+	if extra := k.ExtraOf(k.server); !k.IsPromotionOrCommand && !k.IsSaved(k.step.Target, extra) {
 		return reason.New(message), k.refuse("last_copy", "wait until Remora has saved them", "%s has the only copy of %s",
 			k.step.Target, assess.ClipSet(extra))
 	}
@@ -98,7 +98,7 @@ func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 
 // data refuses to delete rows that Remora can neither identify nor save.
 func (k *check) data() (*reason.Reason, *model.Refusal) {
-	message, why := fmt.Sprintf("deletes all data of %s", k.step.Target), k.Divergence().WhyLastCopy(k.server)
+	message, why := fmt.Sprintf("deletes all data of %s", k.step.Target), k.WhyLastCopy(k.server)
 	if why == nil || k.AcceptsLoss || (k.server.Record.Cloning != nil &&
 		!k.IsPromotionOrCommand) { // an earlier clone has deleted them
 		return reason.New(message), nil
@@ -149,7 +149,7 @@ func (k *check) limitKillsForReadOnly() string {
 	}
 	limits.NeedsEvidence = true
 	limits.KeepsClients = !isPlanned || (k.NeedsProxy && len(k.Snapshot.Publications)+len(k.Snapshot.Files) == 0)
-	if t := k.Preflight().Tested(i.Addr); t != nil && isPlanned {
+	if t := k.RecentTest(i.Addr); t != nil && isPlanned {
 		limits.PrivilegedUsers = xslices.Map(t.Privileged, func(s model.PrivilegedSession) string { return s.User })
 	}
 	text := fmt.Sprintf("interrupts the writes on %s that it can roll back, and waits for the others", i.Addr)
@@ -177,7 +177,7 @@ func (k *check) connection() (*reason.Reason, *model.Refusal) {
 		return nil, nil
 	}
 	source := k.Resolve(cmp.Or(k.step.Source, k.SourceOf(i.Addr)))
-	if t := k.Preflight().Tested(source); t != nil && t.Replication != "" && i.Receives(k.SourceOf(i.Addr)) {
+	if t := k.RecentTest(source); t != nil && t.Replication != "" && i.Receives(k.SourceOf(i.Addr)) {
 		return nil, k.refuse("replication_account", "fix the replication account, see `remora doctor`",
 			"%s could not connect again, because %s rejects the replication account: %s", i.Addr, source, t.Replication)
 	}

@@ -110,7 +110,7 @@ func (k *check) proxies() (*reason.Reason, *model.Refusal) {
 	if k.step.Kind != model.Repoint {
 		source = ""
 	}
-	nodes := k.Fencing().ProxiesFencedBy(k.server, source, isPromoted)
+	nodes := k.ProxiesFencedBy(k.server, source, isPromoted)
 	return reason.If(len(nodes) > 0, "makes ProxySQL on %s block writes until its sidecar reports again",
 		phrase.Clip(phrase.List(nodes), 200)), nil
 }
@@ -128,7 +128,7 @@ func (k *check) canRepointWhileStopped() bool {
 func (k *check) syncing() (*reason.Reason, *model.Refusal) {
 	message := reason.Newf("lets %s apply without syncing until it has caught up; if it restarts meanwhile, it needs a clone",
 		k.step.Target)
-	if k.SemiSync().MayRelax(k.server) {
+	if k.MayRelax(k.server) {
 		return message, nil
 	}
 	return message, k.refuse("last_copy", "wait until it has caught up",

@@ -71,7 +71,7 @@ func MakeWritable(c *assess.Cluster, cause Cause, why string) (model.Step, *mode
 	// A recovery may open an old primary as it was before, which can be without the plugin.
 	wasOpenWithout := c.Intent != nil && c.Primary.WasRead() && c.Primary.Commits.HasNoPlugin
 	if c.Policy.Durability == policy.SemiSync && !wasOpenWithout {
-		step.SemiSync = c.SemiSync().SourceSemiSync(c.SemiSync().WaitCount(c.Primary))
+		step.SemiSync = c.SourceSemiSync(c.WaitCount(c.Primary))
 	}
 	return step, RefuseWritable(c, cause)
 }
@@ -94,7 +94,7 @@ func refuseReversed(c *assess.Cluster) *model.Refusal {
 
 func refuseDuringSiteSwitch(c *assess.Cluster) *model.Refusal {
 	return keepReadOnly(c, "site", "see `remora site --help`",
-		reason.If(c.Sites().IsChangingRole(), "the state of this site is %s", c.Site.State))
+		reason.If(c.IsChangingRole(), "the state of this site is %s", c.Site.State))
 }
 
 func refuseByPolicy(c *assess.Cluster) *model.Refusal {
@@ -106,7 +106,7 @@ func refuseSetOnPurpose(c *assess.Cluster) *model.Refusal {
 	if c.Policy.Repair.ReadOnlyPrimary != policy.ReadOnlyRestarted {
 		return nil
 	}
-	return keepReadOnly(c, model.RuleManual, seeStatus, c.Writability().WhyReadOnlyOnPurpose())
+	return keepReadOnly(c, model.RuleManual, seeStatus, c.WhyReadOnlyOnPurpose())
 }
 
 // refuseOverruling keeps the choice of a person, and the decision to replace a running primary.
@@ -136,7 +136,7 @@ func refuseUnread(c *assess.Cluster) *model.Refusal {
 		return nil
 	}
 	return keepReadOnly(c, model.RuleStale, seeStatus,
-		reason.Newf("%s is unavailable (%s)", c.PrimaryAddr, c.Probes().WhyUnreadable(c.PrimaryAddr)))
+		reason.Newf("%s is unavailable (%s)", c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr)))
 }
 
 func refuseAnySource(c *assess.Cluster) *model.Refusal {
@@ -151,7 +151,7 @@ func refuseSourceOutsideOfRing(c *assess.Cluster) *model.Refusal {
 }
 
 func refuseUnfitForReturn(c *assess.Cluster) *model.Refusal {
-	return keepReadOnly(c, model.RuleWrites, seeStatus, c.Writability().WhyUnfitForReturn())
+	return keepReadOnly(c, model.RuleWrites, seeStatus, c.WhyUnfitForReturn())
 }
 
 func refuseSecondWriter(c *assess.Cluster) *model.Refusal {
@@ -166,9 +166,9 @@ func refuseSecondWriter(c *assess.Cluster) *model.Refusal {
 func refuseIfOthersHaveMore(c *assess.Cluster) *model.Refusal {
 	return keepReadOnly(c, model.RuleLastCopy,
 		"follow the next step of `remora status`. To continue without these transactions, add --allow-data-loss",
-		c.Writability().WhyOthersKeepItReadOnly())
+		c.WhyOthersKeepItReadOnly())
 }
 
 func refuseIfCommitsWouldWait(c *assess.Cluster) *model.Refusal {
-	return keepReadOnly(c, model.RuleAcknowledgements, seeStatus, c.Writability().WhyCommitsWouldWait())
+	return keepReadOnly(c, model.RuleAcknowledgements, seeStatus, c.WhyCommitsWouldWait())
 }

@@ -262,12 +262,14 @@ func (s Stopped) Next(p Possible, now time.Time) Stopped {
 			next.Unknown = now
 		}
 	case p.IsNormal() || s.Last == "":
+		return next
 	case s.Last.IsNormal():
 		next.Some = began
 		if p == WritesImpossible {
 			next.All = began
 		}
 	case !s.Unknown.IsZero() && now.Sub(s.Unknown) > briefly: // clients may have written meanwhile
+		return next
 	default:
 		next.Some = s.Some
 		if p == WritesImpossible {

@@ -70,12 +70,12 @@ func (c Change) ToRecord(step *Step, r *Record, in *Intent) Change {
 		held = in.SettingsOf(step.Target).Stopped.With(r.Held).Without(r.Restore.Stopped).Without(r.Interrupted.Threads)
 	}
 	c.StartsReceiver = c.StartsReceiver && held.Receiver
-	switch {
-	case c.Channel == topology.UpstreamChannel, step.Kind == FollowUpstream:
-	case in != nil:
-		c.Stops = c.Stops.Among(held) // a person has started them since that reading
-	case !restarts:
-		c.Stops = Threads{}
+	if c.Channel != topology.UpstreamChannel && step.Kind != FollowUpstream {
+		if in != nil {
+			c.Stops = c.Stops.Among(held) // a person has started them since that reading
+		} else if !restarts {
+			c.Stops = Threads{}
+		}
 	}
 	if !c.Stops.Any() {
 		c.Channel = ""

@@ -78,8 +78,7 @@ func (r *Recovery) lossInWords() Loss {
 		return Loss{Summary: "no acknowledged transactions (durability: semi_sync)", Certainty: CertaintyKnown}
 	case r.Outcome == InProgress:
 		return Loss{Summary: "not known yet", Certainty: CertaintyUnknown}
-	case r.IsCompared:
-	case isFailover || r.Intent.Kind == KindOutage:
+	case !r.IsCompared && (isFailover || r.Intent.Kind == KindOutage):
 		return Loss{Summary: "nothing known", Certainty: CertaintyUnknown}
 	}
 	return Loss{Summary: "nothing", Certainty: CertaintyKnown}

@@ -12,8 +12,10 @@ type ProxyPaths struct{ Open, Blocked, Unknown []string }
 // Through answers "Can clients write?" from w, the answer for the primary alone, and the proxies.
 // The leader, a sidecar without one, direct mode and all kinds of clusters use it.
 func (w Writes) Through(p ProxyPaths) Writes {
+	if w.Possible == WritesImpossible || w.Possible == WritesElsewhere {
+		return w
+	}
 	switch {
-	case w.Possible == WritesImpossible || w.Possible == WritesElsewhere:
 	case len(p.Blocked) > 0 && len(p.Open)+len(p.Unknown) == 0:
 		w.Possible, w.Affected = WritesImpossible, ""
 	case len(p.Blocked) > 0:

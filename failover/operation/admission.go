@@ -20,7 +20,7 @@ func PlanAdmission(c *assess.Cluster, order model.Order, now time.Time) (model.O
 	if other := c.Operations.Conflict(&op); other != nil {
 		return op, refuseConflict(other)
 	}
-	if no := cmp.Or(c.Activity().RefuseInactive(), refuseAdmission(c, &op)); no != nil {
+	if no := cmp.Or(c.RefuseInactive(), refuseAdmission(c, &op)); no != nil {
 		return op, no
 	}
 	i := c.Server(op.Server)

@@ -160,7 +160,7 @@ func resume(c *assess.Cluster, op model.Operation, repeats bool, now time.Time) 
 		return op, refuse("request", "", "resume without --repeat", "%s has not stopped after its command", &op)
 	case c.Operations.Conflict(&op) != nil:
 		return op, refuseConflict(c.Operations.Conflict(&op))
-	case !hasFailed:
+	case !hasFailed: // a paused task continues in its phase
 	case op.Discard && t.Phase == model.PhaseReverting: // the server may have more rows by now
 		return op, refuse("request", op.Server, discardCommand(&op), "a new attempt to revert needs a new confirmation")
 	case repeats:

@@ -92,11 +92,11 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	case c.Intent != nil:
 		return Action{Activity: fmt.Sprintf("waiting for the end of %s %s", c.Intent.Kind, c.Intent.ID)}
 	case c.Observed:
-		return t.blocked(new(c.Activity().RefuseObserved()))
+		return t.blocked(new(c.RefuseObserved()))
 	case op.Kind == model.SiteRebuild:
 		return t.rebuilding()
-	case op.Kind == model.UndrainServer && c.Activity().ActiveRejoin(op.Server) != nil:
-		rejoin := c.Activity().ActiveRejoin(op.Server)
+	case op.Kind == model.UndrainServer && c.ActiveRejoin(op.Server) != nil:
+		rejoin := c.ActiveRejoin(op.Server)
 		return Action{Activity: fmt.Sprintf("waiting for %s (operation %s)", rejoin, rejoin.ID)}
 	case t.task == nil:
 		return t.begin()
@@ -118,7 +118,7 @@ func (t *decider) scheduled() Action {
 	if t.now.Before(t.op.StartAt) {
 		return Action{Activity: "starts in " + phrase.Duration(t.op.StartAt.Sub(t.now))}
 	}
-	started, no := t.op, t.Activity().RefuseInactive()
+	started, no := t.op, t.RefuseInactive()
 	started.Warnings = nil
 	if no == nil {
 		no = planTasks(t.Cluster, &started)
@@ -271,7 +271,7 @@ func (t *decider) draining() Action {
 			"the reads on %s to end (ProxySQL on %s)", a, phrase.List(nodes))
 	}
 	switch {
-	case t.SemiSync().NeededAcknowledgers() > 0 && t.setGoalIfUnset():
+	case t.NeededAcknowledgers() > 0 && t.setGoalIfUnset():
 		return t.commit()
 	case !haveOthersReceivedGoal(t.Cluster, t.server, t.task.Goal):
 		return t.await("find out why they are slow", "other replicas to receive the commits that %s has acknowledged", a)
@@ -425,11 +425,11 @@ func (t *decider) catchingUp() Action {
 	if t.setGoalIfUnset() {
 		return t.commit()
 	}
-	if behind := t.Reads().DescribeBacklog(i, t.task.Goal); behind != nil {
+	if behind := t.DescribeBacklog(i, t.task.Goal); behind != nil {
 		return t.await("wait, or find out why the replica is slow", "%s to catch up: %s", i.Addr, behind)
 	}
 	no := refusePreflightProblems(t.Cluster, i)
-	test := t.Preflight().LastTest(i.Addr)
+	test := t.LastTest(i.Addr)
 	isCurrent := test != nil && t.Snapshot.TakenAt.Sub(test.At) <= t.now.Sub(t.task.Since)
 	if !isCurrent || (no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter) {
 		a := t.await("see `remora doctor`", "the preflight of %s", i.Addr)
@@ -479,10 +479,10 @@ func (t *decider) refuseBroken() *model.Refusal {
 
 // refusePreflightProblems returns what the preflight has found on the server.
 func refusePreflightProblems(c *assess.Cluster, i *assess.Server) *model.Refusal {
-	if list := c.Preflight().WhyStepsFail(i); len(list) > 0 {
+	if list := c.WhyStepsFail(i); len(list) > 0 {
 		return &list[0]
 	}
-	if why := c.Preflight().DescribeRefusedUsers(i.Addr); why != nil {
+	if why := c.DescribeRefusedUsers(i.Addr); why != nil {
 		return refuse("users", i.Addr, "correct these accounts, or load their authentication plugin", "%s", why)
 	}
 	if i.Unread != "" {
@@ -499,7 +499,8 @@ func (t *decider) refuseUnused() *model.Refusal {
 	switch {
 	case acknowledges && (i.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || mayLackCommits):
 		return refuse("acknowledgements", i.Addr, "see `remora doctor`", "%s does not acknowledge commits yet", i.Addr)
-	case i.IsDelayed() || t.Integrity().DescribeOwnFilters(i) != nil:
+	case i.IsDelayed() || t.DescribeOwnFilters(i) != nil:
+		return nil
 	case !routing.AllSendReads(&t.Snapshot, i.Addr):
 		return refuse("readers", i.Addr, seeStatus, "%s gets no reads yet", i.Addr)
 	}

@@ -118,13 +118,13 @@ func TestOperationsInAnyState(t *testing.T) {
 			return
 		}
 		restarts++
-		others := slices.DeleteFunc(c.SemiSync().Acknowledgers(c.PrimaryAddr), func(s *assess.Server) bool {
+		others := slices.DeleteFunc(c.Acknowledgers(c.PrimaryAddr), func(s *assess.Server) bool {
 			return s.Addr == a.Restart
 		})
 		if nodes, _ := routing.NodesStillReading(&c.Snapshot, a.Restart); len(nodes) > 0 || a.Restart == c.PrimaryAddr ||
 			op.Tasks[0].Phase != model.PhaseDraining || op.State != model.OperationRunning ||
 			c.Downtime(a.Restart) == nil ||
-			(c.Policy.Durability == policy.SemiSync && len(others) < c.SemiSync().WaitCount(c.Primary)) {
+			(c.Policy.Durability == policy.SemiSync && len(others) < c.WaitCount(c.Primary)) {
 			t.Fatalf("%s is restarted in %+v", a.Restart, op)
 		}
 	}

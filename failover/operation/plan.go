@@ -66,7 +66,7 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	case op.Kind == model.MoveReplicas:
 		return planMoves(c, op)
 	case c.Observed:
-		return new(c.Activity().RefuseObserved())
+		return new(c.RefuseObserved())
 	case c.PrimaryAddr == "":
 		return refuse("route", "", "check `remora status`", "the primary is not known yet")
 	case op.IsRejoin():
@@ -181,18 +181,21 @@ func without(c *assess.Cluster, op *model.Operation) *assess.Cluster {
 // upgraded one.
 func refuseUnhealthy(c *assess.Cluster, op *model.Operation, next *assess.Server) *model.Refusal {
 	const remedy = "repair the cluster first; see `remora status`"
-	if no := c.Activity().RefuseInactive(); no != nil {
+	if no := c.RefuseInactive(); no != nil {
 		return no
 	}
 	for _, i := range c.Servers {
-		switch d := c.Downtime(i.Addr); {
-		case i == next && isDrainOf(op, d):
+		d := c.Downtime(i.Addr)
+		if i == next && isDrainOf(op, d) {
+			continue
+		}
+		switch {
 		case d != nil:
 			return refuseDrained(c, i)
 		case !i.Fresh():
 			return refuse("stale", i.Addr, remedy, "%s is unavailable (%s)", i.Addr, i.Reach.Describe())
-		case c.Activity().OperationOn(i.Addr) != nil:
-			return refuseConflict(c.Activity().OperationOn(i.Addr))
+		case c.OperationOn(i.Addr) != nil:
+			return refuseConflict(c.OperationOn(i.Addr))
 		case i.IsTainted():
 			return refuse("incomplete", i.Addr, remedy, "%s", i.Integrity.Message)
 		case i.IsGroupMember():
@@ -221,7 +224,7 @@ func refuseDrain(c *assess.Cluster, i *assess.Server) *model.Refusal {
 		return refuse("primary", c.PrimaryAddr, "wait until the primary is reachable", "primary %s is unavailable",
 			c.PrimaryAddr)
 	}
-	if have, want := spareAcknowledgers(c, i), c.SemiSync().NeededAcknowledgers(); have < want {
+	if have, want := spareAcknowledgers(c, i), c.NeededAcknowledgers(); have < want {
 		return refuse("acknowledgements", i.Addr, "first add, start or undrain another semi-sync replica",
 			"each commit waits for %s, and without %s too few could acknowledge it", phrase.Count(want, "replica"), i.Addr)
 	}
@@ -236,19 +239,19 @@ func refuseDrain(c *assess.Cluster, i *assess.Server) *model.Refusal {
 // haveOthersReceivedGoal says that enough of the other acknowledging replicas have received some
 // transactions. Otherwise commits would wait for them after the stop of a server.
 func haveOthersReceivedGoal(c *assess.Cluster, i *assess.Server, goal gtid.Set) bool {
-	return countWithout(c, xslices.Filter(c.SemiSync().Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool {
-		return c.Reads().CountMissing(o.Received, goal) == 0
-	}), i) >= c.SemiSync().NeededAcknowledgers()
+	return countWithout(c, xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool {
+		return c.CountMissing(o.Received, goal) == 0
+	}), i) >= c.NeededAcknowledgers()
 }
 
 func spareAcknowledgers(c *assess.Cluster, i *assess.Server) int {
-	return countWithout(c, c.SemiSync().Acknowledgers(c.PrimaryAddr), i)
+	return countWithout(c, c.Acknowledgers(c.PrimaryAddr), i)
 }
 
 // countWithout counts the replicas of a list that stay in service without a server.
 func countWithout(c *assess.Cluster, replicas []*assess.Server, i *assess.Server) int {
 	n := len(xslices.Filter(replicas, func(o *assess.Server) bool {
-		op := c.Activity().OperationOn(o.Addr)
+		op := c.OperationOn(o.Addr)
 		isBeingChanged := op != nil && op.Server == o.Addr && op.Kind != model.DrainServer
 		return o != i && c.Downtime(o.Addr) == nil && !isBeingChanged
 	}))
@@ -312,5 +315,5 @@ func isNeededForFailover(c *assess.Cluster, i *assess.Server) bool {
 		return true
 	}
 	// The promoted replica no longer acknowledges, so one more is needed.
-	return c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, i) <= c.SemiSync().NeededAcknowledgers()
+	return c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, i) <= c.NeededAcknowledgers()
 }

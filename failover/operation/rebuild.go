@@ -24,7 +24,7 @@ func planRebuild(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	if no := repair.RefuseRebuild(c, op.AllowDataLoss); no != nil {
 		return no
 	}
-	source, _ := c.Sites().UpstreamSource()
+	source, _ := c.UpstreamSource()
 	donor := cmp.Or(op.Donor, source.Addr)
 	if no := refuseDonor(c, donor); no != nil {
 		return no
@@ -37,9 +37,10 @@ func planRebuild(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	op.Warnings = rebuildWarnings(c, top)
 	for _, i := range servers {
 		switch {
-		case c.Activity().OperationOn(i.Addr) != nil:
-			return refuseConflict(c.Activity().OperationOn(i.Addr))
+		case c.OperationOn(i.Addr) != nil:
+			return refuseConflict(c.OperationOn(i.Addr))
 		case i == top:
+			continue
 		case !i.Fresh() || i.MultiSource() || i.IsDelayed():
 			op.Warnings = append(op.Warnings, fmt.Sprintf("%s is unavailable, is delayed or has several sources. It keeps "+
 				"its data, and gets no reads until you run `remora server rejoin %s %s --clone%s`.", i.Addr, op.Cluster,
@@ -53,12 +54,12 @@ func planRebuild(c *assess.Cluster, op *model.Operation) *model.Refusal {
 
 // refuseDonor accepts a replica of the upstream only if the fleet there knows it to be complete.
 func refuseDonor(c *assess.Cluster, donor topology.Addr) *model.Refusal {
-	source, _ := c.Sites().UpstreamSource()
+	source, _ := c.UpstreamSource()
 	isDonor := func(r model.UpstreamReading) bool { return r.Addr == donor }
-	switch other := c.Sites().OtherSite(); {
+	switch other := c.OtherSite(); {
 	case donor == source.Addr:
 		return nil
-	case !slices.ContainsFunc(c.Sites().ReadableUpstream(), isDonor):
+	case !slices.ContainsFunc(c.ReadableUpstream(), isDonor):
 		return refuse("donor", donor, "choose a server of upstream.addresses", "%s is no readable server of the upstream",
 			donor)
 	case other == nil || !slices.Contains(other.Donors, donor):
@@ -70,7 +71,7 @@ func refuseDonor(c *assess.Cluster, donor topology.Addr) *model.Refusal {
 
 func mayBecomeTop(c *assess.Cluster, i *assess.Server) bool {
 	isAvailable := i.Fresh() && c.Downtime(i.Addr) == nil
-	isPlain := isAvailable && !i.MultiSource() && !i.IsDelayed() && c.Integrity().DescribeOwnFilters(i) == nil
+	isPlain := isAvailable && !i.MultiSource() && !i.IsDelayed() && c.DescribeOwnFilters(i) == nil
 	return isPlain && i.LogsReplicated && c.Policy.Server(i.Addr).Promotion != policy.MustNot
 }
 
@@ -80,11 +81,11 @@ func rebuildWarnings(c *assess.Cluster, top *assess.Server) []string {
 		list = append(list, "No replica can take that role, so reads can fail during the first copy, and a takeover is "+
 			"impossible meanwhile.")
 	}
-	if needed := c.SemiSync().NeededAcknowledgers(); needed > 0 && len(c.SemiSync().Acknowledgers(c.PrimaryAddr)) <= needed {
+	if needed := c.NeededAcknowledgers(); needed > 0 && len(c.Acknowledgers(c.PrimaryAddr)) <= needed {
 		list = append(list, fmt.Sprintf("During the first copy, %s may stop applying, because too few replicas "+
 			"acknowledge its commits.", c.PrimaryAddr))
 	}
-	if saved := c.Divergence().SavingsOf(c.PrimaryAddr, c.Sites().OnlyAtThisSite()); saved.HasFiles() {
+	if saved := c.SavingsOf(c.PrimaryAddr, c.OnlyAtThisSite()); saved.HasFiles() {
 		list = append(list, fmt.Sprintf("The transactions that the upstream lacks are %s.", saved))
 	}
 	if why := repair.WhySiteHasLastCopy(c); why != nil {
@@ -122,7 +123,7 @@ func (t *decider) copyUpstream() Action {
 	if no := repair.RefuseRebuild(t.Cluster, t.op.AllowDataLoss); no != nil {
 		return t.blocked(no)
 	}
-	source, _ := t.Sites().UpstreamSource()
+	source, _ := t.UpstreamSource()
 	t.task.Donor = cmp.Or(t.op.Donor, source.Addr)
 	if no := refuseDonor(t.Cluster, t.task.Donor); no != nil {
 		return t.blocked(no)
@@ -206,16 +207,16 @@ func (t *decider) becomeTop() Action {
 	if no := repair.RefuseRebuild(t.Cluster, t.op.AllowDataLoss); no != nil {
 		return t.blocked(no)
 	}
-	if other := cmp.Or(t.Activity().OpenOperation(model.RejoinServer), t.Activity().OpenOperation(model.AddServer)); other != nil {
+	if other := cmp.Or(t.OpenOperation(model.RejoinServer), t.OpenOperation(model.AddServer)); other != nil {
 		return t.blocked(refuseConflict(other)) // it copies old data, which would then count as new
 	}
 	i := t.server
-	source, _ := t.Sites().UpstreamSource()
+	source, _ := t.UpstreamSource()
 	if i.Executed.Empty() || !i.Executed.Set().SubtractLinear(source.Executed).Empty() {
 		return t.blocked(refuse("divergent", i.Addr, "check the clone command and the donor, and start a new rebuild",
 			"after the copy, %s does not have the history of %s", i.Addr, source.Addr))
 	}
-	top := &model.NewTopServer{Server: i.Addr, Dropped: t.Sites().RemovedFrom(i)}
+	top := &model.NewTopServer{Server: i.Addr, Dropped: t.RemovedFrom(i)}
 	for _, o := range t.Servers {
 		wasChecked := slices.ContainsFunc(t.op.Tasks, func(x model.Task) bool { return x.Server == o.Addr })
 		if o.Fresh() {
@@ -231,7 +232,7 @@ func (t *decider) becomeTop() Action {
 
 // followingUpstream waits until the new top server has all that the old one may have had.
 func (t *decider) followingUpstream() Action {
-	source, _ := t.Sites().UpstreamSource()
+	source, _ := t.UpstreamSource()
 	x := t.Primary.UpstreamChannel()
 	switch {
 	case !t.IsStandby():

@@ -34,7 +34,7 @@ func PlanSite(c *assess.Cluster, order model.Order, isForced bool, now time.Time
 		return op, site, refuse("site", "", "see docs/optional/standby.md", "cluster %s is neither a standby nor an active "+
 			"site", op.Cluster)
 	case c.Observed:
-		return op, site, new(c.Activity().RefuseObserved())
+		return op, site, new(c.RefuseObserved())
 	case c.PrimaryAddr == "" || site.State == "":
 		return op, site, refuse("route", "", "check `remora status`", "the primary is not known yet")
 	case op.Kind == model.SiteTakeover:
@@ -52,7 +52,7 @@ func PlanSite(c *assess.Cluster, order model.Order, isForced bool, now time.Time
 
 func refuseSiteSwitch(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	const seeOther = "run `remora status` at the other site"
-	other := c.Sites().OtherSite()
+	other := c.OtherSite()
 	switch {
 	case c.Site.State != model.SiteActive:
 		return refuse("site", "", "run the switch at the active site. If that is lost, see `remora site takeover`",
@@ -71,10 +71,10 @@ func refuseSiteSwitch(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	if len(c.Upstream.ForwardTo) == 0 && c.NeedsProxy {
 		op.Warnings = append(op.Warnings, "upstream.forward_to is not set, so the proxies of this site will refuse writes.")
 	}
-	if no := cmp.Or(c.Activity().RefuseInactive(), refuseUnlisted(c), decision.RefusePause(c)); no != nil {
+	if no := cmp.Or(c.RefuseInactive(), refuseUnlisted(c), decision.RefusePause(c)); no != nil {
 		return no
 	}
-	if extra := c.Sites().OnlyAtOtherSite(); !extra.Empty() {
+	if extra := c.OnlyAtOtherSite(); !extra.Empty() {
 		return refuse("errant", other.Primary, "see docs/optional/standby.md#transactions-of-the-standby",
 			"%s has transactions that primary %s lacks: %s", other.Primary, c.PrimaryAddr, assess.ClipSet(extra))
 	}
@@ -84,7 +84,7 @@ func refuseSiteSwitch(c *assess.Cluster, op *model.Operation) *model.Refusal {
 // refuseUnlisted requires that discovery stops at every server of the other site. Otherwise this
 // fleet could set the primary of that site read-only.
 func refuseUnlisted(c *assess.Cluster) *model.Refusal {
-	other := cmp.Or(c.Sites().OtherSite(), &model.SiteReport{})
+	other := cmp.Or(c.OtherSite(), &model.SiteReport{})
 	if unlisted := xslices.Filter(other.Servers,
 		func(a topology.Addr) bool { return !c.Upstream.Has(a) }); len(unlisted) > 0 {
 		return refuse("site", "", "pair the sites again, or add them and run `remora config apply`",
@@ -101,10 +101,10 @@ func RefuseActivation(c *assess.Cluster) *model.Refusal {
 	case c.Site.State != model.SiteStandby:
 		return refuse("site", "", remedy, "the state of this site is %s", c.Site.State)
 	case c.Observed:
-		return new(c.Activity().RefuseObserved())
+		return new(c.RefuseObserved())
 	case !c.Primary.Fresh() || x == nil || !x.Runs():
 		return refuse("stopped", c.PrimaryAddr, remedy, "%s does not replicate from the upstream", c.PrimaryAddr)
-	case c.Activity().OpenOperation(model.SiteRebuild) != nil:
+	case c.OpenOperation(model.SiteRebuild) != nil:
 		return refuse("site", "", remedy, "its rebuild has not ended")
 	case len(gaps) > 0:
 		return gaps[0]
@@ -113,11 +113,11 @@ func RefuseActivation(c *assess.Cluster) *model.Refusal {
 	case *behind > c.Policy.Switchover.MaxLag:
 		return refuse("lag", c.PrimaryAddr, "wait until it has caught up", "%s is behind its upstream by more than "+
 			"switchover.max_lag (%s)", c.PrimaryAddr, c.Policy.Switchover.MaxLag)
-	case len(c.SemiSync().Acknowledgers(c.PrimaryAddr)) < c.SemiSync().NeededAcknowledgers():
+	case len(c.Acknowledgers(c.PrimaryAddr)) < c.NeededAcknowledgers():
 		return refuse("acknowledgements", c.PrimaryAddr, remedy, "too few replicas of %s could acknowledge commits",
 			c.PrimaryAddr)
 	}
-	return cmp.Or(c.Activity().RefuseInactive(), refuseUnlisted(c), decision.RefusePause(c))
+	return cmp.Or(c.RefuseInactive(), refuseUnlisted(c), decision.RefusePause(c))
 }
 
 // planMigration is the switch from an upstream without a fleet.
@@ -139,7 +139,7 @@ func planMigration(c *assess.Cluster, op *model.Operation, site *model.Site) *mo
 }
 
 func planTakeover(c *assess.Cluster, op *model.Operation, site *model.Site, isForced bool) *model.Refusal {
-	other := c.Sites().OtherSite()
+	other := c.OtherSite()
 	hasRival := other != nil && other.State.MayWrite()
 	discardsRelayLog := guard.RefuseOpening(c) != nil
 	isStuck := site.State == model.SiteOpening && discardsRelayLog
@@ -166,7 +166,7 @@ func planTakeover(c *assess.Cluster, op *model.Operation, site *model.Site, isFo
 	op.Warnings = append(op.Warnings, describeTakeoverLoss(c)...)
 	op.Warnings = append(op.Warnings, "If the other site is only cut off, it accepts writes until it "+
 		"learns of the takeover. Stop its proxies or its primary if you can.")
-	if n := len(c.SemiSync().Acknowledgers(c.PrimaryAddr)); n < c.SemiSync().NeededAcknowledgers() {
+	if n := len(c.Acknowledgers(c.PrimaryAddr)); n < c.NeededAcknowledgers() {
 		op.Warnings = append(op.Warnings, "Commits will wait, because too few replicas can acknowledge them.")
 	}
 	// A new or restored ledger does not know the generation of the other site, but the time is higher.
@@ -185,9 +185,9 @@ func planTakeover(c *assess.Cluster, op *model.Operation, site *model.Site, isFo
 
 // takeoverRisks returns the refusals of a takeover that force overrides.
 func takeoverRisks(c *assess.Cluster) (list []*model.Refusal) {
-	other := c.Sites().OtherSite()
+	other := c.OtherSite()
 	isAlive := (other != nil && other.State.MayWrite()) ||
-		slices.ContainsFunc(c.Sites().ReadableUpstream(), func(r model.UpstreamReading) bool { return !r.ReadOnly })
+		slices.ContainsFunc(c.ReadableUpstream(), func(r model.UpstreamReading) bool { return !r.ReadOnly })
 	if isAlive && !c.Site.State.MayWrite() {
 		list = append(list, refuse("site", "", "run `remora site switch`, which loses nothing. Or add --force",
 			"the other site still accepts writes"))
@@ -255,32 +255,32 @@ func describeTakeoverLoss(c *assess.Cluster) []string {
 }
 
 func planSiteRejoin(c *assess.Cluster, op *model.Operation) *model.Refusal {
-	extra := c.Sites().OnlyAtThisSite().Union(c.Site.Reverting)
+	extra := c.OnlyAtThisSite().Union(c.Site.Reverting)
 	rebuild := fmt.Sprintf("run `remora site rebuild %s`", op.Cluster)
-	switch why := c.Sites().WhyNotRevert(extra); {
+	switch why := c.WhyNotRevert(extra); {
 	case !c.IsStandby() || extra.Empty():
 		return refuse("site", "", "check `remora status`", "this site is no standby that has diverged from its upstream")
-	case c.Sites().IsRewritingHistory():
+	case c.IsRewritingHistory():
 		return refuse("site", "", "wait. If that fails, "+rebuild, "Remora is already changing the data of this site%s",
 			phrase.Colon(c.Upstream.StepError))
 	case why != nil:
 		return refuse("divergent", c.PrimaryAddr, rebuild, "Remora cannot revert the transactions %s: %s",
 			assess.ClipSet(extra), why)
-	case !c.Divergence().IsSaved(c.PrimaryAddr, extra):
+	case !c.IsSaved(c.PrimaryAddr, extra):
 		return refuse("last_copy", c.PrimaryAddr, "wait until `remora rescued list` shows them, or "+rebuild,
 			"the transactions %s are not saved yet", assess.ClipSet(extra))
 	}
 	op.Tasks[0].Phase = model.PhaseAttaching
 	op.Warnings = []string{fmt.Sprintf("All servers of this site revert %s (%s), and lose their binary logs.",
 		phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra))}
-	return c.Activity().RefuseInactive()
+	return c.RefuseInactive()
 }
 
 // trackSiteOperation reports the progress of an operation of the site, and ends it.
 func (t *decider) trackSiteOperation() Action {
 	site, x := t.Site, t.Primary.UpstreamChannel()
 	isOwn, leaves := site.Operation == t.op.ID, t.op.Kind == model.SiteSwitch && t.Upstream.Site != ""
-	isFollowing := site.State == model.SiteStandby && x != nil && x.Runs() && t.Sites().AheadOfUpstream().Empty()
+	isFollowing := site.State == model.SiteStandby && x != nil && x.Runs() && t.AheadOfUpstream().Empty()
 	switch {
 	case !isOwn, leaves && (site.State == model.SiteActive || site.WasReplaced),
 		t.op.Kind == model.SiteTakeover && site.State == model.SiteStandby:
@@ -300,11 +300,11 @@ func (t *decider) trackSiteOperation() Action {
 // untilFollowing waits for the channel of a standby. hasLeft says that it has just been active.
 func (t *decider) untilFollowing(hasLeft bool) Action {
 	isLate := t.now.Sub(t.op.StartedAt) > t.op.Timeout.D()
-	isReverted := t.op.Kind == model.SiteRejoin && t.Sites().OnlyAtThisSite().Empty() && !t.Sites().IsRewritingHistory()
+	isReverted := t.op.Kind == model.SiteRejoin && t.OnlyAtThisSite().Empty() && !t.IsRewritingHistory()
 	switch {
 	case t.op.State == model.OperationPaused:
 		return t.endOfSite(t.op.Message)
-	case isReverted && t.Sites().NeedsNewCopy():
+	case isReverted && t.NeedsNewCopy():
 		return t.endOfSite("the transactions are reverted, but this site cannot follow the upstream")
 	case isLate || (hasLeft && t.Snapshot.TakenAt.Sub(t.LocalTime(t.Site.Since)) > patience):
 		return t.endOfSite("this site is a standby, and Remora is still " + standby.Activity(t.Cluster))

@@ -18,7 +18,7 @@ import (
 // is. A server that is neither readable nor down is refused. A dead primary is never adopted:
 // without the ledger, nothing shows how far behind its replicas are, or that it was the last one.
 func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
-	if no := c.Sites().RefuseFirstRoute(); no != nil {
+	if no := c.RefuseFirstRoute(); no != nil {
 		return topology.Route{}, no
 	}
 	var writable, down []topology.Addr
@@ -40,7 +40,7 @@ func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 			c.Snapshot.Cluster)
 	case len(writable) == 0 && !c.Site.State.MayWrite():
 		return refuse("", "start the top server, and add it to the cluster's seeds",
-			"all reachable servers are replicas%s", c.Outsiders().ForeignSourcesNote())
+			"all reachable servers are replicas%s", c.ForeignSourcesNote())
 	case len(writable) == 0:
 		return topology.Route{}, refuseReadOnly(c)
 	case len(writable) > 1 && !c.Site.State.MayWrite():
@@ -62,7 +62,7 @@ func refuse(subject topology.Addr, remedy, format string, args ...any) (topology
 
 // adoptWritable adopts the only writable server, if the replicas confirm that it is the primary.
 func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Addr) (topology.Route, *model.Refusal) {
-	if c.Server(primary).IsReplica() && !c.Outsiders().ReplicatesFromOutside(primary) {
+	if c.Server(primary).IsReplica() && !c.ReplicatesFromOutside(primary) {
 		return refuse(primary,
 			"if the writable server is the primary, remove its replication configuration. "+
 				"If its source is the primary, make the source the only writable server. If the source is missing from this "+
@@ -72,17 +72,17 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 	}
 	testimony := 0
 	for _, i := range c.Servers {
-		switch {
-		case i.Addr == primary || i.Reach == topology.Down:
-		case !c.ReplicatesFrom(i.Addr, primary):
+		if i.Addr == primary || i.Reach == topology.Down {
+			continue
+		}
+		if !c.ReplicatesFrom(i.Addr, primary) {
 			kind, remedy := adviseAttaching(c.Server(primary), i)
 			route, no := refuse(i.Addr, remedy, "%s is writable, but %s does not replicate from it", primary, i.Addr)
 			no.Action = new(kind.On(i.Addr).Saying("%s", remedy))
 			no.Action.Source = primary
 			return route, no
-		default:
-			testimony++
 		}
+		testimony++
 	}
 	if len(down) > 0 && testimony == 0 {
 		return refuse(primary, "start each unreachable server, or remove it from the cluster",
@@ -127,7 +127,7 @@ const rivalsPage = "docs/on-call/emergency.md#several-servers-may-be-the-primary
 // refuseReadOnly explains what to do if no server is writable.
 func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 	r := &model.Refusal{Rule: "adopt", Subject: readOnlyPrimary(c),
-		Message: fmt.Sprintf("no server in cluster %s is writable%s", c.Snapshot.Cluster, c.Outsiders().ForeignSourcesNote()),
+		Message: fmt.Sprintf("no server in cluster %s is writable%s", c.Snapshot.Cluster, c.ForeignSourcesNote()),
 		Remedy: "run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the " +
 			"cluster's seeds with `remora config apply`"}
 	action := advice.Fix.Now()
@@ -155,12 +155,12 @@ func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 func rivalPrimaries(c *assess.Cluster) []*assess.Server {
 	if slices.ContainsFunc(possiblePrimaries(c), func(i *assess.Server) bool {
 		isKnown := func(src *assess.Channel) bool { return c.Server(src.Source) != nil }
-		return !c.Outsiders().ReplicatesFromOutside(i.Addr) && !slices.ContainsFunc(i.Channels, isKnown)
+		return !c.ReplicatesFromOutside(i.Addr) && !slices.ContainsFunc(i.Channels, isKnown)
 	}) {
 		return nil
 	}
 	return xslices.Filter(possiblePrimaries(c), func(i *assess.Server) bool {
-		return c.Outsiders().ReplicatesFromOutside(i.Addr) || c.ReplicatesFrom(i.Addr, i.Addr)
+		return c.ReplicatesFromOutside(i.Addr) || c.ReplicatesFrom(i.Addr, i.Addr)
 	})
 }
 
@@ -206,11 +206,12 @@ func possiblePrimaries(c *assess.Cluster) []*assess.Server {
 func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy string, _ advice.Action) {
 	var errant []topology.Addr
 	for _, i := range possiblePrimaries(c) {
-		switch {
-		case i == top || top.HasApplied(i.Received):
-		case !hasLostFor(top, i):
+		if i == top || top.HasApplied(i.Received) {
+			continue
+		}
+		if !hasLostFor(top, i) {
 			errant = append(errant, i.Addr)
-		default:
+		} else {
 			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. The "+
 					"most recent writes may be lost, or may exist only in the tables of %[1]s, so keep a copy of its data. "+
 					"Promote the most advanced replica manually as described in docs/on-call/emergency.md", top.Addr, i.Addr),
@@ -255,7 +256,7 @@ func RefuseUnreadable(c *assess.Cluster, i *assess.Server) *model.Refusal {
 				"set `account` in the cluster's configuration"}
 	}
 	return &model.Refusal{Rule: "adopt", Subject: i.Addr,
-		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, c.Probes().WhyUnreadable(i.Addr)),
+		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, c.WhyUnreadable(i.Addr)),
 		Remedy: "make the server reachable from the sidecars. To exclude it instead, remove it from the seeds or add " +
 			"a rule with `ignore: true` to policy.servers, and then run `remora config apply`"}
 }

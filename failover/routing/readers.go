@@ -29,7 +29,7 @@ func ReadersOf(c *assess.Cluster, repairs ...model.Step) []topology.Reader {
 // InsteadOfWriter returns the readers that replace a primary which gets reads and cannot serve
 // them; nil if there is no need, or no replica.
 func InsteadOfWriter(c *assess.Cluster) []topology.Reader {
-	if !c.Snapshot.Route.Serves(c.PrimaryAddr) || c.Reads().CanWriterServe(c.PrimaryAddr) {
+	if !c.Snapshot.Route.Serves(c.PrimaryAddr) || c.CanWriterServe(c.PrimaryAddr) {
 		return nil
 	}
 	readers := ReadersOf(c)
@@ -147,9 +147,9 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 	var list []topology.Reader
 	var serving []topology.Addr
 	for _, i := range c.Servers {
-		v := c.Reads().Serves(i, writer)
+		v := c.Serves(i, writer)
 		isStopped := slices.Contains(stopped, i.Addr)
-		if i.Addr == writer || v.Answer == assess.No || (isStopped && !c.Reads().IsReader(i)) {
+		if i.Addr == writer || v.Answer == assess.No || (isStopped && !c.IsReader(i)) {
 			continue
 		}
 		r := topology.Reader{Addr: i.Addr, Weight: c.Policy.Server(i.Addr).Weight, Stale: v.Reason == assess.Stale,
@@ -162,10 +162,10 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 	needsWriter := c.Policy.Readers.Writer == policy.WriterAlways ||
 		(c.Policy.Readers.Writer == policy.WriterFallback && !canAllRead(c, serving))
 	switch {
-	case needsWriter && c.Reads().CanWriterServe(writer):
+	case needsWriter && c.CanWriterServe(writer):
 		list = append(list, topology.Reader{Addr: writer, Weight: c.Policy.Server(writer).Weight})
 	case needsWriter && len(serving) == 0:
-		for _, i := range c.Reads().LastResort(writer) {
+		for _, i := range c.LastResort(writer) {
 			list = slices.DeleteFunc(list, func(r topology.Reader) bool { return r.Addr == i.Addr })
 			list = append(list, topology.Reader{Addr: i.Addr, Weight: c.Policy.Server(i.Addr).Weight})
 		}

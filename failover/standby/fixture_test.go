@@ -144,7 +144,7 @@ func (s *site) examine() {
 		return
 	}
 	s.commit(ledger.Command{UpdateRecords: &ledger.UpdateRecords{Cluster: "main",
-		Records: c.Updates().ChangedRecords()}})
+		Records: c.ChangedRecords()}})
 	for _, step := range v.Repairs {
 		s.execute(step)
 	}

@@ -24,11 +24,11 @@ type Lag struct {
 // Note adds the current readings, and returns the lag; nil if it is unknown. If the source cannot
 // be read, the lag grows.
 func (l *Lag) Note(c *assess.Cluster) *policy.Duration {
-	if !c.Sites().FollowsUpstream() || !c.Primary.WasRead() {
+	if !c.FollowsUpstream() || !c.Primary.WasRead() {
 		*l = Lag{}
 		return nil
 	}
-	source, _ := c.Sites().UpstreamSource()
+	source, _ := c.UpstreamSource()
 	if source != nil && source.At.After(l.lastAt) {
 		l.pending, l.lastAt = append(l.pending, *source), source.At
 	}

@@ -56,7 +56,7 @@ func Next(c *assess.Cluster) *model.Site {
 	if !c.Upstream.IsSet() || c.Observed || c.PrimaryAddr == "" {
 		return nil
 	}
-	t := &decider{Cluster: c, next: c.Site, other: c.Sites().OtherSite()}
+	t := &decider{Cluster: c, next: c.Site, other: c.OtherSite()}
 	switch {
 	case t.isReplaced():
 		t.yield()
@@ -137,11 +137,12 @@ func MayHaveMissedTakeover(c *assess.Cluster) bool {
 
 // afterRestart keeps a site open whose primary has accepted writes all the time.
 func (t *decider) afterRestart() {
-	switch {
-	case 2*len(SidecarProcesses(t.Cluster)) <= len(t.Snapshot.Observers), t.Reach(t.PrimaryAddr) == topology.Unclear:
-	case t.Primary.IsOpen() && !t.Primary.Restarted:
+	if 2*len(SidecarProcesses(t.Cluster)) <= len(t.Snapshot.Observers) || t.Reach(t.PrimaryAddr) == topology.Unclear {
+		return
+	}
+	if t.Primary.IsOpen() && !t.Primary.Restarted {
 		t.next.SidecarProcesses = SidecarProcesses(t.Cluster)
-	default:
+	} else {
 		t.enter(model.SiteAsking, "all sidecars have restarted, and the primary has not stayed writable")
 		t.next.Operation, t.next.Forward = "", nil
 	}
@@ -157,10 +158,10 @@ func (t *decider) noteSidecarProcesses() {
 
 func (t *decider) noteSource() {
 	if t.Primary.Fresh() && t.Site.Reverting.Empty() {
-		t.next.Obstacle = phrase.When(t.Sites().FollowsUpstream(), "%s", t.Sites().WhyNotReplaceChannel())
+		t.next.Obstacle = phrase.When(t.FollowsUpstream(), "%s", t.WhyNotReplaceChannel())
 	}
 	x := t.Primary.UpstreamChannel()
-	keepsRole := t.Sites().FollowsUpstream() && t.next.State == t.Site.State && t.Intent == nil
+	keepsRole := t.FollowsUpstream() && t.next.State == t.Site.State && t.Intent == nil
 	isReplicating := t.Primary.Fresh() && x != nil && x.Runs() && !x.NeverConnected
 	if keepsRole && isReplicating {
 		t.next.Source, t.next.ChannelBoot, t.next.WasReplaced = x.Addr, t.Primary.AddrAndBootID(), false
@@ -171,15 +172,18 @@ func (t *decider) noteSource() {
 // learns it from the report.
 func (t *decider) noteLoss() {
 	own := &t.next.Takeover
+	if own.Generation == 0 || own.IsCompared {
+		return
+	}
 	switch {
-	case own.Generation == 0 || own.IsCompared:
 	case t.other != nil && t.other.Takeover.Generation == own.Generation && t.other.Takeover.IsCompared:
 		own.IsCompared, own.Lost = true, t.other.Takeover.Lost
 	case !t.Site.WasReplaced:
-	case t.Sites().HasDiverged() && t.Divergence().SavingsOf(t.PrimaryAddr, t.Sites().AheadOfUpstream()).Untried.Empty():
-		own.Lost = t.Loss().LostInTakeover()
+		return
+	case t.HasDiverged() && t.SavingsOf(t.PrimaryAddr, t.AheadOfUpstream()).Untried.Empty():
+		own.Lost = t.LostInTakeover()
 		own.IsCompared = len(own.Lost) > 0 || t.showsAllCommits()
-	case !t.next.WasReplaced && t.Sites().AheadOfUpstream().Empty(): // it follows without a revert
+	case !t.next.WasReplaced && t.AheadOfUpstream().Empty(): // it follows without a revert
 		own.IsCompared = t.showsAllCommits()
 	}
 }
@@ -276,7 +280,7 @@ func (t *decider) withdrawn() {
 	if !t.isDeclined() || t.Intent != nil {
 		return
 	}
-	if !t.Primary.Fresh() || !t.Sites().OnlyAtOtherSite().Empty() {
+	if !t.Primary.Fresh() || !t.OnlyAtOtherSite().Empty() {
 		return // the other site has been open, which a restore or a restart has hidden
 	}
 	// If the site has only asked, the usual rules decide whether its primary becomes writable.
@@ -302,6 +306,7 @@ func (t *decider) asking() {
 	case t.Upstream.Site == "" && t.Primary.IsReadOnly() && follows:
 		t.enter(model.SiteStandby, "%s still follows its upstream", t.PrimaryAddr)
 	case t.other == nil:
+		return
 	case t.other.State == model.SiteStandby:
 		t.enter(model.SiteWithdrawn, "%s", t.Site.Message)
 		t.next.Generation, t.next.IsTakeover = max(t.Site.Generation, t.other.Generation)+1, false
@@ -321,14 +326,17 @@ func (t *decider) opening() {
 
 func (t *decider) standby() {
 	t.updateGenerationAndForwarding()
-	switch other := t.other; {
-	case t.Sites().NextTopServer() != "":
+	other := t.other
+	if t.NextTopServer() != "" {
+		return
+	}
+	switch {
 	case !t.Site.Reverting.Empty():
 		if len(holders(t.Cluster)) == 0 && t.Primary.Fresh() {
-			t.next.Reverted, t.next.Reverting, t.next.Obstacle = t.Sites().RemovedFrom(t.Primary), gtid.Set{}, ""
+			t.next.Reverted, t.next.Reverting, t.next.Obstacle = t.RemovedFrom(t.Primary), gtid.Set{}, ""
 		}
-	case t.Sites().HasDiverged() && t.Intent == nil && t.Activity().RefuseInactive() == nil && t.mayRevert():
-		t.next.Reverting = t.Sites().AheadOfUpstream()
+	case t.HasDiverged() && t.Intent == nil && t.RefuseInactive() == nil && t.mayRevert():
+		t.next.Reverting = t.AheadOfUpstream()
 	case t.Upstream.Site == "":
 		t.leaveUpstream()
 	case other != nil && other.State == model.SiteSealed && other.Generation > t.Site.Generation &&
@@ -361,27 +369,27 @@ func (t *decider) updateGenerationAndForwarding() {
 // mayRevert says that the transactions that the upstream lacks are saved, and that a takeover or a
 // person has given them up.
 func (t *decider) mayRevert() bool {
-	extra := t.Sites().AheadOfUpstream()
-	if !t.Divergence().IsSaved(t.PrimaryAddr, extra) || t.Sites().WhyNotRevert(extra) != nil {
+	extra := t.AheadOfUpstream()
+	if !t.IsSaved(t.PrimaryAddr, extra) || t.WhyNotRevert(extra) != nil {
 		return false
 	}
 	if op := t.operation(); op != nil && op.Kind == model.SiteRejoin {
 		return true
 	}
-	return t.Policy.Rejoin != policy.RejoinManual && (t.Site.WasReplaced || t.Divergence().IsHarmless(t.PrimaryAddr, extra))
+	return t.Policy.Rejoin != policy.RejoinManual && (t.Site.WasReplaced || t.IsHarmless(t.PrimaryAddr, extra))
 }
 
 // isReadyToOpen says that the site has a history, and as many copies of it as each of its commits
 // will get.
 func (t *decider) isReadyToOpen(final gtid.Set) bool {
-	if t.Intent != nil || t.Activity().RefuseInactive() != nil || final.Empty() {
+	if t.Intent != nil || t.RefuseInactive() != nil || final.Empty() {
 		return false
 	}
 	if !t.Primary.Fresh() || t.Primary.IsTainted() || !t.Primary.Executed.Has(final) {
 		return false
 	}
 	copies := xslices.Filter(t.DirectReplicas, func(r *assess.Server) bool { return r.Fresh() && r.Received.Has(final) })
-	return len(copies) >= t.SemiSync().NeededAcknowledgers()
+	return len(copies) >= t.NeededAcknowledgers()
 }
 
 // leaveUpstream is the switch from an upstream without a fleet.
@@ -403,7 +411,7 @@ func (t *decider) leaveUpstream() {
 // what Remora waits for.
 func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why *reason.Reason) {
 	for _, a := range c.Upstream.Addresses {
-		r, ok := xslices.Find(c.Sites().ReadableUpstream(), func(r model.UpstreamReading) bool { return r.Addr == a })
+		r, ok := xslices.Find(c.ReadableUpstream(), func(r model.UpstreamReading) bool { return r.Addr == a })
 		switch {
 		case !ok:
 			return final, reason.Newf("waiting for a reading of %s, which may accept writes", a)
@@ -448,7 +456,7 @@ func Report(c *assess.Cluster) model.SiteReport {
 	s := c.Site
 	r := model.SiteReport{Version: s.Version, State: s.State, Generation: s.Generation, IsTakeover: s.IsTakeover,
 		Declined: s.Declined, Primary: c.PrimaryAddr, Servers: assess.Addrs(c.Servers), IsReadOnly: c.Primary.IsReadOnly(),
-		Takeover: s.Takeover, Donors: assess.Addrs(xslices.Filter(c.Servers, c.Integrity().MayDonate))}
+		Takeover: s.Takeover, Donors: assess.Addrs(xslices.Filter(c.Servers, c.MayDonate))}
 	if s.State == model.SiteSealed {
 		r.Executed, r.Events = s.Final, s.Events
 	} else if c.Primary.WasRead() {
@@ -465,8 +473,8 @@ func Report(c *assess.Cluster) model.SiteReport {
 
 // IsChanging says that clients may be waiting for the next transition of either site.
 func IsChanging(c *assess.Cluster) bool {
-	other := c.Sites().OtherSite()
-	return c.Sites().IsChangingRole() || (other != nil && other.State == model.SiteSealed) ||
+	other := c.OtherSite()
+	return c.IsChangingRole() || (other != nil && other.State == model.SiteSealed) ||
 		(&decider{Cluster: c}).operation() != nil
 }
 

@@ -242,7 +242,7 @@ func TestANewLedgerFindsItsRole(t *testing.T) {
 		c := west.assessed().With(func(x *model.Input) {
 			x.Site, x.Snapshot.Route, x.Upstream.Role, x.Upstream.Report = nil, topology.Route{}, tc.role, nil
 		})
-		wantRefusal(t, c.Sites().RefuseFirstRoute(), "is asking site east")
+		wantRefusal(t, c.RefuseFirstRoute(), "is asking site east")
 		c = c.With(func(x *model.Input) {
 			x.Upstream.ReportError = "timeout"
 			if tc.other != "" {

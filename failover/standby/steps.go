@@ -37,15 +37,15 @@ func NextStep(c *assess.Cluster) (*model.Step, *model.Refusal) {
 		step = open(c)
 	case mustClose(c):
 		step = setPrimaryReadOnly(c)
-	case c.Activity().RefuseInactive() != nil || (!state.MayWrite() && state != model.SiteStandby):
-	case c.Sites().NextTopServer() != "":
+	case c.RefuseInactive() != nil || (!state.MayWrite() && state != model.SiteStandby):
+	case c.NextTopServer() != "":
 	case !c.Site.Reverting.Empty():
 		step = revert(c)
 	case receivesFromOldSource(c):
 		step = &model.Step{Kind: model.LeaveUpstream, Reason: "its source is no longer the primary of the upstream"}
-	case c.Sites().HasDiverged():
+	case c.HasDiverged():
 		step = save(c)
-	case c.Sites().AheadOfUpstream().Empty():
+	case c.AheadOfUpstream().Empty():
 		step = cmp.Or(follow(c), save(c))
 	}
 	if step == nil {
@@ -119,7 +119,7 @@ func isApplying(i *assess.Server) bool {
 // follow gives the primary a running channel from the right source, or removes its channel.
 func follow(c *assess.Cluster) *model.Step {
 	x := c.Primary.UpstreamChannel()
-	if !c.Sites().FollowsUpstream() {
+	if !c.FollowsUpstream() {
 		if x == nil || x.Name != topology.UpstreamChannel || (c.Site.State == "" && c.Upstream.IsSet()) {
 			return nil
 		}
@@ -129,21 +129,22 @@ func follow(c *assess.Cluster) *model.Step {
 		}
 		return step
 	}
-	source, _ := c.Sites().UpstreamSource()
-	if c.Sites().WhyNotFollow() != nil {
+	source, _ := c.UpstreamSource()
+	if c.WhyNotFollow() != nil {
 		return nil
 	}
 	why := fmt.Sprintf("%s is the source in the upstream", source.Addr)
-	switch {
-	case x == nil || x.Name != topology.UpstreamChannel || x.Addr != source.Addr || x.IsStopped():
-	case x.IOErrno == topology.AccessDenied:
-		why = "the source rejects the account of the channel"
-	case c.Probes().KeepsConnecting(c.Primary, x) && c.Primary.HasApplied(x.Received):
-		why = "the channel is still connecting, although the leader can reach the source"
-	case c.Primary.IsSemiSyncReplica():
-		why = "it must not acknowledge the commits of the upstream"
-	default:
-		return nil
+	if x != nil && x.Name == topology.UpstreamChannel && x.Addr == source.Addr && !x.IsStopped() {
+		switch {
+		case x.IOErrno == topology.AccessDenied:
+			why = "the source rejects the account of the channel"
+		case c.KeepsConnecting(c.Primary, x) && c.Primary.HasApplied(x.Received):
+			why = "the channel is still connecting, although the leader can reach the source"
+		case c.Primary.IsSemiSyncReplica():
+			why = "it must not acknowledge the commits of the upstream"
+		default:
+			return nil
+		}
 	}
 	return &model.Step{Kind: model.FollowUpstream, Source: source.Addr, Reason: why}
 }
@@ -152,16 +153,16 @@ func follow(c *assess.Cluster) *model.Step {
 // them to wrong rows, and no comparison with the upstream would be final.
 func receivesFromOldSource(c *assess.Cluster) bool {
 	x := c.Primary.UpstreamChannel()
-	if !c.IsStandby() || x == nil || x.IsStopped() || c.Sites().AheadOfUpstream().Empty() {
+	if !c.IsStandby() || x == nil || x.IsStopped() || c.AheadOfUpstream().Empty() {
 		return false
 	}
-	source, _ := c.Sites().UpstreamSource()
-	return x.Addr != source.Addr && c.Sites().WhyNotReplaceChannel() == nil
+	source, _ := c.UpstreamSource()
+	return x.Addr != source.Addr && c.WhyNotReplaceChannel() == nil
 }
 
 // save saves the transactions that the upstream lacks.
 func save(c *assess.Cluster) *model.Step {
-	set := c.Divergence().SavingsOf(c.PrimaryAddr, c.Sites().OnlyAtThisSite()).Untried
+	set := c.SavingsOf(c.PrimaryAddr, c.OnlyAtThisSite()).Untried
 	if set.Empty() || !c.Policy.Repair.SaveErrant {
 		return nil
 	}
@@ -185,7 +186,7 @@ func holders(c *assess.Cluster) []*assess.Server {
 			return false
 		case i.IsReplica():
 			return isPending || !extraOn(c, i).Empty()
-		case i != c.Primary && !c.Site.Reverting.Contains(c.Divergence().ExtraOf(i)):
+		case i != c.Primary && !c.Site.Reverting.Contains(c.ExtraOf(i)):
 			return false // a former primary with later transactions needs `remora server rejoin` afterwards
 		}
 		return !extraOn(c, i).Empty()

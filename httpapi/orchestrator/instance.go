@@ -172,7 +172,7 @@ func (x *Instance) describeReplica(f *assess.Cluster, i *topology.Server) {
 	}
 	if src.Lag != nil {
 		x.SecondsBehindMaster = seconds(src.Lag.D(), true)
-		x.ReplicationLagSeconds = seconds(cmp.Or(f.Reads().LagOf(i), src.Lag).D(), true)
+		x.ReplicationLagSeconds = seconds(cmp.Or(f.LagOf(i), src.Lag).D(), true)
 		x.SlaveLagSeconds = x.ReplicationLagSeconds
 	}
 	for a := i.Addr; a != f.PrimaryAddr && x.ReplicationDepth < len(f.Snapshot.Servers); x.ReplicationDepth++ {

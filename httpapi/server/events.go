@@ -84,11 +84,13 @@ func selectEvents(q *api.EventQuery, log *ledger.Events) api.EventsReply {
 		}
 	}
 	limit := cmp.Or(q.Limit, eventsInReply)
-	switch n := len(reply.Events); {
-	case n <= limit:
-	case q.After == nil:
+	n := len(reply.Events)
+	if n <= limit {
+		return reply
+	}
+	if q.After == nil {
 		reply.Events = reply.Events[n-limit:]
-	default:
+	} else {
 		reply.Events = reply.Events[:limit]
 	}
 	return reply

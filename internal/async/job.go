@@ -57,11 +57,12 @@ func (j *Job) RunAfter(d time.Duration) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.next.Due = false
-	switch {
-	case j.over:
-	case j.timer == nil:
+	if j.over {
+		return
+	}
+	if j.timer == nil {
 		j.timer = time.AfterFunc(d, j.Wake)
-	default:
+	} else {
 		j.timer.Reset(d)
 	}
 }

@@ -61,11 +61,12 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) (kv.Result
 	ctx, end := p.bound(ctx)
 	defer end()
 	res, err := p.writer.Publish(ctx, d)
-	switch {
-	case err == nil:
-	case errors.Is(err, kv.ErrStale), errors.Is(err, kv.ErrConflict):
+	if err == nil {
+		return res, err
+	}
+	if errors.Is(err, kv.ErrStale) || errors.Is(err, kv.ErrConflict) {
 		err = fmt.Errorf("%s: %s: %w", p.cfg.where(), what, err)
-	default:
+	} else {
 		err = p.explain(what, err)
 	}
 	return res, err
@@ -176,8 +177,10 @@ func (p *Publisher) write(ctx context.Context, ops api.TxnOps) error {
 	}
 	var texts []string
 	for _, e := range resp.Errors {
+		if e == nil {
+			continue
+		}
 		switch {
-		case e == nil:
 		case deniedText(e.What):
 			return &answerError{code: http.StatusForbidden, text: e.What}
 		case e.OpIndex == 0 && indexCheckFailed(e.What):

@@ -50,9 +50,9 @@ func (p *Publisher) Watch(ctx context.Context, notice func(drift []topology.Chan
 		default:
 			index, pause = next, watchPause
 		}
-		switch {
-		case again, err != nil && lastErr != nil && err.Error() == lastErr.Error():
-		case err != nil, len(drift) > 0, !healthy:
+		isSameError := err != nil && lastErr != nil && err.Error() == lastErr.Error()
+		hasNews := err != nil || len(drift) > 0 || !healthy
+		if hasNews && !again && !isSameError {
 			healthy, lastErr = err == nil && len(drift) == 0, err
 			notice(drift, err)
 		}

@@ -195,8 +195,10 @@ func (i image) update(to image) string {
 func (i image) where() string {
 	var terms []string
 	for k := range i.names {
+		if i.skipped[k] || !i.usable[k] || i.generated[k] {
+			continue
+		}
 		switch {
-		case i.skipped[k] || !i.usable[k] || i.generated[k]:
 		case i.literals[k] == "NULL":
 			terms = append(terms, i.names[k]+" IS NULL")
 		case i.text[k]: // a collation can equate different values; the first term uses the index

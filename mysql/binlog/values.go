@@ -130,11 +130,10 @@ var secondSizes = map[byte]int{gomysql.MYSQL_TYPE_TIME2: 3, gomysql.MYSQL_TYPE_T
 // value may end after b.
 func valueSize(b []byte, kind byte, meta uint16) (int, error) {
 	size := fixedSizes[kind]
-	switch {
-	case size > 0:
-	case secondSizes[kind] > 0 && meta <= fractionDigits:
+	if size <= 0 && secondSizes[kind] > 0 && meta <= fractionDigits {
 		size = secondSizes[kind] + int(meta+1)/2
-	default:
+	}
+	if size <= 0 {
 		return variableSize(b, kind, meta)
 	}
 	if size > len(b) {
@@ -180,9 +179,7 @@ func upTo(most, size int, b []byte) (int, error) {
 // whose highest bits are part of the type.
 func stringSize(b []byte, meta uint16) (int, error) {
 	kind, most := byte(meta>>8), int(meta&0xff)
-	switch {
-	case kind == 0:
-	case kind&0x30 != 0x30:
+	if kind != 0 && kind&0x30 != 0x30 {
 		most |= int(kind&0x30^0x30) << 4
 		kind |= 0x30
 	}

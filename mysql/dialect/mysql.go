@@ -232,13 +232,13 @@ func (m *mysql) addSource(b *sqltext.Builder, o SourceOptions) {
 		b.Secret(m.source+"_PASSWORD=", o.Password)
 		b.Add(", ")
 	}
-	switch {
-	case o.Running:
-	case o.At.IsZero():
-		b.Add("%s_AUTO_POSITION=1, ", m.source)
-	default:
-		b.Add("%s_AUTO_POSITION=0, %s_LOG_FILE=%s, %s_LOG_POS=%d, ", m.source, m.source, sqltext.Quote(o.At.File), m.source,
-			o.At.Pos)
+	if !o.Running {
+		if o.At.IsZero() {
+			b.Add("%s_AUTO_POSITION=1, ", m.source)
+		} else {
+			b.Add("%s_AUTO_POSITION=0, %s_LOG_FILE=%s, %s_LOG_POS=%d, ", m.source, m.source, sqltext.Quote(o.At.File), m.source,
+				o.At.Pos)
+		}
 	}
 	if o.Delay != nil {
 		b.Add("%s_DELAY=%d, ", m.source, int(o.Delay.Seconds()))

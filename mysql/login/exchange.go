@@ -39,6 +39,7 @@ func (c *Conn) advance() error {
 	case moreData:
 		switch {
 		case c.plugin != cachingSHA2 || len(p) != 2:
+			return ErrProtocol
 		case p[1] == fastPath:
 			c.deliver(p)
 			return nil

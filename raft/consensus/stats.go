@@ -32,12 +32,11 @@ func (n *Node) Stats() Stats {
 		Term: n.raft.CurrentTerm(), LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(),
 		AppliedIndex: n.raft.AppliedIndex(),
 	}
-	switch last := n.raft.LastContact(); {
-	case n.IsLeader():
-	case last.IsZero():
+	if !n.IsLeader() {
 		s.Contact = -1
-	default:
-		s.Contact = time.Since(last)
+		if last := n.raft.LastContact(); !last.IsZero() {
+			s.Contact = time.Since(last)
+		}
 	}
 	if err := cmp.Or(n.stores.trouble(), n.Halted()); err != nil {
 		s.Halted = err.Error()

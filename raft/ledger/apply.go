@@ -76,11 +76,12 @@ func (s *State) change(name string, do func(*Cluster) Result) Result {
 		return refuse(RuleUnknown, "cluster %q does not exist (clusters: %s)", name, list(s.ClusterNames()))
 	}
 	result := do(&c)
-	switch {
-	case result.IsRefused():
-	case len(c.Servers) == 0 && c.Route.Epoch == 0: // its last server was removed
+	if result.IsRefused() {
+		return result
+	}
+	if len(c.Servers) == 0 && c.Route.Epoch == 0 { // its last server was removed
 		delete(s.Clusters, c.Name)
-	default:
+	} else {
 		s.Clusters[c.Name] = c
 	}
 	return result

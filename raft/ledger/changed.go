@@ -48,25 +48,23 @@ func sameNode(a, b Node) bool {
 
 // sameAs says that a cluster has not changed between two states.
 func (c *Cluster) sameAs(o *Cluster) bool {
-	return !slices.Contains([]bool{
-		sameRoute(&c.Route, &o.Route),
-		c.Intent == o.Intent,
-		c.Recovery == o.Recovery,
-		c.Paused == o.Paused,
-		c.Observed == o.Observed,
-		c.Site == o.Site,
-		sameList(c.Servers, o.Servers),
-		sameList(c.Recoveries, o.Recoveries),
-		sameList(c.Downtimes, o.Downtimes),
-		sameList(c.Rescued, o.Rescued),
-		sameList(c.Records, o.Records),
-		sameList(c.HookRuns, o.HookRuns),
-		sameList(c.Promotable, o.Promotable),
-		sameList(c.EverListed, o.EverListed),
-		sameList(c.Overrides, o.Overrides),
-		sameList(c.Operations, o.Operations),
-		sameList(c.Properties, o.Properties),
-	}, false)
+	return sameRoute(&c.Route, &o.Route) &&
+		c.Intent == o.Intent &&
+		c.Recovery == o.Recovery &&
+		c.Paused == o.Paused &&
+		c.Observed == o.Observed &&
+		c.Site == o.Site &&
+		sameList(c.Servers, o.Servers) &&
+		sameList(c.Recoveries, o.Recoveries) &&
+		sameList(c.Downtimes, o.Downtimes) &&
+		sameList(c.Rescued, o.Rescued) &&
+		sameList(c.Records, o.Records) &&
+		sameList(c.HookRuns, o.HookRuns) &&
+		sameList(c.Promotable, o.Promotable) &&
+		sameList(c.EverListed, o.EverListed) &&
+		sameList(c.Overrides, o.Overrides) &&
+		sameList(c.Operations, o.Operations) &&
+		sameList(c.Properties, o.Properties)
 }
 
 func sameRoute(a, b *topology.Route) bool {

@@ -214,8 +214,10 @@ func (r *RegisterNode) apply(s *State, e entry) Result {
 	if r.Epoch > e.epoch {
 		s.Base += r.Epoch - e.epoch
 	}
+	if node.Role == Agent { // hundreds of agents would displace all other events
+		return Result{}
+	}
 	switch {
-	case node.Role == Agent: // hundreds of agents would displace all other events
 	case !known:
 		s.note(e, nodeEvent(event.NodeRegistered, node.Name, "Sidecar %s joined the fleet."))
 	case node.ID != old.ID:

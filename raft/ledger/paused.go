@@ -55,11 +55,10 @@ func (r *Resume) apply(s *State, e entry) Result {
 		return Result{}
 	}
 	return s.change(r.Cluster, func(c *Cluster) Result {
-		switch {
-		case c.Paused.Lasts(e.at):
-		case s.Paused.Lasts(e.at):
-			return refuse(RuleDone, "all clusters are %s; to end this pause, run `remora resume --all`", s.Paused)
-		default:
+		if !c.Paused.Lasts(e.at) {
+			if s.Paused.Lasts(e.at) {
+				return refuse(RuleDone, "all clusters are %s; to end this pause, run `remora resume --all`", s.Paused)
+			}
 			return refuse(RuleDone, "cluster %s is not paused", c.Name)
 		}
 		c.Paused = nil

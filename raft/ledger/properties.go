@@ -48,18 +48,18 @@ func (x *SetProperties) change(s *State, c *Cluster, e entry) Result {
 	if len(p.Tags) > policy.MaxTags {
 		return refuse(RuleCommand, "a server can have at most %d tags", policy.MaxTags)
 	}
-	switch wasValid := p.PromotionUntil.After(e.at); {
-	case x.Promotion == "":
-	case !x.PromotionUntil.After(e.at):
-		p.Promotion, p.PromotionUntil = "", (time.Time{})
-		if wasValid {
-			words = append(words, "removed the promotion rule")
+	if wasValid := p.PromotionUntil.After(e.at); x.Promotion != "" {
+		if !x.PromotionUntil.After(e.at) {
+			p.Promotion, p.PromotionUntil = "", (time.Time{})
+			if wasValid {
+				words = append(words, "removed the promotion rule")
+			}
+		} else {
+			if !wasValid || p.Promotion != x.Promotion { // cron jobs renew a rule every minute
+				words = append(words, "registered the promotion rule "+string(x.Promotion)+" until "+formatTime(x.PromotionUntil))
+			}
+			p.Promotion, p.PromotionUntil = x.Promotion, x.PromotionUntil
 		}
-	default:
-		if !wasValid || p.Promotion != x.Promotion { // cron jobs renew a rule every minute
-			words = append(words, "registered the promotion rule "+string(x.Promotion)+" until "+formatTime(x.PromotionUntil))
-		}
-		p.Promotion, p.PromotionUntil = x.Promotion, x.PromotionUntil
 	}
 	if x.Queried != nil {
 		p.Queried = *x.Queried

@@ -42,10 +42,11 @@ func matchesServer(pattern string, a topology.Addr) bool {
 	}
 	pattern = strings.ToLower(pattern)
 	hostPattern, _, _ := strings.Cut(pattern, ":")
-	switch {
-	case ip.IsValid(), hostPattern == "*":
-	case isNumeric(host), forAddresses(hostPattern), strings.Contains(host, ".") && !strings.Contains(hostPattern, "."):
-		return false
+	if !ip.IsValid() && hostPattern != "*" {
+		hasOtherShape := strings.Contains(host, ".") && !strings.Contains(hostPattern, ".")
+		if isNumeric(host) || forAddresses(hostPattern) || hasOtherShape {
+			return false
+		}
 	}
 	if full, _ := path.Match(pattern, fmt.Sprintf("%s:%d", host, a.Port())); full {
 		return true

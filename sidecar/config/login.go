@@ -53,8 +53,11 @@ var headerName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
 
 func (c *Config) validateLogin(report reportFunc) {
 	oneOf(report, "api.orchestrator", c.API.Orchestrator, OrchestratorOff, OrchestratorReadOnly, OrchestratorReadWrite)
-	switch l := &c.API.ProxyLogin; {
-	case l.Header == "" && len(l.From)+len(l.Admin)+len(l.Operate)+len(l.Read) == 0:
+	l := &c.API.ProxyLogin
+	if l.Header == "" && len(l.From)+len(l.Admin)+len(l.Operate)+len(l.Read) == 0 {
+		return
+	}
+	switch {
 	case !headerName.MatchString(l.Header) || strings.HasPrefix(strings.ToLower(l.Header), "x-remora-"):
 		report("api.proxy_login.header", "expected the name of the header in which the reverse proxy passes "+
 			"the user name, such as X-Forwarded-User")

@@ -53,6 +53,7 @@ func (c *problemList) check(n *yaml.Node, t reflect.Type, at string) {
 	case n.Kind == yaml.DocumentNode && len(n.Content) > 0:
 		c.check(n.Content[0], t, at)
 	case n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null":
+		return
 	case t == reflect.TypeFor[Secret]():
 		c.checkSecret(n, t, at)
 	case n.Kind == yaml.SequenceNode && kind == reflect.Slice:
@@ -211,8 +212,10 @@ func lineOf(n *yaml.Node, path string) int {
 // stepInto returns the node for the first part of a path: the key of a mapping, or the item of a
 // list. It returns nil if there is none.
 func stepInto(n *yaml.Node, path string) (next *yaml.Node, rest string) {
+	if path == "" {
+		return nil, ""
+	}
 	switch {
-	case path == "":
 	case n.Kind == yaml.MappingNode:
 		for i := 0; i+1 < len(n.Content); i += 2 {
 			rest, ok := strings.CutPrefix(path, n.Content[i].Value)

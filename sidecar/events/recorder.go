@@ -203,11 +203,12 @@ func (o *observation) difference(announced []ledger.Finding, cluster string, now
 		if f.Priority == 1 {
 			age = urgentAge
 		}
-		switch {
-		case contains(announced, f):
-		case now.Sub(f.At) < age:
+		if contains(announced, f) {
+			continue
+		}
+		if now.Sub(f.At) < age {
 			later = true
-		default:
+		} else {
 			appeared = append(appeared, f)
 		}
 	}

@@ -94,8 +94,10 @@ func (t *Accounts) postponed(a topology.Addr, now time.Time) bool {
 // takeRetestTrigger says that a server answers this node's probes, and has denied them or restarted
 // since the last call. So its accounts may have changed, and an earlier refusal is outdated.
 func (t *Accounts) takeRetestTrigger(a topology.Addr, own []topology.View) bool {
+	if len(own) == 0 {
+		return false
+	}
 	switch {
-	case len(own) == 0:
 	case own[0].Reach == topology.Denied:
 		t.denied.Store(a, true)
 	case own[0].Reach == topology.Answered:

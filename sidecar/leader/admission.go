@@ -20,7 +20,7 @@ func (o *operations) isAdmission(c *assess.Cluster, order model.Order) bool {
 	}
 	a := order.Server
 	mayContact := o.Config.Current().Discovery.Allows(a) && o.Observer.ClusterOf(a) == ""
-	return mayContact && slices.Contains(c.Outsiders().Strangers().Addrs, a)
+	return mayContact && slices.Contains(c.Strangers().Addrs, a)
 }
 
 // planAdmission reads a stranger, and plans its addition.

@@ -23,7 +23,7 @@ func (ctl *Controller) recordExamination(v model.Examination, c *assess.Cluster)
 	before, isFirst := ctl.examination.State, ctl.examination.Cluster == ""
 	ctl.examination, ctl.examinationAt = v, c.Snapshot.TakenAt
 	ctl.mu.Unlock()
-	ctl.memory.noteServers(&c.Snapshot, c.Updates().NextClaims())
+	ctl.memory.noteServers(&c.Snapshot, c.NextClaims())
 	if now := (preflightInputs{c.PrimaryAddr, c.Policy, xslices.Map(c.Servers, (*assess.Server).BootID)}); !reflect.DeepEqual(now,
 		ctl.lastPreflight) {
 		ctl.lastPreflight = now

@@ -74,7 +74,7 @@ func (s *discovery) foreignFound() []topology.Addr {
 // record a server that does not belong to the cluster. It follows sources only until the primary is
 // known, and only for servers with one source. It ignores servers of other clusters, and other
 // names of servers that can be read. A replica that it does not admit is a stranger, see
-// [assess.Outsiders.StrangersOf].
+// [assess.Cluster.StrangersOf].
 func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, recorded bool) {
 	known := s.raft.State().Clusters[s.cluster].Servers
 	rules, seeds := s.cfg.Current().Discovery, s.raft.State().Spec(s.cluster).Seeds
@@ -82,8 +82,10 @@ func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, reco
 	var found, foreign, notAllowed []topology.Addr
 	add := func(a topology.Addr) {
 		of := s.observer.ClusterOf(a)
+		if a == "" || slices.Contains(known, a) || c.Policy.Server(a).Ignore {
+			return
+		}
 		switch {
-		case a == "" || slices.Contains(known, a) || c.Policy.Server(a).Ignore:
 		case of != "" && of != s.cluster:
 			foreign = append(foreign, a)
 		case rules.Admits(a, isManaged) || slices.Contains(seeds, a):
@@ -146,7 +148,7 @@ func (s *discovery) isReleased() bool {
 // sources.
 func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 	for _, i := range c.Snapshot.Servers {
-		if i.State == nil || c.Server(i.Addr) == nil || c.Outsiders().MayBeForeignPrimary(c.Server(i.Addr)) {
+		if i.State == nil || c.Server(i.Addr) == nil || c.MayBeForeignPrimary(c.Server(i.Addr)) {
 			continue
 		}
 		if c.Snapshot.Route.Epoch == 0 {

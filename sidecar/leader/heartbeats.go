@@ -350,11 +350,10 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 	}
 	stall.Seen, stall.Cause, stall.IsProven, stall.Load = time.Now(), found.Cause, found.IsProven, found.Load
 	isOverloaded := h.reads.Note(found.Reads, stall.Seen)
-	switch {
-	case errors.Is(failure, mysql.ErrStorage) && !stall.IsExcused():
+	hasReachedCommit := errors.Is(failure, mysql.ErrCannotCommit) // then reads do not delay the write
+	if errors.Is(failure, mysql.ErrStorage) && !stall.IsExcused() {
 		stall.Cause, stall.IsProven = topology.CauseStorage, true
-	case errors.Is(failure, mysql.ErrCannotCommit): // reads do not delay a write that has reached its commit
-	case isOverloaded && stall.Cause == topology.CauseUnknown:
+	} else if isOverloaded && !hasReachedCommit && stall.Cause == topology.CauseUnknown {
 		stall.Cause = topology.CauseOverload
 	}
 	if stall.IsExcused() {

@@ -195,6 +195,7 @@ func (t *Term) refuseRemoval(n ledger.Node, r api.RemoveRequest) *reason.Reason 
 		return reason.Newf("its sidecar is not reporting, so its proxy may still route writes. Start the sidecar, or stop "+
 			"that ProxySQL and run `remora node remove %s --force`", n.Name)
 	case r.DryRun:
+		return nil
 	case mayRoute && !isSilent:
 		return reason.Newf("its proxy is in service; run `remora node drain %s` first", n.Name)
 	case n.Name == t.Config.Node:

@@ -205,11 +205,14 @@ func (m *memory) countAttempt(res model.StepResult, err error) int {
 	t := model.RepairAttempt{Step: step.String(), Server: step.Target, First: res.Started}
 	var kept []model.RepairAttempt
 	for _, old := range m.repairAttempts {
+		if res.Started.Sub(old.First) >= policy.RepairWindow {
+			continue
+		}
 		switch {
-		case res.Started.Sub(old.First) >= policy.RepairWindow:
 		case old.AppliesTo(step):
 			t = old
 		case old.Step == t.Step: // the old attempt was about other transactions, so start to count again
+			continue
 		default:
 			kept = append(kept, old)
 		}

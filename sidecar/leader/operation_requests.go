@@ -394,8 +394,8 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) *mode
 	switch {
 	case c.Primary.IsGroupMember():
 		return c.Primary.RefuseGroupMember()
-	case c.Activity().RefuseInactive() != nil:
-		return c.Activity().RefuseInactive()
+	case c.RefuseInactive() != nil:
+		return c.RefuseInactive()
 	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:
 		return no("primary", "wait until `remora status` shows a healthy primary", "the primary is unavailable")
 	case (of != "" && of != o.cluster) || slices.Contains(c.Foreign, a) || c.Policy.Server(a).Ignore:

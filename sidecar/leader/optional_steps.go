@@ -20,7 +20,7 @@ func (r *recovery) startOptionalStep(ctx context.Context, c *assess.Cluster, ste
 	// A probe can show that a receiver has stopped just before its step ends. The next cycle would
 	// start the move only after the promotion.
 	follows := busy && running.step.Kind == model.StopReceiving && step.Kind == model.Repoint &&
-		c.Fencing().HasLeft(c.Server(step.Target))
+		c.HasLeft(c.Server(step.Target))
 	if !busy || follows {
 		r.inFlight[step.Target] = own
 	}

@@ -40,7 +40,7 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *model.Examinat
 		if c.Primary.WasRead() {
 			o.run = c.Primary.BootID()
 		}
-	case in != nil && hidesLoss(in, &o.open.Intent):
+	case in != nil && hidesLoss(in, &o.open.Intent): // the earlier finding stays
 	case in != nil: // the first finding of a new leader may be incomplete
 		in.At, in.LastWritable = o.open.Intent.At, o.open.Intent.LastWritable
 		in.IsUnconfirmed = in.IsUnconfirmed && o.open.Intent.IsUnconfirmed

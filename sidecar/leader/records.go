@@ -27,7 +27,7 @@ func (ctl *Controller) recordFacts(ctx context.Context, c *assess.Cluster) bool 
 // updateRecords commits the changed records. It returns true if a taint has changed, because the
 // decisions of this cycle are then outdated.
 func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) bool {
-	changed := xslices.Filter(c.Updates().ChangedRecords(ctl.executor.readDuringGTIDReset(&c.Snapshot)...),
+	changed := xslices.Filter(c.ChangedRecords(ctl.executor.readDuringGTIDReset(&c.Snapshot)...),
 		func(r model.Record) bool {
 			encoded, _ := json.Marshal(r)
 			return slices.Contains(c.Snapshot.Route.Servers, r.Addr) && len(encoded) <= largestRecord
@@ -41,14 +41,14 @@ func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) boo
 
 // correctLosses commits what an old primary shows about the loss of its recovery.
 func (ctl *Controller) correctLosses(ctx context.Context, c *assess.Cluster) bool {
-	list := c.Loss().Comparisons()
+	list := c.Comparisons()
 	return len(list) > 0 && ctl.commit(ctx, "loss not corrected",
 		ledger.Command{CorrectLoss: &ledger.CorrectLoss{Cluster: ctl.cluster, Comparison: list[0]}})
 }
 
 // noteFirstCommit completes the record of the last recovery if that ended before its first commit.
 func (ctl *Controller) noteFirstCommit(ctx context.Context, c *assess.Cluster) bool {
-	last, first := c.Last, c.Writability().SeenCommits().First
+	last, first := c.Last, c.SeenCommits().First
 	if last == nil || !last.AwaitsCommit || last.To != c.PrimaryAddr {
 		return false
 	}

@@ -236,7 +236,7 @@ func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.S
 	switch step.Kind {
 	case model.Retarget:
 		cmd.Retarget = &ledger.Retarget{Cluster: r.cluster, IntentID: id, To: step.Target,
-			LackingErrant: c.Divergence().LackingErrant(step.Target)}
+			LackingErrant: c.LackingErrant(step.Target)}
 	case model.BeginReopening:
 		cmd.Reopen = &ledger.Reopen{Cluster: r.cluster, IntentID: id, State: model.ReopeningStarted}
 	case model.AbandonReopening:
@@ -247,23 +247,23 @@ func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.S
 		route := routing.RouteTo(c, step.Target)
 		cmd.CommitRoute = &ledger.CommitRoute{Cluster: r.cluster, IntentID: id, Writer: step.Target,
 			Readers: route.Readers, Replication: route.Replication, Steps: steps,
-			Guarantee: c.Loss().Guarantee(c.Server(step.Target))}
+			Guarantee: c.Guarantee(c.Server(step.Target))}
 		if st := c.Snapshot.State(step.Target); st != nil {
 			cmd.CommitRoute.BootID, cmd.CommitRoute.Executed = st.BootID(), st.Executed
 		}
 	case model.RollBack:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: model.RolledBack, To: step.Target, Steps: steps,
-			Error: r.failureReason(c.Intent, step), Lost: c.Loss().LostDespiteRollback(),
+			Error: r.failureReason(c.Intent, step), Lost: c.LostDespiteRollback(),
 			MissingReplicas: c.MissingReplicas(step.Target), PendingHooks: dueHooks(c.Input, model.RolledBack),
 		}
 	case model.Conclude:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: model.Succeeded, To: c.Intent.To, Steps: steps,
-			Lost:            c.Loss().LostTransactions(),
+			Lost:            c.LostTransactions(),
 			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: dueHooks(c.Input, model.Succeeded),
 			Error:       plan.NewPrimaryDeath(c),
-			CommittedAt: c.Writability().SeenCommits().First, AwaitsCommit: diagnosis.AwaitsCommit(c),
+			CommittedAt: c.SeenCommits().First, AwaitsCommit: diagnosis.AwaitsCommit(c),
 		}
 		if diagnosis.HasNoCommit(c) {
 			cmd.Conclude.Outcome = model.NoCommit

@@ -190,6 +190,7 @@ func (f *refresher) checkOrRequestReadings(ctx context.Context, c *model.Input) 
 		f.reread = false
 		return true
 	case c.Snapshot.Route.Epoch == 0:
+		return false
 	case a == f.unseen(c):
 		f.askAll(ctx, c)
 	default:
@@ -274,8 +275,10 @@ func serversByObserver(c *model.Input, everybody bool) map[string][]topology.Add
 		i := &c.Snapshot.Servers[n]
 		last := -1
 		for k, v := range i.Views {
+			if v.Reach != topology.Answered {
+				continue
+			}
 			switch {
-			case v.Reach != topology.Answered:
 			case everybody:
 				of[v.Observer] = append(of[v.Observer], i.Addr)
 			case last < 0 || v.StateAt.After(i.Views[last].StateAt):

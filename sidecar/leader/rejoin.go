@@ -50,8 +50,10 @@ func (ctl *Controller) storeRejoin(ctx context.Context, r api.OperationRequest) 
 		refusal = new(notRead(unread))
 	}
 	trusted, err := ctl.acceptRestored(ctx, r, refusal)
+	if err != nil {
+		return steps, op, err
+	}
 	switch {
-	case err != nil:
 	case refusal != nil:
 		err = &api.RefusedError{Refusals: []model.Refusal{*refusal},
 			Message: fmt.Sprintf("%s: %s%s cannot be rejoined: %s", ctl.cluster, trusted, r.Server, refusal)}

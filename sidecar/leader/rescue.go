@@ -235,7 +235,7 @@ func spaceFor(dir string, used, free int64) (int, error) {
 
 // expireRescues commits which saved transactions their servers no longer have.
 func (ctl *Controller) expireRescues(ctx context.Context, c *assess.Cluster) bool {
-	files := c.Updates().ObsoleteRescues()
+	files := c.ObsoleteRescues()
 	return len(files) > 0 && ctl.commit(ctx, "cannot update saved transaction list",
 		ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster, Files: files}})
 }

@@ -75,8 +75,11 @@ func (s *sessions) lockServers(ctx context.Context, c *model.Input, only ...topo
 	defer running.Wait()
 	isCurrent = true
 	for _, i := range s.readable(c) {
-		switch t := s.at(i.Addr); {
-		case len(only) > 0 && !slices.Contains(only, i.Addr):
+		t := s.at(i.Addr)
+		if len(only) > 0 && !slices.Contains(only, i.Addr) {
+			continue
+		}
+		switch {
 		case t.failed:
 			if t.running == 0 && time.Since(t.triedAt) >= holdAgain {
 				s.start(ctx, s.background, &i, s.began)
@@ -129,11 +132,13 @@ func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, i *topolo
 		defer s.update(a, func(t *lockAttempt) { t.running-- })
 		bounded, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		switch err := s.servers.Hold(bounded, a, notBefore); {
-		case !s.at(a).doneAt.IsZero() || ctx.Err() != nil: // without a session, the next step logs in
-		case err == nil && s.read(ctx, a):
+		err := s.servers.Hold(bounded, a, notBefore)
+		if !s.at(a).doneAt.IsZero() || ctx.Err() != nil { // without a session, the next step logs in
+			return
+		}
+		if err == nil && s.read(ctx, a) {
 			s.update(a, func(t *lockAttempt) { t.failed, t.doneAt = false, time.Now() })
-		default:
+		} else {
 			s.log.Warn("server not taken over", "server", a, "error", cmp.Or(err, errors.New("its status is unavailable")))
 			s.update(a, func(t *lockAttempt) { t.failed = t.doneAt.IsZero() })
 		}

@@ -202,7 +202,7 @@ func (s *site) watch(ctx context.Context) {
 			wait /= 5
 		}
 		wanted := c.Upstream.Addresses
-		if c.Site.State == model.SiteActive && !c.Sites().FollowsUpstream() {
+		if c.Site.State == model.SiteActive && !c.FollowsUpstream() {
 			wanted = nil
 			s.note(func(u *model.Upstream) { u.Readings = nil })
 		}
@@ -227,12 +227,13 @@ func (s *site) read(ctx context.Context, a topology.Addr) {
 		u.Readings = slices.DeleteFunc(slices.Clone(u.Readings), func(old model.UpstreamReading) bool {
 			switch {
 			case old.Addr != a:
+				return !u.Has(old.Addr)
 			case err != nil:
 				r.Executed = old.Executed
 			case old.Error == "" && old.ReadOnly == r.ReadOnly && old.Executed.Equal(r.Executed):
 				r.UnchangedSince = old.UnchangedSince
 			}
-			return old.Addr == a || !u.Has(old.Addr)
+			return true
 		})
 		if err != nil {
 			r.Error = topology.ErrorText(err)
@@ -346,7 +347,7 @@ func (s *site) planWhenReady(ctx context.Context, c *assess.Cluster, r *api.Oper
 		if no == nil || r.Kind != model.SiteSwitch {
 			return op, next, no
 		}
-		other := c.Sites().OtherSite()
+		other := c.OtherSite()
 		mayPass := no.Rule == model.RuleProxies || (other != nil && other.Obstacle != "")
 		if !mayPass || time.Since(began) > maxBehind || !async.Sleep(ctx, behindPoll) {
 			return op, next, no

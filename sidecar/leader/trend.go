@@ -52,7 +52,7 @@ func (t *trend) noteLags(now time.Time, c *assess.Cluster) {
 	defer t.mu.Unlock()
 	s := t.current(now)
 	for _, i := range c.Others() {
-		lag := c.Reads().LagOf(c.Snapshot.Server(i.Addr))
+		lag := c.LagOf(c.Snapshot.Server(i.Addr))
 		if lag == nil || !i.Fresh() {
 			continue
 		}

@@ -217,8 +217,10 @@ func (k *Keeper) due(ctx context.Context, last map[string]attempt) (routes []top
 		route.LeaseTTL = min(topology.Duration(k.TTL), cmp.Or(stored.LeaseTTL, state.Nodes[k.Node].TTL))
 		leaderConfirms := isLed && !isBehind
 		serversMayConfirm := route.IsConfirmable() && route.LeaseTTL != 0 && !stored.NeedsLeader && !isOver
+		if last[cluster].isRunning {
+			continue
+		}
 		switch {
-		case last[cluster].isRunning:
 		case leaderConfirms || !serversMayConfirm:
 			delete(last, cluster)
 		case !k.isJustConfirmed(route):
@@ -261,11 +263,12 @@ func (k *Keeper) confirm(ctx context.Context, route topology.Route) (result stri
 
 // report logs when confirmations start to succeed or to fail.
 func (k *Keeper) report(ctx context.Context, before string, now attempt) {
-	switch {
-	case ctx.Err() != nil, before != "" && (before == isConfirmed) == (now.result == isConfirmed):
-	case now.result == isConfirmed:
+	if ctx.Err() != nil || (before != "" && (before == isConfirmed) == (now.result == isConfirmed)) {
+		return
+	}
+	if now.result == isConfirmed {
 		k.Log.Info("no leader, database servers confirmed route", "cluster", now.cluster)
-	default:
+	} else {
 		k.Log.Warn("no leader, route not confirmed", "cluster", now.cluster, "reason", now.result)
 	}
 }

@@ -113,11 +113,12 @@ func (b *probeSchedule) takeDue(tick, now int64) (due []*watcher) {
 	slot := b.wheel[tick%wheelSize]
 	b.wheel[tick%wheelSize] = nil
 	for _, d := range slot {
-		switch {
-		case d.job.Ended():
-		case d.tick > tick: // due in a later turn of the wheel
+		if d.job.Ended() {
+			continue
+		}
+		if d.tick > tick { // due in a later turn of the wheel
 			b.insert(d.watcher, d.tick)
-		default:
+		} else {
 			due = append(due, d.watcher)
 			step := ticksIn(b.stretch(d.interval, d.longestInterval))
 			b.insert(d.watcher, now+step-(now-d.tick)%step)

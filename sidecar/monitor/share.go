@@ -114,12 +114,11 @@ func (o *Monitor) assign(own *Share) map[topology.Addr]Target {
 		t.primaryChanging, t.isSpread = cl.Intent != nil, true
 		place, isOwn := own.Position(a, n)
 		t.isOwn = isOwn
-		switch {
-		case t.primaryChanging || !isOwn:
-		case place > 0:
-			t.maxReadingAge = forever
-		default:
+		if isOwn && !t.primaryChanging {
 			t.maxReadingAge = o.cfg.Sharding.ReadInterval.D()
+			if place > 0 {
+				t.maxReadingAge = forever
+			}
 		}
 		want[a] = t
 	}

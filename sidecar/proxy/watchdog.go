@@ -106,13 +106,14 @@ func (w *Watchdog) Check(ctx context.Context) (isPending bool, err error) {
 
 // connectEarly logs in to the servers as soon as the sidecar is silent.
 func (w *Watchdog) connectEarly(ctx context.Context) {
-	switch {
-	case w.Confirmer == nil || len(w.clusters) > 0:
-	case w.isSidecarSilent():
+	if w.Confirmer == nil || len(w.clusters) > 0 {
+		return
+	}
+	if w.isSidecarSilent() {
 		store, _ := w.ReadStore() // a confirmation reports the error
 		w.Confirmer.Connect(ctx, slices.Collect(maps.Keys(w.record.WriterHostgroups)), w.ttl(),
 			func(cluster string) topology.Route { return store.Routes[cluster] })
-	default:
+	} else {
 		w.Confirmer.Disconnect()
 	}
 }

@@ -274,12 +274,12 @@ func watchLogIn(ctx context.Context, refused func(context.Context) string, log *
 	said := ""
 	for ctx.Err() == nil {
 		now := refused(ctx)
-		switch {
-		case now == said || ctx.Err() != nil:
-		case now != "":
-			log.Error("watchdog cannot log in to ProxySQL", "error", now)
-		default:
-			log.Info("watchdog can log in again")
+		if now != said && ctx.Err() == nil {
+			if now != "" {
+				log.Error("watchdog cannot log in to ProxySQL", "error", now)
+			} else {
+				log.Info("watchdog can log in again")
+			}
 		}
 		said = now
 		async.Sleep(ctx, watchdogLogIn)

@@ -76,8 +76,10 @@ func (t *viewDelta) compose(h *peer.Report, leader string, seen []monitor.Readin
 func (t *viewDelta) add(h *peer.Report, r *monitor.Reading, now time.Time) {
 	held := t.views[r.Server]
 	isHeldCurrent := held != nil && (now.Before(held.until) || !r.StateAt.After(held.view.StateAt))
+	if held != nil && !held.at.Before(r.At) { // no new reading
+		return
+	}
 	switch {
-	case held != nil && !held.at.Before(r.At): // no new reading
 	case isHeldCurrent && !r.Urgent && !viewChanged(held.view, r.View):
 		t.confirmed = append(t.confirmed, r.View)
 		h.Unchanged = append(h.Unchanged, peer.UnchangedView{Server: r.Server, Age: max(0, now.Sub(r.At))})
@@ -178,25 +180,23 @@ func sameReplicas(x, y *topology.State) bool {
 }
 
 func sameSettings(x, y *topology.State) bool {
-	return !slices.Contains([]bool{
-		x.ReadOnly == y.ReadOnly,
-		x.SuperReadOnly == y.SuperReadOnly,
-		x.TxReadOnly == y.TxReadOnly,
-		x.OfflineMode == y.OfflineMode,
-		x.BinlogFilters == y.BinlogFilters,
-		x.LogBin == y.LogBin,
-		x.LogClosed == y.LogClosed,
-		x.LogReplicaUpdates == y.LogReplicaUpdates,
-		x.BinlogFormat == y.BinlogFormat,
-		x.MayLoseCommits == y.MayLoseCommits,
-		x.BuffersCommits == y.BuffersCommits,
-		x.KeptCommitsOf == y.KeptCommitsOf,
-		x.LogTruncated == y.LogTruncated,
-		x.GTIDMode == y.GTIDMode,
-		x.GTIDStrict == y.GTIDStrict,
-		x.MaxConnections == y.MaxConnections,
-		slices.Equal(x.PersistedWritable, y.PersistedWritable),
-	}, false)
+	return x.ReadOnly == y.ReadOnly &&
+		x.SuperReadOnly == y.SuperReadOnly &&
+		x.TxReadOnly == y.TxReadOnly &&
+		x.OfflineMode == y.OfflineMode &&
+		x.BinlogFilters == y.BinlogFilters &&
+		x.LogBin == y.LogBin &&
+		x.LogClosed == y.LogClosed &&
+		x.LogReplicaUpdates == y.LogReplicaUpdates &&
+		x.BinlogFormat == y.BinlogFormat &&
+		x.MayLoseCommits == y.MayLoseCommits &&
+		x.BuffersCommits == y.BuffersCommits &&
+		x.KeptCommitsOf == y.KeptCommitsOf &&
+		x.LogTruncated == y.LogTruncated &&
+		x.GTIDMode == y.GTIDMode &&
+		x.GTIDStrict == y.GTIDStrict &&
+		x.MaxConnections == y.MaxConnections &&
+		slices.Equal(x.PersistedWritable, y.PersistedWritable)
 }
 
 func sameIdentity(x, y *topology.State) bool {

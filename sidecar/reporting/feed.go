@@ -39,7 +39,7 @@ func (f *routeFeed) view(current func() *ledger.State) feedView {
 	defer f.mu.Unlock()
 	v, state := &f.last, current()
 	switch {
-	case v.state == state:
+	case v.state == state: // nothing has changed
 	case v.state == nil || v.state.Specs != state.Specs:
 		v.specsAt, v.votersAt, v.changedAt, v.urgentAt = state.Index, state.Index, nil, nil
 	default:

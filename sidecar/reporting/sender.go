@@ -164,12 +164,12 @@ func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat boo
 	h := s.Describe()
 	h.Node, h.Seq, h.Started, h.Clock = s.Config.Node, seq, s.Started, now
 	h.TTL, h.FenceTime = s.Config.Lease.TTL, s.Config.Lease.FenceTime
-	switch {
-	case s.Monitor == nil:
-	case s.Monitor.Sharing.Load():
-		h.ProbeGroup = s.Monitor.Group
-	default:
-		*t = viewDelta{} // send everything
+	if s.Monitor != nil {
+		if s.Monitor.Sharing.Load() {
+			h.ProbeGroup = s.Monitor.Group
+		} else {
+			*t = viewDelta{} // send everything
+		}
 	}
 	if leader != s.Config.Node { // the leader reads its own views directly
 		if s.Monitor != nil {

@@ -32,7 +32,7 @@ func denseCode(f source) (problems []string) {
 	}
 	isProduct := !strings.HasSuffix(f.name, "_test.go") && !strings.HasPrefix(f.pkg, "test/")
 	for node := range ast.Preorder(tree) {
-		if advice := adviceFor(node, isProduct); advice != "" {
+		if advice := adviceFor(node, isProduct && !isList(set, node)); advice != "" {
 			problems = append(problems, fmt.Sprintf("%s: %s", set.Position(node.Pos()), advice))
 		}
 	}
@@ -58,6 +58,17 @@ func adviceFor(node ast.Node, isProduct bool) string {
 		}
 	}
 	return ""
+}
+
+// isList reports whether a node joins its terms with && only, and has each on its own line. Such a
+// list, as in the comparison of all fields of a struct, is readable at any length.
+func isList(set *token.FileSet, node ast.Node) bool {
+	e, ok := node.(*ast.BinaryExpr)
+	if !ok || e.Op != token.LAND || countTerms(e.Y) > 1 {
+		return false
+	}
+	startsLine := set.Position(e.Y.Pos()).Line > set.Position(e.X.End()).Line
+	return startsLine && (countTerms(e.X) == 1 || isList(set, e.X))
 }
 
 func isAnd(e ast.Expr) bool {

@@ -26,7 +26,7 @@ func EndRecovery(c *model.Input, r *model.Recovery) {
 // RecordsAfter returns the records after the leader has committed what the readings show.
 func RecordsAfter(c *model.Input) model.Records {
 	list := c.Records
-	for _, x := range assess.Of(c).Updates().ChangedRecords() {
+	for _, x := range assess.Of(c).ChangedRecords() {
 		list = list.With(x.Addr, func(r *model.Record) { *r = x })
 	}
 	return list
@@ -100,7 +100,7 @@ func (b *Builder) Paused(until time.Duration) *Builder {
 
 // Recorded stores in the case what the leader would record now.
 func (b *Builder) Recorded() *Builder {
-	b.Case.Claims, b.Case.Records = b.Assessed().Updates().NextClaims(), RecordsAfter(&b.Case)
+	b.Case.Claims, b.Case.Records = b.Assessed().NextClaims(), RecordsAfter(&b.Case)
 	return b
 }
 

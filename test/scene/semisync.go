@@ -19,7 +19,7 @@ func (b *Builder) SemiSync(count int) *Builder {
 			b.Ledger(b.Case.Snapshot.Servers[n].Addr, func(r *model.Record) { r.Acks.May = true })
 		} else {
 			st.SemiSync = topology.SemiSync{
-				SourceEnabled: true, SourceActive: true, WaitCount: f.SemiSync().WaitCount(f.Server(b.Case.Snapshot.Servers[n].Addr)),
+				SourceEnabled: true, SourceActive: true, WaitCount: f.WaitCount(f.Server(b.Case.Snapshot.Servers[n].Addr)),
 				Clients: replicas,
 				Timeout: topology.Forever, WaitPoint: model.AfterSync, WaitsWithoutReplicas: true,
 			}

@@ -77,7 +77,7 @@ func (b *Builder) Effect(s model.Step) {
 		}
 	case model.CommitRoute, model.RollBack:
 		epoch := b.Case.Snapshot.Route.Epoch
-		b.Case.Intent.Guarantee = b.Assessed().Loss().Guarantee(b.Assessed().Server(s.Target))
+		b.Case.Intent.Guarantee = b.Assessed().Guarantee(b.Assessed().Server(s.Target))
 		b.Case.Snapshot.Route = routing.RouteTo(b.Assessed(), s.Target)
 		b.Case.Snapshot.Route.Epoch = max(epoch, b.Case.Intent.Epoch) + 1
 		for n := range b.Case.Snapshot.Proxies {

@@ -71,7 +71,7 @@ var sabotages = []sabotage{
 		never("raft/ledger/rescue.go", "!failover.ProvesUnacknowledged(x.Data)"),
 	}},
 	{"return: clone before the transactions are saved", "invariant 18", 4, []edit{
-		never("failover/guard/destroys.go", "!k.IsPromotionOrCommand && !k.Divergence().IsSaved(k.step.Target, extra)"),
+		never("failover/guard/destroys.go", "!k.IsPromotionOrCommand && !k.IsSaved(k.step.Target, extra)"),
 	}},
 	{"guarantee: trust the policy", "invariant 17", 1, []edit{
 		always("failover/assess/guarantee.go", "why == nil"),

@@ -263,9 +263,9 @@ func firstOf(variants ...variant) model.Code {
 // withEvidence adds what the sidecars and the replicas of a server have seen.
 func withEvidence(c *assess.Cluster, h hit, variants ...variant) hit {
 	if s := c.Server(h.server); !s.Fresh() {
-		h.evidence = c.Probes().ObserverEvidence(s)
+		h.evidence = c.ObserverEvidence(s)
 	}
-	h.evidence, h.variant = append(h.evidence, c.Probes().ReplicaEvidence(h.server)...), firstOf(variants...)
+	h.evidence, h.variant = append(h.evidence, c.ReplicaEvidence(h.server)...), firstOf(variants...)
 	return h
 }
 

@@ -116,12 +116,12 @@ func appendNew(list []string, s string) []string {
 
 // byProbes are the causes of a finding about a server that some sidecars cannot read.
 func byProbes(c *assess.Cluster, h hit) []model.Cause {
-	return c.Probes().ProbeFailures(c.Server(h.server))
+	return c.ProbeFailures(c.Server(h.server))
 }
 
 // byTest is the cause of a finding about a failed login test.
 func byTest(c *assess.Cluster, h hit) []model.Cause {
-	return []model.Cause{c.Preflight().LastTest(h.server).Cause}
+	return []model.Cause{c.LastTest(h.server).Cause}
 }
 
 // shows returns the causes of a finding that is itself the observation of one.
@@ -160,12 +160,12 @@ func hasUnresolvedName(list []model.Cause) bool {
 
 // byStall is the cause of a finding about a primary that does not commit.
 func byStall(c *assess.Cluster, _ hit) []model.Cause {
-	return []model.Cause{c.Writability().StallOf().CauseOn(c.PrimaryAddr)}
+	return []model.Cause{c.StallOf().CauseOn(c.PrimaryAddr)}
 }
 
 // lockInTest returns the lock that the last test has found on the primary, if any.
 func lockInTest(c *assess.Cluster) []model.Cause {
-	if t := c.Preflight().Tested(c.PrimaryAddr); t != nil && t.IsLocked {
+	if t := c.RecentTest(c.PrimaryAddr); t != nil && t.IsLocked {
 		return []model.Cause{model.CauseOn(t.Server, topology.CauseLock, t.At)}
 	}
 	return nil
@@ -174,11 +174,11 @@ func lockInTest(c *assess.Cluster) []model.Cause {
 // restoreServer proposes what to do about a server that Remora cannot read.
 func restoreServer(c *assess.Cluster, i *assess.Server) advice.Action {
 	switch {
-	case hasUnresolvedName(c.Probes().ProbeFailures(i)):
+	case hasUnresolvedName(c.ProbeFailures(i)):
 		return advice.Investigate.On(i.Addr).Saying("the name of %s cannot be resolved; %s", i.Addr,
 			assess.RemedyFor(topology.CauseNameResolution))
 	case i.Reach == topology.Down:
 		return advice.StartServer.On(i.Addr)
 	}
-	return advice.Fix.On(i.Addr).Saying("make %s readable for Remora: %s", i.Addr, c.Probes().WhyUnreadable(i.Addr))
+	return advice.Fix.On(i.Addr).Saying("make %s readable for Remora: %s", i.Addr, c.WhyUnreadable(i.Addr))
 }

@@ -36,7 +36,7 @@ var clientProblems = []Problem{
 		Code: "ApplicationCannotLogIn", Priority: broken, Title: "An application user cannot log in to SUBJECT",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				words := c.Preflight().DescribeRefusedUsers(i.Addr)
+				words := c.DescribeRefusedUsers(i.Addr)
 				if i == c.Primary {
 					words = usersLeftBehind(c)
 				}
@@ -50,7 +50,7 @@ var clientProblems = []Problem{
 // cannot log in to the present one; nil if there are none.
 func usersLeftBehind(c *assess.Cluster) *reason.Reason {
 	if h := c.Promotion(); h != nil {
-		return c.Preflight().CompareAccounts(h.To, h.From)
+		return c.CompareAccounts(h.To, h.From)
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func writesBeforeMeasurement(c *assess.Cluster) model.Writes {
 	var from topology.Addr
 	if in, last := c.Intent, c.Last; in != nil {
 		from = in.From
-	} else if last != nil && c.Snapshot.TakenAt.Sub(c.Activity().LastRecoveryEnd()) <= measuredAfter {
+	} else if last != nil && c.Snapshot.TakenAt.Sub(c.LastRecoveryEnd()) <= measuredAfter {
 		from = last.Intent.From
 	}
 	if from != "" {
@@ -82,7 +82,7 @@ func writesBeforeMeasurement(c *assess.Cluster) model.Writes {
 		return unknown("", phrase.Sentence(fmt.Sprintf("Remora's heartbeat write is hanging on primary %s, and Remora "+
 			"cannot check why: %s", c.PrimaryAddr, h.Unexplained)), checkDisk(c))
 	}
-	cutOff := slices.DeleteFunc(c.Probes().SidecarsCutOff(c.Primary), func(node string) bool {
+	cutOff := slices.DeleteFunc(c.SidecarsCutOff(c.Primary), func(node string) bool {
 		return !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == node })
 	})
 	if len(cutOff) == 0 {
@@ -126,7 +126,7 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 		return nil, nil
 	}
 	cause = reason.New(phrase.Sentence(describeProxyFailure(p, x)))
-	switch users := c.Preflight().DescribeRefusedUsers(c.PrimaryAddr); {
+	switch users := c.DescribeRefusedUsers(c.PrimaryAddr); {
 	case x.Lagged:
 		return cause, []advice.Action{advice.Fix.At(p.Node).Saying("set max_replication_lag to 0 for the writer " +
 			"hostgroup in ProxySQL")}
@@ -135,16 +135,16 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 			[]advice.Action{advice.RepairAccount.On(c.PrimaryAddr)}
 	}
 	// No server is known to accept these users. They may be obsolete, so the other actions stay.
-	if users := c.Preflight().DescribeUsersWithoutAccount(c.PrimaryAddr); users != nil {
+	if users := c.DescribeUsersWithoutAccount(c.PrimaryAddr); users != nil {
 		cause = reason.Newf("%s %s", cause, phrase.Sentence(users.String()))
 		actions = append(actions, advice.RepairAccount.On(c.PrimaryAddr).Saying("check whether applications still need it"))
 	}
-	if !slices.Contains(c.Probes().SidecarsCutOff(c.Primary), p.Node) { // so the login may be what fails
+	if !slices.Contains(c.SidecarsCutOff(c.Primary), p.Node) { // so the login may be what fails
 		return cause, append(actions, advice.Investigate.At(p.Node).Saying("check stats_mysql_errors in ProxySQL"))
 	}
 	actions = append(actions, checkNetwork(p.Node, c.PrimaryAddr))
 	if ch := promotion.Choose(c, promotion.Criteria{Kind: model.KindSwitchover}); c.Primary.Fresh() && ch.Ok() &&
-		!slices.Contains(c.Probes().SidecarsCutOff(ch.Best.Server), p.Node) {
+		!slices.Contains(c.SidecarsCutOff(ch.Best.Server), p.Node) {
 		actions = append(actions, advice.Switchover.On(ch.Best.Addr))
 	}
 	return cause, actions
@@ -176,7 +176,7 @@ const DirectSessionsCheck = "direct sessions"
 // switchover.
 func PrivilegedSessions(c *assess.Cluster) []assess.Precondition {
 	const name = DirectSessionsCheck
-	t := c.Preflight().Tested(c.PrimaryAddr)
+	t := c.RecentTest(c.PrimaryAddr)
 	if t == nil || len(t.Privileged) == 0 {
 		return nil
 	}
@@ -206,8 +206,8 @@ func PrivilegedSessions(c *assess.Cluster) []assess.Precondition {
 // describeUsersAtRisk names the users of the proxies that a change of the primary may have locked
 // out. If the accounts of the old primary are unknown, it assumes that all users worked there.
 func describeUsersAtRisk(c *assess.Cluster, from, to topology.Addr) *reason.Reason {
-	if old := c.Preflight().LastTest(from); old != nil && len(old.Accounts) > 0 {
-		return c.Preflight().CompareAccounts(to, from)
+	if old := c.LastTest(from); old != nil && len(old.Accounts) > 0 {
+		return c.CompareAccounts(to, from)
 	}
-	return c.Preflight().DescribeUsersWithoutAccount(to)
+	return c.DescribeUsersWithoutAccount(to)
 }

@@ -31,7 +31,7 @@ func WritableServers(c *assess.Cluster) (list []topology.Addr) {
 // a leader writes heartbeats, so a primary without commits may just be idle.
 func LocalWrites(c *assess.Cluster) (w model.Writes) {
 	const usualPause = 4 * time.Second
-	seen := c.Writability().SeenCommits()
+	seen := c.SeenCommits()
 	idleSince := cmp.Or(seen.Last, seen.Since, c.Snapshot.TakenAt)
 	switch {
 	case c.Snapshot.Route.IsStandby && !c.Primary.IsOpen():
@@ -40,7 +40,7 @@ func LocalWrites(c *assess.Cluster) (w model.Writes) {
 	case c.PrimaryAddr == "":
 		return model.Writes{Possible: model.WritesUnknown}
 	case !c.Primary.Fresh():
-		return unknown("", fmt.Sprintf("Primary %s cannot be read.", c.PrimaryAddr)).Because(c.Probes().ProbeFailures(c.Primary)...)
+		return unknown("", fmt.Sprintf("Primary %s cannot be read.", c.PrimaryAddr)).Because(c.ProbeFailures(c.Primary)...)
 	case !c.Primary.TakesChanges(): // a leader elsewhere may have replaced it
 		return unknown("", fmt.Sprintf("The last known primary %s accepts no writes.", c.PrimaryAddr))
 	}
@@ -74,7 +74,7 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 	w := impossible("This host cannot reach any writable server.", startFleet, advice.PromoteByHand.On(primary).
 		Saying("if the primary is down, promote a replica manually as described in docs/on-call/emergency.md"))
 	w.Affected = "Clients that use the proxy on this host"
-	return primary, w.Because(c.Probes().ProbeFailures(c.Primary)...)
+	return primary, w.Because(c.ProbeFailures(c.Primary)...)
 }
 
 // ThroughOwnProxy says whether the clients of this host's proxy can write to a server.
@@ -95,7 +95,7 @@ func ThroughOwnProxy(c *assess.Cluster, primary topology.Addr) model.Writes {
 		return w.Through(model.ProxyPaths{Open: []string{p.Node}})
 	}
 	w.Cause = fmt.Sprintf("%s accepts writes, but ProxySQL on %s does not send writes to that server.", primary, p.Node)
-	if why := c.Fencing().Contradiction(); why != nil && p.Override == nil {
+	if why := c.Contradiction(); why != nil && p.Override == nil {
 		w.Cause += " Remora cannot confirm that the last known topology is still valid, because " + why.String() + "."
 	}
 	w.Actions = []advice.Action{startFleet, advice.OpenProxy.On(primary)}

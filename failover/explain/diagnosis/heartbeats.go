@@ -53,18 +53,22 @@ func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 // mayBeBlocked returns a primary whose writes hang, and the replicas for whose applier somebody has
 // waited for a while. These are at most three servers, with the new primary of a recovery first.
 func mayBeBlocked(c *assess.Cluster) (list []*assess.Server) {
-	isSlow := c.Intent != nil && c.Snapshot.TakenAt.Sub(c.Activity().RecoveryStart()) > time.Second
+	isSlow := c.Intent != nil && c.Snapshot.TakenAt.Sub(c.RecoveryStart()) > time.Second
 	for _, i := range c.Servers {
-		switch lag, _ := i.Lag(); {
-		case !i.Fresh():
+		lag, _ := i.Lag()
+		if !i.Fresh() {
+			continue
+		}
+		switch {
 		case i == c.Primary:
-			if c.Heartbeats.LockedWrites > 0 || c.Heartbeats.Stall != nil || c.Writability().RefusesWrites(i) != nil {
+			if c.Heartbeats.LockedWrites > 0 || c.Heartbeats.Stall != nil || c.RefusesWrites(i) != nil {
 				list = append(list, i)
 			}
 		case i.Channel() == nil || i.Channel().SQL != topology.ThreadYes || i.IsDelayed():
+			continue
 		case isSlow && i.Addr == c.Intent.To && i.Unapplied() > 0:
 			list = slices.Insert(list, 0, i)
-		case isSlow && i.Unapplied() > 0, max(lag, c.Reads().MeasuredLag(i.Addr), i.ApplyTime().Longest) > lagLimit(c):
+		case isSlow && i.Unapplied() > 0, max(lag, c.MeasuredLag(i.Addr), i.ApplyTime().Longest) > lagLimit(c):
 			list = append(list, i)
 		}
 	}
@@ -73,13 +77,13 @@ func mayBeBlocked(c *assess.Cluster) (list []*assess.Server) {
 
 // mayReplicateHeartbeats says that a heartbeat in the binary log can do no harm.
 func mayReplicateHeartbeats(c *assess.Cluster) bool {
-	if c.Activity().RefuseInactive() != nil || c.Downtime(c.PrimaryAddr) != nil {
+	if c.RefuseInactive() != nil || c.Downtime(c.PrimaryAddr) != nil {
 		return false // somebody may rely on an idle log
 	}
 	if !c.UsesGTID || c.Primary.GTIDMode != "ON" || !c.Policy.Repair.SaveErrant {
 		return false // an old primary with an extra heartbeat could not rejoin by itself
 	}
-	if len(c.Outsiders().OutsideSources()) > 0 || c.Sites().FollowsUpstream() {
+	if len(c.OutsideSources()) > 0 || c.FollowsUpstream() {
 		return false // it could collide with a transaction of that source
 	}
 	return !slices.ContainsFunc(c.Servers, (*assess.Server).CannotLogRows)
@@ -143,6 +147,7 @@ func writesThatStall(c *assess.Cluster, s *model.Stall) model.Writes {
 	case s.Cause == topology.CauseOverload:
 		w.Actions = []advice.Action{advice.LimitLoad.On(c.PrimaryAddr)}
 	case c.Intent != nil:
+		return w
 	case left > 0 && c.Primary.GTIDMode == "ON" && len(HeldBack(c)) == 0:
 		w.Cause += fmt.Sprintf(" Remora will fail over in %s unless a commit succeeds.", phrase.Duration(left))
 		w.Actions = []advice.Action{advice.Wait.Now(), checkDisk(c)}
@@ -159,16 +164,16 @@ var heartbeatProblems = []Problem{
 		Title:  "Primary SUBJECT cannot commit",
 		causes: byStall,
 		match: func(c *assess.Cluster) []hit {
-			return hits(c.Writability().CannotCommit(),
-				func() hit { return hitAt(c.PrimaryAddr, DescribeStall(c, c.Writability().StallOf())) })
+			return hits(c.CannotCommit(),
+				func() hit { return hitAt(c.PrimaryAddr, DescribeStall(c, c.StallOf())) })
 		},
 	},
 	{
 		Code: "PrimaryCommitsStalled", Priority: Urgent, Title: "Commits are stalled on primary SUBJECT",
 		causes: byStall,
 		match: func(c *assess.Cluster) []hit {
-			s := c.Writability().StallOf()
-			return hits(s != nil && s.Cause != topology.CauseAcknowledgement && !c.Writability().CannotCommit(), func() hit {
+			s := c.StallOf()
+			return hits(s != nil && s.Cause != topology.CauseAcknowledgement && !c.CannotCommit(), func() hit {
 				return hitAt(c.PrimaryAddr, DescribeStall(c, s))
 			})
 		},

@@ -25,8 +25,8 @@ func WriteInterruption(c *assess.Cluster) (held, opened time.Time) {
 	}
 	// The interruption has not ended while clients cannot log in. After a
 	// failover they may also miss a database.
-	refusesUsers := c.Preflight().DescribeRefusedUsers(in.To) != nil || describeUsersAtRisk(c, in.From, in.To) != nil
-	lacksData := in.Kind == model.KindFailover && c.Integrity().MissingDatabase(in.To, in.From) != ""
+	refusesUsers := c.DescribeRefusedUsers(in.To) != nil || describeUsersAtRisk(c, in.From, in.To) != nil
+	lacksData := in.Kind == model.KindFailover && c.MissingDatabase(in.To, in.From) != ""
 	if !all || refusesUsers || lacksData {
 		opened = time.Time{}
 	}
@@ -37,15 +37,15 @@ func WriteInterruption(c *assess.Cluster) (held, opened time.Time) {
 // should. Without either, the test write of the promotion is the last evidence.
 func AwaitsCommit(c *assess.Cluster) bool {
 	hasHeartbeats := c.Heartbeats.Primary != "" && c.Heartbeats.Unavailable == "" && PlanHeartbeat(c).Replicated
-	return c.Writability().SeenCommits().First.IsZero() && (hasHeartbeats || HasNoCommit(c))
+	return c.SeenCommits().First.IsZero() && (hasHeartbeats || HasNoCommit(c))
 }
 
 // HasNoCommit says that the new primary has not committed yet, and that Remora sees it blocked.
 func HasNoCommit(c *assess.Cluster) bool {
-	if !c.Writability().SeenCommits().First.IsZero() || !c.Primary.Fresh() || !c.Site.State.MayWrite() {
+	if !c.SeenCommits().First.IsZero() || !c.Primary.Fresh() || !c.Site.State.MayWrite() {
 		return false
 	}
-	return c.Writability().StallOf() != nil || c.Primary.Commits.Stalled >= assess.StalledFor || awaitsReplica(c, c.Primary)
+	return c.StallOf() != nil || c.Primary.Commits.Stalled >= assess.StalledFor || awaitsReplica(c, c.Primary)
 }
 
 // awaitsReplica says that commits on the new primary wait for a replica that is missing, or that

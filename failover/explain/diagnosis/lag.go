@@ -39,7 +39,7 @@ func unrestoredSyncing(c *assess.Cluster) []hit {
 		if !i.IsRelaxed() {
 			return "", false
 		}
-		t := c.Activity().LastTry(model.Step{Kind: model.RestoreSyncing, Target: i.Addr})
+		t := c.LastTry(model.Step{Kind: model.RestoreSyncing, Target: i.Addr})
 		if !t.Failed() {
 			return "", false
 		}
@@ -58,7 +58,7 @@ func whyLagging(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	if n := tooFewAppliers(c, i); n > 0 {
 		sentences = append(sentences, fmt.Sprintf("It has only %s.", phrase.Count(n, "applier thread")))
 	}
-	if why := c.Writability().BlockageOf(i.Addr).DescribeApplier(); why != nil {
+	if why := c.BlockageOf(i.Addr).DescribeApplier(); why != nil {
 		sentences = append(sentences, why.String())
 	}
 	return reason.If(len(sentences) > 0, "%s", strings.Join(sentences, " "))
@@ -66,7 +66,7 @@ func whyLagging(c *assess.Cluster, i *assess.Server) *reason.Reason {
 
 // tooFewAppliers returns the number of applier threads if more of them could help; otherwise 0.
 func tooFewAppliers(c *assess.Cluster, i *assess.Server) int {
-	t, b := c.Preflight().LastTest(i.Addr), c.Writability().BlockageOf(i.Addr)
+	t, b := c.LastTest(i.Addr), c.BlockageOf(i.Addr)
 	hasOtherCause := !i.ApplyTime().IsMeasured || (b != nil && (b.IsLocked || b.LacksPrimaryKey))
 	if t == nil || hasOtherCause || t.Preflight.Appliers >= model.AdvisedAppliers {
 		return 0
@@ -76,7 +76,7 @@ func tooFewAppliers(c *assess.Cluster, i *assess.Server) int {
 
 // reduceLag proposes what to do about the known reason for the lag of a replica.
 func reduceLag(c *assess.Cluster, h hit) []advice.Action {
-	switch i, b := c.Server(h.server), c.Writability().BlockageOf(h.server); {
+	switch i, b := c.Server(h.server), c.BlockageOf(h.server); {
 	case len(lockActions(b)) > 0:
 		return lockActions(b)
 	case b != nil && b.IsLocked:
@@ -94,7 +94,7 @@ func reduceLag(c *assess.Cluster, h hit) []advice.Action {
 // RemedyForLag says in a clause how a replica that makes progress can become faster.
 func RemedyForLag(c *assess.Cluster, i *assess.Server) string {
 	const otherwise = "try again when clients write less"
-	if b := c.Writability().BlockageOf(i.Addr); b != nil && b.LacksPrimaryKey {
+	if b := c.BlockageOf(i.Addr); b != nil && b.LacksPrimaryKey {
 		return fmt.Sprintf("add a primary key to table %s, or %s", b.Table, otherwise)
 	}
 	if tooFewAppliers(c, i) > 0 {

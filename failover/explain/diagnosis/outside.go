@@ -22,7 +22,7 @@ var outsideProblems = []Problem{
 		Code: "PrimaryHasOutsideSource", Priority: Advice, Title: "Primary SUBJECT replicates from a server outside the " +
 			"cluster",
 		match: func(c *assess.Cluster) []hit {
-			sources := c.Outsiders().OutsideSources()
+			sources := c.OutsideSources()
 			return hits(len(sources) > 0, func() hit {
 				return hitf(c.PrimaryAddr, "primary %s replicates from %s, outside the cluster; a failover would stop "+
 					"that replication",
@@ -38,7 +38,7 @@ var outsideProblems = []Problem{
 				return nil
 			}
 			stopped := slices.DeleteFunc(slices.Clone(last.Intent.OutsideSources), func(a topology.Addr) bool {
-				return slices.Contains(c.Outsiders().OutsideSources(), a)
+				return slices.Contains(c.OutsideSources(), a)
 			})
 			return hits(len(stopped) > 0, func() hit {
 				return hitf(c.PrimaryAddr, "replication from %s stopped after %s %s. This replication was configured on "+

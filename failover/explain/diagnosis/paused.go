@@ -18,13 +18,13 @@ func RecordOf(c *assess.Cluster, r model.Refusal) string {
 var pauseProblems = []Problem{{
 	Code: "Paused", Priority: Advice, Title: "Automatic failover is paused",
 	match: func(c *assess.Cluster) []hit {
-		r := c.Activity().RefuseInactive()
+		r := c.RefuseInactive()
 		return hits(r != nil && !c.Observed, func() hit { return hitAt("", r.Message) })
 	},
 }, {
 	Code: "Observed", Priority: Advice, Title: "This cluster is in observe mode",
 	Actions: []advice.Kind{advice.Manage},
 	match: func(c *assess.Cluster) []hit {
-		return hits(c.Observed, func() hit { return hitAt("", c.Activity().RefuseObserved().Message) })
+		return hits(c.Observed, func() hit { return hitAt("", c.RefuseObserved().Message) })
 	},
 }}

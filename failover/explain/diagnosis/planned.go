@@ -17,14 +17,14 @@ func isOutOfService(c *assess.Cluster, a topology.Addr) bool {
 	if a == "" || a == c.PrimaryAddr {
 		return false
 	}
-	op := c.Activity().OperationOn(a)
+	op := c.OperationOn(a)
 	isWorkedOn := op != nil && op.Current() != nil && op.Current().Server == a && !op.IsResting()
 	return isWorkedOn || awaitsCopy(c, a) || c.Downtime(a) != nil
 }
 
 // awaitsCopy says that a running rebuild has given up the data of a server.
 func awaitsCopy(c *assess.Cluster, a topology.Addr) bool {
-	op := c.Activity().ActiveRejoin(a)
+	op := c.ActiveRejoin(a)
 	return op != nil && op.Kind == model.SiteRebuild && !op.IsResting()
 }
 
@@ -76,15 +76,16 @@ func unplannedObstacles(c *assess.Cluster, r model.Readiness) []model.Refusal {
 // awaitWork says what ends the planned work.
 func awaitWork(c *assess.Cluster) advice.Action {
 	for _, i := range c.Others() {
-		switch d := c.Downtime(i.Addr); {
-		case d == nil || c.Activity().OperationOn(i.Addr) != nil:
-		case d.IsDrain():
+		d := c.Downtime(i.Addr)
+		if d == nil || c.OperationOn(i.Addr) != nil {
+			continue
+		}
+		if d.IsDrain() {
 			return advice.Wait.On(i.Addr).Saying("when the work on %s is done, run `remora server undrain %s %s`", i.Addr,
 				c.Snapshot.Cluster, i.Addr.ShellWord())
-		default:
-			return advice.Wait.On(i.Addr).Saying("when the work on %s is done, run `remora server undrain --downtime-only %s %s`", i.Addr,
-				c.Snapshot.Cluster, i.Addr.ShellWord())
 		}
+		return advice.Wait.On(i.Addr).Saying("when the work on %s is done, run `remora server undrain --downtime-only %s %s`", i.Addr,
+			c.Snapshot.Cluster, i.Addr.ShellWord())
 	}
 	return advice.Wait.Now().Saying("Remora returns the server to service by itself")
 }
@@ -98,11 +99,13 @@ func describeWork(c *assess.Cluster) string {
 		}
 	}
 	for _, i := range c.Servers {
-		switch d := c.Downtime(i.Addr); {
-		case d == nil || c.Activity().OperationOn(i.Addr) != nil:
-		case d.IsDrain():
+		d := c.Downtime(i.Addr)
+		if d == nil || c.OperationOn(i.Addr) != nil {
+			continue
+		}
+		if d.IsDrain() {
 			list = append(list, fmt.Sprintf("%s is drained", i.Addr))
-		default:
+		} else {
 			list = append(list, fmt.Sprintf("%s is in downtime", i.Addr))
 		}
 	}

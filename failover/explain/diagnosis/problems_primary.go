@@ -13,7 +13,7 @@ import (
 )
 
 func primaryLostTransactions(c *assess.Cluster) []hit {
-	i, lost := c.Loss().LostByPrimary()
+	i, lost := c.LostByPrimary()
 	return hits(i != nil, func() hit {
 		return hitf(c.PrimaryAddr, "primary %s restarted and lost %s that %s still has: %s", c.PrimaryAddr,
 			phrase.Count(lost.Count(), "transaction"), i.Addr, assess.ClipSet(lost))
@@ -23,11 +23,11 @@ func primaryLostTransactions(c *assess.Cluster) []hit {
 // MissingHistory returns the transactions that the primary once had, if no failover can restore
 // them.
 func MissingHistory(c *assess.Cluster) gtid.Set {
-	if holder, _ := c.Loss().LostByPrimary(); !c.Primary.Fresh() || holder != nil || c.Integrity().IsResetHarmless() ||
-		c.Sites().IsRewritingHistory() {
+	if holder, _ := c.LostByPrimary(); !c.Primary.Fresh() || holder != nil || c.IsResetHarmless() ||
+		c.IsRewritingHistory() {
 		return gtid.Set{}
 	}
-	return c.Primary.Shortened().Union(c.Loss().LostUnobserved())
+	return c.Primary.Shortened().Union(c.LostUnobserved())
 }
 
 // primaryProblems concern a primary that is unreachable or does not answer.
@@ -58,7 +58,7 @@ var primaryProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return hits(isStuck(c) && !outOfConnections(c), func() hit {
 				sentence := fmt.Sprintf("primary %s responds, but no sidecar can query it%s", c.PrimaryAddr, firstProbeError(c))
-				return hitAt(c.PrimaryAddr, sentence, c.Probes().ObserverEvidence(c.Primary)...)
+				return hitAt(c.PrimaryAddr, sentence, c.ObserverEvidence(c.Primary)...)
 			})
 		},
 	},
@@ -105,7 +105,7 @@ var primaryProblems = []Problem{
 // stillReceives says why an unreachable primary does not count as dead, and when it would.
 func stillReceives(c *assess.Cluster) string {
 	sentence := fmt.Sprintf("%d of %d sidecars cannot reach primary %s, but %s events from it",
-		len(c.Probes().ObserversOfFailure(c.Primary)), len(c.Snapshot.Observers), c.PrimaryAddr,
+		len(c.ObserversOfFailure(c.Primary)), len(c.Snapshot.Observers), c.PrimaryAddr,
 		ReceiversWords(c.Receivers(c.PrimaryAddr)))
 	if mayBeShuttingDown(c) {
 		return sentence + ". It refuses connections, as MySQL does for about 10 s during a shutdown. Remora waits until " +
@@ -168,10 +168,10 @@ func tooManyConnections(c *assess.Cluster) []hit {
 	case isStuck(c) && outOfConnections(c):
 		sentence := fmt.Sprintf("primary %s is running but has reached its connection "+
 			"limit%s", c.PrimaryAddr, firstProbeError(c))
-		return []hit{hitAt(c.PrimaryAddr, sentence, c.Probes().ObserverEvidence(c.Primary)...)}
+		return []hit{hitAt(c.PrimaryAddr, sentence, c.ObserverEvidence(c.Primary)...)}
 	case c.Primary.Fresh() && c.Primary.MaxConnections > 0 &&
 		c.Primary.Connections >= c.Primary.MaxConnections:
-		b := cmp.Or(c.Writability().BlockageOf(c.PrimaryAddr), &model.Blockage{})
+		b := cmp.Or(c.BlockageOf(c.PrimaryAddr), &model.Blockage{})
 		return []hit{hitf(c.PrimaryAddr, "clients are using %d of %d connections on primary %s, so new connections fail%s",
 			c.Primary.Connections, c.Primary.MaxConnections, c.PrimaryAddr,
 			phrase.When(b.Busiest != "", ". %s", phrase.Capitalize(b.Busiest)))}
@@ -196,7 +196,7 @@ func deadPrimary(c *assess.Cluster) []hit {
 		rest += ", although all replicas are reachable"
 	}
 	h.sentence = fmt.Sprintf("primary %s is dead: %d of %d sidecars cannot reach it, and %s%s", c.PrimaryAddr,
-		len(c.Probes().ObserversOfFailure(c.Primary)), len(c.Snapshot.Observers), rest, c.Outsiders().ForeignSourcesNote())
+		len(c.ObserversOfFailure(c.Primary)), len(c.Snapshot.Observers), rest, c.ForeignSourcesNote())
 	return []hit{withEvidence(c, h,
 		variant{"DeadCoMaster", isRing && t.valid == t.all}, variant{"DeadCoMasterAndSomeReplicas", isRing},
 		variant{"DeadMasterWithoutReplicas", t.all == 0}, variant{"DeadMasterAndReplicas", h.isFinal},
@@ -209,7 +209,7 @@ func unreachable(c *assess.Cluster) []hit {
 	case reach == topology.Down && !c.IsDead(c.PrimaryAddr):
 		h.sentence = stillReceives(c)
 	case reach == topology.Partial:
-		observers, why := c.Probes().ObserversOfFailure(c.Primary), "a failover requires a majority of the sidecars to agree"
+		observers, why := c.ObserversOfFailure(c.Primary), "a failover requires a majority of the sidecars to agree"
 		if len(observers) > len(c.Snapshot.Observers)/2 {
 			why = "Remora is waiting for the other sidecars to check the primary"
 		}

@@ -38,7 +38,7 @@ var rejoinProblems = []Problem{
 				if !needsRejoin || !i.Below(c.Primary).IsCovered() {
 					return "", false
 				}
-				nodes := c.Fencing().ProxiesStillWritingTo(i)
+				nodes := c.ProxiesStillWritingTo(i)
 				return fmt.Sprintf("%s is not a replica of primary %s yet: %s; %s",
 						i.Addr, c.PrimaryAddr, assess.ServedWords(nodes), assess.FenceProxiesAdvice(nodes)),
 					len(nodes) > 0
@@ -53,8 +53,8 @@ var rejoinProblems = []Problem{
 				return nil
 			}
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				isDetached := i.Fresh() && !i.IsReplica() && !i.TakesChanges() && c.Divergence().ExtraOf(i).Empty()
-				isInUse := i.Record.Manual.IsHold() || i.Record.Cloning != nil || c.Activity().ActiveRejoin(i.Addr) != nil
+				isDetached := i.Fresh() && !i.IsReplica() && !i.TakesChanges() && c.ExtraOf(i).Empty()
+				isInUse := i.Record.Manual.IsHold() || i.Record.Cloning != nil || c.ActiveRejoin(i.Addr) != nil
 				return fmt.Sprintf("%s has no replication source, and the policy has `rejoin: manual`", i.Addr),
 					isDetached && !isInUse
 			})
@@ -68,8 +68,10 @@ var rejoinProblems = []Problem{
 				op, hasFailed := xslices.Find(c.Operations, func(op model.Operation) bool {
 					return op.IsRejoin() && op.Server == i.Addr && op.State == model.OperationFailed
 				})
+				if c.ActiveRejoin(i.Addr) != nil || (hasFailed && op.Kind == model.AddServer) { // see OperationStopped
+					continue
+				}
 				switch {
-				case c.Activity().ActiveRejoin(i.Addr) != nil, hasFailed && op.Kind == model.AddServer: // see OperationStopped
 				case i.Record.Cloning != nil:
 					found = append(found, hitf(i.Addr, "%s. Run `remora server rejoin` with --clone to clone again, or "+
 						"with --restored if you have restored the data yourself%s",

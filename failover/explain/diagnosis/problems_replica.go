@@ -36,7 +36,7 @@ var replicaProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return withViews(c, each(c.Others(), func(i *assess.Server) (string, bool) {
 				return fmt.Sprintf("%s is down: %d of %d sidecars cannot reach it; %s", i.Addr,
-						len(c.Probes().ObserversOfFailure(i)), len(c.Snapshot.Observers), c.Probes().LastSeen(i)),
+						len(c.ObserversOfFailure(i)), len(c.Snapshot.Observers), c.LastSeen(i)),
 					i.Reach == topology.Down && i.ReplacedView() == nil
 			}))
 		},
@@ -46,7 +46,7 @@ var replicaProblems = []Problem{
 		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				return fmt.Sprintf("Remora cannot read the status of %s: %s", i.Addr, c.Probes().WhyUnreadable(i.Addr)),
+				return fmt.Sprintf("Remora cannot read the status of %s: %s", i.Addr, c.WhyUnreadable(i.Addr)),
 					i.Reach == topology.Stuck && i.ReplacedView() == nil
 			})
 		},
@@ -59,7 +59,7 @@ var replicaProblems = []Problem{
 				if !i.Fresh() || c.Intent != nil || !i.IsReplica() {
 					return "", false
 				}
-				if source := c.SourceOf(i.Addr); c.Activity().LeftBehind(i.Addr, source) {
+				if source := c.SourceOf(i.Addr); c.LeftBehind(i.Addr, source) {
 					return fmt.Sprintf("replica %s replicates from %s%s", i.Addr, repair.DescribeFormerSource(c, i.Addr, source),
 						repair.WrongSourceReason(c, i)), true
 				}
@@ -86,7 +86,7 @@ var replicaProblems = []Problem{
 				if src == nil || len(stops) == 0 || isStoppedByRecovery(c, i, src) {
 					return "", false
 				}
-				if c.Activity().ActiveRejoin(i.Addr) != nil { // see RejoinUnderWay
+				if c.ActiveRejoin(i.Addr) != nil { // see RejoinUnderWay
 					return "", false
 				}
 				return fmt.Sprintf("replica %s: %s", i.Addr, describeReplicationError(c, i, src, stops)), true
@@ -112,7 +112,7 @@ var replicaProblems = []Problem{
 				}
 				words := fmt.Sprintf("replica %s: %s", i.Addr, stoppedWords(src))
 				switch why := repair.WhyNotRestart(c, i, src); {
-				case c.Activity().HasPendingStatement(i):
+				case c.HasPendingStatement(i):
 					words += "; Remora is reconfiguring it"
 				case why != nil && c.Intent == nil:
 					words += "; " + why.String()
@@ -125,7 +125,7 @@ var replicaProblems = []Problem{
 		Code: "ReplicaLagging", Priority: weak, Title: "SUBJECT {is|are} lagging",
 		propose: reduceLag,
 		causes: func(c *assess.Cluster, h hit) []model.Cause {
-			if b := c.Writability().BlockageOf(h.server); b != nil && b.IsLocked {
+			if b := c.BlockageOf(h.server); b != nil && b.IsLocked {
 				return []model.Cause{b.Cause()}
 			}
 			return nil
@@ -136,7 +136,7 @@ var replicaProblems = []Problem{
 					return "", false
 				}
 				lag, _ := i.Lag()
-				lag = max(lag, c.Reads().MeasuredLag(i.Addr)) - i.Channel().Delay.D()
+				lag = max(lag, c.MeasuredLag(i.Addr)) - i.Channel().Delay.D()
 				why := whyLagging(c, i)
 				if lag > c.Policy.Readers.MaxLag.D() && !i.IsDelayed() && !c.Observed && !c.Snapshot.Route.Reads(i.Addr) {
 					why = reason.New(strings.TrimSpace(why.String() +
@@ -151,14 +151,14 @@ var replicaProblems = []Problem{
 	{
 		Code: "ReadsAreOld", Priority: weak, Title: "SUBJECT {serves|serve} reads with old data",
 		match: func(c *assess.Cluster) []hit {
-			if c.Observed || c.Reads().CanWriterServe(c.PrimaryAddr) {
+			if c.Observed || c.CanWriterServe(c.PrimaryAddr) {
 				return nil
 			}
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				if i == c.Primary || !i.Fresh() || !c.Snapshot.Route.Serves(i.Addr) {
 					return "", false
 				}
-				age := c.Reads().AgeOfData(i)
+				age := c.AgeOfData(i)
 				return fmt.Sprintf("%s serves reads because primary %s cannot. Its data are at least %s old", i.Addr,
 					c.PrimaryAddr, phrase.Duration(age)), age > c.Policy.Readers.MaxLag.D()
 			})
@@ -269,7 +269,7 @@ func hasWhatThePrimaryLost(c *assess.Cluster, i *assess.Server) bool {
 		return false
 	}
 	if c.Primary.TakesChanges() {
-		return c.Loss().HasLostTransactions(i)
+		return c.HasLostTransactions(i)
 	}
 	return !i.Below(c.Primary).Lost().Empty()
 }
@@ -277,7 +277,7 @@ func hasWhatThePrimaryLost(c *assess.Cluster, i *assess.Server) bool {
 // repairReplication proposes what to do about a stopped replica.
 func repairReplication(c *assess.Cluster, i *assess.Server) advice.Action {
 	switch src, stops := i.StoppedChannel(); {
-	case c.Divergence().StartMayDeleteLastCopy(i):
+	case c.StartMayDeleteLastCopy(i):
 		return advice.Fix.On(i.Addr).Saying("do not start replication on %s until you have copied its relay log files. "+
 			"They may hold the only copy of some transactions, and MariaDB deletes them when replication starts", i.Addr)
 	case hasWhatThePrimaryLost(c, i):
@@ -333,7 +333,7 @@ func stoppedWords(src *assess.Channel) string {
 // withViews adds the views of the sidecars to each hit, as evidence.
 func withViews(c *assess.Cluster, found []hit) []hit {
 	for n := range found {
-		found[n].evidence = c.Probes().ObserverEvidence(c.Server(found[n].server))
+		found[n].evidence = c.ObserverEvidence(c.Server(found[n].server))
 	}
 	return found
 }

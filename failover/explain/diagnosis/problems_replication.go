@@ -109,9 +109,12 @@ func notEnoughSemiSync(c *assess.Cluster) []hit {
 	if !c.Primary.Fresh() {
 		return nil
 	}
-	s, ready, want := c.Primary.Commits, len(c.SemiSync().Acknowledgers(c.PrimaryAddr)), c.SemiSync().WaitCount(c.Primary)
-	switch v := c.Primary.CanCommit(); {
-	case v.Reason == assess.Blocked: // that has its own finding
+	s, ready, want := c.Primary.Commits, len(c.Acknowledgers(c.PrimaryAddr)), c.WaitCount(c.Primary)
+	v := c.Primary.CanCommit()
+	if v.Reason == assess.Blocked { // that has its own finding
+		return nil
+	}
+	switch {
 	case v.Reason == assess.WillBlock:
 		return []hit{withEvidence(c, hitAt(c.PrimaryAddr, v.Message), variant{"LockedSemiSyncMasterHypothesis", true})}
 	case c.Policy.Durability == policy.SemiSync && ready < want:

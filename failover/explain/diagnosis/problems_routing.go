@@ -74,9 +74,9 @@ var routingProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, i := range c.Servers {
-				if leader := leaderSidecar(c); leader != "" && slices.Contains(c.Probes().SidecarsCutOff(i), leader) {
+				if leader := leaderSidecar(c); leader != "" && slices.Contains(c.SidecarsCutOff(i), leader) {
 					sentence := fmt.Sprintf("the leader %s cannot reach %s, but other sidecars can", leader, i.Addr)
-					found = append(found, hitAt(i.Addr, sentence, c.Probes().ObserverEvidence(i)...))
+					found = append(found, hitAt(i.Addr, sentence, c.ObserverEvidence(i)...))
 				}
 			}
 			return found
@@ -204,7 +204,7 @@ var routingProblems = []Problem{
 		Code: "ProxyKills", Priority: serious, Title: "ProxySQL on SUBJECT can break semi-sync",
 		Actions: []advice.Kind{advice.ApplyFixes},
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) *reason.Reason {
-			if !c.Loss().CanEndWaits(p) || c.Observed {
+			if !c.CanEndWaits(p) || c.Observed {
 				return nil
 			}
 			return reason.Newf("the proxy on %s kills statements when clients disconnect, which also ends the semi-sync "+
@@ -289,14 +289,14 @@ func proxies(words func(*assess.Cluster, topology.Proxy) *reason.Reason) func(*a
 func sidecarAlone(c *assess.Cluster) []hit {
 	var found []hit
 	for _, i := range c.Servers {
-		blamers := c.Probes().SidecarsCutOff(i)
+		blamers := c.SidecarsCutOff(i)
 		if len(blamers) == 0 {
 			continue
 		}
 		found = append(found, hitAt(
 			i.Addr,
 			fmt.Sprintf("%s cannot reach %s, but other sidecars can", phrase.List(blamers), i.Addr),
-			c.Probes().ObserverEvidence(i)...,
+			c.ObserverEvidence(i)...,
 		))
 	}
 	return found

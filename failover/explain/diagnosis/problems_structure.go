@@ -92,7 +92,7 @@ var structureProblems = []Problem{
 		Code: "ReplicaFiltered", Priority: Advice, Title: "SUBJECT {has|have} replication filters",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				words := c.Integrity().DescribeOwnFilters(i)
+				words := c.DescribeOwnFilters(i)
 				return words.String(), i.Fresh() && words != nil
 			})
 		},
@@ -138,7 +138,7 @@ var structureProblems = []Problem{
 		Code: "BinlogFiltered", Priority: weak, Title: "SUBJECT {has|have} binary log filters",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				words := c.Integrity().DescribeBinlogFilters(i)
+				words := c.DescribeBinlogFilters(i)
 				return words.String(), i.Fresh() && words != nil
 			})
 		},
@@ -229,7 +229,7 @@ func policyMismatch(c *assess.Cluster) []hit {
 
 // semiSyncMismatch reports semi-sync settings that differ from the policy.
 func semiSyncMismatch(c *assess.Cluster, add func(a topology.Addr, format string, args ...any)) {
-	s, want := c.Primary.Commits, c.SemiSync().WaitCount(c.Primary)
+	s, want := c.Primary.Commits, c.WaitCount(c.Primary)
 	switch {
 	case s.HasNoPlugin:
 		add(c.PrimaryAddr, "the policy requires semi-sync, but the rpl_semi_sync_source plugin is not installed on primary "+
@@ -241,7 +241,7 @@ func semiSyncMismatch(c *assess.Cluster, add func(a topology.Addr, format string
 		add(c.PrimaryAddr, "primary %s fell back to asynchronous replication, so committed transactions can be lost",
 			c.PrimaryAddr)
 	default:
-		if unmet := c.Primary.Unmet(c.SemiSync().SourceSemiSync(want)); unmet != nil {
+		if unmet := c.Primary.Unmet(c.SourceSemiSync(want)); unmet != nil {
 			add(c.PrimaryAddr, "settings on primary %s do not match the policy: %s", c.PrimaryAddr, unmet)
 		}
 	}
@@ -266,7 +266,7 @@ func failing(c *assess.Cluster) []hit {
 	}
 	var found []hit
 	for _, step := range repair.WantedRepairs(c) {
-		t := c.Activity().LastTry(step)
+		t := c.LastTry(step)
 		if t == nil || !repair.IsExhausted(c, step) {
 			continue
 		}

@@ -30,7 +30,7 @@ var writerProblems = []Problem{
 		Code: "NoWriteableMaster", Priority: serious, Repaired: true, Title: "Primary SUBJECT is read-only",
 		causes: shows(topology.CauseReadOnly),
 		match: func(c *assess.Cluster) []hit {
-			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.Sites().IsChangingRole(), func() hit {
+			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.IsChangingRole(), func() hit {
 				return hitAt(c.PrimaryAddr, ReadOnlyPrimary(c))
 			})
 		},
@@ -38,7 +38,7 @@ var writerProblems = []Problem{
 	{
 		Code: "PrimaryBlocksWrites", Priority: Urgent, Title: "Primary SUBJECT is blocking writes",
 		match: func(c *assess.Cluster) []hit {
-			why := c.Writability().RefusesWrites(c.Primary)
+			why := c.RefusesWrites(c.Primary)
 			return hits(c.Intent == nil && why != nil && c.Primary.TakesChanges() &&
 				!c.Primary.HasTooManyConnections(), func() hit {
 				return hitf(c.PrimaryAddr, "clients cannot write to primary %s: %s", c.PrimaryAddr, why)
@@ -54,7 +54,7 @@ var writerProblems = []Problem{
 				return nil // SidecarLogInRefused
 			}
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				t := c.Preflight().Tested(i.Addr)
+				t := c.RecentTest(i.Addr)
 				if t == nil || t.Login == "" {
 					return "", false
 				}
@@ -71,7 +71,7 @@ var writerProblems = []Problem{
 				return nil
 			}
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				t := c.Preflight().Tested(i.Addr)
+				t := c.RecentTest(i.Addr)
 				switch {
 				case t == nil || t.Replication == "":
 					return "", false
@@ -88,7 +88,7 @@ var writerProblems = []Problem{
 		Code: "LeaderLockTaken", Priority: weak, Title: "Another program holds the lock remora.leader on SUBJECT",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				t := c.Preflight().Tested(i.Addr)
+				t := c.RecentTest(i.Addr)
 				if t == nil || t.LockHolder == nil {
 					return "", false
 				}
@@ -100,11 +100,11 @@ var writerProblems = []Problem{
 		Code: "NewConnectionsFail", Priority: Advice, Title: "Remora cannot open a new connection to SUBJECT",
 		causes: byTest,
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
-			return []advice.Action{actionOf(c.Preflight().WhyStepsFail(c.Server(h.server))[0])}
+			return []advice.Action{actionOf(c.WhyStepsFail(c.Server(h.server))[0])}
 		},
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				t := c.Preflight().Tested(i.Addr)
+				t := c.RecentTest(i.Addr)
 				if t == nil || t.Failure == "" || !i.Fresh() || t.Cause.Kind == topology.CauseConnectionLimit {
 					return "", false
 				}
@@ -117,7 +117,7 @@ var writerProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
-				if c.Outsiders().MayBeForeignPrimary(i) {
+				if c.MayBeForeignPrimary(i) {
 					words += fmt.Sprintf(" and has errant transactions. It may be the primary of another cluster, so Remora "+
 						"leaves it writable. If it belongs to another cluster, exclude %s by adding a rule with `ignore: true` "+
 						"to policy.servers. Otherwise run `SET GLOBAL read_only=1` on the replica", i.Addr)
@@ -139,7 +139,7 @@ var writerProblems = []Problem{
 					return "", false
 				}
 				extra := i.Below(c.Primary).Diverged()
-				if c.Sites().IsRewritingHistory() {
+				if c.IsRewritingHistory() {
 					return "", false
 				}
 				if extra.Empty() || repair.IsRevertedAutomatically(c, i, extra) {

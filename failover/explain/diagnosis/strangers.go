@@ -14,7 +14,7 @@ var strangerProblems = []Problem{
 	{
 		Code: "UnlistedReplica", Priority: Advice, Title: "SUBJECT {is|are} replicating, but not in the cluster",
 		match: func(c *assess.Cluster) []hit {
-			return xslices.Map(c.Outsiders().Strangers().Addrs, func(a topology.Addr) hit {
+			return xslices.Map(c.Strangers().Addrs, func(a topology.Addr) hit {
 				return hitf(a, "%s is connected as a replica, but is not a member of the cluster. Remora does not change "+
 					"it, and a failover would not move it", a)
 			})
@@ -25,7 +25,7 @@ var strangerProblems = []Problem{
 		Code: "UnnamedReplica", Priority: Advice, Title: "A replica outside of the cluster has no unique address",
 		match: func(c *assess.Cluster) (list []hit) {
 			for _, i := range xslices.Filter(c.Servers, (*assess.Server).Fresh) {
-				if n := c.Outsiders().StrangersOf(i).Unnamed; n > 0 {
+				if n := c.StrangersOf(i).Unnamed; n > 0 {
 					list = append(list, hitf("", "besides the members, %s has %s", i.Addr, model.Strangers{Unnamed: n}))
 				}
 			}
@@ -38,7 +38,7 @@ var strangerProblems = []Problem{
 			if c.Policy.Durability != policy.SemiSync || !c.Primary.Fresh() || c.Intent != nil {
 				return nil
 			}
-			words := c.SemiSync().QuorumFor(nil, nil).Strangers
+			words := c.QuorumFor(nil, nil).Strangers
 			return hits(words != nil, func() hit {
 				return hitf(c.PrimaryAddr, "automatic failover is not possible, because %s", words)
 			})
@@ -47,7 +47,7 @@ var strangerProblems = []Problem{
 	{
 		Code: "UnlistedReplicaLeftBehind", Priority: weak, Title: "A replica outside of the cluster was left behind",
 		match: func(c *assess.Cluster) []hit {
-			left := c.Outsiders().StrangersLeftBehind()
+			left := c.StrangersLeftBehind()
 			return hits(!left.IsZero() && c.Last.Acknowledged == nil, func() hit {
 				in := &c.Last.Intent
 				return hitf("", "%s %s did not move %s from %s to primary %s, because Remora changes only members",

@@ -19,14 +19,14 @@ var upstreamProblems = []Problem{
 	{
 		Code: "TwoActiveSites", Priority: Urgent, Title: "Both sites accept writes",
 		propose: func(c *assess.Cluster, _ hit) []advice.Action {
-			if c.Sites().OtherSite().Generation == c.Site.Generation {
+			if c.OtherSite().Generation == c.Site.Generation {
 				return nil
 			}
 			return []advice.Action{advice.Fix.Now().Saying("stop the proxies of site %s, because what they write will be "+
 				"reverted. Then run `remora status` there to see why it cannot ask this site", c.Upstream.Site)}
 		},
 		match: func(c *assess.Cluster) []hit {
-			other := c.Sites().OtherSite()
+			other := c.OtherSite()
 			if other == nil || !other.State.MayWrite() || c.Site.State != model.SiteActive {
 				return nil
 			}
@@ -45,11 +45,11 @@ var upstreamProblems = []Problem{
 		Title:   "SUBJECT has transactions that its upstream lacks",
 		propose: adviseRevert,
 		match: func(c *assess.Cluster) []hit {
-			extra := c.Sites().AheadOfUpstream().Union(c.Site.Reverting)
+			extra := c.AheadOfUpstream().Union(c.Site.Reverting)
 			return hits(!extra.Empty(), func() hit {
 				state := "Remora is reverting them"
 				if c.Site.Reverting.Empty() {
-					state = "they are " + cmp.Or(c.Divergence().SavingsOf(c.PrimaryAddr, extra).String(), "not saved yet")
+					state = "they are " + cmp.Or(c.SavingsOf(c.PrimaryAddr, extra).String(), "not saved yet")
 				}
 				return hitf(c.PrimaryAddr, "%s has %s that its upstream lacks (%s); %s%s", c.PrimaryAddr,
 					phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra), state, phrase.Colon(c.Upstream.StepError))
@@ -61,9 +61,9 @@ var upstreamProblems = []Problem{
 		Title: "SUBJECT does not replicate from the upstream",
 		propose: func(c *assess.Cluster, _ hit) []advice.Action {
 			switch {
-			case c.Sites().NeedsNewCopy():
+			case c.NeedsNewCopy():
 				return adviseRebuild(c, "a new start of the channel does not help while that cause lasts")
-			case whyChannelFails(c) == nil && c.Activity().RefuseInactive() == nil:
+			case whyChannelFails(c) == nil && c.RefuseInactive() == nil:
 				return []advice.Action{advice.Wait.Now()}
 			}
 			return nil
@@ -94,12 +94,12 @@ var upstreamProblems = []Problem{
 		Code: "StandbyWasWritten", Priority: weak, Title: "SUBJECT has transactions that the active site lacks",
 		propose: adviseRevert,
 		match: func(c *assess.Cluster) []hit {
-			other := c.Sites().OtherSite()
-			if other == nil || other.State != model.SiteActive || c.Sites().IsRewritingHistory() {
+			other := c.OtherSite()
+			if other == nil || other.State != model.SiteActive || c.IsRewritingHistory() {
 				return nil
 			}
-			own := c.Sites().OnlyAtThisSite()
-			return hits(!own.Empty() && c.Sites().AheadOfUpstream().Empty(), func() hit {
+			own := c.OnlyAtThisSite()
+			return hits(!own.Empty() && c.AheadOfUpstream().Empty(), func() hit {
 				return hitf(c.PrimaryAddr, "%s has %s that site %s lacks (%s), so a site switch is refused", c.PrimaryAddr,
 					phrase.Count(own.Count(), "transaction"), c.Upstream.Site, assess.ClipSet(own))
 			})
@@ -109,7 +109,7 @@ var upstreamProblems = []Problem{
 		Code: "UpstreamLagging", Priority: weak, Title: "SUBJECT is behind the upstream",
 		match: func(c *assess.Cluster) []hit {
 			behind := c.Upstream.Behind
-			return hits(behind != nil && *behind > c.Policy.Lag.Max && c.Sites().FollowsUpstream(), func() hit {
+			return hits(behind != nil && *behind > c.Policy.Lag.Max && c.FollowsUpstream(), func() hit {
 				return hitf(c.PrimaryAddr, "%s is %s behind the upstream", c.PrimaryAddr, phrase.Duration(behind.D()))
 			})
 		},
@@ -117,17 +117,20 @@ var upstreamProblems = []Problem{
 	{
 		Code: "OtherSiteUnavailable", Priority: weak, Title: "A site switch is not possible",
 		match: func(c *assess.Cluster) []hit {
-			switch other := c.Sites().OtherSite(); {
-			case c.Upstream.Site == "" || c.Observed:
+			other := c.OtherSite()
+			if c.Upstream.Site == "" || c.Observed {
+				return nil
+			}
+			switch {
 			case other == nil && c.Site.IsTakeover && !c.Site.Takeover.IsCompared:
 				return []hit{hitf("", "site %s does not answer, so it may still accept writes%s", c.Upstream.Site,
 					phrase.Colon(c.Upstream.ReportError))}
 			case other == nil && c.Upstream.ReportError != "":
 				return []hit{hitf("", "site %s does not answer: %s", c.Upstream.Site, c.Upstream.ReportError)}
 			case other != nil && other.State == model.SiteStandby && c.Site.State == model.SiteActive &&
-				!c.Sites().OnlyAtOtherSite().Empty():
+				!c.OnlyAtOtherSite().Empty():
 				return []hit{hitf("", "site %s has transactions that this one lacks: %s", c.Upstream.Site,
-					assess.ClipSet(c.Sites().OnlyAtOtherSite()))}
+					assess.ClipSet(c.OnlyAtOtherSite()))}
 			case other != nil && other.Obstacle != "" && c.Site.State == model.SiteActive:
 				return []hit{hitf("", "site %s could not take the writes: %s", c.Upstream.Site, other.Obstacle)}
 			}
@@ -138,17 +141,17 @@ var upstreamProblems = []Problem{
 
 // adviseRevert proposes how a standby loses the transactions that its upstream lacks.
 func adviseRevert(c *assess.Cluster, _ hit) []advice.Action {
-	extra, isReverting := c.Sites().OnlyAtThisSite(), !c.Site.Reverting.Empty()
-	switch why := c.Sites().WhyNotRevert(extra); {
+	extra, isReverting := c.OnlyAtThisSite(), !c.Site.Reverting.Empty()
+	switch why := c.WhyNotRevert(extra); {
 	case !c.IsStandby():
 		return nil
 	case isReverting && c.Upstream.StepError != "":
 		return adviseRebuild(c, "that is needed unless you can remove the cause of that error")
 	case why != nil:
 		return adviseRebuild(c, "the transactions cannot be reverted: "+why.String())
-	case c.Sites().IsRewritingHistory() || c.Activity().OpenOperation(model.SiteRejoin) != nil:
+	case c.IsRewritingHistory() || c.OpenOperation(model.SiteRejoin) != nil:
 		return []advice.Action{advice.Wait.Now()}
-	case c.Divergence().IsSaved(c.PrimaryAddr, extra) && c.Activity().RefuseInactive() == nil:
+	case c.IsSaved(c.PrimaryAddr, extra) && c.RefuseInactive() == nil:
 		return []advice.Action{advice.RejoinSite.Now()}
 	}
 	return nil
@@ -156,7 +159,7 @@ func adviseRevert(c *assess.Cluster, _ hit) []advice.Action {
 
 // adviseRebuild proposes the command that would be accepted now.
 func adviseRebuild(c *assess.Cluster, why string) []advice.Action {
-	if c.Activity().OpenOperation(model.SiteRebuild) != nil {
+	if c.OpenOperation(model.SiteRebuild) != nil {
 		return []advice.Action{advice.Wait.Now()}
 	}
 	if no := repair.RefuseRebuild(c, true); no != nil {
@@ -172,15 +175,15 @@ func adviseRebuild(c *assess.Cluster, why string) []advice.Action {
 // whyUpstreamStopped says why the primary does not replicate from the right source with Remora's
 // channel; nil if it does, or need not.
 func whyUpstreamStopped(c *assess.Cluster) *reason.Reason {
-	shouldFollow := c.Sites().FollowsUpstream() && c.Primary.Fresh() && c.Intent == nil
+	shouldFollow := c.FollowsUpstream() && c.Primary.Fresh() && c.Intent == nil
 	if !shouldFollow || len(c.Upstream.Readings) == 0 {
 		return nil
 	}
-	if !c.Sites().AheadOfUpstream().Union(c.Site.Reverting).Empty() { // another finding reports that
+	if !c.AheadOfUpstream().Union(c.Site.Reverting).Empty() { // another finding reports that
 		return nil
 	}
 	x := cmp.Or(c.Primary.UpstreamChannel(), &assess.Channel{})
-	if source, _ := c.Sites().UpstreamSource(); x.Runs() && x.Name == topology.UpstreamChannel &&
+	if source, _ := c.UpstreamSource(); x.Runs() && x.Name == topology.UpstreamChannel &&
 		(source == nil || source.Addr == x.Addr) {
 		return nil
 	}
@@ -189,12 +192,12 @@ func whyUpstreamStopped(c *assess.Cluster) *reason.Reason {
 
 func whyChannelFails(c *assess.Cluster) *reason.Reason {
 	x := cmp.Or(c.Primary.UpstreamChannel(), &assess.Channel{})
-	return cmp.Or(c.Sites().WhyNotFollow(), reason.Reported(c.Upstream.StepError), reason.Reported(x.IOError))
+	return cmp.Or(c.WhyNotFollow(), reason.Reported(c.Upstream.StepError), reason.Reported(x.IOError))
 }
 
 // writesOfSite is the answer to whether clients can write if the site is not active.
 func writesOfSite(c *assess.Cluster) (w model.Writes, isDecided bool) {
-	site, other := c.Site, c.Sites().OtherSite()
+	site, other := c.Site, c.OtherSite()
 	switch {
 	case site.State == "" || site.State == model.SiteActive || c.PrimaryAddr == "":
 		return w, false
@@ -213,7 +216,7 @@ func writesOfSite(c *assess.Cluster) (w model.Writes, isDecided bool) {
 	}
 	w = impossible(fmt.Sprintf("This site stays closed until site %s confirms that it is a standby, because %s.",
 		c.Upstream.Site, site.Message), advice.Wait.Now())
-	if extra := c.Sites().OnlyAtOtherSite(); !extra.Empty() {
+	if extra := c.OnlyAtOtherSite(); !extra.Empty() {
 		return impossible(fmt.Sprintf("This site stays closed, because site %s has transactions that it lacks: %s.",
 			c.Upstream.Site, assess.ClipSet(extra)), advice.Fix.Now().Saying("run `remora site takeover %s` at that site, "+
 			"unless these transactions do not matter", c.Snapshot.Cluster), advice.TakeOverSite.Now()), true
@@ -226,7 +229,7 @@ func writesOfSite(c *assess.Cluster) (w model.Writes, isDecided bool) {
 }
 
 func writesOfStandby(c *assess.Cluster, other *model.SiteReport) model.Writes {
-	switch isLost := other == nil && len(c.Sites().ReadableUpstream()) == 0 && len(c.Upstream.Readings) > 0; {
+	switch isLost := other == nil && len(c.ReadableUpstream()) == 0 && len(c.Upstream.Readings) > 0; {
 	case other != nil && other.State == model.SiteStandby:
 		return impossible("Both sites are standbys.", advice.TakeOverSite.Now())
 	case isLost && len(c.Site.Forward) > 0:
@@ -249,7 +252,7 @@ func DescribeSite(c *assess.Cluster) *model.SiteStatus {
 	}
 	s := &model.SiteStatus{State: cmp.Or(c.Site.State, model.SiteActive), Generation: c.Site.Generation}
 	s.Message = string(s.State)
-	if x := c.Primary.UpstreamChannel(); c.Sites().FollowsUpstream() {
+	if x := c.Primary.UpstreamChannel(); c.FollowsUpstream() {
 		words := "lag unknown"
 		s.Behind = c.Upstream.Behind
 		if s.Behind != nil {
@@ -268,7 +271,7 @@ func DescribeSite(c *assess.Cluster) *model.SiteStatus {
 			s.Message += ", refuses writes"
 		}
 	}
-	if other := c.Sites().OtherSite(); other != nil {
+	if other := c.OtherSite(); other != nil {
 		s.Other = other.State
 	}
 	s.Message += phrase.When(c.Upstream.Site != "", "; site %s is %s", c.Upstream.Site, cmp.Or(s.Other, "not reporting"))

@@ -19,8 +19,8 @@ import (
 
 // NeedsFailover says that the primary is dead, cannot commit, or has lost transactions.
 func NeedsFailover(c *assess.Cluster) bool {
-	holder, _ := c.Loss().LostByPrimary()
-	return c.IsDead(c.PrimaryAddr) || c.Writability().CannotCommit() || holder != nil
+	holder, _ := c.LostByPrimary()
+	return c.IsDead(c.PrimaryAddr) || c.CannotCommit() || holder != nil
 }
 
 // NewID returns the ID of the next recovery.
@@ -80,17 +80,15 @@ func Complete(c *assess.Cluster, w model.Writes) model.Writes {
 			return p.Agent && p.LeaseExpired && !p.IsLeaving && !p.IsStartingAgent()
 		}))
 	}
-	w.CommittedAt = c.Writability().SeenCommits().Last
+	w.CommittedAt = c.SeenCommits().Last
 	w = w.At(c.Snapshot.TakenAt)
-	switch {
-	case w.Possible.IsNormal():
+	if w.Possible.IsNormal() {
 		return w
-	case w.Affected != "":
-	case w.Possible == model.WritesUnknown:
-		w.Affected = "Perhaps all clients"
-	default:
-		w.Affected = "All clients"
 	}
+	if w.Possible == model.WritesUnknown {
+		w.Affected = cmp.Or(w.Affected, "Perhaps all clients")
+	}
+	w.Affected = cmp.Or(w.Affected, "All clients")
 	w = withDNS(c, w)
 	if len(w.Actions) == 0 {
 		w.Actions = []advice.Action{advice.Wait.Now().Saying("Remora is still checking. If this lasts for more than a few " +
@@ -112,11 +110,11 @@ func explainWrites(c *assess.Cluster) model.Writes {
 	case c.PrimaryAddr == "":
 		return writesWithoutRoute(c)
 	case in != nil && !in.Regroups() && !c.IsNewRouteCommitted():
-		return writesDuringRecovery(c).Because(c.Probes().ProbeFailures(c.Primary)...)
+		return writesDuringRecovery(c).Because(c.ProbeFailures(c.Primary)...)
 	case NeedsFailover(c):
 		return withDuplicateID(c, writesBeforeFailover(c))
 	case !c.Primary.Fresh():
-		return withDuplicateID(c, writesUnread(c).Because(c.Probes().ProbeFailures(c.Primary)...))
+		return withDuplicateID(c, writesUnread(c).Because(c.ProbeFailures(c.Primary)...))
 	case !c.Primary.TakesChanges():
 		why := repair.WhyNotOpen(c)
 		if why == nil {
@@ -151,7 +149,7 @@ func writesWithoutRoute(c *assess.Cluster) model.Writes {
 // continuing; empty if there is none.
 func failingStep(c *assess.Cluster, stage model.Stage) string {
 	for _, t := range c.RepairAttempts {
-		if !t.Failed() || t.Count < 2 || t.Last.Before(c.Activity().RecoveryStart()) {
+		if !t.Failed() || t.Count < 2 || t.Last.Before(c.RecoveryStart()) {
 			continue
 		}
 		if slices.ContainsFunc(stage, t.AppliesTo) {
@@ -179,16 +177,16 @@ func writesOnServer(c *assess.Cluster) model.Writes {
 	w := writesThatWait(c)
 	waits := w.Possible != model.WritesPossible && c.Primary.Commits.Waiting > 0 &&
 		c.Primary.Obstacle == nil
-	if b := c.Writability().BlockageOf(c.PrimaryAddr); b != nil && b.IsLocked && !waits && c.Primary.Commits.Waiting == 0 {
+	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.IsLocked && !waits && c.Primary.Commits.Waiting == 0 {
 		return writesBehindLock(c, b).Because(b.Cause())
 	}
-	if why := c.Writability().RefusesWrites(c.Primary); why != nil && !isFull && !waits {
+	if why := c.RefusesWrites(c.Primary); why != nil && !isFull && !waits {
 		return impossible(fmt.Sprintf("Primary %s is not read-only, but applications cannot write: %s.",
 			c.PrimaryAddr, strings.TrimSuffix(why.String(), ".")), advice.Fix.On(c.PrimaryAddr).Saying(
 			"remove this setting or lock on %s. Remora does not do that, and a failover would not help", c.PrimaryAddr)).
 			Because(lockInTest(c)...)
 	}
-	if s := c.Writability().StallOf(); s != nil && w.Possible == model.WritesPossible {
+	if s := c.StallOf(); s != nil && w.Possible == model.WritesPossible {
 		w = writesThatStall(c, s)
 	}
 	if w.Possible != model.WritesPossible {
@@ -202,7 +200,7 @@ func writesOnServer(c *assess.Cluster) model.Writes {
 
 // withUnloggedWrites corrects the answer if the only commit that waits may be the heartbeat.
 func withUnloggedWrites(c *assess.Cluster, w model.Writes) model.Writes {
-	if c.Primary.BinlogFilters != "" && c.Primary.Commits.Waiting == 1 && c.Writability().RefusesWrites(c.Primary) == nil {
+	if c.Primary.BinlogFilters != "" && c.Primary.Commits.Waiting == 1 && c.RefusesWrites(c.Primary) == nil {
 		w.Possible, w.Affected = model.WritesUnknown, "Clients whose writes go to the binary log"
 		w.Cause += " Writes that are excluded from the primary's binary log are not affected."
 	}
@@ -217,7 +215,7 @@ func writesBehindLock(c *assess.Cluster, b *model.Blockage) model.Writes {
 		w.Actions = append(w.Actions, advice.Investigate.On(c.PrimaryAddr).Saying("look for a dump or an old transaction "+
 			"in the process list of %s. A failover would not help", c.PrimaryAddr))
 	}
-	if s := c.Writability().StallOf(); s == nil && c.Writability().RefusesWrites(c.Primary) == nil &&
+	if s := c.StallOf(); s == nil && c.RefusesWrites(c.Primary) == nil &&
 		writesThroughProxies(c).Possible != model.WritesImpossible {
 		w.Possible, w.Affected = model.WritesUnknown, "Clients of the locked table, and all others once ProxySQL's "+
 			"pool is full"
@@ -231,7 +229,7 @@ func writesWithoutConnections(c *assess.Cluster) model.Writes {
 	w := impossible(fmt.Sprintf("Primary %s has reached its connection limit%s.", c.PrimaryAddr, firstProbeError(c)),
 		advice.Fix.On(c.PrimaryAddr).Saying("end idle sessions or slow statements on %s, or increase max_connections or "+
 			"max_user_connections. A failover would not help", c.PrimaryAddr))
-	if b := c.Writability().BlockageOf(c.PrimaryAddr); b != nil && b.Busiest != "" {
+	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.Busiest != "" {
 		w.Cause += " " + phrase.Sentence(b.Busiest)
 	}
 	if writesThroughProxies(c).Possible != model.WritesImpossible {
@@ -246,13 +244,13 @@ func writesBeforeFailover(c *assess.Cluster) model.Writes {
 	w := model.Writes{Possible: model.WritesImpossible, Cause: describeDeath(c)}
 	if lost := primaryLostTransactions(c); len(lost) > 0 {
 		w.Cause = phrase.Sentence(lost[0].sentence)
-	} else if c.Writability().CannotCommit() {
-		w.Cause, w.Causes = phrase.Sentence(DescribeStall(c, c.Writability().StallOf())), byStall(c, hit{})
+	} else if c.CannotCommit() {
+		w.Cause, w.Causes = phrase.Sentence(DescribeStall(c, c.StallOf())), byStall(c, hit{})
 	} else if view := c.Primary.ReplacedView(); view != nil {
 		w.Cause = phrase.Sentence(fmt.Sprintf("an unexpected server is responding at the address of primary %s: %s",
 			c.PrimaryAddr, view.Error))
 	}
-	w = w.Because(c.Probes().ProbeFailures(c.Primary)...)
+	w = w.Because(c.ProbeFailures(c.Primary)...)
 	held := HeldBack(c)
 	if len(held) == 0 {
 		return withUsableCandidate(c, w)
@@ -269,7 +267,7 @@ func describeDeath(c *assess.Cluster) string {
 	switch {
 	case c.Primary.HasEnded():
 		return fmt.Sprintf("Primary %s is dead.", c.PrimaryAddr)
-	case hasUnresolvedName(c.Probes().ProbeFailures(c.Primary)):
+	case hasUnresolvedName(c.ProbeFailures(c.Primary)):
 		return fmt.Sprintf("The name of primary %s cannot be resolved, and no replica receives from it.", c.PrimaryAddr)
 	}
 	return fmt.Sprintf("Primary %s does not answer, and no replica receives from it.", c.PrimaryAddr)
@@ -281,7 +279,7 @@ func actionsInsteadOfFailover(c *assess.Cluster, first model.Refusal, held []mod
 	case c.Observed:
 		return []advice.Action{advice.UseOtherTool.Now()}
 	case slices.ContainsFunc(held, func(r model.Refusal) bool { return r.Rule == model.RuleSilentProxy }):
-		nodes := c.Fencing().ProxiesKeepingRoute()
+		nodes := c.ProxiesKeepingRoute()
 		return []advice.Action{advice.CheckSidecar.At(nodes...), advice.ConfirmFenced.At(nodes...)}
 	case first.Action != nil:
 		return append([]advice.Action{*first.Action}, failoverActions(c)...)
@@ -354,7 +352,7 @@ func writesUnread(c *assess.Cluster) model.Writes {
 	case isStuck(c):
 		w.Cause = fmt.Sprintf("Primary %s is responding, but Remora cannot query it%s.", c.PrimaryAddr, firstProbeError(c))
 		w.Actions = []advice.Action{stuckPrimaryAction(c)}
-	case hasUnresolvedName(c.Probes().ProbeFailures(c.Primary)):
+	case hasUnresolvedName(c.ProbeFailures(c.Primary)):
 		w.Cause = fmt.Sprintf("The name of primary %s cannot be resolved%s.", c.PrimaryAddr, firstProbeError(c))
 		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("%s",
 			assess.RemedyFor(topology.CauseNameResolution))}
@@ -366,7 +364,7 @@ func writesUnread(c *assess.Cluster) model.Writes {
 			"between it and the sidecars", c.PrimaryAddr)}, failoverActions(c)...)
 	case c.Primary != nil && c.Primary.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("Primary %s is unreachable from %s, and the other sidecars have not checked it recently.",
-			c.PrimaryAddr, phrase.List(c.Probes().ObserversOfFailure(c.Primary)))
+			c.PrimaryAddr, phrase.List(c.ObserversOfFailure(c.Primary)))
 	}
 	return withMeasuredFailure(c, w)
 }
@@ -402,7 +400,7 @@ func withMeasuredFailure(c *assess.Cluster, w model.Writes) model.Writes {
 // whose proxies are probably closed remain, unless the proxy ends with its agent.
 func proxiesInService(c *assess.Cluster) []topology.Proxy {
 	list := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		isOnlySilent := p.Agent && p.LeaseExpired && c.Fencing().WhyFenced(p) == nil
+		isOnlySilent := p.Agent && p.LeaseExpired && c.WhyFenced(p) == nil
 		return !p.IsStartingAgent() && !p.IsLeaving && !isOnlySilent && !p.AwaitsRemoval()
 	})
 	if len(list) == 0 {
@@ -431,7 +429,7 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 		if cause == nil {
 			cause, actions = writerFailure(c, p)
 		}
-		isProbablyClosed := !p.Agent && p.LeaseExpired && c.Fencing().WhyFenced(p) != nil // an agent may have no clients
+		isProbablyClosed := !p.Agent && p.LeaseExpired && c.WhyFenced(p) != nil // an agent may have no clients
 		switch {
 		case cause == nil:
 			paths.Open = append(paths.Open, p.Node)

@@ -9,14 +9,14 @@ import (
 
 // unblockPrimary proposes what lets Remora change the read-only primary itself.
 func unblockPrimary(c *assess.Cluster) (list []advice.Action) {
-	switch no := c.Activity().RefuseInactive(); {
+	switch no := c.RefuseInactive(); {
 	case no != nil && (c.Observed || guard.RefuseWritable(c, guard.Repair) == nil):
 		list = append(list, actionOf(*no))
 	case c.Downtime(c.PrimaryAddr) != nil:
 		list = append(list, advice.EndDowntime.On(c.PrimaryAddr))
-	case c.Writability().HasSourceAgain() && no == nil:
+	case c.HasSourceAgain() && no == nil:
 		list = append(list, advice.Wait.Now().Saying("Remora is removing the old source of %s", c.PrimaryAddr))
-	case c.Primary.IsReplica() && !c.Primary.MultiSource() && c.Writability().WhyOthersKeepItReadOnly() == nil:
+	case c.Primary.IsReplica() && !c.Primary.MultiSource() && c.WhyOthersKeepItReadOnly() == nil:
 		list = append(list, advice.RemoveSource.On(c.PrimaryAddr).Running("STOP REPLICA; RESET REPLICA ALL").
 			Saying("do this only if it should no longer replicate from %s", c.SourceOf(c.PrimaryAddr)))
 	}
@@ -29,9 +29,10 @@ func manualOpening(c *assess.Cluster) []advice.Action {
 	list := unblockPrimary(c)
 	for _, i := range c.Others() {
 		switch {
-		case i.Reach == topology.Down && (!i.WasRead() || c.Writability().HasMore(i) != nil):
+		case i.Reach == topology.Down && (!i.WasRead() || c.HasMore(i) != nil):
 			list = append(list, advice.StartServer.On(i.Addr).Saying("it may have transactions that the primary lacks"))
 		case i.Reach == topology.Down:
+			continue
 		case !i.Fresh():
 			list = append(list, advice.Fix.On(i.Addr).Saying("restore the sidecars' access to %s", i.Addr))
 		case i.TakesChanges() && i.IsReplica() && !c.Policy.Repair.WritableReplica:
@@ -41,7 +42,7 @@ func manualOpening(c *assess.Cluster) []advice.Action {
 		}
 	}
 	list = append(list, advice.SetWritable.On(c.PrimaryAddr))
-	if c.Writability().WhyOthersKeepItReadOnly() != nil && !c.Writability().HasOnlyErrantAhead() {
+	if c.WhyOthersKeepItReadOnly() != nil && !c.HasOnlyErrantAhead() {
 		list = append(list, failoverActions(c)...) // it keeps what a replica has
 	}
 	return append(list, advice.ForceWritable.On(c.PrimaryAddr))

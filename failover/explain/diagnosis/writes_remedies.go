@@ -50,7 +50,7 @@ func writesDuringRecovery(c *assess.Cluster) model.Writes {
 	if i := Applying(c, stages[0]); i != nil {
 		wait := advice.Wait.On(i.Addr).Saying("writes return by themselves when %s has applied its relay log", i.Addr)
 		wait.Progress = ProgressOf(c, i)
-		return impossible(cause, slices.Concat(actions, lockActions(c.Writability().BlockageOf(i.Addr)), []advice.Action{wait},
+		return impossible(cause, slices.Concat(actions, lockActions(c.BlockageOf(i.Addr)), []advice.Action{wait},
 			cancelActions(c))...)
 	}
 	if slices.ContainsFunc(stages[0], func(s model.Step) bool { return s.Kind.Info().Executor == model.ByProxies }) {
@@ -75,7 +75,7 @@ func reversedActions(c *assess.Cluster) []advice.Action {
 			list = append(list, restoreServer(c, i))
 		}
 	}
-	if len(list) == 0 && c.Loss().HasLostData().Answer != assess.Yes {
+	if len(list) == 0 && c.HasLostData().Answer != assess.Yes {
 		list = append(list, advice.Investigate.Now().Saying("%s", effect))
 	}
 	return append(list, failoverActions(c)...)
@@ -138,10 +138,10 @@ func lockActions(b *model.Blockage) (list []advice.Action) {
 // waitingActions proposes what to do while the open recovery is at a step.
 func waitingActions(c *assess.Cluster, step model.Step) []advice.Action {
 	const usual = 5 * time.Second
-	if c.Snapshot.TakenAt.Sub(c.Activity().RecoveryStart()) < usual || !step.OnlyWaits {
+	if c.Snapshot.TakenAt.Sub(c.RecoveryStart()) < usual || !step.OnlyWaits {
 		return []advice.Action{advice.Wait.Now().Saying("writes return when the %s has ended", c.Intent.Kind)}
 	}
-	if nodes := c.Fencing().ProxiesKeepingRoute(); step.Kind == model.FenceProxies && len(nodes) > 0 {
+	if nodes := c.ProxiesKeepingRoute(); step.Kind == model.FenceProxies && len(nodes) > 0 {
 		return []advice.Action{advice.CheckSidecar.At(nodes...), advice.ConfirmFenced.At(nodes...)}
 	}
 	list := []advice.Action{advice.Fix.Now().Saying("%s", step.Reason)}
@@ -166,7 +166,7 @@ func withoutCandidate(c *assess.Cluster, refusals []model.Refusal) []advice.Acti
 	switch {
 	case c.IsDead(c.PrimaryAddr):
 		return slices.Concat(restorePrimary(c), repairs, forced)
-	case c.Writability().CannotCommit():
+	case c.CannotCommit():
 		return slices.Concat([]advice.Action{checkDisk(c)}, repairs, forced)
 	case len(forced) > 0: // the primary has lost transactions
 		return forced
@@ -188,11 +188,11 @@ func checkNetwork(from string, to topology.Addr) advice.Action {
 // restorePrimary proposes how to get a dead primary back. If another server responds at its
 // address, only a person can tell whether that is the primary, so there is no command.
 func restorePrimary(c *assess.Cluster) []advice.Action {
-	if hasUnresolvedName(c.Probes().ProbeFailures(c.Primary)) {
+	if hasUnresolvedName(c.ProbeFailures(c.Primary)) {
 		return []advice.Action{restoreServer(c, c.Primary)}
 	}
 	if c.Primary.ReplacedView() == nil {
-		a := c.Writability().OnlyWritable()
+		a := c.OnlyWritable()
 		return []advice.Action{advice.StartServer.On(c.PrimaryAddr).Saying("%s", phrase.When(a != "", "If you have "+
 			"promoted %s manually, finish the steps in docs/on-call/emergency.md instead.", a))}
 	}
@@ -226,8 +226,8 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 			cost = phrase.Sentence(r.Effect) + " " + cost
 		}
 	}
-	guarantee := c.Loss().Guarantee(to.Server)
-	switch lacks := c.Integrity().DescribeMissingDatabases(to.Addr); {
+	guarantee := c.Guarantee(to.Server)
+	switch lacks := c.DescribeMissingDatabases(to.Addr); {
 	case lacks != nil:
 		return []advice.Action{advice.Investigate.On(to.Addr).Saying("check why %s", lacks),
 			a.Saying("do this only if no application needs that data. %s", cost)}
@@ -243,7 +243,7 @@ func correctLogIn(c *assess.Cluster, to topology.Addr) []advice.Action {
 	if c.Server(to) == nil || leaderIsWrong(c, ofServers) {
 		return nil
 	}
-	return xslices.Map(c.Preflight().WhyStepsFail(c.Server(to)), func(no model.Refusal) advice.Action {
+	return xslices.Map(c.WhyStepsFail(c.Server(to)), func(no model.Refusal) advice.Action {
 		return advice.Fix.On(to).Saying("%s %s", phrase.Sentence(no.Message), phrase.Sentence(no.Remedy))
 	})
 }
@@ -298,7 +298,7 @@ func repairWithoutPrimary(c *assess.Cluster, no model.Refusal) []advice.Action {
 // interrupted clone also removes GTIDs, but drops the databases first. So there is no action unless
 // the replica had all databases after the primary failed.
 func restoreHistory(c *assess.Cluster, i *assess.Server) []advice.Action {
-	here, primary := c.Preflight().LastTest(i.Addr), c.Preflight().LastTest(c.PrimaryAddr)
+	here, primary := c.LastTest(i.Addr), c.LastTest(c.PrimaryAddr)
 	if !c.IsDead(c.PrimaryAddr) || !c.Primary.WasRead() {
 		return nil
 	}
@@ -308,7 +308,7 @@ func restoreHistory(c *assess.Cluster, i *assess.Server) []advice.Action {
 	if !knowsDatabases || !wasListedSince || slices.ContainsFunc(primary.Databases, isMissing) {
 		return nil
 	}
-	applied := c.Integrity().ForgottenToRestore(i)
+	applied := c.ForgottenToRestore(i)
 	if applied.Empty() {
 		return nil
 	}
@@ -332,8 +332,10 @@ func stuckPrimaryAction(c *assess.Cluster) advice.Action {
 // BlockingProxyActions proposes what to do about the proxies that a recovery cannot fence.
 func BlockingProxyActions(c *assess.Cluster) (list []advice.Action) {
 	for _, p := range c.Snapshot.Proxies {
+		if p.Satisfies(expectedEpoch(c)) {
+			continue
+		}
 		switch {
-		case p.Satisfies(expectedEpoch(c)):
 		case p.NeverReached:
 			_, actions := WhyProxyBlocks(c, p)
 			list = append(list, actions...)
@@ -371,8 +373,8 @@ func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, 
 		return reason.New(phrase.Sentence(p.DescribeProblem())), []advice.Action{advice.Fix.At(p.Node).
 			Saying("check data_dir and its disk on %s", p.Node)}
 	case p.LeaseExpired:
-		return because("The sidecar on NODE is not reporting"+phrase.When(c.Fencing().WhyFenced(p) != nil,
-			", and its ProxySQL probably blocks writes, because %s", c.Fencing().WhyFenced(p))+".", advice.CheckSidecar.At(p.Node))
+		return because("The sidecar on NODE is not reporting"+phrase.When(c.WhyFenced(p) != nil,
+			", and its ProxySQL probably blocks writes, because %s", c.WhyFenced(p))+".", advice.CheckSidecar.At(p.Node))
 	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr):
 		return nil, nil
 	case p.Conflict != "":

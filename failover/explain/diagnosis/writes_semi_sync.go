@@ -24,7 +24,7 @@ func writesThatWait(c *assess.Cluster) model.Writes {
 	case v.Reason == assess.Stalled:
 		const releaseTime = 10 * time.Second
 		actions := stalledReplicasActions(c)
-		if len(c.SemiSync().Unacknowledged()) > 0 && c.Primary.Commits.Stalled < releaseTime {
+		if len(c.Unacknowledged()) > 0 && c.Primary.Commits.Stalled < releaseTime {
 			actions = []advice.Action{waitOrResume(c)} // Remora ends the wait
 		}
 		return impossible(phrase.Sentence(v.Message+". "+repair.StalledResolution(c)),
@@ -35,7 +35,7 @@ func writesThatWait(c *assess.Cluster) model.Writes {
 	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage &&
 		c.Policy.SemiSync.Blocked == policy.BlockedDegrade {
 		wait = phrase.Sentence("commits are waiting for a semi-sync acknowledgement; " + repair.BlockedResolution(c))
-		if c.Activity().RefuseInactive() == nil {
+		if c.RefuseInactive() == nil {
 			actions = nil
 		}
 	}
@@ -65,7 +65,7 @@ func isStoppedByPerson(i *assess.Server) bool {
 // waitOrResume is the action if Remora ends a problem itself, unless the cluster is paused or
 // observed.
 func waitOrResume(c *assess.Cluster) advice.Action {
-	if no := c.Activity().RefuseInactive(); no != nil {
+	if no := c.RefuseInactive(); no != nil {
 		return actionOf(*no)
 	}
 	return advice.Wait.Now().Saying("Remora restores writes by itself")
@@ -80,7 +80,7 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 		switch src, stops := i.StoppedChannel(); {
 		case !i.Fresh():
 			away, starts = append(away, i.Addr), append(starts, restoreServer(c, i))
-		case len(stops) == 0 && c.Activity().LeftBehind(i.Addr, c.SourceOf(i.Addr)):
+		case len(stops) == 0 && c.LeftBehind(i.Addr, c.SourceOf(i.Addr)):
 			silent = append(silent, i.Addr) // starting replication from the old source would not help
 		case len(stops) == 0 && isStoppedByPerson(i):
 			manual, actions = append(manual, i.Addr), append(actions, startReplication(c, i))
@@ -199,12 +199,15 @@ func stalledReplicasActions(c *assess.Cluster) []advice.Action {
 // restoreReplica proposes how to get back the replicas that cannot replicate as they are.
 func restoreReplica(c *assess.Cluster) (list []advice.Action) {
 	for _, i := range c.Others() {
+		if !i.Fresh() {
+			continue
+		}
 		switch {
-		case !i.Fresh():
 		case i.HasIDOfPrimary():
 			list = append(list, newServerID(c, i))
 		case !needsClone(c, i) || cannotReachPrimary(c, i):
-		case c.Integrity().KeepsFilteringLog(i.Addr):
+			continue
+		case c.KeepsFilteringLog(i.Addr):
 			list = append(list, advice.Fix.On(c.PrimaryAddr).Saying("%s must be rebuilt by cloning, but %s", i.Addr,
 				repair.AdviseRemovingLogFilters(c)))
 		case repair.CloneWouldWait(c, i):
@@ -256,12 +259,12 @@ func withDuplicateID(c *assess.Cluster, w model.Writes) model.Writes {
 	}
 	for _, i := range slices.Backward(c.ReplicasOf(c.PrimaryAddr)) {
 		// The command must not start a thread that somebody has stopped.
-		if src, _ := i.StoppedChannel(); !i.Fresh() || src != nil || c.Probes().WouldDisconnect(i, c.PrimaryAddr) == nil {
+		if src, _ := i.StoppedChannel(); !i.Fresh() || src != nil || c.WouldDisconnect(i, c.PrimaryAddr) == nil {
 			continue
 		}
 		w.Cause += " Two replicas have the same server_id. They disconnect each other, which can make the primary hang."
 		at := 0
-		if c.Activity().RefuseInactive() != nil { // the end of the pause comes first
+		if c.RefuseInactive() != nil { // the end of the pause comes first
 			at = min(1, len(w.Actions))
 		}
 		w.Actions = slices.Insert(w.Actions, at, newServerID(c, i))
@@ -281,7 +284,7 @@ func newServerID(c *assess.Cluster, i *assess.Server) advice.Action {
 	}
 	// Remora attaches a server without a source.
 	return advice.ChangeServerID.On(i.Addr).Running("SET GLOBAL server_id=%d%s", id,
-		phrase.When(i.IsReplica() && !c.Divergence().StartMayDeleteLastCopy(i), "; %s", i.Traits.StartReplica))
+		phrase.When(i.IsReplica() && !c.StartMayDeleteLastCopy(i), "; %s", i.Traits.StartReplica))
 }
 
 // sentenceAbout returns one sentence about some servers, or none if there are no servers.

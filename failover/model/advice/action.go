@@ -123,11 +123,13 @@ func (a Action) String() string {
 func Sort(proposed []Action) (list []Action) {
 	for _, a := range proposed {
 		isMilder := func(o Action) bool { return o.Kind == a.Kind.Info().Forces && o.Server() == a.Server() }
-		switch n := slices.IndexFunc(list, a.canMergeWith); {
-		case slices.ContainsFunc(proposed, isMilder):
-		case n < 0:
+		n := slices.IndexFunc(list, a.canMergeWith)
+		if slices.ContainsFunc(proposed, isMilder) {
+			continue
+		}
+		if n < 0 {
 			list = append(list, a)
-		default:
+		} else {
 			list[n].Servers, list[n].Nodes = union(list[n].Servers, a.Servers), union(list[n].Nodes, a.Nodes)
 		}
 	}

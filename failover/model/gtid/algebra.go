@@ -48,11 +48,12 @@ func (a Set) Intersect(b Set) Set {
 func (a Set) Subtract(b Set) Set {
 	var out []stream
 	walk(a, b, func(s, t *stream) bool {
-		switch {
-		case s == nil:
-		case t == nil:
+		if s == nil {
+			return true
+		}
+		if t == nil {
 			out = append(out, *s)
-		default:
+		} else {
 			if spans := subtractSpans(s.spans, t.spans); len(spans) > 0 {
 				out = append(out, stream{s.origin, spans})
 			}

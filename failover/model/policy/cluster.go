@@ -113,6 +113,7 @@ func compareValues(key string, a, b reflect.Value, differ func(key, from, to str
 			compareValues(strings.TrimPrefix(key+"."+name, "."), value, b.FieldByIndex(field.Index), differ)
 		}
 	case a.Kind() == reflect.Slice && a.Len()+b.Len() == 0:
+		return
 	case !reflect.DeepEqual(a.Interface(), b.Interface()):
 		differ(key, valueText(a), valueText(b))
 	}

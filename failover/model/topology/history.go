@@ -145,8 +145,10 @@ func (h *History) noteLostTail(s *State, at time.Time) gtid.Set {
 		}
 		return before.Executed.Subtract(s.Executed)
 	}
+	if before.LostTail.Empty() {
+		return before.LostTail
+	}
 	switch {
-	case before.LostTail.Empty():
 	case h.resumed.IsZero() && !s.Executed.Equal(before.Executed):
 		h.resumed = at
 	case !h.resumed.IsZero() && at.Sub(h.resumed) > lostTailKeptFor:

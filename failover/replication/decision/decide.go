@@ -43,7 +43,7 @@ func decideByState(c *assess.Cluster, findings []model.Finding) model.Decision {
 	case c.Request != nil:
 		return decideRequestedFailover(c)
 	}
-	if o := c.Writability().OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
+	if o := c.OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
 		return decideOperatorsChoice(c, o)
 	}
 	for _, x := range findings {
@@ -102,7 +102,7 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 	ch.Overridden = slices.Concat(ofPrimary, ch.Overridden)
 	d.Overridden = slices.Concat(ch.Overridden, postponements(c))
 	d.Intent = newIntent(c, model.KindFailover, &ch, RequestReason(c, len(ch.Overridden) > 0))
-	d.Intent.Evidence = slices.Concat(c.Probes().ObserverEvidence(c.Primary), c.Probes().ReplicaEvidence(c.PrimaryAddr),
+	d.Intent.Evidence = slices.Concat(c.ObserverEvidence(c.Primary), c.ReplicaEvidence(c.PrimaryAddr),
 		describeRanking(d.Candidates))
 	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", c.Snapshot.Cluster, c.PrimaryAddr,
 		ch.Best.Addr, byWhom(req))
@@ -114,13 +114,13 @@ func expectedLoss(c *assess.Cluster, ch *promotion.Choice, refusals []model.Refu
 	if ch.Best == nil {
 		return nil
 	}
-	return ch.ExpectedLoss(c.Loss().Guarantee(ch.Best.Server).Waiving(model.Waived{}.With(refusals...)))
+	return ch.ExpectedLoss(c.Guarantee(ch.Best.Server).Waiving(model.Waived{}.With(refusals...)))
 }
 
 // refuseReplacing says why a failover of this primary needs force, whatever the candidate is.
 func refuseReplacing(c *assess.Cluster) []model.Refusal {
-	if holder, _ := c.Loss().LostByPrimary(); holder != nil {
-		return c.Loss().RefuseUnread()
+	if holder, _ := c.LostByPrimary(); holder != nil {
+		return c.RefuseUnread()
 	}
 	if diagnosis.NeedsFailover(c) {
 		return nil
@@ -173,9 +173,9 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: kind,
 		From: c.PrimaryAddr, To: ch.Best.Addr, Reason: reason, Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
 		Stopped: stoppedReplicas(c), At: c.Snapshot.TakenAt, Positions: !c.UsesGTID,
-		IsInStandby: c.Site.State == model.SiteStandby, OutsideSources: c.Outsiders().OutsideSources(), Settings: manualSettings(c),
-		Guarantee: c.Loss().Guarantee(ch.Best.Server), LackingErrant: c.Divergence().LackingErrant(ch.Best.Addr),
-		Strangers: c.Outsiders().StrangersOf(c.Primary),
+		IsInStandby: c.Site.State == model.SiteStandby, OutsideSources: c.OutsideSources(), Settings: manualSettings(c),
+		Guarantee: c.Guarantee(ch.Best.Server), LackingErrant: c.LackingErrant(ch.Best.Addr),
+		Strangers: c.StrangersOf(c.Primary),
 	}
 	if req := c.Request; req != nil {
 		in.Request, in.By, in.Chosen = req.ID, byWhom(req), req.To != ""
@@ -196,19 +196,19 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 // lastWritable returns the last time at which clients could certainly write before the present
 // outage. It is zero if they still can, or if the outage began before this leader could see it.
 func lastWritable(c *assess.Cluster) time.Time {
-	stopped, lastCommit := c.ObservedWriter.Writes.All, c.Writability().SeenCommits().Last
+	stopped, lastCommit := c.ObservedWriter.Writes.All, c.SeenCommits().Last
 	hasWorked := !stopped.IsZero() || c.ObservedWriter.Writes.Last.IsNormal()
 	isDead := c.IsDead(c.PrimaryAddr) && c.Primary.TakesChanges()
 	isMeasured := c.Heartbeats.Primary == c.PrimaryAddr && !c.Heartbeats.CommittedAt.IsZero()
 	switch {
-	case !isDead && c.Writability().StallOf() == nil && stopped.IsZero():
+	case !isDead && c.StallOf() == nil && stopped.IsZero():
 		return time.Time{}
 	case isDead && !wasBlocked(c, isMeasured):
 		return c.Primary.ReadAt
 	case isMeasured:
 		return earliest(lastCommit, stopped)
-	case c.Writability().StallOf() != nil && hasWorked: // an idle primary has no recent commit
-		return c.Writability().StallOf().Since.Add(-c.Policy.Heartbeat.Interval.D())
+	case c.StallOf() != nil && hasWorked: // an idle primary has no recent commit
+		return c.StallOf().Since.Add(-c.Policy.Heartbeat.Interval.D())
 	}
 	return stopped
 }
@@ -217,7 +217,7 @@ func lastWritable(c *assess.Cluster) time.Time {
 func wasBlocked(c *assess.Cluster, hasHeartbeats bool) bool {
 	stopped, commits := c.ObservedWriter.Writes.All, c.Primary.Commits
 	wasReported := !stopped.IsZero() && stopped.Before(c.Primary.ReadAt)
-	missedHeartbeat := hasHeartbeats && c.Primary.ReadAt.Sub(c.Writability().SeenCommits().Last) > 2*c.Policy.Heartbeat.Interval.D()
+	missedHeartbeat := hasHeartbeats && c.Primary.ReadAt.Sub(c.SeenCommits().Last) > 2*c.Policy.Heartbeat.Interval.D()
 	return wasReported || missedHeartbeat || commits.Stalled > 0 || commits.LackReplicas()
 }
 

@@ -29,8 +29,11 @@ func OverrideToRecord(c *assess.Cluster, previous string,
 	isRecorded func(*topology.Override) bool) *topology.Override {
 	var first *topology.Override
 	for _, p := range c.Snapshot.Proxies {
-		switch o := p.Override; {
-		case o == nil || c.Snapshot.Route.Epoch == 0 || isRecorded(o) || !canEnd(c, o):
+		o := p.Override
+		if o == nil || c.Snapshot.Route.Epoch == 0 || isRecorded(o) || !canEnd(c, o) {
+			continue
+		}
+		switch {
 		case o.Node > previous:
 			return o
 		case first == nil:
@@ -50,5 +53,5 @@ func canEnd(c *assess.Cluster, o *topology.Override) bool {
 		i := c.Server(a)
 		return i != nil && (i.Reach == topology.Unclear || i.Reach == topology.Partial)
 	}
-	return primary != c.Writability().OnlyWritable() && !slices.ContainsFunc([]topology.Addr{primary, c.PrimaryAddr}, isUnread)
+	return primary != c.OnlyWritable() && !slices.ContainsFunc([]topology.Addr{primary, c.PrimaryAddr}, isUnread)
 }

@@ -69,8 +69,8 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 			t.Errorf("it would %s: %s", s, s.Reason)
 		}
 	}
-	if f := b.Assessed(); f.Integrity().RowsMayDiffer(scene.At("c"), scene.At("b")) != nil ||
-		f.Integrity().RowsMayDiffer(scene.At("a"), scene.At("b")) == nil {
+	if f := b.Assessed(); f.RowsMayDiffer(scene.At("c"), scene.At("b")) != nil ||
+		f.RowsMayDiffer(scene.At("a"), scene.At("b")) == nil {
 		t.Error("c is apart from b, or a is not")
 	}
 }

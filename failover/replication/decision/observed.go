@@ -15,7 +15,7 @@ import (
 
 // decideObserved answers a request that would change the cluster.
 func decideObserved(c *assess.Cluster) model.Decision {
-	r := c.Activity().RefuseObserved()
+	r := c.RefuseObserved()
 	return model.Decision{Message: fmt.Sprintf("%s: %s refused: %s", c.Snapshot.Cluster, c.Request.Kind, r),
 		Refusals: []model.Refusal{r}}
 }
@@ -23,7 +23,7 @@ func decideObserved(c *assess.Cluster) model.Decision {
 // NewPrimary returns the primary that an operator or another tool has promoted. It is empty if the
 // primary of the route is still the only one, or if it is not clear which server it is.
 func NewPrimary(c *assess.Cluster) topology.Addr {
-	if primary := c.Writability().OnlyWritable(); primary != c.PrimaryAddr {
+	if primary := c.OnlyWritable(); primary != c.PrimaryAddr {
 		return primary
 	}
 	return ""
@@ -135,7 +135,7 @@ func PlanRelease(c *assess.Cluster) model.ManagePlan {
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
 	case c.Intent != nil:
 		refuse("open_intent", "wait for the running recovery to finish", "%s %s is in progress", c.Intent.Kind, c.Intent.ID)
-	case c.Sites().IsChangingRole():
+	case c.IsChangingRole():
 		refuse("site", "see `remora status`", "the state of this site is %s", c.Site.State)
 	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
 		refuse("primary", "first follow the advice in `remora status` to restore "+

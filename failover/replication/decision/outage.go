@@ -55,7 +55,7 @@ func blockedBy(c *assess.Cluster, v *model.Examination, codes ...model.Code) *mo
 		return nil
 	}
 	in := diagnosis.RecoveryForFinding(c, v.Findings[n]).Intent
-	in.Kind, in.LastWritable = model.KindOutage, c.Writability().SeenCommits().Last
+	in.Kind, in.LastWritable = model.KindOutage, c.SeenCommits().Last
 	return &in
 }
 
@@ -74,7 +74,7 @@ func commitsStalled(c *assess.Cluster) *model.Intent {
 	if c.Heartbeats.Stall == nil {
 		return nil
 	}
-	s := c.Writability().StallOf()
+	s := c.StallOf()
 	if s == nil {
 		return nil
 	}
@@ -92,7 +92,7 @@ func unsyncedRestart(c *assess.Cluster) *model.Intent {
 	if c.Intent != nil || !i.Fresh() || i.TakesChanges() {
 		return nil
 	}
-	if !i.MayLoseCommits || c.Writability().WhyReadOnlyOnPurpose() != nil {
+	if !i.MayLoseCommits || c.WhyReadOnlyOnPurpose() != nil {
 		return nil
 	}
 	outage := diagnosis.RecoveryForFinding(c,
@@ -105,7 +105,7 @@ func unsyncedRestart(c *assess.Cluster) *model.Intent {
 // suppressedActions decides again as if nothing prevented automatic actions. It is nil if that
 // makes no difference.
 func suppressedActions(c *assess.Cluster, v *model.Examination) *model.Suppressed {
-	if c.Activity().RefuseInactive() == nil {
+	if c.RefuseInactive() == nil {
 		return nil
 	}
 	active := asActive(c)
@@ -129,5 +129,5 @@ func SuppressedIn(c *assess.Cluster, v *model.Examination) (in *model.Intent, wh
 	}
 	would := *v.Suppressed.Recovery
 	would.Kind = model.KindSuppressed
-	return &would, diagnosis.RecordOf(c, *c.Activity().RefuseInactive())
+	return &would, diagnosis.RecordOf(c, *c.RefuseInactive())
 }

@@ -94,7 +94,7 @@ func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 	}
 	changed := *in
 	changed.To, changed.Chosen, changed.By = ch.Best.Addr, req.To != "", byWhom(req)
-	changed.LackingErrant = c.Divergence().LackingErrant(changed.To)
+	changed.LackingErrant = c.LackingErrant(changed.To)
 	changed.Continue()
 	overridden := ch.Overridden
 	changed.Waive(overridden...)
@@ -120,7 +120,7 @@ func remainingPause(c *assess.Cluster) []model.Refusal {
 
 func refuseOverride(c *assess.Cluster) *model.Refusal {
 	in, req, no := c.Intent, c.Request, RefuseDuringRecovery(c)
-	hasFailed := c.IsDead(in.From) || c.Loss().HasLostData().Answer == assess.Yes
+	hasFailed := c.IsDead(in.From) || c.HasLostData().Answer == assess.Yes
 	switch {
 	case req.Kind != model.KindFailover || !req.Force || req.To == in.From:
 		return no

@@ -77,7 +77,7 @@ func (x *preflight) result() model.Readiness {
 	case x.testedAt.IsZero():
 		return model.NewReadiness(model.ReadinessUnknown, "the preflight has not finished")
 	}
-	if g := x.Loss().Guarantee(x.Server(x.target)); !g.Holds {
+	if g := x.Guarantee(x.Server(x.target)); !g.Holds {
 		return model.NewReadiness(model.ReadyWithLoss, g.Reason)
 	}
 	for _, t := range x.ServerTests {
@@ -121,7 +121,7 @@ func (x *preflight) tryPlan() {
 		x.outage = ch.Outage()
 	}
 	for _, r := range ch.Unusable(ch.Best) {
-		if t := c.Preflight().Tested(x.target); r.Rule == model.RuleWrites && t != nil && t.IsLocked {
+		if t := c.RecentTest(x.target); r.Rule == model.RuleWrites && t != nil && t.IsLocked {
 			x.warnings = append(x.warnings, fmt.Sprintf("a failover would end sessions on %s: %s", x.target, t.Write))
 		} else {
 			x.add(r)
@@ -134,12 +134,12 @@ func (x *preflight) tryPlan() {
 		if i == nil || i == c.Primary || step.Kind.Info().Executor == model.ByLedger {
 			continue
 		}
-		x.add(c.Preflight().WhyStepsFail(i)...)
-		if t := cmp.Or(c.Preflight().LastTest(i.Addr), &model.ServerTest{}); t.Preflight.At.Before(x.testedAt) {
+		x.add(c.WhyStepsFail(i)...)
+		if t := cmp.Or(c.LastTest(i.Addr), &model.ServerTest{}); t.Preflight.At.Before(x.testedAt) {
 			x.testedAt = t.Preflight.At
 		}
 	}
-	if nodes := c.Probes().SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
+	if nodes := c.SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
 		x.fail("connect to that server from there", "%s cannot reach %s, which would be promoted", phrase.List(nodes),
 			x.target)
 	}
@@ -148,7 +148,7 @@ func (x *preflight) tryPlan() {
 // findStoppedAppliers warns about replicas that may be the only ones to receive a transaction, and
 // whose applier a failover does not start.
 func (x *preflight) findStoppedAppliers() {
-	for _, i := range x.SemiSync().Acknowledgers(x.PrimaryAddr) {
+	for _, i := range x.Acknowledgers(x.PrimaryAddr) {
 		if i.Record.Held.Applier && x.Policy.Durability == policy.SemiSync {
 			x.warnings = append(x.warnings, fmt.Sprintf("%s acknowledges commits, but its SQL thread was stopped manually; "+
 				"if only this replica has received the last commit, a failover needs an operator", i.Addr))
@@ -158,7 +158,7 @@ func (x *preflight) findStoppedAppliers() {
 
 // compareRights warns about application users whose accounts differ on the future primary.
 func (x *preflight) compareRights() {
-	now, then := x.Preflight().LastTest(x.PrimaryAddr), x.Preflight().LastTest(x.target)
+	now, then := x.LastTest(x.PrimaryAddr), x.LastTest(x.target)
 	if now == nil || then == nil {
 		return
 	}
@@ -184,7 +184,7 @@ func (x *preflight) tryProxies() {
 		switch {
 		case p.RoutesNothing():
 		case p.OutlastsLease && (p.Silent || p.Hung):
-			if x.Fencing().WhyNoDurabilityFence() != nil {
+			if x.WhyNoDurabilityFence() != nil {
 				x.fail(fmt.Sprintf("repair ProxySQL and the sidecar on %s. If that ProxySQL is stopped, run `remora node "+
 					"confirm-fenced %[1]s`", p.Node), "a failover would wait for ProxySQL on %s, which Remora cannot fence",
 					p.Node)

@@ -28,11 +28,12 @@ func decideSwitchover(c *assess.Cluster) model.Decision {
 	for _, x := range slices.Concat(primaryChecks(c), foreignSources(c), ch.Checks(&ch), replicationAccount(c),
 		diagnosis.PrivilegedSessions(c), ProxyChecks(c)) {
 		d.Checks = append(d.Checks, x.Check)
-		switch {
-		case x.OK:
-		case req.Force && x.Refusal.Overridable:
+		if x.OK {
+			continue
+		}
+		if req.Force && x.Refusal.Overridable {
 			overridden = append(overridden, x.Refusal)
-		default:
+		} else {
 			d.Refusals = append(d.Refusals, x.Refusal)
 		}
 	}
@@ -60,7 +61,7 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 	checks := []assess.Precondition{assess.MetCheck("no open recovery", "no recovery is running in cluster %s",
 		c.Snapshot.Cluster)}
 	switch {
-	case c.Sites().IsChangingRole():
+	case c.IsChangingRole():
 		checks = append(checks, assess.FailedCheck("site", model.Refusal{Rule: "site",
 			Message: fmt.Sprintf("the state of this site is %s", c.Site.State), Remedy: "wait for the end of the site switch"}))
 	case c.Primary.IsGroupMember():
@@ -74,14 +75,14 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 	default:
 		checks = append(checks, assess.MetCheck("primary reachable", "primary %s was last seen %s", c.PrimaryAddr,
 			c.Ago(c.Primary.ReadAt)))
-		for _, r := range c.Preflight().WhyStepsFail(c.Primary) {
+		for _, r := range c.WhyStepsFail(c.Primary) {
 			r.Overridable = true
 			checks = append(checks, assess.FailedCheck("primary accepts new sessions", r))
 		}
 		if c.Primary.TakesChanges() {
 			checks = append(checks, assess.MetCheck("primary writable", "primary %s accepts writes", c.PrimaryAddr))
 		} else {
-			holder, _ := c.Loss().LostByPrimary() // only a failover collects the lost transactions
+			holder, _ := c.LostByPrimary() // only a failover collects the lost transactions
 			checks = append(checks, assess.FailedCheck("primary writable", model.Refusal{
 				Rule: "primary", Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is read-only (%s)", c.PrimaryAddr,
 					c.Primary.ReadOnlyWords()),
@@ -179,8 +180,8 @@ func RefusePause(c *assess.Cluster) *model.Refusal {
 // foreignSources checks that a switchover does not end replication from a server outside of the
 // cluster. The new primary does not know that source.
 func foreignSources(c *assess.Cluster) []assess.Precondition {
-	foreign := c.Outsiders().OutsideSources()
-	if x := c.Primary.UpstreamChannel(); x != nil && (c.Sites().WhyNotReplaceChannel() != nil ||
+	foreign := c.OutsideSources()
+	if x := c.Primary.UpstreamChannel(); x != nil && (c.WhyNotReplaceChannel() != nil ||
 		!c.Primary.OnlyInUpstreamRelayLog().Empty()) {
 		foreign = append(foreign, x.Addr) // the new primary could not continue where this channel is
 	}
@@ -201,7 +202,7 @@ func foreignSources(c *assess.Cluster) []assess.Precondition {
 // new source.
 func replicationAccount(c *assess.Cluster) []assess.Precondition {
 	const name = "replication account"
-	t := c.Preflight().Tested(c.PrimaryAddr)
+	t := c.RecentTest(c.PrimaryAddr)
 	switch {
 	case t == nil || t.Login != "":
 		return []assess.Precondition{assess.MetCheck(name, "the replication account was not tested")}

@@ -106,7 +106,7 @@ func copyRelayLog(c *assess.Cluster, i *assess.Server) (steps []model.Step) {
 	if src == nil || !i.IsSemiSyncReplica() || i.HasApplied(src.Received) {
 		return nil
 	}
-	needed := c.SemiSync().WaitCount(c.Primary)
+	needed := c.WaitCount(c.Primary)
 	for _, o := range otherAcknowledgers(c, i) {
 		if o.Received.Contains(src.Received) == assess.Yes {
 			needed--
@@ -154,7 +154,7 @@ func detach(c *assess.Cluster, i *assess.Server) ([]model.Step, *model.Refusal) 
 	var others []*assess.Server
 	if acknowledges(c, i) {
 		others = otherAcknowledgers(c, i)
-		others = others[:min(len(others), c.SemiSync().WaitCount(c.Primary))]
+		others = others[:min(len(others), c.WaitCount(c.Primary))]
 	}
 	return append(handOver(c, i, others...), model.Step{Kind: model.Detach, Target: i.Addr,
 			Reason: fmt.Sprintf("%s will no longer have a replication source and will stay read-only", i.Addr)}),
@@ -170,7 +170,7 @@ func follow(c *assess.Cluster, i *assess.Server, source topology.Addr) ([]model.
 	if refusal := refuseSource(c, i, source); refusal != nil {
 		return nil, refusal
 	}
-	step := model.Step{Kind: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.SemiSync().ReplicaSemiSync(i),
+	step := model.Step{Kind: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.ReplicaSemiSync(i),
 		Model: c.ModelFor(i, source), Reason: fmt.Sprintf("%s replicates from %s", i.Addr, source)}
 	if old == source && src.GTID {
 		step.Kind, step.Source = model.StartReplica, src.Addr
@@ -190,7 +190,7 @@ func follow(c *assess.Cluster, i *assess.Server, source topology.Addr) ([]model.
 }
 
 func otherAcknowledgers(c *assess.Cluster, i *assess.Server) []*assess.Server {
-	return xslices.Filter(c.SemiSync().Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool { return o != i && o.Replicates() })
+	return xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool { return o != i && o.Replicates() })
 }
 
 // EndedStates returns the servers whose manual state no longer applies, because they replicate.

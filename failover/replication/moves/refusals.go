@@ -36,7 +36,7 @@ func IsAboutReading(r *model.Refusal) bool {
 func refuseCluster(c *assess.Cluster) *model.Refusal {
 	switch {
 	case c.Observed:
-		return new(c.Activity().RefuseObserved())
+		return new(c.RefuseObserved())
 	case c.Intent != nil:
 		return refuse("open_intent", "", "wait for the running recovery to "+
 			"finish", "%s %s is running", c.Intent.Kind, c.Intent.ID)
@@ -66,7 +66,7 @@ func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
 			"replication ring with the primary", a)
 	case i.TakesChanges():
 		return refuse("writable", a, "make it read-only first", "%s accepts writes", a)
-	case src == nil && !isDetached && (m.Action != model.MoveDetach || !c.Activity().IsMoving(a)):
+	case src == nil && !isDetached && (m.Action != model.MoveDetach || !c.IsMoving(a)):
 		return refuse("no_replica", a, fmt.Sprintf("run `remora server rejoin %s %s`", c.Snapshot.Cluster, a.ShellWord()),
 			"%s has no replication source and was not detached with `remora replica detach`", a)
 	case src == nil && (m.Action == model.MoveStop || m.Action == model.MoveStart):
@@ -87,7 +87,7 @@ func refuseUnusable(c *assess.Cluster, a topology.Addr) *model.Refusal {
 		return refuse("stale", a, tryLater, "%s cannot be read (%s)", a, i.Reach.Describe())
 	case i.IsGroupMember():
 		return i.RefuseGroupMember()
-	case c.Activity().ActiveRejoin(a) != nil || c.Record(a).Cloning != nil:
+	case c.ActiveRejoin(a) != nil || c.Record(a).Cloning != nil:
 		return refuse("busy", a, "complete the rejoin first", "%s is being rejoined", a)
 	}
 	return nil
@@ -104,7 +104,7 @@ func refuseSource(c *assess.Cluster, i *assess.Server, source topology.Addr) *mo
 			"indirectly", i.Addr),
 			"%s would replicate from itself%s", i.Addr, phrase.When(to != i, " through %s", source))
 	}
-	if t := c.Preflight().LastTest(source); t != nil && t.GetsNoPassword && to != c.Primary && source != c.SourceOf(i.Addr) {
+	if t := c.LastTest(source); t != nil && t.GetsNoPassword && to != c.Primary && source != c.SourceOf(i.Addr) {
 		return refuse("replication_account", source, "add the server to discovery.allow on each voter, and run `remora "+
 			"config reload`", "%s would send the replication password to %s, which the configuration file of the leader "+
 			"does not list", i.Addr, source)
@@ -114,7 +114,7 @@ func refuseSource(c *assess.Cluster, i *assess.Server, source topology.Addr) *mo
 			return r
 		}
 	}
-	switch why := cmp.Or(i.Below(to).Follows().WhyNot(), c.Probes().WouldDisconnect(i, source)); {
+	switch why := cmp.Or(i.Below(to).Follows().WhyNot(), c.WouldDisconnect(i, source)); {
 	case why == nil:
 		return nil
 	case !i.Below(to).IsCompatible():
@@ -166,7 +166,7 @@ func refuseData(c *assess.Cluster, i, to *assess.Server) *model.Refusal {
 		return refuse("sql_error", i.Addr, "correct the error first", "the SQL thread on %s stopped with error %d", i.Addr,
 			src.SQLErrno)
 	}
-	if c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil && !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+	if c.RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil && !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 		return refuse("incomplete", i.Addr, rejoin(i.Addr), "the rows on %s may differ from those on the primary", i.Addr)
 	}
 	return nil
@@ -174,7 +174,7 @@ func refuseData(c *assess.Cluster, i, to *assess.Server) *model.Refusal {
 
 // refuseLastAcknowledger refuses to take a replica from the primary if commits would then wait.
 func refuseLastAcknowledger(c *assess.Cluster, i *assess.Server) *model.Refusal {
-	have, want := len(otherAcknowledgers(c, i)), max(c.SemiSync().WaitCount(c.Primary), c.Primary.Commits.Required)
+	have, want := len(otherAcknowledgers(c, i)), max(c.WaitCount(c.Primary), c.Primary.Commits.Required)
 	isReceiving := i.Receives(c.PrimaryAddr) && i.IsSemiSyncReplica()
 	if have >= want || (!acknowledges(c, i) && (!isReceiving || !c.Primary.Commits.IsEnabled)) {
 		return nil
@@ -198,7 +198,7 @@ func refuseDetach(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	usable := xslices.Filter(c.Servers, func(o *assess.Server) bool {
 		return o != c.Primary && o.Fresh() && o.IsReplica() && o.CanAcknowledge()
 	})
-	if c.Policy.Durability == policy.SemiSync && slices.Contains(usable, i) && len(usable) == c.SemiSync().WaitCount(c.Primary)+1 {
+	if c.Policy.Durability == policy.SemiSync && slices.Contains(usable, i) && len(usable) == c.WaitCount(c.Primary)+1 {
 		return refuse("acknowledgements", i.Addr, remedy, "detaching %s would block automatic failover, "+
 			"because a new primary would have too few semi-sync replicas", i.Addr)
 	}

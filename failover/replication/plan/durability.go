@@ -29,7 +29,7 @@ func (p *Planner) grace() time.Duration { return topology.Allow(Grace, p.Server(
 
 // isEarly says that the failover still waits for the steps of [Grace].
 func isEarly(p *Planner) bool {
-	return p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(p.grace()))
+	return p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(p.grace()))
 }
 
 // stopSteps stop replication from the old primary, so that it can commit nothing more. An old
@@ -43,7 +43,7 @@ func stopSteps(p *Planner) []model.Step {
 	}
 	var steps []model.Step
 	for _, i := range p.Servers {
-		if step, may := stopStep(p, i); may && (receivesFromOld(p, i) || p.Activity().HasPendingStatement(i)) {
+		if step, may := stopStep(p, i); may && (receivesFromOld(p, i) || p.HasPendingStatement(i)) {
 			steps = append(steps, step)
 		}
 	}
@@ -82,7 +82,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	if p.replacesFailedPrimary && !p.Primary.Fresh() && (p.Policy.Durability != policy.SemiSync || !isEarly(p)) {
 		// The old primary sends nothing more, so both waits for a silent proxy can run at the same
 		// time, see [Planner.fenceSilentProxies].
-		silent := p.Fencing().ProxiesKeepingRoute()
+		silent := p.ProxiesKeepingRoute()
 		missing = slices.DeleteFunc(missing, func(node string) bool { return slices.Contains(silent, node) })
 	}
 	if len(missing) == 0 {
@@ -92,7 +92,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	if p.Policy.Durability != policy.SemiSync || !p.replacesFailedPrimary {
 		return missing, words
 	}
-	if why := p.Fencing().WhyMayCommit(); why != nil {
+	if why := p.WhyMayCommit(); why != nil {
 		return missing, fmt.Sprintf("%s. The old primary could still commit, because %s", words, why)
 	}
 	if !isEarly(p) {
@@ -111,18 +111,18 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 // have another source or none, or until all proxies are fenced.
 func (p *Planner) secureFence() {
 	open := p.unfencedProxies()
-	if len(open) == 0 && !p.Fencing().HaveConfirmationsEnded() {
-		open = p.Fencing().ProxiesKeepingRoute()
+	if len(open) == 0 && !p.HaveConfirmationsEnded() {
+		open = p.ProxiesKeepingRoute()
 	}
-	if p.Policy.Durability != policy.SemiSync || !p.IsPastPointOfNoReturn() || len(open) == 0 || p.Fencing().WhyMayCommit() != nil {
+	if p.Policy.Durability != policy.SemiSync || !p.IsPastPointOfNoReturn() || len(open) == 0 || p.WhyMayCommit() != nil {
 		return // without the durability fence, earlier stages wait for the proxies
 	}
-	stopped := xslices.Filter(p.Servers, p.Fencing().CanReturn)
-	if len(stopped) == 0 || p.Fencing().WhyMayCommitLater() == nil {
+	stopped := xslices.Filter(p.Servers, p.CanReturn)
+	if len(stopped) == 0 || p.WhyMayCommitLater() == nil {
 		return
 	}
 	// A silent proxy is soon fenced, so until then no backup is ended and no replica is detached.
-	isUrgent := p.Snapshot.TakenAt.Sub(p.Activity().RecoveryStart()) > p.LeaseTime.D()+p.grace()
+	isUrgent := p.Snapshot.TakenAt.Sub(p.RecoveryStart()) > p.LeaseTime.D()+p.grace()
 	var steps []model.Step
 	for _, i := range stopped {
 		switch step, ok := p.repointOrDetach(i); {
@@ -157,8 +157,8 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 		return false
 	}
 	var steps []model.Step
-	if _, acking := countAttached(p); acking >= p.SemiSync().WaitCount(p.Primary) &&
-		p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(Patience)) {
+	if _, acking := countAttached(p); acking >= p.WaitCount(p.Primary) &&
+		p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {
 		for _, i := range p.Servers {
 			if stop, may := stopStep(p, i); may && receivesFromOld(p, i) {
 				stop.Optional = false
@@ -190,7 +190,7 @@ func whyTargetMayLack(p *Planner, ch *promotion.Choice) *reason.Reason {
 			return reason.Newf("%s has received more from %s than %s", o.Addr, p.In.From, p.target)
 		}
 	}
-	q := p.SemiSync().QuorumFor(x.Server, nil)
+	q := p.QuorumFor(x.Server, nil)
 	return reason.If(!x.Refused(model.RuleErrant) && len(q.Unseen) > q.All-q.Needed,
 		"%s cannot be reached, and may have returned to %s before all proxies were fenced", topology.JoinAddrs(q.Unseen),
 		p.In.From)

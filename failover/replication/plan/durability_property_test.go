@@ -39,7 +39,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 		if !b.Commit() {
 			return
 		}
-		needed := b.Assessed().SemiSync().WaitCount(b.Assessed().Server(scene.At("a")))
+		needed := b.Assessed().WaitCount(b.Assessed().Server(scene.At("a")))
 		receives := map[topology.Addr]bool{} // really, or as far as it can be known
 		for _, i := range b.Case.Snapshot.Servers {
 			receives[i.Addr] = i.Addr != scene.At("a") &&

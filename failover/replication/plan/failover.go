@@ -99,13 +99,13 @@ func whyRetarget(p *Planner, kept promotion.Choice) string {
 // that cannot follow by then never can, and every commit would wait. The result says whether the
 // target may be opened.
 func attachReplicas(p *Planner) bool {
-	impatient := !p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(Patience))
+	impatient := !p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
 	if p.Policy.Durability != policy.SemiSync || (impatient && (p.by.usesGTID() || p.In.Waived.AllowsFewerAcknowledgers())) {
 		return true
 	}
 	attached, acking := countAttached(p)
-	required := max(p.SemiSync().WaitCount(p.Server(p.target))-attached,
-		acking-(p.SemiSync().WaitCount(p.Server(p.In.From))-1))
+	required := max(p.WaitCount(p.Server(p.target))-attached,
+		acking-(p.WaitCount(p.Server(p.In.From))-1))
 	if required <= 0 {
 		return true
 	}
@@ -133,7 +133,7 @@ func attachReplicas(p *Planner) bool {
 			step.Target, p.In.From, p.target)
 		steps = append(steps, step)
 	}
-	areTooFew := attached+counted < p.SemiSync().WaitCount(p.Server(p.target))
+	areTooFew := attached+counted < p.WaitCount(p.Server(p.target))
 	if !p.by.usesGTID() && areTooFew && !p.In.Waived.AllowsFewerAcknowledgers() {
 		awaitFollowers(p)
 		return false
@@ -153,13 +153,16 @@ func takeParallelRepoints(p *Planner) (steps []model.Step) {
 	last := len(p.stages) - 1
 	switch {
 	case last < 0 || slices.ContainsFunc(p.stages[last], isOther):
+		return nil
 	case p.In.Kind != model.KindFailover || !p.by.usesGTID() || !p.IsDead(p.In.From):
-	case last == 0 && p.Fencing().WhyMayCommit() != nil: // a forecast assumes that the earlier stages establish the fence
+		return nil
+	case last == 0 && p.WhyMayCommit() != nil: // a forecast assumes that the earlier stages establish the fence
+		return nil
 	case len(p.Snapshot.Proxies) == 0 ||
 		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.Silent }):
-	default:
-		steps, p.stages = p.stages[last], p.stages[:last]
+		return nil
 	}
+	steps, p.stages = p.stages[last], p.stages[:last]
 	for n := range steps {
 		steps[n].Optional = true
 	}
@@ -175,7 +178,7 @@ func markAwaited(p *Planner, steps []model.Step) []model.Step {
 	attached, _ := countAttached(p)
 	for n, step := range steps {
 		i := p.Server(step.Target)
-		if attached < p.SemiSync().WaitCount(p.Server(p.target)) && step.Kind == model.Repoint &&
+		if attached < p.WaitCount(p.Server(p.target)) && step.Kind == model.Repoint &&
 			i.Addr != p.In.From && i.CanAcknowledge() {
 			steps[n].BlocksWrites = true
 			if failingFor(p.Cluster, i.Addr) == 0 {
@@ -244,7 +247,7 @@ func (p *Planner) failover() {
 // the wait for them instead of adding it. The new route still waits, see [proxiesToAwait].
 func (p *Planner) fence() (proxyWait []model.Step) {
 	if len(p.Snapshot.Proxies) == 0 && p.isOldPrimaryWritable() && !p.IsPastPointOfNoReturn() &&
-		p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(Patience)) {
+		p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {
 		step := p.setOldPrimaryReadOnly()
 		step.Optional = false // nothing else stops its clients
 		p.add(step)
@@ -273,5 +276,5 @@ func (p *Planner) mayPromoteBeforeProxies() bool {
 	if !p.replacesFailedPrimary || p.IsPastPointOfNoReturn() {
 		return false
 	}
-	return !p.isOldPrimaryWritable() && p.Fencing().WhyMayCommit() == nil
+	return !p.isOldPrimaryWritable() && p.WhyMayCommit() == nil
 }

@@ -89,7 +89,7 @@ func donorWait(p *Planner) policy.Duration {
 	if p.Policy.Durability == policy.SemiSync {
 		return attemptWait
 	}
-	return policy.Duration(p.Activity().RecoveryStart().Add(p.Policy.Lag.Max.D()).Sub(p.Snapshot.TakenAt))
+	return policy.Duration(p.RecoveryStart().Add(p.Policy.Lag.Max.D()).Sub(p.Snapshot.TakenAt))
 }
 
 // hasAppliedRelayLog says that the relay log of the target is empty and nothing more arrives. An IO

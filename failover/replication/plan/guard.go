@@ -55,7 +55,7 @@ func (p *Planner) needsReceiver(i *assess.Server) bool {
 	if p.Policy.Durability != policy.SemiSync || !i.CanAcknowledge() || to == nil || p.isRollingBack {
 		return false
 	}
-	missing := p.SemiSync().WaitCount(to)
+	missing := p.WaitCount(to)
 	for _, o := range p.Servers {
 		isFailedPrimary := o.Addr == p.In.From && p.replacesFailedPrimary
 		if o == i || isFailedPrimary {

@@ -31,7 +31,7 @@ func Remaining(c *assess.Cluster) []model.Stage {
 		return nil
 	}
 	p := NewPlanner(c)
-	switch chosen := c.Writability().OperatorsChoice(); {
+	switch chosen := c.OperatorsChoice(); {
 	case c.IsNewRouteCommitted():
 		p.target = p.In.To
 		p.afterRoute()
@@ -153,13 +153,13 @@ func (p *Planner) promote(proxyWait ...model.Step) {
 		why += p.describeUnfenced()
 	}
 	if len(p.Snapshot.Proxies) == 0 && p.Policy.Durability == policy.SemiSync && !p.Primary.Fresh() &&
-		p.Fencing().WhyMayCommit() != nil {
+		p.WhyMayCommit() != nil {
 		why += fmt.Sprintf(". There is no proxy to block client access to %s. The old primary could still commit "+
-			"writes, because %s", p.In.From, p.Fencing().WhyMayCommit())
+			"writes, because %s", p.In.From, p.WhyMayCommit())
 	}
 	step := model.Step{Kind: model.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
 		EventsOf: p.In.From, Reason: why}
-	step.BlocksWrites = p.replacesFailedPrimary && p.Activity().FailedPromotion(p.target) != nil // no other server is fit
+	step.BlocksWrites = p.replacesFailedPrimary && p.FailedPromotion(p.target) != nil // no other server is fit
 	p.add(slices.Concat(proxyWait, []model.Step{step}, p.followBeside(to))...)
 }
 
@@ -197,14 +197,14 @@ func (p *Planner) primarySemiSync(to *assess.Server) *model.SemiSyncPlan {
 	if p.Policy.Durability != policy.SemiSync {
 		return relievedSemiSync(to, others)
 	}
-	n := p.SemiSync().WaitCount(to)
+	n := p.WaitCount(to)
 	if p.In.Waived.AllowsFewerAcknowledgers() {
 		n = min(n, others)
 		if n == 0 || (to.WasRead() && to.Commits.HasNoPlugin) {
 			return &model.SemiSyncPlan{}
 		}
 	}
-	return p.SemiSync().SourceSemiSync(n)
+	return p.SourceSemiSync(n)
 }
 
 // countAcknowledgers counts the replicas that will acknowledge the commits of the new primary.
@@ -248,7 +248,7 @@ func (p *Planner) willFollow(i, to *assess.Server) bool {
 func (p *Planner) isDuplicate(i *assess.Server) bool {
 	first, _ := xslices.Find(p.Servers, func(o *assess.Server) bool {
 		return o.Fresh() && o.Addr != p.target && o.SharesID(i) &&
-			p.Probes().WouldDisconnect(o, p.target) == nil
+			p.WouldDisconnect(o, p.target) == nil
 	})
 	return i.ID() != "" && first != i
 }
@@ -271,7 +271,7 @@ func (p *Planner) afterRoute() {
 	if since.IsZero() {
 		since = p.Snapshot.Route.At
 	}
-	if begun := p.Activity().RecoveryStart(); since.Before(begun) {
+	if begun := p.RecoveryStart(); since.Before(begun) {
 		since = begun
 	}
 	patient := !p.IsNewRouteCommitted() || p.Snapshot.TakenAt.Before(since.Add(Patience))
@@ -316,7 +316,7 @@ func (p *Planner) repoints(late bool) []model.Step {
 		if i.Addr == p.target || !i.Fresh() || i.IsDelayed() != late || !to.WasRead() {
 			continue
 		}
-		dropped := len(p.Fencing().ProxiesStillWritingTo(i)) == 0 || p.planned(model.FenceProxies, "")
+		dropped := len(p.ProxiesStillWritingTo(i)) == 0 || p.planned(model.FenceProxies, "")
 		returns := dropped && (i.Addr != p.In.From || p.fromReturns(i))
 		switch {
 		case i.Addr == p.In.From && !i.RefusesChanges() && !p.planned(model.SetReadOnly, i.Addr):
@@ -362,7 +362,7 @@ func (p *Planner) needsMove(i *assess.Server) bool {
 
 // needsRestart says that a replica has the target as its source, but must connect again.
 func (p *Planner) needsRestart(i *assess.Server, src *assess.Channel) bool {
-	plan := p.SemiSync().ReplicaSemiSync(i)
+	plan := p.ReplicaSemiSync(i)
 	lacksSemiSync := plan != nil && plan.Replica && !i.IsSemiSyncReplica()
 	return src.IsIdle() || p.wasAheadOfTarget(i, src) || lacksSemiSync
 }
@@ -395,7 +395,7 @@ func (p *Planner) wasDetached(i *assess.Server) bool {
 	if wasReplica && !i.IsReplica() && i.RefusesChanges() {
 		return true
 	}
-	return p.replacesFailedPrimary && p.Policy.Durability == policy.SemiSync && p.Activity().AwaitsRejoin(i)
+	return p.replacesFailedPrimary && p.Policy.Durability == policy.SemiSync && p.AwaitsRejoin(i)
 }
 
 // movedTo is the other replica under which a recovery has moved this one; empty if it has not.
@@ -409,7 +409,7 @@ func (p *Planner) movedTo(i *assess.Server) topology.Addr {
 
 func (p *Planner) repoint(a, source topology.Addr) model.Step {
 	return model.Step{Kind: model.Repoint, Target: a, Source: source,
-		SemiSync: p.SemiSync().ReplicaSemiSync(p.Server(a)),
+		SemiSync: p.ReplicaSemiSync(p.Server(a)),
 		Model:    p.ModelFor(p.Server(a), source), Optional: true,
 		Reason: fmt.Sprintf("%s must replicate from the new primary", a)}
 }

@@ -49,7 +49,7 @@ func (p byPosition) anchored() bool {
 func awaitFollowers(p *Planner) {
 	an, to := p.In.Anchor, p.Server(p.target)
 	why := fmt.Sprintf("%s would have too few replicas to acknowledge its writes; the policy requires %d",
-		p.target, p.SemiSync().WaitCount(to))
+		p.target, p.WaitCount(to))
 	waits := p.target
 	for _, i := range p.Servers {
 		src := i.PositionIn(p.In.From)
@@ -104,11 +104,11 @@ func (p byPosition) follow(i *assess.Server) (model.Step, bool) {
 	case !pair.IsCovered():
 		return model.Step{}, false
 	case isFrom:
-		return p.Positions().RepointAt(i.Addr, p.target, an.At, an.Source), an.Complete && !i.IsReplica()
+		return p.RepointAt(i.Addr, p.target, an.At, an.Source), an.Complete && !i.IsReplica()
 	case at == nil || !at.IsSameSource:
 		return model.Step{}, false
 	case at.Applied == an.Source:
-		return p.Positions().RepointAt(i.Addr, p.target, an.At, an.Source), true
+		return p.RepointAt(i.Addr, p.target, an.At, an.Source), true
 	}
 	return p.awaitAnchor(i, at)
 }
@@ -132,7 +132,7 @@ func (p byPosition) goBack(i *assess.Server) (model.Step, bool) {
 		return step, true
 	}
 	if an := p.In.Anchor; an != nil && an.Target == i.Addr && i.Addr == p.In.To && !i.IsReplica() {
-		return p.Positions().RepointAt(i.Addr, p.In.From, an.Source, an.At), true
+		return p.RepointAt(i.Addr, p.In.From, an.Source, an.At), true
 	}
 	return model.Step{}, false
 }

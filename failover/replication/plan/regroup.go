@@ -36,7 +36,7 @@ func Regroup(c *assess.Cluster, to *assess.Server) []topology.Addr {
 	if !hasTime || !to.Fresh() || !c.Primary.Fresh() {
 		return nil
 	}
-	need, acking := c.SemiSync().WaitCount(to)-len(c.SemiSync().Acknowledgers(to.Addr)), c.SemiSync().Acknowledgers(c.PrimaryAddr)
+	need, acking := c.WaitCount(to)-len(c.Acknowledgers(to.Addr)), c.Acknowledgers(c.PrimaryAddr)
 	if need <= 0 || min(len(acking), c.Primary.Commits.Clients)-need < requiredAcknowledgements(c) {
 		return nil
 	}
@@ -55,7 +55,7 @@ func Regroup(c *assess.Cluster, to *assess.Server) []topology.Addr {
 // requiredAcknowledgements is how many acknowledgements commits of the primary wait for, by the
 // policy or by its settings.
 func requiredAcknowledgements(c *assess.Cluster) int {
-	return max(c.SemiSync().WaitCount(c.Primary), c.Primary.Commits.Required)
+	return max(c.WaitCount(c.Primary), c.Primary.Commits.Required)
 }
 
 // movable says that a replica of the primary can follow another server immediately.
@@ -89,7 +89,7 @@ func replicasToMove(p *Planner) []topology.Addr {
 // regroupOver says that the time limit of the regrouping has passed.
 func regroupOver(p *Planner) bool {
 	half := p.In.Deadline.Sub(p.In.At) / 2
-	return !p.Snapshot.TakenAt.Before(p.Activity().SwitchoverDeadline().Add(-max(half, 2*half-regroupMost)))
+	return !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline().Add(-max(half, 2*half-regroupMost)))
 }
 
 // whyNotReady says why a pause of writes would take long now; nil if it would not.
@@ -166,7 +166,7 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []model.Step) {
 	case old == nil || r.IsLeftAlone() || hasFailed(old):
 		return nil, []model.Step{waitStep(p, fmt.Sprintf("the replication status of %s changed after Remora selected it "+
 			"for repointing", a))}, nil
-	case old.IO != topology.ThreadNo || p.Activity().HasPendingStatement(r):
+	case old.IO != topology.ThreadNo || p.HasPendingStatement(r):
 		stop = []model.Step{{
 			Kind: model.StopReceiving, Target: a, Source: old.Addr, Optional: true,
 			Reason: fmt.Sprintf("%s will replicate from %s and stop acknowledging writes from %s", a, p.In.To, p.In.From),

@@ -157,7 +157,7 @@ func TestMovedReplicasFollowTheFinalTarget(t *testing.T) {
 	scene.EndRecovery(&b.Case, &model.Recovery{Intent: *b.Case.Intent, Outcome: model.Succeeded, To: scene.At("e"),
 		MissingReplicas: []topology.Addr{scene.At("c")}})
 	b.Case.Intent = nil
-	if f := b.Assessed(); !f.Activity().LeftBehind(scene.At("c"), scene.At("b")) {
+	if f := b.Assessed(); !f.LeftBehind(scene.At("c"), scene.At("b")) {
 		t.Error("one that the recovery left under its first target is taken for somebody's intention")
 	}
 }

@@ -25,11 +25,11 @@ const (
 	reopenInterval = time.Hour
 )
 
-func (p *Planner) age() time.Duration { return p.Snapshot.TakenAt.Sub(p.Activity().RecoveryStart()) }
+func (p *Planner) age() time.Duration { return p.Snapshot.TakenAt.Sub(p.RecoveryStart()) }
 
 // reopenIfStalled replaces the plan of a delayed failover if its old primary can take writes now.
 func (p *Planner) reopenIfStalled() {
-	hasFailedAgain := p.Last.HasReopened() && p.In.At.Sub(p.Activity().LastRecoveryEnd()) < reopenInterval
+	hasFailedAgain := p.Last.HasReopened() && p.In.At.Sub(p.LastRecoveryEnd()) < reopenInterval
 	if p.isRollingBack || hasFailedAgain || guard.RefuseWritable(p.Cluster, guard.Reopening) != nil || !p.isDelayed() {
 		return
 	}
@@ -58,7 +58,7 @@ func (p *Planner) isDelayed() bool {
 // failureOf returns the error of the last attempt at a step in this epoch; empty if there is none.
 func (p *Planner) failureOf(step model.Step) string {
 	t, _ := xslices.Find(p.StepAttempts, func(t model.RepairAttempt) bool {
-		return t.Step == step.String() && !t.Last.Before(p.Activity().RecoveryStart())
+		return t.Step == step.String() && !t.Last.Before(p.RecoveryStart())
 	})
 	return t.Error
 }
@@ -97,7 +97,7 @@ func (p *Planner) reopenOldPrimary() {
 	switch starts := p.restoreReceivers(); {
 	case len(starts) > 0 && p.age() < attemptWait.D():
 		p.add(starts...)
-	case open.SemiSync != nil && len(p.SemiSync().Acknowledgers(p.In.From)) < p.SemiSync().WaitCount(from):
+	case open.SemiSync != nil && len(p.Acknowledgers(p.In.From)) < p.WaitCount(from):
 		p.delayReopening(fmt.Sprintf("too few semi-sync replicas are connected to %s", p.In.From))
 		return
 	}
@@ -172,7 +172,7 @@ func (p *Planner) whyCancelWaits() *reason.Reason {
 		return reason.Newf("writes stay blocked until Remora can read %s, or knows that it is down", p.In.To)
 	}
 	mayBeDetached := p.isTargetDetached() || !p.Server(p.In.To).Fresh()
-	if lost := p.Loss().HasLostData(); lost.Answer == assess.Yes && mayBeDetached {
+	if lost := p.HasLostData(); lost.Answer == assess.Yes && mayBeDetached {
 		return reason.New(lost.Message + ", so writes stay blocked")
 	}
 	return nil

@@ -37,7 +37,7 @@ func followAgain(p *Planner, from, to *assess.Server) []model.Step {
 // primary accepts writes, a replica that was read later may have more of them, which is no
 // divergence.
 func hasDiverged(p *Planner, i, from *assess.Server) bool {
-	if p.Loss().HasLostData().Answer != assess.No && !i.Below(from).Lost().Empty() {
+	if p.HasLostData().Answer != assess.No && !i.Below(from).Lost().Empty() {
 		return true // a repoint could delete the last copy in its relay log
 	}
 	if p.In.Regroups() {
@@ -75,22 +75,22 @@ func ReceiveAgain(p *Planner) []model.Step {
 func reopen(p *Planner, why string) string {
 	from := p.Server(p.In.From)
 	cause := guard.Rollback
-	if p.Writability().HasReturned() && !from.TakesChanges() {
+	if p.HasReturned() && !from.TakesChanges() {
 		cause = guard.RestartRollback
 	}
 	open, no := guard.MakeWritable(p.Cluster, cause,
 		fmt.Sprintf("%s must be writable again. Reason for the rollback: %s", p.In.From, why))
 	open.Events = &topology.Events{}
 	var lacks *reason.Reason
-	if p.Writability().HasReturned() && !from.StillLost().Empty() {
-		lacks = p.Writability().WhyOthersKeepItReadOnly()
+	if p.HasReturned() && !from.StillLost().Empty() {
+		lacks = p.WhyOthersKeepItReadOnly()
 	}
 	switch {
 	case !from.Fresh() && p.In.Regroups():
 		return why // it was not closed
 	case !from.Fresh():
 		wait := waitStep(p, fmt.Sprintf("%s is unavailable (%s), and Remora must read it before it accepts writes "+
-			"again. Reason for the rollback: %s", p.In.From, p.Probes().WhyUnreadable(p.In.From), why))
+			"again. Reason for the rollback: %s", p.In.From, p.WhyUnreadable(p.In.From), why))
 		wait.EndsWithFailover = p.IsDead(p.In.From)
 		p.add(wait)
 	case no != nil:
@@ -108,7 +108,7 @@ func reopen(p *Planner, why string) string {
 
 // isWithinRetryWindow says that the recovery is younger than [Patience].
 func isWithinRetryWindow(p *Planner) bool {
-	return p.Snapshot.TakenAt.Before(p.Activity().RecoveryStart().Add(Patience))
+	return p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
 }
 
 // rollBack restores the state before the recovery. It closes the target first, unless that is down,
@@ -134,7 +134,7 @@ func (p *Planner) rollBack(why string) {
 	}
 	why = reopen(p, why)
 	again := ReceiveAgain(p)
-	few := p.Policy.Durability == policy.SemiSync && len(p.SemiSync().Acknowledgers(p.In.From)) < p.SemiSync().WaitCount(from)
+	few := p.Policy.Durability == policy.SemiSync && len(p.Acknowledgers(p.In.From)) < p.WaitCount(from)
 	if len(again) > 0 && (few || p.In.Regroups()) && isWithinRetryWindow(p) {
 		p.add(again...) // its first commit waits for them; or it is open, and the end of the recovery can wait
 		again = nil

@@ -19,20 +19,20 @@ import (
 // source, and as many other replicas leave the old primary as are needed to prevent a majority. A
 // restart does not undo that. The leases from earlier confirmations then end within the lease time.
 func (p *Planner) fenceSilentProxies() {
-	nodes, to := p.Fencing().ProxiesKeepingRoute(), p.Server(p.target)
-	if len(nodes) == 0 || p.Fencing().WhyMayCommit() == nil {
+	nodes, to := p.ProxiesKeepingRoute(), p.Server(p.target)
+	if len(nodes) == 0 || p.WhyMayCommit() == nil {
 		return
 	}
 	hasSource := to.IsReplica() || p.planned(model.Repoint, p.target)
 	isDetached := !hasSource && p.target == p.In.To
-	if isDetached && p.Fencing().HaveConfirmationsEnded() && len(p.unfencedProxies()) == 0 {
+	if isDetached && p.HaveConfirmationsEnded() && len(p.unfencedProxies()) == 0 {
 		return
 	}
 	wait := model.Step{Kind: model.FenceProxies, Mode: topology.Fenced,
 		Reason: fmt.Sprintf("%s, so ProxySQL there may send writes to %s for another %s",
-			p.Fencing().DescribeSilence(nodes), p.In.From, p.LeaseTime)}
+			p.DescribeSilence(nodes), p.In.From, p.LeaseTime)}
 	why := fmt.Sprintf("%s. ProxySQL there stops sending writes to %s only after half of "+
-		"the servers have left it", p.Fencing().DescribeSilence(nodes), p.In.From)
+		"the servers have left it", p.DescribeSilence(nodes), p.In.From)
 	moves, obstacle := p.preventMajority()
 	if obstacle != nil {
 		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s. Stop ProxySQL on %s, then run `%s`", obstacle,
@@ -70,11 +70,11 @@ func (p *Planner) preventMajority() (steps []model.Step, obstacle *reason.Reason
 			assess.FalseFirst(!a.BlocksWrites, !b.BlocksWrites))
 	})
 	for _, step := range options {
-		if p.Fencing().Confirmers(hasLeft) != nil && !hasLeft(p.Server(step.Target)) {
+		if p.Confirmers(hasLeft) != nil && !hasLeft(p.Server(step.Target)) {
 			steps = append(steps, step)
 		}
 	}
-	return steps, p.Fencing().DescribeConfirmers(hasLeft)
+	return steps, p.DescribeConfirmers(hasLeft)
 }
 
 // willHaveLeft says that a server does not replicate from the old primary after the planned stages
@@ -84,7 +84,7 @@ func (p *Planner) willHaveLeft(i *assess.Server, steps []model.Step) bool {
 		switch {
 		case i == nil || i.Addr == p.In.From:
 			return false
-		case i.Addr == p.target || p.planned(model.Repoint, i.Addr) || !p.Fencing().LeftSince(i).IsZero() ||
+		case i.Addr == p.target || p.planned(model.Repoint, i.Addr) || !p.LeftSince(i).IsZero() ||
 			slices.ContainsFunc(steps, func(s model.Step) bool { return s.Target == i.Addr }):
 			return true
 		case !i.Fresh() || !i.IsReplica():
@@ -119,7 +119,7 @@ func (p *Planner) repointOrDetach(i *assess.Server) (model.Step, bool) {
 // confirmFencedCommand returns the command with which an operator confirms that all proxies that
 // may keep the old route are stopped; empty if there are none.
 func confirmFencedCommand(c *assess.Cluster) string {
-	return strings.Join(xslices.Map(c.Fencing().ProxiesKeepingRoute(), func(node string) string {
+	return strings.Join(xslices.Map(c.ProxiesKeepingRoute(), func(node string) string {
 		return "remora node confirm-fenced " + node
 	}), " && ")
 }

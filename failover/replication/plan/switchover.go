@@ -18,8 +18,8 @@ import (
 // of them remain. A To without a source has already received them, and no later failover would
 // consider it.
 func (p *Planner) hasFailed() bool {
-	return p.IsDead(p.In.From) || (p.Loss().HasLostData().Answer == assess.Yes &&
-		(len(p.Loss().RefuseUnread()) == 0 || p.isTargetDetached()))
+	return p.IsDead(p.In.From) || (p.HasLostData().Answer == assess.Yes &&
+		(len(p.RefuseUnread()) == 0 || p.isTargetDetached()))
 }
 
 func (p *Planner) isTargetDetached() bool {
@@ -33,11 +33,11 @@ func (p *Planner) isTargetDetached() bool {
 // the deadline to return with its last transactions.
 func (p *Planner) continuesAsFailover() bool {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
-	hasLost := p.Loss().HasLostData().Answer != assess.No
+	hasLost := p.HasLostData().Answer != assess.No
 	if hasLost && p.isTargetDetached() {
 		return true
 	}
-	hasFinalHistory := !hasLost && from.RefusesChanges() && from.ReadAt.After(p.Activity().RecoveryStart())
+	hasFinalHistory := !hasLost && from.RefusesChanges() && from.ReadAt.After(p.RecoveryStart())
 	handedOver := false
 	if hasFinalHistory && to.Fresh() {
 		handedOver = to.HasApplied(from.Executed) && to.Progress().Contains(from.Executed) != assess.Unknown
@@ -47,15 +47,15 @@ func (p *Planner) continuesAsFailover() bool {
 		return true
 	}
 	return len(promotion.FailoverGuards(p.Cluster)) == 0 &&
-		(from.HasEnded() || from.Fresh() || !p.Snapshot.TakenAt.Before(p.Activity().SwitchoverDeadline()))
+		(from.HasEnded() || from.Fresh() || !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()))
 }
 
 // whyRollBack says why the switchover cannot continue; nil if it can.
 func whyRollBack(p *Planner) *reason.Reason {
-	if v := p.Loss().HasLostData(); v.Answer != assess.No {
+	if v := p.HasLostData(); v.Answer != assess.No {
 		return reason.New(v.Message)
 	}
-	if !p.In.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(p.Activity().SwitchoverDeadline()) {
+	if !p.In.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()) {
 		why := fmt.Sprintf("not done within %s", phrase.Duration(p.In.Deadline.Sub(p.In.At)))
 		if held := promotion.FailoverGuards(p.Cluster); p.IsDead(p.In.From) && len(held) > 0 {
 			why += fmt.Sprintf("; %s died, and %s", p.In.From, held[0])
@@ -111,7 +111,7 @@ func pauseWrites(p *Planner) {
 // setPrimaryReadOnly ends the writes at the old primary. Open transactions get the time that the
 // policy allows.
 func setPrimaryReadOnly(p *Planner, wait policy.Duration) model.Step {
-	drain := max(time.Millisecond, p.Activity().RecoveryStart().Add(p.Policy.Switchover.GracePeriod.D()).Sub(p.Snapshot.TakenAt))
+	drain := max(time.Millisecond, p.RecoveryStart().Add(p.Policy.Switchover.GracePeriod.D()).Sub(p.Snapshot.TakenAt))
 	mayStillSend := func(x topology.Proxy) bool { return !x.IsWriterIdle || x.Epoch < p.In.Epoch }
 	return model.Step{Kind: model.SetReadOnly, Target: p.In.From, Wait: wait, GracePeriod: policy.Duration(drain),
 		ProxiesAreIdle: len(p.Snapshot.Proxies) > 0 && !slices.ContainsFunc(p.Snapshot.Proxies, mayStillSend),
@@ -122,7 +122,7 @@ func setPrimaryReadOnly(p *Planner, wait policy.Duration) model.Step {
 func handOver(p *Planner) {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	left := policy.Duration(0)
-	if d := p.Activity().SwitchoverDeadline().Sub(p.Snapshot.TakenAt); !p.In.Deadline.IsZero() && d > 0 {
+	if d := p.SwitchoverDeadline().Sub(p.Snapshot.TakenAt); !p.In.Deadline.IsZero() && d > 0 {
 		left = policy.Duration(d)
 	}
 	p.by.handOver(from, to, left)
@@ -184,7 +184,7 @@ func (p *Planner) switchover() {
 func (p *Planner) lostByPromotion() *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	wasOpenedLate := p.IsPastPointOfNoReturn() && p.FirstSeen.Unpromoted
-	if !wasOpenedLate || p.In.Waived.Has(model.RuleDurability) || p.Writability().OperatorsChoice() != nil {
+	if !wasOpenedLate || p.In.Waived.Has(model.RuleDurability) || p.OperatorsChoice() != nil {
 		return nil
 	}
 	canGoBack := from.Fresh() && from.RefusesChanges() && !from.IsReplica()

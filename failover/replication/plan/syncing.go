@@ -27,6 +27,7 @@ func (p *Planner) planSyncing() {
 		case i.IsRelaxed() && !p.mayRelax(i):
 			p.restoreSyncing(i, 0)
 		case i.IsRelaxed() && p.isAboutToRollBack(): // clients must not wait for its disk, so a repair follows
+			continue
 		case i.IsRelaxed():
 			p.restoreSyncing(i, max(afterLast, p.countFencingStages()))
 		case afterLast > 0 && p.shouldRelax(i):
@@ -84,7 +85,7 @@ func (p *Planner) shouldRelax(i *assess.Server) bool {
 
 // mayRelax says that the recovery would still have a primary after a restart of a relaxed server.
 func (p *Planner) mayRelax(i *assess.Server) bool {
-	spares := p.SemiSync().SpareCopies(i)
+	spares := p.SpareCopies(i)
 	if len(spares) == 0 || !p.replacesFailedPrimary {
 		return len(spares) > 0
 	}

@@ -27,7 +27,7 @@ func remedyForUnavailable(q Criteria) string {
 //
 // A replica acknowledges what is in its relay log, and a restart may discard that. So after a
 // restart, a position counts only together with what the primary had executed later: see
-// [assess.SemiSync.QuorumFor].
+// [assess.Cluster.QuorumFor].
 //
 // The check is repeated until the new primary accepts writes, because a replica that alone has some
 // transactions may die or restart after the recovery has started. Only the semi-sync state of the
@@ -42,11 +42,11 @@ func (ch *Choice) refuseLoss() {
 			Message: sentence, Remedy: change})
 	}
 	lost := ch.lost
-	if !ch.Integrity().TrustsHistories() {
+	if !ch.TrustsHistories() {
 		lost = nil // reported, but no reason for a refusal
 	}
 	start := fmt.Sprintf("start primary %s", ch.PrimaryAddr)
-	if holder, _ := ch.Loss().LostByPrimary(); holder != nil {
+	if holder, _ := ch.LostByPrimary(); holder != nil {
 		start = fmt.Sprintf("restore the lost transactions on primary %s from a backup", ch.PrimaryAddr)
 	}
 	if ch.Request.Open {
@@ -66,10 +66,10 @@ func (ch *Choice) refuseLoss() {
 		refuse("acknowledged transactions may be lost: "+sentence, change)
 		ch.Refusals[len(ch.Refusals)-1].Command = command
 	}
-	if words := ch.Loss().DescribeLacking(ch.Best.Server, ch.final()); words != nil && !ch.Request.Open {
+	if words := ch.DescribeLacking(ch.Best.Server, ch.final()); words != nil && !ch.Request.Open {
 		refuse("acknowledged transactions may be lost: "+words.String(), start)
 	}
-	if words := ch.Loss().MayHaveReleasedCommits(); words != nil && ch.isFirstCheck() {
+	if words := ch.MayHaveReleasedCommits(); words != nil && ch.isFirstCheck() {
 		refuse("acknowledged transactions may be lost: "+words.String(), start)
 	}
 	ch.refuseUnsure(refuse, start)
@@ -77,7 +77,7 @@ func (ch *Choice) refuseLoss() {
 
 // isFirstCheck says that no failover has been started on the last reading of the primary.
 func (ch *Choice) isFirstCheck() bool {
-	return !ch.Request.Open || ch.Loss().IsInterruptedSwitchover(ch.Best.Server)
+	return !ch.Request.Open || ch.IsInterruptedSwitchover(ch.Best.Server)
 }
 
 // refuseUnsure refuses if too few semi-sync replicas certainly have everything that they
@@ -87,7 +87,7 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	if ch.Donor != nil {
 		donor = ch.Donor.Server
 	}
-	v := ch.SemiSync().QuorumFor(ch.Best.Server, donor)
+	v := ch.QuorumFor(ch.Best.Server, donor)
 	if v.Strangers != nil && ch.isFirstCheck() {
 		remedy := start // only the primary can show what they have acknowledged
 		if ch.Primary.Fresh() {
@@ -116,7 +116,7 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted, which can discard the relay "+
 			"log, and primary %s (%s) cannot show that nothing is missing. Not counting restarted replicas, Remora can "+
 			"reach %d of %d semi-sync replicas, but needs %d",
-			topology.JoinAddrs(v.Restarted), ch.PrimaryAddr, ch.Probes().LastSeen(ch.Primary), len(v.Known), v.All, v.Needed), start)
+			topology.JoinAddrs(v.Restarted), ch.PrimaryAddr, ch.LastSeen(ch.Primary), len(v.Known), v.All, v.Needed), start)
 	}
 }
 
@@ -127,7 +127,7 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 func (ch *Choice) awaitMore() {
 	uptime, started := ch.Best.Running()
 	left := ch.Policy.Lag.Wait.D() - uptime
-	if !ch.Integrity().TrustsHistories() || !ch.Best.Restarted || left <= 0 {
+	if !ch.TrustsHistories() || !ch.Best.Restarted || left <= 0 {
 		return
 	}
 	for _, i := range ch.Servers {

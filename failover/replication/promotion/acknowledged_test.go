@@ -190,7 +190,7 @@ func TestAStrangerPreventsAFailoverOnlyIfItAcknowledges(t *testing.T) {
 	for _, clients := range []int{2, 3} {
 		for _, b := range []*scene.Builder{scene.WithReplicaList(0, "b", "c", "x"), scene.WithReplicaList(1, "b", "c")} {
 			b.SemiSync(1).Inst("a").State.SemiSync.Clients = clients
-			name, acknowledges := b.Assessed().Outsiders().Strangers(), clients == 3
+			name, acknowledges := b.Assessed().Strangers(), clients == 3
 			if r := decision.Examine(b.Assessed()).Readiness; (r.Level == model.NotReady) != acknowledges {
 				t.Errorf("%s, %d clients: the readiness is %+v", name, clients, r)
 			}

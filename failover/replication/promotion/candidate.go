@@ -153,14 +153,15 @@ func (s *selection) describe(x *Candidate) model.Candidate {
 	if !c.Eligible {
 		return c
 	}
-	switch {
-	case s.Request.Kind == model.KindSwitchover:
-	case x.donor != nil:
-		c.Rank = append(c.Rank, fmt.Sprintf("will fetch its missing transactions from %s", x.donor.Addr))
-	case x.serversAhead == 0:
-		c.Rank = append(c.Rank, "no other server has received more transactions")
-	default:
-		c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.serversAhead, "server")))
+	if s.Request.Kind != model.KindSwitchover {
+		switch {
+		case x.donor != nil:
+			c.Rank = append(c.Rank, fmt.Sprintf("will fetch its missing transactions from %s", x.donor.Addr))
+		case x.serversAhead == 0:
+			c.Rank = append(c.Rank, "no other server has received more transactions")
+		default:
+			c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.serversAhead, "server")))
+		}
 	}
 	c.Rank = append(c.Rank, "promotion rule "+string(x.rule.Promotion))
 	if x.rule.DataCenter != "" {

@@ -61,7 +61,7 @@ func choose(c *assess.Cluster, q Criteria) Choice {
 	}
 	for _, x := range s.All {
 		x.Refusals = append(x.Refusals, s.refusalsOf(x, outdatedness)...)
-		x.lacks = c.Integrity().MissingDatabase(x.Addr, c.PrimaryAddr)
+		x.lacks = c.MissingDatabase(x.Addr, c.PrimaryAddr)
 	}
 	ch.judgeLag()
 	s.judgeUsability()
@@ -122,7 +122,7 @@ var promotionOrder = map[policy.Promotion]int{policy.Must: 0, policy.Prefer: 1, 
 
 // refuseDivergent refuses if two candidates each have what the other lacks.
 func (ch *Choice) refuseDivergent(sources []*Candidate) {
-	if !ch.Integrity().TrustsHistories() {
+	if !ch.TrustsHistories() {
 		return
 	}
 	for n, a := range sources {
@@ -276,7 +276,7 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
 			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),
 			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.serversAhead, b.serversAhead),
-			assess.FalseFirst(len(s.Preflight().WhyStepsFail(a.Server)) > 0, len(s.Preflight().WhyStepsFail(b.Server)) > 0),
+			assess.FalseFirst(len(s.WhyStepsFail(a.Server)) > 0, len(s.WhyStepsFail(b.Server)) > 0),
 			assess.FalseFirst(a.applyTime.IsStalled(), b.applyTime.IsStalled()),
 			cmp.Compare(a.excessiveCatchUp, b.excessiveCatchUp),
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),

@@ -47,7 +47,7 @@ func (ch *Choice) speedup(x *Candidate) time.Duration {
 	hasOtherCopy := slices.ContainsFunc(ch.All, func(o *Candidate) bool {
 		return o != x && o.IsDurableCopy() && o.Replicates() && ch.Fits(o)
 	})
-	switch t := ch.Preflight().LastTest(x.Addr); {
+	switch t := ch.LastTest(x.Addr); {
 	case x.MayLoseCommits || !ch.UsesGTID || !hasOtherCopy:
 		return 1
 	case t != nil && t.Preflight.GainsMostByRelaxing:
@@ -108,7 +108,7 @@ func (ch *Choice) timeToAcknowledge() time.Duration {
 			backlogs = append(backlogs, min(x.Unapplied(), 1e9))
 		}
 	}
-	needed := ch.SemiSync().WaitCount(ch.Best.Server)
+	needed := ch.WaitCount(ch.Best.Server)
 	if ch.Policy.Durability != policy.SemiSync || len(backlogs) < needed || needed == 0 {
 		return 0
 	}

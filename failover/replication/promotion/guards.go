@@ -17,7 +17,7 @@ func FailoverGuards(c *assess.Cluster) []model.Refusal {
 	if no := c.Primary.RefuseGroupMember(); no != nil {
 		list = append(list, *no)
 	}
-	if r := c.Activity().RefuseInactive(); r != nil {
+	if r := c.RefuseInactive(); r != nil {
 		list = append(list, *r)
 	}
 	if c.Policy.Failover != policy.Automatic {
@@ -38,10 +38,10 @@ func FailoverGuards(c *assess.Cluster) []model.Refusal {
 				c.Snapshot.Cluster), Overridable: true, Action: new(advice.EndDowntime.On(c.PrimaryAddr)),
 		})
 	}
-	if holder, _ := c.Loss().LostByPrimary(); holder != nil {
-		list = append(list, c.Loss().RefuseUnread()...)
+	if holder, _ := c.LostByPrimary(); holder != nil {
+		list = append(list, c.RefuseUnread()...)
 	}
-	if c.Writability().CannotCommit() {
+	if c.CannotCommit() {
 		list = append(list, refuseUnfenced(c)...)
 	}
 	if r := antiFlap(c); r != nil {
@@ -68,10 +68,10 @@ func antiFlap(c *assess.Cluster) *model.Refusal {
 	if isLeftReadOnly || last.NewPrimaryDied() || last.Intent.IsReversed() {
 		return nil
 	}
-	ended := c.Activity().LastRecoveryEnd()
+	ended := c.LastRecoveryEnd()
 	began, why := ended, fmt.Sprintf("failover %s ended %s, and the next one could lose transactions", last.Intent.ID,
 		c.Ago(ended))
-	if c.Loss().Guarantee(nil).Holds {
+	if c.Guarantee(nil).Holds {
 		if c.ChainStart.IsZero() {
 			return nil
 		}

@@ -48,10 +48,10 @@ func (ch *Choice) wouldLose() {
 // candidate lacks or may lack.
 func (ch *Choice) suspectedLoss() []string {
 	loss := slices.Clone(ch.lost)
-	if lacks := ch.Integrity().DescribeMissingDatabases(ch.Best.Addr); lacks != nil {
+	if lacks := ch.DescribeMissingDatabases(ch.Best.Addr); lacks != nil {
 		loss = append(loss, lacks.String())
 	}
-	if words := ch.Loss().DescribeMissingRows(ch.Best.Addr, ch.PrimaryAddr); words != nil {
+	if words := ch.DescribeMissingRows(ch.Best.Addr, ch.PrimaryAddr); words != nil {
 		loss = append(loss, words.String())
 	}
 	return loss

@@ -165,7 +165,7 @@ var PromotionChecks = []PromotionCheck{
 		return fmt.Sprintf("%s is in a data center and region where the policy allows a primary", x.Addr)
 	}},
 	{"writes", func(s *selection, x *Candidate) string {
-		if s.Preflight().Tested(x.Addr) == nil {
+		if s.RecentTest(x.Addr) == nil {
 			return fmt.Sprintf("Remora has not run a login test on %s, but has seen nothing that would block writes",
 				x.Addr)
 		}
@@ -175,7 +175,7 @@ var PromotionChecks = []PromotionCheck{
 		if s.Policy.Durability != policy.SemiSync {
 			return "the policy uses asynchronous replication, so commits do not wait for acknowledgements"
 		}
-		return fmt.Sprintf("%s will wait for %s", x.Addr, phrase.Count(s.SemiSync().WaitCount(x.Server), "acknowledgement"))
+		return fmt.Sprintf("%s will wait for %s", x.Addr, phrase.Count(s.WaitCount(x.Server), "acknowledgement"))
 	}},
 }
 

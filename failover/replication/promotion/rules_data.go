@@ -21,7 +21,7 @@ func sharesServerID(_ *selection, x *Candidate) *reason.Reason { return x.Integr
 
 func notReplicating(s *selection, x *Candidate) *reason.Reason {
 	switch {
-	case !x.Fresh() || s.Activity().MayBeTarget(x.Addr):
+	case !x.Fresh() || s.MayBeTarget(x.Addr):
 		return nil
 	case !x.IsReplica():
 		return reason.Newf("%s does not replicate", x.Addr)
@@ -32,7 +32,7 @@ func notReplicating(s *selection, x *Candidate) *reason.Reason {
 }
 
 func withoutGTID(s *selection, x *Candidate) *reason.Reason {
-	return reason.If(x.IsReplica() && x.Channel().LacksGTID && !s.Positions().MayHaveDisabledGTID(x.Server),
+	return reason.If(x.IsReplica() && x.Channel().LacksGTID && !s.MayHaveDisabledGTID(x.Server),
 		"%s does not use GTID positioning", x.Addr)
 }
 
@@ -180,5 +180,5 @@ func incomparable(s *selection, x *Candidate) *reason.Reason {
 	if !x.Fresh() {
 		return nil
 	}
-	return s.Positions().DescribeIncomparable(x.Server)
+	return s.DescribeIncomparable(x.Server)
 }

@@ -13,14 +13,14 @@ import (
 )
 
 func refusesUsers(s *selection, x *Candidate) *reason.Reason {
-	return s.Preflight().DescribeRefusedUsers(x.Addr)
+	return s.DescribeRefusedUsers(x.Addr)
 }
 
 // These promotion rules are about the server itself, its settings, and the policy.
 
 func unread(s *selection, x *Candidate) *reason.Reason {
 	return reason.If(!x.Fresh(), "Remora cannot read the status of %s: %s (%s)", x.Addr,
-		s.Probes().WhyUnreadable(x.Addr), s.Probes().LastSeen(x.Server))
+		s.WhyUnreadable(x.Addr), s.LastSeen(x.Server))
 }
 
 func groupMember(_ *selection, x *Candidate) *reason.Reason {
@@ -37,7 +37,7 @@ func otherFlavor(s *selection, x *Candidate) *reason.Reason {
 }
 
 func beingRejoined(s *selection, x *Candidate) *reason.Reason {
-	op := s.Activity().ActiveRejoin(x.Addr)
+	op := s.ActiveRejoin(x.Addr)
 	return reason.If(op != nil && !op.IsResting(), "Remora is rejoining %s to the cluster", x.Addr)
 }
 
@@ -55,7 +55,7 @@ func withoutLog(_ *selection, x *Candidate) *reason.Reason {
 }
 
 func logFiltered(s *selection, x *Candidate) *reason.Reason {
-	return s.Integrity().DescribeBinlogFilters(x.Server)
+	return s.DescribeBinlogFilters(x.Server)
 }
 
 func inOtherDataCenter(s *selection, x *Candidate) *reason.Reason {
@@ -92,7 +92,7 @@ func tooFewAcknowledge(s *selection, x *Candidate) *reason.Reason {
 		return nil
 	}
 	replicas, behind := s.acknowledging(x)
-	have, want := len(replicas), s.SemiSync().WaitCount(x.Server)
+	have, want := len(replicas), s.WaitCount(x.Server)
 	return reason.If(have < want,
 		"%s would have too few semi-sync replicas (%d available, %d required)%s",
 		x.Addr, have, want, phrase.Colon(strings.Join(behind, "; ")))
@@ -106,7 +106,7 @@ func withoutPlugin(s *selection, x *Candidate) *reason.Reason {
 // failsPreflight refuses a switchover for every failure of the preflight. In a failover, a failure
 // other than a refused login only lowers the rank, because the candidate may have the most data.
 func failsPreflight(s *selection, x *Candidate) *reason.Reason {
-	t, list := s.Preflight().Tested(x.Addr), s.Preflight().WhyStepsFail(x.Server)
+	t, list := s.RecentTest(x.Addr), s.WhyStepsFail(x.Server)
 	if len(list) > 0 && t != nil && (t.Login != "" || s.Request.Kind == model.KindSwitchover) {
 		return reason.New(list[0].Message)
 	}
@@ -114,11 +114,11 @@ func failsPreflight(s *selection, x *Candidate) *reason.Reason {
 }
 
 func fixLogIn(s *selection, x *Candidate) string {
-	return s.Preflight().WhyStepsFail(x.Server)[0].Remedy
+	return s.WhyStepsFail(x.Server)[0].Remedy
 }
 
 func promotionFailed(s *selection, x *Candidate) *reason.Reason {
-	t := s.Activity().FailedPromotion(x.Addr)
+	t := s.FailedPromotion(x.Addr)
 	if t == nil || !s.Request.Open {
 		return nil
 	}
@@ -126,7 +126,7 @@ func promotionFailed(s *selection, x *Candidate) *reason.Reason {
 }
 
 func refusesReplication(s *selection, x *Candidate) *reason.Reason {
-	t := s.Preflight().Tested(x.Addr)
+	t := s.RecentTest(x.Addr)
 	if t == nil || t.Replication == "" {
 		return nil
 	}
@@ -135,7 +135,7 @@ func refusesReplication(s *selection, x *Candidate) *reason.Reason {
 }
 
 func refusesApplications(s *selection, x *Candidate) *reason.Reason {
-	why := s.Writability().RefusesWrites(x.Server)
+	why := s.RefusesWrites(x.Server)
 	return reason.If(why != nil, "clients would be unable to write to %s: %s", x.Addr, why)
 }
 
@@ -182,7 +182,7 @@ func (s *selection) couldAcknowledge(o, x *Candidate) bool {
 	if o == x || !o.CanAcknowledge() || o.IsLeftAlone() {
 		return false
 	}
-	wouldBeAttached := canBeMoved(s.Cluster, o) || s.Activity().AwaitsRejoin(o.Server)
+	wouldBeAttached := canBeMoved(s.Cluster, o) || s.AwaitsRejoin(o.Server)
 	return wouldBeAttached && o.Below(x.Server).SharesErrant()
 }
 
@@ -210,8 +210,8 @@ func cannotFenceSilentProxy(s *selection, x *Candidate) *reason.Reason {
 	if s.Request.Kind != model.KindFailover || s.Policy.Durability == policy.SemiSync || !x.Fresh() {
 		return nil
 	}
-	return s.Fencing().DescribeConfirmers(func(o *assess.Server) bool {
-		return o == x.Server || (o.Fresh() && o.MayBeMoved()) || !s.Fencing().LeftSince(o).IsZero()
+	return s.DescribeConfirmers(func(o *assess.Server) bool {
+		return o == x.Server || (o.Fresh() && o.MayBeMoved()) || !s.LeftSince(o).IsZero()
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 // IsExhausted says that a step was attempted as often as the policy allows, or cannot succeed. A
 // reconnect has no limit, because its cause is outside of the replica and can end at any time.
 func IsExhausted(c *assess.Cluster, step model.Step) bool {
-	t := c.Activity().LastTry(step)
+	t := c.LastTry(step)
 	if t == nil {
 		return false
 	}
@@ -22,7 +22,7 @@ func IsExhausted(c *assess.Cluster, step model.Step) bool {
 // Due says whether a repair may run now. The wait doubles after each attempt, except for the
 // untiring repairs.
 func Due(c *assess.Cluster, step model.Step) bool {
-	t := c.Activity().LastTry(step)
+	t := c.LastTry(step)
 	if t == nil {
 		return true
 	}

@@ -28,7 +28,7 @@ func autoClone(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 // `remora server add`, which examines the server again, and never deletes a table.
 func emptyServerClones(c *assess.Cluster) (steps []model.Step) {
 	for _, i := range c.Others() {
-		if i.IsEmpty() && mayRebuild(c, i) && !c.Sites().IsRewritingHistory() {
+		if i.IsEmpty() && mayRebuild(c, i) && !c.IsRewritingHistory() {
 			steps = append(steps, model.Step{Kind: model.Clone, Target: i.Addr, Source: donorFor(c, i),
 				Wait: c.Policy.Clone.Timeout, Reason: fmt.Sprintf("%s is empty", i.Addr)})
 		}
@@ -43,7 +43,7 @@ func mayRebuild(c *assess.Cluster, i *assess.Server) bool {
 		return false
 	}
 	awaitsOperator := i.Record.Cloning != nil && i.Record.Cloning.AwaitsOperator
-	if awaitsOperator || c.Activity().ActiveRejoin(i.Addr) != nil {
+	if awaitsOperator || c.ActiveRejoin(i.Addr) != nil {
 		return false
 	}
 	isStoppedByPerson := i.Record.Held.Any() || i.Record.Manual.IsHold()
@@ -59,7 +59,7 @@ func needsClone(c *assess.Cluster, i *assess.Server) bool {
 	if i.Record.Cloning != nil {
 		return true
 	}
-	extra := c.Divergence().ExtraOf(i)
+	extra := c.ExtraOf(i)
 	if extra.Empty() {
 		return needsPurgedLogs(c, i) && !isOnlyOtherCopy(c, i)
 	}
@@ -90,7 +90,7 @@ func mayBeEmpty(c *assess.Cluster, i *assess.Server) bool {
 	if c.Policy.Rejoin != policy.RejoinClone || !i.Executed.Empty() || c.Primary.Executed.Empty() {
 		return false
 	}
-	t := c.Preflight().Tested(i.Addr)
+	t := c.RecentTest(i.Addr)
 	return t == nil || t.HasTables == nil || !*t.HasTables
 }
 

@@ -29,7 +29,7 @@ func repairPasswordOrHeartbeatPeriod(c *assess.Cluster) []model.Step {
 			why = WrongHeartbeatPeriod(c, r)
 		}
 		step := model.Step{Kind: model.Repoint, Target: r.Addr, Source: r.ChannelTo(c.PrimaryAddr).Addr,
-			SemiSync: c.SemiSync().ReplicaSemiSync(r), NewPassword: needsPassword, Reason: why.String()}
+			SemiSync: c.ReplicaSemiSync(r), NewPassword: needsPassword, Reason: why.String()}
 		if why != nil && canBeRepointed(c, r) && !IsExhausted(c, step) {
 			return []model.Step{step}
 		}
@@ -73,8 +73,10 @@ func isNewPasswordAccepted(c *assess.Cluster) bool {
 // requires. It is nil if the interval is correct or unknown.
 func WrongHeartbeatPeriod(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	src, want := r.ChannelTo(c.PrimaryAddr), c.Policy.Detection.HeartbeatPeriod
+	if !r.Fresh() || r.IsGroupMember() {
+		return nil
+	}
 	switch {
-	case !r.Fresh() || r.IsGroupMember():
 	case src.HeartbeatPeriod.D() >= want.D()+time.Millisecond: // the precision of the servers
 		return reason.Newf(
 			"replica %s has a heartbeat period of %s instead of %s, so Remora will be slower to detect a frozen primary", r.Addr,
@@ -98,8 +100,8 @@ func canBeRepointed(c *assess.Cluster, r *assess.Server) bool {
 	src := r.ChannelTo(c.PrimaryAddr)
 	lag, known := r.Lag()
 	needed := c.Policy.Durability == policy.SemiSync &&
-		len(c.SemiSync().Acknowledgers(c.PrimaryAddr)) <= c.SemiSync().WaitCount(c.Primary)
-	if needed || !r.MayBeMoved() || c.Activity().ActiveRejoin(r.Addr) != nil {
+		len(c.Acknowledgers(c.PrimaryAddr)) <= c.WaitCount(c.Primary)
+	if needed || !r.MayBeMoved() || c.ActiveRejoin(r.Addr) != nil {
 		return false
 	}
 	if !src.GTID || !mayReconnect(c, r) {
@@ -117,7 +119,7 @@ func hasOldPassword(c *assess.Cluster, r *assess.Server) bool {
 // isRepointHarmless says that a replica is in service and so current that it can do without its
 // relay log.
 func isRepointHarmless(c *assess.Cluster, r *assess.Server) bool {
-	if r.IsLeftAlone() || c.Downtime(r.Addr) != nil || c.Activity().ActiveRejoin(r.Addr) != nil {
+	if r.IsLeftAlone() || c.Downtime(r.Addr) != nil || c.ActiveRejoin(r.Addr) != nil {
 		return false
 	}
 	src := r.Channel()

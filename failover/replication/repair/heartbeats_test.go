@@ -93,11 +93,11 @@ func TestTransactionsThatChangeNoData(t *testing.T) {
 	if got := model.Stage(repair.Repairs(b.Assessed())).String(); got != "inject empty transactions on a:3306" {
 		t.Errorf("FLUSH on a replica: the repairs are %q", got)
 	}
-	if files := b.Assessed().Updates().ObsoleteRescues(); files != nil {
+	if files := b.Assessed().ObsoleteRescues(); files != nil {
 		t.Errorf("%v are obsolete", files)
 	}
 	b.Inst("b").State.Executed = b.Inst("a").State.Executed
-	if len(b.Assessed().Updates().ObsoleteRescues()) != 1 {
+	if len(b.Assessed().ObsoleteRescues()) != 1 {
 		t.Error("the file of a discarded transaction still counts")
 	}
 }

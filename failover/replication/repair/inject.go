@@ -17,7 +17,7 @@ const injectLimit = 1000
 // histories are equal. The data of the replica still differ.
 func injectExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	extra, why := i.Errant, "the policy sets `errant: inject`"
-	if s := c.Divergence().SavingsOf(i.Addr, extra); c.Divergence().IsHarmless(i.Addr, extra) && !s.HasHeartbeats() {
+	if s := c.SavingsOf(i.Addr, extra); c.IsHarmless(i.Addr, extra) && !s.HasHeartbeats() {
 		why = "the replica's binary log shows that no user data was affected"
 	} else if c.Policy.Errant != policy.ErrantInject {
 		return model.Step{}, false
@@ -51,7 +51,7 @@ func WhyNotInject(c *assess.Cluster, i *assess.Server) *reason.Reason {
 		return c.DescribeDowntime(i.Addr)
 	case extra.Count() > injectLimit:
 		return reason.Newf("there are %d errant transactions, and the limit is %d", extra.Count(), injectLimit)
-	case c.Policy.Repair.SaveErrant && !c.Divergence().IsSaved(i.Addr, extra):
+	case c.Policy.Repair.SaveErrant && !c.IsSaved(i.Addr, extra):
 		return reason.New("it has not yet saved all errant transactions as SQL")
 	}
 	return nil

@@ -21,7 +21,7 @@ func repointByPosition(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	if !wanted || !c.Primary.Fresh() || c.Downtime(i.Addr) != nil {
 		return model.Step{}, false
 	}
-	step, _ := c.Positions().JoinAtAnchor(i)
+	step, _ := c.JoinAtAnchor(i)
 	return step, step.Kind != ""
 }
 
@@ -31,7 +31,7 @@ func WrongSourceReason(c *assess.Cluster, i *assess.Server) string {
 		return fmt.Sprintf(". Remora cannot repoint the replica, because it uses `binlog_format=STATEMENT` "+
 			"and cannot apply row events from primary %s. Set `binlog_format=ROW` on the replica", c.PrimaryAddr)
 	}
-	if c.Divergence().HasLastCopyInRelayLog(i) {
+	if c.HasLastCopyInRelayLog(i) {
 		return ". Remora will not repoint the replica, because its relay log may contain transactions that the primary " +
 			"does not have. " + phrase.Capitalize(guard.AdviseSavingRelayLog(c, i))
 	}
@@ -46,7 +46,7 @@ func WrongSourceReason(c *assess.Cluster, i *assess.Server) string {
 	if c.UsesGTID {
 		return ""
 	}
-	_, why := c.Positions().JoinAtAnchor(i)
+	_, why := c.JoinAtAnchor(i)
 	return phrase.When(why != nil, ". Remora cannot repoint the replica: %s", why)
 }
 
@@ -60,7 +60,7 @@ func rejoinByPosition(c *assess.Cluster, i *assess.Server, r model.RejoinRequest
 			"%s does not use GTID positioning, so Remora cannot compare it with primary %s. Remora also cannot tell where to start replication after a clone",
 			i.Addr, c.PrimaryAddr)}
 	}
-	step, why := c.Positions().JoinAtAnchor(i)
+	step, why := c.JoinAtAnchor(i)
 	switch {
 	case why != nil:
 		return nil, &model.Refusal{Rule: "position", Subject: i.Addr,
@@ -68,7 +68,7 @@ func rejoinByPosition(c *assess.Cluster, i *assess.Server, r model.RejoinRequest
 			Remedy:  change}
 	case step.Kind == "":
 		step = model.Step{Kind: model.StartReplica, Target: i.Addr, Source: i.Channel().Addr,
-			SemiSync: c.SemiSync().ReplicaSemiSync(i), Reason: fmt.Sprintf("%s can resume replication where it stopped", i.Addr)}
+			SemiSync: c.ReplicaSemiSync(i), Reason: fmt.Sprintf("%s can resume replication where it stopped", i.Addr)}
 	}
 	step.Optional = false
 	return []model.Step{step}, nil

@@ -119,13 +119,13 @@ func TestADrainedReplicaDoesNotDisableGTIDForTheCluster(t *testing.T) {
 		scene.Source(i).GTID, scene.Source(i).ReadTo, scene.Source(i).AppliedTo = false, scene.LogEnd, scene.LogEnd
 	})
 	b.Case.Policy.Repair.Stopped, b.Case.Policy.Repair.Grace = policy.StoppedStart, 0
-	if !b.Assessed().Positions().WithoutGTIDPositioning() {
+	if !b.Assessed().WithoutGTIDPositioning() {
 		t.Fatal("without a recovery it is one without GTID")
 	}
 	b.Last(&model.Recovery{Intent: model.Intent{ID: "main-9", Kind: model.KindFailover, From: scene.At("a"),
 		To: scene.At("b")}, Outcome: model.RolledBack,
 		To: scene.At("a"), EndedAt: scene.Noon.Add(-time.Minute)})
-	if b.Assessed().Positions().WithoutGTIDPositioning() {
+	if b.Assessed().WithoutGTIDPositioning() {
 		t.Error("it is taken for one without GTID")
 	}
 	if got := model.Stage(repair.Repairs(b.Assessed())).String(); strings.Contains(got, "start replication") {

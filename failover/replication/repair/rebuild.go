@@ -14,13 +14,13 @@ func RefuseRebuild(c *assess.Cluster, allowsLoss bool) *model.Refusal {
 	no := func(rule, remedy, format string, args ...any) *model.Refusal {
 		return &model.Refusal{Rule: rule, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 	}
-	source, whyNoSource := c.Sites().UpstreamSource()
-	other := cmp.Or(c.Sites().OtherSite(), &model.SiteReport{})
+	source, whyNoSource := c.UpstreamSource()
+	other := cmp.Or(c.OtherSite(), &model.SiteReport{})
 	switch {
 	case !c.IsStandby():
 		return no("site", "run the command at the standby", "this site is not a standby")
-	case c.Activity().RefuseInactive() != nil:
-		return c.Activity().RefuseInactive()
+	case c.RefuseInactive() != nil:
+		return c.RefuseInactive()
 	case c.Intent != nil || !c.Primary.Fresh():
 		return no("primary", "start it, or wait until another server has its role",
 			"top server %s is unavailable, or is being changed", c.PrimaryAddr)
@@ -56,16 +56,16 @@ func WhySiteHasLastCopy(c *assess.Cluster) *reason.Reason {
 }
 
 func isNewCopy(c *assess.Cluster, i *assess.Server) bool {
-	return i.Addr == c.Sites().NextTopServer() && c.Activity().OpenOperation(model.SiteRebuild).Tasks[0].Phase == model.PhaseStarting
+	return i.Addr == c.NextTopServer() && c.OpenOperation(model.SiteRebuild).Tasks[0].Phase == model.PhaseStarting
 }
 
 func whyOnlyCopy(c *assess.Cluster, i *assess.Server) *reason.Reason {
-	extra, unidentified := c.Divergence().ExtraOf(i), c.Divergence().WhyLastCopy(i)
+	extra, unidentified := c.ExtraOf(i), c.WhyLastCopy(i)
 	if i == c.Primary {
-		extra, unidentified = c.Sites().OnlyAtThisSite(), reason.Reported(c.Site.Obstacle)
+		extra, unidentified = c.OnlyAtThisSite(), reason.Reported(c.Site.Obstacle)
 	}
 	extra = extra.Union(i.OnlyInUpstreamRelayLog())
-	if !c.Divergence().IsSaved(i.Addr, extra) {
+	if !c.IsSaved(i.Addr, extra) {
 		return reason.Newf("the transactions %s are not completely saved", assess.ClipSet(extra))
 	}
 	return unidentified

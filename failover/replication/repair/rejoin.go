@@ -28,7 +28,7 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 		return nil, &model.Refusal{Rule: "server_id", Subject: i.Addr, Message: i.Integrity.Message,
 			Remedy: "first give the server a unique server_id, both at runtime and in its option file"}
 	}
-	if why := c.Probes().WouldDisconnect(i, c.PrimaryAddr); why != nil {
+	if why := c.WouldDisconnect(i, c.PrimaryAddr); why != nil {
 		return nil, &model.Refusal{Rule: "server_id", Subject: i.Addr, Message: why.String(),
 			Remedy: "give one of the two servers a unique server_id in its option file. On MySQL, also delete its " +
 				"auto.cnf. Then restart that server"}
@@ -72,7 +72,7 @@ func refuseCloneFromPrimary(c *assess.Cluster, i *assess.Server) *model.Refusal 
 			Message: fmt.Sprintf("primary %s has closed its binary log, so a copy would miss its next writes", c.PrimaryAddr),
 			Remedy:  "first repair the primary as described in docs/on-call/replication.md#missing-rows"}
 	}
-	if c.Integrity().KeepsFilteringLog(i.Addr) {
+	if c.KeepsFilteringLog(i.Addr) {
 		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
 			Message: fmt.Sprintf("primary %s still has binary log filters (%s), so a copy would miss its next writes",
 				c.PrimaryAddr, c.Primary.BinlogFilters),
@@ -103,17 +103,17 @@ func CloneWouldWait(c *assess.Cluster, i *assess.Server) bool {
 
 func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([]model.Step, *model.Refusal) {
 	repoint := model.Step{
-		Kind: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, SemiSync: c.SemiSync().ReplicaSemiSync(i),
+		Kind: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, SemiSync: c.ReplicaSemiSync(i),
 		Model: c.ModelFor(i, c.PrimaryAddr), Reason: fmt.Sprintf("%s follows primary %s again", i.Addr, c.PrimaryAddr),
 	}
 	if hasOldPosition(c, i) {
 		repoint.Until = i.Executed.Set()
 	}
-	extra, pair := c.Divergence().ExtraOf(i), i.Below(c.Primary)
+	extra, pair := c.ExtraOf(i), i.Below(c.Primary)
 	refuse := func(rule, change, format string, args ...any) ([]model.Step, *model.Refusal) {
 		return nil, &model.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: change}
 	}
-	if gone := c.Divergence().PurgedExtra(i); !gone.Empty() && !(r.Clone && r.AllowDataLoss) {
+	if gone := c.PurgedExtra(i); !gone.Empty() && !(r.Clone && r.AllowDataLoss) {
 		return refuse("last_copy", "back up the server, because it may have the only copy of some rows. Then "+
 			replaceAllData(c, i)+" --allow-data-loss",
 			"Remora cannot revert or save the errant transactions %s, because %s has purged them from its binary logs",
@@ -153,7 +153,7 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 			DescribeSavedTransactions(c, i, extra))
 	}
 	return append(steps, model.Step{
-		Kind: model.Discard, Target: i.Addr, Until: c.Divergence().Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
+		Kind: model.Discard, Target: i.Addr, Until: c.Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"),
 			c.PrimaryAddr, assess.ClipSet(extra)),
@@ -164,7 +164,7 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 // such failure. The command still tries, because an operator may have removed the reason.
 func PredictRejoinFailure(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
 	i := c.Server(r.Server)
-	saved := c.Divergence().SavingsOf(i.Addr, c.Divergence().ExtraOf(i))
+	saved := c.SavingsOf(i.Addr, c.ExtraOf(i))
 	if saved.HasGaps() && !r.AllowDataLoss {
 		return &model.Refusal{Rule: "last_copy", Subject: i.Addr,
 			Message: fmt.Sprintf("Remora cannot save or revert all extra transactions of %s", i.Addr),
@@ -209,7 +209,7 @@ func FailsAgain(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
 // refuseAnyRejoin returns the refusals that apply to every method of a rejoin.
 func refuseAnyRejoin(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) *model.Refusal {
 	if c.Observed {
-		no := c.Activity().RefuseObserved()
+		no := c.RefuseObserved()
 		return &no
 	}
 	return mayRejoinManaged(c, i, r)
@@ -256,7 +256,7 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r model.RejoinRequest
 			"`SET GLOBAL super_read_only=1` (MySQL)",
 			"%s is not fully read-only, so some accounts can still write to it", i.Addr)
 	}
-	if nodes := c.Fencing().ProxiesStillWritingTo(i); len(nodes) > 0 {
+	if nodes := c.ProxiesStillWritingTo(i); len(nodes) > 0 {
 		return no("left_behind", assess.FenceProxiesAdvice(nodes), "%s. As a replica, %s would commit these writes without "+
 			"a semi-sync acknowledgement", assess.ServedWords(nodes), i.Addr)
 	}
@@ -289,11 +289,11 @@ func refuseClone(c *assess.Cluster, i *assess.Server, donor topology.Addr) *mode
 
 // refuseBusy refuses a rejoin beside another operation that replaces data.
 func refuseBusy(c *assess.Cluster, i *assess.Server) *model.Refusal {
-	if c.Sites().NextTopServer() != "" {
+	if c.NextTopServer() != "" {
 		return &model.Refusal{Rule: "site", Subject: i.Addr, Remedy: "wait for the end of the rebuild",
 			Message: fmt.Sprintf("the site is being rebuilt, and %s still has the old data", c.PrimaryAddr)}
 	}
-	if op := c.Activity().ActiveRejoin(i.Addr); op != nil {
+	if op := c.ActiveRejoin(i.Addr); op != nil {
 		return &model.Refusal{Rule: "busy", Subject: i.Addr, Remedy: "wait for the rejoin to finish",
 			Message: fmt.Sprintf("%s is already running (operation %s)%s", op, op.ID, phrase.Colon(op.Progress.String()))}
 	}
@@ -302,7 +302,7 @@ func refuseBusy(c *assess.Cluster, i *assess.Server) *model.Refusal {
 
 // whyClone returns the reason why a server needs a clone.
 func whyClone(c *assess.Cluster, i *assess.Server) *reason.Reason {
-	extra := c.Divergence().ExtraOf(i)
+	extra := c.ExtraOf(i)
 	src, pair := i.Channel(), i.Below(c.Primary)
 	switch {
 	case i.IsTainted():
@@ -348,9 +348,10 @@ func cloneStep(c *assess.Cluster, i *assess.Server, donor topology.Addr) model.S
 func donorFor(c *assess.Cluster, i *assess.Server) topology.Addr {
 	best, home := c.PrimaryAddr, c.Policy.Server(i.Addr).DataCenter
 	for _, r := range c.DirectReplicas {
-		switch {
-		case !canDonate(c, r, i) || c.Activity().LastTry(model.Step{Kind: model.Clone, Target: i.Addr, Source: r.Addr}).Failed():
-		case best == c.PrimaryAddr || (c.Policy.Server(r.Addr).DataCenter == home && c.Policy.Server(best).DataCenter != home):
+		if !canDonate(c, r, i) || c.LastTry(model.Step{Kind: model.Clone, Target: i.Addr, Source: r.Addr}).Failed() {
+			continue
+		}
+		if best == c.PrimaryAddr || (c.Policy.Server(r.Addr).DataCenter == home && c.Policy.Server(best).DataCenter != home) {
 			best = r.Addr
 		}
 	}
@@ -358,7 +359,7 @@ func donorFor(c *assess.Cluster, i *assess.Server) topology.Addr {
 }
 
 func canDonate(c *assess.Cluster, r, i *assess.Server) bool {
-	op := c.Activity().OperationOn(r.Addr)
+	op := c.OperationOn(r.Addr)
 	isFree := op == nil || op.Server == i.Addr
-	return r != i && isFree && c.Integrity().MayDonate(r) && i.Below(r).CanCopy()
+	return r != i && isFree && c.MayDonate(r) && i.Below(r).CanCopy()
 }

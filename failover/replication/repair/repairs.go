@@ -27,7 +27,7 @@ func Repairs(c *assess.Cluster) []model.Step {
 	if c.Observed {
 		return nil
 	}
-	paused := c.Activity().RefuseInactive() != nil
+	paused := c.RefuseInactive() != nil
 	return withOneClone(c, slices.DeleteFunc(WantedRepairs(c), func(s model.Step) bool {
 		ignoresPause := fences(c, s) || s.Kind == model.RelaxSyncing || s.Kind == model.RestoreSyncing
 		return (!s.RetriesForever() && IsExhausted(c, s)) || (paused && !ignoresPause)
@@ -52,10 +52,10 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 		}
 		repairServer(c, i, add)
 	}
-	if next := c.Sites().NextTopServer(); next != "" { // the old top server keeps applying
+	if next := c.NextTopServer(); next != "" { // the old top server keeps applying
 		steps = append(steps, xslices.Filter(semiSyncRepairs(c), func(s model.Step) bool { return s.Target != next })...)
 	}
-	if c.Sites().IsRewritingHistory() {
+	if c.IsRewritingHistory() {
 		return allowed(c, steps)
 	}
 	settings := semiSyncRepairs(c)
@@ -69,15 +69,17 @@ func repairServer(c *assess.Cluster, i *assess.Server, add func(step model.Step,
 	switch {
 	case i.Addr != c.PrimaryAddr && i.TakesChanges():
 		add(fenceRogueWriter(c, i))
-	case c.Sites().NextTopServer() != "" && c.Sites().NextTopServer() != i.Addr: // the rebuild waits for these files
+	case c.NextTopServer() != "" && c.NextTopServer() != i.Addr: // the rebuild waits for these files
 		add(saveExtra(c, i))
-	case c.Sites().IsRewritingHistory():
+	case c.IsRewritingHistory():
+		return
 	case i.Addr == c.PrimaryAddr:
 		add(openPrimary(c))
 		add(detachPrimary(c))
 		add(primaryEvents(c))
-	// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
-	case c.Activity().ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.Activity().ActiveRejoin(i.Addr).Current() != nil):
+		// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
+	case c.ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.ActiveRejoin(i.Addr).Current() != nil):
+		return
 	case i.MultiSource():
 		step, wanted := moveChannel(c, i)
 		if !wanted {
@@ -122,7 +124,7 @@ func commitsWaitFor(c *assess.Cluster, s model.Step) bool {
 	if !isBlocked(c) || lastsFor(c, BlockedCode, c.PrimaryAddr) < assess.StalledFor {
 		return false
 	}
-	r, tried := c.Server(s.Target), c.Activity().LastTry(s)
+	r, tried := c.Server(s.Target), c.LastTry(s)
 	couldAcknowledge := r.IsReplica() && !r.MultiSource() && r.CanAcknowledge() && !r.HasIDOfPrimary()
 	if !couldAcknowledge || len(r.Channel().Stops) > 0 {
 		return false
@@ -138,7 +140,7 @@ func undoesMove(c *assess.Cluster, s model.Step) bool {
 	if !connects || s.Target == c.PrimaryAddr {
 		return false
 	}
-	return c.Activity().IsMoving(s.Target) || c.Record(s.Target).Manual.IsHold()
+	return c.IsMoving(s.Target) || c.Record(s.Target).Manual.IsHold()
 }
 
 // DeadIntermediate returns the dead intermediate primary from which a repair takes a replica; empty
@@ -158,11 +160,12 @@ func Successor(c *assess.Cluster, dead topology.Addr, replicas []topology.Addr) 
 	isComplete bool) {
 	isComplete = true
 	for _, a := range replicas {
-		switch {
-		case c.SourceOf(a) == dead || !c.ReplicatesFrom(a, c.PrimaryAddr):
-		case c.Server(a).Replicates() || c.Record(a).Manual.IsHold():
+		if c.SourceOf(a) == dead || !c.ReplicatesFrom(a, c.PrimaryAddr) {
+			continue
+		}
+		if c.Server(a).Replicates() || c.Record(a).Manual.IsHold() {
 			source = cmp.Or(source, c.SourceOf(a))
-		default:
+		} else {
 			isComplete = false
 		}
 	}
@@ -177,8 +180,8 @@ func repairReplica(c *assess.Cluster, i *assess.Server, add func(step model.Step
 	}
 	add(disableEvents(c, i))
 	add(saveExtra(c, i))
-	if nodes := c.Fencing().ProxiesStillWritingTo(i); len(nodes) > 0 {
-		add(c.Fencing().KeepWaitingForReplicas(i, nodes))
+	if nodes := c.ProxiesStillWritingTo(i); len(nodes) > 0 {
+		add(c.KeepWaitingForReplicas(i, nodes))
 		return
 	}
 	add(injectExtra(c, i))
@@ -205,7 +208,7 @@ func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 		why = fmt.Sprintf("%s has a channel from the upstream, but %s is the top server", i.Addr, c.PrimaryAddr)
 	}
 	return model.Step{Kind: model.SetReadOnly, Target: i.Addr, Reason: why},
-		!i.IsReplica() || (c.Policy.Repair.WritableReplica && !c.Outsiders().MayBeForeignPrimary(i))
+		!i.IsReplica() || (c.Policy.Repair.WritableReplica && !c.MayBeForeignPrimary(i))
 }
 
 // setSuperReadOnly sets super_read_only on a MySQL server that has only read_only, which lets some
@@ -219,7 +222,7 @@ func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	if i.RefusesChanges() || c.Downtime(i.Addr) != nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 		return model.Step{}, false
 	}
-	if i.IsReplica() && c.Divergence().ExtraOf(i).Empty() { // a repoint is enough
+	if i.IsReplica() && c.ExtraOf(i).Empty() { // a repoint is enough
 		return model.Step{}, false
 	}
 	step, wanted := fenceRogueWriter(c, i)
@@ -230,12 +233,12 @@ func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 
 func repointByGTID(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	source, why := sourceFor(c, i)
-	step := model.Step{Kind: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.SemiSync().ReplicaSemiSync(i),
+	step := model.Step{Kind: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.ReplicaSemiSync(i),
 		Reason: why.String(), Model: c.ModelFor(i, source)}
 	if i.Replicates() && c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 		step.Undo = i.Channel().Addr
 	}
-	return step, why != nil && c.Probes().WouldDisconnect(i, source) == nil
+	return step, why != nil && c.WouldDisconnect(i, source) == nil
 }
 
 // sourceFor selects the new source of a read-only server, with the reason; without a reason, the
@@ -282,7 +285,7 @@ func couldReleaseCommits(c *assess.Cluster, i *assess.Server) bool {
 // transactions and can apply what the primary writes. As in a recovery, a replica with a taint
 // stays a replica, and may acknowledge. A failover then accounts for it like for any other.
 func canFollowPrimary(c *assess.Cluster, i *assess.Server) bool {
-	return i.Below(c.Primary).CanMove() && (i.IsReplica() || c.Integrity().RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil)
+	return i.Below(c.Primary).CanMove() && (i.IsReplica() || c.RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil)
 }
 
 // wrongSource says what is wrong with the source of a replica. It is nil if the replica
@@ -291,7 +294,7 @@ func wrongSource(c *assess.Cluster, i, source *assess.Server) *reason.Reason {
 	switch {
 	case !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !(source.Fresh() && source.IsReplica()):
 		return reason.Newf("%s, which does not replicate from primary %s", source.Addr, c.PrimaryAddr)
-	case c.Activity().LeftBehind(i.Addr, source.Addr):
+	case c.LeftBehind(i.Addr, source.Addr):
 		return reason.New(DescribeFormerSource(c, i.Addr, source.Addr))
 	}
 	return nil

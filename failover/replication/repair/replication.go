@@ -22,7 +22,7 @@ func restartStep(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	}
 	stops := src.Stops
 	step := model.Step{Kind: model.StartReplica, Target: i.Addr, Source: src.Addr,
-		SemiSync: c.SemiSync().ReplicaSemiSync(i)}
+		SemiSync: c.ReplicaSemiSync(i)}
 	switch why := WhyNotRestart(c, i, src); {
 	case why != nil:
 		return model.Step{}, false
@@ -80,18 +80,18 @@ func reconnectStep(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	if why == nil || src.SQL != topology.ThreadYes || !c.Policy.Repair.BrokenReplication {
 		return model.Step{}, false
 	}
-	if WhyNotRestart(c, i, src) != nil || c.Probes().WouldDisconnect(i, c.SourceOf(i.Addr)) != nil {
+	if WhyNotRestart(c, i, src) != nil || c.WouldDisconnect(i, c.SourceOf(i.Addr)) != nil {
 		return model.Step{}, false
 	}
 	return model.Step{Kind: model.StartReplica, Target: i.Addr, Source: src.Addr, Reconnect: true,
-		SemiSync: c.SemiSync().ReplicaSemiSync(i), Reason: why.String()}, true
+		SemiSync: c.ReplicaSemiSync(i), Reason: why.String()}, true
 }
 
 func whyReconnect(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	switch {
-	case c.Probes().HasLostConnection(i):
+	case c.HasLostConnection(i):
 		return reason.Newf("%s is waiting on a replication connection that its source has closed", i.Addr)
-	case c.Probes().KeepsConnecting(i, i.Channel()):
+	case c.KeepsConnecting(i, i.Channel()):
 		return reason.Newf("%s is still connecting to its source, although the sidecars can reach that server", i.Addr)
 	}
 	return nil
@@ -131,7 +131,7 @@ func WhyNotRestart(c *assess.Cluster, i *assess.Server, src *assess.Channel) *re
 
 // describeLeftStopped explains why replication that stopped without an error is not started.
 func describeLeftStopped(c *assess.Cluster, i *assess.Server) string {
-	if c.Activity().LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
+	if c.LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
 		return "the last failover or switchover could not repoint this replica to the primary"
 	}
 	return "it was stopped manually and will stay stopped, because `repair.stopped` is set to `leave`"
@@ -139,7 +139,7 @@ func describeLeftStopped(c *assess.Cluster, i *assess.Server) string {
 
 // describeGrace says when Remora starts replication that somebody stopped a moment ago.
 func describeGrace(c *assess.Cluster) string {
-	if r := c.Activity().RefuseInactive(); r != nil {
+	if r := c.RefuseInactive(); r != nil {
 		return "it was stopped manually; " + r.Message
 	}
 	return fmt.Sprintf("it was stopped manually, so Remora waits for a grace period of %s before restarting it",
@@ -159,7 +159,7 @@ func whyNotFollow(c *assess.Cluster, i, source *assess.Server) *reason.Reason {
 	case i.Below(source).Follows().Answer == assess.No:
 		return i.Below(source).Follows().WhyNot()
 	case i.Channel().IO == topology.ThreadNo:
-		return c.Probes().WouldDisconnect(i, source.Addr)
+		return c.WouldDisconnect(i, source.Addr)
 	}
 	return nil
 }
@@ -195,7 +195,7 @@ func wasAheadOfPrimary(c *assess.Cluster, i *assess.Server) bool {
 	if !stoppedByRecovery(c, i) || !c.Primary.Fresh() {
 		return false
 	}
-	if !i.Below(c.Primary).CanMove() || c.Loss().HasLostTransactions(i) {
+	if !i.Below(c.Primary).CanMove() || c.HasLostTransactions(i) {
 		return false
 	}
 	return !IsExhausted(c, model.Step{Kind: model.StartReplica, Target: i.Addr, Source: i.Channel().Addr})
@@ -203,7 +203,7 @@ func wasAheadOfPrimary(c *assess.Cluster, i *assess.Server) bool {
 
 // openPrimary makes a read-only routed writer writable again.
 func openPrimary(c *assess.Cluster) (model.Step, bool) {
-	if c.Primary.TakesChanges() || c.Activity().RefuseInactive() != nil {
+	if c.Primary.TakesChanges() || c.RefuseInactive() != nil {
 		return model.Step{}, false
 	}
 	step, no := guard.MakeWritable(c, guard.Repair, fmt.Sprintf("primary %s is read-only, although writes are routed "+
@@ -218,7 +218,7 @@ func openPrimary(c *assess.Cluster) (model.Step, bool) {
 // WhyNotOpen says why a read-only writer stays read-only; nil if it becomes writable. A pause
 // comes last, because its end does not remove the other reasons.
 func WhyNotOpen(c *assess.Cluster) *reason.Reason {
-	r := c.Activity().RefuseInactive()
+	r := c.RefuseInactive()
 	if r != nil && c.Observed {
 		return reason.New(r.Message)
 	}
@@ -230,7 +230,7 @@ func WhyNotOpen(c *assess.Cluster) *reason.Reason {
 
 // detachPrimary removes a source that the primary must not have.
 func detachPrimary(c *assess.Cluster) (model.Step, bool) {
-	if !c.Writability().HasSourceAgain() {
+	if !c.HasSourceAgain() {
 		return breakRing(c)
 	}
 	return model.Step{Kind: model.Detach, Target: c.PrimaryAddr, Reason: fmt.Sprintf(

@@ -13,25 +13,25 @@ import (
 // IsRevertedAutomatically says that Remora reverts the extra transactions of an old primary without
 // an operator, and has not given up.
 func IsRevertedAutomatically(c *assess.Cluster, i *assess.Server, extra gtid.Set) bool {
-	return c.Policy.Rejoin != policy.RejoinManual && c.Divergence().MayBeReverted(i.Addr, extra) &&
+	return c.Policy.Rejoin != policy.RejoinManual && c.MayBeReverted(i.Addr, extra) &&
 		!IsExhausted(c, model.Step{Kind: model.Discard, Target: i.Addr})
 }
 
 // autoRevert reverts the extra transactions of an old primary, so that it can rejoin. They are
 // heartbeats, or commits that were still waiting for a replica.
 func autoRevert(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	extra := c.Divergence().ExtraOf(i)
+	extra := c.ExtraOf(i)
 	isLeftToOperator := c.Policy.Rejoin == policy.RejoinManual || c.Downtime(i.Addr) != nil
 	isInUse := i.IsReplica() || !i.RefusesChanges() || len(c.ReplicasOf(i.Addr)) > 0
-	if isLeftToOperator || isInUse || !c.Divergence().MayBeReverted(i.Addr, extra) {
+	if isLeftToOperator || isInUse || !c.MayBeReverted(i.Addr, extra) {
 		return model.Step{}, false
 	}
 	why := "no client saw that succeed"
-	if c.Divergence().IsHarmless(i.Addr, extra) {
+	if c.IsHarmless(i.Addr, extra) {
 		why = "the revert changes no user data"
 	}
 	return model.Step{
-		Kind: model.Discard, Target: i.Addr, Until: c.Divergence().Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
+		Kind: model.Discard, Target: i.Addr, Until: c.Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s does not have (%s); %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra), why),
 	}, true
@@ -39,7 +39,7 @@ func autoRevert(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 
 // DescribeSavedTransactions says whether the extra transactions of a server are saved.
 func DescribeSavedTransactions(c *assess.Cluster, i *assess.Server, set gtid.Set) string {
-	s, subject := c.Divergence().SavingsOf(i.Addr, set), "these transactions are "
+	s, subject := c.SavingsOf(i.Addr, set), "these transactions are "
 	if set.Count() == 1 {
 		subject = "this transaction is "
 	}
@@ -59,7 +59,7 @@ func whyUnsaved(c *assess.Cluster, i *assess.Server) string {
 		return "not saved, because repair.save_errant is disabled in the policy"
 	}
 	step, wanted := saveExtra(c, i)
-	if t := c.Activity().LastTry(step); wanted && t != nil && t.Error != "" {
+	if t := c.LastTry(step); wanted && t != nil && t.Error != "" {
 		return "not saved: " + t.Error
 	}
 	return "not saved yet"
@@ -68,7 +68,7 @@ func whyUnsaved(c *assess.Cluster, i *assess.Server) string {
 // saveExtra returns the step that saves the extra transactions of a server. Each is saved only
 // once.
 func saveExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	set := c.Divergence().SavingsOf(i.Addr, c.Divergence().ExtraOf(i)).Untried
+	set := c.SavingsOf(i.Addr, c.ExtraOf(i)).Untried
 	if !c.Policy.Repair.SaveErrant || set.Empty() {
 		return model.Step{}, false
 	}
@@ -77,7 +77,7 @@ func saveExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 
 func saveStep(c *assess.Cluster, i *assess.Server, set gtid.Set) model.Step {
 	return model.Step{
-		Kind: model.SaveErrant, Target: i.Addr, Until: c.Divergence().Whole(i, set),
+		Kind: model.SaveErrant, Target: i.Addr, Until: c.Whole(i, set),
 		Wait: policy.Duration(model.SaveErrant.Info().Limit),
 		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", i.Addr, phrase.Count(set.Count(), "transaction"),
 			c.PrimaryAddr,

@@ -16,7 +16,7 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 	if !c.Primary.Fresh() || !c.Primary.TakesChanges() {
 		return nil
 	}
-	acknowledgers := c.SemiSync().Acknowledgers(c.PrimaryAddr)
+	acknowledgers := c.Acknowledgers(c.PrimaryAddr)
 	needed := max(1, c.Primary.Commits.Required)
 	if c.Primary.Record.Restore.SemiSync && len(acknowledgers) >= needed && !c.Primary.Commits.HasNoPlugin {
 		plan := c.Primary.WithoutWaiting()
@@ -28,7 +28,7 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 		others := xslices.Filter(acknowledgers, func(o *assess.Server) bool {
 			return o.Record.Restore == model.ManualSettings{}
 		})
-		if !r.Fresh() || (c.Policy.Durability == policy.SemiSync && len(others) < max(needed, c.SemiSync().WaitCount(c.Primary))) {
+		if !r.Fresh() || (c.Policy.Durability == policy.SemiSync && len(others) < max(needed, c.WaitCount(c.Primary))) {
 			continue
 		}
 		switch todo, source := r.Record.Restore, r.ChannelTo(c.PrimaryAddr).Addr; {
@@ -49,9 +49,11 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 func syncingRepairs(c *assess.Cluster) (steps []model.Step) {
 	for _, i := range c.Servers {
 		isAwaited := c.Preparation != nil && c.Preparation.Target == i.Addr
-		isWanted := isAwaited && c.Primary.Fresh() && c.SemiSync().MayRelax(i)
+		isWanted := isAwaited && c.Primary.Fresh() && c.MayRelax(i)
+		if !i.Fresh() {
+			continue
+		}
 		switch {
-		case !i.Fresh():
 		case isWanted && !i.IsRelaxed() && !hasNothingToRelax(c, i):
 			steps = append(steps, model.Step{Kind: model.RelaxSyncing, Target: i.Addr,
 				Reason: fmt.Sprintf("a switchover waits for %s, which applies faster without syncing", i.Addr)})
@@ -65,7 +67,7 @@ func syncingRepairs(c *assess.Cluster) (steps []model.Step) {
 
 // hasNothingToRelax says that an earlier attempt has found a person's settings relaxed already.
 func hasNothingToRelax(c *assess.Cluster, i *assess.Server) bool {
-	t := c.Activity().LastTry(model.Step{Kind: model.RelaxSyncing, Target: i.Addr})
+	t := c.LastTry(model.Step{Kind: model.RelaxSyncing, Target: i.Addr})
 	return i.MayLoseCommits && t != nil && t.Last.After(c.Preparation.Since)
 }
 

@@ -19,7 +19,7 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 	if c.Policy.Durability != policy.SemiSync {
 		return unblockAppliers(c)
 	}
-	if have := c.SemiSync().Unacknowledged(); len(have) > 0 {
+	if have := c.Unacknowledged(); len(have) > 0 {
 		return []model.Step{{Kind: model.ReleaseCommits, Target: c.PrimaryAddr, Until: c.Primary.Executed.Set(),
 			Reason: fmt.Sprintf("commits on primary %s are waiting for acknowledgements, but the transactions are already on %s",
 				c.PrimaryAddr, topology.JoinAddrs(have))}}
@@ -33,7 +33,7 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 	}
 	for _, r := range c.DirectReplicas {
 		if why := WhySemiSyncDiffers(c, r); why != nil && mayChangeSemiSync(c, r) {
-			return []model.Step{{Kind: model.SetSemiSync, Target: r.Addr, SemiSync: c.SemiSync().ReplicaSemiSync(r),
+			return []model.Step{{Kind: model.SetSemiSync, Target: r.Addr, SemiSync: c.ReplicaSemiSync(r),
 				Reason: why.String()}}
 		}
 	}
@@ -50,8 +50,8 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 // hasLostConnection says that a replica did not connect again after a change of semi-sync.
 func hasLostConnection(c *assess.Cluster) bool {
 	return slices.ContainsFunc(c.DirectReplicas, func(r *assess.Server) bool {
-		return r.Fresh() && !r.Receives(c.PrimaryAddr) && c.Activity().LastTry(model.Step{Kind: model.SetSemiSync, Target: r.Addr,
-			SemiSync: c.SemiSync().ReplicaSemiSync(r)}).Failed()
+		return r.Fresh() && !r.Receives(c.PrimaryAddr) && c.LastTry(model.Step{Kind: model.SetSemiSync, Target: r.Addr,
+			SemiSync: c.ReplicaSemiSync(r)}).Failed()
 	})
 }
 
@@ -59,7 +59,7 @@ func hasLostConnection(c *assess.Cluster) bool {
 // applier.
 func unblockAppliers(c *assess.Cluster) []model.Step {
 	for _, r := range c.DirectReplicas {
-		plan := c.SemiSync().ReplicaSemiSync(r)
+		plan := c.ReplicaSemiSync(r)
 		if r.Fresh() && r.Unmet(plan) != nil && r.Commits.Waiting > 0 && c.Downtime(r.Addr) == nil {
 			return []model.Step{{Kind: model.SetSemiSync, Target: r.Addr, SemiSync: plan,
 				Reason: fmt.Sprintf("replica %s is not applying transactions: it is also configured as a semi-sync source, "+
@@ -74,23 +74,23 @@ func unblockAppliers(c *assess.Cluster) []model.Step {
 // `semi_sync.blocked` decides: `wait` never lowers the number, and `degrade` lowers it after
 // commits were blocked for its patience, and raises it with each replica that returns.
 func sourceAdjustment(c *assess.Cluster) (*model.SemiSyncPlan, string) {
-	have, want, ready := 0, c.SemiSync().WaitCount(c.Primary), len(c.SemiSync().Acknowledgers(c.PrimaryAddr))
+	have, want, ready := 0, c.WaitCount(c.Primary), len(c.Acknowledgers(c.PrimaryAddr))
 	s := c.Primary.Commits
 	if s.IsEnabled {
 		have = s.Required
 	}
 	attached := min(ready, s.Clients)
 	switch {
-	case !s.IsEnabled && c.SemiSync().IsFirstCatchUp(want):
+	case !s.IsEnabled && c.IsFirstCatchUp(want):
 		return nil, ""
 	case ready >= want && !isBlocked(c):
-		plan := c.SemiSync().SourceSemiSync(want)
+		plan := c.SourceSemiSync(want)
 		return plan, fmt.Sprintf("settings on primary %s do not match the policy: %s. Currently, %s", c.PrimaryAddr,
 			c.Primary.Unmet(plan), readyWords(ready))
 	case c.Primary.IsTopServer && !s.IsEnabled: // no client commits there, and its applier would wait
 		return nil, ""
 	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.IsEnabled && !mayLackAcknowledgers(c):
-		return c.SemiSync().SourceSemiSync(want), fmt.Sprintf(
+		return c.SourceSemiSync(want), fmt.Sprintf(
 			"semi-sync is off on primary %s. Remora is turning it on even though commits may block, because "+
 				"`semi_sync.blocked` is set to `wait`. Currently, %s",
 			c.PrimaryAddr, readyWords(ready))
@@ -106,9 +106,9 @@ func sourceAdjustment(c *assess.Cluster) (*model.SemiSyncPlan, string) {
 		if attached == 0 {
 			return &model.SemiSyncPlan{}, why
 		}
-		return c.SemiSync().SourceSemiSync(attached), why
+		return c.SourceSemiSync(attached), why
 	case have < ready && ready < want:
-		return c.SemiSync().SourceSemiSync(ready),
+		return c.SourceSemiSync(ready),
 			fmt.Sprintf("the semi-sync wait count on primary %s is only %d, but %s", c.PrimaryAddr, have,
 				readyWords(ready))
 	}
@@ -125,7 +125,7 @@ func mayLackAcknowledgers(c *assess.Cluster) bool {
 // without it.
 func isNeeded(c *assess.Cluster, r *assess.Server) bool {
 	return r.IsDelayed() && r.IsSemiSyncReplica() &&
-		len(c.SemiSync().Acknowledgers(c.PrimaryAddr)) < c.SemiSync().WaitCount(c.Primary)
+		len(c.Acknowledgers(c.PrimaryAddr)) < c.WaitCount(c.Primary)
 }
 
 // BlockedCode is the finding that must last for semi_sync.degrade_after before `degrade` takes
@@ -145,9 +145,9 @@ func BlockedResolution(c *assess.Cluster) string {
 		return "writes will wait until the replicas return, because `semi_sync.blocked` is set to `wait`" +
 			phrase.When(c.Traits.ConfirmsOnShutdown,
 				". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful")
-	case c.Activity().RefuseInactive() != nil:
+	case c.RefuseInactive() != nil:
 		return "writes are blocked until replicas return. Remora will not degrade semi-sync, because " +
-			c.Activity().RefuseInactive().Message
+			c.RefuseInactive().Message
 	case rest > 0:
 		return fmt.Sprintf("Remora will degrade semi-sync in %s so that commits no longer wait for the missing "+
 			"replicas (`semi_sync.blocked` is set to `degrade`)", phrase.Duration(rest))
@@ -163,7 +163,7 @@ func WhySemiSyncDiffers(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	if !r.Fresh() || r.IsGroupMember() || (r.Record.Cloning != nil && !r.Receives(c.PrimaryAddr)) {
 		return nil
 	}
-	plan := c.SemiSync().ReplicaSemiSync(r)
+	plan := c.ReplicaSemiSync(r)
 	if unmet := r.Unmet(plan); unmet != nil && r.IsDelayed() {
 		return reason.Newf(
 			"settings on replica %s do not match the policy: %s. If this delayed replica is the only one to "+
@@ -187,7 +187,7 @@ func mayChangeSemiSync(c *assess.Cluster, r *assess.Server) bool {
 	if !mayReconnect(c, r) && !waitsAsSource(c, r) {
 		return false
 	}
-	return !isNeeded(c, r) && len(c.Fencing().ProxiesStillWritingTo(r)) == 0
+	return !isNeeded(c, r) && len(c.ProxiesStillWritingTo(r)) == 0
 }
 
 // mayReconnect says that a replica can do without its source for a moment.
@@ -198,13 +198,13 @@ func mayReconnect(c *assess.Cluster, r *assess.Server) bool {
 	}
 	lag, known := r.Lag()
 	isCurrent := known && lag-src.Delay.D() <= c.Policy.Lag.Max.D()
-	return isCurrent && c.Probes().WouldDisconnect(r, c.PrimaryAddr) == nil
+	return isCurrent && c.WouldDisconnect(r, c.PrimaryAddr) == nil
 }
 
 // waitsAsSource says that the only wrong setting of a replica is that it waits for acknowledgements
 // itself. That can block its applier, and can be changed without a new connection.
 func waitsAsSource(c *assess.Cluster, r *assess.Server) bool {
-	plan := c.SemiSync().ReplicaSemiSync(r)
+	plan := c.ReplicaSemiSync(r)
 	return c.Downtime(r.Addr) == nil && r.Commits.IsEnabled && plan != nil && !r.MustReconnectFor(plan)
 }
 
@@ -218,11 +218,11 @@ func isBlocked(c *assess.Cluster) bool { return c.Primary.CanCommit().Reason == 
 // connected. The next transaction would release them, but Remora writes none: the server may no
 // longer be the primary. Without semi-sync, commits would be confirmed that no replica has.
 func StalledResolution(c *assess.Cluster) string {
-	have := c.SemiSync().Unacknowledged()
+	have := c.Unacknowledged()
 	if len(have) == 0 {
 		return "Too few replicas have received the transactions. Check whether the replicas can write their " +
 			"relay logs, and whether a large transaction is in progress"
 	}
 	return "The transactions are already on " + topology.JoinAddrs(have) + phrase.When(
-		c.Activity().RefuseInactive() == nil && c.Policy.Durability == policy.SemiSync, ", so Remora is unblocking the waiting commits")
+		c.RefuseInactive() == nil && c.Policy.Durability == policy.SemiSync, ", so Remora is unblocking the waiting commits")
 }

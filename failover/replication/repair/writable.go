@@ -38,7 +38,7 @@ func refuseCommand(c *assess.Cluster) *model.Refusal {
 	const seeStatus = "see `remora status`"
 	switch {
 	case c.Observed:
-		return new(c.Activity().RefuseObserved())
+		return new(c.RefuseObserved())
 	case c.Intent != nil:
 		return no("open_intent", "wait for the running recovery to finish", "%s %s is running", c.Intent.Kind, c.Intent.ID)
 	case c.Site.State == model.SiteStandby:
