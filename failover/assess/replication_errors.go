@@ -264,5 +264,6 @@ var purgedLogs = regexp.MustCompile(`Could not find GTID state requested by slav
 // NeedsPurgedLogs reports whether the source has refused the channel, because it has purged the
 // binary logs after its position.
 func (x *Channel) NeedsPurgedLogs() bool {
-	return x.IO == topology.ThreadNo && purgedLogs.MatchString(x.IOError)
+	isRefused := x.IO == topology.ThreadNo && ReplicationErrors[x.IOErrno].Remedy == AwaitIt
+	return isRefused && purgedLogs.MatchString(x.IOError)
 }

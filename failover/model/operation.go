@@ -390,10 +390,12 @@ func (l Operations) Conflict(o *Operation) *Operation {
 const FailureReportedFor = 24 * time.Hour
 
 // Notable returns the operations that are open, and those that have failed or expired recently
-// without a new attempt. A failed move leaves nothing to do.
+// without a new attempt. A failed move leaves nothing to do. The failure of an automatic operation
+// stays, because it stops further ones.
 func (l Operations) Notable(now time.Time) Operations {
 	return xslices.Filter(l, func(o Operation) bool {
-		return o.IsOpen() || (o.AwaitsNewAttempt() && now.Sub(o.ChangedAt) < FailureReportedFor)
+		isReported := o.IsAutomatic || now.Sub(o.ChangedAt) < FailureReportedFor
+		return o.IsOpen() || (o.AwaitsNewAttempt() && isReported)
 	})
 }
 

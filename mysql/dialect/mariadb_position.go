@@ -64,7 +64,8 @@ func (r *Reading) markOldPosition() {
 	}
 	c := &r.Channels[0]
 	isRefused := c.GTID && c.IO == topology.ThreadNo && c.IOErrno == positionMissing
-	c.HasOldPosition = isRefused && !r.State.Executed.Heads().AheadOf(r.SlavePos).Empty()
+	isIdle := r.State.HasApplied(c.Received) // otherwise the position still moves
+	c.HasOldPosition = isRefused && isIdle && !r.State.Executed.Heads().AheadOf(r.SlavePos).Empty()
 }
 
 // Logged returns gtid_binlog_state. It is empty on MySQL.

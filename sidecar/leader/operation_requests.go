@@ -181,7 +181,7 @@ func (o *operations) beginClone(ctx context.Context, step model.Step) error {
 		var refusals []model.Refusal
 		op, _, refusals = o.planAddition(ctx, c, &r)
 		if len(refusals) > 0 {
-			return errors.New(refusals[0].String())
+			return errorOfAddition(refusals[0], step.Target)
 		}
 		if !op.Clone {
 			return fmt.Errorf("%s is no longer empty", step.Target)
@@ -190,6 +190,15 @@ func (o *operations) beginClone(ctx context.Context, step model.Step) error {
 	op.Request, op.IsAutomatic = rand.Text(), true
 	_, err := o.begin(ctx, op, nil)
 	return err
+}
+
+// errorOfAddition makes a refusal final if only a person can change it. Each attempt reads the sizes
+// of all tables of the primary.
+func errorOfAddition(no model.Refusal, target topology.Addr) error {
+	if no.Subject != target || no.Rule == model.RuleStale || no.Rule == model.RuleBusy {
+		return errors.New(no.String())
+	}
+	return &model.FinalError{Err: errors.New(no.Message), Solution: no.Remedy}
 }
 
 // ControlOperation pauses, resumes or cancels an operation.
@@ -379,6 +388,9 @@ func (o *operations) checkOrigin(ctx context.Context, op *model.Operation) ([]mo
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
 	defer cancel()
 	x := o.readAddition(ctx, o.assessed(), op.Server, op.MayDeleteData)
+	if no := doctor.RefuseSecondCopy(o.cluster, x.Target); no != nil && op.IsAutomatic { // it may have its disk again
+		return nil, errors.New(no.String())
+	}
 	return x.CheckOrigin()
 }
 

@@ -61,7 +61,7 @@ func needsClone(c *assess.Cluster, i *assess.Server) bool {
 	}
 	extra := c.ExtraOf(i)
 	if extra.Empty() {
-		return needsPurgedLogs(c, i) && !isOnlyOtherCopy(c, i)
+		return needsPurgedLogs(c, i) && !isOnlyOtherCopy(c, i) && !mayHaveOwnData(c, i)
 	}
 	return !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !IsRevertedAutomatically(c, i, extra)
 }
@@ -84,6 +84,19 @@ func isOnlyOtherCopy(c *assess.Cluster, i *assess.Server) bool {
 	return i.Record.Acks.May && !slices.ContainsFunc(c.DirectReplicas, hasThem)
 }
 
+// mayHaveOwnData reports whether a server may have rows that the primary lacks although no GTID
+// shows them: its filters can keep deleted rows, and a database can be written without a binary log.
+func mayHaveOwnData(c *assess.Cluster, i *assess.Server) bool {
+	test := c.RecentTest(i.Addr)
+	if test == nil || len(test.Databases) == 0 || c.DescribeOwnFilters(i) != nil {
+		return true
+	}
+	primary := c.RecentTest(c.PrimaryAddr)
+	return primary == nil || slices.ContainsFunc(test.Databases, func(name string) bool {
+		return !slices.Contains(primary.Databases, name)
+	})
+}
+
 // mayBeEmpty reports whether the policy would rebuild a server without GTIDs if it has no tables,
 // and no test has found one. The binary logs of the primary need not contain its first data.
 func mayBeEmpty(c *assess.Cluster, i *assess.Server) bool {
@@ -99,6 +112,9 @@ func mayBeEmpty(c *assess.Cluster, i *assess.Server) bool {
 func withOneClone(c *assess.Cluster, steps []model.Step) (list []model.Step) {
 	isBusy := slices.ContainsFunc(c.Operations, func(op model.Operation) bool {
 		return op.Clone && (op.IsOpen() || op.State == model.OperationFailed)
+	})
+	isBusy = isBusy || slices.ContainsFunc(c.Servers, func(i *assess.Server) bool {
+		return i.Record.Cloning != nil && i.Record.Cloning.AwaitsOperator
 	})
 	for _, step := range steps {
 		if step.Kind == model.Clone && isBusy {
