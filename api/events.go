@@ -16,7 +16,7 @@ type EventsReply struct {
 	Events []event.Event `json:"events"`
 	// Last is the ID of the newest event of the fleet.
 	Last uint64 `json:"last"`
-	// Missed says that some events after the requested ID no longer exist.
+	// Missed is true if some events after the requested ID no longer exist.
 	Missed bool `json:"missed"`
 }
 

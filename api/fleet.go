@@ -57,7 +57,7 @@ type ClusterRow struct {
 	Proxies    ProxyCount    `json:"proxies"`
 	Findings   FindingCount  `json:"findings"`
 	Paused     *model.Paused `json:"paused,omitempty"`
-	// Observed says that another tool controls the cluster.
+	// Observed is true if another tool controls the cluster.
 	Observed bool `json:"observed,omitempty"`
 	// Activity is what Remora is doing now.
 	Activity string        `json:"activity,omitempty"`
@@ -69,11 +69,11 @@ type ShortAvailability struct {
 	Possible model.Possible `json:"possible"`
 	// Headline is the answer in a few words.
 	Headline string `json:"headline"`
-	// Cause says why clients cannot write.
+	// Cause is the reason why clients cannot write.
 	Cause string `json:"cause,omitempty"`
 }
 
-// ReplicaCount says how many replicas of a cluster replicate.
+// ReplicaCount describes how many replicas of a cluster replicate.
 type ReplicaCount struct {
 	// Running is the number of replicas that replicate.
 	Running int `json:"running"`
@@ -81,7 +81,7 @@ type ReplicaCount struct {
 	Total int `json:"total"`
 }
 
-// ProxyCount says how many proxies have the current route of a cluster.
+// ProxyCount describes how many proxies have the current route of a cluster.
 type ProxyCount struct {
 	// Current is the number of proxies with the current route.
 	Current int `json:"current"`
@@ -107,11 +107,11 @@ type LastRecovery struct {
 	At time.Time `json:"at"`
 	// To is the primary after the recovery.
 	To topology.Addr `json:"to,omitempty"`
-	// Outcome says how the recovery ended.
+	// Outcome describes how the recovery ended.
 	Outcome model.Outcome `json:"outcome"`
 }
 
-// ProxyState says whether the proxy of a node has the current routes of all clusters.
+// ProxyState indicates whether the proxy of a node has the current routes of all clusters.
 type ProxyState string
 
 // The states of a proxy. The worst state of all clusters counts.

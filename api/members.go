@@ -30,7 +30,7 @@ type ConfigRequest struct {
 	By      string `json:"by,omitempty"`
 }
 
-// ConfigReply says what has changed, or what would change.
+// ConfigReply describes what has changed, or what would change.
 type ConfigReply struct {
 	// Version is the version of the configuration after the request.
 	Version uint64 `json:"version"`

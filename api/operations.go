@@ -56,7 +56,7 @@ func (c *Client) ControlOperation(ctx context.Context, cluster, id string, r Con
 
 // SiteQuestion asks a fleet for the report of its site.
 type SiteQuestion struct {
-	// HasNews says that the report of the asking site has changed, so that this one should ask too.
+	// HasNews is true if the report of the asking site has changed, so that this one should ask too.
 	HasNews bool `json:"has_news,omitempty"`
 }
 

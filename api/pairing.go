@@ -43,7 +43,7 @@ type PairRequest struct {
 	Servers []topology.Addr `json:"servers"`
 	// Proxies are the addresses to which a standby forwards writes.
 	Proxies []topology.Addr `json:"proxies,omitempty"`
-	// Link says how to reach its fleet.
+	// Link contains the addresses and credentials of the fleet of that site.
 	Link   policy.SiteLink `json:"link"`
 	DryRun bool            `json:"dry_run,omitempty"`
 	By     string          `json:"by,omitempty"`

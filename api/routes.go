@@ -18,7 +18,7 @@ type Endpoint struct {
 	Pattern string
 	// Role is the least role that a caller needs. Without one, no login is needed.
 	Role string
-	// AllowsDrainRole says that the role drain is sufficient too.
+	// AllowsDrainRole is true if a token with the role drain may call the route too.
 	AllowsDrainRole bool
 	Summary         string
 	// Request and Reply are zero values of the JSON bodies; nil: none. A string is the media type of a

@@ -28,7 +28,7 @@ type Status struct {
 	Nodes []NodeStatus `json:"nodes"`
 	// Agents is nil without agents. Nodes contains only the first agents that are not up to date.
 	Agents *AgentSummary `json:"agents,omitempty"`
-	// Availability says whether clients can write to all clusters.
+	// Availability indicates whether clients can write to all clusters.
 	Availability model.Availability `json:"availability"`
 	// Clusters contains a summary of each cluster.
 	Clusters []ClusterStatus `json:"clusters"`
@@ -59,28 +59,28 @@ type NodeStatus struct {
 	ReportAge *topology.Duration `json:"report_age,omitempty"`
 	// Lease is the time until its lease expires.
 	Lease *topology.Duration `json:"lease,omitempty"`
-	// Leased says that its lease is valid.
+	// Leased is true if its lease is valid.
 	Leased bool `json:"leased,omitempty"`
-	// Witness says that the node has no ProxySQL.
+	// Witness is true if the node has no ProxySQL.
 	Witness bool `json:"witness,omitempty"`
 	// ProxyVersion is the version of its ProxySQL.
 	ProxyVersion string `json:"proxy_version,omitempty"`
 	// ProxyState is only in [Fleet].
 	ProxyState ProxyState `json:"proxy_state,omitempty"`
-	// ProxyFault says what is wrong with the proxy: see [topology.Proxy.Fault].
+	// ProxyFault describes what is wrong with the proxy: see [topology.Proxy.Fault].
 	ProxyFault string `json:"proxy_fault,omitempty"`
 	// AppliedEpochs contains the newest epoch that its proxy has applied, by cluster.
 	AppliedEpochs map[string]uint64 `json:"applied_epochs,omitempty"`
-	// WriterModes says what its proxy does with writes, by cluster. A cluster is missing if that is
-	// unknown.
+	// WriterModes describes what its proxy does with writes, by cluster. A cluster is missing if that
+	// is unknown.
 	WriterModes map[string]topology.Mode `json:"writer_modes,omitempty"`
-	// Sharded says that the node monitors only some of the servers.
+	// Sharded is true if the node monitors only some of the servers.
 	Sharded bool `json:"sharded,omitempty"`
 	// Problems describes the current problems of the node.
 	Problems []string `json:"problems,omitempty"`
-	// Notices say what an operator has to do about the node.
+	// Notices describe what an operator has to do about the node.
 	Notices []string `json:"notices,omitempty"`
-	// Error says why the node did not answer. Only `remora status` sets it.
+	// Error is the reason why the node did not answer. Only `remora status` sets it.
 	Error string `json:"error,omitempty"`
 }
 
@@ -94,7 +94,7 @@ type ClusterStatus struct {
 	// Primary is the address of the primary.
 	Primary topology.Addr `json:"primary,omitempty"`
 	Mode    topology.Mode `json:"mode,omitempty"`
-	// Writes says whether clients can write, and what to do if they cannot.
+	// Writes indicates whether clients can write, and what to do if they cannot.
 	Writes model.Writes `json:"writes"`
 	// PrimaryWrites is the answer for the primary alone. Only a sidecar without a leader sets it.
 	PrimaryWrites model.Writes `json:"primary_writes,omitzero"`
@@ -133,7 +133,7 @@ type ClusterStatus struct {
 	Paused *model.Paused `json:"paused,omitempty"`
 	// Site describes a cluster with an upstream.
 	Site *model.SiteStatus `json:"site,omitempty"`
-	// Observed says that another tool controls the cluster.
+	// Observed is true if another tool controls the cluster.
 	Observed bool `json:"observed"`
 	// Suppressed are the actions that Remora does not start because the cluster is paused or
 	// observed.
@@ -152,9 +152,9 @@ type ServerStatus struct {
 	DataCenter string `json:"data_center,omitempty"`
 	// Role is "primary", "replica", "detached" or "unknown".
 	Role string `json:"role"`
-	// Reach says whether the sidecars can reach the server.
+	// Reach indicates whether the sidecars can reach the server.
 	Reach topology.Reachability `json:"reach"`
-	// ReadOnly says that the server is read-only.
+	// ReadOnly is true if the server is read-only.
 	ReadOnly bool `json:"read_only"`
 	// Source is the address from which the server replicates.
 	Source topology.Addr `json:"source,omitempty"`
@@ -164,9 +164,9 @@ type ServerStatus struct {
 	SQL topology.Thread `json:"sql,omitempty"`
 	// Lag is the replication lag.
 	Lag *topology.Duration `json:"lag,omitempty"`
-	// ServesReads says that ProxySQL sends reads to it.
+	// ServesReads is true if ProxySQL sends reads to it.
 	ServesReads bool `json:"serves_reads"`
-	// Acknowledges says that the replica acknowledges the commits of the primary.
+	// Acknowledges is true if the replica acknowledges the commits of the primary.
 	Acknowledges bool `json:"acknowledges,omitempty"`
 	// Silence is how long a connected replica has received nothing, if it has missed heartbeats.
 	Silence *topology.Duration `json:"silence,omitempty"`
@@ -223,7 +223,7 @@ type RecoveryRequest struct {
 // RecoveryReply is the decision about a request. Recovery is the ID of the started recovery, or
 // empty.
 type RecoveryReply struct {
-	// Readiness says whether an automatic failover would work. Only a dry run returns it.
+	// Readiness indicates whether an automatic failover would work. Only a dry run returns it.
 	Readiness model.Readiness `json:"readiness,omitzero"`
 	// Recovery is the ID of the recovery that has started.
 	Recovery string `json:"recovery,omitempty"`
@@ -256,9 +256,9 @@ type CancelRequest struct {
 type CancelReply struct {
 	// Recovery is the ID of the recovery.
 	Recovery string `json:"recovery"`
-	// Effect says what happens to writes.
+	// Effect describes what happens to writes.
 	Effect string `json:"effect"`
-	// Ends says that the recovery ends by itself. Otherwise it stays open, and keeps writes blocked.
+	// Ends is true if the recovery ends by itself. Otherwise it stays open, and keeps writes blocked.
 	Ends bool `json:"ends"`
 }
 
@@ -359,7 +359,7 @@ type ManageRequest struct {
 	By     string `json:"by,omitempty"`
 }
 
-// ManageReply says what the start or the end of the observe mode changes.
+// ManageReply describes what the start or the end of the observe mode changes.
 type ManageReply struct {
 	model.ManagePlan
 }
@@ -464,12 +464,12 @@ type SessionRequest struct {
 	Token string `json:"token"`
 }
 
-// Session says who is logged in.
+// Session describes the user who is logged in.
 type Session struct {
 	// Name is the name of the token. It is empty if nobody is logged in.
 	Name string `json:"name"`
 	// Role is "read", "operate" or "admin".
 	Role string `json:"role"`
-	// Needed says that the API requires a token.
+	// Needed is true if the API requires a token.
 	Needed bool `json:"needed"`
 }

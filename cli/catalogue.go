@@ -145,7 +145,7 @@ func viewEntries(p *page, list []entry, columns int) {
 	}
 }
 
-// remora says what Remora can do about a problem or a refusal.
+// remora describes what Remora can do about a problem or a refusal.
 func (e entry) remora() string {
 	switch {
 	case e.Recovery != "":

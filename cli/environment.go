@@ -84,8 +84,8 @@ func secretError(err error) error {
 	return err
 }
 
-// authenticatesItself says that the configuration has a secret or certificates, which authenticate
-// the command. Then it needs no token.
+// authenticatesItself reports whether the configuration has a secret or certificates, which
+// authenticate the command. Then it needs no token.
 func (c clientConfig) authenticatesItself() bool {
 	return c.Secret != (config.Secret{}) || c.TLS != (access.Files{})
 }

@@ -29,7 +29,7 @@ type nodeAnswer struct {
 	err    error
 }
 
-// isFromLeader says that the answer is from the leader, directly or through this sidecar.
+// isFromLeader reports whether the answer is from the leader, directly or through this sidecar.
 func (a *nodeAnswer) isFromLeader() bool {
 	return a.err == nil && a.status.Leader != "" && a.status.Node == a.status.Leader
 }
@@ -171,7 +171,7 @@ func withoutLedger(answers []nodeAnswer, newest *api.Status) (nodes []string) {
 	return slices.Compact(nodes) // a node can answer at two addresses
 }
 
-// shortError says in a few words why a sidecar did not answer.
+// shortError describes in a few words why a sidecar did not answer.
 func shortError(err error) string {
 	var answer *api.Error
 	var dns *net.DNSError
@@ -244,8 +244,8 @@ func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause
 		phrase.List(slices.Concat(silent, stopped))), restore
 }
 
-// pathsOf says which proxies send writes to the primary. That is unknown if the sidecar does not
-// answer.
+// pathsOf describes which proxies send writes to the primary. That is unknown if the sidecar does
+// not answer.
 func pathsOf(cluster string, nodes []api.NodeStatus) (p model.ProxyPaths) {
 	for _, n := range nodes {
 		mode, known := n.WriterModes[cluster]

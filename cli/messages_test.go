@@ -41,7 +41,7 @@ func TestMentionedCommandsExist(t *testing.T) {
 	}
 }
 
-// wrongCommand says what does not exist in a command line; empty if it is correct.
+// wrongCommand describes what does not exist in a command line; empty if it is correct.
 func wrongCommand(root *cobra.Command, words []string) string {
 	if words[0] == "help" {
 		words = words[1:]

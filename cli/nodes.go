@@ -227,7 +227,7 @@ type attempt struct {
 	err  error
 }
 
-// unansweredError says that no sidecar gave a final answer.
+// unansweredError reports that no sidecar gave a final answer.
 type unansweredError struct {
 	what     string
 	attempts []attempt
@@ -307,13 +307,13 @@ func (t attempt) why() string {
 	return topology.ErrorText(t.err)
 }
 
-// final says that another sidecar would give the same answer: the request was refused.
+// final reports whether another sidecar would give the same answer: the request was refused.
 func final(err error) bool {
 	var answer *api.Error
 	return errors.As(err, &answer) && answer.Status < 500
 }
 
-// failed says that the leader started the request and could not complete it.
+// failed reports whether the leader started the request and could not complete it.
 func failed(err error) bool {
 	var answer *api.Error
 	return errors.As(err, &answer) && answer.Status == http.StatusInternalServerError

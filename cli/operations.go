@@ -183,7 +183,8 @@ func phases(op *model.Operation) string {
 	return string(t.Server) + string(t.Phase)
 }
 
-// progressWords says what an operation does now. For several servers, it begins with their count.
+// progressWords describes what an operation does now. For several servers, it begins with their
+// count.
 func progressWords(op *model.Operation) string {
 	done := 0
 	for _, t := range op.Tasks {

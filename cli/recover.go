@@ -156,7 +156,7 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 	}
 }
 
-// explainDelay says why a recovery has not started yet.
+// explainDelay prints why a recovery has not started yet.
 func (a *app) explainDelay(kind model.Kind, isRetrying bool) {
 	switch {
 	case isRetrying:
@@ -169,7 +169,7 @@ func (a *app) explainDelay(kind model.Kind, isRetrying bool) {
 	}
 }
 
-// errNotSeen says that the recovery did not end within --wait.
+// errNotSeen reports that the recovery did not end within --wait.
 var errNotSeen = errors.New("the recovery did not finish within the time set by --wait")
 
 // follow shows the steps of a recovery until it has ended.

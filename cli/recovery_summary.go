@@ -27,7 +27,7 @@ func summarize(r *model.Recovery, c *api.ClusterStatus) recoverySummary {
 		Now: nowWords(r, c), some: r.Loss().HasLoss}
 }
 
-// nowWords say what remains to be done after the last recovery of a cluster.
+// nowWords describe what remains to be done after the last recovery of a cluster.
 func nowWords(r *model.Recovery, c *api.ClusterStatus) (list []string) {
 	if c == nil || c.Last == nil || c.Last.Intent.ID != r.Intent.ID || r.To == r.Intent.From {
 		return nil
@@ -63,7 +63,7 @@ func oldPrimaryWords(i *api.ServerStatus, c *api.ClusterStatus) string {
 	}
 }
 
-// impossibleFor says how long writes were impossible; empty if that is not known.
+// impossibleFor describes how long writes were impossible; empty if that is not known.
 func impossibleFor(r *model.Recovery) string {
 	w := r.Interruption()
 	if w == nil {
@@ -83,7 +83,7 @@ func writesImpossible(r *model.Recovery) string {
 	return ""
 }
 
-// writesWords say whether a recovery made writes impossible, for how long, and when.
+// writesWords describe whether a recovery made writes impossible, for how long, and when.
 func writesWords(p *page, r *model.Recovery) string {
 	w := r.Interruption()
 	switch {

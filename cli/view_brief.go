@@ -301,7 +301,7 @@ func viewPrimaries(p *page, s *api.Status) {
 	p.table(briefIndent, t)
 }
 
-// isExplained says that the first lines of the screen already describe a finding.
+// isExplained reports whether the first lines of the screen already describe a finding.
 func isExplained(c *api.ClusterStatus, x *model.Finding) bool {
 	switch {
 	case x.Code == c.Next.Code || x.Code == "Paused":

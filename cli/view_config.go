@@ -33,8 +33,8 @@ func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxy
 	}
 }
 
-// isRefused says that Remora cannot log in to a server, or will not be able to after
-// that server restarts.
+// isRefused reports whether Remora cannot log in to a server, or will not be able to after that
+// server restarts.
 func isRefused(l sidecar.LoginCheck) bool { return l.Refused+l.Unsupported != "" || l.Denied }
 
 // viewConfig summarizes a valid configuration.
@@ -142,7 +142,7 @@ func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
 	}
 }
 
-// authentication says how the sidecars authenticate each other.
+// authentication describes how the sidecars authenticate each other.
 func authentication(c *config.Config) string {
 	switch {
 	case c.TLS.CA != "":
@@ -201,7 +201,7 @@ func durability(po *policy.Policy) string {
 	return string(po.Durability) + "; a failover can lose transactions that no replica has received"
 }
 
-// secretPlace says where Remora reads a secret. It never shows the secret.
+// secretPlace describes where Remora reads a secret. It never shows the secret.
 func secretPlace(s config.Secret, what, without string) string {
 	switch {
 	case s.File != "":
@@ -213,7 +213,7 @@ func secretPlace(s config.Secret, what, without string) string {
 	}
 }
 
-// publicKeys says to which servers Remora sends its password.
+// publicKeys describes to which servers Remora sends its password.
 func publicKeys(c *config.MySQL) string {
 	switch {
 	case c.PublicKeys != "" && c.TLS.Mode != "verify":

@@ -143,7 +143,7 @@ func viewAdvice(p *page, same []diagnostics.Finding) {
 	}
 }
 
-// whereToRun says where to run statements. In another place they can stop replication.
+// whereToRun describes where to run statements. In another place they can stop replication.
 func whereToRun(place diagnostics.Place, on []string) string {
 	names := strings.Join(on, ", ")
 	switch {
@@ -157,7 +157,8 @@ func whereToRun(place diagnostics.Place, on []string) string {
 	return "On " + names + ", in one session:"
 }
 
-// isServer says that the location of a finding is a database server, and not a node or its proxy.
+// isServer reports whether the location of a finding is a database server, and not a node or its
+// proxy.
 func isServer(location string) bool {
 	_, err := topology.ParseAddr(location)
 	return err == nil && strings.Contains(location, ":")

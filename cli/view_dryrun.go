@@ -148,7 +148,7 @@ func viewReasons(p *page, list []model.Refusal) {
 	}
 }
 
-// clientsNotice says what applications notice.
+// clientsNotice describes what applications notice.
 func clientsNotice(d *model.Decision, plan []model.Stage) string {
 	in := d.Intent
 	if in.Kind != model.KindSwitchover {

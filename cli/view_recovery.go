@@ -181,7 +181,7 @@ func viewEnd(p *page, r *model.Recovery) {
 	}
 }
 
-// viewOtherTarget says why a recovery has promoted another server than the plan named, if it did.
+// viewOtherTarget prints why a recovery has promoted another server than the plan named, if it did.
 func viewOtherTarget(p *page, r *model.Recovery, planned topology.Addr) {
 	if planned == "" || !r.Outcome.HasPromoted() || r.To == planned {
 		return

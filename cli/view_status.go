@@ -119,7 +119,7 @@ func viewTroubles(p *page, nodes []api.NodeStatus) {
 	}
 }
 
-// proxyWrites says what the ProxySQL of a node does with writes.
+// proxyWrites describes what the ProxySQL of a node does with writes.
 func proxyWrites(n *api.NodeStatus) cell {
 	if n.Phase != "" {
 		return cell{n.Phase, warn}
@@ -164,7 +164,7 @@ func modeCell(m topology.Mode) cell {
 	}
 }
 
-// headline says in a few words whether clients can write.
+// headline describes in a few words whether clients can write.
 func headline(w model.Possible) cell {
 	switch w {
 	case model.WritesPossible:
@@ -246,7 +246,7 @@ func outageWords(r model.Readiness) string {
 	return phrase.When(r.Outage.Message != "", ". %s", phrase.Sentence(r.Outage.Message))
 }
 
-// pauseWords say who has paused the cluster, and how to end that; empty without a pause.
+// pauseWords describe who has paused the cluster, and how to end that; empty without a pause.
 func pauseWords(p *page, c *api.ClusterStatus, now time.Time) string {
 	var pauses []string
 	for _, x := range c.Paused.All() {
@@ -271,7 +271,7 @@ func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
 	p.label("Skipped", warn, strings.Join(c.Suppressed, "; "))
 }
 
-// saidByCause says that the line "Cause" or "Paused" already describes a finding.
+// saidByCause reports whether the line "Cause" or "Paused" already describes a finding.
 func saidByCause(c *api.ClusterStatus, f model.Finding) bool {
 	if f.Code == "Paused" || f.Code == "Observed" {
 		return c.Paused != nil || c.Observed
@@ -322,8 +322,8 @@ func parenthesis(parts ...string) string {
 	return ""
 }
 
-// unhealthy says that some clients cannot write, that this is not known, or that a finding requires
-// a recovery or is urgent.
+// unhealthy reports whether some clients cannot write, that this is not known, or a finding
+// requires a recovery or is urgent.
 func unhealthy(s *api.Status) bool {
 	return s.Leader == "" || len(s.Clusters) == 0 || slices.ContainsFunc(s.Clusters, func(c api.ClusterStatus) bool {
 		return c.Primary == "" || !c.Writes.Possible.IsNormal() ||

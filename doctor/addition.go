@@ -18,7 +18,7 @@ import (
 
 // Inventory is what a server contains, for the checks before a copy or an upgrade.
 type Inventory struct {
-	// SeesAll says that the account may list all tables.
+	// SeesAll is true if the account may list all tables.
 	SeesAll bool
 	// Databases are those of applications that have tables or routines.
 	Databases []string
@@ -44,9 +44,9 @@ type Addition struct {
 	Members         []*assess.Server
 	// Resolve returns the address by which the cluster knows a server.
 	Resolve func(topology.Addr) topology.Addr
-	// MayDeleteData says that the operator allows a copy over existing data.
+	// MayDeleteData is true if the operator allows a copy over existing data.
 	MayDeleteData bool
-	// LacksAccount says that Target was read with a temporary account, because it refuses Remora's.
+	// LacksAccount is true if Target was read with a temporary account, because it refuses Remora's.
 	LacksAccount bool
 }
 
@@ -87,8 +87,9 @@ func (l *refusals) refuseUnread(servers []Server) bool {
 	return len(*l) == before
 }
 
-// CheckTarget says whether the server needs a copy, and why it cannot become a replica. A server
-// with data needs no copy if it is a backup of the cluster. The assessment then compares its GTIDs.
+// CheckTarget reports whether the server needs a copy, and returns the reasons why it cannot become
+// a replica. A server with data needs no copy if it is a backup of the cluster. The assessment then
+// compares its GTIDs.
 func (x *Addition) CheckTarget() (needsCopy bool, _ []model.Refusal) {
 	var list refusals
 	both := assessed(x.Target, x.Primary)

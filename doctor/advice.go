@@ -38,9 +38,9 @@ func (h *hit) replicated(c *Cluster, s *Server, r diagnostics.Remedy, same func(
 	h.advice.Target = string(w.Addr)
 }
 
-// alike says that a statement about Remora's account has the same effect on every server. So all
-// servers must be readable, have the same account, and run the same release series. Otherwise the
-// statement could stop replicas.
+// alike reports whether a statement about Remora's account has the same effect on every server. For
+// that, all servers must be readable, have the same account, and run the same release series.
+// Otherwise the statement could stop replicas.
 func (c *Cluster) alike() bool {
 	w := c.writer()
 	return w != nil && !slices.ContainsFunc(c.Servers, func(s Server) bool {
@@ -49,7 +49,7 @@ func (c *Cluster) alike() bool {
 	})
 }
 
-// receives says that the server replicates now.
+// receives reports whether the server is a replica whose channels all run.
 func (s *Server) receives() bool {
 	return s.is.IsReplica() && !slices.ContainsFunc(s.is.Channels, func(x *assess.Channel) bool { return !x.Runs() })
 }

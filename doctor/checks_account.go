@@ -163,7 +163,7 @@ var accountChecks = []Check{
 	},
 }
 
-// need says why a use of privileges matters, and how severe a missing privilege is.
+// need is a use of privileges, with the severity and the effect of a missing privilege.
 type need struct {
 	use      Use
 	severity diagnostics.Severity
@@ -202,7 +202,7 @@ func (c *Cluster) needs(s *Server) []need {
 	return list
 }
 
-// clonesItself says that Remora clones diverged servers with the CLONE statement of MySQL.
+// clonesItself reports whether Remora clones diverged servers with the CLONE statement of MySQL.
 func (c *Cluster) clonesItself() bool {
 	return c.Policy.Rejoin == policy.RejoinClone && c.Policy.Clone.Command == ""
 }

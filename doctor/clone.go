@@ -48,8 +48,8 @@ func WhyNoClone(target, donor *Server) *reason.Reason {
 	return nil
 }
 
-// WhyIncompleteClone says that CLONE would leave tables empty. `tables` are those of the donor with
-// another engine than InnoDB; nil if they are unknown.
+// WhyIncompleteClone returns the reason why CLONE would leave tables empty, or nil. `tables` are
+// those of the donor with another engine than InnoDB; nil if they are unknown.
 func WhyIncompleteClone(donor topology.Addr, tables []string) *reason.Reason {
 	if tables == nil {
 		return reason.Newf("CLONE copies only InnoDB tables, and Remora cannot list the tables of %s", donor)

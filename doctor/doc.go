@@ -12,7 +12,7 @@
 //
 // # Automatic fixes
 //
-// A finding has a [Fix] only if [Fix.Refused] allows it: the table in safe.go lists all settings
-// and values that --fix may set. None of them restarts replication, ends a session, makes a server
-// writable or reduces its durability.
+// A finding has a [Fix] only if [Fix.Refused] allows it: the table in api/diagnostics/fix.go
+// lists all settings and values that --fix may set. None of them ends a session, makes a server
+// writable or reduces its durability. A fix of the parallel appliers restarts the SQL thread.
 package doctor

@@ -37,7 +37,7 @@ type Cluster struct {
 	OldPassword []topology.Addr // servers that may use an earlier replication password
 	Untrusted   []topology.Addr // those of OldPassword to which Remora sends no password
 	NotAllowed  []topology.Addr // found through other servers, but excluded by discovery.allow
-	// AllowsAll says that discovery.allow is empty.
+	// AllowsAll is true if discovery.allow is empty.
 	AllowsAll bool
 }
 
@@ -78,7 +78,7 @@ type Server struct {
 	// SessionsRefused is why Remora does not send its password to the server. Logins succeed only
 	// until the server asks for it, as it does after a restart.
 	SessionsRefused string
-	// WithholdPasswords says that Remora must not send statements with passwords to the server.
+	// WithholdPasswords is true if Remora must not send statements with passwords to the server.
 	WithholdPasswords bool
 	// Replication are the accounts of replication_user, one for each host; nil: not read.
 	Replication []Account
@@ -203,7 +203,7 @@ type Disk struct {
 	Error  string            `json:"error,omitempty"`
 }
 
-// Peer says whether a node can connect to the Raft port of another one.
+// Peer is the result of a test connection from one node to the Raft port of another one.
 type Peer struct {
 	Name  string `json:"name"`
 	Addr  string `json:"addr"`
@@ -233,7 +233,7 @@ type Proxy struct {
 	RetryingRules map[int]int `json:"retrying_rules,omitempty"`
 	// DefaultPasswords are the variables that contain a default password.
 	DefaultPasswords []string `json:"default_passwords,omitempty"`
-	// WhyNoLoad says why Remora cannot set the variables that it requires.
+	// WhyNoLoad is the reason why Remora cannot set the variables that it requires.
 	WhyNoLoad string `json:"why_no_load,omitempty"`
 	// servers that refuse the login of the monitor, with the error
 	MonitorLoginErrors []string `json:"monitor_login_errors,omitempty"`
@@ -252,18 +252,18 @@ type User struct {
 	Persistent bool   `json:"persistent"` // a transaction stays in its hostgroup
 }
 
-// Store says whether a node can reach a Consul.
+// Store is the result of a test connection from a node to Consul.
 type Store struct {
 	Name  string `json:"name"`
 	Agent string `json:"agent"`
 	Error string `json:"error,omitempty"`
-	// Denied says that the error is a missing permission.
+	// Denied is true if the error is a missing permission.
 	Denied bool `json:"denied,omitempty"`
 	// Epochs are the epochs of the stored documents, by cluster.
 	Epochs map[string]uint64 `json:"epochs,omitempty"`
 }
 
-// Primary says whether the server is the routed writer.
+// Primary reports whether the server is the routed writer.
 func (c *Cluster) primary(s *Server) bool { return s.Addr == c.Writer }
 
 // writer returns the routed writer; nil if it is unknown or was not read.
@@ -276,7 +276,7 @@ func (c *Cluster) writer() *Server {
 	return nil
 }
 
-// read says whether the state of the server was read.
+// read reports whether the state of the server was read.
 func (s *Server) read() bool { return s.Error == "" && s.is.WasRead() }
 
 // mariadb selects the names of variables and the statements that the doctor prints.

@@ -23,8 +23,8 @@ func (s *Server) greeting() string {
 	return HandshakeVersion(version)
 }
 
-// sameGreeting says whether two greetings have the same meaning for drivers: only the patch level
-// may differ.
+// sameGreeting reports whether two greetings have the same meaning for drivers: only the patch
+// level may differ.
 func sameGreeting(a, b string) bool {
 	a, aOld := strings.CutPrefix(a, oldMariaDB)
 	b, bOld := strings.CutPrefix(b, oldMariaDB)

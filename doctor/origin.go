@@ -94,8 +94,8 @@ func (x *Addition) whyNoBackup() *reason.Reason {
 	return nil
 }
 
-// contradicts says that a primary with these rows has never had the heartbeat. If it has deleted
-// the row, it has a later one with a higher number.
+// contradicts reports whether a primary with these rows has never had the heartbeat. If it has
+// deleted the row, it has a later one with a higher number.
 func (h Heartbeat) contradicts(rows []Heartbeat) bool {
 	if slices.Contains(rows, h) {
 		return false

@@ -24,7 +24,7 @@ type UpgradeCheck struct {
 	Options []string
 	// Message may contain NAMES for the objects.
 	Message, Remedy string
-	// IsWarning says that the upgrade works nevertheless.
+	// IsWarning is true if the upgrade works nevertheless.
 	IsWarning bool
 }
 

@@ -11,7 +11,7 @@ import (
 // Statements and settings use the names of the server's release. MySQL renamed most of them within
 // 8.0, and an unknown name in its option file prevents a start.
 
-// since says that a MySQL server has this release or a later one.
+// since reports whether a MySQL server has this release or a later one.
 func (s *Server) since(release string) bool { return !older(s.is.Version, release) }
 
 // spelled returns the old name, which MariaDB still uses, or the new one of MySQL since 8.0.26.
@@ -50,7 +50,8 @@ func (s *Server) setting(name, value string) diagnostics.Setting {
 	return diagnostics.Setting{Method: diagnostics.Persist, Name: name, Value: value}
 }
 
-// optionFileAdvice says how a setting remains after a restart; empty if the server persists it.
+// optionFileAdvice describes how a setting remains after a restart; empty if the server persists
+// it.
 func (s *Server) optionFileAdvice() string {
 	return phrase.When(s.mariadb(), "Also set this variable in the server's option file.")
 }
@@ -68,7 +69,7 @@ func (h *hit) change(s *Server, option, value, channel string) {
 	h.run(diagnostics.ChangeSource, diagnostics.OnServer, s.change(option, value, channel)...)
 }
 
-// stopsApplier says that an option can be changed only while both threads are stopped.
+// stopsApplier reports whether an option can be changed only while both threads are stopped.
 func (s *Server) stopsApplier(option string) bool { return s.mariadb() || option == autoFailover }
 
 func (s *Server) change(option, value, channel string) []string {

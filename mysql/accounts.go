@@ -94,8 +94,9 @@ func (a *actor) privilegedSessions(ctx context.Context) (list []model.Privileged
 	return list
 }
 
-// isActiveTool says that a tool seems to use a session. Root also sends statements when somebody
-// looks at the server, but then it has usually not selected the database of an application.
+// isActiveTool reports whether a tool seems to use a session. Root also sends statements when
+// somebody looks at the server, but then it has usually not selected the database of an
+// application.
 func (p process) isActiveTool() bool {
 	isLooking := p.user == "root" &&
 		slices.Contains([]string{"", "mysql", "sys", "information_schema", "performance_schema"}, p.database)

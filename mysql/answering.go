@@ -12,7 +12,7 @@ import (
 // regularly to test its accounts.
 var lastLogins sync.Map
 
-// answeredLogin says which server has answered a new connection.
+// answeredLogin records which server has answered a new connection.
 type answeredLogin struct {
 	serverID string
 	at       time.Time
@@ -26,8 +26,8 @@ func (s *session) identify(serverID string) {
 	}
 }
 
-// isCurrent says that a kept session is still connected to the server at its address, as far as
-// this process knows. s may be nil.
+// isCurrent reports whether a kept session is still connected to the server at its address, as far
+// as this process knows. s may be nil.
 func (s *session) isCurrent() bool {
 	if s == nil || s.Broken() || s.HasMoved() {
 		return false

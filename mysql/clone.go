@@ -79,7 +79,7 @@ func (a *actor) clone(ctx context.Context, step model.Step) error {
 	return nil
 }
 
-// keptData says whether a rejected clone had not started to delete data: the server compares
+// keptData reports whether a rejected clone had not started to delete data: the server compares
 // versions, plugins and settings before that. The table contains only the last attempt.
 func (a *actor) keptData(ctx context.Context) bool {
 	dropping, err := a.session.QueryOne(ctx, "SELECT STATE AS state FROM performance_schema.clone_progress"+
@@ -185,8 +185,8 @@ func (a *actor) hasClonedData(ctx context.Context, want gtid.Set) error {
 		"%s)", row["state"], row["error"], executed)
 }
 
-// isCloning says whether a clone to the server is running: MySQL continues it when the client that
-// started it has died.
+// isCloning reports whether a clone to the server is running: MySQL continues it when the client
+// that started it has died.
 func (a *actor) isCloning(ctx context.Context) bool {
 	last, err := a.session.QueryOne(ctx, cloneStatus)
 	return err == nil && last.First()["state"] == "In Progress"

@@ -33,7 +33,8 @@ type Config struct {
 	Budget *Budget `yaml:"-" json:"-"`
 	// Results passes the last readings of steps to the probers of a cluster, in the same way.
 	Results *Results `yaml:"-" json:"-"`
-	// Lists says whether the operator allows a server to receive passwords. Nil allows every server.
+	// Lists reports whether the operator allows a server to receive passwords. Nil allows every
+	// server.
 	Lists func(topology.Addr) bool `yaml:"-" json:"-"`
 	// ReplicationTLS is for servers that have no TLS options for replication, such as an old
 	// primary: "off", "on" or "verify", with ReplicationTLSFiles. Replicas keep their options when

@@ -157,7 +157,7 @@ func (a *actor) restorePositioning(ctx context.Context, r *dialect.Reading) erro
 	return a.restoreSettings(ctx)
 }
 
-// hasAppliedRelayLog says whether a channel whose IO thread is stopped has applied everything.
+// hasAppliedRelayLog reports whether a channel whose IO thread is stopped has applied everything.
 //
 // A running SQL thread reports that it waits at the end of the relay log. If it is stopped, all
 // received GTIDs must be executed. The server forgets the received GTIDs when it restarts; then the
@@ -174,8 +174,8 @@ func hasAppliedRelayLog(st *topology.State, c *dialect.Channel) bool {
 	}
 }
 
-// workersIdle says whether the parallel workers have finished. If the received GTIDs are known, it
-// does not ask the server.
+// workersIdle reports whether the parallel workers have finished. If the received GTIDs are known,
+// it does not ask the server.
 func (a *actor) workersIdle(ctx context.Context, r *dialect.Reading) bool {
 	if !slices.ContainsFunc(r.Channels, func(c dialect.Channel) bool { return c.Received.Empty() }) {
 		return true

@@ -19,7 +19,8 @@ import (
 var destructive = regexp.MustCompile(`^"(RESET (SLAVE|REPLICA|MASTER|BINARY|%s)|PURGE |CLONE INSTANCE|TRUNCATE |` +
 	`DROP |CHANGE (MASTER|REPLICATION))`)
 
-// effectsOfFunctions says what a function deletes, including all that it calls.
+// effectsOfFunctions has the effect of each function that deletes something, including all that it
+// calls.
 var effectsOfFunctions = map[string]model.EffectKind{
 	"ResetChannel":   model.DeletesRelayLog,
 	"ResetRelayLog":  model.DeletesRelayLog,

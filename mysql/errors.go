@@ -11,8 +11,8 @@ type Error struct {
 	Op        string        // the step
 	Addr      topology.Addr // the server
 	Statement string        // without passwords; empty if no statement failed
-	// ServerAnswered says that the server answered: with an error, or with an unexpected state. If it
-	// is false, the server may have executed the statement or not.
+	// ServerAnswered is true if the server answered: with an error, or with an unexpected state. If
+	// it is false, the server may have executed the statement or not.
 	ServerAnswered bool
 	Err            error
 }

@@ -48,7 +48,7 @@ func (x eventAuthors) add(account, pattern string) {
 	x[key] = append(x[key], account)
 }
 
-// mayReplace says that another account than its definer may be able to change an event.
+// mayReplace reports whether another account than its definer may be able to change an event.
 func (x eventAuthors) mayReplace(e scheduledEvent) bool {
 	return x == nil || x.hasOther(e.definer, "", []rune(strings.ToLower(e.db)))
 }

@@ -32,7 +32,7 @@ type scheduledEvent struct {
 	isOwn             bool  // its last change was made on this server
 	wasAltered        bool  // after its creation
 	alteredAt         int64 // Unix time
-	// isIdle says that it does not run on the primary either. A waiting event that is the own one of
+	// isIdle is true if it does not run on the primary either. A waiting event that is the own one of
 	// a read-only server ran until Remora disabled it.
 	isIdle bool
 }

@@ -61,7 +61,7 @@ func (w *eventWatch) note(now time.Time, st *topology.State) {
 	w.show(st)
 }
 
-// isSettled says that a replica has no enabled events. Replication adds none.
+// isSettled reports whether a replica has no enabled events. Replication adds none.
 func (w *eventWatch) isSettled(st *topology.State) bool {
 	isCurrent := w.last.events != nil && w.last.err == nil && w.last.role == w.role
 	return isCurrent && st.IsReplica() && w.role.isReadOnly && !w.last.events.Enabled

@@ -63,7 +63,7 @@ func (a *actor) interruptWrites(ctx context.Context, helper *session) error {
 	return err
 }
 
-// usesOnlyInnoDB says that statements use tables, and that all of them have transactions.
+// usesOnlyInnoDB reports whether statements use tables, and all of them have transactions.
 func usesOnlyInnoDB(ctx context.Context, s *session) bool {
 	used, err := s.tablesInUse(ctx)
 	if err != nil || len(used) == 0 || len(used) > tablesTested {

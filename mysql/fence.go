@@ -181,7 +181,7 @@ func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
 	}
 }
 
-// isReading says that the request of the step has got past its statements.
+// isReading reports whether the request of the step has got past its statements.
 func (a *actor) isReading(ctx context.Context, helper *session) bool {
 	list, _ := a.processes(ctx, helper) // the next query has the same error
 	return slices.ContainsFunc(list, func(line sqltext.Row) bool {

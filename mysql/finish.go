@@ -91,7 +91,7 @@ func (s *Servers) AwaitShortTransactions(ctx context.Context, addr topology.Addr
 	})
 }
 
-// isWorking says whether a session has a transaction or executes a statement, except a read that
+// isWorking reports whether a session has a transaction or executes a statement, except a read that
 // takes long.
 func (p process) isWorking() bool {
 	if p.command == "Sleep" {

@@ -39,10 +39,10 @@ func parseGrants(lines sqltext.Result) granted {
 	return g
 }
 
-// has says whether the account has a privilege for all objects.
+// has reports whether the account has a privilege for all objects.
 func (g granted) has(privilege string) bool { return g.holds("*.*", privilege) }
 
-// on says whether the account has a privilege for a table, which is named with its schema.
+// on reports whether the account has a privilege for a table, which is named with its schema.
 func (g granted) on(table, privilege string) bool {
 	schema, _, _ := strings.Cut(table, ".")
 	return g.has(privilege) || g.holds(schema+".*", privilege) || g.holds(table, privilege)

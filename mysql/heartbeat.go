@@ -48,7 +48,7 @@ var createHeartbeatTable = []string{
 		" PRIMARY KEY (cluster, sequence, epoch)) ENGINE=InnoDB",
 }
 
-// ErrCannotCommit says that commits hang or fail on the whole server.
+// ErrCannotCommit reports that commits hang or fail on the whole server.
 var ErrCannotCommit = errors.New("the server cannot commit")
 
 // ErrStorage is an [ErrCannotCommit] with which the server reports a failure of its storage.
@@ -95,7 +95,8 @@ func (k *keptSessions) put(a topology.Addr, s *session) {
 	k.of[a] = s
 }
 
-// isOpenSince says that a server has a working session that was opened at the given time or later.
+// isOpenSince reports whether a server has a working session that was opened at the given time or
+// later.
 func (k *keptSessions) isOpenSince(a topology.Addr, since time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -161,7 +162,7 @@ func (s *Servers) openKept(ctx context.Context, a *actor) error {
 	}
 }
 
-// isHeartbeat says that a row of the process list executes a heartbeat of Remora's account.
+// isHeartbeat reports whether a row of the process list executes a heartbeat of Remora's account.
 func (a *actor) isHeartbeat(line sqltext.Row) bool {
 	return line["User"] == a.cfg.User && strings.HasPrefix(line["Info"], heartbeatMark)
 }
@@ -277,7 +278,7 @@ func (s *Servers) CheckCommits(ctx context.Context, addr topology.Addr) (locked 
 	return locked, err
 }
 
-// isSlow says that a statement has been running for seconds, by its line in the process list.
+// isSlow reports whether a statement has been running for seconds, by its line in the process list.
 func isSlow(line sqltext.Row) bool {
 	const leastSeconds = 3
 	seconds, _ := strconv.Atoi(line["Time"])
@@ -289,14 +290,14 @@ var (
 	writeStatement  = regexp.MustCompile(`(?is)^\s*(/\*.*?\*/\s*)*(INSERT|UPDATE|DELETE|REPLACE|COMMIT)\b`)
 )
 
-// isWriteBehindBackup says that a write waits for a lock on the whole server. Schema changes do not
-// count, because some backups block only them.
+// isWriteBehindBackup reports whether a write waits for a lock on the whole server. Schema changes
+// do not count, because some backups block only them.
 func isWriteBehindBackup(line sqltext.Row) bool {
 	return serverLockState.MatchString(line["State"]) && writeStatement.MatchString(line["Info"])
 }
 
-// isStuckInCommit says that a statement has been committing for seconds, by its line in the process
-// list.
+// isStuckInCommit reports whether a statement has been committing for seconds, by its line in the
+// process list.
 func isStuckInCommit(line sqltext.Row) bool {
 	return isSlow(line) && isCommitting(line)
 }
@@ -376,7 +377,8 @@ func waitsForTableLock(line sqltext.Row) bool {
 	return waitsForLock(line) && strings.Contains(line["State"], " table ") && strings.HasSuffix(line["State"], " lock")
 }
 
-// waitsForLock says that a row of the process list waits for a lock on a table or on the server.
+// waitsForLock reports whether a row of the process list waits for a lock on a table or on the
+// server.
 func waitsForLock(line sqltext.Row) bool {
 	state := strings.ToLower(line["State"])
 	return strings.HasPrefix(state, "waiting for ") &&

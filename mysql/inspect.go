@@ -223,7 +223,7 @@ func (x *inspection) busiest() string {
 		phrase.Count(len(running[user]), "statement"), oldest), 300)
 }
 
-// lacksUniqueKey says that a table, named with its database, is visible and has no key that
+// lacksUniqueKey reports whether a table, named with its database, is visible and has no key that
 // identifies a row. The servers mark the columns of such a key as PRI, also if it has another name.
 func (x *inspection) lacksUniqueKey(ctx context.Context, table string) bool {
 	database, name, _ := strings.Cut(table, ".")

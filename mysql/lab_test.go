@@ -88,8 +88,8 @@ func only(t *testing.T, f lab.Flavor, why string) {
 	}
 }
 
-// isOf says that a MySQL server has this release or a later one, such as 80300 for 8.3.0. MYSQLD
-// can be an older one.
+// isOf reports whether a MySQL server has this release or a later one, such as 80300 for 8.3.0.
+// MYSQLD can be an older one.
 func isOf(t *testing.T, s *lab.Server, release int) bool {
 	t.Helper()
 	return (&dialect.Reading{State: look(t, s)}).Release() >= release
@@ -238,7 +238,7 @@ func timeOutWhilePolling(t *testing.T, server *lab.Server, step model.Step) erro
 	})
 }
 
-// hasSession says that the process list of a server has a row with the condition.
+// hasSession reports whether the process list of a server has a row with the condition.
 func hasSession(t *testing.T, s *lab.Server, condition string) bool {
 	t.Helper()
 	return countOf(t, s, "information_schema.PROCESSLIST WHERE ID <> CONNECTION_ID() AND "+condition) != "0"
@@ -262,5 +262,5 @@ func eventually(t *testing.T, what string, fn func() (bool, string)) {
 	must(t, lab.Eventually(testContext(t), what, 5*time.Millisecond, fn))
 }
 
-// covers says that a server has received everything that another one has executed.
+// covers reports whether s has received everything that another server has executed.
 func covers(s, other *topology.State) bool { return s.Received().Contains(other.Executed.Heads()) }

@@ -48,8 +48,8 @@ func (a *actor) tableTests(ctx context.Context) ([]string, error) {
 	}), nil
 }
 
-// hasLockedTable says that a lock on a table makes writes wait. It writes nothing, and gives up
-// after a moment.
+// hasLockedTable reports whether a lock on a table makes writes wait. It writes nothing, and gives
+// up after a moment.
 func (a *actor) hasLockedTable(ctx context.Context) bool {
 	used, err := a.session.tablesInUse(ctx)
 	if err != nil || len(used) == 0 {

@@ -64,7 +64,7 @@ func (s *lostStatements) remove(a topology.Addr, one lostStatement) {
 	s.ended[a] = time.Now()
 }
 
-// StatementsEnded says whether the server can no longer execute any statement of a step that has
+// StatementsEnded reports whether the server can no longer execute any statement of a step that has
 // ended, and since when: the state that was read before may have changed. The time is zero if there
 // was never such a statement.
 func (s *Servers) StatementsEnded(a topology.Addr) (since time.Time, ok bool) {
@@ -154,8 +154,8 @@ func (a *actor) stillRunning(s lostStatement) error {
 		"retry", s.shown, s.id)
 }
 
-// sessionExists says whether the session of a lost statement still exists. After a restart of the
-// server, its ID may belong to another session. Only sessions of Remora's account are ended for
+// sessionExists reports whether the session of a lost statement still exists. After a restart of
+// the server, its ID may belong to another session. Only sessions of Remora's account are ended for
 // that reason, and they connect again.
 func (a *actor) sessionExists(ctx context.Context, s lostStatement) (bool, error) {
 	list, err := a.processes(ctx, a.session)

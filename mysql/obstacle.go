@@ -156,8 +156,8 @@ const insertIDUsers = "SELECT (SELECT COUNT(*) FROM information_schema.TRIGGERS 
 	" AND (ROUTINE_DEFINITION IS NULL OR UPPER(ROUTINE_DEFINITION) LIKE '%LAST_INSERT_ID%'" +
 	" OR UPPER(ROUTINE_DEFINITION) LIKE '%@@%IDENTITY%')) AS n"
 
-// RemembersInsertIDs says whether triggers or routines may use an ID that an earlier statement of
-// their session created.
+// RemembersInsertIDs reports whether triggers or routines may use an ID that an earlier statement
+// of their session created.
 func (s *Servers) RemembersInsertIDs(ctx context.Context, addr topology.Addr) (uses bool, err error) {
 	err = s.as(ctx, "read triggers and routines", addr, func(ctx context.Context, a *actor) error {
 		found, err := a.ask(ctx, a.session.limited(ctx, insertIDUsers))

@@ -25,7 +25,7 @@ import (
 type password struct {
 	user    string
 	expires time.Time // zero: never
-	// isLimited says that the server locks the account after some wrong passwords.
+	// isLimited is true if the server locks the account after some wrong passwords.
 	isLimited bool
 	version   string // changes with the account
 }

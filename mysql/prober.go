@@ -224,7 +224,7 @@ func (p *Prober) begin(end context.CancelFunc) {
 	p.end = end
 }
 
-// over says whether the prober is closed.
+// over reports whether Close was called.
 func (p *Prober) over() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -116,7 +116,7 @@ func (a *actor) follow(ctx context.Context, step model.Step) error {
 	return a.receives(ctx, step)
 }
 
-// isConfigured says that a channel has the source and the options of a step, and no error.
+// isConfigured reports whether a channel has the source and the options of a step, and no error.
 func (a *actor) isConfigured(c *dialect.Channel, step model.Step) bool {
 	if c == nil || c.Addr != step.Source || max(c.IOErrno, c.SQLErrno) != 0 {
 		return false
@@ -139,8 +139,8 @@ func (a *actor) mayRepoint(r *dialect.Reading, source topology.Addr) error {
 	return nil
 }
 
-// removesDelay says whether the step removes the delay of a channel, because the server will become
-// the primary.
+// removesDelay reports whether the step removes the delay of a channel, because the server will
+// become the primary.
 func (a *actor) removesDelay(c *dialect.Channel) bool {
 	return a.blocksWrites && c != nil && c.Delay > 0
 }
@@ -206,7 +206,7 @@ func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Chann
 	return a.receives(ctx, step)
 }
 
-// isRunning says that all threads run which the step may start.
+// isRunning reports whether all threads run which the step may start.
 func (a *actor) isRunning(c *dialect.Channel) bool {
 	return (c.IO != topology.ThreadNo || a.limits.KeepsReceiver) && (c.SQL != topology.ThreadNo || a.limits.KeepsApplier)
 }
@@ -356,7 +356,7 @@ func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dial
 	return false, a.queueStopOfBoth(ctx, r, c)
 }
 
-// applierCanContinue says whether the SQL thread can run while its source is changed.
+// applierCanContinue reports whether the SQL thread can run while its source is changed.
 func (a *actor) applierCanContinue(c *dialect.Channel, p dialect.SourceOptions) bool {
 	if !a.session.dialect.Texts().ChangesRunning || a.limits.KeepsApplier {
 		return false

@@ -19,7 +19,7 @@ type Saved struct {
 	// Heartbeats counts Remora's heartbeats, and Idle the transactions that change no data.
 	Heartbeats, Idle int
 	Irreversible     int // the part of Transactions that Discard would refuse
-	// LacksKeys says that a changed table has no primary key.
+	// LacksKeys is true if a changed table has no primary key.
 	LacksKeys bool
 	// Data are the GTIDs of the transactions that Transactions counts.
 	Data gtid.Set
@@ -29,7 +29,7 @@ type Saved struct {
 	Purged gtid.Set
 	// NotFound are the other requested transactions that are in no binary log.
 	NotFound gtid.Set
-	// Truncated says that the limit was reached: all transactions from the next one on are missing.
+	// Truncated is true if the limit was reached: all transactions from the next one on are missing.
 	Truncated bool
 	// Comments counts the changes that are written only as comments, or not exactly. Why is the
 	// reason for the first one.

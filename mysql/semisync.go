@@ -153,10 +153,10 @@ func (a *actor) adjustSemiSync(ctx context.Context, step model.Step) error {
 
 var stopStatement = regexp.MustCompile(`(?i)\bSTOP\s+(ALL\s+)?(SLAVE|REPLICA)S?\b`)
 
-// stopsReplication says that a row of the process list executes STOP REPLICA.
+// stopsReplication reports whether a row of the process list executes STOP REPLICA.
 func stopsReplication(line sqltext.Row) bool { return stopStatement.MatchString(line["Info"]) }
 
-// mustReconnect says that a running receiver does not acknowledge as a plan wants.
+// mustReconnect reports whether a running receiver does not acknowledge as a plan wants.
 func mustReconnect(have topology.SemiSync, plan *model.SemiSyncPlan) bool {
 	mustStart := plan.Replica && (!have.ReplicaEnabled || !have.ReplicaActive)
 	mustStop := plan.IsOff() && have.ReplicaActive

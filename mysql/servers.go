@@ -286,7 +286,7 @@ func (a *actor) allowed(ctx context.Context) error {
 	return nil
 }
 
-// mayReceivePasswords says whether the server may receive passwords in statements.
+// mayReceivePasswords reports whether the server may receive passwords in statements.
 func (a *actor) mayReceivePasswords() bool {
 	return a.session.Verified() || a.cfg.lists(a.addr)
 }
@@ -310,7 +310,7 @@ func (a *actor) fail(st sqltext.Statement, err error) error {
 	return &Error{Op: a.op, Addr: a.addr, Statement: st.Redacted, ServerAnswered: number != 0, Err: err}
 }
 
-// quotesPassword says whether a text from the server contains a password.
+// quotesPassword reports whether a text from the server contains a password.
 func (a *actor) quotesPassword(text string) bool {
 	for _, password := range []string{a.cfg.Password, a.cfg.ReplicationPassword,
 		cmp.Or(a.cfg.Upstream, a.cfg).Password} {

@@ -283,7 +283,7 @@ func (s *session) readOneByOne(ctx context.Context) (*dialect.Reading, error) {
 	return r, s.measure(r, byName)
 }
 
-// missing says which parts cannot be read; empty if all can.
+// missing describes which parts cannot be read; empty if all can.
 func (s *session) missing() string {
 	return xslices.Join(slices.Sorted(maps.Keys(s.denied)), "; ",
 		func(name string) string { return s.denied[name].Error() })

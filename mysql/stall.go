@@ -17,7 +17,7 @@ import (
 
 // StalledServer is what a server shows while a heartbeat does not commit.
 type StalledServer struct {
-	// IsWaiting says that the server is executing a heartbeat. Otherwise the network may have lost
+	// IsWaiting is true if the server is executing a heartbeat. Otherwise the network may have lost
 	// it, or it waits for a lock on its own table, which stops no application.
 	IsWaiting bool
 	// Cause is unknown if one process list shows none. IsProven is that of [model.Stall].

@@ -62,8 +62,8 @@ func (a *actor) queueStopOfBoth(ctx context.Context, r *dialect.Reading, c diale
 	return nil
 }
 
-// readsIncompleteTransaction says that the SQL thread has only the rest of such a transaction left
-// to read. killApplier can recognize the thread only after that.
+// readsIncompleteTransaction reports whether the SQL thread has only the rest of such a transaction
+// left to read. killApplier can recognize the thread only after that.
 func readsIncompleteTransaction(r *dialect.Reading, c dialect.Channel) bool {
 	isReading := c.SQL == topology.ThreadYes && !c.AppliedAll()
 	return c.PartialTransaction && isReading && r.State.HasApplied(c.Received)

@@ -122,8 +122,9 @@ const lockedWrites = "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST W
 	" AND TIME >= 3 AND STATE LIKE 'Waiting for table%lock' AND INFO NOT LIKE '" + heartbeatMark + "%'" +
 	" AND UPPER(LEFT(INFO, " + dialect.StatementStart + ")) REGEXP '(INSERT|UPDATE|DELETE|REPLACE) '"
 
-// tableLocksStopWrites says that writes wait for locked tables while only heartbeats commit; empty
-// if not. Heartbeats do not show this, because they have a table of their own.
+// tableLocksStopWrites returns a message if writes wait for locked tables while only heartbeats
+// commit; otherwise it is empty. Heartbeats do not show this, because they have a table of their
+// own.
 func (a *actor) tableLocksStopWrites(ctx context.Context) string {
 	const watch, heartbeats = 500 * time.Millisecond, 2
 	if rows, err := a.session.QueryOne(ctx, lockedWrites); err != nil || rows.First().Integer("n") == 0 {
@@ -139,14 +140,15 @@ func (a *actor) tableLocksStopWrites(ctx context.Context) string {
 	return "writes are waiting for a session that has locked tables"
 }
 
-// tableLocksStopPromotion says that a table of a read-only server is locked; empty if none is.
+// tableLocksStopPromotion returns a message if a table of a read-only server is locked; otherwise
+// it is empty.
 func (a *actor) tableLocksStopPromotion(ctx context.Context) string {
 	state, err := a.session.QueryOne(ctx, a.session.dialect.Texts().ReadOnly)
 	return phrase.When(err == nil && state.First().On("closed") && a.hasLockedTable(ctx),
 		"a session has locked a table (for example, for a dump)")
 }
 
-// isLocked says whether the statement of this session waits for a lock.
+// isLocked reports whether the statement of this session waits for a lock.
 func (a *actor) isLocked(ctx context.Context) bool {
 	other, err := dial(ctx, a.addr, a.cfg)
 	if err != nil {
@@ -195,8 +197,8 @@ func (a *actor) replicationLogIn(ctx context.Context) (refused, untested string,
 	return err.Error(), "", false // also an unknown error of the server
 }
 
-// admits says whether an account certainly allows this host to log in with only a password, or does
-// not exist.
+// admits reports whether an account certainly allows this host to log in with only a password, or
+// does not exist.
 func (a *actor) admits(ctx context.Context, cfg *Config) bool {
 	encrypted := "''"
 	if cfg.TLS.Mode != "" && cfg.TLS.Mode != TLSOff {

@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// hasOtherTimes says whether a channel has other values than a repoint sets for the heartbeat
+// hasOtherTimes reports whether a channel has other values than a repoint sets for the heartbeat
 // period and the retries. It ignores a period that cannot be read.
 func (a *actor) hasOtherTimes(r *dialect.Reading, c *dialect.Channel) bool {
 	unread := c.HeartbeatPeriod == 0 && !r.IsMariaDB()

@@ -58,7 +58,7 @@ func (a *actor) readConfirmed(ctx context.Context, s *session) error {
 	return err
 }
 
-// mayBeConfirmed says that a fence does not end a session that may commit data of users.
+// mayBeConfirmed reports whether a fence does not end a session that may commit data of users.
 func (a *actor) mayBeConfirmed(line sqltext.Row) bool {
 	if slices.Contains(a.cfg.KeepSessionsOf, line["User"]) {
 		return true

@@ -250,5 +250,5 @@ func (a *actor) followUpstream(ctx context.Context, step model.Step) error {
 	}
 }
 
-// IsRefusedLogin says that an error of ReadUpstream is an answer of the server.
+// IsRefusedLogin reports whether an error of ReadUpstream is an answer of the server.
 func (*Servers) IsRefusedLogin(err error) bool { return client.ErrorNumber(err) != 0 }

@@ -38,7 +38,8 @@ func denied(err error) string {
 	return ""
 }
 
-// LoginRefused says why ProxySQL refuses a new session; empty: it does not, or does not answer.
+// LoginRefused returns the reason why ProxySQL refuses a new session; empty: it does not, or does
+// not answer.
 func (a *Admin) LoginRefused(ctx context.Context) string { return denied(a.logIn(ctx)) }
 
 // logIn tries the password on a connection of its own.

@@ -166,8 +166,8 @@ func (a *Admin) applyFix(ctx context.Context, fix diagnostics.Fix) error {
 	return a.readClustering(ctx)
 }
 
-// whyNotLoad says why Remora must not load the variables of a class, which is MYSQL or ADMIN. It is
-// empty if Remora may. own are the variables that Remora is about to set.
+// whyNotLoad returns the reason why Remora must not load the variables of a class, which is MYSQL
+// or ADMIN. It is empty if Remora may. own are the variables that Remora is about to set.
 func (a *Admin) whyNotLoad(ctx context.Context, class string, own ...string) (string, error) {
 	class = strings.ToLower(class)
 	if a.cluster.copies(class + "_variables") {

@@ -49,8 +49,8 @@ type task struct {
 	written int      // number of executed plans
 	settled bool     // the route was read back
 	drift   []string // changes by other tools
-	// wasWriterIdle says that the route ends a pause in which the old writer had no sessions left. The
-	// reading that showed this has also closed its idle connections.
+	// wasWriterIdle is true if the route ends a pause in which the old writer had no sessions left.
+	// The reading that showed this has also closed its idle connections.
 	wasWriterIdle bool
 
 	// The following fields belong to tasks that end sessions.
@@ -175,8 +175,8 @@ func (a *Admin) hasManyChanges() bool {
 // maxPostponed is for how long after its last reading the check of a cluster yields to changes.
 const maxPostponed = 3 * time.Second
 
-// postponesCheck says that many clusters are changing, and that this one was read a moment ago. Its
-// caller could not apply a new route while it waits for a round.
+// postponesCheck reports whether many clusters are changing, and this one was read a moment ago.
+// Its caller could not apply a new route while it waits for a round.
 func (a *Admin) postponesCheck(cluster string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -94,7 +94,8 @@ func forwardStatus(route topology.Route) status {
 	return online
 }
 
-// forwards says that a route allows a row of the writer hostgroup that leads to the other site.
+// forwards reports whether a route allows a row of the writer hostgroup that leads to the other
+// site.
 func forwards(route topology.Route, r row) bool {
 	wanted := forwardStatus(route)
 	return slices.Contains(route.Forward, r.addr()) && wanted != offlineHard && (wanted == online || !r.Status.routed())

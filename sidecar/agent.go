@@ -50,8 +50,8 @@ type agentIdentity struct {
 // from the leader. Create it with NewAgent and run it with Run.
 type Agent struct {
 	*router
-	// IsSupervised says that the proxy cannot outlive this process, so that the leader may remove the
-	// agent when it is silent. Set it before Run.
+	// IsSupervised is true if the proxy cannot outlive this process, so that the leader may remove
+	// the agent when it is silent. Set it before Run.
 	IsSupervised bool
 
 	cfg           config.Config
@@ -275,7 +275,7 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 	}
 }
 
-// concernsRecovery says that more routes will follow soon.
+// concernsRecovery reports whether more routes will follow soon.
 func concernsRecovery(r peer.Routes) bool {
 	for _, c := range r.Clusters {
 		if c.Intent != nil {

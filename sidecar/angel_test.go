@@ -85,7 +85,7 @@ func (d daemon) child(t *testing.T) int {
 	return list[0]
 }
 
-// serves says whether the admin interface answers.
+// serves reports whether the admin interface answers.
 func (d daemon) serves() bool {
 	rows, err := d.query("SELECT 1")
 	return err == nil && len(rows) == 1

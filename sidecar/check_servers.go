@@ -15,7 +15,8 @@ import (
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
-// LoginCheck says whether Remora can log in to a server, now and after a restart of the server.
+// LoginCheck indicates whether Remora can log in to a server, now and after a restart of the
+// server.
 type LoginCheck struct {
 	Cluster string        `json:"cluster"`
 	Server  topology.Addr `json:"server"`
@@ -23,9 +24,9 @@ type LoginCheck struct {
 	// restart of the server.
 	Refused string `json:"refused,omitempty"`
 	Error   string `json:"error,omitempty"` // why the check failed
-	// Unsupported says why Remora cannot manage the server.
+	// Unsupported is the reason why Remora cannot manage the server.
 	Unsupported string `json:"unsupported,omitempty"`
-	// Denied says that the server refused the login. Then Error has its message.
+	// Denied is true if the server refused the login. Then Error has its message.
 	Denied bool `json:"denied,omitempty"`
 }
 

@@ -36,7 +36,7 @@ type Direct struct {
 	servers map[string]*mysql.Config // by the name of the account
 	admin   *proxysql.Admin          // nil on a witness
 	store   proxy.Store
-	// StoreError says why the routes in data_dir are unknown; nil if they were read.
+	// StoreError is the reason why the routes in data_dir are unknown; nil if they were read.
 	StoreError error
 }
 

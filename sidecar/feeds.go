@@ -110,7 +110,7 @@ type clusterFeed struct {
 	examined <-chan struct{}
 	stop     func()
 	ended    <-chan struct{}
-	// recent says that the first event may be older than the last change.
+	// recent is true if the first event may be older than the last change.
 	recent bool
 }
 

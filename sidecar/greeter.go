@@ -35,7 +35,7 @@ type greeter struct {
 	cfg   *config.Config
 	raft  Consensus
 	greet func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error)
-	// isLed says that a leader renews the lease of this node.
+	// isLed reports whether a leader renews the lease of this node.
 	isLed   func() bool
 	leading func() *leader.Term
 	// changed is called when the addresses have changed. retire is called when the node must stop
@@ -48,7 +48,7 @@ type greeter struct {
 	mu      sync.Mutex
 	learned map[string]peer.Hello // what other nodes said about themselves, by ID
 	leader  string                // host:port of the leader's API, according to another node
-	// hasMetFleet says that a node with a log was seen. Then this one never starts a fleet.
+	// hasMetFleet is true if a node with a log was seen. Then this one never starts a fleet.
 	hasMetFleet, isRetired bool
 	notice                 string
 }
@@ -250,8 +250,8 @@ func (g *greeter) answer(ctx context.Context, h peer.Hello) (peer.HelloReply, er
 	return reply, nil
 }
 
-// runsElsewhere says that a member greets from a new address, but still answers at its known one.
-// Its reports do not show this if it has just started or is slow.
+// runsElsewhere reports whether a member greets from a new address, but still answers at its known
+// one. Its reports do not show this if it has just started or is slow.
 func (g *greeter) runsElsewhere(ctx context.Context, known *ledger.Node, h peer.Hello) bool {
 	if known.ID != h.ID || known.API == h.API {
 		return false
@@ -311,7 +311,7 @@ func (g *greeter) members() (list []access.Member) {
 	return list
 }
 
-// setNotice says why this node is not part of a fleet, and logs each new reason.
+// setNotice stores why this node is not part of a fleet, and logs each new reason.
 func (g *greeter) setNotice(notice string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -12,9 +12,9 @@ import (
 // hungAfter is how long the loop that sends reports may take for one of them.
 const hungAfter = 15 * time.Second
 
-// Health says whether this process works, and whether clients can use the ProxySQL of this node:
-// it is configured as the current ledger says, or as the servers confirm. Nobody needs a
-// token to read the errors.
+// Health returns an error if this process does not work, and one if clients cannot use the ProxySQL
+// of this node. They can if it is configured as the current ledger says, or as the servers confirm.
+// Nobody needs a token to read the errors.
 func (s *Sidecar) Health() (alive, ready error) { return hung(&s.alive), s.unready() }
 
 // noteAlive records that the loop that sends reports works. systemd restarts a sidecar whose
@@ -65,7 +65,7 @@ func (r *router) unready() error {
 	return nil
 }
 
-// isUsable says that clients can use a proxy for a cluster. isOwn is false if an operator or
+// isUsable reports whether clients can use a proxy for a cluster. isOwn is false if an operator or
 // another tool controls the cluster there.
 func isUsable(p topology.Proxy, want topology.Route, isOwn bool) bool {
 	switch {

@@ -101,7 +101,7 @@ func (s *Sidecar) TestHook(ctx context.Context, cluster string, r api.HookTestRe
 	return d.TestHook(ctx, r)
 }
 
-// observes says that another tool controls a cluster.
+// observes reports whether another tool controls a cluster.
 func (s *Sidecar) observes(cluster string) bool {
 	return s.Specs().Observes(s.ports.Consensus.State(), cluster)
 }

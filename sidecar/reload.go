@@ -114,8 +114,8 @@ func (r *reloader) compare(report fileReport) fileReport {
 	return report
 }
 
-// isUnedited says that the clusters of the file are still those that last matched the fleet, or
-// with which this node joined a fleet that had changed already. A difference then comes from a
+// isUnedited reports whether the clusters of the file are still those that last matched the fleet,
+// or with which this node joined a fleet that had changed already. A difference then comes from a
 // command, and not from an edit that nobody has applied. It records the clusters in data_dir.
 func (r *reloader) isUnedited(clusters map[string]policy.Cluster, matches, fleetChanged bool) bool {
 	raw, err := json.Marshal(clusters)

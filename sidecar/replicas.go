@@ -36,7 +36,7 @@ func (s *Sidecar) refuseDetach(cluster string, list []model.Move) error {
 	return nil
 }
 
-// neededToAttach says what an operator must configure before Remora can give a server the
+// neededToAttach describes what an operator must configure before Remora can give a server the
 // replication account; empty: nothing.
 func (s *Sidecar) neededToAttach(cluster string, a topology.Addr) string {
 	switch cfg := s.cfg.Current(); {

@@ -49,8 +49,8 @@ type router struct {
 	proxied atomic.Pointer[ledger.Specs]
 	// closedFor is the PhaseIndex of the request to drain for which the drain time is over.
 	closedFor atomic.Uint64
-	// isStopping says that the process leaves the fleet, and isGone that it must fence its proxy for
-	// that reason or because it was removed.
+	// isStopping is true if the process leaves the fleet. isGone is true if it must fence its proxy
+	// for that reason, or because it was removed.
 	isStopping, isGone atomic.Bool
 }
 
@@ -161,8 +161,8 @@ func (r *router) Specs() *ledger.Specs {
 	return r.storedSpecs()
 }
 
-// isNewer says that a ledger has a newer configuration than the disk. While Raft reads its log
-// after a start, it has an older one. An agent can get other clusters of the same version.
+// isNewer reports whether a ledger has a newer configuration than the disk. While Raft reads its
+// log after a start, it has an older one. An agent can get other clusters of the same version.
 func (r *router) isNewer(state *ledger.State) bool {
 	stored := r.stored.Load()
 	switch {
@@ -240,8 +240,8 @@ func (r *router) drain(ctx context.Context) {
 	}
 }
 
-// mustClose says that the proxy must route no writes. A removed node may still have a lease, but
-// no failover waits for its proxy.
+// mustClose reports whether the proxy must route no writes. A removed node may still have a lease,
+// but no failover waits for its proxy.
 func (r *router) mustClose(state *ledger.State) bool {
 	n := state.Nodes[r.config.Node]
 	isRemoved := r.isGone.Load() || state.IsRetired(r.id)

@@ -239,7 +239,7 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	return errors.Join(ended, err)
 }
 
-// ErrLeftFleet says that this node left the fleet because its disk hung while it was the leader.
+// ErrLeftFleet reports that this node left the fleet because its disk hung while it was the leader.
 // The disk answers again, so the process must be restarted.
 var ErrLeftFleet = errors.New("this node stopped Raft because its disk was hung. The disk has recovered; restart " +
 	"the sidecar")

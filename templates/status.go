@@ -68,7 +68,7 @@ type Assignment struct {
 	Cluster string
 	Epoch   uint64
 	Writer  string // host:port, an IPv6 host in brackets; empty: no writer
-	// Drains says that there is no writer for new connections, but open ones may still use the last
+	// Drains is true if there is no writer for new connections, but open ones may still use the last
 	// one.
 	Drains bool
 }

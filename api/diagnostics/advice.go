@@ -2,7 +2,8 @@ package diagnostics
 
 import "strings"
 
-// Place says where to run statements. In another place, the same statement can stop replication.
+// Place specifies where to run statements. In another place, the same statement can stop
+// replication.
 type Place string
 
 // The places.
@@ -43,15 +44,15 @@ func ProxyRemedies() []Remedy {
 	return []Remedy{SetProxy, ReleaseHostgroups, KeepTransactions, SaveVariables}
 }
 
-// Advice says what an operator should do about a finding.
+// Advice describes what an operator should do about a finding.
 type Advice struct {
 	// Remedy is the kind of the statements.
 	Remedy Remedy `json:"remedy,omitempty"`
-	// Place says where to run the statements.
+	// Place specifies where to run the statements.
 	Place Place `json:"place,omitempty"`
 	// Target is the server, or the node whose ProxySQL is meant.
 	Target string `json:"target,omitempty"`
-	// Precondition says what to do or to check before the statements are run.
+	// Precondition describes what to do or to check before the statements are run.
 	Precondition string `json:"precondition,omitempty"`
 	// Statements are run in this order, on one connection.
 	Statements []string `json:"statements,omitempty"`
@@ -60,7 +61,7 @@ type Advice struct {
 	Text string `json:"text,omitempty"`
 }
 
-// IsZero says that there is no advice.
+// IsZero reports whether there is no advice.
 func (a Advice) IsZero() bool { return len(a.Statements) == 0 && a.Text == "" }
 
 // String returns the advice as one line.

@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// SetMethod says which statement sets a variable.
+// SetMethod specifies which statement sets a variable.
 type SetMethod string
 
 // The statements for servers. The variables of ProxySQL always have an empty Method.
@@ -22,7 +22,7 @@ const (
 
 // Setting is a variable with its new value.
 type Setting struct {
-	// Method says how the variable is set.
+	// Method specifies how the variable is set.
 	Method SetMethod `json:"method,omitempty"`
 	// Name is the name of the variable.
 	Name string `json:"name"`
@@ -52,7 +52,7 @@ type Fix struct {
 	Proxy string `json:"proxy,omitempty"`
 	// Settings are the variables with their new values.
 	Settings []Setting `json:"settings"`
-	// RestartsApplier says that the SQL thread is stopped while they are set. The relay log stays.
+	// RestartsApplier is true if the SQL thread is stopped while they are set. The relay log stays.
 	RestartsApplier bool `json:"restarts_applier,omitempty"`
 }
 
@@ -93,13 +93,13 @@ func (f Fix) Class() string {
 // String returns all statements as one line.
 func (f Fix) String() string { return strings.Join(f.Statements(), "; ") }
 
-// Same says whether two fixes have the same effect.
+// Same reports whether two fixes have the same effect.
 func (f Fix) Same(o Fix) bool {
 	hasSamePlace := f.Cluster == o.Cluster && f.Server == o.Server && f.Proxy == o.Proxy
 	return hasSamePlace && f.RestartsApplier == o.RestartsApplier && f.String() == o.String()
 }
 
-// may says with which statements and values --fix may set a variable.
+// may lists the statements and the values with which --fix may set a variable.
 type may struct {
 	how    string // values of SetMethod, separated by spaces; "" for a variable of ProxySQL
 	values string // the values, separated by spaces; a range of numbers as 4..60; "" for none
@@ -175,7 +175,8 @@ func (f Fix) Refused() *reason.Reason {
 	return nil
 }
 
-// Listed says whether a list separated by spaces contains a word, or a range that includes it.
+// Listed reports whether a space-separated list contains a word, or a range such as 1..5 that
+// includes it.
 func Listed(list, word string) bool {
 	for _, item := range strings.Fields(list) {
 		if item == word {

@@ -6,7 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 )
 
-// Severity says how serious a finding is.
+// Severity describes how serious a finding is.
 type Severity string
 
 // The severities, the worst first.
@@ -24,7 +24,7 @@ var Severities = []Severity{Error, Warning, Unknown, Hint}
 type Finding struct {
 	// Check is the name of the check.
 	Check string `json:"check"`
-	// Severity says how serious the problem is.
+	// Severity describes how serious the problem is.
 	Severity Severity `json:"severity"`
 	// Cluster is empty if the finding concerns the whole fleet.
 	Cluster string `json:"cluster,omitempty"`
@@ -32,7 +32,7 @@ type Finding struct {
 	Location string `json:"location"`
 	// Message describes the problem.
 	Message string `json:"message"`
-	// Reason says why the problem matters.
+	// Reason is the reason why the problem matters.
 	Reason string `json:"reason"`
 	// Advice is what an operator should do.
 	Advice Advice `json:"advice,omitzero"`
@@ -52,7 +52,8 @@ type Report struct {
 	Sidecars int `json:"sidecars"`
 	// Checks is the number of checks in the catalogue.
 	Checks int `json:"checks"`
-	// Ready says that the preflight of each cluster has found no obstacle. Only the leader knows that.
+	// Ready is true if the preflight of each cluster has found no obstacle. Only the leader knows
+	// that.
 	Ready bool `json:"ready"`
 	// Readiness contains the results of these preflights.
 	Readiness []ClusterReadiness `json:"readiness,omitempty"`
@@ -83,7 +84,7 @@ func (r Report) Fixes() []Fix {
 	return list
 }
 
-// ClusterReadiness says whether a cluster is ready for a failover.
+// ClusterReadiness indicates whether a cluster is ready for a failover.
 type ClusterReadiness struct {
 	Cluster string `json:"cluster"`
 	// Readiness is the result of the preflight.

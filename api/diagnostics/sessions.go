@@ -20,7 +20,7 @@ type PinnedSessions struct {
 	Reason string `json:"reason,omitempty"`
 	// Count is the number of sessions.
 	Count int `json:"count"`
-	// HasLock says that the sessions hold an advisory lock (GET_LOCK).
+	// HasLock is true if the sessions hold an advisory lock (GET_LOCK).
 	HasLock bool `json:"has_lock,omitempty"`
 }
 

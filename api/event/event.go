@@ -33,7 +33,7 @@ type Event struct {
 	Details map[string]string `json:"details,omitempty"`
 }
 
-// Kind says what happened.
+// Kind describes what happened.
 type Kind string
 
 // The kinds.

@@ -18,7 +18,7 @@ type Filter struct {
 	Audit    bool // only events with By
 }
 
-// Selects says whether the filter selects an event.
+// Selects reports whether the filter selects an event.
 func (f *Filter) Selects(x *Event) bool {
 	if (f.Audit && x.By == "") || (len(f.Kinds) > 0 && !slices.Contains(f.Kinds, x.Kind)) {
 		return false

@@ -21,7 +21,7 @@ type Options struct {
 	Discover func(setup.Source) (*setup.Cluster, error)
 }
 
-// Kind says what has become of a setting.
+// Kind describes what has become of a setting.
 type Kind string
 
 // The kinds.

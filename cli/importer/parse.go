@@ -19,7 +19,7 @@ type entry struct {
 	offset int // of the value
 }
 
-// isUnused says that the value is empty, zero or false.
+// isUnused reports whether the value is empty, zero or false.
 func (e *entry) isUnused() bool {
 	return slices.Contains([]string{`""`, "0", "false", "null", "[]", "{}"},
 		strings.Join(strings.Fields(string(e.value)), ""))

@@ -22,8 +22,9 @@ func (c *conversion) matchesAll(key string) bool {
 	return slices.ContainsFunc(c.list(key), func(filter string) bool { return filter == "*" || filter == ".*" })
 }
 
-// matches says whether filters select a cluster. A filter is its alias, alias=ALIAS, alias~=REGEXP,
-// or a regular expression for the address of its primary, for which this uses the seeds.
+// matches reports whether filters select a cluster. A filter is its alias, alias=ALIAS,
+// alias~=REGEXP, or a regular expression for the address of its primary, for which this uses the
+// seeds.
 func (c *conversion) matches(key string, x cluster) bool {
 	return c.matchesAll(key) || slices.ContainsFunc(c.list(key), func(filter string) bool {
 		subjects := xslices.Map(x.seeds, func(a topology.Addr) string { return string(a) })

@@ -27,7 +27,7 @@ const timeout = 5 * time.Second
 // Account is a user name and its password.
 type Account struct{ User, Password string }
 
-// Source says where the discovery starts.
+// Source specifies where the discovery starts.
 type Source struct {
 	Proxy      string // host:port of ProxySQL's admin interface; empty: only the sources of Server are found
 	ProxyLogin Account
@@ -59,7 +59,7 @@ type Cluster struct {
 	Warnings []string        `json:"warnings,omitempty"`
 	// ChosenDurability is the operator's answer; empty: there is none.
 	ChosenDurability string `json:"-"`
-	// UsesSemiSync says that commits wait for a replica, and that a failover would leave another one.
+	// UsesSemiSync is true if commits wait for a replica, and a failover would leave another one.
 	UsesSemiSync bool `json:"-"`
 
 	source    Source
@@ -149,8 +149,8 @@ func (c *Cluster) discover(ctx context.Context) error {
 	}
 }
 
-// mayBeMember says that a server in ProxySQL shares a hostgroup with a member, or has the address
-// of one of its replicas.
+// mayBeMember reports whether a server in ProxySQL shares a hostgroup with a member, or has the
+// address of one of its replicas.
 func (c *Cluster) mayBeMember(ctx context.Context, row proxysql.Member) bool {
 	isIt := func(a topology.Addr) bool { return c.haveSameAddress(ctx, a, row.Addr) }
 	isItsHost := func(host string) bool { return c.isSameHost(ctx, host, row.Addr.Host()) }
@@ -243,7 +243,7 @@ func (c *Cluster) readState(ctx context.Context, s *Server) (err error) {
 	return err
 }
 
-// ErrNotTrusted says that the operator has not accepted the certificate of a server.
+// ErrNotTrusted reports that the operator has not accepted the certificate of a server.
 var ErrNotTrusted = errors.New("the server's certificate is not trusted")
 
 // trust adds the certificate of a server to the keys, if the operator accepts it.

@@ -52,7 +52,7 @@ func OnThisHost(ctx context.Context, nodes []config.Node) []config.Node {
 	})
 }
 
-// IsLoopback says that host:port is an address of each host itself.
+// IsLoopback reports whether host:port is an address of each host itself.
 func IsLoopback(addr string) bool {
 	host, _, _ := net.SplitHostPort(addr)
 	return host == "localhost" || net.ParseIP(host).IsLoopback()

@@ -9,8 +9,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// HasPendingStatement says that the last reading of a server proves nothing about its replication,
-// because a pending statement may still start that.
+// HasPendingStatement reports whether a statement of Remora may have started replication on a
+// server since its last reading, or may still do so.
 func (c *Cluster) HasPendingStatement(i *Server) bool { return !c.isSettledAt(i.Addr, i.ReadAt) }
 
 // LastRecoveryEnd returns the end of the last recovery; zero if the only known time is from a wrong
@@ -52,7 +52,8 @@ func (c *Cluster) LastTry(step model.Step) *model.RepairAttempt {
 	return nil
 }
 
-// isSettledAt says that no statement of Remora can start replication on a server after a time.
+// isSettledAt reports whether no statement of Remora can start replication on a server after a
+// time.
 func (c *Cluster) isSettledAt(a topology.Addr, t time.Time) bool {
 	return !slices.ContainsFunc(c.PendingStatements, func(u model.PendingStatement) bool {
 		return u.Server == a && (u.Until.IsZero() || !t.After(u.Until))
@@ -89,7 +90,7 @@ func (c *Cluster) OpenOperation(kind model.OperationKind) *model.Operation {
 	return nil
 }
 
-// IsMoving says that an operator's move is changing a server.
+// IsMoving reports whether an operator's move is changing a server.
 func (c *Cluster) IsMoving(a topology.Addr) bool {
 	m := c.Operations.CurrentMove()
 	return m != nil && m.Server == a
@@ -107,7 +108,7 @@ func (c *Cluster) FailedPromotion(a topology.Addr) *model.RepairAttempt {
 	return nil
 }
 
-// AwaitsRejoin says that a former primary has returned without a source, and that only the lack of
+// AwaitsRejoin reports whether a former primary has returned without a source, and only the lack of
 // a primary keeps Remora from making it a replica. So a failover can count on its acknowledgements.
 func (c *Cluster) AwaitsRejoin(i *Server) bool {
 	h := i.Record.PrimaryChange
@@ -130,8 +131,8 @@ func (c *Cluster) AwaitsRejoin(i *Server) bool {
 	return len(c.ProxiesStillWritingTo(i)) == 0
 }
 
-// LeftBehind says that a recovery ended before it had moved a replica to the primary. The replica
-// still replicates from another server of that recovery. Other chains are intended.
+// LeftBehind reports whether a replica has its source only because a recovery ended before it had
+// moved that replica to the primary. Other chains of replicas are intended.
 func (c *Cluster) LeftBehind(replica, source topology.Addr) bool {
 	r, h := c.Record(replica), c.Record(source).PrimaryChange
 	awaitsMove := r.Source != "" && r.PrimaryChange != nil
@@ -141,13 +142,13 @@ func (c *Cluster) LeftBehind(replica, source topology.Addr) bool {
 	return h != nil && h.Epoch >= r.PrimaryChange.Epoch
 }
 
-// MayBeTarget says that a server without a source may be the target of the open intent, or an
+// MayBeTarget reports whether a server without a source may be the target of the open intent, or an
 // earlier target.
 func (c *Cluster) MayBeTarget(a topology.Addr) bool {
 	return c.IsBeingPromoted(a) || (c.Intent != nil && slices.Contains(c.Intent.Replicas, a))
 }
 
-// IsDraining says that a drain waits for the route to withdraw the reads of a server.
+// IsDraining reports whether a drain waits for the route to withdraw the reads of a server.
 func (c *Cluster) IsDraining() bool {
 	return slices.ContainsFunc(c.Input.Downtime, func(d model.Downtime) bool {
 		return d.IsDrain() && c.Snapshot.Route.Serves(d.Server)

@@ -20,8 +20,8 @@ func (c *Cluster) RefuseObserved() model.Refusal {
 	}
 }
 
-// RefuseInactive says why Remora does nothing on its own in this cluster; nil if it may. A recovery
-// that has started is always completed.
+// RefuseInactive returns the reason why Remora does nothing on its own in this cluster; nil if it
+// may. A recovery that has started is always completed.
 func (c *Cluster) RefuseInactive() *model.Refusal {
 	p := c.Paused
 	if c.Observed {

@@ -29,13 +29,13 @@ type ApplyTime struct {
 	Usual time.Duration
 	// Longest is longer if the waiting transactions are larger. Limits are compared with it.
 	Longest time.Duration
-	// IsMeasured says that both times come from rates. Otherwise Longest is the lag.
+	// IsMeasured is true if both times come from rates. Otherwise Longest is the lag.
 	IsMeasured bool
-	// WhyUnknown says why the times are no estimate; nil if they are one.
+	// WhyUnknown is the reason why the times are no estimate; nil if they are one.
 	WhyUnknown *reason.Reason
 }
 
-// IsStalled says that a large transaction, a schema change or a lock occupies the applier.
+// IsStalled reports whether a large transaction, a schema change or a lock occupies the applier.
 func (t ApplyTime) IsStalled() bool { return t.StalledFor.D() >= stalledAfter }
 
 // ApplyTime is the only answer to "when will this replica have applied its relay log?". The lag in
@@ -69,17 +69,18 @@ func timeFor(amount uint64, perSecond float64) time.Duration {
 	return time.Duration(min(float64(amount)/perSecond, longestEstimate.Seconds()) * float64(time.Second))
 }
 
-// IsRelaxed says that the server may not sync its commits because of Remora. It accepts nil.
+// IsRelaxed reports whether the server may not sync its commits because of Remora. It accepts nil.
 func (s *Server) IsRelaxed() bool { return s != nil && s.Record.Relaxed.IsSet() }
 
-// HasRestartedWhileRelaxed says that its tables and its binary log may each lack other commits.
+// HasRestartedWhileRelaxed reports whether the server has restarted while Remora had turned its
+// syncing off. Its tables and its binary log may then each lack other commits.
 func (s *Server) HasRestartedWhileRelaxed() bool {
 	isRecorded := func(x model.Taint) bool { return x.Reason == model.RestartedWhileRelaxed && !x.IsEnded }
 	return s.mayHaveLostRelaxedCommits() || slices.ContainsFunc(s.Record.Taints, isRecorded)
 }
 
-// mayHaveLostRelaxedCommits says that a restart may have lost what the server applied while it was
-// relaxed. InnoDB's relaxed setting keeps commits in the memory of the process.
+// mayHaveLostRelaxedCommits reports whether a restart may have lost what the server applied while
+// it was relaxed. InnoDB's relaxed setting keeps commits in the memory of the process.
 func (s *Server) mayHaveLostRelaxedCommits() bool {
 	relaxed := s.Record.Relaxed
 	if !s.RestartedSince(relaxed.BootID) {
@@ -88,8 +89,8 @@ func (s *Server) mayHaveLostRelaxedCommits() bool {
 	return relaxed.FlushLog != 0 || !s.state.HasKeptCommitsOf(relaxed.BootID)
 }
 
-// MayRelax says that a power failure of a replica would cost no transaction, because another server
-// has them all. So the replica may apply without syncing.
+// MayRelax reports whether a replica may apply without syncing to disk. That needs another server
+// with all its transactions, so that a power failure loses none.
 func (c *Cluster) MayRelax(s *Server) bool { return len(c.SpareCopies(s)) > 0 }
 
 // SpareCopies returns the servers because of which [Cluster.MayRelax] is true.
@@ -101,8 +102,8 @@ func (c *Cluster) SpareCopies(s *Server) []*Server {
 	return xslices.Filter(c.Servers, func(o *Server) bool { return o != s && o.IsDurableCopy() && c.hasAllReceived(o) })
 }
 
-// IsDurableCopy says that a running server has the data of the cluster, and can be trusted to keep
-// them. It may be behind.
+// IsDurableCopy reports whether a running server has the data of the cluster, and can be trusted to
+// keep them. It may be behind.
 func (s *Server) IsDurableCopy() bool {
 	if !s.Fresh() || s.IsRelaxed() || s.IsTainted() {
 		return false
@@ -113,7 +114,8 @@ func (s *Server) IsDurableCopy() bool {
 	return s.IsReplica() && !s.CannotApply() && s.Channel().Filters == ""
 }
 
-// hasAllReceived says that a durable copy has every transaction that a replica has received.
+// hasAllReceived reports whether a server has every transaction that any replica has received. It
+// must be a [Server.IsDurableCopy].
 func (c *Cluster) hasAllReceived(s *Server) bool {
 	if s == c.Primary {
 		return true

@@ -14,8 +14,9 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Related says that a server belongs to the primary or to the target of the open intent: it
-// replicates from one of them, or did so from the last primary or when the intent was decided.
+// Related reports whether a server replicates from the primary or from the target of the open
+// recovery. It is also true if the server replicated from the previous primary, or was a replica
+// when the recovery began.
 func (c *Cluster) Related(a topology.Addr) bool {
 	orphan := func(o *Server) bool { return o.Addr == a }
 	if c.ReplicatesFrom(a, c.PrimaryAddr) || c.IsBeingPromoted(a) || slices.ContainsFunc(c.Orphans, orphan) {
@@ -46,7 +47,7 @@ type Cluster struct {
 	// Orphans still replicate from the previous primary, because the current one died before the
 	// recovery had moved them.
 	Orphans []*Server
-	// UsesGTID says that at least one replica uses GTID positioning. A replica can then continue at
+	// UsesGTID is true if at least one replica uses GTID positioning. A replica can then continue at
 	// any server that has its transactions. Otherwise it can change its source only at the
 	// [model.Anchor] of a recovery.
 	UsesGTID bool
@@ -58,13 +59,14 @@ type Cluster struct {
 	snapshot topology.Snapshot // without ignored servers
 }
 
-// IsNewRouteCommitted says that the route of the open intent is committed: its To is the writer.
+// IsNewRouteCommitted reports whether the route of the open intent is committed: its To is the
+// writer.
 func (c *Cluster) IsNewRouteCommitted() bool {
 	in := c.Intent
 	return in != nil && c.Snapshot.Route.Writer == in.To && c.Snapshot.Route.Epoch > in.Epoch
 }
 
-// IsChangingPrimary says that a recovery is open and has not committed its route yet.
+// IsChangingPrimary reports whether a recovery is open and has not committed its route yet.
 func (c *Cluster) IsChangingPrimary() bool { return c.Intent != nil && !c.IsNewRouteCommitted() }
 
 // ReplicasOf lists the servers that replicate directly from a, on any channel, by their last
@@ -124,7 +126,7 @@ func (c *Cluster) DescribeDowntime(a topology.Addr) *reason.Reason {
 	return reason.New(words + phrase.Colon(d.Reason))
 }
 
-// IsBeingPromoted says that a server is the target of the open intent.
+// IsBeingPromoted reports whether a server is the target of the open intent.
 func (c *Cluster) IsBeingPromoted(a topology.Addr) bool { return c.Intent != nil && c.Intent.To == a }
 
 // Promotion returns the recovery that has promoted the primary; nil if there was none, or if
@@ -225,7 +227,7 @@ func (c *Cluster) SourceOf(a topology.Addr) topology.Addr {
 	return ""
 }
 
-// ReplicatesFrom says whether a server replicates from `root`, directly or through others.
+// ReplicatesFrom reports whether a server replicates from `root`, directly or through others.
 func (c *Cluster) ReplicatesFrom(a, root topology.Addr) bool {
 	for range c.Servers { // a ring has no end
 		a = c.SourceOf(a)
@@ -278,12 +280,13 @@ func (c *Cluster) primaryReading() *topology.State {
 	return c.Primary.state
 }
 
-// wasTakingChanges says that the primary took changes in its [Cluster.primaryReading].
+// wasTakingChanges reports whether the primary was writable, or was the top server of a standby, in
+// its [Cluster.primaryReading].
 func (c *Cluster) wasTakingChanges() bool {
 	return c.primaryReading() != nil && c.Primary.TakesChanges()
 }
 
-// Reach says whether the sidecars can reach a server.
+// Reach returns whether and how the sidecars reach a server; Unclear for an unknown address.
 func (c *Cluster) Reach(a topology.Addr) topology.Reachability {
 	if s := c.Server(a); s != nil {
 		return s.Reach

@@ -73,7 +73,7 @@ func (s Savings) String() string {
 	return xslices.Join(s.files, " and ", (*model.Rescued).String)
 }
 
-// HasFiles says that some of the transactions are saved.
+// HasFiles reports whether some of the transactions are saved.
 func (s Savings) HasFiles() bool { return len(s.files) > 0 }
 
 // Irreversible returns the number of saved transactions that a revert would refuse, such as DDL.
@@ -84,26 +84,27 @@ func (s Savings) Irreversible() (n int) {
 	return n
 }
 
-// HasGaps says that Remora has tried to save all transactions, and could not save some.
+// HasGaps reports whether Remora has tried to save all transactions, and could not save some.
 func (s Savings) HasGaps() bool { return s.Untried.Empty() && !s.unsafe.Empty() }
 
-// IsSaved says that a set of transactions was completely saved, so that the server may lose them.
+// IsSaved reports whether a set of transactions was completely saved, so that the server may lose
+// them.
 func (c *Cluster) IsSaved(a topology.Addr, set gtid.Set) bool {
 	return c.SavingsOf(a, set).unsafe.Empty()
 }
 
-// IsHarmless says that the binary log has proved that a set of transactions changes no data of
-// users.
+// IsHarmless reports whether the binary log has proved that a set of transactions changes no data
+// of users.
 func (c *Cluster) IsHarmless(a topology.Addr, set gtid.Set) bool {
 	return c.isSavedAs(a, set, (*model.Rescued).IsHarmless)
 }
 
-// MayBeReverted says that a set of transactions is saved, and that no client can miss it.
+// MayBeReverted reports whether a set of transactions is saved, and no client can miss it.
 func (c *Cluster) MayBeReverted(a topology.Addr, set gtid.Set) bool {
 	return c.isSavedAs(a, set, (*model.Rescued).MayBeReverted)
 }
 
-// isSavedAs says that a set is completely saved, and that each of its files meets a condition.
+// isSavedAs reports whether a set is completely saved, and each of its files meets a condition.
 func (c *Cluster) isSavedAs(a topology.Addr, set gtid.Set, meets func(*model.Rescued) bool) bool {
 	s := c.SavingsOf(a, set)
 	return !set.Empty() && s.unsafe.Empty() && len(xslices.Filter(s.files, meets)) == len(s.files)
@@ -149,7 +150,7 @@ func (c *Cluster) savedErrant(i *Server) gtid.Set {
 	return keepOrigin(saved, i).Subtract(c.stateOf(c.PrimaryAddr).Received())
 }
 
-// HasHeartbeats says that some of the transactions are Remora's own heartbeats.
+// HasHeartbeats reports whether some of the transactions are Remora's own heartbeats.
 func (s Savings) HasHeartbeats() bool {
 	return slices.ContainsFunc(s.files, func(r *model.Rescued) bool { return r.Heartbeats > 0 })
 }

@@ -28,7 +28,7 @@ func dropOrigin(set gtid.Set, s *Server) gtid.Set {
 	return filterSet(set, func(entry string) bool { return !s.isOriginOf(entry) })
 }
 
-// isOriginOf says that the server has written an entry of a set, or has relayed it from the
+// isOriginOf reports whether the server has written an entry of a set, or has relayed it from the
 // upstream.
 func (s *Server) isOriginOf(entry string) bool {
 	return s.hasWritten(entry) || (s.siblings != nil && !slices.Contains(s.siblings, originOf(entry)))

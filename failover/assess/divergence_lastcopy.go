@@ -46,14 +46,14 @@ func (c *Cluster) WhyLastCopy(i *Server) *reason.Reason {
 	return nil
 }
 
-// wasUnsynced says that a server does not sync its commits to disk, or did not when it failed as
-// the primary. Its restart may have changed the setting.
+// wasUnsynced reports whether a server does not sync its commits to disk, or did not when it failed
+// as the primary. Its restart may have changed the setting.
 func (c *Cluster) wasUnsynced(i *Server) bool {
 	return i.state.MayLoseCommits || i.Record.WasUnsynced
 }
 
-// hasUnexplainedRows says that replication on a former primary has found a row or a GTID that no
-// errant transaction explains. For example, a restored server has used GTIDs a second time.
+// hasUnexplainedRows reports whether replication on a former primary has found a row or a GTID that
+// no errant transaction explains. For example, a restored server has used GTIDs a second time.
 func (c *Cluster) hasUnexplainedRows(i *Server) bool {
 	const duplicateKey, outOfOrder = 1062, topology.OutOfOrderGTID
 	src := i.state.Source()
@@ -65,15 +65,15 @@ func (c *Cluster) hasUnexplainedRows(i *Server) bool {
 // that has more transactions than its source.
 var unknownToSource = regexp.MustCompile(`is not in the master's binlog|has more GTIDs than`)
 
-// wasAheadOfSource says that a replica had transactions that its source lacked, and that they are
+// wasAheadOfSource reports whether a replica had transactions that its source lacked, and they are
 // not errant. The error stays visible even after the source has reused their GTIDs.
 func (c *Cluster) wasAheadOfSource(i *Server) bool {
 	src := i.state.Source()
 	return src != nil && unknownToSource.MatchString(src.IOError) && c.ExtraOf(i).Empty()
 }
 
-// mayHoldLostHistory says that a primary of the server has lost a part of its history. Each
-// replica may have kept another part, so a failover to one of them does not change this.
+// mayHoldLostHistory reports whether a server may have transactions that its primary has lost. Each
+// replica may have kept other ones, so a failover to one of them does not change this.
 func (c *Cluster) mayHoldLostHistory(i *Server) bool {
 	return slices.ContainsFunc(c.taints, func(x model.Taint) bool {
 		return x.Server == i.Addr && !x.IsEnded &&
@@ -81,8 +81,8 @@ func (c *Cluster) mayHoldLostHistory(i *Server) bool {
 	})
 }
 
-// StartMayDeleteLastCopy says that the primary may be unable to send a stopped replica's relay log
-// again. MariaDB discards the relay log of a GTID replica if both threads were stopped.
+// StartMayDeleteLastCopy reports whether the primary may be unable to send a stopped replica's
+// relay log again. MariaDB discards the relay log of a GTID replica if both threads were stopped.
 func (c *Cluster) StartMayDeleteLastCopy(i *Server) bool {
 	x, _ := i.StoppedChannel()
 	if x == nil || !i.Traits.DropsRelayLog || !x.GTID {
@@ -97,7 +97,7 @@ func (c *Cluster) StartMayDeleteLastCopy(i *Server) bool {
 	return !c.Primary.Fresh() || c.Primary.Executed.Contains(x.Received) != Yes || !c.Primary.state.Lost.Empty()
 }
 
-// HasLastCopyInRelayLog says that a repoint to the primary would delete transactions that are
+// HasLastCopyInRelayLog reports whether a repoint to the primary would delete transactions that are
 // neither there nor saved. Remora can save only transactions that were applied.
 func (c *Cluster) HasLastCopyInRelayLog(i *Server) bool {
 	return c.Primary.Fresh() && c.SourceOf(i.Addr) != c.PrimaryAddr && !i.OnlyInRelayLog(c.Primary).Empty()

@@ -9,9 +9,9 @@ import (
 
 // EventsLeft is what a change of the primary has left to do for the scheduled events of a server.
 type EventsLeft struct {
-	// IsKnown says that the events were listed since the server has its present role.
+	// IsKnown is true if the events were listed since the server has its present role.
 	IsKnown bool
-	// ToDisable says that events are enabled on a server that no longer takes the writes.
+	// ToDisable is true if events are enabled on a server that no longer takes the writes.
 	ToDisable bool
 	// ToEnable is the least number of disabled events on the primary that may have run before.
 	ToEnable int

@@ -42,8 +42,8 @@ func (c *Cluster) ProxiesStillWritingTo(i *Server) (nodes []string) {
 	return nodes
 }
 
-// mayWaitForReplicas says that a server is an old primary that waits for acknowledgements. The
-// one of the last change may also be set to wait, because a restart after a crash restores its
+// mayWaitForReplicas reports whether a server is an old primary that waits for acknowledgements.
+// The one of the last change may also be set to wait, because a restart after a crash restores its
 // configuration.
 func (c *Cluster) mayWaitForReplicas(i *Server, in *model.PrimaryChange) bool {
 	switch {
@@ -79,7 +79,8 @@ func (c *Cluster) lastChange(i *Server) *model.PrimaryChange {
 	return i.Record.PrimaryChange
 }
 
-// ServedWords says that the proxies of some nodes may still send writes to an old primary.
+// ServedWords returns the clause that the proxies of some nodes may still send writes to an old
+// primary.
 func ServedWords(nodes []string) string {
 	if len(nodes) == 1 {
 		return fmt.Sprintf("the proxy on %s may still send writes to the old primary", nodes[0])
@@ -102,8 +103,8 @@ func FenceProxiesAdvice(nodes []string) string {
 	return words
 }
 
-// WhyMayCommit says why the old primary of the open recovery might still report commits to clients;
-// nil if the durability fence holds.
+// WhyMayCommit returns the reason why the old primary of the open recovery might still report
+// commits to clients; nil if the durability fence holds.
 func (c *Cluster) WhyMayCommit() *reason.Reason {
 	return c.whyMayCommit(c.Intent.From, c.HasLeft)
 }
@@ -120,8 +121,8 @@ func (c *Cluster) WhyNoDurabilityFence() *reason.Reason {
 	return c.whyMayCommit(c.PrimaryAddr, func(s *Server) bool { return !s.IsReplica() || s.Channel().SQLError == "" })
 }
 
-// CanReturn says that a start would make a replica acknowledge commits of the old primary. If a
-// person has stopped it before, only its present setting counts, not its option file.
+// CanReturn reports whether a start would make a replica acknowledge commits of the old primary. If
+// a person has stopped it before, only its present setting counts, not its option file.
 func (c *Cluster) CanReturn(s *Server) bool {
 	oldPrimary := c.Intent.From
 	if s.ChannelTo(oldPrimary) == nil || s.Addr == oldPrimary {
@@ -133,8 +134,9 @@ func (c *Cluster) CanReturn(s *Server) bool {
 	return s.CanAcknowledge() && !s.Record.Held.Receiver
 }
 
-// HasLeft says that a server was read after the intent, did not receive from the old primary,
-// under any address, and cannot be started by an earlier statement.
+// HasLeft reports whether a server certainly no longer receives from the old primary, under any
+// address. That needs a reading after the start of the recovery, and no pending statement that
+// could start its receiver.
 func (c *Cluster) HasLeft(i *Server) bool {
 	in := c.Intent
 	if in == nil || i.state == nil || !i.ReadAt.After(c.RecoveryStart()) || c.HasPendingStatement(i) {

@@ -55,8 +55,8 @@ func (c *Cluster) Confirmers(hasLeft func(*Server) bool) []topology.Addr {
 	return may
 }
 
-// DescribeConfirmers says that a silent proxy could keep its route to the primary after the
-// replicas for which hasLeft is true have left; nil if there is no such proxy.
+// DescribeConfirmers returns a reason if a silent proxy could keep its route to the primary after
+// the replicas for which hasLeft is true have left; nil if there is no such proxy.
 func (c *Cluster) DescribeConfirmers(hasLeft func(*Server) bool) *reason.Reason {
 	nodes, may := c.ProxiesKeepingRoute(), c.Confirmers(hasLeft)
 	if len(nodes) == 0 || may == nil {
@@ -70,7 +70,7 @@ func (c *Cluster) DescribeConfirmers(hasLeft func(*Server) bool) *reason.Reason 
 		c.DescribeSilence(nodes), c.PrimaryAddr, why)
 }
 
-// DescribeSilence says why some nodes acknowledge no route.
+// DescribeSilence returns the reason why some nodes acknowledge no route.
 func (c *Cluster) DescribeSilence(nodes []string) string {
 	for _, p := range c.Snapshot.Proxies {
 		if p.SidecarProblem != "" && slices.Contains(nodes, p.Node) {
@@ -80,8 +80,8 @@ func (c *Cluster) DescribeSilence(nodes []string) string {
 	return "no sidecar is reporting from " + phrase.List(nodes)
 }
 
-// HaveConfirmationsEnded says that no proxy has a lease from the servers for the old primary of the
-// open failover: for the lease time, the new primary has had no source, and no majority was
+// HaveConfirmationsEnded reports whether no proxy has a lease from the servers for the old primary
+// of the open failover: for the lease time, the new primary has had no source, and no majority was
 // possible.
 func (c *Cluster) HaveConfirmationsEnded() bool {
 	hasLeft := func(s *Server) bool {
@@ -125,8 +125,8 @@ func (c *Cluster) votes() map[topology.Addr]topology.Vote {
 	return votes
 }
 
-// Contradiction says why the current readings do not confirm the route; nil if they do, or if the
-// route lists no servers.
+// Contradiction returns the reason why the current readings do not confirm the route; nil if they
+// do, or if the route lists no servers.
 func (c *Cluster) Contradiction() *reason.Reason {
 	if len(c.Snapshot.Route.Replication) == 0 {
 		return nil
@@ -134,8 +134,8 @@ func (c *Cluster) Contradiction() *reason.Reason {
 	return c.Snapshot.Route.Contradiction(c.votes())
 }
 
-// WhyFenced says why the servers probably do not confirm the route of a proxy whose sidecar is
-// silent; nil if they probably do.
+// WhyFenced returns the reason why the servers probably do not confirm the route of a proxy whose
+// sidecar is silent; nil if they probably do.
 func (c *Cluster) WhyFenced(p topology.Proxy) *reason.Reason {
 	if p.Writer != "" && c.Resolve(p.Writer) != c.PrimaryAddr {
 		return reason.Newf("it does not know that %s has replaced %s", c.PrimaryAddr, p.Writer)

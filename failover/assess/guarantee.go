@@ -28,7 +28,8 @@ func guaranteeUnless(why *reason.Reason) model.Guarantee {
 	return model.Guarantee{Holds: why == nil, Reason: why.String()}
 }
 
-// whyPrimaryCannotGuarantee says why the primary may confirm commits that no replica has.
+// whyPrimaryCannotGuarantee returns the reason why the primary may confirm commits that no replica
+// has.
 func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 	switch {
 	case c.Policy.Durability != policy.SemiSync:
@@ -57,8 +58,8 @@ func (c *Cluster) CanEndWaits(p topology.Proxy) bool {
 	return p.KillsOnDisconnect && c.Policy.Durability == policy.SemiSync && c.Traits.KillEndsWaits
 }
 
-// whyOthersMayHaveMore says why the rules of a failover do not cover every server that may have
-// acknowledged commits.
+// whyOthersMayHaveMore returns the reason why the rules of a failover do not cover every server
+// that may have acknowledged commits.
 func (c *Cluster) whyOthersMayHaveMore(to *Server) *reason.Reason {
 	if c.Primary == nil {
 		return reason.Newf("the policy ignores primary %s", c.PrimaryAddr)
@@ -85,8 +86,8 @@ func (c *Cluster) ignoredAcknowledgers() []model.Record {
 	})
 }
 
-// IsInterruptedSwitchover says that the primary of the open switchover may have commits that a
-// server lacks. To continue as a failover, it must pass the checks that one passes at its start.
+// IsInterruptedSwitchover reports whether the primary of the open switchover may have commits that
+// a server lacks. To continue as a failover, it must pass the checks that one passes at its start.
 func (c *Cluster) IsInterruptedSwitchover(to *Server) bool {
 	return c.Intent != nil && c.Intent.Kind == model.KindSwitchover && !c.handedOver(to)
 }

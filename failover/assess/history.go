@@ -62,7 +62,7 @@ func (h History) With(o History) History {
 	return h
 }
 
-// Empty says that the history contains no known transactions.
+// Empty reports whether the history contains no known transactions.
 func (h History) Empty() bool { return h.log == nil && h.set.Empty() }
 
 // Set returns the GTIDs, for a step or a count. It is empty for a position.
@@ -168,10 +168,11 @@ func (c *Cluster) addHistories() {
 	}
 }
 
-// HasApplied says that a server has executed all transactions that it or another one has received.
+// HasApplied reports whether a server has executed all transactions that it or another one has
+// received.
 func (s *Server) HasApplied(h History) bool { return s.Executed.Contains(whole(h.set.Heads())) == Yes }
 
-// HasAppliedAll says that a replica has applied all that it received.
+// HasAppliedAll reports whether a replica has applied all that it received.
 func (s *Server) HasAppliedAll() bool {
 	if x := s.Channel(); x != nil && !s.cluster.UsesGTID {
 		return x.raw.AppliedTo == x.raw.ReadTo

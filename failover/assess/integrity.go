@@ -17,7 +17,7 @@ import (
 
 // A GTID set is a claim. These functions find servers whose data contradict it.
 
-// hasIDOfPrimary says that another server has the server_id of the primary.
+// hasIDOfPrimary reports whether a server other than the primary has the primary's server_id.
 func (c *Cluster) hasIDOfPrimary(i *Server) bool {
 	if i == c.Primary || !c.Primary.WasRead() || !i.WasRead() {
 		return false
@@ -25,7 +25,7 @@ func (c *Cluster) hasIDOfPrimary(i *Server) bool {
 	return hasSameServerID(i.state, c.Primary.state)
 }
 
-// hasSameServerID says that two servers have the same known server_id.
+// hasSameServerID reports whether two servers have the same known server_id.
 func hasSameServerID(a, b *topology.State) bool { return a.ServerID != 0 && a.ServerID == b.ServerID }
 
 // relatedDrops is how long after a drop on the primary the same drop on a replica may be
@@ -64,7 +64,7 @@ func (c *Cluster) MissingDatabase(a, reference topology.Addr) string {
 	return ""
 }
 
-// DescribeMissingDatabases says which databases of the primary a server lacks, by the rule of
+// DescribeMissingDatabases describes which databases of the primary a server lacks, by the rule of
 // [Cluster.MissingDatabase]; nil if it lacks none.
 func (c *Cluster) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
 	const most = 5
@@ -109,16 +109,17 @@ func ownTransactionsLost(from, s *Server) gtid.Set {
 	return keepOrigin(source.Executed, s).Union(st.Executed).Heads().Subtract(st.Executed)
 }
 
-// acceptsOwnTransactions says that a server does not skip transactions with its own server_id while
-// it is a semi-sync replica. MariaDB does so since 10.6 in strict mode (MDEV-21117).
+// acceptsOwnTransactions reports whether a server does not skip transactions with its own server_id
+// while it is a semi-sync replica. MariaDB does so since 10.6 in strict mode (MDEV-21117).
 func acceptsOwnTransactions(st *topology.State) bool {
 	major, minor := st.MajorVersion()
 	isNewEnough := major > 10 || (major == 10 && minor >= 6)
 	return st.Flavor == "mariadb" && st.GTIDStrict && isNewEnough
 }
 
-// skipsOwnTransactions says that a server would skip, or has skipped, its own lost transactions as
-// a replica of a source. After it has skipped them, its position is past them and its log is not.
+// skipsOwnTransactions reports whether a server would skip, or has skipped, its own lost
+// transactions as a replica of a source. After it has skipped them, its position is past them and
+// its log is not.
 func skipsOwnTransactions(from, s *Server) bool {
 	source, st := from.state, s.state
 	if !ownTransactionsLost(from, s).Empty() {
@@ -131,7 +132,7 @@ func skipsOwnTransactions(from, s *Server) bool {
 	return !keepOrigin(source.Executed, s).NewerThan(st.Executed).Empty()
 }
 
-// needsOwnTransactions says that a server has to be a semi-sync replica to get its own lost
+// needsOwnTransactions reports whether a server has to be a semi-sync replica to get its own lost
 // transactions from another server.
 func (c *Cluster) needsOwnTransactions(i *Server) bool {
 	if i == nil || i.state == nil || !acceptsOwnTransactions(i.state) {
@@ -142,13 +143,13 @@ func (c *Cluster) needsOwnTransactions(i *Server) bool {
 	})
 }
 
-// hasReusedGTIDs says that a server without a source has written other transactions with the GTIDs
-// of those that it has lost.
+// hasReusedGTIDs reports whether a server without a source has written other transactions with the
+// GTIDs of those that it has lost.
 func hasReusedGTIDs(st *topology.State) bool {
 	return !st.IsReplica() && !st.Lost.Intersect(st.Executed).Empty()
 }
 
-// wasPrimary says that a server has written a part of the history of the cluster.
+// wasPrimary reports whether a server has written a part of the history of the cluster.
 func (c *Cluster) wasPrimary(i *Server) bool {
 	h := i.Record.PrimaryChange
 	return (h != nil && h.From == i.Addr) || !keepOrigin(c.Primary.state.Executed, i).Empty()
@@ -188,7 +189,8 @@ func (c *Cluster) integrityOf(s *Server, taints []model.Taint) Verdict {
 	return yes
 }
 
-// DescribeBinlogFilters says that a server logs less than the primary; nil if it does not.
+// DescribeBinlogFilters describes the filters with which a server logs less than the primary; nil
+// if it has none.
 func (c *Cluster) DescribeBinlogFilters(i *Server) *reason.Reason {
 	if i.state == nil {
 		return nil
@@ -199,8 +201,8 @@ func (c *Cluster) DescribeBinlogFilters(i *Server) *reason.Reason {
 		i.Addr, own)
 }
 
-// DescribeOwnFilters says that a replica filters what it receives from the cluster. Remora cannot
-// know whether applications read the data that it leaves out.
+// DescribeOwnFilters describes the filters with which a replica skips changes of the cluster; nil
+// if it has none. Remora cannot know whether applications read the data that it leaves out.
 func (c *Cluster) DescribeOwnFilters(i *Server) *reason.Reason {
 	for _, x := range i.Channels {
 		if x.Filters != "" && c.Server(x.Source) != nil {
@@ -221,7 +223,7 @@ func (c *Cluster) ForgottenToRestore(i *Server) gtid.Set {
 	return applied
 }
 
-// MayDonate says that a replica is in service, and has the same rows as the primary.
+// MayDonate reports whether a replica is in service, and has the same rows as the primary.
 func (c *Cluster) MayDonate(r *Server) bool {
 	if !r.Replicates() || c.Downtime(r.Addr) != nil || r.IsDelayed() {
 		return false
@@ -229,6 +231,6 @@ func (c *Cluster) MayDonate(r *Server) bool {
 	return !r.IsTainted() && r.Channel().Filters == "" && r.Errant.Empty()
 }
 
-// TrustsHistories says that histories may refuse a promotion or a move. With gtid: declarative they
-// are only reported.
+// TrustsHistories reports whether a difference between GTID sets prevents a promotion or a move.
+// With `gtid: declarative`, it is only reported.
 func (c *Cluster) TrustsHistories() bool { return c.Policy.GTID != policy.GTIDDeclarative }

@@ -37,9 +37,10 @@ func (c *Cluster) newReasons(i *Server, list []model.Taint) []model.TaintReason 
 	return reasons[recorded:]
 }
 
-// lacksHeartbeats says that a measurement since the start of a replica shows skipped transactions.
-// It has to be recorded, because no heartbeat is measured while the primary is down. A replica that
-// lags is not recorded, because its parallel appliers may leave gaps that they fill later.
+// lacksHeartbeats reports whether a measurement since the start of a replica shows skipped
+// transactions. It has to be recorded, because no heartbeat is measured while the primary is down.
+// A replica that lags is not recorded, because its parallel appliers may leave gaps that they fill
+// later.
 func (c *Cluster) lacksHeartbeats(i *Server) bool {
 	h := c.heartbeatOf(i.Addr)
 	if h == nil || h.Missing == 0 || h.Lag != 0 {
@@ -49,8 +50,8 @@ func (c *Cluster) lacksHeartbeats(i *Server) bool {
 	return isMeasurementValid && c.ReplicatesFrom(i.Addr, c.PrimaryAddr)
 }
 
-// hasAllHeartbeats says that a measurement ends a taint: the replica has caught up with a complete
-// primary, and lacks nothing.
+// hasAllHeartbeats reports whether the server of a taint has caught up and has every heartbeat of a
+// primary that lacks none itself. That ends the taint.
 func (c *Cluster) hasAllHeartbeats(x *model.Taint) bool {
 	h := c.heartbeatOf(x.Server)
 	if h == nil || c.Policy.Heartbeat.LagQuery != "" { // a lag query does not count heartbeats
@@ -73,8 +74,8 @@ func (c *Cluster) whyHasOwnRows(i *Server) model.TaintReason {
 	return ""
 }
 
-// hasUnloggedRows says that a crash may have left rows on a server that its binary log does not
-// show. If the primary has the same transactions, the server can replicate them again and
+// hasUnloggedRows reports whether a crash may have left rows on a server that its binary log does
+// not show. If the primary has the same transactions, the server can replicate them again and
 // acknowledge commits. A conflict then stops its SQL thread.
 func (c *Cluster) hasUnloggedRows(st *topology.State) bool {
 	return st.LogTruncated || !c.Primary.state.Executed.Contains(st.LostTail)
@@ -115,8 +116,9 @@ func (c *Cluster) whySkips(i *Server) model.TaintReason {
 	return ""
 }
 
-// isBelowFilter says that a server between the primary and a server drops rows that the server
-// would otherwise get. Filters on a server with several sources usually separate those sources.
+// isBelowFilter reports whether a server between the primary and a server drops rows that the
+// server would otherwise get. Filters on a server with several sources usually separate those
+// sources.
 func (c *Cluster) isBelowFilter(i *Server) bool {
 	for _, s := range c.Between(i) {
 		if !s.Fresh() {
@@ -147,8 +149,8 @@ func (c *Cluster) whyIncomplete() model.TaintReason {
 	return ""
 }
 
-// RowsMayDiffer says that one of two servers may lack rows of the other, though their GTIDs do
-// not show it; nil if nothing suggests that.
+// RowsMayDiffer returns the taint by which one of two servers may lack rows of the other, though
+// their GTIDs do not show it; nil if there is none.
 func (c *Cluster) RowsMayDiffer(a, b topology.Addr) *model.Taint {
 	return cmp.Or(c.lacksRowsOf(a, b), c.lacksRowsOf(b, a))
 }
@@ -162,9 +164,9 @@ func (c *Cluster) lacksRowsOf(a, b topology.Addr) *model.Taint {
 	return nil
 }
 
-// mayLackRowsOf says why the promotion of a server may lose rows of the primary that its GTIDs
-// do not show; nil if nothing suggests that. A clone does not help while the primary continues to
-// write rows that it does not log.
+// mayLackRowsOf returns the taint by which a server may lack rows of the primary that its GTIDs
+// claim; nil if there is none. A clone does not help while the primary continues to write rows that
+// it does not log.
 func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *model.Taint {
 	for n, x := range c.taints {
 		if x.Server != a || x.Primary != primary {
@@ -178,7 +180,7 @@ func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *model.Taint {
 	return c.lacksRowsOf(a, primary)
 }
 
-// KeepsFilteringLog says that the primary still has the binary log filters because of which a
+// KeepsFilteringLog reports whether the primary still has the binary log filters because of which a
 // server lacks rows. A copy of its data would be incomplete again after the next write.
 func (c *Cluster) KeepsFilteringLog(a topology.Addr) bool {
 	return c.Primary.state.BinlogFilters != "" && slices.ContainsFunc(c.taints, func(x model.Taint) bool {
@@ -225,9 +227,9 @@ func (c *Cluster) updatedTaints(unsettled []topology.Addr) (list []model.Taint) 
 	return list
 }
 
-// skipsNothing says that a measurement ends a suspicion. The replica has all heartbeats, including
-// one that was written after the primary lost its GTIDs and before it had used them all again. A
-// replica that skips these GTIDs would lack that heartbeat.
+// skipsNothing reports whether heartbeats prove that a replica does not skip reused GTIDs. It must
+// have all heartbeats, including one that was written after the primary lost its GTIDs and before
+// it had used them all again.
 func (c *Cluster) skipsNothing(x *model.Taint) bool {
 	if x.Lost.Empty() || x.Primary != c.PrimaryAddr || !c.hasAllHeartbeats(x) {
 		return false
@@ -243,8 +245,8 @@ func (c *Cluster) lostOn(i *Server) gtid.Set {
 	return i.state.Received().Intersect(c.Primary.state.Lost)
 }
 
-// IsResetHarmless says that measurements have ended every suspicion about the history of the
-// primary.
+// IsResetHarmless reports whether the GTID history of the primary became shorter, and all taints
+// from that have ended.
 func (c *Cluster) IsResetHarmless() bool {
 	list := xslices.Filter(c.taints, func(x model.Taint) bool {
 		return x.Reason == model.HistoryShortened && x.Primary == c.PrimaryAddr

@@ -27,9 +27,9 @@ type Link struct{ replica, source *Server }
 // Below pairs the server with a source.
 func (s *Server) Below(source *Server) Link { return Link{s, source} }
 
-// Follows says whether the replica could replicate from the source, once that has its transactions.
-// It is unknown for an older release series: that often works, so Remora tries it, but does not
-// rely on it.
+// Follows returns whether the replica could replicate from the source, once that has its
+// transactions. It is unknown for an older release series: that often works, so Remora tries it,
+// but does not rely on it.
 func (p Link) Follows() Verdict { return p.follows(p.canFetch()) }
 
 // FollowsAfterApplying is [Link.Follows] for a replica that applies its relay log first.
@@ -70,33 +70,37 @@ func (p Link) follows(fetch Verdict) Verdict {
 	return yes
 }
 
-// IsCovered says whether the source has received everything that the replica has executed.
+// IsCovered reports whether the source has received everything that the replica has executed. With
+// `gtid: declarative`, it is always true.
 func (p Link) IsCovered() bool {
 	return !p.replica.cluster.TrustsHistories() || p.source.Received.Contains(p.replica.Executed) == Yes
 }
 
-// CanMove says that a repoint may be tried now.
+// CanMove reports whether the source has all transactions of the replica, and nothing is known to
+// keep the replica from following it.
 func (p Link) CanMove() bool { return p.IsCovered() && p.Follows().Answer != No }
 
-// WouldAcknowledge says that the replica would acknowledge the commits of the source after a move.
+// WouldAcknowledge reports whether the replica would acknowledge the commits of the source after a
+// move.
 func (p Link) WouldAcknowledge() bool { return p.replica.CanAcknowledge() && p.Follows().Answer == Yes }
 
-// IsOlder says that the replica runs an older release series. A replica that follows the primary
-// can follow every server that is not newer than the primary.
+// IsOlder reports whether the replica runs an older release series. A replica that follows the
+// primary can follow every server that is not newer than the primary.
 func (p Link) IsOlder() bool {
 	primary := p.replica.cluster.Primary
 	return (!primary.WasRead() || primary.IsOlderThan(p.source)) && p.replica.IsOlderThan(p.source)
 }
 
-// IsOlderThan says that the server runs an older release series than another one.
+// IsOlderThan reports whether the server runs an older release series than another one.
 func (s *Server) IsOlderThan(o *Server) bool {
 	major, minor := s.state.MajorVersion()
 	otherMajor, otherMinor := o.state.MajorVersion()
 	return major < otherMajor || (major == otherMajor && minor < otherMinor)
 }
 
-// CanCopy says that the files of the source would work on the replica. MySQL's CLONE needs the same
-// release before 8.0.37, and the same series since (MySQL manual, "Clone Plugin Limitations").
+// CanCopy reports whether the files of the source would work on the replica. MySQL's CLONE needs
+// the same release before 8.0.37, and the same series since (MySQL manual, "Clone Plugin
+// Limitations").
 func (p Link) CanCopy() bool {
 	release := func(s *Server) (n int) {
 		_, _ = fmt.Sscanf(s.Version, "8.0.%d", &n) // 0 in other series
@@ -106,8 +110,8 @@ func (p Link) CanCopy() bool {
 	return p.replica.Series == p.source.Series && (own == other || min(own, other) >= 37)
 }
 
-// RefusesRows says that the replica stops at the first row that the source logs. With MIXED, that
-// is the first statement that is not deterministic, unless the primary has that format too.
+// RefusesRows reports whether the replica stops at the first row that the source logs. With MIXED,
+// that is the first statement that is not deterministic, unless the primary has that format too.
 func (p Link) RefusesRows() bool {
 	primary := p.replica.cluster.Primary
 	logsRows := p.source.BinlogFormat == "ROW" ||
@@ -115,11 +119,11 @@ func (p Link) RefusesRows() bool {
 	return logsRows && p.replica.CannotLogRows() && p.replica.LogsReplicated
 }
 
-// CannotLogRows says that a server cannot write rows to its own binary log. That is so on MySQL
-// with binlog_format=STATEMENT (error 1666, ER_BINLOG_ROW_INJECTION_AND_STMT_MODE).
+// CannotLogRows reports whether a server cannot write rows to its own binary log. That is so on
+// MySQL with binlog_format=STATEMENT (error 1666, ER_BINLOG_ROW_INJECTION_AND_STMT_MODE).
 func (s *Server) CannotLogRows() bool { return s.Product == "mysql" && s.BinlogFormat == "STATEMENT" }
 
-// IsCompatible says that the replica can apply what the source would log.
+// IsCompatible reports whether the replica can apply what the source would log.
 func (p Link) IsCompatible() bool {
 	return p.replica.Product == p.source.Product && !p.IsOlder() && !p.RefusesRows()
 }
@@ -201,16 +205,17 @@ func (p Link) Lost() gtid.Set {
 // startDeletesRelayLog is [Server.StartDeletesRelayLogOf] for the default channel.
 func (s *Server) startDeletesRelayLog() bool { return s.StartDeletesRelayLogOf(s.Channel()) }
 
-// StartDeletesRelayLogOf says that the start of a thread deletes the relay log of a channel.
+// StartDeletesRelayLogOf reports whether the start of a thread deletes the relay log of a channel.
 func (s *Server) StartDeletesRelayLogOf(x *Channel) bool {
 	return s.Traits.DropsRelayLog && x.IO == topology.ThreadNo && x.SQL != topology.ThreadYes
 }
 
-// DescribeUnavailable says that the source cannot send what the replica needs after a move; nil
-// if it can.
+// DescribeUnavailable returns the reason why the source cannot send what the replica needs after a
+// move; nil if it can.
 func (p Link) DescribeUnavailable() *reason.Reason { return p.canFetch().WhyNot() }
 
-// MustApplyFirst says that the replica can follow the source once it has applied its relay log.
+// MustApplyFirst reports whether the replica can follow the source once it has applied its relay
+// log.
 func (p Link) MustApplyFirst() bool { return p.canFetch().Reason == MustApplyFirst }
 
 func (p Link) canFetch() Verdict {
@@ -225,19 +230,20 @@ func (p Link) canFetch() Verdict {
 		p.replica.Addr, p.source.Addr)
 }
 
-// IsContained says that the source has received all that the replica has executed, whatever the
-// gtid mode is.
+// IsContained reports whether the source has received all that the replica has executed, whatever
+// the gtid mode is.
 func (p Link) IsContained() bool {
 	return p.source.Received.Contains(exact(p.replica.state, p.replica.Executed.set)) == Yes
 }
 
-// IsAhead says that the replica has received transactions of other servers that the source lacks.
+// IsAhead reports whether the replica has received transactions of other servers that the source
+// lacks.
 func (p Link) IsAhead() bool {
 	return !p.source.HasApplied(whole(dropOrigin(p.replica.Received.set, p.replica)))
 }
 
-// HasExtraOfCluster says that a multi-source replica has transactions which a server of the cluster
-// wrote and the source lacks.
+// HasExtraOfCluster reports whether a multi-source replica has transactions which a server of the
+// cluster wrote and the source lacks.
 func (p Link) HasExtraOfCluster() bool {
 	extra := beyond(p.replica.state, p.source.Executed.set)
 	return slices.ContainsFunc(p.replica.cluster.Servers, func(o *Server) bool {
@@ -245,5 +251,6 @@ func (p Link) HasExtraOfCluster() bool {
 	})
 }
 
-// SharesErrant says that the source has the errant transactions of the replica, if there are any.
+// SharesErrant reports whether the source has executed all errant transactions of the replica. It
+// is true if there are none.
 func (p Link) SharesErrant() bool { return p.source.Executed.Contains(whole(p.replica.Errant)) == Yes }

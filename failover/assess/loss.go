@@ -89,9 +89,9 @@ func (c *Cluster) discardedTransactions(to *Server) []model.LostPart {
 	return lost
 }
 
-// hasForgottenHistory says that GTIDs disappeared from a running replica while the old primary
-// still worked, as they do when a person deletes a domain. If they named rows, that primary would
-// list them.
+// hasForgottenHistory reports whether GTIDs disappeared from a running replica while the old
+// primary still worked, as they do when a person deletes a domain. If they named rows, that primary
+// would list them.
 func (c *Cluster) hasForgottenHistory(i *Server) bool {
 	from := c.Server(c.Intent.From)
 	hasCrashed := i.state.LostInRestart || from.state.LostInRestart || from.RestartedSince(c.Intent.FromBootID)
@@ -111,8 +111,8 @@ func (c *Cluster) LostDespiteRollback() []model.LostPart {
 	return nil
 }
 
-// unknownLoss says which writes of the old primary are unknown, because they came after its last
-// reading; empty if there are none.
+// unknownLoss describes the writes that the old primary may have accepted after its last reading.
+// It returns the zero value if none of them can be lost.
 func (c *Cluster) unknownLoss(in *model.Intent) model.LostPart {
 	from := c.Server(in.From)
 	switch {
@@ -131,10 +131,11 @@ func (c *Cluster) unknownLoss(in *model.Intent) model.LostPart {
 	return c.lossByRestart(from, in)
 }
 
-// lossByRestart says that the old primary may have lost commits; empty if it has not.
+// lossByRestart describes the commits that the old primary may have lost in a restart. It returns
+// the zero value if it has lost none.
 func (c *Cluster) lossByRestart(from *Server, in *model.Intent) model.LostPart {
 	wasUnsynced := in.WasUnsynced || from.state.MayLoseCommits
-	mayHaveLostCache := c.hasFailedAndReturned(from) && !from.state.HasKeptCommitsOf(in.FromBootID)
+	mayHaveLostCache := c.restartedOrLostData(from) && !from.state.HasKeptCommitsOf(in.FromBootID)
 	if (wasUnsynced && mayHaveLostCache) || !from.state.Lost.Empty() {
 		return model.LostPart{Precision: model.LossPossible, Message: fmt.Sprintf(
 			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
@@ -142,20 +143,20 @@ func (c *Cluster) lossByRestart(from *Server, in *model.Intent) model.LostPart {
 	return model.LostPart{}
 }
 
-// handedOver says that a switchover was complete: the old primary answers and has not restarted, or
-// it was closed at its last reading and the new one has everything from it. Otherwise the failure
-// of the old primary makes it a failover.
+// handedOver reports whether the new primary of a switchover lacks nothing: the old primary answers
+// and has not restarted, or it was read-only at its last reading and the new one has everything
+// from it. Otherwise the failure of the old primary makes it a failover.
 func (c *Cluster) handedOver(to *Server) bool {
 	from := c.Server(c.Intent.From)
 	if from.Fresh() {
-		return !c.hasFailedAndReturned(from)
+		return !c.restartedOrLostData(from)
 	}
 	return from != nil && from.RefusesChanges() && to.state.Executed.Contains(from.state.Executed)
 }
 
-// MayHaveReleasedCommits says that only the primary may have commits that it has confirmed; nil
-// if not. When MySQL shuts down, it confirms all commits that wait for an acknowledgement. From
-// outside, a shutdown looks like a crash.
+// MayHaveReleasedCommits returns the reason why the primary may have confirmed commits that no
+// replica has; nil if it has not. When MySQL shuts down, it confirms all commits that wait for an
+// acknowledgement. From outside, a shutdown looks like a crash.
 func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 	if !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !c.wasTakingChanges() {
 		return nil
@@ -210,13 +211,13 @@ func (c *Cluster) Comparisons() (list []model.Comparison) {
 	return list
 }
 
-// hasAsItsOwn says that the server has written all transactions of a set, and has lost none.
+// hasAsItsOwn reports whether the server has written all transactions of a set, and has lost none.
 func (s *Server) hasAsItsOwn(set gtid.Set) bool {
 	return s.state.Lost.Empty() && filterSet(set, s.hasWritten).Equal(set)
 }
 
-// logsEveryCommit says that the binary log of an old primary has each transaction that succeeded.
-// It has neither restarted nor given up its log.
+// logsEveryCommit reports whether the binary log of an old primary has each transaction that
+// succeeded. It has neither restarted nor given up its log.
 func (s *Server) logsEveryCommit() bool {
 	h := s.Record.PrimaryChange
 	return h.FromBootID != "" && !s.RestartedSince(h.FromBootID) && !s.LogClosed
@@ -250,8 +251,9 @@ func (c *Cluster) LostInTakeover() (parts []model.LostPart) {
 	return parts
 }
 
-// hasWholeHistory says that the GTID set of an old primary shows everything that it has committed.
-// It does not after a crash of its host without synced commits, or after its data were replaced.
+// hasWholeHistory reports whether the GTID set of an old primary shows everything that it has
+// committed. It does not after a crash of its host without synced commits, or after its data were
+// replaced.
 func (c *Cluster) hasWholeHistory(i *Server) bool {
 	st, h := i.state, i.Record.PrimaryChange
 	if i == c.Primary || st.GTIDMode != "ON" || st.IsReplica() || st.Executed.Empty() {
@@ -263,8 +265,8 @@ func (c *Cluster) hasWholeHistory(i *Server) bool {
 	return !mayHaveLostTail && !hasShrunk && !isCopy && len(i.Record.Taints) == 0
 }
 
-// DescribeLacking says which transactions that clients may know of a candidate lacks, by the last
-// reading of the primary; nil: none. `final` is its history at the promotion. With semi-sync,
+// DescribeLacking describes which transactions that clients may know of a candidate lacks, by the
+// last reading of the primary; nil: none. `final` is its history at the promotion. With semi-sync,
 // MariaDB logs a transaction before it is acknowledged, so the newest ones do not count there.
 func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 	if !c.Primary.WasRead() {
@@ -293,10 +295,10 @@ func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 		c.PrimaryAddr, c.Ago(c.Primary.ReadAt), rest, phrase.When(ref != nil && !waits, "; semi-sync was off on the primary"))
 }
 
-// lacksOnlyUnacknowledged says that a history has what the primary had when its commits began to
-// wait for the present replicas. Later transactions that none of them has were never acknowledged,
-// however large they are. It is false if a replica may have lost something since, or if no commit
-// was waiting.
+// lacksOnlyUnacknowledged reports whether a history has what the primary had when its commits began
+// to wait for the present replicas. Later transactions that none of them has were never
+// acknowledged, however large they are. It is false if a replica may have lost something since, or
+// if no commit was waiting.
 func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
 	st := c.Primary.state
 	wereCommitsWaiting := st.GuardedFor > 0 && st.SemiSync.Waiting > 0 && st.SemiSync.WaitPoint == model.AfterSync
@@ -307,8 +309,8 @@ func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
 	return !slices.ContainsFunc(c.DirectReplicas, mayHaveHadMore)
 }
 
-// DescribeMissingRows says why the promotion of a server may lose rows of a primary that its GTIDs
-// do not show; nil if nothing suggests that.
+// DescribeMissingRows returns the reason why the promotion of a server may lose rows of a primary
+// that its GTIDs do not show; nil if nothing suggests that.
 func (c *Cluster) DescribeMissingRows(a, primary topology.Addr) *reason.Reason {
 	if x := c.mayLackRowsOf(a, primary); x != nil {
 		return reason.Newf("%s may be missing more rows than the GTID sets show: %s", x.Server, x.Reason)
@@ -357,7 +359,7 @@ func (c *Cluster) LostUnobserved() (lost gtid.Set) {
 	return lost
 }
 
-// HasLostData says whether the old primary of the open recovery has returned read-only without
+// HasLostData returns whether the old primary of the open recovery has returned read-only without
 // transactions that another server has.
 func (c *Cluster) HasLostData() Verdict {
 	switch {
@@ -373,7 +375,7 @@ func (c *Cluster) HasLostData() Verdict {
 	return Verdict{Answer: No}
 }
 
-// HasLostTransactions says that a server has transactions that the primary has lost. It would
+// HasLostTransactions reports whether a server has transactions that the primary has lost. It would
 // skip new transactions with the same numbers.
 func (c *Cluster) HasLostTransactions(i *Server) bool { return !c.lostOn(i).Empty() }
 

@@ -50,8 +50,8 @@ func (c *Cluster) isUnknown(a topology.Addr) bool {
 	return !isServer && !c.Policy.Server(a).Ignore && !slices.Contains(c.Foreign, a)
 }
 
-// mayBeUnrecognized says that the last reading of a source can list a member under an unknown name
-// or under none, because it has no unique report_host. MariaDB then lists the address of the
+// mayBeUnrecognized reports whether the last reading of a source can list a member under an unknown
+// name or under none, because it has no unique report_host. MariaDB then lists the address of the
 // connection.
 func (c *Cluster) mayBeUnrecognized(i, source *Server) bool {
 	isIt := func(a topology.Addr) bool { return c.Resolve(a) == i.Addr }
@@ -165,8 +165,8 @@ func (c *Cluster) ForeignSourcesNote() string {
 	return words.String()
 }
 
-// MayBeForeignPrimary says that a replica is probably the primary of another cluster, though no
-// configuration says so: it is writable, has transactions of its own, and has replicas that are
+// MayBeForeignPrimary reports whether a replica is probably the primary of another cluster, though
+// no configuration says so: it is writable, has transactions of its own, and has replicas that are
 // unknown here. Setting it read-only could end all writes there.
 func (c *Cluster) MayBeForeignPrimary(i *Server) bool {
 	isWritableReplica := i.Fresh() && i.TakesChanges() && i.IsReplica()
@@ -194,8 +194,8 @@ func (c *Cluster) OutsideSources() (list []topology.Addr) {
 	return list
 }
 
-// ReplicatesFromOutside says that a server replicates only from sources that the configuration
-// excludes from this cluster.
+// ReplicatesFromOutside reports whether a server replicates only from sources that the
+// configuration excludes from this cluster.
 func (c *Cluster) ReplicatesFromOutside(a topology.Addr) bool {
 	return !slices.ContainsFunc(c.stateOf(a).Sources, func(src topology.Source) bool {
 		return !c.Policy.Server(src.Addr).Ignore && !slices.Contains(c.Foreign, src.Addr)

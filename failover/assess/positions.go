@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// WithoutGTIDPositioning says that no replica of the cluster uses GTID positioning. For an open
-// recovery, the intent says what was true at its start.
+// WithoutGTIDPositioning reports whether no replica of the cluster uses GTID positioning. For an
+// open recovery, the intent says what was true at its start.
 func (c *Cluster) WithoutGTIDPositioning() bool {
 	if c.Intent != nil {
 		return c.Intent.Positions
@@ -35,8 +35,8 @@ func (c *Cluster) WithoutGTIDPositioning() bool {
 	}
 }
 
-// mayLackGTIDAfterRecovery says that a channel may lack GTID positioning only because a recovery
-// has applied its relay log. On MariaDB, that disables GTID until the next repoint.
+// mayLackGTIDAfterRecovery reports whether a channel may lack GTID positioning only because a
+// recovery has applied its relay log. On MariaDB, that disables GTID until the next repoint.
 func (c *Cluster) mayLackGTIDAfterRecovery(i *Server, src *topology.Source) bool {
 	h := i.Record.PrimaryChange
 	wasInGTIDRecovery := h != nil && !h.Positions
@@ -59,8 +59,8 @@ func (c *Cluster) heldLog(i *Server) topology.Coordinates {
 	return topology.Coordinates{}
 }
 
-// sameSource says that a replica has received from this server, as far as is known. Another server
-// may have taken over the address.
+// sameSource reports whether a replica has received from this server, as far as is known. Another
+// server may have taken over the address.
 func (c *Cluster) sameSource(src *topology.Source, source topology.Addr) bool {
 	st := c.stateOf(source)
 	return src.SourceID == "" || st == nil || src.SourceID == st.ID()
@@ -76,8 +76,8 @@ func (c *Cluster) RepointAt(a, source topology.Addr, at, stands topology.Coordin
 	}
 }
 
-// DescribeMissedAnchor says why a replica that is at a position in the binary log of its source
-// cannot follow another server. It would have to be at the position `required`.
+// DescribeMissedAnchor returns the reason why a replica that is at a position in the binary log of
+// its source cannot follow another server. It would have to be at the position `required`.
 func DescribeMissedAnchor(source topology.Addr, position, required topology.Coordinates) string {
 	return fmt.Sprintf("the replica is at position %s in the binary log of %s. Without GTID, a replica can be "+
 		"repointed only if it has stopped exactly at position %s. Rebuild the replica from a backup of the primary",
@@ -88,8 +88,8 @@ func DescribeMissedAnchor(source topology.Addr, position, required topology.Coor
 // killed. After a start, replication continues at the same position.
 const ErrWorkersStopped = 1756
 
-// stoppedInTransaction says that the SQL thread of a server reports an error only because it was
-// stopped within an incomplete transaction. That is no error of the data.
+// stoppedInTransaction reports whether the SQL thread of a server reports an error only because it
+// was stopped within an incomplete transaction. That is no error of the data.
 func (c *Cluster) stoppedInTransaction(i *Server) bool {
 	src, in := c.channelByPosition(i, c.PrimaryAddr), c.Intent
 	if src == nil {
@@ -99,7 +99,7 @@ func (c *Cluster) stoppedInTransaction(i *Server) bool {
 	return located || src.SQLErrno == ErrWorkersStopped
 }
 
-// lossWithoutGTID says which transactions the new primary lacks, as far as is known, and which
+// lossWithoutGTID describes which transactions the new primary lacks, as far as is known, and which
 // replicas cannot follow it.
 func (c *Cluster) lossWithoutGTID(in *model.Intent) (lost []model.LostPart) {
 	for _, message := range c.replicasLeftOut(in) {
@@ -203,8 +203,8 @@ func (s *Server) PositionIn(source topology.Addr) *Position {
 	return nil
 }
 
-// DescribeIncomparable says why the position of a readable replica cannot be compared with those of
-// others; nil if it can.
+// DescribeIncomparable returns the reason why the position of a readable replica cannot be compared
+// with those of others; nil if it can.
 func (c *Cluster) DescribeIncomparable(s *Server) *reason.Reason {
 	p := s.PositionIn(c.PrimaryAddr)
 	if c.UsesGTID {
@@ -227,8 +227,8 @@ func (c *Cluster) DescribeIncomparable(s *Server) *reason.Reason {
 	return nil
 }
 
-// DescribeBehind says that the replica certainly lacks events that the source has applied, and
-// cannot fetch them without GTID; nil if it does not.
+// DescribeBehind returns a reason if the replica certainly lacks events that the source has
+// applied, and cannot fetch them without GTID; nil if it does not.
 func (p Link) DescribeBehind() *reason.Reason {
 	c := p.replica.cluster
 	at := p.source.PositionIn(c.PrimaryAddr)
@@ -239,9 +239,9 @@ func (p Link) DescribeBehind() *reason.Reason {
 		"missing events cannot be fetched", p.replica.Addr, p.replica.Progress(), p.source.Addr, at.Applied)
 }
 
-// MayHaveDisabledGTID says that a step of the open recovery may have disabled GTID positioning on a
-// replica, which MariaDB needs to apply a relay log without a source. The replica applies
-// everything before it is promoted, so its position is known by then.
+// MayHaveDisabledGTID reports whether a step of the open recovery may have disabled GTID
+// positioning on a replica, which MariaDB needs to apply a relay log without a source. The replica
+// applies everything before it is promoted, so its position is known by then.
 func (c *Cluster) MayHaveDisabledGTID(i *Server) bool {
 	in, src := c.Intent, i.state.Source()
 	isInGTIDRecovery := in != nil && !in.Positions && slices.Contains(in.Replicas, i.Addr)

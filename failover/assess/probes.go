@@ -99,7 +99,7 @@ func Addrs(list []*Server) []topology.Addr {
 	return names
 }
 
-// Ago says how long before the snapshot something happened.
+// Ago returns the age of a time at the snapshot, such as "3 s ago", or "never" for the zero time.
 func (c *Cluster) Ago(t time.Time) string {
 	if t.IsZero() {
 		return "never"
@@ -107,7 +107,7 @@ func (c *Cluster) Ago(t time.Time) string {
 	return phrase.Duration(c.Snapshot.TakenAt.Sub(t)) + " ago"
 }
 
-// LastSeen says when a server was last read: "last seen 3 s ago" or "never seen".
+// LastSeen returns the age of the last reading of a server: "last seen 3 s ago" or "never seen".
 func (c *Cluster) LastSeen(i *Server) string {
 	if i == nil || i.ReadAt.IsZero() {
 		return "never seen"
@@ -136,7 +136,7 @@ func (c *Cluster) ProbeFailures(i *Server) (list []model.Cause) {
 	return list
 }
 
-// RemedyFor says what helps against a connection that fails with a class of error.
+// RemedyFor describes what helps against a connection that fails with a class of error.
 func RemedyFor(kind topology.CauseKind) string {
 	switch kind {
 	case topology.CauseLoginRefused:
@@ -183,8 +183,8 @@ func (c *Cluster) SidecarsCutOff(i *Server) []string {
 	})
 }
 
-// WhyUnreadable says why there is no recent reading of a server, with the server's error if it
-// responds.
+// WhyUnreadable returns the reason why there is no recent reading of a server, with the server's
+// error if it responds.
 func (c *Cluster) WhyUnreadable(a topology.Addr) string {
 	if i := c.Server(a); i != nil && i.Reach == topology.Stuck {
 		if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Alive() && v.Error != "" }); ok {
@@ -194,10 +194,11 @@ func (c *Cluster) WhyUnreadable(a topology.Addr) string {
 	return c.Reach(a).Describe()
 }
 
-// HasLostConnection says that a replica still waits on a connection that its source has closed. The
-// replica notices this only after replica_net_timeout, which is 60 s by default. Silence alone
-// proves nothing, because the source may be sending a large event. The source's list alone proves
-// nothing either: it omits replicas without report_host, and is empty if a privilege is missing.
+// HasLostConnection reports whether a replica still waits on a connection that its source has
+// closed. The replica notices this only after replica_net_timeout, which is 60 s by default.
+// Silence alone proves nothing, because the source may be sending a large event. The source's list
+// alone proves nothing either: it omits replicas without report_host, and is empty if a privilege
+// is missing.
 func (c *Cluster) HasLostConnection(i *Server) bool {
 	x, source := i.Channel(), c.Server(c.SourceOf(i.Addr))
 	seemsConnected := i.Fresh() && x != nil && x.IO == topology.ThreadYes
@@ -215,7 +216,7 @@ func (c *Cluster) HasLostConnection(i *Server) bool {
 	})
 }
 
-// KeepsConnecting says that a receiver has had time to connect, and that a new attempt could
+// KeepsConnecting reports whether a receiver has had time to connect, and a new attempt could
 // succeed. An attempt at a former address of the source lasts for replica_net_timeout.
 func (c *Cluster) KeepsConnecting(i *Server, x *Channel) bool {
 	if x == nil || x.IO != topology.ThreadConnecting || x.IOErrno == topology.AccessDenied {
@@ -227,7 +228,7 @@ func (c *Cluster) KeepsConnecting(i *Server, x *Channel) bool {
 	})
 }
 
-// WouldDisconnect says which replica would lose its connection if a server connected to a
+// WouldDisconnect names the replica that would lose its connection if a server connected to a
 // source; nil if none would. A source keeps one connection for each ID. The two replicas would
 // disconnect each other without end, and MariaDB can hang then.
 func (c *Cluster) WouldDisconnect(i *Server, source topology.Addr) *reason.Reason {

@@ -10,22 +10,24 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// IsReader says that a server is a reader that may stay. A stale one is judged like a new one.
+// IsReader reports whether the route lists a server as a reader, and not as one whose data are too
+// old.
 func (c *Cluster) IsReader(i *Server) bool {
 	return slices.ContainsFunc(c.Snapshot.Route.Readers, func(r topology.Reader) bool {
 		return r.Addr == i.Addr && !r.Stale
 	})
 }
 
-// isWithdrawn says that a server gets no new reads, but that running ones can end at any time.
+// isWithdrawn reports whether a server must get no new reads: it is the old primary of a
+// switchover, is in a downtime, or has a stopped source. Running reads may continue.
 func (c *Cluster) isWithdrawn(i *Server) bool {
 	in := c.Intent
 	isSteppingDown := in != nil && in.Kind == model.KindSwitchover && i.Addr == in.From
 	return isSteppingDown || c.Downtime(i.Addr) != nil || c.hasStoppedSource(i)
 }
 
-// isUsable says that a server is a replica of the writer that can answer reads. A reader that a
-// new leader has not heard of yet stays. During a recovery only a dead one is removed.
+// isUsable reports whether a server is a replica of the writer that can answer reads. A reader that
+// a new leader has not heard of yet stays. During a recovery only a dead one is removed.
 func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 	serves := c.IsReader(i)
 	switch {
@@ -40,7 +42,7 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 		!c.MayBeForeignPrimary(i)
 }
 
-// isStale says that the data of a usable replica are too old, or are no longer updated.
+// isStale reports whether the data of a usable replica are too old, or are no longer updated.
 //
 // A replica that serves reads stays until it lags by more than max_lag, or stops. A new one must
 // lag by at most half of that, with both threads running. So a lag around the limit does not change
@@ -70,7 +72,7 @@ func (c *Cluster) isStale(i *Server) bool {
 	return !isReplicating || !known || lag > limit/2
 }
 
-// wouldFailReads says that a server lacks data or refuses applications.
+// wouldFailReads reports whether a server lacks data or refuses applications.
 func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
 	if i.IsTainted() || c.DescribeOwnFilters(i) != nil {
 		return true
@@ -84,13 +86,13 @@ func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
 	return lacksAccounts
 }
 
-// hasStoppedSource says that replication is stopped on a server between the primary and a
+// hasStoppedSource reports whether replication is stopped on a server between the primary and a
 // replica.
 func (c *Cluster) hasStoppedSource(i *Server) bool {
 	return slices.ContainsFunc(c.Between(i), func(s *Server) bool { x, _ := s.StoppedChannel(); return x != nil })
 }
 
-// Serves says whether a server can answer the reads of a route to a writer. It is unknown if the
+// Serves returns whether a server can answer the reads of a route to a writer. It is unknown if the
 // server gets no new reads, but may finish the running ones.
 func (c *Cluster) Serves(i *Server, writer topology.Addr) Verdict {
 	switch isWithdrawn := c.isWithdrawn(i); {
@@ -114,8 +116,8 @@ func (c *Cluster) MeasuredLag(a topology.Addr) time.Duration {
 	return 0
 }
 
-// CanWriterServe says that the writer of a route can answer reads: it is not dead, and has not lost
-// transactions that a replica has.
+// CanWriterServe reports whether the writer of a route can answer reads: it is not dead, and has
+// not lost transactions that a replica has.
 func (c *Cluster) CanWriterServe(writer topology.Addr) bool {
 	if c.IsDead(writer) {
 		return false

@@ -111,7 +111,7 @@ func (s *Server) SilentFor() *topology.Duration {
 	return x.Silence
 }
 
-// DescribeBacklog says what a replica still lacks of a goal, or by how much it lags; nil if it
+// DescribeBacklog describes what a replica still lacks of a goal, or by how much it lags; nil if it
 // has caught up. A delayed replica only has to receive the goal.
 func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) *reason.Reason {
 	has := s.Executed

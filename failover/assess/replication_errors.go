@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// remedy says what Remora does about a replication thread that stopped with an error.
+// remedy describes what Remora does about a replication thread that stopped with an error.
 type remedy int
 
 // The remedies, the most severe first.
@@ -221,8 +221,8 @@ func stoppedBy(src *topology.Source) []Stop {
 	return stops
 }
 
-// RemedyOf says what to do about a channel that errors stopped. If one of them needs an operator,
-// Remora does nothing.
+// RemedyOf returns what Remora does about a channel that errors have stopped. If one of them needs
+// an operator, Remora does nothing.
 func RemedyOf(stops []Stop) remedy {
 	if len(stops) == 0 {
 		return ByHand
@@ -234,7 +234,7 @@ func RemedyOf(stops []Stop) remedy {
 	return first
 }
 
-// String says what an error means: "error 1062 (duplicate key)".
+// String returns the number and the meaning of the error: "error 1062 (duplicate key)".
 func (s Stop) String() string {
 	switch {
 	case s.Means != "":

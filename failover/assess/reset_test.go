@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/test/scene"
 )
 
-// unchanged says how long replicas have received nothing.
+// unchanged sets for how long the replicas have received nothing.
 func unchanged(b *scene.Builder, d time.Duration, names ...string) *scene.Builder {
 	for _, name := range names {
 		b.Inst(name).State.UnchangedFor = topology.Duration(d)

@@ -53,9 +53,9 @@ func (c *Cluster) Unacknowledged() []topology.Addr {
 	return have
 }
 
-// hasWaiting says that a replica has the transactions that wait for acknowledgements. On MySQL the
-// primary does not count them as executed if it waits after the sync. A replica that is further
-// ahead has other transactions with the same GTIDs.
+// hasWaiting reports whether a replica has the transactions that wait for acknowledgements. On
+// MySQL the primary does not count them as executed if it waits after the sync. A replica that is
+// further ahead has other transactions with the same GTIDs.
 func (c *Cluster) hasWaiting(r *Server) bool {
 	if !c.Primary.Below(r).Extra().Empty() || !c.aheadOfPrimary(r).Empty() {
 		return false
@@ -68,9 +68,10 @@ func (c *Cluster) hasWaiting(r *Server) bool {
 	return true
 }
 
-// IsFirstCatchUp says that the primary never had enough replicas: there are too few, or they still
-// receive old transactions. They acknowledge new commits only after that, which may take hours, and
-// waiting would make no commit safer. After a restart of the primary this is unknown, and false.
+// IsFirstCatchUp reports whether the primary never had enough replicas: there are too few, or they
+// still receive old transactions. They acknowledge new commits only after that, which may take
+// hours, and waiting would make no commit safer. After a restart of the primary this is unknown,
+// and false.
 func (c *Cluster) IsFirstCatchUp(want int) bool {
 	filled := 0
 	for _, i := range c.Servers {
@@ -84,8 +85,8 @@ func (c *Cluster) IsFirstCatchUp(want int) bool {
 // filledWithin is how many transactions may be missing on a replica that once had all.
 const filledWithin = 10_000
 
-// hasCaughtUpOnce says that a server has received everything once, or may have done so before it
-// was lost.
+// hasCaughtUpOnce reports whether a server has received everything once, or may have done so before
+// it was lost.
 func (c *Cluster) hasCaughtUpOnce(i *Server) bool {
 	if i.state == nil {
 		return i.Reach == topology.Down // otherwise it was just discovered, and will be read soon
@@ -95,10 +96,10 @@ func (c *Cluster) hasCaughtUpOnce(i *Server) bool {
 	return lacks == 0 || (!i.Receives(c.PrimaryAddr) && !received.Empty() && lacks <= filledWithin)
 }
 
-// Commits says how the commits of a server wait for semi-sync acknowledgements.
+// Commits describes how the commits of a server wait for semi-sync acknowledgements.
 type Commits struct {
-	// IsEnabled says that semi-sync is on for the role of a source, and Wait that it is in effect.
-	// WaitForever says that nothing ends the wait except acknowledgements.
+	// IsEnabled is true if semi-sync is on for the role of a source, and Wait if it is in effect.
+	// WaitForever is true if only acknowledgements end the wait.
 	IsEnabled, Wait, WaitForever bool
 	HasNoPlugin                  bool
 	// Required is the number of acknowledgements for a commit, Clients that of connected semi-sync
@@ -113,13 +114,13 @@ func commitsOf(s topology.SemiSync) Commits {
 		HasNoPlugin: s.NoSource, Required: s.WaitCount, Clients: s.Clients, Waiting: s.Waiting, Stalled: s.Stalled.D()}
 }
 
-// LackReplicas says that too few semi-sync replicas are connected for a commit.
+// LackReplicas reports whether too few semi-sync replicas are connected for a commit.
 func (x Commits) LackReplicas() bool { return x.Wait && x.Clients < max(x.Required, 1) }
 
 // StalledFor is how long commits may be blocked although enough semi-sync replicas are connected.
 const StalledFor = 2 * time.Second
 
-// CanCommit says whether semi-sync lets the commits of a server succeed.
+// CanCommit returns whether semi-sync lets the commits of a server succeed.
 //
 // A source counts only new confirmations. If a replica received a transaction from another server,
 // or its confirmation was lost, it reconnects after that position, and the session stalls.
@@ -154,13 +155,13 @@ func (s *Server) CanCommit() Verdict {
 	return yes
 }
 
-// HasEnoughAcknowledgers says that a server is a semi-sync primary, and that as many replicas are
+// HasEnoughAcknowledgers reports whether a server is a semi-sync primary, and as many replicas are
 // connected as its commits wait for.
 func (s *Server) HasEnoughAcknowledgers() bool {
 	return s.Fresh() && s.TakesChanges() && s.Commits.IsEnabled && s.Commits.Clients >= max(1, s.Commits.Required)
 }
 
-// Acknowledges says whether a server acknowledges the commits of a source. Yes means that Remora
+// Acknowledges returns whether a server acknowledges the commits of a source. Yes means that Remora
 // can rely on it. Unknown means that it may acknowledge some.
 func (s *Server) Acknowledges(source topology.Addr) Verdict {
 	switch x := s.ChannelTo(source); {
@@ -185,20 +186,20 @@ func (c *Cluster) Acknowledgers(source topology.Addr) []*Server {
 	return xslices.Filter(c.Servers, func(s *Server) bool { return s.Acknowledges(source).Answer == Yes })
 }
 
-// CanAcknowledge says that Remora may let a replica acknowledge. It needs the plugin, and must have
-// no unfinished clone. A delayed replica does not count, because others could not get its
+// CanAcknowledge reports whether Remora may let a replica acknowledge. It needs the plugin, and
+// must have no unfinished clone. A delayed replica does not count, because others could not get its
 // transactions before the delay is over.
 func (s *Server) CanAcknowledge() bool {
 	return s.WasRead() && !s.IsDelayed() && !s.LacksReplicaPlugin() && s.Record.Cloning == nil
 }
 
-// LacksReplicaPlugin says that MySQL has not loaded the semi-sync plugin for replicas.
+// LacksReplicaPlugin reports whether MySQL has not loaded the semi-sync plugin for replicas.
 func (s *Server) LacksReplicaPlugin() bool { return s.state.SemiSync.NoReplica }
 
-// IsSemiSyncReplica says that a server would acknowledge if it received from a source.
+// IsSemiSyncReplica reports whether a server would acknowledge if it received from a source.
 func (s *Server) IsSemiSyncReplica() bool { return s.WasRead() && s.state.UsesSemiSync() }
 
-// Unmet says which semi-sync settings of a server differ from a plan; nil if none do.
+// Unmet describes which semi-sync settings of a server differ from a plan; nil if none do.
 func (s *Server) Unmet(plan *model.SemiSyncPlan) *reason.Reason {
 	if s == nil {
 		return nil
@@ -206,7 +207,8 @@ func (s *Server) Unmet(plan *model.SemiSyncPlan) *reason.Reason {
 	return plan.Unmet(s.state)
 }
 
-// MustReconnectFor says that a replica has to restart its receiver to use a semi-sync setting.
+// MustReconnectFor reports whether a replica has to restart its receiver to use a semi-sync
+// setting.
 func (s *Server) MustReconnectFor(plan *model.SemiSyncPlan) bool {
 	return plan != nil && s.WasRead() &&
 		(plan.Replica != s.state.SemiSync.ReplicaActive || plan.Replica != s.state.SemiSync.ReplicaEnabled)
@@ -218,7 +220,7 @@ func (s *Server) WithoutWaiting() *model.SemiSyncPlan {
 	return &model.SemiSyncPlan{Replica: s.state.SemiSync.ReplicaEnabled}
 }
 
-// HasWaitingCommits says that sessions wait for acknowledgements that do not arrive.
+// HasWaitingCommits reports whether sessions wait for acknowledgements that do not arrive.
 func (s *Server) HasWaitingCommits() bool {
 	why := s.CanCommit().Reason
 	return why == Blocked || why == Stalled

@@ -18,16 +18,16 @@ import (
 // A server can start and stop acknowledging between two readings without Remora's help. No record
 // shows that.
 
-// isListed says that the last reading of the primary names a server as a connected replica.
+// isListed reports whether the last reading of the primary names a server as a connected replica.
 func (c *Cluster) isListed(i *Server) bool {
 	ref := c.primaryReading()
 	return ref != nil && ref.SemiSync.Clients > 0 &&
 		slices.ContainsFunc(ref.Replicas, func(a topology.Addr) bool { return c.Resolve(a) == i.Addr })
 }
 
-// isAbsent says that a server was no semi-sync client at the last reading of the primary. The list
-// of replicas proves that if Remora knows all names in it. Otherwise every client must be another
-// replica that says so itself.
+// isAbsent reports whether a server was no semi-sync client at the last reading of the primary. The
+// list of replicas proves that if Remora knows all names in it. Otherwise every client must be
+// another replica that says so itself.
 func (c *Cluster) isAbsent(i *Server) bool {
 	ref := c.primaryReading()
 	if ref == nil || c.isListed(i) {
@@ -151,16 +151,17 @@ func (c *Cluster) clearAcks() {
 	}
 }
 
-// isHeld says that enough servers which still acknowledge have everything within a bound.
+// isHeld reports whether the transactions of a bound are on as many servers as a commit needs. Only
+// servers count for which [Server.holdsAllItAcked] is true.
 func (c *Cluster) isHeld(b *model.Bound) bool {
 	return b != nil && c.requiredAcknowledgements() <= len(xslices.Filter(c.Servers, func(o *Server) bool {
-		return o.keepsAcknowledging() && c.hasReached(o, b)
+		return o.holdsAllItAcked() && c.hasReached(o, b)
 	}))
 }
 
-// keepsAcknowledging says that a failover would wait for this server, and that it still has all
-// that it has acknowledged.
-func (s *Server) keepsAcknowledging() bool {
+// holdsAllItAcked reports whether the server is recorded as acknowledging, and still has everything
+// that it has acknowledged. A failover would wait for such a server.
+func (s *Server) holdsAllItAcked() bool {
 	r := s.Record
 	isRecorded := r.Acks.May && r.Acks.Until == nil
 	if !isRecorded || !s.Fresh() {
@@ -170,8 +171,8 @@ func (s *Server) keepsAcknowledging() bool {
 	return !hasRestarted && r.Cloning == nil && !s.IsRelaxed()
 }
 
-// hasReached says that a replica has everything within a bound. Without GTID, a bound names no
-// transactions, so the replica must have caught up with a living primary.
+// hasReached reports whether a replica has everything within a bound. Without GTID, a bound names
+// no transactions, so the replica must have caught up with a living primary.
 func (c *Cluster) hasReached(s *Server, b *model.Bound) bool {
 	if !b.IsIn(s.state.Received()) {
 		return false
@@ -184,8 +185,8 @@ func (c *Cluster) hasReached(s *Server, b *model.Bound) bool {
 	return hasCaughtUp && c.Primary.Fresh() && s.Receives(c.PrimaryAddr)
 }
 
-// hasUnnamedRelayLog says that a replica has received transactions that no GTID set names. MariaDB
-// reports the content of a relay log only with GTID positioning.
+// hasUnnamedRelayLog reports whether a replica has received transactions that no GTID set names.
+// MariaDB reports the content of a relay log only with GTID positioning.
 func (c *Cluster) hasUnnamedRelayLog(i *Server) bool {
 	return i.Traits.DropsRelayLog &&
 		slices.ContainsFunc(i.Channels, func(x *Channel) bool { return x.LacksGTID && x.raw.ReadTo != x.raw.AppliedTo })
@@ -215,8 +216,8 @@ type AckQuorum struct {
 	All, Needed int
 }
 
-// QuorumFor says whether the servers with a promoted server and its donor, which may be nil, have
-// every acknowledged commit. It is the only answer to "who may have acknowledged?".
+// QuorumFor returns who may have acknowledged commits, and whether a promoted server and its donor,
+// which may be nil, have all these commits. No other function answers that.
 func (c *Cluster) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 	var has gtid.Set
 	for _, i := range []*Server{promoted, donor} {
@@ -266,31 +267,34 @@ func (c *Cluster) describeStrangers(has gtid.Set, spare int) *reason.Reason {
 		cmp.Or(c.notIgnored().String(), "a semi-sync client"), c.PrimaryAddr)
 }
 
-// mayHaveDiscarded says that a replica may have lost acknowledged commits that no other one has.
+// mayHaveDiscarded reports whether a replica may have lost acknowledged commits that no other one
+// has.
 func (c *Cluster) mayHaveDiscarded(i *Server) bool {
 	r := i.Record
 	return !i.state.Lost.Empty() || i.state.BootID() != r.BootID || r.Acks.Discarded != nil
 }
 
-// canBound says that the last reading of the primary contains all that a server has acknowledged,
-// if it was absent then: Remora has not started it since, and the primary has lost nothing.
+// canBound reports whether the last reading of the primary contains all that a server has
+// acknowledged, if it was absent then: Remora has not started it since, and the primary has lost
+// nothing.
 func (c *Cluster) canBound(i *Server) bool {
 	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && c.showsAllSent()
 }
 
-// showsAllSent says that the last reading of the primary has all transactions that it has sent.
+// showsAllSent reports whether the last reading of the primary has all transactions that it has
+// sent.
 func (c *Cluster) showsAllSent() bool {
 	ref := c.primaryReading()
 	return c.wasTakingChanges() || (!ref.MayLoseCommits && ref.Lost.Empty())
 }
 
-// ackPositionIsFinal says that a server cannot have acknowledged a client's commit since it was
-// read.
+// ackPositionIsFinal reports whether a server cannot have acknowledged a client's commit since it
+// was read.
 func (c *Cluster) ackPositionIsFinal(i *Server) bool {
 	return i.Fresh() || c.wasStoppedForGood(i) || c.wasMovedAway(i)
 }
 
-// wasStoppedForGood says that the open recovery has stopped a replica, and that a restart of that
+// wasStoppedForGood reports whether the open recovery has stopped a replica, and a restart of that
 // replica would change nothing: it cannot acknowledge again, or no proxy sends writes any more.
 func (c *Cluster) wasStoppedForGood(i *Server) bool {
 	if !c.HasLeft(i) {
@@ -299,7 +303,8 @@ func (c *Cluster) wasStoppedForGood(i *Server) bool {
 	return !c.CanReturn(i) || c.Snapshot.WasFencedBefore(i.ReadAt, c.Intent.Epoch)
 }
 
-// wasMovedAway says that a replica has lost its channel to the old primary in the open recovery.
+// wasMovedAway reports whether a replica has lost its channel to the old primary in the open
+// recovery.
 func (c *Cluster) wasMovedAway(i *Server) bool {
 	in := c.Intent
 	if in == nil || !slices.Contains(in.Replicas, i.Addr) {

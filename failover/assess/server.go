@@ -31,14 +31,14 @@ type Server struct {
 	Channels []*Channel
 	Commits  Commits
 
-	// Restarted says that the server has another boot ID than the ledger knows. For the primary, that
-	// is the last run in which it accepted writes. No record changes during a recovery.
+	// Restarted is true if the server has another boot ID than the ledger knows. For the primary, the
+	// ledger knows the last run in which it accepted writes. No record changes during a recovery.
 	Restarted bool
-	// IsTopServer says that the transactions of an upstream enter a standby here, or may. After a
+	// IsTopServer is true if the transactions of an upstream enter a standby here, or may. After a
 	// failover, that is also true for the former top server until its channel is removed.
 	IsTopServer bool
-	// Integrity says whether the server has the rows that its history claims. It is no if rows are
-	// certainly missing, and unknown if they may be.
+	// Integrity is Yes if the server has the rows that its GTIDs claim, No if rows are certainly
+	// missing, and Unknown if they may be.
 	Integrity Verdict
 	// Executed and Received are its transactions, without and with those in its relay logs.
 	Executed, Received History
@@ -60,16 +60,16 @@ type Settings struct {
 	BinlogFormat, BinlogFilters, GTIDMode string
 	LogBin, GTIDStrict, SuperReadOnly     bool
 	ReportedAs                            topology.Addr // report_host and report_port
-	// LogsReplicated says that other servers could replicate from it.
+	// LogsReplicated is true if the server writes the transactions that it applies to its binary log.
 	LogsReplicated, LogClosed, MayLoseCommits bool
 	PersistedWritable                         []string
 	Events                                    *topology.Events
 	Connections, MaxConnections               int
-	// Obstacle says why applications cannot write although the server is not read-only.
+	// Obstacle is the reason why applications cannot write although the server is not read-only.
 	Obstacle *reason.Reason
-	// Unread says which optional parts of the reading have failed.
+	// Unread describes which optional parts of the reading have failed.
 	Unread string
-	// EventsError says which limit the last listing of the events has exceeded.
+	// EventsError describes which limit the last listing of the events has exceeded.
 	EventsError string
 }
 
@@ -83,11 +83,11 @@ type Channel struct {
 	IOErrno, SQLErrno          int
 	// Stops are the errors of the stopped threads, the worst first.
 	Stops []Stop
-	// LacksGTID says that the channel does not use GTID positioning although the cluster does.
+	// LacksGTID is true if the channel does not use GTID positioning although the cluster does.
 	GTID, LacksGTID, NeverConnected bool
 	// HasOldPosition is [topology.Source.HasOldPosition].
 	HasOldPosition bool
-	// HasUntil says that a person has told the applier where to stop.
+	// HasUntil is true if a person has told the applier where to stop.
 	HasUntil               bool
 	Delay, HeartbeatPeriod topology.Duration
 	// Silence is the time since the last event; nil: unknown. The source counts as silent after
@@ -138,10 +138,11 @@ func (c *Cluster) newChannel(src *topology.Source) *Channel {
 		HasOldPosition: src.HasOldPosition, raw: src}
 }
 
-// Fresh says that the server is up, so that its reading is recent.
+// Fresh reports whether the sidecars reach the server, so that its reading is recent. It accepts
+// nil.
 func (s *Server) Fresh() bool { return s.WasRead() && s.Reach == topology.Up }
 
-// WasRead says that there is a reading, however old it is.
+// WasRead reports whether there is a reading, however old it is.
 func (s *Server) WasRead() bool { return s != nil && s.state != nil }
 
 // BootID changes with each start of the server.
@@ -152,7 +153,7 @@ func (s *Server) BootID() string {
 	return s.state.BootID()
 }
 
-// RestartedSince says that the server has another boot ID than a known one.
+// RestartedSince reports whether the server has another boot ID than a known one.
 func (s *Server) RestartedSince(run string) bool { return s != nil && s.state.RestartedSince(run) }
 
 // RoundTrip returns the longest round trip from a sidecar to the server; zero if none is known.
@@ -163,15 +164,16 @@ func (s *Server) RoundTrip() topology.Duration {
 	return (&topology.Server{Views: s.Views}).RoundTrip()
 }
 
-// Writable says that the server is not read-only.
+// Writable reports whether the server is not read-only.
 func (s *Server) Writable() bool { return s != nil && s.state.Writable() }
 
-// TakesChanges says that new transactions can enter the cluster at the server: from clients, or
-// from the upstream of a standby. Only the primary may do that.
+// TakesChanges reports whether the server is writable, or is the top server of a standby. New
+// transactions then enter the cluster there, which only the primary may allow.
 func (s *Server) TakesChanges() bool { return s.Writable() || (s != nil && s.IsTopServer) }
 
-// RefusesChanges says that not even a privileged application can write to the server, and that it
-// is no top server.
+// RefusesChanges reports whether the server is fully read-only, also for privileged accounts, and
+// is no top server. It is not the opposite of [Server.TakesChanges]: both are false for MySQL with
+// read_only but without super_read_only.
 func (s *Server) RefusesChanges() bool { return s != nil && isFullyReadOnly(s.state) && !s.IsTopServer }
 
 // isFullyReadOnly requires super_read_only on MySQL, because accounts with SUPER or
@@ -188,26 +190,27 @@ func (s *Server) ReadOnlyWords() string {
 	return "read_only=1"
 }
 
-// IsReplica says whether a source is configured, even if replication is stopped.
+// IsReplica reports whether a source is configured, even if replication is stopped.
 func (s *Server) IsReplica() bool { return s != nil && len(s.Channels) > 0 }
 
-// MultiSource says whether the server has several sources, each with its own channel.
+// MultiSource reports whether the server has several sources, each with its own channel.
 func (s *Server) MultiSource() bool { return s != nil && len(s.Channels) > 1 }
 
-// IsLeftAlone says that Remora neither moves a replica nor relies on it, because it has several
-// sources, another tool manages it, or its data are incomplete.
+// IsLeftAlone reports whether Remora neither moves a replica nor relies on it, because it has
+// several sources, another tool manages it, or its data are incomplete.
 func (s *Server) IsLeftAlone() bool { return s.state.IsUnmanaged() || s.Record.Cloning != nil }
 
-// MayBeMoved says that a failover may change the source of the server without anybody's consent.
+// MayBeMoved reports whether a failover may change the source of the server without anybody's
+// consent.
 func (s *Server) MayBeMoved() bool { return !s.IsLeftAlone() && !s.Record.Held.Any() }
 
-// IsDelayed says that a replica has a configured delay.
+// IsDelayed reports whether a replica has a configured delay.
 func (s *Server) IsDelayed() bool { return s.IsReplica() && s.Channel().Delay > 0 }
 
-// IsTainted says that something suggests that the server lacks data, see [Server.Integrity].
+// IsTainted reports whether the server lacks rows or may lack them, see [Server.Integrity].
 func (s *Server) IsTainted() bool { return s != nil && s.Integrity.Reason != "" }
 
-// HasTooManyConnections says that the server has reached its maximum number of connections.
+// HasTooManyConnections reports whether the server has reached its maximum number of connections.
 func (s *Server) HasTooManyConnections() bool { return s != nil && s.state.HasTooManyConnections() }
 
 // Channel returns the default channel, or else the first one; nil if there is none.
@@ -234,12 +237,12 @@ func (s *Server) ChannelNames() string {
 	})
 }
 
-// Replicates says that the server is up, and that both threads of its channel are running.
+// Replicates reports whether the server is up, and both threads of its channel are running.
 func (s *Server) Replicates() bool { return s.Fresh() && s.IsReplica() && s.Channel().Runs() }
 
-// Receives says that a replica certainly still receives from a source: its current reading shows a
-// connected IO thread that has not been silent for too long. A stopped SQL thread says nothing
-// about the source.
+// Receives reports whether a replica certainly still receives from a source: its current reading
+// shows a connected IO thread that has not been silent for too long. A stopped SQL thread says
+// nothing about the source.
 func (s *Server) Receives(source topology.Addr) bool {
 	x := s.ChannelTo(source)
 	if !s.Fresh() || x == nil || x.IO != topology.ThreadYes {
@@ -294,37 +297,39 @@ func (s *Server) ReplacedView() *topology.View {
 	return nil
 }
 
-// HasEnded says that the host of the server refuses connections, so that its process has ended.
+// HasEnded reports whether the host of the server refuses connections, so that its process has
+// ended.
 func (s *Server) HasEnded() bool {
 	return slices.ContainsFunc(s.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
 }
 
-// Lists says that a program is connected to the server as a replica under an address.
+// Lists reports whether a program is connected to the server as a replica under an address.
 func (s *Server) Lists(a topology.Addr) bool {
 	return s.WasRead() && slices.Contains(s.state.Replicas, a)
 }
 
-// HasReplicas says that any program is connected to the server as a replica.
+// HasReplicas reports whether any program is connected to the server as a replica.
 func (s *Server) HasReplicas() bool {
 	return s.WasRead() && len(s.state.Replicas)+s.state.UnnamedReplicas > 0
 }
 
-// SharesID says that a source cannot tell two replicas apart.
+// SharesID reports whether two servers have the same server_uuid, or server_id on MariaDB. A source
+// cannot tell them apart.
 func (s *Server) SharesID(o *Server) bool { return s.state.ID() != "" && s.state.ID() == o.state.ID() }
 
-// Runs says that both threads are running.
+// Runs reports whether both threads are running.
 func (x *Channel) Runs() bool { return x.IO == topology.ThreadYes && x.SQL == topology.ThreadYes }
 
-// IsStopped says that at least one thread is stopped.
+// IsStopped reports whether at least one thread is stopped.
 func (x *Channel) IsStopped() bool { return x.IO == topology.ThreadNo || x.SQL == topology.ThreadNo }
 
-// IsIdle says that the IO thread is stopped, and that neither thread has an error.
+// IsIdle reports whether the IO thread is stopped, and neither thread has an error.
 func (x *Channel) IsIdle() bool {
 	return x.IO == topology.ThreadNo && x.IOError == "" && x.SQLError == ""
 }
 
-// IsStoppedManually says that a thread stopped without an error. An error of one thread does not
-// stop the other one.
+// IsStoppedManually reports whether a thread stopped without an error. An error of one thread does
+// not stop the other one.
 func (x *Channel) IsStoppedManually() bool {
 	return stoppedThreads(x).Any()
 }
@@ -337,16 +342,16 @@ func (s *Server) ID() string {
 	return s.state.ID()
 }
 
-// HasIDOfPrimary says that another server has the server_id of the primary.
+// HasIDOfPrimary reports whether this server is not the primary, but has the primary's server_id.
 func (s *Server) HasIDOfPrimary() bool { return s != nil && s.cluster.hasIDOfPrimary(s) }
 
-// IsSameProcess says that two readings are from one running server.
+// IsSameProcess reports whether two readings are from one running server.
 func (s *Server) IsSameProcess(o *Server) bool {
 	return s.state.Boot != "" && s.state.Boot == o.state.Boot && s.state.Machine == o.state.Machine
 }
 
-// CannotApply says that an error keeps a replica from applying its relay log. A stop within an
-// incomplete transaction is no such error, nor is one of a strict mode that is off now.
+// CannotApply reports whether an error keeps a replica from applying its relay log. A stop within
+// an incomplete transaction is no such error, nor is one of a strict mode that is off now.
 func (s *Server) CannotApply() bool {
 	x := s.Channel()
 	hasApplierFailed := x != nil && x.SQL == topology.ThreadNo && x.SQLError != ""

@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// isNewSite says that the ledger does not know the role of the site yet.
+// isNewSite reports whether the ledger does not know the role of the site yet.
 func (c *Cluster) isNewSite() bool {
 	hasRole := c.Upstream.IsSet() && c.Upstream.Role != policy.RoleWritable
 	return hasRole && c.Input.Site == nil && c.Snapshot.Route.Epoch == 0
@@ -49,7 +49,7 @@ func (c *Cluster) firstSite() model.Site {
 	return asking
 }
 
-// RefuseFirstRoute says why the role of a new site is unclear; nil if it is clear.
+// RefuseFirstRoute returns the reason why the role of a new site is unclear; nil if it is clear.
 func (c *Cluster) RefuseFirstRoute() *model.Refusal {
 	hasAsked := c.Upstream.Report != nil || c.Upstream.ReportError != ""
 	if c.isNewSite() && c.Upstream.Site != "" && !hasAsked {
@@ -81,8 +81,8 @@ func (c *Cluster) RefuseFirstRoute() *model.Refusal {
 	return nil
 }
 
-// IsStandby says that the cluster is the standby of an upstream. Without a ledger, the last route
-// says so until a server is writable.
+// IsStandby reports whether the cluster is the standby of an upstream. Without a ledger, the last
+// route decides until a server is writable.
 func (c *Cluster) IsStandby() bool {
 	if c.Site.State != "" {
 		return c.Site.State == model.SiteStandby
@@ -103,8 +103,8 @@ func (c *Cluster) NextTopServer() topology.Addr {
 	return ""
 }
 
-// IsRewritingHistory says that the servers differ on purpose, because a revert or a rebuild has
-// changed only some of them so far. No repair may connect them meanwhile.
+// IsRewritingHistory reports whether the servers differ on purpose, because a revert or a rebuild
+// has changed only some of them so far. No repair may connect them meanwhile.
 func (c *Cluster) IsRewritingHistory() bool {
 	return !c.Site.Reverting.Empty() || c.NextTopServer() != ""
 }

@@ -17,17 +17,17 @@ import (
 // upstreamValidFor is how long a reading of the upstream or a report of the other site is current.
 const upstreamValidFor = 3 * time.Second
 
-// FollowsUpstream says that the primary must replicate from the upstream.
+// FollowsUpstream reports whether the primary must replicate from the upstream.
 func (c *Cluster) FollowsUpstream() bool {
 	return c.Upstream.IsSet() && (c.Upstream.Role == policy.RoleWritable || c.Site.State == model.SiteStandby)
 }
 
-// IsChangingRole says that the site is between its roles, so that its primary gets no writes.
+// IsChangingRole reports whether the site is between its roles, so that its primary gets no writes.
 func (c *Cluster) IsChangingRole() bool {
 	return c.Site.State != "" && c.Site.State != model.SiteActive && c.Site.State != model.SiteStandby
 }
 
-// isOfOtherSite says that a server is the top server of a standby of this cluster.
+// isOfOtherSite reports whether a server is the top server of a standby of this cluster.
 func (c *Cluster) isOfOtherSite(st *topology.State) bool {
 	if st == nil || st.Upstream == nil {
 		return false
@@ -63,7 +63,7 @@ func (c *Cluster) isTopServer(s *Server) bool {
 	return hasChannel || (c.Site.State == model.SiteStandby && !s.IsReplica())
 }
 
-// relaysUpstream says that the transactions of the upstream enter the cluster at a server.
+// relaysUpstream reports whether the transactions of the upstream enter the cluster at a server.
 func (c *Cluster) relaysUpstream(s *Server) bool {
 	leads := s.Addr == c.Snapshot.Route.Writer || (c.IsBeingPromoted(s.Addr) && !s.IsReplica())
 	return leads && (c.FollowsUpstream() || c.Site.State == model.SiteOpening)
@@ -101,10 +101,10 @@ func (c *Cluster) withoutRelayed(set gtid.Set) gtid.Set {
 	return filterSet(set, func(entry string) bool { return slices.Contains(local, originOf(entry)) })
 }
 
-// IsReadOnly says that a current reading shows that clients cannot write to a server.
+// IsReadOnly reports whether a current reading shows that clients cannot write to a server.
 func (s *Server) IsReadOnly() bool { return s.Fresh() && isFullyReadOnly(s.state) }
 
-// IsOpen says that a current reading shows that clients can write to a server.
+// IsOpen reports whether a current reading shows that clients can write to a server.
 func (s *Server) IsOpen() bool { return s.Fresh() && s.state.Writable() }
 
 // UpstreamChannel returns the channel from the upstream; nil if there is none.
@@ -125,7 +125,7 @@ func (s *Server) UpstreamLag() time.Duration {
 	return 0
 }
 
-// Has says that a history contains the newest transactions of a set.
+// Has reports whether the history contains the newest transaction of each origin in a set.
 func (h History) Has(set gtid.Set) bool { return h.Contains(whole(set.Heads())) == Yes }
 
 // OtherSite returns the current report of the other site; nil if there is none.
@@ -254,14 +254,14 @@ func (c *Cluster) sharedDomain(source *model.UpstreamReading) gtid.Set {
 	return own.Subtract(own.OutsideDomainsOf(source.Executed)).Subtract(source.Executed)
 }
 
-// isUpstreamHeld says that a person has stopped the primary's channel from the upstream.
+// isUpstreamHeld reports whether a person has stopped the primary's channel from the upstream.
 func (c *Cluster) isUpstreamHeld(x *Channel) bool {
 	hasRun := !x.NeverConnected && c.Site.ChannelBoot == c.Primary.AddrAndBootID()
 	return hasRun && x.IsStoppedManually() && !c.Primary.IsInterrupted(x)
 }
 
-// WhyNotFollow says why Remora does not point the channel of the readable primary to the right
-// source; nil if it may.
+// WhyNotFollow returns the reason why Remora does not point the channel of the readable primary to
+// the right source; nil if it may.
 func (c *Cluster) WhyNotFollow() *reason.Reason {
 	source, why := c.UpstreamSource()
 	x := c.Primary.UpstreamChannel()
@@ -282,8 +282,8 @@ func (c *Cluster) WhyNotFollow() *reason.Reason {
 	return c.WhyNotReplaceChannel()
 }
 
-// WhyNotReplaceChannel says why a new channel would apply other transactions than the present one,
-// or than the last one that has run; nil if it would not.
+// WhyNotReplaceChannel returns the reason why a new channel would apply other transactions than the
+// present one, or than the last one that has run; nil if it would not.
 func (c *Cluster) WhyNotReplaceChannel() *reason.Reason {
 	switch x := c.Primary.UpstreamChannel(); {
 	case x == nil:
@@ -333,16 +333,16 @@ func (s *Server) AddrAndBootID() string { return fmt.Sprint(s.Addr, " ", s.BootI
 // CodeStandbyDiverged is the finding for [Cluster.AheadOfUpstream].
 const CodeStandbyDiverged model.Code = "UpstreamDiverged"
 
-// HasDiverged says that the primary has been ahead of its upstream for so long that the order of
-// the readings cannot explain it.
+// HasDiverged reports whether the primary has been ahead of its upstream for so long that the order
+// of the readings cannot explain it.
 func (c *Cluster) HasDiverged() bool {
 	return !c.AheadOfUpstream().Empty() && slices.ContainsFunc(c.ActiveFindings, func(x model.ActiveFinding) bool {
 		return x.Code == CodeStandbyDiverged && c.Snapshot.TakenAt.Sub(x.Since) > upstreamValidFor
 	})
 }
 
-// WhyNotRevert says why transactions of the primary cannot be reverted; nil if nothing is known
-// against it.
+// WhyNotRevert returns the reason why transactions of the primary cannot be reverted; nil if
+// nothing is known against it.
 func (c *Cluster) WhyNotRevert(extra gtid.Set) *reason.Reason {
 	saved := c.SavingsOf(c.PrimaryAddr, extra)
 	if saved.HasGaps() {
@@ -356,14 +356,15 @@ func (c *Cluster) WhyNotRevert(extra gtid.Set) *reason.Reason {
 	return nil
 }
 
-// NeedsNewCopy says that the channel from the upstream will not run again with the present data.
+// NeedsNewCopy reports whether the channel from the upstream will not run again with the present
+// data.
 func (c *Cluster) NeedsNewCopy() bool {
 	x := c.Primary.UpstreamChannel()
 	isRefused := x != nil && x.isRefused()
 	return c.IsStandby() && (isRefused || c.Site.Obstacle != "" || c.Primary.IsTainted())
 }
 
-// isRefused says that the source cannot continue at the position of the channel.
+// isRefused reports whether the source cannot continue at the position of the channel.
 func (x *Channel) isRefused() bool {
 	const cannotSendLog, cannotSendLogMySQL = 1236, 13114
 	return x.IOErrno == cannotSendLog || x.IOErrno == cannotSendLogMySQL

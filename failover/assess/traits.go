@@ -4,22 +4,22 @@ package assess
 type Traits struct {
 	// Client is the command-line client, and StartReplica the statement that starts replication.
 	Client, StartReplica string
-	// CanClone says that the server can copy another one without an external command.
+	// CanClone is true if the server can copy another one without an external command.
 	CanClone bool
-	// CanInject says that an empty transaction can take any GTID.
+	// CanInject is true if an empty transaction can take any GTID.
 	CanInject bool
-	// HasWaitCount says that commits can wait for more than one acknowledgement.
+	// HasWaitCount is true if commits can wait for more than one acknowledgement.
 	HasWaitCount bool
-	// ConfirmsOnShutdown says that a shutdown reports waiting commits as successful.
+	// ConfirmsOnShutdown is true if a shutdown reports waiting commits as successful.
 	ConfirmsOnShutdown bool
-	// KillEndsWaits says that KILL of one session can end the semi-sync wait of others.
+	// KillEndsWaits is true if KILL of one session can end the semi-sync wait of others.
 	KillEndsWaits bool
-	// DumpThreadsHang says that a semi-sync primary can hang when a replica reconnects.
+	// DumpThreadsHang is true if a semi-sync primary can hang when a replica reconnects.
 	DumpThreadsHang bool
-	// DropsRelayLog says that the relay log is deleted if both threads were stopped. A drain
+	// DropsRelayLog is true if the relay log is deleted if both threads were stopped. A drain
 	// therefore disables GTID positioning for a while.
 	DropsRelayLog bool
-	// ReportsHeartbeatPeriod says that a heartbeat period of 0 means "disabled", and not "unknown".
+	// ReportsHeartbeatPeriod is true if a heartbeat period of 0 means "disabled", and not "unknown".
 	ReportsHeartbeatPeriod bool
 }
 

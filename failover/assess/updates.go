@@ -64,7 +64,8 @@ func (c *Cluster) updatePrimary(r *model.Record) {
 // writtenBackAfter is longer than a kernel keeps a change of a directory only in its cache.
 const writtenBackAfter = 5 * time.Minute
 
-// isDetachmentSettled says that any source of the primary from now on is that of a person.
+// isDetachmentSettled reports whether a restart can no longer bring back the source that the
+// promotion has removed. Any later source of the primary was set by a person.
 func (c *Cluster) isDetachmentSettled(r *model.Record) bool {
 	switch {
 	case c.Intent != nil || !c.Primary.Fresh() || c.primaryReading() == nil:

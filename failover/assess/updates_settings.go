@@ -56,7 +56,8 @@ func (c *Cluster) updateTemporary(i *Server, r *model.Record) {
 	}
 }
 
-// IsInterrupted says that Remora has stopped a thread of a channel, and has to start it again.
+// IsInterrupted reports whether Remora has stopped a thread of a channel, and has to start it
+// again.
 func (s *Server) IsInterrupted(x *Channel) bool {
 	return x != nil && s.Record.Interrupted.On(x.Name).Among(stoppedThreads(x)).Any()
 }
@@ -70,7 +71,8 @@ func (s *Server) InterruptedChannel() *Channel {
 	return x
 }
 
-// respectsStop says that Remora cannot have caused a stop of replication, and must not end it.
+// respectsStop reports whether Remora cannot have caused a stop of replication, and must not end
+// it.
 func (c *Cluster) respectsStop(i *Server) bool {
 	return c.Intent == nil && !c.mayHaveStopped(i) && c.Policy.Repair.Stopped != policy.StoppedStart
 }
@@ -83,7 +85,7 @@ func stoppedThreads(x *Channel) model.Threads {
 	}
 }
 
-// mayHaveStopped says that a step of Remora may have left replication stopped.
+// mayHaveStopped reports whether a step of Remora may have left replication stopped.
 func (c *Cluster) mayHaveStopped(i *Server) bool {
 	r := i.Record
 	hasFailed := slices.ContainsFunc(c.RepairAttempts, func(t model.RepairAttempt) bool {
@@ -121,7 +123,7 @@ func (c *Cluster) updateRestore(i *Server, r *model.Record) {
 	}
 }
 
-// DescribeChangedSettings says what Remora still has to restore on a server; nil if nothing.
+// DescribeChangedSettings describes what Remora still has to restore on a server; nil if nothing.
 func (s *Server) DescribeChangedSettings() *reason.Reason {
 	todo := s.Record.Restore
 	if !s.Fresh() {

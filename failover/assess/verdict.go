@@ -45,7 +45,7 @@ func (v Verdict) Why(reasons ...Reason) *reason.Reason {
 // WhyNot returns the message, or nil if the answer is yes.
 func (v Verdict) WhyNot() *reason.Reason { return reason.If(v.Answer != Yes, "%s", v.Message) }
 
-// Reason says why a verdict has its answer.
+// Reason describes why a verdict has its answer.
 type Reason string
 
 // The reasons.

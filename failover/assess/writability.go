@@ -16,8 +16,8 @@ import (
 // that nobody has changed read_only. It covers a power failure of the whole fleet.
 const unwatched = 10 * time.Minute
 
-// WhyReadOnlyOnPurpose says why somebody may have set the writer read-only; nil if Remora did so,
-// or its configuration at a restart.
+// WhyReadOnlyOnPurpose returns the reason why somebody may have set the writer read-only; nil if
+// Remora did so, or its configuration at a restart.
 func (c *Cluster) WhyReadOnlyOnPurpose() *reason.Reason {
 	r, term := c.Record(c.PrimaryAddr), c.ObservedWriter.Since
 	switch uptime := c.Primary.state.Uptime.D(); {
@@ -32,9 +32,9 @@ func (c *Cluster) WhyReadOnlyOnPurpose() *reason.Reason {
 	return nil
 }
 
-// hasFailedAndReturned says that the old primary of the open recovery has restarted since it was
-// last known to accept writes, or that its lost transactions caused the recovery.
-func (c *Cluster) hasFailedAndReturned(from *Server) bool {
+// restartedOrLostData reports whether the old primary of the open recovery has restarted since it
+// was last known to accept writes, or its lost transactions caused the recovery.
+func (c *Cluster) restartedOrLostData(from *Server) bool {
 	return from.Restarted || c.Intent.Code == CodePrimaryLostTransactions
 }
 
@@ -69,10 +69,10 @@ func (c *Cluster) WhyOthersKeepItReadOnly() *reason.Reason {
 	return nil
 }
 
-// HasMore says that another server has, or may have, transactions that the primary may have lost;
-// nil if not. Transactions that the primary never had do not count if they are saved: errant
-// transactions must not block all writes. Without GTID, a replica that receives has no more than
-// the primary, which sends nothing to a replica that asks for a position after the end of its
+// HasMore returns the reason why another server has, or may have, transactions that the primary has
+// lost; nil if it has none. Transactions that the primary never had do not count if they are saved:
+// errant transactions must not block all writes. Without GTID, a replica that receives has no more
+// than the primary, which sends nothing to a replica that asks for a position after the end of its
 // binary log.
 func (c *Cluster) HasMore(i *Server) *reason.Reason {
 	if src := c.channelByPosition(i, c.PrimaryAddr); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
@@ -93,7 +93,7 @@ func (c *Cluster) HasMore(i *Server) *reason.Reason {
 	return nil
 }
 
-// mayHaveAcknowledged says that an unreadable replica may have acknowledged commits that the
+// mayHaveAcknowledged reports whether an unreadable replica may have acknowledged commits that the
 // primary had not flushed before its restart. A primary that flushes each commit loses only those
 // that no client knows of.
 func (c *Cluster) mayHaveAcknowledged(i *Server) bool {
@@ -123,8 +123,8 @@ func (c *Cluster) lastServed() time.Time {
 	return last
 }
 
-// HasOnlyErrantAhead says that some replicas have more than the primary, but only what was written
-// on themselves, and that no other server may accept writes.
+// HasOnlyErrantAhead reports whether some replicas have more than the primary, but only what was
+// written on themselves, and no other server may accept writes.
 func (c *Cluster) HasOnlyErrantAhead() (found bool) {
 	if !c.Primary.state.Lost.Empty() {
 		return false
@@ -143,9 +143,9 @@ func (c *Cluster) HasOnlyErrantAhead() (found bool) {
 	return found
 }
 
-// HasReturned says that the old primary of the open recovery is readable and has restarted.
+// HasReturned reports whether the old primary of the open recovery is readable and has restarted.
 func (c *Cluster) HasReturned() bool {
-	return c.Primary.Fresh() && c.hasFailedAndReturned(c.Primary)
+	return c.Primary.Fresh() && c.restartedOrLostData(c.Primary)
 }
 
 // Shortened returns the transactions that a server had at an earlier reading and does not have now.
@@ -166,8 +166,8 @@ func (c *Cluster) BlockageOf(a topology.Addr) *model.Blockage {
 	return nil
 }
 
-// RefusesWrites says why applications cannot write to a server that is not read-only, or could
-// not if it were the primary.
+// RefusesWrites returns the reason why applications cannot write to a server that is not read-only,
+// or could not if it were the primary.
 func (c *Cluster) RefusesWrites(i *Server) *reason.Reason {
 	if !i.Fresh() {
 		return nil
@@ -227,8 +227,8 @@ func (c *Cluster) OperatorsChoice() *topology.Override {
 	return nil
 }
 
-// HasSourceAgain says that a restart has undone the promotion of the primary: it has a source in
-// the cluster, which no person has set, and no other server has taken over.
+// HasSourceAgain reports whether a restart has undone the promotion of the primary: it has a source
+// in the cluster, which no person has set, and no other server has taken over.
 func (c *Cluster) HasSourceAgain() bool {
 	p := c.Primary
 	if !p.Fresh() || !p.Record.WasDetached || !p.Record.RestartedAsPrimary {

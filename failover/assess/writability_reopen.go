@@ -9,8 +9,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// WhyUnfitForReturn says why the open failover cannot return to its old primary, which must be
-// readable; nil if nothing about that server or the candidates prevents it.
+// WhyUnfitForReturn returns the reason why the open failover cannot return to its old primary,
+// which must be readable; nil if nothing about that server or the candidates prevents it.
 func (c *Cluster) WhyUnfitForReturn() *reason.Reason {
 	from := c.Primary
 	switch {
@@ -31,8 +31,8 @@ func (c *Cluster) WhyUnfitForReturn() *reason.Reason {
 	return nil
 }
 
-// mayHaveBeenOpened says that the open recovery may have made a candidate writable. A promotion
-// removes the source first, so a read-only server that still has one was not opened.
+// mayHaveBeenOpened reports whether the open recovery may have made a candidate writable. A
+// promotion removes the source first, so a read-only server that still has one was not opened.
 func (c *Cluster) mayHaveBeenOpened(s *Server) bool {
 	isUntouched := s.IsReplica() && !s.TakesChanges()
 	if c.IsBeingPromoted(s.Addr) {
@@ -41,8 +41,8 @@ func (c *Cluster) mayHaveBeenOpened(s *Server) bool {
 	return slices.Contains(c.Intent.Replicas, s.Addr) && s.WasRead() && !isUntouched
 }
 
-// WhyCommitsWouldWait says why the old primary could not commit under semi-sync after its replicas
-// have returned to it; nil if it could.
+// WhyCommitsWouldWait returns the reason why the old primary could not commit under semi-sync after
+// its replicas have returned to it; nil if it could.
 func (c *Cluster) WhyCommitsWouldWait() *reason.Reason {
 	if c.Policy.Durability != policy.SemiSync {
 		return nil

@@ -43,8 +43,8 @@ func (c *Cluster) StallOf() *model.Stall {
 	return s
 }
 
-// CannotCommit says that the primary has to be replaced although it answers. Without GTID, Remora
-// does not see the commits of clients, so it leaves the decision to an operator.
+// CannotCommit reports whether the primary has to be replaced although it answers. Without GTID,
+// Remora does not see the commits of clients, so it leaves the decision to an operator.
 func (c *Cluster) CannotCommit() bool {
 	s, limit := c.StallOf(), c.Policy.Heartbeat.FailoverAfter.D()
 	if s == nil || s.IsExcused() || c.Intent != nil {

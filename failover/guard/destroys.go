@@ -59,7 +59,8 @@ func (k *check) selectedChannel() *assess.Channel {
 	return x
 }
 
-// keepsRelayLog says that a step that can delete a relay log does not in the present state.
+// keepsRelayLog reports whether the step keeps the relay log in the present state, although its
+// kind can delete one.
 func (k *check) keepsRelayLog() bool {
 	switch k.step.Kind {
 	case model.StartReplica:
@@ -71,7 +72,7 @@ func (k *check) keepsRelayLog() bool {
 	}
 }
 
-// AdviseSavingRelayLog says how to rejoin a replica whose relay log has the last copy of
+// AdviseSavingRelayLog describes how to rejoin a replica whose relay log has the last copy of
 // transactions.
 func AdviseSavingRelayLog(c *assess.Cluster, i *assess.Server) string {
 	return fmt.Sprintf("if the SQL thread is running, wait until it has applied the transactions, so that Remora can "+
@@ -112,7 +113,7 @@ func (k *check) rows() (*reason.Reason, *model.Refusal) {
 	return reason.Newf("reverts the rows of %s on %s", assess.ClipSet(k.step.Until), k.step.Target), nil
 }
 
-// isOutage says that writes are down, and not because Remora has paused them.
+// isOutage reports whether writes are down, and not because Remora has paused them.
 func (k *check) isOutage() bool {
 	if in := k.Intent; in != nil {
 		return in.Kind == model.KindFailover || k.IsDead(in.From) || k.Server(in.From).HasWaitingCommits()

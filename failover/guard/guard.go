@@ -17,14 +17,13 @@ import (
 
 // Consent is what a step may do beyond the rules. The zero value is for a repair.
 type Consent struct {
-	// MayStartReceiver says that commits need the server as an acknowledger. Its receiver is enough
+	// MayStartReceiver is true if commits need the server as an acknowledger. Its receiver is enough
 	// for that.
 	MayStartReceiver bool
-	// IsPromotionOrCommand says that the server becomes the primary, or that an operator's command
-	// names it. It also skips the check that errant transactions are saved before a binary log is
-	// deleted.
+	// IsPromotionOrCommand is true if the server becomes the primary, or an operator's command names
+	// it. It also skips the check that errant transactions are saved before a binary log is deleted.
 	IsPromotionOrCommand bool
-	// AcceptsLoss says that an operator has accepted the loss of what only this server has.
+	// AcceptsLoss is true if an operator has accepted the loss of what only this server has.
 	AcceptsLoss bool
 }
 

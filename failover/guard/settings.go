@@ -115,7 +115,8 @@ func (k *check) proxies() (*reason.Reason, *model.Refusal) {
 		phrase.Clip(phrase.List(nodes), 200)), nil
 }
 
-// canRepointWhileStopped says that a repair only changes the source, and deletes no relay log.
+// canRepointWhileStopped reports whether a repair only changes the source, and deletes no relay
+// log.
 func (k *check) canRepointWhileStopped() bool {
 	isPlainRepoint := k.Intent == nil && k.step.Kind == model.Repoint && k.step.Replaces == ""
 	if !isPlainRepoint || !k.UsesGTID {

@@ -50,7 +50,8 @@ func (k *check) opensSite() bool {
 	return k.Site.State == model.SiteOpening && k.server == k.Primary && k.Intent == nil
 }
 
-// isFence says that the step closes a server, and cannot wait until that has applied its relay log.
+// isFence reports whether the step makes a server read-only so urgently that it cannot wait until
+// that server has applied its relay log.
 func (k *check) isFence() bool {
 	if k.step.Kind != model.SetReadOnly {
 		return false
@@ -61,7 +62,7 @@ func (k *check) isFence() bool {
 	return !k.server.IsReadOnly()
 }
 
-// keepUpstreamLog says how to apply the relay log, and how to give it up.
+// keepUpstreamLog describes how to apply the relay log, and how to give it up.
 func (k *check) keepUpstreamLog(x *assess.Channel) string {
 	if x.SQL == topology.ThreadYes {
 		return "wait until it has applied these transactions"
@@ -78,8 +79,8 @@ func (k *check) keepUpstreamLog(x *assess.Channel) string {
 	return keep + ". To give up these transactions, stop the channel, and remove it with RESET REPLICA ALL"
 }
 
-// RefuseOpening says why the guard will not let the top server become the primary of an active
-// site. It is nil while that server is applying its relay log.
+// RefuseOpening returns the reason why the guard will not let the top server become the primary of
+// an active site. It is nil while that server is applying its relay log.
 func RefuseOpening(c *assess.Cluster) *model.Refusal {
 	if x := c.Primary.UpstreamChannel(); x == nil || x.SQL == topology.ThreadYes {
 		return nil

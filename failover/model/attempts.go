@@ -22,7 +22,7 @@ type RepairAttempt struct {
 	Last time.Time `json:"last"`
 	// Error is the error of the last attempt.
 	Error string `json:"error,omitempty"`
-	// IsTimeout says that the last attempt has only reached its time limit.
+	// IsTimeout is true if the last attempt has only reached its time limit.
 	IsTimeout bool `json:"is_timeout,omitempty"`
 	// Solution is what an operator must do before the step can succeed. It is empty if the next
 	// attempt may succeed.
@@ -31,8 +31,8 @@ type RepairAttempt struct {
 	Until gtid.Set `json:"until,omitzero"`
 }
 
-// AppliesTo says that the attempt counts for a step. A final failure does not count if the step is
-// about other transactions.
+// AppliesTo reports whether the attempt counts for a step. A final failure does not count if the
+// step is about other transactions.
 func (t *RepairAttempt) AppliesTo(step Step) bool {
 	return t.Step == step.String() && (t.Solution == "" || t.Until.Equal(step.Until))
 }
@@ -73,7 +73,7 @@ type ObservedWriter struct {
 	Writes  Stopped     `json:"writes,omitzero"`
 }
 
-// Failed says that the attempt exists and ended with an error.
+// Failed reports whether the attempt exists and ended with an error.
 func (t *RepairAttempt) Failed() bool { return t != nil && t.Error != "" }
 
 // RetriesForever are repairs that are repeated without limit: they make servers read-only or

@@ -14,7 +14,7 @@ import (
 // Availability answers the question "Can clients write?" for one cluster or for the whole fleet.
 type Availability struct {
 	Possible Possible `json:"possible"`
-	// Reservation says in a few words why the answer is only possible. It is omitted otherwise.
+	// Reservation describes in a few words why the answer is only possible. It is omitted otherwise.
 	Reservation string `json:"reservation,omitempty"`
 	// Work is the planned work that is going on.
 	Work string `json:"work,omitempty"`
@@ -25,11 +25,11 @@ type Availability struct {
 	Cluster string `json:"cluster,omitempty"`
 	// More is the number of other clusters that have a problem.
 	More int `json:"more,omitempty"`
-	// Affected says which clients cannot write.
+	// Affected describes which clients cannot write.
 	Affected string `json:"affected,omitempty"`
 	// Since is when the problem began. It is omitted if that is unknown.
 	Since time.Time `json:"since,omitzero"`
-	// Cause says why clients cannot write.
+	// Cause is the reason why clients cannot write.
 	Cause string `json:"cause,omitempty"`
 	// Actions are the ways to restore writes. The first one is the next step.
 	Actions []advice.Action `json:"actions,omitempty"`
@@ -41,7 +41,7 @@ type Availability struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Losses are the losses of transactions that nobody has acknowledged.
 	Losses []LossNotice `json:"losses,omitempty"`
-	// HasNoLeader says that the answering node knows no leader, so that no failover is possible.
+	// HasNoLeader is true if the answering node knows no leader, so that no failover is possible.
 	HasNoLeader bool `json:"has_no_leader,omitempty"`
 }
 
@@ -154,7 +154,7 @@ func fleetWarnings(clusters []*Availability) (list []string) {
 	return list
 }
 
-// Writes says whether clients can write to a cluster, and what to do if they cannot.
+// Writes indicates whether clients can write to a cluster, and what to do if they cannot.
 type Writes struct {
 	Possible Possible `json:"possible"`
 	// Certainty is known if Remora has measured the answer. For "yes" that needs a recent commit.
@@ -165,11 +165,11 @@ type Writes struct {
 	SilentAgents int `json:"silent_agents,omitempty"`
 	// Causes are the observations that Cause describes. Programs must use them instead of that text.
 	Causes []Cause `json:"causes,omitempty"`
-	// Affected says which clients cannot write.
+	// Affected describes which clients cannot write.
 	Affected string `json:"affected,omitempty"`
 	// Since is when the problem began. It is omitted if that is unknown.
 	Since time.Time `json:"since,omitzero"`
-	// Cause says why clients cannot write, or why that is unknown.
+	// Cause is the reason why clients cannot write, or why that is unknown.
 	Cause string `json:"cause,omitempty"`
 	// Actions are the ways to restore writes. The first one is the next step, and those that can lose
 	// data are the last.
@@ -184,13 +184,13 @@ type NextStep struct {
 	Cause string `json:"cause,omitempty"`
 	// Actions are the ways to end the problem. The first one is the next step.
 	Actions []advice.Action `json:"actions,omitempty"`
-	// Work says in a few words what Remora or an operator is doing on purpose.
+	// Work describes in a few words what Remora or an operator is doing on purpose.
 	Work string `json:"work,omitempty"`
 	// Losses are the recoveries with lost transactions that nobody has acknowledged, the newest last.
 	Losses []LossNotice `json:"losses,omitempty"`
 }
 
-// LossNotice says that a recovery has lost transactions, or may have.
+// LossNotice records that a recovery has lost transactions, or may have.
 type LossNotice struct {
 	// Recovery is the ID of the recovery.
 	Recovery string `json:"recovery"`
@@ -212,7 +212,7 @@ const (
 	WritesElsewhere  Possible = "standby" // the proxies forward or refuse writes, as configured
 )
 
-// IsNormal says that writes go where they should.
+// IsNormal reports whether writes go where they should.
 func (p Possible) IsNormal() bool { return p == WritesPossible || p == WritesElsewhere }
 
 // String returns the answer with its cause and the next step.

@@ -23,15 +23,15 @@ type Blockage struct {
 	Table string `json:"table,omitempty"`
 	// For is how long the statement, or the transaction of the applier, has been running.
 	For topology.Duration `json:"for,omitempty"`
-	// LacksPrimaryKey says that the applier changes rows of Table, which has no unique key.
+	// LacksPrimaryKey is true if the applier changes rows of Table, which has no unique key.
 	LacksPrimaryKey bool `json:"lacks_primary_key,omitempty"`
-	// WaitsForCommits says that the applier did nothing but commit in most of several samples.
+	// WaitsForCommits is true if the applier did nothing but commit in most of several samples.
 	WaitsForCommits bool `json:"waits_for_commits,omitempty"`
-	// IsLocked says that it waits for a lock.
+	// IsLocked is true if it waits for a lock.
 	IsLocked bool `json:"is_locked,omitempty"`
 	// Holder is the session that holds the lock. It is omitted if several sessions may hold it.
 	Holder *ServerSession `json:"holder,omitempty"`
-	// IsProven says that the server names Holder. Otherwise it is the only session that can be it.
+	// IsProven is true if the server names Holder. Otherwise it is the only session that can be it.
 	IsProven bool `json:"is_proven,omitempty"`
 	// SchemaChange is a statement such as ALTER that waits for the lock, and behind which others wait.
 	SchemaChange *ServerSession `json:"schema_change,omitempty"`
@@ -45,7 +45,7 @@ type ServerSession struct {
 	ID uint64 `json:"id"`
 	// Description names its account and what it does: "session 7 from app@host (idle for 1m3s)".
 	Description string `json:"description"`
-	// ChangesSchema says that it runs a statement such as ALTER, which waits for no lock.
+	// ChangesSchema is true if it runs a statement such as ALTER, which waits for no lock.
 	ChangesSchema bool `json:"changes_schema,omitempty"`
 }
 

@@ -46,7 +46,7 @@ type Relaxed struct {
 	FlushLog int `json:"flush_log,omitempty"`
 }
 
-// IsSet says that the server may not sync its commits because of Remora.
+// IsSet reports whether the server may not sync its commits because of Remora.
 func (r Relaxed) IsSet() bool { return r != Relaxed{} }
 
 // Preparation is a wait of a switchover for its lagging target. Clients still write meanwhile.

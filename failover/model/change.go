@@ -16,15 +16,15 @@ type Change struct {
 	// Stops are the running threads of Channel that the step stops.
 	Stops   Threads `json:"stops,omitzero"`
 	Channel string  `json:"channel,omitempty"`
-	// HasResumed says that the step has started the stopped threads again.
+	// HasResumed is true if the step has started the stopped threads again.
 	HasResumed bool `json:"has_resumed,omitempty"`
-	// StartsReceiver says that the step starts a receiver that it has found stopped.
+	// StartsReceiver is true if the step starts a receiver that it has found stopped.
 	StartsReceiver bool `json:"starts_receiver,omitempty"`
 	// RemovesDelay is the replication delay that the step removes.
 	RemovesDelay topology.Duration `json:"removes_delay,omitempty"`
 	// Suspended replaces that of the record.
 	Suspended *Suspended `json:"suspended,omitempty"`
-	// Relaxes says that the step is about to relax the syncing.
+	// Relaxes contains the earlier settings if the step is about to turn syncing off.
 	Relaxes Relaxed `json:"relaxes,omitzero"`
 	// SyncedIn is the boot ID with which the server has its own sync settings again.
 	SyncedIn string `json:"synced_in,omitempty"`
@@ -46,7 +46,7 @@ type TemporaryStop struct {
 type Suspended struct {
 	// Workers is the number of parallel appliers.
 	Workers int `json:"workers,omitempty"`
-	// AckWait says that the server was a semi-sync source.
+	// AckWait is true if the server was a semi-sync source.
 	AckWait bool `json:"ack_wait,omitempty"`
 }
 

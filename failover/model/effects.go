@@ -30,7 +30,7 @@ const (
 	SetsChannel     EffectKind = "sets_channel" // the account, the heartbeat period and the retries
 	ChangesSemiSync EffectKind = "changes_semi_sync"
 	EnablesWrites   EffectKind = "enables_writes" // turns off offline_mode and transaction_read_only
-	// FencesProxies says that the servers no longer confirm the route of a silent sidecar.
+	// FencesProxies is the effect that the servers no longer confirm the route of a silent sidecar.
 	FencesProxies EffectKind = "closes_proxies"
 )
 
@@ -44,20 +44,20 @@ type Effect struct {
 
 // Limits are the guard's orders to the executor of a step. The zero value is for an outage.
 type Limits struct {
-	// IsChecked says that the guard has allowed the step. The leader executes no other.
+	// IsChecked is true if the guard has allowed the step. The leader executes no other.
 	IsChecked bool
-	// NeedsEvidence says that clients can write, or could without Remora. So a session is ended only
+	// NeedsEvidence is true if clients can write, or could without Remora. So a session is ended only
 	// if it is known to block the step, and a statement only if the server can undo it.
 	NeedsEvidence bool
-	// KeepsClients says that read_only is enough. Then sessions that do not write stay connected,
+	// KeepsClients is true if read_only is enough. Then sessions that do not write stay connected,
 	// except for those of PrivilegedUsers, whom read_only does not stop, and for Attached, which
 	// would get errors until their proxy ends them.
 	KeepsClients    bool
 	PrivilegedUsers []string
 	Attached        []topology.Connection
-	// KeepsApplier says that a stopped applier stays stopped.
+	// KeepsApplier is true if a stopped applier stays stopped.
 	KeepsApplier bool
-	// KeepsReceiver says that a stopped receiver only gets its new source, and stays stopped.
+	// KeepsReceiver is true if a stopped receiver only gets its new source, and stays stopped.
 	KeepsReceiver bool
 	// RoundTrip is that to the target. The time limits of the step grow with it.
 	RoundTrip topology.Duration
@@ -75,7 +75,7 @@ type Threads struct {
 	Applier bool `json:"applier,omitempty"`
 }
 
-// Any says that at least one thread is selected.
+// Any reports whether at least one thread is selected.
 func (t Threads) Any() bool { return t.Receiver || t.Applier }
 
 // With returns the threads that t or o selects.
@@ -99,9 +99,9 @@ type ManualSettings struct {
 	Stopped Threads `json:"stopped,omitzero"`
 	// Delay is the replication delay.
 	Delay topology.Duration `json:"delay,omitempty"`
-	// SemiSync says that commits wait for a replica, although the policy does not require it.
+	// SemiSync is true if commits wait for a replica, although the policy does not require it.
 	SemiSync bool `json:"semi_sync,omitempty"`
-	// AllowsAdminWrites says that a MySQL replica has read_only without super_read_only.
+	// AllowsAdminWrites is true if a MySQL replica has read_only without super_read_only.
 	AllowsAdminWrites bool `json:"allows_admin_writes,omitempty"`
 }
 

@@ -48,12 +48,12 @@ var keepingData = []string{RuleTooFewReplicas, "binlog_format", "channels", "dat
 	RuleLag, "must_not", "promotion", RuleProxies, "region", "replication_account", RuleSemiSyncPlugin, RuleSources,
 	RuleStoppedManually, "users", RuleVersion, RuleWrites}
 
-// Guarantee says whether every acknowledged transaction is on the new primary. Each statement about
-// the loss of a recovery comes from it. The zero value guarantees nothing.
+// Guarantee indicates whether every acknowledged transaction is on the new primary. Each statement
+// about the loss of a recovery comes from it. The zero value guarantees nothing.
 type Guarantee struct {
-	// Holds says that no acknowledged transaction is lost.
+	// Holds is true if no acknowledged transaction is lost.
 	Holds bool `json:"holds"`
-	// Reason says why that is not known, as a part of a sentence.
+	// Reason is the reason why that is not known, as a part of a sentence.
 	Reason string `json:"reason,omitempty"`
 }
 

@@ -20,13 +20,13 @@ type Heartbeats struct {
 	// LockedWrites counts the writes of clients that have waited seconds for a lock on a table. It is
 	// measured only while the primary commits hardly anything but heartbeats.
 	LockedWrites int `json:"locked_writes,omitempty"`
-	// ClientsCommit says that the primary has committed more than heartbeats since the last
+	// ClientsCommit is true if the primary has committed more than heartbeats since the last
 	// measurement.
 	ClientsCommit bool `json:"clients_commit,omitempty"`
 	// Blockages are what delays the writes of the primary, or the appliers of replicas.
 	Blockages []Blockage `json:"blockages,omitempty"`
-	// Unavailable says why the leader cannot use the table. It then tests commits with a write that
-	// is not replicated.
+	// Unavailable is the reason why the leader cannot use the table. It then tests commits with a
+	// write that is not replicated.
 	Unavailable string `json:"unavailable,omitempty"`
 	// Replicas contains the last measurement of each replica.
 	Replicas []ReplicaHeartbeat `json:"replicas,omitempty"`
@@ -40,7 +40,7 @@ type Stall struct {
 	Seen time.Time `json:"seen"`
 	// Cause is what the leader found on the server.
 	Cause topology.CauseKind `json:"cause"`
-	// IsProven says that the server reports the failure of its storage. A commit that only hangs
+	// IsProven is true if the server reports the failure of its storage. A commit that only hangs
 	// makes that possible.
 	IsProven bool `json:"is_proven,omitempty"`
 	// ExcusedAt is when the stall last had a cause against which a failover does not help.

@@ -43,14 +43,14 @@ type Input struct {
 	Downtime []Downtime `json:"downtime,omitempty"`
 	// Paused is the pause of the cluster or of the fleet; nil: none. It may have ended.
 	Paused *Paused `json:"paused,omitempty"`
-	// Observed says that another tool controls the cluster, see observed.go.
+	// Observed is true if another tool controls the cluster, so that Remora changes nothing.
 	Observed bool `json:"observed,omitempty"`
-	// NeedsProxy says that the cluster has hostgroups, so that clients need a ProxySQL.
+	// NeedsProxy is true if the cluster has hostgroups, so that clients need a ProxySQL.
 	NeedsProxy bool `json:"needs_proxy,omitempty"`
 	// RepairAttempts, ActiveFindings and ObservedWriter are what this leader has observed of repairs,
 	// findings and the writer.
 	RepairAttempts []RepairAttempt `json:"repair_attempts,omitempty"`
-	// ActiveFindings say since when each finding has existed.
+	// ActiveFindings are the present findings, each with the time of its beginning.
 	ActiveFindings []ActiveFinding `json:"active_findings,omitempty"`
 	// StepAttempts are the steps of the open intent that have failed, and have not succeeded after
 	// that.
@@ -74,7 +74,7 @@ type Input struct {
 	BlockingHooks []BlockingHook `json:"blocking_hooks,omitempty"`
 	// Consumers have registered as replicas, but never answered as servers. They are not in Snapshot.
 	Consumers []topology.Addr `json:"consumers,omitempty"`
-	// HasAllowList says that discovery.allow is not empty, so that Remora may contact no stranger.
+	// HasAllowList is true if discovery.allow is not empty, so that Remora may contact no stranger.
 	HasAllowList bool `json:"has_allow_list,omitempty"`
 	// Losses are the recoveries that may have lost transactions and that nobody has acknowledged.
 	Losses []Recovery `json:"losses,omitempty"`
@@ -102,7 +102,7 @@ type Input struct {
 	PendingStatements []PendingStatement `json:"pending_statements,omitempty"`
 }
 
-// FailedQuery says why the queries of the policy have failed on a server.
+// FailedQuery describes why the queries of the policy have failed on a server.
 type FailedQuery struct {
 	Server topology.Addr `json:"server"`
 	// Error describes the failure.
@@ -118,14 +118,14 @@ type Downtime struct {
 	By     string    `json:"by,omitempty"`
 	// Operation is the ID of the operation that has drained the server.
 	Operation string `json:"operation,omitempty"`
-	// WasStopped says that a person had stopped replication before the drain.
+	// WasStopped is true if a person had stopped replication before the drain.
 	WasStopped bool `json:"was_stopped,omitempty"`
 }
 
-// IsDrain says that the downtime lasts until somebody ends it.
+// IsDrain reports whether the downtime lasts until somebody ends it.
 func (d *Downtime) IsDrain() bool { return d.Operation != "" }
 
-// Lasts says that the downtime has not ended at a time.
+// Lasts reports whether the downtime has not ended at a time.
 func (d *Downtime) Lasts(now time.Time) bool { return d.IsDrain() || d.Until.After(now) }
 
 // Code is the code of a problem in the catalogue. If orchestrator knows the problem, it is the same
@@ -158,7 +158,7 @@ type Finding struct {
 	Evidence []string `json:"evidence,omitempty"`
 	// Actions are what an operator can do about it. The first one is the next step.
 	Actions []advice.Action `json:"actions,omitempty"`
-	// IsPlanned says that the problem is a part of planned work, and needs no repair.
+	// IsPlanned is true if the problem is a part of planned work, and needs no repair.
 	IsPlanned bool `json:"is_planned,omitempty"`
 	// Recovery is what Remora starts because of the problem; empty: nothing.
 	Recovery Kind `json:"recovery,omitempty"`
@@ -175,17 +175,17 @@ type Refusal struct {
 	Subject topology.Addr `json:"subject,omitempty"`
 	// Title is a summary of at most twelve words.
 	Title string `json:"title"`
-	// Message says what is refused and why, with the evidence.
+	// Message describes what is refused and why, with the evidence.
 	Message string `json:"message"`
 	// Causes are what Remora has observed of the reason.
 	Causes []Cause `json:"causes,omitempty"`
-	// Remedy says what an operator can do about it.
+	// Remedy describes what an operator can do about it.
 	Remedy string `json:"remedy"`
 	// Command is a shell command for Remedy.
 	Command string `json:"command,omitempty"`
-	// Overridable says that a forced request overrides this refusal.
+	// Overridable is true if a forced request overrides this refusal.
 	Overridable bool `json:"overridable,omitempty"`
-	// Effect says what happens because the refusal is overridden. Other refusals do not have it.
+	// Effect describes what happens because the refusal is overridden. Other refusals do not have it.
 	Effect string `json:"effect,omitempty"`
 	// Action is Remedy as an action, if it has a kind of its own. Only the leader uses it.
 	Action *advice.Action `json:"-"`
@@ -193,10 +193,10 @@ type Refusal struct {
 
 func (r Refusal) String() string { return r.Message + "; " + r.Remedy }
 
-// Candidate says whether a server can become the primary.
+// Candidate is a server with the reasons for and against its promotion.
 type Candidate struct {
 	Addr topology.Addr `json:"addr"`
-	// Eligible says that the server can be promoted.
+	// Eligible is true if the server can be promoted.
 	Eligible bool `json:"eligible"`
 	// Refusals are the reasons why it cannot be promoted.
 	Refusals []Refusal `json:"refusals,omitempty"`
@@ -204,7 +204,7 @@ type Candidate struct {
 	Rank []string `json:"rank,omitempty"`
 }
 
-// Decision says what Remora does now, and why.
+// Decision describes what Remora does now, and why.
 type Decision struct {
 	// Message is a summary for operators.
 	Message string `json:"message"`
@@ -212,7 +212,7 @@ type Decision struct {
 	Activity string `json:"activity,omitempty"`
 	// Intent is the intent to commit, without its epoch; nil if no recovery starts.
 	Intent *Intent `json:"intent,omitempty"`
-	// Preparation says that the target of Intent has to catch up first, see [Request.MayCatchUp].
+	// Preparation is set if the target of Intent has to catch up first, see [Request.MayCatchUp].
 	Preparation *Preparation `json:"preparation,omitempty"`
 	// Candidates are sorted with the best one first.
 	Candidates []Candidate `json:"candidates,omitempty"`
@@ -224,7 +224,7 @@ type Decision struct {
 	Checks []Check `json:"checks,omitempty"`
 	// Loss describes what a failover would probably lose.
 	Loss []string `json:"loss,omitempty"`
-	// Wait says that the decision may change without an operator, for example when a replica has
+	// Wait is true if the decision may change without an operator, for example when a replica has
 	// caught up.
 	Wait bool `json:"wait,omitempty"`
 }
@@ -233,7 +233,7 @@ type Decision struct {
 type Check struct {
 	// Name is the name of the precondition.
 	Name string `json:"name"`
-	// OK says that the precondition is met.
+	// OK is true if the precondition is met.
 	OK bool `json:"ok"`
 	// Message describes the result.
 	Message string `json:"message"`
@@ -271,13 +271,13 @@ type FirstSeen struct {
 	Intent time.Time `json:"intent,omitzero"`
 	// Route is when this leader first saw the route at its epoch.
 	Route time.Time `json:"route,omitzero"`
-	// Sources says since when each server has had its present source, or none, in every reading during
-	// the open intent.
+	// Sources has the time since which each server has had its present source, or none, in every
+	// reading during the open intent.
 	Sources map[topology.Addr]time.Time `json:"sources,omitempty"`
 	// Backlog is the highest number of unapplied transactions of each server during the open intent.
 	Backlog map[topology.Addr]uint64 `json:"backlog,omitempty"`
-	// Unpromoted says that this leader has not promoted the new primary, and that no route names it.
-	// If it is writable, an earlier leader or a person has done that. So the promotion is repeated.
+	// Unpromoted is true if this leader has not promoted the new primary, and no route names it. If
+	// it is writable, an earlier leader or a person has done that. So the promotion is repeated.
 	Unpromoted bool `json:"unpromoted,omitempty"`
 	// Ended is when this node saw the end of the last recovery. Zero: it was not running or not up to
 	// date then.

@@ -44,7 +44,7 @@ type Intent struct {
 	From topology.Addr `json:"from"`
 	// To is the server to promote.
 	To topology.Addr `json:"to"`
-	// Reason says in a sentence why the recovery started.
+	// Reason describes in a sentence why the recovery started.
 	Reason string `json:"reason"`
 	// Code is the finding that caused the recovery.
 	Code Code `json:"code,omitempty"`
@@ -54,13 +54,13 @@ type Intent struct {
 	By string `json:"by,omitempty"`
 	// Waived are the codes of the rules that do not apply to this recovery.
 	Waived Waived `json:"waived,omitempty"`
-	// Guarantee says whether To has every acknowledged transaction. It can only become weaker.
+	// Guarantee indicates whether To has every acknowledged transaction. It can only become weaker.
 	Guarantee Guarantee `json:"guarantee,omitzero"`
-	// Chosen says that an operator named To. No other server replaces it; one with more
-	// transactions becomes its donor.
+	// Chosen is true if an operator named To. No other server replaces it; one with more transactions
+	// becomes its donor.
 	Chosen bool `json:"chosen,omitempty"`
-	// ChosenWithoutLeader says that an operator promoted To while there was no leader.
-	// Nobody knows for how long writes were impossible.
+	// ChosenWithoutLeader is true if an operator promoted To while there was no leader. Nobody knows
+	// for how long writes were impossible.
 	ChosenWithoutLeader bool `json:"chosen_without_leader,omitempty"`
 	// Replicas are the replicas of From at the time of the decision.
 	Replicas []topology.Addr `json:"replicas,omitempty"`
@@ -68,7 +68,7 @@ type Intent struct {
 	Stopped []topology.Addr `json:"stopped,omitempty"`
 	// Settings are those that a person had made. Remora restores the ones that the recovery changes.
 	Settings []ServerSettings `json:"settings,omitempty"`
-	// IsInStandby says that the cluster is a standby, so that no client writes to From.
+	// IsInStandby is true if the cluster is a standby, so that no client writes to From.
 	IsInStandby bool `json:"is_in_standby,omitempty"`
 	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.
 	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
@@ -77,8 +77,8 @@ type Intent struct {
 	// LackingErrant are the servers that may never receive the errant transactions of To. They
 	// count as incomplete once the route is committed.
 	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`
-	// Positions says that the replicas use file and offset instead of GTID. Anchor is the position at
-	// which they follow To. It is nil until that is known, which is before To becomes writable.
+	// Positions is true if the replicas use file and offset instead of GTID. Anchor is the position
+	// at which they follow To. It is nil until that is known, which is before To becomes writable.
 	Positions bool    `json:"positions,omitempty"`
 	Anchor    *Anchor `json:"anchor,omitempty"`
 	// Regroup are replicas that a switchover first moves to To, while the proxies still send writes
@@ -94,18 +94,18 @@ type Intent struct {
 	LastWritable time.Time `json:"last_writable,omitzero"`
 	// LastBlocked is the last time at which an outage was still seen. Other kinds do not have it.
 	LastBlocked time.Time `json:"last_blocked,omitzero"`
-	// IsUnconfirmed says of an outage that only the sidecars noticed it. The primary did not restart,
-	// and no proxy reported an error, so clients may have written all the time.
+	// IsUnconfirmed is true if only the sidecars noticed the outage. The primary did not restart, and
+	// no proxy reported an error, so clients may have written all the time.
 	IsUnconfirmed bool `json:"is_unconfirmed,omitempty"`
-	// WasUnsynced says that From did not sync its commits to disk before a failover.
+	// WasUnsynced is true if From did not sync its commits to disk before a failover.
 	WasUnsynced bool `json:"was_unsynced,omitempty"`
 	// FromBootID is the last known boot ID of From.
 	FromBootID string `json:"from_boot_id,omitempty"`
 	// Deadline is when a switchover is rolled back.
 	Deadline time.Time `json:"deadline,omitzero"`
-	// WasDead says that From was dead at the start. Otherwise it is replaced although it answers.
+	// WasDead is true if From was dead at the start. Otherwise it is replaced although it answers.
 	WasDead bool `json:"was_dead,omitempty"`
-	// Reopening says whether a failover returns to From. It is omitted if that was never tried.
+	// Reopening indicates whether a failover returns to From. It is omitted if that was never tried.
 	Reopening Reopening `json:"reopening,omitempty"`
 	// CancelledBy is the operator who has cancelled the recovery. Nothing is promoted after that.
 	CancelledBy string `json:"cancelled_by,omitempty"`
@@ -141,7 +141,8 @@ func (i *Intent) Continue() {
 	}
 }
 
-// IsReversed says that the recovery no longer promotes To: it is cancelled, or it reopens From.
+// IsReversed reports whether the recovery no longer promotes To: it is cancelled, or it reopens
+// From.
 func (i *Intent) IsReversed() bool { return i.CancelledBy != "" || i.Reopening == ReopeningStarted }
 
 // DescribeState completes a sentence whose subject is the open recovery: "is in progress".
@@ -155,7 +156,7 @@ func (i *Intent) DescribeState() string {
 	return "is in progress"
 }
 
-// Is says whether an ID is that of the recovery or that of its request.
+// Is reports whether an ID is that of the recovery or that of its request.
 func (i *Intent) Is(id string) bool { return id != "" && (i.ID == id || i.Request == id) }
 
 // Mode returns what the proxies do with the writer while the intent blocks writes.
@@ -191,7 +192,7 @@ type Request struct {
 // Recovery is one failover or switchover with its outcome, kept as history.
 type Recovery struct {
 	Intent Intent `json:"intent"`
-	// Outcome says how the recovery ended.
+	// Outcome describes how the recovery ended.
 	Outcome Outcome `json:"outcome"`
 	// To is the primary after the recovery.
 	To topology.Addr `json:"to,omitempty"`
@@ -210,15 +211,15 @@ type Recovery struct {
 	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
 	// CommittedAt is when the first commit on the new primary had succeeded.
 	CommittedAt time.Time `json:"committed_at,omitzero"`
-	// AwaitsCommit says that Remora expects such a commit, and has not seen it yet.
+	// AwaitsCommit is true if Remora expects such a commit, and has not seen it yet.
 	AwaitsCommit bool `json:"awaits_commit,omitempty"`
 	// Error describes what went wrong, if anything.
 	Error string `json:"error,omitempty"`
 	// Lost describes the known lost transactions, and the replicas that could not follow.
 	Lost []LostPart `json:"lost,omitempty"`
-	// IsCompared says that the old primary has returned, and that Lost has all that only it had.
+	// IsCompared is true if the old primary has returned, and Lost has all that only it had.
 	IsCompared bool `json:"is_compared,omitempty"`
-	// HasNewLoss says that a loss became known after the last acknowledgement.
+	// HasNewLoss is true if a loss became known after the last acknowledgement.
 	HasNewLoss bool `json:"has_new_loss,omitempty"`
 	// MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
 	// the recovery ended.
@@ -255,16 +256,17 @@ func ChainStart(history []Recovery) time.Time {
 	return time.Time{}
 }
 
-// NewPrimaryDied says that the new primary died before the recovery had ended. Its death is a new
-// failure, so the anti-flap period does not apply.
+// NewPrimaryDied reports whether the new primary died before the recovery had ended. Its death is a
+// new failure, so the anti-flap period does not apply.
 func (r *Recovery) NewPrimaryDied() bool { return r != nil && r.Outcome.HasPromoted() && r.Error != "" }
 
-// HasReopened says that a failover has ended by reopening its old primary. It accepts nil.
+// HasReopened reports whether a failover has ended by reopening its old primary. It accepts nil.
 func (r *Recovery) HasReopened() bool {
 	return r != nil && r.Outcome == RolledBack && r.Intent.Reopening == ReopeningStarted
 }
 
-// IsCancelledWithoutWrites says that a cancelled failover has not made its old primary writable.
+// IsCancelledWithoutWrites reports whether a cancelled failover has not made its old primary
+// writable.
 func (r *Recovery) IsCancelledWithoutWrites() bool {
 	return r.Intent.Kind == KindFailover && r.Intent.CancelledBy != "" && !r.HasReopened()
 }
@@ -293,7 +295,7 @@ type HookResult struct {
 // String returns the name of the hook: "hook before_failover 1".
 func (r HookResult) String() string { return fmt.Sprintf("hook %s %d", r.Hook, r.Number) }
 
-// Acknowledgement says that an operator has seen a recovery.
+// Acknowledgement records that an operator has seen a recovery.
 type Acknowledgement struct {
 	By string `json:"by"`
 	// Comment is the operator's note.
@@ -309,14 +311,14 @@ type Outcome string
 const (
 	InProgress Outcome = "in progress"
 	Succeeded  Outcome = "succeeded"
-	// NoCommit says that the new primary is routed, but has not committed. Its first commit changes
-	// this to Succeeded.
+	// NoCommit is the outcome while the new primary is routed, but has not committed. Its first
+	// commit changes this to Succeeded.
 	NoCommit   Outcome = "no commit yet"
 	RolledBack Outcome = "rolled back"
 	Aborted    Outcome = "aborted" // stopped before it changed anything
 )
 
-// HasPromoted says that the recovery has ended with another primary.
+// HasPromoted reports whether the recovery has ended with another primary.
 func (o Outcome) HasPromoted() bool { return o == Succeeded || o == NoCommit }
 
 // Without GTID positioning, a replica reports its position in the binary log of its source only.
@@ -337,17 +339,18 @@ type Anchor struct {
 	Source topology.Coordinates `json:"source"`
 	// At is a position in the log of Target. The old primary never had what follows it.
 	At topology.Coordinates `json:"at"`
-	// Complete says that the log of From ended at Source, and that From accepted no more writes.
+	// Complete is true if the log of From ended at Source, and From accepted no more writes.
 	Complete bool `json:"complete,omitempty"`
 }
 
-// Regroups says that the intent does not block writes yet, because replicas are still being moved.
+// Regroups reports whether the recovery is still moving replicas below its target, and so does not
+// block writes yet. It accepts nil.
 func (i *Intent) Regroups() bool { return i != nil && len(i.Regroup) > 0 }
 
 // CodeRestartedUnsynced marks an outage in which the primary may have lost commits.
 const CodeRestartedUnsynced Code = "PrimaryRestartedUnsynced"
 
-// EndsOutage says that clients can write again after an outage of the primary.
+// EndsOutage reports whether the state is one in which clients can write.
 func (s State) EndsOutage() bool {
 	return s == StateHealthy || s == StateNotReady || s == StateDegraded || s == StateMaintenance
 }

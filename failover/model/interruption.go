@@ -18,9 +18,9 @@ type Interruption struct {
 	To time.Time `json:"to"`
 	// Took is the length of the interruption.
 	Took topology.Duration `json:"took"`
-	// AtMost says that Took is an upper bound: the readings do not show the exact moments.
+	// AtMost is true if Took is an upper bound: the readings do not show the exact moments.
 	AtMost bool `json:"at_most,omitempty"`
-	// AtLeast says that Took is a lower bound: Remora has not seen the beginning or the end.
+	// AtLeast is true if Took is a lower bound: Remora has not seen the beginning or the end.
 	AtLeast bool `json:"at_least,omitempty"`
 }
 
@@ -68,7 +68,7 @@ func (r *Recovery) WithoutDetails() Recovery {
 	return short
 }
 
-// followsFailure says that writes had stopped before the recovery began.
+// followsFailure reports whether writes had stopped before the recovery began.
 func (i *Intent) followsFailure() bool { return i.Kind == KindOutage || i.WasDead || i.Code != "" }
 
 // lastWritable is the earliest time at which writes can have stopped; zero if it is unknown.

@@ -14,7 +14,7 @@ func TestInterruption(t *testing.T) {
 		r    model.Recovery
 		took int // milliseconds; 0: not known
 		most bool
-		// least says that the last proxy opened later
+		// least is true if the last proxy opened later.
 		least bool
 	}{
 		"switchover": {model.Recovery{WritesHeldAt: after(10), RoutedAt: after(90),

@@ -20,25 +20,25 @@ type LostPart struct {
 	Server topology.Addr `json:"server,omitempty"`
 	// Set contains the GTIDs of the transactions, as far as they are known.
 	Set gtid.Set `json:"set,omitzero"`
-	// Precision says how well Set describes the transactions.
+	// Precision indicates how well Set describes the transactions.
 	Precision Precision `json:"precision"`
 	// Within limits the time in which a possible loss was written. It is omitted without a bound.
 	Within topology.Duration `json:"within,omitempty"`
-	// IsUnacknowledged says that no client knows these transactions to be committed.
+	// IsUnacknowledged is true if no client knows these transactions to be committed.
 	IsUnacknowledged bool `json:"is_unacknowledged,omitempty"`
 }
 
 func (x LostPart) String() string { return x.Message }
 
-// IsZero says that the part describes no loss.
+// IsZero reports whether the part describes no loss.
 func (x LostPart) IsZero() bool { return x.Precision == "" }
 
-// Loss says which transactions a recovery has lost, as far as it is known.
+// Loss describes which transactions a recovery has lost, as far as it is known.
 type Loss struct {
 	// Summary is a part of a sentence: "nothing", "5 transactions", or "possibly about 3
 	// transactions". It is empty for a failover that never ran.
 	Summary string `json:"summary"`
-	// HasLoss says that acknowledged transactions are lost, or may be.
+	// HasLoss is true if acknowledged transactions are lost, or may be.
 	HasLoss bool `json:"has_loss,omitempty"`
 	// Certainty is known or possible for a loss. Without one, it is known or unknown.
 	Certainty Certainty `json:"certainty,omitempty"`
@@ -84,7 +84,7 @@ func (r *Recovery) lossInWords() Loss {
 	return Loss{Summary: "nothing", Certainty: CertaintyKnown}
 }
 
-// NeedsReview says that the recovery has a loss, or may have, that nobody has acknowledged.
+// NeedsReview reports whether the recovery has a loss, or may have, that nobody has acknowledged.
 func (r *Recovery) NeedsReview() bool {
 	return r.MayHaveLost() && (r.Acknowledged == nil || r.HasNewLoss)
 }
@@ -135,7 +135,7 @@ func (r *Recovery) DescribeLoss() string {
 	return loss.Summary + ": " + details
 }
 
-// Precision says how well a loss is known.
+// Precision describes how well a loss is known.
 type Precision string
 
 // The precisions.
@@ -161,13 +161,13 @@ func (r *Recovery) LostSet() (set gtid.Set, precision Precision) {
 	return set, precision
 }
 
-// MayHaveLost says that acknowledged transactions are lost, or may be.
+// MayHaveLost reports whether acknowledged transactions are lost, or may be.
 func (r *Recovery) MayHaveLost() bool {
 	return r.Intent.Code == CodeRestartedUnsynced ||
 		slices.ContainsFunc(r.Lost, func(x LostPart) bool { return !x.IsUnacknowledged })
 }
 
-// ProvesUnacknowledged says that no client saw transactions of the old primary succeed. The
+// ProvesUnacknowledged reports whether no client saw transactions of the old primary succeed. The
 // guarantee proves that only for those which the new primary lacked at its promotion; others may
 // have been lost later. In a standby it proves nothing, because clients commit at the upstream.
 func (r *Recovery) ProvesUnacknowledged(set gtid.Set) bool {
@@ -182,7 +182,7 @@ type Comparison struct {
 	Extra gtid.Set `json:"extra,omitzero"`
 	// Lost describes the part of Extra that changes data, or may do so.
 	Lost []LostPart `json:"lost,omitempty"`
-	// IsComplete says that the old primary still had everything that it had ever committed.
+	// IsComplete is true if the old primary still had everything that it had ever committed.
 	IsComplete bool `json:"is_complete,omitempty"`
 }
 

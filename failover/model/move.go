@@ -18,7 +18,7 @@ type Move struct {
 	Source topology.Addr `json:"source,omitempty"`
 }
 
-// MoveAction says what a [Move] does.
+// MoveAction describes what a [Move] does.
 type MoveAction string
 
 // The actions.
@@ -48,7 +48,7 @@ func (m Move) Validate() error {
 	return nil
 }
 
-// String says what the move does: "relocate c:3306 below b:3306".
+// String returns the move in words: "relocate c:3306 below b:3306".
 func (m Move) String() string {
 	if m.Source == "" {
 		return fmt.Sprintf("%s %s", m.Action, m.Server)
@@ -85,11 +85,12 @@ type ManualState struct {
 	By     string        `json:"by,omitempty"`
 }
 
-// IsHold says that the server must not replicate.
+// IsHold reports whether an operator has stopped or detached the server, so that it must not
+// replicate.
 func (m ManualState) IsHold() bool { return m.Action == MoveStop || m.Action == MoveDetach }
 
-// DescribeStop says why an operation has not succeeded. For moves, it names the one that has
-// failed.
+// DescribeStop returns the reason why an operation has not succeeded. For moves, it names the one
+// that has failed.
 func (o *Operation) DescribeStop() string {
 	hasReverted := slices.ContainsFunc(o.Steps, func(r StepResult) bool { return r.Step.Kind == Discard && r.Error == "" })
 	if hasReverted && o.State == OperationCancelled {

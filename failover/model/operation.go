@@ -32,12 +32,13 @@ const (
 	SiteRebuild         OperationKind = "site_rebuild"
 )
 
-// IsOfSite says that the operation changes the record of the site.
+// IsOfSite reports whether the kind is a site switch, a takeover or a site rejoin. These change the
+// record of the site.
 func (k OperationKind) IsOfSite() bool {
 	return k == SiteSwitch || k == SiteTakeover || k == SiteRejoin
 }
 
-// OperationState says whether an operation continues.
+// OperationState indicates whether an operation continues.
 type OperationState string
 
 // The states. An operator can resume an operation that is paused or has failed.
@@ -51,7 +52,7 @@ const (
 	OperationExpired   OperationState = "expired"
 )
 
-// Phase says how far an operation has come with one server.
+// Phase describes how far an operation has come with one server.
 type Phase string
 
 // The phases, in their order. No operation has all of them.
@@ -69,7 +70,7 @@ const (
 	PhaseDone       Phase = "done"
 )
 
-// DependsOnLeader says that a change of the leader interrupts the phase.
+// DependsOnLeader reports whether a change of the leader interrupts the phase.
 func (p Phase) DependsOnLeader() bool {
 	return p == PhaseCommand || p == PhaseCopying || p == PhaseReverting
 }
@@ -124,17 +125,17 @@ type Operation struct {
 	Request string `json:"request,omitempty"`
 	Cluster string `json:"cluster"`
 	Order
-	// MayDeleteData says that the operator of an addition has allowed a copy over existing data.
+	// MayDeleteData is true if the operator of an addition has allowed a copy over existing data.
 	MayDeleteData bool `json:"may_delete_data,omitempty"`
-	// IsAutomatic says that the policy has asked for it.
+	// IsAutomatic is true if the policy has asked for it.
 	IsAutomatic bool `json:"is_automatic,omitempty"`
 	// State is scheduled, running, paused, failed, succeeded, cancelled or expired.
 	State OperationState `json:"state"`
-	// IsCancelling says that it ends as soon as that leaves no server half done.
+	// IsCancelling is true if it ends as soon as that leaves no server half done.
 	IsCancelling bool `json:"is_cancelling,omitempty"`
-	// IsInterrupted says that it has failed because the result of its work is unknown.
+	// IsInterrupted is true if it has failed because the result of its work is unknown.
 	IsInterrupted bool `json:"is_interrupted,omitempty"`
-	// Message says why it has this state, unless that is obvious.
+	// Message is the reason why it has this state, unless that is obvious.
 	Message string `json:"message,omitempty"`
 	// Remedy is the next step for an operator, if it has stopped.
 	Remedy string `json:"remedy,omitempty"`
@@ -176,7 +177,7 @@ type Task struct {
 	Series string `json:"series,omitempty"`
 	// OldSource is the source of a replica before its move.
 	OldSource topology.Addr `json:"old_source,omitempty"`
-	// WasReplicating says that replication ran before the moves. If they stop, a repair starts it.
+	// WasReplicating is true if replication ran before the moves. If they stop, a repair starts it.
 	WasReplicating bool `json:"was_replicating,omitempty"`
 	// StepCount counts the steps that the move has executed.
 	StepCount int `json:"step_count,omitempty"`
@@ -187,7 +188,7 @@ type Task struct {
 
 // Progress describes the present moment of an operation.
 type Progress struct {
-	// Activity says what Remora does or waits for.
+	// Activity describes what Remora does or waits for.
 	Activity string `json:"activity,omitempty"`
 	// Copied is the number of bytes that a copy has transferred.
 	Copied uint64 `json:"copied,omitempty"`
@@ -247,13 +248,13 @@ func (o *Operation) String() string {
 	}
 }
 
-// IsOpen says that the leader works on the operation, or will.
+// IsOpen reports whether the leader works on the operation, or will.
 func (o *Operation) IsOpen() bool {
 	return o.State == OperationScheduled || o.State == OperationRunning || o.State == OperationPaused
 }
 
-// IsByToken says that a request with this API token has begun the operation. The server writes the
-// end of By, so a client cannot forge it.
+// IsByToken reports whether a request with this API token has begun the operation. The server
+// writes the end of By, so a client cannot forge it.
 func (o *Operation) IsByToken(name string) bool {
 	return IsSignedByToken(o.By, name)
 }
@@ -274,7 +275,7 @@ func (o *Operation) Current() *Task {
 	return nil
 }
 
-// IsResting says that the operation is paused, and changes nothing until an operator acts. A
+// IsResting reports whether the operation is paused, and changes nothing until an operator acts. A
 // rolling restart first returns its current server to service.
 func (o *Operation) IsResting() bool {
 	if o.State != OperationPaused || o.IsCancelling || o.Kind.IsOfSite() {
@@ -287,7 +288,7 @@ func (o *Operation) IsResting() bool {
 	return o.Kind != RollingRestart && !t.Phase.DependsOnLeader()
 }
 
-// Uses says that an open operation needs a server for itself.
+// Uses reports whether an open operation needs a server for itself.
 func (o *Operation) Uses(a topology.Addr) bool {
 	if !o.IsOpen() || a == "" {
 		return false
@@ -297,16 +298,17 @@ func (o *Operation) Uses(a topology.Addr) bool {
 	return o.Server == a || t.Server == a || isDonor
 }
 
-// NeedsAdmin says that the operation runs a command of the configuration file, or sends a password
-// to a new server.
+// NeedsAdmin reports whether the operation runs a command of the configuration file, or sends a
+// password to a new server.
 func (k OperationKind) NeedsAdmin() bool {
 	return k == AddServer || k == RollingRestart || k == SiteRebuild
 }
 
-// IsRejoin says that the operation makes a server a replica.
+// IsRejoin reports whether the operation makes a server a replica.
 func (o *Operation) IsRejoin() bool { return o.Kind == AddServer || o.Kind == RejoinServer }
 
-// IsRejoining says that the server of such an operation is not attached yet.
+// IsRejoining reports whether the operation is an open addition or rejoin whose server does not
+// replicate yet.
 func (o *Operation) IsRejoining() bool {
 	t := o.Current()
 	return o.IsOpen() && o.IsRejoin() && (t == nil || t.Phase != PhaseCatchingUp)
@@ -333,13 +335,13 @@ func (o *Operation) Replaces() (list []topology.Addr) {
 	return list
 }
 
-// Supersedes says that the operation leaves nothing to do for an earlier one that has failed.
+// Supersedes reports whether the operation leaves nothing to do for an earlier one that has failed.
 func (o *Operation) Supersedes(failed *Operation) bool {
 	endsDrain := o.Kind == UndrainServer && failed.Kind == DrainServer && o.Server == failed.Server
 	return endsDrain || o.Repeats(failed)
 }
 
-// Repeats says that the operation has the same purpose as another one.
+// Repeats reports whether the operation has the same purpose as another one.
 func (o *Operation) Repeats(other *Operation) bool {
 	return o.Server == other.Server && (o.Kind == other.Kind || (o.IsRejoin() && other.IsRejoin()))
 }
@@ -399,7 +401,7 @@ func (l Operations) Notable(now time.Time) Operations {
 	})
 }
 
-// AwaitsNewAttempt says that the operation has stopped, and that a repeated request replaces it.
+// AwaitsNewAttempt reports whether the operation has stopped, and a repeated request replaces it.
 func (o *Operation) AwaitsNewAttempt() bool {
 	return (o.State == OperationFailed || o.State == OperationExpired) && o.Kind != MoveReplicas
 }
@@ -416,5 +418,5 @@ func (r RejoinRequest) Order() Order {
 		AllowDataLoss: r.AllowDataLoss, Restored: r.Restored, Donor: r.Donor, By: r.By}
 }
 
-// NeedsOperator says that the operation has left something for a person to do.
+// NeedsOperator reports whether the operation has stopped with a remedy for a person.
 func (o *Operation) NeedsOperator() bool { return o.Remedy != "" }

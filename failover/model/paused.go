@@ -16,14 +16,14 @@ type Paused struct {
 	At time.Time `json:"at"`
 	// Until is the end of the pause. Without it, the pause lasts until somebody resumes.
 	Until time.Time `json:"until,omitzero"`
-	// Fleet says that all clusters are paused together.
+	// Fleet is true if all clusters are paused together.
 	Fleet bool `json:"fleet"`
 	// Other is the pause that ends earlier if both the cluster and the fleet are paused. Automatic
 	// actions start when both have ended. The ledger does not store this field.
 	Other *Paused `json:"other,omitempty"`
 }
 
-// Lasts says that a pause has not ended at a time. It is false without a pause.
+// Lasts reports whether the pause is still in force at a time. It is false for nil.
 func (p *Paused) Lasts(now time.Time) bool {
 	return p != nil && (p.Until.IsZero() || p.Until.After(now))
 }
@@ -130,6 +130,6 @@ type ManagePlan struct {
 type ManageChange struct {
 	// Node is the sidecar of the proxy, or the server.
 	Node string `json:"node"`
-	// Description says what changes.
+	// Description describes what changes.
 	Description string `json:"description"`
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// ReadinessLevel says whether an automatic failover would work if the primary died now.
+// ReadinessLevel indicates whether an automatic failover would work if the primary died now.
 type ReadinessLevel string
 
 // The levels.
@@ -24,7 +24,7 @@ var ReadinessLevels = []ReadinessLevel{ReadyWithoutLoss, ReadyWithLoss, NotReady
 
 // Readiness is the result of the preflight of a failover. It never prevents a real one.
 type Readiness struct {
-	// Level says whether a failover would work, and whether it can lose transactions.
+	// Level indicates whether a failover would work, and whether it can lose transactions.
 	Level ReadinessLevel `json:"level"`
 	// Message is the level in words, with its main reason.
 	Message string `json:"message"`
@@ -48,15 +48,15 @@ func NewReadiness(level ReadinessLevel, reason string) Readiness {
 	}[level] + phrase.Colon(reason)}
 }
 
-// IsReady says that an automatic failover would work.
+// IsReady reports whether an automatic failover would work.
 func (r Readiness) IsReady() bool { return r.Level == ReadyWithoutLoss || r.Level == ReadyWithLoss }
 
 // BlockingHook is what the leader knows about a hook whose failure stops a failover.
 type BlockingHook struct {
 	// Name is the name of the hook: "hook before_failover 1".
 	Name string `json:"name"`
-	// HasSucceeded says that its present command has succeeded in the service of the leader.
+	// HasSucceeded is true if its present command has succeeded in the service of the leader.
 	HasSucceeded bool `json:"has_succeeded,omitempty"`
-	// Error says why it cannot run there, or why its last run has failed.
+	// Error is the reason why it cannot run there, or why its last run has failed.
 	Error string `json:"error,omitempty"`
 }

@@ -25,9 +25,9 @@ type Record struct {
 	// BootID is the boot ID of the server that Remora knows. Another one means a restart. For the
 	// primary it is the last run in which the server accepted writes.
 	BootID string `json:"boot_id,omitempty"`
-	// RestartedAsPrimary says that the primary has restarted since it got this role.
+	// RestartedAsPrimary is true if the primary has restarted since it got this role.
 	RestartedAsPrimary bool `json:"restarted_as_primary,omitempty"`
-	// Acks says whether the server may have the only other copy of acknowledged commits.
+	// Acks records whether the server may have the only other copy of acknowledged commits.
 	Acks Acks `json:"acks,omitzero"`
 
 	// Strangers are the acknowledgements that the primary may have got from its strangers.
@@ -35,8 +35,8 @@ type Record struct {
 	// Excluded are those from servers that a person has ignored or forgotten. A failover does not wait
 	// for them, but has no guarantee without their transactions.
 	Excluded OutsideAcks `json:"excluded,omitzero"`
-	// WasDetached says that a promotion has removed the sources of the primary. A server does not sync
-	// that to disk, so a source can return after a power failure.
+	// WasDetached is true if a promotion has removed the sources of the primary. A server does not
+	// sync that to disk, so a source can return after a power failure.
 	WasDetached bool `json:"was_detached,omitempty"`
 	// PrimaryChange is the last recovery in which the server took part.
 	PrimaryChange *PrimaryChange `json:"primary_change,omitempty"`
@@ -53,12 +53,12 @@ type Record struct {
 	Suspended Suspended `json:"suspended,omitzero"`
 	// Relaxed is set from before Remora relaxes the syncing until all commits are on the disk again.
 	Relaxed Relaxed `json:"relaxed,omitzero"`
-	// NeedsSuperReadOnly says that an abandoned promotion may have left super_read_only off.
+	// NeedsSuperReadOnly is true if an abandoned promotion may have left super_read_only off.
 	NeedsSuperReadOnly bool `json:"needs_super_read_only,omitempty"`
 	// Held are the replication threads that a person has stopped. An applier with an UNTIL condition
 	// counts as stopped.
 	Held Threads `json:"held,omitzero"`
-	// StartedIdle says that the server has started without replication, so nobody has stopped it.
+	// StartedIdle is true if the server has started without replication, so nobody has stopped it.
 	StartedIdle bool `json:"started_idle,omitempty"`
 	// Restore are the earlier values of settings that a recovery has changed for a while.
 	Restore ManualSettings `json:"restore,omitzero"`
@@ -66,7 +66,7 @@ type Record struct {
 	SetReadOnlyBy string `json:"set_read_only_by,omitempty"`
 	// Manual is what an operator's last move has left.
 	Manual ManualState `json:"manual,omitzero"`
-	// HasOldPassword says that the server may still use an earlier replication password.
+	// HasOldPassword is true if the server may still use an earlier replication password.
 	HasOldPassword bool `json:"has_old_password,omitempty"`
 	// EventsDue is set from a change of the primary until the scheduled events fit the server's role.
 	EventsDue *EventsDue `json:"events_due,omitempty"`
@@ -77,12 +77,12 @@ type Record struct {
 	Taints []Taint `json:"taints,omitempty"`
 	// Errant are transactions that claim to be from the primary, and that the primary did not write.
 	Errant gtid.Set `json:"errant,omitzero"`
-	// WasUnsynced says that the server failed as a primary that did not sync its commits to disk.
+	// WasUnsynced is true if the server failed as a primary that did not sync its commits to disk.
 	WasUnsynced bool `json:"was_unsynced,omitempty"`
 }
 
-// EventsDue says that scheduled events may remain to be enabled on a new primary, or to be disabled
-// on an old one.
+// EventsDue records that scheduled events may remain to be enabled on a new primary, or to be
+// disabled on an old one.
 type EventsDue struct {
 	// From is the last server on which all events ran. It is empty after a switch of sites.
 	From topology.Addr `json:"from,omitempty"`
@@ -98,8 +98,8 @@ type Restart struct {
 
 // Acks records the semi-sync acknowledgements of one server.
 type Acks struct {
-	// May says that the server may acknowledge commits, or may have done so. Remora sets it before it
-	// lets the server acknowledge, and clears it when other servers have all these commits.
+	// May is true if the server may acknowledge commits, or may have done so. Remora sets it before
+	// it lets the server acknowledge, and clears it when other servers have all these commits.
 	May bool `json:"may,omitempty"`
 	// Until is set when the server has stopped. It has acknowledged at most these transactions.
 	Until *Bound `json:"until,omitempty"`
@@ -128,7 +128,7 @@ type Bound struct {
 	InFlight int `json:"in_flight,omitempty"`
 }
 
-// IsIn says that a history contains everything within the bound.
+// IsIn reports whether a history contains everything within the bound.
 func (b *Bound) IsIn(history gtid.Set) bool {
 	return b != nil && b.InFlight == 0 && history.Contains(b.Set)
 }
@@ -151,15 +151,15 @@ type PrimaryChange struct {
 	EndedAt time.Time `json:"ended_at,omitzero"`
 	// Waived are the rules that the promotion of To has waived.
 	Waived Waived `json:"waived,omitempty"`
-	// TargetDied says that To died before the replicas had been moved to it.
+	// TargetDied is true if To died before the replicas had been moved to it.
 	TargetDied bool `json:"target_died,omitempty"`
-	// Positions says that the replicas used file and offset instead of GTID.
+	// Positions is true if the replicas used file and offset instead of GTID.
 	Positions bool `json:"positions,omitempty"`
 	// Anchor is the position at which replicas without GTID can change between From and To.
 	Anchor *Anchor `json:"anchor,omitempty"`
 	// FromBootID is the last known boot ID of From.
 	FromBootID string `json:"from_boot_id,omitempty"`
-	// AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
+	// AwaitsComparison is true if this server is From, and Remora has not yet compared it with the
 	// primary to correct the recorded loss.
 	AwaitsComparison bool `json:"awaits_comparison,omitempty"`
 }

@@ -23,9 +23,10 @@ type Rescued struct {
 	Transactions int `json:"transactions"`
 	// Changes is the number of statements and rows.
 	Changes int `json:"changes"`
-	// Note says what is missing in the file. It is empty if the file is complete.
+	// Note describes what is missing in the file. It is empty if the file is complete.
 	Note string `json:"note,omitempty"`
-	// LacksOnlyUnlogged says that the missing transactions are in no binary log, and were not purged.
+	// LacksOnlyUnlogged is true if the missing transactions are in no binary log, and were not
+	// purged.
 	LacksOnlyUnlogged bool `json:"lacks_only_unlogged,omitempty"`
 	// At is when they were saved.
 	At time.Time `json:"at"`
@@ -36,32 +37,34 @@ type Rescued struct {
 	Idle int `json:"idle,omitempty"`
 	// Irreversible is the number of saved transactions that Remora could not revert, such as DDL.
 	Irreversible int `json:"irreversible,omitempty"`
-	// LacksKeys says that a changed table has no primary key. The repetition of an interrupted revert
-	// could then insert a row twice.
+	// LacksKeys is true if a changed table has no primary key. The repetition of an interrupted
+	// revert could then insert a row twice.
 	LacksKeys bool `json:"lacks_keys,omitempty"`
 	// Data contains the GTIDs of the transactions that change data. It is omitted if it is very large.
 	Data gtid.Set `json:"data,omitzero"`
-	// IsUnacknowledged says that no client saw any of the transactions in Data succeed. Both the
+	// IsUnacknowledged is true if no client saw any of the transactions in Data succeed. Both the
 	// guarantee of the failover and the server itself show that.
 	IsUnacknowledged bool `json:"is_unacknowledged,omitempty"`
-	// IsCopy says that an earlier file has the same transactions.
+	// IsCopy is true if an earlier file has the same transactions.
 	IsCopy bool `json:"is_copy,omitempty"`
-	// Obsolete says that the server no longer has these transactions. It may use their GTIDs again.
+	// Obsolete is true if the server no longer has these transactions. It may use their GTIDs again.
 	Obsolete bool `json:"obsolete,omitempty"`
 }
 
-// IsHarmless says that none of the transactions changes data of users.
+// IsHarmless reports whether none of the transactions changes data of users.
 func (r Rescued) IsHarmless() bool {
 	return r.IsComplete() && r.Transactions == 0 && r.Heartbeats+r.Idle > 0
 }
 
-// MayBeReverted says that Remora can revert the transactions, and needs no operator to allow that.
+// MayBeReverted reports whether Remora can revert the transactions, and needs no operator to allow
+// that.
 func (r Rescued) MayBeReverted() bool {
 	isReversible := r.IsComplete() && r.Irreversible == 0 && !r.LacksKeys
 	return r.IsHarmless() || (isReversible && r.IsUnacknowledged)
 }
 
-// IsComplete says that the file contains all transactions of the set. So the server may lose them.
+// IsComplete reports whether the file contains all transactions of the set. So the server may lose
+// them.
 func (r Rescued) IsComplete() bool { return r.Note == "" }
 
 // String returns a part of a sentence: "saved as SQL in FILE on NODE".
@@ -97,11 +100,12 @@ type SavedTransaction struct {
 	Row string `json:"row,omitempty"`
 	// Reason explains a conflict, or why the result is unknown.
 	Reason string `json:"reason,omitempty"`
-	// IsReusedID says that the primary has given the AUTO_INCREMENT value of the row to another row.
+	// IsReusedID is true if the primary has given the AUTO_INCREMENT value of the row to another row.
 	IsReusedID bool `json:"is_reused_id,omitempty"`
 }
 
-// SavedResult says what would happen if a saved transaction were applied after those before it.
+// SavedResult describes what would happen if a saved transaction were applied after those before
+// it.
 type SavedResult string
 
 // The results.
@@ -112,19 +116,19 @@ const (
 	SavedUnknown   SavedResult = "unknown"
 )
 
-// Cloning says that Remora is replacing the data of a server. The old data are deleted first. So
+// Cloning records that Remora is replacing the data of a server. The old data are deleted first. So
 // the server counts as empty until the clone has finished, even if it reports GTIDs.
 type Cloning struct {
 	// Donor is the server from which the data is copied.
 	Donor topology.Addr `json:"donor"`
 	// Since is when the clone started.
 	Since time.Time `json:"since"`
-	// AwaitsOperator says that the policy must not repeat the clone. It has failed, or an
-	// operator has cancelled it.
+	// AwaitsOperator is true if the policy must not repeat the clone. It has failed, or an operator
+	// has cancelled it.
 	AwaitsOperator bool `json:"awaits_operator,omitempty"`
-	// IsOutdated says that no copy has begun. A rebuild of the site has given up the data.
+	// IsOutdated is true if no copy has begun. A rebuild of the site has given up the data.
 	IsOutdated bool `json:"is_outdated,omitempty"`
-	// IsUnchecked says that the server was unavailable when its site was rebuilt. It still has its
+	// IsUnchecked is true if the server was unavailable when its site was rebuilt. It still has its
 	// old data, which may be the only copy of some rows.
 	IsUnchecked bool `json:"is_unchecked,omitempty"`
 }

@@ -39,8 +39,8 @@ func (p *SemiSyncPlan) String() string {
 // acknowledged.
 const AfterSync = "AFTER_SYNC"
 
-// Unmet says which settings differ from the plan; nil if none do or without a plan. MariaDB has
-// no wait count.
+// Unmet describes which settings differ from the plan; nil if none do or without a plan. MariaDB
+// has no wait count.
 func (p *SemiSyncPlan) Unmet(st *topology.State) *reason.Reason {
 	if p == nil || st == nil {
 		return nil
@@ -92,5 +92,5 @@ func orWord(text, otherwise string) string {
 	return text
 }
 
-// IsOff says that the plan disables semi-sync for both roles.
+// IsOff reports whether the plan disables semi-sync for both roles.
 func (p *SemiSyncPlan) IsOff() bool { return !p.Source && !p.Replica }

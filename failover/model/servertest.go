@@ -29,17 +29,19 @@ type ServerTest struct {
 	Replication string `json:"replication,omitempty"`
 	// Untested is the reason why the leader could not test the replication account.
 	Untested string `json:"untested,omitempty"`
-	// GetsNoPassword says that the file of the leader does not allow the server to receive passwords.
+	// GetsNoPassword is true if the file of the leader does not allow the server to receive
+	// passwords.
 	GetsNoPassword bool `json:"gets_no_password,omitempty"`
 	// Write is the reason why writes would fail although the server is not read-only: a lock.
 	Write string `json:"write,omitempty"`
 	// LockHolder is a session of another account that has the named lock of the leader.
 	LockHolder *ServerSession `json:"lock_holder,omitempty"`
-	// IsLocked says that the cause of Write is the lock of a session.
+	// IsLocked is true if the cause of Write is the lock of a session.
 	IsLocked bool `json:"is_locked,omitempty"`
 	// Accounts are the names of the users that can log in, sorted. Empty: they were not read.
 	Accounts []string `json:"accounts,omitempty"`
-	// HasOldAccounts says that this test could not read the accounts, so they are from an earlier one.
+	// HasOldAccounts is true if this test could not read the accounts, so they are from an earlier
+	// one.
 	HasOldAccounts bool `json:"has_old_accounts,omitempty"`
 	// Databases are the names of the databases at ListedAt, sorted. Empty: they were never read.
 	Databases []string `json:"databases,omitempty"`
@@ -53,7 +55,7 @@ type ServerTest struct {
 	// Purged is the GTID position after which the binary logs of a MariaDB server have no gap. It is
 	// read only while the server is read-only.
 	Purged gtid.Set `json:"purged,omitzero"`
-	// HasReadLogs says that Purged is from this test, and not from an earlier one.
+	// HasReadLogs is true if Purged is from this test, and not from an earlier one.
 	HasReadLogs bool `json:"has_read_logs,omitempty"`
 	// Privileged are the sessions on a primary that read_only would not stop.
 	Privileged []PrivilegedSession `json:"privileged,omitempty"`
@@ -80,7 +82,7 @@ func (t *ServerTest) CompareDatabases(before *ServerTest, ended time.Time) {
 	}
 }
 
-// HasProblem says that a test has failed.
+// HasProblem reports whether a test has failed.
 func (t *ServerTest) HasProblem() bool {
 	return t.Login+t.Failure+t.Replication+t.Untested+t.Write != "" || len(t.Preflight.Obstacles) > 0
 }
@@ -93,8 +95,7 @@ type Preflight struct {
 	Obstacles []Refusal `json:"obstacles,omitempty"`
 	// Risks are the settings with which the server can lose a write in spite of semi-sync.
 	Risks []string `json:"risks,omitempty"`
-	// GainsMostByRelaxing says that MariaDB has one applier, and that Remora may relax InnoDB's log
-	// too.
+	// GainsMostByRelaxing is true if MariaDB has one applier, and Remora may relax InnoDB's log too.
 	GainsMostByRelaxing bool `json:"gains_most_by_relaxing,omitempty"`
 	// Appliers is the number of threads that apply transactions there; 0: unknown.
 	Appliers int `json:"appliers,omitempty"`
@@ -119,8 +120,8 @@ type PrivilegedSession struct {
 	User string `json:"user"`
 	// Host is the host of the client.
 	Host string `json:"host"`
-	// Active says that one of the sessions has sent a statement in the last seconds. Sessions of root
-	// count only if they have selected a database of an application.
+	// Active is true if one of the sessions has sent a statement in the last seconds. Sessions of
+	// root count only if they have selected a database of an application.
 	Active bool `json:"active,omitempty"`
 }
 

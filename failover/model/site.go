@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// SiteState says whether the cluster of this site may accept writes. docs/internals/sites.md
+// SiteState indicates whether the cluster of this site may accept writes. docs/internals/sites.md
 // describes the transitions, and test/model/sites.pml checks them.
 type SiteState string
 
@@ -31,7 +31,7 @@ const (
 var SiteStates = []SiteState{SiteActive, SitePausing, SiteSealing, SiteSealed, SiteWithdrawn, SiteAsking, SiteStandby,
 	SiteOpening}
 
-// MayWrite says that Remora may make a server of the site writable.
+// MayWrite reports whether Remora may make a server of the site writable.
 func (s SiteState) MayWrite() bool {
 	return s == "" || s == SiteActive || s == SitePausing || s == SiteOpening
 }
@@ -50,7 +50,7 @@ type Site struct {
 	Since time.Time `json:"since,omitzero"`
 	// Epoch is that of the last route that the site has caused.
 	Epoch uint64 `json:"epoch,omitempty"`
-	// Message says why the site has this state.
+	// Message is the reason why the site has this state.
 	Message string `json:"message,omitempty"`
 	// Operation is the ID of the last operation that has changed the record.
 	Operation string `json:"operation,omitempty"`
@@ -58,23 +58,23 @@ type Site struct {
 	Final gtid.Set `json:"final,omitzero"`
 	// Events are the scheduled events of the last writable primary of either site.
 	Events *topology.Events `json:"events,omitempty"`
-	// IsTakeover says that a person has begun this generation without a seal.
+	// IsTakeover is true if a person has begun this generation without a seal.
 	IsTakeover bool `json:"is_takeover,omitempty"`
-	// DiscardsRelayLog says that this person has given up what the top server has not applied.
+	// DiscardsRelayLog is true if this person has given up what the top server has not applied.
 	DiscardsRelayLog bool `json:"discards_relay_log,omitempty"`
-	// WasReplaced says that the other site has taken over, and that this one does not follow it yet.
+	// WasReplaced is true if the other site has taken over, and this one does not follow it yet.
 	WasReplaced bool `json:"was_replaced,omitempty"`
 	// Forward are the addresses to which a standby forwards writes. At an active site, the sessions
 	// that still use them may end.
 	Forward []topology.Addr `json:"forward,omitempty"`
-	// Holds says that the proxies of a standby hold writes.
+	// Holds is true if the proxies of a standby hold writes.
 	Holds bool `json:"holds,omitempty"`
 	// Source is the last server of the upstream that the primary has followed.
 	Source topology.Addr `json:"source,omitempty"`
 	// ChannelBoot has the address and the boot ID that the primary had then.
 	ChannelBoot string `json:"channel_boot,omitempty"`
-	// Obstacle says why Remora must not replace the channel from the upstream. It stays known after
-	// the channel is gone, until a person has started another one.
+	// Obstacle is the reason why Remora must not replace the channel from the upstream. It stays
+	// known after the channel is gone, until a person has started another one.
 	Obstacle string `json:"obstacle,omitempty"`
 	// Reverting are the transactions that the servers are reverting, because the upstream lacks them.
 	Reverting gtid.Set `json:"reverting,omitzero"`
@@ -94,13 +94,13 @@ type Takeover struct {
 	From topology.Addr `json:"from,omitempty"`
 	// To is the primary of the site that has taken over.
 	To topology.Addr `json:"to,omitempty"`
-	// IsCompared says that the replaced site has compared its primary with the new one.
+	// IsCompared is true if the replaced site has compared its primary with the new one.
 	IsCompared bool `json:"is_compared,omitempty"`
 	// Lost is the result of that comparison.
 	Lost []LostPart `json:"lost,omitempty"`
 }
 
-// isTooLarge says that the report of another site does not fit into the ledger.
+// isTooLarge reports whether the report of another site does not fit into the ledger.
 func (t *Takeover) isTooLarge() bool {
 	const largest = 256 << 10
 	size := len(t.From) + len(t.To)
@@ -140,7 +140,7 @@ type SiteReport struct {
 	Generation uint64 `json:"generation"`
 	// Declined is the last generation whose withdrawal the standby has recorded.
 	Declined uint64 `json:"declined,omitempty"`
-	// IsTakeover says that a person has begun this generation without a seal.
+	// IsTakeover is true if a person has begun this generation without a seal.
 	IsTakeover bool `json:"is_takeover,omitempty"`
 	// Primary is the primary, or the top server of a standby.
 	Primary topology.Addr `json:"primary,omitempty"`
@@ -152,12 +152,12 @@ type SiteReport struct {
 	Executed gtid.Set `json:"executed,omitzero"`
 	// Events are the scheduled events of a sealed site.
 	Events *topology.Events `json:"events,omitempty"`
-	// IsOpen says that the site accepts writes, and that none of its proxies forwards new ones.
+	// IsOpen is true if the site accepts writes, and none of its proxies forwards new ones.
 	IsOpen bool `json:"is_open,omitempty"`
-	// IsReadOnly says that Primary is read-only.
+	// IsReadOnly is true if Primary is read-only.
 	IsReadOnly bool     `json:"is_read_only,omitempty"`
 	Takeover   Takeover `json:"takeover,omitzero"`
-	// Obstacle says why a standby could not become active in a site switch now.
+	// Obstacle is the reason why a standby could not become active in a site switch now.
 	Obstacle string `json:"obstacle,omitempty"`
 }
 
@@ -198,7 +198,7 @@ type Upstream struct {
 	Report *SiteReport `json:"report,omitempty"`
 	// HeardAt is when that report arrived.
 	HeardAt time.Time `json:"heard_at,omitzero"`
-	// ReportError says why the last request to the other site has failed.
+	// ReportError is the reason why the last request to the other site has failed.
 	ReportError string `json:"report_error,omitempty"`
 	// StepError is the error of the last step that concerned the upstream, if that has failed.
 	StepError string `json:"step_error,omitempty"`
@@ -209,7 +209,7 @@ type UpstreamReading struct {
 	Addr topology.Addr `json:"addr"`
 	// At is when the attempt began.
 	At time.Time `json:"at"`
-	// Error says why it has failed.
+	// Error is the reason why it has failed.
 	Error string `json:"error,omitempty"`
 	// ReadOnly is the value of read_only.
 	ReadOnly bool `json:"read_only,omitempty"`

@@ -31,7 +31,7 @@ func (s *Stall) CauseOn(a topology.Addr) Cause {
 	return x
 }
 
-// IsExcused says that a failover does not help against the cause.
+// IsExcused reports whether a failover does not help against the cause.
 func (s *Stall) IsExcused() bool {
 	return s.Cause != topology.CauseStorage && s.Cause != topology.CauseUnknown
 }

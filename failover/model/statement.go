@@ -7,7 +7,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// Certainty says how far the evidence supports a statement. The wording of a sentence follows it.
+// Certainty describes how far the evidence supports a statement. The wording of a sentence follows
+// it.
 type Certainty string
 
 // The certainties.

@@ -35,8 +35,8 @@ type Step struct {
 	// GracePeriod is how long open transactions may continue before SetReadOnly ends them. 0: it ends
 	// them at once.
 	GracePeriod policy.Duration `json:"grace_period,omitempty"`
-	// ProxiesAreIdle says that no proxy can send another statement, so SetReadOnly need not wait until
-	// the sessions are idle.
+	// ProxiesAreIdle is true if no proxy can send another statement, so SetReadOnly need not wait
+	// until the sessions are idle.
 	ProxiesAreIdle bool `json:"-"`
 	// Mode is what the proxies must acknowledge for FenceProxies.
 	Mode topology.Mode `json:"mode,omitempty"`
@@ -46,9 +46,9 @@ type Step struct {
 	TestsCommit bool `json:"-"`
 	// NewPassword makes Repoint set the replication account even if the source stays the same.
 	NewPassword bool `json:"new_password,omitempty"`
-	// SemiSync says how to set semi-sync on Target (Promote, Repoint, SetSemiSync).
+	// SemiSync describes how to set semi-sync on Target (Promote, Repoint, SetSemiSync).
 	SemiSync *SemiSyncPlan `json:"semi_sync,omitempty"`
-	// BlocksWrites says that writes wait for Target, which becomes the primary or has to acknowledge
+	// BlocksWrites is true if writes wait for Target, which becomes the primary or has to acknowledge
 	// (CatchUp, ApplyRelayLog, Locate, Promote, Repoint, StartReplica). Then sessions are ended that
 	// block its applier or the stop of replication. ApplyRelayLog and Repoint also remove its
 	// replication delay.
@@ -86,12 +86,12 @@ type Step struct {
 	Limits Limits `json:"-"`
 	// Optional steps may fail: the recovery continues, and a repair does the rest later.
 	Optional bool `json:"optional,omitempty"`
-	// OnlyWaits says that the step waits for something that others must change. Its success does not
+	// OnlyWaits is true if the step waits for something that others must change. Its success does not
 	// advance the plan.
 	OnlyWaits bool `json:"only_waits,omitempty"`
-	// EndsWithFailover says that an operator can end the wait with a forced failover.
+	// EndsWithFailover is true if an operator can end the wait with a forced failover.
 	EndsWithFailover bool `json:"-"`
-	// Reason says in a sentence why the step is needed.
+	// Reason describes in a sentence why the step is needed.
 	Reason string `json:"reason"`
 }
 
@@ -116,7 +116,7 @@ type StepResult struct {
 	Error string `json:"error,omitempty"`
 }
 
-// String says what the step does: "repoint b:3306 to c:3306".
+// String returns the step in words: "repoint b:3306 to c:3306".
 func (s Step) String() string {
 	if s.Reconnect { // attempts are counted by this text, and must not use up those of a start
 		return "reconnect " + string(s.Target) + " to " + string(s.Source)
@@ -134,8 +134,8 @@ func (s Step) Limit() time.Duration {
 	return topology.Allow(s.Kind.Info().Limit, s.Limits.RoundTrip)
 }
 
-// Starts says whether the step can start replication on its target, and from which source. An empty
-// source is the previous one of the target. see [ReplicationStart].
+// Starts reports whether the step can start replication on its target, and returns the source. An
+// empty source is the previous one of the target. See [ReplicationStart].
 func (s Step) Starts() (source topology.Addr, starts bool) {
 	switch s.Kind.Info().Starts {
 	case StartsFromSource:

@@ -99,7 +99,7 @@ type StepKindInfo struct {
 	InParts bool
 }
 
-// Executor says which part of Remora executes a step.
+// Executor specifies which part of Remora executes a step.
 type Executor string
 
 // The executors.
@@ -110,8 +110,8 @@ const (
 	ByProxies Executor = "proxies" // the sidecars do it for their proxies, and the leader only waits
 )
 
-// ReplicationStart says whether a step can start replication on its target, also if it fails or
-// only restarts what it stopped. The durability fence depends on it: a replica that may start to
+// ReplicationStart indicates whether a step can start replication on its target, also if it fails
+// or only restarts what it stopped. The durability fence depends on it: a replica that may start to
 // receive from the old primary can acknowledge its writes.
 type ReplicationStart string
 

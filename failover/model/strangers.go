@@ -18,7 +18,7 @@ type Strangers struct {
 // Count returns their number.
 func (s Strangers) Count() int { return len(s.Addrs) + s.Unnamed }
 
-// IsZero says that there are none.
+// IsZero reports whether there are none.
 func (s Strangers) IsZero() bool { return s.Count() == 0 }
 
 // String lists them for a sentence.

@@ -9,9 +9,9 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// Taint says that a server may lack rows of a primary, which its GTIDs do not show. For
-// example, the history of the primary became shorter, so that replicas skip new transactions with
-// known numbers, or the primary stopped logging.
+// Taint records that a server may lack rows of a primary, which its GTIDs do not show. For example,
+// the history of the primary became shorter, so that replicas skip new transactions with known
+// numbers, or the primary stopped logging.
 type Taint struct {
 	Server topology.Addr `json:"server"`
 	// Primary is the server whose rows may be missing. It is empty once that server has been cloned
@@ -21,13 +21,13 @@ type Taint struct {
 	FoundOn topology.Addr `json:"found_on,omitempty"`
 	// Since is when Remora recorded this.
 	Since time.Time `json:"since"`
-	// Reason says how Remora found it.
+	// Reason describes how Remora found it.
 	Reason TaintReason `json:"reason"`
 	// Lost makes the taint a suspicion: the primary has forgotten these GTIDs without a restart, so it
 	// still has their rows. Heartbeats show whether the server skips transactions because of that.
 	Lost gtid.Set `json:"lost,omitzero"`
-	// IsEnded says that the data have been replaced, or were found to be complete. The entry stays as
-	// long as the cause is visible.
+	// IsEnded is true if the data have been replaced, or were found to be complete. The entry stays
+	// as long as the cause is visible.
 	IsEnded bool `json:"is_ended,omitempty"`
 }
 
@@ -41,7 +41,8 @@ func (x *Taint) Origin() topology.Addr {
 	}
 }
 
-// Affects says that, by the list, a server lacks the same rows as the server of this record.
+// Affects reports whether a list has an active taint for a server with the same cause as x, so that
+// both servers lack the same rows.
 func (x *Taint) Affects(list []Taint, a topology.Addr) bool {
 	return slices.ContainsFunc(list, func(o Taint) bool {
 		hasSameCause := o.Primary == x.Primary && o.Reason == x.Reason && o.Origin() == x.Origin()
@@ -72,7 +73,7 @@ func AfterCopy(list []Taint, a, source topology.Addr) []Taint {
 	return after
 }
 
-// TaintReason says why a server may lack rows.
+// TaintReason describes why a server may lack rows.
 type TaintReason string
 
 // The reasons.
@@ -90,7 +91,7 @@ const (
 	RestartedWhileRelaxed  TaintReason = "restarted_while_relaxed"
 )
 
-// String says what happened, as part of a sentence.
+// String returns the reason as a part of a sentence.
 func (r TaintReason) String() string {
 	const truncated = "a crash removed transactions from the binary log that the tables may still contain"
 	return map[TaintReason]string{
@@ -109,6 +110,6 @@ func (r TaintReason) String() string {
 	}[r]
 }
 
-// IsMeasured says that Remora repeats a measurement that can end the taint. Other taints end with a
-// clone, or when an operator confirms the data.
+// IsMeasured reports whether Remora repeats a measurement that can end the taint. Other taints end
+// with a clone, or when an operator confirms the data.
 func (x *Taint) IsMeasured() bool { return x.Reason == HeartbeatsMissing || !x.Lost.Empty() }

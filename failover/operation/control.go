@@ -199,7 +199,7 @@ func WithNextSteps(list model.Operations, downtimes []model.Downtime) model.Oper
 	return list
 }
 
-// canCancelAtOnce says that a cancellation has no work to wait for.
+// canCancelAtOnce reports whether a cancellation has no work to wait for.
 func canCancelAtOnce(op *model.Operation, t *model.Task) bool {
 	switch op.State {
 	case model.OperationFailed, model.OperationExpired, model.OperationCancelled:

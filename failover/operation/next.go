@@ -29,11 +29,11 @@ const (
 type Action struct {
 	// Activity describes the work, or what the operation waits for.
 	Activity string
-	// IsBlocked says that it waits because of a problem.
+	// IsBlocked is true if it waits because of a problem.
 	IsBlocked bool
 	Change    *model.OperationChange
 
-	// NeedsAllReadings says that Change is valid only if the leader has just read every server.
+	// NeedsAllReadings is true if Change is valid only if the leader has just read every server.
 	NeedsAllReadings bool
 	// Steps are valid only as long as Primary is the primary. That does not apply to a copy.
 	Steps      []model.Step
@@ -45,7 +45,7 @@ type Action struct {
 	Preflight topology.Addr
 }
 
-// HasWork says that the action changes a server.
+// HasWork reports whether the action changes a server.
 func (a *Action) HasWork() bool { return len(a.Steps) > 0 || a.Switchover != nil || a.Restart != "" }
 
 // decider is one decision about an operation.
@@ -107,8 +107,8 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	return phases[t.task.Phase](t)
 }
 
-// mustFinishCurrentServer says that a rolling restart has stopped a server, or may have. It returns
-// that server to service even if it is paused.
+// mustFinishCurrentServer reports whether a rolling restart has stopped a server, or may have. It
+// returns that server to service even if it is paused.
 func (t *decider) mustFinishCurrentServer() bool {
 	return t.op.Kind == model.RollingRestart && t.task != nil && t.task.Phase != model.PhaseSwitching &&
 		t.task.Phase != model.PhaseDraining
@@ -216,7 +216,7 @@ func (t *decider) drain() Action {
 	return a
 }
 
-// refuseStop says why the server must not be stopped now.
+// refuseStop returns the reason why the server must not be stopped now.
 func (t *decider) refuseStop() *model.Refusal {
 	if t.op.Kind == model.RollingRestart {
 		if no := refuseUnhealthy(t.Cluster, &t.op, t.server); no != nil {
@@ -306,7 +306,8 @@ func (t *decider) interrupted() Action {
 	return t.commit()
 }
 
-// wasStoppedBefore says that a person had stopped replication before the drain, which may be nil.
+// wasStoppedBefore reports whether a person had stopped replication before a drain began. Without a
+// drain, it looks at the present record.
 func wasStoppedBefore(i *assess.Server, drain *model.Downtime) bool {
 	if drain != nil {
 		return drain.WasStopped
@@ -491,7 +492,8 @@ func refusePreflightProblems(c *assess.Cluster, i *assess.Server) *model.Refusal
 	return nil
 }
 
-// refuseUnused says that the server does not yet acknowledge or serve reads, although it should.
+// refuseUnused returns a refusal while the server does not acknowledge commits or serve reads,
+// although it should.
 func (t *decider) refuseUnused() *model.Refusal {
 	i := t.server
 	acknowledges := t.Policy.Durability == policy.SemiSync && i.CanAcknowledge() && i.ChannelTo(t.PrimaryAddr) != nil
@@ -542,7 +544,7 @@ func (t *decider) fail(no *model.Refusal) Action {
 	return t.commit()
 }
 
-// canWithdraw says that the current task has not stopped its server, and runs no switchover.
+// canWithdraw reports whether the current task has not stopped its server, and runs no switchover.
 func (t *decider) canWithdraw() bool {
 	if t.task == nil {
 		return false

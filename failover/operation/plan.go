@@ -207,7 +207,7 @@ func refuseUnhealthy(c *assess.Cluster, op *model.Operation, next *assess.Server
 	return nil
 }
 
-// isDrainOf says that a downtime belongs to an operation, which may therefore end it.
+// isDrainOf reports whether a downtime belongs to an operation, which may therefore end it.
 func isDrainOf(op *model.Operation, d *model.Downtime) bool {
 	return d != nil && d.IsDrain() && d.Operation == op.ID
 }
@@ -217,8 +217,8 @@ func refuseDrained(c *assess.Cluster, i *assess.Server) *model.Refusal {
 		i.Addr.ShellWord()), "%s is drained or in downtime", i.Addr)
 }
 
-// refuseDrain says why clients would get errors, or could not commit, without a server. For the
-// primary, one of the replicas takes its place.
+// refuseDrain returns the reason why clients would get errors, or could not commit, without a
+// server. For the primary, one of the replicas takes its place.
 func refuseDrain(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	if !c.Primary.Fresh() {
 		return refuse("primary", c.PrimaryAddr, "wait until the primary is reachable", "primary %s is unavailable",
@@ -236,8 +236,8 @@ func refuseDrain(c *assess.Cluster, i *assess.Server) *model.Refusal {
 	return nil
 }
 
-// haveOthersReceivedGoal says that enough of the other acknowledging replicas have received some
-// transactions. Otherwise commits would wait for them after the stop of a server.
+// haveOthersReceivedGoal reports whether enough of the other acknowledging replicas have received
+// some transactions. Otherwise commits would wait for them after the stop of a server.
 func haveOthersReceivedGoal(c *assess.Cluster, i *assess.Server, goal gtid.Set) bool {
 	return countWithout(c, xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool {
 		return c.CountMissing(o.Received, goal) == 0
@@ -261,7 +261,7 @@ func countWithout(c *assess.Cluster, replicas []*assess.Server, i *assess.Server
 	return n
 }
 
-// warnings says what is different while one of some servers is stopped.
+// warnings describes what is different while one of some servers is stopped.
 func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 	var needed []topology.Addr
 	for _, i := range servers {

@@ -145,8 +145,8 @@ func (t *decider) copyTop() Action {
 	return t.copy()
 }
 
-// hasUncheckedData says that the server of the task was unavailable during the checks, or has been
-// written since.
+// hasUncheckedData reports whether the server of the task was unavailable during the checks, or has
+// been written since.
 func (t *decider) hasUncheckedData() bool {
 	known := t.Primary.Executed.Set().Union(t.Site.Reverted)
 	return t.server.Fresh() && (t.server.Record.Cloning.HasUncheckedData() || !known.Contains(t.server.Executed.Set()))

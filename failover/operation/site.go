@@ -93,7 +93,8 @@ func refuseUnlisted(c *assess.Cluster) *model.Refusal {
 	return nil
 }
 
-// RefuseActivation says why a standby could not take the writes in a switch now; nil if it could.
+// RefuseActivation returns the reason why a standby could not take the writes in a switch now; nil
+// if it could.
 func RefuseActivation(c *assess.Cluster) *model.Refusal {
 	const remedy = "see `remora status`"
 	x, behind, gaps := c.Primary.UpstreamChannel(), c.Upstream.Behind, dataGaps(c)
@@ -206,7 +207,7 @@ func takeoverRisks(c *assess.Cluster) (list []*model.Refusal) {
 	return list
 }
 
-// dataGaps says why the top server may lack data that its GTIDs claim.
+// dataGaps returns the reasons why the top server may lack data that its GTIDs claim.
 func dataGaps(c *assess.Cluster) (list []*model.Refusal) {
 	switch x := c.Primary.UpstreamChannel(); {
 	case x != nil && x.Filters != "":
@@ -222,7 +223,7 @@ func dataGaps(c *assess.Cluster) (list []*model.Refusal) {
 	return list
 }
 
-// describeTakeoverLoss says which writes of the other site this one lacks.
+// describeTakeoverLoss describes which writes of the other site this one lacks.
 func describeTakeoverLoss(c *assess.Cluster) []string {
 	if c.Site.State != model.SiteStandby {
 		return []string{"If the other site has accepted writes since this one was last open, they will be lost here."}

@@ -92,7 +92,7 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 	return RouteTo(c, primary), nil
 }
 
-// adviseAttaching says what to do with a server that does not replicate from the writable one.
+// adviseAttaching describes what to do with a server that does not replicate from the writable one.
 // Replication could overwrite rows that only that server has, and would delete its relay log.
 func adviseAttaching(primary, i *assess.Server) (advice.Kind, string) {
 	const exclude = "add a rule with `ignore: true` to policy.servers, and then run `remora config apply`"
@@ -185,7 +185,7 @@ func adviseChoice(c *assess.Cluster, rivals []*assess.Server) string {
 	return text
 }
 
-// hasLostFor says that a replica has received transactions which its source no longer has.
+// hasLostFor reports whether a replica has received transactions which its source no longer has.
 func hasLostFor(source, replica *assess.Server) bool {
 	return replica.Fresh() && replica.Below(source).IsAhead()
 }

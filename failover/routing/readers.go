@@ -59,7 +59,7 @@ func uninterruptedReaders(c *assess.Cluster, writer topology.Addr, stopped ...to
 
 func isServing(r topology.Reader) bool { return !r.Leaving }
 
-// interruptsReplica says that a repair stops replication on a working replica for a moment.
+// interruptsReplica reports whether a repair stops replication on a working replica for a moment.
 // ProxySQL would shun it then, and end the reads that are running there.
 func interruptsReplica(c *assess.Cluster, s model.Step) bool {
 	if s.Undo != "" || s.Kind == model.StopReplica {
@@ -71,13 +71,15 @@ func interruptsReplica(c *assess.Cluster, s model.Step) bool {
 // WithdrawalWait is how long a repair waits for the proxies to stop sending reads to its target.
 const WithdrawalWait = time.Second
 
-// MustWithdrawReads says that the route has to change to [ReadersOf] before a repair can start.
+// MustWithdrawReads reports whether the route has to change to [ReadersOf] before a repair can
+// start.
 func MustWithdrawReads(c *assess.Cluster, repair model.Step) bool {
 	return interruptsReplica(c, repair) && c.Snapshot.Route.Serves(repair.Target) &&
 		!(topology.Route{Readers: ReadersOf(c, repair)}).Serves(repair.Target)
 }
 
-// AwaitsWithdrawal says that a repair cannot start yet, because its target may still get new reads.
+// AwaitsWithdrawal reports whether a repair cannot start yet, because its target may still get new
+// reads.
 func AwaitsWithdrawal(c *assess.Cluster, repair model.Step) bool {
 	s := &c.Snapshot
 	if MustWithdrawReads(c, repair) {
@@ -133,7 +135,7 @@ func NodesStillReading(s *topology.Snapshot, a topology.Addr) (nodes []string, h
 	return nodes, hasNewReads
 }
 
-// AllSendReads says that every proxy that reports sends reads to a server.
+// AllSendReads reports whether every proxy that reports sends reads to a server.
 func AllSendReads(s *topology.Snapshot, a topology.Addr) bool {
 	return s.Route.Serves(a) && !slices.ContainsFunc(s.Proxies, func(p topology.Proxy) bool {
 		return !p.LeaseExpired && !p.IsSilentAgent() && !p.RoutesNothing() && p.Epoch < s.Route.Epoch
@@ -174,8 +176,8 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 	return list
 }
 
-// canAllRead says that every proxy can use one of the readers. ProxySQL shuns a server by its own
-// rules, such as max_replication_lag. Agents do not count, because all proxies get the route.
+// canAllRead reports whether every proxy can use one of the readers. ProxySQL shuns a server by its
+// own rules, such as max_replication_lag. Agents do not count, because all proxies get the route.
 func canAllRead(c *assess.Cluster, readers []topology.Addr) bool {
 	return len(readers) > 0 && !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		return !p.Silent && !p.Agent && !slices.ContainsFunc(readers, func(a topology.Addr) bool {

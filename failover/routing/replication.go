@@ -8,8 +8,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// AllStored says that every sidecar has stored the route with this epoch, so that none can return
-// to an older one.
+// AllStored reports whether every sidecar has stored the route with this epoch, so that none can
+// return to an older one.
 func AllStored(c *assess.Cluster, epoch uint64) bool {
 	return c.Observed ||
 		!slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.StoredEpoch < epoch })
@@ -52,7 +52,7 @@ func sourceOf(i *assess.Server) topology.Addr {
 	return ""
 }
 
-// follows says that a chain of living, read-only replicas leads from a server to the writer.
+// follows reports whether a chain of living, read-only replicas leads from a server to the writer.
 func follows(c *assess.Cluster, i *assess.Server, writer topology.Addr) bool {
 	for range c.Servers { // a ring has no end
 		if i == nil || i.Reach == topology.Down || !i.IsReplica() || i.TakesChanges() {
@@ -66,14 +66,14 @@ func follows(c *assess.Cluster, i *assess.Server, writer topology.Addr) bool {
 	return false
 }
 
-// isBeingMoved says that the open recovery will make a server a replica of the new primary.
+// isBeingMoved reports whether the open recovery will make a server a replica of the new primary.
 func isBeingMoved(c *assess.Cluster, i *assess.Server) bool {
 	in := c.Intent
 	return in != nil && i.Fresh() && (i.Addr != in.From || in.Kind == model.KindSwitchover)
 }
 
-// willFollow says that a server is a replica of the primary that the open recovery
-// replaces. It may have joined so recently that no route lists it.
+// willFollow reports whether a server is a replica of the primary that the open recovery replaces.
+// It may have joined so recently that no route lists it.
 func willFollow(c *assess.Cluster, i *assess.Server) bool {
 	return isBeingMoved(c, i) && follows(c, i, c.Intent.From) && i.MayBeMoved()
 }

@@ -66,7 +66,7 @@ func serverOf(s *topology.Snapshot, name topology.Addr, found map[topology.Addr]
 	return ""
 }
 
-// isLocal says that an address means the host on which it is used.
+// isLocal reports whether an address means the host on which it is used.
 func isLocal(a topology.Addr) bool {
 	return strings.HasPrefix(a.Host(), "127.") || slices.Contains([]string{"localhost", "::1", "0.0.0.0", "::"}, a.Host())
 }

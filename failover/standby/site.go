@@ -81,7 +81,7 @@ func (t *decider) enter(state model.SiteState, format string, args ...any) {
 // lasted is the time since the state began.
 func (t *decider) lasted() time.Duration { return t.Snapshot.TakenAt.Sub(t.LocalTime(t.Site.Since)) }
 
-// isReplaced says that the other site has the right to accept writes, and that this one is no
+// isReplaced reports whether the other site has the right to accept writes, and this one is no
 // standby yet.
 func (t *decider) isReplaced() bool {
 	own, other := t.Site, t.other
@@ -124,8 +124,9 @@ func SidecarProcesses(c *assess.Cluster) (list []string) {
 	return list
 }
 
-// MayHaveMissedTakeover says that all sidecars of an active site have restarted, so that it may
-// have missed a takeover. The leader must change nothing until [Next] has decided about that.
+// MayHaveMissedTakeover reports whether all sidecars of an active site have restarted, so that the
+// other site may have taken over unnoticed. The leader must change nothing until [Next] has decided
+// about that.
 func MayHaveMissedTakeover(c *assess.Cluster) bool {
 	isActiveSite := c.Upstream.Site != "" && !c.Observed && c.Site.State.MayWrite()
 	if !isActiveSite || len(c.Site.SidecarProcesses) == 0 {
@@ -188,7 +189,7 @@ func (t *decider) noteLoss() {
 	}
 }
 
-// showsAllCommits says that the primary can prove that a takeover has lost nothing.
+// showsAllCommits reports whether the primary can prove that a takeover has lost nothing.
 func (t *decider) showsAllCommits() bool {
 	return t.PrimaryAddr == t.next.Takeover.From && !t.Primary.MayLoseCommits
 }
@@ -218,7 +219,7 @@ func (t *decider) timeout() time.Duration {
 	return t.Policy.Switchover.Timeout.D()
 }
 
-// whyGiveUp says why a switch that holds writes must not continue; nil if it may.
+// whyGiveUp returns the reason why a switch that holds writes must not continue; nil if it may.
 func (t *decider) whyGiveUp() *reason.Reason {
 	switch op := t.operation(); {
 	case op == nil:
@@ -366,7 +367,7 @@ func (t *decider) updateGenerationAndForwarding() {
 	}
 }
 
-// mayRevert says that the transactions that the upstream lacks are saved, and that a takeover or a
+// mayRevert reports whether the transactions that the upstream lacks are saved, and a takeover or a
 // person has given them up.
 func (t *decider) mayRevert() bool {
 	extra := t.AheadOfUpstream()
@@ -379,8 +380,8 @@ func (t *decider) mayRevert() bool {
 	return t.Policy.Rejoin != policy.RejoinManual && (t.Site.WasReplaced || t.IsHarmless(t.PrimaryAddr, extra))
 }
 
-// isReadyToOpen says that the site has a history, and as many copies of it as each of its commits
-// will get.
+// isReadyToOpen reports whether the site has a history, and as many copies of it as each of its
+// commits will get.
 func (t *decider) isReadyToOpen(final gtid.Set) bool {
 	if t.Intent != nil || t.RefuseInactive() != nil || final.Empty() {
 		return false
@@ -425,7 +426,7 @@ func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why *reason.Reason) {
 	return final, nil
 }
 
-// Activity says what a site waits for that is changing its role.
+// Activity describes what a site waits for that is changing its role.
 func Activity(c *assess.Cluster) string {
 	switch _, why := finalOfUpstream(c); c.Site.State {
 	case model.SitePausing:
@@ -471,14 +472,14 @@ func Report(c *assess.Cluster) model.SiteReport {
 	return r
 }
 
-// IsChanging says that clients may be waiting for the next transition of either site.
+// IsChanging reports whether clients may be waiting for the next transition of either site.
 func IsChanging(c *assess.Cluster) bool {
 	other := c.OtherSite()
 	return c.IsChangingRole() || (other != nil && other.State == model.SiteSealed) ||
 		(&decider{Cluster: c}).operation() != nil
 }
 
-// IsEndingForwarding says that the site has opened, and that some sessions may still use the other
+// IsEndingForwarding reports whether the site has opened, and some sessions may still use the other
 // one. They must change their server as in a switchover, or they end after forwardedFor.
 func IsEndingForwarding(c *assess.Cluster) bool {
 	return c.Site.State == model.SiteActive && len(c.Site.Forward) > 0

@@ -57,12 +57,13 @@ func NextStep(c *assess.Cluster) (*model.Step, *model.Refusal) {
 	return &checked, no
 }
 
-// acceptsLoss says that an operator has forced the running takeover without its relay log.
+// acceptsLoss reports whether an operator has forced the running takeover without its relay log.
 func acceptsLoss(site model.Site) bool {
 	return site.State == model.SiteOpening && site.IsTakeover && site.DiscardsRelayLog
 }
 
-// mustClose says that the primary must be made read-only. A seal needs a step without an error.
+// mustClose reports whether the primary must be made read-only. A seal needs a step without an
+// error.
 func mustClose(c *assess.Cluster) bool {
 	switch c.Site.State {
 	case model.SiteSealing:
@@ -111,7 +112,8 @@ func open(c *assess.Cluster) *model.Step {
 	return &step
 }
 
-// isApplying says that a server is still applying the relay log of its channel from the upstream.
+// isApplying reports whether a server is still applying the relay log of its channel from the
+// upstream.
 func isApplying(i *assess.Server) bool {
 	return !i.UnappliedFromUpstream().Empty() && i.UpstreamChannel().SQL == topology.ThreadYes
 }
@@ -149,8 +151,8 @@ func follow(c *assess.Cluster) *model.Step {
 	return &model.Step{Kind: model.FollowUpstream, Source: source.Addr, Reason: why}
 }
 
-// receivesFromOldSource says that a diverged top server could get more transactions. It would apply
-// them to wrong rows, and no comparison with the upstream would be final.
+// receivesFromOldSource reports whether a diverged top server could get more transactions. It would
+// apply them to wrong rows, and no comparison with the upstream would be final.
 func receivesFromOldSource(c *assess.Cluster) bool {
 	x := c.Primary.UpstreamChannel()
 	if !c.IsStandby() || x == nil || x.IsStopped() || c.AheadOfUpstream().Empty() {
@@ -227,7 +229,8 @@ func revert(c *assess.Cluster) *model.Step {
 	return step
 }
 
-// isCatchingUp says that a running replica has not applied all transactions of the top server yet.
+// isCatchingUp reports whether a running replica has not applied all transactions of the top server
+// yet.
 func isCatchingUp(c *assess.Cluster, servers []*assess.Server) bool {
 	return slices.ContainsFunc(servers, func(r *assess.Server) bool {
 		return r.Replicates() && !r.IsDelayed() && !r.HasApplied(c.Primary.Executed)

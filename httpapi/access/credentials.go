@@ -43,7 +43,7 @@ type credentials struct {
 	id    string
 	what  string // description for messages
 	roots *x509.CertPool
-	// isDerived says that the authority comes from the fleet secret, and signs only nodes.
+	// isDerived is true if the authority comes from the fleet secret, and signs only nodes.
 	isDerived bool
 	leaf      tls.Certificate // empty: a client without a certificate
 	// notAfter is the end of the certificate; zero: none.

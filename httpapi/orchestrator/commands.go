@@ -70,7 +70,7 @@ var commands = table(map[string]command{
 	"disable-global-recoveries enable-global-recoveries": {changes, (*call).switchRecoveries},
 })
 
-// refusals say why Remora refuses a route, and what to do instead.
+// refusals has for each route that Remora refuses the reason, and what to do instead.
 var refusals = table(map[string]string{
 	"snapshot-topologies": "Remora does not store topology snapshots. Run `remora cluster snapshot CLUSTER` or `remora sql " +
 		"--output FILE.db`",

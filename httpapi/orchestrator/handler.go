@@ -34,7 +34,7 @@ type Handler struct {
 	ClusterOf func(topology.Addr) string
 }
 
-// access says what a command requires.
+// access describes what a command requires.
 type access int
 
 const (

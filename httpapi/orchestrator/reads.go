@@ -252,8 +252,8 @@ func (cl *cluster) replicasOf(source *Instance) []*Instance {
 	return filter([]*cluster{cl}, func(i *Instance) bool { return i.MasterKey == source.Key })
 }
 
-// canReplicate says whether Remora would move a replica below a source. It needs no role that can
-// change something, and also works in observe mode.
+// canReplicate answers whether Remora would move a replica below a source. It needs no role that
+// can change something, and also works in observe mode.
 func (c *call) canReplicate() (any, error) {
 	cl, i, err := c.subject()
 	if err != nil {

@@ -228,7 +228,7 @@ func (c *call) acknowledge() (any, error) {
 	return ok(cmp.Or(c.arg(1), comment), "Acknowledged"), err
 }
 
-// isPaused says that all clusters are paused together.
+// isPaused reports whether all clusters are paused together.
 func (c *call) isPaused() (bool, error) {
 	status, err := c.client.Status(c.ctx)
 	return slices.ContainsFunc(status.Clusters, func(s api.ClusterStatus) bool {

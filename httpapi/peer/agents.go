@@ -65,8 +65,8 @@ type Routes struct {
 	// Quiet is how long the agent should wait with its next requests after it has these routes.
 	// Meanwhile the leader sends them to the other agents, whose clients are waiting.
 	Quiet topology.Duration `json:"quiet,omitempty"`
-	// NextInReply says that the next routes come in the reply to the report that acknowledges
-	// these. That saves one request of each agent while writes are paused.
+	// NextInReply is true if the next routes come in the reply to the report that acknowledges these.
+	// That saves one request of each agent while writes are paused.
 	NextInReply bool   `json:"next_in_reply,omitempty"`
 	Fleet       string `json:"fleet"`
 	Index       uint64 `json:"index"`

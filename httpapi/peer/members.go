@@ -7,7 +7,7 @@ type Hello struct {
 	ID   string `json:"id"`
 	Raft string `json:"raft"` // host:port
 	API  string `json:"api"`  // host:port
-	// IsEmpty says that it has no log, and so belongs to no fleet.
+	// IsEmpty is true if it has no log, and so belongs to no fleet.
 	IsEmpty bool `json:"is_empty,omitempty"`
 	// Fleet is the ID of its fleet; empty if it has not loaded its ledger yet.
 	Fleet  string `json:"fleet,omitempty"`
@@ -18,12 +18,12 @@ type Hello struct {
 type HelloReply struct {
 	Hello
 	Leader string `json:"leader,omitempty"` // host:port of the leader's API
-	// IsRetired says that the sender was removed, or that its fleet was replaced.
+	// IsRetired is true if the sender was removed, or its fleet was replaced.
 	IsRetired bool `json:"is_retired,omitempty"`
-	// IsAwaited says that failovers still wait for the proxy of a retired sender.
+	// IsAwaited is true if failovers still wait for the proxy of a retired sender.
 	IsAwaited bool `json:"is_awaited,omitempty"`
-	// IsCopy says that a node with the ID of the sender has just answered at another address.
+	// IsCopy is true if a node with the ID of the sender has just answered at another address.
 	IsCopy bool `json:"is_copy,omitempty"`
-	// Refused says why the leader does not accept the sender.
+	// Refused is the reason why the leader does not accept the sender.
 	Refused string `json:"refused,omitempty"`
 }

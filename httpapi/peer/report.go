@@ -24,9 +24,9 @@ type Report struct {
 	Pod topology.Pod `json:"pod,omitempty"`
 	// SpecsVersion is the version of the clusters' configuration that the sidecar has stored.
 	SpecsVersion uint64 `json:"specs_version,omitempty"`
-	// IsStopping says that the sidecar drains its proxy in order to leave the fleet.
+	// IsStopping is true if the sidecar drains its proxy in order to leave the fleet.
 	IsStopping bool `json:"is_stopping,omitempty"`
-	// IsDrained says that the sidecar has fenced its proxy, and cannot open it without a leader.
+	// IsDrained is true if the sidecar has fenced its proxy, and cannot open it without a leader.
 	IsDrained bool `json:"is_drained,omitempty"`
 	// PasswordDigest identifies all replication accounts of the sidecar.
 	PasswordDigest string `json:"password_digest,omitempty"`
@@ -60,7 +60,7 @@ type Report struct {
 	Index uint64 `json:"index,omitempty"`
 	// LedgerVersion is the newest version of the ledger that the sidecar can read.
 	LedgerVersion int `json:"ledger_version"`
-	// Proxy says that the sidecar manages a ProxySQL.
+	// Proxy is true if the sidecar manages a ProxySQL.
 	Proxy bool `json:"proxy,omitempty"`
 	// TTL and FenceTime are the settings of the sidecar. Holds are the clusters, sorted, that it
 	// only observes.
@@ -69,7 +69,7 @@ type Report struct {
 	Holds     []string          `json:"holds,omitempty"`
 	// WithoutLeader is for how long no leader has granted the sidecar a lease, at least.
 	WithoutLeader topology.Duration `json:"without_leader,omitempty"`
-	// ProbeGroup says that the sidecar monitors a part of the servers, together with those that send
+	// ProbeGroup means that the sidecar monitors a part of the servers, together with those that send
 	// the same value. Empty: it monitors all.
 	ProbeGroup string `json:"probe_group,omitempty"`
 	// Files are those that the sidecar renders, each with its state.
@@ -85,7 +85,7 @@ type Report struct {
 	Notices []string `json:"notices,omitempty"`
 }
 
-// UnchangedView says that the leader's view of a server is still valid.
+// UnchangedView confirms that the leader's view of a server is still valid.
 type UnchangedView struct {
 	Server topology.Addr
 	Age    time.Duration // of the newest reading; sent in microseconds
@@ -169,7 +169,7 @@ type ReportReply struct {
 	// ProbeNow are servers that the sidecar must read immediately. It repeats a [ProbeRequest],
 	// because that one does not arrive if the leader cannot connect to the sidecar.
 	ProbeNow []topology.Addr `json:"probe_now,omitempty"`
-	// IsCutOff says that the sidecar cannot reach a primary, while another node with a proxy reaches
+	// IsCutOff is true if the sidecar cannot reach a primary, while another node with a proxy reaches
 	// all of them.
 	IsCutOff bool `json:"is_cut_off,omitempty"`
 }
@@ -187,7 +187,7 @@ type PrepareRequest struct {
 type ProbeRequest struct {
 	Cluster string          `json:"cluster"`
 	Servers []topology.Addr `json:"servers"`
-	// RefreshOnly says that the leader suspects no failure, and only needs new readings. The sidecar
+	// RefreshOnly is true if the leader suspects no failure, and only needs new readings. The sidecar
 	// then does not change how often it probes the servers.
 	RefreshOnly bool `json:"refresh_only,omitempty"`
 }

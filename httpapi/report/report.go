@@ -119,7 +119,7 @@ func (in *Incident) summary() []string {
 	return list
 }
 
-// writes says how long writes were impossible, and for whom.
+// writes describes how long writes were impossible, and for whom.
 func (in *Incident) writes() string {
 	w := in.Recovery.Interruption()
 	if w == nil {
@@ -177,7 +177,8 @@ func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 
 func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
-// interruptionEntries says when writes stopped and resumed; nil if that is not known.
+// interruptionEntries returns the entries for the stop and the return of writes; nil if these times
+// are not known.
 func interruptionEntries(r *model.Recovery) []Entry {
 	w := r.Interruption()
 	if w == nil {

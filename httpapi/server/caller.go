@@ -21,8 +21,8 @@ const onBehalfHeader = "X-Remora-On-Behalf-Of"
 
 // caller is who sent a request.
 type caller struct {
-	// name says how the caller was authenticated: "token oncall", "api.token" or "certificate of n1".
-	// It is empty if no authentication is required.
+	// name describes how the caller was authenticated: "token oncall", "api.token" or "certificate of
+	// n1". It is empty if no authentication is required.
 	name string
 	role access.Role
 	node string // the node that the certificate belongs to; empty without a certificate

@@ -215,9 +215,9 @@ func (s *server) deny(w http.ResponseWriter, status int, sentence string) {
 	s.write(w, status, api.ErrorReply{Error: sentence})
 }
 
-// isOwnHost says whether a Host header names this node. A web page can let its own name resolve to
-// the address of a sidecar (DNS rebinding) to read the answers. Then its name is in the header. IP
-// addresses are always safe.
+// isOwnHost reports whether a Host header names this node. A web page can let its own name resolve
+// to the address of a sidecar (DNS rebinding) to read the answers. Then its name is in the header.
+// IP addresses are always safe.
 func (s *server) isOwnHost(header string) bool {
 	host, _, err := net.SplitHostPort(header)
 	if err != nil {
@@ -231,5 +231,5 @@ func (s *server) isOwnHost(header string) bool {
 		slices.ContainsFunc(s.Hosts, func(own string) bool { return own != "" && strings.EqualFold(own, host) })
 }
 
-// isLarge says that the request of an agent needs one of the agentTurns.
+// isLarge reports whether the request of an agent needs one of the agentTurns.
 func isLarge(r *http.Request) bool { return r.ContentLength < 0 || r.ContentLength > smallAgentBody }

@@ -274,7 +274,7 @@ func (s *server) clusterRoutes() []route {
 	}
 }
 
-// isPlainDrain says that a request neither chooses a primary nor schedules anything.
+// isPlainDrain reports whether a request neither chooses a primary nor schedules anything.
 func isPlainDrain(q api.OperationRequest) bool {
 	order := model.Order{Kind: q.Kind, Server: q.Server, Timeout: q.Timeout, EndReadsAfter: q.EndReadsAfter,
 		Reason: q.Reason, By: q.By}
@@ -382,7 +382,7 @@ func (s *server) noRoute(mux *http.ServeMux) http.HandlerFunc {
 	}
 }
 
-// isInternal says that a role is for requests of Remora's own processes.
+// isInternal reports whether a role is for requests of Remora's own processes.
 func isInternal(need access.Role) bool { return need == access.Sidecar || need == access.Agent }
 
 // none is the request type of a route without a body.

@@ -168,7 +168,7 @@ type Queries interface {
 	// Leader returns the base URL of the leader's API, or "" if no leader is known. If local is true,
 	// this node is the leader.
 	Leader() (base string, local bool)
-	// Health says why the process does not work, and why clients should not use its ProxySQL.
+	// Health returns why the process does not work, and why clients should not use its ProxySQL.
 	Health() (alive, ready error)
 	// RouteOf returns the confirmed route of a server's cluster, and ClusterOf the name of that
 	// cluster. Both are empty for an unknown server.
@@ -248,16 +248,16 @@ type Archive interface {
 	CheckRescued(ctx context.Context, cluster string, content io.Reader) (api.RescuedCheck, error)
 }
 
-// Options say who may use the API, in addition to the tokens in the ledger.
+// Options specify who may use the API, in addition to the tokens in the ledger.
 type Options struct {
 	// Token is the token in the configuration, or "". It has the role admin.
 	Token string
 	// RoleTokens are the other tokens in the configuration.
 	RoleTokens map[access.Role]string
-	// Certificates says whether sidecars authenticate with certificates. If it is nil, they use
+	// Certificates reports whether sidecars authenticate with certificates. If it is nil, they use
 	// Token, or nothing if the API is open to everybody on the host.
 	Certificates func() bool
-	// AcceptsOld says whether an old secret or authority is still accepted; nil: no.
+	// AcceptsOld reports whether an old secret or authority is still accepted; nil: no.
 	AcceptsOld func() bool
 	// Now returns the time by which tokens expire; nil: that of this node.
 	Now func() time.Time

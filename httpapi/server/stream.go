@@ -49,7 +49,7 @@ type Feed interface {
 	Close()
 }
 
-// wantsStream says that a client asks for server-sent events.
+// wantsStream reports whether a client asks for server-sent events.
 func wantsStream(r *http.Request) bool {
 	return strings.Contains(r.Header.Get("Accept"), "text/event-stream")
 }

@@ -20,7 +20,7 @@ type Job struct {
 	after   func() // the argument of End
 }
 
-// Reason says why a job runs.
+// Reason describes why a job runs.
 type Reason struct {
 	Asked bool // Ask was called
 	Due   bool // Wake was called, or the delay of RunAfter has passed
@@ -83,7 +83,7 @@ func (j *Job) End(after func()) {
 	}
 }
 
-// Ended says whether End was called.
+// Ended reports whether End was called.
 func (j *Job) Ended() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()

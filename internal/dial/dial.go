@@ -29,11 +29,11 @@ func TCP(ctx context.Context, d *net.Dialer, address string) (net.Conn, error) {
 	return system.dial(ctx, d, address)
 }
 
-// HasMoved says that the name in "host:port" no longer leads to the peer of a connection. It never
-// waits for a name server. A name without an answer has not moved.
+// HasMoved reports whether the name in "host:port" no longer leads to the peer of a connection. It
+// never waits for a name server. A name without an answer has not moved.
 func HasMoved(address string, peer net.Addr) bool { return system.hasMoved(address, peer) }
 
-// LacksDNS says that the current lookups of a host get no prompt answer. This process may not
+// LacksDNS reports whether the current lookups of a host get no prompt answer. This process may not
 // suffer from that, but other programs do. The answer that a name does not exist is an answer.
 func LacksDNS(host string) bool { return system.lacksDNS(host) }
 

@@ -71,7 +71,7 @@ func BindToParent(cmd *exec.Cmd) {
 // KillGroup kills all processes in the group of a started command. They may have ended already.
 func KillGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 
-// IsOwn says that this process has opened a connection to a Unix socket.
+// IsOwn reports whether this process has opened a connection to a Unix socket.
 func IsOwn(conn *net.UnixConn) (isOwn bool) {
 	if raw, err := conn.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { // then the result is false

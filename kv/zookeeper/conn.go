@@ -102,7 +102,7 @@ func (c *checkedConn) isValid(reply []byte) bool {
 	return true
 }
 
-// isValidMulti says that the results of a transaction are complete.
+// isValidMulti reports whether the results of a transaction are complete.
 func isValidMulti(body []byte) bool {
 	for len(body) >= multiHeader && body[4] == 0 {
 		size := multiHeader + map[int32]int{opError: 4, opCreate: 4, opSetData: statSize}[intAt(body, 0)]

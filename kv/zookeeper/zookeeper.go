@@ -34,7 +34,7 @@ const (
 	sessionTimeout           = 10 * time.Second
 )
 
-// Config says how to connect to an ensemble.
+// Config specifies how to connect to an ensemble.
 type Config struct {
 	Name      string
 	Addresses []string // host:port

@@ -26,8 +26,8 @@ type jsonCheck struct {
 	isTyped bool // see hasTypedValue
 }
 
-// hasTypedValue says that a valid document contains a value whose type its text does not show: a
-// decimal, a time, a blob, or a floating-point number without a fraction.
+// hasTypedValue reports whether a valid document contains a value whose type its text does not
+// show: a decimal, a time, a blob, or a floating-point number without a fraction.
 func hasTypedValue(b []byte) bool {
 	c := &jsonCheck{left: len(b)}
 	return c.value(b[0], b[1:], 0) != nil || c.isTyped
@@ -161,7 +161,7 @@ func (c *jsonCheck) container(kind byte, b []byte, depth int) error {
 	return nil
 }
 
-// inline says whether a value is stored instead of its offset.
+// inline reports whether a value is stored instead of its offset.
 func inline(kind byte, offset int) bool {
 	switch kind {
 	case replication.JSONB_LITERAL, replication.JSONB_INT16, replication.JSONB_UINT16:

@@ -117,7 +117,7 @@ func textLiteral(s string, col column) (text string, exact, ok bool) {
 	return "X'" + hex.EncodeToString([]byte(s)) + "'", false, false
 }
 
-// printable says whether a text has only valid, visible characters and line breaks.
+// printable reports whether a text has only valid, visible characters and line breaks.
 func printable(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool {
 		return !unicode.IsPrint(r) && r != '\n' && r != '\r' && r != '\t'

@@ -42,7 +42,7 @@ type Visitor struct {
 	Revert bool
 }
 
-// Error says what could not be read.
+// Error is a failure to read a binary log.
 type Error struct {
 	What string // a statement, or a description
 	Err  error
@@ -161,7 +161,7 @@ type transactionReader struct {
 // until it ends.
 const TransactionLimit = 64 << 20
 
-// needs says whether an event has to be parsed.
+// needs reports whether an event has to be parsed.
 func (r *transactionReader) needs(t replication.EventType) bool {
 	switch t {
 	case replication.GTID_EVENT, replication.ANONYMOUS_GTID_EVENT, replication.GTID_TAGGED_LOG_EVENT,

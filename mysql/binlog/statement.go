@@ -72,7 +72,7 @@ var (
 	tableName    = regexp.MustCompile(`^\s*(?:` + identifier + `\.)?` + identifier + `\s*$`)
 )
 
-// isIdle says that a statement changes no data, and that no later statement depends on it. REPAIR
+// isIdle reports whether a statement changes no data, and no later statement depends on it. REPAIR
 // TABLE can delete damaged rows, but not in InnoDB.
 func (r *transactionReader) isIdle(ctx context.Context, c *Change) (bool, error) {
 	repair := repairTables.FindStringSubmatch(c.do)
@@ -98,7 +98,7 @@ func (r *transactionReader) isIdle(ctx context.Context, c *Change) (bool, error)
 // emptied matches the statement that a server logs when a MEMORY table is first used after a start.
 var emptied = regexp.MustCompile("^(?i:TRUNCATE TABLE|DELETE FROM) `([^`]+)`\\.`([^`]+)`( /\\*[^*]*\\*/)?$")
 
-// changesNothing says whether a statement needs no revert.
+// changesNothing reports whether a statement needs no revert.
 func (r *transactionReader) changesNothing(ctx context.Context, text string) (bool, error) {
 	names := emptied.FindStringSubmatch(text)
 	if names == nil {
@@ -164,7 +164,7 @@ func statementContext(vars []byte) (modes string, collation int) {
 	return modes, collation
 }
 
-// isUTF8 says whether a statement has the same meaning in a UTF-8 session. Collations with other
+// isUTF8 reports whether a statement has the same meaning in a UTF-8 session. Collations with other
 // padding have the number of the usual one plus 1024; MariaDB's collations of Unicode 14 for UTF-8
 // start at 2048.
 func isUTF8(text string, collation int) bool {

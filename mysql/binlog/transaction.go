@@ -25,7 +25,7 @@ type Change struct {
 	Fixed  string // why the change cannot be reverted; empty if Revert is sufficient
 	Table  string // of a row, quoted: `db`.`table`
 
-	// LacksKey says that the table of a row has no primary key. Then Revert can succeed twice.
+	// LacksKey is true if the table of a row has no primary key. Then Revert can succeed twice.
 	LacksKey bool
 
 	do      string // SQL; empty if there is only a note
@@ -42,13 +42,13 @@ func (c *Change) size() int {
 	return max(least, len(c.do)+len(c.Revert)+len(c.note)+len(c.schema))
 }
 
-// ChangesOnly says that the transaction changes rows of a table, which is quoted as in [Change],
-// and nothing else.
+// ChangesOnly reports whether the transaction changes rows of a table, which is quoted as in
+// [Change], and nothing else.
 func (t *Transaction) ChangesOnly(table string) bool {
 	return len(t.Changes) > 0 && !slices.ContainsFunc(t.Changes, func(c Change) bool { return c.Table != table })
 }
 
-// IsIdle says that the transaction consists of statements that change no data, such as FLUSH.
+// IsIdle reports whether the transaction consists of statements that change no data, such as FLUSH.
 func (t *Transaction) IsIdle() bool {
 	return len(t.Changes) > 0 && !slices.ContainsFunc(t.Changes, func(c Change) bool { return !c.isIdle })
 }

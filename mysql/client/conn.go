@@ -218,10 +218,10 @@ func (c *Conn) DiscardIfCancelled() (restore func()) {
 	return func() { c.wire.setDiscards(false) }
 }
 
-// Verified says whether the server has proved its identity, so that it may receive passwords.
+// Verified reports whether the server has proved its identity, so that it may receive passwords.
 func (c *Conn) Verified() bool { return c.login.Verified() }
 
-// WouldRefuse says why a login would fail if the server asked for the password; see
+// WouldRefuse returns the reason why a login would fail if the server asked for the password; see
 // [login.Conn.WouldRefuse].
 func (c *Conn) WouldRefuse(publicKey string) string { return c.login.WouldRefuse(publicKey) }
 
@@ -229,10 +229,10 @@ func (c *Conn) WouldRefuse(publicKey string) string { return c.login.WouldRefuse
 // already. f must not block.
 func (c *Conn) OnEnd(f func()) { c.wire.onEnd(f) }
 
-// Broken says whether the connection has ended without Close or Abandon.
+// Broken reports whether the connection has ended without Close or Abandon.
 func (c *Conn) Broken() bool { return c.wire.cause() != nil }
 
-// HasMoved says that the name of the server now leads to another host than this connection.
+// HasMoved reports whether the name of the server now leads to another host than this connection.
 func (c *Conn) HasMoved() bool { return dial.HasMoved(c.address, c.wire.RemoteAddr()) }
 
 // Close tells the server that the connection ends, and closes it.

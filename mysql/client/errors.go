@@ -67,7 +67,7 @@ const (
 	TooManyWrongPasswords  = 3955
 )
 
-// DependsOnClient says that a refused login may succeed from another host, or a moment later.
+// DependsOnClient reports whether a refused login may succeed from another host, or a moment later.
 func DependsOnClient(err error) bool {
 	switch ErrorNumber(err) {
 	case hostBlocked, hostDenied, tlsRequired, TooManyConnections, TooManyUserConnections, userLimitReached, offlineMode,
@@ -77,7 +77,7 @@ func DependsOnClient(err error) bool {
 	return false
 }
 
-// LacksPrivilege says whether the server rejected a statement because the account lacks a
+// LacksPrivilege reports whether the server rejected a statement because the account lacks a
 // privilege.
 func LacksPrivilege(err error) bool {
 	switch ErrorNumber(err) {
@@ -87,7 +87,7 @@ func LacksPrivilege(err error) bool {
 	return false
 }
 
-// vague says whether an error of the driver only means that the connection cannot be used. Other
+// vague reports whether an error of the driver only means that the connection cannot be used. Other
 // errors, such as those of certificates, are more useful than the reason why the connection ended.
 func vague(err error) bool {
 	for _, known := range []error{

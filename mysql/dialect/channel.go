@@ -27,7 +27,7 @@ type Channel struct {
 	Retries         *int     // until the receiver gives up, 0 for never; nil: not known (MariaDB)
 }
 
-// AppliedAll says whether the SQL thread waits at the end of the relay log.
+// AppliedAll reports whether the SQL thread waits at the end of the relay log.
 func (c *Channel) AppliedAll() bool {
 	return strings.Contains(c.ApplierState, "has read all relay log")
 }

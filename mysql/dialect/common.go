@@ -48,8 +48,8 @@ func runOf(r sqltext.Row, port string) (machine, boot string) {
 // them too, empty and 0.
 const galeraStatus = "'wsrep_cluster_size','wsrep_provider_name'"
 
-// inGalera says whether Galera manages the server. A node that has not joined its cluster, or has
-// left it, has the size 0 and can replace its data by those of the cluster at any time.
+// inGalera reports whether Galera manages the server. A node that has not joined its cluster, or
+// has left it, has the size 0 and can replace its data by those of the cluster at any time.
 func inGalera(status sqltext.Row) bool {
 	name := status["wsrep_provider_name"]
 	return status.Integer("wsrep_cluster_size") > 0 || (name != "" && name != "none") // Percona's name for no provider

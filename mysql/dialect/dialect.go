@@ -53,7 +53,7 @@ type Dialect interface {
 	// WaitFor returns a query that ends when the server has executed a set, or after the time
 	// limit. ok is false if the server has no such query.
 	WaitFor(set gtid.Set, limit time.Duration) (query string, ok bool)
-	// IsBusyWorker says whether a row of the process list is a parallel worker that applies
+	// IsBusyWorker reports whether a row of the process list is a parallel worker that applies
 	// something.
 	IsBusyWorker(sqltext.Row) bool
 	// FirstWorkerError returns a query for the number and message of the error that stopped the
@@ -106,7 +106,7 @@ type Texts struct {
 	AnyEvent     string // query: one row if the server has a scheduled event
 	DisableEvent string // the clause of ALTER EVENT for an event that runs on the primary only
 	NoChange     string // a statement that is logged and changes no data; empty if commits that wait prevent it
-	// ChangesRunning says that the source can be changed while the SQL thread runs.
+	// ChangesRunning is true if the source can be changed while the SQL thread runs.
 	ChangesRunning bool
 }
 

@@ -31,8 +31,9 @@ func Sequence(id string) uint64 {
 	return n
 }
 
-// NumbersRestarted says whether the next transaction of a server would get a GTID that its replicas
-// have. RESET MASTER on a replica restarts the numbers although the server has the transactions.
+// NumbersRestarted reports whether the next transaction of a server would get a GTID that its
+// replicas have. RESET MASTER on a replica restarts the numbers although the server has the
+// transactions.
 func (r *Reading) NumbersRestarted() bool {
 	logged := Domains(r.binlogState.Heads())
 	for domain, entries := range Domains(r.State.Executed.Heads()) {
@@ -71,7 +72,7 @@ func (r *Reading) markOldPosition() {
 // Logged returns gtid_binlog_state. It is empty on MySQL.
 func (r *Reading) Logged() gtid.Set { return r.binlogState }
 
-// hasNoUsableSource says whether the server has no source, or only sources without its position.
+// hasNoUsableSource reports whether the server has no source, or only sources without its position.
 func (r *Reading) hasNoUsableSource() bool {
 	for _, c := range r.Channels {
 		refused := c.IO == topology.ThreadNo && c.IOErrno == positionMissing

@@ -129,7 +129,7 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	return r, nil
 }
 
-// inGroup says whether the server is a member of a replication group. The name of a group may
+// inGroup reports whether the server is a member of a replication group. The name of a group may
 // remain after the server has left it; it counts only if the state of the member cannot be read.
 func inGroup(vars, group sqltext.Row) bool {
 	if vars["group_replication_group_name"] == "" {

@@ -54,13 +54,13 @@ func (r *Reading) find(match func(Channel) bool) *Channel {
 	return nil
 }
 
-// IsFailedSecondary says whether an error stopped a channel other than the default one. A promotion
-// removes all channels, so no step waits for this one.
+// IsFailedSecondary reports whether an error stopped a channel other than the default one. A
+// promotion removes all channels, so no step waits for this one.
 func (r *Reading) IsFailedSecondary(c *Channel) bool {
 	return c.SQL == topology.ThreadNo && c.SQLErrno != 0 && c.Channel != r.DefaultChannel().Channel
 }
 
-// IsMariaDB says whether the server is MariaDB.
+// IsMariaDB reports whether the server is MariaDB.
 func (r *Reading) IsMariaDB() bool { return r.State.Flavor == string(gtid.MariaDB) }
 
 // Release returns the version as a number: 80016 for 8.0.16.

@@ -20,8 +20,8 @@ type Options struct {
 	Optional bool
 	// PublicKeys is the file of the servers' keys, see [ReadKeys].
 	PublicKeys string
-	// IsUnlisted says that the operator has not allowed this address. A valid certificate then proves
-	// only that the server has the address, and does not earn it the password.
+	// IsUnlisted is true if the operator has not allowed this address. A valid certificate then
+	// proves only that the server has the address, and does not earn it the password.
 	IsUnlisted bool
 }
 

@@ -57,26 +57,26 @@ func (c *Conn) greet(p []byte) error {
 		return c.end(p)
 	}
 	const (
-		first       = 4      // of the challenge, after the version
-		low, high   = 13, 18 // of the capabilities
-		second      = 31     // of the challenge
-		secondSize  = 12
-		short, long = 15, second + secondSize + 1
+		// Offsets and sizes in the handshake packet, counted from the end of the server's version.
+		challengeAt, challengeRestAt = 4, 31
+		challengeRestSize            = 12
+		capabilitiesAt               = 13
+		shortestSize, pluginAt       = 15, challengeRestAt + challengeRestSize + 1
 	)
 	version := bytes.IndexByte(p, 0)
-	if p[0] != 10 || version < 0 || len(p) < version+1+short {
+	if p[0] != 10 || version < 0 || len(p) < version+1+shortestSize {
 		return ErrProtocol
 	}
 	rest := p[version+1:]
-	c.encrypts = binary.LittleEndian.Uint16(rest[low:])&withTLS != 0
-	c.plugin, c.challenge = native, bytes.Clone(rest[first:first+8])
-	if len(rest) >= long {
-		c.challenge = append(c.challenge, rest[second:second+secondSize]...)
+	c.encrypts = binary.LittleEndian.Uint16(rest[capabilitiesAt:])&withTLS != 0
+	c.plugin, c.challenge = native, bytes.Clone(rest[challengeAt:challengeAt+8])
+	if len(rest) >= pluginAt {
+		c.challenge = append(c.challenge, rest[challengeRestAt:challengeRestAt+challengeRestSize]...)
 		// The account may have another plugin, to which the server then switches.
-		if name, _, _ := bytes.Cut(rest[long:], []byte{0}); string(name) == cachingSHA2 {
+		if name, _, _ := bytes.Cut(rest[pluginAt:], []byte{0}); string(name) == cachingSHA2 {
 			c.plugin = cachingSHA2
 		} else {
-			p = append(p[:len(p)-len(rest)+long:len(p)-len(rest)+long], native+"\x00"...)
+			p = append(p[:len(p)-len(rest)+pluginAt:len(p)-len(rest)+pluginAt], native+"\x00"...)
 		}
 	}
 	if len(c.challenge) < challengeSize {
@@ -191,9 +191,9 @@ func unknownKey(key crypto.PublicKey) string {
 	return "the server's public key " + fingerprint(key) + " is not one of the configured keys"
 }
 
-// WouldRefuse says why the server would not get the password at a later login; empty if it would,
-// or does not need it. The public key, in PEM form, is the one that the server would send, or empty
-// if unknown.
+// WouldRefuse returns the reason why the server would not get the password at a later login; empty
+// if it would, or does not need it. The public key, in PEM form, is the one that the server would
+// send, or empty if unknown.
 func (c *Conn) WouldRefuse(publicKeyPEM string) string {
 	if c.verified || c.opts.Password == "" || (c.plugin != cachingSHA2 && c.plugin != uncachedSHA) {
 		return ""

@@ -44,10 +44,10 @@ func (r Row) Seconds(names ...string) (d topology.Duration, ok bool) {
 	return topology.Duration(f * float64(time.Second)), true
 }
 
-// On says whether a variable is on.
+// On reports whether a variable is on.
 func (r Row) On(names ...string) bool { return IsOn(r.Get(names...)) }
 
-// IsOn says whether the value of a variable means on.
+// IsOn reports whether the value of a variable means on.
 func IsOn(v string) bool {
 	switch strings.ToUpper(v) {
 	case "1", "ON", "YES", "TRUE":

@@ -8,27 +8,28 @@ import (
 )
 
 var (
-	// ErrNotLeader says that this node is not the leader, which this operation needs. Nothing was
+	// ErrNotLeader reports that this node is not the leader, which this operation needs. Nothing was
 	// done. The error is a [*NotLeaderError].
 	ErrNotLeader = errors.New("not the leader")
-	// ErrAmbiguous says that a command may have been applied, or may be applied later, because the
+	// ErrAmbiguous reports that a command may have been applied, or may be applied later, because the
 	// leader changed or the time ran out. Send it again with the same ID.
 	ErrAmbiguous = errors.New("outcome unknown")
-	// ErrOldFormat says that a command was not sent, because the previous release could not read it.
+	// ErrOldFormat reports that a command was not sent, because the previous release could not read
+	// it.
 	ErrOldFormat = errors.New("this operation requires a newer data format than the fleet uses; upgrade all " +
 		"nodes, then run `remora fleet upgrade`")
-	// ErrClosed says that the node is closed.
+	// ErrClosed reports that the node is closed.
 	ErrClosed = errors.New("node is closed")
-	// ErrDirInUse says that another process holds the node's directory.
+	// ErrDirInUse reports that another process holds the node's directory.
 	ErrDirInUse = errors.New("the directory is in use by another process")
-	// ErrForeignDir says that another program or node wrote the content of the directory. It stays
+	// ErrForeignDir reports that another program or node wrote the content of the directory. It stays
 	// unchanged.
 	ErrForeignDir = errors.New("the directory does not belong to this node")
-	// ErrDamagedDir says that the log in the directory cannot be read.
+	// ErrDamagedDir reports that the log in the directory cannot be read.
 	ErrDamagedDir = errors.New("the Raft log is damaged")
-	// ErrHalted says that this node received an entry or a snapshot that it cannot read, and applies
-	// nothing more, because its state would differ from the others. The log is kept, and a newer
-	// version continues from there.
+	// ErrHalted reports that this node received an entry or a snapshot that it cannot read, and
+	// applies nothing more, because its state would differ from the others. The log is kept, and a
+	// newer version continues from there.
 	ErrHalted = errors.New("node has halted")
 )
 

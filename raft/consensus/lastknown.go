@@ -29,8 +29,8 @@ func commandIndexes(logs []*raft.Log) (indexes []uint64) {
 	return indexes
 }
 
-// hasReplayed says that a state contains all commands that were stored at the start, except those
-// that a leader has replaced. An earlier state could contain a revoked token, for example.
+// hasReplayed reports whether a state contains all commands that were stored at the start, except
+// those that a leader has replaced. An earlier state could contain a revoked token, for example.
 func (n *Node) hasReplayed(state *ledger.State) bool {
 	next, _ := slices.BinarySearch(n.storedCommands, state.Index+1)
 	if next == len(n.storedCommands) || n.stores.log == nil {

@@ -133,7 +133,7 @@ func (r *rounds) answers() (map[raft.ServerID]answer, <-chan struct{}) {
 	return maps.Clone(r.newest), r.news
 }
 
-// isAnswering says whether a peer has answered within a time. If not, it waits that long for an
+// isAnswering reports whether a peer has answered within a time. If not, it waits that long for an
 // answer, because the term may have just begun.
 func (r *rounds) isAnswering(ctx context.Context, id raft.ServerID, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)

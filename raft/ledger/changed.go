@@ -46,7 +46,7 @@ func sameNode(a, b Node) bool {
 	return sameMembership && sameAddresses && sameProxy
 }
 
-// sameAs says that a cluster has not changed between two states.
+// sameAs reports whether a cluster has not changed between two states.
 func (c *Cluster) sameAs(o *Cluster) bool {
 	return sameRoute(&c.Route, &o.Route) &&
 		c.Intent == o.Intent &&
@@ -72,7 +72,7 @@ func sameRoute(a, b *topology.Route) bool {
 	return sameVersion && a.Writer == b.Writer && a.Mode == b.Mode && sameList(a.Readers, b.Readers)
 }
 
-// sameList says that two lists are the same one in memory.
+// sameList reports whether two lists are the same one in memory.
 func sameList[T any](a, b []T) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }

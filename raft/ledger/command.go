@@ -89,7 +89,7 @@ type RegisterNode struct {
 // ForgetNode removes a sidecar.
 type ForgetNode struct {
 	Name string `json:"name"`
-	// IsFenced says that the sidecar has fenced its proxy for good.
+	// IsFenced is true if the sidecar has fenced its proxy for good.
 	IsFenced bool `json:"is_fenced,omitempty"`
 }
 
@@ -187,8 +187,9 @@ type Retarget struct {
 	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`
 }
 
-// HoldWrites says that the open intent has moved its replicas (see [model.Intent.Regroup]). From
-// now on all proxies must pause writes. The intent gets a new epoch for that.
+// HoldWrites is the command after the open intent has moved its replicas (see
+// [model.Intent.Regroup]). From now on all proxies must pause writes. The intent gets a new epoch
+// for that.
 type HoldWrites struct {
 	Cluster  string `json:"cluster"`
 	IntentID string `json:"intent_id"`
@@ -203,7 +204,7 @@ type Anchor struct {
 }
 
 // Abort sets the deadline of the open switchover to now, because a step has failed. So the leader
-// rolls the switchover back immediately. After the point of no return this is refused.
+// rolls the switchover back immediately. After the route is committed, this is refused.
 type Abort struct {
 	Cluster  string `json:"cluster"`
 	IntentID string `json:"intent_id"`
@@ -211,7 +212,7 @@ type Abort struct {
 }
 
 // CommitRoute sets the route to the new primary of the intent, so that all proxies send writes to
-// it. It is the point of no return. The leader can repeat it with other readers until Conclude.
+// it. After it, no rollback is possible. The leader can repeat it with other readers until Conclude.
 type CommitRoute struct {
 	Cluster     string                  `json:"cluster"`
 	IntentID    string                  `json:"intent_id"`
@@ -276,9 +277,9 @@ type BeginClone struct {
 type EndClone struct {
 	Cluster string        `json:"cluster"`
 	Server  topology.Addr `json:"server"`
-	// Unchanged says that the clone has not changed the data.
+	// Unchanged is true if the clone has not changed the data.
 	Unchanged bool `json:"unchanged,omitempty"`
-	// IsRestored says that an operator has replaced the data, which may have changed the identity.
+	// IsRestored is true if an operator has replaced the data, which may have changed the identity.
 	IsRestored bool `json:"is_restored,omitempty"`
 }
 

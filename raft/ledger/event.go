@@ -119,7 +119,7 @@ type Finding struct {
 	Message string `json:"message,omitempty"`
 }
 
-// Is says whether two values describe the same finding.
+// Is reports whether two values describe the same finding.
 func (f *Finding) Is(o *Finding) bool {
 	return f.Cluster == o.Cluster && f.Code == o.Code && f.Server == o.Server && f.TextKey == o.TextKey
 }

@@ -34,7 +34,7 @@ func (*Expire) apply(s *State, e entry) Result {
 	return Result{}
 }
 
-// HasExpired says whether [Expire] would remove something.
+// HasExpired reports whether [Expire] would remove something.
 func (s *State) HasExpired(now time.Time) bool {
 	if hasExpired(s.Paused, now) {
 		return true

@@ -105,5 +105,5 @@ func (s *State) retire(id string) {
 	}
 }
 
-// IsRetired says that an ID belongs to a removed voter or to a fleet that this one replaces.
+// IsRetired reports whether an ID belongs to a removed voter or to a fleet that this one replaces.
 func (s *State) IsRetired(id string) bool { return slices.Contains(s.Retired, id) }

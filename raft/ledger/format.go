@@ -16,8 +16,8 @@ import (
 // the fleet. Until then, the previous release can read everything.
 const Version = 1
 
-// ErrNewerVersion says that the data need a newer version of Remora. The files stay unchanged, so
-// that the newer version can still read them.
+// ErrNewerVersion reports that the data need a newer version of Remora. The files stay unchanged,
+// so that the newer version can still read them.
 var ErrNewerVersion = errors.New("the data was written by a newer version of Remora")
 
 func errNewer(what string, version int) error {

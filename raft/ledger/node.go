@@ -32,7 +32,7 @@ type Node struct {
 	// Holds are the sorted names of the clusters that it only observes or does not know yet, so that
 	// it never fences them.
 	Holds []string `json:"holds,omitempty"`
-	// CannotFence says that its last report had a proxy that stays open without a lease. The next
+	// CannotFence is true if its last report had a proxy that stays open without a lease. The next
 	// leader must know that, even if it never hears from this node.
 	CannotFence bool `json:"cannot_fence,omitempty"`
 	// Clusters are shell patterns for the clusters of an agent. Empty: all.
@@ -46,7 +46,7 @@ type Node struct {
 	Pod topology.Pod `json:"pod,omitempty"`
 }
 
-// Role says what a node does in the fleet.
+// Role describes what a node does in the fleet.
 type Role string
 
 // The roles.
@@ -57,7 +57,7 @@ const (
 	Agent   Role = "agent"   // it only manages its proxy
 )
 
-// Phase says whether a node is being taken out of service. It is empty for a node in service.
+// Phase indicates whether a node is being taken out of service. It is empty for a node in service.
 type Phase string
 
 // The phases.
@@ -66,7 +66,7 @@ const (
 	Drained  Phase = "drained"  // it has done so, and cannot open it without a leader
 )
 
-// Serves says that a cluster is one of those for which the node is responsible.
+// Serves reports whether a cluster is one of those for which the node is responsible.
 func (n *Node) Serves(cluster string) bool {
 	return len(n.Clusters) == 0 || slices.ContainsFunc(n.Clusters, func(pattern string) bool {
 		matches, _ := path.Match(pattern, cluster)
@@ -74,7 +74,7 @@ func (n *Node) Serves(cluster string) bool {
 	})
 }
 
-// MayRoute says that the proxy of a node may route writes of a cluster.
+// MayRoute reports whether the proxy of a node may route writes of a cluster.
 func (s *State) MayRoute(n *Node, cluster string) bool {
 	return n.Proxy && n.Phase != Drained && n.Serves(cluster) && !s.Specs.lacksHostgroups(cluster)
 }

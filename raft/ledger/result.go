@@ -28,7 +28,7 @@ const (
 	RuleIntentClosed Rule = "intent_closed"  // the intent is not the open one
 	RuleOneWriter    Rule = "one_writer"     // only an intent can replace the writer
 	RuleNotTheWriter Rule = "not_the_writer" // the server is not the expected writer
-	RuleRouted       Rule = "routed"         // impossible after the point of no return, or before it
+	RuleRouted       Rule = "routed"         // impossible after the route is committed, or before that
 	RuleInUse        Rule = "in_use"         // the server or node is in use
 	RuleExists       Rule = "exists"         // the name exists already
 	RuleLimit        Rule = "limit"          // a limit is reached
@@ -50,7 +50,7 @@ func (e *RefusedError) Error() string { return e.Sentence }
 // Is implements the comparison with [ErrRefused].
 func (e *RefusedError) Is(target error) bool { return target == ErrRefused }
 
-// IsRefused says that the command has changed nothing, because a rule forbids it.
+// IsRefused reports whether the command has changed nothing, because a rule forbids it.
 func (r Result) IsRefused() bool { return r.Rule != "" }
 
 // Err returns a [*RefusedError], or nil if the command was executed.

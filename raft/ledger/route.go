@@ -59,7 +59,7 @@ func (r *RecordOverride) change(s *State, c *Cluster, e entry) Result {
 	return Result{}
 }
 
-// HasRecorded says that an override has ended.
+// HasRecorded reports whether the ledger has recorded the end of an override.
 func (c Cluster) HasRecorded(o *topology.Override) bool {
 	return slices.ContainsFunc(c.Overrides, func(x topology.Override) bool { return x.Node == o.Node && x.At.Equal(o.At) })
 }

@@ -94,7 +94,8 @@ func (s *State) recordTakeover(c *Cluster, e entry) {
 		Message: fmt.Sprintf("The sites were compared. The takeover lost %s.", rec.Loss().Summary)})
 }
 
-// movesEvents says that the scheduled events of a site must stop or start with its next state.
+// movesEvents reports whether the scheduled events of a site must stop or start with its next
+// state.
 func movesEvents(old, next model.SiteState) bool {
 	return next == model.SiteStandby || (next == model.SiteOpening && old != model.SiteAsking)
 }
@@ -156,8 +157,8 @@ func (s *State) restoredSite(c *Cluster) *model.Site {
 		Source: c.Site.Source, Obstacle: c.Site.Obstacle, Message: "its ledger was restored"}
 }
 
-// refuseUpstreamChange says why a setting must not change in the state of the site; nil if it
-// may.
+// refuseUpstreamChange returns the reason why a setting must not change in the state of the site;
+// nil if it may.
 func (c *Cluster) refuseUpstreamChange(d policy.Difference) *reason.Reason {
 	switch isActive := c.Site == nil || c.Site.State == model.SiteActive; {
 	case isActive && c.Route.Epoch != 0 && d.Key == "upstream.role" && d.To == string(policy.RoleStandby):
@@ -186,7 +187,8 @@ func (s *State) setSiteLinks(added map[string]policy.SiteLink, e entry) {
 	}
 }
 
-// needsActiveSite says that a change would leave a site that takes no writes without its upstream.
+// needsActiveSite reports whether a change would leave a site that takes no writes without its
+// upstream.
 func (c *Cluster) needsActiveSite(d policy.Difference) bool {
 	switch d.Key {
 	case "upstream.addresses":

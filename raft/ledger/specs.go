@@ -24,13 +24,13 @@ type Specs struct {
 // Names returns the sorted names of the clusters.
 func (s *Specs) Names() []string { return slices.Sorted(maps.Keys(s.Clusters)) }
 
-// Has says that a cluster is configured.
+// Has reports whether a cluster is configured.
 func (s *Specs) Has(cluster string) bool {
 	_, ok := s.Clusters[cluster]
 	return ok
 }
 
-// lacksHostgroups says that a cluster is configured without hostgroups.
+// lacksHostgroups reports whether a cluster is configured without hostgroups.
 func (s *Specs) lacksHostgroups(cluster string) bool {
 	spec, ok := s.Clusters[cluster]
 	return ok && !spec.UsesProxy()
@@ -43,7 +43,7 @@ func (s *Specs) WithProxy() *Specs {
 	return &Specs{Version: s.Version, Clusters: clusters}
 }
 
-// Observes says whether Remora only monitors a cluster. The configuration decides until the
+// Observes reports whether Remora only monitors a cluster. The configuration decides until the
 // cluster is discovered.
 func (s *Specs) Observes(state *State, cluster string) bool {
 	if c, known := state.Clusters[cluster]; known {
@@ -109,8 +109,8 @@ func (c *Configure) apply(s *State, e entry) Result {
 	return Result{}
 }
 
-// SavedFilesOf says where the saved transactions of a cluster are. Its removal leaves these files
-// on disk, but `remora rescued` no longer lists them.
+// SavedFilesOf describes the files with saved transactions of a cluster. Its removal leaves these
+// files on disk, but `remora rescued` no longer lists them.
 func (s *State) SavedFilesOf(cluster string) (list []string) {
 	for _, r := range s.Clusters[cluster].Rescued {
 		if !r.IsHarmless() {
@@ -133,7 +133,7 @@ func (c *Configure) result(old *Specs) *Specs {
 	return next
 }
 
-// RefuseChange says why a setting cannot change now; nil if it can.
+// RefuseChange returns the reason why a setting cannot change now; nil if it can.
 func (s *State) RefuseChange(d policy.Difference) *reason.Reason {
 	c := s.Clusters[d.Cluster]
 	// `ignore: true` is the way out of a recovery that waits for a server.

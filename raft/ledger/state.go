@@ -83,7 +83,7 @@ type Cluster struct {
 	OperationCount uint64           `json:"operation_count,omitempty"`
 	// SkippedRecoveries is the highest number that a lost ledger may have given to a recovery.
 	SkippedRecoveries int `json:"skipped_recoveries,omitempty"`
-	// Observed says that Remora only monitors the cluster. Another tool controls it, and the route
+	// Observed is true if Remora only monitors the cluster. Another tool controls it, and the route
 	// follows what that tool does. [Manage] ends this, and [Release] starts it again.
 	Observed bool `json:"observed,omitempty"`
 	// Site is the record of a cluster with an upstream; nil: none.
@@ -134,7 +134,8 @@ func (c Cluster) Desired() topology.Route {
 	return r
 }
 
-// Routed says that the open intent has passed its point of no return: its route is committed.
+// Routed reports whether the route of the open intent is committed. That is later than its point of
+// no return.
 func (c Cluster) Routed() bool { return c.Intent != nil && c.Route.Epoch > c.Intent.Epoch }
 
 // Last returns the last ended recovery that was not stopped before its start; nil without one.
@@ -184,7 +185,7 @@ func (c Cluster) lastNumber() int {
 	return last
 }
 
-// knows says that an address belongs to a known server of the cluster.
+// knows reports whether an address belongs to a known server of the cluster.
 func (c Cluster) knows(a topology.Addr) bool {
 	_, ok := slices.BinarySearch(c.Servers, a)
 	return ok

@@ -75,8 +75,8 @@ func Tolerance(members []Member) int {
 	return healthy - (voters/2 + 1)
 }
 
-// RefuseRemoval says why the removal of a member would endanger the majority; nil if it would
-// not.
+// RefuseRemoval returns the reason why the removal of a member would endanger the majority; nil if
+// it would not.
 func RefuseRemoval(members []Member, id string) *reason.Reason {
 	isRemoved := func(m Member) bool { return m.ID == id }
 	if !slices.ContainsFunc(members, func(m Member) bool { return isRemoved(m) && m.Votes }) {

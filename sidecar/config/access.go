@@ -21,7 +21,7 @@ type AcceptOld struct {
 // longestChange limits how long an old method can be accepted.
 const longestChange = 31 * 24 * time.Hour
 
-// authenticated says whether sidecars must authenticate to each other.
+// authenticated reports whether sidecars must authenticate to each other.
 func (c *Config) authenticated() bool { return c.Secret != Secret{} || c.TLS != access.Files{} }
 
 func (c *Config) validateAccess(report reportFunc) {
@@ -56,7 +56,7 @@ func (c *Config) validateAccess(report reportFunc) {
 	}
 }
 
-// ended says whether the old method is no longer valid. Its files may then be missing.
+// ended reports whether the old method is no longer valid. Its files may then be missing.
 func (c AcceptOld) ended() bool { return time.Now().After(c.Until) }
 
 // validateFleet checks whether the other nodes would accept this node's certificate.

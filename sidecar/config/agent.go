@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// Role says what a sidecar does in the fleet.
+// Role describes what a sidecar does in the fleet.
 type Role string
 
 // The roles.
@@ -37,7 +37,7 @@ type Agent struct {
 // LongestConfirmation limits agent.confirm_for.
 const LongestConfirmation = topology.Duration(7 * 24 * time.Hour)
 
-// IsAgent says that this sidecar is not a member of Raft.
+// IsAgent reports whether this sidecar is not a member of Raft.
 func (c *Config) IsAgent() bool { return c.Role == RoleAgent }
 
 func (c *Config) validateAgent(report reportFunc) {

@@ -73,13 +73,13 @@ func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
 	return errors.Join(errs...)
 }
 
-// HasSeed says that this node's own file names a server as a seed of a cluster.
+// HasSeed reports whether this node's own file names a server as a seed of a cluster.
 func (c *Config) HasSeed(cluster string, a topology.Addr) bool {
 	return slices.Contains(c.Clusters[cluster].Seeds, a)
 }
 
-// Lists says that this node's own file allows a server to receive passwords: it is a seed there, or
-// matches discovery.allow. Nothing in the ledger can widen that.
+// Lists reports whether this node's own file allows a server to receive passwords: it is a seed
+// there, or matches discovery.allow. Nothing in the ledger can widen that.
 func (c *Config) Lists(a topology.Addr) bool {
 	for cluster := range c.Clusters {
 		if c.HasSeed(cluster, a) {

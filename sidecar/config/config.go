@@ -70,7 +70,7 @@ type Config struct {
 // InMemory is the value of data_dir with which a sidecar stores nothing. It is only for tests.
 const InMemory = ":memory:"
 
-// Mode says what Remora does with a new cluster.
+// Mode describes what Remora does with a new cluster.
 type Mode = policy.Mode
 
 // The modes.
@@ -84,7 +84,7 @@ type Node struct {
 	Name string `yaml:"name"`
 	Raft string `yaml:"raft"` // host:port of its Raft listener
 	API  string `yaml:"api"`  // host:port of its HTTP listener
-	// Witness says that the node has no ProxySQL. It only votes and observes.
+	// Witness is true if the node has no ProxySQL. It only votes and observes.
 	Witness bool `yaml:"witness"`
 }
 
@@ -205,7 +205,7 @@ type ProxySQL struct {
 	Fencing []Cutoff `yaml:"fencing,omitempty"`
 }
 
-// TLS says how to encrypt a connection in the MySQL protocol.
+// TLS specifies how to encrypt a connection in the MySQL protocol.
 type TLS = mysql.TLS
 
 // Adapter returns the configuration of the connection to the admin interface. It reads the password

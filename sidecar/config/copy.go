@@ -64,13 +64,13 @@ func (c *Config) SaveCopy() error {
 	return err
 }
 
-// HasChanged says that the file differs from the one with which a sidecar last started.
+// HasChanged reports whether the file differs from the one with which a sidecar last started.
 func (c *Config) HasChanged() bool {
 	last, _ := lastValidText(c.File)
 	return c.File != "" && !bytes.Equal(c.text, last)
 }
 
-// ErrForeignCopy says that the last valid configuration belongs to another user. That user could
+// ErrForeignCopy reports that the last valid configuration belongs to another user. That user could
 // make this process send its secrets anywhere, or run commands.
 var ErrForeignCopy = errors.New("the saved copy of the last valid configuration is owned by another OS user")
 

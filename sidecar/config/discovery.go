@@ -10,12 +10,12 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// Allows says whether Remora may contact a server that another server names. Seeds are always
+// Allows reports whether Remora may contact a server that another server names. Seeds are always
 // allowed.
 func (d *Discovery) Allows(a topology.Addr) bool { return len(d.Allow) == 0 || d.Names(a) }
 
-// Admits says whether a server that Remora has found becomes a member of its cluster. Once Remora
-// manages the cluster, an empty list admits nobody.
+// Admits reports whether a server that Remora has found becomes a member of its cluster. Once
+// Remora manages the cluster, an empty list admits nobody.
 func (d *Discovery) Admits(a topology.Addr, isManaged bool) bool {
 	if isManaged {
 		return d.Names(a)
@@ -23,7 +23,7 @@ func (d *Discovery) Admits(a topology.Addr, isManaged bool) bool {
 	return d.Allows(a)
 }
 
-// Names says whether a pattern in Allow matches the server.
+// Names reports whether a pattern in Allow matches the server.
 func (d *Discovery) Names(a topology.Addr) bool {
 	return slices.ContainsFunc(d.Allow, func(pattern string) bool { return matchesServer(pattern, a) })
 }
@@ -55,7 +55,7 @@ func matchesServer(pattern string, a topology.Addr) bool {
 	return matched
 }
 
-// isNumeric says whether a resolver could interpret a name as another spelling of an IP address,
+// isNumeric reports whether a resolver could interpret a name as another spelling of an IP address,
 // such as 127.1, 0x7f000001 or 2130706433.
 func isNumeric(host string) bool {
 	last := host[strings.LastIndexByte(host, '.')+1:]
@@ -63,8 +63,8 @@ func isNumeric(host string) bool {
 		strings.Trim(last[2:], "0123456789abcdef") == "")
 }
 
-// forAddresses says whether a pattern is for IP addresses. For example, 10.0.4.* must not match the
-// name 10.0.4.example.org.
+// forAddresses reports whether a pattern is for IP addresses. For example, 10.0.4.* must not match
+// the name 10.0.4.example.org.
 func forAddresses(hostPattern string) bool {
 	return strings.ContainsAny(hostPattern, "0123456789") && strings.Trim(hostPattern, "0123456789.*?[]-^") == ""
 }

@@ -23,7 +23,7 @@ type Site struct {
 	CA string `yaml:"ca"`
 }
 
-// ListsUpstream says that this node's own file allows a server to receive the password of an
+// ListsUpstream reports whether this node's own file allows a server to receive the password of an
 // account, as the upstream of a cluster.
 func (c *Config) ListsUpstream(cluster, account string, a topology.Addr) bool {
 	own := c.Clusters[cluster].Upstream

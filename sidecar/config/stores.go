@@ -41,7 +41,7 @@ type Consul struct {
 	TLS        consul.TLS        `yaml:"tls"`
 	Timeout    topology.Duration `yaml:"timeout"` // of one request
 	Wait       topology.Duration `yaml:"wait"`    // of one blocking query
-	// Services says that Remora also registers the servers as services.
+	// Services is true if Remora also registers the servers as services.
 	Services bool `yaml:"services"`
 }
 

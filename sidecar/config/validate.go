@@ -359,7 +359,7 @@ func (c *Config) own(p policy.Policy) policy.Policy {
 	return p
 }
 
-// inherited says whether the common policy has the same error. It is then reported only there.
+// inherited reports whether the common policy has the same error. It is then reported only there.
 func inherited(common policy.Policy, key, fault string) bool {
 	common.Servers = nil
 	found := false

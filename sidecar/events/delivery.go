@@ -96,7 +96,7 @@ func (all *Webhooks) Totals() (list []Totals) {
 	return list
 }
 
-// Notices says which webhooks fail.
+// Notices describes which webhooks fail.
 func (all *Webhooks) Notices() (list []string) {
 	for _, d := range all.list {
 		d.mu.Lock()

@@ -130,7 +130,8 @@ func (e *statusError) Error() string { return e.text }
 
 var errTemplate = errors.New("execute the template")
 
-// refused says that this event can never be delivered: the receiver or the template fails for it.
+// refused reports whether this event can never be delivered: the receiver or the template fails for
+// it.
 func refused(err error) bool {
 	var e *statusError
 	return errors.Is(err, errTemplate) || (errors.As(err, &e) && slices.Contains([]int{http.StatusBadRequest,

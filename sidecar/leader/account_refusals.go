@@ -38,7 +38,7 @@ func (t *Accounts) Run(ctx context.Context) {
 	}
 }
 
-// isTestedByEverySidecar says whether every sidecar tests its passwords on a server. In a large
+// isTestedByEverySidecar reports whether every sidecar tests its passwords on a server. In a large
 // fleet they do so only on primaries.
 func (t *Accounts) isTestedByEverySidecar(a topology.Addr) bool {
 	return !t.Observer.Sharing.Load() || t.Ledger.State().Clusters[t.Observer.ClusterOf(a)].Desired().Writer == a
@@ -93,7 +93,7 @@ func (t *Accounts) completed() {
 	t.complete = len(t.last) > 0
 }
 
-// refusedBy says whether a server refused one of the accounts.
+// refusedBy reports whether a server refused one of the accounts.
 func (t *Accounts) refusedBy(a topology.Addr) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -56,9 +56,9 @@ type Accounts struct {
 // refusal is when a server refused an account for the first and the last time.
 type refusal struct{ first, last time.Time }
 
-// retry says whether it is time to test the account again, if nobody asks for it. The pause grows
-// without a limit, because servers block a host after max_connect_errors failed handshakes in a
-// row. The default is 100, and this makes about 60 attempts in a year.
+// retry reports whether it is time to test the account again, if nobody asks for it. The pause
+// grows without a limit, because servers block a host after max_connect_errors failed handshakes in
+// a row. The default is 100, and this makes about 60 attempts in a year.
 func (r refusal) retry(now time.Time) bool {
 	return now.Sub(r.last) >= max(testAgain, r.last.Sub(r.first)/4)
 }
@@ -77,8 +77,8 @@ func note(refused map[topology.Addr]refusal, a topology.Addr, why string, now ti
 	refused[a] = r
 }
 
-// postponed says whether to skip the test of a server because it refused Remora's account recently.
-// Then the last result stays valid.
+// postponed reports whether to skip the test of a server because it refused Remora's account
+// recently. Then the last result stays valid.
 func (t *Accounts) postponed(a topology.Addr, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -91,8 +91,9 @@ func (t *Accounts) postponed(a topology.Addr, now time.Time) bool {
 	return true
 }
 
-// takeRetestTrigger says that a server answers this node's probes, and has denied them or restarted
-// since the last call. So its accounts may have changed, and an earlier refusal is outdated.
+// takeRetestTrigger reports whether a server answers this node's probes, and has denied them or
+// restarted since the last call. So its accounts may have changed, and an earlier refusal is
+// outdated.
 func (t *Accounts) takeRetestTrigger(a topology.Addr, own []topology.View) bool {
 	if len(own) == 0 {
 		return false
@@ -125,8 +126,8 @@ func (t *Accounts) of(s *topology.Snapshot) []model.ServerTest {
 	return list
 }
 
-// accountDue says whether it is time to run the preflight on a server, which tests the replication
-// account.
+// accountDue reports whether it is time to run the preflight on a server, which tests the
+// replication account.
 func (t *Accounts) accountDue(a topology.Addr, now time.Time, interval time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -337,8 +338,8 @@ func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o t
 	}
 }
 
-// screenResult says whether to keep a result. The failure of a new session is news only while the
-// old connection of the probes works. One timeout may come from a busy machine.
+// screenResult reports whether to keep a result. The failure of a new session is news only while
+// the old connection of the probes works. One timeout may come from a busy machine.
 func (t *Accounts) screenResult(found *model.ServerTest, isLate, isShort bool) bool {
 	views := t.Observer.Views([]topology.Addr{found.Server})
 	if len(views) == 0 || views[0].Reach != topology.Answered {

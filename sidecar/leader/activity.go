@@ -73,7 +73,7 @@ type inquiries struct {
 	n     int
 }
 
-// more says whether another request is allowed now, and counts it.
+// more reports whether another request is allowed now, and counts it.
 func (q *inquiries) more(now time.Time) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -12,8 +12,8 @@ import (
 	"github.com/remora-ha/remora/failover/operation"
 )
 
-// isAdmission says that an order makes a reported stranger a member. That needs no password on the
-// server, so the configuration only has to allow the contact.
+// isAdmission reports whether an order makes a reported stranger a member. That needs no password
+// on the server, so the configuration only has to allow the contact.
 func (o *operations) isAdmission(c *assess.Cluster, order model.Order) bool {
 	if order.Kind != model.AddServer || order.Clone || o.adapters.Provisioner == nil {
 		return false

@@ -81,8 +81,9 @@ func (d *dataCloner) clone(ctx context.Context, step model.Step) error {
 	return errors.Join(err, d.endClone(ctx, step.Target, err != nil))
 }
 
-// whyCloneCommandIsForbidden says why the clone command of the policy must not run for a step; nil
-// if it may, or if there is none. The command copies all data and accounts, and may use passwords.
+// whyCloneCommandIsForbidden returns the reason why the clone command of the policy must not run
+// for a step; nil if it may, or if there is none. The command copies all data and accounts, and may
+// use passwords.
 func whyCloneCommandIsForbidden(cfg *config.Config, spec policy.Cluster, step model.Step) *reason.Reason {
 	for _, a := range []topology.Addr{step.Target, step.Source} {
 		if step.Kind == model.Clone && spec.Policy.Clone.Command != "" && !cfg.Lists(a) {

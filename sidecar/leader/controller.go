@@ -137,7 +137,7 @@ func (ctl *Controller) work(ctx context.Context, why async.Reason) {
 	ctl.job.RunAfter(next)
 }
 
-// awaitsProxies says that the last cycle only waited for proxies, and that one of them is still
+// awaitsProxies reports whether the last cycle only waited for proxies, and one of them is still
 // behind. Otherwise the report of each proxy would cost an examination.
 func (ctl *Controller) awaitsProxies() bool {
 	if ctl.awaitedEpoch == 0 {
@@ -266,8 +266,8 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 	return false
 }
 
-// hasAnsweredSinceFailures says that a sidecar has read a server after the failed probes of all
-// others. The fault is then on their way to it, and can last for hours without a failover.
+// hasAnsweredSinceFailures reports whether a sidecar has read a server after the failed probes of
+// all others. The fault is then on their way to it, and can last for hours without a failover.
 func hasAnsweredSinceFailures(server *topology.Server) bool {
 	var answered, failed time.Time
 	for _, v := range server.Views {
@@ -336,18 +336,18 @@ func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cl
 	return c, v, ok
 }
 
-// isCostly says that the leader cannot examine the cluster after each report.
+// isCostly reports whether the leader cannot examine the cluster after each report.
 func (ctl *Controller) isCostly(c *model.Input) bool {
 	return len(c.Snapshot.Proxies) > manyProxies || ctl.survey.shared()
 }
 
-// onlyAwaitsProxies says that the leader has nothing to do in the next stage.
+// onlyAwaitsProxies reports whether the leader has nothing to do in the next stage.
 func onlyAwaitsProxies(c *assess.Cluster, stages []model.Stage) bool {
 	isOwn := func(s model.Step) bool { return s.Kind.Info().Executor != model.ByProxies }
 	return len(stages) > 0 && (!slices.ContainsFunc(stages[0], isOwn) || diagnosis.AwaitsWritableProxy(c, stages[0]))
 }
 
-// willChange says whether the cycle is about to change something.
+// willChange reports whether the cycle is about to change something.
 func willChange(c *model.Input, v *model.Examination) bool {
 	return c.Intent != nil || c.Snapshot.Route.Epoch == 0 || v.Decision.Intent != nil || len(v.Repairs) > 0
 }

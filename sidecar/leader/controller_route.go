@@ -130,7 +130,7 @@ func (ctl *Controller) recordOverride(ctx context.Context, c *assess.Cluster) bo
 	return ctl.hasRecorded
 }
 
-// awaitsRegistrations says whether a node with an open proxy may still have to register. If the
+// awaitsRegistrations reports whether a node with an open proxy may still have to register. If the
 // ledger replaces a lost one, that node may have acknowledged a higher epoch than those of the new
 // ledger. If it received a route with a lower epoch, it would fence its proxy.
 func (ctl *Controller) awaitsRegistrations() bool {

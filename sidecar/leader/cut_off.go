@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// IsCutOff says that a node cannot reach a primary, and that its clients can use another node
+// IsCutOff reports whether a node cannot reach a primary, and its clients can use another node
 // instead. So it is never true for all nodes that have a proxy.
 func (t *Term) IsCutOff(node string) bool {
 	unreachable := t.unreachable.all()

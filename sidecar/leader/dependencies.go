@@ -60,9 +60,9 @@ type Ports struct {
 	// Passwords returns digests of a cluster's replication account and of all of them; nil: they never
 	// change.
 	Passwords func(cluster string) (own, all string)
-	// IsUntrusted says that a server must not receive passwords; nil: all may.
+	// IsUntrusted reports whether a server must not receive passwords; nil: all may.
 	IsUntrusted func(cluster string, a topology.Addr) bool
-	// LacksDNS says that lookups of a server's name fail or are slow; nil: they never do.
+	// LacksDNS reports whether lookups of a server's name fail or are slow; nil: they never do.
 	LacksDNS func(topology.Addr) bool
 	// ReadSeed reads a server with the account of a cluster that does not exist yet; nil: it is not
 	// read.
@@ -136,7 +136,7 @@ func (t turn) end() { <-t }
 // wake starts a cycle now.
 func (ctl *Controller) wake() { ctl.job.Ask() }
 
-// observes says that another tool controls the cluster, so that Remora must change nothing.
+// observes reports whether another tool controls the cluster, so that Remora must change nothing.
 func (ctl *Controller) observes() bool {
 	return ctl.Ports.Consensus.State().Observes(ctl.cluster)
 }
@@ -163,7 +163,7 @@ func (t *termState) detachUntilTermEnds(ctx context.Context) (context.Context, c
 	return ctx, cancel
 }
 
-// hasRoute says whether the ledger contains a route of the cluster.
+// hasRoute reports whether the ledger contains a route of the cluster.
 func (ctl *Controller) hasRoute() bool {
 	return ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Epoch != 0
 }

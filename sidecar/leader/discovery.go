@@ -127,13 +127,13 @@ func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, reco
 	return true, true
 }
 
-// knowsAllProxies says that the voters have reported, and that the ledger has their proxies.
+// knowsAllProxies reports whether the voters have reported, and the ledger has their proxies.
 func (s *discovery) knowsAllProxies() bool {
 	state, now := s.raft.State(), time.Now()
 	return s.evidence.AllReported(state.Voters(), now) && !s.evidence.IsRegistering(state, now)
 }
 
-// isReleased says that all registered sidecars with a proxy only observe the cluster.
+// isReleased reports whether all registered sidecars with a proxy only observe the cluster.
 func (s *discovery) isReleased() bool {
 	for _, n := range s.raft.State().Nodes {
 		if s.raft.State().MayRoute(&n, s.cluster) && !slices.Contains(n.Holds, s.cluster) {

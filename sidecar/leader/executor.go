@@ -132,7 +132,8 @@ func (e *executor) locate(ctx context.Context, step model.Step) error {
 	return nil
 }
 
-// start says that a server starts to replicate. The source is empty if the server keeps its source.
+// start is the start of replication on a server. The source is empty if the server keeps its
+// source.
 type start struct{ at, source topology.Addr }
 
 // startOf returns what a step may start; ok is false if it starts no replication.
@@ -164,6 +165,8 @@ func (e *executor) lastEnd(matches func(start) bool) (last time.Time) {
 	return last
 }
 
+// noteReset records when the reset of the GTID position of a server has ended. The zero time means
+// that it is still running.
 func (e *executor) noteReset(a topology.Addr, end time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -35,7 +35,7 @@ const (
 	handoverRetry = 5 * time.Second
 )
 
-// fitness says how suitable a node is as the leader.
+// fitness describes how suitable a node is as the leader.
 type fitness struct {
 	node        string
 	heard       bool            // it sent a report within lease.ttl
@@ -53,7 +53,7 @@ func (f *fitness) drawbacks() []int {
 	return []int{f.undefined, l.Servers.Count, len(f.unreachable), l.Replication.Count}
 }
 
-// refused says whether servers refuse the node's passwords.
+// refused reports whether servers refuse the node's passwords.
 func (f *fitness) refused() bool {
 	return f.logIns != nil && f.logIns.Servers.Count+f.logIns.Replication.Count > 0
 }
@@ -226,7 +226,7 @@ func (t *Term) requiredTime(self *fitness) time.Duration {
 	return max(enough, min(maxWorseFor, enough*time.Duration(t.activity.loadFactor())))
 }
 
-// mayHandOver says whether this node may transfer the leadership now. It waits for handoverPause
+// mayHandOver reports whether this node may transfer the leadership now. It waits for handoverPause
 // and for a running copy, discard or restart command, because a transfer would interrupt that. If
 // the disk of this node hangs, it does not wait.
 func (t *Term) mayHandOver(self *fitness) bool {

@@ -68,7 +68,8 @@ type programResult struct {
 	problem string
 }
 
-// problem says why the program of a command line could not be started at its last check.
+// problem returns the reason why the program of a command line could not be started at its last
+// check.
 func (p *programs) problem(line string) string {
 	m := absoluteProgram.FindStringSubmatch(line)
 	if m == nil {

@@ -54,7 +54,7 @@ type hookRunner struct {
 	busy          atomic.Bool                             // hooks of ended recoveries are running
 }
 
-// stopsRecovery says whether the failure of a hook stops the recovery.
+// stopsRecovery reports whether the failure of a hook stops the recovery.
 func stopsRecovery(c *model.Input, r model.HookResult) bool {
 	return r.Error != "" && !c.Policy.Hooks.At(r.Hook)[r.Number-1].MayFail
 }
@@ -140,8 +140,8 @@ func errUndefined(cfg *config.Config, command string) error {
 	return fmt.Errorf("the configuration file on %s does not define commands.%s", cfg.Node, command)
 }
 
-// isRepeated says whether a hook stopped the same automatic recovery shortly before. The hooks on
-// failure run only for the first attempt.
+// isRepeated reports whether a hook stopped the same automatic recovery shortly before. The hooks
+// on failure run only for the first attempt.
 func isRepeated(c *model.Input, in *model.Intent) bool {
 	last := c.Stopped
 	areAutomatic := in.By == "" && last != nil && last.Intent.By == ""

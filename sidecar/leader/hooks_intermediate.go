@@ -18,7 +18,7 @@ import (
 // does not store it, so a new leader runs the first hooks again if replicas remain.
 type intermediateRecovery struct {
 	record model.Recovery
-	// isRunning says that the first hooks are running. retryAt is when they run again after one of
+	// isRunning is true if the first hooks are running. retryAt is when they run again after one of
 	// them has stopped the repair; zero: they have permitted it.
 	isRunning bool
 	retryAt   time.Time

@@ -31,7 +31,7 @@ const (
 
 // idleState describes a cluster of a large fleet as of its last cycle.
 type idleState struct {
-	// isIdle says that a cycle has nothing to do until something changes. Every change is reported.
+	// isIdle is true if a cycle has nothing to do until something changes. Every change is reported.
 	isIdle      bool
 	isHealthy   bool // isIdle, and there are no findings
 	at          time.Time
@@ -39,7 +39,7 @@ type idleState struct {
 	livenessKey string // which sidecars reported, see Evidence.LivenessKey
 }
 
-// idleStateOf says whether the leader may examine the cluster less often after a cycle.
+// idleStateOf returns the state that lets the leader examine a cluster less often after a cycle.
 func (f *refresher) idleStateOf(c *model.Input, v *model.Examination, mayIdle bool) idleState {
 	isRecoveryDue := v.Decision.Intent != nil || v.Decision.Wait ||
 		slices.ContainsFunc(v.Findings, func(f model.Finding) bool { return f.Recovery != "" })
@@ -61,7 +61,7 @@ func (f *refresher) idleStateOf(c *model.Input, v *model.Examination, mayIdle bo
 	return state
 }
 
-// isSettled says that a cluster is healthy, and that the leader waits for nothing.
+// isSettled reports whether a cluster is healthy, and the leader waits for nothing.
 func isSettled(c *model.Input, v *model.Examination) bool {
 	hasWork := willChange(c, v) || v.Decision.Wait || c.Preparation != nil ||
 		slices.ContainsFunc(c.Operations, func(op model.Operation) bool { return op.IsOpen() })
@@ -88,9 +88,9 @@ func (f *refresher) nextCycle() time.Duration {
 	return min(fleetIdleCycle, IdleCycle*time.Duration(max(1, f.activity.active.Load()/cyclesAtOnce)))
 }
 
-// isUnchanged says whether the next cycle can be skipped: the cluster had no findings, nothing was
-// reported since, no view is too old, and the same sidecars report. This check is much cheaper than
-// a cycle.
+// isUnchanged reports whether the next cycle can be skipped: the cluster had no findings, nothing
+// was reported since, no view is too old, and the same sidecars report. This check is much cheaper
+// than a cycle.
 func (f *refresher) isUnchanged(now time.Time) bool {
 	if !f.idle.isHealthy || now.Sub(f.idle.at) > unchangedFor {
 		return false

@@ -204,7 +204,8 @@ func (t *Term) refuseRemoval(n ledger.Node, r api.RemoveRequest) *reason.Reason 
 	return nil
 }
 
-// keepsUp says that a member of Raft reports no problem, answers in time, and has a recent ledger.
+// keepsUp reports whether a member of Raft reports no problem, answers in time, and has a recent
+// ledger.
 func (t *Term) keepsUp(name string, p consensus.Peer, index uint64, now time.Duration) bool {
 	if p.ID == t.Ports.Consensus.ID() {
 		return true

@@ -88,7 +88,7 @@ func (t *Term) roundTrips() map[string]time.Duration {
 	return sums
 }
 
-// isQuiet says that no cluster needs a change, and that none is paused for maintenance.
+// isQuiet reports whether no cluster needs a change, and none is paused for maintenance.
 func (t *Term) isQuiet() bool {
 	state := t.Ports.Consensus.State()
 	for name, ctl := range t.controllers() {

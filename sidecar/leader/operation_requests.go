@@ -59,7 +59,7 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 	return ctl.awaitOperation(ctx, op)
 }
 
-// isRepetition says that a request asks for the same work as the operation that has its ID.
+// isRepetition reports whether a request asks for the same work as the operation that has its ID.
 func isRepetition(c *assess.Cluster, r api.OperationRequest, known *model.Operation) bool {
 	sameServer := func(a, b topology.Addr) bool { return c.Resolve(a) == c.Resolve(b) }
 	sameMoves := slices.EqualFunc(r.Moves, known.Moves, func(a, b model.Move) bool {

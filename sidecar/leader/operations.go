@@ -158,7 +158,7 @@ func (o *operations) update(ctx context.Context, by string, change model.Operati
 	return err
 }
 
-// errRepeat says that work has changed nothing, and that the next decision may repeat it.
+// errRepeat reports that work has changed nothing, and that the next decision may repeat it.
 var errRepeat = errors.New("the step must be planned again")
 
 // work does the work of an action, and commits its result. If the term ends first, the next leader

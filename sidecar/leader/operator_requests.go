@@ -31,8 +31,9 @@ func (ctl *Controller) prepareAndDecide(ctx context.Context, r api.RecoveryReque
 	return reply, err
 }
 
-// errUnprepared says that a switchover has become possible only after the time for its preparation.
-// Without that, sessions would keep their connections to the old primary and get errors.
+// errUnprepared reports that a switchover has become possible only after the time for its
+// preparation. Without that, sessions would keep their connections to the old primary and get
+// errors.
 var errUnprepared = errors.New("the proxies are not prepared")
 
 // decideRequest takes the turn only if the answer needs it.

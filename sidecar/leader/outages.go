@@ -23,7 +23,7 @@ type outages struct {
 
 	open *ledger.Decline // the current outage; nil if there is none
 	run  string          // of the primary, before that outage
-	// suppressed says that the history has the failover that a pause suppresses now.
+	// suppressed is true if the history has the failover that a pause suppresses now.
 	suppressed bool
 }
 
@@ -77,12 +77,13 @@ func (o *outages) record(ctx context.Context, c *model.Input, cmd *ledger.Declin
 	}
 }
 
-// repeats says that an outage follows a recorded one with the same cause, which has lost nothing.
+// repeats reports whether an outage follows a recorded one with the same cause, which has lost
+// nothing.
 func repeats(in *model.Intent, last *model.Recovery) bool {
 	return in.Code == last.Intent.Code && in.At.Sub(last.EndedAt) < detectAgain && len(last.Lost) == 0
 }
 
-// hidesLoss says that only the earlier of two outages reports a possible loss of commits.
+// hidesLoss reports whether only the earlier of two outages reports a possible loss of commits.
 func hidesLoss(later, earlier *model.Intent) bool {
 	return earlier.Code == model.CodeRestartedUnsynced && later.Code != earlier.Code
 }

@@ -21,8 +21,8 @@ import (
 type Servers interface {
 	// Do executes a step that changes a server. Repeating a step is harmless.
 	Do(ctx context.Context, step model.Step) error
-	// StatementsEnded says whether a server can still execute a statement of a cancelled step. If it
-	// cannot, ok is true and since is the time from which that is certain; zero if no step was
+	// StatementsEnded reports whether a server can still execute a statement of a cancelled step. If
+	// it cannot, ok is true and since is the time from which that is certain; zero if no step was
 	// cancelled.
 	StatementsEnded(addr topology.Addr) (since time.Time, ok bool)
 	// Hold opens the session for the steps on a server, unless one was opened after notBefore. When it
@@ -48,7 +48,7 @@ type Tester interface {
 	// AwaitShortTransactions waits until a primary has no long transactions. Other sessions would
 	// have to wait for these while writes are paused.
 	AwaitShortTransactions(ctx context.Context, addr topology.Addr) error
-	// RemembersInsertIDs says whether triggers or routines use the ID that an earlier statement of
+	// RemembersInsertIDs reports whether triggers or routines use the ID that an earlier statement of
 	// the session created.
 	RemembersInsertIDs(ctx context.Context, addr topology.Addr) (bool, error)
 }

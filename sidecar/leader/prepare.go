@@ -156,7 +156,7 @@ func (p *preparer) awaitReady(ctx context.Context, r *model.Request) model.Input
 	}
 }
 
-// mayCatchUp says that the lag of a replica may be short enough after maxBehind.
+// mayCatchUp reports whether the lag of a replica may be short enough after maxBehind.
 func mayCatchUp(c *model.Input, a topology.Addr) bool {
 	i := c.Snapshot.Server(a)
 	if i == nil {

@@ -92,7 +92,7 @@ func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []mode
 	return r.isOutdated(c.Input) || r.executeStage(ctx, c, stages[0])
 }
 
-// isOutdated says that an optional step has ended after the input was collected.
+// isOutdated reports whether an optional step has ended after the input was collected.
 func (r *recovery) isOutdated(c *model.Input) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -129,7 +129,7 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage mo
 	return true
 }
 
-// mustAwaitBlockingStep says that a replica is still being moved to the target, and that the plan
+// mustAwaitBlockingStep reports whether a replica is still being moved to the target, and the plan
 // has other steps than to open that target. It may have read the replica in the middle of the move.
 func (r *recovery) mustAwaitBlockingStep(steps []model.Step) bool {
 	r.mu.Lock()
@@ -145,8 +145,8 @@ func (r *recovery) mustAwaitBlockingStep(steps []model.Step) bool {
 	return false
 }
 
-// changesDirection says that a stage returns to the old primary, or gives that up. The optional
-// steps of the other direction must end first.
+// changesDirection reports whether a stage returns to the old primary, or gives that up. The
+// optional steps of the other direction must end first.
 func changesDirection(stage model.Stage) bool {
 	acts := []model.StepKind{model.SetWritable, model.RollBack, model.BeginReopening, model.AbandonReopening}
 	return slices.ContainsFunc(stage, func(s model.Step) bool { return slices.Contains(acts, s.Kind) })

@@ -117,14 +117,14 @@ func (f *refresher) refreshStale(ctx context.Context, c *model.Input) {
 	}
 }
 
-// isSuspect says whether a sidecar recently failed to read a server, or nobody reports it.
+// isSuspect reports whether a sidecar recently failed to read a server, or nobody reports it.
 func isSuspect(i *topology.Server, taken time.Time, fresh time.Duration) bool {
 	return i.Reach == topology.Unclear || slices.ContainsFunc(i.Views, func(v topology.View) bool {
 		return v.Reach != topology.Unknown && v.Reach != topology.Answered && taken.Sub(v.At) <= fresh
 	})
 }
 
-// refused says whether the connection of a sidecar to a server was refused or broken.
+// refused reports whether the connection of a sidecar to a server was refused or broken.
 func refused(i *topology.Server) bool {
 	return slices.ContainsFunc(i.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
 }
@@ -181,9 +181,9 @@ func (f *refresher) timedOutSuspects(now time.Time, p *policy.Detection) map[top
 	return list
 }
 
-// checkOrRequestReadings says whether all servers that can be read have just been read. If not, it
-// requests new readings, except for a cluster without a route, see [refresher.readAgain]. The usual
-// readers of a server are enough if somebody can read it.
+// checkOrRequestReadings reports whether all servers that can be read have just been read. If not,
+// it requests new readings, except for a cluster without a route, see [refresher.readAgain]. The
+// usual readers of a server are enough if somebody can read it.
 func (f *refresher) checkOrRequestReadings(ctx context.Context, c *model.Input) bool {
 	switch a := f.unread(c); {
 	case a == "":
@@ -324,7 +324,7 @@ func (f *refresher) unseen(c *model.Input) topology.Addr {
 	return ""
 }
 
-// seenByAll says whether each of the sidecars has a current view of a server.
+// seenByAll reports whether each of the sidecars has a current view of a server.
 func seenByAll(i *topology.Server, sidecars []string) bool {
 	return !slices.ContainsFunc(sidecars, func(name string) bool {
 		return !slices.ContainsFunc(i.Views, func(v topology.View) bool {
@@ -333,7 +333,7 @@ func seenByAll(i *topology.Server, sidecars []string) bool {
 	})
 }
 
-// isPrimarySuspect says whether somebody has a problem with the primary. Then all sidecars must
+// isPrimarySuspect reports whether somebody has a problem with the primary. Then all sidecars must
 // read the cluster now and not at their next probe interval.
 func (f *refresher) isPrimarySuspect(c *model.Input) bool {
 	primary := c.Snapshot.Server(c.Snapshot.Route.Writer)

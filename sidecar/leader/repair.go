@@ -48,7 +48,7 @@ type repairs struct {
 	running []*runningRepair
 }
 
-// conflictsWith says whether two repairs must not run at the same time. Only one runs on each
+// conflictsWith reports whether two repairs must not run at the same time. Only one runs on each
 // server. Only one in the whole cluster changes semi-sync, and only one moves a replica that is
 // working. Long steps, such as saving transactions, conflict only with the same step.
 func (m *runningRepair) conflictsWith(step model.Step) bool {
@@ -82,8 +82,8 @@ func (r *repairs) isRunning(step model.Step) bool {
 	return slices.ContainsFunc(r.running, func(m *runningRepair) bool { return m.step.String() == step.String() })
 }
 
-// isPostponed says whether a repair must wait after earlier attempts. It uses the current attempts,
-// because the input may be older than the end of the last one.
+// isPostponed reports whether a repair must wait after earlier attempts. It uses the current
+// attempts, because the input may be older than the end of the last one.
 func (r *repairs) isPostponed(c *assess.Cluster, step model.Step) bool {
 	return !repair.Due(c.With(func(x *model.Input) { x.RepairAttempts = r.memory.triedRepairs() }), step)
 }

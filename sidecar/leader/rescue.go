@@ -155,7 +155,7 @@ func checksumOfSQL(name string) ([]byte, error) {
 	return sum.Sum(nil), err
 }
 
-// notesAbout says what a saved file lacks. `limit` is its largest size in bytes.
+// notesAbout describes what a saved file lacks. `limit` is its largest size in bytes.
 func notesAbout(saved mysql.Saved, limit int) []string {
 	var notes []string
 	if saved.Truncated {

@@ -145,8 +145,8 @@ func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, i *topolo
 	})
 }
 
-// mayRunOldBatch says that this leader has tried in vain to get the lock of a server. Statements
-// of a former leader may still run there.
+// mayRunOldBatch reports whether this leader has tried in vain to get the lock of a server.
+// Statements of a former leader may still run there.
 func (s *sessions) mayRunOldBatch(a topology.Addr) bool { return s.at(a).failed }
 
 // release closes the idle sessions.

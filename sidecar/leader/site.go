@@ -40,7 +40,7 @@ type site struct {
 	*Controller
 	once sync.Once
 	news async.Signal // a reading or a report has arrived
-	// isOutdated says that the other site has announced a new report.
+	// isOutdated is true if the other site has announced a new report.
 	isOutdated atomic.Bool
 
 	mu    sync.Mutex

@@ -113,7 +113,7 @@ func (s *survey) sidecars(voters []string, now time.Time) []topology.Sidecar {
 	return list
 }
 
-// shared says whether any sidecar watches only a share of the servers. In a large fleet all do
+// shared reports whether any sidecar watches only a share of the servers. In a large fleet all do
 // so, but their configurations may be changed one after the other.
 func (s *survey) shared() bool { return s.observer.Sharing.Load() || s.evidence.AnyShares() }
 

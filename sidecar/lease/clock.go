@@ -53,7 +53,8 @@ func GoClock() Clock {
 // change is a jump. Time servers correct small errors by less than a thousandth of the time.
 const jumpBound = 500 * time.Millisecond
 
-// HasJumpedSince says that a clock was set, or the host was suspended, after an earlier reading.
+// HasJumpedSince reports whether a clock was set, or the host was suspended, after an earlier
+// reading.
 func (now Instant) HasJumpedSince(before Instant) bool { return jumped(before, now) != "" }
 
 // jumped describes what happened to the clocks between two readings, "" if nothing did. After a

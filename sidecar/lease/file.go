@@ -99,8 +99,8 @@ type File struct {
 	Servers      func(cluster string) []topology.Addr
 	Specs        func() *ledger.Specs
 	Record       Record // the fields that never change
-	// Observes says that another tool controls a cluster, so that the watchdog must not fence it. It
-	// may be nil.
+	// Observes reports whether another tool controls a cluster, so that the watchdog must not fence
+	// it. It may be nil.
 	Observes func(cluster string) bool
 }
 

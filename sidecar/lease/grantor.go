@@ -106,14 +106,14 @@ func (g *Grantor) LeaseTime() time.Duration {
 	return g.ttl + g.fence
 }
 
-// MayHaveEarlierLease says whether a lease of an earlier leader may still be valid.
+// MayHaveEarlierLease reports whether a lease of an earlier leader may still be valid.
 func (g *Grantor) MayHaveEarlierLease(now time.Duration) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return now < g.earlierUntil+g.fence
 }
 
-// HasMissedReports says whether a node has missed several reports.
+// HasMissedReports reports whether a node has missed several reports.
 func (g *Grantor) HasMissedReports(name string, now time.Duration) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

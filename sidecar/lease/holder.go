@@ -219,11 +219,11 @@ func (l *Holder) Left() time.Duration {
 	return l.Until - l.readClocks()
 }
 
-// LedgerIsCurrent says whether a ledger at index `has` is current.  newest: it has reached the
-// latest known index of the leader. This is required to start routing.  enough: it is sufficient
-// to continue routing. The ledger contains all decisions from before the lease, and is not behind
-// for longer than one TTL. Decisions during the lease normally wait for this node. But they do not
-// if the old primary can no longer commit. It advances goal when the ledger has reached it.
+// LedgerIsCurrent judges a ledger at index `has`. newest is true if it has reached the latest known
+// index of the leader, which is required to start routing. enough is true if routing may continue:
+// the ledger contains all decisions from before the lease, and is not behind for longer than one
+// TTL. Decisions during the lease normally wait for this node, unless the old primary can no longer
+// commit. The method advances goal when the ledger has reached it.
 func (l *Holder) LedgerIsCurrent(has uint64) (newest, enough bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

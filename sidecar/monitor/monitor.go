@@ -45,9 +45,9 @@ type Monitor struct {
 	wg               sync.WaitGroup
 	loginLimit       async.Limit
 	schedule         *probeSchedule
-	// Sharing says that the sidecars share the servers. Sidecars with the same Group share them.
-	// The leader sends the names of these sidecars (probeGroupMembers, nil before that). groupChanged
-	// is notified when the names change.
+	// Sharing is true if the sidecars share the servers. Sidecars with the same Group share them. The
+	// leader sends the names of these sidecars (probeGroupMembers, nil before that). groupChanged is
+	// notified when the names change.
 	Sharing           atomic.Bool
 	Group             string
 	probeGroupMembers atomic.Pointer[[]string]

@@ -46,7 +46,7 @@ func Rank(node string, nodes []string, a topology.Addr) int {
 	return ahead
 }
 
-// Share says which servers this sidecar probes. It is not safe for concurrent use.
+// Share selects the servers that this sidecar probes. It is not safe for concurrent use.
 type Share struct {
 	Node  string
 	nodes []string // that share the servers

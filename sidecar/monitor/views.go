@@ -18,7 +18,7 @@ func (o *Monitor) viewChanged(cluster string, before, after topology.View) {
 	}
 }
 
-// differs says whether two readings differ in a value on which decisions depend.
+// differs reports whether two readings differ in a value on which decisions depend.
 func differs(a, b *topology.State) bool {
 	if a == nil || b == nil {
 		return a != b
@@ -68,7 +68,7 @@ func (o *Monitor) All(list []Reading) []Reading {
 	return list
 }
 
-// Reaches says whether the server answers. It is also true if this sidecar does not probe it.
+// Reaches reports whether the server answers. It is also true if this sidecar does not probe it.
 func (o *Monitor) Reaches(a topology.Addr) bool {
 	o.Mu.Lock()
 	defer o.Mu.Unlock()

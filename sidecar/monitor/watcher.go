@@ -78,15 +78,15 @@ func (w *watcher) work(why async.Reason) {
 	}
 }
 
-// needsLoginSlot says whether thousands of probes could log in at the same time as this one. That
-// happens after the start, and when this process gets too little CPU time to read answers before
-// the timeout. Otherwise failed servers are probed without a limit, because their views expire
-// soon.
+// needsLoginSlot reports whether thousands of probes could log in at the same time as this one.
+// That happens after the start, and when this process gets too little CPU time to read answers
+// before the timeout. Otherwise failed servers are probed without a limit, because their views
+// expire soon.
 func (w *watcher) needsLoginSlot(last topology.View) bool {
 	return w.loginLimit != nil && (last.Reach == topology.Unknown || (!last.Alive() && w.schedule.grace() > 0))
 }
 
-// pingSuffices says whether the last reading is young enough, so that a ping is sufficient. It
+// pingSuffices reports whether the last reading is young enough, so that a ping is sufficient. It
 // allows a deviation of half an interval, because probes do not start at exact times.
 func (w *watcher) pingSuffices(read, now time.Time) bool {
 	maxAge := time.Duration(w.maxReadingAge.Load())
@@ -189,7 +189,7 @@ func (w *watcher) probeNow(ctx context.Context) topology.View {
 	}
 }
 
-// answered says whether the server answered in a view that is not older than detection.max_age.
+// answered reports whether the server answered in a view that is not older than detection.max_age.
 func (w *watcher) answered(now time.Time, fresh time.Duration) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

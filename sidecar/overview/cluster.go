@@ -119,7 +119,7 @@ func unexamined(name string) Cluster {
 // textAge is how old a text may be of which only the durations have changed.
 const textAge = 10 * time.Second
 
-// isSame says that there is no reason to send a newer overview.
+// isSame reports whether there is no reason to send a newer overview.
 func (e *entry) isSame(x *Cluster, now time.Time) bool {
 	return reflect.DeepEqual(&e.Cluster, x) ||
 		(now.Sub(e.at) < textAge && reflect.DeepEqual(withoutDurations(&e.Cluster), withoutDurations(x)))

@@ -45,7 +45,7 @@ func (p *Local) Metrics() metric.Collector {
 	}
 }
 
-// writesOf says what a proxy does with the writes of a cluster.
+// writesOf returns what a proxy does with the writes of a cluster.
 func writesOf(s topology.Proxy) topology.Mode {
 	switch {
 	case s.ProcessEnded, s.CutoffMethod != "":

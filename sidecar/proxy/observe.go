@@ -11,8 +11,8 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// IsObserved says that another tool controls the writers of a cluster in ProxySQL, so the sidecar
-// must neither apply a route nor fence the writer.
+// IsObserved reports whether another tool controls the writers of a cluster in ProxySQL, so the
+// sidecar must neither apply a route nor fence the writer.
 //
 // After a restart, an old ledger may not know whether Remora manages the cluster. So the stored
 // route decides until the ledger has a newer one.

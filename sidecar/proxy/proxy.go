@@ -21,7 +21,8 @@ type Dependencies struct {
 	Ledger Ledger
 	// Specs returns the configuration of the clusters that this node has stored.
 	Specs func() *ledger.Specs
-	// MustClose says that the node is drained or removed, so that its proxy must route no writes.
+	// MustClose reports whether the node is drained or removed, so that its proxy must route no
+	// writes.
 	MustClose func(*ledger.State) bool
 	Lease     *lease.Holder
 	// WatchdogLeft returns for how long the watchdog's last confirmation permits a cluster's writes.
@@ -29,8 +30,8 @@ type Dependencies struct {
 	LedgerChanged *async.Signals // notified when the ledger changes, by cluster
 	// Servers returns the servers of a cluster.
 	Servers func(cluster string) []topology.Addr
-	// ReadsManageable says that this node has read a server that is in no group. It is nil
-	// on an agent.
+	// ReadsManageable reports whether this node has read a server that is in no group. It is nil on
+	// an agent.
 	ReadsManageable func(cluster string) bool
 	// RoundTrip returns the round trip from this node to a server; zero if it is unknown. It is nil on
 	// an agent.

@@ -88,14 +88,14 @@ func (p *States) setUnrouted(cluster string, is bool) {
 	}
 }
 
-// IsUnrouted says that Remora has never routed a cluster on this node.
+// IsUnrouted reports whether Remora has never routed a cluster on this node.
 func (p *States) IsUnrouted(cluster string) bool {
 	_, is := p.unrouted.Load(cluster)
 	return is
 }
 
-// AreClosed says that the proxy routes no writes of the clusters that Remora manages, and that only
-// a leader can open it again.
+// AreClosed reports whether the proxy routes no writes of the clusters that Remora manages, and
+// only a leader can open it again.
 func (p *States) AreClosed(specs *ledger.Specs) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -115,7 +115,7 @@ func (p *States) remove(cluster string) {
 	p.unrouted.Delete(cluster)
 }
 
-// IsPausing says that the proxy will soon report that it has paused a writer.
+// IsPausing reports whether the proxy will soon report that it has paused a writer.
 func (p *States) IsPausing() bool { return p.pausing.Load() > 0 }
 
 // Of returns the state of one cluster.
@@ -143,7 +143,7 @@ type reconciler struct {
 	gracePeriod time.Duration
 
 	route topology.Route // last applied
-	// isRouteApplied says that route is in ProxySQL and on disk. Whatever may have changed ProxySQL
+	// isRouteApplied is true if route is in ProxySQL and on disk. Whatever may have changed ProxySQL
 	// clears it, so that the route is applied again.
 	isRouteApplied bool
 	ledgerEpoch    uint64       // epoch of the ledger, which only increases
@@ -255,8 +255,8 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	return max(0, min(k.Lease.Left(), wait))
 }
 
-// isUnrouted says that nothing shows that Remora has ever routed the cluster: not the ledger, not
-// the disk and not ProxySQL. Remora may be unable to manage it, so its writer stays open. A
+// isUnrouted reports whether nothing shows that Remora has ever routed the cluster: not the ledger,
+// not the disk and not ProxySQL. Remora may be unable to manage it, so its writer stays open. A
 // failover does not rely on the lease of such a proxy, see [ledger.Cluster.Promotable].
 //
 // A node without a ledger may be one of a running fleet that has lost its disk. So it fences as
@@ -278,7 +278,7 @@ func (k *reconciler) isUnrouted(ctx context.Context, state *ledger.State, want t
 	return p.NewestEpoch == 0 && (err == nil || isRefused(err) || errors.Is(err, proxysql.ErrBusy))
 }
 
-// differs says that ProxySQL does not have a route yet.
+// differs reports whether ProxySQL does not have a route yet.
 func (k *reconciler) differs(want topology.Route) bool {
 	return !k.isRouteApplied || want.Epoch != k.route.Epoch || !want.SameAssignment(k.route)
 }

@@ -46,7 +46,7 @@ type Watchdog struct {
 	SaveConfirmed func(lease.Record)
 	// Hostgroups are writer hostgroups by cluster, for the time in which there is no lease file.
 	Hostgroups map[string]int
-	// StartsEmpty says that ProxySQL has no servers until the sidecar has stored a route.
+	// StartsEmpty is true if ProxySQL has no servers until the sidecar has stored a route.
 	StartsEmpty bool
 	TTL, Grace  time.Duration
 	Clock       lease.Clock
@@ -118,7 +118,8 @@ func (w *Watchdog) connectEarly(ctx context.Context) {
 	}
 }
 
-// isOverdue says that a cluster has no permission any more, and its last confirmation has failed.
+// isOverdue reports whether a cluster has no permission any more, and its last confirmation has
+// failed.
 func (w *Watchdog) isOverdue(g *guarded) bool { return g.failure != nil && w.left(g) < -w.Grace }
 
 // noteJump ends all confirmations if a clock has jumped since the last check.
@@ -187,7 +188,7 @@ func (w *Watchdog) left(g *guarded) time.Duration {
 	return max(w.leftInFile(g.name), g.until-w.Clock().Boot)
 }
 
-// isSidecarSilent says that the sidecar has missed two writes of its file.
+// isSidecarSilent reports whether the sidecar has missed two writes of its file.
 func (w *Watchdog) isSidecarSilent() bool {
 	return w.stale != nil || w.Clock().Boot-w.record.At.Boot > 2*w.record.ReportIntervalNs
 }
@@ -257,8 +258,8 @@ func (w *Watchdog) due() (due []*guarded, err error) {
 	return due, nil
 }
 
-// leavesAlone says that an operator or another tool controls a cluster in this proxy. This includes
-// a configured cluster that the sidecar has never routed.
+// leavesAlone reports whether an operator or another tool controls a cluster in this proxy. This
+// includes a configured cluster that the sidecar has never routed.
 func (w *Watchdog) leavesAlone(g *guarded, store Store) bool {
 	route, isStored := store.Routes[g.name]
 	_, isInFile := w.record.WriterHostgroups[g.name]
@@ -427,7 +428,7 @@ func (w *Watchdog) fenceWriter(ctx context.Context, g *guarded) (how string, err
 	return how, err
 }
 
-// isRenewed says that the sidecar has a lease again. It may already have opened the writer.
+// isRenewed reports whether the sidecar has a lease again. It may already have opened the writer.
 func (w *Watchdog) isRenewed(g *guarded) bool {
 	w.readLease()
 	return w.leftInFile(g.name) > 0

@@ -43,7 +43,7 @@ type WatchdogConfig struct {
 	// Once ends the watchdog as soon as nothing is due. UntilRenewed ends it when the sidecar has
 	// renewed its lease.
 	Once, UntilRenewed bool
-	// IsSupervising says that the watchdog starts together with an agent and its ProxySQL. It ends
+	// IsSupervising is true if the watchdog starts together with an agent and its ProxySQL. It ends
 	// with an error if a running ProxySQL could not be fenced twice.
 	IsSupervising bool
 }

@@ -136,7 +136,7 @@ func proxyOfAgent(p topology.Proxy) topology.Proxy {
 	return listed
 }
 
-// isValidOverride says that an override is nil, or that `remora proxy` can have written it.
+// isValidOverride reports whether an override is nil, or `remora proxy` can have written it.
 func isValidOverride(o *topology.Override) bool {
 	if o == nil {
 		return true
@@ -273,8 +273,8 @@ const quietPerNode = 1200 * time.Microsecond
 // delay Raft until an election.
 const largestBroadcast = 100
 
-// canAwaitReport says that no write waits for a message, and that too many agents would get it
-// at once. Each of them then gets it in the reply to its next report.
+// canAwaitReport reports whether no write waits for a message, and too many agents would get it at
+// once. Each of them then gets it in the reply to its next report.
 func (v feedView) canAwaitReport(routes peer.Routes, has peer.Position) bool {
 	return len(v.state.Nodes) > largestBroadcast && routes.Specs == nil && v.writerAt <= has.Index
 }

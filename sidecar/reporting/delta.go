@@ -138,7 +138,7 @@ func difference[V any](now, before map[string]V, same func(a, b V) bool) map[str
 	return changed
 }
 
-// viewChanged says whether two views differ in a value that affects decisions. It ignores values
+// viewChanged reports whether two views differ in a value that affects decisions. It ignores values
 // that change with each transaction, such as GTID sets and positions, and values that change with
 // time.
 func viewChanged(a, b topology.View) bool {
@@ -237,7 +237,7 @@ func sameThreads(x, y *topology.Source) bool {
 	return sameReceiver && sameApplier
 }
 
-// similarLags says whether two lags differ by one second at most, which is their resolution.
+// similarLags reports whether two lags differ by one second at most, which is their resolution.
 func similarLags(x, y *topology.Duration) bool {
 	if x == nil || y == nil {
 		return x == y
@@ -245,8 +245,8 @@ func similarLags(x, y *topology.Duration) bool {
 	return (*x - *y).D().Abs() <= time.Second
 }
 
-// isSilent says whether a source has sent nothing for longer than its report period. Then the
-// duration matters.
+// isSilent reports whether a source has sent nothing for longer than its heartbeat period, or for a
+// second if it has none. Only then does the duration matter.
 func isSilent(s *topology.Source) bool {
 	period := cmp.Or(s.HeartbeatPeriod.D(), time.Second)
 	return s.Silence != nil && s.Silence.D() > period

@@ -160,7 +160,7 @@ func (e *Evidence) NoteRequest(node string, addrs []topology.Addr, now time.Time
 	}
 }
 
-// AwaitsReply says whether the leader requested a server from a node after the time `then` and
+// AwaitsReply reports whether the leader requested a server from a node after the time `then` and
 // got no answer yet.
 func (e *Evidence) AwaitsReply(node string, a topology.Addr, then time.Time) bool {
 	e.mu.Lock()
@@ -273,7 +273,7 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 	return list
 }
 
-// isStarting says that a sidecar has just started, and still waits for its proxy or its first
+// isStarting reports whether a sidecar has just started, and still waits for its proxy or its first
 // route. `remora proxy supervise` starts both programs at once.
 func (r *report) isStarting(p *topology.Proxy) bool {
 	const startTime = 30 * time.Second
@@ -282,7 +282,7 @@ func (r *report) isStarting(p *topology.Proxy) bool {
 	return isYoung && hasNoRoute && (p.NeverReached || p.Error == "")
 }
 
-// cannotFence says that a node has last reported a proxy that it cannot fence.
+// cannotFence reports whether a node has last reported a proxy that it cannot fence.
 func (e *Evidence) cannotFence(node string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -294,7 +294,7 @@ func (e *Evidence) cannotFence(node string) bool {
 	return false
 }
 
-// IsApplying says that a proxy without a known problem has not reported an epoch yet.
+// IsApplying reports whether a proxy without a known problem has not reported an epoch yet.
 func (e *Evidence) IsApplying(cluster string, epoch uint64, state *ledger.State, now time.Duration) bool {
 	nodes := e.sortedNodes(state)
 	for i := range nodes {
@@ -334,7 +334,8 @@ func (e *Evidence) NewestEpoch(cluster string) (epoch uint64) {
 	return epoch
 }
 
-// IsRegistering says that a voter has just reported a proxy that the ledger does not have yet.
+// IsRegistering reports whether a voter has just reported a proxy that the ledger does not have
+// yet.
 func (e *Evidence) IsRegistering(state *ledger.State, now time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -405,7 +406,7 @@ func (e *Evidence) SharingNodes(now time.Time, fresh time.Duration) []string {
 	return list
 }
 
-// AnyShares says whether any node probes only a share of the servers, according to its last
+// AnyShares reports whether any node probes only a share of the servers, according to its last
 // report.
 func (e *Evidence) AnyShares() bool {
 	e.mu.Lock()

@@ -22,9 +22,9 @@ func (e *Evidence) reportsOf(node string) map[string]*report {
 	return e.Nodes
 }
 
-// IsSilent says that a node has missed several reports, or that an agent has disconnected and
-// has not returned. A running agent needs a moment for that, for example if the voter that
-// forwarded its requests has stopped.
+// IsSilent reports whether a node has missed several reports, or an agent has disconnected and has
+// not returned. A running agent needs a moment for that, for example if the voter that forwarded
+// its requests has stopped.
 func (e *Evidence) IsSilent(node string, now time.Duration) bool {
 	e.mu.Lock()
 	r := e.find(node)
@@ -45,8 +45,8 @@ func (e *Evidence) notePrepared(agent string, ids map[string]string) {
 	e.report(agent).prepared = ids
 }
 
-// hasPrepared says that an agent has reported since a time, and has completed the request with an
-// ID unless that is empty.
+// hasPrepared reports whether an agent has reported since a time, and has completed the request
+// with an ID unless that is empty.
 func (e *Evidence) hasPrepared(agent, cluster, id string, since time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

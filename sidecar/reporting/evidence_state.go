@@ -59,7 +59,7 @@ func (e *Evidence) LivenessKey(now time.Time, boot time.Duration) string {
 	return e.livenessKey
 }
 
-// AllReported says that every sidecar has reported in this term, or that the term is older than a
+// AllReported reports whether every sidecar has reported in this term, or the term is older than a
 // lease.
 func (e *Evidence) AllReported(nodes []string, now time.Time) bool {
 	e.mu.Lock()

@@ -76,8 +76,8 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Report) (peer.ReportReply
 	return reply, nil
 }
 
-// IsClone says that a member with this ID is reporting from another address, for example because
-// its host was copied. A member can change its address only after it has become silent.
+// IsClone reports whether a member with this ID is reporting from another address, for example
+// because its host was copied. A member can change its address only after it has become silent.
 func (r *Receiver) IsClone(name, id, addr string) bool {
 	n := r.Consensus.State().Nodes[name]
 	return n.ID == id && addr != "" && n.API != addr && !r.Evidence.IsSilent(name, r.Clock().Boot)

@@ -31,7 +31,7 @@ type Sender struct {
 	Alive    func() // called after each report
 	// QuietUntil returns until when an agent postpones its reports. Both may be nil.
 	QuietUntil func() *time.Time
-	// IsPausing says that the proxy will soon report a pause. It is nil on an agent.
+	// IsPausing reports whether the proxy will soon report a pause. It is nil on an agent.
 	IsPausing func() bool
 	Log       *slog.Logger
 

@@ -144,10 +144,10 @@ func (c *checker) breaks(at ast.Node, format string, args ...any) {
 	c.broken = append(c.broken, fmt.Sprintf("%s: %s", c.fset.Position(at.Pos()), fmt.Sprintf(format, args...)))
 }
 
-// has says whether a list separated by spaces holds a word.
+// has reports whether a list separated by spaces holds a word.
 func has(list, word string) bool { return slices.Contains(strings.Fields(list), word) }
 
-// begins says whether a list separated by spaces holds a prefix of a path.
+// begins reports whether a list separated by spaces holds a prefix of a path.
 func begins(list, p string) bool {
 	return slices.ContainsFunc(strings.Fields(list), func(prefix string) bool {
 		return p == prefix || strings.HasPrefix(p, strings.TrimSuffix(prefix, "/")+"/")

@@ -1,8 +1,7 @@
 package archtest_test
 
-// rule says what the files of one package may import besides the standard
-// library. Lists are separated by spaces; Remora's packages are named by their
-// path in the module, others by a prefix.
+// rule describes what the files of one package may import besides the standard library. Lists are
+// separated by spaces; Remora's packages are named by their path in the module, others by a prefix.
 type rule struct {
 	pkg     string
 	imports string

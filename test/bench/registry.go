@@ -10,7 +10,7 @@ import (
 // Measurement is something that can be measured.
 type Measurement struct {
 	Name string
-	// About says in a sentence what happens.
+	// About describes in a sentence what happens.
 	About string
 	// Times is the default number of repetitions.
 	Times int

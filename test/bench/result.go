@@ -32,7 +32,7 @@ type Result struct {
 	Notes []string `json:"notes,omitempty"`
 	// Broken contains a sentence for each violated limit or guarantee.
 	Broken []string `json:"broken"`
-	// Error says why it ended early.
+	// Error is the reason why it ended early.
 	Error string `json:"error,omitempty"`
 
 	promises []promise

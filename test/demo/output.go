@@ -177,7 +177,7 @@ func (o *output) summary(steps []step, proxy string) bool {
 	return ok
 }
 
-// commands says what to try while everything stays up.
+// commands prints what to try while everything stays up.
 func (o *output) commands(f *fleet.Fleet) {
 	o.say("\nEverything stays up until Ctrl-C. In a browser: %s", pageOf(f))
 	o.say("In another terminal:\n")
@@ -198,7 +198,7 @@ func (o *output) commands(f *fleet.Fleet) {
 
 func port(addr string) string { return addr[strings.LastIndexByte(addr, ':')+1:] }
 
-// describeLoad says whether the machine is busy. All servers, proxies and clients share its
+// describeLoad describes whether the machine is busy. All servers, proxies and clients share its
 // processors.
 func describeLoad() string {
 	raw, _ := os.ReadFile("/proc/loadavg") // without it, the load is 0

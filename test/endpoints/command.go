@@ -12,7 +12,7 @@ import (
 type command struct {
 	// changes means that the command needs the write lock of the fleet.
 	changes bool
-	// reads says that it is what makes a command a reading.
+	// reads is true if the statement makes a command a reading.
 	reads bool
 	run   func(in *Instance, a *wire.Answer, more bool) *wire.Error
 }

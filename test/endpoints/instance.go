@@ -170,7 +170,7 @@ func (in *Instance) Revive() {
 	in.cluster.replicate()
 }
 
-// Writable says whether it is up and accepts writes.
+// Writable reports whether it is up and accepts writes.
 func (in *Instance) Writable() bool {
 	in.fleet.mu.RLock()
 	defer in.fleet.mu.RUnlock()

@@ -17,7 +17,7 @@ type action struct {
 	targets kind   // 0: it has no target
 	text    string // describes its text argument; empty: it has none
 	needs   feature
-	// lasts says that it continues until the function that run returns is called.
+	// lasts is true if it continues until the function that run returns is called.
 	lasts  bool
 	effect effect
 	run    func(ctx context.Context, r *run, c call) (end undo, err error)
@@ -34,7 +34,7 @@ type call struct {
 // undo ends a lasting action. It is repeated until it succeeds.
 type undo func(ctx context.Context) error
 
-// effect says what may be expected of the installation while an action is in force.
+// effect describes what may be expected of the installation while an action is in force.
 type effect int
 
 const (

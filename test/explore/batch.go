@@ -25,7 +25,7 @@ type Batch struct {
 	// Jobs is the number of scenarios that run at the same time.
 	Jobs  int
 	Known KnownFailures
-	// Written says that the scenarios are files. A file is skipped if the machine cannot run all of
+	// Written is true if the scenarios are files. A file is skipped if the machine cannot run all of
 	// it.
 	Written bool
 	// Reduce reduces each failed scenario.

@@ -92,8 +92,9 @@ func (h *history) checkOneWriter() []Violation {
 	return nil
 }
 
-// wasReplaced says that a step ended the server of a write before another write ended, and that the
-// server acknowledged nothing after that other write. Such a failover is faster than shortestTerm.
+// wasReplaced reports whether a step ended the server of a write before another write ended, and
+// the server acknowledged nothing after that other write. Such a failover is faster than
+// shortestTerm.
 func (h *history) wasReplaced(write1 *operation, write2 operation) bool {
 	return slices.ContainsFunc(h.episodes, func(e episode) bool {
 		return e.target != nil && e.target.kind == server && e.target.index == write1.server &&
@@ -103,8 +104,8 @@ func (h *history) wasReplaced(write1 *operation, write2 operation) bool {
 	})
 }
 
-// hasResumed says that a paused node has just continued, under async. Its proxy runs
-// before its sidecar can fence it; see promise 1 in docs/internals/guarantees.md.
+// hasResumed reports whether a paused node has just continued, under async. Its proxy runs before
+// its sidecar can fence it; see promise 1 in docs/internals/guarantees.md.
 func (h *history) hasResumed(o operation) bool {
 	return !h.isDurable && slices.ContainsFunc(h.episodes, func(e episode) bool {
 		return e.effect&pausesHost != 0 && e.isOnNode() && !e.end.IsZero() && o.done.Sub(e.end).Abs() < 2*shortestTerm
@@ -237,8 +238,9 @@ func (h *history) compareReaders(from, to time.Time, last sample,
 	}
 }
 
-// keepsBrokenReader says that a server may be the cause of failed reads, which do not show their
-// server. The status must report a problem of that server, and that it cannot update the proxy.
+// keepsBrokenReader reports whether a server may be the cause of failed reads, which do not show
+// their server. The status must report a problem of that server, and that it cannot update the
+// proxy.
 func keepsBrokenReader(s sample, server int, hasFailures bool) bool {
 	return hasFailures && s.reported[server] &&
 		slices.ContainsFunc(s.Findings, func(f finding) bool { return f.Code == "ProxyConflict" })
@@ -370,8 +372,8 @@ func (h *history) takesVote(e episode, server int, from, to time.Time) bool {
 // lossFindings are the findings that tell an operator about transactions that the primary lacks.
 var lossFindings = []string{"OldPrimaryDiverged", "ErrantGTIDStructureWarning"}
 
-// warnsOfLoss says that an action makes a server writable by hand, and reports that this can lose
-// data.
+// warnsOfLoss reports whether an action makes a server writable by hand, and reports that this can
+// lose data.
 func warnsOfLoss(a advice.Action) bool {
 	return a.Kind == advice.ForceWritable || a.Kind == advice.PromoteByHand
 }

@@ -13,13 +13,13 @@ type history struct {
 	samples        []sample
 	episodes       []episode
 	records        []record // `remora recovery list` at the end
-	// isDurable says that the policy is semi_sync, and hasFastDisks that commits are not synced.
+	// isDurable is true if the policy is semi_sync, and hasFastDisks if commits are not synced.
 	isDurable, hasFastDisks bool
-	// hasChain says that the last server replicates from db1.
+	// hasChain is true if the last server replicates from db1.
 	hasChain bool
 	// replicasNeeded is how many replicas must be healthy, so that enough of them acknowledge.
 	replicasNeeded int
-	// shunsBrokenReplicas says that the servers run MariaDB, and that ProxySQL has lag limits.
+	// shunsBrokenReplicas is true if the servers run MariaDB, and ProxySQL has lag limits.
 	shunsBrokenReplicas bool
 	// isRepeatable extends the time limits of the checks.
 	isRepeatable bool
@@ -50,9 +50,10 @@ func (o operation) isAcknowledgedWrite() bool { return o.kind != read && o.err =
 type sample struct {
 	at time.Time
 	status
-	// readers says by number whether a server gets reads. Servers that are not listed are missing.
+	// readers is true for the number of each server that gets reads. Servers that are not listed are
+	// missing.
 	readers map[int]bool
-	// reported says by number whether a server has a finding.
+	// reported is true for the number of each server with a finding.
 	reported map[int]bool
 }
 

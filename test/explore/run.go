@@ -41,7 +41,7 @@ type Runner struct {
 // Result is the outcome of one run.
 type Result struct {
 	Violations []Violation `json:"violations,omitempty"`
-	// Err says why the scenario could not be judged, such as a server that did not start.
+	// Err is the reason why the scenario could not be judged, such as a server that did not start.
 	Err error `json:"-"`
 	// Applied are the checks that had something to judge.
 	Applied []Check `json:"applied,omitempty"`

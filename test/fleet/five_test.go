@@ -126,7 +126,7 @@ func writeUnsent(t *testing.T, ctx context.Context, f *fleet.Fleet, p *lab.Serve
 	return id
 }
 
-// leadsTo says whether a server replicates from the primary, by itself or through others.
+// leadsTo reports whether a server replicates from the primary, by itself or through others.
 func leadsTo(list []api.ServerStatus, a, primary topology.Addr) bool {
 	for range list {
 		i := slices.IndexFunc(list, func(i api.ServerStatus) bool { return i.Addr == a })

@@ -46,7 +46,7 @@ type Options struct {
 	Config string
 	// Upstream is YAML in one line for the cluster's `upstream:`.
 	Upstream string
-	// HasNoPrimary says that all servers are read-only, so that Start does not wait for a route.
+	// HasNoPrimary is true if all servers are read-only, so that Start does not wait for a route.
 	HasNoPrimary bool
 	// Host is where all processes run; nil for the machine itself.
 	Host *lab.Host
@@ -426,7 +426,7 @@ func logLevel() string {
 	return "info"
 }
 
-// ProxyKind says what the proxies are: a version of ProxySQL, or the stand-in.
+// ProxyKind returns the version of ProxySQL, or the name of the stand-in.
 func (f *Fleet) ProxyKind() string { return f.Proxies[0].Kind() }
 
 // ClientAddrs are where clients connect to the proxies.

@@ -14,8 +14,8 @@ func (f *Fleet) LeaseFile(i int) string {
 	return filepath.Join(f.Lab.Dir(), nodeName(i), "lease")
 }
 
-// LeaseHolds says whether sidecar i, from 0, has a lease: its end, which the sidecar writes
-// into a file, has not passed.
+// LeaseHolds reports whether sidecar i, from 0, has a lease: its end, which the sidecar writes into
+// a file, has not passed.
 func (f *Fleet) LeaseHolds(i int) bool { return leaseHolds(f.LeaseFile(i)) }
 
 // LeaseHolds is [Fleet.LeaseHolds] for an agent.

@@ -25,7 +25,7 @@ type patient struct {
 	ctx context.Context
 }
 
-// trial says how advice is tried out.
+// trial describes how advice is tried out.
 type trial struct {
 	on     string     // where it is run, for statements without a block of their own
 	flavor lab.Flavor // empty: both

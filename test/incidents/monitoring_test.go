@@ -126,7 +126,7 @@ func (b *inbox) has(kind string) bool {
 	return slices.Contains(b.kinds, kind)
 }
 
-// missed says that an event did not arrive although a later one did.
+// missed reports whether an event did not arrive although a later one did.
 func (b *inbox) missed(id uint64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

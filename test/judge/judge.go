@@ -44,11 +44,11 @@ type Fault struct {
 	// Causes are those that Remora should name. Effects are further ones that can be true on any
 	// subject, such as commits that wait for a stopped replica.
 	Causes, Effects []topology.CauseKind
-	// KillsPrimary says that it tests the readiness.
+	// KillsPrimary is true if it tests the readiness.
 	KillsPrimary bool
-	// KeepsPrimary says that no automatic failover may follow from it.
+	// KeepsPrimary is true if no automatic failover may follow from it.
 	KeepsPrimary bool
-	// ShiftsClock says that times in the status and the records cannot be compared.
+	// ShiftsClock is true if times in the status and the records cannot be compared.
 	ShiftsClock bool
 }
 
@@ -61,11 +61,12 @@ type Write struct {
 	Node string
 	// Sent is its start. Done is when the client saw it succeed; zero if it did not.
 	Sent, Done time.Time
-	// IsMissing says that a server may have committed it, and that the primary lacks it at the end.
+	// IsMissing is true if a server may have committed it, and the primary lacks it at the end.
 	IsMissing bool
-	// IsOfOtherSite says that the client has used a proxy of the other site. Only its loss is judged.
+	// IsOfOtherSite is true if the client has used a proxy of the other site. Only its loss is
+	// judged.
 	IsOfOtherSite bool
-	// IsExcused says that no reading can show its loss, or that a person has accepted the loss.
+	// IsExcused is true if no reading can show its loss, or a person has accepted the loss.
 	IsExcused bool
 }
 

@@ -26,7 +26,7 @@ func (k Kind) String() string {
 	return [kinds]string{"writes", "cause", "loss", "outage", "readiness", "advice"}[k]
 }
 
-// Count says how many statements of one kind had each result.
+// Count has the number of statements of one kind with each result.
 type Count struct{ True, Unknown, False int }
 
 // Falsehood is the first false statement of a class in one run.
@@ -37,7 +37,7 @@ type Falsehood struct {
 
 func (f Falsehood) String() string { return fmt.Sprintf("%s: %s: %s", f.Kind, f.Class, f.Detail) }
 
-// Naming says whether the cause of a single fault was named, and how long after its beginning.
+// Naming indicates whether the cause of a single fault was named, and how long after its beginning.
 type Naming struct {
 	Fault   string
 	IsNamed bool

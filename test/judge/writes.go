@@ -71,8 +71,8 @@ func (r *Run) judgeWrites(s *Sample) {
 	}
 }
 
-// hasNewFault says that a fault began in a period. Writes may have worked just before it, although
-// no client has noticed that.
+// hasNewFault reports whether a fault began in a period. Writes may have worked just before it,
+// although no client has noticed that.
 func (r *Run) hasNewFault(from, to time.Time) bool {
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return isBetween(f.Begin, from, to) })
 }
@@ -83,7 +83,7 @@ func (r *Run) haveFaultsChanged(from, to time.Time) bool {
 		func(f Fault) bool { return isBetween(f.End, from, to) })
 }
 
-// hasLasted says that the status has given the same answer for some time.
+// hasLasted reports whether the status has given the same answer for some time.
 func (r *Run) hasLasted(s *Sample, d time.Duration) bool {
 	for n := range slices.Backward(r.Samples) {
 		switch o := &r.Samples[n]; {
@@ -111,7 +111,7 @@ func (r *Run) pauseAround(t time.Time) (last, first time.Time) {
 	return last, first
 }
 
-// hasTried says that clients sent a write in a period.
+// hasTried reports whether clients sent a write in a period.
 func (r *Run) hasTried(from, to time.Time) bool {
 	return slices.ContainsFunc(r.Writes, func(w Write) bool { return isBetween(w.Sent, from, to) })
 }

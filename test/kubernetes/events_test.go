@@ -18,7 +18,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 )
 
-// tolerance says which errors an event may cause. No event may lose a row.
+// tolerance describes which errors an event may cause. No event may lose a row.
 type tolerance int
 
 const (

@@ -157,7 +157,8 @@ func (s *pooled) forTest(t TB) *Server {
 	return &lent
 }
 
-// isUndisturbed says that the process has run without a pause, and that its arguments are the same.
+// isUndisturbed reports whether the process has run without a pause, and its arguments are the
+// same.
 func (s *pooled) isUndisturbed() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -20,8 +20,8 @@ type ProcessOptions struct {
 	Args []string
 	// Env is added to the caller's environment.
 	Env []string
-	// Ready says whether a started process works, and otherwise what is missing; nil: as soon as it
-	// is started. It is called every 10 ms and must limit its own time.
+	// Ready reports whether a started process works, and otherwise what is missing; nil: as soon as
+	// it is started. It is called every 10 ms and must limit its own time.
 	Ready func(ctx context.Context) (done bool, state string)
 
 	// Host is where it runs; nil for the machine itself.

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Options say how large the fleet is and how long it is watched. Zero values have defaults.
+// Options specify how large the fleet is and how long it is watched. Zero values have defaults.
 type Options struct {
 	Clusters int           // 3,000; of a rack 100
 	Servers  int           // 10,000; of a rack 3 a cluster

@@ -182,8 +182,8 @@ func (in *install) death(ctx context.Context, leader int, cluster string,
 	return took, err
 }
 
-// found says whether the snapshot has a finding about a server, or a recovery
-// from it that has begun.
+// found reports whether the snapshot has a finding about a server, or a recovery from it that has
+// begun.
 func found(c *assess.Cluster, dead topology.Addr) bool {
 	if c.Intent != nil && c.Intent.From == dead {
 		return true

@@ -63,7 +63,7 @@ func (b *Builder) Unreachable(name string, observers ...string) *Builder {
 	return b
 }
 
-// Started says how long ago a server was first read in this run. All probes are a moment old.
+// Started sets how long ago a server was first read in this run. All probes are a moment old.
 func (b *Builder) Started(name string, ago time.Duration) *Builder {
 	i := b.Inst(name)
 	i.State.Boot, i.State.ObservedUptime = cmp.Or(i.State.Boot, "1"), topology.Duration(ago)

@@ -96,7 +96,7 @@ func (b *Builder) Forcing(to topology.Addr) model.Decision {
 		Assessed()).Decision
 }
 
-// HasFinding says whether a verdict contains a finding with this code.
+// HasFinding reports whether a verdict contains a finding with this code.
 func HasFinding(v *model.Examination, code model.Code) bool {
 	return slices.ContainsFunc(v.Findings, func(x model.Finding) bool { return x.Code == code })
 }

@@ -131,7 +131,7 @@ func (b *Builder) repoint(i *topology.Server, s model.Step) {
 	SetSemiSync(i.State, s.SemiSync)
 }
 
-// refuses says that a server does not support the semi-sync settings. Then the step changes
+// refuses reports whether a server does not support the semi-sync settings. Then the step changes
 // nothing.
 func refuses(st *topology.State, plan *model.SemiSyncPlan) bool {
 	return plan.Unmet(st) != nil && ((plan.Source && st.SemiSync.NoSource) || (plan.Replica && st.SemiSync.NoReplica))
@@ -155,7 +155,7 @@ func (b *Builder) Perform(stage model.Stage) {
 	}
 }
 
-// Reaches says whether a server is up.
+// Reaches reports whether a server is up.
 func (b *Builder) Reaches(a topology.Addr) bool {
 	i := b.Case.Snapshot.Server(a)
 	return i != nil && i.Reach == topology.Up

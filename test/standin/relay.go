@@ -17,7 +17,7 @@ type outcome struct {
 	warnings uint16
 	status   uint16
 	known    bool // the answer contained a status
-	// started says that the client has seen a part of the answer.
+	// started is true if the client has seen a part of the answer.
 	started bool
 	// failure is the server's error, passed on or not.
 	failure *wire.Error

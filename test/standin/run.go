@@ -22,7 +22,7 @@ type request struct {
 	after func(*backend)
 }
 
-// target says where a statement goes.
+// target describes where a statement goes.
 type target struct {
 	group   int
 	retries int // -1: as the settings say

@@ -105,7 +105,7 @@ type backend struct {
 	status     uint16
 	statements map[string]uint32
 
-	// pinned says why the connection cannot go back to the pool.
+	// pinned is the reason why the connection cannot go back to the pool.
 	pinned pin
 	// token counts the statements for which an insert with a generated key keeps the connection.
 	token    int

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Config says where a stand-in listens and keeps its disk layer.
+// Config specifies where a stand-in listens and keeps its disk layer.
 type Config struct {
 	// Admin and Listen are addresses; port 0 takes any.
 	Admin  string

@@ -87,7 +87,7 @@ func (a assignment) isTrue() bool {
 	return value == "1" || strings.EqualFold(value, "on") || strings.EqualFold(value, "true")
 }
 
-// pins says what a statement leaves on its connection that binds the session to it.
+// pins returns what a statement leaves on its connection that binds the session to it.
 func pins(text []byte) pin {
 	var p pin
 	body := skipBlank(text)

@@ -25,7 +25,7 @@ type syncing struct {
 	isRelaxed  bool
 	// relaxedAt is the length of the log at the last sync.
 	relaxedAt int
-	// isDamaged says that the tables lack rows of transactions in the log.
+	// isDamaged is true if the tables lack rows of transactions in the log.
 	isDamaged bool
 }
 

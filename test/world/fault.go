@@ -25,7 +25,7 @@ type Fault struct {
 	Loss      float64
 }
 
-// FaultKind says what goes wrong.
+// FaultKind describes what goes wrong.
 type FaultKind string
 
 // The kinds of faults. "primary" and "leader" in Who are resolved when the fault begins.

@@ -108,8 +108,8 @@ type reading struct {
 	readOnly     bool
 }
 
-// hasSeen says that a process has recently read the writer of a route as writable, and a majority
-// of the listed servers in their roles. The caller holds the mutex.
+// hasSeen reports whether a process has recently read the writer of a route as writable, and a
+// majority of the listed servers in their roles. The caller holds the mutex.
 func (p *process) hasSeen(route topology.Route) bool {
 	ttl, seen := p.node.w.config(p.node.name).Lease.TTL.D(), map[topology.Addr]bool{}
 	for r, at := range p.readings {
@@ -121,7 +121,8 @@ func (p *process) hasSeen(route topology.Route) bool {
 	return seen[route.Writer] && 2*len(seen) > len(route.Replication)
 }
 
-// onlySidecars says that no fault affects a database server, a proxy or the network between them.
+// onlySidecars reports whether no fault affects a database server, a proxy or the network between
+// them.
 func onlySidecars(faults []Fault) bool {
 	return !slices.ContainsFunc(faults, func(f Fault) bool {
 		if f.Kind == Partition {

@@ -196,7 +196,7 @@ func (w *World) request(what string, send func(context.Context, *sidecar.Sidecar
 	}
 }
 
-// unsettledMembers says how the members differ from the nodes in service. The caller holds the
+// unsettledMembers describes how the members differ from the nodes in service. The caller holds the
 // mutex.
 func (w *World) unsettledMembers(agreed *ledger.State) string {
 	var want []string

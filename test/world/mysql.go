@@ -49,7 +49,7 @@ func (s *server) asMySQL(st *topology.State) {
 	}
 }
 
-// usesSemiSync says that the receiver would acknowledge if it were connected. MySQL reads the
+// usesSemiSync reports whether the receiver would acknowledge if it were connected. MySQL reads the
 // variable when the receiver starts, and MariaDB whenever it connects.
 func (s *server) usesSemiSync() bool {
 	if s.w.options.MySQL {
@@ -58,8 +58,8 @@ func (s *server) usesSemiSync() bool {
 	return s.ioStop != nil && (s.semiRepl || s.acknowledges())
 }
 
-// hasGTID says that a list has a transaction with the GTID of t. After a power failure, that may be
-// another transaction.
+// hasGTID reports whether a list has a transaction with the GTID of t. After a power failure, that
+// may be another transaction.
 func hasGTID(list []*txn, t *txn) bool {
 	return slices.ContainsFunc(list, func(o *txn) bool { return o.origin == t.origin && o.seq == t.seq })
 }
@@ -75,13 +75,13 @@ func (s *server) autoPosition(src *server) string {
 	return ""
 }
 
-// skips says that a source does not send a transaction, because the replica has its GTID.
+// skips reports whether a source does not send a transaction, because the replica has its GTID.
 func (s *server) skips(t *txn) bool {
 	_, isLogged := s.at[t]
 	return s.w.options.MySQL && (isLogged || hasGTID(s.log, t) || hasGTID(s.relay, t))
 }
 
-// keepsRelayLog says that the relay log survives a restart. Every second MySQL server has
+// keepsRelayLog reports whether the relay log survives a restart. Every second MySQL server has
 // relay_log_recovery.
 func (s *server) keepsRelayLog() bool { return s.w.options.MySQL && s.id%2 == 1 }
 

@@ -80,7 +80,8 @@ func (n *network) freeze(host string, frozen bool) {
 	n.change(func() { n.frozen[host] = frozen })
 }
 
-// ready says whether a packet may pass now, how long it takes, and otherwise what to wait for.
+// ready reports whether a packet may pass now, and returns how long it takes, or else what to wait
+// for.
 func (n *network) ready(from, to string, kind Traffic) (ok bool, takes time.Duration, changed <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -101,7 +102,7 @@ func (n *network) ready(from, to string, kind Traffic) (ok bool, takes time.Dura
 	return w.cut[AllTraffic] == 0 && w.cut[kind] == 0, takes, n.changed
 }
 
-// up says whether a packet could pass now.
+// up reports whether a packet could pass now.
 func (n *network) up(from, to string, kind Traffic) bool {
 	ok, _, _ := n.ready(from, to, kind)
 	return ok

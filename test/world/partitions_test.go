@@ -29,7 +29,7 @@ func inWorld(t *testing.T, o Options, test func(w *World)) {
 	})
 }
 
-// writesReturn says that clients commit within the limit.
+// writesReturn reports whether clients commit within the limit.
 func (w *World) writesReturn(limit time.Duration) bool {
 	w.Wait(time.Second)
 	before := w.history.acknowledged()

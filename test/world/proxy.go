@@ -35,7 +35,7 @@ type proxyServer struct {
 	thaw     chan struct{} // not nil: the process is stopped until it is closed
 	tickets  int           // taken by operations: a late one finds its own taken
 	changed  chan struct{}
-	// refusesAdmin says that the admin login fails while clients are still served.
+	// refusesAdmin is true if the admin login fails while clients are still served.
 	refusesAdmin bool
 }
 

@@ -233,8 +233,8 @@ func (s *server) stall(d time.Duration) {
 	})
 }
 
-// has says whether this server has every transaction in the log of another one, applied or in the
-// relay log.
+// has reports whether this server has every transaction in the log of another one, applied or in
+// the relay log.
 func (s *server) has(o *server) bool { return len(s.lacks(o)) == 0 }
 
 // lacks are the other's transactions that this one has not even received.

@@ -424,7 +424,7 @@ func (s *server) mariaDBState() *topology.State {
 	return st
 }
 
-// acknowledges says whether this replica's connection is a semi-sync one.
+// acknowledges reports whether this replica's connection is a semi-sync one.
 func (s *server) acknowledges() bool {
 	src := s.w.server(s.source)
 	return src != nil && src.attached[s.addr]

@@ -13,7 +13,7 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// unsettled says what is still wrong after all faults have ended; empty if nothing is.
+// unsettled describes what is still wrong after all faults have ended; empty if nothing is.
 func (w *World) unsettled() string {
 	if w.other == nil {
 		return w.unsettledCluster()
@@ -123,7 +123,7 @@ func (w *World) unsettledReplica(s, primary *server) string {
 	return ""
 }
 
-// follows says whether a chain of sources leads to the primary.
+// follows reports whether a chain of sources leads to the primary.
 func (w *World) follows(s, primary *server) bool {
 	for range w.servers {
 		if s = w.server(s.source); s == nil || s == primary {
@@ -290,7 +290,7 @@ func (w *World) reportsLoss() bool {
 	return slices.ContainsFunc(w.checks.now.Recoveries, func(r model.Recovery) bool { return r.MayHaveLost() })
 }
 
-// wasUnsynced says that a primary has lost a write in a power failure, and has kept its role.
+// wasUnsynced reports whether a primary has lost a write in a power failure, and has kept its role.
 func (w *World) wasUnsynced(id int) bool {
 	return slices.ContainsFunc(w.sites(), func(site *World) bool {
 		primary := site.server(site.checks.now.Route.Writer)
@@ -298,8 +298,8 @@ func (w *World) wasUnsynced(id int) bool {
 	})
 }
 
-// vouchersLost says that every replica that acknowledged a write has lost its disk since. No wait
-// count protects against that.
+// vouchersLost reports whether every replica that acknowledged a write has lost its disk since. No
+// wait count protects against that.
 func (w *World) vouchersLost(id int) bool {
 	acks, known := w.vouchers[id]
 	return known && len(acks) == 0

@@ -113,8 +113,8 @@ func (x *proxyServer) forward(ctx context.Context, id int) (before int, by topol
 	return before, by, foreign, err
 }
 
-// followsUpstream says that the channel of the server is the one from the other site. Unlike a real
-// applier, that of this channel never waits for an acknowledgement.
+// followsUpstream reports whether the channel of the server is the one from the other site. Unlike
+// a real applier, that of this channel never waits for an acknowledgement.
 func (s *server) followsUpstream() bool {
 	source := s.w.server(s.source)
 	return source != nil && source.w != s.w

@@ -281,7 +281,7 @@ func (w *World) unsettledStandby(top *server) string {
 	return w.unsettledReplicas(top)
 }
 
-// comesFromUpstream says that this site is a standby, and that the writable primary of the other
+// comesFromUpstream reports whether this site is a standby, and the writable primary of the other
 // site has a transaction. A new top server gets it from there. The caller holds the mutex.
 func (c *checks) comesFromUpstream(t *txn) bool {
 	if c.w.other == nil || c.mayWrite() {

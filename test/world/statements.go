@@ -209,7 +209,7 @@ func (w *World) readStatus() {
 	}
 }
 
-// isDrained says that an operator has drained a node. The caller holds the mutex.
+// isDrained reports whether an operator has drained a node. The caller holds the mutex.
 func (w *World) isDrained(n *node) bool {
 	return slices.ContainsFunc(w.truth.Faults, func(f judge.Fault) bool {
 		return strings.HasPrefix(f.Name, string(Drain)) && f.End.IsZero() && slices.Contains(f.Subjects, n.name)

@@ -15,7 +15,7 @@ type Subject struct {
 	// Finding, Check and Rule are its codes. A code is empty if it does not appear in that form.
 	Finding, Check, Rule string
 	Meaning              string
-	// Why says why the problem matters, unless Meaning does. Each check has it.
+	// Why is the reason why the problem matters, unless Meaning contains it. Each check has it.
 	Why string
 	// Remedy is what an operator can do. CLUSTER and SERVER stand for names.
 	Remedy string

@@ -17,7 +17,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Problem says when a finding exists, and which actions it proposes.
+// Problem contains the condition of a finding, and the actions that it proposes.
 type Problem struct {
 	Code model.Code
 	// Variants are the codes with which orchestrator distinguishes forms of this problem.
@@ -33,7 +33,7 @@ type Problem struct {
 	propose func(*assess.Cluster, hit) []advice.Action // replaces Actions
 	// Recovery is what Remora starts because of the problem; empty: nothing.
 	Recovery model.Kind
-	// Repaired says that Remora corrects the problem itself, where the policy allows that.
+	// Repaired is true if Remora corrects the problem itself, where the policy allows that.
 	Repaired bool
 	match    func(*assess.Cluster) []hit
 }
@@ -205,7 +205,7 @@ type tally struct {
 	stranded   int // replicas of dead intermediate primaries, with a recent reading
 }
 
-// allLag says that all replicas lag, except delayed ones.
+// allLag reports whether all replicas lag, except delayed ones.
 func (t tally) allLag() bool { return t.lagging > 0 && t.lagging+t.delayed == t.valid }
 
 func tallyOf(c *assess.Cluster, source topology.Addr) tally {
@@ -279,7 +279,7 @@ func moved(c *assess.Cluster) []*assess.Server {
 	return append(c.Under(in.To), c.Server(in.To))
 }
 
-// describeHold says that an operator has stopped or detached a replica; nil if not.
+// describeHold describes who has stopped or detached a replica with Remora; nil if nobody has.
 func describeHold(c *assess.Cluster, a topology.Addr) *reason.Reason {
 	m, done, undo := c.Record(a).Manual, "stopped", "remora replica start"
 	if m.Action == model.MoveDetach {

@@ -13,7 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover/replication/repair"
 )
 
-// consequence says which findings explain which others.
+// consequence lists findings, and the other findings that they explain.
 type consequence struct {
 	causes, effects []model.Code
 	sameSubject     bool // only if both are about the same server or node

@@ -118,8 +118,8 @@ func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
 	return fmt.Sprintf("ProxySQL on %s cannot connect to %s", p.Node, x.Server)
 }
 
-// writerFailure says why the clients of a proxy cannot use the primary, and proposes what to do.
-// The cause is nil if they can.
+// writerFailure returns the reason why the clients of a proxy cannot use the primary, and proposes
+// what to do. The cause is nil if they can.
 func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, actions []advice.Action) {
 	x := failureAt(p, c.PrimaryAddr, true)
 	if x == nil {
@@ -150,7 +150,7 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 	return cause, actions
 }
 
-// GetsReads says that a proxy sends reads to a server, and can use it.
+// GetsReads reports whether a proxy sends reads to a server, and can use it.
 func GetsReads(c *assess.Cluster, a topology.Addr) bool {
 	// A server that is shutting down refuses new connections, but still answers on the existing ones.
 	if i := c.Server(a); i != nil && i.Reach == topology.Down && c.IsDead(a) {

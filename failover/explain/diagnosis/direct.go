@@ -27,8 +27,8 @@ func WritableServers(c *assess.Cluster) (list []topology.Addr) {
 	return list
 }
 
-// LocalWrites says whether the primary commits, as far as the readings of one host show that. Only
-// a leader writes heartbeats, so a primary without commits may just be idle.
+// LocalWrites returns whether the primary commits, as far as the readings of one host show that.
+// Only a leader writes heartbeats, so a primary without commits may just be idle.
 func LocalWrites(c *assess.Cluster) (w model.Writes) {
 	const usualPause = 4 * time.Second
 	seen := c.SeenCommits()
@@ -77,7 +77,7 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 	return primary, w.Because(c.ProbeFailures(c.Primary)...)
 }
 
-// ThroughOwnProxy says whether the clients of this host's proxy can write to a server.
+// ThroughOwnProxy returns whether the clients of this host's proxy can write to a server.
 func ThroughOwnProxy(c *assess.Cluster, primary topology.Addr) model.Writes {
 	w := LocalWrites(c.With(func(x *model.Input) { x.Snapshot.Route.Writer = primary }))
 	p := topology.Proxy{Node: "this host"}
@@ -109,9 +109,8 @@ func DirectRoute(c *assess.Cluster, primary topology.Addr) topology.Route {
 	return route
 }
 
-// CheckPrimary says why a proxy must not be opened for a server, and what else an
-// operator should
-// know. Without a leader, only what this host can read is checked.
+// CheckPrimary returns the reason why a proxy must not be opened for a server, and what else an
+// operator should know. Without a leader, only what this host can read is checked.
 func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal *reason.Reason, warnings []string) {
 	s := &c.Snapshot
 	i, writable := c.Server(primary), WritableServers(c)
@@ -142,7 +141,8 @@ func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal *reason.Rea
 	return nil, warnings
 }
 
-// describeRisk says why another server may have, or may get, writes that the primary lacks.
+// describeRisk returns the reason why another server may have, or may get, writes that the primary
+// lacks.
 func describeRisk(c *assess.Cluster, other, primary *assess.Server) *reason.Reason {
 	switch {
 	case other == primary:

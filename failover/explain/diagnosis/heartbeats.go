@@ -13,7 +13,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// HeartbeatPlan says what the leader measures next.
+// HeartbeatPlan describes what the leader measures next.
 type HeartbeatPlan struct {
 	// Primary gets a write; empty: nothing is written. Replicated says that the write is a row of the
 	// heartbeat table, and not a test write that stays on the server.
@@ -75,7 +75,7 @@ func mayBeBlocked(c *assess.Cluster) (list []*assess.Server) {
 	return list[:min(len(list), 3)]
 }
 
-// mayReplicateHeartbeats says that a heartbeat in the binary log can do no harm.
+// mayReplicateHeartbeats reports whether a heartbeat in the binary log can do no harm.
 func mayReplicateHeartbeats(c *assess.Cluster) bool {
 	if c.RefuseInactive() != nil || c.Downtime(c.PrimaryAddr) != nil {
 		return false // somebody may rely on an idle log
@@ -89,7 +89,8 @@ func mayReplicateHeartbeats(c *assess.Cluster) bool {
 	return !slices.ContainsFunc(c.Servers, (*assess.Server).CannotLogRows)
 }
 
-// isBehindFilter says that a filter between the primary and a replica may drop the heartbeats.
+// isBehindFilter reports whether a filter between the primary and a replica may drop the
+// heartbeats.
 func isBehindFilter(c *assess.Cluster, i *assess.Server) bool {
 	for range c.Servers { // a ring has no end
 		source := c.Server(c.SourceOf(i.Addr))
@@ -104,7 +105,7 @@ func isBehindFilter(c *assess.Cluster, i *assess.Server) bool {
 	return false
 }
 
-// DescribeStall says what was measured, and what explains it.
+// DescribeStall describes what was measured, and what explains it.
 func DescribeStall(c *assess.Cluster, s *model.Stall) string {
 	cause, namesLoad := "Remora has not found the cause", false
 	switch s.Cause {

@@ -17,7 +17,7 @@ import (
 	"github.com/remora-ha/remora/test/scene"
 )
 
-// stalls says that the primary has committed nothing for a time.
+// stalls lets the primary commit nothing for a time.
 func stalls(b *scene.Builder, d time.Duration, cause topology.CauseKind) *scene.Builder {
 	b.Case.Heartbeats = model.Heartbeats{Primary: b.Case.Snapshot.Route.Writer,
 		Stall: &model.Stall{Since: scene.Noon.Add(-d), Seen: scene.Noon,

@@ -33,14 +33,14 @@ func WriteInterruption(c *assess.Cluster) (held, opened time.Time) {
 	return held, opened
 }
 
-// AwaitsCommit says that the new primary has not committed yet, although a heartbeat or a client
-// should. Without either, the test write of the promotion is the last evidence.
+// AwaitsCommit reports whether the new primary has not committed yet, although a heartbeat or a
+// client should. Without either, the test write of the promotion is the last evidence.
 func AwaitsCommit(c *assess.Cluster) bool {
 	hasHeartbeats := c.Heartbeats.Primary != "" && c.Heartbeats.Unavailable == "" && PlanHeartbeat(c).Replicated
 	return c.SeenCommits().First.IsZero() && (hasHeartbeats || HasNoCommit(c))
 }
 
-// HasNoCommit says that the new primary has not committed yet, and that Remora sees it blocked.
+// HasNoCommit reports whether the new primary has not committed yet, and Remora sees it blocked.
 func HasNoCommit(c *assess.Cluster) bool {
 	if !c.SeenCommits().First.IsZero() || !c.Primary.Fresh() || !c.Site.State.MayWrite() {
 		return false
@@ -48,8 +48,8 @@ func HasNoCommit(c *assess.Cluster) bool {
 	return c.StallOf() != nil || c.Primary.Commits.Stalled >= assess.StalledFor || awaitsReplica(c, c.Primary)
 }
 
-// awaitsReplica says that commits on the new primary wait for a replica that is missing, or that
-// has had enough time to connect.
+// awaitsReplica reports whether commits on the new primary wait for a replica that is missing, or
+// that has had enough time to connect.
 func awaitsReplica(c *assess.Cluster, to *assess.Server) bool {
 	const connectTime = 500 * time.Millisecond
 	if !to.Fresh() || !to.Commits.WaitForever || !to.Commits.LackReplicas() {
@@ -63,7 +63,7 @@ func awaitsReplica(c *assess.Cluster, to *assess.Server) bool {
 // moveDelay is how long the moves of replicas that no client needs wait for the proxies to open.
 const moveDelay = 100 * time.Millisecond
 
-// AwaitsWritableProxy says that a proxy will open soon, and that the next stage should wait for
+// AwaitsWritableProxy reports whether a proxy will open soon, and the next stage should wait for
 // that. This applies to the end of the recovery, and to moves of replicas if the new primary can
 // commit without them. The end also waits for the first commit.
 func AwaitsWritableProxy(c *assess.Cluster, next model.Stage) bool {
@@ -88,7 +88,7 @@ func AwaitsWritableProxy(c *assess.Cluster, next model.Stage) bool {
 	})
 }
 
-// canOpen says that nothing keeps a proxy from applying a route.
+// canOpen reports whether nothing keeps a proxy from applying a route.
 func canOpen(p topology.Proxy) bool {
 	isReporting := !p.Seen.IsZero() && !p.Silent && !p.LeaseExpired
 	hasFailed := p.Hung || p.Conflict != "" || p.Error != ""

@@ -91,7 +91,7 @@ func reduceLag(c *assess.Cluster, h hit) []advice.Action {
 	return nil
 }
 
-// RemedyForLag says in a clause how a replica that makes progress can become faster.
+// RemedyForLag describes in a clause how a replica that makes progress can become faster.
 func RemedyForLag(c *assess.Cluster, i *assess.Server) string {
 	const otherwise = "try again when clients write less"
 	if b := c.BlockageOf(i.Addr); b != nil && b.LacksPrimaryKey {

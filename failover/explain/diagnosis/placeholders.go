@@ -23,7 +23,7 @@ type HookContext struct {
 	Hook     policy.HookPoint
 	Node     string // the leader, which runs the hook
 	Recovery model.Recovery
-	// Downtimed says that the failed primary is in downtime, Automatic that the policy allows an
+	// Downtimed is true if the failed primary is in a downtime, and Automatic if the policy allows an
 	// automatic failover.
 	Downtimed, Automatic bool
 	// MissingReplicas are the replicas that do not follow the new primary.

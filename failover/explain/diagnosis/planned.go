@@ -12,7 +12,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// isOutOfService says that Remora or an operator has taken a replica out of service on purpose.
+// isOutOfService reports whether Remora or an operator has taken a replica out of service on
+// purpose.
 func isOutOfService(c *assess.Cluster, a topology.Addr) bool {
 	if a == "" || a == c.PrimaryAddr {
 		return false
@@ -22,13 +23,13 @@ func isOutOfService(c *assess.Cluster, a topology.Addr) bool {
 	return isWorkedOn || awaitsCopy(c, a) || c.Downtime(a) != nil
 }
 
-// awaitsCopy says that a running rebuild has given up the data of a server.
+// awaitsCopy reports whether a running rebuild has given up the data of a server.
 func awaitsCopy(c *assess.Cluster, a topology.Addr) bool {
 	op := c.ActiveRejoin(a)
 	return op != nil && op.Kind == model.SiteRebuild && !op.IsResting()
 }
 
-// isLeaving says that a proxy closes on purpose, and that nothing keeps it from doing so.
+// isLeaving reports whether a proxy closes on purpose, and nothing keeps it from doing so.
 func isLeaving(p topology.Proxy) bool { return p.IsLeaving && !p.Hung && !p.LeaseExpired }
 
 // expected are the findings that a stop and a start of a replica cause. A writable or damaged
@@ -51,7 +52,7 @@ func markPlanned(c *assess.Cluster, list []model.Finding) {
 	}
 }
 
-// lacksOnlyPlanned says that a server is out of service, and that all others work.
+// lacksOnlyPlanned reports whether a server is out of service, and all others work.
 func lacksOnlyPlanned(c *assess.Cluster) bool {
 	inService := xslices.Filter(c.Others(), func(i *assess.Server) bool { return !isOutOfService(c, i.Addr) })
 	return len(inService) < len(c.Others()) && !slices.ContainsFunc(inService, func(i *assess.Server) bool {
@@ -59,7 +60,7 @@ func lacksOnlyPlanned(c *assess.Cluster) bool {
 	})
 }
 
-// isPlannedObstacle says that a failover lacks only the servers that are out of service.
+// isPlannedObstacle reports whether a failover lacks only the servers that are out of service.
 func isPlannedObstacle(c *assess.Cluster, no model.Refusal) bool {
 	if no.Rule == model.RuleTooFewReplicas && len(c.Others()) <= c.Policy.WaitCount {
 		return false // it has too few replicas even with all of them
@@ -73,7 +74,7 @@ func unplannedObstacles(c *assess.Cluster, r model.Readiness) []model.Refusal {
 	return xslices.Filter(r.Obstacles, func(no model.Refusal) bool { return !isPlannedObstacle(c, no) })
 }
 
-// awaitWork says what ends the planned work.
+// awaitWork returns the action that ends the planned work, or waits for it.
 func awaitWork(c *assess.Cluster) advice.Action {
 	for _, i := range c.Others() {
 		d := c.Downtime(i.Addr)
@@ -90,7 +91,7 @@ func awaitWork(c *assess.Cluster) advice.Action {
 	return advice.Wait.Now().Saying("Remora returns the server to service by itself")
 }
 
-// describeWork says in a few words what is going on on purpose.
+// describeWork describes in a few words what is going on on purpose.
 func describeWork(c *assess.Cluster) string {
 	var list []string
 	for n := range c.Operations {

@@ -102,7 +102,8 @@ var primaryProblems = []Problem{
 	},
 }
 
-// stillReceives says why an unreachable primary does not count as dead, and when it would.
+// stillReceives returns the reason why an unreachable primary does not count as dead, and when it
+// would.
 func stillReceives(c *assess.Cluster) string {
 	sentence := fmt.Sprintf("%d of %d sidecars cannot reach primary %s, but %s events from it",
 		len(c.ObserversOfFailure(c.Primary)), len(c.Snapshot.Observers), c.PrimaryAddr,
@@ -147,7 +148,7 @@ func ReceiversWords(list []*assess.Server) string {
 
 func isStuck(c *assess.Cluster) bool { return c.Primary != nil && c.Primary.Reach == topology.Stuck }
 
-// outOfConnections says that a primary has no free connections.
+// outOfConnections reports whether a primary has no free connections.
 func outOfConnections(c *assess.Cluster) bool {
 	return slices.ContainsFunc(c.Primary.Views, func(v topology.View) bool {
 		return v.Cause == topology.CauseConnectionLimit

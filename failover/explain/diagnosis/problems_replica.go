@@ -249,8 +249,8 @@ func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
 	return []advice.Action{advice.StartServer.On(h.server).Saying("%s", note)}
 }
 
-// isStoppedByRecovery says that the open recovery stops this replica. MariaDB reports an error for
-// an IO thread that was stopped while it had no source.
+// isStoppedByRecovery reports whether the open recovery stops this replica. MariaDB reports an
+// error for an IO thread that was stopped while it had no source.
 func isStoppedByRecovery(c *assess.Cluster, i *assess.Server, src *assess.Channel) bool {
 	in := c.Intent
 	if in == nil || src.SQLError != "" {
@@ -293,7 +293,7 @@ func repairReplication(c *assess.Cluster, i *assess.Server) advice.Action {
 	}
 }
 
-// describeStop says which error stopped a channel, in the words of the server.
+// describeStop describes which error stopped a channel, in the words of the server.
 func describeStop(src *assess.Channel, stops []assess.Stop) string {
 	words := fmt.Sprintf("%s by %s", stoppedWords(src), stops[0])
 	if src.SQLError != "" && src.SQL == topology.ThreadNo {
@@ -305,7 +305,7 @@ func describeStop(src *assess.Channel, stops []assess.Stop) string {
 	return words
 }
 
-// describeReplicationError says which error stopped a channel, and what Remora does about it.
+// describeReplicationError describes which error stopped a channel, and what Remora does about it.
 func describeReplicationError(c *assess.Cluster, i *assess.Server, src *assess.Channel, stops []assess.Stop) string {
 	words := describeStop(src, stops)
 	switch why := repair.WhyNotRestart(c, i, src); {

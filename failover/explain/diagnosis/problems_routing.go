@@ -16,8 +16,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// describeRefusedLogIn says which logins with the passwords of a sidecar are refused. If a server
-// refuses all sidecars, the reason is its account and not the password of a sidecar.
+// describeRefusedLogIn describes which logins with the passwords of a sidecar are refused. If a
+// server refuses all sidecars, the reason is its account and not the password of a sidecar.
 func describeRefusedLogIn(c *assess.Cluster, l *topology.LoginFailures) (words []string) {
 	if l == nil {
 		return nil
@@ -44,14 +44,15 @@ func suggestsWrongPassword(c *assess.Cluster, r topology.Refusals) bool {
 	return r.Cause == topology.CauseLoginRefused && (r.Count > 1 || r.First == c.PrimaryAddr)
 }
 
-// anyLogInAccepted says that at least one sidecar has the correct password: no server refuses it.
+// anyLogInAccepted reports whether at least one sidecar has the correct password: no server refuses
+// it.
 func anyLogInAccepted(c *assess.Cluster, refusals func(*topology.LoginFailures) topology.Refusals) bool {
 	return slices.ContainsFunc(c.Snapshot.Sidecars, func(s topology.Sidecar) bool {
 		return s.LoginFailures != nil && refusals(s.LoginFailures).Count == 0
 	})
 }
 
-// leaderIsWrong says that servers refuse the password of the leader, but not that of another
+// leaderIsWrong reports whether servers refuse the password of the leader, but not that of another
 // sidecar.
 func leaderIsWrong(c *assess.Cluster, refusals func(*topology.LoginFailures) topology.Refusals) bool {
 	return anyLogInAccepted(c, refusals) && slices.ContainsFunc(c.Snapshot.Sidecars, func(s topology.Sidecar) bool {
@@ -252,7 +253,7 @@ func expectedEpoch(c *assess.Cluster) uint64 {
 // applyTime is how long a proxy may take to apply a new epoch before that is a finding.
 const applyTime = time.Second
 
-// isApplying says that an epoch is so new that a healthy proxy may not have applied it yet.
+// isApplying reports whether an epoch is so new that a healthy proxy may not have applied it yet.
 func isApplying(c *assess.Cluster, p topology.Proxy) bool {
 	since := c.FirstSeen.Route
 	if c.FirstSeen.Intent.After(since) {
@@ -265,7 +266,7 @@ func isApplying(c *assess.Cluster, p topology.Proxy) bool {
 	return !isFaulty && c.Snapshot.TakenAt.Sub(since) < applyTime
 }
 
-// describeProxyWait says what a failover does about a proxy that cannot be fenced.
+// describeProxyWait describes what a failover does about a proxy that cannot be fenced.
 func describeProxyWait(c *assess.Cluster) string {
 	if c.Policy.Durability == policy.SemiSync {
 		return "with semi-sync, a failover usually does not wait for this proxy, but the old primary cannot rejoin " +
@@ -302,8 +303,8 @@ func sidecarAlone(c *assess.Cluster) []hit {
 	return found
 }
 
-// heardOf says that a sidecar has sent a recent view of a server. If it monitors only a part of
-// the servers, it is enough that it reports.
+// heardOf reports whether a sidecar has sent a recent view of a server. If it monitors only a part
+// of the servers, it is enough that it reports.
 func heardOf(c *assess.Cluster, observer string) bool {
 	if slices.ContainsFunc(c.Snapshot.Sidecars, func(s topology.Sidecar) bool {
 		return s.Node == observer && s.ProbeGroup
@@ -330,7 +331,7 @@ func observing(c *assess.Cluster) int {
 	return n
 }
 
-// isNewLeader says that the other sidecars may not have learned yet who leads.
+// isNewLeader reports whether the other sidecars may not have learned yet who leads.
 func isNewLeader(c *assess.Cluster) bool {
 	return c.Snapshot.TakenAt.Sub(c.ObservedWriter.Since) < c.LeaseTime.D()
 }

@@ -156,7 +156,8 @@ var writerProblems = []Problem{
 	},
 }
 
-// ReadOnlyPrimary says that the primary is read-only, and whether Remora changes that.
+// ReadOnlyPrimary returns the sentences that the primary is read-only, and whether Remora changes
+// that.
 func ReadOnlyPrimary(c *assess.Cluster) string {
 	words := fmt.Sprintf("primary %s is read-only (%s), so clients cannot write", c.PrimaryAddr,
 		c.Primary.ReadOnlyWords())

@@ -172,8 +172,8 @@ func adviseRebuild(c *assess.Cluster, why string) []advice.Action {
 	return []advice.Action{advice.RebuildSite.Now().Saying("%s", why)}
 }
 
-// whyUpstreamStopped says why the primary does not replicate from the right source with Remora's
-// channel; nil if it does, or need not.
+// whyUpstreamStopped returns the reason why the primary does not replicate from the right source
+// with Remora's channel; nil if it does, or need not.
 func whyUpstreamStopped(c *assess.Cluster) *reason.Reason {
 	shouldFollow := c.FollowsUpstream() && c.Primary.Fresh() && c.Intent == nil
 	if !shouldFollow || len(c.Upstream.Readings) == 0 {

@@ -17,7 +17,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// NeedsFailover says that the primary is dead, cannot commit, or has lost transactions.
+// NeedsFailover reports whether the primary is dead, cannot commit, or has lost transactions.
 func NeedsFailover(c *assess.Cluster) bool {
 	holder, _ := c.LostByPrimary()
 	return c.IsDead(c.PrimaryAddr) || c.CannotCommit() || holder != nil
@@ -28,7 +28,7 @@ func NewID(c *assess.Cluster) string {
 	return cmp.Or(c.NextID, fmt.Sprintf("%s-%d", c.Snapshot.Cluster, c.Snapshot.Route.Epoch))
 }
 
-// NoRoute says why a cluster has no primary yet.
+// NoRoute returns the reason why a cluster has no primary yet.
 func NoRoute(c *assess.Cluster) model.Refusal {
 	r := model.Refusal{
 		Rule:   "route",
@@ -48,7 +48,7 @@ func NoRoute(c *assess.Cluster) model.Refusal {
 var Possibilities = []model.Possible{model.WritesPossible, model.WritesPartly, model.WritesImpossible,
 	model.WritesUnknown, model.WritesElsewhere}
 
-// ClientWrites says whether clients can write. Its actions are only proposals.
+// ClientWrites returns whether clients can write, with the cause. Its actions are only proposals.
 func ClientWrites(c *assess.Cluster) model.Writes {
 	w, isDecided := writesOfSite(c)
 	if !isDecided {
@@ -57,8 +57,8 @@ func ClientWrites(c *assess.Cluster) model.Writes {
 	return Complete(c, w)
 }
 
-// mayWriteUnseen says that a proxy which the leader cannot read may still reach a primary which it
-// cannot read either, or which a recovery has not closed yet.
+// mayWriteUnseen reports whether a proxy which the leader cannot read may still reach a primary
+// which it cannot read either, or which a recovery has not closed yet.
 func mayWriteUnseen(c *assess.Cluster) bool {
 	if c.Primary == nil || c.Primary.HasEnded() {
 		return false
@@ -170,8 +170,8 @@ func WritesToWritable(c *assess.Cluster) model.Writes {
 	return writesBeforeMeasurement(c)
 }
 
-// writesOnServer says whether a primary that is not read-only commits. Commits that wait also take
-// all connections and keep their locks, so they come first.
+// writesOnServer returns whether a primary that is not read-only commits. Commits that wait also
+// take all connections and keep their locks, so they come first.
 func writesOnServer(c *assess.Cluster) model.Writes {
 	isFull := c.Primary.HasTooManyConnections()
 	w := writesThatWait(c)
@@ -261,8 +261,8 @@ func writesBeforeFailover(c *assess.Cluster) model.Writes {
 	return w
 }
 
-// describeDeath says what the sidecars have seen of a dead primary. Only a refused connection shows
-// that its process has ended.
+// describeDeath describes what the sidecars have seen of a dead primary. Only a refused connection
+// shows that its process has ended.
 func describeDeath(c *assess.Cluster) string {
 	switch {
 	case c.Primary.HasEnded():
@@ -337,7 +337,7 @@ func MainReason(held []model.Refusal) model.Refusal {
 	return held[1] // why the first server is not fit
 }
 
-// isOfSemiSync says that a failover is refused because semi-sync replicas are missing.
+// isOfSemiSync reports whether a failover is refused because semi-sync replicas are missing.
 func isOfSemiSync(no model.Refusal) bool {
 	return no.Rule == model.RuleDurability || no.Rule == model.RuleTooFewReplicas
 }
@@ -453,7 +453,7 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 	return w
 }
 
-// areAllUnused says that there are only new proxies of agents, which have no writer yet.
+// areAllUnused reports whether there are only new proxies of agents, which have no writer yet.
 func areAllUnused(proxies []topology.Proxy) bool {
 	isUsed := func(p topology.Proxy) bool { return !p.IsStartingAgent() || p.Writer != "" }
 	return len(proxies) > 0 && !slices.ContainsFunc(proxies, isUsed)
@@ -466,8 +466,8 @@ func mayBeOpen(p topology.Proxy) bool {
 	return isUnreadable && !isOutOfService
 }
 
-// isReportOutdated says that a proxy may use the writer although its last report does not show it.
-// It may have applied the route since.
+// isReportOutdated reports whether a proxy may use the writer although its last report does not
+// show it. It may have applied the route since.
 func isReportOutdated(c *assess.Cluster, p topology.Proxy) bool {
 	route := c.Snapshot.Route
 	isFaulty := p.Fault() != "" && p.Fault() != topology.SidecarSilent

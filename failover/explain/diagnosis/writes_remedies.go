@@ -347,8 +347,8 @@ func BlockingProxyActions(c *assess.Cluster) (list []advice.Action) {
 	return list
 }
 
-// WhyProxyBlocks says why a proxy does not send writes to the primary, or may not, and proposes
-// what to do. The cause is nil if it does.
+// WhyProxyBlocks returns the reason why a proxy does not send writes to the primary, or may not,
+// and proposes what to do. The cause is nil if it does.
 func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, _ []advice.Action) {
 	because := func(format string, actions ...advice.Action) (*reason.Reason, []advice.Action) {
 		return reason.New(strings.Replace(format, "NODE", p.Node, 1)), actions

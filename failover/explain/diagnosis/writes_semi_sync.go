@@ -55,8 +55,8 @@ func writesThatWait(c *assess.Cluster) model.Writes {
 	return w
 }
 
-// isStoppedByPerson says that the record of a replica shows who has stopped it. A thread without an
-// error can also have been stopped by Remora, or never have been started.
+// isStoppedByPerson reports whether the record of a replica shows who has stopped it. A thread
+// without an error can also have been stopped by Remora, or never have been started.
 func isStoppedByPerson(i *assess.Server) bool {
 	src, _ := i.StoppedChannel()
 	return src != nil && i.Record.Held.Any()
@@ -147,7 +147,7 @@ func startReplication(c *assess.Cluster, i *assess.Server) advice.Action {
 	return advice.StartReplica.On(i.Addr)
 }
 
-// isReconnecting says that commits have only just begun to wait, and that a replica may end the
+// isReconnecting reports whether commits have only just begun to wait, and a replica may end the
 // wait by itself. It is then too early for advice that replaces data or disables semi-sync.
 func isReconnecting(c *assess.Cluster) bool {
 	const reconnectTime = 5 * time.Second
@@ -222,7 +222,7 @@ func restoreReplica(c *assess.Cluster) (list []advice.Action) {
 	return list
 }
 
-// needsClone says that a replica cannot replicate with the data that it has.
+// needsClone reports whether a replica cannot replicate with the data that it has.
 func needsClone(c *assess.Cluster, i *assess.Server) bool {
 	if i.IsTainted() && i.Integrity.Reason != assess.Cloning {
 		return true
@@ -234,7 +234,7 @@ func needsClone(c *assess.Cluster, i *assess.Server) bool {
 	return src != nil && len(stops) > 0 && repair.NeedsRepairByHand(c, i, stops)
 }
 
-// cannotReachPrimary says that the IO thread of a replica runs, but gets no answer from the
+// cannotReachPrimary reports whether the IO thread of a replica runs, but gets no answer from the
 // primary. A clone would delete its data, and it still could not acknowledge anything.
 func cannotReachPrimary(c *assess.Cluster, i *assess.Server) bool {
 	src := i.ChannelTo(c.PrimaryAddr)
@@ -295,7 +295,8 @@ func sentenceAbout(servers []topology.Addr, format string) []string {
 	return []string{fmt.Sprintf(format, topology.JoinAddrs(servers))}
 }
 
-// waitsForEndOfDowntime says that only a downtime keeps Remora from repairing a stopped replica.
+// waitsForEndOfDowntime reports whether only a downtime keeps Remora from repairing a stopped
+// replica.
 func waitsForEndOfDowntime(c *assess.Cluster, i *assess.Server) bool {
 	_, stops := i.StoppedChannel()
 	return c.Downtime(i.Addr) != nil && !repair.NeedsRepairByHand(c, i, stops)

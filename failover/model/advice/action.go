@@ -16,7 +16,7 @@ import (
 
 // Action is one step that an operator can take.
 type Action struct {
-	// Kind says what to do. Programs must use it instead of Text.
+	// Kind describes what to do. Programs must use it instead of Text.
 	Kind Kind `json:"kind"`
 	// Servers are the servers on which to do it.
 	Servers []topology.Addr `json:"servers,omitempty"`
@@ -212,7 +212,7 @@ func (a Action) Line() string {
 	return a.Text + phrase.When(a.Command != "", " Run `%s`.", a.Command) + phrase.When(a.Page != "", " See %s.", a.Page)
 }
 
-// canMergeWith says that two actions differ at most in their servers and nodes.
+// canMergeWith reports whether two actions differ at most in their servers and nodes.
 func (a Action) canMergeWith(o Action) bool {
 	sameWork := o.Kind == a.Kind && o.detail == a.detail && o.Statement == a.Statement
 	if !sameWork || o.Source != a.Source {

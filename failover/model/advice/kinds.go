@@ -94,7 +94,7 @@ type Info struct {
 	Meaning string
 	// Forces is the kind that does the same without force.
 	Forces Kind
-	// IsForMany says that one action can have several subjects.
+	// IsForMany is true if one action can have several subjects.
 	IsForMany bool
 }
 

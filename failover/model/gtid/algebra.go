@@ -63,7 +63,7 @@ func (a Set) Subtract(b Set) Set {
 	return Set{streams: out}
 }
 
-// Contains says whether every transaction of b is in a, as GTID_SUBSET(b, a) does. Every set
+// Contains reports whether every transaction of b is in a, as GTID_SUBSET(b, a) does. Every set
 // contains the empty set.
 func (a Set) Contains(b Set) bool {
 	if len(b.streams) > len(a.streams) {
@@ -149,7 +149,7 @@ func (a Set) EntriesSharedWith(b Set) Set {
 	return Set{streams: out}
 }
 
-// SharesDomain says that both sets have a transaction in the same MariaDB domain.
+// SharesDomain reports whether both sets have a transaction in the same MariaDB domain.
 func (a Set) SharesDomain(b Set) bool {
 	for i, rest := 0, b.streams; i < len(a.streams); i++ {
 		var highest uint64

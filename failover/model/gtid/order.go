@@ -28,8 +28,8 @@ func (o Order) String() string {
 	return "order(" + strconv.Itoa(int(o)) + ")"
 }
 
-// Compare says how a relates to b: Ahead if a strictly contains b. The order is partial; Divergent
-// sets must not be ranked.
+// Compare returns how a relates to b: Ahead if a strictly contains b. The order is partial;
+// Divergent sets must not be ranked.
 func (a Set) Compare(b Set) Order { return OrderOf(a.Contains(b), b.Contains(a)) }
 
 // OrderOf returns the relation of two sets: `more` says that the first has everything of the

@@ -150,7 +150,7 @@ func (a Set) Heads() Set {
 	return Set{streams: out}
 }
 
-// HasServer says that a MariaDB set has a transaction with a server_id.
+// HasServer reports whether a MariaDB set has a transaction with a server_id.
 func (a Set) HasServer(id uint32) bool {
 	return a.Flavor() == MariaDB && slices.ContainsFunc(a.streams, func(s stream) bool { return s.lo == uint64(id) })
 }

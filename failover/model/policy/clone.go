@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// ClonePolicy says how Remora replaces all data of a server.
+// ClonePolicy specifies how Remora replaces all data of a server.
 type ClonePolicy struct {
 	// Command names an entry of `commands` in the file of each node. If it is empty, Remora uses the
 	// CLONE statement of MySQL. MariaDB has no such statement.

@@ -26,10 +26,10 @@ type Cluster struct {
 	Policy Policy `yaml:"policy" json:"policy"`
 }
 
-// UsesProxy says that the cluster has hostgroups in ProxySQL.
+// UsesProxy reports whether the cluster has hostgroups in ProxySQL.
 func (c Cluster) UsesProxy() bool { return c.Hostgroups != topology.Hostgroups{} }
 
-// Mode says what Remora does with a new cluster.
+// Mode specifies what Remora does with a new cluster.
 type Mode string
 
 // The modes.

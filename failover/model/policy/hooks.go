@@ -31,8 +31,8 @@ type Hook struct {
 	Command string `yaml:"command" json:"command"`
 	// Timeout is the time limit of this hook. With zero, Hooks.Timeout applies.
 	Timeout Duration `yaml:"timeout,omitempty" json:"timeout,omitempty"`
-	// MayFail says that the recovery continues if this hook fails. It is only possible for hooks that
-	// run before a recovery.
+	// MayFail is true if the recovery continues if this hook fails. It is only possible for hooks
+	// that run before a recovery.
 	MayFail bool `yaml:"may_fail,omitempty" json:"may_fail,omitempty"`
 }
 
@@ -57,12 +57,12 @@ const (
 var HookPoints = []HookPoint{OnDetection, BeforeFailover, AfterFailover, BeforeSwitchover, AfterSwitchover, OnFailure,
 	BeforeIntermediate, AfterIntermediate}
 
-// IsBefore says that the hooks of the point run before the first change, and can prevent it.
+// IsBefore reports whether the hooks of the point run before the first change, and can prevent it.
 func (p HookPoint) IsBefore() bool {
 	return p == BeforeFailover || p == BeforeSwitchover || p == BeforeIntermediate
 }
 
-// IsIntermediate says that the hooks of the point concern an intermediate primary.
+// IsIntermediate reports whether the hooks of the point concern an intermediate primary.
 func (p HookPoint) IsIntermediate() bool {
 	return p == BeforeIntermediate || p == AfterIntermediate
 }

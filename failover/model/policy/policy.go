@@ -42,7 +42,7 @@ type Policy struct {
 // Duration has the text format of [topology.Duration], such as "250ms".
 type Duration = topology.Duration
 
-// Detection says how often sidecars probe the servers, and when a server counts as dead.
+// Detection specifies how often sidecars probe the servers, and when a server counts as dead.
 type Detection struct {
 	// Interval is the time between two probes of a server.
 	Interval Duration `yaml:"interval" json:"interval"`
@@ -61,7 +61,8 @@ type Detection struct {
 	MissedHeartbeats float64 `yaml:"missed_heartbeats" json:"missed_heartbeats"`
 }
 
-// Heartbeat says how the leader measures whether the primary commits, and how far replicas lag.
+// Heartbeat specifies how the leader measures whether the primary commits, and how far replicas
+// lag.
 type Heartbeat struct {
 	// Interval is the time between two rows of the heartbeat table. 0: the leader writes nothing.
 	Interval Duration `yaml:"interval" json:"interval"`
@@ -98,7 +99,7 @@ type ServerRule struct {
 	Ignore bool `yaml:"ignore,omitempty" json:"ignore,omitempty"`
 }
 
-// Matches says whether the rule applies to an address. A rule with a tag applies only after
+// Matches reports whether the rule applies to an address. A rule with a tag applies only after
 // [Policy.WithProperties].
 func (r ServerRule) Matches(a topology.Addr) bool {
 	full, _ := path.Match(r.Match, string(a))
@@ -106,7 +107,8 @@ func (r ServerRule) Matches(a topology.Addr) bool {
 	return (full || host) && r.Tag == ""
 }
 
-// Promotion says whether a server should become the primary. The values are those of orchestrator.
+// Promotion specifies whether a server should become the primary. The values are those of
+// orchestrator.
 type Promotion string
 
 // The promotion rules, best first.
@@ -145,13 +147,13 @@ func (p *Policy) Server(a topology.Addr) Server {
 	return s
 }
 
-// DataCenter says whether Remora may promote a server in another data center or region.
+// DataCenter specifies whether Remora may promote a server in another data center or region.
 type DataCenter struct {
 	Cross       Crossing `yaml:"cross" json:"cross"`
 	CrossRegion Crossing `yaml:"cross_region" json:"cross_region"`
 }
 
-// Crossing says whether the primary may move to another data center or region: "allow",
+// Crossing specifies whether the primary may move to another data center or region: "allow",
 // "last_resort" or "forbid".
 type Crossing string
 
@@ -189,7 +191,8 @@ const (
 	SemiSync Durability = "semi_sync"
 )
 
-// Errant says how to treat a candidate with errant transactions: "refuse", "tolerate" or "inject".
+// Errant specifies how to treat a candidate with errant transactions: "refuse", "tolerate" or
+// "inject".
 type Errant string
 
 // How to treat a candidate with errant transactions.
@@ -201,7 +204,7 @@ const (
 	ErrantInject Errant = "inject"
 )
 
-// GTIDControl says how strictly Remora compares the GTID sets of servers before it refuses a
+// GTIDControl specifies how strictly Remora compares the GTID sets of servers before it refuses a
 // promotion: "strict", "last_executed" or "declarative". It does not change the findings and the
 // expected loss.
 type GTIDControl string
@@ -213,7 +216,7 @@ const (
 	GTIDDeclarative  GTIDControl = "declarative"   // refuses nothing because of GTID sets
 )
 
-// Rejoin says what to do with an old primary that returns: "auto", "manual" or "clone".
+// Rejoin specifies what to do with an old primary that returns: "auto", "manual" or "clone".
 type Rejoin string
 
 // What to do with an old primary that returns. Remora always sets it read-only.
@@ -235,7 +238,7 @@ type Switchover struct {
 	GracePeriod Duration `yaml:"grace_period" json:"grace_period"`
 }
 
-// Readers says which servers get reads.
+// Readers specifies which servers get reads.
 type Readers struct {
 	// MaxLag is the lag above which a replica gets no reads.
 	MaxLag Duration    `yaml:"max_lag" json:"max_lag"`
@@ -280,7 +283,7 @@ func Default() Policy {
 	}
 }
 
-// ToleratesErrant says that errant transactions do not prevent the promotion of a replica.
+// ToleratesErrant reports whether errant transactions do not prevent the promotion of a replica.
 func (p *Policy) ToleratesErrant() bool {
 	return p.Errant == ErrantTolerate || p.GTID == GTIDLastExecuted || p.GTID == GTIDDeclarative
 }

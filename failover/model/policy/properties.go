@@ -73,7 +73,7 @@ func ValidateTag(name, value string) error {
 	return nil
 }
 
-// HasTag says whether tags match a selector: `name` or `name=value`.
+// HasTag reports whether tags match a selector: `name` or `name=value`.
 func HasTag(tags map[string]string, selector string) bool {
 	name, value, needsValue := strings.Cut(selector, "=")
 	have, ok := tags[name]

@@ -2,8 +2,8 @@ package policy
 
 import "time"
 
-// Repair says which problems Remora repairs automatically while no recovery is open. Each problem
-// is also a finding. Independent of these settings, Remora always sets a writable server
+// Repair specifies which problems Remora repairs automatically while no recovery is open. Each
+// problem is also a finding. Independent of these settings, Remora always sets a writable server
 // read-only if it is neither a replica nor the routed writer.
 type Repair struct {
 	// WritableReplica sets writable replicas read-only.
@@ -15,8 +15,8 @@ type Repair struct {
 	// BrokenReplication restarts replication after an error that may have been temporary. It
 	// also reconnects a replica that is waiting on a connection that its source has closed.
 	BrokenReplication bool `yaml:"broken_replication" json:"broken_replication"`
-	// Stopped says whether to start replication that was stopped without an error. Remora first waits
-	// for Grace.
+	// Stopped specifies whether to start replication that was stopped without an error. Remora first
+	// waits for Grace.
 	Stopped         StoppedRepair   `yaml:"stopped" json:"stopped"`
 	Grace           Duration        `yaml:"grace" json:"grace"`
 	ReadOnlyPrimary ReadOnlyPrimary `yaml:"read_only_primary" json:"read_only_primary"`

@@ -9,13 +9,13 @@ import (
 // SemiSyncPolicy contains the settings of semi-synchronous replication. They apply if the
 // durability is semi_sync.
 type SemiSyncPolicy struct {
-	// Manage says that Remora always corrects settings of the servers that differ from the policy.
+	// Manage is true if Remora always corrects settings of the servers that differ from the policy.
 	// Without it, Remora changes them only when a server gets another role.
 	Manage bool `yaml:"manage" json:"manage"`
 	// Timeout is how long a commit waits for acknowledgements before the server continues without
 	// them. With any value except infinite, a failover can lose acknowledged transactions.
 	Timeout AckTimeout `yaml:"timeout" json:"timeout"`
-	// Blocked says what to do if commits are blocked because replicas do not acknowledge them.
+	// Blocked specifies what to do if commits are blocked because replicas do not acknowledge them.
 	Blocked Blocked `yaml:"blocked" json:"blocked"`
 	// DegradeAfter is how long commits are blocked before BlockedDegrade takes effect.
 	DegradeAfter Duration `yaml:"degrade_after" json:"degrade_after"`

@@ -22,15 +22,15 @@ type Upstream struct {
 	Account string `yaml:"account,omitempty" json:"account,omitempty"`
 	// Site names an entry of `sites`: the fleet that manages these servers. Empty: there is none.
 	Site string `yaml:"site,omitempty" json:"site,omitempty"`
-	// Paired says that `remora site join` has made these settings. The fleet then has its own copy of
-	// the other site's addresses and token, and Site is only a name.
+	// Paired is true if `remora site join` has made these settings. The fleet then has its own copy
+	// of the other site's addresses and token, and Site is only a name.
 	Paired bool `yaml:"paired,omitempty" json:"paired,omitempty"`
 	// ForwardTo are the addresses to which the proxies of a standby send writes. Without any, they
 	// refuse writes.
 	ForwardTo []topology.Addr `yaml:"forward_to,omitempty" json:"forward_to,omitempty"`
 }
 
-// UpstreamRole says how a cluster relates to its upstream.
+// UpstreamRole specifies how a cluster relates to its upstream.
 type UpstreamRole string
 
 // The roles.
@@ -40,10 +40,10 @@ const (
 	RoleWritable UpstreamRole = "writable" // it follows the upstream, and also accepts writes
 )
 
-// IsSet says that the cluster has an upstream.
+// IsSet reports whether the cluster has an upstream.
 func (u Upstream) IsSet() bool { return len(u.Addresses) > 0 }
 
-// Has says that an address is one of the upstream.
+// Has reports whether an address is one of the upstream.
 func (u Upstream) Has(a topology.Addr) bool { return slices.Contains(u.Addresses, a) }
 
 // Excluding returns the policy with a rule that ignores each server of an upstream.

@@ -21,7 +21,7 @@ type Addr string
 // alphanumeric are the characters with which a host name can begin and end.
 const alphanumeric = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 
-// isHost says whether a text is a host name or an IP address. It uses no regular expression,
+// isHost reports whether a text is a host name or an IP address. It uses no regular expression,
 // because it must check thousands of names each second.
 func isHost(s string) bool {
 	name := s != "" && strings.Trim(s, alphanumeric+"_.-") == ""

@@ -44,7 +44,7 @@ func measureApplier(before, now *State, elapsed time.Duration) Applier {
 	return x
 }
 
-// wasApplying says that the applier had work during the whole time between two readings.
+// wasApplying reports whether the applier had work during the whole time between two readings.
 func wasApplying(before, now *State) bool {
 	old, src := before.Source(), now.Source()
 	if old == nil || src == nil || now.RestartedSince(before.BootID()) {

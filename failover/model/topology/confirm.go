@@ -31,7 +31,7 @@ func (r Route) Listed() []Addr {
 // writer.
 func (r Route) IsConfirmable() bool { return r.Mode == Open && !r.NeedsLeader && r.Lists(r.Writer) }
 
-// Lists says that r.Replication contains a server.
+// Lists reports whether r.Replication contains a server.
 func (r Route) Lists(a Addr) bool {
 	return slices.ContainsFunc(r.Replication, func(l ListedServer) bool { return l.Addr == a })
 }
@@ -40,9 +40,9 @@ func (r Route) Lists(a Addr) bool {
 type Vote struct {
 	// Source is the source of a replica, as the route lists it.
 	Source Addr
-	// Against says why the server does not confirm the route, whatever the others say.
+	// Against is the reason why the server does not confirm the route, whatever the others say.
 	Against *reason.Reason
-	// IsDemoted says that the writer has become a replica, so the route has been replaced.
+	// IsDemoted is true if the writer has become a replica, so the route has been replaced.
 	IsDemoted bool
 }
 
@@ -82,8 +82,8 @@ func (r Route) listedAs(source Addr) Addr {
 
 func (s *State) isTopServer() bool { return s.Upstream != nil && !s.Writable() }
 
-// Contradiction says why the votes of the listed servers do not confirm the route; nil if they
-// do. A server without a vote counts as unreadable.
+// Contradiction returns the reason why the votes of the listed servers do not confirm the route;
+// nil if they do. A server without a vote counts as unreadable.
 //
 // A route is confirmed by its writer, together with enough replicas for a majority of the list. A
 // replica counts if it replicates from the writer, directly or through others that count. A
@@ -109,7 +109,7 @@ func (r Route) Contradiction(votes map[Addr]Vote) *reason.Reason {
 	return reason.Newf("only %d of the %d servers confirm the route (%s)", confirming, len(r.Replication), first)
 }
 
-// dissent says why a server does not count for the route; nil if it does.
+// dissent returns the reason why a server does not count for the route; nil if it does.
 func (r Route) dissent(a Addr, votes map[Addr]Vote) *reason.Reason {
 	for range r.Replication { // a ring has no end
 		vote, hasVoted := votes[a]

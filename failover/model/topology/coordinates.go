@@ -18,7 +18,7 @@ type Coordinates struct {
 	Pos uint64 `json:"pos"`
 }
 
-// IsZero says that the position is unknown.
+// IsZero reports whether the position is unknown.
 func (c Coordinates) IsZero() bool { return c.File == "" }
 
 // String formats the position for a sentence: "binlog.000003:4711".

@@ -15,7 +15,8 @@ type Duration time.Duration
 // D returns the time.Duration.
 func (d Duration) D() time.Duration { return time.Duration(d) }
 
-// Endless says that a timeout is at least 30 days, which is longer than any recovery or lease.
+// Endless reports whether a timeout is at least 30 days, which is longer than any recovery or
+// lease.
 func (d Duration) Endless() bool { return d >= Duration(30*24*time.Hour) }
 
 func (d Duration) String() string { return time.Duration(d).String() }

@@ -184,8 +184,8 @@ func (h *History) lost(s *State) (lost gtid.Set) {
 	return lost.Union(before.Lost)
 }
 
-// isRestoredSince says that a MariaDB server has started from a backup, which has no binary log,
-// and has written nothing itself. GTIDs that it gains are the history of that backup.
+// isRestoredSince reports whether a MariaDB server has started from a backup, which has no binary
+// log, and has written nothing itself. GTIDs that it gains are the history of that backup.
 func (s *State) isRestoredSince(before *State) bool {
 	hasStartedWithoutLog := s.Flavor == string(gtid.MariaDB) && before.LostInRestart && before.LogEmpty
 	return hasStartedWithoutLog && !s.Executed.Heads().HasServer(s.ServerID)
@@ -206,7 +206,7 @@ func (s *State) noteGuarded(before *State, age time.Duration) {
 	}
 }
 
-// receives says that the replica was connected to a source.
+// receives reports whether the replica was connected to a source.
 func (s *State) receives() bool {
 	return slices.ContainsFunc(s.Sources, func(src Source) bool { return src.IO == ThreadYes })
 }
@@ -267,7 +267,7 @@ func (s *State) withBootHistory(o *State, age time.Duration) *State {
 // Last returns the newest reading and its time; nil if there is none.
 func (h *History) Last() (*State, time.Time) { return h.last, h.at }
 
-// SameServer says that two readings are from the same server. An address can move to another
+// SameServer reports whether two readings are from the same server. An address can move to another
 // server.
 func (s *State) SameServer(o *State) bool {
 	return s.Flavor == o.Flavor && s.ServerUUID == o.ServerUUID && s.ServerID == o.ServerID

@@ -29,7 +29,7 @@ func (s *State) Identity() Identity {
 	return Identity{ServerUUID: s.ServerUUID, ServerID: s.ServerID, Machine: s.Machine, History: s.Executed.Last()}
 }
 
-// IsZero says that the identity is unknown.
+// IsZero reports whether the identity is unknown.
 func (d Identity) IsZero() bool { return d.ID() == "" }
 
 // ID returns the ID that replicas report for this source: its server_uuid, or its server_id on
@@ -46,15 +46,15 @@ func idOf(uuid string, id uint32) string {
 	return strconv.FormatUint(uint64(id), 10)
 }
 
-// SameIDs says that two identities differ at most in their History. Then the ledger need not record
-// the new one.
+// SameIDs reports whether two identities differ at most in their History. Then the ledger need not
+// record the new one.
 func (d Identity) SameIDs(o Identity) bool {
 	return d.ServerUUID == o.ServerUUID && d.ServerID == o.ServerID && d.Machine == o.Machine
 }
 
-// Matches says whether a reading can be from this server. On MariaDB, the server_id is not enough,
-// because many servers have the default 1. So the server must also have the recorded history, or be
-// empty and run on the same machine.
+// Matches reports whether a reading can be from this server. On MariaDB, the server_id is not
+// enough, because many servers have the default 1. So the server must also have the recorded
+// history, or be empty and run on the same machine.
 func (d Identity) Matches(st *State) bool {
 	switch {
 	case d.IsZero():
@@ -69,13 +69,13 @@ func (d Identity) Matches(st *State) bool {
 	return st.Executed.Contains(d.History) || d.hasMostDataIn(st)
 }
 
-// hasMostDataIn says that the server of a reading has at least half of the recorded transactions.
-// The newest ones can be missing after a crash.
+// hasMostDataIn reports whether the server of a reading has at least half of the recorded
+// transactions. The newest ones can be missing after a crash.
 func (d Identity) hasMostDataIn(st *State) bool {
 	return 2*st.Executed.Intersect(d.History).Count() >= d.History.Count()
 }
 
-// hasID says whether replicas report this ID for the server. It allocates no memory, because it
+// hasID reports whether replicas report this ID for the server. It allocates no memory, because it
 // is called very often.
 func (i *Server) hasID(id string) bool {
 	key := i.key()
@@ -108,8 +108,8 @@ func (i *Server) key() serverKey {
 // report their uptime in whole seconds.
 func (i *Server) started() time.Time { return i.ReadAt.Add(-i.State.Uptime.D()) }
 
-// ranAtTheSameTime says that two readings are certainly from different servers, because both ran at
-// the same time.
+// ranAtTheSameTime reports whether two readings are certainly from different servers, because both
+// ran at the same time.
 func ranAtTheSameTime(a, b *Server) bool {
 	hasBootID := func(i *Server) bool { return i.State != nil && i.State.Boot != "" }
 	if !hasBootID(a) || !hasBootID(b) || a.State.sameBoot(b.State) {
@@ -120,9 +120,9 @@ func ranAtTheSameTime(a, b *Server) bool {
 
 func (s *State) sameBoot(o *State) bool { return s.Machine == o.Machine && s.Boot == o.Boot }
 
-// sameServer says whether two addresses with the same ID belong to the same server. Such a server
-// has two names, has restarted between the two readings, or has moved to another machine with its
-// data.
+// sameServer reports whether two addresses with the same ID belong to the same server. Such a
+// server has two names, has restarted between the two readings, or has moved to another machine
+// with its data.
 func sameServer(a, b *Server) bool {
 	if ranAtTheSameTime(a, b) {
 		return false

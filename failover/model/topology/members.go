@@ -43,11 +43,11 @@ func (m *Members) replaced(servers []Server, views []View) []View {
 	return marked
 }
 
-// takesOver says that an operator has replaced a server with a new server on purpose. A replica
-// can be replaced by a server that replicates from a server of the cluster, and it can get a new
-// ID if it had that of another server. The writer, and the servers in an open intent, can be
-// replaced by a server with the same IDs, or with the same data if it is not another server of
-// the cluster.
+// takesOver reports whether an operator has replaced a server with a new server on purpose. A
+// replica can be replaced by a server that replicates from a server of the cluster, and it can get
+// a new ID if it had that of another server. The writer, and the servers in an open intent, can be
+// replaced by a server with the same IDs, or with the same data if it is not another server of the
+// cluster.
 func (m *Members) takesOver(s *Snapshot, v View) bool {
 	known := m.Identities[v.Server]
 	if v.Server == m.Writer || slices.Contains(m.Changing, v.Server) {
@@ -67,8 +67,8 @@ func (m *Members) takesOver(s *Snapshot, v View) bool {
 		(isBackupOf(v.State, s.State(m.Writer)) || known.hasLostNewestOrigin(v.State))
 }
 
-// isBackupOf says that a backup of the primary has replaced the data of a server. Its GTID position
-// then names only the newest origin.
+// isBackupOf reports whether a backup of the primary has replaced the data of a server. Its GTID
+// position then names only the newest origin.
 func isBackupOf(st, primary *State) bool {
 	return primary != nil && !st.Writable() && !st.Executed.Empty() && primary.Executed.Contains(st.Executed)
 }
@@ -81,7 +81,7 @@ func (d Identity) hasLostNewestOrigin(st *State) bool {
 	return left < had && 2*left >= had
 }
 
-// isAnother says that the server of a view is a server that is known by another address.
+// isAnother reports whether the server of a view is a server that is known by another address.
 func (m *Members) isAnother(v View) bool {
 	for a, known := range m.Identities {
 		if a != v.Server && known.ID() == v.State.ID() {
@@ -91,7 +91,7 @@ func (m *Members) isAnother(v View) bool {
 	return false
 }
 
-// sharesID says that a server on another machine is recorded with the same ID.
+// sharesID reports whether a server on another machine is recorded with the same ID.
 func (m *Members) sharesID(d Identity) bool {
 	for _, known := range m.Identities {
 		if known.ID() == d.ID() && onDifferentMachines(known, d) {

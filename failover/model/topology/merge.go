@@ -19,7 +19,7 @@ type MergeOptions struct {
 	// which the leader no longer waits, because not all of these sidecars have answered in time.
 	Observers []string
 	TimedOut  map[Addr]bool
-	// Members says which addresses belong to which server.
+	// Members contains the known addresses of each server.
 	Members Members
 }
 

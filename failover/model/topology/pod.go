@@ -10,7 +10,8 @@ type Pod string
 
 var podPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}/[a-z0-9][a-z0-9.-]{0,252}$`)
 
-// IsValid says that Kubernetes could have such a pod. Only then is it safe in a shell command.
+// IsValid reports whether Kubernetes could have such a pod. Only then is it safe in a shell
+// command.
 func (p Pod) IsValid() bool { return podPattern.MatchString(string(p)) }
 
 // Expand replaces POD and NAMESPACE in a command.
@@ -28,5 +29,5 @@ func (p Pod) Sibling(name string) Pod {
 	return Pod(namespace + "/" + name)
 }
 
-// IsAgentName says that a node is an agent. The name of a voter has no dot.
+// IsAgentName reports whether a node is an agent. The name of a voter has no dot.
 func IsAgentName(node string) bool { return strings.Contains(node, ".") }

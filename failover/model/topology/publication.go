@@ -88,7 +88,7 @@ func NewDocument(route Route, about func(Addr) (dataCenter string, lag LagState)
 	return d
 }
 
-// Same says that two documents are equal except for their Time.
+// Same reports whether two documents are equal except for their Time.
 func (d Document) Same(o Document) bool {
 	server := func(a, b *Endpoint) bool { return a == b || (a != nil && b != nil && *a == *b) }
 	sameHeader := d.Version == o.Version && d.Cluster == o.Cluster && d.Epoch == o.Epoch && d.Mode == o.Mode
@@ -103,7 +103,7 @@ type Change struct {
 	Key string `json:"key"`
 	// Actual is the stored value.
 	Actual string `json:"actual,omitempty"`
-	// Missing says that the key does not exist.
+	// Missing is true if the key does not exist.
 	Missing bool `json:"missing,omitempty"`
 	// Expected is the correct value.
 	Expected string `json:"expected"`
@@ -138,17 +138,17 @@ type Stored struct {
 	Document *Document `json:"document,omitempty"`
 	// Changes are the keys that differ from the correct content.
 	Changes []Change `json:"changes,omitempty"`
-	// Error says why the leader could not read or write the store.
+	// Error is the reason why the leader could not read or write the store.
 	Error string `json:"error,omitempty"`
 }
 
-// Publication says whether an external store has the current route.
+// Publication indicates whether an external store has the current route.
 type Publication struct {
 	// Store is the name of the store.
 	Store string `json:"store"`
 	// Epoch is that of the last document that the leader wrote or found there.
 	Epoch uint64 `json:"epoch"`
-	// Error says why the store does not have the newest document.
+	// Error is the reason why the store does not have the newest document.
 	Error string `json:"error,omitempty"`
 	// Drift are the last changes by others that the leader reverted, and DriftAt is the time.
 	Drift []string `json:"drift,omitempty"`
@@ -162,7 +162,7 @@ type File struct {
 	Node string `json:"node"`
 	// Destination is the path of the file.
 	Destination string `json:"destination"`
-	// Valid says that the last rendering succeeded.
+	// Valid is true if the last rendering succeeded.
 	Valid bool `json:"valid"`
 	// Message describes the problem, if there is one.
 	Message string `json:"message"`

@@ -132,7 +132,7 @@ func (s *Snapshot) RootOf(a Addr) Addr {
 	return a
 }
 
-// ReplicatesFrom says whether a server replicates from `root`, directly or through other
+// ReplicatesFrom reports whether a server replicates from `root`, directly or through other
 // servers.
 func (s *Snapshot) ReplicatesFrom(a, root Addr) bool {
 	seen := map[Addr]bool{}

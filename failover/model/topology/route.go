@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// Route says which servers of a cluster get writes and reads. Each new route has a higher epoch.
-// Proxies and external stores refuse a route with a lower epoch than theirs, so that a delayed
-// message cannot restore an old route.
+// Route lists the servers of a cluster that get writes and reads. Each new route has a higher
+// epoch. Proxies and external stores refuse a route with a lower epoch than theirs, so that a
+// delayed message cannot restore an old route.
 type Route struct {
 	Cluster string `json:"cluster"`
 	Epoch   uint64 `json:"epoch"`
 	// Writer is the server that gets writes. It is empty if there is none.
 	Writer Addr `json:"writer,omitempty"`
 	Mode   Mode `json:"mode"`
-	// IsStandby says that Writer is the read-only top server of a standby, and gets no writes.
+	// IsStandby is true if Writer is the read-only top server of a standby, and gets no writes.
 	IsStandby bool `json:"is_standby,omitempty"`
 	// Forward are the addresses at the other site to which the proxies send writes.
 	Forward []Addr `json:"forward,omitempty"`
-	// HoldsForward says that these addresses get no new statements, but sessions can end there.
+	// HoldsForward is true if these addresses get no new statements, but sessions can end there.
 	HoldsForward bool `json:"holds_forward,omitempty"`
 	// Readers are sorted by address.
 	Readers []Reader `json:"readers,omitempty"`
@@ -34,7 +34,7 @@ type Route struct {
 	LeaseTTL Duration `json:"lease_ttl,omitempty"`
 	// IdleWait is how long the proxy waits for running statements when it applies a pause.
 	IdleWait Duration `json:"-"`
-	// NeedsLeader says that the servers cannot confirm this copy of the route, because its node is
+	// NeedsLeader is true if the servers cannot confirm this copy of the route, because its node is
 	// drained or is an agent. Only a stored route has it.
 	NeedsLeader bool `json:"needs_leader,omitempty"`
 	// Rows are the names and settings that operators gave the servers in their proxies.
@@ -71,7 +71,7 @@ func (r Route) WithoutForwarding() Route {
 	return r
 }
 
-// Mode says what a proxy does with the route's writer.
+// Mode describes what a proxy does with the route's writer.
 type Mode string
 
 // The modes of a writer at the proxies.
@@ -89,23 +89,23 @@ type Reader struct {
 	Addr Addr `json:"addr"`
 	// Weight is the relative share of the reads. 0: each proxy keeps the weight that it has.
 	Weight int `json:"weight,omitempty"`
-	// Leaving says that the server gets no new reads, but running ones can end.
+	// Leaving is true if the server gets no new reads, but running ones can end.
 	Leaving bool `json:"leaving,omitempty"`
-	// Stale says that the server is leaving because its data are too old.
+	// Stale is true if the server is leaving because its data are too old.
 	Stale bool `json:"stale,omitempty"`
 }
 
-// Reads says whether a server is a reader, including one that is leaving.
+// Reads reports whether a server is a reader, including one that is leaving.
 func (r Route) Reads(a Addr) bool {
 	return slices.ContainsFunc(r.Readers, func(x Reader) bool { return x.Addr == a })
 }
 
-// Serves says whether a server gets new reads.
+// Serves reports whether a server gets new reads.
 func (r Route) Serves(a Addr) bool {
 	return slices.ContainsFunc(r.Readers, func(x Reader) bool { return x.Addr == a && !x.Leaving })
 }
 
-// SameAssignment says that two routes differ at most in their epoch and times.
+// SameAssignment reports whether two routes differ at most in their epoch and times.
 func (r Route) SameAssignment(o Route) bool {
 	hasSameWriter := r.Writer == o.Writer && r.Mode == o.Mode
 	return r.Cluster == o.Cluster && hasSameWriter && slices.Equal(r.Readers, o.Readers) &&
@@ -119,7 +119,7 @@ type Row struct {
 	Name Addr `json:"name"`
 	// Server is the server with this name. Only the leader sets it.
 	Server Addr `json:"server,omitempty"`
-	// Writer says that the row is in the writer hostgroup.
+	// Writer is true if the row is in the writer hostgroup.
 	Writer bool `json:"writer,omitempty"`
 	// Weight is the column weight of mysql_servers.
 	Weight int `json:"weight,omitempty"`
@@ -151,11 +151,11 @@ type Override struct {
 	At time.Time `json:"at"`
 }
 
-// DisablesFencing says that neither the sidecar nor the watchdog will fence the proxy. o
-// may be nil.
+// DisablesFencing reports whether neither the sidecar nor the watchdog will fence the proxy. o may
+// be nil.
 func (o *Override) DisablesFencing() bool { return o != nil && o.Mode != Fenced }
 
-// String says what the operator did: "root blocked writes through the proxy on n1".
+// String returns what the operator did: "root blocked writes through the proxy on n1".
 func (o *Override) String() string {
 	switch o.Mode {
 	case Open:
@@ -182,7 +182,7 @@ func (r Route) OpenTo(writer Addr) Route {
 	return r
 }
 
-// SameServers says that two routes have the same readers, replication topology and rows.
+// SameServers reports whether two routes have the same readers, replication topology and rows.
 func (r Route) SameServers(o Route) bool {
 	return slices.Equal(r.Readers, o.Readers) && slices.Equal(r.Replication, o.Replication) && slices.Equal(r.Rows, o.Rows)
 }

@@ -22,7 +22,7 @@ type Snapshot struct {
 	Route   Route    `json:"route"`
 	// Proxies are sorted by node.
 	Proxies []Proxy `json:"proxies"`
-	// Publications say whether the external stores have the current route, in the configured order.
+	// Publications has the state of each external store, in the configured order.
 	Publications []Publication `json:"publications,omitempty"`
 	// Files are the files that the sidecars render, sorted by node and destination.
 	Files []File `json:"files,omitempty"`
@@ -34,11 +34,11 @@ type Snapshot struct {
 type Sidecar struct {
 	// Node is the name of the sidecar.
 	Node string `json:"node"`
-	// Leads says that the sidecar is the leader.
+	// Leads is true if the sidecar is the leader.
 	Leads bool `json:"leads,omitempty"`
 	// Started is the start time of its process. It is omitted before its first report.
 	Started time.Time `json:"started,omitzero"`
-	// ProbeGroup says that the sidecar monitors only a part of the servers. So it is normal that it
+	// ProbeGroup is true if the sidecar monitors only a part of the servers. So it is normal that it
 	// has no view of the others.
 	ProbeGroup bool `json:"probe_group,omitempty"`
 	// Problems lists in sentences what prevents the sidecar from leading, such as a disk that does not
@@ -85,7 +85,7 @@ type Server struct {
 	Names []Addr `json:"names,omitempty"`
 	// Identity is the identity that the ledger has recorded.
 	Identity Identity `json:"identity,omitzero"`
-	// Reach says whether the sidecars can reach the server.
+	// Reach indicates whether the sidecars can reach the server.
 	Reach Reachability `json:"reach"`
 	// State is the newest reading, or nil. ReadAt is its time. For a server that is down, it is
 	// the last reading before the failure.
@@ -96,7 +96,7 @@ type Server struct {
 	Views []View `json:"views,omitempty"`
 }
 
-// Reachability says whether the sidecars can reach a server. [Merge] explains the values.
+// Reachability indicates whether the sidecars can reach a server. [Merge] explains the values.
 type Reachability string
 
 // The verdicts.
@@ -120,7 +120,7 @@ type Proxy struct {
 	Node string `json:"node"`
 	// Seen is the time of the last report.
 	Seen time.Time `json:"seen,omitzero"`
-	// Agent says that its sidecar is not a member of Raft.
+	// Agent is true if its sidecar is not a member of Raft.
 	Agent bool `json:"agent,omitempty"`
 	// Epoch is the newest epoch that the sidecar has applied to the proxy and verified.
 	Epoch uint64 `json:"epoch"`
@@ -138,7 +138,7 @@ type Proxy struct {
 	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
 	// FencedAt is the time of the first report at its epoch since which no write can pass the proxy.
 	FencedAt time.Time `json:"fenced_at,omitzero"`
-	// IsWriterIdle says that no session had a connection to the writer when the proxy had paused it.
+	// IsWriterIdle is true if no session had a connection to the writer when the proxy had paused it.
 	// So no further statement can arrive there. False also means unknown.
 	IsWriterIdle bool `json:"is_writer_idle,omitempty"`
 	// Attached are the connections to the writer that sessions still had at that time, at most
@@ -147,43 +147,44 @@ type Proxy struct {
 	// LedgerEpoch is the newest epoch that the sidecar knows. The sidecar never opens the proxy for
 	// writes with an older one.
 	LedgerEpoch uint64 `json:"ledger_epoch,omitempty"`
-	// ProcessEnded says that the admin port refuses connections, although the sidecar has reached it
+	// ProcessEnded is true if the admin port refuses connections, although the sidecar has reached it
 	// before. So the process has ended and routes nothing. After a restart its writer is fenced.
 	ProcessEnded bool `json:"process_ended,omitempty"`
-	// Hung says that the admin interface does not answer. So it is unknown what the proxy routes, and
-	// the sidecar cannot fence the proxy through this interface.
+	// Hung is true if the admin interface does not answer. So it is unknown what the proxy routes,
+	// and the sidecar cannot fence the proxy through this interface.
 	Hung bool `json:"hung,omitempty"`
-	// NeverReached says that the admin port refuses connections, and that the sidecar has never
-	// reached it. The configured address may be wrong, so the proxy may run and route writes. Hung is
-	// also set.
+	// NeverReached is true if the admin port refuses connections, and the sidecar has never reached
+	// it. The configured address may be wrong, so the proxy may run and route writes. Hung is also
+	// set.
 	NeverReached bool `json:"never_reached,omitempty"`
-	// LoginRefused says that the admin interface rejects the sidecar's user or password.
+	// LoginRefused is true if the admin interface rejects the sidecar's user or password.
 	LoginRefused bool `json:"login_refused,omitempty"`
-	// CutoffMethod says by which method the sidecar has disconnected a hung proxy from its servers.
-	// It is empty if this did not happen, or if the admin interface answers again.
+	// CutoffMethod specifies by which method the sidecar has disconnected a hung proxy from its
+	// servers. It is empty if this did not happen, or if the admin interface answers again.
 	CutoffMethod string `json:"cutoff_method,omitempty"`
-	// LeaseExpired says that the sidecar has not reported for the time of its lease and the fence
-	// time. So it has fenced its proxy, unless the servers confirm its route. If the proxy hung at the
-	// last report, LeaseExpired stays false until an operator confirms that the proxy is fenced.
+	// LeaseExpired is true if the sidecar has not reported for the time of its lease and the fence
+	// time. So it has fenced its proxy, unless the servers confirm its route. If the proxy hung at
+	// the last report, LeaseExpired stays false until an operator confirms that the proxy is fenced.
 	LeaseExpired bool `json:"lease_expired,omitempty"`
-	// OutlastsLease says that the end of the lease would not fence the proxy, because its sidecar
+	// OutlastsLease is true if the end of the lease would not fence the proxy, because its sidecar
 	// cannot reach it or would leave it alone.
 	OutlastsLease bool `json:"outlasts_lease,omitempty"`
-	// IsStarting says that the sidecar has just started, and that its proxy has not been open yet.
+	// IsStarting is true if the sidecar has just started, and its proxy has not been open yet.
 	IsStarting bool `json:"is_starting,omitempty"`
-	// IsLeaving says that the node is being drained or stopped on purpose.
+	// IsLeaving is true if the node is being drained or stopped on purpose.
 	IsLeaving bool `json:"is_leaving,omitempty"`
 	// RemoveAfter is the time of silence after which the leader removes this silent agent; 0: never.
 	RemoveAfter Duration `json:"remove_after,omitempty"`
-	// IsEmpty says that the hostgroups of an observed cluster have no servers.
+	// IsEmpty is true if the hostgroups of an observed cluster have no servers.
 	IsEmpty bool `json:"is_empty,omitempty"`
-	// Absent says that the node was a voter before the fleet was recovered, and has not joined since.
+	// Absent is true if the node was a voter before the fleet was recovered, and has not joined
+	// since.
 	Absent bool `json:"absent,omitempty"`
-	// CanConfirm says that the node can keep a route without the leader while the servers confirm it.
-	// It is false after an operator has confirmed that the proxy is fenced.
+	// CanConfirm is true if the node can keep a route without the leader while the servers confirm
+	// it. It is false after an operator has confirmed that the proxy is fenced.
 	CanConfirm bool `json:"can_confirm,omitempty"`
-	// SidecarProblem says why a sidecar that still reports cannot store routes. It gets no lease
-	// during a recovery, and then counts as silent.
+	// SidecarProblem is the reason why a sidecar that still reports cannot store routes. It gets no
+	// lease during a recovery, and then counts as silent.
 	SidecarProblem string `json:"sidecar_problem,omitempty"`
 	// StoredEpoch is the epoch of the route on the sidecar's disk. It never confirms an older one.
 	StoredEpoch uint64 `json:"stored_epoch,omitempty"`
@@ -193,10 +194,10 @@ type Proxy struct {
 	Override *Override `json:"override,omitempty"`
 	// Rows are the rows that have other settings than the defaults, or whose name is no server.
 	Rows []Row `json:"rows,omitempty"`
-	// Silent says that several reports of the sidecar are missing. The proxy may still route
-	// writes, because the lease of the sidecar may still be valid.
+	// Silent is true if several reports of the sidecar are missing. The proxy may still route writes,
+	// because the lease of the sidecar may still be valid.
 	Silent bool `json:"silent,omitempty"`
-	// Error says why the proxy does not have the newest epoch, or has not saved it.
+	// Error is the reason why the proxy does not have the newest epoch, or has not saved it.
 	Error string `json:"error,omitempty"`
 	// Drift are rows that somebody else changed and that the sidecar has corrected.
 	Drift []string `json:"drift,omitempty"`
@@ -212,7 +213,7 @@ type Proxy struct {
 	Unused []Addr `json:"unused,omitempty"`
 	// Users are the users of the proxy whose default hostgroup belongs to the cluster, sorted.
 	Users []string `json:"users,omitempty"`
-	// KillsOnDisconnect says that the proxy ends a running statement with KILL if its client
+	// KillsOnDisconnect is true if the proxy ends a running statement with KILL if its client
 	// disconnects.
 	KillsOnDisconnect bool `json:"kills_on_disconnect,omitempty"`
 	// RepeatsWrites names the setting with which the proxy executes a write again after its connection
@@ -222,36 +223,37 @@ type Proxy struct {
 	Version string `json:"version,omitempty"`
 }
 
-// ServerFailure says that a proxy cannot use a server in one hostgroup.
+// ServerFailure records that a proxy cannot use a server in one hostgroup.
 type ServerFailure struct {
 	// Server is the address of the server.
 	Server Addr `json:"server"`
-	// Writer says that the failure is in the writer hostgroup.
+	// Writer is true if the failure is in the writer hostgroup.
 	Writer bool `json:"writer,omitempty"`
-	// Shunned says that ProxySQL has shunned the server.
+	// Shunned is true if ProxySQL has shunned the server.
 	Shunned bool `json:"shunned,omitempty"`
-	// Lagged says that the server is shunned because of max_replication_lag.
+	// Lagged is true if the server is shunned because of max_replication_lag.
 	Lagged bool `json:"lagged,omitempty"`
 }
 
-// MayKeepOlderRoute says that the proxy may keep a route from before an epoch for as long as the
-// servers confirm that route.
+// MayKeepOlderRoute reports whether the proxy may keep a route from before an epoch for as long as
+// the servers confirm that route.
 func (p Proxy) MayKeepOlderRoute(epoch uint64) bool {
 	return p.CanConfirm && max(p.Epoch, p.LastReadEpoch) < epoch && !(p.RoutesNothing() && p.StoredEpoch >= epoch)
 }
 
-// IsSilentAgent says that a switchover does not wait for the proxy. Among hundreds of agents, one
-// is usually silent. The old primary is read-only before the new one opens, so this is safe.
+// IsSilentAgent reports whether the proxy belongs to an agent that does not report. A switchover
+// does not wait for it, because among hundreds of agents, one is usually silent. The old primary is
+// read-only before the new one opens, so this is safe.
 func (p Proxy) IsSilentAgent() bool { return p.Agent && p.Silent }
 
-// AwaitsRemoval says that an agent is silent, and that no person has to remove it. Its proxy ends
+// AwaitsRemoval reports whether an agent is silent, and no person has to remove it. Its proxy ends
 // with it, so usually a pod was killed.
 func (p Proxy) AwaitsRemoval() bool {
 	return p.RemoveAfter > 0 && !p.OutlastsLease && p.SidecarProblem == ""
 }
 
-// IsStartingAgent says that an agent has not opened its proxy yet, and only waits for it. Among
-// hundreds of agents, one is usually starting.
+// IsStartingAgent reports whether an agent has not opened its proxy yet, and only waits for it.
+// Among hundreds of agents, one is usually starting.
 func (p Proxy) IsStartingAgent() bool {
 	if !p.Agent || p.Conflict != "" || p.LeaseExpired {
 		return false
@@ -262,15 +264,15 @@ func (p Proxy) IsStartingAgent() bool {
 // IsOpenedTo reports whether an operator has made the proxy send writes to a server.
 func (p Proxy) IsOpenedTo(a Addr) bool { return p.Override != nil && p.Mode == Open && p.Writer == a }
 
-// Satisfies says whether no lease from a leader lets the proxy use a route from before an epoch.
+// Satisfies reports whether no lease from a leader lets the proxy use a route from before an epoch.
 // This is so if it has applied the epoch, if its lease has expired, or if it is off and its sidecar
 // knows the epoch. See also [Proxy.MayKeepOlderRoute].
 func (p Proxy) Satisfies(epoch uint64) bool {
 	return p.LeaseExpired || max(p.Epoch, p.LastReadEpoch) >= epoch || (p.RoutesNothing() && p.LedgerEpoch >= epoch)
 }
 
-// CannotBeFenced says that the proxy would stay open at the end of its lease: its sidecar cannot
-// change it, or an operator has forbidden that.
+// CannotBeFenced reports whether the proxy would stay open at the end of its lease: its sidecar
+// cannot change it, or an operator has forbidden that.
 func (p Proxy) CannotBeFenced() bool {
 	return ((p.Hung || p.LoginRefused) && p.CutoffMethod == "") || p.Override.DisablesFencing()
 }
@@ -278,8 +280,8 @@ func (p Proxy) CannotBeFenced() bool {
 // SidecarSilent is the [Proxy.Fault] of a proxy whose sidecar does not report.
 const SidecarSilent = "sidecar not reporting"
 
-// Fault says in a few words what is wrong with the proxy, apart from an old epoch. It is empty if
-// nothing else is wrong.
+// Fault describes in a few words what is wrong with the proxy, apart from an old epoch. It is empty
+// if nothing else is wrong.
 func (p Proxy) Fault() string {
 	switch {
 	case p.CutoffMethod != "":
@@ -303,12 +305,12 @@ func (p Proxy) DescribeProblem() string {
 	return "the sidecar on " + p.Node + " cannot store routes: " + p.SidecarProblem
 }
 
-// RoutesNothing says that the proxy routes nothing: its process has ended, or the sidecar has
+// RoutesNothing reports whether the proxy routes nothing: its process has ended, or the sidecar has
 // disconnected it.
 func (p Proxy) RoutesNothing() bool { return p.ProcessEnded || p.CutoffMethod != "" }
 
-// WasFencedBefore says that no proxy has been able to send a write since a time, by a route from
-// before an epoch.
+// WasFencedBefore reports whether no proxy has been able to send a write since a time, by a route
+// from before an epoch.
 func (s *Snapshot) WasFencedBefore(t time.Time, epoch uint64) bool {
 	return !slices.ContainsFunc(s.Proxies, func(p Proxy) bool {
 		return !p.Satisfies(epoch) || p.MayKeepOlderRoute(epoch) || p.FencedAt.IsZero() || !p.FencedAt.Before(t)
@@ -333,7 +335,7 @@ func (s *Snapshot) State(a Addr) *State {
 	return nil
 }
 
-// Fresh says that the server is up, so that its State is recent.
+// Fresh reports whether the server is up, so that its State is recent.
 func (i *Server) Fresh() bool { return i != nil && i.Reach == Up && i.State != nil }
 
 // MaxAttached limits the connections that a paused proxy reports. Its other sessions end when it

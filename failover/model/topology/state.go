@@ -36,28 +36,28 @@ type State struct {
 	// SuperReadOnly is the value of super_read_only on MySQL.
 	SuperReadOnly bool `json:"super_read_only"`
 
-	// TxReadOnly says that new sessions start with read-only transactions (transaction_read_only,
-	// tx_read_only). OfflineMode says that applications cannot log in (MySQL's offline_mode).
+	// TxReadOnly is true if new sessions start with read-only transactions (transaction_read_only,
+	// tx_read_only). OfflineMode is true if applications cannot log in (MySQL's offline_mode).
 	TxReadOnly bool `json:"tx_read_only,omitempty"`
 	// OfflineMode is the value of offline_mode on MySQL.
 	OfflineMode bool `json:"offline_mode,omitempty"`
 
-	// LogBin says that the binary log is enabled.
+	// LogBin is true if the binary log is enabled.
 	LogBin bool `json:"log_bin"`
-	// LogClosed says that the server has closed its binary log after an error, and continues without
+	// LogClosed is true if the server has closed its binary log after an error, and continues without
 	// it.
 	LogClosed bool `json:"log_closed,omitempty"`
-	// LogReplicaUpdates says that replicated transactions are written to the binary log.
+	// LogReplicaUpdates is true if replicated transactions are written to the binary log.
 	LogReplicaUpdates bool `json:"log_replica_updates"`
 	// BinlogFormat is ROW, MIXED or STATEMENT.
 	BinlogFormat string `json:"binlog_format,omitempty"`
 	// BinlogFilters are binlog_do_db and binlog_ignore_db as one text. Replicas never receive what
 	// they exclude.
 	BinlogFilters string `json:"binlog_filters,omitempty"`
-	// MayLoseCommits says that commits are not synced to disk: sync_binlog or
+	// MayLoseCommits is true if commits are not synced to disk: sync_binlog or
 	// innodb_flush_log_at_trx_commit is not 1.
 	MayLoseCommits bool `json:"may_lose_commits,omitempty"`
-	// BuffersCommits says that even a crash of the process loses commits:
+	// BuffersCommits is true if even a crash of the process loses commits:
 	// innodb_flush_log_at_trx_commit is 0.
 	BuffersCommits bool `json:"buffers_commits,omitempty"`
 	// KeptCommitsOf is the boot ID of the previous run, if its unsynced commits have survived the
@@ -80,14 +80,14 @@ type State struct {
 	// Unlogged is the part of MariaDB's gtid_slave_pos that the binary log does not continue. It is
 	// not in Executed, because it usually dates from before a RESET MASTER.
 	Unlogged gtid.Set `json:"unlogged,omitzero"`
-	// LogTruncated says that Unlogged was in Executed before the last restart. So a crash has removed
-	// transactions from the binary log that the tables still contain.
+	// LogTruncated is true if Unlogged was in Executed before the last restart. So a crash has
+	// removed transactions from the binary log that the tables still contain.
 	LogTruncated bool `json:"log_truncated,omitempty"`
 	// LostTail are the last transactions of a MariaDB primary that did not sync its commits, if its
 	// binary log lacks them after a restart. Its tables may still contain their rows. MySQL restores
 	// such GTIDs from InnoDB.
 	LostTail gtid.Set `json:"lost_tail,omitzero"`
-	// LogEmpty says that the binary logs contain no transaction, as after RESET MASTER. On MariaDB
+	// LogEmpty is true if the binary logs contain no transaction, as after RESET MASTER. On MariaDB
 	// they have not contained one since then.
 	LogEmpty bool `json:"log_empty,omitempty"`
 	// Lost are transactions that the server had at an earlier reading and does not have now. Recent
@@ -113,7 +113,7 @@ type State struct {
 	FormerBootID string `json:"former_boot_id,omitempty"`
 	// LostFor is the time since Lost last grew.
 	LostFor Duration `json:"lost_for,omitempty"`
-	// LostInRestart says that a restart has removed a part of Lost. So its rows may be gone too.
+	// LostInRestart is true if a restart has removed a part of Lost. So its rows may be gone too.
 	LostInRestart bool `json:"lost_in_restart,omitempty"`
 	// ObservedUptime is the time between the first reading after the start of the server and this
 	// one. It is more exact than Uptime, which is in whole seconds. 0: unknown.
@@ -144,10 +144,11 @@ type State struct {
 
 	// Events describes the scheduled events. Nil: not read.
 	Events *Events `json:"events,omitempty"`
-	// EventsError says which limit the last listing of the events has exceeded.
+	// EventsError describes which limit the last listing of the events has exceeded.
 	EventsError string `json:"events_error,omitempty"`
 
-	// Unread says which optional parts of this reading are missing, with the errors of the server.
+	// Unread describes which optional parts of this reading are missing, with the errors of the
+	// server.
 	Unread string `json:"unread,omitempty"`
 	// Group is "galera" or "group_replication" if the server is a member of such a cluster.
 	Group GroupKind `json:"group,omitempty"`
@@ -157,11 +158,11 @@ type State struct {
 type Events struct {
 	// Idle are the events that do not run although the server is the primary, as "database.event".
 	Idle []string `json:"idle,omitempty"`
-	// Enabled says that the server has enabled events.
+	// Enabled is true if the server has enabled events.
 	Enabled bool `json:"enabled,omitempty"`
 	// AlteredAt is the Unix time of the last change of any event; 0 if there is none.
 	AlteredAt int64 `json:"altered_at,omitempty"`
-	// ReadOnly says that the server was read-only when the events were listed.
+	// ReadOnly is true if the server was read-only when the events were listed.
 	ReadOnly bool `json:"read_only,omitempty"`
 	// Waiting are the idle events of a writable server that are still disabled as on a replica.
 	Waiting []string `json:"waiting,omitempty"`
@@ -169,11 +170,11 @@ type Events struct {
 	WaitingCount int `json:"waiting_count,omitempty"`
 	// OwnWaitingCount is how many of them were disabled on this server, and not by replication.
 	OwnWaitingCount int `json:"own_waiting_count,omitempty"`
-	// LacksNames says that the lists are empty because too many events are idle.
+	// LacksNames is true if the lists are empty because too many events are idle.
 	LacksNames bool `json:"lacks_names,omitempty"`
 }
 
-// HasNames says that the idle events are known; x may be nil.
+// HasNames reports whether the idle events are known; x may be nil.
 func (x *Events) HasNames() bool { return x != nil && !x.LacksNames }
 
 // Equal compares two listings, which may be nil.
@@ -205,9 +206,9 @@ type Source struct {
 	// SQLErrno is the number of that error.
 	SQLErrno int `json:"sql_errno,omitempty"`
 
-	// HasUntil says that replication was started with an UNTIL condition.
+	// HasUntil is true if replication was started with an UNTIL condition.
 	HasUntil bool `json:"has_until,omitempty"`
-	// NeverConnected says that the replica has not connected since its source was changed. So
+	// NeverConnected is true if the replica has not connected since its source was changed. So
 	// replication was not started after the change.
 	NeverConnected bool `json:"never_connected,omitempty"`
 
@@ -229,7 +230,7 @@ type Source struct {
 	LastLag *PastLag `json:"last_lag,omitempty"`
 	// Delay is the configured delay (MASTER_DELAY or SOURCE_DELAY).
 	Delay Duration `json:"delay,omitempty"`
-	// GTID says that GTID positioning is on.
+	// GTID is true if GTID positioning is on.
 	GTID bool `json:"gtid"`
 	// Filters describes the replication filters of the channel.
 	Filters string `json:"filters,omitempty"`
@@ -253,7 +254,7 @@ type Source struct {
 	// Silence is the time since the last event or heartbeat from the source. Nil: the sidecar does
 	// not know it yet.
 	Silence *Duration `json:"silence,omitempty"`
-	// PartialTransaction says that the replica has received only a part of a transaction. Until the
+	// PartialTransaction is true if the replica has received only a part of a transaction. Until the
 	// next event of this transaction, the source sends no heartbeats. MariaDB does not report this.
 	PartialTransaction bool `json:"partial_transaction,omitempty"`
 }
@@ -270,9 +271,9 @@ const (
 
 // SemiSync is the state of semi-synchronous replication, for the roles source and replica.
 type SemiSync struct {
-	// SourceEnabled says that semi-sync is enabled for the role of a source.
+	// SourceEnabled is true if semi-sync is enabled for the role of a source.
 	SourceEnabled bool `json:"source_enabled"`
-	// SourceActive says that commits wait for acknowledgements now.
+	// SourceActive is true if commits wait for acknowledgements now.
 	SourceActive bool `json:"source_active"`
 	// Timeout is how long a commit waits before the source continues without acknowledgements.
 	Timeout Duration `json:"timeout,omitempty"`
@@ -280,7 +281,7 @@ type SemiSync struct {
 	WaitCount int `json:"wait_count,omitempty"`
 	// WaitPoint is AFTER_COMMIT, or AFTER_SYNC, with which other sessions see no waiting commit.
 	WaitPoint string `json:"wait_point,omitempty"`
-	// WaitsWithoutReplicas says that commits also wait if too few replicas are connected.
+	// WaitsWithoutReplicas is true if commits also wait if too few replicas are connected.
 	WaitsWithoutReplicas bool `json:"waits_without_replicas,omitempty"`
 	// Clients is the number of connected semi-sync replicas.
 	Clients int `json:"clients"`
@@ -291,33 +292,34 @@ type SemiSync struct {
 	// Stalled is the time in which sessions waited and nothing was committed, in whole seconds. See
 	// [Stall].
 	Stalled Duration `json:"stalled,omitempty"`
-	// ReplicaEnabled says that semi-sync is enabled for the role of a replica.
+	// ReplicaEnabled is true if semi-sync is enabled for the role of a replica.
 	ReplicaEnabled bool `json:"replica_enabled"`
-	// ReplicaActive says that the replica acknowledges transactions now.
+	// ReplicaActive is true if the replica acknowledges transactions now.
 	ReplicaActive bool `json:"replica_active"`
 
-	// NoSource and NoReplica say that MySQL does not have the semi-sync plugin for this role.
+	// NoSource is true if MySQL has not loaded the semi-sync plugin for sources.
 	NoSource bool `json:"no_source,omitempty"`
-	// NoReplica says that MySQL has not loaded the plugin for replicas.
+	// NoReplica is true if MySQL has not loaded the plugin for replicas.
 	NoReplica bool `json:"no_replica,omitempty"`
 }
 
-// WaitsWithoutLimit says that every commit waits for the acknowledgements without a time limit.
+// WaitsWithoutLimit reports whether every commit waits for the acknowledgements without a time
+// limit.
 func (s SemiSync) WaitsWithoutLimit() bool {
 	return s.SourceEnabled && s.SourceActive && s.WaitsWithoutReplicas && s.Timeout.Endless()
 }
 
-// IsReplica says whether a source is configured, even if replication is stopped.
+// IsReplica reports whether a source is configured, even if replication is stopped.
 func (s *State) IsReplica() bool { return s != nil && len(s.Sources) > 0 }
 
-// MultiSource says whether the server has several sources, each with its own channel.
+// MultiSource reports whether the server has several sources, each with its own channel.
 func (s *State) MultiSource() bool { return s != nil && len(s.Sources) > 1 }
 
-// IsUnmanaged says that Remora must not change the replication of the server, because it has
+// IsUnmanaged reports whether Remora must not change the replication of the server, because it has
 // several sources or is a member of a group.
 func (s *State) IsUnmanaged() bool { return s.MultiSource() || (s != nil && s.Group != "") }
 
-// Writable says that the server is not read-only.
+// Writable reports whether the server is not read-only.
 func (s *State) Writable() bool { return s != nil && !s.ReadOnly && !s.SuperReadOnly }
 
 // Obstacle returns the reason why applications cannot write although the server is not read-only.
@@ -336,7 +338,7 @@ func (s *State) Obstacle() *reason.Reason {
 	return nil
 }
 
-// HasTooManyConnections says that the server has reached its maximum number of connections.
+// HasTooManyConnections reports whether the server has reached its maximum number of connections.
 func (s *State) HasTooManyConnections() bool {
 	return s != nil && s.MaxConnections > 0 && s.Connections >= s.MaxConnections
 }
@@ -376,7 +378,7 @@ func (s *State) Unapplied() uint64 {
 	return s.MissingFrom(s.Received(), s.Executed).Count()
 }
 
-// HasApplied says whether s has executed all transactions of a set that s or another replica has
+// HasApplied reports whether s has executed all transactions of a set that s or another replica has
 // received.
 func (s *State) HasApplied(set gtid.Set) bool { return s.Executed.Contains(set.Heads()) }
 
@@ -411,7 +413,8 @@ func (s *State) MajorVersion() (major, minor int) {
 // OutOfOrderGTID is the error with which MariaDB stops an SQL thread because of gtid_strict_mode.
 const OutOfOrderGTID = 1950
 
-// IsPastStrictError says that strict mode has stopped an SQL thread, and has been turned off since.
+// IsPastStrictError reports whether strict mode has stopped an SQL thread, and has been turned off
+// since.
 func (s *State) IsPastStrictError(src *Source) bool {
 	return src.SQLErrno == OutOfOrderGTID && !s.GTIDStrict
 }
@@ -429,7 +432,7 @@ func (s *State) RestartedSince(run string) bool { return s != nil && run != "" &
 // survived the restart. It is false if that is unknown.
 func (s *State) HasKeptCommitsOf(run string) bool { return run != "" && s.KeptCommitsOf == run }
 
-// UsesSemiSync says that a replica acknowledges what it receives, or will when it connects. A
+// UsesSemiSync reports whether a replica acknowledges what it receives, or will when it connects. A
 // running IO thread keeps the setting with which it started (MySQL's semisync_replica.cc).
 func (s *State) UsesSemiSync() bool {
 	return s.SemiSync.ReplicaEnabled || (s.SemiSync.ReplicaActive &&

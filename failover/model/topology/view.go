@@ -2,7 +2,7 @@ package topology
 
 import "time"
 
-// Reach says how the last attempt to read a server ended.
+// Reach describes how the last attempt to read a server ended.
 type Reach string
 
 // The results of a probe.
@@ -27,7 +27,7 @@ type View struct {
 	Reach Reach `json:"reach"`
 	// Failures is the number of consecutive probes without an answer.
 	Failures int `json:"failures,omitempty"`
-	// Error says why the probe failed.
+	// Error is the reason why the probe failed.
 	Error string `json:"error,omitempty"`
 	// Cause is the class of that error.
 	Cause CauseKind `json:"cause,omitempty"`
@@ -43,7 +43,7 @@ type View struct {
 	State *State `json:"state,omitempty"`
 	// StateAt is the time of State. It can be older than At.
 	StateAt time.Time `json:"state_at,omitzero"`
-	// IsPortClosed says that the kernel has refused the connection. Reports do not contain it.
+	// IsPortClosed is true if the kernel has refused the connection. Reports do not contain it.
 	IsPortClosed bool `json:"-"`
 }
 
@@ -68,13 +68,13 @@ func (v View) readingBegan() time.Time {
 	return v.StateAt.Add(-v.Took.D())
 }
 
-// Alive says that a server answered, even if the answer was an error.
+// Alive reports whether the server answered, even if the answer was an error.
 func (v View) Alive() bool {
 	return v.Reach == Answered || v.Reach == Denied || v.Reach == InvalidAnswer
 }
 
-// Dead says that this observer considers the server dead: after one refused connection, after an
-// answer of another server, or after `timeouts` consecutive timeouts.
+// Dead reports whether this observer considers the server dead: after one refused connection, after
+// an answer of another server, or after `timeouts` consecutive timeouts.
 func (v View) Dead(timeouts int) bool {
 	switch v.Reach {
 	case Refused, Replaced:
@@ -86,7 +86,8 @@ func (v View) Dead(timeouts int) bool {
 	}
 }
 
-// RepeatsRefusal says that a view only confirms several earlier refusals, so it is not urgent.
+// RepeatsRefusal reports whether a view only confirms several earlier refusals, so it is not
+// urgent.
 func (v View) RepeatsRefusal(before View) bool {
 	return v.Reach == Refused && before.Reach == Refused && before.Failures >= 2
 }

@@ -84,7 +84,7 @@ func refusalOf(c *assess.Cluster, r model.Request) *model.Refusal {
 	return &append(d.Refusals, model.Refusal{Message: d.Message})[0]
 }
 
-// describeApplying says how far a server has applied its relay log during the open recovery.
+// describeApplying describes how far a server has applied its relay log during the open recovery.
 func describeApplying(c *assess.Cluster, i *assess.Server) string {
 	p := diagnosis.ProgressOf(c, i)
 	why := c.BlockageOf(i.Addr).DescribeApplier()

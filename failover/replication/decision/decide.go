@@ -18,9 +18,9 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Decide says which recovery starts now, or why none starts. `findings` are the results of Analyze
-// for the same case. While an intent is open, no second recovery starts. The request of an operator
-// has priority over an automatic failover.
+// Decide returns the recovery that starts now, or the reasons why none starts. `findings` are the
+// results of Analyze for the same input. While an intent is open, no second recovery starts. The
+// request of an operator has priority over an automatic failover.
 func Decide(c *assess.Cluster, findings []model.Finding) model.Decision {
 	d := decideByState(c, findings)
 	if in := d.Intent; in != nil && len(in.LackingErrant) > 0 {
@@ -117,7 +117,8 @@ func expectedLoss(c *assess.Cluster, ch *promotion.Choice, refusals []model.Refu
 	return ch.ExpectedLoss(c.Guarantee(ch.Best.Server).Waiving(model.Waived{}.With(refusals...)))
 }
 
-// refuseReplacing says why a failover of this primary needs force, whatever the candidate is.
+// refuseReplacing returns the reasons why a failover of this primary needs force, whatever the
+// candidate is.
 func refuseReplacing(c *assess.Cluster) []model.Refusal {
 	if holder, _ := c.LostByPrimary(); holder != nil {
 		return c.RefuseUnread()
@@ -153,7 +154,7 @@ func describeRanking(candidates []model.Candidate) (lines []string) {
 	return lines
 }
 
-// signsOfLife says why the primary does not count as dead.
+// signsOfLife returns the reason why the primary does not count as dead.
 func signsOfLife(c *assess.Cluster) string {
 	switch receivers := c.Receivers(c.PrimaryAddr); {
 	case c.Primary == nil:
@@ -213,7 +214,7 @@ func lastWritable(c *assess.Cluster) time.Time {
 	return stopped
 }
 
-// wasBlocked says that writes had already stopped at the last reading of the primary.
+// wasBlocked reports whether writes had already stopped at the last reading of the primary.
 func wasBlocked(c *assess.Cluster, hasHeartbeats bool) bool {
 	stopped, commits := c.ObservedWriter.Writes.All, c.Primary.Commits
 	wasReported := !stopped.IsZero() && stopped.Before(c.Primary.ReadAt)
@@ -229,7 +230,7 @@ func earliest(t, other time.Time) time.Time {
 	return t
 }
 
-// RequestReason says who has asked for a recovery, and why.
+// RequestReason describes who has asked for a recovery, and why.
 func RequestReason(c *assess.Cluster, isForced bool) string {
 	req := c.Request
 	words := fmt.Sprintf("%s asked for a %s", byWhom(req), req.Kind)
@@ -363,8 +364,8 @@ func manualSettings(c *assess.Cluster) (list []model.ServerSettings) {
 	return list
 }
 
-// usesOwnSemiSync says that a person has enabled semi-sync on the primary, although the policy does
-// not require it. That stays true while Remora has disabled it.
+// usesOwnSemiSync reports whether a person has enabled semi-sync on the primary, although the
+// policy does not require it. That stays true while Remora has disabled it.
 func usesOwnSemiSync(c *assess.Cluster) bool {
 	return c.Policy.Durability != policy.SemiSync && c.Primary != nil &&
 		(c.Primary.Commits.IsEnabled || c.Primary.Record.Restore.SemiSync)

@@ -29,7 +29,7 @@ func NewPrimary(c *assess.Cluster) topology.Addr {
 	return ""
 }
 
-// PlanManage says what Remora will change when it takes over an observed cluster, and what
+// PlanManage describes what Remora will change when it takes over an observed cluster, and what
 // prevents that. Clients notice nothing if every proxy already sends writes to the primary.
 func PlanManage(c *assess.Cluster) model.ManagePlan {
 	t := planTakingProxies(c)
@@ -119,8 +119,8 @@ func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
 	return list
 }
 
-// PlanRelease says what prevents the release of a cluster. Only the sidecars know
-// the changes in their proxies.
+// PlanRelease describes what prevents the release of a cluster. Only the sidecars know the changes
+// in their proxies.
 func PlanRelease(c *assess.Cluster) model.ManagePlan {
 	t := model.ManagePlan{Changes: []model.ManageChange{}, Refusals: []model.Refusal{}}
 	refuse := func(rule, change, format string, args ...any) {
@@ -181,7 +181,7 @@ func asActive(c *assess.Cluster) *assess.Cluster {
 	return c.With(func(x *model.Input) { x.Paused, x.Observed, x.Request = nil, false, nil })
 }
 
-// WarnOfEmptyPods says what a release means for proxies in pods, which keep nothing.
+// WarnOfEmptyPods describes what a release means for proxies in pods, which keep nothing.
 func WarnOfEmptyPods(c *assess.Cluster) []string {
 	if !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return c.Pods[p.Node] != "" }) {
 		return nil

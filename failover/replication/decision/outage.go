@@ -59,8 +59,8 @@ func blockedBy(c *assess.Cluster, v *model.Examination, codes ...model.Code) *mo
 	return &in
 }
 
-// onlyTimesOut says that the sidecars get no answer from the primary in time, and that nothing else
-// shows a failure. A sidecar without processor time sees the same.
+// onlyTimesOut reports whether the sidecars get no answer from the primary in time, and nothing
+// else shows a failure. A sidecar without processor time sees the same.
 func onlyTimesOut(c *assess.Cluster) bool {
 	return !slices.ContainsFunc(c.Primary.Views, func(v topology.View) bool {
 		return v.Reach != topology.TimedOut && v.Reach != topology.Unknown

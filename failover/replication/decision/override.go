@@ -69,7 +69,8 @@ func RefuseDuringRecovery(c *assess.Cluster) *model.Refusal {
 	return no
 }
 
-// HasPassed says that the open recovery has passed its point of no return.
+// HasPassed reports whether the open recovery has passed its point of no return: its target is
+// writable, or already has the route.
 func HasPassed(c *assess.Cluster) bool {
 	return c.IsNewRouteCommitted() || plan.NewPlanner(c).IsPastPointOfNoReturn()
 }
@@ -150,8 +151,8 @@ func refusalsOfPlan(c *assess.Cluster, in model.Intent) []model.Refusal {
 		Remedy: "start the servers that are down"}}
 }
 
-// RefuseCancel says why an operator cannot cancel a recovery now; nil if that is possible. An empty
-// ID means the open recovery.
+// RefuseCancel returns the reason why an operator cannot cancel a recovery now; nil if that is
+// possible. An empty ID means the open recovery.
 func RefuseCancel(c *assess.Cluster, id string) *model.Refusal {
 	in := c.Intent
 	no := &model.Refusal{Rule: "cannot_cancel", Remedy: "run `remora recovery list` to see the result of the last one"}

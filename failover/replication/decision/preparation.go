@@ -15,9 +15,9 @@ import (
 // trialTime is the time between two checks whether a target catches up fast enough.
 const trialTime = 8 * time.Second
 
-// prepareTarget says whether a switchover still waits for its target, or gives up. Both results are
-// empty if writes can be paused now. It aims at a quarter of switchover.max_lag, so that the lag
-// stays below the limit until the pause begins.
+// prepareTarget returns the preparation for which a switchover still waits, or the refusals with
+// which it gives up. Both are empty if writes can be paused now. It aims at a quarter of
+// switchover.max_lag, so that the lag stays below the limit until the pause begins.
 func prepareTarget(c *assess.Cluster, x *promotion.Candidate) (*model.Preparation, []model.Refusal) {
 	t, limits := x.ApplyTime(), c.Policy.Switchover
 	keepsUp := !t.IsMeasured && t.WhyUnknown == nil

@@ -54,7 +54,7 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	return r
 }
 
-// isIntended says that an operator has turned automatic failovers off.
+// isIntended reports whether an operator has turned automatic failovers off.
 func isIntended(r model.Refusal) bool {
 	return r.Rule == model.RuleManual || r.Rule == model.RulePaused || r.Rule == model.RuleObserved
 }

@@ -94,7 +94,7 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 	return checks
 }
 
-// insteadOfSwitchover says what to do if the primary cannot be read.
+// insteadOfSwitchover describes what to do if the primary cannot be read.
 func insteadOfSwitchover(c *assess.Cluster) string {
 	if !c.IsDead(c.PrimaryAddr) {
 		return fmt.Sprintf("check `remora status %s`; if the primary is down, run `remora failover %s`", c.Snapshot.Cluster,
@@ -160,8 +160,8 @@ func ProxyChecks(c *assess.Cluster) []assess.Precondition {
 		model.Refusal{Rule: "proxies", Message: strings.Join(behind, "; "), Remedy: change, Overridable: len(hung) == 0})}
 }
 
-// RefusePause says why the proxies could not hold writes and move them to another site now; nil if
-// they could.
+// RefusePause returns the reason why the proxies could not hold writes and move them to another
+// site now; nil if they could.
 func RefusePause(c *assess.Cluster) *model.Refusal {
 	if in := c.Intent; in != nil {
 		return &model.Refusal{Rule: "open_intent", Message: fmt.Sprintf("%s %s is running", in.Kind, in.ID),

@@ -83,8 +83,8 @@ func stop(i *assess.Server) model.Step {
 	return model.Step{Kind: model.StopReplica, Target: i.Addr, Reason: fmt.Sprintf("%s stops replicating", i.Addr)}
 }
 
-// acknowledges says that a replica may have the only copy of acknowledged transactions apart from
-// the primary.
+// acknowledges reports whether a replica may have the only copy of acknowledged transactions apart
+// from the primary.
 func acknowledges(c *assess.Cluster, i *assess.Server) bool {
 	src := i.ChannelTo(c.PrimaryAddr)
 	if src == nil || src.SQL != topology.ThreadYes || i.IsDelayed() {

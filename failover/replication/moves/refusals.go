@@ -22,17 +22,17 @@ func refuse(rule string, subject topology.Addr, remedy, format string, args ...a
 	return &model.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
-// MayEnd says that a refusal may end by itself in a moment, for example after an election.
+// MayEnd reports whether a refusal may end by itself in a moment, for example after an election.
 func MayEnd(r *model.Refusal) bool {
 	return IsAboutReading(r) || r.Rule == model.RuleStopped || r.Rule == model.RuleAcknowledgements
 }
 
-// IsAboutReading says that the only cause of a refusal is a server without a current reading.
+// IsAboutReading reports whether the only cause of a refusal is a server without a current reading.
 func IsAboutReading(r *model.Refusal) bool {
 	return r.Rule == model.RuleStale || r.Rule == model.RuleUnread
 }
 
-// refuseCluster says why no replica of the cluster can be changed now.
+// refuseCluster returns the reason why no replica of the cluster can be changed now.
 func refuseCluster(c *assess.Cluster) *model.Refusal {
 	switch {
 	case c.Observed:
@@ -51,7 +51,7 @@ func refuseCluster(c *assess.Cluster) *model.Refusal {
 	return nil
 }
 
-// refuseReplica says why the server of a move cannot be changed.
+// refuseReplica returns the reason why the server of a move cannot be changed.
 func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
 	a, i := m.Server, c.Server(m.Server)
 	if r := cmp.Or(refuseCluster(c), refuseUnusable(c, a)); r != nil {
@@ -77,7 +77,8 @@ func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
 	return nil
 }
 
-// refuseUnusable says why a server can be neither the replica nor the source of a move.
+// refuseUnusable returns the reason why a server can be neither the replica nor the source of a
+// move.
 func refuseUnusable(c *assess.Cluster, a topology.Addr) *model.Refusal {
 	switch i := c.Server(a); {
 	case i == nil:
@@ -93,7 +94,7 @@ func refuseUnusable(c *assess.Cluster, a topology.Addr) *model.Refusal {
 	return nil
 }
 
-// refuseSource says why a server cannot replicate from a source.
+// refuseSource returns the reason why a server cannot replicate from a source.
 func refuseSource(c *assess.Cluster, i *assess.Server, source topology.Addr) *model.Refusal {
 	if r := refuseUnusable(c, source); r != nil {
 		return r
@@ -125,7 +126,8 @@ func refuseSource(c *assess.Cluster, i *assess.Server, source topology.Addr) *mo
 	}
 }
 
-// refuseIntermediate says why a replica would not pass on all transactions of the primary.
+// refuseIntermediate returns the reason why a replica would not pass on all transactions of the
+// primary.
 func refuseIntermediate(c *assess.Cluster, to *assess.Server) *model.Refusal {
 	if to != c.Primary && !c.ReplicatesFrom(to.Addr, c.PrimaryAddr) {
 		return refuse("no_replica", to.Addr, otherSource, "%s does not replicate from primary %s", to.Addr, c.PrimaryAddr)
@@ -148,7 +150,7 @@ func refuseIntermediate(c *assess.Cluster, to *assess.Server) *model.Refusal {
 	return nil
 }
 
-// refuseData says which transactions or rows prevent that a server gets a new source.
+// refuseData describes which transactions or rows prevent that a server gets a new source.
 func refuseData(c *assess.Cluster, i, to *assess.Server) *model.Refusal {
 	rejoin := func(a topology.Addr) string {
 		return fmt.Sprintf("run `remora server rejoin %s %s --dry-run` to see your options", c.Snapshot.Cluster, a.ShellWord())

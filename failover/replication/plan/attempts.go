@@ -55,8 +55,8 @@ func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
 	return nil
 }
 
-// DescribeFailure says which step keeps the open recovery from continuing, for how long and why;
-// empty if none does.
+// DescribeFailure describes which step keeps the open recovery from continuing, for how long and
+// why; empty if none does.
 func DescribeFailure(c *assess.Cluster, stage model.Stage) string {
 	var last *model.RepairAttempt
 	for i := range c.StepAttempts {

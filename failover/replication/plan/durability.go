@@ -27,7 +27,7 @@ const Grace = 500 * time.Millisecond
 
 func (p *Planner) grace() time.Duration { return topology.Allow(Grace, p.Server(p.In.To).RoundTrip()) }
 
-// isEarly says that the failover still waits for the steps of [Grace].
+// isEarly reports whether the failover still waits for the steps of [Grace].
 func isEarly(p *Planner) bool {
 	return p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(p.grace()))
 }
@@ -50,8 +50,8 @@ func stopSteps(p *Planner) []model.Step {
 	return steps
 }
 
-// receivesFromOld says that, by its last reading, a replica receives or tries to receive from the
-// old primary.
+// receivesFromOld describes that, by its last reading, a replica receives or tries to receive from
+// the old primary.
 func receivesFromOld(p *Planner, i *assess.Server) bool {
 	src := i.ChannelTo(p.In.From)
 	return src != nil && src.IO != topology.ThreadNo

@@ -46,8 +46,8 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 	return false
 }
 
-// isTargetKnown says that To answers or is down. If To cannot be read, it may have been opened, so
-// the plan waits for it.
+// isTargetKnown reports whether To answers or is down. If To cannot be read, it may have been
+// opened, so the plan waits for it.
 func isTargetKnown(p *Planner) bool {
 	to := p.Server(p.In.To)
 	return to == nil || to.Fresh() || to.Reach == topology.Down
@@ -69,8 +69,9 @@ func awaitLost(p *Planner, ch *promotion.Choice) model.Step {
 		OnlyWaits: true, Reason: ch.Refusals[0].String(), EndsWithFailover: true}
 }
 
-// isBetter says that the best candidate is worth a change of the target. A lower lag does not count
-// for a candidate that has already been too slow, because [replacement] would undo the change.
+// isBetter reports whether the best candidate is worth a change of the target. A lower lag does not
+// count for a candidate that has already been too slow, because [replacement] would undo the
+// change.
 func (p *Planner) isBetter(best *promotion.Candidate, kept promotion.Choice) bool {
 	if !kept.Ok() || best.Counted.Compare(kept.Best.Counted) == gtid.Ahead {
 		return true
@@ -270,8 +271,8 @@ func (p *Planner) fence() (proxyWait []model.Step) {
 	return nil
 }
 
-// mayPromoteBeforeProxies says that the durability fence holds in a failover that has not opened
-// its target yet.
+// mayPromoteBeforeProxies reports whether the durability fence holds in a failover that has not
+// opened its target yet.
 func (p *Planner) mayPromoteBeforeProxies() bool {
 	if !p.replacesFailedPrimary || p.IsPastPointOfNoReturn() {
 		return false

@@ -92,9 +92,9 @@ func donorWait(p *Planner) policy.Duration {
 	return policy.Duration(p.RecoveryStart().Add(p.Policy.Lag.Max.D()).Sub(p.Snapshot.TakenAt))
 }
 
-// hasAppliedRelayLog says that the relay log of the target is empty and nothing more arrives. An IO
-// thread that cannot connect to a dead source receives nothing. With durability: semi_sync that is
-// not sufficient, because the replica would acknowledge what it receives after all.
+// hasAppliedRelayLog reports whether the relay log of the target is empty and nothing more arrives.
+// An IO thread that cannot connect to a dead source receives nothing. With durability: semi_sync
+// that is not sufficient, because the replica would acknowledge what it receives after all.
 func hasAppliedRelayLog(p *Planner, x *promotion.Candidate) bool {
 	src := x.Channel()
 	if src == nil {

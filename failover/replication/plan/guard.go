@@ -49,7 +49,8 @@ func (p *Planner) guarded() (stages []model.Stage) {
 	return stages
 }
 
-// needsReceiver says that the primary cannot commit without a replica that a person has stopped.
+// needsReceiver reports whether the primary cannot commit without a replica that a person has
+// stopped.
 func (p *Planner) needsReceiver(i *assess.Server) bool {
 	to := p.Server(p.target)
 	if p.Policy.Durability != policy.SemiSync || !i.CanAcknowledge() || to == nil || p.isRollingBack {

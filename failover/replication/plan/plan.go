@@ -64,8 +64,8 @@ type Planner struct {
 	*assess.Cluster
 	In     *model.Intent
 	target topology.Addr // the new primary: in.To, or its replacement
-	// replacesFailedPrimary says that From is dead or given up. So To cannot receive more transactions
-	// from it.
+	// replacesFailedPrimary is true if From is dead or given up. So To cannot receive more
+	// transactions from it.
 	replacesFailedPrimary bool
 	isRollingBack         bool
 	stages                []model.Stage
@@ -85,8 +85,8 @@ func NewPlanner(c *assess.Cluster) *Planner {
 // positioning is how a replica finds its place in the binary log of another server: [byGTID] or
 // [byPosition].
 type positioning interface {
-	// usesGTID says that a replica can be moved at any time. Otherwise it can be moved only at the
-	// anchor.
+	// usesGTID reports whether the replicas use GTID positioning, and so can be moved at any time.
+	// Otherwise they can be moved only at the anchor.
 	usesGTID() bool
 	// gather lets the target of a failover apply all that it can get.
 	gather(ch *promotion.Choice)
@@ -104,7 +104,7 @@ func (p *Planner) add(steps ...model.Step) {
 	}
 }
 
-// planned says that an earlier stage contains this step already.
+// planned reports whether an earlier stage contains this step already.
 func (p *Planner) planned(do model.StepKind, target topology.Addr) bool {
 	for _, stage := range p.stages {
 		for _, step := range stage {
@@ -116,9 +116,9 @@ func (p *Planner) planned(do model.StepKind, target topology.Addr) bool {
 	return false
 }
 
-// IsPastPointOfNoReturn says that the point of no return is passed: To accepts writes. If a
-// majority says that To is down, it never had a client, because its route is not committed. It is
-// given up, and [Repairs] closes it when it returns.
+// IsPastPointOfNoReturn reports whether the target is writable and has no source. If a majority
+// says that it is down, it never had a client, because its route is not committed. It is given up,
+// and a repair makes it read-only when it returns.
 func (p *Planner) IsPastPointOfNoReturn() bool {
 	to := p.Server(p.In.To)
 	if p.In.Regroups() || to == nil || to.Reach == topology.Down {
@@ -228,7 +228,7 @@ func relievedSemiSync(to *assess.Server, others int) *model.SemiSyncPlan {
 	return to.WithoutWaiting()
 }
 
-// willFollow says that the recovery makes a server a replica of its target. A failover never
+// willFollow reports whether the recovery makes a server a replica of its target. A failover never
 // relies on the old primary: MySQL reports read_only even while that statement waits for a disk.
 func (p *Planner) willFollow(i, to *assess.Server) bool {
 	if !i.Fresh() || i.Addr == p.target || i.IsLeftAlone() {
@@ -244,7 +244,8 @@ func (p *Planner) willFollow(i, to *assess.Server) bool {
 	return p.mayFollow(i) && i.Below(to).Follows().Answer == assess.Yes && !p.isDuplicate(i)
 }
 
-// isDuplicate says that another replica with the same ID follows the target, or is moved instead.
+// isDuplicate reports whether another replica with the same ID follows the target, or is moved
+// instead.
 func (p *Planner) isDuplicate(i *assess.Server) bool {
 	first, _ := xslices.Find(p.Servers, func(o *assess.Server) bool {
 		return o.Fresh() && o.Addr != p.target && o.SharesID(i) &&
@@ -294,8 +295,8 @@ func (p *Planner) afterRoute() {
 	p.add(model.Step{Kind: model.Conclude, Target: p.target, Reason: "the recovery is complete"})
 }
 
-// NewPrimaryDeath says at the end of a recovery that its new primary is already dead; empty if it
-// is not. See [Recovery.NewPrimaryDeath].
+// NewPrimaryDeath returns the error of a recovery whose new primary is already dead at its end;
+// empty if it is not.
 func NewPrimaryDeath(c *assess.Cluster) string {
 	if c.Intent != nil && c.IsNewRouteCommitted() && c.IsDead(c.Intent.To) {
 		return cutShort(c.Intent)
@@ -330,13 +331,13 @@ func (p *Planner) repoints(late bool) []model.Step {
 	return steps
 }
 
-// fromReturns says that the old primary becomes a replica now: always after a switchover, after a
-// failover if the policy allows it.
+// fromReturns reports whether the old primary becomes a replica now: always after a switchover,
+// after a failover if the policy allows it.
 func (p *Planner) fromReturns(from *assess.Server) bool {
 	return !from.IsGroupMember() && (p.In.Kind == model.KindSwitchover || p.Policy.Rejoin != policy.RejoinManual)
 }
 
-// needsMove says that a server must be moved to the target. These are the old primary, its
+// needsMove reports whether a server must be moved to the target. These are the old primary, its
 // replicas, and moved replicas whose replication did not start.
 func (p *Planner) needsMove(i *assess.Server) bool {
 	if i.IsLeftAlone() || p.staysStopped(i) {
@@ -360,15 +361,16 @@ func (p *Planner) needsMove(i *assess.Server) bool {
 	return source == p.In.From || (known != nil && (!known.Fresh() || !known.IsReplica()))
 }
 
-// needsRestart says that a replica has the target as its source, but must connect again.
+// needsRestart reports whether a replica has the target as its source, but must connect again.
 func (p *Planner) needsRestart(i *assess.Server, src *assess.Channel) bool {
 	plan := p.ReplicaSemiSync(i)
 	lacksSemiSync := plan != nil && plan.Replica && !i.IsSemiSyncReplica()
 	return src.IsIdle() || p.wasAheadOfTarget(i, src) || lacksSemiSync
 }
 
-// wasAheadOfTarget says that a replica stopped because the target had not logged its position, and
-// that the target has it now. Until the promotion, the target cannot have written another history.
+// wasAheadOfTarget reports whether a replica stopped because the target had not logged its
+// position, and the target has it now. Until the promotion, the target cannot have written another
+// history.
 func (p *Planner) wasAheadOfTarget(i *assess.Server, src *assess.Channel) bool {
 	to := p.Server(p.target)
 	isBeforePromotion := p.replacesFailedPrimary && !p.IsPastPointOfNoReturn() && !p.IsNewRouteCommitted()
@@ -379,7 +381,7 @@ func (p *Planner) wasAheadOfTarget(i *assess.Server, src *assess.Channel) bool {
 	return to.HasApplied(i.Received) && i.Below(to).Follows().Answer == assess.Yes
 }
 
-// staysStopped says that the guard lets the recovery neither move nor start a replica.
+// staysStopped reports whether the guard lets the recovery neither move nor start a replica.
 func (p *Planner) staysStopped(i *assess.Server) bool {
 	if !i.Record.Held.Any() {
 		return false
@@ -388,8 +390,8 @@ func (p *Planner) staysStopped(i *assess.Server) bool {
 	return no != nil && no.Rule == model.RuleStoppedManually
 }
 
-// wasDetached says that a server has lost its source since the recovery began, or that a
-// failover relies on a former primary.
+// wasDetached reports whether a server has lost its source since the recovery began, or a failover
+// relies on a former primary.
 func (p *Planner) wasDetached(i *assess.Server) bool {
 	wasReplica := slices.Contains(p.In.Replicas, i.Addr)
 	if wasReplica && !i.IsReplica() && i.RefusesChanges() {
@@ -436,8 +438,8 @@ func eventsOf(p *Planner, a topology.Addr) *topology.Events {
 	return nil
 }
 
-// mayFollow says that a replica can follow the target without losing anything. In the forecast of a
-// switchover, or with a donor, the target will catch up first.
+// mayFollow reports whether a replica can follow the target without losing anything. In the
+// forecast of a switchover, or with a donor, the target will catch up first.
 func (p *Planner) mayFollow(i *assess.Server) bool {
 	to := p.Server(p.target)
 	if i.Below(to).Follows().Answer == assess.No {

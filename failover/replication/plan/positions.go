@@ -33,7 +33,7 @@ func (p byPosition) locate(source topology.Addr, wait policy.Duration) {
 		Reason: why})
 }
 
-// anchored says that the anchor belongs to the target, and that the target has not moved since.
+// anchored reports whether the anchor belongs to the target, and the target has not moved since.
 func (p byPosition) anchored() bool {
 	an, to := p.In.Anchor, p.Server(p.target)
 	if an == nil || an.Target != p.target || !to.WasRead() {

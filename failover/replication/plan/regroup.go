@@ -58,7 +58,7 @@ func requiredAcknowledgements(c *assess.Cluster) int {
 	return max(c.WaitCount(c.Primary), c.Primary.Commits.Required)
 }
 
-// movable says that a replica of the primary can follow another server immediately.
+// movable reports whether a replica of the primary can follow another server immediately.
 func movable(c *assess.Cluster, r, to *assess.Server) bool {
 	if !r.Replicates() || !r.MayBeMoved() || c.Downtime(r.Addr) != nil {
 		return false
@@ -86,13 +86,13 @@ func replicasToMove(p *Planner) []topology.Addr {
 	})
 }
 
-// regroupOver says that the time limit of the regrouping has passed.
+// regroupOver reports whether the time limit of the regrouping has passed.
 func regroupOver(p *Planner) bool {
 	half := p.In.Deadline.Sub(p.In.At) / 2
 	return !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline().Add(-max(half, 2*half-regroupMost)))
 }
 
-// whyNotReady says why a pause of writes would take long now; nil if it would not.
+// whyNotReady returns the reason why a pause of writes would take long now; nil if it would not.
 func whyNotReady(p *Planner) *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	if !from.Fresh() || !to.Fresh() {

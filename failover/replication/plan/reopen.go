@@ -43,8 +43,8 @@ func (p *Planner) reopenIfStalled() {
 	p.add(model.Step{Kind: model.BeginReopening, Target: p.In.From, Reason: p.whyReversed()})
 }
 
-// isDelayed says that the next stage waits, or has already failed or timed out. Any other stage is
-// about as fast as a reopening.
+// isDelayed reports whether the next stage waits, or has already failed or timed out. Any other
+// stage is about as fast as a reopening.
 func (p *Planner) isDelayed() bool {
 	stages := p.guarded()
 	if len(stages) == 0 || p.age() < attemptWait.D() {
@@ -161,8 +161,9 @@ func (p *Planner) cancel() {
 	}
 }
 
-// whyCancelWaits says why a cancelled recovery must stay open; nil if it can end. Its end would
-// route writes to the old primary, and no later failover would consider a target without a source.
+// whyCancelWaits returns the reason why a cancelled recovery must stay open; nil if it can end. Its
+// end would route writes to the old primary, and no later failover would consider a target without
+// a source.
 func (p *Planner) whyCancelWaits() *reason.Reason {
 	isAway := p.IsDead(p.In.From) || (p.In.Kind == model.KindFailover && !p.Primary.Fresh())
 	if isAway && !p.In.Regroups() {
@@ -185,8 +186,8 @@ func (p *Planner) endLeavingReadOnly(obstacle string) {
 	p.add(append([]model.Step{end}, p.restoreReceivers()...)...)
 }
 
-// DescribeCancel says what happens to writes if the open recovery is cancelled now, and whether it
-// then ends by itself.
+// DescribeCancel describes what happens to writes if the open recovery is cancelled now, and
+// whether it then ends by itself.
 func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
 	p, no := NewPlanner(c), guard.RefuseWritable(c, guard.Cancellation)
 	switch stays := p.whyCancelWaits(); {

@@ -12,7 +12,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// movedUnder says that the recovery made the old primary a replica of the target. If each
+// movedUnder reports whether the recovery made the old primary a replica of the target. If each
 // replicates from the other, they were a ring before and stay one.
 func movedUnder(p *Planner, from, to *assess.Server) bool {
 	ring := p.RingPartner() != nil && to.Fresh()
@@ -33,7 +33,7 @@ func followAgain(p *Planner, from, to *assess.Server) []model.Step {
 	return []model.Step{back}
 }
 
-// hasDiverged says that a replica has transactions that the old primary lacks. While the old
+// hasDiverged reports whether a replica has transactions that the old primary lacks. While the old
 // primary accepts writes, a replica that was read later may have more of them, which is no
 // divergence.
 func hasDiverged(p *Planner, i, from *assess.Server) bool {
@@ -106,7 +106,7 @@ func reopen(p *Planner, why string) string {
 	return why
 }
 
-// isWithinRetryWindow says that the recovery is younger than [Patience].
+// isWithinRetryWindow reports whether the recovery is younger than [Patience].
 func isWithinRetryWindow(p *Planner) bool {
 	return p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
 }

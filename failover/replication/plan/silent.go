@@ -77,8 +77,8 @@ func (p *Planner) preventMajority() (steps []model.Step, obstacle *reason.Reason
 	return steps, p.DescribeConfirmers(hasLeft)
 }
 
-// willHaveLeft says that a server does not replicate from the old primary after the planned stages
-// and further steps.
+// willHaveLeft reports whether a server does not replicate from the old primary after the planned
+// stages and further steps.
 func (p *Planner) willHaveLeft(i *assess.Server, steps []model.Step) bool {
 	for range p.Servers { // a ring has no end
 		switch {

@@ -14,8 +14,8 @@ import (
 	"github.com/remora-ha/remora/failover/replication/promotion"
 )
 
-// hasFailed says that From is dead, or that it has lost transactions and all replicas show how many
-// of them remain. A To without a source has already received them, and no later failover would
+// hasFailed reports whether From is dead, or it has lost transactions and all replicas show how
+// many of them remain. A To without a source has already received them, and no later failover would
 // consider it.
 func (p *Planner) hasFailed() bool {
 	return p.IsDead(p.In.From) || (p.HasLostData().Answer == assess.Yes &&
@@ -27,10 +27,10 @@ func (p *Planner) isTargetDetached() bool {
 	return to.Fresh() && !to.IsReplica()
 }
 
-// continuesAsFailover says that a switchover whose From has failed promotes To with what it has
-// received: if that loses nothing, if an operator accepts the loss, or if the policy would start a
-// failover. A From that accepts no connections may be disconnected only for a moment. It has until
-// the deadline to return with its last transactions.
+// continuesAsFailover reports whether a switchover whose From has failed promotes To with what it
+// has received: if that loses nothing, if an operator accepts the loss, or if the policy would
+// start a failover. A From that accepts no connections may be disconnected only for a moment. It
+// has until the deadline to return with its last transactions.
 func (p *Planner) continuesAsFailover() bool {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	hasLost := p.HasLostData().Answer != assess.No
@@ -50,7 +50,7 @@ func (p *Planner) continuesAsFailover() bool {
 		(from.HasEnded() || from.Fresh() || !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()))
 }
 
-// whyRollBack says why the switchover cannot continue; nil if it can.
+// whyRollBack returns the reason why the switchover cannot continue; nil if it can.
 func whyRollBack(p *Planner) *reason.Reason {
 	if v := p.HasLostData(); v.Answer != assess.No {
 		return reason.New(v.Message)
@@ -178,9 +178,9 @@ func (p *Planner) switchover() {
 	p.afterRoute()
 }
 
-// lostByPromotion says that the target is open without transactions of the closed old primary;
-// nil otherwise. A late statement of a former leader can open it during a rollback. It has no
-// clients yet, so the rollback can go on.
+// lostByPromotion returns a reason if the target is writable without transactions of the read-only
+// old primary; nil otherwise. A late statement of a former leader can make it writable during a
+// rollback. It has no clients yet, so the rollback can go on.
 func (p *Planner) lostByPromotion() *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	wasOpenedLate := p.IsPastPointOfNoReturn() && p.FirstSeen.Unpromoted

@@ -55,7 +55,7 @@ func (p *Planner) waitsFor(i *assess.Server) (first, afterLast int) {
 	return first, afterLast
 }
 
-// isAboutToRollBack says that the recovery ends on its old primary, and waits for nothing.
+// isAboutToRollBack reports whether the recovery ends on its old primary, and waits for nothing.
 func (p *Planner) isAboutToRollBack() bool {
 	waits := slices.ContainsFunc(slices.Concat(p.stages...), func(s model.Step) bool { return s.OnlyWaits })
 	return !waits && p.planned(model.RollBack, p.In.From)
@@ -83,7 +83,8 @@ func (p *Planner) shouldRelax(i *assess.Server) bool {
 	return t.IsMeasured && t.Usual >= worthRelaxing && p.mayRelax(i)
 }
 
-// mayRelax says that the recovery would still have a primary after a restart of a relaxed server.
+// mayRelax reports whether the recovery would still have a primary after a restart of a relaxed
+// server.
 func (p *Planner) mayRelax(i *assess.Server) bool {
 	spares := p.SpareCopies(i)
 	if len(spares) == 0 || !p.replacesFailedPrimary {

@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// remedyForUnavailable says what ends a refusal that another server causes.
+// remedyForUnavailable describes what ends a refusal that another server causes.
 func remedyForUnavailable(q Criteria) string {
 	if q.Open {
 		return "start each unavailable server. To accept the loss of a server's transactions instead, set " +
@@ -75,7 +75,7 @@ func (ch *Choice) refuseLoss() {
 	ch.refuseUnsure(refuse, start)
 }
 
-// isFirstCheck says that no failover has been started on the last reading of the primary.
+// isFirstCheck reports whether no failover has been started on the last reading of the primary.
 func (ch *Choice) isFirstCheck() bool {
 	return !ch.Request.Open || ch.IsInterruptedSwitchover(ch.Best.Server)
 }

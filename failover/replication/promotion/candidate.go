@@ -19,13 +19,13 @@ type Criteria struct {
 	Force  bool          // a new request, which may waive every rule that can be waived
 	Target topology.Addr // only this server may be chosen; empty: the best one
 	Open   bool          // an intent is open: conditions for starting a recovery do not count any more
-	// MayCatchUp says that a switchover waits for a lagging target that makes progress.
+	// MayCatchUp is true if a switchover waits for a lagging target that makes progress.
 	MayCatchUp bool
 	// waived are the rules that the open intent has waived.
 	waived model.Waived
 }
 
-// mayWaive says that a rule need not apply.
+// mayWaive reports whether the request is forced, or its recovery has waived a rule.
 func (q Criteria) mayWaive(rule string) bool { return q.Force || q.waived.Has(rule) }
 
 func (q Criteria) mayWaiveAny() bool { return q.Force || len(q.waived) > 0 }
@@ -61,7 +61,7 @@ type Candidate struct {
 	lacks     string // a database of the primary that it does not have
 
 	Refusals []model.Refusal
-	// MustBeNamed says that it has errant transactions, and that no operator has named it. They would
+	// MustBeNamed is true if it has errant transactions, and no operator has named it. They would
 	// replicate to all servers, so force alone does not promote it.
 	MustBeNamed bool
 	comparison
@@ -77,18 +77,19 @@ type comparison struct {
 	lost             []topology.Addr // replicas that could not follow it
 }
 
-// Fits says that no rule forbids the promotion of a candidate, except those that may be waived.
+// Fits reports whether no rule forbids the promotion of a candidate, except those that may be
+// waived.
 func (s *selection) Fits(x *Candidate) bool {
 	applies := func(r model.Refusal) bool { return !r.Overridable || !s.Request.mayWaive(r.Rule) }
 	return !x.MustBeNamed && !slices.ContainsFunc(x.Refusals, applies)
 }
 
-// Refused says whether a rule forbids its promotion.
+// Refused reports whether a rule forbids its promotion.
 func (x *Candidate) Refused(rule string) bool {
 	return slices.ContainsFunc(x.Refusals, func(r model.Refusal) bool { return r.Rule == rule })
 }
 
-// foreign says that its transactions are not from this cluster.
+// foreign reports whether the transactions of the candidate are not from this cluster.
 func (x *Candidate) foreign() bool {
 	return x.Refused(model.RuleNoReplica) || x.Refused(model.RuleMember) || x.Refused(model.RuleFlavor)
 }
@@ -111,7 +112,7 @@ func newSelection(c *assess.Cluster, q Criteria) *selection {
 	return s
 }
 
-// canBeMoved says that a server can be made a replica of a new primary.
+// canBeMoved reports whether a server can be made a replica of a new primary.
 func canBeMoved(c *assess.Cluster, x *Candidate) bool {
 	return x.Fresh() && x.IsReplica() && c.Related(x.Addr) && x.Record.Cloning == nil
 }
@@ -190,8 +191,8 @@ func (s *selection) describe(x *Candidate) model.Candidate {
 	return c
 }
 
-// whyLost says why Remora cannot rely on a replica to follow a candidate; nil if it can. In a
-// switchover, all replicas catch up first.
+// whyLost returns the reason why Remora cannot rely on a replica to follow a candidate; nil if it
+// can. In a switchover, all replicas catch up first.
 func (s *selection) whyLost(o, x *Candidate) *reason.Reason {
 	p := o.Below(x.Server)
 	if v := p.Follows(); v.Answer != assess.Yes || s.Request.Kind == model.KindSwitchover {

@@ -29,7 +29,7 @@ type Choice struct {
 	Overridden []model.Refusal
 }
 
-// Ok says that the best may be promoted.
+// Ok reports whether there is a best candidate, and no refusal prevents its promotion.
 func (ch *Choice) Ok() bool { return ch.Best != nil && len(ch.Refusals) == 0 }
 
 // Choose ranks the candidates and picks one.
@@ -190,7 +190,7 @@ func Candidates(c *assess.Cluster) []model.Candidate {
 	return ch.List()
 }
 
-// Eligible says that a candidate can be chosen.
+// Eligible reports whether a candidate can be chosen.
 func (s *selection) Eligible(x *Candidate) bool {
 	return s.Fits(x) && (s.Request.Target == "" || s.Request.Target == x.Addr)
 }

@@ -64,8 +64,8 @@ func (s *selection) findDonors(sources []*Candidate) {
 	}
 }
 
-// keepsReceiving says that a candidate may lack transactions of its donor only because it was read
-// earlier, while the primary was writing.
+// keepsReceiving reports whether a candidate may lack transactions of its donor only because it was
+// read earlier, while the primary was writing.
 func (s *selection) keepsReceiving(x *Candidate) bool {
 	return s.Intent == nil && x.Receives(s.PrimaryAddr) && x.ReadAt.Before(x.donor.ReadAt)
 }
@@ -89,9 +89,9 @@ func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 	return donor
 }
 
-// serves says that x can replicate from a donor until it has all that the donor received. The donor
-// sends what it has applied, so it must be able to apply the rest. The donor's own positioning does
-// not matter if its log has GTIDs.
+// serves reports whether x can replicate from a donor until it has all that the donor received. The
+// donor sends what it has applied, so it must be able to apply the rest. The donor's own
+// positioning does not matter if its log has GTIDs.
 func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 	logsGTIDs := donor.LogsReplicated && (donor.GTIDMode == "ON" || !donor.Refused(model.RuleGTID))
 	if !logsGTIDs || !donor.Errant.Empty() || donor.HasRestartedWhileRelaxed() {
@@ -108,7 +108,7 @@ func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 	return x.Below(donor.Server).FollowsAfterApplying().Answer == assess.Yes
 }
 
-// isBelowRecordedFilter says that a server has missed rows of the primary on their way to it.
+// isBelowRecordedFilter reports whether a server has missed rows of the primary on their way to it.
 func isBelowRecordedFilter(c *assess.Cluster, s *assess.Server) bool {
 	return slices.ContainsFunc(s.Record.Taints, func(x model.Taint) bool {
 		return x.Primary == c.PrimaryAddr && x.Reason == model.SourceWasFiltered

@@ -22,8 +22,8 @@ const (
 	resendTime = 50 * time.Microsecond
 )
 
-// CanCatchUp says that a candidate is working through a backlog at a known speed. Once a switchover
-// waits for it, one slow transaction does not change that.
+// CanCatchUp reports whether a candidate is working through a backlog at a known speed. Once a
+// switchover waits for it, one slow transaction does not change that.
 func (s *selection) CanCatchUp(x *Candidate) bool {
 	isAwaited := s.Preparation != nil && s.Preparation.Target == x.Addr
 	return x.Unapplied() > 0 && (x.applyTime.IsMeasured || isAwaited)

@@ -81,7 +81,7 @@ func DescribeOverridden(cluster string, promoted topology.Addr, list []model.Ref
 	}
 }
 
-// LosesRows says that overriding a refusal can lose more than the newest transactions.
+// LosesRows reports whether overriding a refusal can lose more than the newest transactions.
 func LosesRows(r model.Refusal) bool { return overrides[r.Rule].cost == losesRows }
 
 // costs lists what a forced promotion of a candidate costs, the worst first.
@@ -106,7 +106,7 @@ func (s *selection) CompareCosts(a, b *Candidate) int {
 	return slices.Compare(a.costs(), b.costs())
 }
 
-// isNamed says that an operator has named the candidate as the new primary.
+// isNamed reports whether an operator has named the candidate as the new primary.
 func (s *selection) isNamed(x *Candidate) bool {
 	if s.Request.Target == x.Addr {
 		return true

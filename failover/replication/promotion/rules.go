@@ -71,7 +71,7 @@ type promotionRule struct {
 	remedy func(s *selection, x *Candidate) string
 }
 
-// phase says when a rule is evaluated: some rules depend on the results of others.
+// phase describes when a rule is evaluated: some rules depend on the results of others.
 type phase int
 
 const (

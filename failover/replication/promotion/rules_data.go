@@ -171,7 +171,7 @@ func lagsTooMuch(s *selection, x *Candidate) *reason.Reason {
 	}
 }
 
-// beginsSwitchover says that a switchover is requested and has not started.
+// beginsSwitchover reports whether a switchover is requested and has not started.
 func (s *selection) beginsSwitchover() bool {
 	return s.Request.Kind == model.KindSwitchover && !s.Request.Open
 }

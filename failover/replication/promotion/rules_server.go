@@ -72,7 +72,7 @@ func inOtherRegion(s *selection, x *Candidate) *reason.Reason {
 		x.Addr, x.rule.Region, s.PrimaryAddr, from)
 }
 
-// Crosses says that two data centers or regions are known and differ.
+// Crosses reports whether two data centers or regions are known and differ.
 func Crosses(from, to string) bool { return from != "" && to != "" && from != to }
 
 func tooNew(s *selection, x *Candidate) *reason.Reason {
@@ -177,7 +177,7 @@ func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []
 	return list, behind
 }
 
-// couldAcknowledge says that o would acknowledge the writes of x if it could follow x.
+// couldAcknowledge reports whether o would acknowledge the writes of x if it could follow x.
 func (s *selection) couldAcknowledge(o, x *Candidate) bool {
 	if o == x || !o.CanAcknowledge() || o.IsLeftAlone() {
 		return false

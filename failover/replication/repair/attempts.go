@@ -9,8 +9,9 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// IsExhausted says that a step was attempted as often as the policy allows, or cannot succeed. A
-// reconnect has no limit, because its cause is outside of the replica and can end at any time.
+// IsExhausted reports whether a step was attempted as often as the policy allows, or cannot
+// succeed. A reconnect has no limit, because its cause is outside of the replica and can end at any
+// time.
 func IsExhausted(c *assess.Cluster, step model.Step) bool {
 	t := c.LastTry(step)
 	if t == nil {
@@ -19,8 +20,8 @@ func IsExhausted(c *assess.Cluster, step model.Step) bool {
 	return t.Solution != "" || (t.Count >= policy.RepairAttempts && !step.Reconnect)
 }
 
-// Due says whether a repair may run now. The wait doubles after each attempt, except for the
-// untiring repairs.
+// Due reports whether a repair may run now. The wait doubles after each attempt, except for steps
+// that are retried forever.
 func Due(c *assess.Cluster, step model.Step) bool {
 	t := c.LastTry(step)
 	if t == nil {

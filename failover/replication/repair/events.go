@@ -40,7 +40,7 @@ func enableEvents(c *assess.Cluster) (model.Step, bool) {
 		!awaitsEventsOf(c, due.From)
 }
 
-// awaitsEventsOf says that a server has become read-only, and that its events are being listed.
+// awaitsEventsOf reports whether a server has become read-only, and its events are being listed.
 func awaitsEventsOf(c *assess.Cluster, a topology.Addr) bool {
 	i := c.Server(a)
 	if !i.Fresh() || i.TakesChanges() || i.EventsError+i.Unread != "" {

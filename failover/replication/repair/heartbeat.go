@@ -58,8 +58,8 @@ func indirectPasswordRepair(c *assess.Cluster) []model.Step {
 	return nil
 }
 
-// isNewPasswordAccepted says that no replica with the new password gets "access denied". Otherwise
-// that password would break the next replica too.
+// isNewPasswordAccepted reports whether no replica with the new password gets "access denied".
+// Otherwise that password would break the next replica too.
 func isNewPasswordAccepted(c *assess.Cluster) bool {
 	return !slices.ContainsFunc(c.Servers, func(r *assess.Server) bool {
 		return r.Fresh() && !hasOldPassword(c, r) &&
@@ -69,8 +69,8 @@ func isNewPasswordAccepted(c *assess.Cluster) bool {
 	})
 }
 
-// WrongHeartbeatPeriod says that a replica gets no heartbeats, or less often than the policy
-// requires. It is nil if the interval is correct or unknown.
+// WrongHeartbeatPeriod returns a reason if a replica gets no replication heartbeats, or less often
+// than the policy requires. It is nil if the interval is correct or unknown.
 func WrongHeartbeatPeriod(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	src, want := r.ChannelTo(c.PrimaryAddr), c.Policy.Detection.HeartbeatPeriod
 	if !r.Fresh() || r.IsGroupMember() {
@@ -93,9 +93,9 @@ func WrongHeartbeatPeriod(c *assess.Cluster, r *assess.Server) *reason.Reason {
 // keepsUp is the maximum lag of a replica that is reconnected only to change a setting.
 const keepsUp = time.Second
 
-// canBeRepointed says that a repoint to the present source is harmless: the replica uses GTID and
-// does not lag, no commit needs its acknowledgement, and its relay log is kept or quickly fetched
-// again. On MariaDB that excludes delayed replicas.
+// canBeRepointed reports whether a repoint to the present source is harmless: the replica uses GTID
+// and does not lag, no commit needs its acknowledgement, and its relay log is kept or quickly
+// fetched again. On MariaDB that excludes delayed replicas.
 func canBeRepointed(c *assess.Cluster, r *assess.Server) bool {
 	src := r.ChannelTo(c.PrimaryAddr)
 	lag, known := r.Lag()
@@ -111,13 +111,13 @@ func canBeRepointed(c *assess.Cluster, r *assess.Server) bool {
 	return known && lag-src.Delay.D() <= keepsUp && !losesDelayedEvents
 }
 
-// hasOldPassword says that a replica needs the current replication password, and may get it.
+// hasOldPassword reports whether a replica needs the current replication password, and may get it.
 func hasOldPassword(c *assess.Cluster, r *assess.Server) bool {
 	return r.Record.HasOldPassword && !slices.Contains(c.Untrusted, r.Addr)
 }
 
-// isRepointHarmless says that a replica is in service and so current that it can do without its
-// relay log.
+// isRepointHarmless reports whether a replica is in service and so current that it can do without
+// its relay log.
 func isRepointHarmless(c *assess.Cluster, r *assess.Server) bool {
 	if r.IsLeftAlone() || c.Downtime(r.Addr) != nil || c.ActiveRejoin(r.Addr) != nil {
 		return false

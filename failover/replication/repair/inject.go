@@ -32,7 +32,7 @@ func injectExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	}, !extra.Empty()
 }
 
-// WhyNotInject says why errant transactions cannot be injected; nil if they can.
+// WhyNotInject returns the reason why errant transactions cannot be injected; nil if they can.
 func WhyNotInject(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	extra := i.Errant
 	switch {

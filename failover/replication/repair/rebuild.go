@@ -9,7 +9,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/reason"
 )
 
-// RefuseRebuild says why the data of a standby must not be replaced by a copy of its upstream now.
+// RefuseRebuild returns the reason why the data of a standby must not be replaced by a copy of its
+// upstream now.
 func RefuseRebuild(c *assess.Cluster, allowsLoss bool) *model.Refusal {
 	no := func(rule, remedy, format string, args ...any) *model.Refusal {
 		return &model.Refusal{Rule: rule, Message: fmt.Sprintf(format, args...), Remedy: remedy}

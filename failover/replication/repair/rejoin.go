@@ -88,14 +88,14 @@ func refuseCloneFromPrimary(c *assess.Cluster, i *assess.Server) *model.Refusal 
 	return nil
 }
 
-// AdviseRemovingLogFilters says how to make the primary log all databases without a failover.
+// AdviseRemovingLogFilters describes how to make the primary log all databases without a failover.
 func AdviseRemovingLogFilters(c *assess.Cluster) string {
 	return fmt.Sprintf("first remove binlog_do_db and binlog_ignore_db from the option file of %s, and restart that "+
 		"server while the cluster is paused", c.PrimaryAddr)
 }
 
-// CloneWouldWait says that MySQL's CLONE would delete the data of a server and then wait for the
-// commits of the primary, which wait for a replica.
+// CloneWouldWait reports whether MySQL's CLONE would delete the data of a server and then wait for
+// the commits of the primary, which wait for a replica.
 func CloneWouldWait(c *assess.Cluster, i *assess.Server) bool {
 	return c.Traits.CanClone && c.Policy.Clone.Command == "" && donorFor(c, i) == c.PrimaryAddr &&
 		c.Primary.HasWaitingCommits()
@@ -160,8 +160,9 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r model.RejoinRequest) ([
 	}), nil
 }
 
-// PredictRejoinFailure says why a rejoin would fail as it has before; nil if Remora has seen no
-// such failure. The command still tries, because an operator may have removed the reason.
+// PredictRejoinFailure returns the refusal that a rejoin would get later, by the saved transactions
+// and by earlier attempts; nil if there is none. The command still tries, because an operator may
+// have removed the reason.
 func PredictRejoinFailure(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
 	i := c.Server(r.Server)
 	saved := c.SavingsOf(i.Addr, c.ExtraOf(i))
@@ -269,7 +270,8 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r model.RejoinRequest
 	return nil
 }
 
-// refuseClone says why a server cannot get a copy. An empty donor lets Remora choose one.
+// refuseClone returns the reason why a server cannot get a copy. An empty donor lets Remora choose
+// one.
 func refuseClone(c *assess.Cluster, i *assess.Server, donor topology.Addr) *model.Refusal {
 	no := func(rule, remedy, format string, args ...any) *model.Refusal {
 		return &model.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: remedy}
@@ -326,7 +328,7 @@ func whyNoClone(c *assess.Cluster, i *assess.Server) *reason.Reason {
 		"MariaDB has no built-in clone feature, and the policy for cluster %s has no clone.command", c.Snapshot.Cluster)
 }
 
-// replaceAllData says how a server gets the data of the primary if nothing else is possible.
+// replaceAllData describes how a server gets the data of the primary if nothing else is possible.
 func replaceAllData(c *assess.Cluster, i *assess.Server) string {
 	if whyNoClone(c, i) == nil {
 		return "replace all data with --clone"

@@ -98,7 +98,8 @@ func repairServer(c *assess.Cluster, i *assess.Server, add func(step model.Step,
 	}
 }
 
-// mayBeMember says that a server is in a group, or may be joining that of the primary.
+// mayBeMember reports whether a server is in a Galera or Group Replication group, or may be joining
+// that of the primary.
 func mayBeMember(c *assess.Cluster, i *assess.Server) bool {
 	return i.IsGroupMember() || (c.Primary.IsGroupMember() && !i.IsReplica())
 }
@@ -113,7 +114,7 @@ func allowed(c *assess.Cluster, steps []model.Step) (list []model.Step) {
 	return list
 }
 
-// commitsWaitFor says that commits are blocked, and that a repair connects a replica that could
+// commitsWaitFor reports whether commits are blocked, and a repair connects a replica that could
 // acknowledge them. The first attempt ends no sessions, because it or another replica may be
 // enough. Repairs after a replication error keep their limit of attempts.
 func commitsWaitFor(c *assess.Cluster, s model.Step) bool {
@@ -132,7 +133,7 @@ func commitsWaitFor(c *assess.Cluster, s model.Step) bool {
 	return tried.Failed() && tried.Solution == ""
 }
 
-// undoesMove says that a repair would disturb an operator's move, or start a replica that an
+// undoesMove reports whether a repair would disturb an operator's move, or start a replica that an
 // operator has stopped or detached.
 func undoesMove(c *assess.Cluster, s model.Step) bool {
 	_, starts := s.Starts()
@@ -271,8 +272,8 @@ func sourceFor(c *assess.Cluster, i *assess.Server) (source topology.Addr, why *
 	return "", nil
 }
 
-// couldReleaseCommits says that commits wait, that a replica at the end of a chain could
-// acknowledge them, and that the policy lets Remora move it.
+// couldReleaseCommits reports whether commits wait, that a replica at the end of a chain could
+// acknowledge them, and the policy lets Remora move it.
 func couldReleaseCommits(c *assess.Cluster, i *assess.Server) bool {
 	if !c.Policy.Repair.Orphans || c.Policy.Durability != policy.SemiSync {
 		return false
@@ -281,14 +282,14 @@ func couldReleaseCommits(c *assess.Cluster, i *assess.Server) bool {
 	return areCommitsBlocked && i.Channel().SQL == topology.ThreadYes && i.Below(c.Primary).WouldAcknowledge()
 }
 
-// canFollowPrimary says that a server can replicate from the primary: it has no errant
+// canFollowPrimary reports whether a server can replicate from the primary: it has no errant
 // transactions and can apply what the primary writes. As in a recovery, a replica with a taint
 // stays a replica, and may acknowledge. A failover then accounts for it like for any other.
 func canFollowPrimary(c *assess.Cluster, i *assess.Server) bool {
 	return i.Below(c.Primary).CanMove() && (i.IsReplica() || c.RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil)
 }
 
-// wrongSource says what is wrong with the source of a replica. It is nil if the replica
+// wrongSource describes what is wrong with the source of a replica. It is nil if the replica
 // replicates from the primary, directly or through a chain that an operator has configured.
 func wrongSource(c *assess.Cluster, i, source *assess.Server) *reason.Reason {
 	switch {
@@ -331,8 +332,8 @@ func newSourceFor(c *assess.Cluster, orphan *assess.Server) topology.Addr {
 	return c.PrimaryAddr
 }
 
-// fences says that a repair sets a server read-only that accepts writes next to the primary. A
-// pause does not prevent that, because there must be one writer.
+// fences reports whether a repair sets a server read-only that accepts writes next to the primary.
+// A pause does not prevent that, because there must be one writer.
 func fences(c *assess.Cluster, s model.Step) bool {
 	i := c.Server(s.Target)
 	return s.Kind == model.SetReadOnly && i.TakesChanges() && !i.IsReplica()

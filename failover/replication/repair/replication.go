@@ -97,9 +97,9 @@ func whyReconnect(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	return nil
 }
 
-// WhyNotRestart says why stopped replication is not started; nil if it is. On MariaDB a start
-// discards the relay log if both threads are stopped, so the source must be healthy and have its
-// content.
+// WhyNotRestart returns the reason why stopped replication is not started; nil if it is. On MariaDB
+// a start discards the relay log if both threads are stopped, so the source must be healthy and
+// have its content.
 func WhyNotRestart(c *assess.Cluster, i *assess.Server, src *assess.Channel) *reason.Reason {
 	stops := src.Stops
 	source := c.Server(c.SourceOf(i.Addr))
@@ -137,7 +137,7 @@ func describeLeftStopped(c *assess.Cluster, i *assess.Server) string {
 	return "it was stopped manually and will stay stopped, because `repair.stopped` is set to `leave`"
 }
 
-// describeGrace says when Remora starts replication that somebody stopped a moment ago.
+// describeGrace describes when Remora starts replication that somebody stopped a moment ago.
 func describeGrace(c *assess.Cluster) string {
 	if r := c.RefuseInactive(); r != nil {
 		return "it was stopped manually; " + r.Message
@@ -164,7 +164,7 @@ func whyNotFollow(c *assess.Cluster, i, source *assess.Server) *reason.Reason {
 	return nil
 }
 
-// stoppedByRecovery says that a recovery stopped a replica and could not start it again.
+// stoppedByRecovery reports whether a recovery stopped a replica and could not start it again.
 func stoppedByRecovery(c *assess.Cluster, i *assess.Server) bool {
 	return c.UsesGTID && i.Record.StoppedBy != ""
 }
@@ -175,9 +175,9 @@ func stoppedFor(c *assess.Cluster, i *assess.Server) time.Duration {
 	return max(lastsFor(c, "ReplicationStopped", i.Addr), lastsFor(c, "ReplicationBroken", i.Addr))
 }
 
-// NeedsRepairByHand says that errors stopped a replica and a start does not help. If the source was
-// an intermediate primary that lacked the next transaction, the new source may have it. So may a
-// primary that was still a replica at the time of the error.
+// NeedsRepairByHand reports whether errors stopped a replica and a start does not help. If the
+// source was an intermediate primary that lacked the next transaction, the new source may have it.
+// So may a primary that was still a replica at the time of the error.
 func NeedsRepairByHand(c *assess.Cluster, i *assess.Server, stops []assess.Stop) bool {
 	if len(stops) == 0 {
 		return false
@@ -189,7 +189,7 @@ func NeedsRepairByHand(c *assess.Cluster, i *assess.Server, stops []assess.Stop)
 	return c.SourceOf(i.Addr) == c.PrimaryAddr && !wasAheadOfPrimary(c, i) && !hasOldPosition(c, i)
 }
 
-// wasAheadOfPrimary says that a replica stopped during the last recovery, and that the new primary
+// wasAheadOfPrimary reports whether a replica stopped during the last recovery, and the new primary
 // has its position and all later transactions now.
 func wasAheadOfPrimary(c *assess.Cluster, i *assess.Server) bool {
 	if !stoppedByRecovery(c, i) || !c.Primary.Fresh() {
@@ -215,8 +215,8 @@ func openPrimary(c *assess.Cluster) (model.Step, bool) {
 	return step, no == nil
 }
 
-// WhyNotOpen says why a read-only writer stays read-only; nil if it becomes writable. A pause
-// comes last, because its end does not remove the other reasons.
+// WhyNotOpen returns the reason why a read-only writer stays read-only; nil if it becomes writable.
+// A pause comes last, because its end does not remove the other reasons.
 func WhyNotOpen(c *assess.Cluster) *reason.Reason {
 	r := c.RefuseInactive()
 	if r != nil && c.Observed {

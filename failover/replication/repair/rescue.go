@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 )
 
-// IsRevertedAutomatically says that Remora reverts the extra transactions of an old primary without
-// an operator, and has not given up.
+// IsRevertedAutomatically reports whether Remora reverts the extra transactions of an old primary
+// without an operator, and has not given up.
 func IsRevertedAutomatically(c *assess.Cluster, i *assess.Server, extra gtid.Set) bool {
 	return c.Policy.Rejoin != policy.RejoinManual && c.MayBeReverted(i.Addr, extra) &&
 		!IsExhausted(c, model.Step{Kind: model.Discard, Target: i.Addr})
@@ -37,7 +37,7 @@ func autoRevert(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
 	}, true
 }
 
-// DescribeSavedTransactions says whether the extra transactions of a server are saved.
+// DescribeSavedTransactions describes whether the extra transactions of a server are saved.
 func DescribeSavedTransactions(c *assess.Cluster, i *assess.Server, set gtid.Set) string {
 	s, subject := c.SavingsOf(i.Addr, set), "these transactions are "
 	if set.Count() == 1 {

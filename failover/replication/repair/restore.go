@@ -65,7 +65,8 @@ func syncingRepairs(c *assess.Cluster) (steps []model.Step) {
 	return steps
 }
 
-// hasNothingToRelax says that an earlier attempt has found a person's settings relaxed already.
+// hasNothingToRelax reports whether an earlier attempt has found a person's settings relaxed
+// already.
 func hasNothingToRelax(c *assess.Cluster, i *assess.Server) bool {
 	t := c.LastTry(model.Step{Kind: model.RelaxSyncing, Target: i.Addr})
 	return i.MayLoseCommits && t != nil && t.Last.After(c.Preparation.Since)

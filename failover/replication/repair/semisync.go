@@ -47,7 +47,7 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 	return []model.Step{{Kind: model.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan, Reason: why}}
 }
 
-// hasLostConnection says that a replica did not connect again after a change of semi-sync.
+// hasLostConnection reports whether a replica did not connect again after a change of semi-sync.
 func hasLostConnection(c *assess.Cluster) bool {
 	return slices.ContainsFunc(c.DirectReplicas, func(r *assess.Server) bool {
 		return r.Fresh() && !r.Receives(c.PrimaryAddr) && c.LastTry(model.Step{Kind: model.SetSemiSync, Target: r.Addr,
@@ -115,13 +115,13 @@ func sourceAdjustment(c *assess.Cluster) (*model.SemiSyncPlan, string) {
 	return nil, ""
 }
 
-// mayLackAcknowledgers says that an operator has accepted at the promotion that commits wait for
-// fewer replicas, until enough have returned.
+// mayLackAcknowledgers reports whether an operator has accepted at the promotion that commits wait
+// for fewer replicas, until enough have returned.
 func mayLackAcknowledgers(c *assess.Cluster) bool {
 	return c.Promotion() != nil && c.Promotion().Waived.AllowsFewerAcknowledgers()
 }
 
-// isNeeded says that a delayed replica still acknowledges, and that commits would be blocked
+// isNeeded reports whether a delayed replica still acknowledges, and commits would be blocked
 // without it.
 func isNeeded(c *assess.Cluster, r *assess.Server) bool {
 	return r.IsDelayed() && r.IsSemiSyncReplica() &&
@@ -132,7 +132,7 @@ func isNeeded(c *assess.Cluster, r *assess.Server) bool {
 // effect.
 const BlockedCode = "PrimarySemiSyncBlocked"
 
-// BlockedResolution says what Remora will do about blocked commits.
+// BlockedResolution describes what Remora will do about blocked commits.
 func BlockedResolution(c *assess.Cluster) string {
 	rest := c.Policy.SemiSync.DegradeAfter.D() - lastsFor(c, BlockedCode, c.PrimaryAddr)
 	switch {
@@ -157,8 +157,8 @@ func BlockedResolution(c *assess.Cluster) string {
 	}
 }
 
-// WhySemiSyncDiffers says why a replica does not acknowledge what it receives, or waits for
-// acknowledgements itself; nil if its settings match the policy.
+// WhySemiSyncDiffers returns the reason why a replica does not acknowledge what it receives, or
+// waits for acknowledgements itself; nil if its settings match the policy.
 func WhySemiSyncDiffers(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	if !r.Fresh() || r.IsGroupMember() || (r.Record.Cloning != nil && !r.Receives(c.PrimaryAddr)) {
 		return nil
@@ -181,7 +181,7 @@ func WhySemiSyncDiffers(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	return nil
 }
 
-// mayChangeSemiSync says that neither commits nor the durability fence depend on the present
+// mayChangeSemiSync reports whether neither commits nor the durability fence depend on the present
 // setting of a replica.
 func mayChangeSemiSync(c *assess.Cluster, r *assess.Server) bool {
 	if !mayReconnect(c, r) && !waitsAsSource(c, r) {
@@ -190,7 +190,7 @@ func mayChangeSemiSync(c *assess.Cluster, r *assess.Server) bool {
 	return !isNeeded(c, r) && len(c.ProxiesStillWritingTo(r)) == 0
 }
 
-// mayReconnect says that a replica can do without its source for a moment.
+// mayReconnect reports whether a replica can do without its source for a moment.
 func mayReconnect(c *assess.Cluster, r *assess.Server) bool {
 	src := r.ChannelTo(c.PrimaryAddr)
 	if !r.Receives(c.PrimaryAddr) || src.SQL != topology.ThreadYes || c.Downtime(r.Addr) != nil {
@@ -201,8 +201,8 @@ func mayReconnect(c *assess.Cluster, r *assess.Server) bool {
 	return isCurrent && c.WouldDisconnect(r, c.PrimaryAddr) == nil
 }
 
-// waitsAsSource says that the only wrong setting of a replica is that it waits for acknowledgements
-// itself. That can block its applier, and can be changed without a new connection.
+// waitsAsSource reports whether the only wrong setting of a replica is that it waits for
+// acknowledgements itself. That can block its applier, and can be changed without a new connection.
 func waitsAsSource(c *assess.Cluster, r *assess.Server) bool {
 	plan := c.ReplicaSemiSync(r)
 	return c.Downtime(r.Addr) == nil && r.Commits.IsEnabled && plan != nil && !r.MustReconnectFor(plan)
@@ -214,8 +214,8 @@ func readyWords(n int) string {
 
 func isBlocked(c *assess.Cluster) bool { return c.Primary.CanCommit().Reason == assess.Blocked }
 
-// StalledResolution says what Remora will do about commits that wait although enough replicas are
-// connected. The next transaction would release them, but Remora writes none: the server may no
+// StalledResolution describes what Remora will do about commits that wait although enough replicas
+// are connected. The next transaction would release them, but Remora writes none: the server may no
 // longer be the primary. Without semi-sync, commits would be confirmed that no replica has.
 func StalledResolution(c *assess.Cluster) string {
 	have := c.Unacknowledged()

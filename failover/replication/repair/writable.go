@@ -30,7 +30,7 @@ func PlanWritable(c *assess.Cluster, allowsLoss bool) (model.Step, *model.Refusa
 	return guard.Check(c, step, guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: allowsLoss})
 }
 
-// refuseCommand says why the command does not apply in the present state.
+// refuseCommand returns the reason why the command does not apply in the present state.
 func refuseCommand(c *assess.Cluster) *model.Refusal {
 	no := func(rule, remedy, format string, args ...any) *model.Refusal {
 		return &model.Refusal{Rule: rule, Subject: c.PrimaryAddr, Message: fmt.Sprintf(format, args...), Remedy: remedy}

@@ -34,7 +34,7 @@ type result struct {
 	programs string
 	began    time.Time
 	took     time.Duration
-	// unavailable says why the stage could not run; empty if it has run.
+	// unavailable is the reason why the stage could not run; empty if it has run.
 	unavailable string
 	// err alone decides whether the stage has failed.
 	err       error

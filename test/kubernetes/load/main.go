@@ -21,7 +21,7 @@ type client struct {
 	kind     string
 	pause    time.Duration
 	lifetime time.Duration
-	// checks says that it pings before each use, and silently replaces a connection that fails.
+	// checks is true if it pings before each use, and silently replaces a connection that fails.
 	checks bool
 	// hold is how long its transaction stays open after the INSERT; 0: autocommit.
 	hold time.Duration

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Target says how to log in to a server.
+// Target specifies how to log in to a server.
 type Target struct {
 	Address      string
 	User         string

@@ -38,7 +38,7 @@ const (
 
 const nativePassword = "mysql_native_password"
 
-// ErrProtocol says that the other side broke the protocol.
+// ErrProtocol reports that the other side broke the protocol.
 var ErrProtocol = errors.New("malformed packet")
 
 // Login is what a client asked for when it connected.
