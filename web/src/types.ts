@@ -3115,7 +3115,7 @@ export interface components {
             /** @description Comment is a note for the history. */
             comment?: string;
         };
-        /** @description Acknowledgement says that an operator has seen a recovery. */
+        /** @description Acknowledgement records that an operator has seen a recovery. */
         Acknowledgement: {
             /** @description By names the person or program that made the request. */
             by: string;
@@ -3130,8 +3130,8 @@ export interface components {
         /** @description Acks records the semi-sync acknowledgements of one server. */
         Acks: {
             /**
-             * @description May says that the server may acknowledge commits, or may have done so. Remora sets it before it
-             *     lets the server acknowledge, and clears it when other servers have all these commits.
+             * @description May is true if the server may acknowledge commits, or may have done so. Remora sets it before
+             *     it lets the server acknowledge, and clears it when other servers have all these commits.
              */
             may?: boolean;
             /** @description Until is set when the server has stopped. It has acknowledged at most these transactions. */
@@ -3160,7 +3160,7 @@ export interface components {
         };
         /** @description Action is one step that an operator can take. */
         AdviceAction: {
-            /** @description Kind says what to do. Programs must use it instead of Text. */
+            /** @description Kind describes what to do. Programs must use it instead of Text. */
             kind: string;
             /** @description Servers are the servers on which to do it. */
             servers?: string[];
@@ -3210,14 +3210,14 @@ export interface components {
             source: components["schemas"]["TopologyCoordinates"];
             /** @description At is a position in the log of Target. The old primary never had what follows it. */
             at: components["schemas"]["TopologyCoordinates"];
-            /** @description Complete says that the log of From ended at Source, and that From accepted no more writes. */
+            /** @description Complete is true if the log of From ended at Source, and From accepted no more writes. */
             complete?: boolean;
         };
         /** @description Availability answers the question "Can clients write?" for one cluster or for the whole fleet. */
         Availability: {
-            /** @description Possible says whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
+            /** @description Possible indicates whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
             possible: string;
-            /** @description Reservation says in a few words why the answer is only possible. It is omitted otherwise. */
+            /** @description Reservation describes in a few words why the answer is only possible. It is omitted otherwise. */
             reservation?: string;
             /** @description Work is the planned work that is going on. */
             work?: string;
@@ -3230,14 +3230,14 @@ export interface components {
             cluster?: string;
             /** @description More is the number of other clusters that have a problem. */
             more?: number;
-            /** @description Affected says which clients cannot write. */
+            /** @description Affected describes which clients cannot write. */
             affected?: string;
             /**
              * Format: date-time
              * @description Since is when the problem began. It is omitted if that is unknown.
              */
             since?: string;
-            /** @description Cause says why clients cannot write. */
+            /** @description Cause is the reason why clients cannot write. */
             cause?: string;
             /** @description Actions are the ways to restore writes. The first one is the next step. */
             actions?: components["schemas"]["AdviceAction"][];
@@ -3249,7 +3249,7 @@ export interface components {
             warnings?: string[];
             /** @description Losses are the losses of transactions that nobody has acknowledged. */
             losses?: components["schemas"]["LossNotice"][];
-            /** @description HasNoLeader says that the answering node knows no leader, so that no failover is possible. */
+            /** @description HasNoLeader is true if the answering node knows no leader, so that no failover is possible. */
             has_no_leader?: boolean;
         };
         /** @description Blockage is what the leader has found in the process list of a server whose writes hang, or whose applier is behind. */
@@ -3267,15 +3267,15 @@ export interface components {
             table?: string;
             /** @description For is how long the statement, or the transaction of the applier, has been running. */
             for?: string;
-            /** @description LacksPrimaryKey says that the applier changes rows of Table, which has no unique key. */
+            /** @description LacksPrimaryKey is true if the applier changes rows of Table, which has no unique key. */
             lacks_primary_key?: boolean;
-            /** @description WaitsForCommits says that the applier did nothing but commit in most of several samples. */
+            /** @description WaitsForCommits is true if the applier did nothing but commit in most of several samples. */
             waits_for_commits?: boolean;
-            /** @description IsLocked says that it waits for a lock. */
+            /** @description IsLocked is true if it waits for a lock. */
             is_locked?: boolean;
             /** @description Holder is the session that holds the lock. It is omitted if several sessions may hold it. */
             holder?: components["schemas"]["ServerSession"];
-            /** @description IsProven says that the server names Holder. Otherwise it is the only session that can be it. */
+            /** @description IsProven is true if the server names Holder. Otherwise it is the only session that can be it. */
             is_proven?: boolean;
             /** @description SchemaChange is a statement such as ALTER that waits for the lock, and behind which others wait. */
             schema_change?: components["schemas"]["ServerSession"];
@@ -3286,9 +3286,9 @@ export interface components {
         BlockingHook: {
             /** @description Name is the name of the hook: "hook before_failover 1". */
             name: string;
-            /** @description HasSucceeded says that its present command has succeeded in the service of the leader. */
+            /** @description HasSucceeded is true if its present command has succeeded in the service of the leader. */
             has_succeeded?: boolean;
-            /** @description Error says why it cannot run there, or why its last run has failed. */
+            /** @description Error is the reason why it cannot run there, or why its last run has failed. */
             error?: string;
         };
         /** @description Bound is an upper limit for the transactions that a server has acknowledged. */
@@ -3302,9 +3302,9 @@ export interface components {
         CancelReply: {
             /** @description Recovery is the ID of the recovery. */
             recovery: string;
-            /** @description Effect says what happens to writes. */
+            /** @description Effect describes what happens to writes. */
             effect: string;
-            /** @description Ends says that the recovery ends by itself. Otherwise it stays open, and keeps writes blocked. */
+            /** @description Ends is true if the recovery ends by itself. Otherwise it stays open, and keeps writes blocked. */
             ends: boolean;
         };
         /** @description CancelRequest asks to cancel the running recovery, and to pause the cluster. */
@@ -3318,11 +3318,11 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
-        /** @description Candidate says whether a server can become the primary. */
+        /** @description Candidate is a server with the reasons for and against its promotion. */
         Candidate: {
             /** @description Addr is the address of the server, as host:port. */
             addr: string;
-            /** @description Eligible says that the server can be promoted. */
+            /** @description Eligible is true if the server can be promoted. */
             eligible: boolean;
             /** @description Refusals are the reasons why it cannot be promoted. */
             refusals?: components["schemas"]["Refusal"][];
@@ -3351,7 +3351,7 @@ export interface components {
         Check: {
             /** @description Name is the name of the precondition. */
             name: string;
-            /** @description OK says that the precondition is met. */
+            /** @description OK is true if the precondition is met. */
             ok: boolean;
             /** @description Message describes the result. */
             message: string;
@@ -3372,7 +3372,7 @@ export interface components {
             /** @description Uptime is the uptime of the primary at that time. */
             uptime: string;
         };
-        /** @description Cloning says that Remora is replacing the data of a server. */
+        /** @description Cloning records that Remora is replacing the data of a server. */
         Cloning: {
             /** @description Donor is the server from which the data is copied. */
             donor: string;
@@ -3382,14 +3382,14 @@ export interface components {
              */
             since: string;
             /**
-             * @description AwaitsOperator says that the policy must not repeat the clone. An operator has cancelled it, or
-             *     its command may still be running.
+             * @description AwaitsOperator is true if the policy must not repeat the clone. It has failed, or an operator
+             *     has cancelled it.
              */
             awaits_operator?: boolean;
-            /** @description IsOutdated says that no copy has begun. A rebuild of the site has given up the data. */
+            /** @description IsOutdated is true if no copy has begun. A rebuild of the site has given up the data. */
             is_outdated?: boolean;
             /**
-             * @description IsUnchecked says that the server was unavailable when its site was rebuilt. It still has its
+             * @description IsUnchecked is true if the server was unavailable when its site was rebuilt. It still has its
              *     old data, which may be the only copy of some rows.
              */
             is_unchecked?: boolean;
@@ -3418,7 +3418,7 @@ export interface components {
             findings: components["schemas"]["FindingCount"];
             /** @description See the description of Paused. */
             paused?: components["schemas"]["Paused"];
-            /** @description Observed says that another tool controls the cluster. */
+            /** @description Observed is true if another tool controls the cluster. */
             observed?: boolean;
             /** @description Activity is what Remora is doing now. */
             activity?: string;
@@ -3435,9 +3435,9 @@ export interface components {
             epoch: number;
             /** @description Primary is the address of the primary. */
             primary?: string;
-            /** @description Mode says whether the proxies send, pause or refuse writes. */
+            /** @description Mode indicates whether the proxies send, pause or refuse writes. */
             mode?: string;
-            /** @description Writes says whether clients can write, and what to do if they cannot. */
+            /** @description Writes indicates whether clients can write, and what to do if they cannot. */
             writes: components["schemas"]["Writes"];
             /** @description PrimaryWrites is the answer for the primary alone. Only a sidecar without a leader sets it. */
             primary_writes?: components["schemas"]["Writes"];
@@ -3474,7 +3474,7 @@ export interface components {
             paused?: components["schemas"]["Paused"];
             /** @description Site describes a cluster with an upstream. */
             site?: components["schemas"]["SiteStatus"];
-            /** @description Observed says that another tool controls the cluster. */
+            /** @description Observed is true if another tool controls the cluster. */
             observed: boolean;
             /**
              * @description Suppressed are the actions that Remora does not start because the cluster is paused or
@@ -3497,7 +3497,7 @@ export interface components {
                 [key: string]: components["schemas"]["PolicyCluster"];
             } | null;
         };
-        /** @description ConfigReply says what has changed, or what would change. */
+        /** @description ConfigReply describes what has changed, or what would change. */
         ConfigReply: {
             /** @description Version is the version of the configuration after the request. */
             version: number;
@@ -3534,7 +3534,7 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
-        /** @description Decision says what Remora does now, and why. */
+        /** @description Decision describes what Remora does now, and why. */
         Decision: {
             /** @description Message is a summary for operators. */
             message: string;
@@ -3542,7 +3542,7 @@ export interface components {
             activity?: string;
             /** @description Intent is the intent to commit, without its epoch; nil if no recovery starts. */
             intent?: components["schemas"]["Intent"];
-            /** @description Preparation says that the target of Intent has to catch up first, see [Request.MayCatchUp]. */
+            /** @description Preparation is set if the target of Intent has to catch up first, see [Request.MayCatchUp]. */
             preparation?: components["schemas"]["Preparation"];
             /** @description Candidates are sorted with the best one first. */
             candidates?: components["schemas"]["Candidate"][];
@@ -3555,20 +3555,20 @@ export interface components {
             /** @description Loss describes what a failover would probably lose. */
             loss?: string[];
             /**
-             * @description Wait says that the decision may change without an operator, for example when a replica has
+             * @description Wait is true if the decision may change without an operator, for example when a replica has
              *     caught up.
              */
             wait?: boolean;
         };
-        /** @description Advice says what an operator should do about a finding. */
+        /** @description Advice describes what an operator should do about a finding. */
         DoctorAdvice: {
             /** @description Remedy is the kind of the statements. */
             remedy?: string;
-            /** @description Place says where to run the statements. */
+            /** @description Place specifies where to run the statements. */
             place?: string;
             /** @description Target is the server, or the node whose ProxySQL is meant. */
             target?: string;
-            /** @description Precondition says what to do or to check before the statements are run. */
+            /** @description Precondition describes what to do or to check before the statements are run. */
             precondition?: string;
             /** @description Statements are run in this order, on one connection. */
             statements?: string[];
@@ -3578,7 +3578,7 @@ export interface components {
              */
             text?: string;
         };
-        /** @description ClusterReadiness says whether a cluster is ready for a failover. */
+        /** @description ClusterReadiness indicates whether a cluster is ready for a failover. */
         DoctorClusterReadiness: {
             /** @description Cluster is the name of the cluster. */
             cluster: string;
@@ -3589,7 +3589,7 @@ export interface components {
         DoctorFinding: {
             /** @description Check is the name of the check. */
             check: string;
-            /** @description Severity says how serious the problem is. */
+            /** @description Severity describes how serious the problem is. */
             severity: string;
             /** @description Cluster is empty if the finding concerns the whole fleet. */
             cluster?: string;
@@ -3597,7 +3597,7 @@ export interface components {
             location: string;
             /** @description Message describes the problem. */
             message: string;
-            /** @description Reason says why the problem matters. */
+            /** @description Reason is the reason why the problem matters. */
             reason: string;
             /** @description Advice is what an operator should do. */
             advice?: components["schemas"]["DoctorAdvice"];
@@ -3613,7 +3613,7 @@ export interface components {
             /** @description Proxy is the node whose ProxySQL is changed. */
             proxy?: string;
             settings: components["schemas"]["DoctorSetting"][] | null;
-            /** @description RestartsApplier says that the SQL thread is stopped while they are set. The relay log stays. */
+            /** @description RestartsApplier is true if the SQL thread is stopped while they are set. The relay log stays. */
             restarts_applier?: boolean;
         };
         /** @description PinnedSessions are idle sessions of one account and client that keep their connection to a server for the same reason. */
@@ -3631,7 +3631,7 @@ export interface components {
             reason?: string;
             /** @description Count is the number of sessions. */
             count: number;
-            /** @description HasLock says that the sessions hold an advisory lock (GET_LOCK). */
+            /** @description HasLock is true if the sessions hold an advisory lock (GET_LOCK). */
             has_lock?: boolean;
         };
         /** @description Report is the result of all checks. */
@@ -3645,7 +3645,10 @@ export interface components {
             sidecars: number;
             /** @description Checks is the number of checks in the catalogue. */
             checks: number;
-            /** @description Ready says that the preflight of each cluster has found no obstacle. Only the leader knows that. */
+            /**
+             * @description Ready is true if the preflight of each cluster has found no obstacle. Only the leader knows
+             *     that.
+             */
             ready: boolean;
             /** @description Readiness contains the results of these preflights. */
             readiness?: components["schemas"]["DoctorClusterReadiness"][];
@@ -3655,7 +3658,7 @@ export interface components {
         };
         /** @description Setting is a variable with its new value. */
         DoctorSetting: {
-            /** @description Method says how the variable is set. */
+            /** @description Method specifies how the variable is set. */
             method?: string;
             /** @description Name is the name of the variable. */
             name: string;
@@ -3677,7 +3680,7 @@ export interface components {
             by?: string;
             /** @description Operation is the ID of the operation that has drained the server. */
             operation?: string;
-            /** @description WasStopped says that a person had stopped replication before the drain. */
+            /** @description WasStopped is true if a person had stopped replication before the drain. */
             was_stopped?: boolean;
         };
         /** @description DowntimeRequest starts a downtime of a server, or ends it if For is zero. */
@@ -3727,7 +3730,7 @@ export interface components {
             /** @description Message is the estimate in words, with its main reason. */
             message: string;
         };
-        /** @description EventsDue says that scheduled events may remain to be enabled on a new primary, or to be disabled on an old one. */
+        /** @description EventsDue records that scheduled events may remain to be enabled on a new primary, or to be disabled on an old one. */
         EventsDue: {
             /** @description From is the last server on which all events ran. It is empty after a switch of sites. */
             from?: string;
@@ -3737,7 +3740,7 @@ export interface components {
             events: components["schemas"]["RemoraEvent"][] | null;
             /** @description Last is the ID of the newest event of the fleet. */
             last: number;
-            /** @description Missed says that some events after the requested ID no longer exist. */
+            /** @description Missed is true if some events after the requested ID no longer exist. */
             missed: boolean;
         };
         /** @description Expiry is the end of a certificate or a password. */
@@ -3750,7 +3753,7 @@ export interface components {
              */
             at: string;
         };
-        /** @description FailedQuery says why the queries of the policy have failed on a server. */
+        /** @description FailedQuery describes why the queries of the policy have failed on a server. */
         FailedQuery: {
             /** @description Server is the address of the server, as host:port. */
             server: string;
@@ -3786,7 +3789,7 @@ export interface components {
             evidence?: string[];
             /** @description Actions are what an operator can do about it. The first one is the next step. */
             actions?: components["schemas"]["AdviceAction"][];
-            /** @description IsPlanned says that the problem is a part of planned work, and needs no repair. */
+            /** @description IsPlanned is true if the problem is a part of planned work, and needs no repair. */
             is_planned?: boolean;
             /** @description Recovery is what Remora starts because of the problem; empty: nothing. */
             recovery?: string;
@@ -3811,8 +3814,8 @@ export interface components {
              */
             route?: string;
             /**
-             * @description Sources says since when each server has had its present source, or none, in every reading during
-             *     the open intent.
+             * @description Sources has the time since which each server has had its present source, or none, in every
+             *     reading during the open intent.
              */
             sources?: {
                 [key: string]: string;
@@ -3822,8 +3825,8 @@ export interface components {
                 [key: string]: number;
             };
             /**
-             * @description Unpromoted says that this leader has not promoted the new primary, and that no route names it.
-             *     If it is writable, an earlier leader or a person has done that. So the promotion is repeated.
+             * @description Unpromoted is true if this leader has not promoted the new primary, and no route names it. If
+             *     it is writable, an earlier leader or a person has done that. So the promotion is repeated.
              */
             unpromoted?: boolean;
             /**
@@ -3890,11 +3893,11 @@ export interface components {
             agents?: components["schemas"]["AgentSummary"];
             clusters: components["schemas"]["ClusterRow"][] | null;
         };
-        /** @description Guarantee says whether every acknowledged transaction is on the new primary. */
+        /** @description Guarantee indicates whether every acknowledged transaction is on the new primary. */
         Guarantee: {
-            /** @description Holds says that no acknowledged transaction is lost. */
+            /** @description Holds is true if no acknowledged transaction is lost. */
             holds: boolean;
-            /** @description Reason says why that is not known, as a part of a sentence. */
+            /** @description Reason is the reason why that is not known, as a part of a sentence. */
             reason?: string;
         };
         /** @description Heartbeats is what the leader has measured with the heartbeat table. */
@@ -3916,15 +3919,15 @@ export interface components {
              */
             locked_writes?: number;
             /**
-             * @description ClientsCommit says that the primary has committed more than heartbeats since the last
+             * @description ClientsCommit is true if the primary has committed more than heartbeats since the last
              *     measurement.
              */
             clients_commit?: boolean;
             /** @description Blockages are what delays the writes of the primary, or the appliers of replicas. */
             blockages?: components["schemas"]["Blockage"][];
             /**
-             * @description Unavailable says why the leader cannot use the table. It then tests commits with a write that
-             *     is not replicated.
+             * @description Unavailable is the reason why the leader cannot use the table. It then tests commits with a
+             *     write that is not replicated.
              */
             unavailable?: string;
             /** @description Replicas contains the last measurement of each replica. */
@@ -3998,16 +4001,16 @@ export interface components {
             downtime?: components["schemas"]["Downtime"][];
             /** @description Paused is the pause of the cluster or of the fleet; nil: none. It may have ended. */
             paused?: components["schemas"]["Paused"];
-            /** @description Observed says that another tool controls the cluster, see observed.go. */
+            /** @description Observed is true if another tool controls the cluster, so that Remora changes nothing. */
             observed?: boolean;
-            /** @description NeedsProxy says that the cluster has hostgroups, so that clients need a ProxySQL. */
+            /** @description NeedsProxy is true if the cluster has hostgroups, so that clients need a ProxySQL. */
             needs_proxy?: boolean;
             /**
              * @description RepairAttempts, ActiveFindings and ObservedWriter are what this leader has observed of repairs,
              *     findings and the writer.
              */
             repair_attempts?: components["schemas"]["RepairAttempt"][];
-            /** @description ActiveFindings say since when each finding has existed. */
+            /** @description ActiveFindings are the present findings, each with the time of its beginning. */
             active_findings?: components["schemas"]["ActiveFinding"][];
             /**
              * @description StepAttempts are the steps of the open intent that have failed, and have not succeeded after
@@ -4036,7 +4039,7 @@ export interface components {
             blocking_hooks?: components["schemas"]["BlockingHook"][];
             /** @description Consumers have registered as replicas, but never answered as servers. They are not in Snapshot. */
             consumers?: string[];
-            /** @description HasAllowList says that discovery.allow is not empty, so that Remora may contact no stranger. */
+            /** @description HasAllowList is true if discovery.allow is not empty, so that Remora may contact no stranger. */
             has_allow_list?: boolean;
             /** @description Losses are the recoveries that may have lost transactions and that nobody has acknowledged. */
             losses?: components["schemas"]["Recovery"][];
@@ -4083,7 +4086,7 @@ export interface components {
             from: string;
             /** @description To is the server to promote. */
             to: string;
-            /** @description Reason says in a sentence why the recovery started. */
+            /** @description Reason describes in a sentence why the recovery started. */
             reason: string;
             /** @description Code is the finding that caused the recovery. */
             code?: string;
@@ -4093,16 +4096,16 @@ export interface components {
             by?: string;
             /** @description Waived are the codes of the rules that do not apply to this recovery. */
             waived?: components["schemas"]["Waived"];
-            /** @description Guarantee says whether To has every acknowledged transaction. It can only become weaker. */
+            /** @description Guarantee indicates whether To has every acknowledged transaction. It can only become weaker. */
             guarantee?: components["schemas"]["Guarantee"];
             /**
-             * @description Chosen says that an operator named To. No other server replaces it; one with more
-             *     transactions becomes its donor.
+             * @description Chosen is true if an operator named To. No other server replaces it; one with more transactions
+             *     becomes its donor.
              */
             chosen?: boolean;
             /**
-             * @description ChosenWithoutLeader says that an operator promoted To while there was no leader.
-             *     Nobody knows for how long writes were impossible.
+             * @description ChosenWithoutLeader is true if an operator promoted To while there was no leader. Nobody knows
+             *     for how long writes were impossible.
              */
             chosen_without_leader?: boolean;
             /** @description Replicas are the replicas of From at the time of the decision. */
@@ -4111,7 +4114,7 @@ export interface components {
             stopped?: string[];
             /** @description Settings are those that a person had made. Remora restores the ones that the recovery changes. */
             settings?: components["schemas"]["ServerSettings"][];
-            /** @description IsInStandby says that the cluster is a standby, so that no client writes to From. */
+            /** @description IsInStandby is true if the cluster is a standby, so that no client writes to From. */
             is_in_standby?: boolean;
             /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
             outside_sources?: string[];
@@ -4123,8 +4126,8 @@ export interface components {
              */
             lacking_errant?: string[];
             /**
-             * @description Positions says that the replicas use file and offset instead of GTID. Anchor is the position at
-             *     which they follow To. It is nil until that is known, which is before To becomes writable.
+             * @description Positions is true if the replicas use file and offset instead of GTID. Anchor is the position
+             *     at which they follow To. It is nil until that is known, which is before To becomes writable.
              */
             positions?: boolean;
             /** @description See the description of Anchor. */
@@ -4154,11 +4157,11 @@ export interface components {
              */
             last_blocked?: string;
             /**
-             * @description IsUnconfirmed says of an outage that only the sidecars noticed it. The primary did not restart,
-             *     and no proxy reported an error, so clients may have written all the time.
+             * @description IsUnconfirmed is true if only the sidecars noticed the outage. The primary did not restart, and
+             *     no proxy reported an error, so clients may have written all the time.
              */
             is_unconfirmed?: boolean;
-            /** @description WasUnsynced says that From did not sync its commits to disk before a failover. */
+            /** @description WasUnsynced is true if From did not sync its commits to disk before a failover. */
             was_unsynced?: boolean;
             /** @description FromBootID is the last known boot ID of From. */
             from_boot_id?: string;
@@ -4167,9 +4170,9 @@ export interface components {
              * @description Deadline is when a switchover is rolled back.
              */
             deadline?: string;
-            /** @description WasDead says that From was dead at the start. Otherwise it is replaced although it answers. */
+            /** @description WasDead is true if From was dead at the start. Otherwise it is replaced although it answers. */
             was_dead?: boolean;
-            /** @description Reopening says whether a failover returns to From. It is omitted if that was never tried. */
+            /** @description Reopening indicates whether a failover returns to From. It is omitted if that was never tried. */
             reopening?: string;
             /** @description CancelledBy is the operator who has cancelled the recovery. Nothing is promoted after that. */
             cancelled_by?: string;
@@ -4188,9 +4191,9 @@ export interface components {
             to: string;
             /** @description Took is the length of the interruption. */
             took: string;
-            /** @description AtMost says that Took is an upper bound: the readings do not show the exact moments. */
+            /** @description AtMost is true if Took is an upper bound: the readings do not show the exact moments. */
             at_most?: boolean;
-            /** @description AtLeast says that Took is a lower bound: Remora has not seen the beginning or the end. */
+            /** @description AtLeast is true if Took is a lower bound: Remora has not seen the beginning or the end. */
             at_least?: boolean;
         };
         /** @description KVReply is the content of the external stores for a cluster. */
@@ -4212,7 +4215,7 @@ export interface components {
             at: string;
             /** @description To is the primary after the recovery. */
             to?: string;
-            /** @description Outcome says how the recovery ended. */
+            /** @description Outcome describes how the recovery ended. */
             outcome: string;
         };
         /** @description LeaderReply names the old and the new leader. */
@@ -4245,21 +4248,21 @@ export interface components {
             /** @description Password is the password of the account. */
             password: string;
         };
-        /** @description Loss says which transactions a recovery has lost, as far as it is known. */
+        /** @description Loss describes which transactions a recovery has lost, as far as it is known. */
         Loss: {
             /**
              * @description Summary is a part of a sentence: "nothing", "5 transactions", or "possibly about 3
              *     transactions". It is empty for a failover that never ran.
              */
             summary: string;
-            /** @description HasLoss says that acknowledged transactions are lost, or may be. */
+            /** @description HasLoss is true if acknowledged transactions are lost, or may be. */
             has_loss?: boolean;
             /** @description Certainty is known or possible for a loss. Without one, it is known or unknown. */
             certainty?: string;
             /** @description Details name the transactions. */
             details?: string[];
         };
-        /** @description LossNotice says that a recovery has lost transactions, or may have. */
+        /** @description LossNotice records that a recovery has lost transactions, or may have. */
         LossNotice: {
             /** @description Recovery is the ID of the recovery. */
             recovery: string;
@@ -4279,21 +4282,21 @@ export interface components {
             server?: string;
             /** @description Set contains the GTIDs of the transactions, as far as they are known. */
             set?: string;
-            /** @description Precision says how well Set describes the transactions. */
+            /** @description Precision indicates how well Set describes the transactions. */
             precision: string;
             /** @description Within limits the time in which a possible loss was written. It is omitted without a bound. */
             within?: string;
-            /** @description IsUnacknowledged says that no client knows these transactions to be committed. */
+            /** @description IsUnacknowledged is true if no client knows these transactions to be committed. */
             is_unacknowledged?: boolean;
         };
         /** @description ManageChange is one change in a proxy or on a server. */
         ManageChange: {
             /** @description Node is the sidecar of the proxy, or the server. */
             node: string;
-            /** @description Description says what changes. */
+            /** @description Description describes what changes. */
             description: string;
         };
-        /** @description ManageReply says what the start or the end of the observe mode changes. */
+        /** @description ManageReply describes what the start or the end of the observe mode changes. */
         ManageReply: {
             changes: components["schemas"]["ManageChange"][] | null;
             refusals: components["schemas"]["Refusal"][] | null;
@@ -4314,9 +4317,9 @@ export interface components {
             stopped?: components["schemas"]["Threads"];
             /** @description Delay is the replication delay. */
             delay?: string;
-            /** @description SemiSync says that commits wait for a replica, although the policy does not require it. */
+            /** @description SemiSync is true if commits wait for a replica, although the policy does not require it. */
             semi_sync?: boolean;
-            /** @description AllowsAdminWrites says that a MySQL replica has read_only without super_read_only. */
+            /** @description AllowsAdminWrites is true if a MySQL replica has read_only without super_read_only. */
             allows_admin_writes?: boolean;
         };
         /** @description ManualState is the result of a move that repairs must keep. */
@@ -4345,7 +4348,7 @@ export interface components {
             cause?: string;
             /** @description Actions are the ways to end the problem. The first one is the next step. */
             actions?: components["schemas"]["AdviceAction"][];
-            /** @description Work says in a few words what Remora or an operator is doing on purpose. */
+            /** @description Work describes in a few words what Remora or an operator is doing on purpose. */
             work?: string;
             /** @description Losses are the recoveries with lost transactions that nobody has acknowledged, the newest last. */
             losses?: components["schemas"]["LossNotice"][];
@@ -4385,34 +4388,34 @@ export interface components {
             report_age?: string;
             /** @description Lease is the time until its lease expires. */
             lease?: string;
-            /** @description Leased says that its lease is valid. */
+            /** @description Leased is true if its lease is valid. */
             leased?: boolean;
-            /** @description Witness says that the node has no ProxySQL. */
+            /** @description Witness is true if the node has no ProxySQL. */
             witness?: boolean;
             /** @description ProxyVersion is the version of its ProxySQL. */
             proxy_version?: string;
             /** @description ProxyState is only in [Fleet]. */
             proxy_state?: string;
-            /** @description ProxyFault says what is wrong with the proxy: see [topology.Proxy.Fault]. */
+            /** @description ProxyFault describes what is wrong with the proxy: see [topology.Proxy.Fault]. */
             proxy_fault?: string;
             /** @description AppliedEpochs contains the newest epoch that its proxy has applied, by cluster. */
             applied_epochs?: {
                 [key: string]: number;
             };
             /**
-             * @description WriterModes says what its proxy does with writes, by cluster. A cluster is missing if that is
-             *     unknown.
+             * @description WriterModes describes what its proxy does with writes, by cluster. A cluster is missing if that
+             *     is unknown.
              */
             writer_modes?: {
                 [key: string]: string;
             };
-            /** @description Sharded says that the node monitors only some of the servers. */
+            /** @description Sharded is true if the node monitors only some of the servers. */
             sharded?: boolean;
             /** @description Problems describes the current problems of the node. */
             problems?: string[];
-            /** @description Notices say what an operator has to do about the node. */
+            /** @description Notices describe what an operator has to do about the node. */
             notices?: string[];
-            /** @description Error says why the node did not answer. Only `remora status` sets it. */
+            /** @description Error is the reason why the node did not answer. Only `remora status` sets it. */
             error?: string;
         };
         /** @description ObservedWriter is what the current leader has observed of the routed writer. */
@@ -4495,17 +4498,17 @@ export interface components {
             reason?: string;
             /** @description By names the person or program that made the request. */
             by?: string;
-            /** @description MayDeleteData says that the operator of an addition has allowed a copy over existing data. */
+            /** @description MayDeleteData is true if the operator of an addition has allowed a copy over existing data. */
             may_delete_data?: boolean;
-            /** @description IsAutomatic says that the policy has asked for it. */
+            /** @description IsAutomatic is true if the policy has asked for it. */
             is_automatic?: boolean;
             /** @description State is scheduled, running, paused, failed, succeeded, cancelled or expired. */
             state: string;
-            /** @description IsCancelling says that it ends as soon as that leaves no server half done. */
+            /** @description IsCancelling is true if it ends as soon as that leaves no server half done. */
             is_cancelling?: boolean;
-            /** @description IsInterrupted says that it has failed because the result of its work is unknown. */
+            /** @description IsInterrupted is true if it has failed because the result of its work is unknown. */
             is_interrupted?: boolean;
-            /** @description Message says why it has this state, unless that is obvious. */
+            /** @description Message is the reason why it has this state, unless that is obvious. */
             message?: string;
             /** @description Remedy is the next step for an operator, if it has stopped. */
             remedy?: string;
@@ -4614,7 +4617,7 @@ export interface components {
             servers: string[] | null;
             /** @description Proxies are the addresses to which a standby forwards writes. */
             proxies?: string[];
-            /** @description Link says how to reach its fleet. */
+            /** @description Link contains the addresses and credentials of the fleet of that site. */
             link: components["schemas"]["PolicySiteLink"];
             /** @description DryRun checks the request and changes nothing. */
             dry_run?: boolean;
@@ -4671,7 +4674,7 @@ export interface components {
              * @description Until is the end of the pause. Without it, the pause lasts until somebody resumes.
              */
             until?: string;
-            /** @description Fleet says that all clusters are paused together. */
+            /** @description Fleet is true if all clusters are paused together. */
             fleet: boolean;
             /**
              * @description Other is the pause that ends earlier if both the cluster and the fleet are paused. Automatic
@@ -4737,7 +4740,7 @@ export interface components {
             /** @description PreflightInterval is the time between two preflights of a failover. */
             preflight_interval: string;
         };
-        /** @description ClonePolicy says how Remora replaces all data of a server. */
+        /** @description ClonePolicy specifies how Remora replaces all data of a server. */
         PolicyClonePolicy: {
             /**
              * @description Command names an entry of `commands` in the file of each node. If it is empty, Remora uses the
@@ -4761,14 +4764,14 @@ export interface components {
             /** @description This setting is described in docs/reference/configuration.md. */
             policy: components["schemas"]["Policy"];
         };
-        /** @description DataCenter says whether Remora may promote a server in another data center or region. */
+        /** @description DataCenter specifies whether Remora may promote a server in another data center or region. */
         PolicyDataCenter: {
             /** @description This setting is described in docs/reference/configuration.md. */
             cross: string;
             /** @description This setting is described in docs/reference/configuration.md. */
             cross_region: string;
         };
-        /** @description Detection says how often sidecars probe the servers, and when a server counts as dead. */
+        /** @description Detection specifies how often sidecars probe the servers, and when a server counts as dead. */
         PolicyDetection: {
             /** @description Interval is the time between two probes of a server. */
             interval: string;
@@ -4805,7 +4808,7 @@ export interface components {
             /** @description To is the new value. */
             to?: string;
         };
-        /** @description Heartbeat says how the leader measures whether the primary commits, and how far replicas lag. */
+        /** @description Heartbeat specifies how the leader measures whether the primary commits, and how far replicas lag. */
         PolicyHeartbeat: {
             /** @description Interval is the time between two rows of the heartbeat table. 0: the leader writes nothing. */
             interval: string;
@@ -4824,8 +4827,8 @@ export interface components {
             /** @description Timeout is the time limit of this hook. With zero, Hooks.Timeout applies. */
             timeout?: string;
             /**
-             * @description MayFail says that the recovery continues if this hook fails. It is only possible for hooks that
-             *     run before a recovery.
+             * @description MayFail is true if the recovery continues if this hook fails. It is only possible for hooks
+             *     that run before a recovery.
              */
             may_fail?: boolean;
         };
@@ -4904,14 +4907,14 @@ export interface components {
             /** @description This setting is described in docs/reference/configuration.md. */
             alias?: string;
         };
-        /** @description Readers says which servers get reads. */
+        /** @description Readers specifies which servers get reads. */
         PolicyReaders: {
             /** @description MaxLag is the lag above which a replica gets no reads. */
             max_lag: string;
             /** @description This setting is described in docs/reference/configuration.md. */
             writer: string;
         };
-        /** @description Repair says which problems Remora repairs automatically while no recovery is open. */
+        /** @description Repair specifies which problems Remora repairs automatically while no recovery is open. */
         PolicyRepair: {
             /** @description WritableReplica sets writable replicas read-only. */
             writable_replica: boolean;
@@ -4925,8 +4928,8 @@ export interface components {
              */
             broken_replication: boolean;
             /**
-             * @description Stopped says whether to start replication that was stopped without an error. Remora first waits
-             *     for Grace.
+             * @description Stopped specifies whether to start replication that was stopped without an error. Remora first
+             *     waits for Grace.
              */
             stopped: string;
             /** @description This setting is described in docs/reference/configuration.md. */
@@ -4948,7 +4951,7 @@ export interface components {
         /** @description SemiSyncPolicy contains the settings of semi-synchronous replication. */
         PolicySemiSyncPolicy: {
             /**
-             * @description Manage says that Remora always corrects settings of the servers that differ from the policy.
+             * @description Manage is true if Remora always corrects settings of the servers that differ from the policy.
              *     Without it, Remora changes them only when a server gets another role.
              */
             manage: boolean;
@@ -4957,7 +4960,7 @@ export interface components {
              *     them. With any value except infinite, a failover can lose acknowledged transactions.
              */
             timeout: string;
-            /** @description Blocked says what to do if commits are blocked because replicas do not acknowledge them. */
+            /** @description Blocked specifies what to do if commits are blocked because replicas do not acknowledge them. */
             blocked: string;
             /** @description DegradeAfter is how long commits are blocked before BlockedDegrade takes effect. */
             degrade_after: string;
@@ -5017,8 +5020,8 @@ export interface components {
             /** @description Site names an entry of `sites`: the fleet that manages these servers. Empty: there is none. */
             site?: string;
             /**
-             * @description Paired says that `remora site join` has made these settings. The fleet then has its own copy of
-             *     the other site's addresses and token, and Site is only a name.
+             * @description Paired is true if `remora site join` has made these settings. The fleet then has its own copy
+             *     of the other site's addresses and token, and Site is only a name.
              */
             paired?: boolean;
             /**
@@ -5038,10 +5041,7 @@ export interface components {
             obstacles?: components["schemas"]["Refusal"][];
             /** @description Risks are the settings with which the server can lose a write in spite of semi-sync. */
             risks?: string[];
-            /**
-             * @description GainsMostByRelaxing says that MariaDB has one applier, and that Remora may relax InnoDB's log
-             *     too.
-             */
+            /** @description GainsMostByRelaxing is true if MariaDB has one applier, and Remora may relax InnoDB's log too. */
             gains_most_by_relaxing?: boolean;
             /** @description Appliers is the number of threads that apply transactions there; 0: unknown. */
             appliers?: number;
@@ -5097,16 +5097,16 @@ export interface components {
             ended_at?: string;
             /** @description Waived are the rules that the promotion of To has waived. */
             waived?: components["schemas"]["Waived"];
-            /** @description TargetDied says that To died before the replicas had been moved to it. */
+            /** @description TargetDied is true if To died before the replicas had been moved to it. */
             target_died?: boolean;
-            /** @description Positions says that the replicas used file and offset instead of GTID. */
+            /** @description Positions is true if the replicas used file and offset instead of GTID. */
             positions?: boolean;
             /** @description Anchor is the position at which replicas without GTID can change between From and To. */
             anchor?: components["schemas"]["Anchor"];
             /** @description FromBootID is the last known boot ID of From. */
             from_boot_id?: string;
             /**
-             * @description AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
+             * @description AwaitsComparison is true if this server is From, and Remora has not yet compared it with the
              *     primary to correct the recorded loss.
              */
             awaits_comparison?: boolean;
@@ -5118,14 +5118,14 @@ export interface components {
             /** @description Host is the host of the client. */
             host: string;
             /**
-             * @description Active says that one of the sessions has sent a statement in the last seconds. Sessions of root
-             *     count only if they have selected a database of an application.
+             * @description Active is true if one of the sessions has sent a statement in the last seconds. Sessions of
+             *     root count only if they have selected a database of an application.
              */
             active?: boolean;
         };
         /** @description Progress describes the present moment of an operation. */
         Progress: {
-            /** @description Activity says what Remora does or waits for. */
+            /** @description Activity describes what Remora does or waits for. */
             activity?: string;
             /** @description Copied is the number of bytes that a copy has transferred. */
             copied?: number;
@@ -5156,7 +5156,7 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
-        /** @description ProxyCount says how many proxies have the current route of a cluster. */
+        /** @description ProxyCount describes how many proxies have the current route of a cluster. */
         ProxyCount: {
             /** @description Current is the number of proxies with the current route. */
             current: number;
@@ -5165,7 +5165,7 @@ export interface components {
         };
         /** @description Readiness is the result of the preflight of a failover. */
         Readiness: {
-            /** @description Level says whether a failover would work, and whether it can lose transactions. */
+            /** @description Level indicates whether a failover would work, and whether it can lose transactions. */
             level: string;
             /** @description Message is the level in words, with its main reason. */
             message: string;
@@ -5189,7 +5189,7 @@ export interface components {
         Recovery: {
             /** @description See the description of Intent. */
             intent: components["schemas"]["Intent"];
-            /** @description Outcome says how the recovery ended. */
+            /** @description Outcome describes how the recovery ended. */
             outcome: string;
             /** @description To is the primary after the recovery. */
             to?: string;
@@ -5222,15 +5222,15 @@ export interface components {
              * @description CommittedAt is when the first commit on the new primary had succeeded.
              */
             committed_at?: string;
-            /** @description AwaitsCommit says that Remora expects such a commit, and has not seen it yet. */
+            /** @description AwaitsCommit is true if Remora expects such a commit, and has not seen it yet. */
             awaits_commit?: boolean;
             /** @description Error describes what went wrong, if anything. */
             error?: string;
             /** @description Lost describes the known lost transactions, and the replicas that could not follow. */
             lost?: components["schemas"]["LostPart"][];
-            /** @description IsCompared says that the old primary has returned, and that Lost has all that only it had. */
+            /** @description IsCompared is true if the old primary has returned, and Lost has all that only it had. */
             is_compared?: boolean;
-            /** @description HasNewLoss says that a loss became known after the last acknowledgement. */
+            /** @description HasNewLoss is true if a loss became known after the last acknowledgement. */
             has_new_loss?: boolean;
             /**
              * @description MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
@@ -5251,7 +5251,7 @@ export interface components {
         RecoveryRecord: {
             /** @description See the description of Intent. */
             intent: components["schemas"]["Intent"];
-            /** @description Outcome says how the recovery ended. */
+            /** @description Outcome describes how the recovery ended. */
             outcome: string;
             /** @description To is the primary after the recovery. */
             to?: string;
@@ -5284,15 +5284,15 @@ export interface components {
              * @description CommittedAt is when the first commit on the new primary had succeeded.
              */
             committed_at?: string;
-            /** @description AwaitsCommit says that Remora expects such a commit, and has not seen it yet. */
+            /** @description AwaitsCommit is true if Remora expects such a commit, and has not seen it yet. */
             awaits_commit?: boolean;
             /** @description Error describes what went wrong, if anything. */
             error?: string;
             /** @description Lost describes the known lost transactions, and the replicas that could not follow. */
             lost?: components["schemas"]["LostPart"][];
-            /** @description IsCompared says that the old primary has returned, and that Lost has all that only it had. */
+            /** @description IsCompared is true if the old primary has returned, and Lost has all that only it had. */
             is_compared?: boolean;
-            /** @description HasNewLoss says that a loss became known after the last acknowledgement. */
+            /** @description HasNewLoss is true if a loss became known after the last acknowledgement. */
             has_new_loss?: boolean;
             /**
              * @description MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
@@ -5315,7 +5315,7 @@ export interface components {
         };
         /** @description RecoveryReply is the decision about a request. */
         RecoveryReply: {
-            /** @description Readiness says whether an automatic failover would work. Only a dry run returns it. */
+            /** @description Readiness indicates whether an automatic failover would work. Only a dry run returns it. */
             readiness?: components["schemas"]["Readiness"];
             /** @description Recovery is the ID of the recovery that has started. */
             recovery?: string;
@@ -5375,17 +5375,17 @@ export interface components {
             subject?: string;
             /** @description Title is a summary of at most twelve words. */
             title: string;
-            /** @description Message says what is refused and why, with the evidence. */
+            /** @description Message describes what is refused and why, with the evidence. */
             message: string;
             /** @description Causes are what Remora has observed of the reason. */
             causes?: components["schemas"]["Cause"][];
-            /** @description Remedy says what an operator can do about it. */
+            /** @description Remedy describes what an operator can do about it. */
             remedy: string;
             /** @description Command is a shell command for Remedy. */
             command?: string;
-            /** @description Overridable says that a forced request overrides this refusal. */
+            /** @description Overridable is true if a forced request overrides this refusal. */
             overridable?: boolean;
-            /** @description Effect says what happens because the refusal is overridden. Other refusals do not have it. */
+            /** @description Effect describes what happens because the refusal is overridden. Other refusals do not have it. */
             effect?: string;
         };
         /** @description Relaxed records that Remora may have turned off the syncing of a replica's commits, so that it applies faster. */
@@ -5470,7 +5470,7 @@ export interface components {
             last: string;
             /** @description Error is the error of the last attempt. */
             error?: string;
-            /** @description IsTimeout says that the last attempt has only reached its time limit. */
+            /** @description IsTimeout is true if the last attempt has only reached its time limit. */
             is_timeout?: boolean;
             /**
              * @description Solution is what an operator must do before the step can succeed. It is empty if the next
@@ -5480,7 +5480,7 @@ export interface components {
             /** @description Until contains the transactions of the step that failed with a Solution. */
             until?: string;
         };
-        /** @description ReplicaCount says how many replicas of a cluster replicate. */
+        /** @description ReplicaCount describes how many replicas of a cluster replicate. */
         ReplicaCount: {
             /** @description Running is the number of replicas that replicate. */
             running: number;
@@ -5549,9 +5549,12 @@ export interface components {
             transactions: number;
             /** @description Changes is the number of statements and rows. */
             changes: number;
-            /** @description Note says what is missing in the file. It is empty if the file is complete. */
+            /** @description Note describes what is missing in the file. It is empty if the file is complete. */
             note?: string;
-            /** @description LacksOnlyUnlogged says that the missing transactions are in no binary log, and were not purged. */
+            /**
+             * @description LacksOnlyUnlogged is true if the missing transactions are in no binary log, and were not
+             *     purged.
+             */
             lacks_only_unlogged?: boolean;
             /**
              * Format: date-time
@@ -5568,20 +5571,20 @@ export interface components {
             /** @description Irreversible is the number of saved transactions that Remora could not revert, such as DDL. */
             irreversible?: number;
             /**
-             * @description LacksKeys says that a changed table has no primary key. The repetition of an interrupted revert
-             *     could then insert a row twice.
+             * @description LacksKeys is true if a changed table has no primary key. The repetition of an interrupted
+             *     revert could then insert a row twice.
              */
             lacks_keys?: boolean;
             /** @description Data contains the GTIDs of the transactions that change data. It is omitted if it is very large. */
             data?: string;
             /**
-             * @description IsUnacknowledged says that no client saw any of the transactions in Data succeed. Both the
+             * @description IsUnacknowledged is true if no client saw any of the transactions in Data succeed. Both the
              *     guarantee of the failover and the server itself show that.
              */
             is_unacknowledged?: boolean;
-            /** @description IsCopy says that an earlier file has the same transactions. */
+            /** @description IsCopy is true if an earlier file has the same transactions. */
             is_copy?: boolean;
-            /** @description Obsolete says that the server no longer has these transactions. It may use their GTIDs again. */
+            /** @description Obsolete is true if the server no longer has these transactions. It may use their GTIDs again. */
             obsolete?: boolean;
         };
         /** @description RescuedCheck is the comparison of a file of saved transactions with the primary. */
@@ -5608,9 +5611,12 @@ export interface components {
             transactions: number;
             /** @description Changes is the number of statements and rows. */
             changes: number;
-            /** @description Note says what is missing in the file. It is empty if the file is complete. */
+            /** @description Note describes what is missing in the file. It is empty if the file is complete. */
             note?: string;
-            /** @description LacksOnlyUnlogged says that the missing transactions are in no binary log, and were not purged. */
+            /**
+             * @description LacksOnlyUnlogged is true if the missing transactions are in no binary log, and were not
+             *     purged.
+             */
             lacks_only_unlogged?: boolean;
             /**
              * Format: date-time
@@ -5627,20 +5633,20 @@ export interface components {
             /** @description Irreversible is the number of saved transactions that Remora could not revert, such as DDL. */
             irreversible?: number;
             /**
-             * @description LacksKeys says that a changed table has no primary key. The repetition of an interrupted revert
-             *     could then insert a row twice.
+             * @description LacksKeys is true if a changed table has no primary key. The repetition of an interrupted
+             *     revert could then insert a row twice.
              */
             lacks_keys?: boolean;
             /** @description Data contains the GTIDs of the transactions that change data. It is omitted if it is very large. */
             data?: string;
             /**
-             * @description IsUnacknowledged says that no client saw any of the transactions in Data succeed. Both the
+             * @description IsUnacknowledged is true if no client saw any of the transactions in Data succeed. Both the
              *     guarantee of the failover and the server itself show that.
              */
             is_unacknowledged?: boolean;
-            /** @description IsCopy says that an earlier file has the same transactions. */
+            /** @description IsCopy is true if an earlier file has the same transactions. */
             is_copy?: boolean;
-            /** @description Obsolete says that the server no longer has these transactions. It may use their GTIDs again. */
+            /** @description Obsolete is true if the server no longer has these transactions. It may use their GTIDs again. */
             obsolete?: boolean;
         };
         /** @description ResumeRequest ends a pause. */
@@ -5665,7 +5671,7 @@ export interface components {
             row?: string;
             /** @description Reason explains a conflict, or why the result is unknown. */
             reason?: string;
-            /** @description IsReusedID says that the primary has given the AUTO_INCREMENT value of the row to another row. */
+            /** @description IsReusedID is true if the primary has given the AUTO_INCREMENT value of the row to another row. */
             is_reused_id?: boolean;
         };
         /** @description SeenCommits is the evidence that a primary commits. */
@@ -5717,9 +5723,9 @@ export interface components {
              *     primary it is the last run in which the server accepted writes.
              */
             boot_id?: string;
-            /** @description RestartedAsPrimary says that the primary has restarted since it got this role. */
+            /** @description RestartedAsPrimary is true if the primary has restarted since it got this role. */
             restarted_as_primary?: boolean;
-            /** @description Acks says whether the server may have the only other copy of acknowledged commits. */
+            /** @description Acks records whether the server may have the only other copy of acknowledged commits. */
             acks?: components["schemas"]["Acks"];
             /** @description Strangers are the acknowledgements that the primary may have got from its strangers. */
             strangers?: components["schemas"]["OutsideAcks"];
@@ -5729,8 +5735,8 @@ export interface components {
              */
             excluded?: components["schemas"]["OutsideAcks"];
             /**
-             * @description WasDetached says that a promotion has removed the sources of the primary. A server does not sync
-             *     that to disk, so a source can return after a power failure.
+             * @description WasDetached is true if a promotion has removed the sources of the primary. A server does not
+             *     sync that to disk, so a source can return after a power failure.
              */
             was_detached?: boolean;
             /** @description PrimaryChange is the last recovery in which the server took part. */
@@ -5750,14 +5756,14 @@ export interface components {
             suspended?: components["schemas"]["Suspended"];
             /** @description Relaxed is set from before Remora relaxes the syncing until all commits are on the disk again. */
             relaxed?: components["schemas"]["Relaxed"];
-            /** @description NeedsSuperReadOnly says that an abandoned promotion may have left super_read_only off. */
+            /** @description NeedsSuperReadOnly is true if an abandoned promotion may have left super_read_only off. */
             needs_super_read_only?: boolean;
             /**
              * @description Held are the replication threads that a person has stopped. An applier with an UNTIL condition
              *     counts as stopped.
              */
             held?: components["schemas"]["Threads"];
-            /** @description StartedIdle says that the server has started without replication, so nobody has stopped it. */
+            /** @description StartedIdle is true if the server has started without replication, so nobody has stopped it. */
             started_idle?: boolean;
             /** @description Restore are the earlier values of settings that a recovery has changed for a while. */
             restore?: components["schemas"]["ManualSettings"];
@@ -5765,7 +5771,7 @@ export interface components {
             set_read_only_by?: string;
             /** @description Manual is what an operator's last move has left. */
             manual?: components["schemas"]["ManualState"];
-            /** @description HasOldPassword says that the server may still use an earlier replication password. */
+            /** @description HasOldPassword is true if the server may still use an earlier replication password. */
             has_old_password?: boolean;
             /** @description EventsDue is set from a change of the primary until the scheduled events fit the server's role. */
             events_due?: components["schemas"]["EventsDue"];
@@ -5775,7 +5781,7 @@ export interface components {
             taints?: components["schemas"]["Taint"][];
             /** @description Errant are transactions that claim to be from the primary, and that the primary did not write. */
             errant?: string;
-            /** @description WasUnsynced says that the server failed as a primary that did not sync its commits to disk. */
+            /** @description WasUnsynced is true if the server failed as a primary that did not sync its commits to disk. */
             was_unsynced?: boolean;
         };
         /** @description ServerSession is a row of the process list. */
@@ -5784,7 +5790,7 @@ export interface components {
             id: number;
             /** @description Description names its account and what it does: "session 7 from app@host (idle for 1m3s)". */
             description: string;
-            /** @description ChangesSchema says that it runs a statement such as ALTER, which waits for no lock. */
+            /** @description ChangesSchema is true if it runs a statement such as ALTER, which waits for no lock. */
             changes_schema?: boolean;
         };
         /** @description ServerSettings are the ManualSettings of one server. */
@@ -5802,9 +5808,9 @@ export interface components {
             data_center?: string;
             /** @description Role is "primary", "replica", "detached" or "unknown". */
             role: string;
-            /** @description Reach says whether the sidecars can reach the server. */
+            /** @description Reach indicates whether the sidecars can reach the server. */
             reach: string;
-            /** @description ReadOnly says that the server is read-only. */
+            /** @description ReadOnly is true if the server is read-only. */
             read_only: boolean;
             /** @description Source is the address from which the server replicates. */
             source?: string;
@@ -5814,9 +5820,9 @@ export interface components {
             sql?: string;
             /** @description Lag is the replication lag. */
             lag?: string;
-            /** @description ServesReads says that ProxySQL sends reads to it. */
+            /** @description ServesReads is true if ProxySQL sends reads to it. */
             serves_reads: boolean;
-            /** @description Acknowledges says that the replica acknowledges the commits of the primary. */
+            /** @description Acknowledges is true if the replica acknowledges the commits of the primary. */
             acknowledges?: boolean;
             /** @description Silence is how long a connected replica has received nothing, if it has missed heartbeats. */
             silence?: string;
@@ -5874,20 +5880,31 @@ export interface components {
             replication?: string;
             /** @description Untested is the reason why the leader could not test the replication account. */
             untested?: string;
-            /** @description GetsNoPassword says that the file of the leader does not allow the server to receive passwords. */
+            /**
+             * @description GetsNoPassword is true if the file of the leader does not allow the server to receive
+             *     passwords.
+             */
             gets_no_password?: boolean;
             /** @description Write is the reason why writes would fail although the server is not read-only: a lock. */
             write?: string;
             /** @description LockHolder is a session of another account that has the named lock of the leader. */
             lock_holder?: components["schemas"]["ServerSession"];
-            /** @description IsLocked says that the cause of Write is the lock of a session. */
+            /** @description IsLocked is true if the cause of Write is the lock of a session. */
             is_locked?: boolean;
             /** @description Accounts are the names of the users that can log in, sorted. Empty: they were not read. */
             accounts?: string[];
-            /** @description HasOldAccounts says that this test could not read the accounts, so they are from an earlier one. */
+            /**
+             * @description HasOldAccounts is true if this test could not read the accounts, so they are from an earlier
+             *     one.
+             */
             has_old_accounts?: boolean;
             /** @description Databases are the names of the databases at ListedAt, sorted. Empty: they were never read. */
             databases?: string[];
+            /**
+             * @description HasTables reports whether the server has tables of users. It is read only on a read-only server
+             *     without a source, or with a replication error. Nil: it was not read.
+             */
+            has_tables?: boolean;
             /**
              * Format: date-time
              * @description ListedAt is when the databases were listed.
@@ -5902,18 +5919,18 @@ export interface components {
              *     read only while the server is read-only.
              */
             purged?: string;
-            /** @description HasReadLogs says that Purged is from this test, and not from an earlier one. */
+            /** @description HasReadLogs is true if Purged is from this test, and not from an earlier one. */
             has_read_logs?: boolean;
             /** @description Privileged are the sessions on a primary that read_only would not stop. */
             privileged?: components["schemas"]["PrivilegedSession"][];
         };
-        /** @description Session says who is logged in. */
+        /** @description Session describes the user who is logged in. */
         Session: {
             /** @description Name is the name of the token. It is empty if nobody is logged in. */
             name: string;
             /** @description Role is "read", "operate" or "admin". */
             role: string;
-            /** @description Needed says that the API requires a token. */
+            /** @description Needed is true if the API requires a token. */
             needed: boolean;
         };
         /** @description SessionRequest is a login with a token. */
@@ -5923,11 +5940,11 @@ export interface components {
         };
         /** @description ShortAvailability is a model.Answer without details. */
         ShortAvailability: {
-            /** @description Possible says whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
+            /** @description Possible indicates whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
             possible: string;
             /** @description Headline is the answer in a few words. */
             headline: string;
-            /** @description Cause says why clients cannot write. */
+            /** @description Cause is the reason why clients cannot write. */
             cause?: string;
         };
         /** @description Site is the record of a cluster with an upstream in the ledger. */
@@ -5947,7 +5964,7 @@ export interface components {
             since?: string;
             /** @description Epoch is that of the last route that the site has caused. */
             epoch?: number;
-            /** @description Message says why the site has this state. */
+            /** @description Message is the reason why the site has this state. */
             message?: string;
             /** @description Operation is the ID of the last operation that has changed the record. */
             operation?: string;
@@ -5955,26 +5972,26 @@ export interface components {
             final?: string;
             /** @description Events are the scheduled events of the last writable primary of either site. */
             events?: components["schemas"]["TopologyEvents"];
-            /** @description IsTakeover says that a person has begun this generation without a seal. */
+            /** @description IsTakeover is true if a person has begun this generation without a seal. */
             is_takeover?: boolean;
-            /** @description DiscardsRelayLog says that this person has given up what the top server has not applied. */
+            /** @description DiscardsRelayLog is true if this person has given up what the top server has not applied. */
             discards_relay_log?: boolean;
-            /** @description WasReplaced says that the other site has taken over, and that this one does not follow it yet. */
+            /** @description WasReplaced is true if the other site has taken over, and this one does not follow it yet. */
             was_replaced?: boolean;
             /**
              * @description Forward are the addresses to which a standby forwards writes. At an active site, the sessions
              *     that still use them may end.
              */
             forward?: string[];
-            /** @description Holds says that the proxies of a standby hold writes. */
+            /** @description Holds is true if the proxies of a standby hold writes. */
             holds?: boolean;
             /** @description Source is the last server of the upstream that the primary has followed. */
             source?: string;
             /** @description ChannelBoot has the address and the boot ID that the primary had then. */
             channel_boot?: string;
             /**
-             * @description Obstacle says why Remora must not replace the channel from the upstream. It stays known after
-             *     the channel is gone, until a person has started another one.
+             * @description Obstacle is the reason why Remora must not replace the channel from the upstream. It stays
+             *     known after the channel is gone, until a person has started another one.
              */
             obstacle?: string;
             /** @description Reverting are the transactions that the servers are reverting, because the upstream lacks them. */
@@ -5988,7 +6005,7 @@ export interface components {
         };
         /** @description SiteQuestion asks a fleet for the report of its site. */
         SiteQuestion: {
-            /** @description HasNews says that the report of the asking site has changed, so that this one should ask too. */
+            /** @description HasNews is true if the report of the asking site has changed, so that this one should ask too. */
             has_news?: boolean;
         };
         /** @description SiteReport is what the leader of a site tells the other one about a cluster. */
@@ -6001,7 +6018,7 @@ export interface components {
             generation: number;
             /** @description Declined is the last generation whose withdrawal the standby has recorded. */
             declined?: number;
-            /** @description IsTakeover says that a person has begun this generation without a seal. */
+            /** @description IsTakeover is true if a person has begun this generation without a seal. */
             is_takeover?: boolean;
             /** @description Primary is the primary, or the top server of a standby. */
             primary?: string;
@@ -6013,13 +6030,13 @@ export interface components {
             executed?: string;
             /** @description Events are the scheduled events of a sealed site. */
             events?: components["schemas"]["TopologyEvents"];
-            /** @description IsOpen says that the site accepts writes, and that none of its proxies forwards new ones. */
+            /** @description IsOpen is true if the site accepts writes, and none of its proxies forwards new ones. */
             is_open?: boolean;
-            /** @description IsReadOnly says that Primary is read-only. */
+            /** @description IsReadOnly is true if Primary is read-only. */
             is_read_only?: boolean;
             /** @description See the description of Takeover. */
             takeover?: components["schemas"]["Takeover"];
-            /** @description Obstacle says why a standby could not become active in a site switch now. */
+            /** @description Obstacle is the reason why a standby could not become active in a site switch now. */
             obstacle?: string;
         };
         /** @description SiteStatus describes a cluster with an upstream for people. */
@@ -6054,7 +6071,7 @@ export interface components {
             /** @description Cause is what the leader found on the server. */
             cause: string;
             /**
-             * @description IsProven says that the server reports the failure of its storage. A commit that only hangs
+             * @description IsProven is true if the server reports the failure of its storage. A commit that only hangs
              *     makes that possible.
              */
             is_proven?: boolean;
@@ -6090,7 +6107,7 @@ export interface components {
             nodes: components["schemas"]["NodeStatus"][] | null;
             /** @description Agents is nil without agents. Nodes contains only the first agents that are not up to date. */
             agents?: components["schemas"]["AgentSummary"];
-            /** @description Availability says whether clients can write to all clusters. */
+            /** @description Availability indicates whether clients can write to all clusters. */
             availability: components["schemas"]["Availability"];
             clusters: components["schemas"]["ClusterStatus"][] | null;
         };
@@ -6108,6 +6125,7 @@ export interface components {
             /**
              * @description Until is what Target must have executed for CatchUp. For SaveErrant, Discard and Inject it
              *     contains the transactions concerned, and for ReleaseCommits those that the replicas have.
+             *     For Repoint, a replica with an old GTID position continues after them.
              */
             until?: string;
             /**
@@ -6129,10 +6147,10 @@ export interface components {
             mode?: string;
             /** @description NewPassword makes Repoint set the replication account even if the source stays the same. */
             new_password?: boolean;
-            /** @description SemiSync says how to set semi-sync on Target (Promote, Repoint, SetSemiSync). */
+            /** @description SemiSync describes how to set semi-sync on Target (Promote, Repoint, SetSemiSync). */
             semi_sync?: components["schemas"]["SemiSyncPlan"];
             /**
-             * @description BlocksWrites says that writes wait for Target, which becomes the primary or has to acknowledge
+             * @description BlocksWrites is true if writes wait for Target, which becomes the primary or has to acknowledge
              *     (CatchUp, ApplyRelayLog, Locate, Promote, Repoint, StartReplica). Then sessions are ended that
              *     block its applier or the stop of replication. ApplyRelayLog and Repoint also remove its
              *     replication delay.
@@ -6145,11 +6163,11 @@ export interface components {
             /** @description Optional steps may fail: the recovery continues, and a repair does the rest later. */
             optional?: boolean;
             /**
-             * @description OnlyWaits says that the step waits for something that others must change. Its success does not
+             * @description OnlyWaits is true if the step waits for something that others must change. Its success does not
              *     advance the plan.
              */
             only_waits?: boolean;
-            /** @description Reason says in a sentence why the step is needed. */
+            /** @description Reason describes in a sentence why the step is needed. */
             reason: string;
         };
         /** @description StepResult is the result of a step, for the history. */
@@ -6199,10 +6217,10 @@ export interface components {
         Suspended: {
             /** @description Workers is the number of parallel appliers. */
             workers?: number;
-            /** @description AckWait says that the server was a semi-sync source. */
+            /** @description AckWait is true if the server was a semi-sync source. */
             ack_wait?: boolean;
         };
-        /** @description Taint says that a server may lack rows of a primary, which its GTIDs do not show. */
+        /** @description Taint records that a server may lack rows of a primary, which its GTIDs do not show. */
         Taint: {
             /** @description Server is the address of the server, as host:port. */
             server: string;
@@ -6218,7 +6236,7 @@ export interface components {
              * @description Since is when Remora recorded this.
              */
             since: string;
-            /** @description Reason says how Remora found it. */
+            /** @description Reason describes how Remora found it. */
             reason: string;
             /**
              * @description Lost makes the taint a suspicion: the primary has forgotten these GTIDs without a restart, so it
@@ -6226,8 +6244,8 @@ export interface components {
              */
             lost?: string;
             /**
-             * @description IsEnded says that the data have been replaced, or were found to be complete. The entry stays as
-             *     long as the cause is visible.
+             * @description IsEnded is true if the data have been replaced, or were found to be complete. The entry stays
+             *     as long as the cause is visible.
              */
             is_ended?: boolean;
         };
@@ -6239,7 +6257,7 @@ export interface components {
             from?: string;
             /** @description To is the primary of the site that has taken over. */
             to?: string;
-            /** @description IsCompared says that the replaced site has compared its primary with the new one. */
+            /** @description IsCompared is true if the replaced site has compared its primary with the new one. */
             is_compared?: boolean;
             /** @description Lost is the result of that comparison. */
             lost?: components["schemas"]["LostPart"][];
@@ -6266,7 +6284,7 @@ export interface components {
             series?: string;
             /** @description OldSource is the source of a replica before its move. */
             old_source?: string;
-            /** @description WasReplicating says that replication ran before the moves. If they stop, a repair starts it. */
+            /** @description WasReplicating is true if replication ran before the moves. If they stop, a repair starts it. */
             was_replicating?: boolean;
             /** @description StepCount counts the steps that the move has executed. */
             step_count?: number;
@@ -6370,7 +6388,7 @@ export interface components {
             key: string;
             /** @description Actual is the stored value. */
             actual?: string;
-            /** @description Missing says that the key does not exist. */
+            /** @description Missing is true if the key does not exist. */
             missing?: boolean;
             /** @description Expected is the correct value. */
             expected: string;
@@ -6399,7 +6417,7 @@ export interface components {
             cluster: string;
             /** @description Epoch is the number of the cluster's route. It only increases. */
             epoch: number;
-            /** @description Mode says whether the proxies send, pause or refuse writes. */
+            /** @description Mode indicates whether the proxies send, pause or refuse writes. */
             mode: string;
             writer: components["schemas"]["TopologyEndpoint"] | null;
             primary: components["schemas"]["TopologyEndpoint"] | null;
@@ -6429,11 +6447,11 @@ export interface components {
         TopologyEvents: {
             /** @description Idle are the events that do not run although the server is the primary, as "database.event". */
             idle?: string[];
-            /** @description Enabled says that the server has enabled events. */
+            /** @description Enabled is true if the server has enabled events. */
             enabled?: boolean;
             /** @description AlteredAt is the Unix time of the last change of any event; 0 if there is none. */
             altered_at?: number;
-            /** @description ReadOnly says that the server was read-only when the events were listed. */
+            /** @description ReadOnly is true if the server was read-only when the events were listed. */
             read_only?: boolean;
             /** @description Waiting are the idle events of a writable server that are still disabled as on a replica. */
             waiting?: string[];
@@ -6441,7 +6459,7 @@ export interface components {
             waiting_count?: number;
             /** @description OwnWaitingCount is how many of them were disabled on this server, and not by replication. */
             own_waiting_count?: number;
-            /** @description LacksNames says that the lists are empty because too many events are idle. */
+            /** @description LacksNames is true if the lists are empty because too many events are idle. */
             lacks_names?: boolean;
         };
         /** @description File is a file that a sidecar renders from a store, such as the configuration of HAProxy. */
@@ -6450,7 +6468,7 @@ export interface components {
             node: string;
             /** @description Destination is the path of the file. */
             destination: string;
-            /** @description Valid says that the last rendering succeeded. */
+            /** @description Valid is true if the last rendering succeeded. */
             valid: boolean;
             /** @description Message describes the problem, if there is one. */
             message: string;
@@ -6536,7 +6554,7 @@ export interface components {
              * @description Seen is the time of the last report.
              */
             seen?: string;
-            /** @description Agent says that its sidecar is not a member of Raft. */
+            /** @description Agent is true if its sidecar is not a member of Raft. */
             agent?: boolean;
             /** @description Epoch is the newest epoch that the sidecar has applied to the proxy and verified. */
             epoch: number;
@@ -6547,7 +6565,7 @@ export interface components {
             last_read_epoch?: number;
             /** @description Writer is the current writer in the proxy. */
             writer?: string;
-            /** @description Mode says whether the proxies send, pause or refuse writes. */
+            /** @description Mode indicates whether the proxies send, pause or refuse writes. */
             mode?: string;
             /**
              * Format: date-time
@@ -6567,7 +6585,7 @@ export interface components {
              */
             fenced_at?: string;
             /**
-             * @description IsWriterIdle says that no session had a connection to the writer when the proxy had paused it.
+             * @description IsWriterIdle is true if no session had a connection to the writer when the proxy had paused it.
              *     So no further statement can arrive there. False also means unknown.
              */
             is_writer_idle?: boolean;
@@ -6582,57 +6600,60 @@ export interface components {
              */
             ledger_epoch?: number;
             /**
-             * @description ProcessEnded says that the admin port refuses connections, although the sidecar has reached it
+             * @description ProcessEnded is true if the admin port refuses connections, although the sidecar has reached it
              *     before. So the process has ended and routes nothing. After a restart its writer is fenced.
              */
             process_ended?: boolean;
             /**
-             * @description Hung says that the admin interface does not answer. So it is unknown what the proxy routes, and
-             *     the sidecar cannot fence the proxy through this interface.
+             * @description Hung is true if the admin interface does not answer. So it is unknown what the proxy routes,
+             *     and the sidecar cannot fence the proxy through this interface.
              */
             hung?: boolean;
             /**
-             * @description NeverReached says that the admin port refuses connections, and that the sidecar has never
-             *     reached it. The configured address may be wrong, so the proxy may run and route writes. Hung is
-             *     also set.
+             * @description NeverReached is true if the admin port refuses connections, and the sidecar has never reached
+             *     it. The configured address may be wrong, so the proxy may run and route writes. Hung is also
+             *     set.
              */
             never_reached?: boolean;
-            /** @description LoginRefused says that the admin interface rejects the sidecar's user or password. */
+            /** @description LoginRefused is true if the admin interface rejects the sidecar's user or password. */
             login_refused?: boolean;
             /**
-             * @description CutoffMethod says by which method the sidecar has disconnected a hung proxy from its servers.
-             *     It is empty if this did not happen, or if the admin interface answers again.
+             * @description CutoffMethod specifies by which method the sidecar has disconnected a hung proxy from its
+             *     servers. It is empty if this did not happen, or if the admin interface answers again.
              */
             cutoff_method?: string;
             /**
-             * @description LeaseExpired says that the sidecar has not reported for the time of its lease and the fence
-             *     time. So it has fenced its proxy, unless the servers confirm its route. If the proxy hung at the
-             *     last report, LeaseExpired stays false until an operator confirms that the proxy is fenced.
+             * @description LeaseExpired is true if the sidecar has not reported for the time of its lease and the fence
+             *     time. So it has fenced its proxy, unless the servers confirm its route. If the proxy hung at
+             *     the last report, LeaseExpired stays false until an operator confirms that the proxy is fenced.
              */
             lease_expired?: boolean;
             /**
-             * @description OutlastsLease says that the end of the lease would not fence the proxy, because its sidecar
+             * @description OutlastsLease is true if the end of the lease would not fence the proxy, because its sidecar
              *     cannot reach it or would leave it alone.
              */
             outlasts_lease?: boolean;
-            /** @description IsStarting says that the sidecar has just started, and that its proxy has not been open yet. */
+            /** @description IsStarting is true if the sidecar has just started, and its proxy has not been open yet. */
             is_starting?: boolean;
-            /** @description IsLeaving says that the node is being drained or stopped on purpose. */
+            /** @description IsLeaving is true if the node is being drained or stopped on purpose. */
             is_leaving?: boolean;
             /** @description RemoveAfter is the time of silence after which the leader removes this silent agent; 0: never. */
             remove_after?: string;
-            /** @description IsEmpty says that the hostgroups of an observed cluster have no servers. */
+            /** @description IsEmpty is true if the hostgroups of an observed cluster have no servers. */
             is_empty?: boolean;
-            /** @description Absent says that the node was a voter before the fleet was recovered, and has not joined since. */
+            /**
+             * @description Absent is true if the node was a voter before the fleet was recovered, and has not joined
+             *     since.
+             */
             absent?: boolean;
             /**
-             * @description CanConfirm says that the node can keep a route without the leader while the servers confirm it.
-             *     It is false after an operator has confirmed that the proxy is fenced.
+             * @description CanConfirm is true if the node can keep a route without the leader while the servers confirm
+             *     it. It is false after an operator has confirmed that the proxy is fenced.
              */
             can_confirm?: boolean;
             /**
-             * @description SidecarProblem says why a sidecar that still reports cannot store routes. It gets no lease
-             *     during a recovery, and then counts as silent.
+             * @description SidecarProblem is the reason why a sidecar that still reports cannot store routes. It gets no
+             *     lease during a recovery, and then counts as silent.
              */
             sidecar_problem?: string;
             /** @description StoredEpoch is the epoch of the route on the sidecar's disk. It never confirms an older one. */
@@ -6644,11 +6665,11 @@ export interface components {
             /** @description Rows are the rows that have other settings than the defaults, or whose name is no server. */
             rows?: components["schemas"]["TopologyRow"][];
             /**
-             * @description Silent says that several reports of the sidecar are missing. The proxy may still route
-             *     writes, because the lease of the sidecar may still be valid.
+             * @description Silent is true if several reports of the sidecar are missing. The proxy may still route writes,
+             *     because the lease of the sidecar may still be valid.
              */
             silent?: boolean;
-            /** @description Error says why the proxy does not have the newest epoch, or has not saved it. */
+            /** @description Error is the reason why the proxy does not have the newest epoch, or has not saved it. */
             error?: string;
             /** @description Drift are rows that somebody else changed and that the sidecar has corrected. */
             drift?: string[];
@@ -6669,7 +6690,7 @@ export interface components {
             /** @description Users are the users of the proxy whose default hostgroup belongs to the cluster, sorted. */
             users?: string[];
             /**
-             * @description KillsOnDisconnect says that the proxy ends a running statement with KILL if its client
+             * @description KillsOnDisconnect is true if the proxy ends a running statement with KILL if its client
              *     disconnects.
              */
             kills_on_disconnect?: boolean;
@@ -6681,13 +6702,13 @@ export interface components {
             /** @description Version is the version of ProxySQL. */
             version?: string;
         };
-        /** @description Publication says whether an external store has the current route. */
+        /** @description Publication indicates whether an external store has the current route. */
         TopologyPublication: {
             /** @description Store is the name of the store. */
             store: string;
             /** @description Epoch is that of the last document that the leader wrote or found there. */
             epoch: number;
-            /** @description Error says why the store does not have the newest document. */
+            /** @description Error is the reason why the store does not have the newest document. */
             error?: string;
             /** @description Drift are the last changes by others that the leader reverted, and DriftAt is the time. */
             drift?: string[];
@@ -6703,9 +6724,9 @@ export interface components {
             addr: string;
             /** @description Weight is the relative share of the reads. 0: each proxy keeps the weight that it has. */
             weight?: number;
-            /** @description Leaving says that the server gets no new reads, but running ones can end. */
+            /** @description Leaving is true if the server gets no new reads, but running ones can end. */
             leaving?: boolean;
-            /** @description Stale says that the server is leaving because its data are too old. */
+            /** @description Stale is true if the server is leaving because its data are too old. */
             stale?: boolean;
         };
         /** @description Refusals are the servers that refuse an account. */
@@ -6729,7 +6750,7 @@ export interface components {
             /** @description See the description of TopologySnapshot. */
             snapshot: components["schemas"]["TopologySnapshot"];
         };
-        /** @description Route says which servers of a cluster get writes and reads. */
+        /** @description Route lists the servers of a cluster that get writes and reads. */
         TopologyRoute: {
             /** @description Cluster is the name of the cluster. */
             cluster: string;
@@ -6737,13 +6758,13 @@ export interface components {
             epoch: number;
             /** @description Writer is the server that gets writes. It is empty if there is none. */
             writer?: string;
-            /** @description Mode says whether the proxies send, pause or refuse writes. */
+            /** @description Mode indicates whether the proxies send, pause or refuse writes. */
             mode: string;
-            /** @description IsStandby says that Writer is the read-only top server of a standby, and gets no writes. */
+            /** @description IsStandby is true if Writer is the read-only top server of a standby, and gets no writes. */
             is_standby?: boolean;
             /** @description Forward are the addresses at the other site to which the proxies send writes. */
             forward?: string[];
-            /** @description HoldsForward says that these addresses get no new statements, but sessions can end there. */
+            /** @description HoldsForward is true if these addresses get no new statements, but sessions can end there. */
             holds_forward?: boolean;
             /** @description Readers are sorted by address. */
             readers?: components["schemas"]["TopologyReader"][];
@@ -6763,7 +6784,7 @@ export interface components {
              */
             lease_ttl?: string;
             /**
-             * @description NeedsLeader says that the servers cannot confirm this copy of the route, because its node is
+             * @description NeedsLeader is true if the servers cannot confirm this copy of the route, because its node is
              *     drained or is an agent. Only a stored route has it.
              */
             needs_leader?: boolean;
@@ -6787,7 +6808,7 @@ export interface components {
             name: string;
             /** @description Server is the server with this name. Only the leader sets it. */
             server?: string;
-            /** @description Writer says that the row is in the writer hostgroup. */
+            /** @description Writer is true if the row is in the writer hostgroup. */
             writer?: boolean;
             /** @description Weight is the column weight of mysql_servers. */
             weight?: number;
@@ -6806,9 +6827,9 @@ export interface components {
         };
         /** @description SemiSync is the state of semi-synchronous replication, for the roles source and replica. */
         TopologySemiSync: {
-            /** @description SourceEnabled says that semi-sync is enabled for the role of a source. */
+            /** @description SourceEnabled is true if semi-sync is enabled for the role of a source. */
             source_enabled: boolean;
-            /** @description SourceActive says that commits wait for acknowledgements now. */
+            /** @description SourceActive is true if commits wait for acknowledgements now. */
             source_active: boolean;
             /** @description Timeout is how long a commit waits before the source continues without acknowledgements. */
             timeout?: string;
@@ -6816,7 +6837,7 @@ export interface components {
             wait_count?: number;
             /** @description WaitPoint is AFTER_COMMIT, or AFTER_SYNC, with which other sessions see no waiting commit. */
             wait_point?: string;
-            /** @description WaitsWithoutReplicas says that commits also wait if too few replicas are connected. */
+            /** @description WaitsWithoutReplicas is true if commits also wait if too few replicas are connected. */
             waits_without_replicas?: boolean;
             /** @description Clients is the number of connected semi-sync replicas. */
             clients: number;
@@ -6829,13 +6850,13 @@ export interface components {
              *     [Stall].
              */
             stalled?: string;
-            /** @description ReplicaEnabled says that semi-sync is enabled for the role of a replica. */
+            /** @description ReplicaEnabled is true if semi-sync is enabled for the role of a replica. */
             replica_enabled: boolean;
-            /** @description ReplicaActive says that the replica acknowledges transactions now. */
+            /** @description ReplicaActive is true if the replica acknowledges transactions now. */
             replica_active: boolean;
-            /** @description NoSource and NoReplica say that MySQL does not have the semi-sync plugin for this role. */
+            /** @description NoSource is true if MySQL has not loaded the semi-sync plugin for sources. */
             no_source?: boolean;
-            /** @description NoReplica says that MySQL has not loaded the plugin for replicas. */
+            /** @description NoReplica is true if MySQL has not loaded the plugin for replicas. */
             no_replica?: boolean;
         };
         /** @description Server is one server of a snapshot. */
@@ -6846,7 +6867,7 @@ export interface components {
             names?: string[];
             /** @description Identity is the identity that the ledger has recorded. */
             identity?: components["schemas"]["TopologyIdentity"];
-            /** @description Reach says whether the sidecars can reach the server. */
+            /** @description Reach indicates whether the sidecars can reach the server. */
             reach: string;
             /**
              * @description State is the newest reading, or nil. ReadAt is its time. For a server that is down, it is
@@ -6861,22 +6882,22 @@ export interface components {
             /** @description Views contains the newest view of each observer, without its state. */
             views?: components["schemas"]["TopologyView"][];
         };
-        /** @description ServerFailure says that a proxy cannot use a server in one hostgroup. */
+        /** @description ServerFailure records that a proxy cannot use a server in one hostgroup. */
         TopologyServerFailure: {
             /** @description Server is the address of the server. */
             server: string;
-            /** @description Writer says that the failure is in the writer hostgroup. */
+            /** @description Writer is true if the failure is in the writer hostgroup. */
             writer?: boolean;
-            /** @description Shunned says that ProxySQL has shunned the server. */
+            /** @description Shunned is true if ProxySQL has shunned the server. */
             shunned?: boolean;
-            /** @description Lagged says that the server is shunned because of max_replication_lag. */
+            /** @description Lagged is true if the server is shunned because of max_replication_lag. */
             lagged?: boolean;
         };
         /** @description Sidecar is the health of a sidecar, as the sidecar reports it. */
         TopologySidecar: {
             /** @description Node is the name of the sidecar. */
             node: string;
-            /** @description Leads says that the sidecar is the leader. */
+            /** @description Leads is true if the sidecar is the leader. */
             leads?: boolean;
             /**
              * Format: date-time
@@ -6884,7 +6905,7 @@ export interface components {
              */
             started?: string;
             /**
-             * @description ProbeGroup says that the sidecar monitors only a part of the servers. So it is normal that it
+             * @description ProbeGroup is true if the sidecar monitors only a part of the servers. So it is normal that it
              *     has no view of the others.
              */
             probe_group?: boolean;
@@ -6910,7 +6931,7 @@ export interface components {
             /** @description See the description of TopologyRoute. */
             route: components["schemas"]["TopologyRoute"];
             proxies: components["schemas"]["TopologyProxy"][] | null;
-            /** @description Publications say whether the external stores have the current route, in the configured order. */
+            /** @description Publications has the state of each external store, in the configured order. */
             publications?: components["schemas"]["TopologyPublication"][];
             /** @description Files are the files that the sidecars render, sorted by node and destination. */
             files?: components["schemas"]["TopologyFile"][];
@@ -6935,10 +6956,10 @@ export interface components {
             io_errno?: number;
             /** @description SQLErrno is the number of that error. */
             sql_errno?: number;
-            /** @description HasUntil says that replication was started with an UNTIL condition. */
+            /** @description HasUntil is true if replication was started with an UNTIL condition. */
             has_until?: boolean;
             /**
-             * @description NeverConnected says that the replica has not connected since its source was changed. So
+             * @description NeverConnected is true if the replica has not connected since its source was changed. So
              *     replication was not started after the change.
              */
             never_connected?: boolean;
@@ -6947,6 +6968,11 @@ export interface components {
              *     on MySQL, Gtid_IO_Pos on MariaDB.
              */
             received: string;
+            /**
+             * @description HasOldPosition reports whether the source has refused a gtid_slave_pos that is behind the
+             *     replica's own binary log (MariaDB). A primary does not update that position.
+             */
+            has_old_position?: boolean;
             /** @description Forgotten are transactions that the replica applied but no longer counts as executed (MySQL). */
             forgotten?: string;
             /** @description Lag is Seconds_Behind_Source (Seconds_Behind_Master). Nil: the server does not know it. */
@@ -6958,7 +6984,7 @@ export interface components {
             last_lag?: components["schemas"]["TopologyPastLag"];
             /** @description Delay is the configured delay (MASTER_DELAY or SOURCE_DELAY). */
             delay?: string;
-            /** @description GTID says that GTID positioning is on. */
+            /** @description GTID is true if GTID positioning is on. */
             gtid: boolean;
             /** @description Filters describes the replication filters of the channel. */
             filters?: string;
@@ -6989,7 +7015,7 @@ export interface components {
              */
             silence?: string;
             /**
-             * @description PartialTransaction says that the replica has received only a part of a transaction. Until the
+             * @description PartialTransaction is true if the replica has received only a part of a transaction. Until the
              *     next event of this transaction, the source sends no heartbeats. MariaDB does not report this.
              */
             partial_transaction?: boolean;
@@ -7022,20 +7048,20 @@ export interface components {
             /** @description SuperReadOnly is the value of super_read_only on MySQL. */
             super_read_only: boolean;
             /**
-             * @description TxReadOnly says that new sessions start with read-only transactions (transaction_read_only,
-             *     tx_read_only). OfflineMode says that applications cannot log in (MySQL's offline_mode).
+             * @description TxReadOnly is true if new sessions start with read-only transactions (transaction_read_only,
+             *     tx_read_only). OfflineMode is true if applications cannot log in (MySQL's offline_mode).
              */
             tx_read_only?: boolean;
             /** @description OfflineMode is the value of offline_mode on MySQL. */
             offline_mode?: boolean;
-            /** @description LogBin says that the binary log is enabled. */
+            /** @description LogBin is true if the binary log is enabled. */
             log_bin: boolean;
             /**
-             * @description LogClosed says that the server has closed its binary log after an error, and continues without
+             * @description LogClosed is true if the server has closed its binary log after an error, and continues without
              *     it.
              */
             log_closed?: boolean;
-            /** @description LogReplicaUpdates says that replicated transactions are written to the binary log. */
+            /** @description LogReplicaUpdates is true if replicated transactions are written to the binary log. */
             log_replica_updates: boolean;
             /** @description BinlogFormat is ROW, MIXED or STATEMENT. */
             binlog_format?: string;
@@ -7045,12 +7071,12 @@ export interface components {
              */
             binlog_filters?: string;
             /**
-             * @description MayLoseCommits says that commits are not synced to disk: sync_binlog or
+             * @description MayLoseCommits is true if commits are not synced to disk: sync_binlog or
              *     innodb_flush_log_at_trx_commit is not 1.
              */
             may_lose_commits?: boolean;
             /**
-             * @description BuffersCommits says that even a crash of the process loses commits:
+             * @description BuffersCommits is true if even a crash of the process loses commits:
              *     innodb_flush_log_at_trx_commit is 0.
              */
             buffers_commits?: boolean;
@@ -7084,8 +7110,8 @@ export interface components {
              */
             unlogged?: string;
             /**
-             * @description LogTruncated says that Unlogged was in Executed before the last restart. So a crash has removed
-             *     transactions from the binary log that the tables still contain.
+             * @description LogTruncated is true if Unlogged was in Executed before the last restart. So a crash has
+             *     removed transactions from the binary log that the tables still contain.
              */
             log_truncated?: boolean;
             /**
@@ -7095,7 +7121,7 @@ export interface components {
              */
             lost_tail?: string;
             /**
-             * @description LogEmpty says that the binary logs contain no transaction, as after RESET MASTER. On MariaDB
+             * @description LogEmpty is true if the binary logs contain no transaction, as after RESET MASTER. On MariaDB
              *     they have not contained one since then.
              */
             log_empty?: boolean;
@@ -7132,7 +7158,7 @@ export interface components {
             former_boot_id?: string;
             /** @description LostFor is the time since Lost last grew. */
             lost_for?: string;
-            /** @description LostInRestart says that a restart has removed a part of Lost. So its rows may be gone too. */
+            /** @description LostInRestart is true if a restart has removed a part of Lost. So its rows may be gone too. */
             lost_in_restart?: boolean;
             /**
              * @description ObservedUptime is the time between the first reading after the start of the server and this
@@ -7164,9 +7190,12 @@ export interface components {
             persisted_writable?: string[];
             /** @description Events describes the scheduled events. Nil: not read. */
             events?: components["schemas"]["TopologyEvents"];
-            /** @description EventsError says which limit the last listing of the events has exceeded. */
+            /** @description EventsError describes which limit the last listing of the events has exceeded. */
             events_error?: string;
-            /** @description Unread says which optional parts of this reading are missing, with the errors of the server. */
+            /**
+             * @description Unread describes which optional parts of this reading are missing, with the errors of the
+             *     server.
+             */
             unread?: string;
             /** @description Group is "galera" or "group_replication" if the server is a member of such a cluster. */
             group?: string;
@@ -7183,7 +7212,7 @@ export interface components {
             document?: components["schemas"]["TopologyDocument"];
             /** @description Changes are the keys that differ from the correct content. */
             changes?: components["schemas"]["TopologyChange"][];
-            /** @description Error says why the leader could not read or write the store. */
+            /** @description Error is the reason why the leader could not read or write the store. */
             error?: string;
         };
         /** @description View is what one sidecar last observed of one server. */
@@ -7201,7 +7230,7 @@ export interface components {
             reach: string;
             /** @description Failures is the number of consecutive probes without an answer. */
             failures?: number;
-            /** @description Error says why the probe failed. */
+            /** @description Error is the reason why the probe failed. */
             error?: string;
             /** @description Cause is the class of that error. */
             cause?: string;
@@ -7264,8 +7293,8 @@ export interface components {
             /** @description Site names an entry of `sites`: the fleet that manages these servers. Empty: there is none. */
             site?: string;
             /**
-             * @description Paired says that `remora site join` has made these settings. The fleet then has its own copy of
-             *     the other site's addresses and token, and Site is only a name.
+             * @description Paired is true if `remora site join` has made these settings. The fleet then has its own copy
+             *     of the other site's addresses and token, and Site is only a name.
              */
             paired?: boolean;
             /**
@@ -7284,7 +7313,7 @@ export interface components {
              * @description HeardAt is when that report arrived.
              */
             heard_at?: string;
-            /** @description ReportError says why the last request to the other site has failed. */
+            /** @description ReportError is the reason why the last request to the other site has failed. */
             report_error?: string;
             /** @description StepError is the error of the last step that concerned the upstream, if that has failed. */
             step_error?: string;
@@ -7298,7 +7327,7 @@ export interface components {
              * @description At is when the attempt began.
              */
             at: string;
-            /** @description Error says why it has failed. */
+            /** @description Error is the reason why it has failed. */
             error?: string;
             /** @description ReadOnly is the value of read_only. */
             read_only?: boolean;
@@ -7326,9 +7355,9 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
-        /** @description Writes says whether clients can write to a cluster, and what to do if they cannot. */
+        /** @description Writes indicates whether clients can write to a cluster, and what to do if they cannot. */
         Writes: {
-            /** @description Possible says whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
+            /** @description Possible indicates whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
             possible: string;
             /** @description Certainty is known if Remora has measured the answer. For "yes" that needs a recent commit. */
             certainty?: string;
@@ -7341,14 +7370,14 @@ export interface components {
             silent_agents?: number;
             /** @description Causes are the observations that Cause describes. Programs must use them instead of that text. */
             causes?: components["schemas"]["Cause"][];
-            /** @description Affected says which clients cannot write. */
+            /** @description Affected describes which clients cannot write. */
             affected?: string;
             /**
              * Format: date-time
              * @description Since is when the problem began. It is omitted if that is unknown.
              */
             since?: string;
-            /** @description Cause says why clients cannot write, or why that is unknown. */
+            /** @description Cause is the reason why clients cannot write, or why that is unknown. */
             cause?: string;
             /**
              * @description Actions are the ways to restore writes. The first one is the next step, and those that can lose
