@@ -25,8 +25,8 @@
 //   - outsiders: Which replicas and sources do not belong to the cluster?
 //   - updates: What must the leader store after these readings?
 //
-// A [Verdict] is yes, no or unknown. A method that begins with Why returns a reason, or nil if there
-// is none.
+// A [Verdict] is yes, no or unknown. A method that begins with Why returns a reason, or nil if
+// there is none.
 //
 // The differences between MariaDB and MySQL end here: other packages ask for [Traits].
 package assess

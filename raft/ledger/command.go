@@ -212,7 +212,8 @@ type Abort struct {
 }
 
 // CommitRoute sets the route to the new primary of the intent, so that all proxies send writes to
-// it. After it, no rollback is possible. The leader can repeat it with other readers until Conclude.
+// it. After it, no rollback is possible. The leader can repeat it with other readers until
+// Conclude.
 type CommitRoute struct {
 	Cluster     string                  `json:"cluster"`
 	IntentID    string                  `json:"intent_id"`

@@ -192,8 +192,8 @@ func (o *operations) beginClone(ctx context.Context, step model.Step) error {
 	return err
 }
 
-// errorOfAddition makes a refusal final if only a person can change it. Each attempt reads the sizes
-// of all tables of the primary.
+// errorOfAddition makes a refusal final if only a person can change it. Each attempt reads the
+// sizes of all tables of the primary.
 func errorOfAddition(no model.Refusal, target topology.Addr) error {
 	if no.Subject != target || no.Rule == model.RuleStale || no.Rule == model.RuleBusy {
 		return errors.New(no.String())

@@ -253,8 +253,8 @@ var rules = []rule{
 	{pkg: "test/endpoints", imports: "test/standin/wire"},
 	{
 		pkg: "test/explore",
-		imports: "api failover/model failover/model/advice failover/model/topology test/judge test/lab github.com/go-mysql-org/go-mysql " +
-			"github.com/go-sql-driver/mysql golang.org/x/sync gopkg.in/yaml.v3",
+		imports: "api failover/model failover/model/advice failover/model/topology httpapi/access test/judge test/lab " +
+			"github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql golang.org/x/sync gopkg.in/yaml.v3",
 		tests: "failover/model/gtid",
 	},
 	{pkg: "test/explore/cmd/explore", imports: "test/explore test/lab"},

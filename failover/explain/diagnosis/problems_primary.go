@@ -130,11 +130,12 @@ func stillReceives(c *assess.Cluster) string {
 	return sentence
 }
 
-// mayBeShuttingDown reports whether a MySQL primary refuses all probes. During a shutdown, it closes
-// its port first and the connections of its replicas last (close_connections in sql/mysqld.cc).
+// mayBeShuttingDown reports whether a MySQL primary refuses all probes. During a shutdown, it
+// closes its port first and the connections of its replicas last (close_connections in
+// sql/mysqld.cc).
 func mayBeShuttingDown(c *assess.Cluster) bool {
 	failsOtherwise := func(v topology.View) bool { return v.Reach != topology.Refused && v.Reach != topology.Unknown }
-	return c.Product == "mysql" && !slices.ContainsFunc(c.Primary.Views, failsOtherwise)
+	return c.Traits.ConfirmsOnShutdown && !slices.ContainsFunc(c.Primary.Views, failsOtherwise)
 }
 
 // ReceiversWords returns a part of a sentence: "b:3306 and c:3306 are still receiving".

@@ -85,7 +85,8 @@ func isOnlyOtherCopy(c *assess.Cluster, i *assess.Server) bool {
 }
 
 // mayHaveOwnData reports whether a server may have rows that the primary lacks although no GTID
-// shows them: its filters can keep deleted rows, and a database can be written without a binary log.
+// shows them: its filters can keep deleted rows, and a database can be written without a binary
+// log.
 func mayHaveOwnData(c *assess.Cluster, i *assess.Server) bool {
 	test := c.RecentTest(i.Addr)
 	if test == nil || len(test.Databases) == 0 || c.DescribeOwnFilters(i) != nil {
