@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // reportOf returns a report with one finding for each given severity.
@@ -24,7 +25,7 @@ func reportOf(severities ...diagnostics.Severity) diagnostics.Report {
 func fixableReport() diagnostics.Report {
 	r := reportOf(diagnostics.Warning)
 	r.Findings[0].Fix = &diagnostics.Fix{Cluster: "main", Server: "db2:3306",
-		Settings: []diagnostics.Setting{{Method: diagnostics.Persist, Name: "sync_binlog", Value: "1"}}}
+		Settings: []model.Setting{{Method: model.SetPersist, Name: "sync_binlog", Value: "1"}}}
 	return r
 }
 

@@ -27,7 +27,7 @@ func checkAppliers(_ *Cluster, s *Server, add adder) {
 
 // orderSettings returns what a server lacks to apply in parallel and to commit in order. MariaDB
 // always commits the transactions of a domain in order.
-func (s *Server) orderSettings() (settings []diagnostics.Setting) {
+func (s *Server) orderSettings() (settings []model.Setting) {
 	if mode := s.Variables["slave_parallel_mode"]; mode == "none" || mode == "minimal" {
 		settings = append(settings, s.setting("slave_parallel_mode", "optimistic"))
 	}
@@ -42,7 +42,7 @@ func (s *Server) orderSettings() (settings []diagnostics.Setting) {
 
 // configureApplier adds the statements that set variables which the SQL thread reads at its start.
 // They are a fix unless a person has to decide about the channels.
-func (h *hit) configureApplier(s *Server, settings ...diagnostics.Setting) {
+func (h *hit) configureApplier(s *Server, settings ...model.Setting) {
 	hasUpstream := s.is.UpstreamChannel() != nil
 	if !s.is.IsReplica() && !hasUpstream {
 		h.onServer(s.Addr, settings...)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -91,7 +92,7 @@ var proxyChecks = []Check{
 				add(diagnostics.Error, "", "", "ProxySQL Cluster syncs mysql_servers, because proxysql_servers "+
 					"has %s, and "+
 					"%s is %s", phrase.Count(p.Peers, "row"), varSync, p.Runtime[varSync]).
-					onProxy(n.Name, diagnostics.Setting{Name: varSync, Value: "0"})
+					onProxy(n.Name, model.Setting{Name: varSync, Value: "0"})
 			}
 		}),
 	},
@@ -100,7 +101,7 @@ var proxyChecks = []Check{
 		look: proxies(func(f *Facts, n *Node, _ *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) {
-					require(n, c.Name, diagnostics.Setting{Name: varKills, Value: "false"}, add)
+					require(n, c.Name, model.Setting{Name: varKills, Value: "false"}, add)
 					return
 				}
 			}
@@ -115,7 +116,7 @@ var proxyChecks = []Check{
 			}
 			if have, ok := p.Runtime[varHold]; ok && time.Duration(number(have))*time.Millisecond < least {
 				add(diagnostics.Warning, "", "", "%s is %s ms", varHold, have).
-					onProxy(n.Name, diagnostics.Setting{Name: varHold, Value: strconv.FormatInt(least.Milliseconds(), 10)})
+					onProxy(n.Name, model.Setting{Name: varHold, Value: strconv.FormatInt(least.Milliseconds(), 10)})
 			}
 		}),
 	},
@@ -124,14 +125,14 @@ var proxyChecks = []Check{
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varConnectRetries]; ok && number(have) < 10 {
 				add(diagnostics.Warning, "", "", "%s is %s", varConnectRetries, have).
-					onProxy(n.Name, diagnostics.Setting{Name: varConnectRetries, Value: "10"})
+					onProxy(n.Name, model.Setting{Name: varConnectRetries, Value: "10"})
 			}
 		}),
 	},
 	{
 		Name: checkRetries, Fixable: true, RisksData: true,
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
-			require(n, "", diagnostics.Setting{Name: varQueryRetries, Value: "0"}, add)
+			require(n, "", model.Setting{Name: varQueryRetries, Value: "0"}, add)
 			for _, c := range f.Clusters {
 				if id, exists := p.RetryingRules[c.WriterGroup]; exists {
 					add(diagnostics.Error, c.Name, "Remove `retries` from the rule. To keep them for reads, give the rule "+
@@ -180,7 +181,7 @@ var proxyChecks = []Check{
 			version := primary.greeting()
 			add(diagnostics.Warning, "", "After this change, existing client connections still see the old version.",
 				"%s is %s, but %s reports %s", varVersion, have, primary.Addr, version).
-				onProxy(n.Name, diagnostics.Setting{Name: varVersion, Value: version})
+				onProxy(n.Name, model.Setting{Name: varVersion, Value: version})
 		}),
 	},
 	{
@@ -213,7 +214,7 @@ var proxyChecks = []Check{
 			}
 			if have, ok := p.Runtime[varShunned]; ok && number(have) > shunMost {
 				add(diagnostics.Warning, "", "", "%s is %s", varShunned, have).
-					onProxy(n.Name, diagnostics.Setting{Name: varShunned, Value: strconv.Itoa(shunMost)})
+					onProxy(n.Name, model.Setting{Name: varShunned, Value: strconv.Itoa(shunMost)})
 			}
 		}),
 	},
@@ -221,7 +222,7 @@ var proxyChecks = []Check{
 		Name: "proxy_layers",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, name := range slices.Sorted(maps.Keys(p.Runtime)) {
-				have, class := p.Runtime[name], diagnostics.Fix{Settings: []diagnostics.Setting{{Name: name}}}.Class()
+				have, class := p.Runtime[name], diagnostics.Fix{Settings: []model.Setting{{Name: name}}}.Class()
 				if name == varQueryRetries { // its own check compares all layers
 					continue
 				}
@@ -261,7 +262,7 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_admin",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
-			for _, v := range []diagnostics.Setting{{Name: varAdmin, Value: "127.0.0.1:6032"}, {Name: varAdminPgSQL,
+			for _, v := range []model.Setting{{Name: varAdmin, Value: "127.0.0.1:6032"}, {Name: varAdminPgSQL,
 				Value: "127.0.0.1:6132"}} {
 				for listen := range strings.SplitSeq(p.Runtime[v.Name], ";") {
 					listen = strings.TrimSpace(listen)
@@ -307,7 +308,7 @@ const (
 
 // require reports a variable that has another value at runtime, or would get one at the next LOAD
 // or start.
-func require(n *Node, cluster string, want diagnostics.Setting, add proxyAdder) {
+func require(n *Node, cluster string, want model.Setting, add proxyAdder) {
 	p := n.Proxy
 	for _, layer := range []struct {
 		values map[string]string
@@ -385,7 +386,7 @@ func proxyUsers(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 // setProxy adds the statements for a variable that --fix does not set.
 func (h *hit) setProxy(name, value string) {
 	h.run(diagnostics.SetProxy, diagnostics.OnProxy,
-		diagnostics.Fix{Proxy: "-", Settings: []diagnostics.Setting{{Name: name, Value: value}}}.Statements()...)
+		diagnostics.Fix{Proxy: "-", Settings: []model.Setting{{Name: name, Value: value}}}.Statements()...)
 }
 
 func proxyOf(n Node) string { return n.Name + "'s proxy" }

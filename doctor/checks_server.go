@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -92,7 +93,7 @@ var serverChecks = []Check{
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if s.is.IsReplica() && !c.primary(s) && !s.is.Writable() && !s.is.RefusesChanges() {
 				add(diagnostics.Warning, "", "read_only is ON on this replica, but super_read_only is OFF").
-					onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Global, Name: "super_read_only", Value: "ON"})
+					onServer(s.Addr, model.Setting{Method: model.SetGlobal, Name: "super_read_only", Value: "ON"})
 			}
 		}),
 	},
@@ -233,14 +234,14 @@ func reportHost(f *Facts, found *hits) {
 func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 	for _, name := range []string{"read_only", "super_read_only"} {
 		value, persisted := s.Persisted[name]
-		reset := diagnostics.Setting{Method: diagnostics.Reset, Name: name}.Statement()
+		reset := model.Setting{Method: model.ResetPersist, Name: name}.Statement()
 		if !persisted {
 			continue
 		}
 		switch {
 		case off(value):
 			add(diagnostics.Error, "", "this server may accept writes at startup, because `%s = OFF` is persisted", name).
-				onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Reset, Name: name})
+				onServer(s.Addr, model.Setting{Method: model.ResetPersist, Name: name})
 		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever:
 			add(diagnostics.Warning, "Alternatively, set `repair.read_only_primary` to `restarted` in the policy.",
 				"the primary will stay read-only after a restart, because `%s = ON` is persisted and "+

@@ -186,13 +186,13 @@ func (found *hits) at(cluster, where string) adder {
 }
 
 // onServer adds a fix for settings of a server, and shows its statements.
-func (h *hit) onServer(a topology.Addr, s ...diagnostics.Setting) {
+func (h *hit) onServer(a topology.Addr, s ...model.Setting) {
 	h.fix = &diagnostics.Fix{Server: a, Settings: s}
 	h.run(diagnostics.SetVariables, diagnostics.OnServer, h.fix.Statements()...)
 }
 
 // onProxy adds a fix for variables of a proxy.
-func (h *hit) onProxy(node string, s ...diagnostics.Setting) {
+func (h *hit) onProxy(node string, s ...model.Setting) {
 	h.fix = &diagnostics.Fix{Proxy: node, Settings: s}
 	h.run(diagnostics.SetProxy, diagnostics.OnProxy, h.fix.Statements()...)
 }

@@ -158,5 +158,5 @@ func missing(use Use, privilege string) func(*Server) {
 }
 
 func repaired(name, value string) string {
-	return diagnostics.Fix{Proxy: "n1", Settings: []diagnostics.Setting{{Name: name, Value: value}}}.String()
+	return diagnostics.Fix{Proxy: "n1", Settings: []model.Setting{{Name: name, Value: value}}}.String()
 }

@@ -7,21 +7,22 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 func TestOnlyListedSettingsAreFixed(t *testing.T) {
-	server := func(how diagnostics.SetMethod, name, value string) diagnostics.Fix {
-		return diagnostics.Fix{Server: "a:3306", Settings: []diagnostics.Setting{{Method: how, Name: name, Value: value}}}
+	server := func(how model.SetMethod, name, value string) diagnostics.Fix {
+		return diagnostics.Fix{Server: "a:3306", Settings: []model.Setting{{Method: how, Name: name, Value: value}}}
 	}
 	onProxy := func(name, value string) diagnostics.Fix {
-		return diagnostics.Fix{Proxy: "n1", Settings: []diagnostics.Setting{{Name: name, Value: value}}}
+		return diagnostics.Fix{Proxy: "n1", Settings: []model.Setting{{Name: name, Value: value}}}
 	}
 	for _, f := range []diagnostics.Fix{
-		server(diagnostics.Global, "sync_binlog", "1"), server(diagnostics.Persist, "innodb_flush_log_at_trx_commit", "1"),
-		server(diagnostics.Global, "super_read_only", "ON"),
-		server(diagnostics.Reset, "read_only", ""), server(diagnostics.Reset, "super_read_only", ""),
-		server(diagnostics.Persist, "replica_net_timeout", "4"),
-		server(diagnostics.Global, "slave_net_timeout", "60"),
+		server(model.SetGlobal, "sync_binlog", "1"), server(model.SetPersist, "innodb_flush_log_at_trx_commit", "1"),
+		server(model.SetGlobal, "super_read_only", "ON"),
+		server(model.ResetPersist, "read_only", ""), server(model.ResetPersist, "super_read_only", ""),
+		server(model.SetPersist, "replica_net_timeout", "4"),
+		server(model.SetGlobal, "slave_net_timeout", "60"),
 		onProxy("mysql-connect_timeout_server_max", "20000"), onProxy("admin-cluster_mysql_servers_diffs_before_sync", "0"),
 	} {
 		if why := f.Refused().String(); why != "" {
@@ -29,23 +30,23 @@ func TestOnlyListedSettingsAreFixed(t *testing.T) {
 		}
 	}
 	for _, f := range []diagnostics.Fix{
-		{}, {Server: "a:3306"}, {Server: "a:3306", Proxy: "n1", Settings: []diagnostics.Setting{{Method: diagnostics.Global, Name: "sync_binlog", Value: "1"}}},
-		server(diagnostics.Global, "sync_binlog", "0"), server(diagnostics.Global, "sync_binlog", "01"),
-		server(diagnostics.Global, "sync_binlog", "1; STOP SLAVE"),
-		server(diagnostics.Global, "innodb_flush_log_at_trx_commit", "2"),
-		server(diagnostics.Global, "read_only", "OFF"), server(diagnostics.Persist, "read_only", "ON"),
-		server(diagnostics.Persist, "super_read_only", "ON"),
-		server(diagnostics.Global, "super_read_only", "OFF"),
-		server(diagnostics.Global, "slave_net_timeout", "3"), server(diagnostics.Global, "slave_net_timeout", "3600"),
+		{}, {Server: "a:3306"}, {Server: "a:3306", Proxy: "n1", Settings: []model.Setting{{Method: model.SetGlobal, Name: "sync_binlog", Value: "1"}}},
+		server(model.SetGlobal, "sync_binlog", "0"), server(model.SetGlobal, "sync_binlog", "01"),
+		server(model.SetGlobal, "sync_binlog", "1; STOP SLAVE"),
+		server(model.SetGlobal, "innodb_flush_log_at_trx_commit", "2"),
+		server(model.SetGlobal, "read_only", "OFF"), server(model.SetPersist, "read_only", "ON"),
+		server(model.SetPersist, "super_read_only", "ON"),
+		server(model.SetGlobal, "super_read_only", "OFF"),
+		server(model.SetGlobal, "slave_net_timeout", "3"), server(model.SetGlobal, "slave_net_timeout", "3600"),
 		server("", "sync_binlog", "1"),
 		server("global persist", "sync_binlog", "1"),
-		server(diagnostics.Global, "gtid_strict_mode", "ON"), server(diagnostics.Global, "rpl_semi_sync_master_enabled", "0"),
-		server(diagnostics.Reset, "sync_binlog", ""), server(diagnostics.Reset, "read_only", "ON"),
-		server(diagnostics.Global, "mysql-connect_timeout_server_max", "20000"), onProxy("sync_binlog", "1"),
+		server(model.SetGlobal, "gtid_strict_mode", "ON"), server(model.SetGlobal, "rpl_semi_sync_master_enabled", "0"),
+		server(model.ResetPersist, "sync_binlog", ""), server(model.ResetPersist, "read_only", "ON"),
+		server(model.SetGlobal, "mysql-connect_timeout_server_max", "20000"), onProxy("sync_binlog", "1"),
 		onProxy("mysql-connect_timeout_server_max", "1000"),
 		onProxy("mysql-kill_backend_connection_when_disconnect", "true"), onProxy("mysql-monitor_enabled", "false"),
 		onProxy("mysql-shun_recovery_time_sec", "10' OR 1"),
-		{Server: "a:3306", Settings: []diagnostics.Setting{{Method: diagnostics.Global, Name: "sync_binlog", Value: "1"}, {Method: diagnostics.Global, Name: "sync_binlog", Value: "0"}}},
+		{Server: "a:3306", Settings: []model.Setting{{Method: model.SetGlobal, Name: "sync_binlog", Value: "1"}, {Method: model.SetGlobal, Name: "sync_binlog", Value: "0"}}},
 	} {
 		if why := f.Refused().String(); why == "" {
 			t.Errorf("%s (%+v) is allowed", f, f)
@@ -64,8 +65,8 @@ func TestNoFixIsMoreThanASetting(t *testing.T) {
 		if rapid.Bool().Draw(t, "proxy") {
 			f = diagnostics.Fix{Proxy: "n1"}
 		}
-		f.Settings = []diagnostics.Setting{{
-			Method: diagnostics.SetMethod(rapid.SampledFrom([]string{"", "global", "persist", "reset", "persist_only"}).Draw(t,
+		f.Settings = []model.Setting{{
+			Method: model.SetMethod(rapid.SampledFrom([]string{"", "global", "persist", "reset", "persist_only"}).Draw(t,
 				"how")),
 			Name: rapid.SampledFrom(names).Draw(t, "name"),
 			Value: rapid.OneOf(rapid.SampledFrom([]string{"", "0", "1", "2", "ON", "OFF", "true", "false", "60", "30000", "1; x",

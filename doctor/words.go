@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -43,11 +44,11 @@ func (s *Server) reloadTLS() string {
 }
 
 // setting returns how to set a variable. On MySQL, the value also remains after a restart.
-func (s *Server) setting(name, value string) diagnostics.Setting {
+func (s *Server) setting(name, value string) model.Setting {
 	if s.mariadb() {
-		return diagnostics.Setting{Method: diagnostics.Global, Name: name, Value: value}
+		return model.Setting{Method: model.SetGlobal, Name: name, Value: value}
 	}
-	return diagnostics.Setting{Method: diagnostics.Persist, Name: name, Value: value}
+	return model.Setting{Method: model.SetPersist, Name: name, Value: value}
 }
 
 // optionFileAdvice describes how a setting remains after a restart; empty if the server persists

@@ -11,6 +11,7 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/client"
@@ -70,33 +71,30 @@ func (s *Servers) examine(ctx context.Context, addr topology.Addr, withTables bo
 	return found
 }
 
-// ApplyFix applies the settings of a fix to a server and verifies them. It refuses settings that
-// are not in the table of the doctor.
-func (s *Servers) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
-	const op = "apply_fix"
-	if why := fix.Refused(); why != nil || fix.Server == "" {
-		return &Error{Op: op, Addr: fix.Server, Err: fmt.Errorf("nothing was sent: %s", why)}
+// setVariables applies the settings of a step and verifies them. It refuses settings that are not
+// in the table of the doctor.
+func (a *actor) setVariables(ctx context.Context, step model.Step) error {
+	if why := (diagnostics.Fix{Server: a.addr, Settings: step.Settings}).Refused(); why != nil {
+		return a.failed("nothing was sent: %s", why)
 	}
-	return s.as(ctx, op, fix.Server, func(ctx context.Context, a *actor) error {
-		for _, set := range fix.Settings {
-			if err := a.do(ctx, sqltext.Plain("%s", set.Statement())); err != nil {
-				return err
-			}
-			a.log.Info("doctor fix applied", "statement", set.Statement())
-			if set.Method == diagnostics.Reset {
-				continue
-			}
-			query := fmt.Sprintf("SELECT @@GLOBAL.%s AS value", set.Name)
-			now, err := a.session.QueryOne(ctx, query)
-			if err != nil {
-				return a.fail(sqltext.Plain("%s", query), err)
-			}
-			if have := now.First()["value"]; have != set.Value && sqltext.IsOn(have) != sqltext.IsOn(set.Value) {
-				return a.failed("%s is %s after [%s]", set.Name, have, set.Statement())
-			}
+	for _, set := range step.Settings {
+		if err := a.do(ctx, sqltext.Plain("%s", set.Statement())); err != nil {
+			return err
 		}
-		return nil
-	})
+		a.log.Info("doctor fix applied", "statement", set.Statement())
+		if set.Method == model.ResetPersist {
+			continue
+		}
+		query := fmt.Sprintf("SELECT @@GLOBAL.%s AS value", set.Name)
+		now, err := a.session.QueryOne(ctx, query)
+		if err != nil {
+			return a.fail(sqltext.Plain("%s", query), err)
+		}
+		if have := now.First()["value"]; have != set.Value && sqltext.IsOn(have) != sqltext.IsOn(set.Value) {
+			return a.failed("%s is %s after [%s]", set.Name, have, set.Statement())
+		}
+	}
+	return nil
 }
 
 // examiner reads one server with single queries, so that a denied one does not affect the others.

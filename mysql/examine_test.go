@@ -12,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/dialect"
@@ -196,8 +197,8 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 			if (found.Fix != nil) != a.fixed {
 				t.Fatalf("its fix is %v", found.Fix)
 			}
-			if a.fixed && !found.Fix.RestartsApplier { // that is a step, see TestTemporaryChangesSurviveTheLeader
-				must(t, w.ApplyFix(testContext(t), *found.Fix))
+			if a.fixed && !found.Fix.RestartsApplier { // for that, see TestTemporaryChangesSurviveTheLeader
+				must(t, w.Do(testContext(t), stepOf(*found.Fix)))
 				if still := finds(w.examine(t), a.check, on); still != nil {
 					t.Errorf("after its fix: %+v", still)
 				}
@@ -237,14 +238,14 @@ func saying(r diagnostics.Report, check, words string, s *lab.Server) *diagnosti
 func (w ward) onlyWhatTheTableAllows(t *testing.T) {
 	on := w.top.Primary()
 	before := w.Examine(testContext(t), addr(on)).Variables
-	for _, set := range []diagnostics.Setting{
-		{Method: diagnostics.Global, Name: "sync_binlog", Value: "0"},
-		{Method: diagnostics.Global, Name: "read_only", Value: "ON"},
-		{Method: diagnostics.Global, Name: "innodb_flush_log_at_trx_commit", Value: "2"},
-		{Method: diagnostics.Global, Name: "sync_binlog", Value: "1; STOP SLAVE"},
+	for _, set := range []model.Setting{
+		{Method: model.SetGlobal, Name: "sync_binlog", Value: "0"},
+		{Method: model.SetGlobal, Name: "read_only", Value: "ON"},
+		{Method: model.SetGlobal, Name: "innodb_flush_log_at_trx_commit", Value: "2"},
+		{Method: model.SetGlobal, Name: "sync_binlog", Value: "1; STOP SLAVE"},
 	} {
-		if err := w.ApplyFix(testContext(t),
-			diagnostics.Fix{Server: addr(on), Settings: []diagnostics.Setting{set}}); err == nil ||
+		if err := w.Do(testContext(t),
+			stepOf(diagnostics.Fix{Server: addr(on), Settings: []model.Setting{set}})); err == nil ||
 			!strings.Contains(err.Error(), "nothing was sent") {
 			t.Errorf("%s: %v", set.Statement(), err)
 		}
@@ -252,9 +253,9 @@ func (w ward) onlyWhatTheTableAllows(t *testing.T) {
 	must(t, on.Exec(testContext(t), "SET GLOBAL sync_binlog=7"))
 	w.Confirm = func(context.Context) error { return errors.New("another one leads") }
 	fix := diagnostics.Fix{Server: addr(on),
-		Settings: []diagnostics.Setting{{Method: diagnostics.Global, Name: "sync_binlog",
+		Settings: []model.Setting{{Method: model.SetGlobal, Name: "sync_binlog",
 			Value: "1"}}}
-	if err := w.ApplyFix(testContext(t), fix); err == nil || !strings.Contains(err.Error(), "another one leads") {
+	if err := w.Do(testContext(t), stepOf(fix)); err == nil || !strings.Contains(err.Error(), "another one leads") {
 		t.Errorf("without a quorum: %v", err)
 	}
 	w.Confirm = nil
@@ -263,7 +264,7 @@ func (w ward) onlyWhatTheTableAllows(t *testing.T) {
 	if fmt.Sprint(before) != fmt.Sprint(after) {
 		t.Errorf("it was\n%v\nand is\n%v", before, after)
 	}
-	must(t, w.ApplyFix(testContext(t), fix))
+	must(t, w.Do(testContext(t), stepOf(fix)))
 }
 
 // If a server is down, does not respond, or sends invalid answers, the report must contain that
@@ -349,4 +350,8 @@ func TestWhichGrantsLetRemoraCallFunctions(t *testing.T) {
 			t.Errorf("%s: %q, want %q", grant, got, want)
 		}
 	}
+}
+
+func stepOf(fix diagnostics.Fix) model.Step {
+	return model.Step{Kind: model.SetVariables, Target: fix.Server, Settings: fix.Settings}
 }

@@ -72,6 +72,7 @@ var acts = map[model.StepKind]func(*actor, context.Context, model.Step) error{
 	model.CatchUp:          (*actor).catchUp,
 	model.RelaxSyncing:     (*actor).relaxSyncing,
 	model.RestoreSyncing:   (*actor).restoreSyncing,
+	model.SetVariables:     (*actor).setVariables,
 	model.ConfigureApplier: (*actor).configureApplier,
 	model.StopReceiving:    (*actor).stopReceiving,
 	model.SetSemiSync:      (*actor).adjustSemiSync,

@@ -88,7 +88,7 @@ func TestTemporaryChangesSurviveTheLeader(t *testing.T) {
 	t.Run("the applier runs after a change of its settings, also a failed one", func(t *testing.T) {
 		for _, variable := range []string{in(replica, "slave_parallel_threads", "replica_parallel_workers"), "unknown"} {
 			err := servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.ConfigureApplier, Target: addr(replica),
-				Assignments: []string{"SET GLOBAL " + variable + "=2"}})
+				Settings: []model.Setting{{Name: variable, Value: "2"}}})
 			if src := look(t, replica).Source(); (err != nil) != (variable == "unknown") || src.SQL != topology.ThreadYes {
 				t.Errorf("%s: %v, %+v", variable, err, src)
 			}

@@ -109,8 +109,8 @@ func (a *actor) configureApplier(ctx context.Context, step model.Step) error {
 		return err
 	}
 	a.queue(d.StopApplier(c.Channel))
-	for _, text := range step.Assignments {
-		a.queue(sqltext.Plain("%s", text))
+	for _, set := range step.Settings {
+		a.queue(sqltext.Plain("%s", set.Statement()))
 	}
 	if err := a.do(ctx, d.StartApplier(c.Channel)); err != nil {
 		return errors.Join(err, a.resumeApplier(ctx))

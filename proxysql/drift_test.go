@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -103,7 +104,7 @@ func TestNothingIsLoadedThatProxySQLClusterCopies(t *testing.T) {
 		_, err := b.admin.Apply(within(t), r, mine)
 		wantErr(t, err, ErrConflict)
 		b.status(t, r)
-		fix := diagnostics.Fix{Proxy: "n1", Settings: []diagnostics.Setting{{Name: "mysql-connect_timeout_server_max",
+		fix := diagnostics.Fix{Proxy: "n1", Settings: []model.Setting{{Name: "mysql-connect_timeout_server_max",
 			Value: "20000"}}}
 		if err := b.admin.ApplyFix(within(t), fix); err == nil || !strings.Contains(err.Error(), "ProxySQL Cluster") {
 			t.Errorf("a fix: %v", err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/lab"
@@ -152,7 +153,7 @@ func TestFixesAreRefusedWhileOthersPrepareChanges(t *testing.T) {
 		sqlExec(t, b.Proxy, strings.ReplaceAll(hold, "%", "7"))
 		t.Cleanup(func() { sqlExec(t, b.Proxy, strings.ReplaceAll(hold, "%", "0"), loadVariables) })
 		fix := diagnostics.Fix{Proxy: "n1",
-			Settings: []diagnostics.Setting{{Name: "mysql-connect_timeout_server_max", Value: "25000"}}}
+			Settings: []model.Setting{{Name: "mysql-connect_timeout_server_max", Value: "25000"}}}
 		before := b.admin.Examine(within(t)).Runtime
 		if err := b.admin.ApplyFix(within(t), fix); err == nil ||
 			!strings.Contains(err.Error(), "mysql-default_query_delay has a pending change in memory that") {
@@ -176,7 +177,7 @@ func TestExamineReportsAnUnreadableProxy(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 	err := a.ApplyFix(within(t), diagnostics.Fix{Proxy: "n1",
-		Settings: []diagnostics.Setting{{Name: "mysql-connect_timeout_server_max", Value: "25000"}}})
+		Settings: []model.Setting{{Name: "mysql-connect_timeout_server_max", Value: "25000"}}})
 	if !errors.Is(err, ErrUnreachable) {
 		t.Errorf("%v", err)
 	}

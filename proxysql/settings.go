@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -41,8 +42,8 @@ func (a *Admin) unmet() []requirement {
 }
 
 func fixFor(list ...requirement) diagnostics.Fix {
-	return diagnostics.Fix{Proxy: "-", Settings: xslices.Map(list, func(r requirement) diagnostics.Setting {
-		return diagnostics.Setting{Name: r.name, Value: r.value}
+	return diagnostics.Fix{Proxy: "-", Settings: xslices.Map(list, func(r requirement) model.Setting {
+		return model.Setting{Name: r.name, Value: r.value}
 	})}
 }
 
@@ -137,7 +138,7 @@ func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 }
 
 func (a *Admin) applyFix(ctx context.Context, fix diagnostics.Fix) error {
-	names := xslices.Map(fix.Settings, func(s diagnostics.Setting) string { return s.Name })
+	names := xslices.Map(fix.Settings, func(s model.Setting) string { return s.Name })
 	why, err := a.whyNotLoad(ctx, fix.Class(), names...)
 	if err != nil {
 		return err

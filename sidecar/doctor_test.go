@@ -24,6 +24,7 @@ import (
 
 // problemFleet simulates the servers, proxies and nodes that `remora doctor` examines.
 type problemFleet struct {
+	leader.Servers
 	mu       sync.Mutex
 	sync     map[topology.Addr]string // sync_binlog of each server
 	hold     map[string]string        // mysql-connect_timeout_server_max of each node's proxy
@@ -40,12 +41,13 @@ func (p *problemFleet) Examine(_ context.Context, a topology.Addr) doctor.Server
 			LogReplicaUpdates: true, BinlogFormat: "ROW", GTIDStrict: true}}
 }
 
-func (p *problemFleet) ApplyFix(_ context.Context, fix diagnostics.Fix) error {
+// Do sets sync_binlog, which is the only problem of the servers.
+func (p *problemFleet) Do(_ context.Context, step model.Step) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.fails == nil {
-		p.repaired = append(p.repaired, fix.Location()+" "+fix.Settings[0].Name)
-		p.sync[fix.Server] = "1"
+		p.repaired = append(p.repaired, string(step.Target)+" "+step.Settings[0].Name)
+		p.sync[step.Target] = "1"
 	}
 	return p.fails
 }
@@ -102,9 +104,9 @@ func leaderWithProblems(t *testing.T) (follower, *problemFleet) {
 	cfg := f.cfg.Clusters["main"]
 	cfg.Policy.Durability = policy.SemiSync
 	f.cfg.Clusters["main"] = cfg
-	p := &problemFleet{sync: map[topology.Addr]string{fake.A: "0", fake.B: "1"},
+	p := &problemFleet{Servers: fake.SlowServers(0), sync: map[topology.Addr]string{fake.A: "0", fake.B: "1"},
 		hold: map[string]string{"n1": "20000", "n2": "10000", "n3": "20000"}}
-	f.ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Examiner: p} }
+	f.ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Servers: p, Examiner: p} }
 	f.ports.ProxyExaminer = proxyOf{p, "n1"}
 	f.ports.NodeClient = func(addr string) leader.NodeClient { return proxyOf{p, strings.TrimSuffix(addr, ":1")} }
 	f.ports.Disk = &hungDisk{}
@@ -134,7 +136,7 @@ func TestExaminingAndFixing(t *testing.T) {
 	if _, err := f.Examine(t.Context(), "none"); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("an unknown cluster: %v", err)
 	}
-	other := diagnostics.Fix{Cluster: "main", Server: fake.B, Settings: []diagnostics.Setting{{Method: diagnostics.Global,
+	other := diagnostics.Fix{Cluster: "main", Server: fake.B, Settings: []model.Setting{{Method: model.SetGlobal,
 		Name: "sync_binlog", Value: "1"}}}
 	reply, err := f.ApplyFix(t.Context(), api.FixRequest{Fixes: append(r.Fixes(), other), By: "ana"})
 	if err != nil || len(reply.Results) != 3 || reply.Results[0].Error != "" || reply.Results[1].Error != "" {
@@ -203,7 +205,8 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 	}{
 		"a recovery is open": {func(f follower, _ *problemFleet) { f.begin(t, model.KindSwitchover) }, "a recovery is running", ""},
 		"the server refuses": {func(_ follower, p *problemFleet) { p.fails = errors.New("SUPER is needed") }, "SUPER is needed", "SUPER is needed"},
-		"it leads no more":   {func(f follower, _ *problemFleet) { f.raft.VerifyError = errors.New("deposed") }, "", "may no longer be the leader"},
+		"it leads no more":   {func(f follower, _ *problemFleet) { f.raft.VerifyError = errors.New("deposed") },
+			"may no longer be the leader", "may no longer be the leader"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, p := leaderWithProblems(t)
@@ -229,15 +232,15 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 	}
 	g, p := leaderWithProblems(t)
 	old := &doctor.Facts{Clusters: []doctor.Cluster{{Name: "main", Writer: fake.B}}}
-	fix := diagnostics.Fix{Cluster: "main", Server: fake.A, Settings: []diagnostics.Setting{{Method: diagnostics.Global,
+	fix := diagnostics.Fix{Cluster: "main", Server: fake.A, Settings: []model.Setting{{Method: model.SetGlobal,
 		Name: "sync_binlog", Value: "1"}}}
 	if err := g.leading().ApplyFix(t.Context(), fix, old); err == nil ||
 		!strings.Contains(err.Error(), "the primary of main has changed") || len(p.repaired) > 0 {
 		t.Errorf("after a switchover: %v, %v", err, p.repaired)
 	}
-	hold := []diagnostics.Setting{{Name: "mysql-connect_timeout_server_max", Value: "20000"}}
+	hold := []model.Setting{{Name: "mysql-connect_timeout_server_max", Value: "20000"}}
 	for _, fix := range []diagnostics.Fix{{Proxy: "n2", Settings: hold},
-		{Proxy: "n1", Settings: []diagnostics.Setting{{Name: "mysql-threads", Value: "1"}}}} {
+		{Proxy: "n1", Settings: []model.Setting{{Name: "mysql-threads", Value: "1"}}}} {
 		if err := g.FixProxy(t.Context(), fix); !errors.Is(err, api.ErrBadInput) || len(p.repaired) > 0 {
 			t.Errorf("%s: %v, %v", fix, err, p.repaired)
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -53,8 +52,6 @@ func (s topologyOf) Examine(_ context.Context, a topology.Addr) doctor.Server {
 	found.Addr = a
 	return found
 }
-
-func (topologyOf) ApplyFix(context.Context, diagnostics.Fix) error { return nil }
 
 func TestLogInsAreCheckedBeyondTheSeeds(t *testing.T) {
 	cfg := config.Config{Discovery: config.Discovery{Allow: []string{"?"}},

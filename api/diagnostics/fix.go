@@ -6,41 +6,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
-
-// SetMethod specifies which statement sets a variable.
-type SetMethod string
-
-// The statements for servers. The variables of ProxySQL always have an empty Method.
-const (
-	Global  SetMethod = "global"  // SET GLOBAL: until the next start of the server
-	Persist SetMethod = "persist" // SET PERSIST: also after the next start (MySQL)
-	Reset   SetMethod = "reset"   // RESET PERSIST: the next start uses the option file again (MySQL)
-)
-
-// Setting is a variable with its new value.
-type Setting struct {
-	// Method specifies how the variable is set.
-	Method SetMethod `json:"method,omitempty"`
-	// Name is the name of the variable.
-	Name string `json:"name"`
-	// Value is the new value.
-	Value string `json:"value,omitempty"`
-}
-
-// Statement returns the SQL statement for a server.
-func (s Setting) Statement() string {
-	switch s.Method {
-	case Persist:
-		return fmt.Sprintf("SET PERSIST %s = %s", s.Name, s.Value)
-	case Reset:
-		return "RESET PERSIST IF EXISTS " + s.Name
-	default:
-		return fmt.Sprintf("SET GLOBAL %s = %s", s.Name, s.Value)
-	}
-}
 
 // Fix is what --fix does about a finding: it changes settings of one server, or of one node's
 // proxy.
@@ -51,7 +20,7 @@ type Fix struct {
 	// Proxy is the node whose ProxySQL is changed.
 	Proxy string `json:"proxy,omitempty"`
 	// Settings are the variables with their new values.
-	Settings []Setting `json:"settings"`
+	Settings []model.Setting `json:"settings"`
 	// RestartsApplier is true if the SQL thread is stopped while they are set. The relay log stays.
 	RestartsApplier bool `json:"restarts_applier,omitempty"`
 }
@@ -101,7 +70,7 @@ func (f Fix) Same(o Fix) bool {
 
 // may lists the statements and the values with which --fix may set a variable.
 type may struct {
-	how    string // values of SetMethod, separated by spaces; "" for a variable of ProxySQL
+	how    string // values of model.SetMethod, separated by spaces; "" for a variable of ProxySQL
 	values string // the values, separated by spaces; a range of numbers as 4..60; "" for none
 }
 
@@ -164,7 +133,7 @@ func (f Fix) Refused() *reason.Reason {
 			return reason.New(s.Name + " is a MySQL variable, not a ProxySQL variable")
 		case onProxy && s.Method != "", !onProxy && !Listed(row.how, string(s.Method)):
 			return reason.Newf("an automatic fix cannot set %s using the %q method", s.Name, s.Method)
-		case s.Method == Reset && s.Value == "":
+		case s.Method == model.ResetPersist && s.Value == "":
 			continue
 		case row.values == anyVersion && version.MatchString(s.Value):
 			continue

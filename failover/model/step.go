@@ -78,8 +78,8 @@ type Step struct {
 	Suspended Suspended `json:"-"`
 	// Relaxed is that of the record of Target. It is set by the executor.
 	Relaxed Relaxed `json:"-"`
-	// Assignments are the SET statements of ConfigureApplier.
-	Assignments []string `json:"-"`
+	// Settings are the variables of SetVariables and ConfigureApplier.
+	Settings []Setting `json:"-"`
 	// Announce commits a temporary change before the adapter makes it. It is set by the executor.
 	Announce func(Change) error `json:"-"`
 	// Limits are set by the guard. The history does not contain this field.

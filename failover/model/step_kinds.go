@@ -32,6 +32,8 @@ const (
 	RelaxSyncing StepKind = "relax_syncing"
 	// RestoreSyncing ends that, and writes the logs of Target to the disk.
 	RestoreSyncing StepKind = "restore_syncing"
+	// SetVariables changes Settings on Target, for a fix of the doctor.
+	SetVariables StepKind = "set_variables"
 	// ConfigureApplier restarts the applier of Target with other settings. The receiver keeps running.
 	ConfigureApplier StepKind = "configure_applier"
 	// Locate lets Target apply all that it received, or all that Source, which is read-only, has in
@@ -159,6 +161,8 @@ var stepKindTable = map[StepKind]StepKindInfo{
 	RelaxSyncing: {Name: "relax the syncing on TARGET", Executor: ByServers, Limit: 2 * time.Second,
 		Starts: StartsNoReplication, Effects: []EffectKind{RelaxesSyncing}, InParts: true},
 	RestoreSyncing: {Name: "restore the syncing on TARGET", Executor: ByServers, Limit: usual,
+		Starts: StartsNoReplication},
+	SetVariables: {Name: "set variables on TARGET", Executor: ByServers, Limit: 3 * time.Second,
 		Starts: StartsNoReplication},
 	ConfigureApplier: {Name: "configure the applier on TARGET", Executor: ByServers, Limit: usual,
 		Starts: StartsFromAnySource, Effects: []EffectKind{RestartsApplier}},

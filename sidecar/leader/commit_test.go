@@ -109,7 +109,7 @@ func TestARecoveryContinuesOnlyWhenTheOutcomeOfItsLastCommitIsKnown(t *testing.T
 			Intent: model.Intent{ID: "main-1", Cluster: "main", Kind: model.KindFailover, From: fake.A, To: fake.B}}})
 		c := &model.Input{Intent: raft.State().Clusters["main"].Intent}
 		r := &recovery{cluster: "main", proposer: consensus.Proposer{Raft: raft}, memory: &memory{},
-			repairs: &repairs{}} // no executor
+			runner: &runner{}} // no executor
 		rollback := ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: c.Intent.ID,
 			Outcome: model.RolledBack}}
 		if _, err := r.commit(t.Context(), c.Intent.ID, rollback); err == nil {

@@ -75,6 +75,7 @@ type Controller struct {
 	executor   *executor
 	sessions   *sessions
 	repairs    *repairs
+	runner     *runner
 	recovery   *recovery
 	hooks      *hookRunner
 	outages    *outages

@@ -40,7 +40,7 @@ func (ctl *Controller) begin(ctx context.Context, assessed *assess.Cluster, dec 
 		return fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", ctl.cluster,
 			dec.Intent.Kind, err)
 	}
-	ctl.repairs.cancelShortRepairs()
+	ctl.runner.cancelShortRepairs()
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{Begin: &ledger.Begin{Intent: *dec.Intent,
 		Readers: routing.InsteadOfWriter(assessed),
 		Expect:  epoch, Hooks: results, Appeared: ctl.Recorder.Unannounced(ctl.cluster, dec.Intent.Code)}})

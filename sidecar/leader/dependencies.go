@@ -213,11 +213,11 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		read: ctl.executor.read, locks: map[topology.Addr]lockAttempt{}}
 	ctl.executor.setPassword = ctl.setPassword
 	ctl.executor.leaderSteps[model.Locate] = ctl.executor.locate
-	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn,
-		background: ctl.background, memory: ctl.memory, handoverReason: t.handoverReason, raft: deps.Ports.Consensus,
-		executor: ctl.executor, beginClone: ctl.operations.beginClone}
+	ctl.runner = &runner{executor: ctl.executor, turn: ctl.turn, wake: func() { t.Evidence.Changed.Notify(cluster) },
+		isRecovering: func() bool { return deps.Ports.Consensus.State().Clusters[cluster].Intent != nil }}
+	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, recorder: t.Recorder, background: ctl.background,
+		memory: ctl.memory, handoverReason: t.handoverReason, runner: ctl.runner, beginClone: ctl.operations.beginClone}
 	ctl.recovery = &recovery{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
-		background: ctl.background, memory: ctl.memory, executor: ctl.executor, repairs: ctl.repairs, preparer: ctl.preparer,
-		raft: deps.Ports.Consensus, inFlight: map[topology.Addr]optional{}}
+		background: ctl.background, memory: ctl.memory, runner: ctl.runner, preparer: ctl.preparer, raft: deps.Ports.Consensus}
 	return ctl
 }

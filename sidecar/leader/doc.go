@@ -6,14 +6,15 @@
 // component of a controller has one task:
 //
 //   - refresher requests new readings of servers before a change, and schedules the next cycle
-//   - recovery executes the plan of the open recovery, executor executes single steps
+//   - runner knows all running steps, and gives a recovery priority; executor executes one step
+//   - recovery executes the plan of the open recovery
 //   - sessions keeps a session for steps on each server, and ends those of former leaders
-//   - repairs run in parallel to the cycle, one at a time on each server; a recovery cancels most
+//   - repairs starts the repairs that are due, beside the cycle
 //   - hookRunner runs the hooks of an operator
 //   - outages records outages of the primary that end without a failover
 //   - discovery finds servers and records their identities
 //   - preparer waits for long transactions and for proxies before a switchover
-//   - rejoiner and dataCloner make servers replicas again
+//   - operations executes long operations, and dataCloner their copies
 //
 // # What a former leader can still do
 //

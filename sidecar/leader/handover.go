@@ -270,12 +270,12 @@ func (t *Term) TransferTo(ctx context.Context, to, why string) error {
 	t.handover.Store(&why)
 	defer t.handover.Store(nil)
 	for _, d := range t.controllers() {
-		d.repairs.cancelShortRepairs()
+		d.runner.cancelShortRepairs()
 	}
 	bounded, cancel := context.WithTimeout(ctx, HandoverTime/4)
 	defer cancel()
 	for _, d := range t.controllers() {
-		if err := d.repairs.awaitEnd(bounded, ""); err != nil {
+		if err := d.runner.awaitShortRepairs(bounded, ""); err != nil {
 			t.Log.Warn("repair still running before leadership transfer", "error", err)
 		}
 	}

@@ -106,16 +106,18 @@ func (ctl *Controller) trySetWritable(ctx context.Context, r api.WritableRequest
 	if r.DryRun {
 		return api.WritableReply{Step: step}, nil
 	}
-	ctx, running, err := ctl.repairs.beginExclusive(ctx, step)
-	if err != nil {
-		return api.WritableReply{}, api.Refusef("%s: %v", ctl.cluster, err)
-	}
-	defer ctl.repairs.finish(running)
-	// From now on a recovery cancels the step. One may have ended since the readings.
-	if ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Epoch != c.Snapshot.Route.Epoch {
+	res, err := ctl.runner.runCommand(ctx, step, func() error {
+		if ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Epoch != c.Snapshot.Route.Epoch {
+			return errRouteChanged
+		}
+		return nil
+	})
+	switch {
+	case errors.Is(err, errRouteChanged):
 		return api.WritableReply{}, errRouteChanged
-	}
-	if res, _ := ctl.executor.execute(ctx, step); res.Error != "" {
+	case errors.Is(err, errNotSent):
+		return api.WritableReply{}, api.Refusef("%s: %v", ctl.cluster, err)
+	case err != nil:
 		return api.WritableReply{}, fmt.Errorf("%s: %s may still be read-only: %s", ctl.cluster, step.Target, res.Error)
 	}
 	ctl.Recorder.Add(event.Event{Kind: event.PrimaryWritable, Cluster: ctl.cluster, Server: step.Target, By: r.By,
@@ -182,12 +184,12 @@ func (ctl *Controller) pendingReplicationStarts(c *model.Input) (list []model.Pe
 			return s.at == i.Addr && (s.source == "" || c.Snapshot.Resolve(s.source) == primary)
 		}
 		until, over := ctl.adapters.Servers.StatementsEnded(i.Addr)
-		for _, step := range append(ctl.repairs.stepsAt(i.Addr), ctl.recovery.optionalAt(i.Addr)...) {
-			if s, ok := startOf(step); ok && of(s) {
+		for _, t := range ctl.runner.find(func(t *task) bool { return t.step.Target == i.Addr }) {
+			if s, ok := startOf(t.step); ok && of(s) {
 				over = false
 			}
 		}
-		// Read this last: the executor notes the end of a step before the step leaves the lists above.
+		// Read this last: the executor notes the end of a step before the step leaves the runner.
 		if at := ctl.executor.lastEnd(of); at.After(until) {
 			until = at
 		}

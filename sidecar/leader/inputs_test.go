@@ -37,10 +37,10 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 					return c.PendingStatements
 				}
 				wait := make(chan struct{})
-				ctx, m := d.repairs.begin(context.Background(), checked(tt.step))
+				ctx, m := d.runner.beginRepair(context.Background(), checked(tt.step))
 				go func() {
 					d.executor.execute(ctx, m.step)
-					d.repairs.finish(m)
+					d.runner.finish(m)
 					close(wait)
 				}()
 				fake.AdvanceTime(time.Second)
@@ -52,11 +52,11 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 					t.Errorf("without a recovery: %+v", list)
 				}
 				s.begin(t, model.KindFailover)
-				d.repairs.cancelShortRepairs()
+				d.runner.cancelShortRepairs()
 				if list := told(); !slices.Equal(list, want) {
 					t.Errorf("while it goes on: %+v", list)
 				}
-				if m.cancel(); tt.step.Kind != model.Clone && m.isCancelled != true {
+				if m.cancel(); tt.step.Kind != model.Clone && !m.isCancelled.Load() {
 					t.Error("it was not broken off")
 				}
 				<-wait

@@ -95,7 +95,7 @@ func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply 
 		return reply, &api.RefusedError{Refusals: reply.Refusals,
 			Message: fmt.Sprintf("Remora cannot release %s: %s", ctl.cluster, reply.Refusals[0])}
 	}
-	ctl.repairs.cancelShortRepairs()
+	ctl.runner.cancelShortRepairs()
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By, Release: &ledger.Release{Cluster: ctl.cluster,
 		Expect: c.Snapshot.Route.Epoch}})
 	if res.IsRefused() {

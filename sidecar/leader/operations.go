@@ -310,19 +310,16 @@ func (o *operations) runStep(ctx context.Context, id string, step model.Step, pr
 	if step.Kind.Info().Executor == model.ByLeader {
 		return o.executor.execute(ctx, step)
 	}
-	stepCtx, running, err := o.repairs.beginExclusive(ctx, step)
-	if err != nil {
-		return model.StepResult{}, errRepeat
-	}
-	defer o.repairs.finish(running)
-	cl := o.Ports.Consensus.State().Clusters[o.cluster]
-	op := cl.Operations.Find(id)
-	wasCancelled := op != nil && !op.IsOpen()
-	if wasCancelled || cl.Route.Writer != primary { // a recovery has run since the step was planned
-		return model.StepResult{}, errRepeat
-	}
-	res, err := o.executor.execute(stepCtx, step)
-	if err != nil && stepCtx.Err() != nil {
+	res, err := o.runner.runCommand(ctx, step, func() error {
+		cl := o.Ports.Consensus.State().Clusters[o.cluster]
+		op := cl.Operations.Find(id)
+		wasCancelled := op != nil && !op.IsOpen()
+		if wasCancelled || cl.Route.Writer != primary { // a recovery has run since the step was planned
+			return errRepeat
+		}
+		return nil
+	})
+	if errors.Is(err, errNotSent) || errors.Is(err, errCancelled) {
 		return res, errRepeat
 	}
 	return res, err

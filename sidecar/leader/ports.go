@@ -96,14 +96,12 @@ type Locator interface {
 	Locate(ctx context.Context, step model.Step) (model.Anchor, error)
 }
 
-// Examiner reads and changes settings of servers for `remora doctor`.
+// Examiner reads the settings of servers for `remora doctor`.
 type Examiner interface {
 	// Examine reads a server until ctx ends. The result says what could not be read.
 	Examine(ctx context.Context, addr topology.Addr) doctor.Server
 	// ExamineDonor also reads what a clone from the server depends on.
 	ExamineDonor(ctx context.Context, addr topology.Addr) doctor.Server
-	// ApplyFix changes the settings of a fix on a server and reads them back.
-	ApplyFix(ctx context.Context, fix diagnostics.Fix) error
 }
 
 // Provisioner prepares copies and upgrades. [mysql.Servers] describes the methods.

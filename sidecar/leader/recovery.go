@@ -43,8 +43,7 @@ type recovery struct {
 	background *sync.WaitGroup
 	memory     *memory
 
-	executor *executor
-	repairs  *repairs
+	runner   *runner
 	preparer *preparer
 	waits    interruptibleWaits
 
@@ -57,8 +56,7 @@ type recovery struct {
 	proxyWait  time.Time // since when the leader waits for proxies to fence writes
 	// proxyWaitStep is valid only while proxyWait is not zero. The cycle owns it.
 	proxyWaitStep model.Step
-	inFlight      map[topology.Addr]optional // running optional steps
-	optionalEnd   time.Time                  // when the last optional step ended
+	optionalEnd   time.Time // when the last optional step ended
 	// uncertain is a command for the intent uncertainOf that may still be committed; nil: none.
 	uncertain   *ledger.Command
 	uncertainOf string
@@ -70,7 +68,7 @@ type recovery struct {
 func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []model.Stage) bool {
 	r.newRecovery(c.Intent.ID)
 	// begin has done this already. But if its commit seemed to fail, new repairs may have started.
-	r.repairs.cancelShortRepairs()
+	r.runner.cancelShortRepairs()
 	// A rollback that is committed late must not follow a promotion. So no server is changed until the
 	// outcome of the last command is known.
 	if cmd := r.uncertainCommand(c.Intent.ID); cmd != nil {
@@ -85,7 +83,7 @@ func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []mode
 	if len(stages) == 0 || diagnosis.AwaitsWritableProxy(c, stages[0]) {
 		return false
 	}
-	if changesDirection(stages[0]) && r.stepsInFlight() > 0 {
+	if changesDirection(stages[0]) && len(r.optionalTasks()) > 0 {
 		r.endOptionalSteps(ctx)
 		return true // one of these steps may have just set the old primary read-only
 	}
@@ -132,9 +130,7 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage mo
 // mustAwaitBlockingStep reports whether a replica is still being moved to the target, and the plan
 // has other steps than to open that target. It may have read the replica in the middle of the move.
 func (r *recovery) mustAwaitBlockingStep(steps []model.Step) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, o := range r.inFlight {
+	for _, o := range r.optionalTasks() {
 		if o.step.BlocksWrites && slices.ContainsFunc(steps, func(s model.Step) bool {
 			return s.Target != o.step.Source ||
 				!slices.Contains([]model.StepKind{model.Promote, model.CommitRoute, model.Conclude}, s.Kind)
@@ -160,14 +156,16 @@ func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []mode
 	var running sync.WaitGroup
 	for i, step := range steps {
 		if step.Kind == model.SetReadOnly && step.GracePeriod > 0 { // the target usually has all transactions by now
-			running.Go(func() { r.executor.read(ctx, c.Intent.To) })
+			running.Go(func() { r.runner.executor.read(ctx, c.Intent.To) })
 		}
 		running.Go(func() {
 			if step.Kind.Info().Executor == model.ByLedger {
 				results[i] = r.commitStep(ctx, c, step)
-			} else {
-				results[i] = r.act(ctx, step, alsoToRead(c.Intent, step)...)
+				return
 			}
+			ctx, t := r.runner.beginForRecovery(ctx, step)
+			defer r.runner.finish(t)
+			results[i] = r.act(ctx, step, alsoToRead(c.Intent, step)...)
 		})
 	}
 	running.Wait()
@@ -196,13 +194,13 @@ func (r *recovery) act(ctx context.Context, step model.Step, also ...topology.Ad
 	began := time.Now()
 	bounded, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
-	if err := r.repairs.awaitEndAt(bounded, step.Target); err != nil {
+	if err := r.runner.awaitShortRepairs(bounded, step.Target); err != nil {
 		return model.StepResult{
 			Step: step, Started: began, Took: topology.Duration(time.Since(began)), Node: r.cfg.Node,
-			Error: fmt.Sprintf("%s: %v", step, err),
+			Error: fmt.Sprintf("%s: %v: %v", step, errNotSent, err),
 		}
 	}
-	res, _ := r.executor.execute(ctx, r.preparer.awaitEmptyTransactions(bounded, step), also...)
+	res, _ := r.runner.executor.execute(ctx, r.preparer.awaitEmptyTransactions(bounded, step), also...)
 	return res
 }
 

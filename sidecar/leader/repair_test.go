@@ -91,16 +91,16 @@ func TestAFailoverDoesNotWaitForARepair(t *testing.T) {
 			if cmd.Begin == nil {
 				return
 			}
-			d.repairs.mu.Lock()
-			defer d.repairs.mu.Unlock()
-			if !d.repairs.running[0].isCancelled {
+			d.runner.mu.Lock()
+			defer d.runner.mu.Unlock()
+			if !d.runner.tasks[0].isCancelled.Load() {
 				t.Error("the intent was committed before the repair was broken off")
 			}
 		}}
 		d, _ = s.lead(1)
 		fake.AdvanceTime(time.Second)
-		if len(d.repairs.running) != 1 || d.repairs.running[0].step.Target != fake.C {
-			t.Fatalf("under way are %v", d.repairs.running)
+		if len(d.runner.tasks) != 1 || d.runner.tasks[0].step.Target != fake.C {
+			t.Fatalf("under way are %v", d.runner.tasks)
 		}
 		s.set(fake.A, true)
 		began := time.Now()
@@ -147,8 +147,8 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
-		_, m := d.repairs.begin(context.Background(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
-		d.repairs.cancelShortRepairs()
+		_, m := d.runner.beginRepair(context.Background(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
+		d.runner.cancelShortRepairs()
 		res := d.recovery.act(context.Background(), model.Step{Kind: model.SetReadOnly, Target: fake.C,
 			Wait: policy.Duration(time.Second)})
 		if !strings.Contains(res.Error, `the repair "repoint c:3306 to a:3306" was cancelled but has not stopped`) ||
@@ -159,7 +159,7 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 			Target: fake.B})); res.Error != "" {
 			t.Errorf("on another server: %s", res.Error)
 		}
-		d.repairs.finish(m)
+		d.runner.finish(m)
 		s.answer()
 		if res := d.recovery.act(context.Background(), checked(model.Step{Kind: model.SetReadOnly,
 			Target: fake.C})); res.Error != "" {
@@ -183,7 +183,7 @@ func TestConflictingRepairs(t *testing.T) {
 		{step(model.SaveErrant, fake.B), step(model.SaveErrant, fake.B), true},
 		{step(model.SetReadOnly, fake.B), step(model.Clone, fake.B), false},
 	} {
-		if got := (&runningRepair{step: tt.a}).conflictsWith(tt.b); got != tt.want {
+		if got := (&task{step: tt.a}).conflictsWith(tt.b); got != tt.want {
 			t.Errorf("%s beside %s: %v, want %v", tt.b, tt.a, got, tt.want)
 		}
 	}
@@ -197,16 +197,16 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 		term := s.newTerm(1)
 		s.setTerm(term)
 		d := term.Controller("main")
-		ctx, m := d.repairs.begin(context.Background(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
+		ctx, m := d.runner.beginRepair(context.Background(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		// A long step, for which the transfer does not wait.
-		_, saving := d.repairs.begin(context.Background(), model.Step{Kind: model.SaveErrant, Target: fake.C})
-		defer d.repairs.finish(saving)
+		_, saving := d.runner.beginRepair(context.Background(), model.Step{Kind: model.SaveErrant, Target: fake.C})
+		defer d.runner.finish(saving)
 		var ended time.Time
 		go func() {
 			<-ctx.Done()
 			fake.AdvanceTime(100 * time.Millisecond)
 			ended = time.Now()
-			d.repairs.finish(m)
+			d.runner.finish(m)
 		}()
 		began := time.Now()
 		s.raft.EndTerm = func() {
@@ -225,9 +225,9 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 func TestARecoveryDoesNotCancelSavingTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := withDetachedReplica(t).newTerm(1).Controller("main")
-		saving, _ := d.repairs.begin(context.Background(), model.Step{Kind: model.SaveErrant, Target: fake.C})
-		start, _ := d.repairs.begin(context.Background(), model.Step{Kind: model.StartReplica, Target: fake.C})
-		d.repairs.cancelShortRepairs()
+		saving, _ := d.runner.beginRepair(context.Background(), model.Step{Kind: model.SaveErrant, Target: fake.C})
+		start, _ := d.runner.beginRepair(context.Background(), model.Step{Kind: model.StartReplica, Target: fake.C})
+		d.runner.cancelShortRepairs()
 		if saving.Err() != nil || start.Err() == nil {
 			t.Errorf("the saving: %v; the start: %v", saving.Err(), start.Err())
 		}
@@ -263,7 +263,7 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 		d := s.newTerm(1).Controller("main")
 		step := checked(model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		began := time.Now()
-		time.AfterFunc(time.Second, d.repairs.cancelShortRepairs)
+		time.AfterFunc(time.Second, d.runner.cancelShortRepairs)
 		if res, err := d.operations.runStep(context.Background(), "", step, fake.A); !errors.Is(err, errRepeat) ||
 			time.Since(began) != time.Second+cancelDelay {
 			t.Errorf("after %s: %+v", time.Since(began), res)

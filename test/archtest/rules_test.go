@@ -136,8 +136,8 @@ var rules = []rule{
 	},
 	{
 		pkg: "proxysql",
-		imports: "failover/model/reason api/diagnostics failover/model/phrase failover/model/topology internal/async doctor mysql/login " +
-			"mysql/client github.com/go-sql-driver/mysql",
+		imports: "failover/model failover/model/reason api/diagnostics failover/model/phrase failover/model/topology internal/async doctor " +
+			"mysql/login mysql/client github.com/go-sql-driver/mysql",
 		tests: "failover/model/policy test/fakeserver test/lab modernc.org/sqlite",
 	},
 	{

@@ -176,8 +176,8 @@ func (a acts) act(ctx context.Context, s *server, step model.Step) error {
 	return do(s, ctx, step)
 }
 
-// serverActs are the functions for the acts on a server. Inject is missing, because no simulated
-// policy uses it.
+// serverActs are the functions for the acts on a server. Inject and SetVariables are missing,
+// because no schedule uses them.
 var serverActs = map[model.StepKind]func(*server, context.Context, model.Step) error{
 	model.SetReadOnly:      (*server).setReadOnly,
 	model.CatchUp:          (*server).catchUp,

@@ -9,7 +9,8 @@ import (
 
 func TestTheSimulationKnowsEachActOnServers(t *testing.T) {
 	// No simulated policy injects, and no simulated cluster is a site.
-	unused := []model.StepKind{model.Inject, model.FollowUpstream, model.StopUpstream,
+	unused := []model.StepKind{model.Inject, model.SetVariables,
+		model.FollowUpstream, model.StopUpstream,
 		model.LeaveUpstream}
 	for act, info := range model.StepKinds() {
 		if info.Executor == model.ByServers && !slices.Contains(unused, act) && serverActs[act] == nil {

@@ -72,8 +72,11 @@ func hasNothingToRelax(c *assess.Cluster, i *assess.Server) bool {
 	return i.MayLoseCommits && t != nil && t.Last.After(c.Preparation.Since)
 }
 
-// PlanApplierSettings returns the step for a fix of the doctor, or why it must not run now.
-func PlanApplierSettings(c *assess.Cluster, a topology.Addr, assignments []string) (model.Step, *model.Refusal) {
-	return guard.Check(c, model.Step{Kind: model.ConfigureApplier, Target: a, Assignments: assignments,
-		Reason: "an operator has asked for this fix"}, guard.Consent{})
+// PlanFix returns the step for a fix of the doctor, or why it must not run now.
+func PlanFix(c *assess.Cluster, a topology.Addr, settings []model.Setting, restartsApplier bool) (model.Step, *model.Refusal) {
+	step := model.Step{Kind: model.SetVariables, Target: a, Settings: settings, Reason: "an operator has asked for this fix"}
+	if restartsApplier {
+		step.Kind = model.ConfigureApplier
+	}
+	return guard.Check(c, step, guard.Consent{})
 }
