@@ -11,8 +11,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/rescue"
+
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/sidecar/leader"
 )
 
 // RescuedFiles implements [api.Archive]. It omits files without transactions of users.
@@ -40,7 +41,7 @@ func (s *Sidecar) OpenRescued(f api.RescuedFile) (content io.ReadCloser, base st
 		}
 		return nil, s.ports.Fleet.URL(addr), nil
 	}
-	file, err := os.OpenInRoot(filepath.Join(s.cfg.DataDir, leader.RescuedDir), f.ID)
+	file, err := os.OpenInRoot(filepath.Join(s.cfg.DataDir, rescue.Dir), f.ID)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, "", fmt.Errorf("%s was %w on %s; the file was moved or deleted", f.File, api.ErrNotFound, f.Node)

@@ -25,6 +25,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/preflight"
+
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/peer"
@@ -52,7 +54,7 @@ type Sidecar struct {
 	sender   *reporting.Sender
 	// rendering writes the files of this node that are made from templates.
 	rendering *publish.Renderers
-	tests     *leader.Accounts
+	tests     *preflight.Tests
 	// nextHandover is the earliest time at which this node may transfer the leadership on its own
 	// again. Only the loop of the leader uses it.
 	nextHandover time.Time
@@ -110,8 +112,8 @@ func (s *Sidecar) build() {
 		specs: s.Specs, nodes: s.voters, nodeClient: s.nodeClient,
 		examineNode: s.ExamineNode, reports: make(chan struct{}, maxReports),
 	}
-	s.tests = &leader.Accounts{
-		Tester:   func(cluster string) leader.Tester { return s.ports.Adapters(cluster).Tester },
+	s.tests = &preflight.Tests{
+		Tester:   func(cluster string) preflight.Tester { return s.ports.Adapters(cluster).Tester },
 		Examiner: s.ports.ProxyExaminer, Observer: s.observer,
 		Ledger: s.ports.Consensus, IsLeader: func() bool { return s.leading() != nil },
 		Changed: func(cluster string) {

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/preflight"
+
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -249,7 +251,7 @@ func (ctl *Controller) recordPassword(ctx context.Context, c *model.Input) {
 	}
 	ctl.passwordTestedAt = time.Now()
 	ctl.background.Go(func() {
-		bounded, cancel := context.WithTimeout(ctx, testLimit)
+		bounded, cancel := context.WithTimeout(ctx, preflight.Limit)
 		defer cancel()
 		test := ctl.adapters.Tester.Login(bounded, c.Snapshot.Route.Writer, true)
 		if bounded.Err() == nil && test.Login == "" && test.Replication == "" {

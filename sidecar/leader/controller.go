@@ -390,12 +390,12 @@ func (ctl *Controller) testReaders(ctx context.Context, c *assess.Cluster, route
 	if len(servers) == 1 {
 		return c
 	}
-	ctl.Tests.testUntested(ctx, ctl.cluster, servers)
+	ctl.Tests.TestUntested(ctx, ctl.cluster, servers)
 	return ctl.withNewTests(c)
 }
 
 func (ctl *Controller) withNewTests(c *assess.Cluster) *assess.Cluster {
-	return c.With(func(x *model.Input) { x.ServerTests = ctl.Tests.of(&c.Snapshot) })
+	return c.With(func(x *model.Input) { x.ServerTests = ctl.Tests.Of(&c.Snapshot) })
 }
 
 // testNewPrimary updates the test of the new primary before a failover is concluded, so that its
@@ -410,7 +410,7 @@ func (ctl *Controller) testNewPrimary(ctx context.Context, c *assess.Cluster, pl
 		return c
 	}
 	ctl.testedRecovery = c.Intent.ID
-	ctl.Tests.test(ctx, ctl.cluster, c.Intent.To, true)
+	ctl.Tests.Test(ctx, ctl.cluster, c.Intent.To, true)
 	return ctl.withNewTests(c)
 }
 

@@ -27,7 +27,7 @@ func (ctl *Controller) recordExamination(v model.Examination, c *assess.Cluster)
 	if now := (preflightInputs{c.PrimaryAddr, c.Policy, xslices.Map(c.Servers, (*assess.Server).BootID)}); !reflect.DeepEqual(now,
 		ctl.lastPreflight) {
 		ctl.lastPreflight = now
-		ctl.Tests.outdate(c.Addresses())
+		ctl.Tests.Outdate(c.Addresses())
 	}
 	ctl.memory.noteWrites(v.Writes.Possible, c.Snapshot.TakenAt)
 	ctl.Overview.Set(overview.Of(c.Input, &v))

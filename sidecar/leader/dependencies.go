@@ -7,6 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/preflight"
+	"github.com/remora-ha/remora/sidecar/rescue"
+
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -29,7 +32,7 @@ type Dependencies struct {
 	Ports         Ports
 	Observer      *monitor.Monitor
 	LedgerChanged *async.Signals // notifies about each cluster whose ledger entry changed
-	Tests         *Accounts
+	Tests         *preflight.Tests
 	RecoveryEnds  *RecoveryEnds
 	Counters      *Counters
 	Problems      func() []string  // problems that prevent this node from leading
@@ -45,7 +48,7 @@ type Adapters struct {
 	Servers     Servers
 	Tester      Tester         // nil: no tests
 	Heartbeater Heartbeater    // nil: nothing is measured
-	Rescuer     Rescuer        // nil: binary logs cannot be read
+	Rescuer     rescue.Servers // nil: binary logs cannot be read
 	Locator     Locator        // nil if all servers have GTIDs
 	Examiner    Examiner       // nil: servers cannot be examined
 	Provisioner Provisioner    // nil: no server can be added
@@ -200,14 +203,14 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.site = &site{Controller: ctl}
 	cloner := &dataCloner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
 		raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: ctl.adapters.Servers,
-		refresher: ctl.refresher, forgetDropped: deps.Tests.forgetDropped, provisioner: ctl.adapters.Provisioner,
+		refresher: ctl.refresher, forgetDropped: deps.Tests.ForgetDropped, provisioner: ctl.adapters.Provisioner,
 		noteCopy: ctl.operations.noteCopy}
-	extra := &extraTransactions{cluster: cluster, cfg: deps.Config, log: deps.Log, version: deps.Version,
-		proposer: t.Proposer, raft: deps.Ports.Consensus, rescuer: ctl.adapters.Rescuer}
+	extra := &rescue.Steps{Cluster: cluster, Config: deps.Config, Log: deps.Log, Version: deps.Version,
+		Proposer: t.Proposer, Ledger: deps.Ports.Consensus, Servers: ctl.adapters.Rescuer}
 	ctl.executor = &executor{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
 		proposer: t.Proposer, observes: ctl.observes, raft: deps.Ports.Consensus, servers: ctl.adapters.Servers,
 		locator: ctl.adapters.Locator, endedAt: map[start]time.Time{}, resetAt: map[topology.Addr]time.Time{},
-		leaderSteps: map[model.StepKind]leaderStep{model.SaveErrant: extra.rescue, model.Discard: extra.discard,
+		leaderSteps: map[model.StepKind]leaderStep{model.SaveErrant: extra.Save, model.Discard: extra.Revert,
 			model.Clone: cloner.clone}}
 	ctl.sessions = &sessions{servers: ctl.adapters.Servers, log: deps.Log, began: time.Now(), background: ctl.background,
 		read: ctl.executor.read, locks: map[topology.Addr]lockAttempt{}}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
 )
@@ -26,4 +27,11 @@ func (t *Term) expire(ctx context.Context) {
 			t.Log.Warn("cannot remove expired pauses and downtimes", "error", err)
 		}
 	}
+}
+
+// expireRescues commits which saved transactions their servers no longer have.
+func (ctl *Controller) expireRescues(ctx context.Context, c *assess.Cluster) bool {
+	files := c.ObsoleteRescues()
+	return len(files) > 0 && ctl.commit(ctx, "cannot update saved transaction list",
+		ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster, Files: files}})
 }

@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/preflight"
+	"github.com/remora-ha/remora/sidecar/rescue"
+
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/model"
@@ -28,7 +31,7 @@ type node struct {
 	ports    nodePorts
 	observer *monitor.Monitor
 	agreed   async.Signals
-	tests    *Accounts
+	tests    *preflight.Tests
 	endings  RecoveryEnds
 	handover time.Time // earliest time of the next leadership transfer
 	log      *slog.Logger
@@ -44,7 +47,7 @@ type nodePorts struct {
 	// These are by cluster.
 	Servers  map[string]Servers
 	Testers  map[string]Tester
-	Rescuers map[string]Rescuer
+	Rescuers map[string]rescue.Servers
 	Prober   func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober
 }
 
@@ -60,8 +63,8 @@ func (n *node) build() {
 			Rescuer: n.ports.Rescuers[cluster], Provisioner: n.ports.Provisioner}
 	}
 	n.observer = monitor.New(&n.cfg, withSpecs{n.ports.Consensus}, n.ports.Prober, nil, &n.agreed, n.log)
-	n.tests = &Accounts{
-		Tester: func(cluster string) Tester { return n.ports.Testers[cluster] }, Observer: n.observer,
+	n.tests = &preflight.Tests{
+		Tester: func(cluster string) preflight.Tester { return n.ports.Testers[cluster] }, Observer: n.observer,
 		Ledger:   n.ports.Consensus,
 		IsLeader: func() bool { return n.leading() != nil },
 		Changed: func(cluster string) {

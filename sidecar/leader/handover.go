@@ -119,7 +119,7 @@ func successor(self fitness, others []fitness) *fitness {
 // fitnesses returns how suitable each node is as the leader, as of the last cycle of each cluster.
 func (t *Term) fitnesses() (self fitness, others []fitness) {
 	now, blind := time.Now(), t.unreachable.all()
-	refused := t.Tests.refusedLong(now, t.Tests.isTestedByEverySidecar)
+	refused := t.Tests.RefusedLong(now, t.Tests.IsTestedByEverySidecar)
 	self = fitness{node: t.Config.Node, heard: true, trouble: t.Problems(), unreachable: blind[t.Config.Node],
 		logIns: &refused}
 	missing, patience := 0, t.Config.Lease.TTL.D()*time.Duration(max(1, t.activity.loadFactor()))

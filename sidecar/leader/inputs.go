@@ -26,7 +26,7 @@ func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 	c.Operations = ctl.operations.withProgress(c.Operations)
 	c.FirstSeen.Ended = ctl.RecoveryEnds.At(ctl.cluster, c.Last)
 	c.PendingStatements = ctl.pendingReplicationStarts(&c)
-	c.ServerTests, c.BlockingHooks = ctl.Tests.of(&c.Snapshot), ctl.hooks.blocking(&c.Policy.Hooks)
+	c.ServerTests, c.BlockingHooks = ctl.Tests.Of(&c.Snapshot), ctl.hooks.blocking(&c.Policy.Hooks)
 	c.Foreign, c.FailedQueries = ctl.discovery.foreignFound(), ctl.queries.failures()
 	if isUntrusted := ctl.Ports.IsUntrusted; isUntrusted != nil { // their repairs could only fail
 		c.Untrusted = xslices.Filter(c.Snapshot.Route.Servers, func(a topology.Addr) bool {
@@ -218,6 +218,6 @@ func (ctl *Controller) assessed() *assess.Cluster {
 
 // RunPreflight tests the servers now, and returns whether a failover would work.
 func (ctl *Controller) RunPreflight(ctx context.Context) model.Readiness {
-	ctl.Tests.testNow(ctx, ctl.cluster)
+	ctl.Tests.TestNow(ctx, ctl.cluster)
 	return decision.Examine(ctl.assessed()).Readiness
 }

@@ -96,7 +96,7 @@ func (ctl *Controller) beginAfterPreflight(ctx context.Context, r api.OperationR
 	if err := checkStart(r.StartAt, o.now()); err != nil {
 		return model.Operation{}, err
 	}
-	ctl.Tests.testNow(ctx, ctl.cluster)
+	ctl.Tests.TestNow(ctx, ctl.cluster)
 	c, unread := ctl.readAll(ctx, nil)
 	op, no := operation.Plan(c, r.Order, o.now())
 	var refusals []model.Refusal

@@ -108,7 +108,7 @@ func (o *operations) advance(ctx context.Context, id string) bool {
 	case a.HasWork():
 		o.work(ctx, id, &a)
 	case a.Preflight != "":
-		o.Tests.test(ctx, o.cluster, a.Preflight, true)
+		o.Tests.Test(ctx, o.cluster, a.Preflight, true)
 		fallthrough
 	case a.Change == nil:
 		async.Sleep(ctx, operationPoll)

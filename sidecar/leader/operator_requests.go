@@ -90,7 +90,7 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 		ctl.preparer.awaitReady(inTerm, &r.Request) // the read replicas may have changed since prepare
 	}
 	// Read everything again, because the views may be one probe interval old.
-	ctl.Tests.testNow(ctx, ctl.cluster)
+	ctl.Tests.TestNow(ctx, ctl.cluster)
 	c, unread := ctl.readAll(ctx, &r.Request)
 	if ctl.hasEnded() { // all sidecars would seem silent, because they report to the next leader
 		return reply, fmt.Errorf("%w: the leader changed before the %s started; try again", api.ErrNotLeader, r.Kind)

@@ -2,8 +2,9 @@ package leader
 
 import (
 	"context"
-	"io"
 	"time"
+
+	"github.com/remora-ha/remora/sidecar/preflight"
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
@@ -35,11 +36,7 @@ type Servers interface {
 
 // Tester tests whether a recovery would work on a server.
 type Tester interface {
-	// Test opens new sessions and makes no lasting changes. It tests the replication account only if
-	// replication is true.
-	Test(ctx context.Context, addr topology.Addr, replication bool) model.ServerTest
-	// Login tests only the accounts.
-	Login(ctx context.Context, addr topology.Addr, replication bool) model.ServerTest
+	preflight.Tester
 	// LongTransactions describes the application sessions whose transaction has been open for a
 	// second or more.
 	LongTransactions(ctx context.Context, addr topology.Addr) ([]string, error)
@@ -76,17 +73,6 @@ type UpstreamReader interface {
 // Querier runs the queries of a policy. [mysql.Servers] describes the method.
 type Querier interface {
 	QueryValue(ctx context.Context, addr topology.Addr, query string) (string, error)
-}
-
-// Rescuer saves or reverts the transactions that a server has and its primary does not have.
-type Rescuer interface {
-	// SaveTransactions writes transactions of a server as SQL, at most limit bytes.
-	SaveTransactions(ctx context.Context, addr topology.Addr, want gtid.Set, w io.Writer, limit int) (mysql.Saved, error)
-	// Discard reverts transactions of a server. If dry is true, it only checks whether that is
-	// possible.
-	Discard(ctx context.Context, addr topology.Addr, extra gtid.Set, dry bool) (mysql.Discarded, error)
-	// CheckSaved compares a file of saved transactions with a server, and changes nothing.
-	CheckSaved(ctx context.Context, addr topology.Addr, file io.Reader) ([]model.SavedTransaction, error)
 }
 
 // Locator finds the replication positions of servers without GTIDs.

@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/rescue"
+
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -65,7 +67,7 @@ func diverged(t *testing.T, change func(*policy.Policy)) *stage {
 	t.Helper()
 	s := newStage(t, policy.Hooks{})
 	s.has, s.source = map[topology.Addr]string{fake.B: "0-1-105"}, map[topology.Addr]topology.Addr{}
-	s.ports.Rescuers = map[string]Rescuer{"main": s}
+	s.ports.Rescuers = map[string]rescue.Servers{"main": s}
 	s.cfg.DataDir = t.TempDir()
 	c := s.cfg.Clusters["main"]
 	change(&c.Policy)
@@ -115,40 +117,13 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 	})
 }
 
-func TestRoomForSavedTransactions(t *testing.T) {
-	const mib = 1 << 20
-	for _, tt := range []struct {
-		name       string
-		used, free int64
-		want       int
-	}{
-		{"a whole saving", 0, 100 << 30, 256 * mib},
-		{"what is left of the directory's", 2<<30 - 5*mib, 100 << 30, 5 * mib},
-		{"what is left of the disk", 0, 260 * mib, 4 * mib},
-		{"a full directory", 2 << 30, 100 << 30, 0},
-		{"a small disk", 0, 200 * mib, mib},
-		{"a full disk", 0, 30 * mib, 0},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			room, err := spaceFor("dir", tt.used, tt.free)
-			if room != tt.want || (err == nil) != (tt.want > 0) || (err != nil &&
-				!strings.Contains(err.Error(), "move them elsewhere")) {
-				t.Errorf("%d bytes, %v", room, err)
-			}
-		})
-	}
-	if room, err := rescueSpace(t.TempDir()); err != nil || room < mib {
-		t.Errorf("%d bytes, %v", room, err)
-	}
-}
-
 // If there is no space, the leader does not read the binary logs at all.
 func TestAFullDirectoryOfSavedTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := diverged(t, func(*policy.Policy) {})
 		dir := filepath.Join(s.cfg.DataDir, "rescued")
 		if err := errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "old.sql"), nil, 0o600),
-			os.Truncate(filepath.Join(dir, "old.sql"), rescuedLimit)); err != nil {
+			os.Truncate(filepath.Join(dir, "old.sql"), 2<<30)); err != nil {
 			t.Fatal(err)
 		}
 		s.lead(1)
@@ -179,6 +154,9 @@ func TestARejoinByDiscard(t *testing.T) {
 		// The transactions are saved again just before they are destroyed.
 		s.want("acts", s.done(), "read 0-1-(101..105) of b:3306", "read 0-1-(101..105) of b:3306",
 			"discard 0-1-(101..105)", "repoint b:3306 to a:3306")
+		if files, err := os.ReadDir(filepath.Join(s.cfg.DataDir, rescue.Dir)); len(files) != 1 {
+			t.Errorf("the same transactions are in %d files: %v", len(files), err)
+		}
 		fake.AdvanceTime(time.Second)
 		if f := d.LastExamination().Findings; len(f) > 0 {
 			t.Errorf("found afterwards: %v", f)

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/preflight"
+
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/peer"
@@ -30,7 +32,7 @@ type survey struct {
 	activity *activity
 	clock    lease.Clock
 	peer     func(name string) Peer
-	tests    *Accounts
+	tests    *preflight.Tests
 	troubles func() []string // of this node
 	// publications returns the state of a cluster's data in each store.
 	publications func(cluster string) []topology.Publication

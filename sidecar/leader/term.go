@@ -107,7 +107,7 @@ func (t *Term) Run(ctx context.Context) {
 	if t.Webhooks != nil {
 		loops.Go(func() { t.Webhooks.Run(ctx, t.Ports.Consensus, t.Recorder.Delivered) })
 	}
-	loops.Go(func() { t.Tests.testServers(ctx) })
+	loops.Go(func() { t.Tests.TestServers(ctx) })
 	loops.Wait()
 }
 

@@ -156,7 +156,7 @@ var rules = []rule{
 	{
 		pkg: "sidecar",
 		imports: model + "api api/diagnostics api/event failover/explain/diagnosis failover/assess failover/kind " +
-			"failover/replication/promotion " +
+			"failover/replication/promotion sidecar/preflight sidecar/rescue " +
 			"httpapi/access internal/async internal/atomicfile raft/consensus internal/dial " +
 			"doctor internal/hooks internal/host kv/consul raft/ledger " +
 			"kv/zookeeper internal/metric mysql httpapi/peer httpapi/server proxysql sidecar/config " +
@@ -183,13 +183,23 @@ var rules = []rule{
 		tests: "test/fake",
 	},
 	{
+		pkg:     "sidecar/preflight",
+		imports: "failover/model failover/model/topology internal/async raft/ledger sidecar/monitor",
+		tests:   "failover/model/gtid test/fake",
+	},
+	{
+		pkg: "sidecar/rescue",
+		imports: "failover/model failover/model/gtid failover/model/phrase failover/model/topology internal/atomicfile " +
+			"internal/host mysql raft/consensus raft/ledger sidecar/config",
+	},
+	{
 		pkg: "sidecar/leader",
 		imports: model + "api api/diagnostics api/event failover/replication/decision failover/explain/diagnosis failover/assess " +
 			"failover/replication/moves failover/operation failover/replication/plan failover/replication/promotion failover/replication/repair failover/routing " +
 			"failover/kind failover/standby internal/async " +
 			"internal/atomicfile raft/consensus doctor internal/hooks internal/host " +
 			"raft/ledger raft/membership internal/metric mysql httpapi/peer sidecar/config " +
-			"sidecar/events " +
+			"sidecar/events sidecar/preflight sidecar/rescue " +
 			"sidecar/reporting sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +
 			"github.com/prometheus/client_golang",
 		tests: "proxysql test/fake github.com/prometheus/common",

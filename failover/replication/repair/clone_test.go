@@ -76,3 +76,16 @@ func TestWhichMembersAreRebuilt(t *testing.T) {
 		}
 	}
 }
+
+func TestARevertIsNotAdvisedForAStatementThatCannotBeUndone(t *testing.T) {
+	b := scene.Primary("b").Replica("c").Orphan("a", scene.Has("", "0-1-105")).Rescued("a", "0-1-105", "").
+		Policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
+	b.Case.Rescued[0].Irreversible = 1
+	no := repair.PredictRejoinFailure(b.Assessed(), model.RejoinRequest{Server: scene.At("a"), Discard: true})
+	if no == nil || no.Remedy != "replace all data with --clone" {
+		t.Errorf("a revert: %v", no)
+	}
+	if no := repair.PredictRejoinFailure(b.Assessed(), model.RejoinRequest{Server: scene.At("a"), Clone: true}); no != nil {
+		t.Errorf("a clone: %v", no)
+	}
+}

@@ -1,4 +1,7 @@
-package leader
+// Package preflight schedules the tests of logins and of the steps of a recovery, and keeps their
+// results. Every sidecar tests its own passwords. Only the leader tests the steps. A server that
+// refuses a login is tested less and less often, because it could block the host.
+package preflight
 
 import (
 	"cmp"
@@ -10,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/monitor"
 )
 
@@ -22,20 +26,34 @@ const (
 	testSpacing   = 50 * time.Millisecond
 	sharedSpacing = 500 * time.Millisecond
 	testAgain     = 30 * time.Second
-	// testLimit limits one test, and askedLimit a test for which somebody waits.
-	testLimit  = 3 * time.Second
+	// Limit limits one test, and askedLimit a test for which somebody waits.
+	Limit      = 3 * time.Second
 	askedLimit = time.Second
 	// accountEvery is how often a follower tests the replication account.
 	accountEvery = time.Minute
 )
 
-// Accounts are the latest results of tests that this node ran on the servers with its own
+// Tester tests one server with new sessions, and makes no lasting changes.
+type Tester interface {
+	// Test checks what a recovery needs. It tests the replication account only if replication is true.
+	Test(ctx context.Context, addr topology.Addr, replication bool) model.ServerTest
+	// Login tests only the accounts.
+	Login(ctx context.Context, addr topology.Addr, replication bool) model.ServerTest
+}
+
+// Proxy tests the login to this node's ProxySQL.
+type Proxy interface {
+	// LoginRefused returns why ProxySQL refuses a new session, or the empty string.
+	LoginRefused(ctx context.Context) string
+}
+
+// Tests are the latest results of tests that this node ran on the servers with its own
 // passwords. It is safe for concurrent use.
-type Accounts struct {
+type Tests struct {
 	Tester   func(cluster string) Tester // returns nil if there are no tests
-	Examiner ProxyExaminer               // nil on a witness
+	Examiner Proxy                       // nil on a witness
 	Observer *monitor.Monitor
-	Ledger   Consensus
+	Ledger   interface{ State() *ledger.State }
 	IsLeader func() bool          // says whether this node is the leader
 	Changed  func(cluster string) // called when a result differs from the one before
 
@@ -79,7 +97,7 @@ func note(refused map[topology.Addr]refusal, a topology.Addr, why string, now ti
 
 // postponed reports whether to skip the test of a server because it refused Remora's account
 // recently. Then the last result stays valid.
-func (t *Accounts) postponed(a topology.Addr, now time.Time) bool {
+func (t *Tests) postponed(a topology.Addr, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	found := t.last[a]
@@ -94,7 +112,7 @@ func (t *Accounts) postponed(a topology.Addr, now time.Time) bool {
 // takeRetestTrigger reports whether a server answers this node's probes, and has denied them or
 // restarted since the last call. So its accounts may have changed, and an earlier refusal is
 // outdated.
-func (t *Accounts) takeRetestTrigger(a topology.Addr, own []topology.View) bool {
+func (t *Tests) takeRetestTrigger(a topology.Addr, own []topology.View) bool {
 	if len(own) == 0 {
 		return false
 	}
@@ -113,8 +131,8 @@ func (t *Accounts) takeRetestTrigger(a topology.Addr, own []topology.View) bool 
 	return false
 }
 
-// of returns the results for a cluster's servers.
-func (t *Accounts) of(s *topology.Snapshot) []model.ServerTest {
+// Of returns the results for a cluster's servers.
+func (t *Tests) Of(s *topology.Snapshot) []model.ServerTest {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var list []model.ServerTest
@@ -128,7 +146,7 @@ func (t *Accounts) of(s *topology.Snapshot) []model.ServerTest {
 
 // accountDue reports whether it is time to run the preflight on a server, which tests the
 // replication account.
-func (t *Accounts) accountDue(a topology.Addr, now time.Time, interval time.Duration) bool {
+func (t *Tests) accountDue(a topology.Addr, now time.Time, interval time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if r, refused := t.refusedReplication[a]; refused {
@@ -141,8 +159,8 @@ func (t *Accounts) accountDue(a topology.Addr, now time.Time, interval time.Dura
 	return !ok || now.Sub(tested) >= interval
 }
 
-// outdate makes the next tests of servers preflights, because their cluster has changed.
-func (t *Accounts) outdate(servers []topology.Addr) {
+// Outdate makes the next tests of servers preflights, because their cluster has changed.
+func (t *Tests) Outdate(servers []topology.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, a := range servers {
@@ -151,7 +169,7 @@ func (t *Accounts) outdate(servers []topology.Addr) {
 }
 
 // failed returns the servers whose last test found a problem.
-func (t *Accounts) failed() (list []topology.Addr) {
+func (t *Tests) failed() (list []topology.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for a, found := range t.last {
@@ -165,7 +183,7 @@ func (t *Accounts) failed() (list []topology.Addr) {
 // keep stores a result. It returns whether the result differs from the one before, or is the first
 // and has a problem. If the test did not include the replication account (account) or writes, the
 // earlier result of that part stays valid.
-func (t *Accounts) keep(now model.ServerTest, account, writes bool) (changed bool) {
+func (t *Tests) keep(now model.ServerTest, account, writes bool) (changed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.last == nil {
@@ -202,7 +220,7 @@ func (t *Accounts) keep(now model.ServerTest, account, writes bool) (changed boo
 }
 
 // RetryRefused makes the next tests try all refused accounts, because the passwords have changed.
-func (t *Accounts) RetryRefused() {
+func (t *Tests) RetryRefused() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	clear(t.preflightTimes)
@@ -213,8 +231,8 @@ func (t *Accounts) RetryRefused() {
 	}
 }
 
-// forgetDropped forgets which databases have disappeared from a server.
-func (t *Accounts) forgetDropped(a topology.Addr) {
+// ForgetDropped forgets which databases have disappeared from a server.
+func (t *Tests) ForgetDropped(a topology.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if found, ok := t.last[a]; ok {
@@ -224,15 +242,15 @@ func (t *Accounts) forgetDropped(a topology.Addr) {
 }
 
 // spacing returns the minimum time between two tests.
-func (t *Accounts) spacing() time.Duration {
+func (t *Tests) spacing() time.Duration {
 	if t.Observer.Sharing.Load() {
 		return sharedSpacing
 	}
 	return testSpacing
 }
 
-// testServers tests all servers one after the other until the term ends.
-func (t *Accounts) testServers(ctx context.Context) {
+// TestServers tests all servers one after the other until the term ends.
+func (t *Tests) TestServers(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { t.testFailed(ctx) })
@@ -240,7 +258,7 @@ func (t *Accounts) testServers(ctx context.Context) {
 		began := time.Now()
 		for name := range t.Ledger.State().Specs.Clusters {
 			for _, a := range t.Observer.Servers(name) {
-				running.Go(func() { t.test(ctx, name, a, false) })
+				running.Go(func() { t.Test(ctx, name, a, false) })
 				async.Sleep(ctx, t.spacing())
 			}
 		}
@@ -252,29 +270,29 @@ func (t *Accounts) testServers(ctx context.Context) {
 }
 
 // testFailed tests the servers with problems again until the term ends.
-func (t *Accounts) testFailed(ctx context.Context) {
+func (t *Tests) testFailed(ctx context.Context) {
 	for ctx.Err() == nil {
 		async.Sleep(ctx, testAgain)
 		for _, a := range t.failed() {
 			if cluster := t.Observer.ClusterOf(a); cluster != "" {
-				t.test(ctx, cluster, a, false)
+				t.Test(ctx, cluster, a, false)
 			}
 		}
 	}
 }
 
-// testNow tests the servers of a cluster before an operator's request is decided.
-func (t *Accounts) testNow(ctx context.Context, cluster string) {
+// TestNow tests the servers of a cluster before an operator's request is decided.
+func (t *Tests) TestNow(ctx context.Context, cluster string) {
 	var running sync.WaitGroup
 	for _, a := range t.Observer.Servers(cluster) {
-		running.Go(func() { t.test(ctx, cluster, a, true) })
+		running.Go(func() { t.Test(ctx, cluster, a, true) })
 	}
 	running.Wait()
 }
 
-// testUntested tests those of the servers whose databases were never listed. In a large fleet it
+// TestUntested tests those of the servers whose databases were never listed. In a large fleet it
 // tests none, because the logins would delay its start.
-func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []topology.Addr) {
+func (t *Tests) TestUntested(ctx context.Context, cluster string, servers []topology.Addr) {
 	if t.Observer.Sharing.Load() {
 		return
 	}
@@ -282,16 +300,16 @@ func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []t
 	t.mu.Lock()
 	for _, a := range servers {
 		if last := t.last[a]; last.ListedAt.IsZero() && last.Login == "" {
-			running.Go(func() { t.test(ctx, cluster, a, true) })
+			running.Go(func() { t.Test(ctx, cluster, a, true) })
 		}
 	}
 	t.mu.Unlock()
 	running.Wait()
 }
 
-// test runs the leader's test of a server. In observe mode it only logs in.
-func (t *Accounts) test(ctx context.Context, cluster string, a topology.Addr, asked bool) {
-	o := testOptions{asked: asked, limit: testLimit, writes: !t.Ledger.State().Observes(cluster)}
+// Test runs the leader's test of a server. In observe mode it only logs in.
+func (t *Tests) Test(ctx context.Context, cluster string, a topology.Addr, asked bool) {
+	o := testOptions{asked: asked, limit: Limit, writes: !t.Ledger.State().Observes(cluster)}
 	if asked {
 		o.limit = askedLimit
 	}
@@ -305,7 +323,7 @@ type testOptions struct {
 	limit  time.Duration
 }
 
-func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o testOptions) {
+func (t *Tests) run(ctx context.Context, cluster string, a topology.Addr, o testOptions) {
 	tester := t.Tester(cluster)
 	if tester == nil {
 		return
@@ -340,7 +358,7 @@ func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o t
 
 // screenResult reports whether to keep a result. The failure of a new session is news only while
 // the old connection of the probes works. One timeout may come from a busy machine.
-func (t *Accounts) screenResult(found *model.ServerTest, isLate, isShort bool) bool {
+func (t *Tests) screenResult(found *model.ServerTest, isLate, isShort bool) bool {
 	views := t.Observer.Views([]topology.Addr{found.Server})
 	if len(views) == 0 || views[0].Reach != topology.Answered {
 		found.Failure = ""

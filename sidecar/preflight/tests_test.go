@@ -1,4 +1,4 @@
-package leader
+package preflight
 
 import (
 	"slices"
@@ -22,7 +22,7 @@ func TestARefusedAccountIsTriedSeldom(t *testing.T) {
 		{0, 5 * time.Second, false}, {0, 30 * time.Second, true}, {8 * time.Minute, time.Minute, false},
 		{8 * time.Minute, 2 * time.Minute, true}, {time.Hour, 14 * time.Minute, false}, {time.Hour, 15 * time.Minute, true},
 	} {
-		var found Accounts
+		var found Tests
 		for _, at := range []time.Time{now, now.Add(c.refused)} {
 			found.keep(model.ServerTest{Server: fake.A, At: at, Login: "access denied"}, true, true)
 			found.keep(model.ServerTest{Server: fake.B, At: at, Replication: "access denied"}, true, true)
@@ -42,7 +42,7 @@ func TestARefusedAccountIsTriedSeldom(t *testing.T) {
 
 // A result is valid for a minute. In a large fleet the regular tests are less frequent than that.
 func TestAServerWhereSomethingWasFoundIsTestedAgain(t *testing.T) {
-	var found Accounts
+	var found Tests
 	now := time.Now()
 	if found.keep(model.ServerTest{Server: fake.A, At: now}, true, true) {
 		t.Error("a first test without a result counts as a change")
@@ -60,7 +60,7 @@ func TestAServerWhereSomethingWasFoundIsTestedAgain(t *testing.T) {
 
 // The binary logs of a primary are not read, but a gap in them remains.
 func TestAGapInTheBinaryLogsIsKeptUntilTheyAreReadAgain(t *testing.T) {
-	var found Accounts
+	var found Tests
 	gap := gtid.MustParse("0-1-90")
 	found.keep(model.ServerTest{Server: fake.A, HasReadLogs: true, Purged: gap}, true, true)
 	found.keep(model.ServerTest{Server: fake.A}, true, true)
@@ -74,7 +74,7 @@ func TestAGapInTheBinaryLogsIsKeptUntilTheyAreReadAgain(t *testing.T) {
 }
 
 func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
-	var found Accounts
+	var found Tests
 	every := func(topology.Addr) bool { return true }
 	if found.completed(); found.LoginFailures() != nil {
 		t.Error("logins that were not tried count as tried")
@@ -93,10 +93,10 @@ func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
 	if got := found.LoginFailures(); got == nil || *got != want {
 		t.Errorf("refused: %+v, want %+v", got, want)
 	}
-	if got := found.refusedLong(now.Add(5*time.Second), every); got != (topology.LoginFailures{}) {
+	if got := found.RefusedLong(now.Add(5*time.Second), every); got != (topology.LoginFailures{}) {
 		t.Errorf("counted against this node before the others have tested their passwords: %+v", got)
 	}
-	if got := found.refusedLong(now.Add(2*time.Minute), every); got != want {
+	if got := found.RefusedLong(now.Add(2*time.Minute), every); got != want {
 		t.Errorf("not counted against this node: %+v", got)
 	}
 	found.forget(func(a topology.Addr) bool { return a == fake.C })
@@ -109,7 +109,7 @@ func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
 
 // An old connection proves nothing about the password, but a probe that was denied before does.
 func TestARefusedAccountIsTestedAgainWhenAProbeLogsIn(t *testing.T) {
-	var found Accounts
+	var found Tests
 	for n, view := range []topology.View{{Reach: topology.Answered}, {Reach: topology.Denied}, {Reach: topology.Refused},
 		{Reach: topology.Answered}, {Reach: topology.Answered}} {
 		if got := found.takeRetestTrigger(fake.A, []topology.View{view}); got != (n == 3) {
@@ -119,7 +119,7 @@ func TestARefusedAccountIsTestedAgainWhenAProbeLogsIn(t *testing.T) {
 }
 
 func TestANewLeaderKnowsTheAccountsOfADeadPrimary(t *testing.T) {
-	var found Accounts
+	var found Tests
 	found.keep(model.ServerTest{Server: fake.A, Accounts: []string{"shop"}}, false, false) // as a follower
 	found.keep(model.ServerTest{Server: fake.A}, false, true)
 	if got := found.last[fake.A]; !slices.Equal(got.Accounts, []string{"shop"}) || !got.HasOldAccounts {

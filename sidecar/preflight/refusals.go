@@ -1,4 +1,4 @@
-package leader
+package preflight
 
 import (
 	"cmp"
@@ -20,13 +20,13 @@ const (
 	// refusedFor is how long a server must refuse the leader's password before another node is a
 	// better leader. By then the others have tested their passwords there. They test the replication
 	// account less often.
-	refusedFor            = logInEvery + testLimit
+	refusedFor            = logInEvery + Limit
 	refusedReplicationFor = accountEvery + refusedFor
 )
 
 // Run tests this node's passwords until ctx ends. A leader does not test the servers here because
-// testServers does it.
-func (t *Accounts) Run(ctx context.Context) {
+// TestServers does it.
+func (t *Tests) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		t.forget(func(a topology.Addr) bool { return t.Observer.ClusterOf(a) == "" })
@@ -38,22 +38,22 @@ func (t *Accounts) Run(ctx context.Context) {
 	}
 }
 
-// isTestedByEverySidecar reports whether every sidecar tests its passwords on a server. In a large
+// IsTestedByEverySidecar reports whether every sidecar tests its passwords on a server. In a large
 // fleet they do so only on primaries.
-func (t *Accounts) isTestedByEverySidecar(a topology.Addr) bool {
+func (t *Tests) IsTestedByEverySidecar(a topology.Addr) bool {
 	return !t.Observer.Sharing.Load() || t.Ledger.State().Clusters[t.Observer.ClusterOf(a)].Desired().Writer == a
 }
 
 // tryServers tests this node's passwords on the servers. If asked is true, somebody waits for the
 // result.
-func (t *Accounts) tryServers(ctx context.Context, asked bool) {
+func (t *Tests) tryServers(ctx context.Context, asked bool) {
 	var running sync.WaitGroup
 	for name := range t.Ledger.State().Specs.Clusters {
 		for _, a := range t.Observer.Servers(name) {
-			if !t.isTestedByEverySidecar(a) && !t.refusedBy(a) {
+			if !t.IsTestedByEverySidecar(a) && !t.refusedBy(a) {
 				continue
 			}
-			running.Go(func() { t.run(ctx, name, a, testOptions{asked: asked, limit: testLimit}) })
+			running.Go(func() { t.run(ctx, name, a, testOptions{asked: asked, limit: Limit}) })
 			if !asked {
 				async.Sleep(ctx, t.spacing())
 			}
@@ -66,7 +66,7 @@ func (t *Accounts) tryServers(ctx context.Context, asked bool) {
 }
 
 // Examine tests the passwords now. In a large fleet it returns the last results instead.
-func (t *Accounts) Examine(ctx context.Context) *topology.LoginFailures {
+func (t *Tests) Examine(ctx context.Context) *topology.LoginFailures {
 	t.forget(func(a topology.Addr) bool { return t.Observer.ClusterOf(a) == "" })
 	if !t.Observer.Sharing.Load() {
 		t.tryServers(ctx, true)
@@ -74,11 +74,11 @@ func (t *Accounts) Examine(ctx context.Context) *topology.LoginFailures {
 	return t.LoginFailures()
 }
 
-func (t *Accounts) tryProxy(ctx context.Context) {
+func (t *Tests) tryProxy(ctx context.Context) {
 	if t.Examiner == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, testLimit)
+	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
 	if refused := t.Examiner.LoginRefused(ctx); ctx.Err() == nil {
 		t.mu.Lock()
@@ -87,14 +87,14 @@ func (t *Accounts) tryProxy(ctx context.Context) {
 	}
 }
 
-func (t *Accounts) completed() {
+func (t *Tests) completed() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.complete = len(t.last) > 0
 }
 
 // refusedBy reports whether a server refused one of the accounts.
-func (t *Accounts) refusedBy(a topology.Addr) bool {
+func (t *Tests) refusedBy(a topology.Addr) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_, servers := t.refused[a]
@@ -103,7 +103,7 @@ func (t *Accounts) refusedBy(a topology.Addr) bool {
 }
 
 // forget deletes the results of servers for which gone returns true.
-func (t *Accounts) forget(gone func(topology.Addr) bool) {
+func (t *Tests) forget(gone func(topology.Addr) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for a := range t.last {
@@ -119,7 +119,7 @@ func (t *Accounts) forget(gone func(topology.Addr) bool) {
 }
 
 // LoginFailures returns the refused logins; nil if not all servers have been tested yet.
-func (t *Accounts) LoginFailures() *topology.LoginFailures {
+func (t *Tests) LoginFailures() *topology.LoginFailures {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.complete {
@@ -129,9 +129,9 @@ func (t *Accounts) LoginFailures() *topology.LoginFailures {
 	return &l
 }
 
-// refusedLong returns the refused logins that count against this node as the leader. These are the
+// RefusedLong returns the refused logins that count against this node as the leader. These are the
 // ones that every sidecar has tested since the first refusal.
-func (t *Accounts) refusedLong(now time.Time, isTestedByEverySidecar func(topology.Addr) bool) topology.LoginFailures {
+func (t *Tests) RefusedLong(now time.Time, isTestedByEverySidecar func(topology.Addr) bool) topology.LoginFailures {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	longer := func(than time.Duration) func(topology.Addr, refusal) bool {
@@ -142,7 +142,7 @@ func (t *Accounts) refusedLong(now time.Time, isTestedByEverySidecar func(topolo
 
 // refusals summarizes the refused logins for which the functions return true. The caller holds
 // t.mu.
-func (t *Accounts) refusals(servers, replication func(topology.Addr, refusal) bool) topology.LoginFailures {
+func (t *Tests) refusals(servers, replication func(topology.Addr, refusal) bool) topology.LoginFailures {
 	sum := func(refused map[topology.Addr]refusal, counts func(topology.Addr, refusal) bool,
 		why func(model.ServerTest) (string, topology.CauseKind)) (r topology.Refusals) {
 		for _, a := range slices.Sorted(maps.Keys(refused)) {

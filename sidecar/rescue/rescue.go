@@ -1,4 +1,6 @@
-package leader
+// Package rescue saves the transactions that a server has and its primary lacks, as files of SQL in
+// data_dir, and reverts them. It never deletes a file that has the only copy of a transaction.
+package rescue
 
 import (
 	"bufio"
@@ -14,10 +16,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/mysql"
@@ -26,67 +28,77 @@ import (
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
-// RescuedDir is the directory in data_dir that contains the saved transactions.
-const RescuedDir = "rescued"
+// Dir is the directory in data_dir that contains the saved transactions.
+const Dir = "rescued"
 
 const (
-	// rescueLimit limits the SQL in one file of saved transactions, in bytes.
-	rescueLimit = 256 << 20
-	// rescuedLimit limits all files of saved transactions on a node, in bytes. rescueReserve is the
+	// fileLimit limits the SQL in one file of saved transactions, in bytes.
+	fileLimit = 256 << 20
+	// dirLimit limits all files of saved transactions on a node, in bytes. reserve is the
 	// space on the disk that they must leave free for Raft, in bytes.
-	rescuedLimit  = 2 << 30
-	rescueReserve = 256 << 20
+	dirLimit = 2 << 30
+	reserve  = 256 << 20
 	// largestSet limits the text of a GTID set in the ledger, in bytes.
 	largestSet = 16 << 10
 )
 
-// extraTransactions saves or reverts the transactions that a server has and its primary does not
-// have.
-type extraTransactions struct {
-	cluster  string
-	cfg      *config.Config
-	log      *slog.Logger
-	version  string
-	proposer consensus.Proposer
-	raft     Consensus
-	rescuer  Rescuer
+// Servers reads the binary logs of the servers, and reverts transactions.
+type Servers interface {
+	// SaveTransactions writes transactions of a server as SQL, at most limit bytes.
+	SaveTransactions(ctx context.Context, addr topology.Addr, want gtid.Set, w io.Writer, limit int) (mysql.Saved, error)
+	// Discard reverts transactions of a server. If dry is true, it only checks whether that is
+	// possible.
+	Discard(ctx context.Context, addr topology.Addr, extra gtid.Set, dry bool) (mysql.Discarded, error)
+	// CheckSaved compares a file of saved transactions with a server, and changes nothing.
+	CheckSaved(ctx context.Context, addr topology.Addr, file io.Reader) ([]model.SavedTransaction, error)
 }
 
-// rescue saves the transactions of a step as SQL and commits where the file is. Each attempt reads
+// Steps executes the steps [model.SaveErrant] and [model.Discard] for one cluster.
+type Steps struct {
+	Cluster  string
+	Config   *config.Config
+	Log      *slog.Logger
+	Version  string // of Remora
+	Proposer consensus.Proposer
+	Ledger   interface{ State() *ledger.State }
+	Servers  Servers // nil: binary logs cannot be read
+}
+
+// Save saves the transactions of a step as SQL and commits where the file is. Each attempt reads
 // them again, because a server can reuse GTIDs, but a second file with the same SQL is not kept.
 // An incomplete file is committed
-// too, but rescue returns an error.
-func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
-	if e.cfg.DataDir == "" {
-		return errors.New("the transactions cannot be saved, because data_dir is not configured on " + e.cfg.Node)
+// too, but Save returns an error.
+func (s *Steps) Save(ctx context.Context, step model.Step) error {
+	if s.Config.DataDir == "" {
+		return errors.New("the transactions cannot be saved, because data_dir is not configured on " + s.Config.Node)
 	}
-	if e.rescuer == nil {
+	if s.Servers == nil {
 		return errors.New("this sidecar cannot read binary logs")
 	}
-	dir, err := filepath.Abs(filepath.Join(e.cfg.DataDir, RescuedDir))
+	dir, err := filepath.Abs(filepath.Join(s.Config.DataDir, Dir))
 	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("cannot create the directory for saved transactions: %w", err)
 	}
-	limit, err := rescueSpace(dir)
+	limit, err := spaceIn(dir)
 	if err != nil {
 		return err
 	}
 	id := sha256.Sum256([]byte(step.Until.String()))
 	server := strings.NewReplacer(":", "_", "[", "", "]", "").Replace(string(step.Target))
 	r := model.Rescued{
-		Server: step.Target, Set: step.Until, Node: e.cfg.Node,
-		File: filepath.Join(dir, fmt.Sprintf("%s-%s-%x-%s.sql", e.cluster, server, id[:6],
+		Server: step.Target, Set: step.Until, Node: s.Config.Node,
+		File: filepath.Join(dir, fmt.Sprintf("%s-%s-%x-%s.sql", s.Cluster, server, id[:6],
 			time.Now().UTC().Format("20060102T150405.000"))),
 	}
 	var beforeCrash gtid.Set
 	err = atomicfile.Write(r.File, 0o600, func(w io.Writer) error {
-		if _, err := io.WriteString(w, e.rescueHeader(step)); err != nil {
+		if _, err := io.WriteString(w, s.header(step)); err != nil {
 			return err
 		}
-		saved, err := e.rescuer.SaveTransactions(ctx, step.Target, step.Until, w, limit)
+		saved, err := s.Servers.SaveTransactions(ctx, step.Target, step.Until, w, limit)
 		if err != nil {
 			return err
 		}
@@ -103,16 +115,16 @@ func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
 	if err != nil {
 		return err
 	}
-	if e.isDuplicate(r) {
+	if s.isDuplicate(r) {
 		return os.Remove(r.File)
 	}
-	_, err = e.proposer.Commit(ctx, ledger.Command{Rescue: &ledger.Rescue{Cluster: e.cluster, Rescued: r,
+	_, err = s.Proposer.Commit(ctx, ledger.Command{Rescue: &ledger.Rescue{Cluster: s.Cluster, Rescued: r,
 		BeforeCrash: beforeCrash}})
 	if err != nil {
 		return fmt.Errorf("the transactions from %s were saved in %s, but Remora could not record this: %w", step.Target,
 			r.File, err)
 	}
-	e.log.Warn("extra transactions saved", "server", step.Target, "set", step.Until.String(),
+	s.Log.Warn("extra transactions saved", "server", step.Target, "set", step.Until.String(),
 		"file", r.File, "note", r.Note)
 	if !r.IsComplete() {
 		return fmt.Errorf("the transactions are %s", r)
@@ -121,8 +133,8 @@ func (e *extraTransactions) rescue(ctx context.Context, step model.Step) error {
 }
 
 // isDuplicate reports whether this node has an earlier, complete file with the same SQL.
-func (e *extraTransactions) isDuplicate(r model.Rescued) bool {
-	for _, old := range e.raft.State().Clusters[e.cluster].Rescued {
+func (s *Steps) isDuplicate(r model.Rescued) bool {
+	for _, old := range s.Ledger.State().Clusters[s.Cluster].Rescued {
 		isSameSet := old.Server == r.Server && old.Set.Equal(r.Set) && !old.Obsolete
 		if !isSameSet || old.Node != r.Node || !old.IsComplete() || old.File == r.File {
 			continue
@@ -178,8 +190,8 @@ func notesAbout(saved mysql.Saved, limit int) []string {
 	return notes
 }
 
-func (e *extraTransactions) rescueHeader(step model.Step) string {
-	writer := e.raft.State().Clusters[e.cluster].Route.Writer
+func (s *Steps) header(step model.Step) string {
+	writer := s.Ledger.State().Clusters[s.Cluster].Route.Writer
 	primary := "primary " + string(writer)
 	if step.Target == writer { // the top server of a standby
 		primary = "the primary of the active site"
@@ -193,12 +205,12 @@ func (e *extraTransactions) rescueHeader(step model.Step) string {
 -- skip rows that no longer have their original values.
 SET NAMES utf8mb4;
 SET time_zone='+00:00', sql_mode='NO_AUTO_VALUE_ON_ZERO';
-`, step.Target, e.cluster, primary, step.Until, time.Now().UTC().Format(time.RFC3339), e.cfg.Node, e.version)
+`, step.Target, s.Cluster, primary, step.Until, time.Now().UTC().Format(time.RFC3339), s.Config.Node, s.Version)
 }
 
-// rescueSpace returns how many bytes the next file of saved transactions may have. Old files are
+// spaceIn returns how many bytes the next file of saved transactions may have. Old files are
 // never deleted, because they may be the only copy.
-func rescueSpace(dir string) (int, error) {
+func spaceIn(dir string) (int, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
 		return 0, fmt.Errorf("list the saved transactions: %w", err)
@@ -217,39 +229,32 @@ func rescueSpace(dir string) (int, error) {
 }
 
 func spaceFor(dir string, used, free int64) (int, error) {
-	room := min(rescueLimit, rescuedLimit-used, free-rescueReserve)
+	room := min(fileLimit, dirLimit-used, free-reserve)
 	// A small file may use the reserve. It is enough to prove that an old primary has only
 	// heartbeats.
 	const small, leastFree = 1 << 20, 32 << 20
 	if free >= leastFree {
-		room = max(room, min(small, rescuedLimit-used))
+		room = max(room, min(small, dirLimit-used))
 	}
 	if room < small {
 		return 0, fmt.Errorf("not enough space: %s uses %d MiB of its %d MiB limit. The disk has %d MiB free, and %d "+
 			"MiB must stay free for Raft. If the directory is at its limit, review the saved files and move them "+
 			"elsewhere. Otherwise, free up disk space",
-			dir, used>>20, int64(rescuedLimit>>20), free>>20, int64(rescueReserve>>20))
+			dir, used>>20, int64(dirLimit>>20), free>>20, int64(reserve>>20))
 	}
 	return int(room), nil
 }
 
-// expireRescues commits which saved transactions their servers no longer have.
-func (ctl *Controller) expireRescues(ctx context.Context, c *assess.Cluster) bool {
-	files := c.ObsoleteRescues()
-	return len(files) > 0 && ctl.commit(ctx, "cannot update saved transaction list",
-		ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster, Files: files}})
-}
-
-// discard reverts the transactions of a step.
-func (e *extraTransactions) discard(ctx context.Context, step model.Step) error {
-	if e.rescuer == nil {
+// Revert reverts the transactions of a step.
+func (s *Steps) Revert(ctx context.Context, step model.Step) error {
+	if s.Servers == nil {
 		return errors.New("this sidecar cannot read binary logs")
 	}
-	done, err := e.rescuer.Discard(ctx, step.Target, step.Until, false)
+	done, err := s.Servers.Discard(ctx, step.Target, step.Until, false)
 	if err != nil {
 		return err
 	}
-	e.log.Warn("extra transactions reverted", "server", step.Target,
+	s.Log.Warn("extra transactions reverted", "server", step.Target,
 		"set", step.Until.String(), "transactions", done.Transactions, "rows", done.Rows)
 	return nil
 }
