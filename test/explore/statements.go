@@ -27,6 +27,7 @@ var truths = []struct{ actions, causes, effects string }{
 	{"reject", "connection_refused sidecar_silent", "connection_refused"},
 	{"lock lock-table", "lock", "connection_limit"},
 	{"long-read", "", "lock"},
+	{"alter-table", "", "lock schema_change"},
 	{"long-alter", "lock schema_change", "connection_limit"},
 	{"silence-dns", "name_resolution timeout", ""},
 	{"change-address", "timeout not_receiving", ""},
