@@ -205,7 +205,7 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 	}{
 		"a recovery is open": {func(f follower, _ *problemFleet) { f.begin(t, model.KindSwitchover) }, "a recovery is running", ""},
 		"the server refuses": {func(_ follower, p *problemFleet) { p.fails = errors.New("SUPER is needed") }, "SUPER is needed", "SUPER is needed"},
-		"it leads no more":   {func(f follower, _ *problemFleet) { f.raft.VerifyError = errors.New("deposed") },
+		"it leads no more": {func(f follower, _ *problemFleet) { f.raft.VerifyError = errors.New("deposed") },
 			"may no longer be the leader", "may no longer be the leader"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -209,14 +209,13 @@ func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy string
 		if i == top || top.HasApplied(i.Received) {
 			continue
 		}
-		if !hasLostFor(top, i) {
-			errant = append(errant, i.Addr)
-		} else {
+		if hasLostFor(top, i) {
 			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. The "+
 					"most recent writes may be lost, or may exist only in the tables of %[1]s, so keep a copy of its data. "+
 					"Promote the most advanced replica manually as described in docs/on-call/emergency.md", top.Addr, i.Addr),
 				advice.PromoteByHand.On(top.Addr)
 		}
+		errant = append(errant, i.Addr)
 	}
 	return fmt.Sprintf("%s is not a replica, and it has every transaction that the other servers have%s. "+
 			"If %[1]s is the primary, run `SET GLOBAL read_only=0` on it. Do not do that at a standby site"+

@@ -215,15 +215,15 @@ func stepInto(n *yaml.Node, path string) (next *yaml.Node, rest string) {
 	if path == "" {
 		return nil, ""
 	}
-	switch {
-	case n.Kind == yaml.MappingNode:
+	switch n.Kind {
+	case yaml.MappingNode:
 		for i := 0; i+1 < len(n.Content); i += 2 {
 			rest, ok := strings.CutPrefix(path, n.Content[i].Value)
 			if ok && (rest == "" || rest[0] == '.' || rest[0] == '[') {
 				return n.Content[i], strings.TrimPrefix(rest, ".")
 			}
 		}
-	case n.Kind == yaml.SequenceNode:
+	case yaml.SequenceNode:
 		index, rest, _ := strings.Cut(strings.TrimPrefix(path, "["), "]")
 		if i, err := strconv.Atoi(index); err == nil && i < len(n.Content) {
 			return n.Content[i], strings.TrimPrefix(rest, ".")

@@ -116,10 +116,10 @@ func (t *Tests) takeRetestTrigger(a topology.Addr, own []topology.View) bool {
 	if len(own) == 0 {
 		return false
 	}
-	switch {
-	case own[0].Reach == topology.Denied:
+	switch own[0].Reach {
+	case topology.Denied:
 		t.denied.Store(a, true)
-	case own[0].Reach == topology.Answered:
+	case topology.Answered:
 		_, wasDenied := t.denied.LoadAndDelete(a)
 		if own[0].State == nil {
 			return wasDenied
