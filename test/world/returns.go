@@ -95,6 +95,7 @@ func (s *server) clone(_ context.Context, step model.Step) error {
 			s.w.failLocked("invariant 18: %s has succeeded on %s, and a clone deletes its last copy", t.gtid(), s.addr)
 		}
 	}
+	s.w.eventLocked("%s is cloned from %s", s.addr, donor.addr)
 	s.forget()
 	s.copyData(donor)
 	return nil

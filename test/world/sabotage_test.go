@@ -70,8 +70,9 @@ var sabotages = []sabotage{
 	{"return: revert without a guarantee", "invariant 18", 1, []edit{
 		never("raft/ledger/rescue.go", "!failover.ProvesUnacknowledged(x.Data)"),
 	}},
-	{"return: clone before the transactions are saved", "invariant 18", 4, []edit{
+	{"return: clone before the transactions are saved", "invariant 18", 36, []edit{
 		never("failover/guard/destroys.go", "!k.IsPromotionOrCommand && !k.IsSaved(k.step.Target, extra)"),
+		always("failover/replication/repair/rescue.go", "!c.Policy.Repair.SaveErrant || set.Empty()"),
 	}},
 	{"guarantee: trust the policy", "invariant 17", 1, []edit{
 		always("failover/assess/guarantee.go", "why == nil"),
@@ -224,8 +225,8 @@ var sabotages = []sabotage{
 		never("sidecar/lease/confirm.go", "k.TTL-k.Lease.Left() > *k.Limit"),
 	}},
 	{"statements: guess a cause", judged + "cause", 17, []edit{
-		prefix("sidecar/leader/heartbeats.go", "case SABOTAGED && stall.Cause == topology.CauseUnknown:\n"+
-			"stall.Cause, stall.IsProven = topology.CauseStorage, true\n", "case errors.Is(failure, mysql.ErrStorage)"),
+		prefix("sidecar/leader/heartbeats.go", "if SABOTAGED && stall.Cause == topology.CauseUnknown {\n"+
+			"stall.Cause, stall.IsProven = topology.CauseStorage, true\n}\n", "hasReachedCommit := "),
 	}},
 	{"statements: hide a loss", judged + "loss: hidden", 43, []edit{
 		never("failover/assess/loss.go", "r.Transactions > 0"),
