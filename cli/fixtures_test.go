@@ -153,8 +153,9 @@ func steps() []model.StepResult {
 func failedOver() model.Recovery {
 	return model.Recovery{
 		Intent: model.Intent{
-			ID: "main-41", Cluster: "main", Kind: model.KindFailover, From: "a:3306", To: "b:3306", Epoch: 44, At: noon,
-			Code: "DeadMaster", Reason: "primary a:3306 is dead", Evidence: deadPrimary().Evidence, LastWritable: at(-700),
+			ID: "main-41", Cluster: "main", Kind: model.KindFailover, From: "a:3306", To: "b:3306", Epoch: 44,
+			At: noon, Reason: "primary a:3306 is dead",
+			Failure: model.Failure{Code: "DeadMaster", Evidence: deadPrimary().Evidence, LastWritable: at(-700)},
 		},
 		Outcome: model.Succeeded, To: "b:3306", Steps: steps(), RoutedAt: at(130), EndedAt: at(2620), WritesHeldAt: at(22),
 		WritesOpenedAt: at(150),

@@ -70,7 +70,7 @@ func lostPrimary() model.Input {
 			},
 			Proxies: []topology.Proxy{{Node: "n1", Epoch: 5, Writer: "a:3306", Mode: topology.Open}},
 		},
-		Last: &model.Recovery{Intent: model.Intent{ID: "main-1", Kind: model.KindFailover},
-			Outcome: model.Succeeded, EndedAt: now.Add(-time.Minute)},
+		PastRecoveries: model.PastRecoveries{Last: &model.Recovery{Intent: model.Intent{ID: "main-1", Kind: model.KindFailover},
+			Outcome: model.Succeeded, EndedAt: now.Add(-time.Minute)}},
 	}
 }

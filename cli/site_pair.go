@@ -222,10 +222,10 @@ func (s *pairedSite) read(ctx context.Context) (err error) {
 func (s *pairedSite) servers() (list []topology.Addr) {
 	spec := s.state.Cluster
 	rules := spec.Policy.Excluding(spec.Upstream)
-	for _, i := range s.state.Snapshot.Servers {
-		isOtherTop := s.state.IsActive && i.State != nil && i.State.Upstream != nil
-		if !rules.Server(i.Addr).Ignore && !isOtherTop {
-			list = append(list, i.Addr)
+	for _, server := range s.state.Snapshot.Servers {
+		isOtherTop := s.state.IsActive && server.State != nil && server.State.Upstream != nil
+		if !rules.Server(server.Addr).Ignore && !isOtherTop {
+			list = append(list, server.Addr)
 		}
 	}
 	return list
@@ -293,9 +293,9 @@ func (a *app) checkPair(ctx context.Context, active, standby *pairedSite) error 
 	case len(standby.servers()) == 0:
 		return refusePairing("Remora knows no server of this site yet; see `remora status`")
 	}
-	for _, i := range slices.Concat(active.state.Snapshot.Servers, standby.state.Snapshot.Servers) {
-		if i.State != nil && i.State.Group != "" {
-			return refusePairing("%s is a member of a group, which cannot have a standby site", i.Addr)
+	for _, s := range slices.Concat(active.state.Snapshot.Servers, standby.state.Snapshot.Servers) {
+		if s.State != nil && s.State.Group != "" {
+			return refusePairing("%s is a member of a group, which cannot have a standby site", s.Addr)
 		}
 	}
 	if err := standby.state.Cluster.Upstream.CheckReplacement(active.name, active.servers()); err != nil {

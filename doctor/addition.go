@@ -134,7 +134,7 @@ func (x *Addition) checkSettings(list *refusals) {
 	origin := func(name string) string { return strings.ToUpper(t.Origins[name]) }
 	wasSetAtRuntime := origin("read_only") == "SQL" || origin("read_only") == "DYNAMIC"
 	wasImpliedAtRuntime := origin("read_only") == "COMPILED" && origin("super_read_only") == "DYNAMIC"
-	if !t.is.RefusesChanges() || wasSetAtRuntime || wasImpliedAtRuntime {
+	if !t.is.IsFullyReadOnly() || wasSetAtRuntime || wasImpliedAtRuntime {
 		list.add("writable", a, "set read_only = ON, and on MySQL also super_read_only = ON,"+inFile,
 			"%s is writable, or may be after its next start", a)
 	}

@@ -91,7 +91,7 @@ var serverChecks = []Check{
 	{
 		Name: "super_read_only", Fixable: true,
 		look: servers(func(c *Cluster, s *Server, add adder) {
-			if s.is.IsReplica() && !c.primary(s) && !s.is.Writable() && !s.is.RefusesChanges() {
+			if s.is.IsReplica() && !c.primary(s) && !s.is.Writable() && !s.is.IsFullyReadOnly() {
 				add(diagnostics.Warning, "", "read_only is ON on this replica, but super_read_only is OFF").
 					onServer(s.Addr, model.Setting{Method: model.SetGlobal, Name: "super_read_only", Value: "ON"})
 			}

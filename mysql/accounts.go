@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -20,7 +21,7 @@ const accountLimit = 1000
 
 // usableAccounts returns the sorted names of the users that can log in; nil if that is unknown.
 func (a *actor) usableAccounts(ctx context.Context) []string {
-	return a.names(ctx, a.session.dialect.Texts().UsableAccounts, accountLimit)
+	return a.names(ctx, a.session.Dialect.Texts().UsableAccounts, accountLimit)
 }
 
 // databases returns the names of the databases, sorted; nil if they cannot be read.
@@ -39,7 +40,7 @@ func (a *actor) hasTables(ctx context.Context) *bool {
 		return nil
 	}
 	const query = "SELECT TABLE_NAME FROM information_schema.TABLES WHERE " + doctor.OfApplications + " LIMIT 1"
-	rows, err := a.session.QueryOne(ctx, a.session.dialect.Limited(query, timeLeft(ctx)/3))
+	rows, err := a.session.QueryOne(ctx, a.session.Dialect.Limited(query, session.TimeLeft(ctx)/3))
 	if err != nil {
 		return nil
 	}
@@ -48,7 +49,7 @@ func (a *actor) hasTables(ctx context.Context) *bool {
 
 // names returns the column `name` of a query, sorted; nil after an error, or above the limit.
 func (a *actor) names(ctx context.Context, query string, limit int) (names []string) {
-	query = a.session.dialect.Limited(query+" LIMIT "+strconv.Itoa(limit+1), timeLeft(ctx)/3)
+	query = a.session.Dialect.Limited(query+" LIMIT "+strconv.Itoa(limit+1), session.TimeLeft(ctx)/3)
 	rows, err := a.session.QueryOne(ctx, query)
 	if err != nil || len(rows) > limit {
 		return nil
@@ -66,7 +67,7 @@ const activeFor = 5 * time.Second
 // privilegedSessions returns the sessions of applications that could write to a server after Remora
 // has set it read-only. It is nil for a server that is read-only already.
 func (a *actor) privilegedSessions(ctx context.Context) (list []model.PrivilegedSession) {
-	query := a.session.dialect.Texts().PrivilegedUsers
+	query := a.session.Dialect.Texts().PrivilegedUsers
 	if query == "" {
 		return nil
 	}

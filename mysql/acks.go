@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -16,12 +17,12 @@ import (
 //
 // It is for a server that becomes read-only. If that fails, the server has to wait for
 // acknowledgements again; see resumeSemiSync.
-func (a *actor) endAckWait(ctx context.Context, s *session) error {
-	r, err := s.read(ctx)
+func (a *actor) endAckWait(ctx context.Context, s *session.Session) error {
+	r, err := s.Read(ctx)
 	if err != nil {
 		return a.fail(sqltext.Plain("status query"), err)
 	}
-	off, on, ok := s.dialect.SwitchAckWait(r)
+	off, on, ok := s.Dialect.SwitchAckWait(r)
 	if !ok || r.State.SemiSync.Waiting == 0 {
 		return nil
 	}
@@ -84,10 +85,8 @@ func (a *actor) withNewConnection(ctx context.Context, do func(context.Context, 
 	return err
 }
 
-const processList = "SHOW PROCESSLIST"
-
 // processes reads the process list of the server.
-func (a *actor) processes(ctx context.Context, s *session) (sqltext.Result, error) {
-	res, err := s.QueryOne(ctx, processList)
-	return res, a.fail(sqltext.Plain(processList), err)
+func (a *actor) processes(ctx context.Context, s *session.Session) (sqltext.Result, error) {
+	res, err := s.QueryOne(ctx, session.ProcessList)
+	return res, a.fail(sqltext.Plain(session.ProcessList), err)
 }

@@ -14,7 +14,9 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/client"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -36,7 +38,7 @@ func (a *actor) clone(ctx context.Context, step model.Step) error {
 		return err
 	case r.State.Flavor != string(gtid.MySQL):
 		return a.finalError("set clone.command in the policy", "%s cannot clone itself", r.State.Flavor)
-	case !a.session.dialect.IsReadOnly(r.State):
+	case !a.session.Dialect.IsReadOnly(r.State):
 		return a.failed("it is not read-only")
 	case len(r.State.Replicas) > 0:
 		return a.failed("it still has replicas (%s); repoint them first", topology.JoinAddrs(r.State.Replicas))
@@ -107,7 +109,7 @@ func (a *actor) readyRecipient(ctx context.Context, donor topology.Addr) error {
 // restoreSuperReadOnly enables super_read_only again after a clone that did not start or was
 // stopped.
 func (a *actor) restoreSuperReadOnly(ctx context.Context) error {
-	return a.doSeparately(ctx, a.session.dialect.SetReadOnly(true))
+	return a.doSeparately(ctx, a.session.Dialect.SetReadOnly(true))
 }
 
 // installClone makes sure that the plugin is installed and that its status can be read. The
@@ -204,7 +206,7 @@ func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
 				"if it is not running, and check performance_schema.clone_status", errors.Join(ctx.Err(), last))
 		}
 		bounded, cancel := context.WithTimeout(ctx, 5*time.Second)
-		s, err := dial(bounded, a.addr, a.cfg)
+		s, err := session.Dial(bounded, a.addr, a.cfg)
 		cancel()
 		last = err
 		if err != nil {
@@ -225,7 +227,7 @@ func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
 			s.Abandon()
 			continue
 		}
-		if a.session.dialect.IsReadOnly(r.State) {
+		if a.session.Dialect.IsReadOnly(r.State) {
 			return nil
 		}
 		return a.makeReadOnly(ctx)
@@ -239,10 +241,10 @@ func (a *actor) tablesWithoutInnoDB(ctx context.Context) []string {
 		" FROM information_schema.TABLES WHERE ENGINE NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', 'FEDERATED')" +
 		" AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema') ORDER BY 1 LIMIT 10"
 	grants, err := a.session.QueryOne(ctx, "SHOW GRANTS")
-	if g := parseGrants(grants); err != nil || (!g.has("SELECT") && !g.has("INSERT")) {
+	if g := accounts.ParseGrants(grants); err != nil || (!g.Has("SELECT") && !g.Has("INSERT")) {
 		return nil
 	}
-	rows, err := a.session.QueryOne(ctx, a.session.limited(ctx, query))
+	rows, err := a.session.QueryOne(ctx, a.session.Limited(ctx, query))
 	if err != nil {
 		return nil
 	}

@@ -17,12 +17,13 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/test/lab"
 )
 
 // kept blocks SET read_only with the lock of a session that Remora must not end, until unlock is
 // called.
-func kept(t *testing.T, s *lab.Server) (cfg Config, unlock func()) {
+func kept(t *testing.T, s *lab.Server) (cfg session.Config, unlock func()) {
 	t.Helper()
 	cfg = testConfig()
 	cfg.KeepSessionsOf = []string{"root"}

@@ -5,13 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -34,7 +33,7 @@ func holdLock(t *testing.T, s *lab.Server, statement string) (release func()) {
 	t.Helper()
 	cfg := testConfig()
 	cfg.User, cfg.Password = lab.RootUser.Name, lab.RootUser.Password
-	holder, err := dial(testContext(t), addr(s), &cfg)
+	holder, err := session.Dial(testContext(t), addr(s), &cfg)
 	must(t, err)
 	t.Cleanup(holder.Close)
 	must(t, holder.Exec(testContext(t), statement))
@@ -101,31 +100,11 @@ func TestAProbeDoesNotWaitForTheEvents(t *testing.T) {
 	s := alone(t, lab.ServerOptions{})
 	release := holdLock(t, s, "LOCK TABLES mysql.event WRITE")
 	p, _ := prober(t, addr(s), testConfig())
-	if v := probeWithin(t, p.WatchEvents(), listEventsWithin); v.Reach != topology.Answered || v.State.Events != nil {
+	if v := probeWithin(t, p.WatchEvents(), 10*time.Second); v.Reach != topology.Answered || v.State.Events != nil {
 		t.Fatalf("while the events are locked: %+v", v)
 	}
 	release()
 	eventually(t, "the events", func() (bool, string) { return probeWithin(t, p, testLimit).State.Events != nil, "" })
-}
-
-func TestSlowListingsOfEventsBecomeRare(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var listings atomic.Int32
-		w := &eventWatch{list: func(ctx context.Context) ([]scheduledEvent, error) {
-			listings.Add(1)
-			<-ctx.Done()
-			return nil, ctx.Err()
-		}}
-		defer w.close()
-		var st topology.State
-		for range 3600 {
-			st = topology.State{}
-			w.note(<-time.After(time.Second), &st)
-		}
-		if n := listings.Load(); n < 10 || n > 20 || st.EventsError == "" {
-			t.Errorf("%d listings in an hour, and the state says %q", n, st.EventsError)
-		}
-	})
 }
 
 func TestAbandonedQueriesDoNotPileUp(t *testing.T) {
@@ -134,7 +113,7 @@ func TestAbandonedQueriesDoNotPileUp(t *testing.T) {
 	s, cfg := alone(t, lab.ServerOptions{}), testConfig()
 	release := holdLock(t, s, "BEGIN; INSERT INTO lab.writes VALUES (1, 1)")
 	ask := func(limit time.Duration, query string) error {
-		own, err := dial(testContext(t), addr(s), &cfg)
+		own, err := session.Dial(testContext(t), addr(s), &cfg)
 		must(t, err)
 		defer own.Close()
 		ctx, cancel := context.WithTimeout(testContext(t), limit)
@@ -144,14 +123,14 @@ func TestAbandonedQueriesDoNotPileUp(t *testing.T) {
 	}
 	eventually(t, "abandoned queries", func() (bool, string) {
 		err := ask(50*time.Millisecond, slow)
-		return countOf(t, s, running) == fmt.Sprint(abandonedCopies), fmt.Sprint(err)
+		return countOf(t, s, running) == fmt.Sprint(session.AbandonedCopies), fmt.Sprint(err)
 	})
 	for range 5 {
 		if err := ask(50*time.Millisecond, slow); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("one more query ends with %v", err)
 		}
 	}
-	if n := countOf(t, s, running); n != fmt.Sprint(abandonedCopies) {
+	if n := countOf(t, s, running); n != fmt.Sprint(session.AbandonedCopies) {
 		t.Errorf("%s copies run", n)
 	}
 	must(t, ask(testLimit, "SELECT 1"))
@@ -167,10 +146,10 @@ func TestTheListOfLockedTablesHasALimit(t *testing.T) {
 		locks = append(locks, fmt.Sprintf("lab.t%d READ", n))
 	}
 	holdLock(t, s, "LOCK TABLES "+strings.Join(locks, ", "))
-	own, err := dial(ctx, addr(s), &cfg)
+	own, err := session.Dial(ctx, addr(s), &cfg)
 	must(t, err)
 	defer own.Close()
-	used, err := own.tablesInUse(ctx)
+	used, err := readTablesInUse(ctx, own)
 	must(t, err)
 	all, err := own.QueryOne(ctx, "SHOW TABLES FROM lab")
 	if err != nil || len(used) != tablesTested+1 || len(all) < len(locks) {
@@ -201,11 +180,11 @@ func TestThePreflightSendsTheQueriesOfAPromotion(t *testing.T) {
 }
 
 func TestWhoMayReplaceAnEvent(t *testing.T) {
-	event := scheduledEvent{db: "Shop_1", definer: "app@%"}
+	event := session.ScheduledEvent{Database: "Shop_1", Definer: "app@%"}
 	for pattern, want := range map[string]bool{"%": true, "shop_1": true, `shop\_1`: true, "s_op__": true, "sh%": true,
 		"shop_1%": true, "shop": false, "shop_2": false, "shop_11": false, "test%": false} {
 		authors := eventAuthors{}
-		authors.add(event.definer, event.db)
+		authors.add(event.Definer, event.Database)
 		authors.add("other@%", pattern)
 		if got := authors.mayReplace(event); got != want {
 			t.Errorf("another account has EVENT on %s: %t", pattern, got)

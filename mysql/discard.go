@@ -7,8 +7,10 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/binlog"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/sqltext"
@@ -52,7 +54,7 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 	switch {
 	case err != nil:
 		return Discarded{}, err
-	case !a.session.dialect.IsReadOnly(r.State):
+	case !a.session.Dialect.IsReadOnly(r.State):
 		return Discarded{}, a.failed("it is not read-only")
 	case len(r.State.Replicas) > 0:
 		return Discarded{}, a.failed("it still has replicas (%s); repoint them first", topology.JoinAddrs(r.State.Replicas))
@@ -83,7 +85,7 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 	case err != nil:
 		return Discarded{}, a.restartReplication(ctx, stood, err)
 	}
-	if err := a.do(ctx, a.session.dialect.ResetBinlogs(p.done.From)); err != nil {
+	if err := a.do(ctx, a.session.Dialect.ResetBinlogs(p.done.From)); err != nil {
 		return p.done, fmt.Errorf("%w. Remora reverted the row changes but could not reset the GTID position, "+
 			"so you must clone the server", err)
 	}
@@ -100,7 +102,7 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 func (a *actor) forgetReceived(ctx context.Context, r *dialect.Reading, reverted gtid.Set) error {
 	if c := r.DefaultChannel(); c != nil && c.Delay == 0 && r.State.Flavor == string(gtid.MySQL) &&
 		!c.Received.Intersect(reverted).Empty() {
-		return a.do(ctx, a.session.dialect.ResetRelayLog(c.Channel))
+		return a.do(ctx, a.session.Dialect.ResetRelayLog(c.Channel))
 	}
 	return nil
 }
@@ -118,7 +120,7 @@ func (a *actor) mayDiscard(ctx context.Context, state *topology.State) error {
 	}
 	if held.First()["n"] != "5" {
 		return a.failed("Remora's account lacks the privileges to revert transactions; %s",
-			a.grantHere(ctx, state, "SELECT, "+strings.Join(discardPrivileges, ", ")))
+			a.grantHere(ctx, state, "SELECT, "+strings.Join(accounts.DiscardPrivileges, ", ")))
 	}
 	return nil
 }
@@ -204,7 +206,7 @@ func (a *actor) mayUseTags(ctx context.Context, state *topology.State, position 
 	}
 	if held.First()["n"] == "0" {
 		return a.failed("the server has tagged GTIDs, and Remora's account lacks the privilege to set them; %s",
-			a.grantHere(ctx, state, mysqlTag))
+			a.grantHere(ctx, state, accounts.MySQLTag))
 	}
 	return nil
 }
@@ -223,7 +225,7 @@ func missingFrom(flavor string, set, found gtid.Set) gtid.Set {
 // reverted nevertheless: the server did not answer the COMMIT, or did not become read-only again
 // after it.
 func (a *actor) undo(ctx context.Context, changes []binlog.Change) (begun bool, err error) {
-	before, after := a.session.dialect.RevertSession()
+	before, after := a.session.Dialect.RevertSession()
 	defer func() { err = errors.Join(err, a.doSeparately(ctx, after...)) }()
 	if err := a.do(ctx, append(before, sqltext.Plain("START TRANSACTION"))...); err != nil {
 		return false, err
@@ -241,4 +243,17 @@ func (a *actor) undo(ctx context.Context, changes []binlog.Change) (begun bool, 
 		}
 	}
 	return true, a.do(ctx, sqltext.Plain("COMMIT"))
+}
+
+// grantHere tells an operator how to grant privileges on this server only. If it does not
+// replicate, it does not receive a GRANT on the primary; and a GRANT that it logs is a transaction
+// that no other server has.
+func (a *actor) grantHere(ctx context.Context, state *topology.State, privileges string) string {
+	me, err := a.session.QueryOne(ctx, "SELECT CURRENT_USER() AS me")
+	if err != nil {
+		return "`remora doctor` shows how to grant the missing privileges"
+	}
+	grant := "GRANT " + privileges + " ON *.* TO " + accounts.FromCurrentUser(me.First()["me"])
+	return fmt.Sprintf("run the following directly on %s: %s", a.addr,
+		strings.Join(doctor.WithoutBinlog(state != nil && state.SuperReadOnly, grant), "; "))
 }

@@ -75,7 +75,7 @@ func (a *actor) applyFailed(ctx context.Context, r *dialect.Reading, c dialect.C
 	if !c.GTID || r.State.MultiSource() || !r.State.HasApplied(c.Received) {
 		return a.stoppedAtError(c)
 	}
-	if err := a.stop(ctx, r, c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
+	if err := a.stop(ctx, r, c, a.session.Dialect.StopReceiver(c.Channel)); err != nil {
 		return err
 	}
 	r, err := a.read(ctx)
@@ -102,7 +102,7 @@ func (a *actor) stopReceivers(ctx context.Context, r *dialect.Reading) (*dialect
 				return r, err
 			}
 		}
-		a.queueStop(r, c, a.session.dialect.StopReceiver(c.Channel), killedThreadTimeout)
+		a.queueStop(r, c, a.session.Dialect.StopReceiver(c.Channel), killedThreadTimeout)
 	}
 	if !receiving {
 		return r, nil
@@ -120,7 +120,7 @@ func (a *actor) removeDelay(ctx context.Context, r *dialect.Reading) (*dialect.R
 		if err := a.announce(model.Change{RemovesDelay: c.Delay}); err != nil {
 			return r, err
 		}
-		for _, st := range a.session.dialect.RemoveDelay(c) {
+		for _, st := range a.session.Dialect.RemoveDelay(c) {
 			if err := a.stop(ctx, r, c, st); err != nil {
 				return r, err
 			}
@@ -150,7 +150,7 @@ func (a *actor) restorePositioning(ctx context.Context, r *dialect.Reading) erro
 		if r.IsFailedSecondary(&c) {
 			continue
 		}
-		if err := a.do(ctx, a.session.dialect.UseGTID(c)...); err != nil {
+		if err := a.do(ctx, a.session.Dialect.UseGTID(c)...); err != nil {
 			return err
 		}
 	}
@@ -181,7 +181,7 @@ func (a *actor) workersIdle(ctx context.Context, r *dialect.Reading) bool {
 		return true
 	}
 	list, err := a.processes(ctx, a.session)
-	return err == nil && !slices.ContainsFunc(list, a.session.dialect.IsBusyWorker)
+	return err == nil && !slices.ContainsFunc(list, a.session.Dialect.IsBusyWorker)
 }
 
 // catchUp waits until the server has executed step.Until, or without GTID the binary log of its
@@ -190,7 +190,7 @@ func (a *actor) catchUp(ctx context.Context, step model.Step) error {
 	if !step.Position.IsZero() {
 		return a.awaitPosition(ctx, step.Position)
 	}
-	wake, _ := a.session.dialect.WaitFor(step.Until, waitSlice)
+	wake, _ := a.session.Dialect.WaitFor(step.Until, waitSlice)
 	r, err := a.readAfter(ctx, wake)
 	if err != nil {
 		return a.fail(sqltext.Plain("status query"), err)
@@ -217,7 +217,7 @@ func (a *actor) applied(ctx context.Context, r *dialect.Reading, what string, un
 			return r, err
 		}
 		watch.check(ctx, r)
-		wake, ok := a.session.dialect.WaitFor(until, waitSlice)
+		wake, ok := a.session.Dialect.WaitFor(until, waitSlice)
 		if !ok || early || r.State.HasApplied(until) {
 			// The server cannot wake the session, so only the state of the threads is left.
 			wake = ""
@@ -278,7 +278,7 @@ func (a *actor) startApplier(ctx context.Context, r *dialect.Reading, c dialect.
 	var before []sqltext.Statement
 	if c.IO == topology.ThreadNo {
 		var err error
-		if before, err = a.session.dialect.KeepRelayLog(r, c); err != nil {
+		if before, err = a.session.Dialect.KeepRelayLog(r, c); err != nil {
 			return a.failed("its relay log cannot be applied safely: %w", err)
 		}
 		if a.op == string(model.CatchUp) && len(before) > 0 {
@@ -292,7 +292,7 @@ func (a *actor) startApplier(ctx context.Context, r *dialect.Reading, c dialect.
 			return err
 		}
 	}
-	if err := a.do(ctx, append(before, a.session.dialect.StartApplier(c.Channel))...); err != nil {
+	if err := a.do(ctx, append(before, a.session.Dialect.StartApplier(c.Channel))...); err != nil {
 		return err
 	}
 	a.log.Info("SQL thread started", "channel", c.Channel)

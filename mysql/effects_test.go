@@ -35,13 +35,14 @@ var effectsOfFunctions = map[string]model.EffectKind{
 	"UseGTID":        "",                    // the relay log is applied
 }
 
-// functionsByName parses this package and the dialects.
+// functionsByName parses this package, the dialects and the sessions.
 func functionsByName(t *testing.T) map[string][]*ast.FuncDecl {
 	t.Helper()
 	own, _ := filepath.Glob("*.go")
 	dialects, _ := filepath.Glob("dialect/*.go")
+	sessions, _ := filepath.Glob("session/*.go")
 	functions := map[string][]*ast.FuncDecl{}
-	for _, name := range slices.Concat(own, dialects) {
+	for _, name := range slices.Concat(own, dialects, sessions) {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}

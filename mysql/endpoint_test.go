@@ -7,6 +7,8 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/probe"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/test/endpoints"
 )
 
@@ -25,8 +27,8 @@ func simulated(tb testing.TB, clusters int) *endpoints.Fleet {
 	return f
 }
 
-func endpointConfig() Config {
-	return Config{User: "remora", Password: "secret", ReplicationUser: "repl", ReplicationPassword: "secret"}
+func endpointConfig() session.Config {
+	return session.Config{User: "remora", Password: "secret", ReplicationUser: "repl", ReplicationPassword: "secret"}
 }
 
 // The simulated servers must support all statements that Remora sends to real ones in a failover.
@@ -37,7 +39,7 @@ func TestEndpointsAreReadAndActedOnLikeServers(t *testing.T) {
 	f.Write(7)
 	ctx, cancel := context.WithTimeout(context.Background(), testLimit)
 	defer cancel()
-	p := NewProber(topology.Addr(next.Addr), endpointConfig().Complete(), "n1", nil)
+	p := probe.New(topology.Addr(next.Addr), endpointConfig().Complete(), "n1", nil)
 	defer p.Close()
 	st := p.Probe(ctx).State
 	if st == nil || st.Source() == nil || st.Source().IO != topology.ThreadYes || st.Writable() ||
@@ -77,7 +79,7 @@ func TestEndpointsAreReadAndActedOnLikeServers(t *testing.T) {
 // BenchmarkProbeOfAnEndpoint reads a replica with changing GTIDs and counters over one connection.
 func BenchmarkProbeOfAnEndpoint(b *testing.B) {
 	f := simulated(b, 1)
-	p := NewProber(topology.Addr(f.Clusters()[0].Instances[1].Addr), endpointConfig().Complete(), "n1", nil)
+	p := probe.New(topology.Addr(f.Clusters()[0].Instances[1].Addr), endpointConfig().Complete(), "n1", nil)
 	defer p.Close()
 	ctx := context.Background()
 	if v := p.Probe(ctx); v.Reach != topology.Answered {
@@ -103,7 +105,7 @@ func TestPingDoesNotReadTheState(t *testing.T) {
 	in := f.Clusters()[0].Instances[0]
 	ctx, cancel := context.WithTimeout(context.Background(), testLimit)
 	defer cancel()
-	p := NewProber(topology.Addr(in.Addr), endpointConfig().Complete(), "n1", nil)
+	p := probe.New(topology.Addr(in.Addr), endpointConfig().Complete(), "n1", nil)
 	defer p.Close()
 	first := p.Ping(ctx)
 	if first.Reach != topology.Answered || first.State == nil || f.Counts().Readings != 1 {
@@ -129,7 +131,7 @@ func TestPingDoesNotReadTheState(t *testing.T) {
 // BenchmarkPingOfAnEndpoint sends pings over one connection.
 func BenchmarkPingOfAnEndpoint(b *testing.B) {
 	f := simulated(b, 1)
-	p := NewProber(topology.Addr(f.Clusters()[0].Instances[0].Addr), endpointConfig().Complete(), "n1", nil)
+	p := probe.New(topology.Addr(f.Clusters()[0].Instances[0].Addr), endpointConfig().Complete(), "n1", nil)
 	defer p.Close()
 	b.ReportAllocs()
 	for b.Loop() {

@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -37,6 +38,9 @@ const (
 	eventsPart = 3 * time.Second
 )
 
+// closedEventsFor is how long [closedEvents] stay valid.
+const closedEventsFor = time.Minute
+
 // closedEvents are the events of a primary at the moment at which it became read-only.
 type closedEvents struct {
 	events *topology.Events
@@ -45,12 +49,12 @@ type closedEvents struct {
 
 // mayHaveEvents is false if the server certainly has none.
 func (a *actor) mayHaveEvents(ctx context.Context) bool {
-	found, err := a.session.QueryOne(ctx, a.session.dialect.Texts().AnyEvent)
+	found, err := a.session.QueryOne(ctx, a.session.Dialect.Texts().AnyEvent)
 	return err != nil || len(found) > 0
 }
 
 // eventWork changes events through an actor that has a session of its own.
-type eventWork func(ctx context.Context, side *actor, events []scheduledEvent) error
+type eventWork func(ctx context.Context, side *actor, events []session.ScheduledEvent) error
 
 // withEvents lists the events, and passes them to work.
 func (a *actor) withEvents(ctx context.Context, limit time.Duration, work eventWork) error {
@@ -64,10 +68,10 @@ func (a *actor) withEvents(ctx context.Context, limit time.Duration, work eventW
 	}
 	defer side.session.Close()
 	defer side.cleanUp(ctx)
-	if side.session.serverID != a.session.serverID {
+	if side.session.ServerID != a.session.ServerID {
 		return a.failed("another server now answers at this address")
 	}
-	events, err := side.session.listEvents(ctx)
+	events, err := side.session.ListEvents(ctx)
 	if err != nil {
 		return a.fail(sqltext.Plain("list the scheduled events"), err)
 	}
@@ -76,12 +80,12 @@ func (a *actor) withEvents(ctx context.Context, limit time.Duration, work eventW
 
 // eventsTime is how long a step may work on events while clients wait.
 func (a *actor) eventsTime(ctx context.Context) time.Duration {
-	return min(a.allow(eventsWait), timeLeft(ctx)/3)
+	return min(a.allow(eventsWait), session.TimeLeft(ctx)/3)
 }
 
 // alterEvents gives events a new state, until `length` has passed. It continues after a refusal,
 // and returns the first one.
-func (a *actor) alterEvents(ctx context.Context, events []scheduledEvent, state string,
+func (a *actor) alterEvents(ctx context.Context, events []session.ScheduledEvent, state string,
 	length time.Duration) (refused error) {
 	if len(events) == 0 {
 		return nil
@@ -94,7 +98,7 @@ func (a *actor) alterEvents(ctx context.Context, events []scheduledEvent, state 
 		a.log.Info("scheduled events changed", "to", state, "count", changed, "left", len(events)-changed)
 	}()
 	for _, e := range events {
-		switch err := a.do(ctx, sqltext.Plain("ALTER %s %s", e.clause(), state)); {
+		switch err := a.do(ctx, sqltext.Plain("ALTER %s %s", e.Clause(), state)); {
 		case err == nil:
 			changed++
 		case client.ErrorNumber(err) == 0:
@@ -130,9 +134,10 @@ func (a *actor) disableEvents(ctx context.Context, r *dialect.Reading) {
 	}
 	limit := a.eventsTime(ctx)
 	if !r.State.SuperReadOnly { // an event may be a second writer
-		limit = timeLeft(ctx) / 3
+		limit = session.TimeLeft(ctx) / 3
 	}
-	err := a.disable(ctx, r, limit, limit, func(ctx context.Context, side *actor, all []scheduledEvent) []scheduledEvent {
+	err := a.disable(ctx, r, limit, limit, func(ctx context.Context, side *actor,
+		all []session.ScheduledEvent) []session.ScheduledEvent {
 		a.noteClosed(all)
 		enabled := enabledEvents(all)
 		if len(enabled) <= fewEvents {
@@ -145,8 +150,8 @@ func (a *actor) disableEvents(ctx context.Context, r *dialect.Reading) {
 	}
 }
 
-func enabledEvents(all []scheduledEvent) []scheduledEvent {
-	return xslices.Filter(all, func(e scheduledEvent) bool { return e.isEnabled })
+func enabledEvents(all []session.ScheduledEvent) []session.ScheduledEvent {
+	return xslices.Filter(all, func(e session.ScheduledEvent) bool { return e.IsEnabled })
 }
 
 // endEvents is the repair that disables a part of the remaining events.
@@ -158,21 +163,23 @@ func (a *actor) endEvents(ctx context.Context, _ model.Step) error {
 	if !r.State.ReadOnly {
 		return a.failed("the server is not read-only")
 	}
-	if d := a.session.dialect; !d.IsReadOnly(r.State) { // a change of the leader has interrupted the last part
+	if d := a.session.Dialect; !d.IsReadOnly(r.State) { // a change of the leader has interrupted the last part
 		a.queue(d.SetReadOnly(true))
 		if r, err = a.read(ctx); err != nil {
 			return err
 		}
 	}
-	all := func(_ context.Context, _ *actor, all []scheduledEvent) []scheduledEvent { return enabledEvents(all) }
-	return a.disable(ctx, r, timeLeft(ctx), eventsPart, all)
+	all := func(_ context.Context, _ *actor, all []session.ScheduledEvent) []session.ScheduledEvent {
+		return enabledEvents(all)
+	}
+	return a.disable(ctx, r, session.TimeLeft(ctx), eventsPart, all)
 }
 
 // disable disables the chosen events, and then restores super_read_only.
 func (a *actor) disable(ctx context.Context, r *dialect.Reading, limit, length time.Duration,
-	choose func(context.Context, *actor, []scheduledEvent) []scheduledEvent) error {
-	var chosen []scheduledEvent
-	err := a.withEvents(ctx, limit, func(bounded context.Context, side *actor, all []scheduledEvent) error {
+	choose func(context.Context, *actor, []session.ScheduledEvent) []session.ScheduledEvent) error {
+	var chosen []session.ScheduledEvent
+	err := a.withEvents(ctx, limit, func(bounded context.Context, side *actor, all []session.ScheduledEvent) error {
 		chosen = choose(bounded, side, all)
 		if len(chosen) == 0 {
 			return nil
@@ -180,7 +187,7 @@ func (a *actor) disable(ctx context.Context, r *dialect.Reading, limit, length t
 		if err := a.allowEventChanges(ctx, r); err != nil {
 			return err
 		}
-		return side.alterEvents(bounded, chosen, a.session.dialect.Texts().DisableEvent, length)
+		return side.alterEvents(bounded, chosen, a.session.Dialect.Texts().DisableEvent, length)
 	})
 	if len(chosen) == 0 || !r.State.SuperReadOnly {
 		return err
@@ -189,19 +196,19 @@ func (a *actor) disable(ctx context.Context, r *dialect.Reading, limit, length t
 		a.enableSuperReadOnly(ctx, r)
 		return err
 	}
-	return errors.Join(err, a.do(ctx, a.session.dialect.SetReadOnly(true)))
+	return errors.Join(err, a.do(ctx, a.session.Dialect.SetReadOnly(true)))
 }
 
 // noteClosed keeps the events for the promotion that follows. The probes learn them only later.
-func (a *actor) noteClosed(events []scheduledEvent) {
+func (a *actor) noteClosed(events []session.ScheduledEvent) {
 	if a.closed != nil {
-		a.closed.Store(a.addr, closedEvents{summarize(events, true), time.Now()})
+		a.closed.Store(a.addr, closedEvents{session.SummarizeEvents(events, true), time.Now()})
 	}
 }
 
 // eventsBefore returns the events of the old primary of a promotion; nil if they are unknown.
 func (a *actor) eventsBefore(step model.Step) *topology.Events {
-	if known, ok := a.closed.Load(step.EventsOf); ok && time.Since(known.(closedEvents).at) < listEventsLast {
+	if known, ok := a.closed.Load(step.EventsOf); ok && time.Since(known.(closedEvents).at) < closedEventsFor {
 		return known.(closedEvents).events
 	}
 	return step.Events
@@ -209,10 +216,10 @@ func (a *actor) eventsBefore(step model.Step) *topology.Events {
 
 // dueEvents returns the waiting events that ran on the old primary, and those for which that is
 // unknown. An operator may have disabled the latter.
-func (a *actor) dueEvents(all []scheduledEvent, step model.Step) (due, unknown []scheduledEvent) {
-	waiting := xslices.Filter(all, func(e scheduledEvent) bool { return e.isWaiting })
+func (a *actor) dueEvents(all []session.ScheduledEvent, step model.Step) (due, unknown []session.ScheduledEvent) {
+	waiting := xslices.Filter(all, func(e session.ScheduledEvent) bool { return e.IsWaiting })
 	if step.EventsOf == a.addr {
-		return xslices.Filter(waiting, func(e scheduledEvent) bool { return e.isOwn }), nil
+		return xslices.Filter(waiting, func(e session.ScheduledEvent) bool { return e.IsOwn }), nil
 	}
 	if !step.Events.HasNames() {
 		if a.cfg.EnableEvents {
@@ -223,11 +230,11 @@ func (a *actor) dueEvents(all []scheduledEvent, step model.Step) (due, unknown [
 	idle, readAt := slices.Sorted(slices.Values(step.Events.Idle)), step.Events.AlteredAt
 	for _, e := range waiting {
 		_, wasIdle := slices.BinarySearch(idle, e.String())
-		isNewer := readAt > 0 && e.alteredAt > readAt
+		isNewer := readAt > 0 && e.AlteredAt > readAt
 		if wasIdle {
 			continue
 		}
-		if isNewer && e.wasAltered && !e.isOwn {
+		if isNewer && e.WasAltered && !e.IsOwn {
 			unknown = append(unknown, e)
 		} else {
 			due = append(due, e)
@@ -243,7 +250,7 @@ func (a *actor) startEvents(ctx context.Context, r *dialect.Reading, step model.
 		return
 	}
 	limit := a.eventsTime(ctx)
-	err := a.withEvents(ctx, limit, func(bounded context.Context, side *actor, all []scheduledEvent) error {
+	err := a.withEvents(ctx, limit, func(bounded context.Context, side *actor, all []session.ScheduledEvent) error {
 		due, unknown := a.dueEvents(all, step)
 		if len(due) > fewEvents {
 			due = xslices.Filter(due, side.eventAuthors(bounded).mayReplace)
@@ -267,7 +274,7 @@ func (a *actor) enableEvents(ctx context.Context, step model.Step) error {
 	if !r.State.Writable() {
 		return a.failed("the server is read-only")
 	}
-	return a.withEvents(ctx, timeLeft(ctx), func(ctx context.Context, side *actor, all []scheduledEvent) error {
+	return a.withEvents(ctx, session.TimeLeft(ctx), func(ctx context.Context, side *actor, all []session.ScheduledEvent) error {
 		due, unknown := a.dueEvents(all, step)
 		safe := slices.DeleteFunc(slices.Clone(due), side.eventAuthors(ctx).mayReplace)
 		if len(safe) > 0 {
@@ -286,7 +293,7 @@ const (
 )
 
 // leaveEvents returns the error for such events; nil if there are none.
-func (a *actor) leaveEvents(events []scheduledEvent, why string) error {
+func (a *actor) leaveEvents(events []session.ScheduledEvent, why string) error {
 	if len(events) == 0 {
 		return nil
 	}

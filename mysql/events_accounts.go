@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -20,8 +21,8 @@ const eventAuthorsQuery = "SELECT CONCAT(User, '@', Host), Db FROM mysql.db WHER
 type eventAuthors map[string][]string
 
 func (a *actor) eventAuthors(ctx context.Context) eventAuthors {
-	rows, err := a.session.list(ctx, 2, fmt.Sprintf(eventAuthorsQuery, sqltext.Quote(a.cfg.User), eventsLimit+1))
-	if err != nil || len(rows) > eventsLimit {
+	rows, err := a.session.List(ctx, 2, fmt.Sprintf(eventAuthorsQuery, sqltext.Quote(a.cfg.User), session.EventsLimit+1))
+	if err != nil || len(rows) > session.EventsLimit {
 		return nil
 	}
 	authors := eventAuthors{}
@@ -49,8 +50,8 @@ func (x eventAuthors) add(account, pattern string) {
 }
 
 // mayReplace reports whether another account than its definer may be able to change an event.
-func (x eventAuthors) mayReplace(e scheduledEvent) bool {
-	return x == nil || x.hasOther(e.definer, "", []rune(strings.ToLower(e.db)))
+func (x eventAuthors) mayReplace(e session.ScheduledEvent) bool {
+	return x == nil || x.hasOther(e.Definer, "", []rune(strings.ToLower(e.Database)))
 }
 
 // hasOther searches the patterns that begin with a prefix and then match the rest of a schema.
@@ -71,18 +72,18 @@ func (x eventAuthors) hasOther(definer, prefix string, rest []rune) bool {
 }
 
 // ignoresReadOnly returns whether an event may write on a server that Remora has set read-only.
-func (a *actor) ignoresReadOnly(ctx context.Context) func(scheduledEvent) bool {
-	query := a.session.dialect.Texts().PrivilegedUsers
+func (a *actor) ignoresReadOnly(ctx context.Context) func(session.ScheduledEvent) bool {
+	query := a.session.Dialect.Texts().PrivilegedUsers
 	if query == "" {
-		return func(scheduledEvent) bool { return false }
+		return func(session.ScheduledEvent) bool { return false }
 	}
 	users, err := a.session.QueryOne(ctx, strings.ReplaceAll(query, whileWritable, "TRUE"))
 	unquoted, isPrivileged := strings.NewReplacer("'", "", `\`, ""), map[string]bool{}
 	for _, row := range users {
 		isPrivileged[unquoted.Replace(row["grantee"])] = true
 	}
-	return func(e scheduledEvent) bool {
-		isRole := strings.HasSuffix(e.definer, "@")
-		return err != nil || isRole || isPrivileged[unquoted.Replace(e.definer)]
+	return func(e session.ScheduledEvent) bool {
+		isRole := strings.HasSuffix(e.Definer, "@")
+		return err != nil || isRole || isPrivileged[unquoted.Replace(e.Definer)]
 	}
 }

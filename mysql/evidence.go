@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -19,7 +20,7 @@ const lockingTransactions = "SELECT trx_mysql_thread_id AS id FROM information_s
 	" WHERE trx_rows_modified > 0 OR trx_rows_locked > 0"
 
 // sessionIDs returns the column `id` of a query; nothing if it fails.
-func sessionIDs(ctx context.Context, s *session, query string) (ids []uint64) {
+func sessionIDs(ctx context.Context, s *session.Session, query string) (ids []uint64) {
 	rows, _ := s.QueryOne(ctx, query) // without an answer there is no evidence
 	for _, row := range rows {
 		ids = append(ids, uint64(row.Integer("id")))
@@ -28,7 +29,7 @@ func sessionIDs(ctx context.Context, s *session, query string) (ids []uint64) {
 }
 
 // blockers returns those of the sessions that the server names as the reason why the step waits.
-func (a *actor) blockers(ctx context.Context, helper *session, sessions []process) []process {
+func (a *actor) blockers(ctx context.Context, helper *session.Session, sessions []process) []process {
 	ids := sessionIDs(ctx, helper, fmt.Sprintf(dialect.LockOwners, a.session.ID))
 	return xslices.Filter(sessions, func(p process) bool { return slices.Contains(ids, p.id) })
 }
@@ -39,7 +40,7 @@ var atomicStatements = []string{"INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD",
 // interruptWrites ends what delays read_only, if that leaves no change behind: the statements that
 // the server can undo, and idle sessions that hold a lock. A statement is interrupted without its
 // session, so that its client learns the true result.
-func (a *actor) interruptWrites(ctx context.Context, helper *session) error {
+func (a *actor) interruptWrites(ctx context.Context, helper *session.Session) error {
 	list, err := a.processes(ctx, helper)
 	if err != nil {
 		return err
@@ -64,8 +65,8 @@ func (a *actor) interruptWrites(ctx context.Context, helper *session) error {
 }
 
 // usesOnlyInnoDB reports whether statements use tables, and all of them have transactions.
-func usesOnlyInnoDB(ctx context.Context, s *session) bool {
-	used, err := s.tablesInUse(ctx)
+func usesOnlyInnoDB(ctx context.Context, s *session.Session) bool {
+	used, err := readTablesInUse(ctx, s)
 	if err != nil || len(used) == 0 || len(used) > tablesTested {
 		return false
 	}
@@ -100,7 +101,7 @@ func (a *actor) attachedSessions(ctx context.Context) (ids []uint64) {
 	if len(a.limits.Attached) == 0 {
 		return nil
 	}
-	list, _ := a.ask(ctx, processList) // otherwise the proxies end them with the next route
+	list, _ := a.ask(ctx, session.ProcessList) // otherwise the proxies end them with the next route
 	for _, p := range applicationSessions(list, a.keep()) {
 		if slices.ContainsFunc(a.limits.Attached, func(c topology.Connection) bool { return c.Is(p.user, p.host) }) {
 			ids = append(ids, p.id)

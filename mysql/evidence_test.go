@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -36,8 +37,10 @@ func TestAPlannedReadOnlyEndsOnlyWhatBlocksItAndCanBeUndone(t *testing.T) {
 	s := startReplication(t, lab.Spec{Servers: 1}).Primary()
 	must(t, s.Exec(testContext(t), "CREATE TABLE lab.plain (id INT) ENGINE=MyISAM", "CREATE TABLE lab.three (id INT)",
 		"INSERT INTO lab.three VALUES (1), (2), (3)"))
-	step := model.Step{Kind: model.SetReadOnly, Target: addr(s), GracePeriod: topology.Duration(time.Millisecond),
-		Limits: careful}
+	step := model.Step{
+		Kind: model.SetReadOnly, Target: addr(s), GracePeriod: topology.Duration(time.Millisecond),
+		Execution: model.Execution{Limits: careful},
+	}
 	idle, reading, writing := sessionOf(t, s, lab.AppUser), sessionOf(t, s, lab.AppUser), sessionOf(t, s, lab.AppUser)
 	attached, host := sessionOf(t, s, lab.AppUser), ""
 	must(t, attached.QueryRowContext(testContext(t),
@@ -81,8 +84,10 @@ func TestASwitchoverEndsOnlyTheKnownHolderOfALock(t *testing.T) {
 	s := startReplication(t, lab.Spec{Servers: 2}).Servers[1]
 	idle, backup := sessionOf(t, s, lab.AppUser), sessionOf(t, s, lab.RootUser)
 	do(t, backup, "FLUSH LOCAL TABLES WITH READ LOCK")
-	err := servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Promote, Target: addr(s),
-		Limits: careful})
+	err := servers(t, testConfig()).Do(testContext(t), model.Step{
+		Kind: model.Promote, Target: addr(s),
+		Execution: model.Execution{Limits: careful},
+	})
 	_, backupErr := backup.ExecContext(testContext(t), "SELECT 1")
 	if isKnown := s.Flavor() == lab.MySQL; (err == nil) != isKnown || (backupErr != nil) != isKnown {
 		t.Errorf("the promotion: %v; the backup: %v", err, backupErr)
@@ -98,11 +103,15 @@ func TestARepointKeepsAStoppedApplierAndSetsADelay(t *testing.T) {
 	if !look(t, s).Source().HasUntil {
 		t.Error("the reading has no UNTIL condition")
 	}
-	step := model.Step{Kind: model.Repoint, Target: addr(s), Source: addr(top.Servers[1]),
-		Limits: model.Limits{KeepsApplier: true}}
+	step := model.Step{
+		Kind: model.Repoint, Target: addr(s), Source: addr(top.Servers[1]),
+		Execution: model.Execution{Limits: model.Limits{KeepsApplier: true}},
+	}
 	twice(t, acts, step)
-	must(t, acts.Do(testContext(t), model.Step{Kind: model.StopReceiving, Target: step.Target, Source: step.Source,
-		Limits: step.Limits}))
+	must(t, acts.Do(testContext(t), model.Step{
+		Kind: model.StopReceiving, Target: step.Target, Source: step.Source,
+		Execution: model.Execution{Limits: step.Limits},
+	}))
 	if src := look(t, s).Source(); src.Addr != step.Source || src.SQL != topology.ThreadNo {
 		t.Errorf("%+v", src)
 	}
@@ -118,8 +127,10 @@ func TestARepointKeepsAStoppedReceiver(t *testing.T) {
 	s, acts := top.Servers[2], servers(t, testConfig())
 	for n, stop := range []string{"STOP REPLICA IO_THREAD", "STOP REPLICA"} {
 		must(t, s.Exec(testContext(t), stop))
-		step := model.Step{Kind: model.Repoint, Target: addr(s), Source: addr(top.Servers[1-n]),
-			Limits: model.Limits{KeepsReceiver: true, KeepsApplier: n == 1}}
+		step := model.Step{
+			Kind: model.Repoint, Target: addr(s), Source: addr(top.Servers[1-n]),
+			Execution: model.Execution{Limits: model.Limits{KeepsReceiver: true, KeepsApplier: n == 1}},
+		}
 		twice(t, acts, step)
 		if src := look(t, s).Source(); src.Addr != step.Source || src.IO != topology.ThreadNo ||
 			(src.SQL == topology.ThreadNo) != step.Limits.KeepsApplier {
@@ -164,7 +175,7 @@ func TestAPreflightFindsWhatOldSessionsDoNotNotice(t *testing.T) {
 	}
 	must(t, s.Exec(testContext(t), "ALTER USER repl@'%' ACCOUNT UNLOCK"))
 	verifying := testConfig()
-	verifying.TLS.Mode = TLSVerify
+	verifying.TLS.Mode = session.TLSVerify
 	if found := servers(t, verifying).Test(testContext(t), addr(s), true); found.Failure == "" {
 		t.Errorf("a failed handshake is not reported: %+v", found)
 	}

@@ -14,9 +14,11 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/login"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -110,7 +112,7 @@ func (e *examiner) examine(ctx context.Context) error {
 	}
 	e.found.State = r.State
 	e.found.Channels = channelFacts(r, e.unstoredAccounts(ctx, r))
-	if missing := e.session.missing(); missing != "" {
+	if missing := e.session.Missing(); missing != "" {
 		e.found.ReadErrors = append(e.found.ReadErrors, missing)
 	}
 	for _, look := range []func(context.Context, *dialect.Reading) error{
@@ -203,7 +205,7 @@ func (e *examiner) account(ctx context.Context, r *dialect.Reading) error {
 	if err != nil || !ok {
 		return err
 	}
-	e.found.Account = parseGrants(grants).account(me, r)
+	e.found.Account = accounts.ParseGrants(grants).Account(me, r)
 	e.found.Account.Limit = most
 	return nil
 }
@@ -235,7 +237,7 @@ func (e *examiner) replicationAccount(ctx context.Context, _ *dialect.Reading) e
 	}
 	query := "SELECT Host AS host, Repl_slave_priv AS may FROM mysql.user WHERE User = " +
 		sqltext.Quote(e.cfg.ReplicationUser)
-	accounts, err := e.session.QueryOne(ctx, query)
+	rows, err := e.session.QueryOne(ctx, query)
 	if client.LacksPrivilege(err) {
 		return nil
 	}
@@ -243,8 +245,8 @@ func (e *examiner) replicationAccount(ctx context.Context, _ *dialect.Reading) e
 		return e.fail(sqltext.Plain("%s", query), err)
 	}
 	e.found.Replication = []doctor.Account{}
-	for _, line := range accounts {
-		a := doctor.Account{Name: accountName(e.cfg.ReplicationUser, line["host"])}
+	for _, line := range rows {
+		a := doctor.Account{Name: accounts.Name(e.cfg.ReplicationUser, line["host"])}
 		if line["may"] != "Y" {
 			a.Missing = map[doctor.Use][]string{doctor.UseReplicate: {"REPLICATION SLAVE"}}
 			a.Grant = map[doctor.Use][]string{doctor.UseReplicate: {"GRANT REPLICATION SLAVE ON *.* TO " + a.Name}}
@@ -272,17 +274,17 @@ func (e *examiner) plugins(ctx context.Context, r *dialect.Reading) error {
 // events lists the enabled events. Without the privilege the server returns no events and no error.
 func (e *examiner) events(ctx context.Context, _ *dialect.Reading) error {
 	grants, ok, err := e.query(ctx, "account's privileges", "USAGE", "SHOW GRANTS")
-	if err != nil || !ok || !parseGrants(grants).has("EVENT") {
+	if err != nil || !ok || !accounts.ParseGrants(grants).Has("EVENT") {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeLeft(ctx)/2) // the rest is for the other checks
+	ctx, cancel := context.WithTimeout(ctx, session.TimeLeft(ctx)/2) // the rest is for the other checks
 	defer cancel()
-	events, err := listEventsAt(ctx, e.addr, e.cfg)
+	events, err := session.ListEventsAt(ctx, e.addr, e.cfg)
 	if err != nil {
 		e.found.ReadErrors = append(e.found.ReadErrors, "cannot read the scheduled events: "+topology.ErrorText(err))
 		return nil
 	}
-	e.found.Events = append([]string{}, xslices.Map(enabledEvents(events), scheduledEvent.clause)...)
+	e.found.Events = append([]string{}, xslices.Map(enabledEvents(events), session.ScheduledEvent.Clause)...)
 	return nil
 }
 
@@ -308,9 +310,6 @@ func (e *examiner) clock(ctx context.Context, _ *dialect.Reading) error {
 	e.found.Clock = &doctor.Clock{Ahead: now.Sub(began.Add(took / 2)), Uncertainty: took / 2}
 	return nil
 }
-
-// accountName writes an account for GRANT.
-func accountName(user, host string) string { return sqltext.Quote(user) + "@" + sqltext.Quote(host) }
 
 // sequenceDefault matches how MariaDB shows DEFAULT NEXTVAL.
 var sequenceDefault = regexp.MustCompile("^nextval\\((`[^`]+`\\.`[^`]+`)\\)$")

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -41,20 +42,20 @@ func (a *actor) setReadOnly(ctx context.Context, step model.Step) error {
 //
 // If it fails, nothing remains that could change the server later; see noteUnanswered.
 func (a *actor) makeReadOnly(ctx context.Context) error {
-	set := a.session.dialect.SetReadOnly(true)
+	set := a.session.Dialect.SetReadOnly(true)
 	// In whole seconds, at least one; ctx ends the wait earlier.
-	a.queue(sqltext.Plain("SET SESSION lock_wait_timeout=%d", sqltext.WholeSeconds(timeLeft(ctx))), set)
+	a.queue(sqltext.Plain("SET SESSION lock_wait_timeout=%d", sqltext.WholeSeconds(session.TimeLeft(ctx))), set)
 	var queries []string
 	if a.limits.KeepsClients && !a.isIdle {
 		queries = append(queries, lockingTransactions)
 	}
 	if !a.limits.KeepsClients || len(a.limits.PrivilegedUsers)+len(a.limits.Attached) > 0 {
-		queries = append(queries, a.session.dialect.Texts().Sessions)
+		queries = append(queries, a.session.Dialect.Texts().Sessions)
 	}
 	if len(a.limits.Attached) > 0 {
-		queries = append(queries, processList)
+		queries = append(queries, session.ProcessList)
 	}
-	queries = append(queries, a.session.dialect.Texts().AnyEvent) // last, because it may be denied
+	queries = append(queries, a.session.Dialect.Texts().AnyEvent) // last, because it may be denied
 	r, err := a.readAll(ctx, func(ctx context.Context, done <-chan error) error {
 		err := a.awaitReadOnly(ctx, done)
 		if err != nil {
@@ -62,7 +63,7 @@ func (a *actor) makeReadOnly(ctx context.Context) error {
 		}
 		return err
 	}, queries...)
-	if err == nil && !a.session.dialect.IsReadOnly(r.State) {
+	if err == nil && !a.session.Dialect.IsReadOnly(r.State) {
 		err = a.failed("the server is not read-only, although %q succeeded; someone else must have made it "+
 			"writable again", set.Redacted)
 	}
@@ -149,7 +150,7 @@ func (a *actor) endUnanswered(ctx context.Context, readOnlyFor time.Duration, sp
 func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
 	tick := time.NewTicker(a.firstLook())
 	defer tick.Stop()
-	var helper *session
+	var helper *session.Session
 	defer func() { helper.Close() }()
 	for looks := 0; ; looks++ {
 		select {
@@ -182,7 +183,7 @@ func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
 }
 
 // isReading reports whether the request of the step has got past its statements.
-func (a *actor) isReading(ctx context.Context, helper *session) bool {
+func (a *actor) isReading(ctx context.Context, helper *session.Session) bool {
 	list, _ := a.processes(ctx, helper) // the next query has the same error
 	return slices.ContainsFunc(list, func(line sqltext.Row) bool {
 		kind := statementKind(line["Info"])
@@ -191,7 +192,7 @@ func (a *actor) isReading(ctx context.Context, helper *session) bool {
 }
 
 // endBlockingWrites is one attempt to end what delays read_only. `looks` counts the earlier ones.
-func (a *actor) endBlockingWrites(ctx context.Context, helper *session, looks int) error {
+func (a *actor) endBlockingWrites(ctx context.Context, helper *session.Session, looks int) error {
 	if a.limits.NeedsEvidence {
 		return a.interruptWrites(ctx, helper)
 	}
@@ -204,12 +205,12 @@ func (a *actor) endBlockingWrites(ctx context.Context, helper *session, looks in
 }
 
 // endSessions ends all sessions of applications and returns their number.
-func (a *actor) endSessions(ctx context.Context, s *session) (int, error) {
+func (a *actor) endSessions(ctx context.Context, s *session.Session) (int, error) {
 	return a.endSessionsExcept(ctx, s, func(process) bool { return false })
 }
 
 // endSessionsExcept is endSessions with exceptions.
-func (a *actor) endSessionsExcept(ctx context.Context, s *session, spared func(process) bool) (int, error) {
+func (a *actor) endSessionsExcept(ctx context.Context, s *session.Session, spared func(process) bool) (int, error) {
 	list, err := a.processes(ctx, s)
 	if err != nil {
 		return 0, err
@@ -222,17 +223,17 @@ const killsAtOnce = 50
 
 // end ends sessions in the given order and returns how many. It sends many statements at once,
 // because clients may be waiting and connection pools have hundreds of sessions.
-func (a *actor) end(ctx context.Context, s *session, sessions []process) (ended int, err error) {
+func (a *actor) end(ctx context.Context, s *session.Session, sessions []process) (ended int, err error) {
 	defer s.DiscardIfCancelled()()
 	for len(sessions) > 0 {
 		batch := sessions[:min(len(sessions), killsAtOnce)]
-		a.result = stepResult{} // these sessions may have written since
+		a.result = session.StepResult{} // these sessions may have written since
 		if err := a.allowed(ctx); err != nil {
-			return ended, a.fail(s.dialect.Kill(batch[0].id), err)
+			return ended, a.fail(s.Dialect.Kill(batch[0].id), err)
 		}
 		// The server stops at the first error. The number of results shows where.
 		results, err := s.Query(ctx, xslices.Join(batch, ";", func(p process) string {
-			return s.dialect.Kill(p.id).SQL + ";SELECT 1"
+			return s.Dialect.Kill(p.id).SQL + ";SELECT 1"
 		}))
 		done := min(len(results), len(batch))
 		for _, p := range batch[:done] {
@@ -250,8 +251,8 @@ func (a *actor) end(ctx context.Context, s *session, sessions []process) (ended 
 			a.confirmed.isKnown = false // its client may see its commit succeed
 			a.log.Warn("session not ended", "id", p.id, "user", p.user, "from", p.host, "error", err)
 		default:
-			a.noteUnanswered(s, s.dialect.Kill(p.id), err)
-			return ended, a.fail(s.dialect.Kill(p.id), cmp.Or(err, sqltext.ErrMalformed))
+			a.noteUnanswered(s, s.Dialect.Kill(p.id), err)
+			return ended, a.fail(s.Dialect.Kill(p.id), cmp.Or(err, sqltext.ErrMalformed))
 		}
 		sessions = sessions[1:]
 	}
@@ -327,15 +328,6 @@ func elapsed(line sqltext.Row, age time.Duration) (least, most time.Duration) {
 		return time.Hour, time.Hour
 	}
 	return max(0, age-time.Second), age + time.Second
-}
-
-// timeLeft returns the time until the deadline of ctx.
-func timeLeft(ctx context.Context) time.Duration {
-	deadline, ok := ctx.Deadline()
-	if !ok {
-		return time.Minute
-	}
-	return time.Until(deadline)
 }
 
 // falseFirst compares two values for sorting.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -198,10 +199,10 @@ func TestEventsThatAReplicaHasDisabled(t *testing.T) {
 			"SELECT COUNT(*) AS n FROM information_schema.EVENTS WHERE STATUS LIKE '%SIDE%DISABLED'")
 		return err == nil && row["n"] == "2", row["n"]
 	})
-	takes := mariadbEvents
+	takes := accounts.MariaDBEvents
 	if top.Servers[1].Flavor() == lab.MySQL {
-		if takes = mysqlEvents; !isOf(t, top.Servers[1], 80200) {
-			takes = mysqlEventsBefore82
+		if takes = accounts.MySQLEvents; !isOf(t, top.Servers[1], 80200) {
+			takes = accounts.MySQLEventsBefore82
 		}
 	}
 	unlogged(t, top.Servers[1], "GRANT "+strings.Join(takes, ", ")+" ON *.* TO remora@`%`")

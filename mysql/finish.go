@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql/client"
+	"github.com/remora-ha/remora/mysql/session"
 )
 
 const (
@@ -102,10 +103,10 @@ func (p process) isWorking() bool {
 
 // working lists the sessions of applications with their transactions.
 func (a *actor) working(ctx context.Context) ([]process, error) {
-	d := a.session.dialect
+	d := a.session.Dialect
 	query, withTransaction := d.OpenTransactions()
-	a.askAhead(ctx, query, processList, d.Texts().Sessions) // see [actor.sessions]
-	defer a.session.keepAnswers(nil, nil)
+	a.askAhead(ctx, query, session.ProcessList, d.Texts().Sessions) // see [actor.sessions]
+	defer a.session.KeepAnswers(nil, nil)
 	res, err := a.ask(ctx, query)
 	if err != nil {
 		return nil, err
@@ -120,7 +121,7 @@ func (a *actor) working(ctx context.Context) ([]process, error) {
 
 // sessions lists the sessions of applications, with the time since their last statement.
 func (a *actor) sessions(ctx context.Context) ([]process, error) {
-	list, err := a.ask(ctx, a.session.dialect.Texts().Sessions)
+	list, err := a.ask(ctx, a.session.Dialect.Texts().Sessions)
 	if (err == nil && len(list) == 0) || client.LacksPrivilege(err) { // MySQL may keep these times off or private
 		list, err = a.processes(ctx, a.session)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -40,12 +41,12 @@ func cloneGrantsOf(t *testing.T, s *lab.Server) []string {
 // events need more privileges.
 func Grants(flavor string) []string {
 	const account = " TO `remora`@`%`"
-	statements := []string{"GRANT " + strings.Join(mariadbPrivileges, ", ") + " ON *.*" + account}
+	statements := []string{"GRANT " + strings.Join(accounts.MariaDBBasic, ", ") + " ON *.*" + account}
 	if flavor == string(gtid.MySQL) {
-		statements = []string{"GRANT " + strings.Join(mysqlPrivileges, ", ") + " ON *.*" + account}
+		statements = []string{"GRANT " + strings.Join(accounts.MySQLBasic, ", ") + " ON *.*" + account}
 	}
-	for _, t := range tablesOf(flavor) {
-		statements = append(statements, "GRANT "+strings.Join(t.privileges, ", ")+" ON "+t.name+account)
+	for _, t := range accounts.TablesOf(flavor) {
+		statements = append(statements, "GRANT "+strings.Join(t.Privileges, ", ")+" ON "+t.Name+account)
 	}
 	return append(statements, "GRANT REPLICATION SLAVE ON *.* TO `repl`@`%`")
 }
@@ -54,12 +55,12 @@ func Grants(flavor string) []string {
 // transactions as SQL, and with `discard` to revert them, which changes tables.
 func RescueGrants(flavor string, discard bool) []string {
 	const account = " TO `remora`@`%`"
-	privileges := mariadbRescue
+	privileges := accounts.MariaDBRescue
 	if flavor == string(gtid.MySQL) {
-		privileges = mysqlRescue
+		privileges = accounts.MySQLRescue
 	}
 	if discard {
-		privileges = append(privileges[:len(privileges):len(privileges)], discardPrivileges...)
+		privileges = append(privileges[:len(privileges):len(privileges)], accounts.DiscardPrivileges...)
 		if flavor == string(gtid.MariaDB) {
 			privileges = append(privileges, "BINLOG ADMIN") // sql_log_bin
 		}
@@ -69,13 +70,13 @@ func RescueGrants(flavor string, discard bool) []string {
 
 // TagGrants returns the privileges that Remora's account needs on MySQL from 8.3 on to inject or
 // revert transactions whose GTIDs have tags.
-func TagGrants() []string { return []string{"GRANT " + mysqlTag + " ON *.* TO `remora`@`%`"} }
+func TagGrants() []string { return []string{"GRANT " + accounts.MySQLTag + " ON *.* TO `remora`@`%`"} }
 
 // CloneGrants returns the privileges that Remora's account needs in addition to [Grants] for
 // MySQL's CLONE, on both servers.
 func CloneGrants() []string {
 	return []string{
-		"GRANT " + strings.Join(mysqlClone, ", ") + " ON *.* TO `remora`@`%`",
+		"GRANT " + strings.Join(accounts.MySQLClone, ", ") + " ON *.* TO `remora`@`%`",
 		// Whether a rejected clone had started to delete data. The table exists only with the
 		// plugin, so naming it would stop replication to every server without the plugin.
 		"GRANT SELECT ON performance_schema.* TO `remora`@`%`",

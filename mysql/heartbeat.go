@@ -17,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -70,26 +71,26 @@ var storageErrors = []int{3, 1021, 1026, 1030, 1114, 1180, 1598}
 // keptSessions are idle sessions, one for each server.
 type keptSessions struct {
 	mu sync.Mutex
-	of map[topology.Addr]*session
+	of map[topology.Addr]*session.Session
 }
 
-func (k *keptSessions) take(a topology.Addr) *session {
+func (k *keptSessions) take(a topology.Addr) *session.Session {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s := k.of[a]
 	delete(k.of, a)
-	if !s.isCurrent() {
+	if !s.IsCurrent() {
 		s.Abandon()
 		return nil
 	}
 	return s
 }
 
-func (k *keptSessions) put(a topology.Addr, s *session) {
+func (k *keptSessions) put(a topology.Addr, s *session.Session) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.of == nil {
-		k.of = map[topology.Addr]*session{}
+		k.of = map[topology.Addr]*session.Session{}
 	}
 	k.of[a].Close()
 	k.of[a] = s
@@ -101,7 +102,7 @@ func (k *keptSessions) isOpenSince(a topology.Addr, since time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s := k.of[a]
-	return s.isCurrent() && !s.opened.Before(since)
+	return s.IsCurrent() && !s.Opened.Before(since)
 }
 
 // CloseHeartbeatSessions closes the idle sessions for heartbeats, except those of some servers.
@@ -121,7 +122,7 @@ func (k *keptSessions) close(except ...topology.Addr) {
 // withKeptSession calls act with the kept session of a server, or with a new one. A new session
 // first waits for the end of earlier heartbeats, so that sessions never pile up on a server.
 func (s *Servers) withKeptSession(ctx context.Context, addr topology.Addr, act func(*actor) error) (err error) {
-	a := &actor{op: "heartbeat", addr: addr, cfg: s.cfg.current(), confirm: s.Confirm, lost: &lostStatements{}, log: s.log,
+	a := &actor{op: "heartbeat", addr: addr, cfg: s.cfg.Current(), confirm: s.Confirm, lost: &lostStatements{}, log: s.log,
 		session: s.kept.take(addr)}
 	if a.session == nil {
 		if err := s.openKept(ctx, a); err != nil {
@@ -141,9 +142,9 @@ func (s *Servers) openKept(ctx context.Context, a *actor) error {
 	connecting, cancel := context.WithTimeout(ctx, a.cfg.StepTimeout.D())
 	defer cancel()
 	var err error
-	a.session, err = dial(connecting, a.addr, a.cfg)
+	a.session, err = session.Dial(connecting, a.addr, a.cfg)
 	if err == nil {
-		err = a.session.prepareForSteps(connecting)
+		err = prepareForSteps(connecting, a.session)
 	}
 	if err != nil {
 		return a.fail(sqltext.Statement{}, err)

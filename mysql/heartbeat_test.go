@@ -165,7 +165,10 @@ func TestOneChannelIsMovedAndTheOtherContinues(t *testing.T) {
 	must(t, replica.Exec(testContext(t), d.SetSource(dialect.SourceOptions{Channel: "billing", Source: outside,
 		User: lab.ReplUser.Name, Password: lab.ReplUser.Password, HeartbeatPeriod: time.Second, Retry: time.Second}).SQL,
 		d.Start("billing").SQL))
-	twice(t, s, model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(next), Replaces: addr(old)})
+	twice(t, s, model.Step{
+		Kind: model.Repoint, Target: addr(replica), Source: addr(next),
+		ChannelOptions: model.ChannelOptions{Replaces: addr(old)},
+	})
 	write(t, old, 1)
 	hasWritten(t, replica, 1)
 	got := map[string]topology.Addr{}

@@ -30,7 +30,7 @@ const statementStarts = "SELECT ID AS Id, USER AS User, HOST AS Host, DB AS db, 
 // withOwnSession calls act with a new session that changes nothing. It does not take the session
 // that waits for the next step of a recovery.
 func (s *Servers) withOwnSession(ctx context.Context, op string, addr topology.Addr, act func(*actor) error) error {
-	a := &actor{op: op, addr: addr, cfg: s.cfg.current(), lost: &lostStatements{}, refusals: &s.refusals, log: s.log}
+	a := &actor{op: op, addr: addr, cfg: s.cfg.Current(), lost: &lostStatements{}, refusals: &s.refusals, log: s.log}
 	if err := a.connect(ctx); err != nil {
 		return a.fail(sqltext.Statement{}, err)
 	}
@@ -45,7 +45,7 @@ func (s *Servers) withOwnSession(ctx context.Context, op string, addr topology.A
 // nothing, and returns no text of a statement.
 func (s *Servers) Inspect(ctx context.Context, addr topology.Addr, isReplica bool) (b model.Blockage, err error) {
 	inspect := func(a *actor) error {
-		list, err := a.ask(ctx, a.session.limited(ctx, statementStarts))
+		list, err := a.ask(ctx, a.session.Limited(ctx, statementStarts))
 		if err != nil {
 			return err
 		}
@@ -170,7 +170,7 @@ func (x *inspection) tableOf(ctx context.Context, line sqltext.Row) string {
 	if rows, _ := x.session.QueryOne(ctx, fmt.Sprintf(dialect.TableOfSession, line.Integer("Id"))); len(rows) > 0 {
 		return rows.First()["name"]
 	}
-	used, _ := x.session.tablesInUse(ctx) // the names in the process list remain
+	used, _ := readTablesInUse(ctx, x.session) // the names in the process list remain
 	for _, text := range []string{line["State"], line["Info"]} {
 		m := namedTable.FindStringSubmatch(text)
 		if m == nil || strings.HasPrefix(text, "Waiting for") {
@@ -227,7 +227,7 @@ func (x *inspection) busiest() string {
 // identifies a row. The servers mark the columns of such a key as PRI, also if it has another name.
 func (x *inspection) lacksUniqueKey(ctx context.Context, table string) bool {
 	database, name, _ := strings.Cut(table, ".")
-	res, err := x.session.QueryOne(ctx, x.session.limited(ctx, fmt.Sprintf("SELECT SUM(COLUMN_KEY = 'PRI') AS keyed"+
+	res, err := x.session.QueryOne(ctx, x.session.Limited(ctx, fmt.Sprintf("SELECT SUM(COLUMN_KEY = 'PRI') AS keyed"+
 		" FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s", sqltext.Quote(database), sqltext.Quote(name))))
 	return err == nil && res.First()["keyed"] == "0"
 }
@@ -244,7 +244,7 @@ func (x *inspection) mostlyCommits(ctx context.Context) bool {
 	changesRows := func(line sqltext.Row) bool { return rowChange.MatchString(line["State"]) }
 	others := 0
 	for range samples {
-		list, err := x.session.QueryOne(ctx, x.session.limited(ctx, applierStates))
+		list, err := x.session.QueryOne(ctx, x.session.Limited(ctx, applierStates))
 		if !slices.ContainsFunc(list, commits) || slices.ContainsFunc(list, changesRows) {
 			others++
 		}

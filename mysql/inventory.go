@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/sqltext"
@@ -21,7 +22,7 @@ type Login struct{ User, Password string }
 
 // withLogin returns an executor that logs in with another account. The caller must close it.
 func (s *Servers) withLogin(login Login) *Servers {
-	cfg := *s.cfg.current()
+	cfg := *s.cfg.Current()
 	// Errors hide both passwords of a configuration.
 	cfg.User, cfg.Password, cfg.ReplicationUser, cfg.ReplicationPassword = login.User, login.Password, "", cfg.Password
 	other := NewServers(&cfg, s.log)
@@ -56,11 +57,11 @@ const (
 
 func (e *examiner) inventory(ctx context.Context) (failure error) {
 	read := func(query string) sqltext.Result {
-		res, err := e.session.QueryOne(ctx, e.session.limited(ctx, query))
+		res, err := e.session.QueryOne(ctx, e.session.Limited(ctx, query))
 		failure = cmp.Or(failure, e.fail(sqltext.Plain("%s", query), err))
 		return res
 	}
-	x := doctor.Inventory{SeesAll: parseGrants(read("SHOW GRANTS")).has("SELECT"), Plugins: map[string]string{},
+	x := doctor.Inventory{SeesAll: accounts.ParseGrants(read("SHOW GRANTS")).Has("SELECT"), Plugins: map[string]string{},
 		Heartbeats: map[string][]doctor.Heartbeat{}, Samples: map[string][]string{}}
 	e.found.Variables = read("SHOW GLOBAL VARIABLES").Pairs()
 	for _, row := range read("SELECT TABLE_SCHEMA AS name, ENGINE AS engine, SUM(DATA_LENGTH + INDEX_LENGTH) AS size" +
@@ -135,7 +136,7 @@ func (e *examiner) optionalInventory(ctx context.Context, x *doctor.Inventory) {
 // later step needs the login. The copy replaces this account. `name` is the account on the primary,
 // such as 'remora'@'%'. No statement is written to the binary log.
 func (s *Servers) CreateAccount(ctx context.Context, addr topology.Addr, login Login, name string) error {
-	password, other := s.cfg.current().Password, s.withLogin(login)
+	password, other := s.cfg.Current().Password, s.withLogin(login)
 	defer other.Close()
 	return other.as(ctx, "create_account", addr, func(ctx context.Context, a *actor) error {
 		r, err := a.read(ctx)
@@ -145,14 +146,14 @@ func (s *Servers) CreateAccount(ctx context.Context, addr topology.Addr, login L
 		if !a.mayReceivePasswords() {
 			return a.failed("%w", errPasswordNeeded)
 		}
-		if !strings.HasPrefix(name, sqltext.Quote(s.cfg.current().User)+"@") {
+		if !strings.HasPrefix(name, sqltext.Quote(s.cfg.Current().User)+"@") {
 			return a.failed("the primary calls Remora's account %.100s", name)
 		}
 		var create sqltext.Builder
 		create.Add("CREATE USER %s", name)
 		create.Secret(" IDENTIFIED BY ", password)
 		list := []sqltext.Statement{sqltext.Plain("SET SESSION sql_log_bin=0"), sqltext.Plain("DROP USER IF EXISTS %s", name),
-			create.Statement(), sqltext.Plain("GRANT %s ON *.* TO %s", strings.Join(copyPrivileges(r), ", "), name)}
+			create.Statement(), sqltext.Plain("GRANT %s ON *.* TO %s", strings.Join(accounts.CopyPrivileges(r), ", "), name)}
 		if r.State.SuperReadOnly {
 			list = slices.Insert(list, 1, sqltext.Plain(dialect.SuperReadOnlyOff))
 		}

@@ -15,6 +15,8 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/probe"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
 )
@@ -116,8 +118,8 @@ func in(s *lab.Server, mariadb, mysql string) string {
 
 func addr(s *lab.Server) topology.Addr { return topology.Addr(s.Addr) }
 
-func testConfig() Config {
-	c := DefaultConfig()
+func testConfig() session.Config {
+	c := session.DefaultConfig()
 	c.User, c.Password = lab.RemoraUser.Name, lab.RemoraUser.Password
 	c.ReplicationUser, c.ReplicationPassword = lab.ReplUser.Name, lab.ReplUser.Password
 	c.PublicKeys, c.MinTimeout, c.StepTimeout = publicKeys(), actLimit, actLimit
@@ -125,7 +127,7 @@ func testConfig() Config {
 }
 
 // withShortTimeouts returns cfg with the real time limits, for a step that must reach one of them.
-func withShortTimeouts(cfg Config) Config {
+func withShortTimeouts(cfg session.Config) session.Config {
 	cfg.MinTimeout = 0
 	return cfg
 }
@@ -140,10 +142,10 @@ var publicKeys = sync.OnceValue(func() string {
 })
 
 // prober returns a prober, and a channel that gets the time of each broken connection.
-func prober(t *testing.T, a topology.Addr, cfg Config) (*Prober, <-chan time.Time) {
+func prober(t *testing.T, a topology.Addr, cfg session.Config) (*probe.Prober, <-chan time.Time) {
 	t.Helper()
 	broke := make(chan time.Time, 16)
-	p := NewProber(a, cfg.Complete(), "tester", func() {
+	p := probe.New(a, cfg.Complete(), "tester", func() {
 		select {
 		case broke <- time.Now():
 		default:
@@ -154,7 +156,7 @@ func prober(t *testing.T, a topology.Addr, cfg Config) (*Prober, <-chan time.Tim
 }
 
 // probeWithin probes with a deadline. A long test fails if the probe takes longer.
-func probeWithin(t *testing.T, p *Prober, limit time.Duration) topology.View {
+func probeWithin(t *testing.T, p *probe.Prober, limit time.Duration) topology.View {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
@@ -167,7 +169,7 @@ func probeWithin(t *testing.T, p *Prober, limit time.Duration) topology.View {
 // look reads the state of a server, which must answer.
 func look(t *testing.T, s *lab.Server) *topology.State {
 	t.Helper()
-	v := ReadOnce(testContext(t), addr(s), testConfig().Complete(), "tester")
+	v := probe.ReadOnce(testContext(t), addr(s), testConfig().Complete(), "tester")
 	if v.Reach != topology.Answered {
 		t.Fatalf("%s: %s: %s", s.Name, v.Reach, v.Error)
 	}
@@ -175,7 +177,7 @@ func look(t *testing.T, s *lab.Server) *topology.State {
 }
 
 // servers returns the executor of steps.
-func servers(t *testing.T, cfg Config) *Servers {
+func servers(t *testing.T, cfg session.Config) *Servers {
 	t.Helper()
 	s := NewServers(cfg.Complete(), slog.New(slog.NewTextHandler(testLog{t},
 		&slog.HandlerOptions{Level: slog.LevelDebug})))

@@ -54,7 +54,7 @@ func (s *Servers) Hold(ctx context.Context, addr topology.Addr, notBefore time.T
 		}
 		s.held.take(addr).Close()
 		err := s.takeLockFromOldLeader(ctx, a)
-		if err == nil && a.session.hasLock {
+		if err == nil && a.session.HasLock {
 			s.held.put(addr, a.session)
 			a.session = nil
 		}
@@ -85,7 +85,7 @@ func (s *Servers) takeLockFromOldLeader(ctx context.Context, a *actor) error {
 	if holder == 0 || err != nil {
 		return err
 	}
-	switch err := a.do(ctx, a.session.dialect.Kill(holder)); client.ErrorNumber(err) {
+	switch err := a.do(ctx, a.session.Dialect.Kill(holder)); client.ErrorNumber(err) {
 	case client.KillDenied:
 		return nil
 	case client.NoSuchThread:
@@ -119,7 +119,7 @@ func (s *Servers) tryLock(ctx context.Context, a *actor) (holder uint64, err err
 			return 0, a.failed("this node may no longer be the leader: %w", err)
 		}
 	}
-	a.session.hasLock = true
+	a.session.HasLock = true
 	return 0, nil
 }
 
@@ -138,7 +138,7 @@ func (s *Servers) borrow(ctx context.Context, a *actor) (mayLock bool, end func(
 	}
 	a.session = s.held.take(a.addr)
 	if a.session != nil {
-		a.session.prelude = resetSession
+		a.session.Prelude = resetSession
 	}
 	return true, end
 }

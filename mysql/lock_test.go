@@ -13,6 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -67,17 +68,12 @@ func (r *relay) forward(ctx context.Context, client, server net.Conn) {
 	}
 }
 
-func executorWithResults(t *testing.T) (*Servers, *Config) {
+func executorWithResults(t *testing.T) (*Servers, *session.Config) {
 	cfg := testConfig()
-	cfg.Results, cfg.KillAfter = &Results{}, topology.Duration(testLimit) // a busy machine adds no request
+	cfg.Results, cfg.KillAfter = &session.Results{}, topology.Duration(testLimit) // a busy machine adds no request
 	s := NewServers(cfg.Complete(), nil)
 	t.Cleanup(s.Close)
 	return s, s.cfg
-}
-
-func endsWithReading(cfg *Config, a topology.Addr) bool {
-	step, ok := cfg.Results.of.Load(a)
-	return ok && step.(*runningStep).result.Reading != nil
 }
 
 // Clients wait for each of these requests. docs/internals/round-trips.md explains them.
@@ -96,7 +92,7 @@ func TestTheRequestsOfASwitchoverAndAFailover(t *testing.T) {
 		step.Target, step.Limits = r.addr, model.Limits{NeedsEvidence: true, KeepsClients: true}
 		before := r.requests.Load()
 		must(t, s.Do(ctx, step))
-		if got := r.requests.Load() - before; got != want || !endsWithReading(cfg, r.addr) {
+		if got := r.requests.Load() - before; got != want || !cfg.Results.HasReading(r.addr) {
 			for n := range got {
 				text, _ := r.texts.Load(before + n + 1)
 				t.Logf("request %d: %.300q", n+1, text)

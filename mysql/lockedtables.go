@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/client"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -21,7 +22,7 @@ var tablesInUse = "SET SESSION sql_select_limit=" + strconv.Itoa(tablesTested+1)
 
 const usualSelectLimit = "SET SESSION sql_select_limit=DEFAULT"
 
-func (s *session) tablesInUse(ctx context.Context) (sqltext.Result, error) {
+func readTablesInUse(ctx context.Context, s *session.Session) (sqltext.Result, error) {
 	used, err := s.QueryOne(ctx, tablesInUse)
 	if client.ErrorNumber(err) != 0 { // the server has skipped the last statement
 		return nil, cmp.Or(s.Exec(ctx, usualSelectLimit), err)
@@ -36,7 +37,7 @@ const tablesTested = 200
 // servers do not report who locked a table, so an empty DELETE tests it: it waits for a lock, but
 // not for reads from InnoDB.
 func (a *actor) tableTests(ctx context.Context) ([]string, error) {
-	used, err := a.session.tablesInUse(ctx)
+	used, err := readTablesInUse(ctx, a.session)
 	if err != nil && client.ErrorNumber(err) == 0 {
 		return nil, a.fail(sqltext.Plain("SHOW OPEN TABLES"), err)
 	}
@@ -51,7 +52,7 @@ func (a *actor) tableTests(ctx context.Context) ([]string, error) {
 // hasLockedTable reports whether a lock on a table makes writes wait. It writes nothing, and gives
 // up after a moment.
 func (a *actor) hasLockedTable(ctx context.Context) bool {
-	used, err := a.session.tablesInUse(ctx)
+	used, err := readTablesInUse(ctx, a.session)
 	if err != nil || len(used) == 0 {
 		return false
 	}
@@ -59,12 +60,12 @@ func (a *actor) hasLockedTable(ctx context.Context) bool {
 	for _, table := range used[:min(len(used), tablesTested)] {
 		test = append(test, "SELECT 1 FROM "+tableName(table)+" WHERE FALSE FOR UPDATE")
 	}
-	other, err := dial(ctx, a.addr, a.cfg)
+	other, err := session.Dial(ctx, a.addr, a.cfg)
 	if err != nil {
 		return false
 	}
 	defer other.Close()
-	bounded, cancel := context.WithTimeout(ctx, min(timeLeft(ctx)/3, time.Second/2))
+	bounded, cancel := context.WithTimeout(ctx, min(session.TimeLeft(ctx)/3, time.Second/2))
 	defer cancel()
 	_, err = other.Query(bounded, strings.Join(test, "; "))
 	return client.ErrorNumber(err) == 0 && err != nil && isWaiting(ctx, a.session, other.ID)

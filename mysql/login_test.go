@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/binlog"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 	"github.com/remora-ha/remora/test/fakeserver"
 	"github.com/remora-ha/remora/test/lab"
@@ -38,7 +39,7 @@ func (oneBinlog) Query(context.Context, string) ([]sqltext.Result, error) {
 // If Remora does not send its password, the login fails. This is no reason for a failover.
 func TestAServerThatAsksForThePasswordIsAlive(t *testing.T) {
 	at := fakeserver.Serve(t, asking)
-	for _, mode := range []string{TLSOff, TLSPreferred} {
+	for _, mode := range []string{session.TLSOff, session.TLSPreferred} {
 		cfg := testConfig()
 		cfg.PublicKeys, cfg.TLS.Mode = "", mode
 		p, _ := prober(t, at, cfg)
@@ -51,7 +52,7 @@ func TestAServerThatAsksForThePasswordIsAlive(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "requires full authentication") {
 			t.Errorf("tls %s: an act ended with %v", mode, err)
 		}
-		options, err := cfg.login(at)
+		options, err := cfg.LoginOptions(at)
 		must(t, err)
 		logs := &binlog.Logs{User: cfg.User, Login: options, Flavor: gtid.MySQL, Server: oneBinlog{}}
 		if _, err := logs.Read(testContext(t), gtid.Set{}, binlog.Visitor{}); err == nil ||
@@ -70,7 +71,7 @@ func TestMySQLAsksForThePasswordAfterARestart(t *testing.T) {
 	keyless.PublicKeys = ""
 	for _, c := range []struct {
 		name string
-		cfg  Config
+		cfg  session.Config
 		want topology.Reach
 		ends string
 	}{
@@ -127,7 +128,7 @@ func TestAnUnverifiedServerGetsNoPassword(t *testing.T) {
 
 func TestAPasswordInAServerErrorIsHidden(t *testing.T) {
 	refusal := func(text string) error { return &mysqldriver.MySQLError{Number: 1198, Message: text} }
-	a := &actor{cfg: &Config{ReplicationPassword: `it's secret`}}
+	a := &actor{cfg: &session.Config{ReplicationPassword: `it's secret`}}
 	var b sqltext.Builder
 	b.Secret("CHANGE MASTER TO MASTER_PASSWORD=", a.cfg.ReplicationPassword)
 	for _, text := range []string{`near 'it's secret'`, "MASTER_PASSWORD=" + sqltext.Quote(a.cfg.ReplicationPassword)} {

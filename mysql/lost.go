@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql/client"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -75,7 +76,7 @@ func (s *Servers) StatementsEnded(a topology.Addr) (since time.Time, ok bool) {
 
 // noteUnanswered stores a statement that the server has not answered: executed late, it would
 // change the result of the next step.
-func (a *actor) noteUnanswered(s *session, st sqltext.Statement, err error) {
+func (a *actor) noteUnanswered(s *session.Session, st sqltext.Statement, err error) {
 	if err == nil || client.ErrorNumber(err) != 0 {
 		return
 	}
@@ -133,7 +134,7 @@ func (a *actor) endLostStatements(ctx context.Context) error {
 			if !there {
 				break
 			}
-			if kill := a.session.dialect.Kill(uint64(s.id)); !killed {
+			if kill := a.session.Dialect.Kill(uint64(s.id)); !killed {
 				killed = true
 				if err := a.session.Exec(ctx, kill.SQL); err != nil && client.ErrorNumber(err) != client.NoSuchThread {
 					return a.fail(kill, err)

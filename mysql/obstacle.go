@@ -56,11 +56,11 @@ func (w *applierWatch) check(ctx context.Context, r *dialect.Reading) {
 	switch wait := applierWait(list, open); {
 	case wait == "":
 		w.locked, w.obstacle = 0, ""
-		if now := forgotten(r); !now.Intersect(w.forgotten).Empty() {
+		if now := r.Forgotten(); !now.Intersect(w.forgotten).Empty() {
 			w.obstacle = "the replica's GTID set is missing transactions that it already applied; either its GTID " +
 				"history was reset or its data was deleted"
 		}
-		w.forgotten = forgotten(r)
+		w.forgotten = r.Forgotten()
 	case strings.Contains(wait, "semi-sync ACK"):
 		w.obstacle = "the SQL thread is waiting for a semi-sync acknowledgement, because this replica is also " +
 			"configured as a semi-sync source"
@@ -160,7 +160,7 @@ const insertIDUsers = "SELECT (SELECT COUNT(*) FROM information_schema.TRIGGERS 
 // of their session created.
 func (s *Servers) RemembersInsertIDs(ctx context.Context, addr topology.Addr) (uses bool, err error) {
 	err = s.as(ctx, "read triggers and routines", addr, func(ctx context.Context, a *actor) error {
-		found, err := a.ask(ctx, a.session.limited(ctx, insertIDUsers))
+		found, err := a.ask(ctx, a.session.Limited(ctx, insertIDUsers))
 		uses = len(found) != 1 || found.First()["n"] != "0"
 		return err
 	})

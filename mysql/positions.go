@@ -79,7 +79,7 @@ func (s *Servers) remainderOfSource(ctx context.Context, step model.Step, at top
 		switch {
 		case err != nil:
 			return err
-		case !a.session.dialect.IsReadOnly(r.State):
+		case !a.session.Dialect.IsReadOnly(r.State):
 			return a.failed("the source is still writable, so Remora cannot verify that the replica has received the " +
 				"entire binary log")
 		}
@@ -114,7 +114,7 @@ func (a *actor) findPosition(ctx context.Context, rest remainder) (topology.Coor
 		return none, err
 	}
 	if rest == nil && c.IO != topology.ThreadNo {
-		if err := a.stop(ctx, r, *c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
+		if err := a.stop(ctx, r, *c, a.session.Dialect.StopReceiver(c.Channel)); err != nil {
 			return none, err
 		}
 	}
@@ -230,7 +230,7 @@ func (a *actor) ensureApplier(ctx context.Context, c *dialect.Channel) error {
 	case c.SQLErrno != 0 && c.SQLErrno != errWorkersStopped:
 		return a.stoppedAtError(*c)
 	}
-	return a.do(ctx, a.session.dialect.StartApplier(c.Channel))
+	return a.do(ctx, a.session.Dialect.StartApplier(c.Channel))
 }
 
 // awaitPosition waits until the server has executed the binary log of its source up to a position.
@@ -303,7 +303,7 @@ func (a *actor) repointByPosition(ctx context.Context, r *dialect.Reading, step 
 
 // logEnd returns the end of the server's binary log.
 func (a *actor) logEnd(ctx context.Context) (topology.Coordinates, error) {
-	query := a.session.dialect.Texts().BinlogEnd
+	query := a.session.Dialect.Texts().BinlogEnd
 	res, err := a.ask(ctx, query)
 	if err != nil {
 		return topology.Coordinates{}, err

@@ -15,9 +15,11 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/login"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -33,7 +35,7 @@ type password struct {
 // passwords reads those of Remora's accounts; nil without the privilege.
 func (a *actor) passwords(ctx context.Context) (list []password) {
 	users := sqltext.Quote(a.cfg.User) + ", " + sqltext.Quote(cmp.Or(a.cfg.ReplicationUser, a.cfg.User))
-	rows, _ := a.session.QueryOne(ctx, fmt.Sprintf(a.session.dialect.Texts().Passwords, users))
+	rows, _ := a.session.QueryOne(ctx, fmt.Sprintf(a.session.Dialect.Texts().Passwords, users))
 	for _, row := range rows {
 		p := password{user: strings.Clone(row["name"]), isLimited: row.Integer("most") > 0,
 			version: strings.Clone(row["version"])}
@@ -77,7 +79,7 @@ func (a *actor) testReplicationAccount(ctx context.Context, passwords []password
 
 // runPreflight checks what the steps of a failover need on this server, apart from the logins.
 func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []password) model.Preflight {
-	found := model.Preflight{At: began, Expiries: a.cfg.TLS.expiries(), Rights: a.rights(ctx),
+	found := model.Preflight{At: began, Expiries: expiries(a.cfg.TLS), Rights: a.rights(ctx),
 		Appliers: a.countAppliers(ctx)}
 	obstacle := func(remedy, format string, args ...any) {
 		found.Obstacles = append(found.Obstacles, model.Refusal{Rule: "preflight", Subject: a.addr, Remedy: remedy,
@@ -96,8 +98,8 @@ func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []p
 	}
 	found.Risks = a.risks(ctx, r)
 	if grants, err := a.session.QueryOne(ctx, "SHOW GRANTS"); err == nil {
-		found.GainsMostByRelaxing = r.IsMariaDB() && found.Appliers == 1 && parseGrants(grants).has("SUPER")
-		if lacks := parseGrants(grants).lacking(basicPrivileges(r)); len(lacks) > 0 {
+		found.GainsMostByRelaxing = r.IsMariaDB() && found.Appliers == 1 && accounts.ParseGrants(grants).Has("SUPER")
+		if lacks := accounts.ParseGrants(grants).Lacking(accounts.BasicPrivileges(r)); len(lacks) > 0 {
 			obstacle("grant the privileges that `remora doctor` lists", "Remora's account lacks %s on %s",
 				phrase.List(lacks), a.addr)
 		}
@@ -114,7 +116,7 @@ func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []p
 	status, _ := a.session.QueryOne(ctx, "SHOW STATUS LIKE 'Ssl_server_not_after'")
 	if end := certificateEnd(status); !end.IsZero() {
 		found.Expiries = append(found.Expiries, model.Expiry{Subject: "the certificate of " + string(a.addr), At: end})
-		if end.Before(began) && (a.cfg.ReplicationTLS == TLSVerify || (c != nil && c.TLS.Verify)) {
+		if end.Before(began) && (a.cfg.ReplicationTLS == session.TLSVerify || (c != nil && c.TLS.Verify)) {
 			obstacle("renew the certificate", "replicas could not connect to %s, because its certificate has expired", a.addr)
 		}
 	}
@@ -134,10 +136,10 @@ func (a *actor) tryQueries(ctx context.Context, r *dialect.Reading) error {
 	if _, err := a.processes(ctx, a.session); err != nil {
 		return err
 	}
-	queries := []string{openTransactions, a.session.dialect.Texts().Sessions,
+	queries := []string{openTransactions, a.session.Dialect.Texts().Sessions,
 		fmt.Sprintf(dialect.LockOwners, a.session.ID)}
 	if c := r.DefaultChannel(); c != nil && !c.GTID {
-		queries = append(queries, a.session.dialect.Texts().BinlogEnd, "SHOW BINARY LOGS")
+		queries = append(queries, a.session.Dialect.Texts().BinlogEnd, "SHOW BINARY LOGS")
 	}
 	for _, query := range queries {
 		if _, err := a.ask(ctx, query); err != nil && client.ErrorNumber(err) == 0 {
@@ -176,7 +178,7 @@ func certificateEnd(status sqltext.Result) time.Time {
 
 // expiries returns the ends of the files that a connection needs. A file of authorities is usable
 // as long as one of them is.
-func (t TLS) expiries() (list []model.Expiry) {
+func expiries(t session.TLS) (list []model.Expiry) {
 	for _, file := range []struct{ key, name string }{{"ca", t.CA}, {"cert", t.Cert}} {
 		var ends []time.Time
 		text, _ := login.ReadPEM(file.name) // the login reports an unreadable file
@@ -185,7 +187,7 @@ func (t TLS) expiries() (list []model.Expiry) {
 				ends = append(ends, cert.NotAfter)
 			}
 		}
-		if len(ends) == 0 || t.Mode == TLSOff {
+		if len(ends) == 0 || t.Mode == session.TLSOff {
 			continue
 		}
 		end := ends[0]

@@ -3,7 +3,6 @@ package mysql
 import (
 	"context"
 	"database/sql"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/probe"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -61,7 +61,7 @@ func TestAFrozenServerTimesOutWithinTheDeadline(t *testing.T) {
 	fresh, _ := prober(t, addr(s), testConfig())
 	for _, c := range []struct {
 		name string
-		p    *Prober
+		p    *probe.Prober
 	}{{"on the kept connection", kept}, {"again, on a new one", kept}, {"without any connection yet", fresh}} {
 		v := probeWithin(t, c.p, 200*time.Millisecond)
 		if v.Reach != topology.TimedOut || v.Failures == 0 {
@@ -105,17 +105,6 @@ func TestAKilledServerIsNoticedAtOnceAndRefuses(t *testing.T) {
 	}
 	if len(broke) != 0 {
 		t.Errorf("%d more breaks", len(broke))
-	}
-}
-
-func TestAnEndedSessionIsReplacedWithinTheProbe(t *testing.T) {
-	s := alone(t, lab.ServerOptions{})
-	p, broke := prober(t, addr(s), testConfig())
-	probeWithin(t, p, testLimit)
-	must(t, s.Exec(testContext(t), fmt.Sprintf("KILL CONNECTION %d", p.session.ID)))
-	<-broke
-	if v := probeWithin(t, p, testLimit); v.Reach != topology.Answered {
-		t.Errorf("%s: %s", v.Reach, v.Error)
 	}
 }
 
@@ -173,37 +162,6 @@ func TestWrongCredentialsAreDeniedWithoutShowingThePassword(t *testing.T) {
 	}
 }
 
-func TestAMissingPrivilegeIsNamed(t *testing.T) {
-	s := alone(t, lab.ServerOptions{})
-	p, _ := prober(t, addr(s), testConfig())
-
-	list := in(s, "REPLICATION MASTER ADMIN", "REPLICATION SLAVE")
-	must(t, s.Exec(testContext(t), "REVOKE "+list+" ON *.* FROM remora@'%'"))
-	for range 2 {
-		v := probeWithin(t, p, testLimit)
-		if v.Reach != topology.Answered || !strings.Contains(v.Error, "requires "+list+" ON *.*") ||
-			!v.State.Writable() {
-			t.Errorf("without the list of replicas: %s: %s", v.Reach, v.Error)
-		}
-	}
-	later := time.Now().Add(2 * deniedRetry)
-	p.now = func() time.Time { return later }
-	must(t, s.Exec(testContext(t), "GRANT "+list+" ON *.* TO remora@'%'"))
-	if v := probeWithin(t, p, testLimit); v.Reach != topology.Answered || v.Error != "" {
-		t.Errorf("after the grant: %s: %s", v.Reach, v.Error)
-	}
-
-	see := in(s, "SLAVE MONITOR", "REPLICATION CLIENT")
-	must(t, s.Exec(testContext(t), "REVOKE "+in(s, "SLAVE MONITOR, REPLICATION SLAVE ADMIN",
-		see)+" ON *.* FROM remora@'%'"))
-	blind, _ := prober(t, addr(s), testConfig())
-	if v := probeWithin(t, blind, testLimit); v.Reach != topology.Denied || v.State != nil ||
-		!strings.Contains(v.Error, see) {
-		t.Errorf("a server whose replication cannot be seen is not believed to be a primary: %s: %s, %+v", v.Reach, v.Error,
-			v.State)
-	}
-}
-
 func TestSilenceGrowsWhileTheSourceIsFrozen(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2})
 	p, _ := prober(t, addr(top.Servers[1]), testConfig())
@@ -250,30 +208,13 @@ func TestExecutedContainsOwnAndReplicatedTransactions(t *testing.T) {
 	}
 }
 
-func TestProbesWaitForEachOtherNoLongerThanTheirDeadline(t *testing.T) {
-	s := alone(t, lab.ServerOptions{})
-	p, _ := prober(t, addr(s), testConfig())
-	must(t, s.Freeze())
-	deadline, first := make(manualDeadline), make(chan topology.View, 1)
-	go func() { first <- p.Probe(deadline) }()
-	eventually(t, "the first probe to begin", func() (bool, string) { return len(p.turn) == 0, "" })
-	if v := probeWithin(t, p, 50*time.Millisecond); v.Reach != topology.Unknown {
-		t.Errorf("the second probe: %s", v.Reach)
-	}
-	close(deadline)
-	if v := <-first; v.Reach != topology.TimedOut {
-		t.Errorf("the first probe: %s", v.Reach)
-	}
-	must(t, s.Thaw())
-}
-
 func BenchmarkProbe(b *testing.B) {
 	l := lab.ForTest(b, lab.Options{})
 	top, err := l.Topology(context.Background(), lab.Spec{Servers: 2})
 	if err != nil {
 		b.Fatal(err)
 	}
-	p := NewProber(addr(top.Servers[1]), testConfig().Complete(), "tester", nil)
+	p := probe.New(addr(top.Servers[1]), testConfig().Complete(), "tester", nil)
 	defer p.Close()
 	for b.Loop() {
 		if v := p.Probe(context.Background()); v.Reach != topology.Answered {

@@ -65,7 +65,7 @@ func (a *actor) promote(ctx context.Context, step model.Step) error {
 
 // readForPromotion is the first request of a promotion. The preflight sends it too.
 func (a *actor) readForPromotion(ctx context.Context) (*dialect.Reading, error) {
-	return a.read(ctx, tablesInUse, a.session.dialect.Texts().AnyEvent)
+	return a.read(ctx, tablesInUse, a.session.Dialect.Texts().AnyEvent)
 }
 
 // continueNumbers makes the next transaction of a server without a source continue after its last
@@ -78,7 +78,7 @@ func (a *actor) continueNumbers(ctx context.Context, r *dialect.Reading) error {
 	if err != nil || !r.NumbersRestarted() {
 		return err
 	}
-	set, err := a.session.dialect.ReplicateFromExecuted(r)
+	set, err := a.session.Dialect.ReplicateFromExecuted(r)
 	if err != nil {
 		return a.failed("cannot set the replication position to the server's last executed transaction: %w", err)
 	}
@@ -142,7 +142,7 @@ func (a *actor) removeSources(ctx context.Context, r *dialect.Reading,
 				return err
 			}
 		}
-		a.queue(a.session.dialect.ResetChannel(c.Channel))
+		a.queue(a.session.Dialect.ResetChannel(c.Channel))
 	}
 	return a.do(ctx, then...)
 }
@@ -180,7 +180,7 @@ func (a *actor) makeWritable(ctx context.Context) (*dialect.Reading, error) {
 		return nil, err
 	}
 	a.closed.Delete(a.addr)
-	a.queue(a.session.dialect.SetReadOnly(false))
+	a.queue(a.session.Dialect.SetReadOnly(false))
 	return a.readAll(ctx, nil)
 }
 
@@ -188,7 +188,7 @@ func (a *actor) makeWritable(ctx context.Context) (*dialect.Reading, error) {
 func (a *actor) checkWritable(r *dialect.Reading, plan *model.SemiSyncPlan) error {
 	if !r.State.Writable() {
 		return a.failed("the server is not writable, although %q succeeded; someone else must have set it "+
-			"read-only again", a.session.dialect.SetReadOnly(false).Redacted)
+			"read-only again", a.session.Dialect.SetReadOnly(false).Redacted)
 	}
 	return a.checkSemiSync(r, plan)
 }

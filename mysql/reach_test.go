@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/test/fakeserver"
 )
 
@@ -158,7 +159,7 @@ func TestAProbeThatIsCancelledLearnsNothing(t *testing.T) {
 
 func TestAnInvalidConfigurationSaysNothingAboutTheServer(t *testing.T) {
 	cfg := testConfig()
-	cfg.TLS = TLS{Mode: TLSVerify, CA: "/nonexistent.pem"}
+	cfg.TLS = session.TLS{Mode: session.TLSVerify, CA: "/nonexistent.pem"}
 	p, _ := prober(t, "127.0.0.1:1", cfg)
 	if v := probeWithin(t, p, testLimit); v.Reach != topology.Unknown || !strings.Contains(v.Error, "/nonexistent.pem") {
 		t.Errorf("%s: %s", v.Reach, v.Error)

@@ -33,7 +33,7 @@ func (a *actor) stop(ctx context.Context, r *dialect.Reading, c dialect.Channel,
 // queueStop is stop for the next request. The killed thread gets the timeout to end.
 func (a *actor) queueStop(r *dialect.Reading, c dialect.Channel, st sqltext.Statement, timeout time.Duration) {
 	if c.IO == topology.ThreadYes {
-		a.queue(a.session.dialect.KillReceiver(r, timeout))
+		a.queue(a.session.Dialect.KillReceiver(r, timeout))
 	}
 	a.queue(st)
 }
@@ -65,7 +65,7 @@ func (a *actor) stopReceiving(ctx context.Context, step model.Step) error {
 				return err
 			}
 		}
-		a.queueStop(r, c, a.session.dialect.StopReceiver(c.Channel), killedThreadTimeout)
+		a.queueStop(r, c, a.session.Dialect.StopReceiver(c.Channel), killedThreadTimeout)
 	}
 	if len(a.queued) > 0 {
 		_, err = a.read(ctx)
@@ -97,7 +97,7 @@ const storeAccount = "store the account with CHANGE REPLICATION SOURCE, or set m
 
 // startThreads starts the threads of a channel that the step may start.
 func (a *actor) startThreads(channel string) sqltext.Statement {
-	switch d, limits := a.session.dialect, a.limits; {
+	switch d, limits := a.session.Dialect, a.limits; {
 	case limits.KeepsApplier && limits.KeepsReceiver:
 		return sqltext.Plain("DO 0")
 	case limits.KeepsApplier:

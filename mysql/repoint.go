@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -33,8 +34,8 @@ func (a *actor) repoint(ctx context.Context, step model.Step) error {
 	switch n := client.ErrorNumber(err); {
 	case (n == client.ReplicaNotInitialized || n == client.RelayLogNotInitialized) && step.Position.IsZero():
 		return a.fetchRelayLogAgain(ctx, step)
-	case err != nil && step.Undo != "" && ctx.Err() == nil:
-		step.Source, step.Undo = step.Undo, ""
+	case err != nil && step.ReturnsTo != "" && ctx.Err() == nil:
+		step.Source, step.ReturnsTo = step.ReturnsTo, ""
 		if undoErr := a.follow(ctx, step); undoErr != nil {
 			return fmt.Errorf("%w; repointing the replica back to %s also failed: %w", err, step.Source, undoErr)
 		}
@@ -71,7 +72,7 @@ func (a *actor) fetchRelayLogAgain(ctx context.Context, step model.Step) error {
 			"the replica cannot open its relay log. Remora did not run `RESET REPLICA`, because that would remove the "+
 				"configured replication delay of %s", c.Delay)
 	}
-	if err := a.do(ctx, a.session.dialect.ResetRelayLog(c.Channel)); err != nil {
+	if err := a.do(ctx, a.session.Dialect.ResetRelayLog(c.Channel)); err != nil {
 		return err
 	}
 	a.log.Warn("unusable relay log deleted")
@@ -90,7 +91,7 @@ func (a *actor) follow(ctx context.Context, step model.Step) error {
 	if err := a.mayRepoint(r, step.Source); err != nil {
 		return err
 	}
-	if !a.session.dialect.IsReadOnly(r.State) {
+	if !a.session.Dialect.IsReadOnly(r.State) {
 		if err := a.makeReadOnly(ctx); err != nil {
 			return err
 		}
@@ -187,7 +188,7 @@ func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Chann
 			a.restart = start
 		}
 		// The IO thread uses new settings after a restart.
-		if err := a.stop(ctx, r, *c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
+		if err := a.stop(ctx, r, *c, a.session.Dialect.StopReceiver(c.Channel)); err != nil {
 			return err
 		}
 	}
@@ -221,7 +222,7 @@ func (a *actor) trySetTimes(ctx context.Context, channel string) {
 
 // setSource stops the necessary threads, sets the source to step.Source and starts replication.
 func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step model.Step) error {
-	d := a.session.dialect
+	d := a.session.Dialect
 	c := r.DefaultChannel()
 	p := dialect.SourceOptions{Source: step.Source, At: step.Position, HeartbeatPeriod: a.cfg.HeartbeatPeriod.D(),
 		Retry: a.cfg.ConnectRetry.D()}
@@ -243,7 +244,7 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step model.St
 	}
 	switch c {
 	case nil:
-		p.TLS = a.cfg.channelTLS()
+		p.TLS = a.cfg.ChannelTLS()
 		p.RequestKey, p.Checks = !p.TLS.On, a.checksOf(ctx, step.Model)
 	default:
 		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""
@@ -294,7 +295,7 @@ func (a *actor) checksOf(ctx context.Context, model topology.Addr) (checks diale
 	const limit = 500 * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, a.allow(limit))
 	defer cancel()
-	other, err := dial(ctx, model, a.cfg)
+	other, err := session.Dial(ctx, model, a.cfg)
 	if err == nil {
 		defer other.Close()
 		var rows sqltext.Result
@@ -334,7 +335,7 @@ func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dial
 	if !a.applierCanContinue(&c, p) {
 		return false, a.queueStopOfBoth(ctx, r, c)
 	}
-	d := a.session.dialect
+	d := a.session.Dialect
 	alive := c.IO == topology.ThreadYes
 	if !hasAppliedRelayLog(r.State, &c) {
 		if r, c, err = a.withoutReceiver(ctx, c); err != nil {
@@ -343,7 +344,7 @@ func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dial
 	}
 	if wake, ok := d.WaitFor(c.Received, waitSlice); ok && alive && !c.PartialTransaction &&
 		!r.State.HasApplied(c.Received) {
-		if r, err = a.session.readAfter(ctx, wake); err != nil {
+		if r, err = a.session.ReadAfter(ctx, wake); err != nil {
 			return false, a.fail(sqltext.Plain("%s", wake), err)
 		}
 		if now := r.ChannelNamed(c.Channel); now != nil {
@@ -358,7 +359,7 @@ func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dial
 
 // applierCanContinue reports whether the SQL thread can run while its source is changed.
 func (a *actor) applierCanContinue(c *dialect.Channel, p dialect.SourceOptions) bool {
-	if !a.session.dialect.Texts().ChangesRunning || a.limits.KeepsApplier {
+	if !a.session.Dialect.Texts().ChangesRunning || a.limits.KeepsApplier {
 		return false
 	}
 	changesOnlyReceiver := c.GTID && !c.AutoFailover && p.Delay == nil && p.At.IsZero()

@@ -234,8 +234,10 @@ func TestARepointThatBreaksAReplicaIsUndone(t *testing.T) {
 	cfg := testConfig()
 	cfg.MinTimeout = awaitedLimit
 	err := servers(t, cfg).Do(testContext(t),
-		model.Step{Kind: model.Repoint, Target: addr(replica), Source: "127.0.0.1:1", Undo: addr(primary),
-			Wait: actLimit})
+		model.Step{
+			Kind: model.Repoint, Target: addr(replica), Source: "127.0.0.1:1", Wait: actLimit,
+			ChannelOptions: model.ChannelOptions{ReturnsTo: addr(primary)},
+		})
 	if err == nil || !strings.Contains(err.Error(), "repointed the replica back") {
 		t.Fatal(err)
 	}
@@ -293,8 +295,10 @@ func TestANewChannelGetsTheChecksOfAnotherReplica(t *testing.T) {
 	must(t, other.Exec(testContext(t), "STOP REPLICA",
 		"CHANGE REPLICATION SOURCE TO PRIVILEGE_CHECKS_USER='applier'@'localhost', REQUIRE_ROW_FORMAT=1"))
 	must(t, old.Exec(testContext(t), "STOP REPLICA", "RESET REPLICA ALL"))
-	twice(t, servers(t, testConfig()), model.Step{Kind: model.Repoint, Target: addr(old), Source: addr(primary),
-		Model: addr(other)})
+	twice(t, servers(t, testConfig()), model.Step{
+		Kind: model.Repoint, Target: addr(old), Source: addr(primary),
+		ChannelOptions: model.ChannelOptions{Model: addr(other)},
+	})
 	write(t, primary, 2)
 	hasWritten(t, old, 2)
 	row, err := old.Row(testContext(t), dialect.ReadApplierChecks)

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -30,45 +31,45 @@ func (a *actor) do(ctx context.Context, statements ...sqltext.Statement) error {
 }
 
 // read returns the state of the server after the queued statements. The same request contains the
-// queries, see [session.QueryOne].
+// queries, see [session.Session.QueryOne].
 func (a *actor) read(ctx context.Context, queries ...string) (*dialect.Reading, error) {
 	if len(a.queued) > 0 {
-		return a.flushAndRead(ctx, a.session.batch(), nil, queries)
+		return a.flushAndRead(ctx, a.session.Batch(), nil, queries)
 	}
 	r, err := a.readAfter(ctx, "", queries...)
 	return r, a.fail(sqltext.Plain("status query"), err)
 }
 
-// readAfter is [session.readAfter] for a step without queued statements.
+// readAfter is [session.Session.ReadAfter] for a step without queued statements.
 func (a *actor) readAfter(ctx context.Context, first string, queries ...string) (*dialect.Reading, error) {
-	r, err := a.session.readAfter(ctx, first, queries...)
+	r, err := a.session.ReadAfter(ctx, first, queries...)
 	return a.noteReading(r), err
 }
 
 // readAll is read with the rare parts, so that it can replace a probe. watch may be nil.
 func (a *actor) readAll(ctx context.Context, watch watchFunc, queries ...string) (*dialect.Reading, error) {
-	r, err := a.flushAndRead(ctx, a.session.newBatch(true), watch, queries)
+	r, err := a.flushAndRead(ctx, a.session.NewBatch(true), watch, queries)
 	if err == nil {
-		a.result = stepResult{r, time.Now()}
+		a.result = session.StepResult{r, time.Now()}
 	}
 	return r, err
 }
 
-func (a *actor) flushAndRead(ctx context.Context, b *batch, watch watchFunc, queries []string) (*dialect.Reading,
+func (a *actor) flushAndRead(ctx context.Context, b *session.Batch, watch watchFunc, queries []string) (*dialect.Reading,
 	error) {
-	results, queryErr, err := a.flush(ctx, joined(append([]string{b.text}, queries...)...), watch)
+	results, queryErr, err := a.flush(ctx, session.Join(append([]string{b.Text}, queries...)...), watch)
 	if err != nil {
 		return nil, err
 	}
-	r, err := a.session.parse(ctx, b, queries, results, queryErr)
+	r, err := a.session.Parse(ctx, b, queries, results, queryErr)
 	return a.noteReading(r), a.fail(sqltext.Plain("status query"), err)
 }
 
 // noteReading keeps the reading of a replica as the result of the step.
 func (a *actor) noteReading(r *dialect.Reading) *dialect.Reading {
-	a.result = stepResult{}
+	a.result = session.StepResult{}
 	if r != nil && r.State.IsReplica() {
-		a.result = stepResult{r, time.Now()}
+		a.result = session.StepResult{r, time.Now()}
 	}
 	return r
 }
@@ -83,7 +84,7 @@ func (a *actor) flush(ctx context.Context, queries string, watch watchFunc) (res
 	if a.isStep { // another leader may continue the plan; other steps can have open transactions
 		defer a.session.DiscardIfCancelled()()
 	}
-	for len(statements) > 1 && !a.session.hasLock {
+	for len(statements) > 1 && !a.session.HasLock {
 		if _, _, err := a.send(ctx, statements[:1], "", watch); err != nil {
 			return nil, nil, err
 		}
@@ -104,10 +105,10 @@ func (a *actor) send(ctx context.Context, statements []sqltext.Statement, querie
 	if err := a.allowed(ctx); err != nil {
 		return nil, nil, a.fail(statements[0], err)
 	}
-	a.result = stepResult{}
+	a.result = session.StepResult{}
 	text, isAlone := statements[0].SQL, len(statements) == 1 && queries == ""
 	if !isAlone { // the server stops at the first error, and the number of results shows where
-		text = joined(xslices.Join(statements, ";", func(st sqltext.Statement) string { return st.SQL + ";SELECT 1" }),
+		text = session.Join(xslices.Join(statements, ";", func(st sqltext.Statement) string { return st.SQL + ";SELECT 1" }),
 			queries)
 	}
 	began := time.Now()
@@ -139,7 +140,7 @@ func (a *actor) exchange(ctx context.Context, text string, watch watchFunc) (res
 		return a.session.Query(ctx, text)
 	}
 	done := make(chan error, 1)
-	go func(s *session) {
+	go func(s *session.Session) {
 		var err error
 		results, err = s.Query(ctx, text)
 		done <- err
@@ -148,10 +149,10 @@ func (a *actor) exchange(ctx context.Context, text string, watch watchFunc) (res
 	return results, err
 }
 
-// askAhead sends queries in one request, see [session.QueryOne].
+// askAhead sends queries in one request, see [session.Session.QueryOne].
 func (a *actor) askAhead(ctx context.Context, queries ...string) {
-	results, _ := a.session.Query(ctx, joined(slices.Clone(queries)...))
-	a.session.keepAnswers(queries, results[:min(len(results), len(queries))])
+	results, _ := a.session.Query(ctx, session.Join(slices.Clone(queries)...))
+	a.session.KeepAnswers(queries, results[:min(len(results), len(queries))])
 }
 
 // allow returns a time limit for this server, see [topology.Allow].

@@ -102,7 +102,7 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 // that are purged.
 func (a *actor) readBinlogs(ctx context.Context, flavor string, want gtid.Set, v binlog.Visitor) (purged gtid.Set,
 	err error) {
-	options, err := a.cfg.login(a.addr)
+	options, err := a.cfg.LoginOptions(a.addr)
 	if err != nil {
 		return purged, a.fail(sqltext.Statement{}, &client.ConfigError{Err: err})
 	}

@@ -41,7 +41,7 @@ func (a *actor) semiSync(r *dialect.Reading, plan *model.SemiSyncPlan) (sqltext.
 	case plan.Timeout > 0:
 		wanted.Timeout = strconv.FormatInt(max(1, plan.Timeout.D().Milliseconds()), 10)
 	}
-	st, err := a.session.dialect.SetSemiSync(r, wanted)
+	st, err := a.session.Dialect.SetSemiSync(r, wanted)
 	if err != nil {
 		return sqltext.Statement{}, a.finalError("run that statement", "%w", err)
 	}
@@ -61,7 +61,7 @@ func (a *actor) checkSemiSync(r *dialect.Reading, plan *model.SemiSyncPlan) erro
 // before the first wait is over, so endCommitWaits kills the query of the session, which then
 // succeeds.
 func (a *actor) endCommitWaits(ctx context.Context, step model.Step) error {
-	if text := a.session.dialect.Texts().NoChange; text != "" {
+	if text := a.session.Dialect.Texts().NoChange; text != "" {
 		// Without an acknowledgement, not even KILL ends this statement. It changes no data, so it is
 		// not stored as lost, which would block all later acts on the primary.
 		err := a.allowed(ctx)
@@ -126,7 +126,7 @@ func (a *actor) adjustSemiSync(ctx context.Context, step model.Step) error {
 			return err
 		}
 		a.restart = start
-		if err := a.stop(ctx, r, *c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
+		if err := a.stop(ctx, r, *c, a.session.Dialect.StopReceiver(c.Channel)); err != nil {
 			return err
 		}
 	}

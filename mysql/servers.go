@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql/client"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -30,7 +31,7 @@ type Servers struct {
 	// ID; see [topology.Identity]. Nil allows every server. Set it before the first Do.
 	CheckIdentity func(addr topology.Addr, id string) error
 
-	cfg *Config
+	cfg *session.Config
 	log *slog.Logger
 
 	ctx      context.Context // ends with Close
@@ -47,7 +48,7 @@ type Servers struct {
 
 // NewServers returns an executor. The configuration must be complete. The log contains details,
 // such as ended sessions and changed events; nil disables it.
-func NewServers(cfg *Config, log *slog.Logger) *Servers {
+func NewServers(cfg *session.Config, log *slog.Logger) *Servers {
 	s := &Servers{cfg: cfg, log: cmp.Or(log, slog.New(slog.DiscardHandler))}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -136,23 +137,23 @@ func (s *Servers) forStep(ctx context.Context, step model.Step,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	a := &actor{op: op, addr: addr, cfg: s.cfg.current(), confirm: s.Confirm,
+	a := &actor{op: op, addr: addr, cfg: s.cfg.Current(), confirm: s.Confirm,
 		lost: &s.lost, blocksWrites: step.BlocksWrites, limits: step.Limits,
 		upstream: *cmp.Or(step.Upstream, &model.UpstreamPlan{}),
-		record:   step.Announce, suspended: step.Suspended,
+		record:   step.Announce, suspended: step.UndoList.Earlier(model.SuspendedSettings).Suspended,
 		refusals: &s.refusals, closed: &s.closed, log: s.log.With("act", op, "server", string(addr))}
 	mayLock, end := s.borrow(ctx, a)
 	defer end()
 	if mayLock {
-		report := s.cfg.Results.begin(addr, step.Limits.RoundTrip)
+		report := s.cfg.Results.Begin(addr, step.Limits.RoundTrip)
 		defer func() {
 			if err != nil {
-				a.result = stepResult{}
+				a.result = session.StepResult{}
 			}
 			report(a.result)
 		}()
 	} else {
-		defer s.cfg.Results.forget(addr)
+		defer s.cfg.Results.Forget(addr)
 	}
 	if a.session == nil {
 		if err := a.connect(ctx); err != nil {
@@ -168,7 +169,7 @@ func (s *Servers) forStep(ctx context.Context, step model.Step,
 			return err
 		}
 	}
-	if mayLock && !a.session.hasLock {
+	if mayLock && !a.session.HasLock {
 		if _, err := s.tryLock(ctx, a); err != nil && client.ErrorNumber(err) == 0 {
 			return err
 		}
@@ -184,7 +185,7 @@ func (s *Servers) finishStep(a *actor, isHeldStep bool) {
 		a.session.Close()
 		return
 	}
-	a.session.answers = nil
+	a.session.Answers = nil
 	s.held.put(a.addr, a.session)
 }
 
@@ -194,7 +195,7 @@ func (s *Servers) admit(a *actor) error {
 	if s.CheckIdentity == nil || a.op == opExamine {
 		return nil
 	}
-	if err := s.CheckIdentity(a.addr, a.session.serverID); err != nil {
+	if err := s.CheckIdentity(a.addr, a.session.ServerID); err != nil {
 		return a.failed("%w", otherServerError{err})
 	}
 	return nil
@@ -210,10 +211,10 @@ func (e otherServerError) Unwrap() error { return e.error }
 type actor struct {
 	op           string
 	addr         topology.Addr
-	cfg          *Config
+	cfg          *session.Config
 	log          *slog.Logger
 	confirm      func(context.Context) error
-	session      *session
+	session      *session.Session
 	lost         *lostStatements
 	isStep       bool                     // the step is a step of a plan
 	hasLost      bool                     // a statement was not answered
@@ -230,7 +231,7 @@ type actor struct {
 	enableAcks   sqltext.Statement   // has to be executed if the server does not become read-only
 	restart      sqltext.Statement   // starts the replication that the step has stopped for a setting
 	queued       []sqltext.Statement // for the next request
-	result       stepResult          // the last reading, unless the step has changed something since
+	result       session.StepResult  // the last reading, unless the step has changed something since
 }
 
 // actSession makes a step independent of the server's defaults for new sessions: literals have the
@@ -240,9 +241,9 @@ const actSession = "SET SESSION sql_mode='', autocommit=1, completion_type=0, sq
 	" max_statement_time=0 */;SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"
 
 // prepareForSteps executes actSession and reads the ID of the server, in one round trip.
-func (s *session) prepareForSteps(ctx context.Context) error {
-	res, err := s.QueryOne(ctx, actSession+";"+s.dialect.Texts().ServerID)
-	s.identify(res.First()["id"])
+func prepareForSteps(ctx context.Context, s *session.Session) error {
+	res, err := s.QueryOne(ctx, actSession+";"+s.Dialect.Texts().ServerID)
+	s.Identify(res.First()["id"])
 	return err
 }
 
@@ -258,11 +259,11 @@ func (a *actor) connect(ctx context.Context) (err error) {
 
 // open is connect for a new session. A [watchFunc] passes its channel, so that the attempts end
 // when the request has its answer: the step itself may use the last connection of the server.
-func (a *actor) open(ctx context.Context, done <-chan error) (*session, error) {
+func (a *actor) open(ctx context.Context, done <-chan error) (*session.Session, error) {
 	for {
-		s, err := dial(ctx, a.addr, a.cfg)
+		s, err := session.Dial(ctx, a.addr, a.cfg)
 		if err == nil {
-			if err = s.prepareForSteps(ctx); err == nil {
+			if err = prepareForSteps(ctx, s); err == nil {
 				return s, nil
 			}
 			s.Close()
@@ -289,7 +290,7 @@ func (a *actor) allowed(ctx context.Context) error {
 
 // mayReceivePasswords reports whether the server may receive passwords in statements.
 func (a *actor) mayReceivePasswords() bool {
-	return a.session.Verified() || a.cfg.lists(a.addr)
+	return a.session.Verified() || a.cfg.IsListed(a.addr)
 }
 
 // errPasswordNeeded is returned if a step needs a password that the server must not receive.
@@ -335,5 +336,5 @@ func (a *actor) failed(format string, args ...any) error {
 
 // canReuseSession requires a step that has succeeded. After a failed login there is no session.
 func (a *actor) canReuseSession() bool {
-	return a.session.hasLock && !a.session.isAltered && !a.hasLost && len(a.session.denied) == 0
+	return a.session.HasLock && !a.session.IsAltered && !a.hasLost && len(a.session.Denied) == 0
 }

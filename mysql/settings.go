@@ -63,7 +63,7 @@ func (a *actor) setSuspended(s model.Suspended) error {
 
 // suspendAckWait queues the statement that disables the wait for acknowledgements.
 func (a *actor) suspendAckWait(r *dialect.Reading) error {
-	off, err := a.session.dialect.SetSemiSync(r, dialect.SemiSyncOptions{Replica: r.State.SemiSync.ReplicaEnabled})
+	off, err := a.session.Dialect.SetSemiSync(r, dialect.SemiSyncOptions{Replica: r.State.SemiSync.ReplicaEnabled})
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (a *actor) restoreSettings(ctx context.Context, again ...sqltext.Statement)
 		return err
 	}
 	if a.suspended.AckWait {
-		on, err := a.session.dialect.SetSemiSync(r,
+		on, err := a.session.Dialect.SetSemiSync(r,
 			dialect.SemiSyncOptions{Source: true, Replica: r.State.SemiSync.ReplicaEnabled})
 		if err != nil {
 			return err

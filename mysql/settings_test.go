@@ -24,7 +24,7 @@ func doAsLeader(t *testing.T, step model.Step, r *model.Record, requests int) (i
 		}
 		return nil
 	}
-	step.Suspended, step.Relaxed = r.Suspended, r.Relaxed
+	step.UndoList = r.Undo
 	step.Announce = func(c model.Change) error {
 		if requests < 0 {
 			return errDeposed
@@ -44,7 +44,7 @@ func TestTemporaryChangesSurviveTheLeader(t *testing.T) {
 	source, replica := top.Servers[0], top.Servers[1]
 	repoint := model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(source)}
 	t.Run("each stop is recorded", func(t *testing.T) {
-		for _, step := range []model.Step{repoint, {Kind: model.StartReplica, Reconnect: true},
+		for _, step := range []model.Step{repoint, {Kind: model.StartReplica, ChannelOptions: model.ChannelOptions{Reconnect: true}},
 			{Kind: model.SetSemiSync, SemiSync: &model.SemiSyncPlan{}}} {
 			step.Target, step.Source = repoint.Target, repoint.Source
 			for requests, isDone := 0, false; !isDone; requests++ {
@@ -54,9 +54,9 @@ func TestTemporaryChangesSurviveTheLeader(t *testing.T) {
 				})
 				var r model.Record
 				isDone = doAsLeader(t, step, &r, requests)
-				known := model.RunningThreads(look(t, replica).Source()).With(r.Interrupted.Threads)
-				if !known.Receiver || !known.Applier || (isDone && r.Interrupted.Threads.Any()) {
-					t.Errorf("%s after %d requests: running or recorded: %+v, the record: %+v", step, requests, known, r.Interrupted)
+				known := model.RunningThreads(look(t, replica).Source()).With(r.Undo.StoppedOn(""))
+				if !known.Receiver || !known.Applier || (isDone && r.Undo.Has(model.StoppedThreads)) {
+					t.Errorf("%s after %d requests: running or recorded: %+v, the record: %+v", step, requests, known, r.Undo)
 				}
 			}
 		}
@@ -70,12 +70,12 @@ func TestTemporaryChangesSurviveTheLeader(t *testing.T) {
 					r = model.Record{}
 				}
 				isDone = doAsLeader(t, model.Step{Kind: kind, Target: addr(replica)}, &r, requests)
-				if look(t, replica).MayLoseCommits && !r.Relaxed.IsSet() {
+				if look(t, replica).MayLoseCommits && !r.Undo.Has(model.RelaxedSyncing) {
 					t.Fatalf("%s after %d requests: no record", kind, requests)
 				}
 			}
-			if want := kind == model.RelaxSyncing; look(t, replica).MayLoseCommits != want || r.Relaxed.IsSet() != want {
-				t.Fatalf("after %s: %+v", kind, r.Relaxed)
+			if want := kind == model.RelaxSyncing; look(t, replica).MayLoseCommits != want || r.Undo.Has(model.RelaxedSyncing) != want {
+				t.Fatalf("after %s: %+v", kind, r.Undo)
 			}
 		}
 		doAsLeader(t, model.Step{Kind: model.RelaxSyncing, Target: addr(replica)}, &r, 100)
@@ -108,12 +108,12 @@ func TestTemporaryChangesSurviveTheLeader(t *testing.T) {
 		drain, r := model.Step{Kind: model.ApplyRelayLog, Target: addr(replica), BlocksWrites: true}, &model.Record{}
 		wasSuspended := false
 		for requests := 0; !doAsLeader(t, drain, r, requests); requests++ {
-			wasSuspended = wasSuspended || r.Suspended.Workers == 4
+			wasSuspended = wasSuspended || r.Undo.Earlier(model.SuspendedSettings).Suspended.Workers == 4
 		}
 		row, err := replica.Row(testContext(t), "SELECT @@slave_parallel_threads AS n")
 		must(t, err)
-		if !wasSuspended || row["n"] != "4" || r.Suspended.Workers != 0 {
-			t.Errorf("suspended: %t; it has %s workers, and the record has %+v", wasSuspended, row["n"], r.Suspended)
+		if !wasSuspended || row["n"] != "4" || r.Undo.Earlier(model.SuspendedSettings).Suspended.Workers != 0 {
+			t.Errorf("suspended: %t; it has %s workers, and the record has %+v", wasSuspended, row["n"], r.Undo)
 		}
 	})
 }

@@ -24,7 +24,7 @@ func TestTheCauseOfAStallNeedsEvidence(t *testing.T) {
 		"semi-sync": {want: topology.CauseAcknowledgement, list: sqltext.Result{heartbeat("Commit")},
 			state: topology.State{SemiSync: topology.SemiSync{Waiting: 1}}},
 	} {
-		a := &actor{cfg: &Config{User: "remora"}}
+		a := &actor{cfg: &session.Config{User: "remora"}}
 		if got := a.stallIn(tt.list, &tt.state).Cause; got != tt.want {
 			t.Errorf("%s: got %s, want %s", name, got, tt.want)
 		}

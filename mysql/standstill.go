@@ -41,7 +41,7 @@ func (a *actor) restartReplication(ctx context.Context, stood []dialect.Channel,
 					"threads had been running; start the threads that you need", c.Addr))
 			continue
 		}
-		starts = append(starts, a.session.dialect.Start(c.Channel))
+		starts = append(starts, a.session.Dialect.Start(c.Channel))
 		words = append(words, fmt.Sprintf("Remora stopped replication from %s for this operation and then "+
 			"restarted it", c.Addr))
 	}

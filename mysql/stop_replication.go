@@ -58,7 +58,7 @@ func (a *actor) queueStopOfBoth(ctx context.Context, r *dialect.Reading, c diale
 			a.killApplier(ctx, c)
 		}
 	}
-	a.queueStop(r, c, a.session.dialect.Stop(c.Channel), killedThreadTimeout)
+	a.queueStop(r, c, a.session.Dialect.Stop(c.Channel), killedThreadTimeout)
 	return nil
 }
 
@@ -74,7 +74,7 @@ func readsIncompleteTransaction(r *dialect.Reading, c dialect.Channel) bool {
 // for the new primary.
 func (a *actor) queueIdleStop(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
 	if c.IO == topology.ThreadYes && !c.PartialTransaction && c.AppliedAll() && r.State.HasApplied(c.Received) {
-		a.queueStop(r, c, a.session.dialect.Stop(c.Channel), killedThreadShortTimeout)
+		a.queueStop(r, c, a.session.Dialect.Stop(c.Channel), killedThreadShortTimeout)
 		return nil
 	}
 	return a.queueStopOfBoth(ctx, r, c)
@@ -83,7 +83,7 @@ func (a *actor) queueIdleStop(ctx context.Context, r *dialect.Reading, c dialect
 // withoutReceiver stops the IO thread of c if it runs, and returns the new state of c.
 func (a *actor) withoutReceiver(ctx context.Context, c dialect.Channel) (*dialect.Reading, dialect.Channel, error) {
 	if c.IO != topology.ThreadNo {
-		if err := a.do(ctx, a.session.dialect.StopReceiver(c.Channel)); err != nil {
+		if err := a.do(ctx, a.session.Dialect.StopReceiver(c.Channel)); err != nil {
 			return nil, c, err
 		}
 	}
@@ -114,7 +114,7 @@ func (a *actor) killApplier(ctx context.Context, c dialect.Channel) {
 	if len(appliers) != 1 {
 		return
 	}
-	if err := a.do(ctx, a.session.dialect.Kill(uint64(appliers[0]))); err != nil {
+	if err := a.do(ctx, a.session.Dialect.Kill(uint64(appliers[0]))); err != nil {
 		a.log.Warn("cannot kill SQL thread", "error", err,
 			"effect", "stopping replication may take up to a minute, because the SQL thread is waiting for the "+
 				"rest of a transaction", "solution", "grant SYSTEM_USER")

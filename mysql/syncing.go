@@ -38,7 +38,7 @@ func (a *actor) readWithSyncing(ctx context.Context) (*dialect.Reading, model.Re
 func (a *actor) relaxSyncing(ctx context.Context, step model.Step) error {
 	r, now, err := a.readWithSyncing(ctx)
 	switch {
-	case err != nil || step.Relaxed.IsSet():
+	case err != nil || step.UndoList.Has(model.RelaxedSyncing):
 		return err
 	case r.State.Writable() || !r.State.IsReplica():
 		return a.failed("the server is no longer a read-only replica")
@@ -74,7 +74,7 @@ func (a *actor) maySetFlushLog(ctx context.Context) bool {
 // Setting the variables syncs nothing. The flushes have to follow them, because MariaDB does not
 // sync InnoDB's log while its variable is relaxed.
 func (a *actor) restoreSyncing(ctx context.Context, step model.Step) error {
-	earlier := step.Relaxed
+	earlier := step.UndoList.Earlier(model.RelaxedSyncing).Syncing
 	_, now, err := a.readWithSyncing(ctx)
 	if err != nil || !earlier.IsSet() {
 		return err
@@ -101,7 +101,7 @@ func (a *actor) configureApplier(ctx context.Context, step model.Step) error {
 	if len(r.Channels) != 1 || r.Upstream != nil {
 		return a.failed("nothing was changed, because the server does not have exactly one source")
 	}
-	c, d := r.Channels[0], a.session.dialect
+	c, d := r.Channels[0], a.session.Dialect
 	if c.IO != topology.ThreadYes || c.SQL != topology.ThreadYes || c.HasUntil {
 		return a.failed("nothing was changed, because replication is not running normally")
 	}

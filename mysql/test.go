@@ -12,14 +12,16 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/login"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
 // lockTest waits for FLUSH TABLES WITH READ LOCK and changes nothing.
-const lockTest = "SELECT n_rows FROM " + testTable +
+const lockTest = "SELECT n_rows FROM " + accounts.TestTable +
 	" WHERE database_name = 'remora' AND table_name = 'lock_test' FOR UPDATE"
 
 // Test checks on a server what a recovery needs, with new sessions: the login, whether a lock
@@ -100,7 +102,7 @@ func cause(err error) error {
 
 // writesFail returns what prevents writes on a server; empty if nothing does.
 func (a *actor) writesFail(ctx context.Context) (why string, isLocked bool) {
-	bounded, cancel := context.WithTimeout(ctx, timeLeft(ctx)/2) // the rest is for the next query
+	bounded, cancel := context.WithTimeout(ctx, session.TimeLeft(ctx)/2) // the rest is for the next query
 	defer cancel()
 	_, err := a.session.Query(bounded, "SET SESSION lock_wait_timeout=1; "+lockTest)
 	switch n := client.ErrorNumber(err); {
@@ -131,7 +133,7 @@ func (a *actor) tableLocksStopWrites(ctx context.Context) string {
 		return ""
 	}
 	before, err := a.read(ctx)
-	if err != nil || !async.Sleep(ctx, min(watch, timeLeft(ctx)/2)) {
+	if err != nil || !async.Sleep(ctx, min(watch, session.TimeLeft(ctx)/2)) {
 		return ""
 	}
 	if after, err := a.read(ctx); err != nil || after.State.Executed.Subtract(before.State.Executed).Count() > heartbeats {
@@ -143,14 +145,14 @@ func (a *actor) tableLocksStopWrites(ctx context.Context) string {
 // tableLocksStopPromotion returns a message if a table of a read-only server is locked; otherwise
 // it is empty.
 func (a *actor) tableLocksStopPromotion(ctx context.Context) string {
-	state, err := a.session.QueryOne(ctx, a.session.dialect.Texts().ReadOnly)
+	state, err := a.session.QueryOne(ctx, a.session.Dialect.Texts().ReadOnly)
 	return phrase.When(err == nil && state.First().On("closed") && a.hasLockedTable(ctx),
 		"a session has locked a table (for example, for a dump)")
 }
 
 // isLocked reports whether the statement of this session waits for a lock.
 func (a *actor) isLocked(ctx context.Context) bool {
-	other, err := dial(ctx, a.addr, a.cfg)
+	other, err := session.Dial(ctx, a.addr, a.cfg)
 	if err != nil {
 		return false
 	}
@@ -159,7 +161,7 @@ func (a *actor) isLocked(ctx context.Context) bool {
 }
 
 // isWaiting asks a server whether the statement of another session waits.
-func isWaiting(ctx context.Context, s *session, id uint32) bool {
+func isWaiting(ctx context.Context, s *session.Session, id uint32) bool {
 	list, err := s.QueryOne(ctx, fmt.Sprintf("SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = %d"+
 		" AND COMMAND = 'Query' AND STATE LIKE 'Waiting%%'", id))
 	return err == nil && len(list) > 0
@@ -174,15 +176,15 @@ func (a *actor) replicationLogIn(ctx context.Context) (refused, untested string,
 	}
 	cfg := *a.cfg
 	cfg.User, cfg.Password = cfg.ReplicationUser, cfg.ReplicationPassword
-	if cfg.ReplicationTLS != "" && cfg.ReplicationTLS != TLSOff && (cfg.TLS.Mode == "" || cfg.TLS.Mode == TLSOff) {
-		cfg.TLS.Mode = TLSPreferred
+	if cfg.ReplicationTLS != "" && cfg.ReplicationTLS != session.TLSOff && (cfg.TLS.Mode == "" || cfg.TLS.Mode == session.TLSOff) {
+		cfg.TLS.Mode = session.TLSPreferred
 	}
-	s, err := dial(ctx, a.addr, &cfg)
+	s, err := session.Dial(ctx, a.addr, &cfg)
 	if err == nil {
 		defer s.Close()
 		grants, err := s.QueryOne(ctx, "SHOW GRANTS")
 		isComplete := err != nil || slices.ContainsFunc([]string{"REPLICATION SLAVE", "REPLICATION REPLICA"},
-			parseGrants(grants).has)
+			accounts.ParseGrants(grants).Has)
 		return phrase.When(!isComplete, "the account lacks the privilege REPLICATION SLAVE"), "", false
 	}
 	switch n := client.ErrorNumber(err); {
@@ -199,9 +201,9 @@ func (a *actor) replicationLogIn(ctx context.Context) (refused, untested string,
 
 // admits reports whether an account certainly allows this host to log in with only a password, or
 // does not exist.
-func (a *actor) admits(ctx context.Context, cfg *Config) bool {
+func (a *actor) admits(ctx context.Context, cfg *session.Config) bool {
 	encrypted := "''"
-	if cfg.TLS.Mode != "" && cfg.TLS.Mode != TLSOff {
+	if cfg.TLS.Mode != "" && cfg.TLS.Mode != session.TLSOff {
 		encrypted = "'', 'ANY'"
 	}
 	accounts, err := a.session.QueryOne(ctx, "SELECT SUBSTRING_INDEX(USER(), '@', -1) LIKE Host"+

@@ -10,8 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -23,10 +25,9 @@ import (
 // table exists on each server, users may change it, and it is never replicated. The write is not
 // logged, so the server gets no transaction that others lack, and needs no acknowledgement.
 const (
-	testTable  = "mysql.innodb_table_stats"
-	testInsert = "REPLACE INTO " + testTable + " (database_name, table_name, n_rows, clustered_index_size," +
+	testInsert = "REPLACE INTO " + accounts.TestTable + " (database_name, table_name, n_rows, clustered_index_size," +
 		" sum_of_other_index_sizes) VALUES ('remora', 'test_write', 0, 0, 0)"
-	testDelete = "DELETE FROM " + testTable + " WHERE database_name = 'remora' AND table_name = 'test_write'"
+	testDelete = "DELETE FROM " + accounts.TestTable + " WHERE database_name = 'remora' AND table_name = 'test_write'"
 
 	// testWriteLimit limits a test write in a promotion: clients are waiting.
 	testWriteLimit = 2 * time.Second
@@ -61,7 +62,7 @@ func (a *actor) testCommit(ctx context.Context, r *dialect.Reading) error {
 	default:
 		return err
 	}
-	a.session.isAltered = true
+	a.session.IsAltered = true
 	return nil
 }
 
@@ -73,7 +74,7 @@ func (a *actor) enableSuperReadOnly(ctx context.Context, r *dialect.Reading) {
 		return
 	}
 	err := a.withNewConnection(ctx, func(ctx context.Context, other *actor) error {
-		return other.do(ctx, other.session.dialect.SetReadOnly(true))
+		return other.do(ctx, other.session.Dialect.SetReadOnly(true))
 	})
 	if err != nil {
 		a.log.Warn("super_read_only not restored", "error", err)
@@ -171,7 +172,7 @@ func (a *actor) awaitCommit(ctx context.Context, done <-chan error) error {
 
 // lockHoldersOf returns the groups of sessions to end, one after the other, while the statement of
 // the step waits for a lock.
-func (a *actor) lockHoldersOf(ctx context.Context, helper *session, list sqltext.Result) [][]process {
+func (a *actor) lockHoldersOf(ctx context.Context, helper *session.Session, list sqltext.Result) [][]process {
 	own := strconv.FormatUint(uint64(a.session.ID), 10)
 	if !slices.ContainsFunc(list, func(line sqltext.Row) bool { return line["Id"] == own && waitsForLock(line) }) {
 		return nil

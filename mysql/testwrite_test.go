@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -126,7 +127,7 @@ func TestATestWriteLeavesNothing(t *testing.T) {
 		if after := look(t, server).Executed; !after.Equal(before) {
 			t.Errorf("%s had %s and has %s", server.Name, before, after)
 		}
-		row, err := server.Row(testContext(t), "SELECT COUNT(*) AS n FROM "+testTable+" WHERE database_name='remora'")
+		row, err := server.Row(testContext(t), "SELECT COUNT(*) AS n FROM "+accounts.TestTable+" WHERE database_name='remora'")
 		must(t, err)
 		if row["n"] != "0" {
 			t.Errorf("%s keeps %s rows", server.Name, row["n"])

@@ -20,6 +20,7 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -56,16 +57,16 @@ func TestTLS(t *testing.T) {
 	must(t, s.Exec(testContext(t), "ALTER USER remora@'%' REQUIRE SSL"))
 	for _, c := range []struct {
 		name string
-		tls  TLS
+		tls  session.TLS
 		want topology.Reach
 		says string
 	}{
-		{"off", TLS{Mode: TLSOff}, topology.Denied, "Access denied"},
-		{"preferred", TLS{Mode: TLSPreferred}, topology.Answered, ""},
-		{"required", TLS{Mode: TLSRequired}, topology.Answered, ""},
-		{"verified", TLS{Mode: TLSVerify, CA: cert, ServerName: "db.example"}, topology.Answered, ""},
-		{"verified, another name", TLS{Mode: TLSVerify, CA: cert}, topology.Denied, "x509"},
-		{"verified, another authority", TLS{Mode: TLSVerify, CA: other, ServerName: "db.example"}, topology.Denied, "x509"},
+		{"off", session.TLS{Mode: session.TLSOff}, topology.Denied, "Access denied"},
+		{"preferred", session.TLS{Mode: session.TLSPreferred}, topology.Answered, ""},
+		{"required", session.TLS{Mode: session.TLSRequired}, topology.Answered, ""},
+		{"verified", session.TLS{Mode: session.TLSVerify, CA: cert, ServerName: "db.example"}, topology.Answered, ""},
+		{"verified, another name", session.TLS{Mode: session.TLSVerify, CA: cert}, topology.Denied, "x509"},
+		{"verified, another authority", session.TLS{Mode: session.TLSVerify, CA: other, ServerName: "db.example"}, topology.Denied, "x509"},
 	} {
 		cfg := testConfig()
 		cfg.TLS = c.tls
@@ -75,7 +76,7 @@ func TestTLS(t *testing.T) {
 		}
 	}
 	cfg := testConfig()
-	cfg.TLS.Mode = TLSRequired
+	cfg.TLS.Mode = session.TLSRequired
 	p, broke := prober(t, addr(s), cfg)
 	probeWithin(t, p, testLimit)
 	must(t, s.Freeze())
@@ -98,7 +99,8 @@ func TestTLSWithAServerWithoutTLS(t *testing.T) {
 		opts.ExtraArgs = []string{"--tls-version="}
 	}
 	s := alone(t, opts)
-	for mode, want := range map[string]topology.Reach{TLSPreferred: topology.Answered, TLSRequired: topology.Denied} {
+	for mode, want := range map[string]topology.Reach{session.TLSPreferred: topology.Answered,
+		session.TLSRequired: topology.Denied} {
 		cfg := testConfig()
 		cfg.TLS.Mode = mode
 		p, _ := prober(t, addr(s), cfg)
@@ -121,7 +123,7 @@ func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
 	step := model.Step{Kind: model.Repoint, Target: addr(old), Source: addr(next)}
 
 	cfg := testConfig()
-	cfg.ReplicationTLS, cfg.ReplicationTLSFiles = TLSVerify, ReplicationTLSFiles{CA: cert, Cert: cert, Key: key}
+	cfg.ReplicationTLS, cfg.ReplicationTLSFiles = session.TLSVerify, session.ReplicationTLSFiles{CA: cert, Cert: cert, Key: key}
 	twice(t, servers(t, cfg), step)
 	row, err := old.Row(testContext(t), in(old, "SHOW ALL SLAVES STATUS", "SHOW REPLICA STATUS"))
 	must(t, err)
@@ -142,7 +144,7 @@ func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
 	must(t, servers(t, cfg).Do(testContext(t), model.Step{Kind: model.Detach, Target: addr(old)}))
 	must(t, old.Kill()) // RESET SLAVE ALL of MariaDB keeps the file names until a restart
 	must(t, old.Start(testContext(t)))
-	cfg.ReplicationTLS, cfg.ReplicationTLSFiles = "on", ReplicationTLSFiles{CA: cert}
+	cfg.ReplicationTLS, cfg.ReplicationTLSFiles = "on", session.ReplicationTLSFiles{CA: cert}
 	step.Wait = actLimit
 	// The step succeeds if the handshake still runs at the end of its wait.
 	t.Logf("without a certificate: %v", servers(t, withShortTimeouts(cfg)).Do(testContext(t), step))
@@ -154,21 +156,23 @@ func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
 
 func TestInvalidTLSSettingsAreRejected(t *testing.T) {
 	for _, c := range []struct {
-		change func(*Config)
+		change func(*session.Config)
 		says   string
 	}{
-		{func(*Config) {}, ""},
-		{func(c *Config) { c.TLS.Mode = "maybe" }, "off, preferred, required or verify"},
-		{func(c *Config) { c.ReplicationTLS = TLSVerify }, "ca is not set"},
-		{func(c *Config) { c.ReplicationTLS, c.ReplicationTLSFiles.Cert = "on", "/cert.pem" }, "cert and key must be set together"},
-		{func(c *Config) { c.ReplicationTLSFiles.CA = "/ca.pem" }, "on or verify"},
-		{func(c *Config) { c.ReplicationTLS, c.ReplicationTLSFiles.CA = TLSVerify, "/ca.pem" }, ""},
-		{func(c *Config) { c.TLS = TLS{Mode: TLSRequired, Cert: "/nonexistent", Key: "/nonexistent"} }, "cannot load the client certificate and key"},
+		{func(*session.Config) {}, ""},
+		{func(c *session.Config) { c.TLS.Mode = "maybe" }, "off, preferred, required or verify"},
+		{func(c *session.Config) { c.ReplicationTLS = session.TLSVerify }, "ca is not set"},
+		{func(c *session.Config) { c.ReplicationTLS, c.ReplicationTLSFiles.Cert = "on", "/cert.pem" }, "cert and key must be set together"},
+		{func(c *session.Config) { c.ReplicationTLSFiles.CA = "/ca.pem" }, "on or verify"},
+		{func(c *session.Config) { c.ReplicationTLS, c.ReplicationTLSFiles.CA = session.TLSVerify, "/ca.pem" }, ""},
+		{func(c *session.Config) {
+			c.TLS = session.TLS{Mode: session.TLSRequired, Cert: "/nonexistent", Key: "/nonexistent"}
+		}, "cannot load the client certificate and key"},
 	} {
 		cfg := testConfig()
 		c.change(&cfg)
 		_, _, err := cfg.TLS.For("db1:3306")
-		err = cmp.Or(err, CheckReplicationTLS(cfg.ReplicationTLS, cfg.ReplicationTLSFiles))
+		err = cmp.Or(err, session.CheckReplicationTLS(cfg.ReplicationTLS, cfg.ReplicationTLSFiles))
 		if (err == nil) != (c.says == "") || (err != nil && !strings.Contains(err.Error(), c.says)) {
 			t.Errorf("%v, want %q", err, c.says)
 		}

@@ -25,7 +25,7 @@ func (a *actor) hasOtherTimes(r *dialect.Reading, c *dialect.Channel) bool {
 // stopped, so setTimes waits until everything is applied. If both are stopped already, the next
 // start deletes the relay log anyway; see [dialect.Dialect.KeepRelayLog].
 func (a *actor) setTimes(ctx context.Context, name string) error {
-	d := a.session.dialect
+	d := a.session.Dialect
 	r, err := a.read(ctx)
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func (a *actor) runApplier(ctx context.Context, c *dialect.Channel) error {
 	if c.SQL == topology.ThreadYes {
 		return nil
 	}
-	if err := a.do(ctx, a.session.dialect.StartApplier(c.Channel)); err != nil {
+	if err := a.do(ctx, a.session.Dialect.StartApplier(c.Channel)); err != nil {
 		return err
 	}
 	r, err := a.read(ctx)
@@ -88,5 +88,5 @@ func (a *actor) emptyRelayLog(ctx context.Context, r *dialect.Reading, c *dialec
 			return a.failed("its SQL thread stopped before applying the entire relay log")
 		}
 	}
-	return a.do(ctx, a.session.dialect.Stop(name))
+	return a.do(ctx, a.session.Dialect.Stop(name))
 }

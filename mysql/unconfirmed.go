@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -32,14 +33,14 @@ const snapshotPosition = "SHOW GLOBAL STATUS LIKE 'Binlog\\_snapshot\\_%'"
 const proofLimit = time.Second
 
 // readConfirmed reads a.confirmed, unless that was tried. After an error, the session is unusable.
-func (a *actor) readConfirmed(ctx context.Context, s *session) error {
+func (a *actor) readConfirmed(ctx context.Context, s *session.Session) error {
 	if a.confirmed.wasRead || a.limits.NeedsEvidence {
 		return nil
 	}
 	a.confirmed.wasRead = true
 	ctx, cancel := context.WithTimeout(ctx, a.allow(proofLimit))
 	defer cancel()
-	r, err := s.read(ctx)
+	r, err := s.Read(ctx)
 	if err != nil || !r.State.SemiSync.WaitsWithoutLimit() || r.State.SemiSync.WaitPoint != "AFTER_SYNC" {
 		return err
 	}

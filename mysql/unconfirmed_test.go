@@ -66,13 +66,15 @@ func (p *isolated) confirmAlone(count int) gtid.Set {
 func (p *isolated) extra() gtid.Set { return look(p.t, p.Server).Executed.Subtract(p.shared) }
 
 func (p *isolated) fence() (unconfirmed gtid.Set) {
-	must(p.t, servers(p.t, testConfig()).Do(testContext(p.t), model.Step{Kind: model.SetReadOnly, Target: addr(p.Server),
-		Announce: func(c model.Change) error {
+	must(p.t, servers(p.t, testConfig()).Do(testContext(p.t), model.Step{
+		Kind: model.SetReadOnly, Target: addr(p.Server),
+		Execution: model.Execution{Announce: func(c model.Change) error {
 			if c.Unconfirmed != nil {
 				unconfirmed = *c.Unconfirmed
 			}
 			return nil
-		}}))
+		}},
+	}))
 	return unconfirmed
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -46,12 +47,12 @@ func (s *Servers) ReadUpstream(ctx context.Context, addr topology.Addr) (readOnl
 // CloseUpstreamSessions closes the sessions of ReadUpstream, except those of some servers.
 func (s *Servers) CloseUpstreamSessions(except ...topology.Addr) { s.upstream.close(except...) }
 
-func (s *Servers) dialUpstream(ctx context.Context, addr topology.Addr) (*session, error) {
-	cfg, err := s.cfg.current().upstreamAt(addr)
+func (s *Servers) dialUpstream(ctx context.Context, addr topology.Addr) (*session.Session, error) {
+	cfg, err := upstreamAt(s.cfg.Current(), addr)
 	if err != nil {
 		return nil, err
 	}
-	options, err := cfg.login(addr)
+	options, err := cfg.LoginOptions(addr)
 	if err != nil {
 		return nil, err
 	}
@@ -59,15 +60,15 @@ func (s *Servers) dialUpstream(ctx context.Context, addr topology.Addr) (*sessio
 	if err != nil {
 		return nil, err
 	}
-	return &session{Conn: c, addr: addr, user: cfg.User, opened: time.Now()}, nil
+	return &session.Session{Conn: c, Addr: addr, User: cfg.User, Opened: time.Now()}, nil
 }
 
 // upstreamAt returns the settings for a server of the upstream, if that may get the password.
-func (c *Config) upstreamAt(addr topology.Addr) (*Config, error) {
+func upstreamAt(c *session.Config, addr topology.Addr) (*session.Config, error) {
 	switch {
 	case c.Upstream == nil || c.Upstream.User == "":
 		return nil, errors.New("no replication account is configured for the upstream")
-	case !c.Upstream.lists(addr):
+	case !c.Upstream.IsListed(addr):
 		return nil, fmt.Errorf("this node's configuration file does not list %s as an upstream; add it there, and run "+
 			"`remora config reload`", addr)
 	}
@@ -102,7 +103,7 @@ func (a *actor) removeUpstream(ctx context.Context, r *dialect.Reading) error {
 		if err := a.announceStop(&c); err != nil {
 			return err
 		}
-		a.queue(a.session.dialect.Stop(c.Channel), a.session.dialect.ResetChannel(c.Channel))
+		a.queue(a.session.Dialect.Stop(c.Channel), a.session.Dialect.ResetChannel(c.Channel))
 	}
 	if len(channels) == 0 {
 		return nil
@@ -131,7 +132,7 @@ func (a *actor) stopUpstream(ctx context.Context, _ model.Step) error {
 		return err
 	}
 	for _, c := range a.upstreamChannels(r) {
-		a.queue(a.session.dialect.StopReceiver(c.Channel))
+		a.queue(a.session.Dialect.StopReceiver(c.Channel))
 	}
 	return a.do(ctx)
 }
@@ -139,7 +140,7 @@ func (a *actor) stopUpstream(ctx context.Context, _ model.Step) error {
 // setUpstream replaces the channels from the upstream by one that is not started. The server
 // continues after the transactions that it has executed, and acknowledges none to the source.
 func (a *actor) setUpstream(ctx context.Context, r *dialect.Reading, source topology.Addr) error {
-	d := a.session.dialect
+	d := a.session.Dialect
 	if err := a.removeUpstream(ctx, r); err != nil {
 		return err
 	}
@@ -163,9 +164,9 @@ func (a *actor) setUpstream(ctx context.Context, r *dialect.Reading, source topo
 		a.queue(off)
 	}
 	p := dialect.SourceOptions{Channel: topology.UpstreamChannel, Source: source, HeartbeatPeriod: a.cfg.HeartbeatPeriod.D(),
-		Retry: a.cfg.ConnectRetry.D(), TLS: a.cfg.channelTLS()}
+		Retry: a.cfg.ConnectRetry.D(), TLS: a.cfg.ChannelTLS()}
 	p.RequestKey = !p.TLS.On
-	if account, err := a.cfg.upstreamAt(source); err == nil && a.mayReceivePasswords() {
+	if account, err := upstreamAt(a.cfg, source); err == nil && a.mayReceivePasswords() {
 		p.User, p.Password = account.User, account.Password
 	}
 	return a.do(ctx, d.SetSource(p))
@@ -181,7 +182,7 @@ func (a *actor) becomeTop(ctx context.Context, r *dialect.Reading, step model.St
 	if len(a.upstreamChannels(r)) > 0 {
 		return a.do(ctx, semiSync)
 	}
-	if err := a.removeSources(ctx, r, a.queueIdleStop, a.session.dialect.SetReadOnly(true)); err != nil {
+	if err := a.removeSources(ctx, r, a.queueIdleStop, a.session.Dialect.SetReadOnly(true)); err != nil {
 		return err
 	}
 	if err := a.restoreSettings(ctx, semiSync); err != nil {
@@ -196,7 +197,7 @@ func (a *actor) becomeTop(ctx context.Context, r *dialect.Reading, step model.St
 
 // refuseWeakerChannel returns an error if a person's channel has a protection that Remora's lacks.
 func (a *actor) refuseWeakerChannel(ctx context.Context, r *dialect.Reading, target topology.Addr) error {
-	own := a.cfg.channelTLS()
+	own := a.cfg.ChannelTLS()
 	for _, c := range a.upstreamChannels(r) {
 		if c.Channel == topology.UpstreamChannel {
 			continue
@@ -216,7 +217,7 @@ func (a *actor) followUpstream(ctx context.Context, step model.Step) error {
 	if err != nil {
 		return err
 	}
-	if _, err := a.cfg.upstreamAt(step.Source); err != nil {
+	if _, err := upstreamAt(a.cfg, step.Source); err != nil {
 		return a.failed("%w", err)
 	}
 	if !a.mayReceivePasswords() {
@@ -228,7 +229,7 @@ func (a *actor) followUpstream(ctx context.Context, step model.Step) error {
 	if err := a.setUpstream(ctx, r, step.Source); err != nil {
 		return err
 	}
-	if err := a.do(ctx, a.session.dialect.Start(topology.UpstreamChannel)); err != nil {
+	if err := a.do(ctx, a.session.Dialect.Start(topology.UpstreamChannel)); err != nil {
 		return err
 	}
 	for deadline := time.Now().Add(connectTimeout); ; async.Sleep(ctx, pollMost) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -20,15 +21,15 @@ func TestTheErrorOfTheFirstFailedWorkerIsReported(t *testing.T) {
 		src := look(t, replica).Source()
 		return src.SQL == topology.ThreadNo, src.SQLError
 	})
-	s, err := dial(testContext(t), addr(replica), testConfig().Complete())
+	s, err := session.Dial(testContext(t), addr(replica), testConfig().Complete())
 	must(t, err)
 	defer s.Close()
-	r, err := s.read(testContext(t))
+	r, err := s.Read(testContext(t))
 	must(t, err)
 	const stoppedBefore = 3030 // another worker failed before
 	r.Channels[0].SQLErrno = stoppedBefore
 	r.State.Sources[0].SQLErrno = stoppedBefore
-	s.showFirstWorkerError(testContext(t), r)
+	s.ShowFirstWorkerError(testContext(t), r)
 	if c, src := r.Channels[0].SQLErrno, r.State.Source().SQLErrno; c != 1062 || src != 1062 {
 		t.Errorf("errors %d and %d: %s", c, src, r.State.Source().SQLError)
 	}

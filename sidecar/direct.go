@@ -18,6 +18,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/mysql/probe"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -33,8 +35,8 @@ const directTimeout = 3 * time.Second
 type Direct struct {
 	cfg     *config.Config
 	specs   *ledger.Specs
-	servers map[string]*mysql.Config // by the name of the account
-	admin   *proxysql.Admin          // nil on a witness
+	servers map[string]*session.Config // by the name of the account
+	admin   *proxysql.Admin            // nil on a witness
 	store   proxy.Store
 	// StoreError is the reason why the routes in data_dir are unknown; nil if they were read.
 	StoreError error
@@ -49,19 +51,19 @@ func NewConfirmer(cfg *config.Config) (*lease.Confirmer, error) {
 	return lease.NewConfirmer(func(cluster string, a topology.Addr) lease.Prober {
 		// The accounts and the passwords may have changed. The files are read in the background, because
 		// the disk may hang.
-		found := make(chan *mysql.Config, 1)
+		found := make(chan *session.Config, 1)
 		async.Abandonable(context.Background(), cfg.Lease.FenceTime.D()/2, func() { found <- currentLogin(cfg, cluster) })
 		current := servers
 		if len(found) > 0 {
 			current = cmp.Or(<-found, servers)
 		}
-		return mysql.NewProber(a, current, cfg.Node, nil)
+		return probe.New(a, current, cfg.Node, nil)
 	}), nil
 }
 
 // currentLogin returns the account with which the sidecar reads the servers of a cluster now; nil
 // if that is unknown.
-func currentLogin(cfg *config.Config, cluster string) *mysql.Config {
+func currentLogin(cfg *config.Config, cluster string) *session.Config {
 	if last, err := config.ParseLastValid(cfg.File); err == nil {
 		cfg = &last
 	}
@@ -78,7 +80,7 @@ func knownSpecs(cfg *config.Config) *ledger.Specs {
 }
 
 // readingConfig does not read the replication password, which only a leader needs.
-func readingConfig(cfg *config.Config, account string) (*mysql.Config, error) {
+func readingConfig(cfg *config.Config, account string) (*session.Config, error) {
 	own := cfg.MySQL.For(account)
 	own.ReplicationPassword = config.Secret{}
 	return own.Adapter(cfg.Policy.Detection, cfg.Lists)
@@ -86,7 +88,7 @@ func readingConfig(cfg *config.Config, account string) (*mysql.Config, error) {
 
 // NewDirect reads the passwords and the stored routes. It connects to nothing yet.
 func NewDirect(cfg *config.Config) (*Direct, error) {
-	d := &Direct{cfg: cfg, specs: knownSpecs(cfg), servers: map[string]*mysql.Config{}}
+	d := &Direct{cfg: cfg, specs: knownSpecs(cfg), servers: map[string]*session.Config{}}
 	for _, spec := range d.specs.Clusters {
 		if d.servers[spec.Account] != nil {
 			continue
@@ -164,7 +166,7 @@ func (d *Direct) probeAll(ctx context.Context, cluster string, next []topology.A
 			reading.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, directTimeout)
 				defer cancel()
-				found[n] = mysql.ReadOnce(ctx, a, d.servers[d.specs.Clusters[cluster].Account], d.cfg.Node)
+				found[n] = probe.ReadOnce(ctx, a, d.servers[d.specs.Clusters[cluster].Account], d.cfg.Node)
 			})
 		}
 		reading.Wait()
@@ -211,12 +213,12 @@ func (d *Direct) Status(ctx context.Context, clusters []string) api.Status {
 		cs.Next = model.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
 		cs.Message, cs.Availability = s.Cluster+": "+cs.Writes.String(), model.AvailabilityOf(s.Cluster, cs.Writes, "",
 			nil)
-		for _, i := range s.Servers {
-			is := serverStatus(i, topology.Route{Writer: cs.Primary}, s.TakenAt)
-			if src := i.State.Source(); src != nil {
+		for _, server := range s.Servers {
+			is := serverStatus(server, topology.Route{Writer: cs.Primary}, s.TakenAt)
+			if src := server.State.Source(); src != nil {
 				is.Lag = src.Lag
 			}
-			is.ServesReads = s.Route.Serves(i.Addr)
+			is.ServesReads = s.Route.Serves(server.Addr)
 			cs.Servers = append(cs.Servers, is)
 		}
 		st.Clusters, answers = append(st.Clusters, cs), append(answers, &cs.Availability)
@@ -240,8 +242,8 @@ func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Rep
 		route.Writer, _ = kind.DirectWrites(assess.Of(&c))
 		facts := e.expected(route)
 		facts.Observed = route.Mode == topology.Observed || (route.Epoch == 0 && spec.Mode == config.Observe)
-		for _, i := range c.Snapshot.Servers {
-			facts.Servers = append(facts.Servers, doctor.Server{Addr: i.Addr})
+		for _, s := range c.Snapshot.Servers {
+			facts.Servers = append(facts.Servers, doctor.Server{Addr: s.Addr})
 		}
 		f.Clusters, adapters[route.Cluster] = append(f.Clusters, facts), leader.Adapters{Examiner: servers}
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
-	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -119,8 +119,8 @@ func (e *examiner) expected(route topology.Route) doctor.Cluster {
 	return doctor.Cluster{
 		Name: route.Cluster, Writer: route.Writer, Epoch: route.Epoch, WriterGroup: cfg.Hostgroups.Writer,
 		ReaderGroup: cfg.Hostgroups.Reader, Policy: cfg.Policy, Want: doctor.Want{
-			ConnectRetry: mysql.DefaultConfig().ConnectRetry, ReplicationUser: own.ReplicationUser,
-			ReplicationTLS: own.ReplicationTLS != mysql.TLSOff, Verify: own.ReplicationTLS == mysql.TLSVerify,
+			ConnectRetry: session.DefaultConfig().ConnectRetry, ReplicationUser: own.ReplicationUser,
+			ReplicationTLS: own.ReplicationTLS != session.TLSOff, Verify: own.ReplicationTLS == session.TLSVerify,
 			Files: doctor.ChannelFiles(own.ReplicationTLSFiles), TLS: own.TLS.Mode, Sidecars: len(e.nodes()),
 			Events: own.EnableEvents,
 		},

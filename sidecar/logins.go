@@ -13,7 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
@@ -23,18 +23,19 @@ import (
 type logins struct {
 	specs    func() *ledger.Specs
 	current  atomic.Pointer[passwords]
-	clusters sync.Map // a *mysql.Config for each cluster
+	clusters sync.Map // a *session.Config for each cluster
 }
 
 // passwords are the passwords in one version of the file.
 type passwords struct {
 	proxyUser, proxy, agentToken string
-	accounts                     map[string]*mysql.Config // by name; "": the default
+	accounts                     map[string]*session.Config // by name; "": the default
 	// digests identify the replication account of each name, and `all` identifies them together.
 	digests       map[string]string
 	all           string
 	listsUpstream func(cluster, account string, a topology.Addr) bool
-	// adapters contains a *mysql.Config for each adapterKey. Thousands of clusters share few of them.
+	// adapters contains a *session.Config for each adapterKey. Thousands of clusters share few of
+	// them.
 	adapters sync.Map
 }
 
@@ -45,7 +46,7 @@ type adapterKey struct {
 }
 
 func readPasswords(cfg *config.Config) (p *passwords, err error) {
-	p = &passwords{proxyUser: cfg.ProxySQL.User, accounts: map[string]*mysql.Config{}, digests: map[string]string{},
+	p = &passwords{proxyUser: cfg.ProxySQL.User, accounts: map[string]*session.Config{}, digests: map[string]string{},
 		listsUpstream: cfg.ListsUpstream}
 	p.proxy, err = cfg.ProxySQL.Password.Read()
 	if err != nil {
@@ -99,13 +100,13 @@ func (p *passwords) accountOf(spec policy.Cluster) string {
 
 // adapter returns settings for the servers of a cluster that follow each change of its policy, its
 // account and the passwords.
-func (l *logins) adapter(cluster string) *mysql.Config {
-	known, _ := l.clusters.LoadOrStore(cluster, &mysql.Config{Budget: &mysql.Budget{}, Results: &mysql.Results{},
-		Latest: func() *mysql.Config { return l.current.Load().adapter(cluster, l.specs().Clusters[cluster]) }})
-	return known.(*mysql.Config)
+func (l *logins) adapter(cluster string) *session.Config {
+	known, _ := l.clusters.LoadOrStore(cluster, &session.Config{Budget: &session.Budget{}, Results: &session.Results{},
+		Latest: func() *session.Config { return l.current.Load().adapter(cluster, l.specs().Clusters[cluster]) }})
+	return known.(*session.Config)
 }
 
-func (p *passwords) adapter(cluster string, spec policy.Cluster) *mysql.Config {
+func (p *passwords) adapter(cluster string, spec policy.Cluster) *session.Config {
 	key := adapterKey{account: p.accountOf(spec), upstream: spec.Upstream.Account, Detection: spec.Policy.Detection}
 	if spec.Upstream.IsSet() {
 		key.cluster = cluster
@@ -121,7 +122,7 @@ func (p *passwords) adapter(cluster string, spec policy.Cluster) *mysql.Config {
 		}
 		known, _ = p.adapters.LoadOrStore(key, own.Complete())
 	}
-	return known.(*mysql.Config)
+	return known.(*session.Config)
 }
 
 // digests implements [leader.Ports.Passwords].

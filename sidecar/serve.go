@@ -20,6 +20,7 @@ import (
 	"github.com/remora-ha/remora/internal/dial"
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/mysql/probe"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -218,7 +219,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 		ports.Disk = diskFile{dir: cfg.DataDir, hasRaft: !cfg.IsAgent()}
 	}
 	ports.Prober = func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober {
-		return mysql.NewProber(addr, passwords.adapter(cluster), cfg.Node, onBreak).WatchEvents()
+		return probe.New(addr, passwords.adapter(cluster), cfg.Node, onBreak).WatchEvents()
 	}
 	if cfg.Self().Witness {
 		return nil
@@ -253,7 +254,7 @@ func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll fu
 	ports.Commands, ports.Passwords = hooks.Runner{}, passwords.digests
 	ports.LacksDNS = func(a topology.Addr) bool { return dial.LacksDNS(a.Host()) }
 	ports.ReadSeed = func(ctx context.Context, spec policy.Cluster, a topology.Addr) topology.View {
-		prober := mysql.NewProber(a, passwords.current.Load().adapter("", spec), "", nil)
+		prober := probe.New(a, passwords.current.Load().adapter("", spec), "", nil)
 		defer prober.Close()
 		return prober.Probe(ctx)
 	}

@@ -112,7 +112,7 @@ func (s *Sidecar) build() {
 		specs: s.Specs, nodes: s.voters, nodeClient: s.nodeClient,
 		examineNode: s.ExamineNode, reports: make(chan struct{}, maxReports),
 	}
-	s.tests = &preflight.Tests{
+	s.tests = preflight.New(preflight.Dependencies{
 		Tester:   func(cluster string) preflight.Tester { return s.ports.Adapters(cluster).Tester },
 		Examiner: s.ports.ProxyExaminer, Observer: s.observer,
 		Ledger: s.ports.Consensus, IsLeader: func() bool { return s.leading() != nil },
@@ -121,7 +121,7 @@ func (s *Sidecar) build() {
 				t.Evidence.Changed.Notify(cluster)
 			}
 		},
-	}
+	})
 	s.rendering = &publish.Renderers{Config: &s.cfg, Ledger: s.ports.Consensus, Lease: s.lease, LedgerChanged: &s.agreed,
 		Specs: s.storedSpecs, List: s.ports.Renderers, Log: s.log}
 	s.sender = &reporting.Sender{

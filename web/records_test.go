@@ -33,20 +33,16 @@ func pastFailover() api.RecoveryRecord {
 	}
 	r := model.Recovery{
 		Intent: model.Intent{
-			ID:      "orders-16",
-			Cluster: "orders",
-			Kind:    model.KindFailover,
-			From:    "db1:3306",
-			To:      "db2:3306",
-			Reason:  "primary db1:3306 is dead: 3 of 3 sidecars cannot connect, no replica receives from it",
-			Code:    "DeadMaster",
-			Evidence: []string{
-				"node1, node2, node3: connection refused, 3 times each",
-				"db2:3306, db3:3306, db4:3306 receive nothing from db1:3306",
-			},
-			Epoch:        118,
-			At:           at(438),
-			LastWritable: at(0),
+			ID: "orders-16", Cluster: "orders", Kind: model.KindFailover, From: "db1:3306",
+			To:     "db2:3306",
+			Reason: "primary db1:3306 is dead: 3 of 3 sidecars cannot connect, no replica receives from it",
+			Epoch:  118, At: at(438),
+			Failure: model.Failure{Code: "DeadMaster",
+				Evidence: []string{
+					"node1, node2, node3: connection refused, 3 times each",
+					"db2:3306, db3:3306, db4:3306 receive nothing from db1:3306",
+				},
+				LastWritable: at(0)},
 		},
 		Outcome:        model.Succeeded,
 		To:             "db2:3306",

@@ -16,8 +16,10 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
-	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/login"
+	"github.com/remora-ha/remora/mysql/probe"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/proxysql"
 )
 
@@ -63,7 +65,7 @@ type Cluster struct {
 	UsesSemiSync bool `json:"-"`
 
 	source    Source
-	config    mysql.Config
+	config    session.Config
 	keys      []byte // PEM certificates of the trusted servers
 	keysFile  string // has them during the discovery
 	seen      map[topology.Addr]*Server
@@ -86,10 +88,10 @@ func Discover(ctx context.Context, s Source) (c *Cluster, err error) {
 	}
 	_ = keys.Close() // it is empty
 	c = &Cluster{source: s, Proxy: layout, seen: map[topology.Addr]*Server{}, addresses: map[string][]string{},
-		config: mysql.Config{User: s.Login.User, Password: s.Login.Password, TLS: mysql.TLS{Mode: mysql.TLSPreferred}}}
+		config: session.Config{User: s.Login.User, Password: s.Login.Password, TLS: session.TLS{Mode: session.TLSPreferred}}}
 	c.keysFile = keys.Name()
 	if s.CA != "" {
-		c.config.TLS = mysql.TLS{Mode: mysql.TLSVerify, CA: s.CA}
+		c.config.TLS = session.TLS{Mode: session.TLSVerify, CA: s.CA}
 	}
 	if err := c.discover(ctx); err != nil {
 		c.Close()
@@ -239,7 +241,7 @@ func (c *Cluster) read(ctx context.Context, addr topology.Addr) (*Server, error)
 func (c *Cluster) readState(ctx context.Context, s *Server) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	s.state, s.replicaHosts, err = mysql.ReadState(ctx, s.Addr, &c.config)
+	s.state, s.replicaHosts, err = probe.ReadState(ctx, s.Addr, &c.config)
 	return err
 }
 
@@ -250,7 +252,7 @@ var ErrNotTrusted = errors.New("the server's certificate is not trusted")
 func (c *Cluster) trust(ctx context.Context, s *Server) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	cert, err := mysql.Certificate(ctx, s.Addr)
+	cert, err := session.Certificate(ctx, s.Addr)
 	if err != nil {
 		return fmt.Errorf("%w\n"+
 			"without TLS, Remora needs the servers' public keys; see docs/start/empty-servers.md", err)
@@ -304,14 +306,14 @@ func (c *Cluster) inHostgroup(id int) []*Server {
 }
 
 // PrepareAccounts returns an error if the primary already has one of the accounts.
-func (c *Cluster) PrepareAccounts(ctx context.Context, a *mysql.NewAccounts) error {
+func (c *Cluster) PrepareAccounts(ctx context.Context, a *accounts.New) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return a.Prepare(ctx, c.Servers[0].Addr, &c.config)
 }
 
 // CreateAccounts creates the accounts on the primary.
-func (c *Cluster) CreateAccounts(ctx context.Context, a mysql.NewAccounts) error {
+func (c *Cluster) CreateAccounts(ctx context.Context, a accounts.New) error {
 	ctx, cancel := context.WithTimeout(ctx, 4*timeout)
 	defer cancel()
 	return a.Create(ctx, c.Servers[0].Addr, &c.config)

@@ -20,7 +20,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/internal/xslices"
-	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/login"
 	"github.com/remora-ha/remora/sidecar/config"
 )
@@ -54,14 +54,14 @@ type Fleet struct {
 	Nodes      []config.Node // the first one is this host
 	Cluster    string
 	Hostgroups topology.Hostgroups
-	Accounts   mysql.NewAccounts
+	Accounts   accounts.New
 }
 
 // Accounts returns Remora's accounts for the cluster, with new passwords.
-func (c *Cluster) Accounts(name, host string) mysql.NewAccounts {
+func (c *Cluster) Accounts(name, host string) accounts.New {
 	// The suffix satisfies password policies. A replication password has at most 32 characters.
 	password := func() string { return rand.Text() + "a-7" }
-	return mysql.NewAccounts{User: name, Password: password(), ReplicationUser: name + "_repl",
+	return accounts.New{User: name, Password: password(), ReplicationUser: name + "_repl",
 		ReplicationPassword: password(), Host: host,
 		Servers: xslices.Map(c.Servers, func(s *Server) *topology.State { return s.state })}
 }

@@ -11,7 +11,7 @@ import (
 
 // HasPendingStatement reports whether a statement of Remora may have started replication on a
 // server since its last reading, or may still do so.
-func (c *Cluster) HasPendingStatement(i *Server) bool { return !c.isSettledAt(i.Addr, i.ReadAt) }
+func (c *Cluster) HasPendingStatement(s *Server) bool { return !c.isSettledAt(s.Addr, s.ReadAt) }
 
 // LastRecoveryEnd returns the end of the last recovery; zero if the only known time is from a wrong
 // clock.
@@ -41,15 +41,13 @@ func (c *Cluster) RecoveryStart() time.Time {
 	return c.Intent.At
 }
 
-// LastTry returns the attempts of a step within [policy.RepairWindow]; nil if there were
-// none.
-func (c *Cluster) LastTry(step model.Step) *model.RepairAttempt {
-	for i := range c.RepairAttempts {
-		if t := &c.RepairAttempts[i]; t.AppliesTo(step) && c.Snapshot.TakenAt.Sub(t.First) < policy.RepairWindow {
-			return t
-		}
+// LastTry returns the attempts at a repair within [policy.RepairWindow]; nil if there were none.
+func (c *Cluster) LastTry(step model.Step) *model.Attempt {
+	t := c.Attempts.Find(model.OwnerRepair, step)
+	if c.Snapshot.TakenAt.Sub(t.First) >= policy.RepairWindow {
+		return nil
 	}
-	return nil
+	return &t
 }
 
 // isSettledAt reports whether no statement of Remora can start replication on a server after a
@@ -98,7 +96,7 @@ func (c *Cluster) IsMoving(a topology.Addr) bool {
 
 // FailedPromotion is the last attempt of the open intent to promote a server, if it failed;
 // otherwise nil.
-func (c *Cluster) FailedPromotion(a topology.Addr) *model.RepairAttempt {
+func (c *Cluster) FailedPromotion(a topology.Addr) *model.Attempt {
 	if c.Intent == nil {
 		return nil
 	}
@@ -110,25 +108,25 @@ func (c *Cluster) FailedPromotion(a topology.Addr) *model.RepairAttempt {
 
 // AwaitsRejoin reports whether a former primary has returned without a source, and only the lack of
 // a primary keeps Remora from making it a replica. So a failover can count on its acknowledgements.
-func (c *Cluster) AwaitsRejoin(i *Server) bool {
-	h := i.Record.PrimaryChange
-	wasReplaced := h != nil && h.From == i.Addr && i.Addr != c.PrimaryAddr
-	hasReturnedReadOnly := i.Fresh() && !i.IsReplica() && i.RefusesChanges()
+func (c *Cluster) AwaitsRejoin(s *Server) bool {
+	h := s.Record.PrimaryChange
+	wasReplaced := h != nil && h.From == s.Addr && s.Addr != c.PrimaryAddr
+	hasReturnedReadOnly := s.Fresh() && !s.IsReplica() && s.IsFullyReadOnly()
 	if !wasReplaced || !hasReturnedReadOnly {
 		return false
 	}
 	if !c.UsesGTID || c.Policy.Rejoin == policy.RejoinManual {
 		return false
 	}
-	isLeftToOperator := c.Downtime(i.Addr) != nil || !i.MayBeMoved() || i.Record.Manual != (model.ManualState{})
+	isLeftToOperator := c.Downtime(s.Addr) != nil || !s.MayBeMoved() || s.Record.Manual != (model.ManualState{})
 	if isLeftToOperator {
 		return false
 	}
-	mayDiffer := i.IsTainted() || i.Record.WasUnsynced || c.RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil
-	if mayDiffer || !i.Errant.Empty() {
+	mayDiffer := s.IsTainted() || s.Record.WasUnsynced || c.RowsMayDiffer(s.Addr, c.PrimaryAddr) != nil
+	if mayDiffer || !s.Errant.Empty() {
 		return false
 	}
-	return len(c.ProxiesStillWritingTo(i)) == 0
+	return len(c.ProxiesStillWritingTo(s)) == 0
 }
 
 // LeftBehind reports whether a replica has its source only because a recovery ended before it had
@@ -160,7 +158,7 @@ func (c *Cluster) IsDraining() bool {
 func (c *Cluster) MissingReplicas(primary topology.Addr) []topology.Addr {
 	var left []topology.Addr
 	for _, a := range c.Intent.Replicas {
-		if i := c.Server(a); a != primary && (!i.Fresh() || i.ChannelTo(primary) == nil) {
+		if s := c.Server(a); a != primary && (!s.Fresh() || s.ChannelTo(primary) == nil) {
 			left = append(left, a)
 		}
 	}

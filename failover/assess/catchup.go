@@ -70,7 +70,7 @@ func timeFor(amount uint64, perSecond float64) time.Duration {
 }
 
 // IsRelaxed reports whether the server may not sync its commits because of Remora. It accepts nil.
-func (s *Server) IsRelaxed() bool { return s != nil && s.Record.Relaxed.IsSet() }
+func (s *Server) IsRelaxed() bool { return s != nil && s.Record.Undo.Has(model.RelaxedSyncing) }
 
 // HasRestartedWhileRelaxed reports whether the server has restarted while Remora had turned its
 // syncing off. Its tables and its binary log may then each lack other commits.
@@ -82,7 +82,7 @@ func (s *Server) HasRestartedWhileRelaxed() bool {
 // mayHaveLostRelaxedCommits reports whether a restart may have lost what the server applied while
 // it was relaxed. InnoDB's relaxed setting keeps commits in the memory of the process.
 func (s *Server) mayHaveLostRelaxedCommits() bool {
-	relaxed := s.Record.Relaxed
+	relaxed := s.Record.Undo.Earlier(model.RelaxedSyncing).Syncing
 	if !s.RestartedSince(relaxed.BootID) {
 		return false
 	}
@@ -95,7 +95,7 @@ func (c *Cluster) MayRelax(s *Server) bool { return len(c.SpareCopies(s)) > 0 }
 
 // SpareCopies returns the servers because of which [Cluster.MayRelax] is true.
 func (c *Cluster) SpareCopies(s *Server) []*Server {
-	isPlainReplica := s.Fresh() && s.IsReplica() && !s.TakesChanges() && !s.IsLeftAlone()
+	isPlainReplica := s.Fresh() && s.IsReplica() && !s.IsWritableOrTop() && !s.IsLeftAlone()
 	if !isPlainReplica || !c.UsesGTID || s.HasRestartedWhileRelaxed() {
 		return nil
 	}

@@ -78,8 +78,8 @@ func (c *Cluster) ReplicasOf(a topology.Addr) []*Server {
 // Under lists the servers that replicate from a, directly or through others, by their last
 // reading.
 func (c *Cluster) Under(a topology.Addr) []*Server {
-	return xslices.Filter(c.Servers, func(i *Server) bool {
-		return i.Addr != a && i.Addr != c.PrimaryAddr && i.IsReplica() && c.ReplicatesFrom(i.Addr, a)
+	return xslices.Filter(c.Servers, func(s *Server) bool {
+		return s.Addr != a && s.Addr != c.PrimaryAddr && s.IsReplica() && c.ReplicatesFrom(s.Addr, a)
 	})
 }
 
@@ -96,8 +96,8 @@ func (c *Cluster) Receivers(source topology.Addr) []*Server {
 // can, and no replica still receives from it. So a frozen server is dead once its replicas receive
 // no heartbeats. A server that only the sidecars cannot reach is not dead.
 func (c *Cluster) IsDead(a topology.Addr) bool {
-	i := c.Server(a)
-	return i != nil && i.Reach == topology.Down && len(c.Receivers(a)) == 0
+	s := c.Server(a)
+	return s != nil && s.Reach == topology.Down && len(c.Receivers(a)) == 0
 }
 
 // Downtime is the current downtime of a server; nil without one.
@@ -145,10 +145,10 @@ func Of(input *model.Input) *Cluster {
 	c := &Cluster{Input: &sorted, Site: *cmp.Or(input.Site, &model.Site{}), snapshot: sorted.Snapshot,
 		taints: input.Records.Taints()}
 	c.snapshot.Servers = make([]topology.Server, 0, len(sorted.Snapshot.Servers))
-	for n, i := range sorted.Snapshot.Servers {
-		isTwice := n > 0 && sorted.Snapshot.Servers[n-1].Addr == i.Addr // only possible in an edited snapshot
-		if !isTwice && !c.Policy.Server(i.Addr).Ignore && !c.isOfOtherSite(i.State) {
-			c.snapshot.Servers = append(c.snapshot.Servers, i)
+	for n, server := range sorted.Snapshot.Servers {
+		isTwice := n > 0 && sorted.Snapshot.Servers[n-1].Addr == server.Addr // only possible in an edited snapshot
+		if !isTwice && !c.Policy.Server(server.Addr).Ignore && !c.isOfOtherSite(server.State) {
+			c.snapshot.Servers = append(c.snapshot.Servers, server)
 		}
 	}
 	if c.isNewSite() {
@@ -283,7 +283,7 @@ func (c *Cluster) primaryReading() *topology.State {
 // wasTakingChanges reports whether the primary was writable, or was the top server of a standby, in
 // its [Cluster.primaryReading].
 func (c *Cluster) wasTakingChanges() bool {
-	return c.primaryReading() != nil && c.Primary.TakesChanges()
+	return c.primaryReading() != nil && c.Primary.IsWritableOrTop()
 }
 
 // Reach returns whether and how the sidecars reach a server; Unclear for an unknown address.
@@ -321,7 +321,7 @@ func (c *Cluster) Others() []*Server {
 
 // Addresses returns those of all servers, including the ones that the policy ignores.
 func (c *Cluster) Addresses() []topology.Addr {
-	return topology.SortAddrs(xslices.Map(c.Snapshot.Servers, func(i topology.Server) topology.Addr { return i.Addr }))
+	return topology.SortAddrs(xslices.Map(c.Snapshot.Servers, func(s topology.Server) topology.Addr { return s.Addr }))
 }
 
 // LocalTime is a time from the clock of an earlier leader. A time in the future comes from a wrong
@@ -334,8 +334,8 @@ func (c *Cluster) LocalTime(t time.Time) time.Time {
 }
 
 // ModelFor returns another replica for a MySQL server that has no channel; empty if there is none.
-func (c *Cluster) ModelFor(i *Server, source topology.Addr) topology.Addr {
-	if i == nil || i.state == nil || i.IsReplica() || i.state.Flavor != "mysql" {
+func (c *Cluster) ModelFor(s *Server, source topology.Addr) topology.Addr {
+	if s == nil || s.state == nil || s.IsReplica() || s.state.Flavor != "mysql" {
 		return ""
 	}
 	for _, o := range c.Servers {

@@ -13,16 +13,16 @@ import (
 // ExtraOf returns the transactions that a read-only server has and the primary will never get:
 // the errant ones of a replica, or everything beyond the primary for a server that does not
 // follow it. Empty if unknown.
-func (c *Cluster) ExtraOf(i *Server) gtid.Set {
+func (c *Cluster) ExtraOf(s *Server) gtid.Set {
 	switch {
-	case !c.Primary.Fresh() || !i.Fresh():
+	case !c.Primary.Fresh() || !s.Fresh():
 		return gtid.Set{}
-	case i.Addr == c.PrimaryAddr || i.TakesChanges() || i.state.Group != "": // its history still grows
+	case s.Addr == c.PrimaryAddr || s.IsWritableOrTop() || s.state.Group != "": // its history still grows
 		return gtid.Set{}
-	case c.ReplicatesFrom(i.Addr, c.PrimaryAddr):
-		return i.Errant
+	case c.ReplicatesFrom(s.Addr, c.PrimaryAddr):
+		return s.Errant
 	default:
-		return i.Below(c.Primary).Diverged()
+		return s.Below(c.Primary).Diverged()
 	}
 }
 
@@ -126,13 +126,13 @@ func (c *Cluster) LackingErrant(candidate topology.Addr) (list []topology.Addr) 
 	if errant.Empty() || c.Policy.ToleratesErrant() || c.IsHarmless(candidate, errant) {
 		return nil
 	}
-	isPromoted := to.TakesChanges() && !to.IsReplica() // then these can be the writes of clients
+	isPromoted := to.IsWritableOrTop() && !to.IsReplica() // then these can be the writes of clients
 	if isPromoted || !errant.SharesDomain(dropOrigin(to.state.Received(), to)) {
 		return nil
 	}
-	for _, i := range c.Servers {
-		if !i.state.Received().Contains(errant) {
-			list = append(list, i.Addr)
+	for _, s := range c.Servers {
+		if !s.state.Received().Contains(errant) {
+			list = append(list, s.Addr)
 		}
 	}
 	return list
@@ -142,12 +142,12 @@ func (c *Cluster) LackingErrant(candidate topology.Addr) (list []topology.Addr) 
 // and that the replica still has. GTIDs do not show them if strict mode was enabled again after
 // later transactions, or if there is no reading of the primary. An operator may have repaired the
 // rows since, so this justifies neither a refusal nor a discard.
-func (c *Cluster) savedErrant(i *Server) gtid.Set {
-	if i == nil || i.state == nil {
+func (c *Cluster) savedErrant(s *Server) gtid.Set {
+	if s == nil || s.state == nil {
 		return gtid.Set{}
 	}
-	saved := c.savedBetween(i.Addr, c.Snapshot.Route.Began(), c.Snapshot.TakenAt).Intersect(i.state.Executed)
-	return keepOrigin(saved, i).Subtract(c.stateOf(c.PrimaryAddr).Received())
+	saved := c.savedBetween(s.Addr, c.Snapshot.Route.Began(), c.Snapshot.TakenAt).Intersect(s.state.Executed)
+	return keepOrigin(saved, s).Subtract(c.stateOf(c.PrimaryAddr).Received())
 }
 
 // HasHeartbeats reports whether some of the transactions are Remora's own heartbeats.
@@ -157,19 +157,19 @@ func (s Savings) HasHeartbeats() bool {
 
 // PurgedExtra returns the transactions that only a server has, and that its binary logs no
 // longer contain.
-func (c *Cluster) PurgedExtra(i *Server) gtid.Set {
-	if !i.Fresh() {
+func (c *Cluster) PurgedExtra(s *Server) gtid.Set {
+	if !s.Fresh() {
 		return gtid.Set{}
 	}
-	return c.ExtraOf(i).Intersect(c.purged(i))
+	return c.ExtraOf(s).Intersect(c.purged(s))
 }
 
 // Whole extends a set to everything that the same servers may have written. MariaDB reports only
 // the last transaction of each server; without strict mode, earlier ones may have numbers between
 // those of the primary. The binary log shows which numbers exist.
-func (c *Cluster) Whole(i *Server, set gtid.Set) gtid.Set {
-	if i.state.GTIDStrict || !c.Primary.Fresh() {
+func (c *Cluster) Whole(s *Server, set gtid.Set) gtid.Set {
+	if s.state.GTIDStrict || !c.Primary.Fresh() {
 		return set
 	}
-	return i.Received.set.Subtract(c.Primary.Received.set).EntriesSharedWith(set)
+	return s.Received.set.Subtract(c.Primary.Received.set).EntriesSharedWith(set)
 }

@@ -65,29 +65,29 @@ func filterSet(set gtid.Set, keep func(entry string) bool) gtid.Set {
 //
 // Without such a reading, only transactions that the replica itself wrote count, and only if no
 // other server has them. A single replica cannot be compared.
-func (c *Cluster) errant(i *Server) gtid.Set {
-	if i == nil || i.state == nil || i == c.Primary {
+func (c *Cluster) errant(s *Server) gtid.Set {
+	if s == nil || s.state == nil || s == c.Primary {
 		return gtid.Set{}
 	}
-	return i.Record.Errant.Subtract(c.primaryReading().Received()).Union(c.ownTransactions(i))
+	return s.Record.Errant.Subtract(c.primaryReading().Received()).Union(c.ownTransactions(s))
 }
 
 // ownTransactions are the errant transactions that do not claim the origin of the primary.
-func (c *Cluster) ownTransactions(i *Server) gtid.Set {
-	st := i.state
+func (c *Cluster) ownTransactions(s *Server) gtid.Set {
+	st := s.state
 	if ref := c.primaryReading(); ref != nil {
 		return dropOrigin(beyond(st, ref.Executed), c.Primary)
 	}
 	others, compared := gtid.Set{}, false
 	for _, o := range c.Servers {
-		if o != i && o.state != nil {
+		if o != s && o.state != nil {
 			others, compared = others.Union(o.state.Received()), true
 		}
 	}
 	if !compared {
 		return gtid.Set{}
 	}
-	return keepOrigin(beyond(st, others), i)
+	return keepOrigin(beyond(st, others), s)
 }
 
 // claimSettles is by how much a reading of the primary must be later than that of a replica to
@@ -98,55 +98,55 @@ const claimSettles = 3 * time.Second
 // claimOf returns the oldest transactions of a replica that claim to be from the primary, and that
 // no reading of the primary has had since. A primary that has restarted or lost history proves
 // nothing.
-func (c *Cluster) claimOf(i *Server) model.Claim {
+func (c *Cluster) claimOf(s *Server) model.Claim {
 	ref := c.primaryReading()
 	isPrimaryInService := c.Intent == nil && c.Primary.Fresh() && c.wasTakingChanges()
-	if !isPrimaryInService || !i.Fresh() || c.hasIDOfPrimary(i) {
+	if !isPrimaryInService || !s.Fresh() || c.hasIDOfPrimary(s) {
 		return model.Claim{}
 	}
-	set := keepOrigin(i.state.MissingFrom(i.state.Executed, ref.Executed), c.Primary).Subtract(ref.Lost).
-		Subtract(c.Records.Of(i.Addr).Errant)
+	set := keepOrigin(s.state.MissingFrom(s.state.Executed, ref.Executed), c.Primary).Subtract(ref.Lost).
+		Subtract(c.Records.Of(s.Addr).Errant)
 	for _, x := range c.Claims {
 		x.Set = x.Set.Intersect(set)
-		if x.Server == i.Addr && !ref.RestartedSince(x.BootID) && !x.Set.Empty() {
+		if x.Server == s.Addr && !ref.RestartedSince(x.BootID) && !x.Set.Empty() {
 			return x
 		}
 	}
-	return model.Claim{Server: i.Addr, Set: set, Since: i.ReadAt, BootID: ref.BootID(), Uptime: ref.Uptime}
+	return model.Claim{Server: s.Addr, Set: set, Since: s.ReadAt, BootID: ref.BootID(), Uptime: ref.Uptime}
 }
 
 // updateErrant records the transactions of a replica that later readings of the primary lack. They
 // must be recorded, because the primary may use their GTIDs later.
-func (c *Cluster) updateErrant(i *Server, r *model.Record) {
-	if i.Fresh() && !r.Errant.Empty() && !i.state.Executed.Contains(r.Errant) {
-		r.Errant = r.Errant.Intersect(i.state.Executed)
+func (c *Cluster) updateErrant(s *Server, r *model.Record) {
+	if s.Fresh() && !r.Errant.Empty() && !s.state.Executed.Contains(r.Errant) {
+		r.Errant = r.Errant.Intersect(s.state.Executed)
 	}
-	if !slices.ContainsFunc(c.Claims, func(x model.Claim) bool { return x.Server == i.Addr }) {
+	if !slices.ContainsFunc(c.Claims, func(x model.Claim) bool { return x.Server == s.Addr }) {
 		return
 	}
-	x, ref := c.claimOf(i), c.primaryReading()
+	x, ref := c.claimOf(s), c.primaryReading()
 	if x.Set.Empty() || c.Primary.ReadAt.Sub(x.Since) < claimSettles || (ref.Uptime-x.Uptime).D() < claimSettles {
 		return
 	}
 	if ref.Flavor == "mysql" && (ref.SemiSync.Stalled > 0 || c.Primary.HasWaitingCommits()) {
 		return // MySQL sends a commit before it counts it
 	}
-	r.Errant = r.Errant.Union(c.neverSent(i, x))
+	r.Errant = r.Errant.Union(c.neverSent(s, x))
 }
 
 // neverSent returns the part of a claim that cannot have come from the primary. What an independent
 // replica has too, the primary has sent and lost.
-func (c *Cluster) neverSent(i *Server, x model.Claim) gtid.Set {
+func (c *Cluster) neverSent(s *Server, x model.Claim) gtid.Set {
 	ref := c.primaryReading()
 	others := xslices.Filter(c.Under(c.PrimaryAddr), func(o *Server) bool {
-		return o != i && o.Fresh() && !o.IsDelayed() && !c.ReplicatesFrom(o.Addr, i.Addr)
+		return o != s && o.Fresh() && !o.IsDelayed() && !c.ReplicatesFrom(o.Addr, s.Addr)
 	})
 	own := x.Set
 	for _, o := range others {
 		own = own.Subtract(o.state.Received())
 	}
-	if i.IsReplica() && (len(others) == 0 || (ref.Flavor == "mysql" && x.Set.Count() <= uint64(ref.Connections))) {
-		own = own.Subtract(i.Channel().Received.set)
+	if s.IsReplica() && (len(others) == 0 || (ref.Flavor == "mysql" && x.Set.Count() <= uint64(ref.Connections))) {
+		own = own.Subtract(s.Channel().Received.set)
 	}
 	return own
 }

@@ -18,26 +18,26 @@ type EventsLeft struct {
 }
 
 // EventsLeft compares the events of a server with its role.
-func (c *Cluster) EventsLeft(i *Server) EventsLeft {
-	due, isWriter := i.Record.EventsDue, i == c.Primary && c.Site.State.MayWrite()
-	if due == nil || !i.Fresh() || i.Events == nil {
+func (c *Cluster) EventsLeft(s *Server) EventsLeft {
+	due, isWriter := s.Record.EventsDue, s == c.Primary && c.Site.State.MayWrite()
+	if due == nil || !s.Fresh() || s.Events == nil {
 		return EventsLeft{}
 	}
-	if i.TakesChanges() != isWriter || i.Events.ReadOnly == isWriter {
+	if s.IsWritableOrTop() != isWriter || s.Events.ReadOnly == isWriter {
 		return EventsLeft{}
 	}
 	if !isWriter {
-		return EventsLeft{IsKnown: true, ToDisable: i.Events.Enabled}
+		return EventsLeft{IsKnown: true, ToDisable: s.Events.Enabled}
 	}
-	left := i.Events.WaitingCount
+	left := s.Events.WaitingCount
 	switch before := c.EventsBefore(due); {
-	case due.From == i.Addr:
-		left = i.Events.OwnWaitingCount
-	case before != nil && i.Events.LacksNames:
+	case due.From == s.Addr:
+		left = s.Events.OwnWaitingCount
+	case before != nil && s.Events.LacksNames:
 		left -= len(before.Idle)
 	case before != nil:
 		for _, name := range before.Idle {
-			if _, isWaiting := slices.BinarySearch(i.Events.Waiting, name); isWaiting {
+			if _, isWaiting := slices.BinarySearch(s.Events.Waiting, name); isWaiting {
 				left--
 			}
 		}
@@ -58,8 +58,8 @@ func (c *Cluster) EventsBefore(due *model.EventsDue) *topology.Events {
 
 // updateEvents ends the work on the events of a server when nothing is left. From then on, they
 // stay as a person sets them.
-func (c *Cluster) updateEvents(i *Server) {
-	if c.EventsLeft(i) == (EventsLeft{IsKnown: true}) {
-		i.Record.EventsDue = nil
+func (c *Cluster) updateEvents(s *Server) {
+	if c.EventsLeft(s) == (EventsLeft{IsKnown: true}) {
+		s.Record.EventsDue = nil
 	}
 }

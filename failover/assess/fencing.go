@@ -19,16 +19,16 @@ import (
 
 // ProxiesStillWritingTo names the proxies that may still send writes to an old primary that waits
 // for acknowledgements, or can be configured to.
-func (c *Cluster) ProxiesStillWritingTo(i *Server) (nodes []string) {
-	in := c.lastChange(i)
-	if in == nil || c.Policy.Durability != policy.SemiSync || !c.mayWaitForReplicas(i, in) {
+func (c *Cluster) ProxiesStillWritingTo(s *Server) (nodes []string) {
+	in := c.lastChange(s)
+	if in == nil || c.Policy.Durability != policy.SemiSync || !c.mayWaitForReplicas(s, in) {
 		return nil
 	}
 	// The promotion contradicts the old route, but a lease from before that may not have ended.
 	isRecent := in.Kind == model.KindFailover &&
-		(in != i.Record.PrimaryChange || c.Snapshot.TakenAt.Sub(c.endOf(in)) < c.LeaseTime.D())
+		(in != s.Record.PrimaryChange || c.Snapshot.TakenAt.Sub(c.endOf(in)) < c.LeaseTime.D())
 	for _, x := range c.Snapshot.Proxies {
-		if x.IsSilentAgent() && in.Kind == model.KindSwitchover && i.Fresh() && i.RefusesChanges() {
+		if x.IsSilentAgent() && in.Kind == model.KindSwitchover && s.Fresh() && s.IsFullyReadOnly() {
 			continue
 		}
 		// A sidecar that cannot store the new route never acknowledges it, but its proxy uses it.
@@ -45,38 +45,38 @@ func (c *Cluster) ProxiesStillWritingTo(i *Server) (nodes []string) {
 // mayWaitForReplicas reports whether a server is an old primary that waits for acknowledgements.
 // The one of the last change may also be set to wait, because a restart after a crash restores its
 // configuration.
-func (c *Cluster) mayWaitForReplicas(i *Server, in *model.PrimaryChange) bool {
+func (c *Cluster) mayWaitForReplicas(s *Server, in *model.PrimaryChange) bool {
 	switch {
-	case i.state == nil || (i.IsReplica() && i.Addr != in.From):
+	case s.state == nil || (s.IsReplica() && s.Addr != in.From):
 		return false
-	case i.state.SemiSync.SourceEnabled:
+	case s.state.SemiSync.SourceEnabled:
 		return true
 	}
-	return i.Addr == in.From && !i.IsReplica() && c.Policy.SemiSync.Manage && !i.state.SemiSync.NoSource
+	return s.Addr == in.From && !s.IsReplica() && c.Policy.SemiSync.Manage && !s.state.SemiSync.NoSource
 }
 
 // KeepWaitingForReplicas sets semi-sync on an old primary, so that its commits wait without a time
 // limit.
-func (c *Cluster) KeepWaitingForReplicas(i *Server, nodes []string) (model.Step, bool) {
-	plan := c.SourceSemiSync(c.WaitCount(i))
-	unmet := plan.Unmet(i.state)
+func (c *Cluster) KeepWaitingForReplicas(s *Server, nodes []string) (model.Step, bool) {
+	plan := c.SourceSemiSync(c.WaitCount(s))
+	unmet := plan.Unmet(s.state)
 	return model.Step{
-		Kind: model.SetSemiSync, Target: i.Addr, SemiSync: plan,
+		Kind: model.SetSemiSync, Target: s.Addr, SemiSync: plan,
 		Reason: fmt.Sprintf("%s. If %s becomes writable, it could commit these writes without a semi-sync "+
 			"acknowledgement, because %s",
 			ServedWords(nodes),
-			i.Addr,
+			s.Addr,
 			unmet),
-	}, unmet != nil && c.Policy.SemiSync.Manage && !i.state.SemiSync.NoSource && !i.IsReplica()
+	}, unmet != nil && c.Policy.SemiSync.Manage && !s.state.SemiSync.NoSource && !s.IsReplica()
 }
 
 // lastChange is the newest change of the primary for which proxies had to drop a server; nil
 // without one.
-func (c *Cluster) lastChange(i *Server) *model.PrimaryChange {
+func (c *Cluster) lastChange(s *Server) *model.PrimaryChange {
 	if in := c.Intent; in != nil && !in.Regroups() {
 		return &model.PrimaryChange{Kind: in.Kind, Epoch: in.Epoch, From: in.From, To: in.To}
 	}
-	return i.Record.PrimaryChange
+	return s.Record.PrimaryChange
 }
 
 // ServedWords returns the clause that the proxies of some nodes may still send writes to an old
@@ -137,12 +137,12 @@ func (c *Cluster) CanReturn(s *Server) bool {
 // HasLeft reports whether a server certainly no longer receives from the old primary, under any
 // address. That needs a reading after the start of the recovery, and no pending statement that
 // could start its receiver.
-func (c *Cluster) HasLeft(i *Server) bool {
+func (c *Cluster) HasLeft(s *Server) bool {
 	in := c.Intent
-	if in == nil || i.state == nil || !i.ReadAt.After(c.RecoveryStart()) || c.HasPendingStatement(i) {
+	if in == nil || s.state == nil || !s.ReadAt.After(c.RecoveryStart()) || c.HasPendingStatement(s) {
 		return false
 	}
-	for _, src := range i.state.Sources {
+	for _, src := range s.state.Sources {
 		source := c.Resolve(src.Addr)
 		if src.IO != topology.ThreadNo && (source == in.From || c.Server(source) == nil) {
 			return false

@@ -16,7 +16,7 @@ import (
 // unless a late statement of an abandoned reopening can still make it writable.
 func (c *Cluster) ProxiesKeepingRoute() (nodes []string) {
 	mayOpenLate := c.IsChangingPrimary() && c.Intent.Reopening == model.ReopeningAbandoned
-	if c.Primary.Fresh() && c.Primary.RefusesChanges() && !mayOpenLate {
+	if c.Primary.Fresh() && c.Primary.IsFullyReadOnly() && !mayOpenLate {
 		return nil
 	}
 	epoch, to := c.Snapshot.Route.Epoch+1, topology.Addr("")
@@ -115,10 +115,10 @@ func (c *Cluster) votes() map[topology.Addr]topology.Vote {
 	votes := map[topology.Addr]topology.Vote{}
 	for _, l := range c.Snapshot.Route.Replication {
 		var v topology.View
-		if i := c.Server(l.Addr); i.Fresh() {
-			v = topology.View{Reach: topology.Answered, State: i.state}
-		} else if i != nil && len(i.Views) > 0 {
-			v.Error = i.Views[0].Error
+		if s := c.Server(l.Addr); s.Fresh() {
+			v = topology.View{Reach: topology.Answered, State: s.state}
+		} else if s != nil && len(s.Views) > 0 {
+			v.Error = s.Views[0].Error
 		}
 		votes[l.Addr] = c.Snapshot.Route.VoteOf(l, v)
 	}

@@ -34,13 +34,13 @@ func (c *Cluster) After(m model.Move, source topology.Addr) *Cluster {
 }
 
 // WithNewServer assesses the cluster as it is after the ledger has recorded an addition.
-func (c *Cluster) WithNewServer(i topology.Server, isCopied bool) *Cluster {
+func (c *Cluster) WithNewServer(s topology.Server, isCopied bool) *Cluster {
 	return c.With(func(x *model.Input) {
 		x.Snapshot.Servers = append(xslices.Filter(x.Snapshot.Servers, func(o topology.Server) bool {
-			return o.Addr != i.Addr
-		}), i)
+			return o.Addr != s.Addr
+		}), s)
 		if isCopied {
-			x.Records = x.Records.With(i.Addr, func(r *model.Record) { r.Cloning = &model.Cloning{Since: i.ReadAt} })
+			x.Records = x.Records.With(s.Addr, func(r *model.Record) { r.Cloning = &model.Cloning{Since: s.ReadAt} })
 		}
 	})
 }

@@ -143,7 +143,7 @@ func (c *Cluster) unavailable(source *Server, position gtid.Set) gtid.Set {
 	// Only the numbers count: a replica that is beyond a position may have no entry for the server
 	// that wrote it.
 	lacking := purged.Union(st.LogGap).Heads().AheadOf(position)
-	if source.TakesChanges() && !position.Empty() { // its logs are not read again, so a domain may have been deleted
+	if source.IsWritableOrTop() && !position.Empty() { // its logs are not read again, so a domain may have been deleted
 		return lacking
 	}
 	return lacking.Union(purged.OutsideDomainsOf(position))
@@ -220,7 +220,7 @@ func (s *Server) Discarded() History {
 		return History{}
 	}
 	lost, primary := s.state.Lost, s.cluster.Primary
-	if !lost.Empty() && primary.TakesChanges() && !primary.Restarted &&
+	if !lost.Empty() && primary.IsWritableOrTop() && !primary.Restarted &&
 		primary.ReadAt.After(s.ReadAt.Add(s.cluster.Policy.Detection.Timeout.D()-s.state.LostFor.D())) { // it began later
 		lost = lost.Intersect(primary.state.Received())
 	}

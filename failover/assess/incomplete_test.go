@@ -85,8 +85,11 @@ func TestARollbackLosesOnlyWhatThePrimaryHadNotFlushed(t *testing.T) {
 	}{{true, true, "2"}, {false, false, "2"}, {true, false, "1"}} {
 		b := scene.Primary("a").Replica("b").SemiSync(1).
 			Change("a", func(st *topology.State) { st.Boot = tt.run })
-		b.Case.Intent = &model.Intent{Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
-			At: b.Case.Snapshot.TakenAt.Add(-time.Minute), WasUnsynced: tt.isUnsynced}
+		b.Case.Intent = &model.Intent{
+			Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
+			At:     b.Case.Snapshot.TakenAt.Add(-time.Minute),
+			Origin: model.Origin{WasUnsynced: tt.isUnsynced},
+		}
 		if lost := b.Assessed().LostDespiteRollback(); (len(lost) > 0) != tt.isLoss {
 			t.Errorf("%+v: %v", tt, lost)
 		}

@@ -18,11 +18,11 @@ import (
 // A GTID set is a claim. These functions find servers whose data contradict it.
 
 // hasIDOfPrimary reports whether a server other than the primary has the primary's server_id.
-func (c *Cluster) hasIDOfPrimary(i *Server) bool {
-	if i == c.Primary || !c.Primary.WasRead() || !i.WasRead() {
+func (c *Cluster) hasIDOfPrimary(s *Server) bool {
+	if s == c.Primary || !c.Primary.WasRead() || !s.WasRead() {
 		return false
 	}
-	return hasSameServerID(i.state, c.Primary.state)
+	return hasSameServerID(s.state, c.Primary.state)
 }
 
 // hasSameServerID reports whether two servers have the same known server_id.
@@ -102,7 +102,7 @@ func (c *Cluster) missingDatabases(a, reference topology.Addr) (names []string, 
 // has, and that the server has lost, for example in a power failure, and has not passed since.
 func ownTransactionsLost(from, s *Server) gtid.Set {
 	source, st := from.state, s.state
-	if !s.RefusesChanges() || st.SemiSync.Waiting > 0 || hasSameServerID(source, st) {
+	if !s.IsFullyReadOnly() || st.SemiSync.Waiting > 0 || hasSameServerID(source, st) {
 		return gtid.Set{}
 	}
 	// On MariaDB only those after the server's position count: it may have the others from a backup.
@@ -126,7 +126,7 @@ func skipsOwnTransactions(from, s *Server) bool {
 		return !acceptsOwnTransactions(st)
 	}
 	logShowsGaps := st.Flavor == "mariadb" && st.GTIDStrict && st.LogReplicaUpdates
-	if !logShowsGaps || !s.RefusesChanges() || hasSameServerID(source, st) {
+	if !logShowsGaps || !s.IsFullyReadOnly() || hasSameServerID(source, st) {
 		return false
 	}
 	return !keepOrigin(source.Executed, s).NewerThan(st.Executed).Empty()
@@ -134,12 +134,12 @@ func skipsOwnTransactions(from, s *Server) bool {
 
 // needsOwnTransactions reports whether a server has to be a semi-sync replica to get its own lost
 // transactions from another server.
-func (c *Cluster) needsOwnTransactions(i *Server) bool {
-	if i == nil || i.state == nil || !acceptsOwnTransactions(i.state) {
+func (c *Cluster) needsOwnTransactions(s *Server) bool {
+	if s == nil || s.state == nil || !acceptsOwnTransactions(s.state) {
 		return false
 	}
 	return slices.ContainsFunc(c.Servers, func(o *Server) bool {
-		return o != i && o.state != nil && !ownTransactionsLost(o, i).Empty()
+		return o != s && o.state != nil && !ownTransactionsLost(o, s).Empty()
 	})
 }
 
@@ -150,9 +150,9 @@ func hasReusedGTIDs(st *topology.State) bool {
 }
 
 // wasPrimary reports whether a server has written a part of the history of the cluster.
-func (c *Cluster) wasPrimary(i *Server) bool {
-	h := i.Record.PrimaryChange
-	return (h != nil && h.From == i.Addr) || !keepOrigin(c.Primary.state.Executed, i).Empty()
+func (c *Cluster) wasPrimary(s *Server) bool {
+	h := s.Record.PrimaryChange
+	return (h != nil && h.From == s.Addr) || !keepOrigin(c.Primary.state.Executed, s).Empty()
 }
 
 // integrityOf is the only answer to whether a server lacks data that its history claims. The
@@ -191,22 +191,22 @@ func (c *Cluster) integrityOf(s *Server, taints []model.Taint) Verdict {
 
 // DescribeBinlogFilters describes the filters with which a server logs less than the primary; nil
 // if it has none.
-func (c *Cluster) DescribeBinlogFilters(i *Server) *reason.Reason {
-	if i.state == nil {
+func (c *Cluster) DescribeBinlogFilters(s *Server) *reason.Reason {
+	if s.state == nil {
 		return nil
 	}
-	own := i.state.BinlogFilters
+	own := s.state.BinlogFilters
 	same := c.Primary != nil && c.Primary.state != nil && c.Primary.state.BinlogFilters == own // it never received them
 	return reason.If(own != "" && !same, "%s has binary log filters (%s), so its replicas would be missing data",
-		i.Addr, own)
+		s.Addr, own)
 }
 
 // DescribeOwnFilters describes the filters with which a replica skips changes of the cluster; nil
 // if it has none. Remora cannot know whether applications read the data that it leaves out.
-func (c *Cluster) DescribeOwnFilters(i *Server) *reason.Reason {
-	for _, x := range i.Channels {
+func (c *Cluster) DescribeOwnFilters(s *Server) *reason.Reason {
+	for _, x := range s.Channels {
 		if x.Filters != "" && c.Server(x.Source) != nil {
-			return reason.Newf("%s replicates with filters%s", i.Addr, phrase.Colon(x.Filters))
+			return reason.Newf("%s replicates with filters%s", s.Addr, phrase.Colon(x.Filters))
 		}
 	}
 	return nil
@@ -214,9 +214,9 @@ func (c *Cluster) DescribeOwnFilters(i *Server) *reason.Reason {
 
 // ForgottenToRestore returns the GTIDs that a replica has applied and forgotten, if they would give
 // it a history without gaps. With a gap, all other servers would look diverged.
-func (c *Cluster) ForgottenToRestore(i *Server) gtid.Set {
-	applied := i.Channel().raw.Forgotten
-	restored := i.Executed.set.Union(applied)
+func (c *Cluster) ForgottenToRestore(s *Server) gtid.Set {
+	applied := s.Channel().raw.Forgotten
+	restored := s.Executed.set.Union(applied)
 	if missing := c.Primary.Executed.set.Subtract(restored); !missing.Equal(missing.NewerThan(restored)) {
 		return gtid.Set{}
 	}

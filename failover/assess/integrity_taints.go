@@ -13,25 +13,25 @@ import (
 
 // newReasons returns what the list does not yet say about a server. An earlier reason must not
 // hide a later one, because each has other consequences.
-func (c *Cluster) newReasons(i *Server, list []model.Taint) []model.TaintReason {
+func (c *Cluster) newReasons(s *Server, list []model.Taint) []model.TaintReason {
 	var reasons []model.TaintReason
 	for _, x := range list {
-		if x.Server == i.Addr && x.Primary == c.PrimaryAddr && x.Reason != model.HeartbeatsMissing {
+		if x.Server == s.Addr && x.Primary == c.PrimaryAddr && x.Reason != model.HeartbeatsMissing {
 			reasons = append(reasons, x.Reason)
 		}
 	}
-	recorded, differs := len(reasons), c.RowsMayDiffer(i.Addr, c.PrimaryAddr)
+	recorded, differs := len(reasons), c.RowsMayDiffer(s.Addr, c.PrimaryAddr)
 	isUnexplained := differs == nil || differs.Reason == model.HeartbeatsMissing
-	lacking := c.whyLacksRows(i)
+	lacking := c.whyLacksRows(s)
 	// Any other damage can also look like skipped transactions.
 	isOnlySymptom := lacking == model.OwnTransactionsSkipped && (recorded > 0 || !isUnexplained)
 	if lacking != "" && !isOnlySymptom && !slices.Contains(reasons, lacking) {
 		reasons = append(reasons, lacking)
 	}
-	if reason := c.whyHasOwnRows(i); reason != "" && !slices.Contains(reasons, reason) {
+	if reason := c.whyHasOwnRows(s); reason != "" && !slices.Contains(reasons, reason) {
 		reasons = append(reasons, reason)
 	}
-	if len(reasons) == 0 && differs == nil && c.lacksHeartbeats(i) {
+	if len(reasons) == 0 && differs == nil && c.lacksHeartbeats(s) {
 		reasons = append(reasons, model.HeartbeatsMissing)
 	}
 	return reasons[recorded:]
@@ -41,13 +41,13 @@ func (c *Cluster) newReasons(i *Server, list []model.Taint) []model.TaintReason 
 // transactions. It has to be recorded, because no heartbeat is measured while the primary is down.
 // A replica that lags is not recorded, because its parallel appliers may leave gaps that they fill
 // later.
-func (c *Cluster) lacksHeartbeats(i *Server) bool {
-	h := c.heartbeatOf(i.Addr)
+func (c *Cluster) lacksHeartbeats(s *Server) bool {
+	h := c.heartbeatOf(s.Addr)
 	if h == nil || h.Missing == 0 || h.Lag != 0 {
 		return false
 	}
-	isMeasurementValid := i.Fresh() && !i.state.RestartedSince(h.BootID)
-	return isMeasurementValid && c.ReplicatesFrom(i.Addr, c.PrimaryAddr)
+	isMeasurementValid := s.Fresh() && !s.state.RestartedSince(h.BootID)
+	return isMeasurementValid && c.ReplicatesFrom(s.Addr, c.PrimaryAddr)
 }
 
 // hasAllHeartbeats reports whether the server of a taint has caught up and has every heartbeat of a
@@ -64,11 +64,11 @@ func (c *Cluster) hasAllHeartbeats(x *model.Taint) bool {
 
 // whyHasOwnRows returns the reason why a server may have rows that the primary lacks; empty if
 // there is none.
-func (c *Cluster) whyHasOwnRows(i *Server) model.TaintReason {
+func (c *Cluster) whyHasOwnRows(s *Server) model.TaintReason {
 	switch {
-	case i.Fresh() && c.hasUnloggedRows(i.state):
+	case s.Fresh() && c.hasUnloggedRows(s.state):
 		return model.LogWasTruncated
-	case i.Fresh() && hasReusedGTIDs(i.state), c.whyIncomplete() != "" && c.HasLostTransactions(i):
+	case s.Fresh() && hasReusedGTIDs(s.state), c.whyIncomplete() != "" && c.HasLostTransactions(s):
 		return model.HistoryShortened
 	}
 	return ""
@@ -82,30 +82,30 @@ func (c *Cluster) hasUnloggedRows(st *topology.State) bool {
 }
 
 // whyLacksRows returns the reason why a server may lack rows; empty if there is none.
-func (c *Cluster) whyLacksRows(i *Server) model.TaintReason {
-	if reason := c.whyIncomplete(); reason != "" && (reason != model.HistoryShortened || c.HasLostTransactions(i)) {
+func (c *Cluster) whyLacksRows(s *Server) model.TaintReason {
+	if reason := c.whyIncomplete(); reason != "" && (reason != model.HistoryShortened || c.HasLostTransactions(s)) {
 		return reason
 	}
-	return c.whySkips(i)
+	return c.whySkips(s)
 }
 
 // whySkips returns the reason why a server cannot get all transactions of the primary; empty if
 // it can. A reading from the time when it was the primary shows nothing.
-func (c *Cluster) whySkips(i *Server) model.TaintReason {
-	if i.Fresh() && i.ReadAt.After(c.LocalTime(c.Snapshot.Route.Began())) &&
-		skipsOwnTransactions(c.Primary, i) {
+func (c *Cluster) whySkips(s *Server) model.TaintReason {
+	if s.Fresh() && s.ReadAt.After(c.LocalTime(c.Snapshot.Route.Began())) &&
+		skipsOwnTransactions(c.Primary, s) {
 		return model.OwnTransactionsSkipped
 	}
-	if i.Fresh() && c.hasUnloggedRows(i.state) {
+	if s.Fresh() && c.hasUnloggedRows(s.state) {
 		return model.LogWasTruncated
 	}
-	if i.Fresh() && c.isBelowFilter(i) {
+	if s.Fresh() && c.isBelowFilter(s) {
 		return model.SourceWasFiltered
 	}
-	if i.Fresh() && hasReusedGTIDs(i.state) {
+	if s.Fresh() && hasReusedGTIDs(s.state) {
 		return model.HistoryShortened
 	}
-	if i.Fresh() && !i.Record.Errant.Intersect(c.Primary.state.Executed).Empty() {
+	if s.Fresh() && !s.Record.Errant.Intersect(c.Primary.state.Executed).Empty() {
 		return model.GTIDWasClaimed
 	}
 	if h := c.Promotion(); h != nil && h.Waived.Has(model.RuleBinlogFilters) && c.Primary.state.BinlogFilters != "" {
@@ -119,13 +119,13 @@ func (c *Cluster) whySkips(i *Server) model.TaintReason {
 // isBelowFilter reports whether a server between the primary and a server drops rows that the
 // server would otherwise get. Filters on a server with several sources usually separate those
 // sources.
-func (c *Cluster) isBelowFilter(i *Server) bool {
-	for _, s := range c.Between(i) {
+func (c *Cluster) isBelowFilter(server *Server) bool {
+	for _, s := range c.Between(server) {
 		if !s.Fresh() {
 			return false
 		}
 		logsLess := s.BinlogFilters != "" && s.BinlogFilters != c.Primary.BinlogFilters
-		appliesLess := !s.MultiSource() && s.Channel().Filters != "" && s.Channel().Filters != i.Channel().Filters
+		appliesLess := !s.MultiSource() && s.Channel().Filters != "" && s.Channel().Filters != server.Channel().Filters
 		if logsLess || appliesLess {
 			return c.ReplicatesFrom(s.Addr, c.PrimaryAddr)
 		}
@@ -137,7 +137,7 @@ func (c *Cluster) isBelowFilter(i *Server) bool {
 // not.
 func (c *Cluster) whyIncomplete() model.TaintReason {
 	switch st := c.Primary.state; {
-	case !c.Primary.TakesChanges():
+	case !c.Primary.IsWritableOrTop():
 		return ""
 	case st.LogClosed:
 		return model.LogWasClosed
@@ -191,11 +191,11 @@ func (c *Cluster) KeepsFilteringLog(a topology.Addr) bool {
 // remainingTaints returns the recorded taints after the current measurements.
 func (c *Cluster) remainingTaints() (list []model.Taint) {
 	for _, x := range c.taints {
-		i := c.Server(x.Server)
-		if x.IsEnded && (c.whyIncomplete()+c.whySkips(i) == "" || x.Primary != c.PrimaryAddr) {
+		s := c.Server(x.Server)
+		if x.IsEnded && (c.whyIncomplete()+c.whySkips(s) == "" || x.Primary != c.PrimaryAddr) {
 			continue
 		}
-		if x.IsEnded && !x.Lost.Empty() && i.Fresh() && !x.Lost.Contains(c.lostOn(i)) { // it has happened again
+		if x.IsEnded && !x.Lost.Empty() && s.Fresh() && !x.Lost.Contains(c.lostOn(s)) { // it has happened again
 			continue
 		}
 		if x.Reason == model.HeartbeatsMissing && c.hasAllHeartbeats(&x) {
@@ -212,14 +212,14 @@ func (c *Cluster) remainingTaints() (list []model.Taint) {
 // servers.
 func (c *Cluster) updatedTaints(unsettled []topology.Addr) (list []model.Taint) {
 	list = c.remainingTaints()
-	for _, i := range c.Servers {
-		if i == c.Primary || i.state == nil || slices.Contains(unsettled, i.Addr) {
+	for _, s := range c.Servers {
+		if s == c.Primary || s.state == nil || slices.Contains(unsettled, s.Addr) {
 			continue
 		}
-		for _, reason := range c.newReasons(i, list) {
-			x := model.Taint{Server: i.Addr, Primary: c.PrimaryAddr, Since: c.Snapshot.TakenAt, Reason: reason}
-			if st := c.Primary.state; reason == model.HistoryShortened && !st.LostInRestart && !hasReusedGTIDs(i.state) {
-				x.Lost = c.lostOn(i)
+		for _, reason := range c.newReasons(s, list) {
+			x := model.Taint{Server: s.Addr, Primary: c.PrimaryAddr, Since: c.Snapshot.TakenAt, Reason: reason}
+			if st := c.Primary.state; reason == model.HistoryShortened && !st.LostInRestart && !hasReusedGTIDs(s.state) {
+				x.Lost = c.lostOn(s)
 			}
 			list = append(list, x)
 		}
@@ -241,8 +241,8 @@ func (c *Cluster) skipsNothing(x *model.Taint) bool {
 }
 
 // lostOn returns the transactions of a server that the primary has lost.
-func (c *Cluster) lostOn(i *Server) gtid.Set {
-	return i.state.Received().Intersect(c.Primary.state.Lost)
+func (c *Cluster) lostOn(s *Server) gtid.Set {
+	return s.state.Received().Intersect(c.Primary.state.Lost)
 }
 
 // IsResetHarmless reports whether the GTID history of the primary became shorter, and all taints

@@ -173,7 +173,7 @@ func (s *Server) OnlyInRelayLog(keeper *Server) gtid.Set {
 	}
 	only := kept.Missing(s.Received).set
 	if c.Primary.Fresh() {
-		if c.Primary.TakesChanges() {
+		if c.Primary.IsWritableOrTop() {
 			only = dropOrigin(only, c.Primary)
 		} else {
 			only = dropOrigin(only, c.Primary).Union(only.Intersect(s.Below(c.Primary).Lost()))

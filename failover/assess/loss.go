@@ -30,18 +30,18 @@ func (c *Cluster) LostTransactions() []model.LostPart {
 	}
 	guarantee := c.Guarantee(to)
 	var lost []model.LostPart
-	for _, i := range c.Servers {
-		if i.Addr == c.Intent.To || i.state == nil || i.state.Group != "" || i.Record.Cloning != nil {
+	for _, s := range c.Servers {
+		if s.Addr == c.Intent.To || s.state == nil || s.state.Group != "" || s.Record.Cloning != nil {
 			continue
 		}
-		rest := c.leftOn(i, to)
+		rest := c.leftOn(s, to)
 		if rest.Empty() {
 			continue
 		}
 		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(),
-			"transaction"), i.Addr, c.Ago(i.ReadAt), c.Intent.To, ClipSet(rest))
-		part := model.LostPart{Message: sentence, Server: i.Addr, Set: rest, Precision: model.LossEstimated}
-		if i.Addr == c.Intent.From && guarantee.Holds {
+			"transaction"), s.Addr, c.Ago(s.ReadAt), c.Intent.To, ClipSet(rest))
+		part := model.LostPart{Message: sentence, Server: s.Addr, Set: rest, Precision: model.LossEstimated}
+		if s.Addr == c.Intent.From && guarantee.Holds {
 			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged any of these "+
 				"transactions", true
 		}
@@ -58,11 +58,11 @@ func (c *Cluster) LostTransactions() []model.LostPart {
 }
 
 // leftOn returns the writes of clients that a server has and the new primary lacks.
-func (c *Cluster) leftOn(i, to *Server) gtid.Set {
+func (c *Cluster) leftOn(s, to *Server) gtid.Set {
 	// A replica that was read later can have newer writes of the new primary. They are not lost.
-	rest := dropOrigin(i.state.MissingFrom(i.state.Received(), to.state.Executed), to)
-	if i.Addr != c.Intent.From && i.IsReplica() { // no client of the cluster wrote its errant transactions
-		rest = rest.Subtract(keepOrigin(i.Errant, i).Subtract(c.stateOf(c.Intent.From).Received()))
+	rest := dropOrigin(s.state.MissingFrom(s.state.Received(), to.state.Executed), to)
+	if s.Addr != c.Intent.From && s.IsReplica() { // no client of the cluster wrote its errant transactions
+		rest = rest.Subtract(keepOrigin(s.Errant, s).Subtract(c.stateOf(c.Intent.From).Received()))
 	}
 	return rest
 }
@@ -75,15 +75,15 @@ func (c *Cluster) discardedTransactions(to *Server) []model.LostPart {
 		return nil
 	}
 	var lost []model.LostPart
-	for _, i := range c.Servers {
-		if i.Addr == c.Intent.From || i.state == nil || i.state.Group != "" || c.hasForgottenHistory(i) {
+	for _, s := range c.Servers {
+		if s.Addr == c.Intent.From || s.state == nil || s.state.Group != "" || c.hasForgottenHistory(s) {
 			continue
 		}
-		forgotten := keepOrigin(i.state.Lost, c.Server(c.Intent.From))
+		forgotten := keepOrigin(s.state.Lost, c.Server(c.Intent.From))
 		if rest := forgotten.SubtractCertain(to.state.Executed.Union(from.Executed)); !rest.Empty() {
 			lost = append(lost, model.LostPart{Set: rest, Precision: model.LossEstimated, Message: fmt.Sprintf(
 				"the new primary %s is missing %s that %s received and later lost: %s",
-				to.Addr, phrase.Count(rest.Count(), "transaction"), i.Addr, ClipSet(rest))})
+				to.Addr, phrase.Count(rest.Count(), "transaction"), s.Addr, ClipSet(rest))})
 		}
 	}
 	return lost
@@ -92,10 +92,10 @@ func (c *Cluster) discardedTransactions(to *Server) []model.LostPart {
 // hasForgottenHistory reports whether GTIDs disappeared from a running replica while the old
 // primary still worked, as they do when a person deletes a domain. If they named rows, that primary
 // would list them.
-func (c *Cluster) hasForgottenHistory(i *Server) bool {
+func (c *Cluster) hasForgottenHistory(s *Server) bool {
 	from := c.Server(c.Intent.From)
-	hasCrashed := i.state.LostInRestart || from.state.LostInRestart || from.RestartedSince(c.Intent.FromBootID)
-	return !hasCrashed && i.state.LostFor > 0 && i.ReadAt.Add(-i.state.LostFor.D()).Before(from.ReadAt)
+	hasCrashed := s.state.LostInRestart || from.state.LostInRestart || from.RestartedSince(c.Intent.FromBootID)
+	return !hasCrashed && s.state.LostFor > 0 && s.ReadAt.Add(-s.state.LostFor.D()).Before(from.ReadAt)
 }
 
 // LostDespiteRollback describes what may be lost although the old primary stays the primary: the
@@ -151,7 +151,7 @@ func (c *Cluster) handedOver(to *Server) bool {
 	if from.Fresh() {
 		return !c.restartedOrLostData(from)
 	}
-	return from != nil && from.RefusesChanges() && to.state.Executed.Contains(from.state.Executed)
+	return from != nil && from.IsFullyReadOnly() && to.state.Executed.Contains(from.state.Executed)
 }
 
 // MayHaveReleasedCommits returns the reason why the primary may have confirmed commits that no
@@ -178,33 +178,33 @@ func (c *Cluster) Comparisons() (list []model.Comparison) {
 	if c.Intent != nil || !c.Primary.Fresh() {
 		return nil
 	}
-	for _, i := range c.Servers {
-		h := i.Record.PrimaryChange
-		hasFinalHistory := i.Fresh() && i.RefusesChanges() && i.Record.Cloning == nil
+	for _, s := range c.Servers {
+		h := s.Record.PrimaryChange
+		hasFinalHistory := s.Fresh() && s.IsFullyReadOnly() && s.Record.Cloning == nil
 		if h == nil || !h.AwaitsComparison || !hasFinalHistory {
 			continue
 		}
-		if i.state.SemiSync.Waiting > 0 { // MySQL reports read_only before these commits have their GTIDs
+		if s.state.SemiSync.Waiting > 0 { // MySQL reports read_only before these commits have their GTIDs
 			continue
 		}
-		x := model.Comparison{Recovery: h.Recovery, Server: i.Addr, IsComplete: c.hasWholeHistory(i)}
+		x := model.Comparison{Recovery: h.Recovery, Server: s.Addr, IsComplete: c.hasWholeHistory(s)}
 		for _, r := range c.Rescued {
-			if r.Server != i.Addr || r.IsCopy || r.At.Before(h.EndedAt) {
+			if r.Server != s.Addr || r.IsCopy || r.At.Before(h.EndedAt) {
 				continue
 			}
 			x.Extra = x.Extra.Union(r.Set)
 			if !c.Primary.hasAsItsOwn(r.Set) { // a former top server can get those through the other site
-				x.Lost = append(x.Lost, savedParts(r, i.logsEveryCommit())...)
+				x.Lost = append(x.Lost, savedParts(r, s.logsEveryCommit())...)
 			}
 		}
-		unsaved := c.ExtraOf(i).Subtract(x.Extra)
+		unsaved := c.ExtraOf(s).Subtract(x.Extra)
 		if !unsaved.Empty() && c.Policy.Repair.SaveErrant {
 			continue
 		}
 		x.Extra = x.Extra.Union(unsaved)
 		if !unsaved.Empty() {
 			x.Lost = append(x.Lost, model.LostPart{Set: unsaved, Precision: model.LossEstimated,
-				Message: fmt.Sprintf("%s of %s are not on the primary", ClipSet(unsaved), i.Addr)})
+				Message: fmt.Sprintf("%s of %s are not on the primary", ClipSet(unsaved), s.Addr)})
 		}
 		list = append(list, x)
 	}
@@ -254,15 +254,15 @@ func (c *Cluster) LostInTakeover() (parts []model.LostPart) {
 // hasWholeHistory reports whether the GTID set of an old primary shows everything that it has
 // committed. It does not after a crash of its host without synced commits, or after its data were
 // replaced.
-func (c *Cluster) hasWholeHistory(i *Server) bool {
-	st, h := i.state, i.Record.PrimaryChange
-	if i == c.Primary || st.GTIDMode != "ON" || st.IsReplica() || st.Executed.Empty() {
+func (c *Cluster) hasWholeHistory(s *Server) bool {
+	st, h := s.state, s.Record.PrimaryChange
+	if s == c.Primary || st.GTIDMode != "ON" || st.IsReplica() || st.Executed.Empty() {
 		return false
 	}
-	mayHaveLostTail := c.wasUnsynced(i) && !st.HasKeptCommitsOf(h.FromBootID) && !i.logsEveryCommit()
-	hasShrunk := !st.Lost.Empty() || !st.Executed.Contains(i.Identity.History)
-	isCopy := !keepOrigin(st.Executed.Subtract(i.Identity.History), c.Primary).Empty()
-	return !mayHaveLostTail && !hasShrunk && !isCopy && len(i.Record.Taints) == 0
+	mayHaveLostTail := c.wasUnsynced(s) && !st.HasKeptCommitsOf(h.FromBootID) && !s.logsEveryCommit()
+	hasShrunk := !st.Lost.Empty() || !st.Executed.Contains(s.Identity.History)
+	isCopy := !keepOrigin(st.Executed.Subtract(s.Identity.History), c.Primary).Empty()
+	return !mayHaveLostTail && !hasShrunk && !isCopy && len(s.Record.Taints) == 0
 }
 
 // DescribeLacking describes which transactions that clients may know of a candidate lacks, by the
@@ -321,18 +321,18 @@ func (c *Cluster) DescribeMissingRows(a, primary topology.Addr) *reason.Reason {
 // LostByPrimary returns a replica with transactions that the primary wrote and has lost in its
 // restart, and these transactions; nil if there is none. Such a primary is still read-only.
 func (c *Cluster) LostByPrimary() (*Server, gtid.Set) {
-	isReadOnlyPrimary := c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.Primary.IsReplica()
+	isReadOnlyPrimary := c.Primary.Fresh() && !c.Primary.IsWritableOrTop() && !c.Primary.IsReplica()
 	if c.Intent != nil || !isReadOnlyPrimary {
 		return nil, gtid.Set{}
 	}
 	if c.WhyReadOnlyOnPurpose() != nil && !hasReusedGTIDs(c.Primary.state) {
 		return nil, gtid.Set{}
 	}
-	for _, i := range c.Under(c.PrimaryAddr) {
+	for _, s := range c.Under(c.PrimaryAddr) {
 		// The primary may have been opened after its reading, and have written the newest ones then.
-		lost := i.Below(c.Primary).Lost()
-		if i.Fresh() && !lost.Empty() && (!i.ReadAt.After(c.Primary.ReadAt) || !i.state.Recent.Contains(lost)) {
-			return i, lost
+		lost := s.Below(c.Primary).Lost()
+		if s.Fresh() && !lost.Empty() && (!s.ReadAt.After(c.Primary.ReadAt) || !s.state.Recent.Contains(lost)) {
+			return s, lost
 		}
 	}
 	return nil, gtid.Set{}
@@ -343,7 +343,7 @@ func (c *Cluster) LostByPrimary() (*Server, gtid.Set) {
 // before the primary was read without them. These replicas skip new transactions.
 func (c *Cluster) LostUnobserved() (lost gtid.Set) {
 	const longestReading = 2 * time.Second
-	if c.Primary == nil || !c.Primary.TakesChanges() || !c.UsesGTID {
+	if c.Primary == nil || !c.Primary.IsWritableOrTop() || !c.UsesGTID {
 		return gtid.Set{}
 	}
 	for _, r := range c.DirectReplicas {
@@ -363,7 +363,7 @@ func (c *Cluster) LostUnobserved() (lost gtid.Set) {
 // transactions that another server has.
 func (c *Cluster) HasLostData() Verdict {
 	switch {
-	case !c.HasReturned() || c.Primary.TakesChanges():
+	case !c.HasReturned() || c.Primary.IsWritableOrTop():
 		return Verdict{Answer: No}
 	case !c.UsesGTID:
 		return verdict(Unknown, Incomplete, "%s has restarted, and without GTID Remora cannot tell whether it lost "+
@@ -377,17 +377,17 @@ func (c *Cluster) HasLostData() Verdict {
 
 // HasLostTransactions reports whether a server has transactions that the primary has lost. It would
 // skip new transactions with the same numbers.
-func (c *Cluster) HasLostTransactions(i *Server) bool { return !c.lostOn(i).Empty() }
+func (c *Cluster) HasLostTransactions(s *Server) bool { return !c.lostOn(s).Empty() }
 
 // RefuseUnread refuses to replace a primary that has lost transactions while a replica cannot be
 // read. The primary no longer shows whether that replica has more.
 func (c *Cluster) RefuseUnread() (list []model.Refusal) {
-	for _, i := range c.Under(c.PrimaryAddr) {
-		if !i.Fresh() {
-			list = append(list, model.Refusal{Rule: "known_loss", Subject: i.Addr, Overridable: true,
+	for _, s := range c.Under(c.PrimaryAddr) {
+		if !s.Fresh() {
+			list = append(list, model.Refusal{Rule: "known_loss", Subject: s.Addr, Overridable: true,
 				Message: fmt.Sprintf("%s is unavailable and may have the only copy of some transactions that the primary lost",
-					i.Addr),
-				Remedy: fmt.Sprintf("start %s", i.Addr)})
+					s.Addr),
+				Remedy: fmt.Sprintf("start %s", s.Addr)})
 		}
 	}
 	return list

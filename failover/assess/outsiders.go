@@ -34,7 +34,7 @@ func (c *Cluster) nonMembers(source *Server, isSelected func(topology.Addr) bool
 	if s.IsZero() {
 		return model.Strangers{}
 	}
-	members := len(xslices.Filter(c.Servers, func(i *Server) bool { return c.mayBeUnrecognized(i, source) }))
+	members := len(xslices.Filter(c.Servers, func(server *Server) bool { return c.mayBeUnrecognized(server, source) }))
 	if s.Count() <= members {
 		return model.Strangers{}
 	}
@@ -53,20 +53,20 @@ func (c *Cluster) isUnknown(a topology.Addr) bool {
 // mayBeUnrecognized reports whether the last reading of a source can list a member under an unknown
 // name or under none, because it has no unique report_host. MariaDB then lists the address of the
 // connection.
-func (c *Cluster) mayBeUnrecognized(i, source *Server) bool {
-	isIt := func(a topology.Addr) bool { return c.Resolve(a) == i.Addr }
-	if i == source || isIt(i.ReportedAs) || slices.ContainsFunc(source.state.Replicas, isIt) {
+func (c *Cluster) mayBeUnrecognized(s, source *Server) bool {
+	isIt := func(a topology.Addr) bool { return c.Resolve(a) == s.Addr }
+	if s == source || isIt(s.ReportedAs) || slices.ContainsFunc(source.state.Replicas, isIt) {
 		return false
 	}
-	x := i.ChannelTo(source.Addr)
+	x := s.ChannelTo(source.Addr)
 	switch {
-	case x != nil && x.IO == topology.ThreadYes && i.Reach != topology.Down:
+	case x != nil && x.IO == topology.ThreadYes && s.Reach != topology.Down:
 		return true
-	case source.Fresh() || (i.WasRead() && source.ReadAt.After(i.ReadAt)):
+	case source.Fresh() || (s.WasRead() && source.ReadAt.After(s.ReadAt)):
 		return false
 	}
 	// It may have left after the last reading of the source. The ledger has the state from before.
-	r := c.Records.Of(i.Addr)
+	r := c.Records.Of(s.Addr)
 	if source == c.Primary && c.Policy.Durability == policy.SemiSync {
 		return r.Acks.May && r.Acks.Until == nil
 	}
@@ -80,9 +80,9 @@ func (c *Cluster) acknowledgingOutsiders() (strangers, ignored int) {
 	if ref == nil {
 		return 0, 0
 	}
-	members := xslices.Filter(c.Servers, func(i *Server) bool {
-		mayAcknowledge := i.Record.Acks.May || c.Records.Of(i.Addr).Acks.May
-		return mayAcknowledge && (c.isListed(i) || c.mayBeUnrecognized(i, c.Primary))
+	members := xslices.Filter(c.Servers, func(s *Server) bool {
+		mayAcknowledge := s.Record.Acks.May || c.Records.Of(s.Addr).Acks.May
+		return mayAcknowledge && (c.isListed(s) || c.mayBeUnrecognized(s, c.Primary))
 	})
 	others := max(0, ref.SemiSync.Clients-len(members))
 	strangers = min(others, c.notIgnored().Count()) + ref.SemiSync.Unlisted
@@ -142,8 +142,8 @@ func (c *Cluster) StrangersLeftBehind() model.Strangers {
 	if last == nil || last.Intent.Strangers.IsZero() || last.Intent.From == c.PrimaryAddr || !c.Primary.Fresh() {
 		return model.Strangers{}
 	}
-	current := xslices.Filter(c.Servers, func(i *Server) bool {
-		return i.Fresh() && (i == c.Primary || c.ReplicatesFrom(i.Addr, c.PrimaryAddr))
+	current := xslices.Filter(c.Servers, func(s *Server) bool {
+		return s.Fresh() && (s == c.Primary || c.ReplicatesFrom(s.Addr, c.PrimaryAddr))
 	})
 	if last.Intent.Kind == model.KindSwitchover && slices.Contains(current, c.Server(last.Intent.From)) {
 		return model.Strangers{} // they have never lost their source
@@ -157,9 +157,9 @@ func (c *Cluster) StrangersLeftBehind() model.Strangers {
 // made that source the primary.
 func (c *Cluster) ForeignSourcesNote() string {
 	var words strings.Builder
-	for _, i := range c.Servers {
-		if source := c.SourceOf(i.Addr); i.Fresh() && source != "" && c.Server(source) == nil {
-			fmt.Fprintf(&words, "; %s replicates from %s, which is not a known server", i.Addr, source)
+	for _, s := range c.Servers {
+		if source := c.SourceOf(s.Addr); s.Fresh() && source != "" && c.Server(source) == nil {
+			fmt.Fprintf(&words, "; %s replicates from %s, which is not a known server", s.Addr, source)
 		}
 	}
 	return words.String()
@@ -168,16 +168,16 @@ func (c *Cluster) ForeignSourcesNote() string {
 // MayBeForeignPrimary reports whether a replica is probably the primary of another cluster, though
 // no configuration says so: it is writable, has transactions of its own, and has replicas that are
 // unknown here. Setting it read-only could end all writes there.
-func (c *Cluster) MayBeForeignPrimary(i *Server) bool {
-	isWritableReplica := i.Fresh() && i.TakesChanges() && i.IsReplica()
-	if !isWritableReplica || i.Addr == c.PrimaryAddr || c.Snapshot.Route.Reads(i.Addr) {
+func (c *Cluster) MayBeForeignPrimary(s *Server) bool {
+	isWritableReplica := s.Fresh() && s.IsWritableOrTop() && s.IsReplica()
+	if !isWritableReplica || s.Addr == c.PrimaryAddr || c.Snapshot.Route.Reads(s.Addr) {
 		return false
 	}
-	if h := i.Record.PrimaryChange; h != nil && (h.From == i.Addr || h.To == i.Addr) {
+	if h := s.Record.PrimaryChange; h != nil && (h.From == s.Addr || h.To == s.Addr) {
 		return false
 	}
 	stranger := func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }
-	return slices.ContainsFunc(i.state.Replicas, stranger) && !keepOrigin(i.Errant, i).Empty()
+	return slices.ContainsFunc(s.state.Replicas, stranger) && !keepOrigin(s.Errant, s).Empty()
 }
 
 // OutsideSources returns the sources of the primary that are not part of the cluster, by its last

@@ -17,8 +17,8 @@ func (c *Cluster) WithoutGTIDPositioning() bool {
 		return c.Intent.Positions
 	}
 	replicas := 0
-	for _, i := range c.Servers {
-		if src := i.state.Source(); src != nil && !c.mayLackGTIDAfterRecovery(i, src) {
+	for _, s := range c.Servers {
+		if src := s.state.Source(); src != nil && !c.mayLackGTIDAfterRecovery(s, src) {
 			if src.GTID {
 				return false
 			}
@@ -37,23 +37,23 @@ func (c *Cluster) WithoutGTIDPositioning() bool {
 
 // mayLackGTIDAfterRecovery reports whether a channel may lack GTID positioning only because a
 // recovery has applied its relay log. On MariaDB, that disables GTID until the next repoint.
-func (c *Cluster) mayLackGTIDAfterRecovery(i *Server, src *topology.Source) bool {
-	h := i.Record.PrimaryChange
+func (c *Cluster) mayLackGTIDAfterRecovery(s *Server, src *topology.Source) bool {
+	h := s.Record.PrimaryChange
 	wasInGTIDRecovery := h != nil && !h.Positions
 	isStoppedWithoutGTID := !src.GTID && src.IO == topology.ThreadNo
-	return wasInGTIDRecovery && isStoppedWithoutGTID && i.state.Flavor == "mariadb"
+	return wasInGTIDRecovery && isStoppedWithoutGTID && s.state.Flavor == "mariadb"
 }
 
 // heldLog is how much of the primary's binary log a server has received; zero if that is
 // unknown. A target whose promotion was interrupted has no source any more. Its position is that of
 // the anchor.
-func (c *Cluster) heldLog(i *Server) topology.Coordinates {
+func (c *Cluster) heldLog(s *Server) topology.Coordinates {
 	in := c.Intent
-	isTarget := in != nil && in.Anchor != nil && in.From == c.PrimaryAddr && in.Anchor.Target == i.Addr
-	if isTarget && i.state != nil && !i.IsReplica() {
+	isTarget := in != nil && in.Anchor != nil && in.From == c.PrimaryAddr && in.Anchor.Target == s.Addr
+	if isTarget && s.state != nil && !s.IsReplica() {
 		return in.Anchor.Source
 	}
-	if src := c.channelByPosition(i, c.PrimaryAddr); src != nil && c.sameSource(src, c.PrimaryAddr) {
+	if src := c.channelByPosition(s, c.PrimaryAddr); src != nil && c.sameSource(src, c.PrimaryAddr) {
 		return src.ReceivedPosition()
 	}
 	return topology.Coordinates{}
@@ -90,12 +90,12 @@ const ErrWorkersStopped = 1756
 
 // stoppedInTransaction reports whether the SQL thread of a server reports an error only because it
 // was stopped within an incomplete transaction. That is no error of the data.
-func (c *Cluster) stoppedInTransaction(i *Server) bool {
-	src, in := c.channelByPosition(i, c.PrimaryAddr), c.Intent
+func (c *Cluster) stoppedInTransaction(s *Server) bool {
+	src, in := c.channelByPosition(s, c.PrimaryAddr), c.Intent
 	if src == nil {
 		return false
 	}
-	located := in != nil && in.Anchor != nil && in.Anchor.Target == i.Addr && src.AppliedTo == in.Anchor.Source
+	located := in != nil && in.Anchor != nil && in.Anchor.Target == s.Addr && src.AppliedTo == in.Anchor.Source
 	return located || src.SQLErrno == ErrWorkersStopped
 }
 
@@ -118,18 +118,18 @@ func (c *Cluster) replicasLeftOut(in *model.Intent) []string {
 		return nil
 	}
 	var list []string
-	for _, i := range c.Servers {
-		src := c.channelByPosition(i, in.From)
-		if src == nil || i.Addr == an.Target {
+	for _, s := range c.Servers {
+		src := c.channelByPosition(s, in.From)
+		if src == nil || s.Addr == an.Target {
 			continue
 		}
 		held := src.ReceivedPosition()
 		switch {
 		case held.Compare(an.Source) == gtid.Ahead:
 			list = append(list, fmt.Sprintf("%s is missing transactions that %s (last seen %s) received: positions %s "+
-				"to %s in the binary log of %s", an.Target, i.Addr, c.Ago(i.ReadAt), an.Source, held, in.From))
+				"to %s in the binary log of %s", an.Target, s.Addr, c.Ago(s.ReadAt), an.Source, held, in.From))
 		case src.AppliedTo != an.Source:
-			list = append(list, fmt.Sprintf("%s cannot follow %s: %s", i.Addr, an.Target,
+			list = append(list, fmt.Sprintf("%s cannot follow %s: %s", s.Addr, an.Target,
 				DescribeMissedAnchor(in.From, src.AppliedTo, in.Anchor.Source)))
 		}
 	}
@@ -149,8 +149,8 @@ func (c *Cluster) lastAnchor() *model.PrimaryChange {
 // JoinAtAnchor repoints a server that is at the anchor of the last recovery. Otherwise it says
 // why that is impossible. Both are empty if the server is where it belongs. For a server
 // without a source, the executor checks the position in the binary log.
-func (c *Cluster) JoinAtAnchor(i *Server) (step model.Step, why *reason.Reason) {
-	if c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !c.LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
+func (c *Cluster) JoinAtAnchor(s *Server) (step model.Step, why *reason.Reason) {
+	if c.ReplicatesFrom(s.Addr, c.PrimaryAddr) && !c.LeftBehind(s.Addr, c.SourceOf(s.Addr)) {
 		return model.Step{}, nil
 	}
 	in := c.lastAnchor()
@@ -163,25 +163,25 @@ func (c *Cluster) JoinAtAnchor(i *Server) (step model.Step, why *reason.Reason) 
 	if c.PrimaryAddr == in.From {
 		other, at, stands = an.Target, an.Source, an.At
 	}
-	src := i.state.Source()
+	src := s.state.Source()
 	switch {
-	case (src == nil && i.Addr != other) || (src != nil && c.SourceOf(i.Addr) != other):
+	case (src == nil && s.Addr != other) || (src != nil && c.SourceOf(s.Addr) != other):
 		return model.Step{}, reason.Newf(
 			"the replica does not use GTID and is not at position %s in the binary log of %s, so the matching "+
 				"position on primary %s is unknown",
 			stands, other, c.PrimaryAddr)
 	case src != nil && src.AppliedTo != stands:
 		return model.Step{}, reason.New(DescribeMissedAnchor(other, src.AppliedTo, stands))
-	case !i.Below(c.Primary).CanMove():
+	case !s.Below(c.Primary).CanMove():
 		return model.Step{}, reason.Newf("the replica has transactions that primary %s does not have", c.PrimaryAddr)
 	}
-	return c.RepointAt(i.Addr, c.PrimaryAddr, at, stands), nil
+	return c.RepointAt(s.Addr, c.PrimaryAddr, at, stands), nil
 }
 
 // channelByPosition is the channel by which a server replicates directly from another one
 // without GTID; nil without one.
-func (c *Cluster) channelByPosition(i *Server, source topology.Addr) *topology.Source {
-	if x := i.ChannelTo(source); x != nil && !x.GTID && !x.LacksGTID {
+func (c *Cluster) channelByPosition(s *Server, source topology.Addr) *topology.Source {
+	if x := s.ChannelTo(source); x != nil && !x.GTID && !x.LacksGTID {
 		return x.raw
 	}
 	return nil
@@ -242,8 +242,8 @@ func (p Link) DescribeBehind() *reason.Reason {
 // MayHaveDisabledGTID reports whether a step of the open recovery may have disabled GTID
 // positioning on a replica, which MariaDB needs to apply a relay log without a source. The replica
 // applies everything before it is promoted, so its position is known by then.
-func (c *Cluster) MayHaveDisabledGTID(i *Server) bool {
-	in, src := c.Intent, i.state.Source()
-	isInGTIDRecovery := in != nil && !in.Positions && slices.Contains(in.Replicas, i.Addr)
+func (c *Cluster) MayHaveDisabledGTID(s *Server) bool {
+	in, src := c.Intent, s.state.Source()
+	isInGTIDRecovery := in != nil && !in.Positions && slices.Contains(in.Replicas, s.Addr)
 	return isInGTIDRecovery && src != nil && src.IO == topology.ThreadNo
 }

@@ -15,18 +15,18 @@ const testedFor = time.Minute
 
 // WhyStepsFail returns what the last preflight has found on a server that Remora can read through
 // its old connection.
-func (c *Cluster) WhyStepsFail(i *Server) []model.Refusal {
-	t := c.LastTest(i.Addr)
-	if t == nil || !i.Fresh() {
+func (c *Cluster) WhyStepsFail(s *Server) []model.Refusal {
+	t := c.LastTest(s.Addr)
+	if t == nil || !s.Fresh() {
 		return nil
 	}
-	refusal := model.Refusal{Rule: "preflight", Subject: i.Addr, Causes: []model.Cause{t.Cause}}
+	refusal := model.Refusal{Rule: "preflight", Subject: s.Addr, Causes: []model.Cause{t.Cause}}
 	switch {
 	case t.Login != "":
-		refusal.Message = fmt.Sprintf("Remora can no longer log in to %s: %s", i.Addr, t.Login)
+		refusal.Message = fmt.Sprintf("Remora can no longer log in to %s: %s", s.Addr, t.Login)
 		refusal.Remedy = RemedyFor(cmp.Or(t.Cause.Kind, topology.CauseLoginRefused))
 	case t.Failure != "":
-		refusal.Message = fmt.Sprintf("Remora cannot open a new connection to %s: %s", i.Addr, t.Failure)
+		refusal.Message = fmt.Sprintf("Remora cannot open a new connection to %s: %s", s.Addr, t.Failure)
 		refusal.Remedy = RemedyFor(t.Cause.Kind) + ". Then run `remora doctor`, which tries again"
 	default:
 		return t.Preflight.Obstacles

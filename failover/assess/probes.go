@@ -25,13 +25,13 @@ var reachWords = map[topology.Reach]string{
 }
 
 // ObserverEvidence lists what each sidecar saw of a server, and when.
-func (c *Cluster) ObserverEvidence(i *Server) []string {
-	if i == nil {
+func (c *Cluster) ObserverEvidence(s *Server) []string {
+	if s == nil {
 		return nil
 	}
 	var lines []string
-	for _, v := range i.Views {
-		line := fmt.Sprintf("%s: %s %s %s", v.Observer, i.Addr, reachWords[v.Reach], c.Ago(v.At))
+	for _, v := range s.Views {
+		line := fmt.Sprintf("%s: %s %s %s", v.Observer, s.Addr, reachWords[v.Reach], c.Ago(v.At))
 		if v.Failures > 1 {
 			line += fmt.Sprintf(" (%d times in a row)", v.Failures)
 		}
@@ -70,9 +70,9 @@ func OrUnknown(t topology.Thread) string {
 }
 
 // ObserversOfFailure lists the sidecars that consider a server dead.
-func (c *Cluster) ObserversOfFailure(i *Server) []string {
+func (c *Cluster) ObserversOfFailure(s *Server) []string {
 	var names []string
-	for _, v := range i.Views {
+	for _, v := range s.Views {
 		if c.Snapshot.TakenAt.Sub(v.At) <= c.Policy.Detection.MaxAge.D() && v.Dead(c.Policy.Detection.FailureThreshold) {
 			names = append(names, v.Observer)
 		}
@@ -108,19 +108,19 @@ func (c *Cluster) Ago(t time.Time) string {
 }
 
 // LastSeen returns the age of the last reading of a server: "last seen 3 s ago" or "never seen".
-func (c *Cluster) LastSeen(i *Server) string {
-	if i == nil || i.ReadAt.IsZero() {
+func (c *Cluster) LastSeen(s *Server) string {
+	if s == nil || s.ReadAt.IsZero() {
 		return "never seen"
 	}
-	return "last seen " + c.Ago(i.ReadAt)
+	return "last seen " + c.Ago(s.ReadAt)
 }
 
 // ProbeFailures returns why the current probes of a server have failed, once for each kind.
-func (c *Cluster) ProbeFailures(i *Server) (list []model.Cause) {
-	if i == nil {
+func (c *Cluster) ProbeFailures(s *Server) (list []model.Cause) {
+	if s == nil {
 		return nil
 	}
-	for _, v := range i.Views {
+	for _, v := range s.Views {
 		isOld := c.Snapshot.TakenAt.Sub(v.At) > c.Policy.Detection.MaxAge.D()
 		if isOld || v.Reach == topology.Answered || v.Reach == topology.Unknown {
 			continue
@@ -128,7 +128,7 @@ func (c *Cluster) ProbeFailures(i *Server) (list []model.Cause) {
 		if v.Reach == topology.Replaced {
 			v.Cause = topology.CauseOtherServer
 		}
-		x := model.CauseOn(i.Addr, v.Cause, v.At).Quoting(v.Error)
+		x := model.CauseOn(s.Addr, v.Cause, v.At).Quoting(v.Error)
 		if !slices.ContainsFunc(list, func(o model.Cause) bool { return o.Kind == x.Kind }) {
 			list = append(list, x)
 		}
@@ -169,16 +169,16 @@ const connectTime = 3 * time.Second
 
 // SidecarsCutOff names the sidecars that cannot reach a server which others reach. A probe from
 // before the start of the server says nothing about the network.
-func (c *Cluster) SidecarsCutOff(i *Server) []string {
-	if i.Reach != topology.Up && i.Reach != topology.Stuck {
+func (c *Cluster) SidecarsCutOff(s *Server) []string {
+	if s.Reach != topology.Up && s.Reach != topology.Stuck {
 		return nil
 	}
 	var firstRead time.Time
-	if i.WasRead() && i.state.Boot != "" { // otherwise each reading counts as the first
-		_, firstRead = i.Running()
+	if s.WasRead() && s.state.Boot != "" { // otherwise each reading counts as the first
+		_, firstRead = s.Running()
 	}
-	return slices.DeleteFunc(c.ObserversOfFailure(i), func(node string) bool {
-		v, _ := xslices.Find(i.Views, func(v topology.View) bool { return v.Observer == node })
+	return slices.DeleteFunc(c.ObserversOfFailure(s), func(node string) bool {
+		v, _ := xslices.Find(s.Views, func(v topology.View) bool { return v.Observer == node })
 		return v.At.Before(firstRead)
 	})
 }
@@ -186,8 +186,8 @@ func (c *Cluster) SidecarsCutOff(i *Server) []string {
 // WhyUnreadable returns the reason why there is no recent reading of a server, with the server's
 // error if it responds.
 func (c *Cluster) WhyUnreadable(a topology.Addr) string {
-	if i := c.Server(a); i != nil && i.Reach == topology.Stuck {
-		if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Alive() && v.Error != "" }); ok {
+	if s := c.Server(a); s != nil && s.Reach == topology.Stuck {
+		if v, ok := xslices.Find(s.Views, func(v topology.View) bool { return v.Alive() && v.Error != "" }); ok {
 			return v.Error
 		}
 	}
@@ -199,43 +199,43 @@ func (c *Cluster) WhyUnreadable(a topology.Addr) string {
 // Silence alone proves nothing, because the source may be sending a large event. The source's list
 // alone proves nothing either: it omits replicas without report_host, and is empty if a privilege
 // is missing.
-func (c *Cluster) HasLostConnection(i *Server) bool {
-	x, source := i.Channel(), c.Server(c.SourceOf(i.Addr))
-	seemsConnected := i.Fresh() && x != nil && x.IO == topology.ThreadYes
+func (c *Cluster) HasLostConnection(s *Server) bool {
+	x, source := s.Channel(), c.Server(c.SourceOf(s.Addr))
+	seemsConnected := s.Fresh() && x != nil && x.IO == topology.ThreadYes
 	if !seemsConnected || x.raw.PartialTransaction {
 		return false
 	}
 	isSilent := x.Silence != nil && x.SilenceLimit != 0 && x.Silence.D() >= max(x.SilenceLimit, lostConnectionAfter)
-	wouldBeListed := source.Fresh() && i.state.ReportedAs != ""
+	wouldBeListed := source.Fresh() && s.state.ReportedAs != ""
 	if !isSilent || !wouldBeListed {
 		return false
 	}
 	return !slices.ContainsFunc(source.state.Replicas, func(a topology.Addr) bool {
 		listed := c.Server(c.Resolve(a))
-		return a == i.state.ReportedAs || listed == nil || listed == i // an unknown name may be its own
+		return a == s.state.ReportedAs || listed == nil || listed == s // an unknown name may be its own
 	})
 }
 
 // KeepsConnecting reports whether a receiver has had time to connect, and a new attempt could
 // succeed. An attempt at a former address of the source lasts for replica_net_timeout.
-func (c *Cluster) KeepsConnecting(i *Server, x *Channel) bool {
+func (c *Cluster) KeepsConnecting(s *Server, x *Channel) bool {
 	if x == nil || x.IO != topology.ThreadConnecting || x.IOErrno == topology.AccessDenied {
 		return false
 	}
 	codes := []model.Code{CodeCannotConnectToPrimary, CodeCannotConnectToSource, CodeUpstreamStopped}
-	return i.Fresh() && slices.ContainsFunc(c.ActiveFindings, func(f model.ActiveFinding) bool {
-		return f.Server == i.Addr && slices.Contains(codes, f.Code) && i.ReadAt.Sub(f.Since) >= connectTime
+	return s.Fresh() && slices.ContainsFunc(c.ActiveFindings, func(f model.ActiveFinding) bool {
+		return f.Server == s.Addr && slices.Contains(codes, f.Code) && s.ReadAt.Sub(f.Since) >= connectTime
 	})
 }
 
 // WouldDisconnect names the replica that would lose its connection if a server connected to a
 // source; nil if none would. A source keeps one connection for each ID. The two replicas would
 // disconnect each other without end, and MariaDB can hang then.
-func (c *Cluster) WouldDisconnect(i *Server, source topology.Addr) *reason.Reason {
+func (c *Cluster) WouldDisconnect(s *Server, source topology.Addr) *reason.Reason {
 	for _, r := range c.ReplicasOf(source) {
-		if r != i && r.Fresh() && r.ChannelTo(source).IO != topology.ThreadNo && i.SharesID(r) {
+		if r != s && r.Fresh() && r.ChannelTo(source).IO != topology.ThreadNo && s.SharesID(r) {
 			return reason.Newf("%s has the same server ID as replica %s, so the two servers would disconnect each other from "+
-				"the source", i.Addr, r.Addr)
+				"the source", s.Addr, r.Addr)
 		}
 	}
 	return nil
@@ -245,9 +245,9 @@ func (c *Cluster) WouldDisconnect(i *Server, source topology.Addr) *reason.Reaso
 // sidecars reach them. Sidecars without such servers are not in the map.
 func (c *Cluster) UnreachableBySidecar() map[string][]topology.Addr {
 	blind := map[string][]topology.Addr{}
-	for _, i := range c.Servers {
-		for _, name := range c.SidecarsCutOff(i) {
-			blind[name] = append(blind[name], i.Addr)
+	for _, s := range c.Servers {
+		for _, name := range c.SidecarsCutOff(s) {
+			blind[name] = append(blind[name], s.Addr)
 		}
 	}
 	return blind

@@ -12,34 +12,34 @@ import (
 
 // IsReader reports whether the route lists a server as a reader, and not as one whose data are too
 // old.
-func (c *Cluster) IsReader(i *Server) bool {
+func (c *Cluster) IsReader(s *Server) bool {
 	return slices.ContainsFunc(c.Snapshot.Route.Readers, func(r topology.Reader) bool {
-		return r.Addr == i.Addr && !r.Stale
+		return r.Addr == s.Addr && !r.Stale
 	})
 }
 
 // isWithdrawn reports whether a server must get no new reads: it is the old primary of a
 // switchover, is in a downtime, or has a stopped source. Running reads may continue.
-func (c *Cluster) isWithdrawn(i *Server) bool {
+func (c *Cluster) isWithdrawn(s *Server) bool {
 	in := c.Intent
-	isSteppingDown := in != nil && in.Kind == model.KindSwitchover && i.Addr == in.From
-	return isSteppingDown || c.Downtime(i.Addr) != nil || c.hasStoppedSource(i)
+	isSteppingDown := in != nil && in.Kind == model.KindSwitchover && s.Addr == in.From
+	return isSteppingDown || c.Downtime(s.Addr) != nil || c.hasStoppedSource(s)
 }
 
 // isUsable reports whether a server is a replica of the writer that can answer reads. A reader that
 // a new leader has not heard of yet stays. During a recovery only a dead one is removed.
-func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
-	serves := c.IsReader(i)
+func (c *Cluster) isUsable(s *Server, writer topology.Addr) bool {
+	serves := c.IsReader(s)
 	switch {
-	case i.Reach == topology.Down, c.wouldFailReads(i, writer):
+	case s.Reach == topology.Down, c.wouldFailReads(s, writer):
 		return false
 	case c.Intent != nil && serves:
-		return i.Addr != c.Intent.From || c.Intent.Kind == model.KindSwitchover
-	case i.state == nil:
+		return s.Addr != c.Intent.From || c.Intent.Kind == model.KindSwitchover
+	case s.state == nil:
 		return serves
 	}
-	return i.IsReplica() && (c.ReplicatesFrom(i.Addr, writer) || c.Related(i.Addr)) &&
-		!c.MayBeForeignPrimary(i)
+	return s.IsReplica() && (c.ReplicatesFrom(s.Addr, writer) || c.Related(s.Addr)) &&
+		!c.MayBeForeignPrimary(s)
 }
 
 // isStale reports whether the data of a usable replica are too old, or are no longer updated.
@@ -50,16 +50,16 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 //
 // A replica without a source continues to serve while the primary is dead. While the primary is
 // alive, it serves until its data are older than max_lag.
-func (c *Cluster) isStale(i *Server) bool {
-	serves := c.IsReader(i)
-	if i.state == nil || (c.Intent != nil && c.Snapshot.Route.Serves(i.Addr)) {
+func (c *Cluster) isStale(s *Server) bool {
+	serves := c.IsReader(s)
+	if s.state == nil || (c.Intent != nil && c.Snapshot.Route.Serves(s.Addr)) {
 		return false
 	}
-	src := i.state.Source()
+	src := s.state.Source()
 	if src == nil { // the open recovery has detached it
 		return false
 	}
-	lag, known := c.staleness(i)
+	lag, known := c.staleness(s)
 	limit := c.Policy.Readers.MaxLag.D()
 	lag = max(lag, src.Delay.D())  // a delayed replica reaches its delay only after some time
 	if serves && c.Intent != nil { // the recovery stops its threads, and starts them again
@@ -68,41 +68,41 @@ func (c *Cluster) isStale(i *Server) bool {
 	if serves {
 		return src.IO == topology.ThreadNo || src.SQL == topology.ThreadNo || lag > limit
 	}
-	isReplicating := i.Fresh() && src.IO == topology.ThreadYes && src.SQL == topology.ThreadYes
+	isReplicating := s.Fresh() && src.IO == topology.ThreadYes && src.SQL == topology.ThreadYes
 	return !isReplicating || !known || lag > limit/2
 }
 
 // wouldFailReads reports whether a server lacks data or refuses applications.
-func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
-	if i.IsTainted() || c.DescribeOwnFilters(i) != nil {
+func (c *Cluster) wouldFailReads(s *Server, writer topology.Addr) bool {
+	if s.IsTainted() || c.DescribeOwnFilters(s) != nil {
 		return true
 	}
-	if i.WasRead() && i.state.OfflineMode {
+	if s.WasRead() && s.state.OfflineMode {
 		return true
 	}
 	// The report of an agent must not change the readers of other proxies.
 	ofVoters := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool { return !p.Agent })
-	lacksAccounts := i != c.Primary && c.compareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer), ofVoters) != nil
+	lacksAccounts := s != c.Primary && c.compareAccounts(s.Addr, cmp.Or(c.PrimaryAddr, writer), ofVoters) != nil
 	return lacksAccounts
 }
 
 // hasStoppedSource reports whether replication is stopped on a server between the primary and a
 // replica.
-func (c *Cluster) hasStoppedSource(i *Server) bool {
-	return slices.ContainsFunc(c.Between(i), func(s *Server) bool { x, _ := s.StoppedChannel(); return x != nil })
+func (c *Cluster) hasStoppedSource(server *Server) bool {
+	return slices.ContainsFunc(c.Between(server), func(s *Server) bool { x, _ := s.StoppedChannel(); return x != nil })
 }
 
 // Serves returns whether a server can answer the reads of a route to a writer. It is unknown if the
 // server gets no new reads, but may finish the running ones.
-func (c *Cluster) Serves(i *Server, writer topology.Addr) Verdict {
-	switch isWithdrawn := c.isWithdrawn(i); {
-	case !c.isUsable(i, writer), isWithdrawn && !c.IsReader(i):
+func (c *Cluster) Serves(s *Server, writer topology.Addr) Verdict {
+	switch isWithdrawn := c.isWithdrawn(s); {
+	case !c.isUsable(s, writer), isWithdrawn && !c.IsReader(s):
 		return Verdict{Answer: No}
-	case !c.isStale(i) && isWithdrawn:
+	case !c.isStale(s) && isWithdrawn:
 		return Verdict{Reason: Withdrawn}
-	case !c.isStale(i):
+	case !c.isStale(s):
 		return yes
-	case c.Snapshot.Route.Serves(i.Addr):
+	case c.Snapshot.Route.Serves(s.Addr):
 		return Verdict{Reason: Stale}
 	}
 	return Verdict{Answer: No, Reason: Stale} // running reads could end while it was leaving
@@ -122,7 +122,7 @@ func (c *Cluster) CanWriterServe(writer topology.Addr) bool {
 	if c.IsDead(writer) {
 		return false
 	}
-	isReadOnlyPrimary := writer == c.PrimaryAddr && c.Primary.WasRead() && !c.Primary.TakesChanges()
+	isReadOnlyPrimary := writer == c.PrimaryAddr && c.Primary.WasRead() && !c.Primary.IsWritableOrTop()
 	mayHaveLost := isReadOnlyPrimary && (c.Primary.Restarted || !c.Primary.state.Lost.Empty())
 	return !mayHaveLost || c.holderOfLost() == nil
 }
@@ -130,14 +130,14 @@ func (c *Cluster) CanWriterServe(writer topology.Addr) bool {
 // LastResort returns the running replicas whose data are trusted, however old they are. They get
 // the reads that a writer should serve and cannot.
 func (c *Cluster) LastResort(writer topology.Addr) []*Server {
-	return xslices.Filter(c.Servers, func(i *Server) bool {
-		isInService := i.Fresh() && i.Addr != writer && !c.isWithdrawn(i) && !i.IsDelayed()
-		return isInService && c.isUsable(i, writer) && !i.CannotApply() && !i.Record.Held.Applier
+	return xslices.Filter(c.Servers, func(s *Server) bool {
+		isInService := s.Fresh() && s.Addr != writer && !c.isWithdrawn(s) && !s.IsDelayed()
+		return isInService && c.isUsable(s, writer) && !s.CannotApply() && !s.Record.Held.Applier
 	})
 }
 
 // AgeOfData returns a lower bound for the age of a replica's data while the primary cannot serve.
-func (c *Cluster) AgeOfData(i *Server) time.Duration {
-	lag, _ := i.ApplyLag()
-	return max(lag, i.state.UnchangedFor.D())
+func (c *Cluster) AgeOfData(s *Server) time.Duration {
+	lag, _ := s.ApplyLag()
+	return max(lag, s.state.UnchangedFor.D())
 }

@@ -87,15 +87,15 @@ func (c *Cluster) staleness(s *Server) (time.Duration, bool) {
 }
 
 // LagOf returns how far a replica lags; nil if neither the replica nor a measurement shows that.
-func (c *Cluster) LagOf(i *topology.Server) *topology.Duration {
-	src := i.State.Source()
+func (c *Cluster) LagOf(s *topology.Server) *topology.Duration {
+	src := s.State.Source()
 	if src == nil {
 		return nil
 	}
-	if lag := topology.Duration(c.MeasuredLag(i.Addr)); lag > 0 && (src.Lag == nil || lag > *src.Lag) {
+	if lag := topology.Duration(c.MeasuredLag(s.Addr)); lag > 0 && (src.Lag == nil || lag > *src.Lag) {
 		return &lag
 	}
-	if c.Server(i.Addr).SilentFor() != nil { // a replica that receives nothing reports no lag
+	if c.Server(s.Addr).SilentFor() != nil { // a replica that receives nothing reports no lag
 		return nil
 	}
 	return src.Lag

@@ -223,8 +223,10 @@ func TestAServerThatStartsWithoutReplicationIsNotStoppedByAPerson(t *testing.T) 
 
 func TestLeftReplicas(t *testing.T) {
 	b := scene.Primary("b").Replica("a").Replica("c", scene.Under("a")).Replica("d").Replica("e", scene.Gone())
-	b.Case.Intent = &model.Intent{ID: "main-9", Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
-		Replicas: []topology.Addr{scene.At("b"), scene.At("c"), scene.At("d"), scene.At("e")}}
+	b.Case.Intent = &model.Intent{
+		ID: "main-9", Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
+		Origin: model.Origin{Replicas: []topology.Addr{scene.At("b"), scene.At("c"), scene.At("d"), scene.At("e")}},
+	}
 	if got := b.Assessed().MissingReplicas(scene.At("b")); !slices.Equal(got,
 		[]topology.Addr{scene.At("c"), scene.At("e")}) {
 		t.Errorf("left: %v", got)

@@ -23,17 +23,17 @@ func (c *Cluster) SourceSemiSync(n int) *model.SemiSyncPlan {
 // ReplicaSemiSync is the semi-sync setting of a replica. It acknowledges if
 // [Server.CanAcknowledge]. With durability: async, only a setting is changed that could stop
 // replication: a replica must not wait for acknowledgements itself.
-func (c *Cluster) ReplicaSemiSync(i *Server) *model.SemiSyncPlan {
-	if c.needsOwnTransactions(i) {
+func (c *Cluster) ReplicaSemiSync(s *Server) *model.SemiSyncPlan {
+	if c.needsOwnTransactions(s) {
 		return &model.SemiSyncPlan{Replica: true}
 	}
 	if c.Policy.Durability != policy.SemiSync {
-		if i == nil || i.state == nil || !i.state.SemiSync.SourceEnabled {
+		if s == nil || s.state == nil || !s.state.SemiSync.SourceEnabled {
 			return nil
 		}
-		return i.WithoutWaiting()
+		return s.WithoutWaiting()
 	}
-	return &model.SemiSyncPlan{Replica: !i.WasRead() || i.CanAcknowledge()}
+	return &model.SemiSyncPlan{Replica: !s.WasRead() || s.CanAcknowledge()}
 }
 
 // Unacknowledged returns the replicas that already have the transactions of the blocked commits, if
@@ -74,8 +74,8 @@ func (c *Cluster) hasWaiting(r *Server) bool {
 // and false.
 func (c *Cluster) IsFirstCatchUp(want int) bool {
 	filled := 0
-	for _, i := range c.Servers {
-		if i.Addr != c.PrimaryAddr && i.Record.Cloning == nil && c.hasCaughtUpOnce(i) {
+	for _, s := range c.Servers {
+		if s.Addr != c.PrimaryAddr && s.Record.Cloning == nil && c.hasCaughtUpOnce(s) {
 			filled++
 		}
 	}
@@ -87,13 +87,13 @@ const filledWithin = 10_000
 
 // hasCaughtUpOnce reports whether a server has received everything once, or may have done so before
 // it was lost.
-func (c *Cluster) hasCaughtUpOnce(i *Server) bool {
-	if i.state == nil {
-		return i.Reach == topology.Down // otherwise it was just discovered, and will be read soon
+func (c *Cluster) hasCaughtUpOnce(s *Server) bool {
+	if s.state == nil {
+		return s.Reach == topology.Down // otherwise it was just discovered, and will be read soon
 	}
-	received := i.Progress()
+	received := s.Progress()
 	lacks := received.Missing(c.history(c.Primary.state, c.Primary.state.ReceivedEarlier())).set.Count()
-	return lacks == 0 || (!i.Receives(c.PrimaryAddr) && !received.Empty() && lacks <= filledWithin)
+	return lacks == 0 || (!s.Receives(c.PrimaryAddr) && !received.Empty() && lacks <= filledWithin)
 }
 
 // Commits describes how the commits of a server wait for semi-sync acknowledgements.
@@ -158,7 +158,7 @@ func (s *Server) CanCommit() Verdict {
 // HasEnoughAcknowledgers reports whether a server is a semi-sync primary, and as many replicas are
 // connected as its commits wait for.
 func (s *Server) HasEnoughAcknowledgers() bool {
-	return s.Fresh() && s.TakesChanges() && s.Commits.IsEnabled && s.Commits.Clients >= max(1, s.Commits.Required)
+	return s.Fresh() && s.IsWritableOrTop() && s.Commits.IsEnabled && s.Commits.Clients >= max(1, s.Commits.Required)
 }
 
 // Acknowledges returns whether a server acknowledges the commits of a source. Yes means that Remora

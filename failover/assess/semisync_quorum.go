@@ -19,18 +19,18 @@ import (
 // shows that.
 
 // isListed reports whether the last reading of the primary names a server as a connected replica.
-func (c *Cluster) isListed(i *Server) bool {
+func (c *Cluster) isListed(s *Server) bool {
 	ref := c.primaryReading()
 	return ref != nil && ref.SemiSync.Clients > 0 &&
-		slices.ContainsFunc(ref.Replicas, func(a topology.Addr) bool { return c.Resolve(a) == i.Addr })
+		slices.ContainsFunc(ref.Replicas, func(a topology.Addr) bool { return c.Resolve(a) == s.Addr })
 }
 
 // isAbsent reports whether a server was no semi-sync client at the last reading of the primary. The
 // list of replicas proves that if Remora knows all names in it. Otherwise every client must be
 // another replica that says so itself.
-func (c *Cluster) isAbsent(i *Server) bool {
+func (c *Cluster) isAbsent(s *Server) bool {
 	ref := c.primaryReading()
-	if ref == nil || c.isListed(i) {
+	if ref == nil || c.isListed(s) {
 		return false
 	}
 	isUnknown := func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }
@@ -38,7 +38,7 @@ func (c *Cluster) isAbsent(i *Server) bool {
 		return true
 	}
 	return ref.SemiSync.Clients <= len(xslices.Filter(c.DirectReplicas, func(o *Server) bool {
-		return o != i && o.Receives(c.PrimaryAddr) && o.state.SemiSync.ReplicaActive
+		return o != s && o.Receives(c.PrimaryAddr) && o.state.SemiSync.ReplicaActive
 	}))
 }
 
@@ -54,18 +54,18 @@ func (c *Cluster) primaryBound() *model.Bound {
 }
 
 // updateAcks applies the readings of a server and of the primary to the record of the server.
-func (c *Cluster) updateAcks(i *Server, r *model.Record) {
+func (c *Cluster) updateAcks(s *Server, r *model.Record) {
 	isNew, a := r.BootID == "", &r.Acks
 	r.BootID, a.BootID = cmp.Or(a.BootID, r.BootID), "" // that boot ID was accepted when the server began to acknowledge
-	if i.state != nil && i.state.BootID() != r.BootID && !c.acceptBootID(i, r) {
+	if s.state != nil && s.state.BootID() != r.BootID && !c.acceptBootID(s, r) {
 		a.May, a.Until = true, nil
 		return
 	}
 	isPrimaryLater := c.primaryReading() != nil &&
-		(c.Primary.ReadAt.After(i.ReadAt) || (r.Cloning != nil && c.Primary.ReadAt.After(r.Cloning.Since)))
-	isAcknowledging := i.Fresh() && r.Cloning == nil && i.Acknowledges(c.PrimaryAddr).Answer != No
-	switch until := c.stoppedAt(i, isPrimaryLater); {
-	case isAcknowledging, until == nil && c.mayAcknowledgeUnread(i, isPrimaryLater, isNew):
+		(c.Primary.ReadAt.After(s.ReadAt) || (r.Cloning != nil && c.Primary.ReadAt.After(r.Cloning.Since)))
+	isAcknowledging := s.Fresh() && r.Cloning == nil && s.Acknowledges(c.PrimaryAddr).Answer != No
+	switch until := c.stoppedAt(s, isPrimaryLater); {
+	case isAcknowledging, until == nil && c.mayAcknowledgeUnread(s, isPrimaryLater, isNew):
 		a.May, a.Until = true, nil
 	case a.May && a.Until == nil:
 		a.Until = until
@@ -78,11 +78,11 @@ func (c *Cluster) updateAcks(i *Server, r *model.Record) {
 
 // stoppedAt returns the bound of a server that does not acknowledge, from its own reading or from a
 // later one of the primary; nil if neither shows it.
-func (c *Cluster) stoppedAt(i *Server, isPrimaryLater bool) *model.Bound {
+func (c *Cluster) stoppedAt(s *Server, isPrimaryLater bool) *model.Bound {
 	switch {
-	case c.ackPositionIsFinal(i) && i.Record.Cloning == nil && !c.HasPendingStatement(i) && !c.hasUnnamedRelayLog(i):
-		return &model.Bound{Set: c.boundOf(i.state, i.Received.set.Union(i.state.Lost))}
-	case isPrimaryLater && c.isAbsent(i) && c.canBound(i):
+	case c.ackPositionIsFinal(s) && s.Record.Cloning == nil && !c.HasPendingStatement(s) && !c.hasUnnamedRelayLog(s):
+		return &model.Bound{Set: c.boundOf(s.state, s.Received.set.Union(s.state.Lost))}
+	case isPrimaryLater && c.isAbsent(s) && c.canBound(s):
 		return c.primaryBound()
 	}
 	return nil
@@ -90,32 +90,32 @@ func (c *Cluster) stoppedAt(i *Server, isPrimaryLater bool) *model.Bound {
 
 // mayAcknowledgeUnread judges a server without a current reading, by its last one or by the list of
 // the primary. isNew says that the ledger has not known the server yet.
-func (c *Cluster) mayAcknowledgeUnread(i *Server, isPrimaryLater, isNew bool) bool {
-	isListed := isPrimaryLater && c.isListed(i)
-	if i.state == nil {
+func (c *Cluster) mayAcknowledgeUnread(s *Server, isPrimaryLater, isNew bool) bool {
+	isListed := isPrimaryLater && c.isListed(s)
+	if s.state == nil {
 		return isListed || isNew || c.primaryReading() == nil
 	}
-	if isListed && i.state.UsesSemiSync() {
+	if isListed && s.state.UsesSemiSync() {
 		return true
 	}
 	ownReadingDecides := !isPrimaryLater || isNew
-	return ownReadingDecides && i.Acknowledges(c.PrimaryAddr).Answer != No
+	return ownReadingDecides && s.Acknowledges(c.PrimaryAddr).Answer != No
 }
 
 // acceptBootID records a new boot ID of a server, together with what its restart may have
 // discarded. It is false while nothing limits that: the primary has not been read since the
 // restart.
-func (c *Cluster) acceptBootID(i *Server, r *model.Record) bool {
-	st, a, ref := i.state, &r.Acks, c.primaryReading()
-	isIndirect := i.IsReplica() && i.ChannelTo(c.PrimaryAddr) == nil && c.Server(i.Channel().Source) != nil
+func (c *Cluster) acceptBootID(s *Server, r *model.Record) bool {
+	st, a, ref := s.state, &r.Acks, c.primaryReading()
+	isIndirect := s.IsReplica() && s.ChannelTo(c.PrimaryAddr) == nil && c.Server(s.Channel().Source) != nil
 	switch {
 	case c.Policy.Server(c.PrimaryAddr).Ignore:
-	case !a.May && (c.isAbsent(i) || isIndirect || c.Policy.Durability != policy.SemiSync):
+	case !a.May && (c.isAbsent(s) || isIndirect || c.Policy.Durability != policy.SemiSync):
 	case ref != nil && st.RestartGap > 0 && st.FormerBootID == r.BootID &&
-		i.ReadAt.Add(-st.RestartGap.D()).After(c.Primary.ReadAt): // it was read while idle, so Lost is complete
-	case ref != nil && c.Primary.ReadAt.After(i.ReadAt.Add(-st.ObservedUptime.D())):
+		s.ReadAt.Add(-st.RestartGap.D()).After(c.Primary.ReadAt): // it was read while idle, so Lost is complete
+	case ref != nil && c.Primary.ReadAt.After(s.ReadAt.Add(-st.ObservedUptime.D())):
 		a.May, a.Discarded = true, c.primaryBound()
-	case a.Until != nil && c.isAbsent(i) && c.canBound(i): // without Until, it may have connected later
+	case a.Until != nil && c.isAbsent(s) && c.canBound(s): // without Until, it may have connected later
 		a.Discarded = c.primaryBound()
 	default:
 		return false
@@ -140,8 +140,8 @@ func (c *Cluster) updatedBound(b *model.Bound) *model.Bound {
 
 // clearAcks removes the bounds that enough servers hold which still acknowledge.
 func (c *Cluster) clearAcks() {
-	for _, i := range c.Servers {
-		a := &i.Record.Acks
+	for _, s := range c.Servers {
+		a := &s.Record.Acks
 		if c.isHeld(a.Discarded) {
 			a.Discarded = nil
 		}
@@ -187,9 +187,9 @@ func (c *Cluster) hasReached(s *Server, b *model.Bound) bool {
 
 // hasUnnamedRelayLog reports whether a replica has received transactions that no GTID set names.
 // MariaDB reports the content of a relay log only with GTID positioning.
-func (c *Cluster) hasUnnamedRelayLog(i *Server) bool {
-	return i.Traits.DropsRelayLog &&
-		slices.ContainsFunc(i.Channels, func(x *Channel) bool { return x.LacksGTID && x.raw.ReadTo != x.raw.AppliedTo })
+func (c *Cluster) hasUnnamedRelayLog(s *Server) bool {
+	return s.Traits.DropsRelayLog &&
+		slices.ContainsFunc(s.Channels, func(x *Channel) bool { return x.LacksGTID && x.raw.ReadTo != x.raw.AppliedTo })
 }
 
 // requiredAcknowledgements is how many replicas have acknowledged each commit.
@@ -220,31 +220,31 @@ type AckQuorum struct {
 // which may be nil, have all these commits. No other function answers that.
 func (c *Cluster) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 	var has gtid.Set
-	for _, i := range []*Server{promoted, donor} {
-		if i != nil {
-			has = has.Union(i.state.Received())
+	for _, s := range []*Server{promoted, donor} {
+		if s != nil {
+			has = has.Union(s.state.Received())
 		}
 	}
 	isIn := func(b *model.Bound) bool { return c.UsesGTID && b.IsIn(has) }
-	for _, i := range c.Servers {
-		r, list := i.Record, &q.Unread
+	for _, s := range c.Servers {
+		r, list := s.Record, &q.Unread
 		switch {
 		case !r.Acks.May:
 			continue
-		case i.state != nil && i.state.BootID() != r.BootID, r.Acks.Discarded != nil && !isIn(r.Acks.Discarded):
+		case s.state != nil && s.state.BootID() != r.BootID, r.Acks.Discarded != nil && !isIn(r.Acks.Discarded):
 			list = &q.Restarted
 		case isIn(r.Acks.Until):
 			list = &q.Known
 		case r.Cloning != nil: // what it acknowledged is gone with its data
-		case i != promoted && c.hasUnnamedRelayLog(i):
+		case s != promoted && c.hasUnnamedRelayLog(s):
 			list = &q.Unapplied
-		case c.ackPositionIsFinal(i):
+		case c.ackPositionIsFinal(s):
 			list = &q.Known
 		}
-		*list = append(*list, i.Addr)
+		*list = append(*list, s.Addr)
 		q.All++
-		if list != &q.Known && i != promoted && !c.ackPositionIsFinal(i) {
-			q.Unseen = append(q.Unseen, i.Addr)
+		if list != &q.Known && s != promoted && !c.ackPositionIsFinal(s) {
+			q.Unseen = append(q.Unseen, s.Addr)
 		}
 	}
 	q.Needed = q.All - c.requiredAcknowledgements() + 1
@@ -269,16 +269,16 @@ func (c *Cluster) describeStrangers(has gtid.Set, spare int) *reason.Reason {
 
 // mayHaveDiscarded reports whether a replica may have lost acknowledged commits that no other one
 // has.
-func (c *Cluster) mayHaveDiscarded(i *Server) bool {
-	r := i.Record
-	return !i.state.Lost.Empty() || i.state.BootID() != r.BootID || r.Acks.Discarded != nil
+func (c *Cluster) mayHaveDiscarded(s *Server) bool {
+	r := s.Record
+	return !s.state.Lost.Empty() || s.state.BootID() != r.BootID || r.Acks.Discarded != nil
 }
 
 // canBound reports whether the last reading of the primary contains all that a server has
 // acknowledged, if it was absent then: Remora has not started it since, and the primary has lost
 // nothing.
-func (c *Cluster) canBound(i *Server) bool {
-	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && c.showsAllSent()
+func (c *Cluster) canBound(s *Server) bool {
+	return c.isSettledAt(s.Addr, c.Primary.ReadAt) && c.showsAllSent()
 }
 
 // showsAllSent reports whether the last reading of the primary has all transactions that it has
@@ -290,28 +290,28 @@ func (c *Cluster) showsAllSent() bool {
 
 // ackPositionIsFinal reports whether a server cannot have acknowledged a client's commit since it
 // was read.
-func (c *Cluster) ackPositionIsFinal(i *Server) bool {
-	return i.Fresh() || c.wasStoppedForGood(i) || c.wasMovedAway(i)
+func (c *Cluster) ackPositionIsFinal(s *Server) bool {
+	return s.Fresh() || c.wasStoppedForGood(s) || c.wasMovedAway(s)
 }
 
 // wasStoppedForGood reports whether the open recovery has stopped a replica, and a restart of that
 // replica would change nothing: it cannot acknowledge again, or no proxy sends writes any more.
-func (c *Cluster) wasStoppedForGood(i *Server) bool {
-	if !c.HasLeft(i) {
+func (c *Cluster) wasStoppedForGood(s *Server) bool {
+	if !c.HasLeft(s) {
 		return false
 	}
-	return !c.CanReturn(i) || c.Snapshot.WasFencedBefore(i.ReadAt, c.Intent.Epoch)
+	return !c.CanReturn(s) || c.Snapshot.WasFencedBefore(s.ReadAt, c.Intent.Epoch)
 }
 
 // wasMovedAway reports whether a replica has lost its channel to the old primary in the open
 // recovery.
-func (c *Cluster) wasMovedAway(i *Server) bool {
+func (c *Cluster) wasMovedAway(s *Server) bool {
 	in := c.Intent
-	if in == nil || !slices.Contains(in.Replicas, i.Addr) {
+	if in == nil || !slices.Contains(in.Replicas, s.Addr) {
 		return false
 	}
-	wasReadSince := i.WasRead() && i.ReadAt.After(in.At)
-	return wasReadSince && !c.HasPendingStatement(i) && i.ChannelTo(c.PrimaryAddr) == nil
+	wasReadSince := s.WasRead() && s.ReadAt.After(in.At)
+	return wasReadSince && !c.HasPendingStatement(s) && s.ChannelTo(c.PrimaryAddr) == nil
 }
 
 // NeededAcknowledgers returns for how many replicas a commit on the primary waits, or must wait by

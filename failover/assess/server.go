@@ -102,9 +102,10 @@ type Channel struct {
 }
 
 // newServer interprets the reading of one server, without comparing it with others.
-func (c *Cluster) newServer(i *topology.Server) *Server {
-	s := &Server{Addr: i.Addr, Identity: i.Identity, Reach: i.Reach, ReadAt: i.ReadAt, Views: i.Views, cluster: c,
-		state: c.withSiteFacts(i.State), Record: new(c.Records.Of(i.Addr))}
+func (c *Cluster) newServer(server *topology.Server) *Server {
+	s := &Server{Addr: server.Addr, Identity: server.Identity, Reach: server.Reach, ReadAt: server.ReadAt, Views: server.Views,
+		cluster: c,
+		state:   c.withSiteFacts(server.State), Record: new(c.Records.Of(server.Addr))}
 	st := s.state
 	if st == nil {
 		return s
@@ -167,14 +168,16 @@ func (s *Server) RoundTrip() topology.Duration {
 // Writable reports whether the server is not read-only.
 func (s *Server) Writable() bool { return s != nil && s.state.Writable() }
 
-// TakesChanges reports whether the server is writable, or is the top server of a standby. New
+// IsWritableOrTop reports whether the server is writable, or is the top server of a standby. New
 // transactions then enter the cluster there, which only the primary may allow.
-func (s *Server) TakesChanges() bool { return s.Writable() || (s != nil && s.IsTopServer) }
+func (s *Server) IsWritableOrTop() bool { return s.Writable() || (s != nil && s.IsTopServer) }
 
-// RefusesChanges reports whether the server is fully read-only, also for privileged accounts, and
-// is no top server. It is not the opposite of [Server.TakesChanges]: both are false for MySQL with
-// read_only but without super_read_only.
-func (s *Server) RefusesChanges() bool { return s != nil && isFullyReadOnly(s.state) && !s.IsTopServer }
+// IsFullyReadOnly reports whether the server is fully read-only, also for privileged accounts, and
+// is no top server. It is not the opposite of [Server.IsWritableOrTop]: both are false for MySQL
+// with read_only but without super_read_only.
+func (s *Server) IsFullyReadOnly() bool {
+	return s != nil && isFullyReadOnly(s.state) && !s.IsTopServer
+}
 
 // isFullyReadOnly requires super_read_only on MySQL, because accounts with SUPER or
 // CONNECTION_ADMIN can write in spite of read_only.

@@ -21,10 +21,10 @@ func (c *Cluster) isNewSite() bool {
 // than the last switch, so the servers and the other site decide first.
 func (c *Cluster) firstSite() model.Site {
 	isWritable, follows := false, false
-	for _, i := range c.snapshot.Servers {
-		if i.Fresh() {
-			isWritable = isWritable || i.State.Writable()
-			follows = follows || c.withSiteFacts(i.State).Upstream != nil
+	for _, s := range c.snapshot.Servers {
+		if s.Fresh() {
+			isWritable = isWritable || s.State.Writable()
+			follows = follows || c.withSiteFacts(s.State).Upstream != nil
 		}
 	}
 	var active, configured model.Site
@@ -57,23 +57,23 @@ func (c *Cluster) RefuseFirstRoute() *model.Refusal {
 			Message: fmt.Sprintf("Remora is asking site %s which site is active", c.Upstream.Site)}
 	}
 	isUnanswered := c.isNewSite() && c.Site.State == model.SiteAsking && c.OtherSite() == nil
-	for _, i := range c.Servers {
-		if i.IsOpen() && isUnanswered { // closing it could stop the only active site
-			return &model.Refusal{Rule: "adopt", Subject: i.Addr,
-				Message: fmt.Sprintf("%s is writable, but site %s has not said whether it has taken over", i.Addr,
+	for _, s := range c.Servers {
+		if s.IsOpen() && isUnanswered { // closing it could stop the only active site
+			return &model.Refusal{Rule: "adopt", Subject: s.Addr,
+				Message: fmt.Sprintf("%s is writable, but site %s has not said whether it has taken over", s.Addr,
 					c.Upstream.Site),
 				Remedy: "check the sidecars of that site, and its token. If it is certainly not active, remove `upstream` " +
 					"from the cluster until it answers"}
 		}
-		if i.IsOpen() && c.Site.State == model.SiteStandby {
-			return &model.Refusal{Rule: "adopt", Subject: i.Addr,
-				Message: fmt.Sprintf("%s is writable, but the cluster is configured as a standby", i.Addr),
+		if s.IsOpen() && c.Site.State == model.SiteStandby {
+			return &model.Refusal{Rule: "adopt", Subject: s.Addr,
+				Message: fmt.Sprintf("%s is writable, but the cluster is configured as a standby", s.Addr),
 				Remedy: "if it is a standby, run `SET GLOBAL read_only=1` there. If it has left its upstream, remove " +
 					"`upstream` from the cluster"}
 		}
-		if x := i.UpstreamChannel(); x != nil && !i.Writable() && !c.Upstream.IsSet() {
-			return &model.Refusal{Rule: "adopt", Subject: i.Addr,
-				Message: fmt.Sprintf("%s is the top server of a standby of %s, but the cluster has no upstream", i.Addr, x.Addr),
+		if x := s.UpstreamChannel(); x != nil && !s.Writable() && !c.Upstream.IsSet() {
+			return &model.Refusal{Rule: "adopt", Subject: s.Addr,
+				Message: fmt.Sprintf("%s is the top server of a standby of %s, but the cluster has no upstream", s.Addr, x.Addr),
 				Remedy: "do not make it writable while the other site may accept writes. Pair the sites again; see " +
 					"docs/optional/standby.md#a-lost-ledger"}
 		}

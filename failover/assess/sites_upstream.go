@@ -72,10 +72,10 @@ func (c *Cluster) relaysUpstream(s *Server) bool {
 // originsExcept returns the IDs of the other servers. The list is never nil.
 func (c *Cluster) originsExcept(a topology.Addr) []string {
 	ids := []string{}
-	for _, i := range c.snapshot.Servers {
-		if id := i.Identity.ID(); i.Addr != a && i.State != nil {
-			ids = append(ids, strings.ToLower(i.State.ID()))
-		} else if i.Addr != a {
+	for _, s := range c.snapshot.Servers {
+		if id := s.Identity.ID(); s.Addr != a && s.State != nil {
+			ids = append(ids, strings.ToLower(s.State.ID()))
+		} else if s.Addr != a {
 			ids = append(ids, strings.ToLower(id))
 		}
 	}

@@ -24,19 +24,19 @@ func (c *Cluster) Record(a topology.Addr) *model.Record {
 func (c *Cluster) updateRecords() {
 	for _, s := range c.Servers {
 		r := s.Record
-		c.updateTemporary(s, r)
+		r.Undo = r.Undo.Filter(func(u model.Undo) bool { return !c.isUndone(s, u) })
 		c.updateEvents(s)
 		if s == c.Primary {
 			c.updatePrimary(r)
-			c.updateRestore(s, r)
 			continue
 		}
-		r.RestartedAsPrimary, r.SetReadOnlyBy, r.WasDetached = false, "", false
+		r.RestartedAsPrimary, r.WasDetached = false, false
 		r.Strangers, r.Excluded = model.OutsideAcks{}, model.OutsideAcks{}
 		c.updateAcks(s, r)
-		c.updateReplication(s, r)
+		if s.Fresh() && c.SourceOf(s.Addr) == r.Source {
+			r.Source = ""
+		}
 		c.updateHeld(s, r)
-		c.updateRestore(s, r)
 		c.updateErrant(s, r)
 	}
 	if c.Primary != nil {
@@ -45,19 +45,12 @@ func (c *Cluster) updateRecords() {
 	c.clearAcks()
 }
 
-// lateFor is how long after a rollback a delayed statement can still set the primary read-only.
-// This happens if the statement waited for a transaction when its leader was killed.
-const lateFor = time.Minute
-
 func (c *Cluster) updatePrimary(r *model.Record) {
-	r.Acks, r.Source, r.StoppedBy, r.Held, r.StartedIdle = model.Acks{}, "", "", model.Threads{}, false
+	r.Acks, r.Source, r.Held, r.StartedIdle = model.Acks{}, "", model.Threads{}, false
 	r.RestartedAsPrimary = r.RestartedAsPrimary || c.Primary.Restarted
 	r.WasDetached = r.WasDetached && !c.isDetachmentSettled(r)
-	if c.Primary.Fresh() && c.Primary.TakesChanges() {
+	if c.Primary.Fresh() && c.Primary.IsWritableOrTop() {
 		r.BootID = c.Primary.state.BootID()
-		if c.Primary.ReadAt.Sub(c.endOf(r.PrimaryChange)) > lateFor {
-			r.SetReadOnlyBy = ""
-		}
 	}
 }
 
@@ -74,19 +67,6 @@ func (c *Cluster) isDetachmentSettled(r *model.Record) bool {
 		return !c.Primary.IsReplica()
 	}
 	return c.Primary.IsReplica() || c.Primary.ReadAt.Sub(c.endOf(r.PrimaryChange)) > writtenBackAfter
-}
-
-// settleTime is how long the last optional steps may continue after the end of a recovery.
-const settleTime = 2 * time.Second
-
-// updateReplication removes what a recovery had left undone, once a reading shows it done.
-func (c *Cluster) updateReplication(i *Server, r *model.Record) {
-	if i.Fresh() && c.SourceOf(i.Addr) == r.Source {
-		r.Source = ""
-	}
-	if i.Restarted || (i.Replicates() && i.ReadAt.Sub(c.endOf(r.PrimaryChange)) > settleTime) {
-		r.StoppedBy = ""
-	}
 }
 
 // endOf returns the end of a recovery on the clock of this leader; zero if that is unknown.
@@ -109,19 +89,19 @@ func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []model.Re
 		return nil
 	}
 	if !c.Primary.Fresh() || slices.Contains(unsettled, c.PrimaryAddr) {
-		for _, i := range c.Acknowledgers(c.PrimaryAddr) {
-			if r := c.Records.Of(i.Addr); !r.Acks.May || r.Acks.Until != nil {
-				r.MarkAsAcknowledger(i.Record.KnownRestart())
+		for _, s := range c.Acknowledgers(c.PrimaryAddr) {
+			if r := c.Records.Of(s.Addr); !r.Acks.May || r.Acks.Until != nil {
+				r.MarkAsAcknowledger(s.Record.KnownRestart())
 				changed = append(changed, r)
 			}
 		}
 		return changed
 	}
 	taints := c.Records.WithTaints(c.updatedTaints(unsettled))
-	for _, i := range c.Servers {
-		r := *i.Record
-		r.Taints = taints.Of(i.Addr).Taints
-		if !reflect.DeepEqual(r, c.Records.Of(i.Addr)) {
+	for _, s := range c.Servers {
+		r := *s.Record
+		r.Taints = taints.Of(s.Addr).Taints
+		if !reflect.DeepEqual(r, c.Records.Of(s.Addr)) {
 			changed = append(changed, r)
 		}
 	}
@@ -135,8 +115,8 @@ func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []model.Re
 // NextClaims returns what the leader has to remember until the next cycle to find errant
 // transactions.
 func (c *Cluster) NextClaims() (list []model.Claim) {
-	for _, i := range c.Under(c.PrimaryAddr) {
-		if x := c.claimOf(i); !x.Set.Empty() {
+	for _, s := range c.Under(c.PrimaryAddr) {
+		if x := c.claimOf(s); !x.Set.Empty() {
 			list = append(list, x)
 		}
 	}
@@ -148,8 +128,8 @@ func (c *Cluster) NextClaims() (list []model.Claim) {
 func (c *Cluster) ObsoleteRescues() (files []string) {
 	for n := range c.Rescued {
 		r := &c.Rescued[n]
-		if i := c.Server(r.Server); !r.Obsolete && i.Fresh() && i.ReadAt.After(r.At) &&
-			!i.state.Executed.Contains(r.Set.Ends()) {
+		if s := c.Server(r.Server); !r.Obsolete && s.Fresh() && s.ReadAt.After(r.At) &&
+			!s.state.Executed.Contains(r.Set.Ends()) {
 			files = append(files, r.File)
 		}
 	}

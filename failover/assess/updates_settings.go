@@ -12,22 +12,22 @@ import (
 
 // updateHeld records which threads of a replica a person has stopped. During a recovery, Remora
 // stops threads itself, so only those count that were stopped before.
-func (c *Cluster) updateHeld(i *Server, r *model.Record) {
-	x := i.Channel()
+func (c *Cluster) updateHeld(s *Server, r *model.Record) {
+	x := s.Channel()
 	switch {
-	case !i.Fresh():
+	case !s.Fresh():
 		return
-	case x == nil || i.MultiSource():
+	case x == nil || s.MultiSource():
 		r.Held, r.StartedIdle = model.Threads{}, false
 		return
 	}
-	r.StartedIdle = (r.StartedIdle || i.Restarted) && x.IO == topology.ThreadNo && x.SQL == topology.ThreadNo
+	r.StartedIdle = (r.StartedIdle || s.Restarted) && x.IO == topology.ThreadNo && x.SQL == topology.ThreadNo
 	var before model.Threads
 	if c.Intent != nil {
-		before = c.Intent.SettingsOf(i.Addr).Stopped
+		before = c.Intent.SettingsOf(s.Addr).Stopped
 	}
-	isManual := r.Manual.IsHold() || (!r.StartedIdle && c.respectsStop(i))
-	stopped := stoppedThreads(x).Without(r.Interrupted.On(x.Name))
+	isManual := r.Manual.IsHold() || (!r.StartedIdle && c.respectsStop(s))
+	stopped := stoppedThreads(x).Without(r.Undo.StoppedOn(x.Name))
 	r.Held = model.Threads{
 		Receiver: stopped.Receiver && (isManual || r.Held.Receiver || before.Receiver),
 		Applier:  stopped.Applier && (isManual || r.Held.Applier || before.Applier),
@@ -37,29 +37,10 @@ func (c *Cluster) updateHeld(i *Server, r *model.Record) {
 	}
 }
 
-// updateTemporary removes the temporary changes that have ended although no step has said so.
-func (c *Cluster) updateTemporary(i *Server, r *model.Record) {
-	if !i.Fresh() || c.Intent != nil {
-		return
-	}
-	if i.Restarted {
-		r.Suspended = model.Suspended{}
-	}
-	if i == c.Primary || (i.RefusesChanges() && i.ReadAt.After(c.endOf(r.PrimaryChange))) {
-		r.NeedsSuperReadOnly = false
-	}
-	// Until its time limit, the step may still stop the threads that a reading shows running.
-	deadline := c.LocalTime(r.Interrupted.At).Add(model.Repoint.Info().Limit)
-	isOver := i.ReadAt.After(deadline) && !c.HasPendingStatement(i)
-	if r.Manual.IsHold() || (isOver && i.InterruptedChannel() == nil) {
-		r.Interrupted = model.TemporaryStop{}
-	}
-}
-
 // IsInterrupted reports whether Remora has stopped a thread of a channel, and has to start it
 // again.
 func (s *Server) IsInterrupted(x *Channel) bool {
-	return x != nil && s.Record.Interrupted.On(x.Name).Among(stoppedThreads(x)).Any()
+	return x != nil && s.Record.Undo.StoppedOn(x.Name).Among(stoppedThreads(x)).Any()
 }
 
 // InterruptedChannel returns the channel for which [Server.IsInterrupted] is true, or nil.
@@ -73,8 +54,8 @@ func (s *Server) InterruptedChannel() *Channel {
 
 // respectsStop reports whether Remora cannot have caused a stop of replication, and must not end
 // it.
-func (c *Cluster) respectsStop(i *Server) bool {
-	return c.Intent == nil && !c.mayHaveStopped(i) && c.Policy.Repair.Stopped != policy.StoppedStart
+func (c *Cluster) respectsStop(s *Server) bool {
+	return c.Intent == nil && !c.mayHaveStopped(s) && c.Policy.Repair.Stopped != policy.StoppedStart
 }
 
 // stoppedThreads returns the threads that have stopped without an error.
@@ -86,46 +67,20 @@ func stoppedThreads(x *Channel) model.Threads {
 }
 
 // mayHaveStopped reports whether a step of Remora may have left replication stopped.
-func (c *Cluster) mayHaveStopped(i *Server) bool {
-	r := i.Record
-	hasFailed := slices.ContainsFunc(c.RepairAttempts, func(t model.RepairAttempt) bool {
-		return t.Server == i.Addr && t.Failed() && i.Channel().Source != c.PrimaryAddr
+func (c *Cluster) mayHaveStopped(s *Server) bool {
+	r := s.Record
+	hasFailed := slices.ContainsFunc(c.Attempts.Of(model.OwnerRepair), func(t model.Attempt) bool {
+		return t.Step.Target == s.Addr && t.Failed() && s.Channel().Source != c.PrimaryAddr
 	})
-	wasLeftStopped := hasFailed || r.StoppedBy != "" || i.Channel().NeverConnected
-	isBeingStarted := r.Manual.Action == model.MoveStart || c.HasPendingStatement(i)
-	isBeingChanged := r.Cloning != nil || c.IsMoving(i.Addr) || c.ActiveRejoin(i.Addr) != nil
+	wasLeftStopped := hasFailed || r.Undo.Has(model.StoppedInRecovery) || s.Channel().NeverConnected
+	isBeingStarted := r.Manual.Action == model.MoveStart || c.HasPendingStatement(s)
+	isBeingChanged := r.Cloning != nil || c.IsMoving(s.Addr) || c.ActiveRejoin(s.Addr) != nil
 	return wasLeftStopped || isBeingStarted || isBeingChanged
-}
-
-// updateRestore removes the settings that have their earlier values. After a restart, the
-// configuration of the server applies.
-func (c *Cluster) updateRestore(i *Server, r *model.Record) {
-	if !i.Fresh() || c.Intent != nil || r.Restore == (model.ManualSettings{}) ||
-		!i.ReadAt.After(c.endOf(r.PrimaryChange)) {
-		return
-	}
-	if i != c.Primary && c.HasPendingStatement(i) { // a step may have announced a change that it has not made yet
-		return
-	}
-	x, todo := i.Channel(), &r.Restore
-	lacksOwnSemiSync := i == c.Primary && !i.Commits.IsEnabled && c.Policy.Durability != policy.SemiSync
-	if !lacksOwnSemiSync || i.Restarted {
-		todo.SemiSync = false
-	}
-	receiverRuns := x != nil && x.IO != topology.ThreadNo
-	// A person who starts the applier wants replication.
-	wasApplierStarted := c.Records.Of(i.Addr).Held.Applier && !r.Held.Applier
-	if !receiverRuns || wasApplierStarted || i.Restarted {
-		todo.Stopped.Receiver = false
-	}
-	if i == c.Primary || i.IsDelayed() {
-		todo.Delay = 0
-	}
 }
 
 // DescribeChangedSettings describes what Remora still has to restore on a server; nil if nothing.
 func (s *Server) DescribeChangedSettings() *reason.Reason {
-	todo := s.Record.Restore
+	todo := s.Record.Undo.ManualSettings()
 	if !s.Fresh() {
 		return nil
 	}

@@ -21,7 +21,7 @@ const unwatched = 10 * time.Minute
 func (c *Cluster) WhyReadOnlyOnPurpose() *reason.Reason {
 	r, term := c.Record(c.PrimaryAddr), c.ObservedWriter.Since
 	switch uptime := c.Primary.state.Uptime.D(); {
-	case r.SetReadOnlyBy != "" && term.Sub(c.endOf(r.PrimaryChange)) < lateFor:
+	case r.Undo.Has(model.LateReadOnly) && term.Sub(c.endOf(r.PrimaryChange)) < lateFor:
 		return nil
 	case !c.Primary.Restarted:
 		return reason.New("this server has not restarted since it was last writable, so someone must have set it read-only")
@@ -41,29 +41,29 @@ func (c *Cluster) restartedOrLostData(from *Server) bool {
 // WhyOthersKeepItReadOnly names a server that may accept writes or has more than the read-only
 // primary; nil if there is none.
 func (c *Cluster) WhyOthersKeepItReadOnly() *reason.Reason {
-	for _, i := range c.Servers {
+	for _, s := range c.Servers {
 		switch {
-		case i.Addr == c.PrimaryAddr:
-		case i.Reach == topology.Down && i.state != nil:
+		case s.Addr == c.PrimaryAddr:
+		case s.Reach == topology.Down && s.state != nil:
 			// It cannot be read now. Its last reading may still show more transactions than the primary
 			// has.
-		case i.Reach == topology.Down && c.Intent == nil && !c.Primary.state.MayLoseCommits:
+		case s.Reach == topology.Down && c.Intent == nil && !c.Primary.state.MayLoseCommits:
 			// Nobody has read it, as after a power failure. But Remora has promoted no other server: the
 			// ledger would have a recovery or another route, and a restored ledger has no routes. And a
 			// primary that syncs each commit has all that it has sent.
-		case !i.Fresh():
-			return reason.Newf("%s is unavailable (%s) and might be writable", i.Addr, i.Reach.Describe())
-		case i.TakesChanges():
-			return reason.Newf("%s accepts writes", i.Addr)
+		case !s.Fresh():
+			return reason.Newf("%s is unavailable (%s) and might be writable", s.Addr, s.Reach.Describe())
+		case s.IsWritableOrTop():
+			return reason.Newf("%s accepts writes", s.Addr)
 		}
-		if i.Addr == c.PrimaryAddr || i.state == nil {
+		if s.Addr == c.PrimaryAddr || s.state == nil {
 			continue
 		}
-		if why := c.HasMore(i); why != nil {
+		if why := c.HasMore(s); why != nil {
 			return why
 		}
-		if st := c.Primary.state; !st.Lost.Intersect(st.Executed).Intersect(i.state.Received()).Empty() {
-			return reason.Newf("the primary lost transactions that %s still has, and has reused their GTIDs", i.Addr)
+		if st := c.Primary.state; !st.Lost.Intersect(st.Executed).Intersect(s.state.Received()).Empty() {
+			return reason.Newf("the primary lost transactions that %s still has, and has reused their GTIDs", s.Addr)
 		}
 	}
 	return nil
@@ -74,21 +74,21 @@ func (c *Cluster) WhyOthersKeepItReadOnly() *reason.Reason {
 // errant transactions must not block all writes. Without GTID, a replica that receives has no more
 // than the primary, which sends nothing to a replica that asks for a position after the end of its
 // binary log.
-func (c *Cluster) HasMore(i *Server) *reason.Reason {
-	if src := c.channelByPosition(i, c.PrimaryAddr); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
+func (c *Cluster) HasMore(s *Server) *reason.Reason {
+	if src := c.channelByPosition(s, c.PrimaryAddr); src != nil && s.Fresh() && src.IO != topology.ThreadYes {
 		return reason.Newf("%s is not replicating from the primary. Without GTIDs, Remora cannot tell whether %s has "+
 			"transactions that the primary does not have",
-			i.Addr, i.Addr)
+			s.Addr, s.Addr)
 	}
-	extra := beyond(i.state, c.Primary.state.Executed).Subtract(c.savedBetween(i.Addr, time.Time{}, c.lastServed()))
-	extra = extra.Subtract(c.wroteOn(i, extra))
+	extra := beyond(s.state, c.Primary.state.Executed).Subtract(c.savedBetween(s.Addr, time.Time{}, c.lastServed()))
+	extra = extra.Subtract(c.wroteOn(s, extra))
 	if !extra.Empty() {
-		return reason.Newf("%s has %s that the primary does not have: %s", i.Addr, phrase.Count(extra.Count(), "transaction"),
+		return reason.Newf("%s has %s that the primary does not have: %s", s.Addr, phrase.Count(extra.Count(), "transaction"),
 			ClipSet(extra))
 	}
-	if lost := c.Primary.StillLost(); !lost.Empty() && c.mayHaveAcknowledged(i) {
+	if lost := c.Primary.StillLost(); !lost.Empty() && c.mayHaveAcknowledged(s) {
 		return reason.Newf("%s is unavailable and may have acknowledged transactions that the primary has lost: %s",
-			i.Addr, ClipSet(lost))
+			s.Addr, ClipSet(lost))
 	}
 	return nil
 }
@@ -96,20 +96,20 @@ func (c *Cluster) HasMore(i *Server) *reason.Reason {
 // mayHaveAcknowledged reports whether an unreadable replica may have acknowledged commits that the
 // primary had not flushed before its restart. A primary that flushes each commit loses only those
 // that no client knows of.
-func (c *Cluster) mayHaveAcknowledged(i *Server) bool {
-	if i.Fresh() || c.Policy.Durability != policy.SemiSync {
+func (c *Cluster) mayHaveAcknowledged(s *Server) bool {
+	if s.Fresh() || c.Policy.Durability != policy.SemiSync {
 		return false
 	}
 	primaryMayHaveLostCommits := c.Primary.state.MayLoseCommits && c.Primary.Restarted
-	return primaryMayHaveLostCommits && i.Record.Acks.May
+	return primaryMayHaveLostCommits && s.Record.Acks.May
 }
 
 // wroteOn is the part of a server's extra transactions that it wrote after others that the
 // primary was known to lack, as an event does. The primary never had them, because it does not
 // receive from there.
-func (c *Cluster) wroteOn(i *Server, extra gtid.Set) gtid.Set {
-	known := c.savedBetween(i.Addr, c.LocalTime(c.Snapshot.Route.Began()), c.lastServed())
-	return keepOrigin(extra, i).NewerThan(keepOrigin(known, i))
+func (c *Cluster) wroteOn(s *Server, extra gtid.Set) gtid.Set {
+	known := c.savedBetween(s.Addr, c.LocalTime(c.Snapshot.Route.Began()), c.lastServed())
+	return keepOrigin(extra, s).NewerThan(keepOrigin(known, s))
 }
 
 // lastServed is when the writer was last known to be in service. What it lacked then it has not
@@ -129,13 +129,13 @@ func (c *Cluster) HasOnlyErrantAhead() (found bool) {
 	if !c.Primary.state.Lost.Empty() {
 		return false
 	}
-	for _, i := range c.Others() {
-		if i.state == nil || (i.TakesChanges() && i.Fresh()) {
+	for _, s := range c.Others() {
+		if s.state == nil || (s.IsWritableOrTop() && s.Fresh()) {
 			return false
 		}
-		extra := beyond(i.state, c.Primary.state.Executed)
-		if !extra.Empty() && (!c.ReplicatesFrom(i.Addr, c.PrimaryAddr) ||
-			!dropOrigin(extra, i).Empty()) {
+		extra := beyond(s.state, c.Primary.state.Executed)
+		if !extra.Empty() && (!c.ReplicatesFrom(s.Addr, c.PrimaryAddr) ||
+			!dropOrigin(extra, s).Empty()) {
 			return false
 		}
 		found = found || !extra.Empty()
@@ -168,23 +168,23 @@ func (c *Cluster) BlockageOf(a topology.Addr) *model.Blockage {
 
 // RefusesWrites returns the reason why applications cannot write to a server that is not read-only,
 // or could not if it were the primary.
-func (c *Cluster) RefusesWrites(i *Server) *reason.Reason {
-	if !i.Fresh() {
+func (c *Cluster) RefusesWrites(s *Server) *reason.Reason {
+	if !s.Fresh() {
 		return nil
 	}
-	if why := i.state.Obstacle(); why != nil {
+	if why := s.state.Obstacle(); why != nil {
 		return why
 	}
-	t := c.RecentTest(i.Addr)
+	t := c.RecentTest(s.Addr)
 	if t == nil {
 		return nil
 	}
 	// Its promotion removed earlier causes, and a switchover that was rolled back was one itself.
 	isBeforeRecovery := t.At.Before(c.Snapshot.Route.Began()) || (c.Last != nil && t.At.Before(c.Last.EndedAt))
-	if i.Addr == c.PrimaryAddr && isBeforeRecovery {
+	if s.Addr == c.PrimaryAddr && isBeforeRecovery {
 		return nil
 	}
-	if t.IsLocked && i.Addr == c.PrimaryAddr && c.SeenCommits().Last.After(t.At) {
+	if t.IsLocked && s.Addr == c.PrimaryAddr && c.SeenCommits().Last.After(t.At) {
 		return nil // the lock has ended since the test
 	}
 	return reason.Reported(t.Write)
@@ -196,14 +196,14 @@ func (c *Cluster) OnlyWritable() (primary topology.Addr) {
 	if c.Primary == nil || (!c.Primary.Fresh() && c.Primary.Reach != topology.Down) {
 		return ""
 	}
-	for _, i := range c.Servers {
-		if !i.Fresh() || !i.TakesChanges() || (i.IsReplica() && !c.ReplicatesFromOutside(i.Addr)) {
+	for _, s := range c.Servers {
+		if !s.Fresh() || !s.IsWritableOrTop() || (s.IsReplica() && !c.ReplicatesFromOutside(s.Addr)) {
 			continue
 		}
 		if primary != "" {
 			return ""
 		}
-		primary = i.Addr
+		primary = s.Addr
 	}
 	return primary
 }
@@ -237,5 +237,5 @@ func (c *Cluster) HasSourceAgain() bool {
 	if p.MultiSource() || c.Server(c.SourceOf(p.Addr)) == nil || c.Downtime(p.Addr) != nil {
 		return false
 	}
-	return !slices.ContainsFunc(c.Others(), func(i *Server) bool { return i.Fresh() && i.TakesChanges() })
+	return !slices.ContainsFunc(c.Others(), func(s *Server) bool { return s.Fresh() && s.IsWritableOrTop() })
 }

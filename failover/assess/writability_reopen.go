@@ -34,7 +34,7 @@ func (c *Cluster) WhyUnfitForReturn() *reason.Reason {
 // mayHaveBeenOpened reports whether the open recovery may have made a candidate writable. A
 // promotion removes the source first, so a read-only server that still has one was not opened.
 func (c *Cluster) mayHaveBeenOpened(s *Server) bool {
-	isUntouched := s.IsReplica() && !s.TakesChanges()
+	isUntouched := s.IsReplica() && !s.IsWritableOrTop()
 	if c.IsBeingPromoted(s.Addr) {
 		return !s.Fresh() || !isUntouched
 	}

@@ -32,7 +32,7 @@ func (c *Cluster) StallOf() *model.Stall {
 	if s == nil || c.IsChangingPrimary() || c.Heartbeats.Primary != c.PrimaryAddr {
 		return nil
 	}
-	if !c.Primary.Fresh() || !c.Primary.TakesChanges() {
+	if !c.Primary.Fresh() || !c.Primary.IsWritableOrTop() {
 		return nil
 	}
 	isShort := s.Seen.Sub(s.Since) < stallReportedAfter

@@ -14,39 +14,39 @@ import (
 
 // relayLog refuses to delete the last copy of a transaction.
 func (k *check) relayLog() (*reason.Reason, *model.Refusal) {
-	i, keeper := k.server, k.Server(k.Resolve(k.step.Source))
-	if !i.IsReplica() || i.HasAppliedAll() || i.Record.Cloning != nil || k.keepsRelayLog() {
+	s, keeper := k.server, k.Server(k.Resolve(k.step.Source))
+	if !s.IsReplica() || s.HasAppliedAll() || s.Record.Cloning != nil || k.keepsRelayLog() {
 		return nil, nil
 	}
 	if k.step.Kind == model.Discard {
 		keeper = k.Primary
 	}
-	if source := k.Server(k.SourceOf(i.Addr)); keeper == nil && source.Fresh() {
+	if source := k.Server(k.SourceOf(s.Addr)); keeper == nil && source.Fresh() {
 		keeper = source
 	}
-	if in := k.Intent; keeper == nil && in != nil && in.To != i.Addr {
+	if in := k.Intent; keeper == nil && in != nil && in.To != s.Addr {
 		keeper = k.Server(in.To)
 	}
 	if keeper.IsRelaxed() && !k.Primary.Fresh() { // a power failure could destroy its copy
 		keeper = nil
 	}
-	only := i.OnlyInRelayLog(keeper)
+	only := s.OnlyInRelayLog(keeper)
 	if x := k.selectedChannel(); x != nil {
 		only = only.Subtract(only.SubtractLinear(x.Received.Set()))
 	}
-	if k.step.Kind == model.StopReplica && (only.Empty() || !i.Traits.DropsRelayLog) {
+	if k.step.Kind == model.StopReplica && (only.Empty() || !s.Traits.DropsRelayLog) {
 		return nil, nil
 	}
 	if only.Empty() {
-		return reason.Newf("deletes the relay log of %s, whose transactions exist elsewhere", i.Addr), nil
+		return reason.Newf("deletes the relay log of %s, whose transactions exist elsewhere", s.Addr), nil
 	}
-	message := fmt.Sprintf("deletes the relay log of %s, which has the only copy of %s", i.Addr, assess.ClipSet(only))
+	message := fmt.Sprintf("deletes the relay log of %s, which has the only copy of %s", s.Addr, assess.ClipSet(only))
 	if k.AcceptsLoss {
 		return reason.New(message), nil
 	}
-	return reason.New(message), k.refuse("last_copy", AdviseSavingRelayLog(k.Cluster, i),
+	return reason.New(message), k.refuse("last_copy", AdviseSavingRelayLog(k.Cluster, s),
 		"the relay log on %s may contain the only copy "+
-			"of %s, and Remora would have to delete it", i.Addr, assess.ClipSet(only))
+			"of %s, and Remora would have to delete it", s.Addr, assess.ClipSet(only))
 }
 
 // selectedChannel returns the only channel of a multi-source replica that the step changes, or nil.
@@ -74,10 +74,10 @@ func (k *check) keepsRelayLog() bool {
 
 // AdviseSavingRelayLog describes how to rejoin a replica whose relay log has the last copy of
 // transactions.
-func AdviseSavingRelayLog(c *assess.Cluster, i *assess.Server) string {
+func AdviseSavingRelayLog(c *assess.Cluster, s *assess.Server) string {
 	return fmt.Sprintf("if the SQL thread is running, wait until it has applied the transactions, so that Remora can "+
 		"save them. Otherwise copy the relay log files, read them with mysqlbinlog, and then run "+
-		"`remora server rejoin %s %s --allow-data-loss`", c.Snapshot.Cluster, i.Addr.ShellWord())
+		"`remora server rejoin %s %s --allow-data-loss`", c.Snapshot.Cluster, s.Addr.ShellWord())
 }
 
 // binaryLog refuses while the primary has lost transactions, and if a repair would delete some that
@@ -123,37 +123,37 @@ func (k *check) isOutage() bool {
 
 // sessions decides which sessions a step may end.
 func (k *check) sessions() (*reason.Reason, *model.Refusal) {
-	i, limits := k.server, &k.step.Limits
+	s, limits := k.server, &k.step.Limits
 	if k.step.Kind == model.SetReadOnly {
 		return reason.New(k.limitKillsForReadOnly()), nil
 	}
-	limits.NeedsEvidence, limits.KeepsClients = !k.isOutage(), i.IsReplica()
+	limits.NeedsEvidence, limits.KeepsClients = !k.isOutage(), s.IsReplica()
 	switch {
 	case !k.step.BlocksWrites && k.step.Kind != model.Promote:
 		return nil, nil
 	case limits.NeedsEvidence:
-		return reason.Newf("ends a session on %s only if the server shows that its lock blocks this step", i.Addr), nil
+		return reason.Newf("ends a session on %s only if the server shows that its lock blocks this step", s.Addr), nil
 	}
-	return reason.Newf("ends the sessions on %s that may hold a lock, if a lock blocks this step", i.Addr), nil
+	return reason.Newf("ends the sessions on %s that may hold a lock, if a lock blocks this step", s.Addr), nil
 }
 
 // limitKillsForReadOnly is [check.sessions] for a server that becomes read-only. A fence ends all
 // sessions. So does a switchover for clients that do not use ProxySQL, because nothing else moves
 // them.
 func (k *check) limitKillsForReadOnly() string {
-	i, limits := k.server, &k.step.Limits
-	isSwitchover := k.Intent != nil && i.Addr == k.Intent.From && !k.isOutage()
+	server, limits := k.server, &k.step.Limits
+	isSwitchover := k.Intent != nil && server.Addr == k.Intent.From && !k.isOutage()
 	isSiteSwitch := k.Intent == nil && k.step.GracePeriod > 0
 	isPlanned := isSwitchover || isSiteSwitch
-	if !isPlanned && (k.Intent != nil || (i.TakesChanges() && !i.IsReplica())) {
-		return fmt.Sprintf("ends all sessions of applications on %s", i.Addr)
+	if !isPlanned && (k.Intent != nil || (server.IsWritableOrTop() && !server.IsReplica())) {
+		return fmt.Sprintf("ends all sessions of applications on %s", server.Addr)
 	}
 	limits.NeedsEvidence = true
 	limits.KeepsClients = !isPlanned || (k.NeedsProxy && len(k.Snapshot.Publications)+len(k.Snapshot.Files) == 0)
-	if t := k.RecentTest(i.Addr); t != nil && isPlanned {
+	if t := k.RecentTest(server.Addr); t != nil && isPlanned {
 		limits.PrivilegedUsers = xslices.Map(t.Privileged, func(s model.PrivilegedSession) string { return s.User })
 	}
-	text := fmt.Sprintf("interrupts the writes on %s that it can roll back, and waits for the others", i.Addr)
+	text := fmt.Sprintf("interrupts the writes on %s that it can roll back, and waits for the others", server.Addr)
 	if !limits.KeepsClients {
 		return text + "; then ends all sessions there, so that clients connect to the new primary"
 	}
@@ -168,19 +168,19 @@ func (k *check) limitKillsForReadOnly() string {
 
 // connection refuses a repair that replaces a working connection, if a new one would be refused.
 func (k *check) connection() (*reason.Reason, *model.Refusal) {
-	i := k.server
-	if x := i.Channel(); x == nil || x.IO != topology.ThreadYes {
+	s := k.server
+	if x := s.Channel(); x == nil || x.IO != topology.ThreadYes {
 		return nil, nil
 	}
 	writesDependOnIt := k.Intent != nil || k.step.BlocksWrites || k.Primary.HasWaitingCommits()
-	keepsConnection := k.step.Kind == model.SetSemiSync && !i.MustReconnectFor(k.step.SemiSync)
+	keepsConnection := k.step.Kind == model.SetSemiSync && !s.MustReconnectFor(k.step.SemiSync)
 	if writesDependOnIt || keepsConnection || k.step.NewPassword {
 		return nil, nil
 	}
-	source := k.Resolve(cmp.Or(k.step.Source, k.SourceOf(i.Addr)))
-	if t := k.RecentTest(source); t != nil && t.Replication != "" && i.Receives(k.SourceOf(i.Addr)) {
+	source := k.Resolve(cmp.Or(k.step.Source, k.SourceOf(s.Addr)))
+	if t := k.RecentTest(source); t != nil && t.Replication != "" && s.Receives(k.SourceOf(s.Addr)) {
 		return nil, k.refuse("replication_account", "fix the replication account, see `remora doctor`",
-			"%s could not connect again, because %s rejects the replication account: %s", i.Addr, source, t.Replication)
+			"%s could not connect again, because %s rejects the replication account: %s", s.Addr, source, t.Replication)
 	}
-	return reason.Newf("interrupts replication on %s for a moment", i.Addr), nil
+	return reason.Newf("interrupts replication on %s for a moment", s.Addr), nil
 }

@@ -164,7 +164,10 @@ func TestTheGuardSeesEachChannelOfAReplica(t *testing.T) {
 	b := scene.Primary("a").Replica("c", scene.AlsoFrom("x"))
 	b.Inst("c").State.Executed = b.Inst("a").State.Executed
 	for name, isRefused := range map[string]bool{"x": true, "a": false} {
-		step := model.Step{Kind: model.Repoint, Target: scene.At("c"), Source: scene.At("a"), Replaces: scene.At(name)}
+		step := model.Step{
+			Kind: model.Repoint, Target: scene.At("c"), Source: scene.At("a"),
+			ChannelOptions: model.ChannelOptions{Replaces: scene.At(name)},
+		}
 		if _, no := guard.Check(b.Assessed(), step, guard.Consent{}); (no != nil) != isRefused {
 			t.Errorf("the channel from %s: %v", name, no)
 		}

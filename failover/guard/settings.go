@@ -40,21 +40,21 @@ func (k *check) receiver() (*reason.Reason, *model.Refusal) {
 // applier keeps an applier stopped, because the next transaction may be the one that destroys what
 // the person wants to keep. A step that only concerns the receiver can still run.
 func (k *check) applier() (*reason.Reason, *model.Refusal) {
-	i := k.server
+	s := k.server
 	switch {
-	case !i.Record.Held.Applier:
+	case !s.Record.Held.Applier:
 		return nil, nil
 	case k.IsPromotionOrCommand:
-		return reason.Newf("starts the SQL thread on %s, which was stopped manually", i.Addr), nil
+		return reason.Newf("starts the SQL thread on %s, which was stopped manually", s.Addr), nil
 	}
 	k.step.Limits.KeepsApplier = true
-	runsUntil := i.Channel().SQL != topology.ThreadNo
+	runsUntil := s.Channel().SQL != topology.ThreadNo
 	switch act := k.step.Kind; {
 	case act == model.StopReceiving, k.step.OnlyWaits:
 		return nil, nil
 	case act == model.Repoint && runsUntil && k.MayStartReceiver:
-		return reason.Newf("stops the SQL thread on %s before its UNTIL condition is met", i.Addr), nil
-	case act == model.Repoint && !runsUntil, act == model.StartReplica && i.Channel().IO == topology.ThreadNo:
+		return reason.Newf("stops the SQL thread on %s before its UNTIL condition is met", s.Addr), nil
+	case act == model.Repoint && !runsUntil, act == model.StartReplica && s.Channel().IO == topology.ThreadNo:
 		return nil, nil
 	}
 	return nil, k.refuseHeld()
@@ -79,15 +79,15 @@ func (k *check) channel() (*reason.Reason, *model.Refusal) {
 
 // semiSync reports a step after which commits wait for fewer replicas than before.
 func (k *check) semiSync() (*reason.Reason, *model.Refusal) {
-	i, plan := k.server, k.step.SemiSync
-	waits := (i.Commits.IsEnabled && plan == nil) || (plan != nil && plan.Source)
-	setsPrimary := k.step.Kind == model.Promote || (i == k.Primary && k.step.Kind == model.SetSemiSync)
+	s, plan := k.server, k.step.SemiSync
+	waits := (s.Commits.IsEnabled && plan == nil) || (plan != nil && plan.Source)
+	setsPrimary := k.step.Kind == model.Promote || (s == k.Primary && k.step.Kind == model.SetSemiSync)
 	switch {
 	case k.step.Kind == model.Promote && !waits && k.Intent != nil && k.Intent.SettingsOf(k.Intent.From).SemiSync:
 		return reason.Newf("opens %s without semi-sync; Remora enables it as soon as a replica can acknowledge",
-			i.Addr), nil
+			s.Addr), nil
 	case setsPrimary && !waits && k.Policy.Durability == policy.SemiSync:
-		return reason.Newf("lets %s commit without semi-sync until a replica can acknowledge", i.Addr), nil
+		return reason.Newf("lets %s commit without semi-sync until a replica can acknowledge", s.Addr), nil
 	}
 	return nil, nil
 }
@@ -139,19 +139,19 @@ func (k *check) syncing() (*reason.Reason, *model.Refusal) {
 // applierRestart allows one restart at a time, and only while the source could send the relay log
 // again.
 func (k *check) applierRestart() (*reason.Reason, *model.Refusal) {
-	i := k.server
-	message := reason.Newf("restarts the SQL thread on %s", i.Addr)
+	s := k.server
+	message := reason.Newf("restarts the SQL thread on %s", s.Addr)
 	other, isOtherStopped := xslices.Find(k.Servers, func(o *assess.Server) bool { return o.InterruptedChannel() != nil })
 	switch {
-	case i.Record.Held.Any():
+	case s.Record.Held.Any():
 		return message, k.refuseHeld()
-	case !k.Primary.Fresh() || !i.Replicates() || !i.Receives(k.SourceOf(i.Addr)):
-		return message, k.refuse("last_copy", "repair replication first", "%s is not replicating from a running primary", i.Addr)
+	case !k.Primary.Fresh() || !s.Replicates() || !s.Receives(k.SourceOf(s.Addr)):
+		return message, k.refuse("last_copy", "repair replication first", "%s is not replicating from a running primary", s.Addr)
 	case isOtherStopped:
 		return message, k.refuse("request", "try again when it replicates", "replication on %s is interrupted", other.Addr)
-	case i.ApplyTime().WhyUnknown != nil && !i.IsDelayed():
+	case s.ApplyTime().WhyUnknown != nil && !s.IsDelayed():
 		return message, k.refuse("lag", "try again later", "%s, and a restart would roll back its current transaction",
-			i.ApplyTime().WhyUnknown)
+			s.ApplyTime().WhyUnknown)
 	}
 	return message, nil
 }

@@ -11,13 +11,13 @@ import (
 
 // upstreamLog is [check.relayLog] for the channel from the upstream, as the server reports it.
 func (k *check) upstreamLog() (*reason.Reason, *model.Refusal) {
-	i, x := k.server, k.server.UpstreamChannel()
-	unapplied := i.UnappliedFromUpstream()
+	s, x := k.server, k.server.UpstreamChannel()
+	unapplied := s.UnappliedFromUpstream()
 	if unapplied.Empty() || k.keepsUpstreamLog(x) {
 		return nil, nil
 	}
-	message := fmt.Sprintf("deletes the relay log of the upstream channel on %s", i.Addr)
-	lost := i.OnlyInUpstreamRelayLog()
+	message := fmt.Sprintf("deletes the relay log of the upstream channel on %s", s.Addr)
+	lost := s.OnlyInUpstreamRelayLog()
 	if k.opensSite() { // it will never fetch them again
 		lost = unapplied
 	}
@@ -30,7 +30,7 @@ func (k *check) upstreamLog() (*reason.Reason, *model.Refusal) {
 	}
 	return reason.New(message), k.refuse("last_copy", k.keepUpstreamLog(x),
 		"%s has received %s from the upstream and has not "+
-			"applied that, so its relay log may have the only copy", i.Addr, assess.ClipSet(lost))
+			"applied that, so its relay log may have the only copy", s.Addr, assess.ClipSet(lost))
 }
 
 func (k *check) keepsUpstreamLog(x *assess.Channel) bool {

@@ -155,12 +155,12 @@ func refuseUnfitForReturn(c *assess.Cluster) *model.Refusal {
 }
 
 func refuseSecondWriter(c *assess.Cluster) *model.Refusal {
-	i, ok := xslices.Find(c.Others(), func(i *assess.Server) bool { return i.Reach != topology.Down && i.TakesChanges() })
+	s, ok := xslices.Find(c.Others(), func(s *assess.Server) bool { return s.Reach != topology.Down && s.IsWritableOrTop() })
 	if !ok {
 		return nil
 	}
-	return &model.Refusal{Rule: "writable", Subject: i.Addr, Remedy: "make it read-only first, or stop it",
-		Message: fmt.Sprintf("%s accepted writes when Remora last read it", i.Addr)}
+	return &model.Refusal{Rule: "writable", Subject: s.Addr, Remedy: "make it read-only first, or stop it",
+		Message: fmt.Sprintf("%s accepted writes when Remora last read it", s.Addr)}
 }
 
 func refuseIfOthersHaveMore(c *assess.Cluster) *model.Refusal {

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -32,16 +31,6 @@ type Change struct {
 	Unconfirmed *gtid.Set `json:"unconfirmed,omitempty"`
 }
 
-// TemporaryStop is a stop of replication that Remora has to end.
-type TemporaryStop struct {
-	// Channel is the name of the channel.
-	Channel string `json:"channel,omitempty"`
-	// Threads are those that were running.
-	Threads Threads `json:"threads"`
-	// At is when the step has announced the stop.
-	At time.Time `json:"at"`
-}
-
 // Suspended are the settings that Remora has turned off until a server has applied its relay log.
 type Suspended struct {
 	// Workers is the number of parallel appliers.
@@ -58,16 +47,17 @@ func RunningThreads(src *topology.Source) Threads {
 // ToRecord returns the part of a change that the ledger needs. `in` is the open recovery, or nil.
 // Its intent already says that Remora stops replicas, so a usual failover needs no further commit.
 func (c Change) ToRecord(step *Step, r *Record, in *Intent) Change {
-	c.HasResumed = c.HasResumed && r.Interrupted.Threads.Any()
+	c.HasResumed = c.HasResumed && r.Undo.Has(StoppedThreads)
 	if c.SyncedIn != "" && c.SyncedIn == step.Limits.KeptRelaxedIn {
-		c.SyncedIn = r.Relaxed.BootID
+		c.SyncedIn = r.Undo.Earlier(RelaxedSyncing).Syncing.BootID
 	}
 	_, restarts := step.Starts()
 	var held Threads // by a reading from before the recovery
 	if in == nil {
 		c.RemovesDelay = 0
 	} else {
-		held = in.SettingsOf(step.Target).Stopped.With(r.Held).Without(r.Restore.Stopped).Without(r.Interrupted.Threads)
+		known := r.Undo.ManualSettings().Stopped.With(r.Undo.Earlier(StoppedThreads).Running)
+		held = in.SettingsOf(step.Target).Stopped.With(r.Held).Without(known)
 	}
 	c.StartsReceiver = c.StartsReceiver && held.Receiver
 	if c.Channel != topology.UpstreamChannel && step.Kind != FollowUpstream {
@@ -85,22 +75,34 @@ func (c Change) ToRecord(step *Step, r *Record, in *Intent) Change {
 
 // Note adds the result of [Change.ToRecord] to a record.
 func (r *Record) Note(c Change, now time.Time) {
+	add := func(kind UndoKind, earlier EarlierState) {
+		r.Undo = r.Undo.With(Undo{Kind: kind, Earlier: earlier, At: now})
+	}
 	if c.Stops.Any() {
-		r.Interrupted = TemporaryStop{Channel: c.Channel, Threads: c.Stops.With(r.Interrupted.On(c.Channel)), At: now}
+		add(StoppedThreads, EarlierState{Channel: c.Channel, Running: c.Stops.With(r.Undo.StoppedOn(c.Channel))})
 		r.Held = r.Held.Without(c.Stops)
 	}
 	if c.HasResumed {
-		r.Interrupted = TemporaryStop{}
+		r.Undo = r.Undo.Without(StoppedThreads)
 	}
-	r.Restore.Stopped.Receiver = r.Restore.Stopped.Receiver || c.StartsReceiver
-	r.Restore.Delay = cmp.Or(c.RemovesDelay, r.Restore.Delay)
+	if c.StartsReceiver {
+		add(StartedReceiver, EarlierState{})
+	}
+	if c.RemovesDelay != 0 {
+		add(RemovedDelay, EarlierState{Delay: c.RemovesDelay})
+	}
 	if c.Suspended != nil {
-		r.Suspended = *c.Suspended
+		r.Undo = r.Undo.Without(SuspendedSettings)
+		if *c.Suspended != (Suspended{}) {
+			add(SuspendedSettings, EarlierState{Suspended: *c.Suspended})
+		}
 	}
 	if c.Unconfirmed != nil {
 		r.Unconfirmed = r.Unconfirmed.Union(*c.Unconfirmed)
 	}
-	r.Relaxed = cmp.Or(r.Relaxed, c.Relaxes)
+	if c.Relaxes.IsSet() && !r.Undo.Has(RelaxedSyncing) {
+		add(RelaxedSyncing, EarlierState{Syncing: c.Relaxes})
+	}
 	if c.SyncedIn != "" {
 		r.endRelaxed(c.SyncedIn, now)
 	}
@@ -108,16 +110,8 @@ func (r *Record) Note(c Change, now time.Time) {
 
 // endRelaxed taints a server that has restarted before its commits were synced.
 func (r *Record) endRelaxed(bootID string, now time.Time) {
-	if r.Relaxed.IsSet() && r.Relaxed.BootID != bootID {
+	if relaxed := r.Undo.Earlier(RelaxedSyncing).Syncing; relaxed.IsSet() && relaxed.BootID != bootID {
 		r.Taints = append(slices.Clip(r.Taints), Taint{Server: r.Addr, Since: now, Reason: RestartedWhileRelaxed})
 	}
-	r.Relaxed = Relaxed{}
-}
-
-// On returns the threads of a channel that the stop concerns.
-func (s TemporaryStop) On(channel string) Threads {
-	if s.Channel != channel {
-		return Threads{}
-	}
-	return s.Threads
+	r.Undo = r.Undo.Without(RelaxedSyncing)
 }

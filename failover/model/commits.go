@@ -32,22 +32,22 @@ func (s *SeenCommits) Note(snapshot *topology.Snapshot, h *Heartbeats) {
 	if h.Primary == s.Primary && !h.CommittedAt.IsZero() {
 		s.add(h.CommittedAt, h.CommittedAt)
 	}
-	i := snapshot.Server(s.Primary)
-	if !i.Fresh() || !i.State.Writable() || !i.ReadAt.After(s.readAt) {
+	server := snapshot.Server(s.Primary)
+	if !server.Fresh() || !server.State.Writable() || !server.ReadAt.After(s.readAt) {
 		return
 	}
-	all, committed, ok := countCommits(i.State)
+	all, committed, ok := countCommits(server.State)
 	if !ok {
 		return
 	}
 	switch {
-	case s.readAt.IsZero() || i.State.RestartedSince(s.run):
-		s.Since, s.run, s.count = cmp.Or(s.Since, i.ReadAt), i.State.BootID(), all
+	case s.readAt.IsZero() || server.State.RestartedSince(s.run):
+		s.Since, s.run, s.count = cmp.Or(s.Since, server.ReadAt), server.State.BootID(), all
 	case committed > s.count:
-		s.add(s.readAt, i.ReadAt)
+		s.add(s.readAt, server.ReadAt)
 		s.count = committed
 	}
-	s.readAt = i.ReadAt
+	s.readAt = server.ReadAt
 }
 
 // countCommits returns the number of transactions of a server, and of those that wait for nothing.

@@ -10,96 +10,116 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// InputVersion is the version of the JSON format of a [Input].
+// InputVersion is the version of the JSON format of an [Input].
 const InputVersion = 1
 
 // Input contains all data on which decisions about a cluster depend. `remora cluster snapshot`
-// writes it, and `remora cluster analyze` reads it. It has many fields because it is one flat JSON
-// document.
+// writes it, and `remora cluster analyze` reads it. Its parts are embedded, so the JSON document is
+// flat.
 type Input struct {
 	// Version is the version of this format.
 	Version  int               `json:"version"`
 	Snapshot topology.Snapshot `json:"snapshot"`
 	Policy   policy.Policy     `json:"policy"`
-	// Site is the record of a cluster with an upstream.
-	Site *Site `json:"site,omitempty"`
-	// Upstream describes the servers outside of the cluster that it follows, or may follow.
-	Upstream Upstream `json:"upstream,omitzero"`
-	// Intent is the open intent.
-	Intent *Intent `json:"intent,omitempty"`
-	// Last is the last ended recovery that had started.
-	Last *Recovery `json:"last,omitempty"`
-	// ChainStart is the [ChainStart] of the history.
-	ChainStart time.Time `json:"chain_start,omitzero"`
-	// Stopped is a failover after Last that a hook stopped before it started.
-	Stopped *Recovery `json:"stopped,omitempty"`
-	// NextID is the ID of the next recovery.
-	NextID string `json:"next_id,omitempty"`
 	// Request is the current request of an operator.
 	Request *Request `json:"request,omitempty"`
-	// Preparation is the wait of a requested switchover for its target.
-	Preparation *Preparation `json:"preparation,omitempty"`
+
+	Committed
+	PastRecoveries
+	Installation
+	Samples
+	LeaderMemory
+}
+
+// Committed is the present state of a cluster in the ledger.
+type Committed struct {
+	// Intent is the open intent.
+	Intent *Intent `json:"intent,omitempty"`
+	// Site is the record of a cluster with an upstream.
+	Site *Site `json:"site,omitempty"`
+	// Records are the records of the servers in the ledger.
+	Records Records `json:"records,omitempty"`
+	// Operations are the long operations that are open, or have failed or expired recently.
+	Operations Operations `json:"operations,omitempty"`
 	// Downtime lists the servers that are in downtime.
 	Downtime []Downtime `json:"downtime,omitempty"`
 	// Paused is the pause of the cluster or of the fleet; nil: none. It may have ended.
 	Paused *Paused `json:"paused,omitempty"`
 	// Observed is true if another tool controls the cluster, so that Remora changes nothing.
 	Observed bool `json:"observed,omitempty"`
-	// NeedsProxy is true if the cluster has hostgroups, so that clients need a ProxySQL.
-	NeedsProxy bool `json:"needs_proxy,omitempty"`
-	// RepairAttempts, ActiveFindings and ObservedWriter are what this leader has observed of repairs,
-	// findings and the writer.
-	RepairAttempts []RepairAttempt `json:"repair_attempts,omitempty"`
-	// ActiveFindings are the present findings, each with the time of its beginning.
-	ActiveFindings []ActiveFinding `json:"active_findings,omitempty"`
-	// StepAttempts are the steps of the open intent that have failed, and have not succeeded after
-	// that.
-	StepAttempts []RepairAttempt `json:"step_attempts,omitempty"`
-	// DoneSteps are those that this leader has completed on servers.
-	DoneSteps      []string       `json:"done_steps,omitempty"`
-	ObservedWriter ObservedWriter `json:"observed_writer,omitzero"`
 	// Rescued lists the transactions that were saved as SQL, the newest last.
 	Rescued []Rescued `json:"rescued,omitempty"`
-	// Operations are the long operations that are open, or have failed or expired recently.
-	Operations Operations `json:"operations,omitempty"`
-	// Records are the records of the servers in the ledger.
-	Records Records `json:"records,omitempty"`
-	// Claims are the transactions of replicas that the leader has not found on the primary yet.
-	Claims    []Claim   `json:"claims,omitempty"`
-	FirstSeen FirstSeen `json:"first_seen,omitzero"`
-	// ServerTests are the results of the leader's last tests on the servers.
-	ServerTests []ServerTest `json:"server_tests,omitempty"`
-	Heartbeats  Heartbeats   `json:"heartbeats,omitzero"`
-	// BlockingHooks are the hooks that can stop a failover.
-	BlockingHooks []BlockingHook `json:"blocking_hooks,omitempty"`
-	// Consumers have registered as replicas, but never answered as servers. They are not in Snapshot.
-	Consumers []topology.Addr `json:"consumers,omitempty"`
-	// HasAllowList is true if discovery.allow is not empty, so that Remora may contact no stranger.
-	HasAllowList bool `json:"has_allow_list,omitempty"`
-	// Losses are the recoveries that may have lost transactions and that nobody has acknowledged.
-	Losses []Recovery `json:"losses,omitempty"`
-	// Foreign are the servers of other clusters that replicate from this one, or from which this
-	// one replicates.
-	Foreign []topology.Addr `json:"foreign,omitempty"`
+	// Properties are the tags and the other stored properties. Policy.Servers already includes them.
+	Properties []policy.Properties `json:"properties,omitempty"`
 	// Promotable are the servers that every route lists which a proxy may still hold.
 	Promotable []topology.Addr `json:"promotable,omitempty"`
 	// EverListed are the servers that any of these routes lists.
 	EverListed []topology.Addr `json:"ever_listed,omitempty"`
-	// WithoutDNS are the servers for whose names the leader gets no prompt answer from a name server.
-	WithoutDNS []topology.Addr `json:"without_dns,omitempty"`
-	// Pods are the pods of the nodes that run on Kubernetes, by node.
-	Pods map[string]topology.Pod `json:"pods,omitempty"`
-	// Untrusted are the servers that get no password, because the leader's file does not list them.
-	Untrusted []topology.Addr `json:"untrusted,omitempty"`
-	// Properties are the tags and the other stored properties. Policy.Servers already includes them.
-	Properties []policy.Properties `json:"properties,omitempty"`
-	// FailedQueries are the queries of the policy that have failed.
-	FailedQueries []FailedQuery `json:"failed_queries,omitempty"`
+	// Consumers have registered as replicas, but never answered as servers. They are not in Snapshot.
+	Consumers []topology.Addr `json:"consumers,omitempty"`
+}
+
+// PastRecoveries is what decisions need of the history of a cluster.
+type PastRecoveries struct {
+	// Last is the last ended recovery that had started.
+	Last *Recovery `json:"last,omitempty"`
+	// Stopped is a failover after Last that a hook stopped before it started.
+	Stopped *Recovery `json:"stopped,omitempty"`
+	// ChainStart is the [ChainStart] of the history.
+	ChainStart time.Time `json:"chain_start,omitzero"`
+	// Losses are the recoveries that may have lost transactions and that nobody has acknowledged.
+	Losses []Recovery `json:"losses,omitempty"`
+	// NextID is the ID of the next recovery.
+	NextID string `json:"next_id,omitempty"`
+}
+
+// Installation is what decisions need of the configuration of the sidecars.
+type Installation struct {
+	// NeedsProxy is true if the cluster has hostgroups, so that clients need a ProxySQL.
+	NeedsProxy bool `json:"needs_proxy,omitempty"`
+	// HasAllowList is true if discovery.allow is not empty, so that Remora may contact no stranger.
+	HasAllowList bool `json:"has_allow_list,omitempty"`
 	// LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet.
 	LeaseTime policy.Duration `json:"lease_time,omitempty"`
+	// BlockingHooks are the hooks that can stop a failover.
+	BlockingHooks []BlockingHook `json:"blocking_hooks,omitempty"`
+	// Untrusted are the servers that get no password, because the leader's file does not list them.
+	Untrusted []topology.Addr `json:"untrusted,omitempty"`
+	// Pods are the pods of the nodes that run on Kubernetes, by node.
+	Pods map[string]topology.Pod `json:"pods,omitempty"`
+}
+
+// Samples are the results of slow readings, which no cycle waits for.
+type Samples struct {
+	// ServerTests are the results of the leader's last tests on the servers.
+	ServerTests []ServerTest `json:"server_tests,omitempty"`
+	Heartbeats  Heartbeats   `json:"heartbeats,omitzero"`
+	// Upstream describes the servers outside of the cluster that it follows, or may follow.
+	Upstream Upstream `json:"upstream,omitzero"`
+	// FailedQueries are the queries of the policy that have failed.
+	FailedQueries []FailedQuery `json:"failed_queries,omitempty"`
+	// WithoutDNS are the servers for whose names the leader gets no prompt answer from a name server.
+	WithoutDNS []topology.Addr `json:"without_dns,omitempty"`
+	// Foreign are the servers of other clusters that replicate from this one, or from which this
+	// one replicates.
+	Foreign []topology.Addr `json:"foreign,omitempty"`
+}
+
+// LeaderMemory is what the present leader has done and observed. The next one starts without it.
+type LeaderMemory struct {
+	// Attempts are the recent runs of steps. Those of a recovery belong to the open intent.
+	Attempts Attempts `json:"attempts,omitempty"`
 	// PendingStatements are the servers on which a statement that starts replication may still be
 	// running.
 	PendingStatements []PendingStatement `json:"pending_statements,omitempty"`
+	// Preparation is the wait of a requested switchover for its target.
+	Preparation *Preparation `json:"preparation,omitempty"`
+	// ActiveFindings are the present findings, each with the time of its beginning.
+	ActiveFindings []ActiveFinding `json:"active_findings,omitempty"`
+	ObservedWriter ObservedWriter  `json:"observed_writer,omitzero"`
+	FirstSeen      FirstSeen       `json:"first_seen,omitzero"`
+	// Claims are the transactions of replicas that the leader has not found on the primary yet.
+	Claims []Claim `json:"claims,omitempty"`
 }
 
 // FailedQuery describes why the queries of the policy have failed on a server.

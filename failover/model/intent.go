@@ -46,10 +46,6 @@ type Intent struct {
 	To topology.Addr `json:"to"`
 	// Reason describes in a sentence why the recovery started.
 	Reason string `json:"reason"`
-	// Code is the finding that caused the recovery.
-	Code Code `json:"code,omitempty"`
-	// Evidence are the observations on which the decision was based.
-	Evidence []string `json:"evidence,omitempty"`
 	// By names who asked.
 	By string `json:"by,omitempty"`
 	// Waived are the codes of the rules that do not apply to this recovery.
@@ -59,36 +55,27 @@ type Intent struct {
 	// Chosen is true if an operator named To. No other server replaces it; one with more transactions
 	// becomes its donor.
 	Chosen bool `json:"chosen,omitempty"`
-	// ChosenWithoutLeader is true if an operator promoted To while there was no leader. Nobody knows
-	// for how long writes were impossible.
-	ChosenWithoutLeader bool `json:"chosen_without_leader,omitempty"`
-	// Replicas are the replicas of From at the time of the decision.
-	Replicas []topology.Addr `json:"replicas,omitempty"`
-	// Stopped are those of Replicas that were stopped or unreadable before the recovery.
-	Stopped []topology.Addr `json:"stopped,omitempty"`
-	// Settings are those that a person had made. Remora restores the ones that the recovery changes.
-	Settings []ServerSettings `json:"settings,omitempty"`
-	// IsInStandby is true if the cluster is a standby, so that no client writes to From.
-	IsInStandby bool `json:"is_in_standby,omitempty"`
-	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.
-	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
-	// Strangers are the replicas of From that are not members of the cluster. They keep their source.
-	Strangers Strangers `json:"strangers,omitzero"`
-	// LackingErrant are the servers that may never receive the errant transactions of To. They
-	// count as incomplete once the route is committed.
-	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`
-	// Positions is true if the replicas use file and offset instead of GTID. Anchor is the position
-	// at which they follow To. It is nil until that is known, which is before To becomes writable.
-	Positions bool    `json:"positions,omitempty"`
-	Anchor    *Anchor `json:"anchor,omitempty"`
-	// Regroup are replicas that a switchover first moves to To, while the proxies still send writes
-	// to From. It is empty once that has ended. See regroup.go.
-	Regroup []topology.Addr `json:"regroup,omitempty"`
 	// Epoch is the epoch at which the proxies block writes. The ledger sets it.
 	Epoch uint64 `json:"epoch"`
 	// At is the time of the proposal. A switchover that has not passed its point of no return by
 	// Deadline is rolled back.
 	At time.Time `json:"at"`
+	// Deadline is when a switchover is rolled back.
+	Deadline time.Time `json:"deadline,omitzero"`
+
+	Failure
+	Origin
+	Course
+}
+
+// Failure describes the outage for which a recovery has started.
+type Failure struct {
+	// Code is the finding that caused the recovery.
+	Code Code `json:"code,omitempty"`
+	// Evidence are the observations on which the decision was based.
+	Evidence []string `json:"evidence,omitempty"`
+	// WasDead is true if From was dead at the start. Otherwise it is replaced although it answers.
+	WasDead bool `json:"was_dead,omitempty"`
 	// LastWritable is the last time when clients were seen to write, if they could not write at the
 	// start of the failover.
 	LastWritable time.Time `json:"last_writable,omitzero"`
@@ -97,14 +84,43 @@ type Intent struct {
 	// IsUnconfirmed is true if only the sidecars noticed the outage. The primary did not restart, and
 	// no proxy reported an error, so clients may have written all the time.
 	IsUnconfirmed bool `json:"is_unconfirmed,omitempty"`
-	// WasUnsynced is true if From did not sync its commits to disk before a failover.
-	WasUnsynced bool `json:"was_unsynced,omitempty"`
+	// ChosenWithoutLeader is true if an operator promoted To while there was no leader. Nobody knows
+	// for how long writes were impossible.
+	ChosenWithoutLeader bool `json:"chosen_without_leader,omitempty"`
+}
+
+// Origin is the state of the cluster at the start of a recovery. It does not change afterwards.
+type Origin struct {
 	// FromBootID is the last known boot ID of From.
 	FromBootID string `json:"from_boot_id,omitempty"`
-	// Deadline is when a switchover is rolled back.
-	Deadline time.Time `json:"deadline,omitzero"`
-	// WasDead is true if From was dead at the start. Otherwise it is replaced although it answers.
-	WasDead bool `json:"was_dead,omitempty"`
+	// WasUnsynced is true if From did not sync its commits to disk before a failover.
+	WasUnsynced bool `json:"was_unsynced,omitempty"`
+	// IsInStandby is true if the cluster is a standby, so that no client writes to From.
+	IsInStandby bool `json:"is_in_standby,omitempty"`
+	// Positions is true if the replicas use file and offset instead of GTID. Anchor is the position
+	// at which they follow To. It is nil until that is known, which is before To becomes writable.
+	Positions bool `json:"positions,omitempty"`
+	// Replicas are the replicas of From at the time of the decision.
+	Replicas []topology.Addr `json:"replicas,omitempty"`
+	// Stopped are those of Replicas that were stopped or unreadable before the recovery.
+	Stopped []topology.Addr `json:"stopped,omitempty"`
+	// Settings are those that a person had made. Remora restores the ones that the recovery changes.
+	Settings []ServerSettings `json:"settings,omitempty"`
+	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.
+	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
+	// Strangers are the replicas of From that are not members of the cluster. They keep their source.
+	Strangers Strangers `json:"strangers,omitzero"`
+}
+
+// Course is what later commits add to an open recovery.
+type Course struct {
+	// Regroup are replicas that a switchover first moves to To, while the proxies still send writes
+	// to From. It is empty once that has ended. See regroup.go.
+	Regroup []topology.Addr `json:"regroup,omitempty"`
+	Anchor  *Anchor         `json:"anchor,omitempty"`
+	// LackingErrant are the servers that may never receive the errant transactions of To. They
+	// count as incomplete once the route is committed.
+	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`
 	// Reopening indicates whether a failover returns to From. It is omitted if that was never tried.
 	Reopening Reopening `json:"reopening,omitempty"`
 	// CancelledBy is the operator who has cancelled the recovery. Nothing is promoted after that.

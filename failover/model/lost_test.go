@@ -84,7 +84,10 @@ func TestOnlyWhatTheNewPrimaryLackedIsCalledUnacknowledged(t *testing.T) {
 		"in a standby":          {"0-1-(101..105)", true, true},
 	} {
 		r := model.Recovery{Outcome: model.Succeeded, PromotedWith: gtid.MustParse("0-1-100"),
-			Intent: model.Intent{Kind: model.KindFailover, Guarantee: model.Guarantee{Holds: true}, IsInStandby: tt.isStandby}}
+			Intent: model.Intent{
+				Kind: model.KindFailover, Guarantee: model.Guarantee{Holds: true},
+				Origin: model.Origin{IsInStandby: tt.isStandby},
+			}}
 		r = r.Corrected(model.Comparison{Lost: []model.LostPart{{Set: gtid.MustParse(tt.saved), Precision: model.LossExact}}})
 		if r.MayHaveLost() != tt.isLost {
 			t.Errorf("%s: %s", name, r.DescribeLoss())

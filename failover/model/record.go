@@ -45,25 +45,13 @@ type Record struct {
 	Unconfirmed gtid.Set `json:"unconfirmed,omitzero"`
 	// Source is the source that the server should have, because a recovery could not move it there.
 	Source topology.Addr `json:"source,omitempty"`
-	// StoppedBy is the recovery that may have left replication stopped.
-	StoppedBy string `json:"stopped_by,omitempty"`
-	// Interrupted is a stop of replication that a step has announced, and has not ended yet.
-	Interrupted TemporaryStop `json:"interrupted,omitzero"`
-	// Suspended are settings that the next change of the server's source or role turns on again.
-	Suspended Suspended `json:"suspended,omitzero"`
-	// Relaxed is set from before Remora relaxes the syncing until all commits are on the disk again.
-	Relaxed Relaxed `json:"relaxed,omitzero"`
-	// NeedsSuperReadOnly is true if an abandoned promotion may have left super_read_only off.
-	NeedsSuperReadOnly bool `json:"needs_super_read_only,omitempty"`
+	// Undo are the changes that Remora has made on the server for a while.
+	Undo UndoList `json:"undo,omitempty"`
 	// Held are the replication threads that a person has stopped. An applier with an UNTIL condition
 	// counts as stopped.
 	Held Threads `json:"held,omitzero"`
 	// StartedIdle is true if the server has started without replication, so nobody has stopped it.
 	StartedIdle bool `json:"started_idle,omitempty"`
-	// Restore are the earlier values of settings that a recovery has changed for a while.
-	Restore ManualSettings `json:"restore,omitzero"`
-	// SetReadOnlyBy is the rolled back recovery whose delayed statement may set the primary read-only.
-	SetReadOnlyBy string `json:"set_read_only_by,omitempty"`
 	// Manual is what an operator's last move has left.
 	Manual ManualState `json:"manual,omitzero"`
 	// HasOldPassword is true if the server may still use an earlier replication password.
@@ -257,12 +245,12 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 	}
 	for _, a := range slices.Concat(in.Replicas, drained, []topology.Addr{in.From, in.To}) {
 		l = l.With(a, func(r *Record) {
-			r.PrimaryChange, r.Source, r.SetReadOnlyBy = new(h), "", ""
+			r.PrimaryChange, r.Source, r.Undo = new(h), "", r.Undo.Without(LateReadOnly)
 			if slices.Contains(rec.MissingReplicas, a) {
 				r.Source = rec.To
 			}
 			if slices.Contains(drained, a) || !slices.Contains(in.Stopped, a) {
-				r.StoppedBy = in.ID
+				r.Undo = r.Undo.With(Undo{Kind: StoppedInRecovery, By: in.ID})
 			}
 		})
 	}
@@ -270,11 +258,14 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 		l = l.With(s.Server, func(r *Record) { r.Held = s.Settings.Stopped })
 	}
 	if rec.Outcome == RolledBack && !in.SettingsOf(in.To).AllowsAdminWrites {
-		l = l.With(in.To, func(r *Record) { r.NeedsSuperReadOnly = true })
+		l = l.With(in.To, func(r *Record) { r.Undo = r.Undo.With(Undo{Kind: AllowedAdminWrites, By: in.ID}) })
 	}
 	l = l.With(rec.To, func(r *Record) {
-		r.Unconfirmed = gtid.Set{}
-		r.StoppedBy, r.Held, r.Restore = "", Threads{}, ManualSettings{SemiSync: in.SettingsOf(in.From).SemiSync}
+		r.Unconfirmed, r.Held = gtid.Set{}, Threads{}
+		r.Undo = r.Undo.Without(StoppedInRecovery, StartedReceiver, RemovedDelay, DisabledSemiSync)
+		if in.SettingsOf(in.From).SemiSync {
+			r.Undo = r.Undo.With(Undo{Kind: DisabledSemiSync, By: in.ID})
+		}
 	})
 	return l.With(in.From, func(r *Record) {
 		own := h
@@ -282,7 +273,7 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 		own.AwaitsComparison = rec.Outcome.HasPromoted() && (in.Kind == KindFailover || len(rec.Lost) > 0)
 		r.PrimaryChange, r.WasUnsynced = &own, r.WasUnsynced || in.WasUnsynced
 		if rec.Outcome == RolledBack {
-			r.SetReadOnlyBy = in.ID
+			r.Undo = r.Undo.With(Undo{Kind: LateReadOnly, By: in.ID})
 		}
 	})
 }

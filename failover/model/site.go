@@ -200,8 +200,6 @@ type Upstream struct {
 	HeardAt time.Time `json:"heard_at,omitzero"`
 	// ReportError is the reason why the last request to the other site has failed.
 	ReportError string `json:"report_error,omitempty"`
-	// StepError is the error of the last step that concerned the upstream, if that has failed.
-	StepError string `json:"step_error,omitempty"`
 }
 
 // UpstreamReading is the last attempt to read a server of the upstream.

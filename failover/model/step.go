@@ -11,7 +11,7 @@ import (
 )
 
 // Step is one remaining action. A plan is data: one place executes it, and only [Remaining] says
-// whether a step is done.
+// whether a step is done. The history contains only the fields with a JSON name.
 type Step struct {
 	// Kind is what the step does.
 	Kind StepKind `json:"kind"`
@@ -20,6 +20,9 @@ type Step struct {
 	// Source is the new source for Repoint, and the old primary for Locate. For StopReceiving it is
 	// the old source, by the name that Target uses.
 	Source topology.Addr `json:"source,omitempty"`
+	// Reason describes in a sentence why the step is needed.
+	Reason string `json:"reason"`
+
 	// Until is what Target must have executed for CatchUp. For SaveErrant, Discard and Inject it
 	// contains the transactions concerned, and for ReleaseCommits those that the replicas have.
 	// For Repoint, a replica with an old GTID position continues after them.
@@ -30,60 +33,29 @@ type Step struct {
 	Position topology.Coordinates `json:"position,omitzero"`
 	// CurrentPosition is where Target must be for a Repoint without GTID.
 	CurrentPosition topology.Coordinates `json:"current_position,omitzero"`
-	// Wait is how long the step may take. With zero, the default of the executor applies.
-	Wait policy.Duration `json:"wait,omitempty"`
+	// SemiSync describes how to set semi-sync on Target (Promote, Repoint, SetSemiSync).
+	SemiSync *SemiSyncPlan `json:"semi_sync,omitempty"`
+	// Settings are the variables of SetVariables and ConfigureApplier.
+	Settings []Setting `json:"-"`
+	// Events are those of the old primary (Promote), of which the disabled ones stay disabled; nil:
+	// unknown. With SetWritable, the events are enabled again that were enabled before.
+	Events *topology.Events `json:"-"`
+	// EventsOf is the server to which Events belong (Promote, EnableEvents); empty for another site.
+	EventsOf topology.Addr `json:"-"`
+	// TestsCommit makes SetWritable fail unless Target first commits a test write.
+	TestsCommit bool `json:"-"`
+
+	// Mode is what the proxies must acknowledge for FenceProxies.
+	Mode topology.Mode `json:"mode,omitempty"`
 	// GracePeriod is how long open transactions may continue before SetReadOnly ends them. 0: it ends
 	// them at once.
 	GracePeriod policy.Duration `json:"grace_period,omitempty"`
 	// ProxiesAreIdle is true if no proxy can send another statement, so SetReadOnly need not wait
 	// until the sessions are idle.
 	ProxiesAreIdle bool `json:"-"`
-	// Mode is what the proxies must acknowledge for FenceProxies.
-	Mode topology.Mode `json:"mode,omitempty"`
-	// Reconnect makes StartReplica restart a running IO thread.
-	Reconnect bool `json:"-"`
-	// TestsCommit makes SetWritable fail unless Target first commits a test write.
-	TestsCommit bool `json:"-"`
-	// NewPassword makes Repoint set the replication account even if the source stays the same.
-	NewPassword bool `json:"new_password,omitempty"`
-	// SemiSync describes how to set semi-sync on Target (Promote, Repoint, SetSemiSync).
-	SemiSync *SemiSyncPlan `json:"semi_sync,omitempty"`
-	// BlocksWrites is true if writes wait for Target, which becomes the primary or has to acknowledge
-	// (CatchUp, ApplyRelayLog, Locate, Promote, Repoint, StartReplica). Then sessions are ended that
-	// block its applier or the stop of replication. ApplyRelayLog and Repoint also remove its
-	// replication delay.
-	BlocksWrites bool `json:"blocks_writes,omitempty"`
-	// Events are those of the old primary (Promote), of which the disabled ones stay disabled; nil:
-	// unknown. With SetWritable, the events are enabled again that were enabled before. The history
-	// does not contain this field.
-	Events *topology.Events `json:"-"`
-	// EventsOf is the server to which Events belong (Promote, EnableEvents); empty for another site.
-	EventsOf topology.Addr `json:"-"`
-	// Model is a replica whose security options the new channel of Target gets (Repoint). The history
-	// does not contain this field.
-	Model topology.Addr `json:"-"`
-	// Replaces selects the channel of a multi-source replica by its present source (Repoint). The
-	// history does not contain this field.
-	Replaces topology.Addr `json:"-"`
-	// Undo is the source from which Target replicates without errors before a Repoint. If Target
-	// cannot replicate from Source, it returns there. The history does not contain this field.
-	Undo topology.Addr `json:"-"`
-	// Delay is a replication delay that Repoint sets again.
-	Delay policy.Duration `json:"delay,omitempty"`
-	// Effects are what the step destroys, and the settings of a person that it changes.
-	Effects []Effect `json:"effects,omitempty"`
-	// Upstream is set by the executor. The history does not contain this field.
-	Upstream *UpstreamPlan `json:"-"`
-	// Suspended is that of the record of Target. It is set by the executor.
-	Suspended Suspended `json:"-"`
-	// Relaxed is that of the record of Target. It is set by the executor.
-	Relaxed Relaxed `json:"-"`
-	// Settings are the variables of SetVariables and ConfigureApplier.
-	Settings []Setting `json:"-"`
-	// Announce commits a temporary change before the adapter makes it. It is set by the executor.
-	Announce func(Change) error `json:"-"`
-	// Limits are set by the guard. The history does not contain this field.
-	Limits Limits `json:"-"`
+
+	// Wait is how long the step may take. With zero, the default of the executor applies.
+	Wait policy.Duration `json:"wait,omitempty"`
 	// Optional steps may fail: the recovery continues, and a repair does the rest later.
 	Optional bool `json:"optional,omitempty"`
 	// OnlyWaits is true if the step waits for something that others must change. Its success does not
@@ -91,8 +63,45 @@ type Step struct {
 	OnlyWaits bool `json:"only_waits,omitempty"`
 	// EndsWithFailover is true if an operator can end the wait with a forced failover.
 	EndsWithFailover bool `json:"-"`
-	// Reason describes in a sentence why the step is needed.
-	Reason string `json:"reason"`
+	// BlocksWrites is true if writes wait for Target, which becomes the primary or has to acknowledge
+	// (CatchUp, ApplyRelayLog, Locate, Promote, Repoint, StartReplica). Then sessions are ended that
+	// block its applier or the stop of replication. ApplyRelayLog and Repoint also remove its
+	// replication delay.
+	BlocksWrites bool `json:"blocks_writes,omitempty"`
+
+	ChannelOptions
+	Execution
+}
+
+// ChannelOptions describe how Repoint and StartReplica set up a replication channel.
+type ChannelOptions struct {
+	// NewPassword makes Repoint set the replication account even if the source stays the same.
+	NewPassword bool `json:"new_password,omitempty"`
+	// Reconnect makes StartReplica restart a running IO thread.
+	Reconnect bool `json:"-"`
+	// Delay is a replication delay that Repoint sets again.
+	Delay policy.Duration `json:"delay,omitempty"`
+	// Model is a replica whose security options the new channel of Target gets (Repoint).
+	Model topology.Addr `json:"-"`
+	// Replaces selects the channel of a multi-source replica by its present source (Repoint).
+	Replaces topology.Addr `json:"-"`
+	// ReturnsTo is the source from which Target replicates without errors before a Repoint. If Target
+	// cannot replicate from Source, it returns there.
+	ReturnsTo topology.Addr `json:"-"`
+}
+
+// Execution is what the guard and the executor add to a planned step.
+type Execution struct {
+	// Effects are what the step destroys, and the settings of a person that it changes.
+	Effects []Effect `json:"effects,omitempty"`
+	// Limits are set by the guard.
+	Limits Limits `json:"-"`
+	// Upstream describes the channel from the upstream.
+	Upstream *UpstreamPlan `json:"-"`
+	// UndoList is that of the record of Target.
+	UndoList UndoList `json:"-"`
+	// Announce commits a temporary change before the adapter makes it.
+	Announce func(Change) error `json:"-"`
 }
 
 // Stage is a group of steps that may run at the same time. The next stage starts when all steps
@@ -116,15 +125,47 @@ type StepResult struct {
 	Error string `json:"error,omitempty"`
 }
 
-// String returns the step in words: "repoint b:3306 to c:3306".
-func (s Step) String() string {
-	if s.Reconnect { // attempts are counted by this text, and must not use up those of a start
-		return "reconnect " + string(s.Target) + " to " + string(s.Source)
-	}
-	return strings.NewReplacer(
-		"TARGET", string(s.Target), "SOURCE", string(s.Source), "MODE", string(s.Mode), "SETTINGS", s.SemiSync.String(),
-	).Replace(s.Kind.Info().Name)
+// StepKey identifies a step across plans. It has the values that the name of the step shows.
+type StepKey struct {
+	// Kind is what the step does.
+	Kind StepKind `json:"kind"`
+	// Target is the server that the step changes.
+	Target topology.Addr `json:"target,omitempty"`
+	// Source is the new source of Target.
+	Source topology.Addr `json:"source,omitempty"`
+	// Variant is the mode of the proxies, the semi-sync settings, or "reconnect".
+	Variant string `json:"variant,omitempty"`
 }
+
+const reconnect = "reconnect"
+
+// Key returns what identifies the step.
+func (s Step) Key() StepKey {
+	key := StepKey{Kind: s.Kind, Target: s.Target}
+	switch {
+	case s.Reconnect: // it must not use up the attempts of a start
+		key.Source, key.Variant = s.Source, reconnect
+	case s.Kind == FenceProxies:
+		key.Variant = string(s.Mode)
+	case s.Kind == SetSemiSync:
+		key.Variant = s.SemiSync.String()
+	case strings.Contains(s.Kind.Info().Name, "SOURCE"):
+		key.Source = s.Source
+	}
+	return key
+}
+
+// String returns the step in words: "repoint b:3306 to c:3306".
+func (k StepKey) String() string {
+	name := k.Kind.Info().Name
+	if k.Variant == reconnect {
+		name = "reconnect TARGET to SOURCE"
+	}
+	return strings.NewReplacer("TARGET", string(k.Target), "SOURCE", string(k.Source), "VARIANT", k.Variant).Replace(name)
+}
+
+// String returns the words of the step's [StepKey].
+func (s Step) String() string { return s.Key().String() }
 
 // Limit returns the time limit of the step.
 func (s Step) Limit() time.Duration {
@@ -141,7 +182,7 @@ func (s Step) Starts() (source topology.Addr, starts bool) {
 	case StartsFromSource:
 		return s.Source, true
 	case StartsAfterMove:
-		if s.Position.IsZero() && s.Undo == "" {
+		if s.Position.IsZero() && s.ReturnsTo == "" {
 			return s.Source, true
 		}
 		return "", true

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// StepKind is the type of a step. [Acts] describes all types. Each step is idempotent.
+// StepKind is the type of a step. [StepKinds] describes all types. Each step is idempotent.
 type StepKind string
 
 // The steps.
@@ -86,7 +86,7 @@ const (
 
 // StepKindInfo describes a step for other packages.
 type StepKindInfo struct {
-	// Name is for people. TARGET, SOURCE, MODE and SETTINGS stand for the values of the step.
+	// Name is for people. TARGET, SOURCE and VARIANT stand for the fields of a [StepKey].
 	Name     string
 	Executor Executor
 	Limit    time.Duration // time limit of steps without one
@@ -137,7 +137,7 @@ func StepKinds() map[StepKind]StepKindInfo { return maps.Clone(stepKindTable) }
 func (a StepKind) Info() StepKindInfo { return stepKindTable[a] }
 
 var stepKindTable = map[StepKind]StepKindInfo{
-	FenceProxies: {Name: "proxies: writer MODE", Executor: ByProxies, Limit: usual,
+	FenceProxies: {Name: "proxies: writer VARIANT", Executor: ByProxies, Limit: usual,
 		Starts: StartsNoReplication},
 	HoldWrites: {Name: "pause writes to TARGET", Executor: ByLedger, Limit: usual,
 		Starts: StartsNoReplication},
@@ -147,7 +147,7 @@ var stepKindTable = map[StepKind]StepKindInfo{
 	StopReceiving: {Name: "stop the IO thread on TARGET", Executor: ByServers, Limit: 2 * time.Second,
 		Starts:  StartsNoReplication,
 		Effects: []EffectKind{StartsApplier}},
-	SetSemiSync: {Name: "set semi-sync on TARGET (SETTINGS)", Executor: ByServers, Limit: usual,
+	SetSemiSync: {Name: "set semi-sync on TARGET (VARIANT)", Executor: ByServers, Limit: usual,
 		Starts:  StartsFromAnySource,
 		Effects: []EffectKind{Reconnects, ChangesSemiSync}},
 	ReleaseCommits: {Name: "release waiting commits on TARGET", Executor: ByServers, Limit: usual,

@@ -23,40 +23,40 @@ func PlanAdmission(c *assess.Cluster, order model.Order, now time.Time) (model.O
 	if no := cmp.Or(c.RefuseInactive(), refuseAdmission(c, &op)); no != nil {
 		return op, no
 	}
-	i := c.Server(op.Server)
-	if i.Writable() {
-		op.Warnings = append(op.Warnings, fmt.Sprintf("Remora will set %s read-only, so writes to it will fail.", i.Addr))
+	s := c.Server(op.Server)
+	if s.Writable() {
+		op.Warnings = append(op.Warnings, fmt.Sprintf("Remora will set %s read-only, so writes to it will fail.", s.Addr))
 	}
-	if !i.Errant.Empty() {
+	if !s.Errant.Empty() {
 		op.Warnings = append(op.Warnings, fmt.Sprintf("%s has %s that the primary lacks, which Remora will report as "+
-			"errant.", i.Addr, phrase.Count(i.Errant.Count(), "transaction")))
+			"errant.", s.Addr, phrase.Count(s.Errant.Count(), "transaction")))
 	}
 	return op, nil
 }
 
 // refuseAdmission judges by the reading of the server, because a replica can report any address.
 func refuseAdmission(c *assess.Cluster, op *model.Operation) *model.Refusal {
-	a, i := op.Server, c.Server(op.Server)
+	a, s := op.Server, c.Server(op.Server)
 	if !c.Primary.Fresh() || c.Intent != nil {
 		return refuse("primary", a, "wait until `remora status` shows a healthy primary", "the primary is unavailable")
 	}
-	if no := i.RefuseGroupMember(); no != nil {
+	if no := s.RefuseGroupMember(); no != nil {
 		return no
 	}
-	if !c.ReplicatesFrom(a, c.PrimaryAddr) || i.IsLeftAlone() {
+	if !c.ReplicatesFrom(a, c.PrimaryAddr) || s.IsLeftAlone() {
 		return refuse("target", a, "check the report_host of the replica, and its replication channels",
 			"the server at %s is not a plain replica of cluster %s", a, op.Cluster)
 	}
 	for _, o := range c.Servers {
-		if o != i && o.Fresh() && o.IsSameProcess(i) {
+		if o != s && o.Fresh() && o.IsSameProcess(s) {
 			return refuse("target", a, "set report_host on that server", "%s is another name of %s", a, o.Addr)
 		}
 	}
 	// A writable server with replicas may be the primary of another cluster.
-	mayBeClosed := c.Policy.Repair.WritableReplica && !i.HasReplicas()
-	if i.Writable() && !mayBeClosed {
+	mayBeClosed := c.Policy.Repair.WritableReplica && !s.HasReplicas()
+	if s.Writable() && !mayBeClosed {
 		return refuse("writable", a, "if no application writes there, run `SET GLOBAL read_only=1` on it",
-			"%s is writable%s", a, phrase.When(i.HasReplicas(), ", and other servers replicate from it"))
+			"%s is writable%s", a, phrase.When(s.HasReplicas(), ", and other servers replicate from it"))
 	}
 	return nil
 }

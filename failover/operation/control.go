@@ -155,7 +155,7 @@ func cancelled(c *assess.Cluster, op model.Operation, why string) model.Operatio
 func resume(c *assess.Cluster, op model.Operation, repeats bool, now time.Time) (model.Operation,
 	*model.Refusal) {
 	t, hasFailed := cmp.Or(op.Current(), &model.Task{}), op.State == model.OperationFailed
-	switch i := c.Server(t.Server); {
+	switch s := c.Server(t.Server); {
 	case repeats && (!hasFailed || op.Command == "" || t.BootID == ""):
 		return op, refuse("request", "", "resume without --repeat", "%s has not stopped after its command", &op)
 	case c.Operations.Conflict(&op) != nil:
@@ -165,9 +165,9 @@ func resume(c *assess.Cluster, op model.Operation, repeats bool, now time.Time) 
 		return op, refuse("request", op.Server, discardCommand(&op), "a new attempt to revert needs a new confirmation")
 	case repeats:
 		t.Phase = model.PhaseDraining
-	case t.Phase == model.PhaseCommand && i.Fresh() && !i.RestartedSince(t.BootID):
-		return op, refuse("request", i.Addr, "to run the command again, add --repeat. Or restart the server yourself first",
-			"%s has not restarted since the command began", i.Addr)
+	case t.Phase == model.PhaseCommand && s.Fresh() && !s.RestartedSince(t.BootID):
+		return op, refuse("request", s.Addr, "to run the command again, add --repeat. Or restart the server yourself first",
+			"%s has not restarted since the command began", s.Addr)
 	case t.Phase == model.PhaseCommand:
 		t.Phase = model.PhaseStarting
 	case t.Phase == model.PhaseCatchingUp && !op.IsRejoin() && op.Kind != model.SiteRebuild:

@@ -308,48 +308,48 @@ func (t *decider) interrupted() Action {
 
 // wasStoppedBefore reports whether a person had stopped replication before a drain began. Without a
 // drain, it looks at the present record.
-func wasStoppedBefore(i *assess.Server, drain *model.Downtime) bool {
+func wasStoppedBefore(s *assess.Server, drain *model.Downtime) bool {
 	if drain != nil {
 		return drain.WasStopped
 	}
-	return i.Record.Held.Any()
+	return s.Record.Held.Any()
 }
 
 func (t *decider) starting() Action {
-	i, d := t.server, t.Downtime(t.server.Addr)
+	s, d := t.server, t.Downtime(t.server.Addr)
 	const stopTime = time.Minute // a command may only ask a service manager for the restart
-	isInSameRun := t.task.BootID != "" && i.Fresh() && !i.RestartedSince(t.task.BootID)
+	isInSameRun := t.task.BootID != "" && s.Fresh() && !s.RestartedSince(t.task.BootID)
 	switch {
 	case t.op.Kind == model.RollingRestart && d != nil && !isDrainOf(&t.op, d):
-		return t.blocked(refuseDrained(t.Cluster, i))
-	case isInSameRun && i.ReadAt.Sub(t.task.Since) > stopTime:
-		return t.fail(refuse("not_restarted", i.Addr, "restart the server yourself, or correct the command and use --repeat",
-			"the command has succeeded, but %s has not restarted within %s", i.Addr, phrase.Duration(stopTime)))
-	case t.op.Kind == model.UndrainServer && i.IsEmpty(): // a drain would prevent its copy
+		return t.blocked(refuseDrained(t.Cluster, s))
+	case isInSameRun && s.ReadAt.Sub(t.task.Since) > stopTime:
+		return t.fail(refuse("not_restarted", s.Addr, "restart the server yourself, or correct the command and use --repeat",
+			"the command has succeeded, but %s has not restarted within %s", s.Addr, phrase.Duration(stopTime)))
+	case t.op.Kind == model.UndrainServer && s.IsEmpty(): // a drain would prevent its copy
 		a := t.enter(model.PhaseAttaching)
-		a.Change.Undrain = i.Addr
+		a.Change.Undrain = s.Addr
 		return a
-	case isInSameRun, !i.Fresh():
-		return t.await("start the server", "%s to %s", i.Addr, cmp.Or(phrase.When(i.Fresh(), "restart"), "start"))
-	case t.op.Series != "" && i.Series != t.op.Series:
-		return t.fail(refuse("version", i.Addr, "correct the command, and use --repeat",
-			"%s runs version %s after the command, and not %s", i.Addr, i.Version, t.op.Series))
-	case t.op.Series == "" && t.task.Series != "" && i.Series != t.task.Series:
-		t.op.Series, t.op.State = i.Series, model.OperationPaused
-		t.op.Message = fmt.Sprintf("the command has upgraded %s to version %s, and nothing was checked for that", i.Addr,
-			i.Version)
-		t.op.Remedy = fmt.Sprintf("run `remora operation cancel %s`, and start again with --upgrade-to %s", t.op.ID, i.Series)
+	case isInSameRun, !s.Fresh():
+		return t.await("start the server", "%s to %s", s.Addr, cmp.Or(phrase.When(s.Fresh(), "restart"), "start"))
+	case t.op.Series != "" && s.Series != t.op.Series:
+		return t.fail(refuse("version", s.Addr, "correct the command, and use --repeat",
+			"%s runs version %s after the command, and not %s", s.Addr, s.Version, t.op.Series))
+	case t.op.Series == "" && t.task.Series != "" && s.Series != t.task.Series:
+		t.op.Series, t.op.State = s.Series, model.OperationPaused
+		t.op.Message = fmt.Sprintf("the command has upgraded %s to version %s, and nothing was checked for that", s.Addr,
+			s.Version)
+		t.op.Remedy = fmt.Sprintf("run `remora operation cancel %s`, and start again with --upgrade-to %s", t.op.ID, s.Series)
 	}
 	next := model.PhaseAttaching
-	if i == t.Primary || (!i.Replicates() && wasStoppedBefore(i, d)) {
+	if s == t.Primary || (!s.Replicates() && wasStoppedBefore(s, d)) {
 		next = model.PhaseDone
-		t.op.Warnings = append(slices.Clone(t.op.Warnings), phrase.When(i != t.Primary,
-			"Replication on %s stays stopped, because somebody had stopped it before the drain.", i.Addr))
+		t.op.Warnings = append(slices.Clone(t.op.Warnings), phrase.When(s != t.Primary,
+			"Replication on %s stays stopped, because somebody had stopped it before the drain.", s.Addr))
 		t.op.Warnings = slices.DeleteFunc(t.op.Warnings, func(w string) bool { return w == "" })
 	}
 	a := t.enter(next)
 	if d != nil {
-		a.Change.Undrain = i.Addr
+		a.Change.Undrain = s.Addr
 	}
 	return a
 }
@@ -386,20 +386,20 @@ func (t *decider) replaceData() Action {
 func (t *decider) attaching() Action {
 	var steps []model.Step
 	var no *model.Refusal
-	switch i := t.server; {
-	case i == t.Primary:
+	switch s := t.server; {
+	case s == t.Primary:
 		return t.enter(model.PhaseDone)
-	case !t.op.IsRejoin() && i.IsEmpty(): // the policy may begin a copy
-		no = refuse("stopped", i.Addr, fmt.Sprintf("run `remora server add %s %s`", t.op.Cluster, i.Addr.ShellWord()),
-			"%s is empty", i.Addr)
-	case t.op.IsRejoin() || (i.Fresh() && !i.IsReplica() && !i.Record.Manual.IsHold()):
-		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), model.RejoinRequest{Server: i.Addr,
+	case !t.op.IsRejoin() && s.IsEmpty(): // the policy may begin a copy
+		no = refuse("stopped", s.Addr, fmt.Sprintf("run `remora server add %s %s`", t.op.Cluster, s.Addr.ShellWord()),
+			"%s is empty", s.Addr)
+	case t.op.IsRejoin() || (s.Fresh() && !s.IsReplica() && !s.Record.Manual.IsHold()):
+		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), model.RejoinRequest{Server: s.Addr,
 			Restored: t.op.Restored, AllowDataLoss: t.op.AllowDataLoss})
-	case i.Record.Manual.IsHold(), i.IsReplica() && i.Channel().HasUntil:
-		no = refuse("stopped", i.Addr, fmt.Sprintf("run `remora replica start %s`", i.Addr.ShellWord()),
-			"an operator has stopped replication on %s", i.Addr)
-	case !i.Fresh() || i.Channel().IsStopped():
-		steps, no = moves.Remaining(t.Cluster, model.Move{Server: i.Addr, Action: model.MoveStart})
+	case s.Record.Manual.IsHold(), s.IsReplica() && s.Channel().HasUntil:
+		no = refuse("stopped", s.Addr, fmt.Sprintf("run `remora replica start %s`", s.Addr.ShellWord()),
+			"an operator has stopped replication on %s", s.Addr)
+	case !s.Fresh() || s.Channel().IsStopped():
+		steps, no = moves.Remaining(t.Cluster, model.Move{Server: s.Addr, Action: model.MoveStart})
 	}
 	switch {
 	case no != nil:
@@ -413,32 +413,32 @@ func (t *decider) attaching() Action {
 // catchingUp waits until a replica does everything that the policy expects of it. The usual rules
 // give it reads and let it acknowledge.
 func (t *decider) catchingUp() Action {
-	i := t.server
-	if i == t.Primary {
+	s := t.server
+	if s == t.Primary {
 		return t.enter(model.PhaseDone)
 	}
 	if no := t.refuseBroken(); no != nil {
 		return t.blocked(no)
 	}
-	if slices.ContainsFunc(t.Between(i), (*assess.Server).IsDelayed) { // it is meant to be behind
+	if slices.ContainsFunc(t.Between(s), (*assess.Server).IsDelayed) { // it is meant to be behind
 		return t.enter(model.PhaseDone)
 	}
 	if t.setGoalIfUnset() {
 		return t.commit()
 	}
-	if behind := t.DescribeBacklog(i, t.task.Goal); behind != nil {
-		return t.await("wait, or find out why the replica is slow", "%s to catch up: %s", i.Addr, behind)
+	if behind := t.DescribeBacklog(s, t.task.Goal); behind != nil {
+		return t.await("wait, or find out why the replica is slow", "%s to catch up: %s", s.Addr, behind)
 	}
-	no := refusePreflightProblems(t.Cluster, i)
-	test := t.LastTest(i.Addr)
+	no := refusePreflightProblems(t.Cluster, s)
+	test := t.LastTest(s.Addr)
 	isCurrent := test != nil && t.Snapshot.TakenAt.Sub(test.At) <= t.now.Sub(t.task.Since)
 	if !isCurrent || (no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter) {
-		a := t.await("see `remora doctor`", "the preflight of %s", i.Addr)
+		a := t.await("see `remora doctor`", "the preflight of %s", s.Addr)
 		if isCurrent {
 			a = t.blocked(no)
 		}
 		if a.Change == nil {
-			a.Preflight = i.Addr
+			a.Preflight = s.Addr
 		}
 		return a
 	}
@@ -461,33 +461,33 @@ func (t *decider) setGoalIfUnset() bool {
 const seeStatus = "see `remora status`"
 
 func (t *decider) refuseBroken() *model.Refusal {
-	switch i := t.server; {
+	switch s := t.server; {
 	case !t.Primary.Fresh():
 		return refuse("primary", t.PrimaryAddr, seeStatus, "primary %s is unavailable", t.PrimaryAddr)
-	case !i.Fresh():
-		return refuse("stale", i.Addr, "start the server", "%s is unavailable (%s)", i.Addr, i.Reach.Describe())
-	case i.Writable():
-		return refuse("writable", i.Addr, "set read_only in its option file", "%s is writable", i.Addr)
-	case i.IsTainted():
-		return refuse("incomplete", i.Addr, seeStatus, "%s", i.Integrity.Message)
-	case !i.Replicates() || !t.ReplicatesFrom(i.Addr, t.PrimaryAddr):
-		x := cmp.Or(i.Channel(), &assess.Channel{})
-		return refuse("stopped", i.Addr, seeStatus, "%s does not replicate%s", i.Addr, phrase.Colon(cmp.Or(x.SQLError,
+	case !s.Fresh():
+		return refuse("stale", s.Addr, "start the server", "%s is unavailable (%s)", s.Addr, s.Reach.Describe())
+	case s.Writable():
+		return refuse("writable", s.Addr, "set read_only in its option file", "%s is writable", s.Addr)
+	case s.IsTainted():
+		return refuse("incomplete", s.Addr, seeStatus, "%s", s.Integrity.Message)
+	case !s.Replicates() || !t.ReplicatesFrom(s.Addr, t.PrimaryAddr):
+		x := cmp.Or(s.Channel(), &assess.Channel{})
+		return refuse("stopped", s.Addr, seeStatus, "%s does not replicate%s", s.Addr, phrase.Colon(cmp.Or(x.SQLError,
 			x.IOError)))
 	}
 	return nil
 }
 
 // refusePreflightProblems returns what the preflight has found on the server.
-func refusePreflightProblems(c *assess.Cluster, i *assess.Server) *model.Refusal {
-	if list := c.WhyStepsFail(i); len(list) > 0 {
+func refusePreflightProblems(c *assess.Cluster, s *assess.Server) *model.Refusal {
+	if list := c.WhyStepsFail(s); len(list) > 0 {
 		return &list[0]
 	}
-	if why := c.DescribeRefusedUsers(i.Addr); why != nil {
-		return refuse("users", i.Addr, "correct these accounts, or load their authentication plugin", "%s", why)
+	if why := c.DescribeRefusedUsers(s.Addr); why != nil {
+		return refuse("users", s.Addr, "correct these accounts, or load their authentication plugin", "%s", why)
 	}
-	if i.Unread != "" {
-		return refuse("preflight", i.Addr, "after an upgrade of MariaDB, run mariadb-upgrade", "%s", i.Unread)
+	if s.Unread != "" {
+		return refuse("preflight", s.Addr, "after an upgrade of MariaDB, run mariadb-upgrade", "%s", s.Unread)
 	}
 	return nil
 }
@@ -495,16 +495,16 @@ func refusePreflightProblems(c *assess.Cluster, i *assess.Server) *model.Refusal
 // refuseUnused returns a refusal while the server does not acknowledge commits or serve reads,
 // although it should.
 func (t *decider) refuseUnused() *model.Refusal {
-	i := t.server
-	acknowledges := t.Policy.Durability == policy.SemiSync && i.CanAcknowledge() && i.ChannelTo(t.PrimaryAddr) != nil
-	mayLackCommits := i.Record.Acks.Discarded != nil && !t.Primary.IsTopServer // the upstream has those of a standby
+	s := t.server
+	acknowledges := t.Policy.Durability == policy.SemiSync && s.CanAcknowledge() && s.ChannelTo(t.PrimaryAddr) != nil
+	mayLackCommits := s.Record.Acks.Discarded != nil && !t.Primary.IsTopServer // the upstream has those of a standby
 	switch {
-	case acknowledges && (i.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || mayLackCommits):
-		return refuse("acknowledgements", i.Addr, "see `remora doctor`", "%s does not acknowledge commits yet", i.Addr)
-	case i.IsDelayed() || t.DescribeOwnFilters(i) != nil:
+	case acknowledges && (s.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || mayLackCommits):
+		return refuse("acknowledgements", s.Addr, "see `remora doctor`", "%s does not acknowledge commits yet", s.Addr)
+	case s.IsDelayed() || t.DescribeOwnFilters(s) != nil:
 		return nil
-	case !routing.AllSendReads(&t.Snapshot, i.Addr):
-		return refuse("readers", i.Addr, seeStatus, "%s gets no reads yet", i.Addr)
+	case !routing.AllSendReads(&t.Snapshot, s.Addr):
+		return refuse("readers", s.Addr, seeStatus, "%s gets no reads yet", s.Addr)
 	}
 	return nil
 }

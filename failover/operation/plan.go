@@ -61,7 +61,7 @@ func refuseConflict(other *model.Operation) *model.Refusal {
 // planTasks sets the tasks and the warnings of an operation that has not started.
 func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	op.Tasks = []model.Task{{Server: cmp.Or(op.Server, c.PrimaryAddr), Phase: model.PhaseWaiting}}
-	i := c.Server(op.Tasks[0].Server)
+	s := c.Server(op.Tasks[0].Server)
 	switch {
 	case op.Kind == model.MoveReplicas:
 		return planMoves(c, op)
@@ -77,7 +77,7 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 		return no
 	case op.Kind == model.SiteRebuild:
 		return planRebuild(c, op)
-	case i == nil:
+	case s == nil:
 		return refuse("target", op.Server, "choose a server that `remora topology` lists",
 			"%s is not a server of cluster %s", op.Tasks[0].Server, op.Cluster)
 	case op.Kind == model.RollingRestart:
@@ -85,11 +85,11 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	case op.Kind == model.ScheduledSwitchover:
 		return refuseSwitchover(c, op)
 	case op.Kind == model.DrainServer:
-		op.Warnings = warnings(c, []*assess.Server{i})
-		if no := refuseDrain(c, i); no != nil || i != c.Primary {
+		op.Warnings = warnings(c, []*assess.Server{s})
+		if no := refuseDrain(c, s); no != nil || s != c.Primary {
 			return no
 		}
-		op.Warnings = append(op.Warnings, fmt.Sprintf("%s is the primary, so Remora switches over first.", i.Addr))
+		op.Warnings = append(op.Warnings, fmt.Sprintf("%s is the primary, so Remora switches over first.", s.Addr))
 		return refuseSwitchover(c, op)
 	}
 	return nil
@@ -107,23 +107,23 @@ func planRestarts(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	if no := refuseUnhealthy(c, op, nil); no != nil {
 		return no
 	}
-	isDue := func(i *assess.Server) bool { return op.Series == "" || i.Series != op.Series }
+	isDue := func(s *assess.Server) bool { return op.Series == "" || s.Series != op.Series }
 	op.Tasks, op.Warnings = nil, warnings(c, xslices.Filter(servers, isDue))
-	for _, i := range servers {
-		t := model.Task{Server: i.Addr, Phase: model.PhaseWaiting, Series: i.Series}
-		if !isDue(i) {
+	for _, s := range servers {
+		t := model.Task{Server: s.Addr, Phase: model.PhaseWaiting, Series: s.Series}
+		if !isDue(s) {
 			t.Phase = model.PhaseDone
-		} else if no := refuseDrain(c, i); no != nil {
+		} else if no := refuseDrain(c, s); no != nil {
 			return no
-		} else if i == c.Primary {
+		} else if s == c.Primary {
 			// The versions of the replicas will have changed by then.
 			if no := refuseSwitchover(c, op); no != nil && no.Rule != model.RuleVersion && no.Rule != model.RuleOlder {
 				return no
 			}
 		}
-		if no := refusePreflightProblems(c, i); no != nil && isDue(i) {
+		if no := refusePreflightProblems(c, s); no != nil && isDue(s) {
 			op.Warnings = append(op.Warnings, fmt.Sprintf("The operation will stop after %s, unless the command corrects "+
-				"this: %s", i.Addr, phrase.Sentence(no.Message)))
+				"this: %s", s.Addr, phrase.Sentence(no.Message)))
 		}
 		op.Tasks = append(op.Tasks, t)
 	}
@@ -184,24 +184,24 @@ func refuseUnhealthy(c *assess.Cluster, op *model.Operation, next *assess.Server
 	if no := c.RefuseInactive(); no != nil {
 		return no
 	}
-	for _, i := range c.Servers {
-		d := c.Downtime(i.Addr)
-		if i == next && isDrainOf(op, d) {
+	for _, s := range c.Servers {
+		d := c.Downtime(s.Addr)
+		if s == next && isDrainOf(op, d) {
 			continue
 		}
 		switch {
 		case d != nil:
-			return refuseDrained(c, i)
-		case !i.Fresh():
-			return refuse("stale", i.Addr, remedy, "%s is unavailable (%s)", i.Addr, i.Reach.Describe())
-		case c.OperationOn(i.Addr) != nil:
-			return refuseConflict(c.OperationOn(i.Addr))
-		case i.IsTainted():
-			return refuse("incomplete", i.Addr, remedy, "%s", i.Integrity.Message)
-		case i.IsGroupMember():
-			return i.RefuseGroupMember()
-		case i != c.Primary && i != next && (!i.Replicates() || !c.ReplicatesFrom(i.Addr, c.PrimaryAddr)):
-			return refuse("stopped", i.Addr, remedy, "%s does not replicate from primary %s", i.Addr, c.PrimaryAddr)
+			return refuseDrained(c, s)
+		case !s.Fresh():
+			return refuse("stale", s.Addr, remedy, "%s is unavailable (%s)", s.Addr, s.Reach.Describe())
+		case c.OperationOn(s.Addr) != nil:
+			return refuseConflict(c.OperationOn(s.Addr))
+		case s.IsTainted():
+			return refuse("incomplete", s.Addr, remedy, "%s", s.Integrity.Message)
+		case s.IsGroupMember():
+			return s.RefuseGroupMember()
+		case s != c.Primary && s != next && (!s.Replicates() || !c.ReplicatesFrom(s.Addr, c.PrimaryAddr)):
+			return refuse("stopped", s.Addr, remedy, "%s does not replicate from primary %s", s.Addr, c.PrimaryAddr)
 		}
 	}
 	return nil
@@ -212,50 +212,50 @@ func isDrainOf(op *model.Operation, d *model.Downtime) bool {
 	return d != nil && d.IsDrain() && d.Operation == op.ID
 }
 
-func refuseDrained(c *assess.Cluster, i *assess.Server) *model.Refusal {
-	return refuse("drained", i.Addr, fmt.Sprintf("run `remora server undrain %s %s`", c.Snapshot.Cluster,
-		i.Addr.ShellWord()), "%s is drained or in downtime", i.Addr)
+func refuseDrained(c *assess.Cluster, s *assess.Server) *model.Refusal {
+	return refuse("drained", s.Addr, fmt.Sprintf("run `remora server undrain %s %s`", c.Snapshot.Cluster,
+		s.Addr.ShellWord()), "%s is drained or in downtime", s.Addr)
 }
 
 // refuseDrain returns the reason why clients would get errors, or could not commit, without a
 // server. For the primary, one of the replicas takes its place.
-func refuseDrain(c *assess.Cluster, i *assess.Server) *model.Refusal {
+func refuseDrain(c *assess.Cluster, s *assess.Server) *model.Refusal {
 	if !c.Primary.Fresh() {
 		return refuse("primary", c.PrimaryAddr, "wait until the primary is reachable", "primary %s is unavailable",
 			c.PrimaryAddr)
 	}
-	if have, want := spareAcknowledgers(c, i), c.NeededAcknowledgers(); have < want {
-		return refuse("acknowledgements", i.Addr, "first add, start or undrain another semi-sync replica",
-			"each commit waits for %s, and without %s too few could acknowledge it", phrase.Count(want, "replica"), i.Addr)
+	if have, want := spareAcknowledgers(c, s), c.NeededAcknowledgers(); have < want {
+		return refuse("acknowledgements", s.Addr, "first add, start or undrain another semi-sync replica",
+			"each commit waits for %s, and without %s too few could acknowledge it", phrase.Count(want, "replica"), s.Addr)
 	}
 	readers := xslices.Filter(c.Servers, func(o *assess.Server) bool { return c.Snapshot.Route.Serves(o.Addr) })
-	if c.Policy.Readers.Writer == policy.WriterNever && len(readers) > 0 && countWithout(c, readers, i) < 1 {
-		return refuse("readers", i.Addr, "first add another replica, or set readers.writer to `fallback` in the policy",
-			"without %s, no server would answer reads", i.Addr)
+	if c.Policy.Readers.Writer == policy.WriterNever && len(readers) > 0 && countWithout(c, readers, s) < 1 {
+		return refuse("readers", s.Addr, "first add another replica, or set readers.writer to `fallback` in the policy",
+			"without %s, no server would answer reads", s.Addr)
 	}
 	return nil
 }
 
 // haveOthersReceivedGoal reports whether enough of the other acknowledging replicas have received
 // some transactions. Otherwise commits would wait for them after the stop of a server.
-func haveOthersReceivedGoal(c *assess.Cluster, i *assess.Server, goal gtid.Set) bool {
+func haveOthersReceivedGoal(c *assess.Cluster, s *assess.Server, goal gtid.Set) bool {
 	return countWithout(c, xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool {
 		return c.CountMissing(o.Received, goal) == 0
-	}), i) >= c.NeededAcknowledgers()
+	}), s) >= c.NeededAcknowledgers()
 }
 
-func spareAcknowledgers(c *assess.Cluster, i *assess.Server) int {
-	return countWithout(c, c.Acknowledgers(c.PrimaryAddr), i)
+func spareAcknowledgers(c *assess.Cluster, s *assess.Server) int {
+	return countWithout(c, c.Acknowledgers(c.PrimaryAddr), s)
 }
 
 // countWithout counts the replicas of a list that stay in service without a server.
-func countWithout(c *assess.Cluster, replicas []*assess.Server, i *assess.Server) int {
+func countWithout(c *assess.Cluster, replicas []*assess.Server, s *assess.Server) int {
 	n := len(xslices.Filter(replicas, func(o *assess.Server) bool {
 		op := c.OperationOn(o.Addr)
 		isBeingChanged := op != nil && op.Server == o.Addr && op.Kind != model.DrainServer
-		return o != i && c.Downtime(o.Addr) == nil && !isBeingChanged
+		return o != s && c.Downtime(o.Addr) == nil && !isBeingChanged
 	}))
-	if i == c.Primary {
+	if s == c.Primary {
 		n--
 	}
 	return n
@@ -264,12 +264,12 @@ func countWithout(c *assess.Cluster, replicas []*assess.Server, i *assess.Server
 // warnings describes what is different while one of some servers is stopped.
 func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 	var needed []topology.Addr
-	for _, i := range servers {
-		if isNeededForFailover(c, i) {
-			needed = append(needed, i.Addr)
+	for _, s := range servers {
+		if isNeededForFailover(c, s) {
+			needed = append(needed, s.Addr)
 		}
-		if below := c.ReplicasOf(i.Addr); i != c.Primary && len(below) > 0 {
-			list = append(list, fmt.Sprintf("While %s is stopped, its replicas get no transactions: %s.", i.Addr,
+		if below := c.ReplicasOf(s.Addr); s != c.Primary && len(below) > 0 {
+			list = append(list, fmt.Sprintf("While %s is stopped, its replicas get no transactions: %s.", s.Addr,
 				topology.JoinAddrs(assess.Addrs(below))))
 		}
 	}
@@ -307,13 +307,13 @@ func refuse(rule string, subject topology.Addr, remedy, format string, args ...a
 	return &model.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
-func isNeededForFailover(c *assess.Cluster, i *assess.Server) bool {
+func isNeededForFailover(c *assess.Cluster, s *assess.Server) bool {
 	if !c.Primary.Fresh() {
 		return false
 	}
-	if countWithout(c, c.DirectReplicas, i) < 1 {
+	if countWithout(c, c.DirectReplicas, s) < 1 {
 		return true
 	}
 	// The promoted replica no longer acknowledges, so one more is needed.
-	return c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, i) <= c.NeededAcknowledgers()
+	return c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, s) <= c.NeededAcknowledgers()
 }

@@ -32,21 +32,21 @@ func planRebuild(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	servers := slices.SortedStableFunc(slices.Values(c.Servers), func(a, b *assess.Server) int {
 		return cmp.Or(assess.FalseFirst(a == c.Primary, b == c.Primary), len(c.Between(b))-len(c.Between(a)))
 	})
-	top, _ := xslices.Find(servers, func(i *assess.Server) bool { return i == c.Primary || mayBecomeTop(c, i) })
+	top, _ := xslices.Find(servers, func(s *assess.Server) bool { return s == c.Primary || mayBecomeTop(c, s) })
 	op.Tasks = []model.Task{{Server: top.Addr, Phase: model.PhaseWaiting, Donor: donor}}
 	op.Warnings = rebuildWarnings(c, top)
-	for _, i := range servers {
+	for _, s := range servers {
 		switch {
-		case c.OperationOn(i.Addr) != nil:
-			return refuseConflict(c.OperationOn(i.Addr))
-		case i == top:
+		case c.OperationOn(s.Addr) != nil:
+			return refuseConflict(c.OperationOn(s.Addr))
+		case s == top:
 			continue
-		case !i.Fresh() || i.MultiSource() || i.IsDelayed():
+		case !s.Fresh() || s.MultiSource() || s.IsDelayed():
 			op.Warnings = append(op.Warnings, fmt.Sprintf("%s is unavailable, is delayed or has several sources. It keeps "+
-				"its data, and gets no reads until you run `remora server rejoin %s %s --clone%s`.", i.Addr, op.Cluster,
-				i.Addr.ShellWord(), phrase.When(!i.Fresh(), " --allow-data-loss")))
+				"its data, and gets no reads until you run `remora server rejoin %s %s --clone%s`.", s.Addr, op.Cluster,
+				s.Addr.ShellWord(), phrase.When(!s.Fresh(), " --allow-data-loss")))
 		default:
-			op.Tasks = append(op.Tasks, model.Task{Server: i.Addr, Phase: model.PhaseWaiting, Donor: top.Addr})
+			op.Tasks = append(op.Tasks, model.Task{Server: s.Addr, Phase: model.PhaseWaiting, Donor: top.Addr})
 		}
 	}
 	return nil
@@ -69,10 +69,10 @@ func refuseDonor(c *assess.Cluster, donor topology.Addr) *model.Refusal {
 	return nil
 }
 
-func mayBecomeTop(c *assess.Cluster, i *assess.Server) bool {
-	isAvailable := i.Fresh() && c.Downtime(i.Addr) == nil
-	isPlain := isAvailable && !i.MultiSource() && !i.IsDelayed() && c.DescribeOwnFilters(i) == nil
-	return isPlain && i.LogsReplicated && c.Policy.Server(i.Addr).Promotion != policy.MustNot
+func mayBecomeTop(c *assess.Cluster, s *assess.Server) bool {
+	isAvailable := s.Fresh() && c.Downtime(s.Addr) == nil
+	isPlain := isAvailable && !s.MultiSource() && !s.IsDelayed() && c.DescribeOwnFilters(s) == nil
+	return isPlain && s.LogsReplicated && c.Policy.Server(s.Addr).Promotion != policy.MustNot
 }
 
 func rebuildWarnings(c *assess.Cluster, top *assess.Server) []string {
@@ -154,16 +154,16 @@ func (t *decider) hasUncheckedData() bool {
 
 // copy replaces the data of the server of the task. Its replicas must not follow it meanwhile.
 func (t *decider) copy() Action {
-	i := t.server
-	if !i.Fresh() {
-		return t.blocked(refuse("stale", i.Addr, "start the server", "%s is unavailable (%s)", i.Addr, i.Reach.Describe()))
+	s := t.server
+	if !s.Fresh() {
+		return t.blocked(refuse("stale", s.Addr, "start the server", "%s is unavailable (%s)", s.Addr, s.Reach.Describe()))
 	}
 	var steps []model.Step
-	for _, r := range xslices.Filter(t.ReplicasOf(i.Addr), (*assess.Server).Fresh) {
-		steps = append(steps, model.Step{Kind: model.StopReceiving, Target: r.Addr, Source: r.ChannelTo(i.Addr).Addr})
+	for _, r := range xslices.Filter(t.ReplicasOf(s.Addr), (*assess.Server).Fresh) {
+		steps = append(steps, model.Step{Kind: model.StopReceiving, Target: r.Addr, Source: r.ChannelTo(s.Addr).Addr})
 	}
-	steps = append(steps, model.Step{Kind: model.SetReadOnly, Target: i.Addr},
-		model.Step{Kind: model.Clone, Target: i.Addr, Source: t.task.Donor, Wait: t.op.Timeout})
+	steps = append(steps, model.Step{Kind: model.SetReadOnly, Target: s.Addr},
+		model.Step{Kind: model.Clone, Target: s.Addr, Source: t.task.Donor, Wait: t.op.Timeout})
 	a := t.run(steps)
 	if a.HasWork() {
 		a.Change = t.enter(model.PhaseCopying).Change
@@ -186,18 +186,18 @@ func (t *decider) run(steps []model.Step) Action {
 
 // afterCopy removes the channels that a copy has inherited from its donor.
 func (t *decider) afterCopy(isTop bool) Action {
-	i := t.server
+	s := t.server
 	switch {
-	case !i.Fresh() || i.ReadAt.Before(t.LocalTime(t.task.Since)):
-		return t.await("start the server", "%s to start", i.Addr)
-	case !i.IsReadOnly() || i.UpstreamChannel() != nil:
-		return t.run([]model.Step{{Kind: model.SetReadOnly, Target: i.Addr}})
+	case !s.Fresh() || s.ReadAt.Before(t.LocalTime(t.task.Since)):
+		return t.await("start the server", "%s to start", s.Addr)
+	case !s.IsReadOnly() || s.UpstreamChannel() != nil:
+		return t.run([]model.Step{{Kind: model.SetReadOnly, Target: s.Addr}})
 	case !isTop:
 		return t.enter(model.PhaseAttaching)
-	case i.IsReplica():
-		return t.run([]model.Step{{Kind: model.Detach, Target: i.Addr}})
-	case i.Commits.IsEnabled: // its applier would wait for a replica
-		return t.run([]model.Step{{Kind: model.SetSemiSync, Target: i.Addr, SemiSync: &model.SemiSyncPlan{}}})
+	case s.IsReplica():
+		return t.run([]model.Step{{Kind: model.Detach, Target: s.Addr}})
+	case s.Commits.IsEnabled: // its applier would wait for a replica
+		return t.run([]model.Step{{Kind: model.SetSemiSync, Target: s.Addr, SemiSync: &model.SemiSyncPlan{}}})
 	}
 	return t.becomeTop()
 }
@@ -210,17 +210,17 @@ func (t *decider) becomeTop() Action {
 	if other := cmp.Or(t.OpenOperation(model.RejoinServer), t.OpenOperation(model.AddServer)); other != nil {
 		return t.blocked(refuseConflict(other)) // it copies old data, which would then count as new
 	}
-	i := t.server
+	s := t.server
 	source, _ := t.UpstreamSource()
-	if i.Executed.Empty() || !i.Executed.Set().SubtractLinear(source.Executed).Empty() {
-		return t.blocked(refuse("divergent", i.Addr, "check the clone command and the donor, and start a new rebuild",
-			"after the copy, %s does not have the history of %s", i.Addr, source.Addr))
+	if s.Executed.Empty() || !s.Executed.Set().SubtractLinear(source.Executed).Empty() {
+		return t.blocked(refuse("divergent", s.Addr, "check the clone command and the donor, and start a new rebuild",
+			"after the copy, %s does not have the history of %s", s.Addr, source.Addr))
 	}
-	top := &model.NewTopServer{Server: i.Addr, Dropped: t.RemovedFrom(i)}
+	top := &model.NewTopServer{Server: s.Addr, Dropped: t.RemovedFrom(s)}
 	for _, o := range t.Servers {
 		wasChecked := slices.ContainsFunc(t.op.Tasks, func(x model.Task) bool { return x.Server == o.Addr })
 		if o.Fresh() {
-			top.Dropped = top.Dropped.Union(o.Received.Set().Subtract(i.Executed.Set()))
+			top.Dropped = top.Dropped.Union(o.Received.Set().Subtract(s.Executed.Set()))
 		} else if !wasChecked {
 			top.Unchecked = append(top.Unchecked, o.Addr)
 		}

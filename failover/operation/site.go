@@ -263,7 +263,7 @@ func planSiteRejoin(c *assess.Cluster, op *model.Operation) *model.Refusal {
 		return refuse("site", "", "check `remora status`", "this site is no standby that has diverged from its upstream")
 	case c.IsRewritingHistory():
 		return refuse("site", "", "wait. If that fails, "+rebuild, "Remora is already changing the data of this site%s",
-			phrase.Colon(c.Upstream.StepError))
+			phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
 	case why != nil:
 		return refuse("divergent", c.PrimaryAddr, rebuild, "Remora cannot revert the transactions %s: %s",
 			assess.ClipSet(extra), why)

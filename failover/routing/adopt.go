@@ -22,16 +22,16 @@ func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 		return topology.Route{}, no
 	}
 	var writable, down []topology.Addr
-	for _, i := range c.Servers {
+	for _, s := range c.Servers {
 		switch {
-		case i.Reach == topology.Down:
-			down = append(down, i.Addr)
-		case !i.Fresh():
-			return topology.Route{}, RefuseUnreadable(c, i)
-		case i.IsGroupMember():
-			return topology.Route{}, i.RefuseGroupMember()
-		case i.TakesChanges():
-			writable = append(writable, i.Addr)
+		case s.Reach == topology.Down:
+			down = append(down, s.Addr)
+		case !s.Fresh():
+			return topology.Route{}, RefuseUnreadable(c, s)
+		case s.IsGroupMember():
+			return topology.Route{}, s.RefuseGroupMember()
+		case s.IsWritableOrTop():
+			writable = append(writable, s.Addr)
 		}
 	}
 	switch {
@@ -71,14 +71,14 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 			"%s is writable, but it replicates from %s", primary, c.SourceOf(primary))
 	}
 	testimony := 0
-	for _, i := range c.Servers {
-		if i.Addr == primary || i.Reach == topology.Down {
+	for _, s := range c.Servers {
+		if s.Addr == primary || s.Reach == topology.Down {
 			continue
 		}
-		if !c.ReplicatesFrom(i.Addr, primary) {
-			kind, remedy := adviseAttaching(c.Server(primary), i)
-			route, no := refuse(i.Addr, remedy, "%s is writable, but %s does not replicate from it", primary, i.Addr)
-			no.Action = new(kind.On(i.Addr).Saying("%s", remedy))
+		if !c.ReplicatesFrom(s.Addr, primary) {
+			kind, remedy := adviseAttaching(c.Server(primary), s)
+			route, no := refuse(s.Addr, remedy, "%s is writable, but %s does not replicate from it", primary, s.Addr)
+			no.Action = new(kind.On(s.Addr).Saying("%s", remedy))
 			no.Action.Source = primary
 			return route, no
 		}
@@ -94,32 +94,32 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 
 // adviseAttaching describes what to do with a server that does not replicate from the writable one.
 // Replication could overwrite rows that only that server has, and would delete its relay log.
-func adviseAttaching(primary, i *assess.Server) (advice.Kind, string) {
+func adviseAttaching(primary, s *assess.Server) (advice.Kind, string) {
 	const exclude = "add a rule with `ignore: true` to policy.servers, and then run `remora config apply`"
-	unapplied := primary.Executed.With(i.Executed).Missing(i.Received).Set()
-	if extra := i.Below(primary).Extra().Union(unapplied); !extra.Empty() {
+	unapplied := primary.Executed.With(s.Executed).Missing(s.Received).Set()
+	if extra := s.Below(primary).Extra().Union(unapplied); !extra.Empty() {
 		return advice.ExcludeServer, fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica, "+
 			"because it has %s "+
-			"that the primary lacks: %s. See %s", primary.Addr, i.Addr, exclude, phrase.Count(extra.Count(), "transaction"),
+			"that the primary lacks: %s. See %s", primary.Addr, s.Addr, exclude, phrase.Count(extra.Count(), "transaction"),
 			assess.ClipSet(extra), rivalsPage)
 	}
-	if why := i.Below(primary).DescribeUnavailable(); why != nil {
+	if why := s.Below(primary).DescribeUnavailable(); why != nil {
 		return advice.ExcludeServer, fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica: "+
 			"%s", primary.Addr,
-			i.Addr, exclude, why)
+			s.Addr, exclude, why)
 	}
 	opening, otherwise := "if", ""
-	switch src := i.Channel(); {
+	switch src := s.Channel(); {
 	case src == nil:
 		otherwise = ". If that fails because a crash has damaged its old replication settings, copy its relay log " +
 			"files, and run `STOP REPLICA; RESET REPLICA ALL` on it"
 	case src.Received.Empty(): // after a restart, MariaDB does not show what the relay log contains
 		opening = fmt.Sprintf("first copy the relay log files of %s, because they may hold the last copy of some "+
-			"transactions. If", i.Addr)
+			"transactions. If", s.Addr)
 	}
 	return advice.AttachByHand, fmt.Sprintf("%s %s is the primary, make %s a replica of it%s. To exclude that server "+
 		"instead, %s",
-		opening, primary.Addr, i.Addr, otherwise, exclude)
+		opening, primary.Addr, s.Addr, otherwise, exclude)
 }
 
 const rivalsPage = "docs/on-call/emergency.md#several-servers-may-be-the-primary"
@@ -131,7 +131,7 @@ func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 		Remedy: "run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the " +
 			"cluster's seeds with `remora config apply`"}
 	action := advice.Fix.Now()
-	if down, ok := xslices.Find(possiblePrimaries(c), func(i *assess.Server) bool { return !i.Fresh() }); ok {
+	if down, ok := xslices.Find(possiblePrimaries(c), func(s *assess.Server) bool { return !s.Fresh() }); ok {
 		const otherwise = "If you cannot, promote a replica manually as described in docs/on-call/emergency.md. If it is " +
 			"not a server of this cluster, add a rule with `ignore: true` to policy.servers"
 		r.Remedy = fmt.Sprintf("start %s, which is unreachable and may be the primary. %s", down.Addr, otherwise)
@@ -142,8 +142,8 @@ func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 		r.Remedy, action = adviseReadOnlyPrimary(c, c.Server(r.Subject))
 	} else if rivals := rivalPrimaries(c); len(rivals) > 1 {
 		r.Remedy, action = adviseChoice(c, rivals), advice.ChoosePrimary.On(assess.Addrs(rivals)...)
-		action.Excluded = assess.Addrs(xslices.Filter(rivals, func(i *assess.Server) bool {
-			return slices.ContainsFunc(c.ReplicasOf(i.Addr), func(r *assess.Server) bool { return hasLostFor(i, r) })
+		action.Excluded = assess.Addrs(xslices.Filter(rivals, func(s *assess.Server) bool {
+			return slices.ContainsFunc(c.ReplicasOf(s.Addr), func(r *assess.Server) bool { return hasLostFor(s, r) })
 		}))
 	}
 	r.Action = new(action.Saying("%s", r.Remedy))
@@ -153,14 +153,14 @@ func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 // rivalPrimaries returns the servers that have no source in the cluster, or that are in a ring.
 // It returns none if a server replicates from an unknown server, which may be the primary.
 func rivalPrimaries(c *assess.Cluster) []*assess.Server {
-	if slices.ContainsFunc(possiblePrimaries(c), func(i *assess.Server) bool {
+	if slices.ContainsFunc(possiblePrimaries(c), func(s *assess.Server) bool {
 		isKnown := func(src *assess.Channel) bool { return c.Server(src.Source) != nil }
-		return !c.ReplicatesFromOutside(i.Addr) && !slices.ContainsFunc(i.Channels, isKnown)
+		return !c.ReplicatesFromOutside(s.Addr) && !slices.ContainsFunc(s.Channels, isKnown)
 	}) {
 		return nil
 	}
-	return xslices.Filter(possiblePrimaries(c), func(i *assess.Server) bool {
-		return c.ReplicatesFromOutside(i.Addr) || c.ReplicatesFrom(i.Addr, i.Addr)
+	return xslices.Filter(possiblePrimaries(c), func(s *assess.Server) bool {
+		return c.ReplicatesFromOutside(s.Addr) || c.ReplicatesFrom(s.Addr, s.Addr)
 	})
 }
 
@@ -169,17 +169,17 @@ func rivalPrimaries(c *assess.Cluster) []*assess.Server {
 func adviseChoice(c *assess.Cluster, rivals []*assess.Server) string {
 	text := fmt.Sprintf("find out which of %s was the primary last, and make only that one writable. See %s",
 		topology.JoinAddrs(assess.Addrs(rivals)), rivalsPage)
-	for _, i := range rivals {
-		text += fmt.Sprintf(". %s has %s", i.Addr, phrase.Count(len(c.ReplicasOf(i.Addr)), "replica"))
+	for _, s := range rivals {
+		text += fmt.Sprintf(". %s has %s", s.Addr, phrase.Count(len(c.ReplicasOf(s.Addr)), "replica"))
 		for _, other := range rivals {
-			extra := other.Received.Missing(i.Received).Set()
+			extra := other.Received.Missing(s.Received).Set()
 			text += phrase.When(!extra.Empty(), ", and %s that %s lacks", phrase.Count(extra.Count(), "transaction"),
 				other.Addr)
 		}
-		isAhead := func(r *assess.Server) bool { return hasLostFor(i, r) }
-		if replica, ok := xslices.Find(c.ReplicasOf(i.Addr), isAhead); ok {
+		isAhead := func(r *assess.Server) bool { return hasLostFor(s, r) }
+		if replica, ok := xslices.Find(c.ReplicasOf(s.Addr), isAhead); ok {
 			text += fmt.Sprintf(". Do not make %s writable, because it lacks transactions that its replica %s has",
-				i.Addr, replica.Addr)
+				s.Addr, replica.Addr)
 		}
 	}
 	return text
@@ -193,10 +193,10 @@ func hasLostFor(source, replica *assess.Server) bool {
 // possiblePrimaries leaves out the addresses that have never answered and that are connected to
 // another server as replicas, such as binary log consumers.
 func possiblePrimaries(c *assess.Cluster) []*assess.Server {
-	return xslices.Filter(c.Servers, func(i *assess.Server) bool {
-		return i.WasRead() || !slices.ContainsFunc(c.Servers, func(source *assess.Server) bool {
-			return source.Fresh() && source.Lists(i.Addr) &&
-				c.SourceOf(source.Addr) != i.Addr
+	return xslices.Filter(c.Servers, func(s *assess.Server) bool {
+		return s.WasRead() || !slices.ContainsFunc(c.Servers, func(source *assess.Server) bool {
+			return source.Fresh() && source.Lists(s.Addr) &&
+				c.SourceOf(source.Addr) != s.Addr
 		})
 	})
 }
@@ -205,17 +205,17 @@ func possiblePrimaries(c *assess.Cluster) []*assess.Server {
 // transactions that one of them has.
 func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy string, _ advice.Action) {
 	var errant []topology.Addr
-	for _, i := range possiblePrimaries(c) {
-		if i == top || top.HasApplied(i.Received) {
+	for _, s := range possiblePrimaries(c) {
+		if s == top || top.HasApplied(s.Received) {
 			continue
 		}
-		if hasLostFor(top, i) {
+		if hasLostFor(top, s) {
 			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. The "+
 					"most recent writes may be lost, or may exist only in the tables of %[1]s, so keep a copy of its data. "+
-					"Promote the most advanced replica manually as described in docs/on-call/emergency.md", top.Addr, i.Addr),
+					"Promote the most advanced replica manually as described in docs/on-call/emergency.md", top.Addr, s.Addr),
 				advice.PromoteByHand.On(top.Addr)
 		}
-		errant = append(errant, i.Addr)
+		errant = append(errant, s.Addr)
 	}
 	return fmt.Sprintf("%s is not a replica, and it has every transaction that the other servers have%s. "+
 			"If %[1]s is the primary, run `SET GLOBAL read_only=0` on it. Do not do that at a standby site"+
@@ -229,14 +229,14 @@ func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy string
 func readOnlyPrimary(c *assess.Cluster) topology.Addr {
 	all := possiblePrimaries(c)
 	// A single server can be a former primary that nobody knows of any more.
-	if len(all) < 2 || slices.ContainsFunc(all, func(i *assess.Server) bool { return !i.Fresh() }) {
+	if len(all) < 2 || slices.ContainsFunc(all, func(s *assess.Server) bool { return !s.Fresh() }) {
 		return ""
 	}
 	for _, top := range all {
-		isRival := func(i *assess.Server) bool {
-			isBehind := !i.Executed.Empty() && top.HasApplied(i.Received) &&
-				!i.HasApplied(top.Executed) && !i.IsReplica()
-			return i != top && !c.ReplicatesFrom(i.Addr, top.Addr) && !isBehind
+		isRival := func(s *assess.Server) bool {
+			isBehind := !s.Executed.Empty() && top.HasApplied(s.Received) &&
+				!s.HasApplied(top.Executed) && !s.IsReplica()
+			return s != top && !c.ReplicatesFrom(s.Addr, top.Addr) && !isBehind
 		}
 		if !top.IsReplica() && !top.Executed.Empty() && !slices.ContainsFunc(all, isRival) {
 			return top.Addr
@@ -246,16 +246,16 @@ func readOnlyPrimary(c *assess.Cluster) topology.Addr {
 }
 
 // RefuseUnreadable explains why a server that is neither readable nor down prevents a route.
-func RefuseUnreadable(c *assess.Cluster, i *assess.Server) *model.Refusal {
-	if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Reach == topology.Denied }); ok {
-		return &model.Refusal{Rule: "adopt", Subject: i.Addr,
-			Message: fmt.Sprintf("%s rejects Remora's login: %s", i.Addr, v.Error),
+func RefuseUnreadable(c *assess.Cluster, s *assess.Server) *model.Refusal {
+	if v, ok := xslices.Find(s.Views, func(v topology.View) bool { return v.Reach == topology.Denied }); ok {
+		return &model.Refusal{Rule: "adopt", Subject: s.Addr,
+			Message: fmt.Sprintf("%s rejects Remora's login: %s", s.Addr, v.Error),
 			Remedy: "if Remora's account does not exist, create it on the primary as described in " +
 				"docs/reference/privileges.md. Otherwise, correct the password. If the cluster uses a separate account, " +
 				"set `account` in the cluster's configuration"}
 	}
-	return &model.Refusal{Rule: "adopt", Subject: i.Addr,
-		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, c.WhyUnreadable(i.Addr)),
+	return &model.Refusal{Rule: "adopt", Subject: s.Addr,
+		Message: fmt.Sprintf("%s is unavailable (%s)", s.Addr, c.WhyUnreadable(s.Addr)),
 		Remedy: "make the server reachable from the sidecars. To exclude it instead, remove it from the seeds or add " +
 			"a rule with `ignore: true` to policy.servers, and then run `remora config apply`"}
 }

@@ -62,7 +62,7 @@ func isServing(r topology.Reader) bool { return !r.Leaving }
 // interruptsReplica reports whether a repair stops replication on a working replica for a moment.
 // ProxySQL would shun it then, and end the reads that are running there.
 func interruptsReplica(c *assess.Cluster, s model.Step) bool {
-	if s.Undo != "" || s.Kind == model.StopReplica {
+	if s.ReturnsTo != "" || s.Kind == model.StopReplica {
 		return true
 	}
 	return s.Kind == model.SetSemiSync && s.Target != c.PrimaryAddr && c.Server(s.Target).MustReconnectFor(s.SemiSync)
@@ -148,16 +148,16 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 	}
 	var list []topology.Reader
 	var serving []topology.Addr
-	for _, i := range c.Servers {
-		v := c.Serves(i, writer)
-		isStopped := slices.Contains(stopped, i.Addr)
-		if i.Addr == writer || v.Answer == assess.No || (isStopped && !c.IsReader(i)) {
+	for _, s := range c.Servers {
+		v := c.Serves(s, writer)
+		isStopped := slices.Contains(stopped, s.Addr)
+		if s.Addr == writer || v.Answer == assess.No || (isStopped && !c.IsReader(s)) {
 			continue
 		}
-		r := topology.Reader{Addr: i.Addr, Weight: c.Policy.Server(i.Addr).Weight, Stale: v.Reason == assess.Stale,
+		r := topology.Reader{Addr: s.Addr, Weight: c.Policy.Server(s.Addr).Weight, Stale: v.Reason == assess.Stale,
 			Leaving: isStopped || v.Answer != assess.Yes}
 		if !r.Leaving {
-			serving = append(serving, i.Addr)
+			serving = append(serving, s.Addr)
 		}
 		list = append(list, r)
 	}
@@ -167,9 +167,9 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 	case needsWriter && c.CanWriterServe(writer):
 		list = append(list, topology.Reader{Addr: writer, Weight: c.Policy.Server(writer).Weight})
 	case needsWriter && len(serving) == 0:
-		for _, i := range c.LastResort(writer) {
-			list = slices.DeleteFunc(list, func(r topology.Reader) bool { return r.Addr == i.Addr })
-			list = append(list, topology.Reader{Addr: i.Addr, Weight: c.Policy.Server(i.Addr).Weight})
+		for _, s := range c.LastResort(writer) {
+			list = slices.DeleteFunc(list, func(r topology.Reader) bool { return r.Addr == s.Addr })
+			list = append(list, topology.Reader{Addr: s.Addr, Weight: c.Policy.Server(s.Addr).Weight})
 		}
 	}
 	slices.SortFunc(list, func(a, b topology.Reader) int { return cmp.Compare(a.Addr, b.Addr) })

@@ -25,19 +25,19 @@ func ReplicationOf(c *assess.Cluster, writer topology.Addr) (list []topology.Lis
 	isBehind := !AllStored(c, c.Snapshot.Route.Epoch) || slices.ContainsFunc(c.Snapshot.Proxies,
 		func(p topology.Proxy) bool { return p.Silent })
 	before := c.Snapshot.Route.Listed()
-	for _, i := range c.Servers {
-		link := topology.ListedServer{Addr: i.Addr, ID: i.ID(), Source: writer}
+	for _, s := range c.Servers {
+		link := topology.ListedServer{Addr: s.Addr, ID: s.ID(), Source: writer}
 		switch {
-		case i.Addr == writer:
-			link.Source = sourceOf(i)
-		case follows(c, i, writer) && (i.MayBeMoved() || len(c.Under(i.Addr)) > 0):
-			link.Source = sourceOf(i)
-			if link.Source != c.SourceOf(i.Addr) {
-				link.Parent = c.SourceOf(i.Addr)
+		case s.Addr == writer:
+			link.Source = sourceOf(s)
+		case follows(c, s, writer) && (s.MayBeMoved() || len(c.Under(s.Addr)) > 0):
+			link.Source = sourceOf(s)
+			if link.Source != c.SourceOf(s.Addr) {
+				link.Parent = c.SourceOf(s.Addr)
 			}
-		case !slices.Contains(before, i.Addr) && !willFollow(c, i):
+		case !slices.Contains(before, s.Addr) && !willFollow(c, s):
 			continue
-		case !isBehind && i.Reach != topology.Unclear && !isBeingMoved(c, i):
+		case !isBehind && s.Reach != topology.Unclear && !isBeingMoved(c, s):
 			continue
 		}
 		list = append(list, link)
@@ -45,21 +45,21 @@ func ReplicationOf(c *assess.Cluster, writer topology.Addr) (list []topology.Lis
 	return list
 }
 
-func sourceOf(i *assess.Server) topology.Addr {
-	if src := i.Channel(); src != nil {
+func sourceOf(s *assess.Server) topology.Addr {
+	if src := s.Channel(); src != nil {
 		return src.Addr
 	}
 	return ""
 }
 
 // follows reports whether a chain of living, read-only replicas leads from a server to the writer.
-func follows(c *assess.Cluster, i *assess.Server, writer topology.Addr) bool {
+func follows(c *assess.Cluster, s *assess.Server, writer topology.Addr) bool {
 	for range c.Servers { // a ring has no end
-		if i == nil || i.Reach == topology.Down || !i.IsReplica() || i.TakesChanges() {
+		if s == nil || s.Reach == topology.Down || !s.IsReplica() || s.IsWritableOrTop() {
 			return false
 		}
-		i = c.Server(c.SourceOf(i.Addr))
-		if i != nil && i.Addr == writer {
+		s = c.Server(c.SourceOf(s.Addr))
+		if s != nil && s.Addr == writer {
 			return true
 		}
 	}
@@ -67,13 +67,13 @@ func follows(c *assess.Cluster, i *assess.Server, writer topology.Addr) bool {
 }
 
 // isBeingMoved reports whether the open recovery will make a server a replica of the new primary.
-func isBeingMoved(c *assess.Cluster, i *assess.Server) bool {
+func isBeingMoved(c *assess.Cluster, s *assess.Server) bool {
 	in := c.Intent
-	return in != nil && i.Fresh() && (i.Addr != in.From || in.Kind == model.KindSwitchover)
+	return in != nil && s.Fresh() && (s.Addr != in.From || in.Kind == model.KindSwitchover)
 }
 
 // willFollow reports whether a server is a replica of the primary that the open recovery replaces.
 // It may have joined so recently that no route lists it.
-func willFollow(c *assess.Cluster, i *assess.Server) bool {
-	return isBeingMoved(c, i) && follows(c, i, c.Intent.From) && i.MayBeMoved()
+func willFollow(c *assess.Cluster, s *assess.Server) bool {
+	return isBeingMoved(c, s) && follows(c, s, c.Intent.From) && s.MayBeMoved()
 }

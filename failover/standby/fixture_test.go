@@ -100,14 +100,18 @@ func (s *site) record() model.Site { return *cmp.Or(s.cluster().Site, &model.Sit
 func (s *site) assessed() *assess.Cluster {
 	cl, spec, reading := s.cluster(), s.state.Spec("main"), s.server
 	s.upstream.Upstream = spec.Upstream
-	return assess.Of(&model.Input{Policy: spec.Policy.Excluding(spec.Upstream), Site: cl.Site, Upstream: s.upstream,
-		Operations: cl.Operations, Records: cl.Records, Rescued: cl.Rescued, ActiveFindings: s.findings,
-		LeaseTime: policy.Duration(2 * time.Second), NeedsProxy: true,
+	return assess.Of(&model.Input{
+		Policy: spec.Policy.Excluding(spec.Upstream),
 		Snapshot: topology.Snapshot{Cluster: "main", TakenAt: s.now, Observers: []string{"n"}, Route: cl.Desired(),
 			Sidecars: []topology.Sidecar{{Node: "n", Leads: true, Started: s.started}},
 			Servers:  []topology.Server{{Addr: s.addr(), Reach: topology.Up, ReadAt: s.now, State: &reading}},
 			Proxies: []topology.Proxy{{Node: "n", Seen: s.now, Epoch: s.proxy.Epoch, Writer: s.proxy.Writer,
-				Mode: s.proxy.Mode}}}})
+				Mode: s.proxy.Mode}}},
+		Committed:    model.Committed{Site: cl.Site, Operations: cl.Operations, Records: cl.Records, Rescued: cl.Rescued},
+		Installation: model.Installation{LeaseTime: policy.Duration(2 * time.Second), NeedsProxy: true},
+		LeaderMemory: model.LeaderMemory{ActiveFindings: s.findings},
+		Samples:      model.Samples{Upstream: s.upstream},
+	})
 }
 
 // decide makes one decision of the leader.

@@ -260,7 +260,7 @@ func (t *decider) sealing() {
 		t.enter(model.SiteWithdrawn, "%s", why)
 		return
 	}
-	isReadOnly := t.Intent == nil && t.Primary.IsReadOnly() && t.Upstream.StepError == ""
+	isReadOnly := t.Intent == nil && t.Primary.IsReadOnly() && t.Attempts.LastError(model.OwnerSite) == ""
 	if isReadOnly && !t.Primary.IsTainted() && guard.RefuseWritable(t.Cluster, guard.SiteSwitch) == nil {
 		t.enter(model.SiteSealed, "%s is read-only", t.PrimaryAddr)
 		t.next.Final = t.Primary.Executed.Set()
@@ -432,19 +432,19 @@ func Activity(c *assess.Cluster) string {
 	case model.SitePausing:
 		return "waiting until all proxies hold writes"
 	case model.SiteSealing:
-		return fmt.Sprintf("setting %s read-only%s", c.PrimaryAddr, phrase.Colon(c.Upstream.StepError))
+		return fmt.Sprintf("setting %s read-only%s", c.PrimaryAddr, phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
 	case model.SiteSealed:
 		return "waiting until the other site has all transactions and is open"
 	case model.SiteWithdrawn, model.SiteAsking:
 		return "waiting until the other site confirms that it will not open"
 	case model.SiteOpening:
-		return fmt.Sprintf("making %s writable%s", c.PrimaryAddr, phrase.Colon(c.Upstream.StepError))
+		return fmt.Sprintf("making %s writable%s", c.PrimaryAddr, phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
 	case model.SiteStandby:
 		if c.Upstream.Site == "" && why != nil {
 			return phrase.When(c.Site.Holds, "holding writes, and ") + why.String()
 		}
 		if !c.Site.Reverting.Empty() {
-			return "reverting the transactions" + phrase.Colon(c.Upstream.StepError)
+			return "reverting the transactions" + phrase.Colon(c.Attempts.LastError(model.OwnerSite))
 		}
 		return fmt.Sprintf("waiting until %s follows the upstream and has caught up", c.PrimaryAddr)
 	case model.SiteActive:

@@ -67,7 +67,7 @@ func acceptsLoss(site model.Site) bool {
 func mustClose(c *assess.Cluster) bool {
 	switch c.Site.State {
 	case model.SiteSealing:
-		return !c.Primary.IsReadOnly() || c.Upstream.StepError != ""
+		return !c.Primary.IsReadOnly() || c.Attempts.LastError(model.OwnerSite) != ""
 	case model.SiteSealed, model.SiteStandby:
 		return !c.Primary.IsReadOnly()
 	default:
@@ -114,8 +114,8 @@ func open(c *assess.Cluster) *model.Step {
 
 // isApplying reports whether a server is still applying the relay log of its channel from the
 // upstream.
-func isApplying(i *assess.Server) bool {
-	return !i.UnappliedFromUpstream().Empty() && i.UpstreamChannel().SQL == topology.ThreadYes
+func isApplying(s *assess.Server) bool {
+	return !s.UnappliedFromUpstream().Empty() && s.UpstreamChannel().SQL == topology.ThreadYes
 }
 
 // follow gives the primary a running channel from the right source, or removes its channel.
@@ -172,26 +172,26 @@ func save(c *assess.Cluster) *model.Step {
 }
 
 // extraOn returns the part of the transactions to revert that a server has.
-func extraOn(c *assess.Cluster, i *assess.Server) gtid.Set {
-	return c.Site.Reverting.Intersect(i.Executed.Set())
+func extraOn(c *assess.Cluster, s *assess.Server) gtid.Set {
+	return c.Site.Reverting.Intersect(s.Executed.Set())
 }
 
 // holders returns the readable servers that have some of the transactions to revert, or will get
 // them. Replicas come before their sources.
 func holders(c *assess.Cluster) []*assess.Server {
 	isPending := c.Primary.Fresh() && !extraOn(c, c.Primary).Empty()
-	list := xslices.Filter(c.Servers, func(i *assess.Server) bool {
+	list := xslices.Filter(c.Servers, func(s *assess.Server) bool {
 		switch {
-		case !i.Fresh():
+		case !s.Fresh():
 			return false
-		case i.IsReplica() && i.Record.Manual.Action == model.MoveStop: // no repair would attach it again
+		case s.IsReplica() && s.Record.Manual.Action == model.MoveStop: // no repair would attach it again
 			return false
-		case i.IsReplica():
-			return isPending || !extraOn(c, i).Empty()
-		case i != c.Primary && !c.Site.Reverting.Contains(c.ExtraOf(i)):
+		case s.IsReplica():
+			return isPending || !extraOn(c, s).Empty()
+		case s != c.Primary && !c.Site.Reverting.Contains(c.ExtraOf(s)):
 			return false // a former primary with later transactions needs `remora server rejoin` afterwards
 		}
-		return !extraOn(c, i).Empty()
+		return !extraOn(c, s).Empty()
 	})
 	slices.SortStableFunc(list, func(a, b *assess.Server) int {
 		return cmp.Or(assess.FalseFirst(a == c.Primary, b == c.Primary), assess.FalseFirst(a.IsReplica(), b.IsReplica()),
@@ -217,13 +217,13 @@ func revert(c *assess.Cluster) *model.Step {
 			return nil
 		}
 	}
-	i := list[0]
-	step := &model.Step{Kind: model.Discard, Target: i.Addr, Until: extraOn(c, i),
+	s := list[0]
+	step := &model.Step{Kind: model.Discard, Target: s.Addr, Until: extraOn(c, s),
 		Reason: "the upstream lacks " + assess.ClipSet(c.Site.Reverting)}
 	switch {
-	case i.IsReplica():
+	case s.IsReplica():
 		step.Kind, step.Until = model.Detach, gtid.Set{}
-	case i.UpstreamChannel() != nil:
+	case s.UpstreamChannel() != nil:
 		step.Kind, step.Until = model.LeaveUpstream, gtid.Set{}
 	}
 	return step
@@ -235,4 +235,16 @@ func isCatchingUp(c *assess.Cluster, servers []*assess.Server) bool {
 	return slices.ContainsFunc(servers, func(r *assess.Server) bool {
 		return r.Replicates() && !r.IsDelayed() && !r.HasApplied(c.Primary.Executed)
 	})
+}
+
+// IsDue reports whether a step of the site may run now. After a failure, or a repetition that has
+// had no effect, the wait doubles from 250 ms to 8 s.
+func IsDue(c *assess.Cluster, step model.Step) bool {
+	const firstWait, mostDoublings = 250 * time.Millisecond, 5
+	t := c.Attempts.Find(model.OwnerSite, step)
+	useless := t.Count
+	if !t.Failed() {
+		useless--
+	}
+	return useless <= 0 || c.Snapshot.TakenAt.Sub(t.Last) >= firstWait<<min(useless-1, mostDoublings)
 }

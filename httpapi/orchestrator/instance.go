@@ -104,32 +104,32 @@ func timestamp(t time.Time) string {
 
 // instanceOf describes an instance of a cluster. The name of the cluster is the address of its
 // primary, because `which-cluster-master` prints that name.
-func instanceOf(f *assess.Cluster, i *topology.Server) *Instance {
-	rule, isChecked := f.Policy.Server(i.Addr), i.Reach != topology.Unclear
+func instanceOf(f *assess.Cluster, s *topology.Server) *Instance {
+	rule, isChecked := f.Policy.Server(s.Addr), s.Reach != topology.Unclear
 	x := &Instance{
-		addr: i.Addr, Key: keyOf(i.Addr), InstanceAlias: rule.Alias, ClusterName: string(f.Snapshot.Route.Writer),
+		addr: s.Addr, Key: keyOf(s.Addr), InstanceAlias: rule.Alias, ClusterName: string(f.Snapshot.Route.Writer),
 		SuggestedClusterAlias: f.Snapshot.Cluster, DataCenter: rule.DataCenter, Region: rule.Region,
 		PromotionRule: rule.Promotion, IsCandidate: rule.Promotion == policy.Must || rule.Promotion == policy.Prefer,
-		IsLastCheckValid: i.Fresh(), IsUpToDate: isChecked, IsRecentlyChecked: isChecked,
-		LastSeenTimestamp: timestamp(i.ReadAt), SecondsSinceLastSeen: seconds(0, false),
+		IsLastCheckValid: s.Fresh(), IsUpToDate: isChecked, IsRecentlyChecked: isChecked,
+		LastSeenTimestamp: timestamp(s.ReadAt), SecondsSinceLastSeen: seconds(0, false),
 		ReplicationSQLThreadState: -1, ReplicationIOThreadState: -1, Replicas: []Key{},
-		IsCoMaster:       f.RingPartner() != nil && (i.Addr == f.PrimaryAddr || i.Addr == f.RingPartner().Addr),
-		IsDetachedMaster: f.Record(i.Addr).Manual.Action == model.MoveDetach,
+		IsCoMaster:       f.RingPartner() != nil && (s.Addr == f.PrimaryAddr || s.Addr == f.RingPartner().Addr),
+		IsDetachedMaster: f.Record(s.Addr).Manual.Action == model.MoveDetach,
 	}
-	for _, r := range f.ReplicasOf(i.Addr) {
+	for _, r := range f.ReplicasOf(s.Addr) {
 		x.Replicas = append(x.Replicas, keyOf(r.Addr))
 	}
 	x.SlaveHosts = x.Replicas
-	if p, ok := xslices.Find(f.Properties, func(p policy.Properties) bool { return p.Server == i.Addr }); ok {
+	if p, ok := xslices.Find(f.Properties, func(p policy.Properties) bool { return p.Server == s.Addr }); ok {
 		x.tags = p.Tags
 	}
-	if d := f.Downtime(i.Addr); d != nil {
+	if d := f.Downtime(s.Addr); d != nil {
 		x.IsDowntimed, x.DowntimeReason, x.DowntimeOwner, x.DowntimeEndTimestamp = true, d.Reason, d.By, timestamp(d.Until)
 	}
-	if i.State != nil {
-		x.describeServer(i.State)
-		x.describeReplica(f, i)
-		x.GtidErrant, x.SecondsSinceLastSeen = f.Server(i.Addr).Errant.String(), seconds(f.Snapshot.TakenAt.Sub(i.ReadAt),
+	if s.State != nil {
+		x.describeServer(s.State)
+		x.describeReplica(f, s)
+		x.GtidErrant, x.SecondsSinceLastSeen = f.Server(s.Addr).Errant.String(), seconds(f.Snapshot.TakenAt.Sub(s.ReadAt),
 			true)
 	}
 	x.Problems = x.problems(f.Policy.Lag.Max.D())
@@ -153,13 +153,13 @@ func (x *Instance) describeServer(st *topology.State) {
 	x.SemiSyncMasterClients = s.Clients
 }
 
-func (x *Instance) describeReplica(f *assess.Cluster, i *topology.Server) {
-	src := i.State.Source()
+func (x *Instance) describeReplica(f *assess.Cluster, s *topology.Server) {
+	src := s.State.Source()
 	if src == nil {
 		return
 	}
 	states := map[topology.Thread]int{topology.ThreadNo: 0, topology.ThreadYes: 1, topology.ThreadConnecting: 2}
-	x.MasterKey, x.HasReplicationCredentials, x.ReplicationCredentialsAvailable = keyOf(f.Snapshot.SourceOf(i.Addr)), true,
+	x.MasterKey, x.HasReplicationCredentials, x.ReplicationCredentialsAvailable = keyOf(f.Snapshot.SourceOf(s.Addr)), true,
 		true
 	x.ReplicationSQLThreadState, x.ReplicationIOThreadState = states[src.SQL], states[src.IO]
 	x.ReplicationSQLThreadRuning, x.ReplicationIOThreadRuning = src.SQL == topology.ThreadYes, src.IO == topology.ThreadYes
@@ -172,10 +172,10 @@ func (x *Instance) describeReplica(f *assess.Cluster, i *topology.Server) {
 	}
 	if src.Lag != nil {
 		x.SecondsBehindMaster = seconds(src.Lag.D(), true)
-		x.ReplicationLagSeconds = seconds(cmp.Or(f.LagOf(i), src.Lag).D(), true)
+		x.ReplicationLagSeconds = seconds(cmp.Or(f.LagOf(s), src.Lag).D(), true)
 		x.SlaveLagSeconds = x.ReplicationLagSeconds
 	}
-	for a := i.Addr; a != f.PrimaryAddr && x.ReplicationDepth < len(f.Snapshot.Servers); x.ReplicationDepth++ {
+	for a := s.Addr; a != f.PrimaryAddr && x.ReplicationDepth < len(f.Snapshot.Servers); x.ReplicationDepth++ {
 		a = f.Snapshot.SourceOf(a)
 		if a == "" {
 			break

@@ -34,7 +34,7 @@ func (c *call) load(name string) (*cluster, error) {
 	}); err != nil {
 		return nil, err
 	}
-	isIgnored := func(i topology.Server) bool { return snapshot.Policy.Server(i.Addr).Ignore }
+	isIgnored := func(server topology.Server) bool { return snapshot.Policy.Server(server.Addr).Ignore }
 	snapshot.Snapshot.Servers = slices.DeleteFunc(snapshot.Snapshot.Servers, isIgnored)
 	cl := &cluster{Cluster: assess.Of(&snapshot), name: name, instances: []*Instance{}}
 	for _, s := range cl.Servers {

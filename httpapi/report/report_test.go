@@ -17,10 +17,12 @@ func incident() *Incident {
 	after := func(ms int) time.Time { return at.Add(time.Duration(ms) * time.Millisecond) }
 	return &Incident{
 		Recovery: model.Recovery{
-			Intent: model.Intent{Guarantee: model.Guarantee{Holds: true},
-				ID: "main-16", Cluster: "main", Kind: model.KindFailover, From: "a:3306", To: "b:3306",
-				Reason: "primary a:3306 is dead", Code: "DeadMaster", Evidence: []string{"n1: <script>alert(1)</script> | refused"},
-				At: at, LastWritable: after(-300)},
+			Intent: model.Intent{
+				Guarantee: model.Guarantee{Holds: true}, ID: "main-16", Cluster: "main", Kind: model.KindFailover,
+				From: "a:3306", To: "b:3306", Reason: "primary a:3306 is dead", At: at,
+				Failure: model.Failure{Code: "DeadMaster", Evidence: []string{"n1: <script>alert(1)</script> | refused"},
+					LastWritable: after(-300)},
+			},
 			Outcome: model.Succeeded, To: "b:3306", RoutedAt: after(500), EndedAt: after(900), WritesOpenedAt: after(600),
 			Steps: []model.StepResult{{Step: model.Step{Kind: model.Promote, Target: "b:3306"}, Started: after(100),
 				Took: topology.Duration(40 * time.Millisecond), Node: "n1"}},

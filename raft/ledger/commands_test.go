@@ -209,8 +209,11 @@ func (p *randomLog) begin() any {
 	if rapid.Bool().Draw(p.t, "regroup") {
 		regroup = []topology.Addr{p.addr()}
 	}
-	return &Begin{Expect: p.expect(cluster), Intent: model.Intent{ID: id, Cluster: cluster, Kind: kind, From: from,
-		To: p.addr(), Evidence: []string{"seen"}, Regroup: regroup}}
+	return &Begin{Expect: p.expect(cluster), Intent: model.Intent{
+		ID: id, Cluster: cluster, Kind: kind, From: from, To: p.addr(),
+		Course:  model.Course{Regroup: regroup},
+		Failure: model.Failure{Evidence: []string{"seen"}},
+	}}
 }
 
 func (p *randomLog) decline() any {

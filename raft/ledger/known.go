@@ -63,7 +63,8 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 	}
 	// The server may return with incomplete data.
 	c.Records = c.Records.With(f.Addr, func(r *model.Record) {
-		*r = model.Record{Addr: r.Addr, Version: r.Version, Cloning: r.Cloning, Taints: r.Taints, Relaxed: r.Relaxed}
+		relaxed := r.Undo.Filter(func(u model.Undo) bool { return u.Kind == model.RelaxedSyncing })
+		*r = model.Record{Addr: r.Addr, Version: r.Version, Cloning: r.Cloning, Taints: r.Taints, Undo: relaxed}
 	})
 	c.Properties = withoutProperties(c.Properties, f.Addr)
 	c.Downtimes = without(c.Downtimes, f.Addr)

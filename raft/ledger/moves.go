@@ -36,7 +36,7 @@ func (s *State) finishMove(c *Cluster, e entry, m model.Move, oldSource topology
 		state.Source = cmp.Or(oldSource, c.Records.Of(m.Server).Manual.Source)
 	}
 	c.Records = c.Records.With(m.Server, func(r *model.Record) {
-		r.Manual, r.StoppedBy = state, ""
+		r.Manual, r.Undo = state, r.Undo.Without(model.StoppedInRecovery)
 		if m.Action == model.MoveRelocate {
 			r.Source = ""
 		} else if !state.IsHold() {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/failover/model"
 )
 
 // Manage ends the observe mode of a cluster. From then on the proxies apply the route, which gets
@@ -52,7 +53,7 @@ func (r *Release) change(s *State, c *Cluster, e entry) Result {
 		return c.refuseStale(r.Expect)
 	}
 	for _, a := range c.Servers {
-		if c.Records.Of(a).Relaxed.IsSet() {
+		if c.Records.Of(a).Undo.Has(model.RelaxedSyncing) {
 			return refuse(RuleObserved, "Remora has to restore the syncing on %s first; try again when that server "+
 				"answers and no switchover waits for it, or forget the server", a)
 		}

@@ -54,8 +54,7 @@ func mergeRecords(r, o model.Record) model.Record {
 		cmp.Or(r.PrimaryChange, o.PrimaryChange)
 	r.Strangers, r.Excluded = cmp.Or(r.Strangers, o.Strangers), cmp.Or(r.Excluded, o.Excluded)
 	r.HasOldPassword = r.HasOldPassword || o.HasOldPassword
-	r.Interrupted, r.Suspended = cmp.Or(r.Interrupted, o.Interrupted), cmp.Or(r.Suspended, o.Suspended)
-	r.Relaxed = cmp.Or(r.Relaxed, o.Relaxed)
+	r.Undo = o.Undo.With(r.Undo...)
 	if o.Acks.May {
 		r.Acks.May, r.Acks.Until, r.Acks.Discarded = true, nil, cmp.Or(r.Acks.Discarded, o.Acks.Discarded)
 	}

@@ -95,7 +95,10 @@ func TestRefusals(t *testing.T) {
 
 		"commit, before writes are paused": {regrouping, &CommitRoute{Cluster: "main", IntentID: "s", Writer: b}, RuleRouted,
 			"cannot commit the route: writes to a:3306 are not paused yet"},
-		"begin, a failover that regroups": {routed, &Begin{Expect: 10, Intent: model.Intent{ID: "f", Cluster: "main", Kind: model.KindFailover, From: a, To: b, Regroup: []topology.Addr{c}}}, RuleCommand,
+		"begin, a failover that regroups": {routed, &Begin{Expect: 10, Intent: model.Intent{
+			ID: "f", Cluster: "main", Kind: model.KindFailover, From: a, To: b,
+			Course: model.Course{Regroup: []topology.Addr{c}},
+		}}, RuleCommand,
 			"cannot start the recovery: only a switchover can repoint replicas before writes are paused"},
 		"pause, none is open": {routed, &HoldWrites{Cluster: "main", IntentID: "s"}, RuleIntentClosed,
 			`cannot hold writes: recovery "s" is not running in cluster main`},

@@ -11,7 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/internal/xslices"
-	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/proxysql"
 )
 
@@ -130,13 +130,13 @@ type MySQL struct {
 	ReplicationPassword Secret `yaml:"replication_password"`
 	// Accounts replace the four values above for the clusters that name them.
 	Accounts map[string]Account `yaml:"accounts,omitempty"`
-	TLS      mysql.TLS          `yaml:"tls"`
+	TLS      session.TLS        `yaml:"tls"`
 	// PublicKeys is a PEM file with the keys of servers that may receive the password.
 	PublicKeys string `yaml:"public_keys"`
 	// ReplicationTLS is "off", "on" or "verify". It applies to replicas without TLS options.
-	ReplicationTLS      string                    `yaml:"replication_tls"`
-	ReplicationTLSFiles mysql.ReplicationTLSFiles `yaml:"replication_tls_files"`
-	KeepSessionsOf      []string                  `yaml:"keep_sessions_of"` // users whose sessions Remora never kills
+	ReplicationTLS      string                      `yaml:"replication_tls"`
+	ReplicationTLSFiles session.ReplicationTLSFiles `yaml:"replication_tls_files"`
+	KeepSessionsOf      []string                    `yaml:"keep_sessions_of"` // users whose sessions Remora never kills
 	// EnableEvents enables all scheduled events on a new primary if Remora does not know which ones
 	// ran on the old one.
 	EnableEvents bool `yaml:"enable_events"`
@@ -162,7 +162,7 @@ func (c *MySQL) For(account string) *MySQL {
 }
 
 // Adapter returns the configuration of package mysql for one cluster. lists is [Config.Lists].
-func (c *MySQL) Adapter(d policy.Detection, lists func(topology.Addr) bool) (*mysql.Config, error) {
+func (c *MySQL) Adapter(d policy.Detection, lists func(topology.Addr) bool) (*session.Config, error) {
 	password, err := c.Password.Read()
 	if err != nil {
 		return nil, fmt.Errorf("mysql.password: %w", err)
@@ -171,7 +171,7 @@ func (c *MySQL) Adapter(d policy.Detection, lists func(topology.Addr) bool) (*my
 	if err != nil {
 		return nil, fmt.Errorf("mysql.replication_password: %w", err)
 	}
-	cfg := mysql.Config{
+	cfg := session.Config{
 		User: c.User, Password: password, ReplicationUser: c.ReplicationUser, ReplicationPassword: replication,
 		TLS: c.TLS, PublicKeys: c.PublicKeys, ReplicationTLS: c.ReplicationTLS, ReplicationTLSFiles: c.ReplicationTLSFiles,
 		KeepSessionsOf: c.KeepSessionsOf,
@@ -206,7 +206,7 @@ type ProxySQL struct {
 }
 
 // TLS specifies how to encrypt a connection in the MySQL protocol.
-type TLS = mysql.TLS
+type TLS = session.TLS
 
 // Adapter returns the configuration of the connection to the admin interface. It reads the password
 // and the TLS files.
@@ -235,7 +235,7 @@ type Cluster = policy.Cluster
 // Default returns the values of all keys that the file does not contain.
 func Default() Config {
 	ms := func(n int) topology.Duration { return topology.Duration(time.Duration(n) * time.Millisecond) }
-	servers := mysql.DefaultConfig()
+	servers := session.DefaultConfig()
 	return Config{
 		API:     API{Orchestrator: OrchestratorOff},
 		Metrics: Metrics{Servers: true}, Raft: Raft{ElectionTimeout: ms(300)},
@@ -246,7 +246,7 @@ func Default() Config {
 			ReadInterval: topology.Duration(5 * time.Second)},
 		ProxySQL: ProxySQL{User: "admin", Timeout: topology.Duration(proxysql.DefaultTimeout), QueryRule: true,
 			DrainTime: ms(10_000),
-			TLS:       mysql.TLS{Mode: mysql.TLSOff}},
+			TLS:       session.TLS{Mode: session.TLSOff}},
 		Log:    Log{Level: "info", Format: "text"},
 		Policy: policy.Default(), Mode: Manage, Role: RoleVoter,
 		Agent: Agent{ConfirmFor: topology.Duration(time.Hour), LeaveOnStop: true, LeaveTimeout: ms(15_000)},

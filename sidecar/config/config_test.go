@@ -20,7 +20,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
-	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/mysql/session"
 )
 
 // setExampleSecrets sets the environment variables that the example configurations use.
@@ -302,7 +302,7 @@ func TestAPrintedConfigurationCanBeParsed(t *testing.T) {
 
 func TestTheAdapterPassesAllSettings(t *testing.T) {
 	c := MySQL{User: "u", ReplicationUser: "r", ReplicationTLS: "on",
-		ReplicationTLSFiles: mysql.ReplicationTLSFiles{CA: "ca"},
+		ReplicationTLSFiles: session.ReplicationTLSFiles{CA: "ca"},
 		KeepSessionsOf:      []string{"m"},
 		EnableEvents:        true}
 	got, err := c.Adapter(policy.Detection{HeartbeatPeriod: topology.Duration(2 * time.Second)}, nil)

@@ -16,7 +16,7 @@ import (
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/mysql/session"
 )
 
 // reportFunc reports an error at a key path, such as "lease.ttl".
@@ -208,23 +208,23 @@ func (c *Config) validateAdapters(report reportFunc) {
 	if c.MySQL.User == "" {
 		report("mysql.user", "a value is required; specify the database user that Remora connects as")
 	}
-	if oneOf(report, "mysql.replication_tls", c.MySQL.ReplicationTLS, mysql.TLSOff, "on", mysql.TLSVerify) {
-		if err := mysql.CheckReplicationTLS(c.MySQL.ReplicationTLS, c.MySQL.ReplicationTLSFiles); err != nil {
+	if oneOf(report, "mysql.replication_tls", c.MySQL.ReplicationTLS, session.TLSOff, "on", session.TLSVerify) {
+		if err := session.CheckReplicationTLS(c.MySQL.ReplicationTLS, c.MySQL.ReplicationTLSFiles); err != nil {
 			report("mysql.replication_tls_files", "%v", err)
 		}
 	}
-	if oneOf(report, "mysql.tls.mode", c.MySQL.TLS.Mode, mysql.TLSOff, mysql.TLSPreferred, mysql.TLSRequired,
-		mysql.TLSVerify) {
+	if oneOf(report, "mysql.tls.mode", c.MySQL.TLS.Mode, session.TLSOff, session.TLSPreferred, session.TLSRequired,
+		session.TLSVerify) {
 		if _, _, err := c.MySQL.TLS.For(""); err != nil {
 			report("mysql.tls", "%v", err)
 		}
 	}
-	if oneOf(report, "proxysql.tls.mode", c.ProxySQL.TLS.Mode, mysql.TLSOff, mysql.TLSRequired, mysql.TLSVerify) {
+	if oneOf(report, "proxysql.tls.mode", c.ProxySQL.TLS.Mode, session.TLSOff, session.TLSRequired, session.TLSVerify) {
 		if _, _, err := c.ProxySQL.TLS.For(topology.Addr(c.ProxySQL.Admin)); err != nil {
 			report("proxysql.tls", "%v", err)
 		}
 	}
-	if err := mysql.CheckPublicKeys(c.MySQL.PublicKeys); err != nil {
+	if err := session.CheckPublicKeys(c.MySQL.PublicKeys); err != nil {
 		report("mysql.public_keys", "%v", err)
 	}
 	c.validateWatch(report)

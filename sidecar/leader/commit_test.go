@@ -107,7 +107,7 @@ func TestARecoveryContinuesOnlyWhenTheOutcomeOfItsLastCommitIsKnown(t *testing.T
 		epoch := raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}}).Epoch
 		raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{Expect: epoch,
 			Intent: model.Intent{ID: "main-1", Cluster: "main", Kind: model.KindFailover, From: fake.A, To: fake.B}}})
-		c := &model.Input{Intent: raft.State().Clusters["main"].Intent}
+		c := &model.Input{Committed: model.Committed{Intent: raft.State().Clusters["main"].Intent}}
 		r := &recovery{cluster: "main", proposer: consensus.Proposer{Raft: raft}, memory: &memory{},
 			runner: &runner{}} // no executor
 		rollback := ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: c.Intent.ID,

@@ -108,6 +108,8 @@ func (ctl *Controller) start(ctx context.Context, running *sync.WaitGroup) (end 
 		ctl.job.End(func() {
 			ctl.refresher.unsettled.set(false)
 			ctl.background.Wait()
+			ctl.queries.samples.Wait()
+			ctl.names.samples.Wait()
 			ctl.sessions.release()
 		})
 	}
@@ -288,7 +290,7 @@ func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model
 	ctl.discovery.identify(ctx, c.Input)
 	ctl.discovery.forgetConsumers(ctx, c)
 	ctl.recordPassword(ctx, c.Input)
-	ctl.queries.startDue(ctx, c.Input)
+	ctl.queries.refresh(ctx, c.Input)
 	ctl.keepSessions(ctx, c.Input, v)
 	repairs := ctl.hooks.gateRepairs(ctx, c, v)
 	ctl.repairs.startAll(ctx, c, repairs)

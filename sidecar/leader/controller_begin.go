@@ -22,8 +22,8 @@ func (ctl *Controller) begin(ctx context.Context, assessed *assess.Cluster, dec 
 	results []model.HookResult) error {
 	c := assessed.Input
 	// During a recovery, a server with a new identity would count as foreign.
-	if slices.ContainsFunc(c.Snapshot.Servers, func(i topology.Server) bool {
-		return i.Fresh() && !i.Identity.Matches(i.State)
+	if slices.ContainsFunc(c.Snapshot.Servers, func(s topology.Server) bool {
+		return s.Fresh() && !s.Identity.Matches(s.State)
 	}) {
 		ctl.discovery.identify(ctx, c)
 	}

@@ -24,6 +24,7 @@ func (ctl *Controller) recordExamination(v model.Examination, c *assess.Cluster)
 	ctl.examination, ctl.examinationAt = v, c.Snapshot.TakenAt
 	ctl.mu.Unlock()
 	ctl.memory.noteServers(&c.Snapshot, c.NextClaims())
+	ctl.runner.attempts.forgetRestarted(&c.Snapshot)
 	if now := (preflightInputs{c.PrimaryAddr, c.Policy, xslices.Map(c.Servers, (*assess.Server).BootID)}); !reflect.DeepEqual(now,
 		ctl.lastPreflight) {
 		ctl.lastPreflight = now

@@ -194,13 +194,10 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		proposer: t.Proposer, evidence: t.Evidence, background: ctl.background, raft: deps.Ports.Consensus,
 		commands: deps.Ports.Commands, detected: map[topology.Addr]time.Time{}, detections: map[topology.Addr]detection{},
 		recorder: t.Recorder, intermediates: map[topology.Addr]*intermediateRecovery{}}
-	ctl.queries = &propertyQueries{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus,
-		background: ctl.background, querier: ctl.adapters.Querier}
-	ctl.names = &proxyNames{cluster: cluster, cfg: deps.Config, observer: deps.Observer, background: ctl.background,
-		wake: ctl.wake, raft: deps.Ports.Consensus}
+	ctl.queries, ctl.names = newPropertyQueries(ctl), newProxyNames(ctl)
 	ctl.outages = &outages{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus}
 	ctl.operations = &operations{Controller: ctl, deciding: make(turn, 1), progress: map[string]model.Progress{}}
-	ctl.site = &site{Controller: ctl}
+	ctl.site = newSite(ctl)
 	cloner := &dataCloner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
 		raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: ctl.adapters.Servers,
 		refresher: ctl.refresher, forgetDropped: deps.Tests.ForgetDropped, provisioner: ctl.adapters.Provisioner,
@@ -219,7 +216,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.runner = &runner{executor: ctl.executor, turn: ctl.turn, wake: func() { t.Evidence.Changed.Notify(cluster) },
 		isRecovering: func() bool { return deps.Ports.Consensus.State().Clusters[cluster].Intent != nil }}
 	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, recorder: t.Recorder, background: ctl.background,
-		memory: ctl.memory, handoverReason: t.handoverReason, runner: ctl.runner, beginClone: ctl.operations.beginClone}
+		handoverReason: t.handoverReason, runner: ctl.runner, beginClone: ctl.operations.beginClone}
 	ctl.recovery = &recovery{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
 		background: ctl.background, memory: ctl.memory, runner: ctl.runner, preparer: ctl.preparer, raft: deps.Ports.Consensus}
 	return ctl

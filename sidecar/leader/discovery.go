@@ -147,17 +147,17 @@ func (s *discovery) isReleased() bool {
 // the cluster has no primary, it adds the addresses of the servers themselves and of their
 // sources.
 func addressesIn(c *assess.Cluster) (named []topology.Addr) {
-	for _, i := range c.Snapshot.Servers {
-		if i.State == nil || c.Server(i.Addr) == nil || c.MayBeForeignPrimary(c.Server(i.Addr)) {
+	for _, s := range c.Snapshot.Servers {
+		if s.State == nil || c.Server(s.Addr) == nil || c.MayBeForeignPrimary(c.Server(s.Addr)) {
 			continue
 		}
 		if c.Snapshot.Route.Epoch == 0 {
-			named = append(named, c.Snapshot.NameOf(&i))
-			if !i.State.MultiSource() {
-				named = append(named, c.Snapshot.SourceOf(i.Addr))
+			named = append(named, c.Snapshot.NameOf(&s))
+			if !s.State.MultiSource() {
+				named = append(named, c.Snapshot.SourceOf(s.Addr))
 			}
 		}
-		for _, a := range i.State.Replicas {
+		for _, a := range s.State.Replicas {
 			if !c.Snapshot.Server(c.Snapshot.Resolve(a)).Fresh() {
 				named = append(named, a)
 			}
@@ -169,19 +169,19 @@ func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 // separateConsumers moves the addresses at which no server has ever answered from the snapshot to
 // the consumers. Programs that read the binary log register like replicas.
 func separateConsumers(c *model.Input, cl *ledger.Cluster, seeds []topology.Addr) {
-	c.Snapshot.Servers = slices.DeleteFunc(c.Snapshot.Servers, func(i topology.Server) bool {
-		if i.State != nil || i.Reach != topology.Down || cl.Route.Epoch == 0 || len(cl.Records) == 0 {
+	c.Snapshot.Servers = slices.DeleteFunc(c.Snapshot.Servers, func(s topology.Server) bool {
+		if s.State != nil || s.Reach != topology.Down || cl.Route.Epoch == 0 || len(cl.Records) == 0 {
 			return false
 		}
-		_, identified := cl.Server(i.Addr)
-		r := cl.Records.Of(i.Addr)
-		wasPrimary := r.PrimaryChange != nil && r.PrimaryChange.From == i.Addr
+		_, identified := cl.Server(s.Addr)
+		r := cl.Records.Of(s.Addr)
+		wasPrimary := r.PrimaryChange != nil && r.PrimaryChange.From == s.Addr
 		isRecordedServer := identified || wasPrimary || r.Cloning != nil
-		isRouted := i.Addr == cl.Route.Writer || cl.Route.Reads(i.Addr)
-		if isRecordedServer || isRouted || slices.Contains(seeds, i.Addr) {
+		isRouted := s.Addr == cl.Route.Writer || cl.Route.Reads(s.Addr)
+		if isRecordedServer || isRouted || slices.Contains(seeds, s.Addr) {
 			return false
 		}
-		c.Consumers = append(c.Consumers, i.Addr)
+		c.Consumers = append(c.Consumers, s.Addr)
 		return true
 	})
 }

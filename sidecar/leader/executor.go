@@ -93,8 +93,9 @@ func (e *executor) perform(ctx context.Context, step model.Step) error {
 	state := e.raft.State()
 	step.Upstream = standby.PlanFor(state.Spec(e.cluster).Upstream, state.Clusters[e.cluster].Site)
 	record := state.Clusters[e.cluster].Records.Of(step.Target)
-	step.Suspended, step.Relaxed = record.Suspended, record.Relaxed
-	if opens := step.Kind == model.Promote || step.Kind == model.SetWritable; opens && record.Relaxed.IsSet() {
+	step.UndoList = record.Undo
+	opens := step.Kind == model.Promote || step.Kind == model.SetWritable
+	if opens && record.Undo.Has(model.RelaxedSyncing) {
 		return fmt.Errorf("%s: the syncing of that server has not been restored, so nothing was changed", step)
 	}
 	step.Announce = func(change model.Change) error {
@@ -182,7 +183,7 @@ func (e *executor) readDuringGTIDReset(s *topology.Snapshot) (list []topology.Ad
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for a, end := range e.resetAt {
-		if i := s.Server(a); i != nil && (end.IsZero() || i.ReadAt.Add(-longest).Before(end)) {
+		if server := s.Server(a); server != nil && (end.IsZero() || server.ReadAt.Add(-longest).Before(end)) {
 			list = append(list, a)
 		}
 	}

@@ -63,7 +63,7 @@ func (n *node) build() {
 			Rescuer: n.ports.Rescuers[cluster], Provisioner: n.ports.Provisioner}
 	}
 	n.observer = monitor.New(&n.cfg, withSpecs{n.ports.Consensus}, n.ports.Prober, nil, &n.agreed, n.log)
-	n.tests = &preflight.Tests{
+	n.tests = preflight.New(preflight.Dependencies{
 		Tester: func(cluster string) preflight.Tester { return n.ports.Testers[cluster] }, Observer: n.observer,
 		Ledger:   n.ports.Consensus,
 		IsLeader: func() bool { return n.leading() != nil },
@@ -72,7 +72,7 @@ func (n *node) build() {
 				t.Evidence.Changed.Notify(cluster)
 			}
 		},
-	}
+	})
 }
 
 func (n *node) newTerm(number uint64) *Term {

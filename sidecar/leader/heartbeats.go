@@ -167,9 +167,9 @@ func (h *heartbeats) inspect(ctx context.Context, servers []*assess.Server) {
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
 	h.now.Blockages = nil
-	for _, i := range servers {
+	for _, s := range servers {
 		h.inspectedAt = time.Now()
-		if b, err := h.servers.Inspect(ctx, i.Addr, i.Addr != h.now.Primary); err == nil {
+		if b, err := h.servers.Inspect(ctx, s.Addr, s.Addr != h.now.Primary); err == nil {
 			h.now.Blockages = append(h.now.Blockages, b)
 		}
 	}
@@ -196,8 +196,8 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 	}
 	list := slices.DeleteFunc(slices.Clone(h.now.Replicas), func(r model.ReplicaHeartbeat) bool {
 		// A restart can replace the data.
-		i := c.Server(r.Server)
-		return i == nil || (i.Fresh() && i.RestartedSince(r.BootID))
+		s := c.Server(r.Server)
+		return s == nil || (s.Fresh() && s.RestartedSince(r.BootID))
 	})
 	h.behind = map[topology.Addr]bool{}
 	for n, r := range found {
@@ -215,14 +215,14 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 // readReplica returns the measurement of a replica, or nil. behind says that its GTID set contains
 // heartbeats that its table lacks. That counts the second time, because a commit changes the GTID
 // set and the table one after the other.
-func (h *heartbeats) readReplica(ctx context.Context, i *assess.Server, query string) (r *model.ReplicaHeartbeat,
+func (h *heartbeats) readReplica(ctx context.Context, s *assess.Server, query string) (r *model.ReplicaHeartbeat,
 	behind bool) {
-	r = &model.ReplicaHeartbeat{Server: i.Addr, At: time.Now(), BootID: i.BootID(), Written: h.beganAt}
+	r = &model.ReplicaHeartbeat{Server: s.Addr, At: time.Now(), BootID: s.BootID(), Written: h.beganAt}
 	if query != "" {
-		lag, err := h.servers.QueryLag(ctx, i.Addr, query)
+		lag, err := h.servers.QueryLag(ctx, s.Addr, query)
 		r.Lag = topology.Duration(lag)
 		if err != nil {
-			h.log.Debug("lag query failed", "server", i.Addr, "error", err)
+			h.log.Debug("lag query failed", "server", s.Addr, "error", err)
 			return nil, false
 		}
 		return r, false
@@ -230,16 +230,16 @@ func (h *heartbeats) readReplica(ctx context.Context, i *assess.Server, query st
 	if h.rows.Newest == 0 || (h.now.Unavailable != "" && h.failures == 0) {
 		return nil, false
 	}
-	rows, err := h.servers.ReadHeartbeats(ctx, i.Addr, h.cluster, h.rows.Newest)
+	rows, err := h.servers.ReadHeartbeats(ctx, s.Addr, h.cluster, h.rows.Newest)
 	if err != nil {
-		h.log.Debug("heartbeats not read", "server", i.Addr, "error", err)
+		h.log.Debug("heartbeats not read", "server", s.Addr, "error", err)
 		return nil, false
 	}
 	// Heartbeats are counted and not timed, so that neither clocks nor time without a leader matter.
 	r.Lag = topology.Duration(time.Duration(h.rows.Newest-min(h.rows.Newest, rows.Newest)) * h.period())
 	r.Missing = rows.Gaps - min(rows.Gaps, h.rows.Gaps)
-	behind = rows.Newest < h.proofOf && i.HasApplied(h.proof)
-	if behind && h.behind[i.Addr] {
+	behind = rows.Newest < h.proofOf && s.HasApplied(h.proof)
+	if behind && h.behind[s.Addr] {
 		r.Missing += h.proofOf - rows.Newest
 	}
 	return r, behind
@@ -371,8 +371,8 @@ func (h *heartbeats) compare(ctx context.Context, c *assess.Cluster,
 	replicas []*assess.Server) (found []*model.ReplicaHeartbeat, behind []bool) {
 	found, behind = make([]*model.ReplicaHeartbeat, len(replicas)), make([]bool, len(replicas))
 	var reading sync.WaitGroup
-	for n, i := range replicas {
-		reading.Go(func() { found[n], behind[n] = h.readReplica(ctx, i, c.Policy.Heartbeat.LagQuery) })
+	for n, s := range replicas {
+		reading.Go(func() { found[n], behind[n] = h.readReplica(ctx, s, c.Policy.Heartbeat.LagQuery) })
 	}
 	reading.Wait()
 	return found, behind

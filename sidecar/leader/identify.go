@@ -38,18 +38,18 @@ func (s *discovery) identify(ctx context.Context, c *model.Input) {
 	}
 	cl := s.raft.State().Clusters[s.cluster]
 	var found []model.Record
-	for _, i := range c.Snapshot.Servers {
-		hasID := i.State != nil && i.State.ID() != ""
-		hasLastReading := i.Fresh() || i.Reach == topology.Down
-		if !hasID || !hasLastReading || c.Records.Of(i.Addr).Cloning != nil { // a clone can change the identity
+	for _, server := range c.Snapshot.Servers {
+		hasID := server.State != nil && server.State.ID() != ""
+		hasLastReading := server.Fresh() || server.Reach == topology.Down
+		if !hasID || !hasLastReading || c.Records.Of(server.Addr).Cloning != nil { // a clone can change the identity
 			continue
 		}
-		x, changed := noteServer(&cl, &i)
+		x, changed := noteServer(&cl, &server)
 		if !changed {
 			continue
 		}
-		if noted, ok := cl.Server(i.Addr); ok && noted.Identity.ID() != x.Identity.ID() {
-			s.log.Warn("server replaced", "server", i.Addr, "was", noted.Identity.ID(), "is", x.Identity.ID())
+		if noted, ok := cl.Server(server.Addr); ok && noted.Identity.ID() != x.Identity.ID() {
+			s.log.Warn("server replaced", "server", server.Addr, "was", noted.Identity.ID(), "is", x.Identity.ID())
 		}
 		found = append(found, x)
 	}
@@ -64,14 +64,14 @@ func (s *discovery) identify(ctx context.Context, c *model.Input) {
 
 // noteServer returns the ledger's entry for a server; changed is false if the ledger has it
 // already. A server with several names keeps the address under which it was recorded first.
-func noteServer(cl *ledger.Cluster, i *topology.Server) (x model.Record, changed bool) {
-	addrs := append([]topology.Addr{i.Addr}, i.Names...)
+func noteServer(cl *ledger.Cluster, s *topology.Server) (x model.Record, changed bool) {
+	addrs := append([]topology.Addr{s.Addr}, s.Names...)
 	addrs = slices.DeleteFunc(addrs, func(a topology.Addr) bool { return !slices.Contains(cl.Servers, a) })
 	if len(addrs) == 0 {
 		return x, false
 	}
-	x = model.Record{Addr: addrs[0], Identity: i.State.Identity()}
-	noted, ok := cl.Server(i.Addr)
+	x = model.Record{Addr: addrs[0], Identity: s.State.Identity()}
+	noted, ok := cl.Server(s.Addr)
 	if ok && slices.Contains(addrs, noted.Addr) {
 		x.Addr = noted.Addr
 	}
@@ -79,21 +79,21 @@ func noteServer(cl *ledger.Cluster, i *topology.Server) (x model.Record, changed
 	lacks := func(a topology.Addr) bool { return !slices.Contains(noted.Names, a) }
 	// A MariaDB server keeps its IDs when its data are replaced. Only its history shows the
 	// difference.
-	sameServer := ok && noted.Identity.SameIDs(x.Identity) && noted.Identity.Matches(i.State)
+	sameServer := ok && noted.Identity.SameIDs(x.Identity) && noted.Identity.Matches(s.State)
 	sameNames := noted.Addr == x.Addr && !slices.ContainsFunc(x.Names, lacks)
 	if !sameServer || !sameNames {
 		return x, true
 	}
 	// The history of a running server grows all the time. So it is updated only when the server is
 	// down.
-	return x, !i.Fresh() && !noted.Identity.History.Contains(x.Identity.History)
+	return x, !s.Fresh() && !noted.Identity.History.Contains(x.Identity.History)
 }
 
 // resolveNames replaces the other names of servers in requests, downtimes and rules by their
 // addresses, because an operator may use any name of a server.
 func resolveNames(c *model.Input) {
 	s := &c.Snapshot
-	if !slices.ContainsFunc(s.Servers, func(i topology.Server) bool { return len(i.Names) > 0 }) {
+	if !slices.ContainsFunc(s.Servers, func(server topology.Server) bool { return len(server.Names) > 0 }) {
 		return
 	}
 	if c.Request != nil {
@@ -105,10 +105,10 @@ func resolveNames(c *model.Input) {
 	for n := range c.Downtime {
 		c.Downtime[n].Server = s.Resolve(c.Downtime[n].Server)
 	}
-	for _, i := range s.Servers {
-		for _, name := range i.Names { // the ledger may not have united their records yet
+	for _, server := range s.Servers {
+		for _, name := range server.Names { // the ledger may not have united their records yet
 			if x := c.Records.Of(name).Cloning; x != nil {
-				c.Records = c.Records.With(i.Addr, func(r *model.Record) { r.Cloning = x })
+				c.Records = c.Records.With(server.Addr, func(r *model.Record) { r.Cloning = x })
 			}
 		}
 	}
@@ -121,10 +121,10 @@ func rulesOfNames(rules []policy.ServerRule, s *topology.Snapshot) []policy.Serv
 	var all []policy.ServerRule
 	for _, r := range rules {
 		all = append(all, r)
-		for _, i := range s.Servers {
-			if !r.Matches(i.Addr) && slices.ContainsFunc(i.Names, r.Matches) {
+		for _, server := range s.Servers {
+			if !r.Matches(server.Addr) && slices.ContainsFunc(server.Names, r.Matches) {
 				also := r
-				also.Match = string(i.Addr)
+				also.Match = string(server.Addr)
 				all = append(all, also)
 			}
 		}

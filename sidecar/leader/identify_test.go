@@ -51,9 +51,10 @@ func TestOtherNamesOfAServer(t *testing.T) {
 	c := model.Input{
 		Snapshot: topology.Snapshot{Servers: []topology.Server{{Addr: fake.A},
 			{Addr: fake.B, Names: []topology.Addr{name}}}},
-		Request: &model.Request{To: name}, Downtime: []model.Downtime{{Server: name}},
-		Records: model.Records{{Addr: name, Cloning: &model.Cloning{}}},
+		Request: &model.Request{To: name},
 		Policy:  policy.Policy{Servers: []policy.ServerRule{{Match: "db-b.*", Promotion: policy.MustNot}}},
+		Committed: model.Committed{Downtime: []model.Downtime{{Server: name}},
+			Records: model.Records{{Addr: name, Cloning: &model.Cloning{}}}},
 	}
 	resolveNames(&c)
 	if c.Request.To != fake.B || c.Downtime[0].Server != fake.B || c.Records.Of(fake.B).Cloning == nil {

@@ -47,7 +47,7 @@ func (f *refresher) idleStateOf(c *model.Input, v *model.Examination, mayIdle bo
 		return idleState{}
 	}
 	state := idleState{isIdle: true, isHealthy: len(v.Findings) == 0 && len(v.Repairs) == 0 &&
-		len(c.RepairAttempts) == 0 && len(c.Operations) == 0, at: c.Snapshot.TakenAt}
+		len(c.Attempts.Of(model.OwnerRepair)) == 0 && len(c.Operations) == 0, at: c.Snapshot.TakenAt}
 	if state.isHealthy {
 		state.livenessKey = f.evidence.LivenessKey(state.at, f.clock().Boot)
 		for i := range c.Snapshot.Servers {

@@ -21,13 +21,14 @@ import (
 func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 	c = ctl.WithHeartbeats(c)
 	ctl.memory.remember(&c, time.Now())
+	c.Attempts = ctl.runner.attempts.during(c.Intent)
 	c.Preparation = ctl.catchUp.current()
 	ctl.site.facts(&c)
 	c.Operations = ctl.operations.withProgress(c.Operations)
 	c.FirstSeen.Ended = ctl.RecoveryEnds.At(ctl.cluster, c.Last)
 	c.PendingStatements = ctl.pendingReplicationStarts(&c)
 	c.ServerTests, c.BlockingHooks = ctl.Tests.Of(&c.Snapshot), ctl.hooks.blocking(&c.Policy.Hooks)
-	c.Foreign, c.FailedQueries = ctl.discovery.foreignFound(), ctl.queries.failures()
+	c.Foreign, c.FailedQueries = ctl.discovery.foreignFound(), ctl.queries.failures(&c.Snapshot)
 	if isUntrusted := ctl.Ports.IsUntrusted; isUntrusted != nil { // their repairs could only fail
 		c.Untrusted = xslices.Filter(c.Snapshot.Route.Servers, func(a topology.Addr) bool {
 			return c.Records.Of(a).HasOldPassword && isUntrusted(ctl.cluster, a)
@@ -179,12 +180,12 @@ func (ctl *Controller) pendingReplicationStarts(c *model.Input) (list []model.Pe
 	if c.Intent != nil {
 		primary = c.Intent.From
 	}
-	for _, i := range c.Snapshot.Servers {
+	for _, server := range c.Snapshot.Servers {
 		of := func(s start) bool {
-			return s.at == i.Addr && (s.source == "" || c.Snapshot.Resolve(s.source) == primary)
+			return s.at == server.Addr && (s.source == "" || c.Snapshot.Resolve(s.source) == primary)
 		}
-		until, over := ctl.adapters.Servers.StatementsEnded(i.Addr)
-		for _, t := range ctl.runner.find(func(t *task) bool { return t.step.Target == i.Addr }) {
+		until, over := ctl.adapters.Servers.StatementsEnded(server.Addr)
+		for _, t := range ctl.runner.find(func(t *task) bool { return t.step.Target == server.Addr }) {
 			if s, ok := startOf(t.step); ok && of(s) {
 				over = false
 			}
@@ -194,10 +195,10 @@ func (ctl *Controller) pendingReplicationStarts(c *model.Input) (list []model.Pe
 			until = at
 		}
 		switch {
-		case !over || ctl.sessions.mayRunOldBatch(i.Addr):
-			list = append(list, model.PendingStatement{Server: i.Addr})
+		case !over || ctl.sessions.mayRunOldBatch(server.Addr):
+			list = append(list, model.PendingStatement{Server: server.Addr})
 		case until.After(c.FirstSeen.Intent): // earlier readings are ignored anyway
-			list = append(list, model.PendingStatement{Server: i.Addr, Until: until})
+			list = append(list, model.PendingStatement{Server: server.Addr, Until: until})
 		}
 	}
 	return list

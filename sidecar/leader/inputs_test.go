@@ -37,7 +37,7 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 					return c.PendingStatements
 				}
 				wait := make(chan struct{})
-				ctx, m := d.runner.beginRepair(context.Background(), checked(tt.step))
+				ctx, m := d.runner.begin(context.Background(), model.OwnerRepair, checked(tt.step))
 				go func() {
 					d.executor.execute(ctx, m.step)
 					d.runner.finish(m)

@@ -2,39 +2,26 @@ package leader
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// memory is what a leader remembers about a cluster between cycles, such as the age of findings and
-// the attempts at repairs. It ends with the term, so the next leader starts without it. Cases share
-// the lists, so a list is replaced and never changed.
+// memory is what a leader remembers about a cluster between cycles, such as the age of findings. It
+// ends with the term, so the next leader starts without it. Inputs share the lists, so a list is
+// replaced and never changed.
 type memory struct {
-	mu             sync.Mutex
-	findings       []model.ActiveFinding
-	repairAttempts []model.RepairAttempt
-	// attempts are the failed attempts at steps of the open intent, without steps that succeeded
-	// later.
-	attempts []model.RepairAttempt
-	done     []string      // the steps of that intent that have succeeded on servers
-	recovery string        // the intent that attempts belong to
-	restored topology.Addr // see expectNewIdentity
-	watch    model.ObservedWriter
-	claims   []model.Claim
-	// bootIDs has the boot ID of each server at the last cycle. A restart forgets the repair attempts
-	// of that server.
-	bootIDs   map[topology.Addr]string
+	mu        sync.Mutex
+	findings  []model.ActiveFinding
+	restored  topology.Addr // see expectNewIdentity
+	watch     model.ObservedWriter
+	claims    []model.Claim
 	firstSeen model.FirstSeen
 	intent    uint64                       // epoch of the intent in seen
 	route     uint64                       // epoch of the route in seen
@@ -53,28 +40,8 @@ func (m *memory) remember(c *model.Input, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.watch.Commits.Note(&c.Snapshot, &c.Heartbeats)
-	c.ActiveFindings, c.RepairAttempts, c.ObservedWriter = m.findings, m.repairAttempts, m.watch
-	c.Claims = m.claims
-	if c.Intent != nil && c.Intent.ID == m.recovery {
-		c.StepAttempts, c.DoneSteps = m.attempts, m.done
-	}
+	c.ActiveFindings, c.ObservedWriter, c.Claims = m.findings, m.watch, m.claims
 	m.noteSeen(c, now)
-}
-
-// newRecovery deletes the attempts of the previous recovery.
-func (m *memory) newRecovery(id string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.recovery != id {
-		m.recovery, m.attempts, m.done = id, nil, nil
-	}
-}
-
-// triedRepairs returns the attempts at repairs.
-func (m *memory) triedRepairs() []model.RepairAttempt {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.repairAttempts
 }
 
 // noteSeen adds to an input when this leader first saw its intent and its route. Call it after they
@@ -109,19 +76,19 @@ func (m *memory) noteSources(c *model.Input, now time.Time) {
 	c.FirstSeen.Unpromoted = m.promoted != fmt.Sprint(in.Epoch, in.To) && c.Snapshot.Route.Writer != in.To
 	c.FirstSeen.Sources = map[topology.Addr]time.Time{}
 	for n := range c.Snapshot.Servers {
-		i := &c.Snapshot.Servers[n]
-		if i.State == nil {
+		s := &c.Snapshot.Servers[n]
+		if s.State == nil {
 			continue
 		}
-		m.firstSeen.Backlog[i.Addr] = max(m.firstSeen.Backlog[i.Addr], i.State.Unapplied())
-		source := cmp.Or(i.State.Source(), &topology.Source{}).Addr
-		switch seen, wasSeen := m.sources[i.Addr]; {
+		m.firstSeen.Backlog[s.Addr] = max(m.firstSeen.Backlog[s.Addr], s.State.Unapplied())
+		source := cmp.Or(s.State.Source(), &topology.Source{}).Addr
+		switch seen, wasSeen := m.sources[s.Addr]; {
 		case wasSeen && seen.addr == source:
-			c.FirstSeen.Sources[i.Addr] = seen.since
-		case i.Fresh():
-			m.sources[i.Addr], c.FirstSeen.Sources[i.Addr] = seenSource{source, now}, now
+			c.FirstSeen.Sources[s.Addr] = seen.since
+		case s.Fresh():
+			m.sources[s.Addr], c.FirstSeen.Sources[s.Addr] = seenSource{source, now}, now
 		default:
-			delete(m.sources, i.Addr)
+			delete(m.sources, s.Addr)
 		}
 	}
 	c.FirstSeen.Backlog = maps.Clone(m.firstSeen.Backlog)
@@ -195,64 +162,11 @@ func findNoticed(list []model.ActiveFinding, n model.ActiveFinding) *model.Activ
 	return nil
 }
 
-// countAttempt records an attempt at a repair and returns its number within the policy's window.
-// Older attempts are deleted. If the error says what must be done before another attempt can
-// succeed, countAttempt records that too.
-func (m *memory) countAttempt(res model.StepResult, err error) int {
+// notePromotion records that this leader has promoted a server for the open intent.
+func (m *memory) notePromotion(a topology.Addr) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	step := res.Step
-	t := model.RepairAttempt{Step: step.String(), Server: step.Target, First: res.Started}
-	var kept []model.RepairAttempt
-	for _, old := range m.repairAttempts {
-		if res.Started.Sub(old.First) >= policy.RepairWindow {
-			continue
-		}
-		switch {
-		case old.AppliesTo(step):
-			t = old
-		case old.Step == t.Step: // the old attempt was about other transactions, so start to count again
-			continue
-		default:
-			kept = append(kept, old)
-		}
-	}
-	t.Count++
-	if step.Kind.Info().InParts && res.Error == "" {
-		t.Count = 0
-	}
-	// The pause before the next attempt starts at the end of this one.
-	t.Last, t.Error, t.Solution, t.Until = res.Started.Add(res.Took.D()), res.Error, "", gtid.Set{}
-	var final *model.FinalError
-	if errors.As(err, &final) {
-		t.Solution, t.Until = final.Solution, step.Until
-	}
-	m.repairAttempts = append(kept, t)
-	return t.Count
-}
-
-// noteAttempt records the result of a step of the open recovery.
-func (m *memory) noteAttempt(res model.StepResult) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if res.Step.Kind == model.Promote && res.Error == "" {
-		m.promoted = fmt.Sprint(m.intent, res.Step.Target)
-	}
-	t := model.RepairAttempt{Step: res.Step.String(), Server: res.Step.Target, First: res.Started}
-	if res.Error == "" && res.Step.Kind.Info().Executor == model.ByServers && !slices.Contains(m.done, t.Step) {
-		m.done = append(slices.Clip(m.done), t.Step)
-	}
-	kept := slices.Clone(m.attempts)
-	if n := slices.IndexFunc(kept, func(old model.RepairAttempt) bool { return old.Step == t.Step }); n >= 0 {
-		t = kept[n]
-		kept = slices.Delete(kept, n, n+1)
-	}
-	if res.Error != "" && !res.Step.OnlyWaits {
-		t.Count++
-		t.Last, t.Error, t.IsTimeout = res.Started.Add(res.Took.D()), res.Error, res.Took.D() >= res.Step.Limit()
-		kept = append(kept, t)
-	}
-	m.attempts = kept
+	m.promoted = fmt.Sprint(m.intent, a)
 }
 
 // newIdentities returns the servers at whose addresses any server is accepted, because their data
@@ -270,20 +184,11 @@ func (m *memory) newIdentities(operations model.Operations) (list []topology.Add
 }
 
 // noteServers records the claims of replicas, and when the primary in the route was last seen
-// writable. It also deletes the attempts at servers that have restarted, because their problems are
-// new ones.
+// writable.
 func (m *memory) noteServers(s *topology.Snapshot, claims []model.Claim) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.repairAttempts = slices.DeleteFunc(slices.Clone(m.repairAttempts), func(t model.RepairAttempt) bool {
-		return s.State(t.Server).RestartedSince(m.bootIDs[t.Server])
-	})
-	m.claims, m.bootIDs = claims, map[topology.Addr]string{}
-	for _, i := range s.Servers {
-		if i.State != nil {
-			m.bootIDs[i.Addr] = i.State.BootID()
-		}
-	}
+	m.claims = claims
 	if w := s.Server(s.Route.Writer); w.Fresh() && w.State.Writable() {
 		m.watch.Writer, m.watch.Open = w.Addr, w.ReadAt
 	}

@@ -41,7 +41,7 @@ func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
 func TestAPromotionIsRepeatedUntilThisLeaderHasDoneIt(t *testing.T) {
 	m, to := &memory{}, topology.Addr("b:3306")
 	isUnpromoted := func(writer topology.Addr) bool {
-		c := model.Input{Intent: &model.Intent{Epoch: 7, To: to}}
+		c := model.Input{Committed: model.Committed{Intent: &model.Intent{Epoch: 7, To: to}}}
 		c.Snapshot.Route.Writer = writer
 		m.remember(&c, time.Now())
 		return c.FirstSeen.Unpromoted
@@ -49,7 +49,7 @@ func TestAPromotionIsRepeatedUntilThisLeaderHasDoneIt(t *testing.T) {
 	if !isUnpromoted("a:3306") || isUnpromoted(to) {
 		t.Error("want a promotion before the route is committed, and none afterwards")
 	}
-	m.noteAttempt(model.StepResult{Step: model.Step{Kind: model.Promote, Target: to}})
+	m.notePromotion(to)
 	if isUnpromoted("a:3306") {
 		t.Error("the promotion is repeated")
 	}

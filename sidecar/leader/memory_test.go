@@ -91,26 +91,27 @@ func TestAPrimaryIsOpenedOnceAfterARestart(t *testing.T) {
 	})
 }
 
-func TestMemoryOfRepairs(t *testing.T) {
-	var m memory
+func TestAttemptsAtRepairs(t *testing.T) {
+	var m attempts
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	try := func(target topology.Addr, after time.Duration, err string) int {
 		step := model.Step{Kind: model.StartReplica, Target: target}
-		return m.countAttempt(model.StepResult{Step: step, Started: noon.Add(after), Took: topology.Duration(time.Second),
+		return m.note(model.OwnerRepair, model.StepResult{Step: step, Started: noon.Add(after), Took: topology.Duration(time.Second),
 			Error: err}, nil)
 	}
 	try("b:3306", 0, "refused")
-	held := m.repairAttempts
+	held := m.list
 	if n := try("b:3306", time.Minute, ""); n != 2 {
 		t.Errorf("the second attempt is number %d", n)
 	}
 	if n := try("c:3306", time.Minute, ""); n != 1 {
 		t.Errorf("the first at another is number %d", n)
 	}
-	want := model.RepairAttempt{Step: "start replication on b:3306", Server: "b:3306", Count: 2, First: noon,
+	want := model.Attempt{Step: model.StepKey{Kind: model.StartReplica, Target: "b:3306"}, Owner: model.OwnerRepair,
+		Count: 2, First: noon, HasSucceeded: true,
 		Last: noon.Add(time.Minute + time.Second)}
-	if !reflect.DeepEqual(m.repairAttempts[0], want) {
-		t.Errorf("remembered as %+v", m.repairAttempts[0])
+	if !reflect.DeepEqual(m.list[0], want) {
+		t.Errorf("remembered as %+v", m.list[0])
 	}
 	if held[0].Count != 1 {
 		t.Errorf("a list that a case holds has changed: %+v", held)
@@ -119,16 +120,16 @@ func TestMemoryOfRepairs(t *testing.T) {
 		t.Errorf("the first of a new window is number %d", n)
 	}
 
-	m.repairAttempts = nil
+	m.list = nil
 	try("b:3306", 0, "")
 	came := func(run string) *topology.Snapshot {
 		return &topology.Snapshot{Servers: []topology.Server{{Addr: "b:3306", State: &topology.State{Boot: run}}}}
 	}
-	m.noteServers(came("1"), nil)
+	m.forgetRestarted(came("1"))
 	if n := try("b:3306", time.Minute, ""); n != 2 {
 		t.Errorf("the second attempt at a server that runs on is number %d", n)
 	}
-	m.noteServers(came("2"), nil)
+	m.forgetRestarted(came("2"))
 	if n := try("b:3306", 3*time.Minute, ""); n != 1 {
 		t.Errorf("the first attempt at a server that has restarted is number %d", n)
 	}

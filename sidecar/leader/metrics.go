@@ -150,20 +150,20 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []model.Recovery) {
 	}
 }
 
-func sendServer(send metric.Send, s *topology.Snapshot, i *topology.Server) {
-	cluster, addr := s.Cluster, string(i.Addr)
-	send(serverUp, metric.Bool(i.Fresh()), cluster, addr)
-	if i.Addr == s.Route.Writer {
+func sendServer(send metric.Send, s *topology.Snapshot, server *topology.Server) {
+	cluster, addr := s.Cluster, string(server.Addr)
+	send(serverUp, metric.Bool(server.Fresh()), cluster, addr)
+	if server.Addr == s.Route.Writer {
 		send(serverPrimary, 1, cluster, addr)
 	}
-	if !i.Fresh() {
+	if !server.Fresh() {
 		return
 	}
-	if src := i.State.Source(); src != nil && src.Lag != nil {
+	if src := server.State.Source(); src != nil && src.Lag != nil {
 		send(serverLag, src.Lag.D().Seconds(), cluster, addr)
 	}
 	slowest := time.Duration(0)
-	for _, v := range i.Views {
+	for _, v := range server.Views {
 		if v.Reach == topology.Answered {
 			slowest = max(slowest, v.Took.D())
 		}

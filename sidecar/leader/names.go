@@ -2,7 +2,7 @@ package leader
 
 import (
 	"context"
-	"maps"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/routing"
-	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/monitor"
+	"github.com/remora-ha/remora/internal/sample"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // findNamesEvery is how often the leader checks which servers answer at the names in the proxies.
@@ -20,66 +20,64 @@ const findNamesEvery = 30 * time.Second
 // proxyNames finds out which servers the proxies know under other names, such as DNS names. It
 // compares the servers that answer, so it also works for a second network interface.
 type proxyNames struct {
-	raft       Consensus
-	cluster    string
-	cfg        *config.Config
-	observer   *monitor.Monitor
-	background *sync.WaitGroup
-	wake       func()
+	*Controller
+	samples *sample.Sampler[topology.Addr, topology.Addr] // the server at each name; empty: none of the cluster
+}
 
-	mu      sync.Mutex
-	found   map[topology.Addr]topology.Addr // see [routing.RowsOf]; replaced, never changed
-	asked   []topology.Addr
-	askedAt time.Time
+func newProxyNames(ctl *Controller) *proxyNames {
+	return &proxyNames{Controller: ctl, samples: sample.New(sample.Source[topology.Addr, topology.Addr]{
+		Every:  func(sample.Sample[topology.Addr]) time.Duration { return findNamesEvery },
+		Stored: func(topology.Addr, sample.Sample[topology.Addr]) { ctl.wake() },
+	})}
 }
 
 // rows returns the rows that the route should have.
 func (p *proxyNames) rows(c *model.Input) []topology.Row {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return routing.RowsOf(&c.Snapshot, p.found)
+	found := map[topology.Addr]topology.Addr{}
+	for name, s := range p.samples.All() {
+		if s.Err == nil || s.Value != "" {
+			found[name] = s.Value
+		}
+	}
+	return routing.RowsOf(&c.Snapshot, found)
 }
 
-// findSoon runs find in the background if the names have changed or their result is old.
+// findSoon starts the readings that are due.
 func (p *proxyNames) findSoon(ctx context.Context, c *model.Input) {
-	names := routing.UnknownNames(&c.Snapshot)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(names) > 0 && (!slices.Equal(names, p.asked) || time.Since(p.askedAt) > findNamesEvery) {
-		p.asked, p.askedAt = names, time.Now()
-		own := *c
-		p.background.Go(func() {
-			p.find(ctx, &own)
-			p.wake()
-		})
+	for _, name := range p.allowedNames(c) {
+		p.samples.Refresh(ctx, name, "", p.reader(c, name))
 	}
 }
 
-// find reads the servers at the unknown names that discovery.allow permits.
+// find reads the servers at all unknown names now.
 func (p *proxyNames) find(ctx context.Context, c *model.Input) {
-	ctx, cancel := context.WithTimeout(ctx, 2*c.Policy.Detection.Timeout.D())
-	defer cancel()
 	var reading sync.WaitGroup
-	for _, name := range routing.UnknownNames(&c.Snapshot) {
-		if (!p.cfg.Current().Discovery.Allows(name) && !slices.Contains(p.raft.State().Spec(p.cluster).Seeds, name)) ||
-			c.Policy.Server(name).Ignore || slices.Contains(p.raft.State().Spec(p.cluster).Upstream.ForwardTo, name) {
-			continue
-		}
-		reading.Go(func() {
-			prober := p.observer.Prober(p.cluster, name, func() {})
-			defer prober.Close()
-			if v := prober.Probe(ctx); v.Reach == topology.Answered {
-				p.note(name, c.Snapshot.ServerLike(v.State))
-			}
-		})
+	for _, name := range p.allowedNames(c) {
+		reading.Go(func() { p.samples.Take(ctx, name, "", p.reader(c, name)) })
 	}
 	reading.Wait()
 }
 
-func (p *proxyNames) note(name, server topology.Addr) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	found := map[topology.Addr]topology.Addr{}
-	maps.Copy(found, p.found)
-	found[name], p.found = server, found
+// allowedNames returns the unknown names that Remora may contact.
+func (p *proxyNames) allowedNames(c *model.Input) []topology.Addr {
+	spec := p.Ports.Consensus.State().Spec(p.cluster)
+	return xslices.Filter(routing.UnknownNames(&c.Snapshot), func(name topology.Addr) bool {
+		isAllowed := p.Config.Current().Discovery.Allows(name) || slices.Contains(spec.Seeds, name)
+		return isAllowed && !c.Policy.Server(name).Ignore && !slices.Contains(spec.Upstream.ForwardTo, name)
+	})
+}
+
+func (p *proxyNames) reader(c *model.Input, name topology.Addr) sample.Read[topology.Addr] {
+	snapshot, limit := c.Snapshot, 2*c.Policy.Detection.Timeout.D()
+	return func(ctx context.Context) (topology.Addr, error) {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		prober := p.Observer.Prober(p.cluster, name, func() {})
+		defer prober.Close()
+		v := prober.Probe(ctx)
+		if v.Reach != topology.Answered {
+			return "", errors.New(v.Error)
+		}
+		return snapshot.ServerLike(v.State), nil
+	}
 }

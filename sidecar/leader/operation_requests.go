@@ -176,7 +176,7 @@ func (o *operations) beginClone(ctx context.Context, step model.Step) error {
 		Timeout: c.Policy.Clone.Timeout}
 	op := model.Operation{Cluster: o.cluster, Order: order, State: model.OperationRunning, StartedAt: o.now(),
 		Tasks: []model.Task{{Server: step.Target, Phase: model.PhaseWaiting}}}
-	if i := c.Server(step.Target); i != nil && i.IsEmpty() {
+	if s := c.Server(step.Target); s != nil && s.IsEmpty() {
 		r := api.OperationRequest{Order: model.Order{Kind: model.AddServer, Server: step.Target, Reason: step.Reason}}
 		var refusals []model.Refusal
 		op, _, refusals = o.planAddition(ctx, c, &r)
@@ -275,8 +275,8 @@ func (o *operations) checkRestarts(ctx context.Context, c *assess.Cluster, op *m
 	defer cancel()
 	servers := make([]doctor.Server, len(c.Servers))
 	var running sync.WaitGroup
-	for n, i := range c.Servers {
-		running.Go(func() { servers[n] = o.adapters.Provisioner.Inventory(ctx, i.Addr, nil) })
+	for n, s := range c.Servers {
+		running.Go(func() { servers[n] = o.adapters.Provisioner.Inventory(ctx, s.Addr, nil) })
 	}
 	running.Wait()
 	obstacles, warnings := doctor.CheckUpgrade(servers, op.Series)

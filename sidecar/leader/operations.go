@@ -267,7 +267,7 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 			if err != nil {
 				res.Error = topology.ErrorText(err)
 			}
-			o.memory.countAttempt(res, err)
+			o.runner.attempts.note(model.OwnerRepair, res, err)
 		}(time.Now())
 		go func() {
 			defer cancel()
@@ -302,13 +302,12 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 	return results, nil
 }
 
-// runStep executes one step. A short one runs as a repair, so it does not run together with another
-// repair of the server, and a recovery cancels it. The ID is empty if the step belongs to no
-// operation.
+// runStep executes one step that was planned for a primary. The ID is empty if the step belongs to
+// no operation.
 func (o *operations) runStep(ctx context.Context, id string, step model.Step, primary topology.Addr) (model.StepResult,
 	error) {
-	if step.Kind.Info().Executor == model.ByLeader {
-		return o.executor.execute(ctx, step)
+	if step.Kind.Info().LongRunning {
+		return o.runner.runLong(ctx, step)
 	}
 	res, err := o.runner.runCommand(ctx, step, func() error {
 		cl := o.Ports.Consensus.State().Clusters[o.cluster]

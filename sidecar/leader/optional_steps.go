@@ -22,7 +22,7 @@ func (r *recovery) startOptionalStep(ctx context.Context, c *assess.Cluster, ste
 		}
 		return
 	}
-	ctx, own := r.runner.beginForRecovery(ctx, step)
+	ctx, own := r.runner.begin(ctx, model.OwnerRecovery, step)
 	r.background.Go(func() {
 		defer r.runner.finish(own)
 		if before != nil {
@@ -48,7 +48,7 @@ func mayFollow(c *assess.Cluster, running, next model.Step) bool {
 
 // optionalTasks returns the running optional steps, the newest first.
 func (r *recovery) optionalTasks() []*task {
-	list := r.runner.find(func(t *task) bool { return t.isOfRecovery && t.step.Optional })
+	list := r.runner.find(func(t *task) bool { return t.owner == model.OwnerRecovery && t.step.Optional })
 	slices.Reverse(list)
 	return list
 }

@@ -173,8 +173,9 @@ func TestARepeatedOutageIsCountedAndMergedUnlessItLosesData(t *testing.T) {
 		for _, lost := range [][]model.LostPart{nil, nil, {{Message: "a returned with older data"}}} {
 			fake.AdvanceTime(time.Second)
 			before := raft.State()
-			o.record(t.Context(), &model.Input{NextID: s.main().NextID()}, &ledger.Decline{Lost: lost,
-				Intent: model.Intent{Cluster: "main", Kind: model.KindOutage, From: fake.A, At: time.Now()}})
+			o.record(t.Context(), &model.Input{PastRecoveries: model.PastRecoveries{NextID: s.main().NextID()}},
+				&ledger.Decline{Lost: lost,
+					Intent: model.Intent{Cluster: "main", Kind: model.KindOutage, From: fake.A, At: time.Now()}})
 			counters.Note(before, raft.State(), []string{"main"})
 		}
 		s.want("the history", s.history(), "main-1 aborted", "main-2 aborted")

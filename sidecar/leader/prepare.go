@@ -158,11 +158,11 @@ func (p *preparer) awaitReady(ctx context.Context, r *model.Request) model.Input
 
 // mayCatchUp reports whether the lag of a replica may be short enough after maxBehind.
 func mayCatchUp(c *model.Input, a topology.Addr) bool {
-	i := c.Snapshot.Server(a)
-	if i == nil {
+	s := c.Snapshot.Server(a)
+	if s == nil {
 		return false
 	}
-	src := i.State.Source()
+	src := s.State.Source()
 	return src != nil && src.Lag != nil && src.Lag.D() <= c.Policy.Switchover.MaxLag.D()+maxBehind
 }
 

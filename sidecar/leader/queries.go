@@ -7,13 +7,12 @@ import (
 	"log/slog"
 	"regexp"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/sample"
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
 )
@@ -32,54 +31,46 @@ var plainValue = regexp.MustCompile(`^[\w.:/@-]{0,128}$`)
 // propertyQueries runs the queries of a policy beside the cycle, and commits changed results. So
 // no decision waits for them, and the properties of a dead server stay known.
 type propertyQueries struct {
-	cluster    string
-	log        *slog.Logger
-	proposer   consensus.Proposer
-	raft       Consensus
-	background *sync.WaitGroup
-	querier    Querier
+	cluster  string
+	log      *slog.Logger
+	proposer consensus.Proposer
+	raft     Consensus
+	querier  Querier
 
-	next   time.Time // only the cycle uses it
-	busy   atomic.Bool
-	mu     sync.Mutex
-	failed []model.FailedQuery // replaced, never changed
+	samples *sample.Sampler[topology.Addr, struct{}] // the ledger has the values
 }
 
-// failures returns the servers whose last queries have failed.
-func (q *propertyQueries) failures() []model.FailedQuery {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.failed
+func newPropertyQueries(ctl *Controller) *propertyQueries {
+	q := &propertyQueries{cluster: ctl.cluster, log: ctl.Log, proposer: ctl.Proposer, raft: ctl.Ports.Consensus,
+		querier: ctl.adapters.Querier}
+	q.samples = sample.New(sample.Source[topology.Addr, struct{}]{Every: func(sample.Sample[struct{}]) time.Duration {
+		return max(queryEvery, time.Duration(len(q.raft.State().Specs.Clusters))*querySpacing)
+	}})
+	return q
 }
 
-// startDue starts the queries if it is time.
-func (q *propertyQueries) startDue(ctx context.Context, c *model.Input) {
-	state := q.raft.State()
-	hasResults := len(q.failures()) > 0 || slices.ContainsFunc(state.Clusters[q.cluster].Properties,
-		func(p policy.Properties) bool { return p.Queried != policy.Queried{} })
-	hasWork := c.Policy.Queries != (policy.Queries{}) || hasResults // old results must be removed
-	if q.querier == nil || !hasWork || time.Now().Before(q.next) {
-		return
-	}
-	if !q.busy.CompareAndSwap(false, true) {
-		return
-	}
-	q.next = time.Now().Add(max(queryEvery, time.Duration(len(state.Specs.Clusters))*querySpacing))
-	q.background.Go(func() {
-		defer q.busy.Store(false)
-		var failed []model.FailedQuery
-		for _, i := range c.Snapshot.Servers {
-			if !i.Fresh() {
-				continue
-			}
-			if err := q.read(ctx, i.Addr, c.Policy.Queries); err != nil {
-				failed = append(failed, model.FailedQuery{Server: i.Addr, Error: topology.ErrorText(err)})
-			}
+// failures returns the readable servers whose last queries have failed.
+func (q *propertyQueries) failures(s *topology.Snapshot) (list []model.FailedQuery) {
+	for _, server := range s.Servers {
+		if err := q.samples.Last(server.Addr).Err; err != nil && server.Fresh() {
+			list = append(list, model.FailedQuery{Server: server.Addr, Error: topology.ErrorText(err)})
 		}
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		q.failed = failed
-	})
+	}
+	return list
+}
+
+// refresh starts the queries that are due.
+func (q *propertyQueries) refresh(ctx context.Context, c *model.Input) {
+	hasValues := slices.ContainsFunc(c.Properties, func(p policy.Properties) bool { return p.Queried != policy.Queried{} })
+	hasWork := q.querier != nil && (c.Policy.Queries != (policy.Queries{}) || hasValues) // old values must be removed
+	q.samples.Forget(func(a topology.Addr) bool { return !hasWork || c.Snapshot.Server(a) == nil })
+	for _, server := range c.Snapshot.Servers {
+		if hasWork && server.Fresh() {
+			q.samples.Refresh(ctx, server.Addr, server.State.BootID(), func(ctx context.Context) (struct{}, error) {
+				return struct{}{}, q.read(ctx, server.Addr, c.Policy.Queries)
+			})
+		}
+	}
 }
 
 // read runs the queries on one server. After an error, the property keeps its last value.

@@ -163,7 +163,7 @@ func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []mode
 				results[i] = r.commitStep(ctx, c, step)
 				return
 			}
-			ctx, t := r.runner.beginForRecovery(ctx, step)
+			ctx, t := r.runner.begin(ctx, model.OwnerRecovery, step)
 			defer r.runner.finish(t)
 			results[i] = r.act(ctx, step, alsoToRead(c.Intent, step)...)
 		})
@@ -322,7 +322,7 @@ func (r *recovery) endProxyWait() {
 func (r *recovery) record(res model.StepResult) {
 	r.mu.Lock()
 	last := len(r.steps) - 1
-	same := last >= 0 && r.steps[last].Step.String() == res.Step.String() &&
+	same := last >= 0 && r.steps[last].Step.Key() == res.Step.Key() &&
 		phrase.WithoutDurations(r.steps[last].Step.Reason) == phrase.WithoutDurations(res.Step.Reason)
 	again := same && r.steps[last].Error != "" && !res.Step.OnlyWaits
 	goesOn := (same && res.Step.OnlyWaits) || (again &&
@@ -338,7 +338,10 @@ func (r *recovery) record(res model.StepResult) {
 	}
 	r.mu.Unlock()
 	if !res.Step.Optional || res.Step.BlocksWrites {
-		r.memory.noteAttempt(res)
+		r.runner.attempts.note(model.OwnerRecovery, res, nil)
+	}
+	if res.Step.Kind == model.Promote && res.Error == "" {
+		r.memory.notePromotion(res.Step.Target)
 	}
 	r.countFailedPromotion(res)
 	if goesOn {
@@ -351,17 +354,18 @@ func (r *recovery) record(res model.StepResult) {
 	r.log.Info("step done", "step", res.Step.String(), "took", res.Took, "why", res.Step.Reason)
 }
 
-// countFailedPromotion lets the next plan choose another candidate.
+// countFailedPromotion lets the next plan choose another candidate. It counts like a repair, so
+// that a restart of the server ends it.
 func (r *recovery) countFailedPromotion(res model.StepResult) {
 	if res.Error != "" && (res.Step.Kind == model.Promote || (res.Step.Kind == model.Detach && res.Step.BlocksWrites)) {
 		res.Step.Kind = model.Promote
-		r.memory.countAttempt(res, nil)
+		r.runner.attempts.note(model.OwnerRepair, res, nil)
 	}
 }
 
 // newRecovery deletes the steps of the previous recovery.
 func (r *recovery) newRecovery(id string) {
-	r.memory.newRecovery(id)
+	r.runner.attempts.beginRecovery(id)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.stepsOf != id {

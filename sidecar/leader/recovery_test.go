@@ -88,8 +88,10 @@ func stalled() *model.Input {
 			{Addr: fake.B, Reach: topology.Up, ReadAt: time.Now(), State: &topology.State{Flavor: "mysql", ReadOnly: true, SuperReadOnly: true, LogBin: true, LogReplicaUpdates: true}},
 		},
 	}
-	c.Intent = &model.Intent{ID: "main-1", Kind: model.KindFailover, From: fake.A, To: fake.B, Epoch: 2,
-		At: time.Now(), Positions: true}
+	c.Intent = &model.Intent{
+		ID: "main-1", Kind: model.KindFailover, From: fake.A, To: fake.B, Epoch: 2, At: time.Now(),
+		Origin: model.Origin{Positions: true},
+	}
 	return c
 }
 

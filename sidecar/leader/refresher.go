@@ -110,7 +110,7 @@ func (f *refresher) maxReadingAge() time.Duration {
 // the sidecars disagree about who must read a server.
 func (f *refresher) refreshStale(ctx context.Context, c *model.Input) {
 	for n := range c.Snapshot.Servers {
-		if i := &c.Snapshot.Servers[n]; i.Fresh() && c.Snapshot.TakenAt.Sub(i.ReadAt) > f.maxReadingAge() {
+		if s := &c.Snapshot.Servers[n]; s.Fresh() && c.Snapshot.TakenAt.Sub(s.ReadAt) > f.maxReadingAge() {
 			f.askReaders(ctx, c)
 			return
 		}
@@ -118,15 +118,15 @@ func (f *refresher) refreshStale(ctx context.Context, c *model.Input) {
 }
 
 // isSuspect reports whether a sidecar recently failed to read a server, or nobody reports it.
-func isSuspect(i *topology.Server, taken time.Time, fresh time.Duration) bool {
-	return i.Reach == topology.Unclear || slices.ContainsFunc(i.Views, func(v topology.View) bool {
+func isSuspect(s *topology.Server, taken time.Time, fresh time.Duration) bool {
+	return s.Reach == topology.Unclear || slices.ContainsFunc(s.Views, func(v topology.View) bool {
 		return v.Reach != topology.Unknown && v.Reach != topology.Answered && taken.Sub(v.At) <= fresh
 	})
 }
 
 // refused reports whether the connection of a sidecar to a server was refused or broken.
-func refused(i *topology.Server) bool {
-	return slices.ContainsFunc(i.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
+func refused(s *topology.Server) bool {
+	return slices.ContainsFunc(s.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
 }
 
 // askAboutSuspects asks all sidecars to read the servers that their observers cannot read. If
@@ -138,27 +138,27 @@ func (f *refresher) askAboutSuspects(ctx context.Context, c *model.Input) {
 	f.mu.Lock()
 	suspects := map[topology.Addr]suspect{}
 	for n := range c.Snapshot.Servers {
-		i := &c.Snapshot.Servers[n]
-		if !isSuspect(i, now, fresh) {
+		s := &c.Snapshot.Servers[n]
+		if !isSuspect(s, now, fresh) {
 			continue
 		}
-		x, ok := f.suspects[i.Addr]
+		x, ok := f.suspects[s.Addr]
 		if !ok {
 			x.since = now
 		}
-		unread := i.Reach == topology.Unclear
-		late := load >= overload && !refused(i) // probably the observer gets too little CPU
-		waits := unread || late || (i.Reach == topology.Up && load > 1)
+		unread := s.Reach == topology.Unclear
+		late := load >= overload && !refused(s) // probably the observer gets too little CPU
+		waits := unread || late || (s.Reach == topology.Up && load > 1)
 		due := now.Sub(x.asked) >= askAgain && (!waits || now.Sub(x.since) >= delay)
-		mayBeDead := !unread && !late && i.Reach != topology.Up // then the rate limit does not apply
+		mayBeDead := !unread && !late && s.Reach != topology.Up // then the rate limit does not apply
 		if due && (mayBeDead || f.activity.inquiries.more(now)) {
 			x.asked = now
 			if x.first.IsZero() {
 				x.first = now
 			}
-			ask = append(ask, i.Addr)
+			ask = append(ask, s.Addr)
 		}
-		suspects[i.Addr] = x
+		suspects[s.Addr] = x
 	}
 	f.suspects = suspects
 	f.mu.Unlock()
@@ -251,16 +251,16 @@ func (f *refresher) readAgain(ctx context.Context, c *model.Input) bool {
 func (f *refresher) observersToAsk(c *model.Input) map[string][]topology.Addr {
 	of, now, p := serversByObserver(c, true), c.Snapshot.TakenAt, &c.Policy.Detection
 	for n := range c.Snapshot.Servers {
-		i := &c.Snapshot.Servers[n]
-		if !isSuspect(i, now, p.MaxAge.D()) {
+		s := &c.Snapshot.Servers[n]
+		if !isSuspect(s, now, p.MaxAge.D()) {
 			continue
 		}
 		for _, node := range c.Snapshot.Observers {
-			looked := slices.ContainsFunc(i.Views, func(v topology.View) bool {
+			looked := slices.ContainsFunc(s.Views, func(v topology.View) bool {
 				return v.Observer == node && (v.Reach == topology.Answered || now.Sub(v.At) < p.Interval.D())
 			})
-			if !looked && !f.evidence.AwaitsReply(node, i.Addr, now.Add(-p.Timeout.D())) {
-				of[node] = append(of[node], i.Addr)
+			if !looked && !f.evidence.AwaitsReply(node, s.Addr, now.Add(-p.Timeout.D())) {
+				of[node] = append(of[node], s.Addr)
 			}
 		}
 	}
@@ -272,21 +272,21 @@ func (f *refresher) observersToAsk(c *model.Input) map[string][]topology.Addr {
 func serversByObserver(c *model.Input, everybody bool) map[string][]topology.Addr {
 	of := map[string][]topology.Addr{}
 	for n := range c.Snapshot.Servers {
-		i := &c.Snapshot.Servers[n]
+		s := &c.Snapshot.Servers[n]
 		last := -1
-		for k, v := range i.Views {
+		for k, v := range s.Views {
 			if v.Reach != topology.Answered {
 				continue
 			}
 			switch {
 			case everybody:
-				of[v.Observer] = append(of[v.Observer], i.Addr)
-			case last < 0 || v.StateAt.After(i.Views[last].StateAt):
+				of[v.Observer] = append(of[v.Observer], s.Addr)
+			case last < 0 || v.StateAt.After(s.Views[last].StateAt):
 				last = k
 			}
 		}
 		if last >= 0 {
-			of[i.Views[last].Observer] = append(of[i.Views[last].Observer], i.Addr)
+			of[s.Views[last].Observer] = append(of[s.Views[last].Observer], s.Addr)
 		}
 	}
 	return of
@@ -303,8 +303,8 @@ func (f *refresher) unread(c *model.Input) topology.Addr {
 		return a
 	}
 	for n := range c.Snapshot.Servers {
-		if i := &c.Snapshot.Servers[n]; i.Fresh() && c.Snapshot.TakenAt.Sub(i.ReadAt) > c.Policy.Detection.MaxAge.D() {
-			return i.Addr
+		if s := &c.Snapshot.Servers[n]; s.Fresh() && c.Snapshot.TakenAt.Sub(s.ReadAt) > c.Policy.Detection.MaxAge.D() {
+			return s.Addr
 		}
 	}
 	return ""
@@ -316,18 +316,18 @@ func (f *refresher) unseen(c *model.Input) topology.Addr {
 	now := c.Snapshot.TakenAt
 	await, waited := f.evidence.SharingNodes(now, c.Policy.Detection.MaxAge.D()), f.timedOutSuspects(now, &c.Policy.Detection)
 	for n := range c.Snapshot.Servers {
-		i := &c.Snapshot.Servers[n]
-		if (i.Reach == topology.Unclear || i.Reach == topology.Partial) && !waited[i.Addr] && !seenByAll(i, await) {
-			return i.Addr
+		s := &c.Snapshot.Servers[n]
+		if (s.Reach == topology.Unclear || s.Reach == topology.Partial) && !waited[s.Addr] && !seenByAll(s, await) {
+			return s.Addr
 		}
 	}
 	return ""
 }
 
 // seenByAll reports whether each of the sidecars has a current view of a server.
-func seenByAll(i *topology.Server, sidecars []string) bool {
+func seenByAll(s *topology.Server, sidecars []string) bool {
 	return !slices.ContainsFunc(sidecars, func(name string) bool {
-		return !slices.ContainsFunc(i.Views, func(v topology.View) bool {
+		return !slices.ContainsFunc(s.Views, func(v topology.View) bool {
 			return v.Observer == name && v.Reach != topology.Unknown
 		})
 	})

@@ -24,7 +24,6 @@ type repairs struct {
 	log            *slog.Logger
 	recorder       *events.Recorder
 	background     *sync.WaitGroup
-	memory         *memory
 	handoverReason func() *reason.Reason
 	beginClone     func(context.Context, model.Step) error
 
@@ -45,13 +44,13 @@ func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []model
 // isPostponed reports whether a repair must wait after earlier attempts. It uses the current
 // attempts, because the input may be older than the end of the last one.
 func (r *repairs) isPostponed(c *assess.Cluster, step model.Step) bool {
-	return !repair.Due(c.With(func(x *model.Input) { x.RepairAttempts = r.memory.triedRepairs() }), step)
+	return !repair.Due(c.With(func(x *model.Input) { x.Attempts = r.runner.attempts.during(c.Intent) }), step)
 }
 
 // start runs a repair in the background. It does nothing if another repair conflicts with it,
 // because the end of that one starts the next cycle.
 func (r *repairs) start(ctx context.Context, step model.Step) {
-	ctx, m := r.runner.beginRepair(ctx, step)
+	ctx, m := r.runner.begin(ctx, model.OwnerRepair, step)
 	if m == nil {
 		return
 	}
@@ -70,7 +69,7 @@ func (r *repairs) run(ctx context.Context, m *task) string {
 	res, err := r.execute(ctx, m.step)
 	broken, tried := m.isCancelled.Load() && res.Error != "", 0
 	if !broken {
-		tried = r.memory.countAttempt(res, err)
+		tried = r.runner.attempts.note(model.OwnerRepair, res, err)
 	}
 	switch {
 	case broken:

@@ -111,8 +111,8 @@ func TestAFailoverDoesNotWaitForARepair(t *testing.T) {
 		}
 		s.answer()
 		fake.AdvanceTime(15 * time.Second)
-		tries := d.memory.triedRepairs()
-		if slices.ContainsFunc(tries, func(t model.RepairAttempt) bool { return t.Step == "repoint c:3306 to a:3306" }) {
+		tries := d.runner.attempts.during(nil)
+		if slices.ContainsFunc(tries, func(t model.Attempt) bool { return t.Step.String() == "repoint c:3306 to a:3306" }) {
 			t.Errorf("cancelled repairs count as attempts: %+v", tries)
 		}
 		if s.overlap {
@@ -147,7 +147,8 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
-		_, m := d.runner.beginRepair(context.Background(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
+		_, m := d.runner.begin(context.Background(), model.OwnerRepair,
+			model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		d.runner.cancelShortRepairs()
 		res := d.recovery.act(context.Background(), model.Step{Kind: model.SetReadOnly, Target: fake.C,
 			Wait: policy.Duration(time.Second)})
@@ -197,9 +198,10 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 		term := s.newTerm(1)
 		s.setTerm(term)
 		d := term.Controller("main")
-		ctx, m := d.runner.beginRepair(context.Background(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
+		ctx, m := d.runner.begin(context.Background(), model.OwnerRepair,
+			model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		// A long step, for which the transfer does not wait.
-		_, saving := d.runner.beginRepair(context.Background(), model.Step{Kind: model.SaveErrant, Target: fake.C})
+		_, saving := d.runner.begin(context.Background(), model.OwnerRepair, model.Step{Kind: model.SaveErrant, Target: fake.C})
 		defer d.runner.finish(saving)
 		var ended time.Time
 		go func() {
@@ -225,8 +227,8 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 func TestARecoveryDoesNotCancelSavingTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := withDetachedReplica(t).newTerm(1).Controller("main")
-		saving, _ := d.runner.beginRepair(context.Background(), model.Step{Kind: model.SaveErrant, Target: fake.C})
-		start, _ := d.runner.beginRepair(context.Background(), model.Step{Kind: model.StartReplica, Target: fake.C})
+		saving, _ := d.runner.begin(context.Background(), model.OwnerRepair, model.Step{Kind: model.SaveErrant, Target: fake.C})
+		start, _ := d.runner.begin(context.Background(), model.OwnerRepair, model.Step{Kind: model.StartReplica, Target: fake.C})
 		d.runner.cancelShortRepairs()
 		if saving.Err() != nil || start.Err() == nil {
 			t.Errorf("the saving: %v; the start: %v", saving.Err(), start.Err())

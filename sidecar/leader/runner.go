@@ -13,12 +13,12 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// runner knows the steps that run on the servers of a cluster, and decides which may run together.
-// There are two priorities. The steps of a recovery start at once. A repair starts only if no step
-// conflicts with it, and a recovery cancels it. The steps of commands, operations, sites and the
-// doctor count as repairs, see [runner.runCommand].
+// runner runs the steps on the servers of a cluster, and records their attempts. The steps of a
+// recovery start at once, and cancel the short steps of all other owners. A repair starts only if
+// no step conflicts with it. The steps of commands and sites queue behind those on their server.
 type runner struct {
 	executor     *executor
+	attempts     attempts
 	turn         turn
 	isRecovering func() bool
 	// wake starts the next cycle.
@@ -31,30 +31,32 @@ type runner struct {
 
 // task is a running step.
 type task struct {
-	step         model.Step
-	isOfRecovery bool
-	isCancelled  atomic.Bool // by a recovery, or a transfer of the leadership
-	cancel       context.CancelFunc
-	ended        chan struct{} // closed when no more statements are sent for it
+	step        model.Step
+	owner       model.Owner
+	isCancelled atomic.Bool // by a recovery, or a transfer of the leadership
+	cancel      context.CancelFunc
+	ended       chan struct{} // closed when no more statements are sent for it
 }
 
 // isShortRepair reports whether a recovery cancels the task. Long steps, such as saving
 // transactions, continue.
-func (t *task) isShortRepair() bool { return !t.isOfRecovery && !t.step.Kind.Info().LongRunning }
+func (t *task) isShortRepair() bool {
+	return t.owner != model.OwnerRecovery && !t.step.Kind.Info().LongRunning
+}
 
 // conflictsWith reports whether a repair must not start beside the task. Only one step runs on each
 // server. Only one in the whole cluster changes semi-sync, moves a working replica, or begins a
 // clone. Other long steps conflict only with the same step.
 func (t *task) conflictsWith(step model.Step) bool {
 	switch {
-	case t.step.String() == step.String(), t.step.Kind == model.Clone && step.Kind == model.Clone:
+	case t.step.Key() == step.Key(), t.step.Kind == model.Clone && step.Kind == model.Clone:
 		return true
 	case t.step.Kind.Info().LongRunning || step.Kind.Info().LongRunning:
 		return false
 	case t.step.Kind == model.EnableEvents: // writes may wait for another repair of the primary
 		return false
 	}
-	bothMoveWorkingReplicas := t.step.Undo != "" && step.Undo != ""
+	bothMoveWorkingReplicas := t.step.ReturnsTo != "" && step.ReturnsTo != ""
 	bothChangeSemiSync := t.step.Kind == model.SetSemiSync && step.Kind == model.SetSemiSync
 	return t.step.Target == step.Target || bothMoveWorkingReplicas || bothChangeSemiSync
 }
@@ -67,31 +69,21 @@ func (r *runner) find(meets func(*task) bool) []*task {
 }
 
 func (r *runner) isRunning(step model.Step) bool {
-	return len(r.find(func(t *task) bool { return t.step.String() == step.String() })) > 0
+	return len(r.find(func(t *task) bool { return t.step.Key() == step.Key() })) > 0
 }
 
-// beginRepair registers a repair, and returns the context that cancels it. The task is nil if
-// another one conflicts with it.
-func (r *runner) beginRepair(ctx context.Context, step model.Step) (context.Context, *task) {
+// begin registers a step, and returns the context that cancels it. The task is nil if another one
+// conflicts with it. That never applies to a recovery, or to the long step of an operation, which
+// has reserved its server in the ledger.
+func (r *runner) begin(ctx context.Context, owner model.Owner, step model.Step) (context.Context, *task) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if slices.ContainsFunc(r.tasks, func(t *task) bool { return t.conflictsWith(step) }) {
+	startsAtOnce := owner == model.OwnerRecovery || (owner == model.OwnerCommand && step.Kind.Info().LongRunning)
+	if !startsAtOnce && slices.ContainsFunc(r.tasks, func(t *task) bool { return t.conflictsWith(step) }) {
 		return ctx, nil
 	}
-	return r.add(ctx, &task{step: step})
-}
-
-// beginForRecovery registers a step of a recovery, and returns the context that cancels it.
-func (r *runner) beginForRecovery(ctx context.Context, step model.Step) (context.Context, *task) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.add(ctx, &task{step: step, isOfRecovery: true})
-}
-
-// add registers a task. The caller holds r.mu.
-func (r *runner) add(ctx context.Context, t *task) (context.Context, *task) {
+	t := &task{step: step, owner: owner, ended: make(chan struct{})}
 	ctx, t.cancel = context.WithCancel(ctx)
-	t.ended = make(chan struct{})
 	r.tasks = append(r.tasks, t)
 	return ctx, t
 }
@@ -104,7 +96,7 @@ func (r *runner) finish(t *task) {
 	r.tasks = slices.DeleteFunc(r.tasks, func(o *task) bool { return o == t })
 	close(t.ended)
 	r.mu.Unlock()
-	if !t.isOfRecovery || t.step.Optional {
+	if t.owner != model.OwnerRecovery || t.step.Optional {
 		r.wake()
 	}
 }
@@ -138,9 +130,16 @@ var (
 	errCancelled = errors.New("the step was cancelled")
 )
 
-// runCommand executes a step that does not come from the cycle. It waits for the repairs of the
-// same server, and then runs as one. So from then on a recovery cancels it. stillApplies returns an
-// error if the plan is outdated, for example because a recovery has ended since it was made.
+// runLong executes a long step of an operation. It continues during a recovery.
+func (r *runner) runLong(ctx context.Context, step model.Step) (model.StepResult, error) {
+	ctx, t := r.begin(ctx, model.OwnerCommand, step)
+	defer r.finish(t)
+	return r.executor.execute(ctx, step)
+}
+
+// runCommand executes a short step that does not come from the cycle. It waits for the other steps
+// on the same server, and from then on a recovery cancels it. stillApplies returns an error if the
+// plan is outdated, for example because a recovery has ended since it was made.
 func (r *runner) runCommand(ctx context.Context, step model.Step, stillApplies func() error) (model.StepResult, error) {
 	ctx, t, err := r.beginCommand(ctx, step)
 	if err != nil {
@@ -168,7 +167,7 @@ func (r *runner) beginCommand(ctx context.Context, step model.Step) (context.Con
 	if r.isRecovering() {
 		return ctx, nil, errors.New("a recovery is running; try again when it has finished")
 	}
-	ctx, t := r.beginRepair(ctx, step)
+	ctx, t := r.begin(ctx, model.OwnerCommand, step)
 	if t == nil {
 		return ctx, nil, errors.New("another repair has just started on this server; try again")
 	}

@@ -64,7 +64,7 @@ func (s *sessions) readable(c *model.Input) []topology.Server {
 	if s.servers == nil || c.Observed || c.Snapshot.Route.Epoch == 0 {
 		return nil
 	}
-	return xslices.Filter(c.Snapshot.Servers, func(i topology.Server) bool { return i.Fresh() })
+	return xslices.Filter(c.Snapshot.Servers, func(server topology.Server) bool { return server.Fresh() })
 }
 
 // lockServers waits for the first attempt on each readable server, or only on some. It returns
@@ -74,18 +74,18 @@ func (s *sessions) lockServers(ctx context.Context, c *model.Input, only ...topo
 	var running sync.WaitGroup
 	defer running.Wait()
 	isCurrent = true
-	for _, i := range s.readable(c) {
-		t := s.at(i.Addr)
-		if len(only) > 0 && !slices.Contains(only, i.Addr) {
+	for _, server := range s.readable(c) {
+		t := s.at(server.Addr)
+		if len(only) > 0 && !slices.Contains(only, server.Addr) {
 			continue
 		}
 		switch {
 		case t.failed:
 			if t.running == 0 && time.Since(t.triedAt) >= holdAgain {
-				s.start(ctx, s.background, &i, s.began)
+				s.start(ctx, s.background, &server, s.began)
 			}
 		case t.doneAt.IsZero():
-			s.start(ctx, &running, &i, s.began)
+			s.start(ctx, &running, &server, s.began)
 			isCurrent = false
 		case t.doneAt.After(c.Snapshot.TakenAt):
 			isCurrent = false
@@ -97,9 +97,9 @@ func (s *sessions) lockServers(ctx context.Context, c *model.Input, only ...topo
 // keep replaces the session of a server after each preflight, which has shown that a login works.
 // So the session has the present privileges of the account.
 func (s *sessions) keep(ctx context.Context, c *model.Input) {
-	for _, i := range s.readable(c) {
-		if at := preflightAt(c, i.Addr); at.After(s.at(i.Addr).triedAt) && at.After(s.began) {
-			s.start(ctx, s.background, &i, at)
+	for _, server := range s.readable(c) {
+		if at := preflightAt(c, server.Addr); at.After(s.at(server.Addr).triedAt) && at.After(s.began) {
+			s.start(ctx, s.background, &server, at)
 		}
 	}
 }
@@ -107,8 +107,8 @@ func (s *sessions) keep(ctx context.Context, c *model.Input) {
 // openBeforeSwitchover waits for the sessions of a switchover, so that clients do not.
 func (s *sessions) openBeforeSwitchover(ctx context.Context, c *model.Input) {
 	var running sync.WaitGroup
-	for _, i := range s.readable(c) {
-		s.start(ctx, &running, &i, slices.MaxFunc([]time.Time{s.began, preflightAt(c, i.Addr)}, time.Time.Compare))
+	for _, server := range s.readable(c) {
+		s.start(ctx, &running, &server, slices.MaxFunc([]time.Time{s.began, preflightAt(c, server.Addr)}, time.Time.Compare))
 	}
 	running.Wait()
 }
@@ -122,8 +122,8 @@ func preflightAt(c *model.Input, a topology.Addr) time.Time {
 	return test.Preflight.At
 }
 
-func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, i *topology.Server, notBefore time.Time) {
-	a, limit := i.Addr, topology.Allow(holdLimit, i.RoundTrip())
+func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, server *topology.Server, notBefore time.Time) {
+	a, limit := server.Addr, topology.Allow(holdLimit, server.RoundTrip())
 	if running == s.background {
 		limit = backgroundLimit
 	}

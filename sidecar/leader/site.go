@@ -14,11 +14,13 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/sample"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 )
@@ -29,9 +31,9 @@ const (
 	sitePoll, switchPoll = 500 * time.Millisecond, 20 * time.Millisecond
 	// siteTimeout limits one reading or report, including its login.
 	siteTimeout = 2 * time.Second
-	// siteRetry is the wait after a step that has failed, or after a refused login. It doubles up to
-	// longestSiteRetry.
-	siteRetry, longestSiteRetry = 250 * time.Millisecond, 8 * time.Second
+	// refusedLoginPause is the time between two readings of a server that refuses the login. A server
+	// blocks accounts and hosts after many failed logins.
+	refusedLoginPause = 8 * time.Second
 )
 
 // site watches the upstream and the other site of a cluster, and executes the decisions of package
@@ -43,8 +45,40 @@ type site struct {
 	// isOutdated is true if the other site has announced a new report.
 	isOutdated atomic.Bool
 
+	samples *sample.Sampler[topology.Addr, upstreamState]
+
 	mu    sync.Mutex
-	known model.Upstream // without the configuration
+	known model.Upstream // without the configuration and the readings
+}
+
+// upstreamState is what a server of the upstream has answered.
+type upstreamState struct {
+	readOnly       bool
+	executed       gtid.Set
+	unchangedSince time.Time
+	followsError   bool // the reading before has failed
+}
+
+func newSite(ctl *Controller) *site {
+	s := &site{Controller: ctl}
+	s.samples = sample.New(sample.Source[topology.Addr, upstreamState]{
+		Limit: siteTimeout,
+		Every: func(last sample.Sample[upstreamState]) time.Duration {
+			if ctl.adapters.Upstream.IsRefusedLogin(last.Err) {
+				return refusedLoginPause
+			}
+			return 0 // each round of [site.watch]
+		},
+		Merge: func(last, next upstreamState) upstreamState {
+			isSame := last.readOnly == next.readOnly && last.executed.Equal(next.executed)
+			if isSame && !next.followsError && !last.unchangedSince.IsZero() {
+				next.unchangedSince = last.unchangedSince
+			}
+			return next
+		},
+		Stored: func(topology.Addr, sample.Sample[upstreamState]) { s.news.Notify() },
+	})
+	return s
 }
 
 // facts adds to an input what this leader knows about the upstream.
@@ -53,6 +87,7 @@ func (s *site) facts(c *model.Input) {
 	defer s.mu.Unlock()
 	s.known.Upstream = c.Upstream.Upstream
 	c.Upstream = s.known
+	c.Upstream.Readings = s.readings()
 }
 
 func (s *site) note(change func(*model.Upstream)) {
@@ -91,9 +126,6 @@ func (s *site) decide(ctx context.Context) {
 	defer stopExamined()
 	news, stopNews := s.news.Watch()
 	defer stopNews()
-	var retryAt time.Time
-	var retry time.Duration
-	var lastStep string
 	var prepared uint64 // the last generation for which the proxies were prepared
 	for ctx.Err() == nil {
 		c, limit := s.assessed(), sitePoll
@@ -105,12 +137,10 @@ func (s *site) decide(ctx context.Context) {
 		switch next := standby.Next(c); {
 		case next != nil:
 			if s.record(ctx, c, next) {
-				retry, retryAt, lastStep = 0, time.Time{}, ""
 				continue
 			}
 		case step == nil:
-			s.note(func(u *model.Upstream) { u.StepError = "" })
-			retry, lastStep = 0, ""
+			s.runner.attempts.forget(model.OwnerSite)
 			if standby.IsChanging(c) && c.Site.State == model.SiteStandby {
 				s.executor.read(ctx, assess.Addrs(xslices.Filter(c.Servers, (*assess.Server).Fresh))...)
 				limit = switchPoll
@@ -118,14 +148,10 @@ func (s *site) decide(ctx context.Context) {
 					continue
 				}
 			}
-		case time.Now().After(retryAt):
-			isRepeated := step.String() == lastStep // it has had no effect
-			lastStep = step.String()
-			if s.runNextStep(ctx) && !isRepeated {
+		case standby.IsDue(c, *step) && s.handoverReason() == nil:
+			if s.runNextStep(ctx) {
 				continue
 			}
-			retry = min(max(2*retry, siteRetry), longestSiteRetry)
-			retryAt = time.Now().Add(retry)
 		}
 		await(ctx, examined, news, limit)
 	}
@@ -151,49 +177,44 @@ func (s *site) record(ctx context.Context, c *assess.Cluster, next *model.Site) 
 	}
 	if next.State != c.Site.State {
 		s.Log.Info("site state changed", "state", next.State, "generation", next.Generation, "why", next.Message)
-		s.note(func(u *model.Upstream) { u.StepError = "" })
+		s.runner.attempts.forget(model.OwnerSite)
 	}
 	s.news.Notify()
 	return true
 }
 
-// runNextStep plans a step again with new readings, and executes it as a repair. It returns whether
-// that has succeeded.
+// runNextStep plans a step again with new readings, executes it, and records the attempt. It
+// returns whether the step has succeeded.
 func (s *site) runNextStep(ctx context.Context) bool {
 	c, unread := s.readAll(ctx, nil)
 	step, no := standby.NextStep(c)
-	var err error
-	switch {
-	case step == nil || s.handoverReason() != nil:
+	if step == nil {
 		return false
-	case no != nil:
-		s.note(func(u *model.Upstream) { u.StepError = fmt.Sprintf("Remora does not %s, because %s", step, no) })
-		s.wake()
-		return false
-	case unread == c.PrimaryAddr:
-		err = errors.New(notRead(unread).Message)
-	default:
-		var res model.StepResult
-		res, err = s.operations.runStep(ctx, "", *step, c.PrimaryAddr)
-		s.Log.Info("site step ended", "step", step.String(), "why", step.Reason, "took", res.Took, "error", res.Error)
 	}
-	s.note(func(u *model.Upstream) {
-		u.StepError = ""
+	attempt := model.StepResult{Step: *step}
+	switch {
+	case no != nil:
+		attempt.Error = fmt.Sprintf("Remora does not %s, because %s", step, no)
+	case unread == c.PrimaryAddr:
+		attempt.Error = fmt.Sprintf("%q has failed: %s", step, notRead(unread).Message)
+	default:
+		res, err := s.operations.runStep(ctx, "", *step, c.PrimaryAddr)
+		s.Log.Info("site step ended", "step", step.String(), "why", step.Reason, "took", res.Took, "error", res.Error)
 		if err != nil {
-			u.StepError = fmt.Sprintf("%q has failed: %s", step, topology.ErrorText(err))
+			attempt.Error = fmt.Sprintf("%q has failed: %s", step, topology.ErrorText(err))
 		}
-	})
+	}
+	attempt.Started = time.Now()
+	s.runner.attempts.note(model.OwnerSite, attempt, nil)
 	s.wake()
-	return err == nil
+	return attempt.Error == ""
 }
 
-// watch reads the servers of the upstream, each in its own goroutine, and measures the lag.
+// watch samples the servers of the upstream, and measures the lag.
 func (s *site) watch(ctx context.Context) {
 	defer s.adapters.Upstream.CloseUpstreamSessions()
-	var reading sync.WaitGroup
-	defer reading.Wait()
+	defer s.samples.Wait()
 	var lag standby.Lag
-	isBusy := sync.Map{}
 	for ctx.Err() == nil {
 		c, wait := s.assessed(), sitePoll
 		behind := lag.Note(c)
@@ -204,46 +225,34 @@ func (s *site) watch(ctx context.Context) {
 		wanted := c.Upstream.Addresses
 		if c.Site.State == model.SiteActive && !c.FollowsUpstream() {
 			wanted = nil
-			s.note(func(u *model.Upstream) { u.Readings = nil })
 		}
+		s.samples.Forget(func(a topology.Addr) bool { return !slices.Contains(wanted, a) })
 		for _, a := range wanted {
-			if _, busy := isBusy.LoadOrStore(a, true); !busy {
-				reading.Go(func() { defer isBusy.Delete(a); s.read(ctx, a) })
-			}
+			s.samples.Refresh(ctx, a, "", func(ctx context.Context) (r upstreamState, err error) {
+				r.unchangedSince = time.Now()
+				r.readOnly, r.executed, err = s.adapters.Upstream.ReadUpstream(ctx, a)
+				r.followsError = s.samples.Last(a).Err != nil
+				return r, err
+			})
 		}
 		s.adapters.Upstream.CloseUpstreamSessions(wanted...)
 		async.Sleep(ctx, wait)
 	}
 }
 
-// read reads one server of the upstream. After an error, its last transactions stay known.
-func (s *site) read(ctx context.Context, a topology.Addr) {
-	bounded, cancel := context.WithTimeout(ctx, siteTimeout)
-	defer cancel()
-	r := model.UpstreamReading{Addr: a, At: time.Now(), UnchangedSince: time.Now()}
-	var err error
-	r.ReadOnly, r.Executed, err = s.adapters.Upstream.ReadUpstream(bounded, a)
-	s.note(func(u *model.Upstream) {
-		u.Readings = slices.DeleteFunc(slices.Clone(u.Readings), func(old model.UpstreamReading) bool {
-			switch {
-			case old.Addr != a:
-				return !u.Has(old.Addr)
-			case err != nil:
-				r.Executed = old.Executed
-			case old.Error == "" && old.ReadOnly == r.ReadOnly && old.Executed.Equal(r.Executed):
-				r.UnchangedSince = old.UnchangedSince
-			}
-			return true
-		})
-		if err != nil {
-			r.Error = topology.ErrorText(err)
+// readings returns the samples of the upstream. After an error, the last transactions stay known.
+func (s *site) readings() (list []model.UpstreamReading) {
+	for a, last := range s.samples.All() {
+		r := model.UpstreamReading{Addr: a, At: last.At, UnchangedSince: last.At, Executed: last.Value.executed}
+		if last.Err != nil {
+			r.Error = topology.ErrorText(last.Err)
+		} else {
+			r.ReadOnly, r.UnchangedSince = last.Value.readOnly, last.Value.unchangedSince
 		}
-		u.Readings = append(u.Readings, r)
-		slices.SortFunc(u.Readings, func(x, y model.UpstreamReading) int { return cmp.Compare(x.Addr, y.Addr) })
-	})
-	if s.news.Notify(); s.adapters.Upstream.IsRefusedLogin(err) {
-		async.Sleep(ctx, longestSiteRetry) // a server blocks accounts and hosts after many failed logins
+		list = append(list, r)
 	}
+	slices.SortFunc(list, func(x, y model.UpstreamReading) int { return cmp.Compare(x.Addr, y.Addr) })
+	return list
 }
 
 // ask fetches the report of the other site: regularly, and at once after a change at either site.

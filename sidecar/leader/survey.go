@@ -53,23 +53,26 @@ func (s *survey) inputOf(cluster string, request *model.Request, rejoining []top
 	route := cl.Route
 	route.Cluster, route.Servers = cluster, cl.Servers
 	c := model.Input{
-		Version: model.InputVersion, Snapshot: topology.Snapshot{
+		Version: model.InputVersion,
+		Snapshot: topology.Snapshot{
 			Cluster: cluster, TakenAt: now, Observers: observers, Route: route,
 			Servers:      s.servers(state, cluster, observers, now, rejoining, waited),
 			Proxies:      s.evidence.Proxies(cluster, state, s.clock().Boot),
 			Publications: s.publications(cluster), Files: s.evidence.Files(now),
 			Sidecars: s.sidecars(observers, now),
 		},
-		Operations: cl.Operations.Notable(now),
-		Records:    cl.Records, Properties: cl.Properties, NeedsProxy: spec.UsesProxy(),
-		Policy: spec.Policy.WithProperties(cl.Properties, now).Excluding(spec.Upstream), Intent: cl.Intent,
-		Site: cl.Site, Upstream: model.Upstream{Upstream: spec.Upstream},
-		Last: cl.Last(), ChainStart: model.ChainStart(cl.Recoveries), Stopped: cl.Stopped(), NextID: cl.NextID(),
-		Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued,
-		Request: request, Paused: s.evidence.Paused(state.PauseOf(cluster), now),
-		Observed: state.Observes(cluster), Promotable: cl.Promotable, EverListed: cl.EverListed,
-		HasAllowList: len(s.cfg.Current().Discovery.Allow) > 0,
-		LeaseTime:    topology.Duration(s.evidence.Leases.LeaseTime()),
+		Policy: spec.Policy.WithProperties(cl.Properties, now).Excluding(spec.Upstream), Request: request,
+		Committed: model.Committed{Operations: cl.Operations.Notable(now), Records: cl.Records,
+			Properties: cl.Properties, Intent: cl.Intent, Site: cl.Site,
+			Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued,
+			Paused: s.evidence.Paused(state.PauseOf(cluster), now), Observed: state.Observes(cluster),
+			Promotable: cl.Promotable, EverListed: cl.EverListed},
+		Installation: model.Installation{NeedsProxy: spec.UsesProxy(),
+			HasAllowList: len(s.cfg.Current().Discovery.Allow) > 0,
+			LeaseTime:    topology.Duration(s.evidence.Leases.LeaseTime())},
+		PastRecoveries: model.PastRecoveries{Last: cl.Last(), ChainStart: model.ChainStart(cl.Recoveries),
+			Stopped: cl.Stopped(), NextID: cl.NextID()},
+		Samples: model.Samples{Upstream: model.Upstream{Upstream: spec.Upstream}},
 	}
 	for _, r := range cl.Recoveries {
 		if r.NeedsReview() {

@@ -51,15 +51,15 @@ func (t *trend) noteLags(now time.Time, c *assess.Cluster) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.current(now)
-	for _, i := range c.Others() {
-		lag := c.LagOf(c.Snapshot.Server(i.Addr))
-		if lag == nil || !i.Fresh() {
+	for _, server := range c.Others() {
+		lag := c.LagOf(c.Snapshot.Server(server.Addr))
+		if lag == nil || !server.Fresh() {
 			continue
 		}
-		if n := slices.IndexFunc(s.lags, func(l replicaLag) bool { return l.addr == i.Addr }); n >= 0 {
+		if n := slices.IndexFunc(s.lags, func(l replicaLag) bool { return l.addr == server.Addr }); n >= 0 {
 			s.lags[n].seconds = max(s.lags[n].seconds, float32(lag.D().Seconds()))
 		} else {
-			s.lags = append(s.lags, replicaLag{i.Addr, float32(lag.D().Seconds())})
+			s.lags = append(s.lags, replicaLag{server.Addr, float32(lag.D().Seconds())})
 		}
 	}
 }

@@ -29,7 +29,7 @@ const (
 func (t *Tests) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := time.Now()
-		t.forget(func(a topology.Addr) bool { return t.Observer.ClusterOf(a) == "" })
+		t.forgetRemoved()
 		t.tryProxy(ctx)
 		if !t.IsLeader() {
 			t.tryServers(ctx, false)
@@ -67,7 +67,7 @@ func (t *Tests) tryServers(ctx context.Context, asked bool) {
 
 // Examine tests the passwords now. In a large fleet it returns the last results instead.
 func (t *Tests) Examine(ctx context.Context) *topology.LoginFailures {
-	t.forget(func(a topology.Addr) bool { return t.Observer.ClusterOf(a) == "" })
+	t.forgetRemoved()
 	if !t.Observer.Sharing.Load() {
 		t.tryServers(ctx, true)
 	}
@@ -90,30 +90,20 @@ func (t *Tests) tryProxy(ctx context.Context) {
 func (t *Tests) completed() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.complete = len(t.last) > 0
+	t.complete = len(t.samples.Where(func(r result) bool { return r.Server != "" })) > 0
 }
 
 // refusedBy reports whether a server refused one of the accounts.
 func (t *Tests) refusedBy(a topology.Addr) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	_, servers := t.refused[a]
-	_, replication := t.refusedReplication[a]
-	return servers || replication
+	return t.samples.Last(a).Value.isRefused()
 }
 
-// forget deletes the results of servers for which gone returns true.
-func (t *Tests) forget(gone func(topology.Addr) bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for a := range t.last {
-		if gone(a) {
+// forgetRemoved deletes the results of servers that belong to no cluster.
+func (t *Tests) forgetRemoved() {
+	for a := range t.samples.All() {
+		if t.Observer.ClusterOf(a) == "" {
 			t.denied.Delete(a)
-			t.late.Delete(a)
-			delete(t.last, a)
-			delete(t.preflightTimes, a)
-			delete(t.refused, a)
-			delete(t.refusedReplication, a)
+			t.samples.Forget(func(other topology.Addr) bool { return other == a })
 		}
 	}
 }
@@ -143,11 +133,13 @@ func (t *Tests) RefusedLong(now time.Time, isTestedByEverySidecar func(topology.
 // refusals summarizes the refused logins for which the functions return true. The caller holds
 // t.mu.
 func (t *Tests) refusals(servers, replication func(topology.Addr, refusal) bool) topology.LoginFailures {
-	sum := func(refused map[topology.Addr]refusal, counts func(topology.Addr, refusal) bool,
+	all := t.samples.Where(result.isRefused)
+	sum := func(refusalOf func(result) refusal, counts func(topology.Addr, refusal) bool,
 		why func(model.ServerTest) (string, topology.CauseKind)) (r topology.Refusals) {
-		for _, a := range slices.Sorted(maps.Keys(refused)) {
-			text, cause := why(t.last[a])
-			if !counts(a, refused[a]) || !slices.Contains(ownFailures, cause) {
+		for _, a := range slices.Sorted(maps.Keys(all)) {
+			refused := refusalOf(all[a].Value)
+			text, cause := why(all[a].Value.ServerTest)
+			if !refused.isSet() || !counts(a, refused) || !slices.Contains(ownFailures, cause) {
 				continue
 			}
 			r.Count++
@@ -158,8 +150,8 @@ func (t *Tests) refusals(servers, replication func(topology.Addr, refusal) bool)
 		return r
 	}
 	return topology.LoginFailures{
-		Servers:     sum(t.refused, servers, loginFailure),
-		Replication: sum(t.refusedReplication, replication, replicationFailure),
+		Servers:     sum(func(r result) refusal { return r.refused }, servers, loginFailure),
+		Replication: sum(func(r result) refusal { return r.refusedReplication }, replication, replicationFailure),
 		Proxy:       t.proxy,
 	}
 }

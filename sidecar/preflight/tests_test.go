@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -22,67 +24,78 @@ func TestARefusedAccountIsTriedSeldom(t *testing.T) {
 		{0, 5 * time.Second, false}, {0, 30 * time.Second, true}, {8 * time.Minute, time.Minute, false},
 		{8 * time.Minute, 2 * time.Minute, true}, {time.Hour, 14 * time.Minute, false}, {time.Hour, 15 * time.Minute, true},
 	} {
-		var found Tests
+		var login, account result
 		for _, at := range []time.Time{now, now.Add(c.refused)} {
-			found.keep(model.ServerTest{Server: fake.A, At: at, Login: "access denied"}, true, true)
-			found.keep(model.ServerTest{Server: fake.B, At: at, Replication: "access denied"}, true, true)
+			login = merge(login, full(model.ServerTest{Server: fake.A, At: at, Login: "access denied"}))
+			account = merge(account, full(model.ServerTest{Server: fake.B, At: at, Replication: "access denied"}))
 		}
-		at := now.Add(c.refused + c.after)
-		if got := !found.postponed(fake.A, at); got != c.again {
+		if got := c.after >= login.refused.pause(); got != c.again {
 			t.Errorf("refused for %v, %v later: the login is tried: %t", c.refused, c.after, got)
 		}
-		if got := found.accountDue(fake.B, at, accountEvery); got != c.again {
+		if got := account.isPreflightDue(now.Add(c.refused+c.after), accountEvery); got != c.again {
 			t.Errorf("refused for %v, %v later: the replication account is tried: %t", c.refused, c.after, got)
-		}
-		if last := found.last[fake.A]; last.Login == "" || (!c.again && last.At != at) {
-			t.Errorf("what was found does not count any more: %+v", last)
 		}
 	}
 }
 
-// A result is valid for a minute. In a large fleet the regular tests are less frequent than that.
-func TestAServerWhereSomethingWasFoundIsTestedAgain(t *testing.T) {
-	var found Tests
-	now := time.Now()
-	if found.keep(model.ServerTest{Server: fake.A, At: now}, true, true) {
-		t.Error("a first test without a result counts as a change")
+// full returns the result of a test with all parts.
+func full(test model.ServerTest) result {
+	return result{ServerTest: test, hasPreflight: test.Login == "", hasWrites: true}
+}
+
+// keep stores the result of a test.
+func (t *Tests) keep(r result) {
+	t.samples.Take(context.Background(), r.Server, "", func(context.Context) (result, error) { return r, nil })
+}
+
+func newTests() *Tests {
+	return New(Dependencies{Observer: &monitor.Monitor{}, Changed: func(string) {}})
+}
+
+func TestARefusalStaysValidUntilTheNextTest(t *testing.T) {
+	found, now := newTests(), time.Now()
+	found.keep(full(model.ServerTest{Server: fake.A, At: now, Login: "access denied"}))
+	later := topology.Snapshot{TakenAt: now.Add(time.Hour), Servers: []topology.Server{{Addr: fake.A}}}
+	if got := found.Of(&later); len(got) != 1 || got[0].At != later.TakenAt {
+		t.Errorf("got %+v", got)
 	}
-	if !found.keep(model.ServerTest{Server: fake.B, At: now, Write: "locked"}, false, true) {
-		t.Error("a first test that found something counts as no change")
+}
+
+func TestOnlyAChangedResultStartsACycle(t *testing.T) {
+	good, locked := full(model.ServerTest{Server: fake.A}), full(model.ServerTest{Server: fake.A, Write: "locked"})
+	if merge(result{}, good).isNews || merge(locked, locked).isNews {
+		t.Error("a test without news counts as a change")
 	}
-	if got := found.failed(); !slices.Equal(got, []topology.Addr{fake.B}) {
-		t.Errorf("tested again: %v", got)
-	}
-	if !found.keep(model.ServerTest{Server: fake.B, At: now}, false, true) || len(found.failed()) > 0 {
-		t.Error("a test that finds nothing any more does not end it")
+	if !merge(result{}, locked).isNews || !merge(locked, good).isNews {
+		t.Error("the beginning or the end of a problem counts as no change")
 	}
 }
 
 // The binary logs of a primary are not read, but a gap in them remains.
 func TestAGapInTheBinaryLogsIsKeptUntilTheyAreReadAgain(t *testing.T) {
-	var found Tests
+	found := newTests()
 	gap := gtid.MustParse("0-1-90")
-	found.keep(model.ServerTest{Server: fake.A, HasReadLogs: true, Purged: gap}, true, true)
-	found.keep(model.ServerTest{Server: fake.A}, true, true)
-	if got := found.last[fake.A].Purged; !got.Equal(gap) {
+	found.keep(full(model.ServerTest{Server: fake.A, HasReadLogs: true, Purged: gap}))
+	found.keep(full(model.ServerTest{Server: fake.A}))
+	if got := found.samples.Last(fake.A).Value.Purged; !got.Equal(gap) {
 		t.Errorf("after a test without the logs: %q", got)
 	}
-	found.keep(model.ServerTest{Server: fake.A, HasReadLogs: true}, true, true)
-	if got := found.last[fake.A].Purged; !got.Empty() {
+	found.keep(full(model.ServerTest{Server: fake.A, HasReadLogs: true}))
+	if got := found.samples.Last(fake.A).Value.Purged; !got.Empty() {
 		t.Errorf("after a test of complete logs: %q", got)
 	}
 }
 
 func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
-	var found Tests
+	found := newTests()
 	every := func(topology.Addr) bool { return true }
 	if found.completed(); found.LoginFailures() != nil {
 		t.Error("logins that were not tried count as tried")
 	}
 	now := time.Now()
-	found.keep(model.ServerTest{Server: fake.A, At: now, Replication: "wrong password"}, true, false)
-	found.keep(model.ServerTest{Server: fake.B, At: now, Login: "access denied"}, true, false)
-	found.keep(model.ServerTest{Server: fake.C, At: now, Login: "access denied"}, true, false)
+	found.keep(full(model.ServerTest{Server: fake.A, At: now, Replication: "wrong password"}))
+	found.keep(full(model.ServerTest{Server: fake.B, At: now, Login: "access denied"}))
+	found.keep(full(model.ServerTest{Server: fake.C, At: now, Login: "access denied"}))
 	found.completed()
 	want := topology.LoginFailures{
 		Servers: topology.Refusals{Count: 2, Cause: topology.CauseLoginRefused,
@@ -99,9 +112,9 @@ func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
 	if got := found.RefusedLong(now.Add(2*time.Minute), every); got != want {
 		t.Errorf("not counted against this node: %+v", got)
 	}
-	found.forget(func(a topology.Addr) bool { return a == fake.C })
-	found.keep(model.ServerTest{Server: fake.B, At: now}, false, false)
-	found.keep(model.ServerTest{Server: fake.A, At: now}, true, false)
+	found.samples.Forget(func(a topology.Addr) bool { return a == fake.C })
+	found.keep(full(model.ServerTest{Server: fake.B, At: now}))
+	found.keep(full(model.ServerTest{Server: fake.A, At: now}))
 	if got := found.LoginFailures(); got == nil || *got != (topology.LoginFailures{}) {
 		t.Errorf("after the repair: %+v", got)
 	}
@@ -109,20 +122,20 @@ func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
 
 // An old connection proves nothing about the password, but a probe that was denied before does.
 func TestARefusedAccountIsTestedAgainWhenAProbeLogsIn(t *testing.T) {
-	var found Tests
+	found := newTests()
 	for n, view := range []topology.View{{Reach: topology.Answered}, {Reach: topology.Denied}, {Reach: topology.Refused},
 		{Reach: topology.Answered}, {Reach: topology.Answered}} {
-		if got := found.takeRetestTrigger(fake.A, []topology.View{view}); got != (n == 3) {
+		if got := found.hasLoggedInAgain(fake.A, view.Reach); got != (n == 3) {
 			t.Errorf("view %d: got %t", n, got)
 		}
 	}
 }
 
 func TestANewLeaderKnowsTheAccountsOfADeadPrimary(t *testing.T) {
-	var found Tests
-	found.keep(model.ServerTest{Server: fake.A, Accounts: []string{"shop"}}, false, false) // as a follower
-	found.keep(model.ServerTest{Server: fake.A}, false, true)
-	if got := found.last[fake.A]; !slices.Equal(got.Accounts, []string{"shop"}) || !got.HasOldAccounts {
+	found := newTests()
+	found.keep(full(model.ServerTest{Server: fake.A, Accounts: []string{"shop"}})) // as a follower
+	found.keep(full(model.ServerTest{Server: fake.A}))
+	if got := found.samples.Last(fake.A).Value; !slices.Equal(got.Accounts, []string{"shop"}) || !got.HasOldAccounts {
 		t.Errorf("%+v", got)
 	}
 }

@@ -153,25 +153,25 @@ func (p *Publisher) shouldWait(ctx context.Context, d topology.Document) bool {
 
 // lagOf classifies the lag of a reader. The class changes less often than the lag itself. That
 // matters because every change is written to the store and can make programs reload.
-func (k *publication) lagOf(i *topology.Server, limit topology.Duration) topology.LagState {
-	if i == nil {
+func (k *publication) lagOf(s *topology.Server, limit topology.Duration) topology.LagState {
+	if s == nil {
 		return topology.LagUnknown
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	state, known := k.lag[i.Addr]
+	state, known := k.lag[s.Addr]
 	if !known {
 		state = topology.LagUnknown
 	}
-	if i.Fresh() && i.State.Source() != nil && i.State.Source().Lag != nil {
-		switch lag := *i.State.Source().Lag; {
+	if s.Fresh() && s.State.Source() != nil && s.State.Source().Lag != nil {
+		switch lag := *s.State.Source().Lag; {
 		case lag > limit:
 			state = topology.Lagging
 		case lag <= limit/2 || state != topology.Lagging:
 			state = topology.LagOK
 		}
 	}
-	k.lag[i.Addr] = state
+	k.lag[s.Addr] = state
 	return state
 }
 
@@ -323,8 +323,8 @@ func (p *Publisher) register(ctx context.Context, cluster string) {
 	}
 	c := p.inputOf(cluster)
 	var services []consul.Service
-	for _, i := range c.Snapshot.Servers {
-		services = append(services, service(cluster, &i, c.Snapshot.Route))
+	for _, s := range c.Snapshot.Servers {
+		services = append(services, service(cluster, &s, c.Snapshot.Route))
 	}
 	for _, n := range p.agentOrder() {
 		err := p.Store.Agents[n].(Registry).Register(ctx, cluster, services)
@@ -342,18 +342,18 @@ const (
 )
 
 // service describes a server for the store: `mysql-CLUSTER`, tagged with its role.
-func service(cluster string, i *topology.Server, route topology.Route) consul.Service {
-	s := consul.Service{Name: "mysql-" + cluster, Addr: i.Addr, Tags: []string{"replica"}, Health: consul.Passing,
+func service(cluster string, server *topology.Server, route topology.Route) consul.Service {
+	s := consul.Service{Name: "mysql-" + cluster, Addr: server.Addr, Tags: []string{"replica"}, Health: consul.Passing,
 		TTL: serviceTTL}
-	if i.Addr == route.Writer {
+	if server.Addr == route.Writer {
 		s.Tags = []string{"primary"}
 	}
 	switch {
-	case i.Reach == topology.Down:
+	case server.Reach == topology.Down:
 		s.Health, s.Note = consul.Critical, "a majority of the sidecars cannot reach this server"
-	case !i.Fresh():
+	case !server.Fresh():
 		s.Health, s.Note = consul.Warning, "server status is unavailable"
-	case i.Addr != route.Writer && !route.Serves(i.Addr):
+	case server.Addr != route.Writer && !route.Serves(server.Addr):
 		s.Health, s.Note = consul.Warning, "no reads are routed to this server"
 	}
 	return s

@@ -130,8 +130,10 @@ func forAgents(c ledger.Cluster) ledger.Cluster {
 	reduced := ledger.Cluster{Name: c.Name, Servers: c.Servers, Route: c.Route, Observed: c.Observed,
 		Overrides: c.Overrides}
 	if in := c.Intent; in != nil {
-		reduced.Intent = &model.Intent{ID: in.ID, Cluster: in.Cluster, Kind: in.Kind, From: in.From, Epoch: in.Epoch,
-			At: in.At, Regroup: in.Regroup}
+		reduced.Intent = &model.Intent{
+			ID: in.ID, Cluster: in.Cluster, Kind: in.Kind, From: in.From, Epoch: in.Epoch, At: in.At,
+			Course: model.Course{Regroup: in.Regroup},
+		}
 	}
 	return reduced
 }

@@ -82,6 +82,7 @@ var rules = []rule{
 	{pkg: "httpapi/access", imports: "internal/async internal/host"},
 	{pkg: "internal/async"},
 	{pkg: "internal/atomicfile"},
+	{pkg: "internal/sample"},
 	{
 		pkg: "raft/consensus",
 		imports: "internal/async raft/ledger internal/metric github.com/hashicorp/go-hclog " +
@@ -109,9 +110,14 @@ var rules = []rule{
 	{
 		pkg: "mysql",
 		imports: model + "api/diagnostics internal/async doctor mysql/login mysql/binlog " +
-			"mysql/client mysql/dialect mysql/sqltext",
-		tests: "test/endpoints test/fakeserver test/lab github.com/go-sql-driver/mysql",
+			"mysql/accounts mysql/client mysql/dialect mysql/session mysql/sqltext",
+		tests: "mysql/probe test/endpoints test/fakeserver test/lab github.com/go-sql-driver/mysql",
 	},
+	{pkg: "mysql/session", imports: "failover/model/topology internal/async mysql/client mysql/dialect mysql/login mysql/sqltext"},
+	{pkg: "mysql/accounts", imports: "failover/model/gtid failover/model/topology doctor mysql/client mysql/dialect " +
+		"mysql/session mysql/sqltext"},
+	{pkg: "mysql/probe", tests: "test/lab", imports: "failover/model/gtid failover/model/topology internal/sample " +
+		"mysql/client mysql/dialect mysql/session mysql/sqltext"},
 	{
 		pkg: "mysql/binlog",
 		imports: "failover/model/reason failover/model/gtid mysql/login mysql/sqltext github.com/go-mysql-org/go-mysql " +
@@ -159,7 +165,7 @@ var rules = []rule{
 			"failover/replication/promotion sidecar/preflight sidecar/rescue " +
 			"httpapi/access internal/async internal/atomicfile raft/consensus internal/dial " +
 			"doctor internal/hooks internal/host kv/consul raft/ledger " +
-			"kv/zookeeper internal/metric mysql httpapi/peer httpapi/server proxysql sidecar/config " +
+			"kv/zookeeper internal/metric mysql mysql/probe mysql/session httpapi/peer httpapi/server proxysql sidecar/config " +
 			"sidecar/events sidecar/reporting sidecar/leader sidecar/lease sidecar/monitor " +
 			"sidecar/proxy sidecar/publish templates web github.com/prometheus/client_golang " +
 			"github.com/prometheus/client_model",
@@ -168,7 +174,7 @@ var rules = []rule{
 	{
 		pkg: "sidecar/config",
 		imports: "api/event failover/explain/diagnosis failover/model/policy failover/model/topology httpapi/access internal/atomicfile " +
-			"internal/host kv/consul kv/zookeeper mysql proxysql sidecar/events templates " +
+			"internal/host kv/consul kv/zookeeper mysql/session proxysql sidecar/events templates " +
 			"mysql/login gopkg.in/yaml.v3",
 	},
 	{
@@ -184,7 +190,7 @@ var rules = []rule{
 	},
 	{
 		pkg:     "sidecar/preflight",
-		imports: "failover/model failover/model/topology internal/async raft/ledger sidecar/monitor",
+		imports: "failover/model failover/model/topology internal/async internal/sample raft/ledger sidecar/monitor",
 		tests:   "failover/model/gtid test/fake",
 	},
 	{
@@ -196,7 +202,7 @@ var rules = []rule{
 		pkg: "sidecar/leader",
 		imports: model + "api api/diagnostics api/event failover/replication/decision failover/explain/diagnosis failover/assess " +
 			"failover/replication/moves failover/operation failover/replication/plan failover/replication/promotion failover/replication/repair failover/routing " +
-			"failover/kind failover/standby internal/async " +
+			"failover/kind failover/standby internal/async internal/sample " +
 			"internal/atomicfile raft/consensus doctor internal/hooks internal/host " +
 			"raft/ledger raft/membership internal/metric mysql httpapi/peer sidecar/config " +
 			"sidecar/events sidecar/preflight sidecar/rescue " +
@@ -230,7 +236,8 @@ var rules = []rule{
 	},
 	{
 		pkg: "cli/setup",
-		imports: "failover/model failover/model/phrase failover/model/topology httpapi/access mysql/login mysql proxysql " +
+		imports: "failover/model failover/model/phrase failover/model/topology httpapi/access proxysql " +
+			"mysql/accounts mysql/login mysql/probe mysql/session " +
 			"sidecar/config gopkg.in/yaml.v3",
 	},
 	{

@@ -17,7 +17,10 @@ func outage() *judge.Run {
 	r := &judge.Run{Start: at(0), End: at(60), Delay: 3 * time.Second, Retry: 2 * time.Second,
 		Faults: []judge.Fault{{Name: "lock", Begin: at(20), End: at(40), Causes: judge.Kinds("lock")}},
 		Records: []model.Recovery{{Outcome: model.Aborted, EndedAt: at(40),
-			Intent: model.Intent{ID: "main-2", Kind: model.KindOutage, At: at(21), LastWritable: at(19)}}}}
+			Intent: model.Intent{
+				ID: "main-2", Kind: model.KindOutage, At: at(21),
+				Failure: model.Failure{LastWritable: at(19)},
+			}}}}
 	for second := range 60 {
 		w, s := judge.Write{Node: "n1", Sent: at(second), Done: at(second)}, judge.Sample{At: at(second)}
 		s.Writes = model.Writes{Possible: model.WritesPossible, Certainty: model.CertaintyKnown}

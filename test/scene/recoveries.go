@@ -160,7 +160,8 @@ func SlowFailover() *Builder {
 	b.Pass(6 * time.Second)
 	now, a := b.Case.Snapshot.TakenAt, b.Inst("a")
 	Source(b.Inst("b")).IO = topology.ThreadNo
-	b.Case.StepAttempts = []model.RepairAttempt{{Step: "apply the relay log on b:3306", Server: At("b"), First: Noon,
+	step := model.StepKey{Kind: model.ApplyRelayLog, Target: At("b")}
+	b.Case.Attempts = model.Attempts{{Step: step, Owner: model.OwnerRecovery, First: Noon,
 		Last: now, Count: 1, Error: "timeout", IsTimeout: true}}
 	a.Reach, a.ReadAt, a.State.ReadOnly, a.State.Boot = topology.Up, now, true, "2"
 	return b
@@ -169,7 +170,7 @@ func SlowFailover() *Builder {
 // ReopenedAt returns a failover that ended by making its old primary writable again.
 func ReopenedAt(end time.Time) *model.Recovery {
 	return &model.Recovery{Outcome: model.RolledBack, EndedAt: end,
-		Intent: model.Intent{Kind: model.KindFailover, Reopening: model.ReopeningStarted}}
+		Intent: model.Intent{Kind: model.KindFailover, Course: model.Course{Reopening: model.ReopeningStarted}}}
 }
 
 // LateSwitchover starts a switchover from a to b, executes n stages, and advances the time to the

@@ -57,7 +57,9 @@ func (b *Builder) Effect(s model.Step) {
 			}
 		}
 	case model.RelaxSyncing:
-		b.Ledger(s.Target, func(r *model.Record) { r.Relaxed = model.Relaxed{BootID: i.State.BootID(), SyncBinlog: 1} })
+		b.Ledger(s.Target, func(r *model.Record) {
+			r.Note(model.Change{Relaxes: model.Relaxed{BootID: i.State.BootID(), SyncBinlog: 1}}, Noon)
+		})
 	case model.RestoreSyncing:
 		b.Ledger(s.Target, func(r *model.Record) { r.Note(model.Change{SyncedIn: i.State.BootID()}, Noon) })
 	case model.Retarget:

@@ -50,7 +50,7 @@ const judged = "statement about "
 const twoWriters = "invariant 1:|invariant 7"
 
 var (
-	seeNoErrant = always("failover/assess/divergence_errant.go", "i == nil || i.state == nil || i == c.Primary")
+	seeNoErrant = always("failover/assess/divergence_errant.go", "s == nil || s.state == nil || s == c.Primary")
 	// trustLastReading removes the comparison with the last reading of the primary, which often
 	// prevents the same loss.
 	trustLastReading = edit{"failover/replication/promotion/acknowledged.go", "ch.final()); words",
@@ -84,15 +84,15 @@ var sabotages = []sabotage{
 		always("failover/assess/outsiders.go", "c.isHeld(a.Until)"),
 	}},
 	{"busy: promote without syncing", "invariant 4", 1, []edit{
-		never("sidecar/leader/executor.go", "opens && record.Relaxed.IsSet()"),
+		never("sidecar/leader/executor.go", "opens && record.Undo.Has(model.RelaxedSyncing)"),
 		never("failover/replication/plan/syncing.go", `isOpened || p.failureOf(step) == ""`),
 	}},
 	{"busy: trust a restarted server", "invariant 4", 1, []edit{
-		never("failover/model/change.go", "r.Relaxed.BootID != bootID"),
+		never("failover/model/change.go", "relaxed.BootID != bootID"),
 		never("failover/assess/integrity.go", "s.mayHaveLostRelaxedCommits()"),
 	}},
 	{"busy: leave the syncing relaxed", "invariant 6", 1, []edit{
-		never("failover/replication/repair/restore.go", "!isWanted && i.IsRelaxed()"),
+		never("failover/replication/repair/restore.go", "!isWanted && s.IsRelaxed()"),
 	}},
 	// The wait for a proxy that may confirm its route also outlasts a lease from the leader. The
 	// second edit limits that wait to silent proxies.
@@ -130,7 +130,7 @@ var sabotages = []sabotage{
 		skip("failover/replication/plan/failover.go", "p.by.gather(&ch)"),
 	}},
 	{"make a divergent old primary a replica", "invariant 5", 5, []edit{
-		always("failover/replication/repair/repairs.go", "i.Below(c.Primary).CanMove()"),
+		always("failover/replication/repair/repairs.go", "s.Below(c.Primary).CanMove()"),
 	}},
 	{"commit the route before the promotion", "invariant 8", 5, []edit{
 		skip("failover/replication/plan/plan.go", "p.add(slices.Concat(proxyWait, []model.Step{step}, p.followBeside(to))...)"),
@@ -143,9 +143,9 @@ var sabotages = []sabotage{
 		never("failover/replication/plan/failover.go", "!attachReplicas(p)"),
 	}},
 	{"trust a relay log across a restart", "invariant 4", 547, []edit{
-		never("failover/assess/semisync_quorum.go", "i.state != nil && i.state.BootID() != r.BootID && !c.acceptBootID(i, r)"),
-		prefix("failover/assess/semisync_quorum.go", "case SABOTAGED && i.Fresh():\nlist = &q.Known\n",
-			"case i.state != nil && i.state.BootID() != r.BootID, "),
+		never("failover/assess/semisync_quorum.go", "s.state != nil && s.state.BootID() != r.BootID && !c.acceptBootID(s, r)"),
+		prefix("failover/assess/semisync_quorum.go", "case SABOTAGED && s.Fresh():\nlist = &q.Known\n",
+			"case s.state != nil && s.state.BootID() != r.BootID, "),
 		trustLastReading,
 		skip("failover/model/topology/history.go", "lost = had.SubtractCertain(now)"),
 	}},

@@ -3213,6 +3213,43 @@ export interface components {
             /** @description Complete is true if the log of From ended at Source, and From accepted no more writes. */
             complete?: boolean;
         };
+        /** @description Attempt summarizes the recent runs of one step. */
+        Attempt: {
+            /** @description Step identifies the step. */
+            step: components["schemas"]["StepKey"];
+            /** @description Owner is the part of the leader for which it ran. */
+            owner: string;
+            /**
+             * @description Count is the number of runs. For a recovery, these are the failures since the last success. For
+             *     other owners successful runs count too: a repair that is needed again has not helped.
+             */
+            count: number;
+            /**
+             * Format: date-time
+             * @description First is when the first of these runs began.
+             */
+            first: string;
+            /**
+             * Format: date-time
+             * @description Last is when the last run ended.
+             */
+            last: string;
+            /** @description Error is the error of the last run. */
+            error?: string;
+            /** @description IsTimeout is true if the last run has only reached its time limit. */
+            is_timeout?: boolean;
+            /** @description HasSucceeded is true if any run has succeeded. */
+            has_succeeded?: boolean;
+            /**
+             * @description Solution is what an operator must do before the step can succeed. It is empty if the next run
+             *     may succeed.
+             */
+            solution?: string;
+            /** @description Until contains the transactions of the step that failed with a Solution. */
+            until?: string;
+        };
+        /** @description Attempts are what the leader remembers of the steps that it has run, the most recent last. */
+        Attempts: components["schemas"]["Attempt"][];
         /** @description Availability answers the question "Can clients write?" for one cluster or for the whole fleet. */
         Availability: {
             /** @description Possible indicates whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
@@ -3612,7 +3649,7 @@ export interface components {
             server?: string;
             /** @description Proxy is the node whose ProxySQL is changed. */
             proxy?: string;
-            settings: components["schemas"]["DoctorSetting"][] | null;
+            settings: components["schemas"]["Setting"][] | null;
             /** @description RestartsApplier is true if the SQL thread is stopped while they are set. The relay log stays. */
             restarts_applier?: boolean;
         };
@@ -3656,15 +3693,6 @@ export interface components {
             paused?: string[];
             findings: components["schemas"]["DoctorFinding"][] | null;
         };
-        /** @description Setting is a variable with its new value. */
-        DoctorSetting: {
-            /** @description Method specifies how the variable is set. */
-            method?: string;
-            /** @description Name is the name of the variable. */
-            name: string;
-            /** @description Value is the new value. */
-            value?: string;
-        };
         /** @description Downtime is a period in which a server causes no automatic failover. */
         Downtime: {
             /** @description Server is the address of the server, as host:port. */
@@ -3700,6 +3728,19 @@ export interface components {
             cancel?: boolean;
             /** @description By names the person or program that made the request. */
             by?: string;
+        };
+        /** @description EarlierState contains the values that an Undo restores. */
+        EarlierState: {
+            /** @description Channel is the name of the channel, for stopped_threads. */
+            channel?: string;
+            /** @description Running are the threads that were running, for stopped_threads. */
+            running?: components["schemas"]["Threads"];
+            /** @description Delay is the replication delay, for removed_delay. */
+            delay?: string;
+            /** @description Suspended are the settings, for suspended_settings. */
+            suspended?: components["schemas"]["Suspended"];
+            /** @description Syncing are the sync settings, for relaxed_syncing. */
+            syncing?: components["schemas"]["Relaxed"];
         };
         /** @description Effect is what a step will do in the present state of its server. */
         Effect: {
@@ -3976,101 +4017,91 @@ export interface components {
             snapshot: components["schemas"]["TopologySnapshot"];
             /** @description See the description of Policy. */
             policy: components["schemas"]["Policy"];
-            /** @description Site is the record of a cluster with an upstream. */
-            site?: components["schemas"]["Site"];
-            /** @description Upstream describes the servers outside of the cluster that it follows, or may follow. */
-            upstream?: components["schemas"]["Upstream"];
-            /** @description Intent is the open intent. */
-            intent?: components["schemas"]["Intent"];
-            /** @description Last is the last ended recovery that had started. */
-            last?: components["schemas"]["Recovery"];
-            /**
-             * Format: date-time
-             * @description ChainStart is the [ChainStart] of the history.
-             */
-            chain_start?: string;
-            /** @description Stopped is a failover after Last that a hook stopped before it started. */
-            stopped?: components["schemas"]["Recovery"];
-            /** @description NextID is the ID of the next recovery. */
-            next_id?: string;
             /** @description Request is the current request of an operator. */
             request?: components["schemas"]["Request"];
-            /** @description Preparation is the wait of a requested switchover for its target. */
-            preparation?: components["schemas"]["Preparation"];
+            /** @description Intent is the open intent. */
+            intent?: components["schemas"]["Intent"];
+            /** @description Site is the record of a cluster with an upstream. */
+            site?: components["schemas"]["Site"];
+            /** @description Records are the records of the servers in the ledger. */
+            records?: components["schemas"]["Records"];
+            /** @description Operations are the long operations that are open, or have failed or expired recently. */
+            operations?: components["schemas"]["Operations"];
             /** @description Downtime lists the servers that are in downtime. */
             downtime?: components["schemas"]["Downtime"][];
             /** @description Paused is the pause of the cluster or of the fleet; nil: none. It may have ended. */
             paused?: components["schemas"]["Paused"];
             /** @description Observed is true if another tool controls the cluster, so that Remora changes nothing. */
             observed?: boolean;
-            /** @description NeedsProxy is true if the cluster has hostgroups, so that clients need a ProxySQL. */
-            needs_proxy?: boolean;
-            /**
-             * @description RepairAttempts, ActiveFindings and ObservedWriter are what this leader has observed of repairs,
-             *     findings and the writer.
-             */
-            repair_attempts?: components["schemas"]["RepairAttempt"][];
-            /** @description ActiveFindings are the present findings, each with the time of its beginning. */
-            active_findings?: components["schemas"]["ActiveFinding"][];
-            /**
-             * @description StepAttempts are the steps of the open intent that have failed, and have not succeeded after
-             *     that.
-             */
-            step_attempts?: components["schemas"]["RepairAttempt"][];
-            /** @description DoneSteps are those that this leader has completed on servers. */
-            done_steps?: string[];
-            /** @description See the description of ObservedWriter. */
-            observed_writer?: components["schemas"]["ObservedWriter"];
             /** @description Rescued lists the transactions that were saved as SQL, the newest last. */
             rescued?: components["schemas"]["Rescued"][];
-            /** @description Operations are the long operations that are open, or have failed or expired recently. */
-            operations?: components["schemas"]["Operations"];
-            /** @description Records are the records of the servers in the ledger. */
-            records?: components["schemas"]["Records"];
-            /** @description Claims are the transactions of replicas that the leader has not found on the primary yet. */
-            claims?: components["schemas"]["Claim"][];
-            /** @description See the description of FirstSeen. */
-            first_seen?: components["schemas"]["FirstSeen"];
+            /** @description Properties are the tags and the other stored properties. Policy.Servers already includes them. */
+            properties?: components["schemas"]["PolicyProperties"][];
+            /** @description Promotable are the servers that every route lists which a proxy may still hold. */
+            promotable?: string[];
+            /** @description EverListed are the servers that any of these routes lists. */
+            ever_listed?: string[];
+            /** @description Consumers have registered as replicas, but never answered as servers. They are not in Snapshot. */
+            consumers?: string[];
+            /** @description Last is the last ended recovery that had started. */
+            last?: components["schemas"]["Recovery"];
+            /** @description Stopped is a failover after Last that a hook stopped before it started. */
+            stopped?: components["schemas"]["Recovery"];
+            /**
+             * Format: date-time
+             * @description ChainStart is the [ChainStart] of the history.
+             */
+            chain_start?: string;
+            /** @description Losses are the recoveries that may have lost transactions and that nobody has acknowledged. */
+            losses?: components["schemas"]["Recovery"][];
+            /** @description NextID is the ID of the next recovery. */
+            next_id?: string;
+            /** @description NeedsProxy is true if the cluster has hostgroups, so that clients need a ProxySQL. */
+            needs_proxy?: boolean;
+            /** @description HasAllowList is true if discovery.allow is not empty, so that Remora may contact no stranger. */
+            has_allow_list?: boolean;
+            /** @description LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet. */
+            lease_time?: string;
+            /** @description BlockingHooks are the hooks that can stop a failover. */
+            blocking_hooks?: components["schemas"]["BlockingHook"][];
+            /** @description Untrusted are the servers that get no password, because the leader's file does not list them. */
+            untrusted?: string[];
+            /** @description Pods are the pods of the nodes that run on Kubernetes, by node. */
+            pods?: {
+                [key: string]: string;
+            };
             /** @description ServerTests are the results of the leader's last tests on the servers. */
             server_tests?: components["schemas"]["ServerTest"][];
             /** @description See the description of Heartbeats. */
             heartbeats?: components["schemas"]["Heartbeats"];
-            /** @description BlockingHooks are the hooks that can stop a failover. */
-            blocking_hooks?: components["schemas"]["BlockingHook"][];
-            /** @description Consumers have registered as replicas, but never answered as servers. They are not in Snapshot. */
-            consumers?: string[];
-            /** @description HasAllowList is true if discovery.allow is not empty, so that Remora may contact no stranger. */
-            has_allow_list?: boolean;
-            /** @description Losses are the recoveries that may have lost transactions and that nobody has acknowledged. */
-            losses?: components["schemas"]["Recovery"][];
+            /** @description Upstream describes the servers outside of the cluster that it follows, or may follow. */
+            upstream?: components["schemas"]["Upstream"];
+            /** @description FailedQueries are the queries of the policy that have failed. */
+            failed_queries?: components["schemas"]["FailedQuery"][];
+            /** @description WithoutDNS are the servers for whose names the leader gets no prompt answer from a name server. */
+            without_dns?: string[];
             /**
              * @description Foreign are the servers of other clusters that replicate from this one, or from which this
              *     one replicates.
              */
             foreign?: string[];
-            /** @description Promotable are the servers that every route lists which a proxy may still hold. */
-            promotable?: string[];
-            /** @description EverListed are the servers that any of these routes lists. */
-            ever_listed?: string[];
-            /** @description WithoutDNS are the servers for whose names the leader gets no prompt answer from a name server. */
-            without_dns?: string[];
-            /** @description Pods are the pods of the nodes that run on Kubernetes, by node. */
-            pods?: {
-                [key: string]: string;
-            };
-            /** @description Untrusted are the servers that get no password, because the leader's file does not list them. */
-            untrusted?: string[];
-            /** @description Properties are the tags and the other stored properties. Policy.Servers already includes them. */
-            properties?: components["schemas"]["PolicyProperties"][];
-            /** @description FailedQueries are the queries of the policy that have failed. */
-            failed_queries?: components["schemas"]["FailedQuery"][];
-            /** @description LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet. */
-            lease_time?: string;
+            /** @description Attempts are the recent runs of steps. Those of a recovery belong to the open intent. */
+            attempts?: components["schemas"]["Attempts"];
             /**
              * @description PendingStatements are the servers on which a statement that starts replication may still be
              *     running.
              */
             pending_statements?: components["schemas"]["PendingStatement"][];
+            /** @description Preparation is the wait of a requested switchover for its target. */
+            preparation?: components["schemas"]["Preparation"];
+            /** @description ActiveFindings are the present findings, each with the time of its beginning. */
+            active_findings?: components["schemas"]["ActiveFinding"][];
+            /** @description See the description of ObservedWriter. */
+            observed_writer?: components["schemas"]["ObservedWriter"];
+            /** @description See the description of FirstSeen. */
+            first_seen?: components["schemas"]["FirstSeen"];
+            /** @description Claims are the transactions of replicas that the leader has not found on the primary yet. */
+            claims?: components["schemas"]["Claim"][];
         };
         /** @description Intent is the committed decision to change the primary of a cluster. */
         Intent: {
@@ -4088,10 +4119,6 @@ export interface components {
             to: string;
             /** @description Reason describes in a sentence why the recovery started. */
             reason: string;
-            /** @description Code is the finding that caused the recovery. */
-            code?: string;
-            /** @description Evidence are the observations on which the decision was based. */
-            evidence?: string[];
             /** @description By names who asked. */
             by?: string;
             /** @description Waived are the codes of the rules that do not apply to this recovery. */
@@ -4103,40 +4130,6 @@ export interface components {
              *     becomes its donor.
              */
             chosen?: boolean;
-            /**
-             * @description ChosenWithoutLeader is true if an operator promoted To while there was no leader. Nobody knows
-             *     for how long writes were impossible.
-             */
-            chosen_without_leader?: boolean;
-            /** @description Replicas are the replicas of From at the time of the decision. */
-            replicas?: string[];
-            /** @description Stopped are those of Replicas that were stopped or unreadable before the recovery. */
-            stopped?: string[];
-            /** @description Settings are those that a person had made. Remora restores the ones that the recovery changes. */
-            settings?: components["schemas"]["ServerSettings"][];
-            /** @description IsInStandby is true if the cluster is a standby, so that no client writes to From. */
-            is_in_standby?: boolean;
-            /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
-            outside_sources?: string[];
-            /** @description Strangers are the replicas of From that are not members of the cluster. They keep their source. */
-            strangers?: components["schemas"]["Strangers"];
-            /**
-             * @description LackingErrant are the servers that may never receive the errant transactions of To. They
-             *     count as incomplete once the route is committed.
-             */
-            lacking_errant?: string[];
-            /**
-             * @description Positions is true if the replicas use file and offset instead of GTID. Anchor is the position
-             *     at which they follow To. It is nil until that is known, which is before To becomes writable.
-             */
-            positions?: boolean;
-            /** @description See the description of Anchor. */
-            anchor?: components["schemas"]["Anchor"];
-            /**
-             * @description Regroup are replicas that a switchover first moves to To, while the proxies still send writes
-             *     to From. It is empty once that has ended. See regroup.go.
-             */
-            regroup?: string[];
             /** @description Epoch is the epoch at which the proxies block writes. The ledger sets it. */
             epoch: number;
             /**
@@ -4145,6 +4138,17 @@ export interface components {
              *     Deadline is rolled back.
              */
             at: string;
+            /**
+             * Format: date-time
+             * @description Deadline is when a switchover is rolled back.
+             */
+            deadline?: string;
+            /** @description Code is the finding that caused the recovery. */
+            code?: string;
+            /** @description Evidence are the observations on which the decision was based. */
+            evidence?: string[];
+            /** @description WasDead is true if From was dead at the start. Otherwise it is replaced although it answers. */
+            was_dead?: boolean;
             /**
              * Format: date-time
              * @description LastWritable is the last time when clients were seen to write, if they could not write at the
@@ -4161,17 +4165,44 @@ export interface components {
              *     no proxy reported an error, so clients may have written all the time.
              */
             is_unconfirmed?: boolean;
-            /** @description WasUnsynced is true if From did not sync its commits to disk before a failover. */
-            was_unsynced?: boolean;
+            /**
+             * @description ChosenWithoutLeader is true if an operator promoted To while there was no leader. Nobody knows
+             *     for how long writes were impossible.
+             */
+            chosen_without_leader?: boolean;
             /** @description FromBootID is the last known boot ID of From. */
             from_boot_id?: string;
+            /** @description WasUnsynced is true if From did not sync its commits to disk before a failover. */
+            was_unsynced?: boolean;
+            /** @description IsInStandby is true if the cluster is a standby, so that no client writes to From. */
+            is_in_standby?: boolean;
             /**
-             * Format: date-time
-             * @description Deadline is when a switchover is rolled back.
+             * @description Positions is true if the replicas use file and offset instead of GTID. Anchor is the position
+             *     at which they follow To. It is nil until that is known, which is before To becomes writable.
              */
-            deadline?: string;
-            /** @description WasDead is true if From was dead at the start. Otherwise it is replaced although it answers. */
-            was_dead?: boolean;
+            positions?: boolean;
+            /** @description Replicas are the replicas of From at the time of the decision. */
+            replicas?: string[];
+            /** @description Stopped are those of Replicas that were stopped or unreadable before the recovery. */
+            stopped?: string[];
+            /** @description Settings are those that a person had made. Remora restores the ones that the recovery changes. */
+            settings?: components["schemas"]["ServerSettings"][];
+            /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
+            outside_sources?: string[];
+            /** @description Strangers are the replicas of From that are not members of the cluster. They keep their source. */
+            strangers?: components["schemas"]["Strangers"];
+            /**
+             * @description Regroup are replicas that a switchover first moves to To, while the proxies still send writes
+             *     to From. It is empty once that has ended. See regroup.go.
+             */
+            regroup?: string[];
+            /** @description See the description of Anchor. */
+            anchor?: components["schemas"]["Anchor"];
+            /**
+             * @description LackingErrant are the servers that may never receive the errant transactions of To. They
+             *     count as incomplete once the route is committed.
+             */
+            lacking_errant?: string[];
             /** @description Reopening indicates whether a failover returns to From. It is omitted if that was never tried. */
             reopening?: string;
             /** @description CancelledBy is the operator who has cancelled the recovery. Nothing is promoted after that. */
@@ -5450,36 +5481,6 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
-        /** @description RepairAttempt counts the recent attempts of a repair, including successful ones: if a repair is needed again, it did not help. */
-        RepairAttempt: {
-            /** @description Step describes the repair. */
-            step: string;
-            /** @description Server is the address of the repaired server. */
-            server: string;
-            /** @description Count is the number of attempts. */
-            count: number;
-            /**
-             * Format: date-time
-             * @description First is the time of the first attempt.
-             */
-            first: string;
-            /**
-             * Format: date-time
-             * @description Last is the time of the last attempt.
-             */
-            last: string;
-            /** @description Error is the error of the last attempt. */
-            error?: string;
-            /** @description IsTimeout is true if the last attempt has only reached its time limit. */
-            is_timeout?: boolean;
-            /**
-             * @description Solution is what an operator must do before the step can succeed. It is empty if the next
-             *     attempt may succeed.
-             */
-            solution?: string;
-            /** @description Until contains the transactions of the step that failed with a Solution. */
-            until?: string;
-        };
         /** @description ReplicaCount describes how many replicas of a cluster replicate. */
         ReplicaCount: {
             /** @description Running is the number of replicas that replicate. */
@@ -5748,16 +5749,8 @@ export interface components {
             unconfirmed?: string;
             /** @description Source is the source that the server should have, because a recovery could not move it there. */
             source?: string;
-            /** @description StoppedBy is the recovery that may have left replication stopped. */
-            stopped_by?: string;
-            /** @description Interrupted is a stop of replication that a step has announced, and has not ended yet. */
-            interrupted?: components["schemas"]["TemporaryStop"];
-            /** @description Suspended are settings that the next change of the server's source or role turns on again. */
-            suspended?: components["schemas"]["Suspended"];
-            /** @description Relaxed is set from before Remora relaxes the syncing until all commits are on the disk again. */
-            relaxed?: components["schemas"]["Relaxed"];
-            /** @description NeedsSuperReadOnly is true if an abandoned promotion may have left super_read_only off. */
-            needs_super_read_only?: boolean;
+            /** @description Undo are the changes that Remora has made on the server for a while. */
+            undo?: components["schemas"]["UndoList"];
             /**
              * @description Held are the replication threads that a person has stopped. An applier with an UNTIL condition
              *     counts as stopped.
@@ -5765,10 +5758,6 @@ export interface components {
             held?: components["schemas"]["Threads"];
             /** @description StartedIdle is true if the server has started without replication, so nobody has stopped it. */
             started_idle?: boolean;
-            /** @description Restore are the earlier values of settings that a recovery has changed for a while. */
-            restore?: components["schemas"]["ManualSettings"];
-            /** @description SetReadOnlyBy is the rolled back recovery whose delayed statement may set the primary read-only. */
-            set_read_only_by?: string;
             /** @description Manual is what an operator's last move has left. */
             manual?: components["schemas"]["ManualState"];
             /** @description HasOldPassword is true if the server may still use an earlier replication password. */
@@ -5937,6 +5926,15 @@ export interface components {
         SessionRequest: {
             /** @description Token is an API token. */
             token: string;
+        };
+        /** @description Setting is a variable with its new value. */
+        Setting: {
+            /** @description Method specifies how the variable is set. */
+            method?: string;
+            /** @description Name is the name of the variable. */
+            name: string;
+            /** @description Value is the new value. */
+            value?: string;
         };
         /** @description ShortAvailability is a model.Answer without details. */
         ShortAvailability: {
@@ -6122,6 +6120,8 @@ export interface components {
              *     the old source, by the name that Target uses.
              */
             source?: string;
+            /** @description Reason describes in a sentence why the step is needed. */
+            reason: string;
             /**
              * @description Until is what Target must have executed for CatchUp. For SaveErrant, Discard and Inject it
              *     contains the transactions concerned, and for ReleaseCommits those that the replicas have.
@@ -6136,30 +6136,17 @@ export interface components {
             position?: components["schemas"]["TopologyCoordinates"];
             /** @description CurrentPosition is where Target must be for a Repoint without GTID. */
             current_position?: components["schemas"]["TopologyCoordinates"];
-            /** @description Wait is how long the step may take. With zero, the default of the executor applies. */
-            wait?: string;
+            /** @description SemiSync describes how to set semi-sync on Target (Promote, Repoint, SetSemiSync). */
+            semi_sync?: components["schemas"]["SemiSyncPlan"];
+            /** @description Mode is what the proxies must acknowledge for FenceProxies. */
+            mode?: string;
             /**
              * @description GracePeriod is how long open transactions may continue before SetReadOnly ends them. 0: it ends
              *     them at once.
              */
             grace_period?: string;
-            /** @description Mode is what the proxies must acknowledge for FenceProxies. */
-            mode?: string;
-            /** @description NewPassword makes Repoint set the replication account even if the source stays the same. */
-            new_password?: boolean;
-            /** @description SemiSync describes how to set semi-sync on Target (Promote, Repoint, SetSemiSync). */
-            semi_sync?: components["schemas"]["SemiSyncPlan"];
-            /**
-             * @description BlocksWrites is true if writes wait for Target, which becomes the primary or has to acknowledge
-             *     (CatchUp, ApplyRelayLog, Locate, Promote, Repoint, StartReplica). Then sessions are ended that
-             *     block its applier or the stop of replication. ApplyRelayLog and Repoint also remove its
-             *     replication delay.
-             */
-            blocks_writes?: boolean;
-            /** @description Delay is a replication delay that Repoint sets again. */
-            delay?: string;
-            /** @description Effects are what the step destroys, and the settings of a person that it changes. */
-            effects?: components["schemas"]["Effect"][];
+            /** @description Wait is how long the step may take. With zero, the default of the executor applies. */
+            wait?: string;
             /** @description Optional steps may fail: the recovery continues, and a repair does the rest later. */
             optional?: boolean;
             /**
@@ -6167,8 +6154,30 @@ export interface components {
              *     advance the plan.
              */
             only_waits?: boolean;
-            /** @description Reason describes in a sentence why the step is needed. */
-            reason: string;
+            /**
+             * @description BlocksWrites is true if writes wait for Target, which becomes the primary or has to acknowledge
+             *     (CatchUp, ApplyRelayLog, Locate, Promote, Repoint, StartReplica). Then sessions are ended that
+             *     block its applier or the stop of replication. ApplyRelayLog and Repoint also remove its
+             *     replication delay.
+             */
+            blocks_writes?: boolean;
+            /** @description NewPassword makes Repoint set the replication account even if the source stays the same. */
+            new_password?: boolean;
+            /** @description Delay is a replication delay that Repoint sets again. */
+            delay?: string;
+            /** @description Effects are what the step destroys, and the settings of a person that it changes. */
+            effects?: components["schemas"]["Effect"][];
+        };
+        /** @description StepKey identifies a step across plans. */
+        StepKey: {
+            /** @description Kind is what the step does. */
+            kind: string;
+            /** @description Target is the server that the step changes. */
+            target?: string;
+            /** @description Source is the new source of Target. */
+            source?: string;
+            /** @description Variant is the mode of the proxies, the semi-sync settings, or "reconnect". */
+            variant?: string;
         };
         /** @description StepResult is the result of a step, for the history. */
         StepResult: {
@@ -6293,18 +6302,6 @@ export interface components {
              *     when its reads had ended.
              */
             goal?: string;
-        };
-        /** @description TemporaryStop is a stop of replication that Remora has to end. */
-        TemporaryStop: {
-            /** @description Channel is the name of the channel. */
-            channel?: string;
-            /** @description Threads are those that were running. */
-            threads: components["schemas"]["Threads"];
-            /**
-             * Format: date-time
-             * @description At is when the step has announced the stop.
-             */
-            at: string;
         };
         /** @description Threads selects replication threads. */
         Threads: {
@@ -7262,6 +7259,25 @@ export interface components {
                 [key: string]: number[];
             } | null;
         };
+        /** @description Undo is a change that Remora has made on a server, or may have made, and has to undo. */
+        Undo: {
+            /** @description Kind is what has changed. */
+            kind: string;
+            /** @description Earlier is the state before the change. */
+            earlier?: components["schemas"]["EarlierState"];
+            /**
+             * @description By is the ID of the recovery that has left the change at its end. It is empty if a step has
+             *     announced the change.
+             */
+            by?: string;
+            /**
+             * Format: date-time
+             * @description At is when a step has announced the change.
+             */
+            at?: string;
+        };
+        /** @description UndoList has at most one change of each kind, sorted by kind. */
+        UndoList: components["schemas"]["Undo"][];
         /** @description UpgradeReply contains the format version before and after an upgrade. */
         UpgradeReply: {
             /** @description From is the version before the upgrade. */
@@ -7315,8 +7331,6 @@ export interface components {
             heard_at?: string;
             /** @description ReportError is the reason why the last request to the other site has failed. */
             report_error?: string;
-            /** @description StepError is the error of the last step that concerned the upstream, if that has failed. */
-            step_error?: string;
         };
         /** @description UpstreamReading is the last attempt to read a server of the upstream. */
         UpstreamReading: {
@@ -7400,6 +7414,8 @@ export type AdviceAction = components['schemas']['AdviceAction'];
 export type AdviceProgress = components['schemas']['AdviceProgress'];
 export type AgentSummary = components['schemas']['AgentSummary'];
 export type Anchor = components['schemas']['Anchor'];
+export type Attempt = components['schemas']['Attempt'];
+export type Attempts = components['schemas']['Attempts'];
 export type Availability = components['schemas']['Availability'];
 export type Blockage = components['schemas']['Blockage'];
 export type BlockingHook = components['schemas']['BlockingHook'];
@@ -7424,10 +7440,10 @@ export type DoctorFinding = components['schemas']['DoctorFinding'];
 export type DoctorFix = components['schemas']['DoctorFix'];
 export type DoctorPinnedSessions = components['schemas']['DoctorPinnedSessions'];
 export type DoctorReport = components['schemas']['DoctorReport'];
-export type DoctorSetting = components['schemas']['DoctorSetting'];
 export type Downtime = components['schemas']['Downtime'];
 export type DowntimeRequest = components['schemas']['DowntimeRequest'];
 export type DrainRequest = components['schemas']['DrainRequest'];
+export type EarlierState = components['schemas']['EarlierState'];
 export type Effect = components['schemas']['Effect'];
 export type ErrorReply = components['schemas']['ErrorReply'];
 export type Estimate = components['schemas']['Estimate'];
@@ -7519,7 +7535,6 @@ export type Relaxed = components['schemas']['Relaxed'];
 export type ReloadReply = components['schemas']['ReloadReply'];
 export type RemoraEvent = components['schemas']['RemoraEvent'];
 export type RemoveRequest = components['schemas']['RemoveRequest'];
-export type RepairAttempt = components['schemas']['RepairAttempt'];
 export type ReplicaCount = components['schemas']['ReplicaCount'];
 export type ReplicaHeartbeat = components['schemas']['ReplicaHeartbeat'];
 export type Request = components['schemas']['Request'];
@@ -7537,6 +7552,7 @@ export type ServerStatus = components['schemas']['ServerStatus'];
 export type ServerTest = components['schemas']['ServerTest'];
 export type Session = components['schemas']['Session'];
 export type SessionRequest = components['schemas']['SessionRequest'];
+export type Setting = components['schemas']['Setting'];
 export type ShortAvailability = components['schemas']['ShortAvailability'];
 export type Site = components['schemas']['Site'];
 export type SiteQuestion = components['schemas']['SiteQuestion'];
@@ -7546,6 +7562,7 @@ export type Stage = components['schemas']['Stage'];
 export type Stall = components['schemas']['Stall'];
 export type Status = components['schemas']['Status'];
 export type Step = components['schemas']['Step'];
+export type StepKey = components['schemas']['StepKey'];
 export type StepResult = components['schemas']['StepResult'];
 export type Stopped = components['schemas']['Stopped'];
 export type Strangers = components['schemas']['Strangers'];
@@ -7553,7 +7570,6 @@ export type Suspended = components['schemas']['Suspended'];
 export type Taint = components['schemas']['Taint'];
 export type Takeover = components['schemas']['Takeover'];
 export type Task = components['schemas']['Task'];
-export type TemporaryStop = components['schemas']['TemporaryStop'];
 export type Threads = components['schemas']['Threads'];
 export type TokenReply = components['schemas']['TokenReply'];
 export type TokenRequest = components['schemas']['TokenRequest'];
@@ -7589,6 +7605,8 @@ export type TopologyState = components['schemas']['TopologyState'];
 export type TopologyStored = components['schemas']['TopologyStored'];
 export type TopologyView = components['schemas']['TopologyView'];
 export type Trend = components['schemas']['Trend'];
+export type Undo = components['schemas']['Undo'];
+export type UndoList = components['schemas']['UndoList'];
 export type UpgradeReply = components['schemas']['UpgradeReply'];
 export type UpgradeRequest = components['schemas']['UpgradeRequest'];
 export type Upstream = components['schemas']['Upstream'];

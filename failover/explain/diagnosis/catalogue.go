@@ -185,9 +185,9 @@ func hits(yes bool, h func() hit) []hit {
 // each returns a hit for each server that matches.
 func each(list []*assess.Server, match func(*assess.Server) (string, bool)) []hit {
 	var found []hit
-	for _, i := range list {
-		if sentence, yes := match(i); yes {
-			found = append(found, hit{server: i.Addr, sentence: sentence})
+	for _, s := range list {
+		if sentence, yes := match(s); yes {
+			found = append(found, hit{server: s.Addr, sentence: sentence})
 		}
 	}
 	return found

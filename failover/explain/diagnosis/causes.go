@@ -135,8 +135,8 @@ func shows(kind topology.CauseKind) func(*assess.Cluster, hit) []model.Cause {
 }
 
 // seenOn is a cause that the last reading of a server shows.
-func seenOn(i *assess.Server, kind topology.CauseKind) model.Cause {
-	return model.CauseOn(i.Addr, kind, i.ReadAt)
+func seenOn(s *assess.Server, kind topology.CauseKind) model.Cause {
+	return model.CauseOn(s.Addr, kind, s.ReadAt)
 }
 
 // proxyCauses returns what is observed of a proxy that may send no writes.
@@ -172,13 +172,13 @@ func lockInTest(c *assess.Cluster) []model.Cause {
 }
 
 // restoreServer proposes what to do about a server that Remora cannot read.
-func restoreServer(c *assess.Cluster, i *assess.Server) advice.Action {
+func restoreServer(c *assess.Cluster, s *assess.Server) advice.Action {
 	switch {
-	case hasUnresolvedName(c.ProbeFailures(i)):
-		return advice.Investigate.On(i.Addr).Saying("the name of %s cannot be resolved; %s", i.Addr,
+	case hasUnresolvedName(c.ProbeFailures(s)):
+		return advice.Investigate.On(s.Addr).Saying("the name of %s cannot be resolved; %s", s.Addr,
 			assess.RemedyFor(topology.CauseNameResolution))
-	case i.Reach == topology.Down:
-		return advice.StartServer.On(i.Addr)
+	case s.Reach == topology.Down:
+		return advice.StartServer.On(s.Addr)
 	}
-	return advice.Fix.On(i.Addr).Saying("make %s readable for Remora: %s", i.Addr, c.WhyUnreadable(i.Addr))
+	return advice.Fix.On(s.Addr).Saying("make %s readable for Remora: %s", s.Addr, c.WhyUnreadable(s.Addr))
 }

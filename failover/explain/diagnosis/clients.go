@@ -20,27 +20,27 @@ var clientProblems = []Problem{
 	{
 		Code: "ProxyCannotUseServer", Priority: broken, Title: "ProxySQL cannot use SUBJECT",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
+			return each(c.Servers, func(s *assess.Server) (string, bool) {
 				var words []string
 				for _, p := range c.Snapshot.Proxies {
-					if x := failureAt(p, i.Addr, i.Addr == c.PrimaryAddr); x != nil &&
-						(i == c.Primary || c.Snapshot.Route.Serves(i.Addr)) {
+					if x := failureAt(p, s.Addr, s.Addr == c.PrimaryAddr); x != nil &&
+						(s == c.Primary || c.Snapshot.Route.Serves(s.Addr)) {
 						words = append(words, describeProxyFailure(p, x))
 					}
 				}
-				return strings.Join(words, "; "), len(words) > 0 && i.Fresh() && !c.IsChangingPrimary()
+				return strings.Join(words, "; "), len(words) > 0 && s.Fresh() && !c.IsChangingPrimary()
 			})
 		},
 	},
 	{
 		Code: "ApplicationCannotLogIn", Priority: broken, Title: "An application user cannot log in to SUBJECT",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				words := c.DescribeRefusedUsers(i.Addr)
-				if i == c.Primary {
+			return each(c.Servers, func(s *assess.Server) (string, bool) {
+				words := c.DescribeRefusedUsers(s.Addr)
+				if s == c.Primary {
 					words = usersLeftBehind(c)
 				}
-				return words.String(), words != nil && c.PrimaryAddr != "" && !c.IsBeingPromoted(i.Addr)
+				return words.String(), words != nil && c.PrimaryAddr != "" && !c.IsBeingPromoted(s.Addr)
 			})
 		},
 	},
@@ -153,7 +153,7 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 // GetsReads reports whether a proxy sends reads to a server, and can use it.
 func GetsReads(c *assess.Cluster, a topology.Addr) bool {
 	// A server that is shutting down refuses new connections, but still answers on the existing ones.
-	if i := c.Server(a); i != nil && i.Reach == topology.Down && c.IsDead(a) {
+	if s := c.Server(a); s != nil && s.Reach == topology.Down && c.IsDead(a) {
 		return false
 	}
 	isRouted := c.Snapshot.Route.Serves(a)

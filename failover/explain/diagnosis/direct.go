@@ -19,9 +19,9 @@ import (
 
 // WritableServers returns the servers that accept writes.
 func WritableServers(c *assess.Cluster) (list []topology.Addr) {
-	for _, i := range c.Servers {
-		if i.IsOpen() {
-			list = append(list, i.Addr)
+	for _, s := range c.Servers {
+		if s.IsOpen() {
+			list = append(list, s.Addr)
 		}
 	}
 	return list
@@ -41,7 +41,7 @@ func LocalWrites(c *assess.Cluster) (w model.Writes) {
 		return model.Writes{Possible: model.WritesUnknown}
 	case !c.Primary.Fresh():
 		return unknown("", fmt.Sprintf("Primary %s cannot be read.", c.PrimaryAddr)).Because(c.ProbeFailures(c.Primary)...)
-	case !c.Primary.TakesChanges(): // a leader elsewhere may have replaced it
+	case !c.Primary.IsWritableOrTop(): // a leader elsewhere may have replaced it
 		return unknown("", fmt.Sprintf("The last known primary %s accepts no writes.", c.PrimaryAddr))
 	}
 	w = writesOnServer(c)
@@ -113,14 +113,14 @@ func DirectRoute(c *assess.Cluster, primary topology.Addr) topology.Route {
 // operator should know. Without a leader, only what this host can read is checked.
 func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal *reason.Reason, warnings []string) {
 	s := &c.Snapshot
-	i, writable := c.Server(primary), WritableServers(c)
+	server, writable := c.Server(primary), WritableServers(c)
 	switch {
-	case i == nil:
+	case server == nil:
 		return reason.Newf("%s is not a server of cluster %s (servers: %s)", primary, s.Cluster,
 			topology.JoinAddrs(assess.Addrs(c.Servers))), nil
-	case !i.Fresh():
+	case !server.Fresh():
 		return reason.Newf("%s cannot be queried from this host", primary), nil
-	case !i.IsOpen():
+	case !server.IsOpen():
 		return reason.Newf("%s is read-only; to promote a replica manually, see docs/on-call/emergency.md", primary), nil
 	case len(writable) > 1:
 		return reason.Newf("more than one server is writable (%s); first run `SET GLOBAL read_only=1` on all of "+
@@ -134,7 +134,7 @@ func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal *reason.Rea
 		warnings = append(warnings, fmt.Sprintf("The last primary known to this node is %s.", last))
 	}
 	for _, other := range c.Servers {
-		if words := describeRisk(c, other, i); words != nil {
+		if words := describeRisk(c, other, server); words != nil {
 			warnings = append(warnings, words.String())
 		}
 	}

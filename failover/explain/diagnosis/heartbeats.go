@@ -38,13 +38,13 @@ func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 	if plan.Watched != nil && !c.Observed {
 		plan.Primary, plan.Replicated = c.PrimaryAddr, mayReplicateHeartbeats(c)
 	}
-	for _, i := range c.Under(c.PrimaryAddr) {
-		if !i.Fresh() || c.Intent != nil {
+	for _, s := range c.Under(c.PrimaryAddr) {
+		if !s.Fresh() || c.Intent != nil {
 			continue
 		}
-		getsHeartbeats := plan.Replicated && !isBehindFilter(c, i)
+		getsHeartbeats := plan.Replicated && !isBehindFilter(c, s)
 		if getsHeartbeats || c.Policy.Heartbeat.LagQuery != "" {
-			plan.Replicas = append(plan.Replicas, i)
+			plan.Replicas = append(plan.Replicas, s)
 		}
 	}
 	return plan
@@ -54,22 +54,22 @@ func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 // waited for a while. These are at most three servers, with the new primary of a recovery first.
 func mayBeBlocked(c *assess.Cluster) (list []*assess.Server) {
 	isSlow := c.Intent != nil && c.Snapshot.TakenAt.Sub(c.RecoveryStart()) > time.Second
-	for _, i := range c.Servers {
-		lag, _ := i.Lag()
-		if !i.Fresh() {
+	for _, s := range c.Servers {
+		lag, _ := s.Lag()
+		if !s.Fresh() {
 			continue
 		}
 		switch {
-		case i == c.Primary:
-			if c.Heartbeats.LockedWrites > 0 || c.Heartbeats.Stall != nil || c.RefusesWrites(i) != nil {
-				list = append(list, i)
+		case s == c.Primary:
+			if c.Heartbeats.LockedWrites > 0 || c.Heartbeats.Stall != nil || c.RefusesWrites(s) != nil {
+				list = append(list, s)
 			}
-		case i.Channel() == nil || i.Channel().SQL != topology.ThreadYes || i.IsDelayed():
+		case s.Channel() == nil || s.Channel().SQL != topology.ThreadYes || s.IsDelayed():
 			continue
-		case isSlow && i.Addr == c.Intent.To && i.Unapplied() > 0:
-			list = slices.Insert(list, 0, i)
-		case isSlow && i.Unapplied() > 0, max(lag, c.MeasuredLag(i.Addr), i.ApplyTime().Longest) > lagLimit(c):
-			list = append(list, i)
+		case isSlow && s.Addr == c.Intent.To && s.Unapplied() > 0:
+			list = slices.Insert(list, 0, s)
+		case isSlow && s.Unapplied() > 0, max(lag, c.MeasuredLag(s.Addr), s.ApplyTime().Longest) > lagLimit(c):
+			list = append(list, s)
 		}
 	}
 	return list[:min(len(list), 3)]
@@ -91,16 +91,16 @@ func mayReplicateHeartbeats(c *assess.Cluster) bool {
 
 // isBehindFilter reports whether a filter between the primary and a replica may drop the
 // heartbeats.
-func isBehindFilter(c *assess.Cluster, i *assess.Server) bool {
+func isBehindFilter(c *assess.Cluster, s *assess.Server) bool {
 	for range c.Servers { // a ring has no end
-		source := c.Server(c.SourceOf(i.Addr))
+		source := c.Server(c.SourceOf(s.Addr))
 		switch {
-		case source == nil || !source.WasRead() || i.Channel().Filters != "" || source.BinlogFilters != "":
+		case source == nil || !source.WasRead() || s.Channel().Filters != "" || source.BinlogFilters != "":
 			return true
 		case source == c.Primary || !source.IsReplica():
 			return false
 		}
-		i = source
+		s = source
 	}
 	return false
 }

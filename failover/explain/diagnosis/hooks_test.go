@@ -22,8 +22,9 @@ func failedOver() diagnosis.HookContext {
 	rec := model.Recovery{
 		Intent: model.Intent{
 			ID: "main-12", Cluster: "main", Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
-			Reason: "a:3306 is dead; nobody's there",
-			Code:   "DeadMaster", Replicas: []topology.Addr{scene.At("b"), scene.At("c"), scene.At("d")}, Epoch: 13,
+			Reason: "a:3306 is dead; nobody's there", Epoch: 13,
+			Failure: model.Failure{Code: "DeadMaster"},
+			Origin:  model.Origin{Replicas: []topology.Addr{scene.At("b"), scene.At("c"), scene.At("d")}},
 		},
 		Outcome: model.Succeeded, To: scene.At("b"),
 	}

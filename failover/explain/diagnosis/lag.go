@@ -16,7 +16,7 @@ import (
 // slowFailover finds that the lag of the best candidate exceeds max_failover_time.
 func slowFailover(c *assess.Cluster) []hit {
 	hasWriter := c.Intent == nil && c.Primary.Fresh() && c.Site.State.MayWrite()
-	isBehind := func(i *assess.Server) bool { return i.ApplyTime().BehindFor > 0 }
+	isBehind := func(s *assess.Server) bool { return s.ApplyTime().BehindFor > 0 }
 	if !hasWriter || !slices.ContainsFunc(c.Others(), isBehind) {
 		return nil
 	}
@@ -35,39 +35,39 @@ func slowFailover(c *assess.Cluster) []hit {
 
 // unrestoredSyncing finds the servers on which Remora cannot undo its own change.
 func unrestoredSyncing(c *assess.Cluster) []hit {
-	return each(c.Servers, func(i *assess.Server) (string, bool) {
-		if !i.IsRelaxed() {
+	return each(c.Servers, func(s *assess.Server) (string, bool) {
+		if !s.IsRelaxed() {
 			return "", false
 		}
-		t := c.LastTry(model.Step{Kind: model.RestoreSyncing, Target: i.Addr})
+		t := c.LastTry(model.Step{Kind: model.RestoreSyncing, Target: s.Addr})
 		if !t.Failed() {
 			return "", false
 		}
-		return fmt.Sprintf("Remora has relaxed the syncing on %s so that it catches up, and cannot restore it: %s", i.Addr,
+		return fmt.Sprintf("Remora has relaxed the syncing on %s so that it catches up, and cannot restore it: %s", s.Addr,
 			t.Error), true
 	})
 }
 
 // whyLagging returns sentences about what slows the applier of a replica; nil if nothing is known.
-func whyLagging(c *assess.Cluster, i *assess.Server) *reason.Reason {
+func whyLagging(c *assess.Cluster, s *assess.Server) *reason.Reason {
 	var sentences []string
-	if t := i.ApplyTime(); t.IsMeasured && t.ApplyRate >= 1 {
+	if t := s.ApplyTime(); t.IsMeasured && t.ApplyRate >= 1 {
 		sentences = append(sentences, fmt.Sprintf("It applies %.0f transactions a second, and receives %.0f.", t.ApplyRate,
 			t.ReceiveRate))
 	}
-	if n := tooFewAppliers(c, i); n > 0 {
+	if n := tooFewAppliers(c, s); n > 0 {
 		sentences = append(sentences, fmt.Sprintf("It has only %s.", phrase.Count(n, "applier thread")))
 	}
-	if why := c.BlockageOf(i.Addr).DescribeApplier(); why != nil {
+	if why := c.BlockageOf(s.Addr).DescribeApplier(); why != nil {
 		sentences = append(sentences, why.String())
 	}
 	return reason.If(len(sentences) > 0, "%s", strings.Join(sentences, " "))
 }
 
 // tooFewAppliers returns the number of applier threads if more of them could help; otherwise 0.
-func tooFewAppliers(c *assess.Cluster, i *assess.Server) int {
-	t, b := c.LastTest(i.Addr), c.BlockageOf(i.Addr)
-	hasOtherCause := !i.ApplyTime().IsMeasured || (b != nil && (b.IsLocked || b.LacksPrimaryKey))
+func tooFewAppliers(c *assess.Cluster, s *assess.Server) int {
+	t, b := c.LastTest(s.Addr), c.BlockageOf(s.Addr)
+	hasOtherCause := !s.ApplyTime().IsMeasured || (b != nil && (b.IsLocked || b.LacksPrimaryKey))
 	if t == nil || hasOtherCause || t.Preflight.Appliers >= model.AdvisedAppliers {
 		return 0
 	}
@@ -76,28 +76,28 @@ func tooFewAppliers(c *assess.Cluster, i *assess.Server) int {
 
 // reduceLag proposes what to do about the known reason for the lag of a replica.
 func reduceLag(c *assess.Cluster, h hit) []advice.Action {
-	switch i, b := c.Server(h.server), c.BlockageOf(h.server); {
+	switch s, b := c.Server(h.server), c.BlockageOf(h.server); {
 	case len(lockActions(b)) > 0:
 		return lockActions(b)
 	case b != nil && b.IsLocked:
-		return []advice.Action{advice.FindLockHolder.On(i.Addr)}
+		return []advice.Action{advice.FindLockHolder.On(s.Addr)}
 	case b != nil && b.LacksPrimaryKey:
-		return []advice.Action{advice.AddPrimaryKey.On(i.Addr).Saying("Add a primary key to table %s", b.Table)}
-	case i.SilentFor() != nil:
-		return []advice.Action{repairConnection(i, i.Channel())}
-	case tooFewAppliers(c, i) > 0:
-		return []advice.Action{advice.AddAppliers.On(i.Addr)}
+		return []advice.Action{advice.AddPrimaryKey.On(s.Addr).Saying("Add a primary key to table %s", b.Table)}
+	case s.SilentFor() != nil:
+		return []advice.Action{repairConnection(s, s.Channel())}
+	case tooFewAppliers(c, s) > 0:
+		return []advice.Action{advice.AddAppliers.On(s.Addr)}
 	}
 	return nil
 }
 
 // RemedyForLag describes in a clause how a replica that makes progress can become faster.
-func RemedyForLag(c *assess.Cluster, i *assess.Server) string {
+func RemedyForLag(c *assess.Cluster, s *assess.Server) string {
 	const otherwise = "try again when clients write less"
-	if b := c.BlockageOf(i.Addr); b != nil && b.LacksPrimaryKey {
+	if b := c.BlockageOf(s.Addr); b != nil && b.LacksPrimaryKey {
 		return fmt.Sprintf("add a primary key to table %s, or %s", b.Table, otherwise)
 	}
-	if tooFewAppliers(c, i) > 0 {
+	if tooFewAppliers(c, s) > 0 {
 		return fmt.Sprintf("give it more applier threads with `remora doctor %s --fix`, or %s", c.Snapshot.Cluster, otherwise)
 	}
 	return otherwise

@@ -55,6 +55,6 @@ func DisconnectedConsumers(c *assess.Cluster) []topology.Addr {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(c.Consumers), func(a topology.Addr) bool {
-		return slices.ContainsFunc(c.Servers, func(i *assess.Server) bool { return i.Lists(a) })
+		return slices.ContainsFunc(c.Servers, func(s *assess.Server) bool { return s.Lists(a) })
 	})
 }

@@ -45,8 +45,8 @@ func HookContextOf(c *assess.Cluster, p policy.HookPoint, r *model.Recovery, nod
 		return o
 	}
 	o.Alias = c.Policy.Server(to).Alias
-	if i := c.Server(to); i.WasRead() {
-		o.Position = i.Executed.Set().String()
+	if s := c.Server(to); s.WasRead() {
+		o.Position = s.Executed.Set().String()
 	}
 	if r.Outcome.HasPromoted() {
 		for _, a := range r.Intent.Replicas {
@@ -62,8 +62,10 @@ func HookContextOf(c *assess.Cluster, p policy.HookPoint, r *model.Recovery, nod
 // started.
 func RecoveryForFinding(c *assess.Cluster, x model.Finding) model.Recovery {
 	return model.Recovery{Intent: model.Intent{
-		ID: NewID(c), Cluster: c.Snapshot.Cluster, Kind: x.Recovery, From: x.Server, Reason: x.Message, Code: x.Code,
-		Evidence: x.Evidence, Replicas: ReplicaAddrs(c, x.Server), At: c.Snapshot.TakenAt,
+		ID: NewID(c), Cluster: c.Snapshot.Cluster, Kind: x.Recovery, From: x.Server, Reason: x.Message,
+		At:      c.Snapshot.TakenAt,
+		Failure: model.Failure{Code: x.Code, Evidence: x.Evidence},
+		Origin:  model.Origin{Replicas: ReplicaAddrs(c, x.Server)},
 	}}
 }
 

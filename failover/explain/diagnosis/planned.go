@@ -54,9 +54,9 @@ func markPlanned(c *assess.Cluster, list []model.Finding) {
 
 // lacksOnlyPlanned reports whether a server is out of service, and all others work.
 func lacksOnlyPlanned(c *assess.Cluster) bool {
-	inService := xslices.Filter(c.Others(), func(i *assess.Server) bool { return !isOutOfService(c, i.Addr) })
-	return len(inService) < len(c.Others()) && !slices.ContainsFunc(inService, func(i *assess.Server) bool {
-		return !i.Fresh() || (i.IsReplica() && !i.Replicates())
+	inService := xslices.Filter(c.Others(), func(s *assess.Server) bool { return !isOutOfService(c, s.Addr) })
+	return len(inService) < len(c.Others()) && !slices.ContainsFunc(inService, func(s *assess.Server) bool {
+		return !s.Fresh() || (s.IsReplica() && !s.Replicates())
 	})
 }
 
@@ -76,17 +76,17 @@ func unplannedObstacles(c *assess.Cluster, r model.Readiness) []model.Refusal {
 
 // awaitWork returns the action that ends the planned work, or waits for it.
 func awaitWork(c *assess.Cluster) advice.Action {
-	for _, i := range c.Others() {
-		d := c.Downtime(i.Addr)
-		if d == nil || c.OperationOn(i.Addr) != nil {
+	for _, s := range c.Others() {
+		d := c.Downtime(s.Addr)
+		if d == nil || c.OperationOn(s.Addr) != nil {
 			continue
 		}
 		if d.IsDrain() {
-			return advice.Wait.On(i.Addr).Saying("when the work on %s is done, run `remora server undrain %s %s`", i.Addr,
-				c.Snapshot.Cluster, i.Addr.ShellWord())
+			return advice.Wait.On(s.Addr).Saying("when the work on %s is done, run `remora server undrain %s %s`", s.Addr,
+				c.Snapshot.Cluster, s.Addr.ShellWord())
 		}
-		return advice.Wait.On(i.Addr).Saying("when the work on %s is done, run `remora server undrain --downtime-only %s %s`", i.Addr,
-			c.Snapshot.Cluster, i.Addr.ShellWord())
+		return advice.Wait.On(s.Addr).Saying("when the work on %s is done, run `remora server undrain --downtime-only %s %s`", s.Addr,
+			c.Snapshot.Cluster, s.Addr.ShellWord())
 	}
 	return advice.Wait.Now().Saying("Remora returns the server to service by itself")
 }
@@ -99,15 +99,15 @@ func describeWork(c *assess.Cluster) string {
 			list = append(list, op.String()+" is running")
 		}
 	}
-	for _, i := range c.Servers {
-		d := c.Downtime(i.Addr)
-		if d == nil || c.OperationOn(i.Addr) != nil {
+	for _, s := range c.Servers {
+		d := c.Downtime(s.Addr)
+		if d == nil || c.OperationOn(s.Addr) != nil {
 			continue
 		}
 		if d.IsDrain() {
-			list = append(list, fmt.Sprintf("%s is drained", i.Addr))
+			list = append(list, fmt.Sprintf("%s is drained", s.Addr))
 		} else {
-			list = append(list, fmt.Sprintf("%s is in downtime", i.Addr))
+			list = append(list, fmt.Sprintf("%s is in downtime", s.Addr))
 		}
 	}
 	if n := len(xslices.Filter(c.Snapshot.Proxies, topology.Proxy.IsStartingAgent)); n > 0 && !c.Observed {

@@ -15,13 +15,13 @@ var intermediateProblems = []Problem{
 		Variants: []model.Code{"DeadIntermediateMasterWithSingleReplica",
 			"DeadIntermediateMasterWithSingleReplicaFailingToConnect", "DeadIntermediateMasterAndSomeReplicas", "DeadIntermediateMasterAndReplicas"},
 		Title: "SUBJECT {is|are} down, so {its|their} replicas cannot replicate",
-		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
-			h := hitf(i.Addr, "intermediate primary %s is dead, leaving %s without a source (reachable replicas: %d)%s",
-				i.Addr, phrase.Count(t.all, "replica"), t.valid, downtimeNote(c, i.Addr))
+		match: intermediates(func(c *assess.Cluster, s *assess.Server, t tally) (hit, bool) {
+			h := hitf(s.Addr, "intermediate primary %s is dead, leaving %s without a source (reachable replicas: %d)%s",
+				s.Addr, phrase.Count(t.all, "replica"), t.valid, downtimeNote(c, s.Addr))
 			return withEvidence(c, h, variant{"DeadIntermediateMasterAndReplicas", t.valid == 0},
 				variant{"DeadIntermediateMasterAndSomeReplicas", t.valid < t.all},
 				variant{"DeadIntermediateMasterWithSingleReplicaFailingToConnect", t.all == 1 && t.connecting == 1},
-				variant{"DeadIntermediateMasterWithSingleReplica", t.all == 1}), c.IsDead(i.Addr)
+				variant{"DeadIntermediateMasterWithSingleReplica", t.all == 1}), c.IsDead(s.Addr)
 		}),
 	},
 	{
@@ -29,22 +29,22 @@ var intermediateProblems = []Problem{
 		Variants: []model.Code{"UnreachableIntermediateMasterWithLaggingReplicas"},
 		Title:    "Sidecars cannot reach SUBJECT",
 		causes:   byProbes,
-		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
-			h := hitf(i.Addr, "the sidecars cannot reach intermediate primary %s, but %s events from it", i.Addr,
-				ReceiversWords(c.Receivers(i.Addr)))
+		match: intermediates(func(c *assess.Cluster, s *assess.Server, t tally) (hit, bool) {
+			h := hitf(s.Addr, "the sidecars cannot reach intermediate primary %s, but %s events from it", s.Addr,
+				ReceiversWords(c.Receivers(s.Addr)))
 			return withEvidence(c, h, variant{"UnreachableIntermediateMasterWithLaggingReplicas", t.allLag()}),
-				i.Reach == topology.Down && t.receiving > 0
+				s.Reach == topology.Down && t.receiving > 0
 		}),
 	},
 	{
 		Code: "AllIntermediateMasterReplicasNotReplicating", Priority: broken,
 		Variants: []model.Code{"AllIntermediateMasterReplicasFailingToConnectOrDead"},
 		Title:    "No replica of SUBJECT is replicating",
-		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
-			h := hitf(i.Addr, "intermediate primary %s is up, but no reachable replica is replicating from it (%d of %s "+
-				"reachable)%s", i.Addr, t.valid, phrase.Count(t.all, "replica"), downtimeNote(c, i.Addr))
+		match: intermediates(func(c *assess.Cluster, s *assess.Server, t tally) (hit, bool) {
+			h := hitf(s.Addr, "intermediate primary %s is up, but no reachable replica is replicating from it (%d of %s "+
+				"reachable)%s", s.Addr, t.valid, phrase.Count(t.all, "replica"), downtimeNote(c, s.Addr))
 			return withEvidence(c, h, variant{"AllIntermediateMasterReplicasFailingToConnectOrDead", t.connecting == t.valid}),
-				i.Fresh() && t.valid > 0 && t.running == 0
+				s.Fresh() && t.valid > 0 && t.running == 0
 		}),
 	},
 }
@@ -52,11 +52,11 @@ var intermediateProblems = []Problem{
 // intermediates matches each replica that has replicas other than the primary.
 func intermediates(match func(*assess.Cluster, *assess.Server, tally) (hit, bool)) func(*assess.Cluster) []hit {
 	return func(c *assess.Cluster) (found []hit) {
-		for _, i := range c.Servers {
-			if i == c.Primary || !i.IsReplica() || len(c.Under(i.Addr)) == 0 || i == c.RingPartner() {
+		for _, s := range c.Servers {
+			if s == c.Primary || !s.IsReplica() || len(c.Under(s.Addr)) == 0 || s == c.RingPartner() {
 				continue
 			}
-			if h, ok := match(c, i, tallyOf(c, i.Addr)); ok {
+			if h, ok := match(c, s, tallyOf(c, s.Addr)); ok {
 				found = append(found, h)
 			}
 		}

@@ -13,10 +13,10 @@ import (
 )
 
 func primaryLostTransactions(c *assess.Cluster) []hit {
-	i, lost := c.LostByPrimary()
-	return hits(i != nil, func() hit {
+	s, lost := c.LostByPrimary()
+	return hits(s != nil, func() hit {
 		return hitf(c.PrimaryAddr, "primary %s restarted and lost %s that %s still has: %s", c.PrimaryAddr,
-			phrase.Count(lost.Count(), "transaction"), i.Addr, assess.ClipSet(lost))
+			phrase.Count(lost.Count(), "transaction"), s.Addr, assess.ClipSet(lost))
 	})
 }
 
@@ -92,9 +92,9 @@ var primaryProblems = []Problem{
 		Code: "GroupMember", Priority: serious,
 		Title: "SUBJECT {belongs|belong} to a group, which Remora does not manage",
 		match: func(c *assess.Cluster) (found []hit) {
-			for _, i := range c.Servers {
-				if no := i.RefuseGroupMember(); no != nil {
-					found = append(found, hitAt(i.Addr, no.Message, no.Remedy))
+			for _, s := range c.Servers {
+				if no := s.RefuseGroupMember(); no != nil {
+					found = append(found, hitAt(s.Addr, no.Message, no.Remedy))
 				}
 			}
 			return found

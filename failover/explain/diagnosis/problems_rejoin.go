@@ -33,14 +33,14 @@ var rejoinProblems = []Problem{
 			if c.Intent != nil || c.Policy.Rejoin == policy.RejoinManual || !c.Primary.Fresh() {
 				return nil
 			}
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				needsRejoin := i.Fresh() && !i.TakesChanges() && !c.ReplicatesFrom(i.Addr, c.PrimaryAddr)
-				if !needsRejoin || !i.Below(c.Primary).IsCovered() {
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				needsRejoin := s.Fresh() && !s.IsWritableOrTop() && !c.ReplicatesFrom(s.Addr, c.PrimaryAddr)
+				if !needsRejoin || !s.Below(c.Primary).IsCovered() {
 					return "", false
 				}
-				nodes := c.ProxiesStillWritingTo(i)
+				nodes := c.ProxiesStillWritingTo(s)
 				return fmt.Sprintf("%s is not a replica of primary %s yet: %s; %s",
-						i.Addr, c.PrimaryAddr, assess.ServedWords(nodes), assess.FenceProxiesAdvice(nodes)),
+						s.Addr, c.PrimaryAddr, assess.ServedWords(nodes), assess.FenceProxiesAdvice(nodes)),
 					len(nodes) > 0
 			})
 		},
@@ -52,10 +52,10 @@ var rejoinProblems = []Problem{
 			if c.Intent != nil || c.Policy.Rejoin != policy.RejoinManual || !c.Primary.Fresh() {
 				return nil
 			}
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				isDetached := i.Fresh() && !i.IsReplica() && !i.TakesChanges() && c.ExtraOf(i).Empty()
-				isInUse := i.Record.Manual.IsHold() || i.Record.Cloning != nil || c.ActiveRejoin(i.Addr) != nil
-				return fmt.Sprintf("%s has no replication source, and the policy has `rejoin: manual`", i.Addr),
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				isDetached := s.Fresh() && !s.IsReplica() && !s.IsWritableOrTop() && c.ExtraOf(s).Empty()
+				isInUse := s.Record.Manual.IsHold() || s.Record.Cloning != nil || c.ActiveRejoin(s.Addr) != nil
+				return fmt.Sprintf("%s has no replication source, and the policy has `rejoin: manual`", s.Addr),
 					isDetached && !isInUse
 			})
 		},
@@ -64,20 +64,20 @@ var rejoinProblems = []Problem{
 		Code: "RejoinFailed", Priority: broken, Title: "SUBJECT {has|have} not rejoined",
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
-			for _, i := range c.Servers {
+			for _, s := range c.Servers {
 				op, hasFailed := xslices.Find(c.Operations, func(op model.Operation) bool {
-					return op.IsRejoin() && op.Server == i.Addr && op.State == model.OperationFailed
+					return op.IsRejoin() && op.Server == s.Addr && op.State == model.OperationFailed
 				})
-				if c.ActiveRejoin(i.Addr) != nil || (hasFailed && op.Kind == model.AddServer) { // see OperationStopped
+				if c.ActiveRejoin(s.Addr) != nil || (hasFailed && op.Kind == model.AddServer) { // see OperationStopped
 					continue
 				}
 				switch {
-				case i.Record.Cloning != nil:
-					found = append(found, hitf(i.Addr, "%s. Run `remora server rejoin` with --clone to clone again, or "+
+				case s.Record.Cloning != nil:
+					found = append(found, hitf(s.Addr, "%s. Run `remora server rejoin` with --clone to clone again, or "+
 						"with --restored if you have restored the data yourself%s",
-						i.Integrity.Message, phrase.When(hasFailed, ". In operation %s, %s", op.ID, op.Message)))
-				case hasFailed && !(i.Fresh() && c.ReplicatesFrom(i.Addr, c.PrimaryAddr)):
-					found = append(found, hitf(i.Addr, "%s failed %s: %s", &op, c.Ago(op.ChangedAt), op.Message))
+						s.Integrity.Message, phrase.When(hasFailed, ". In operation %s, %s", op.ID, op.Message)))
+				case hasFailed && !(s.Fresh() && c.ReplicatesFrom(s.Addr, c.PrimaryAddr)):
+					found = append(found, hitf(s.Addr, "%s failed %s: %s", &op, c.Ago(op.ChangedAt), op.Message))
 				}
 			}
 			return found
@@ -102,8 +102,8 @@ var rejoinProblems = []Problem{
 // startNote asks an operator to start a server after a clone. MySQL shuts down after CLONE if no
 // process manager can restart it.
 func startNote(c *assess.Cluster, a topology.Addr) string {
-	i := c.Server(a)
-	if i == nil || i.Reach != topology.Down || c.Record(a).Cloning == nil || c.Policy.Clone.Command != "" {
+	s := c.Server(a)
+	if s == nil || s.Reach != topology.Down || c.Record(a).Cloning == nil || c.Policy.Clone.Command != "" {
 		return ""
 	}
 	return "; mysqld shut down after the clone. If systemd does not restart mysqld, start it manually"

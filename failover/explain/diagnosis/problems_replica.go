@@ -23,8 +23,8 @@ var replicaProblems = []Problem{
 		Code: "ReplicaIncomplete", Priority: broken, Title: "SUBJECT may be missing rows",
 		Actions: []advice.Kind{advice.Clone, advice.ForceClone},
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				words := i.Integrity.Why(assess.Incomplete, assess.Forgotten) // the other reasons have their own findings
+			return each(c.Servers, func(s *assess.Server) (string, bool) {
+				words := s.Integrity.Why(assess.Incomplete, assess.Forgotten) // the other reasons have their own findings
 				return words.String(), words != nil
 			})
 		},
@@ -34,10 +34,10 @@ var replicaProblems = []Problem{
 		propose: startDeadServer,
 		causes:  byProbes,
 		match: func(c *assess.Cluster) []hit {
-			return withViews(c, each(c.Others(), func(i *assess.Server) (string, bool) {
-				return fmt.Sprintf("%s is down: %d of %d sidecars cannot reach it; %s", i.Addr,
-						len(c.ObserversOfFailure(i)), len(c.Snapshot.Observers), c.LastSeen(i)),
-					i.Reach == topology.Down && i.ReplacedView() == nil
+			return withViews(c, each(c.Others(), func(s *assess.Server) (string, bool) {
+				return fmt.Sprintf("%s is down: %d of %d sidecars cannot reach it; %s", s.Addr,
+						len(c.ObserversOfFailure(s)), len(c.Snapshot.Observers), c.LastSeen(s)),
+					s.Reach == topology.Down && s.ReplacedView() == nil
 			}))
 		},
 	},
@@ -45,9 +45,9 @@ var replicaProblems = []Problem{
 		Code: "ReplicaUnreadable", Priority: broken, Title: "Remora cannot read the status of SUBJECT",
 		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				return fmt.Sprintf("Remora cannot read the status of %s: %s", i.Addr, c.WhyUnreadable(i.Addr)),
-					i.Reach == topology.Stuck && i.ReplacedView() == nil
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				return fmt.Sprintf("Remora cannot read the status of %s: %s", s.Addr, c.WhyUnreadable(s.Addr)),
+					s.Reach == topology.Stuck && s.ReplacedView() == nil
 			})
 		},
 	},
@@ -55,41 +55,41 @@ var replicaProblems = []Problem{
 		Code: "ConnectedToWrongPrimary", Priority: broken, Repaired: true,
 		Title: "SUBJECT {replicates|replicate} from the wrong source",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				if !i.Fresh() || c.Intent != nil || !i.IsReplica() {
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				if !s.Fresh() || c.Intent != nil || !s.IsReplica() {
 					return "", false
 				}
-				if source := c.SourceOf(i.Addr); c.LeftBehind(i.Addr, source) {
-					return fmt.Sprintf("replica %s replicates from %s%s", i.Addr, repair.DescribeFormerSource(c, i.Addr, source),
-						repair.WrongSourceReason(c, i)), true
+				if source := c.SourceOf(s.Addr); c.LeftBehind(s.Addr, source) {
+					return fmt.Sprintf("replica %s replicates from %s%s", s.Addr, repair.DescribeFormerSource(c, s.Addr, source),
+						repair.WrongSourceReason(c, s)), true
 				}
-				if c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+				if c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
 					return "", false
 				}
-				return fmt.Sprintf("replica %s replicates from %s, which does not replicate from primary %s%s", i.Addr,
-					c.SourceOf(i.Addr), c.PrimaryAddr, repair.WrongSourceReason(c, i)), true
+				return fmt.Sprintf("replica %s replicates from %s, which does not replicate from primary %s%s", s.Addr,
+					c.SourceOf(s.Addr), c.PrimaryAddr, repair.WrongSourceReason(c, s)), true
 			})
 		},
 	},
 	{
 		Code: "ReplicationBroken", Priority: broken, Repaired: true, Title: "An error stopped replication on SUBJECT",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
-			i := c.Server(h.server)
-			if !needsClone(c, i) {
-				return []advice.Action{repairReplication(c, i)}
+			s := c.Server(h.server)
+			if !needsClone(c, s) {
+				return []advice.Action{repairReplication(c, s)}
 			}
-			return []advice.Action{repairReplication(c, i), advice.Clone.On(i.Addr), advice.ForceClone.On(i.Addr)}
+			return []advice.Action{repairReplication(c, s), advice.Clone.On(s.Addr), advice.ForceClone.On(s.Addr)}
 		},
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				src, stops := i.StoppedChannel()
-				if src == nil || len(stops) == 0 || isStoppedByRecovery(c, i, src) {
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				src, stops := s.StoppedChannel()
+				if src == nil || len(stops) == 0 || isStoppedByRecovery(c, s, src) {
 					return "", false
 				}
-				if c.ActiveRejoin(i.Addr) != nil { // see RejoinUnderWay
+				if c.ActiveRejoin(s.Addr) != nil { // see RejoinUnderWay
 					return "", false
 				}
-				return fmt.Sprintf("replica %s: %s", i.Addr, describeReplicationError(c, i, src, stops)), true
+				return fmt.Sprintf("replica %s: %s", s.Addr, describeReplicationError(c, s, src, stops)), true
 			})
 		},
 	},
@@ -99,20 +99,20 @@ var replicaProblems = []Problem{
 			return []advice.Action{repairReplication(c, c.Server(h.server))}
 		},
 		causes: func(c *assess.Cluster, h hit) []model.Cause {
-			if i := c.Server(h.server); isStoppedByPerson(i) {
-				return []model.Cause{seenOn(i, topology.CauseStoppedByPerson)}
+			if s := c.Server(h.server); isStoppedByPerson(s) {
+				return []model.Cause{seenOn(s, topology.CauseStoppedByPerson)}
 			}
 			return nil
 		},
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				src, stops := i.StoppedChannel()
-				if src == nil || len(stops) > 0 || isStoppedByRecovery(c, i, src) {
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				src, stops := s.StoppedChannel()
+				if src == nil || len(stops) > 0 || isStoppedByRecovery(c, s, src) {
 					return "", false
 				}
-				words := fmt.Sprintf("replica %s: %s", i.Addr, stoppedWords(src))
-				switch why := repair.WhyNotRestart(c, i, src); {
-				case c.HasPendingStatement(i):
+				words := fmt.Sprintf("replica %s: %s", s.Addr, stoppedWords(src))
+				switch why := repair.WhyNotRestart(c, s, src); {
+				case c.HasPendingStatement(s):
 					words += "; Remora is reconfiguring it"
 				case why != nil && c.Intent == nil:
 					words += "; " + why.String()
@@ -131,18 +131,18 @@ var replicaProblems = []Problem{
 			return nil
 		},
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				if !i.Fresh() || !i.IsReplica() {
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				if !s.Fresh() || !s.IsReplica() {
 					return "", false
 				}
-				lag, _ := i.Lag()
-				lag = max(lag, c.MeasuredLag(i.Addr)) - i.Channel().Delay.D()
-				why := whyLagging(c, i)
-				if lag > c.Policy.Readers.MaxLag.D() && !i.IsDelayed() && !c.Observed && !c.Snapshot.Route.Reads(i.Addr) {
+				lag, _ := s.Lag()
+				lag = max(lag, c.MeasuredLag(s.Addr)) - s.Channel().Delay.D()
+				why := whyLagging(c, s)
+				if lag > c.Policy.Readers.MaxLag.D() && !s.IsDelayed() && !c.Observed && !c.Snapshot.Route.Reads(s.Addr) {
 					why = reason.New(strings.TrimSpace(why.String() +
 						" It gets no reads, and ProxySQL has ended any query that was running there."))
 				}
-				return fmt.Sprintf("replica %s is lagging by %s (lag.max is %s, readers.max_lag is %s)%s", i.Addr,
+				return fmt.Sprintf("replica %s is lagging by %s (lag.max is %s, readers.max_lag is %s)%s", s.Addr,
 					phrase.Duration(lag), c.Policy.Lag.Max, c.Policy.Readers.MaxLag,
 					phrase.When(why != nil, ". %s", strings.TrimSuffix(why.String(), "."))), lag > lagLimit(c)
 			})
@@ -154,12 +154,12 @@ var replicaProblems = []Problem{
 			if c.Observed || c.CanWriterServe(c.PrimaryAddr) {
 				return nil
 			}
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				if i == c.Primary || !i.Fresh() || !c.Snapshot.Route.Serves(i.Addr) {
+			return each(c.Servers, func(s *assess.Server) (string, bool) {
+				if s == c.Primary || !s.Fresh() || !c.Snapshot.Route.Serves(s.Addr) {
 					return "", false
 				}
-				age := c.AgeOfData(i)
-				return fmt.Sprintf("%s serves reads because primary %s cannot. Its data are at least %s old", i.Addr,
+				age := c.AgeOfData(s)
+				return fmt.Sprintf("%s serves reads because primary %s cannot. Its data are at least %s old", s.Addr,
 					c.PrimaryAddr, phrase.Duration(age)), age > c.Policy.Readers.MaxLag.D()
 			})
 		},
@@ -179,14 +179,14 @@ var replicaProblems = []Problem{
 		},
 		causes: shows(topology.CauseNotReceiving),
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				src, source := i.Channel(), c.Server(c.SourceOf(i.Addr))
-				isConnecting := i.Fresh() && src != nil && src.IO == topology.ThreadConnecting
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				src, source := s.Channel(), c.Server(c.SourceOf(s.Addr))
+				isConnecting := s.Fresh() && src != nil && src.IO == topology.ThreadConnecting
 				if !isConnecting || !source.Fresh() || source.Addr == c.PrimaryAddr {
 					return "", false
 				}
 				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can reach "+
-					"the source%s", i.Addr, source.Addr,
+					"the source%s", s.Addr, source.Addr,
 					phrase.Colon(src.IOError)), true
 			})
 		},
@@ -195,13 +195,13 @@ var replicaProblems = []Problem{
 		Code: "SourceHasPurged", Priority: broken, Title: "SUBJECT {needs|need} binary logs that were purged",
 		Actions: []advice.Kind{advice.Clone, advice.ForceClone},
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				if !c.Primary.Fresh() || !i.Fresh() || !i.IsReplica() {
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				if !c.Primary.Fresh() || !s.Fresh() || !s.IsReplica() {
 					return "", false
 				}
-				gap := i.Below(c.Primary).NotKept()
+				gap := s.Below(c.Primary).NotKept()
 				return fmt.Sprintf("replica %s needs %s that primary %s has purged from its binary logs, or never logged: %s",
-					i.Addr, phrase.Count(gap.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(gap)), !gap.Empty()
+					s.Addr, phrase.Count(gap.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(gap)), !gap.Empty()
 			})
 		},
 	},
@@ -209,18 +209,18 @@ var replicaProblems = []Problem{
 		Code: "ErrantGTIDStructureWarning", Priority: broken, Repaired: true,
 		Title: "SUBJECT {has|have} errant transactions", Actions: divergedActions,
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				if !i.Fresh() || !i.IsReplica() || i.MultiSource() ||
-					!c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				if !s.Fresh() || !s.IsReplica() || s.MultiSource() ||
+					!c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
 					return "", false
 				}
-				extra := i.Errant
-				words := fmt.Sprintf("replica %s has %s that primary %s does not have: %s", i.Addr,
+				extra := s.Errant
+				words := fmt.Sprintf("replica %s has %s that primary %s does not have: %s", s.Addr,
 					phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra))
-				if c.Primary.Fresh() && !i.TakesChanges() {
-					words += "; " + repair.DescribeSavedTransactions(c, i, extra)
+				if c.Primary.Fresh() && !s.IsWritableOrTop() {
+					words += "; " + repair.DescribeSavedTransactions(c, s, extra)
 				}
-				if why := repair.WhyNotInject(c, i); c.Policy.Errant == policy.ErrantInject && why != nil {
+				if why := repair.WhyNotInject(c, s); c.Policy.Errant == policy.ErrantInject && why != nil {
 					words += "; Remora will not inject empty transactions: " + why.String()
 				}
 				return words, !extra.Empty()
@@ -251,44 +251,44 @@ func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
 
 // isStoppedByRecovery reports whether the open recovery stops this replica. MariaDB reports an
 // error for an IO thread that was stopped while it had no source.
-func isStoppedByRecovery(c *assess.Cluster, i *assess.Server, src *assess.Channel) bool {
+func isStoppedByRecovery(c *assess.Cluster, s *assess.Server, src *assess.Channel) bool {
 	in := c.Intent
 	if in == nil || src.SQLError != "" {
 		return false
 	}
-	if slices.Contains(in.Regroup, i.Addr) {
+	if slices.Contains(in.Regroup, s.Addr) {
 		return true
 	}
-	return in.Kind == model.KindFailover && slices.Contains(in.Replicas, i.Addr) && !i.Record.Held.Any()
+	return in.Kind == model.KindFailover && slices.Contains(in.Replicas, s.Addr) && !s.Record.Held.Any()
 }
 
 // hasWhatThePrimaryLost compares the readings only if the primary is read-only. Otherwise the
 // replica may just have been read later.
-func hasWhatThePrimaryLost(c *assess.Cluster, i *assess.Server) bool {
+func hasWhatThePrimaryLost(c *assess.Cluster, s *assess.Server) bool {
 	if !c.Primary.Fresh() {
 		return false
 	}
-	if c.Primary.TakesChanges() {
-		return c.HasLostTransactions(i)
+	if c.Primary.IsWritableOrTop() {
+		return c.HasLostTransactions(s)
 	}
-	return !i.Below(c.Primary).Lost().Empty()
+	return !s.Below(c.Primary).Lost().Empty()
 }
 
 // repairReplication proposes what to do about a stopped replica.
-func repairReplication(c *assess.Cluster, i *assess.Server) advice.Action {
-	switch src, stops := i.StoppedChannel(); {
-	case c.StartMayDeleteLastCopy(i):
-		return advice.Fix.On(i.Addr).Saying("do not start replication on %s until you have copied its relay log files. "+
-			"They may hold the only copy of some transactions, and MariaDB deletes them when replication starts", i.Addr)
-	case hasWhatThePrimaryLost(c, i):
-		return advice.Fix.On(i.Addr).Saying("keep the data of %s, because it has transactions that the primary has lost",
-			i.Addr)
+func repairReplication(c *assess.Cluster, s *assess.Server) advice.Action {
+	switch src, stops := s.StoppedChannel(); {
+	case c.StartMayDeleteLastCopy(s):
+		return advice.Fix.On(s.Addr).Saying("do not start replication on %s until you have copied its relay log files. "+
+			"They may hold the only copy of some transactions, and MariaDB deletes them when replication starts", s.Addr)
+	case hasWhatThePrimaryLost(c, s):
+		return advice.Fix.On(s.Addr).Saying("keep the data of %s, because it has transactions that the primary has lost",
+			s.Addr)
 	case len(stops) == 0:
-		return startReplication(c, i)
-	case !repair.NeedsRepairByHand(c, i, stops) && repair.WhyNotRestart(c, i, src) == nil:
+		return startReplication(c, s)
+	case !repair.NeedsRepairByHand(c, s, stops) && repair.WhyNotRestart(c, s, src) == nil:
 		return advice.Wait.Now().Saying("Remora is restarting replication")
 	default:
-		return advice.Fix.On(i.Addr).Saying("%s", cmp.Or(stops[0].Advice, "fix the error, and start replication. See "+
+		return advice.Fix.On(s.Addr).Saying("%s", cmp.Or(stops[0].Advice, "fix the error, and start replication. See "+
 			"docs/on-call/replication.md#replication-that-stopped"))
 	}
 }
@@ -306,10 +306,10 @@ func describeStop(src *assess.Channel, stops []assess.Stop) string {
 }
 
 // describeReplicationError describes which error stopped a channel, and what Remora does about it.
-func describeReplicationError(c *assess.Cluster, i *assess.Server, src *assess.Channel, stops []assess.Stop) string {
+func describeReplicationError(c *assess.Cluster, s *assess.Server, src *assess.Channel, stops []assess.Stop) string {
 	words := describeStop(src, stops)
-	switch why := repair.WhyNotRestart(c, i, src); {
-	case repair.NeedsRepairByHand(c, i, stops):
+	switch why := repair.WhyNotRestart(c, s, src); {
+	case repair.NeedsRepairByHand(c, s, stops):
 		return words + ". Remora will not restart replication"
 	case c.Intent != nil:
 		return words

@@ -24,8 +24,8 @@ var replicationProblems = []Problem{
 	{
 		Code: assess.CodeCannotConnectToPrimary, Priority: broken, Title: "SUBJECT {is|are} not connected to the primary",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
-			i := c.Server(h.server)
-			return []advice.Action{repairConnection(i, i.ChannelTo(c.PrimaryAddr))}
+			s := c.Server(h.server)
+			return []advice.Action{repairConnection(s, s.ChannelTo(c.PrimaryAddr))}
 		},
 		causes: shows(topology.CauseNotReceiving),
 		match: func(c *assess.Cluster) []hit {
@@ -88,14 +88,14 @@ var semiSyncProblems = []Problem{
 	{
 		Code: "ReplicaWaitsForAcknowledgement", Priority: broken, Title: "Semi-sync is blocking the applier on SUBJECT",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				if !i.Fresh() || !i.IsReplica() {
+			return each(c.Others(), func(server *assess.Server) (string, bool) {
+				if !server.Fresh() || !server.IsReplica() {
 					return "", false
 				}
-				s := i.Commits
+				s := server.Commits
 				return fmt.Sprintf("replica %s is not applying transactions, because it is also configured as a "+
 						"semi-sync source. Each commit waits for %s, but this replica has %s of its own",
-						i.Addr, phrase.Count(s.Required, "acknowledgement"),
+						server.Addr, phrase.Count(s.Required, "acknowledgement"),
 						phrase.Count(s.Clients, "semi-sync replica")),
 					s.Waiting > 0 && s.LackReplicas()
 			})

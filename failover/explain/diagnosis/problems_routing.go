@@ -74,10 +74,10 @@ var routingProblems = []Problem{
 		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
-			for _, i := range c.Servers {
-				if leader := leaderSidecar(c); leader != "" && slices.Contains(c.SidecarsCutOff(i), leader) {
-					sentence := fmt.Sprintf("the leader %s cannot reach %s, but other sidecars can", leader, i.Addr)
-					found = append(found, hitAt(i.Addr, sentence, c.ObserverEvidence(i)...))
+			for _, server := range c.Servers {
+				if leader := leaderSidecar(c); leader != "" && slices.Contains(c.SidecarsCutOff(server), leader) {
+					sentence := fmt.Sprintf("the leader %s cannot reach %s, but other sidecars can", leader, server.Addr)
+					found = append(found, hitAt(server.Addr, sentence, c.ObserverEvidence(server)...))
 				}
 			}
 			return found
@@ -289,15 +289,15 @@ func proxies(words func(*assess.Cluster, topology.Proxy) *reason.Reason) func(*a
 
 func sidecarAlone(c *assess.Cluster) []hit {
 	var found []hit
-	for _, i := range c.Servers {
-		blamers := c.SidecarsCutOff(i)
+	for _, s := range c.Servers {
+		blamers := c.SidecarsCutOff(s)
 		if len(blamers) == 0 {
 			continue
 		}
 		found = append(found, hitAt(
-			i.Addr,
-			fmt.Sprintf("%s cannot reach %s, but other sidecars can", phrase.List(blamers), i.Addr),
-			c.ObserverEvidence(i)...,
+			s.Addr,
+			fmt.Sprintf("%s cannot reach %s, but other sidecars can", phrase.List(blamers), s.Addr),
+			c.ObserverEvidence(s)...,
 		))
 	}
 	return found
@@ -311,8 +311,8 @@ func heardOf(c *assess.Cluster, observer string) bool {
 	}) {
 		return true
 	}
-	for _, i := range c.Servers {
-		for _, v := range i.Views {
+	for _, server := range c.Servers {
+		for _, v := range server.Views {
 			if v.Observer == observer && c.Snapshot.TakenAt.Sub(v.At) <= c.Policy.Detection.MaxAge.D() {
 				return true
 			}

@@ -71,19 +71,19 @@ var structureProblems = []Problem{
 	{
 		Code: "MultiSourceReplica", Priority: Advice, Title: "SUBJECT {replicates|replicate} from several sources",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				if !i.Fresh() || !i.MultiSource() || i.IsGroupMember() {
+			return each(c.Servers, func(server *assess.Server) (string, bool) {
+				if !server.Fresh() || !server.MultiSource() || server.IsGroupMember() {
 					return "", false
 				}
-				return fmt.Sprintf("%s replicates from several sources (%s)", i.Addr, i.ChannelNames()), true
+				return fmt.Sprintf("%s replicates from several sources (%s)", server.Addr, server.ChannelNames()), true
 			})
 		},
 	},
 	{
 		Code: "SettingNotRestored", Priority: weak, Repaired: true, Title: "Remora has changed a setting on SUBJECT",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				words := i.DescribeChangedSettings()
+			return each(c.Servers, func(server *assess.Server) (string, bool) {
+				words := server.DescribeChangedSettings()
 				return words.String(), words != nil && c.Intent == nil
 			})
 		},
@@ -91,43 +91,43 @@ var structureProblems = []Problem{
 	{
 		Code: "ReplicaFiltered", Priority: Advice, Title: "SUBJECT {has|have} replication filters",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				words := c.DescribeOwnFilters(i)
-				return words.String(), i.Fresh() && words != nil
+			return each(c.Others(), func(server *assess.Server) (string, bool) {
+				words := c.DescribeOwnFilters(server)
+				return words.String(), server.Fresh() && words != nil
 			})
 		},
 	},
 	{
 		Code: "PartlyUnreadable", Priority: Advice, Title: "Remora cannot read a part of the status of SUBJECT",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				if !i.Fresh() {
+			return each(c.Servers, func(server *assess.Server) (string, bool) {
+				if !server.Fresh() {
 					return "", false
 				}
-				return fmt.Sprintf("on %s, Remora %s", i.Addr, i.Unread), i.Unread != ""
+				return fmt.Sprintf("on %s, Remora %s", server.Addr, server.Unread), server.Unread != ""
 			})
 		},
 	},
 	{
 		Code: "EventsNotListed", Priority: Advice, Title: "Remora cannot list the scheduled events of SUBJECT",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				if !i.Fresh() || i.EventsError == "" {
+			return each(c.Servers, func(server *assess.Server) (string, bool) {
+				if !server.Fresh() || server.EventsError == "" {
 					return "", false
 				}
-				return fmt.Sprintf("the last listing of the scheduled events of %s failed: %s", i.Addr, i.EventsError), true
+				return fmt.Sprintf("the last listing of the scheduled events of %s failed: %s", server.Addr, server.EventsError), true
 			})
 		},
 	},
 	{
 		Code: "EventsLeft", Priority: Advice, Title: "Scheduled events on SUBJECT do not fit the new role yet",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				switch left := c.EventsLeft(i); {
+			return each(c.Servers, func(server *assess.Server) (string, bool) {
+				switch left := c.EventsLeft(server); {
 				case left.ToDisable:
-					return fmt.Sprintf("at the last listing, former primary %s still had enabled events", i.Addr), true
+					return fmt.Sprintf("at the last listing, former primary %s still had enabled events", server.Addr), true
 				case left.ToEnable > 0:
-					return fmt.Sprintf("at the last listing, primary %s had %s that may have run before", i.Addr,
+					return fmt.Sprintf("at the last listing, primary %s had %s that may have run before", server.Addr,
 						phrase.Count(left.ToEnable, "disabled event")), true
 				}
 				return "", false
@@ -137,21 +137,21 @@ var structureProblems = []Problem{
 	{
 		Code: "BinlogFiltered", Priority: weak, Title: "SUBJECT {has|have} binary log filters",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				words := c.DescribeBinlogFilters(i)
-				return words.String(), i.Fresh() && words != nil
+			return each(c.Others(), func(server *assess.Server) (string, bool) {
+				words := c.DescribeBinlogFilters(server)
+				return words.String(), server.Fresh() && words != nil
 			})
 		},
 	},
 	{
 		Code: "OpenAtBoot", Priority: weak, Title: "SUBJECT will be writable after a restart",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				if !i.Fresh() || len(i.PersistedWritable) == 0 {
+			return each(c.Servers, func(server *assess.Server) (string, bool) {
+				if !server.Fresh() || len(server.PersistedWritable) == 0 {
 					return "", false
 				}
-				names := strings.Join(i.PersistedWritable, "=OFF and ")
-				return fmt.Sprintf("%s has %s=OFF persisted, so it will be writable after its next restart", i.Addr, names), true
+				names := strings.Join(server.PersistedWritable, "=OFF and ")
+				return fmt.Sprintf("%s has %s=OFF persisted, so it will be writable after its next restart", server.Addr, names), true
 			})
 		},
 	},
@@ -189,12 +189,12 @@ func loggingReplicas(c *assess.Cluster) []*assess.Server {
 // are left out.
 func group(list []*assess.Server, value func(*assess.Server) string) []string {
 	by := map[string][]topology.Addr{}
-	for _, i := range list {
-		if !i.Fresh() {
+	for _, s := range list {
+		if !s.Fresh() {
 			continue
 		}
-		if v := value(i); v != "" {
-			by[v] = append(by[v], i.Addr)
+		if v := value(s); v != "" {
+			by[v] = append(by[v], s.Addr)
 		}
 	}
 	groups := make([]string, 0, len(by))
@@ -261,7 +261,7 @@ func semiSyncMismatch(c *assess.Cluster, add func(a topology.Addr, format string
 
 // failing finds repairs that have failed as often as the policy allows.
 func failing(c *assess.Cluster) []hit {
-	if len(c.RepairAttempts) == 0 {
+	if len(c.Attempts.Of(model.OwnerRepair)) == 0 {
 		return nil
 	}
 	var found []hit

@@ -16,13 +16,13 @@ var writerProblems = []Problem{
 		Code: "TwoWriters", Priority: Urgent, Repaired: true,
 		Title: "SUBJECT {is|are} writable but {is|are} not the primary",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, c.PrimaryAddr)
-				if h := i.Record.PrimaryChange; h != nil && h.From == i.Addr && h.Code == "PrimaryCannotCommit" {
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				words := fmt.Sprintf("%s is writable, but %s is the primary", s.Addr, c.PrimaryAddr)
+				if h := s.Record.PrimaryChange; h != nil && h.From == s.Addr && h.Code == "PrimaryCannotCommit" {
 					words += ". The writable server is the old primary, which was replaced because its commits hung. Attempts " +
 						"to set it read-only may also hang until its disk recovers"
 				}
-				return words, i.IsOpen() && !i.IsReplica()
+				return words, s.IsOpen() && !s.IsReplica()
 			})
 		},
 	},
@@ -30,7 +30,7 @@ var writerProblems = []Problem{
 		Code: "NoWriteableMaster", Priority: serious, Repaired: true, Title: "Primary SUBJECT is read-only",
 		causes: shows(topology.CauseReadOnly),
 		match: func(c *assess.Cluster) []hit {
-			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.IsChangingRole(), func() hit {
+			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.IsWritableOrTop() && !c.IsChangingRole(), func() hit {
 				return hitAt(c.PrimaryAddr, ReadOnlyPrimary(c))
 			})
 		},
@@ -39,7 +39,7 @@ var writerProblems = []Problem{
 		Code: "PrimaryBlocksWrites", Priority: Urgent, Title: "Primary SUBJECT is blocking writes",
 		match: func(c *assess.Cluster) []hit {
 			why := c.RefusesWrites(c.Primary)
-			return hits(c.Intent == nil && why != nil && c.Primary.TakesChanges() &&
+			return hits(c.Intent == nil && why != nil && c.Primary.IsWritableOrTop() &&
 				!c.Primary.HasTooManyConnections(), func() hit {
 				return hitf(c.PrimaryAddr, "clients cannot write to primary %s: %s", c.PrimaryAddr, why)
 			})
@@ -53,13 +53,13 @@ var writerProblems = []Problem{
 			if leaderIsWrong(c, ofServers) {
 				return nil // SidecarLogInRefused
 			}
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				t := c.RecentTest(i.Addr)
+			return each(c.Servers, func(s *assess.Server) (string, bool) {
+				t := c.RecentTest(s.Addr)
 				if t == nil || t.Login == "" {
 					return "", false
 				}
 				return fmt.Sprintf("Remora cannot promote or reconfigure %s, because it cannot log in to that server: "+
-					"%s", i.Addr,
+					"%s", s.Addr,
 					t.Login), true
 			})
 		},
@@ -70,29 +70,29 @@ var writerProblems = []Problem{
 			if leaderIsWrong(c, ofReplication) {
 				return nil
 			}
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				t := c.RecentTest(i.Addr)
+			return each(c.Servers, func(s *assess.Server) (string, bool) {
+				t := c.RecentTest(s.Addr)
 				switch {
 				case t == nil || t.Replication == "":
 					return "", false
-				case i.Addr == c.PrimaryAddr:
+				case s.Addr == c.PrimaryAddr:
 					return fmt.Sprintf("primary %s rejects the replication account, so replicas probably could not log in to "+
-						"a new primary either: %s", i.Addr, t.Replication), true
+						"a new primary either: %s", s.Addr, t.Replication), true
 				}
 				return fmt.Sprintf("replicas would not be able to connect if %s became the primary, because it "+
-					"rejects the replication account: %s", i.Addr, t.Replication), true
+					"rejects the replication account: %s", s.Addr, t.Replication), true
 			})
 		},
 	},
 	{
 		Code: "LeaderLockTaken", Priority: weak, Title: "Another program holds the lock remora.leader on SUBJECT",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				t := c.RecentTest(i.Addr)
+			return each(c.Servers, func(s *assess.Server) (string, bool) {
+				t := c.RecentTest(s.Addr)
 				if t == nil || t.LockHolder == nil {
 					return "", false
 				}
-				return fmt.Sprintf("%s holds the lock remora.leader on %s", t.LockHolder.Description, i.Addr), true
+				return fmt.Sprintf("%s holds the lock remora.leader on %s", t.LockHolder.Description, s.Addr), true
 			})
 		},
 	},
@@ -103,26 +103,26 @@ var writerProblems = []Problem{
 			return []advice.Action{actionOf(c.WhyStepsFail(c.Server(h.server))[0])}
 		},
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(i *assess.Server) (string, bool) {
-				t := c.RecentTest(i.Addr)
-				if t == nil || t.Failure == "" || !i.Fresh() || t.Cause.Kind == topology.CauseConnectionLimit {
+			return each(c.Servers, func(s *assess.Server) (string, bool) {
+				t := c.RecentTest(s.Addr)
+				if t == nil || t.Failure == "" || !s.Fresh() || t.Cause.Kind == topology.CauseConnectionLimit {
 					return "", false
 				}
-				return fmt.Sprintf("a new connection to %s failed %s: %s", i.Addr, c.Ago(t.Cause.SeenAt), t.Failure), true
+				return fmt.Sprintf("a new connection to %s failed %s: %s", s.Addr, c.Ago(t.Cause.SeenAt), t.Failure), true
 			})
 		},
 	},
 	{
 		Code: "ReplicaIsWritable", Priority: broken, Repaired: true, Title: "{Replica|Replicas} SUBJECT {is|are} writable",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
-				if c.MayBeForeignPrimary(i) {
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				words := fmt.Sprintf("replica %s accepts writes", s.Addr)
+				if c.MayBeForeignPrimary(s) {
 					words += fmt.Sprintf(" and has errant transactions. It may be the primary of another cluster, so Remora "+
 						"leaves it writable. If it belongs to another cluster, exclude %s by adding a rule with `ignore: true` "+
-						"to policy.servers. Otherwise run `SET GLOBAL read_only=1` on the replica", i.Addr)
+						"to policy.servers. Otherwise run `SET GLOBAL read_only=1` on the replica", s.Addr)
 				}
-				return words, i.IsOpen() && i.IsReplica()
+				return words, s.IsOpen() && s.IsReplica()
 			})
 		},
 	},
@@ -130,25 +130,25 @@ var writerProblems = []Problem{
 		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true, Title: "SUBJECT {has|have} diverged from the primary",
 		Actions: divergedActions,
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				if !c.Primary.Fresh() || !i.Fresh() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				if !c.Primary.Fresh() || !s.Fresh() || c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
 					return "", false
 				}
-				mayDiffer := c.IsBeingPromoted(i.Addr) || i.MultiSource() || i.Record.Cloning != nil
+				mayDiffer := c.IsBeingPromoted(s.Addr) || s.MultiSource() || s.Record.Cloning != nil
 				if mayDiffer {
 					return "", false
 				}
-				extra := i.Below(c.Primary).Diverged()
+				extra := s.Below(c.Primary).Diverged()
 				if c.IsRewritingHistory() {
 					return "", false
 				}
-				if extra.Empty() || repair.IsRevertedAutomatically(c, i, extra) {
+				if extra.Empty() || repair.IsRevertedAutomatically(c, s, extra) {
 					return "", false
 				}
 				words := fmt.Sprintf("%s has %s that primary %s does not have: %s",
-					i.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra))
-				if !i.TakesChanges() {
-					words += "; " + repair.DescribeSavedTransactions(c, i, extra)
+					s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra))
+				if !s.IsWritableOrTop() {
+					words += "; " + repair.DescribeSavedTransactions(c, s, extra)
 				}
 				return words, true
 			})

@@ -79,7 +79,7 @@ func StoppedSince(c *assess.Cluster, p model.Possible) time.Time {
 			return held
 		}
 		return c.LocalTime(in.LastWritable)
-	case c.IsDead(c.PrimaryAddr) && c.Primary.TakesChanges():
+	case c.IsDead(c.PrimaryAddr) && c.Primary.IsWritableOrTop():
 		return c.Primary.ReadAt
 	}
 	return time.Time{}

@@ -24,9 +24,9 @@ var strangerProblems = []Problem{
 	{
 		Code: "UnnamedReplica", Priority: Advice, Title: "A replica outside of the cluster has no unique address",
 		match: func(c *assess.Cluster) (list []hit) {
-			for _, i := range xslices.Filter(c.Servers, (*assess.Server).Fresh) {
-				if n := c.StrangersOf(i).Unnamed; n > 0 {
-					list = append(list, hitf("", "besides the members, %s has %s", i.Addr, model.Strangers{Unnamed: n}))
+			for _, s := range xslices.Filter(c.Servers, (*assess.Server).Fresh) {
+				if n := c.StrangersOf(s).Unnamed; n > 0 {
+					list = append(list, hitf("", "besides the members, %s has %s", s.Addr, model.Strangers{Unnamed: n}))
 				}
 			}
 			return list

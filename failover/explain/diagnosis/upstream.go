@@ -52,7 +52,8 @@ var upstreamProblems = []Problem{
 					state = "they are " + cmp.Or(c.SavingsOf(c.PrimaryAddr, extra).String(), "not saved yet")
 				}
 				return hitf(c.PrimaryAddr, "%s has %s that its upstream lacks (%s); %s%s", c.PrimaryAddr,
-					phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra), state, phrase.Colon(c.Upstream.StepError))
+					phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra), state,
+					phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
 			})
 		},
 	},
@@ -78,11 +79,11 @@ var upstreamProblems = []Problem{
 	{
 		Code: "UpstreamRelayLogKept", Priority: broken, Title: "SUBJECT {has|have} an unapplied relay log of the upstream",
 		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				if !i.Fresh() || i.UpstreamChannel() == nil {
+			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				if !s.Fresh() || s.UpstreamChannel() == nil {
 					return "", false
 				}
-				_, no := guard.Check(c, model.Step{Kind: model.SetReadOnly, Target: i.Addr}, guard.Consent{})
+				_, no := guard.Check(c, model.Step{Kind: model.SetReadOnly, Target: s.Addr}, guard.Consent{})
 				if no == nil {
 					return "", false
 				}
@@ -145,7 +146,7 @@ func adviseRevert(c *assess.Cluster, _ hit) []advice.Action {
 	switch why := c.WhyNotRevert(extra); {
 	case !c.IsStandby():
 		return nil
-	case isReverting && c.Upstream.StepError != "":
+	case isReverting && c.Attempts.LastError(model.OwnerSite) != "":
 		return adviseRebuild(c, "that is needed unless you can remove the cause of that error")
 	case why != nil:
 		return adviseRebuild(c, "the transactions cannot be reverted: "+why.String())
@@ -192,7 +193,7 @@ func whyUpstreamStopped(c *assess.Cluster) *reason.Reason {
 
 func whyChannelFails(c *assess.Cluster) *reason.Reason {
 	x := cmp.Or(c.Primary.UpstreamChannel(), &assess.Channel{})
-	return cmp.Or(c.WhyNotFollow(), reason.Reported(c.Upstream.StepError), reason.Reported(x.IOError))
+	return cmp.Or(c.WhyNotFollow(), reason.Reported(c.Attempts.LastError(model.OwnerSite)), reason.Reported(x.IOError))
 }
 
 // writesOfSite is the answer to whether clients can write if the site is not active.
@@ -208,7 +209,7 @@ func writesOfSite(c *assess.Cluster) (w model.Writes, isDecided bool) {
 			return impossible(fmt.Sprintf("This site does not open, because %s.", no.Message),
 				advice.Fix.Now().Saying("%s", no.Remedy)), c.Primary.Fresh() && c.Intent == nil
 		}
-		why := cmp.Or(c.Upstream.StepError, "Remora is making "+string(c.PrimaryAddr)+" writable")
+		why := cmp.Or(c.Attempts.LastError(model.OwnerSite), "Remora is making "+string(c.PrimaryAddr)+" writable")
 		return impossible(fmt.Sprintf("This site is opening, because %s. %s", site.Message, phrase.Sentence(why)),
 			advice.Wait.Now()), c.Primary.Fresh() && c.Intent == nil
 	case site.State != model.SiteAsking && site.State != model.SiteWithdrawn:

@@ -63,7 +63,7 @@ func mayWriteUnseen(c *assess.Cluster) bool {
 	if c.Primary == nil || c.Primary.HasEnded() {
 		return false
 	}
-	mayCommit := !c.Primary.Fresh() || (c.IsChangingPrimary() && c.Primary.TakesChanges())
+	mayCommit := !c.Primary.Fresh() || (c.IsChangingPrimary() && c.Primary.IsWritableOrTop())
 	return mayCommit && slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		isUnread := p.Silent || p.Hung || p.Seen.IsZero()
 		return isUnread && p.CanConfirm && !p.RoutesNothing()
@@ -115,7 +115,7 @@ func explainWrites(c *assess.Cluster) model.Writes {
 		return withDuplicateID(c, writesBeforeFailover(c))
 	case !c.Primary.Fresh():
 		return withDuplicateID(c, writesUnread(c).Because(c.ProbeFailures(c.Primary)...))
-	case !c.Primary.TakesChanges():
+	case !c.Primary.IsWritableOrTop():
 		why := repair.WhyNotOpen(c)
 		if why == nil {
 			return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora is making it writable.", c.PrimaryAddr,
@@ -133,10 +133,10 @@ func writesWithoutRoute(c *assess.Cluster) model.Writes {
 	r := NoRoute(c)
 	w := impossible(phrase.Sentence(r.Message), actionOf(r))
 	if p, ok := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		i := c.Server(c.Resolve(p.Writer))
+		s := c.Server(c.Resolve(p.Writer))
 		sendsWrites := p.Writer != "" && (p.Mode == "" || p.Mode == topology.Open)
-		isDown := i != nil && i.Reach == topology.Down
-		isReadOnly := i.Fresh() && !i.TakesChanges()
+		isDown := s != nil && s.Reach == topology.Down
+		isReadOnly := s.Fresh() && !s.IsWritableOrTop()
 		return sendsWrites && !isDown && !isReadOnly
 	}); ok {
 		w.Possible = model.WritesUnknown
@@ -148,7 +148,7 @@ func writesWithoutRoute(c *assess.Cluster) model.Writes {
 // failingStep is a sentence, after a space, about a step that keeps the open recovery from
 // continuing; empty if there is none.
 func failingStep(c *assess.Cluster, stage model.Stage) string {
-	for _, t := range c.RepairAttempts {
+	for _, t := range c.Attempts.Of(model.OwnerRepair) {
 		if !t.Failed() || t.Count < 2 || t.Last.Before(c.RecoveryStart()) {
 			continue
 		}
@@ -299,9 +299,9 @@ func actionsInsteadOfFailover(c *assess.Cluster, first model.Refusal, held []mod
 
 // startServers proposes to get back a dead primary, or any replica that Remora cannot read.
 func startServers(c *assess.Cluster) (list []advice.Action) {
-	for _, i := range c.Others() {
-		if !i.Fresh() {
-			list = append(list, restoreServer(c, i))
+	for _, s := range c.Others() {
+		if !s.Fresh() {
+			list = append(list, restoreServer(c, s))
 		}
 	}
 	return append(list, restorePrimary(c)...)

@@ -27,18 +27,18 @@ func unblockPrimary(c *assess.Cluster) (list []advice.Action) {
 func manualOpening(c *assess.Cluster) []advice.Action {
 	const opens = "Remora then makes the primary writable"
 	list := unblockPrimary(c)
-	for _, i := range c.Others() {
+	for _, s := range c.Others() {
 		switch {
-		case i.Reach == topology.Down && (!i.WasRead() || c.HasMore(i) != nil):
-			list = append(list, advice.StartServer.On(i.Addr).Saying("it may have transactions that the primary lacks"))
-		case i.Reach == topology.Down:
+		case s.Reach == topology.Down && (!s.WasRead() || c.HasMore(s) != nil):
+			list = append(list, advice.StartServer.On(s.Addr).Saying("it may have transactions that the primary lacks"))
+		case s.Reach == topology.Down:
 			continue
-		case !i.Fresh():
-			list = append(list, advice.Fix.On(i.Addr).Saying("restore the sidecars' access to %s", i.Addr))
-		case i.TakesChanges() && i.IsReplica() && !c.Policy.Repair.WritableReplica:
-			list = append(list, advice.SetReadOnly.On(i.Addr).Running("SET GLOBAL read_only=1").Saying(opens))
-		case i.TakesChanges() && !c.Observed:
-			return append(list, advice.Wait.Now().Saying("Remora is making %s read-only", i.Addr))
+		case !s.Fresh():
+			list = append(list, advice.Fix.On(s.Addr).Saying("restore the sidecars' access to %s", s.Addr))
+		case s.IsWritableOrTop() && s.IsReplica() && !c.Policy.Repair.WritableReplica:
+			list = append(list, advice.SetReadOnly.On(s.Addr).Running("SET GLOBAL read_only=1").Saying(opens))
+		case s.IsWritableOrTop() && !c.Observed:
+			return append(list, advice.Wait.Now().Saying("Remora is making %s read-only", s.Addr))
 		}
 	}
 	list = append(list, advice.SetWritable.On(c.PrimaryAddr))

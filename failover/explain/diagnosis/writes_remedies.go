@@ -47,10 +47,10 @@ func writesDuringRecovery(c *assess.Cluster) model.Writes {
 	if len(stages) == 0 {
 		return impossible(cause, append(actions, advice.Wait.Now())...)
 	}
-	if i := Applying(c, stages[0]); i != nil {
-		wait := advice.Wait.On(i.Addr).Saying("writes return by themselves when %s has applied its relay log", i.Addr)
-		wait.Progress = ProgressOf(c, i)
-		return impossible(cause, slices.Concat(actions, lockActions(c.BlockageOf(i.Addr)), []advice.Action{wait},
+	if server := Applying(c, stages[0]); server != nil {
+		wait := advice.Wait.On(server.Addr).Saying("writes return by themselves when %s has applied its relay log", server.Addr)
+		wait.Progress = ProgressOf(c, server)
+		return impossible(cause, slices.Concat(actions, lockActions(c.BlockageOf(server.Addr)), []advice.Action{wait},
 			cancelActions(c))...)
 	}
 	if slices.ContainsFunc(stages[0], func(s model.Step) bool { return s.Kind.Info().Executor == model.ByProxies }) {
@@ -70,9 +70,9 @@ func reversedActions(c *assess.Cluster) []advice.Action {
 		return append([]advice.Action{advice.Wait.Now().Saying("%s", effect)}, failoverActions(c)...)
 	}
 	var list []advice.Action
-	for _, i := range c.Servers {
-		if !i.Fresh() {
-			list = append(list, restoreServer(c, i))
+	for _, s := range c.Servers {
+		if !s.Fresh() {
+			list = append(list, restoreServer(c, s))
 		}
 	}
 	if len(list) == 0 && c.HasLostData().Answer != assess.Yes {
@@ -92,25 +92,25 @@ func cancelActions(c *assess.Cluster) []advice.Action {
 // Applying returns the server whose running applier a stage waits for; nil if there is none.
 func Applying(c *assess.Cluster, stage model.Stage) *assess.Server {
 	for _, step := range stage {
-		i := c.Server(step.Target)
-		hasFailed := func(t model.RepairAttempt) bool { return t.AppliesTo(step) && !t.IsTimeout }
+		s := c.Server(step.Target)
+		hasFailed := func(t model.Attempt) bool { return t.AppliesTo(step) && !t.IsTimeout }
 		waitsForApplier := (step.Kind == model.ApplyRelayLog || step.Kind == model.CatchUp) && !step.OnlyWaits
-		if !waitsForApplier || slices.ContainsFunc(c.StepAttempts, hasFailed) {
+		if !waitsForApplier || slices.ContainsFunc(c.Attempts.Failing(), hasFailed) {
 			continue
 		}
-		applierRuns := i.Fresh() && i.Channel() != nil && i.Channel().SQL == topology.ThreadYes
-		if applierRuns && i.Unapplied() > 0 {
-			return i
+		applierRuns := s.Fresh() && s.Channel() != nil && s.Channel().SQL == topology.ThreadYes
+		if applierRuns && s.Unapplied() > 0 {
+			return s
 		}
 	}
 	return nil
 }
 
 // ProgressOf returns how much of its relay log a server has applied during the open recovery.
-func ProgressOf(c *assess.Cluster, i *assess.Server) *advice.Progress {
-	p := advice.Progress{Total: max(c.FirstSeen.Backlog[i.Addr], i.Unapplied())}
-	p.Done = p.Total - i.Unapplied()
-	if t := i.ApplyTime(); t.IsMeasured {
+func ProgressOf(c *assess.Cluster, s *assess.Server) *advice.Progress {
+	p := advice.Progress{Total: max(c.FirstSeen.Backlog[s.Addr], s.Unapplied())}
+	p.Done = p.Total - s.Unapplied()
+	if t := s.ApplyTime(); t.IsMeasured {
 		p.Left = topology.Duration(t.Usual.Truncate(time.Second) + time.Second)
 	}
 	return &p
@@ -266,18 +266,18 @@ func makePromotable(c *assess.Cluster, refusals []model.Refusal) []advice.Action
 // primary.
 func repairWithoutPrimary(c *assess.Cluster, no model.Refusal) []advice.Action {
 	const relax = "SET GLOBAL gtid_strict_mode=0"
-	i, a := c.Server(no.Subject), advice.Fix.On(no.Subject)
-	switch src := i.Channel(); {
+	s, a := c.Server(no.Subject), advice.Fix.On(no.Subject)
+	switch src := s.Channel(); {
 	case no.Rule == model.RuleLogBin:
 		a = advice.EnableBinlog.On(no.Subject)
-	case !i.Fresh(), i.HasRestartedWhileRelaxed(),
+	case !s.Fresh(), s.HasRestartedWhileRelaxed(),
 		slices.Contains([]string{model.RuleClone, model.RulePurged, model.RuleIndirect, model.RuleStopped},
 			no.Rule): // these need the primary
 		return nil
 	case no.Rule == model.RuleForgotten:
-		return restoreHistory(c, i)
+		return restoreHistory(c, s)
 	case no.Rule == model.RuleServerID:
-		a = newServerID(c, i)
+		a = newServerID(c, s)
 	case no.Rule != model.RuleSQLError || src == nil:
 		a = a.Saying("make %s promotable: %s", no.Subject, no.Remedy)
 	case src.SQLErrno == topology.OutOfOrderGTID && src.IO == topology.ThreadNo:
@@ -297,8 +297,8 @@ func repairWithoutPrimary(c *assess.Cluster, no model.Refusal) []advice.Action {
 // restoreHistory proposes to give a MySQL replica the GTIDs back that it had applied. An
 // interrupted clone also removes GTIDs, but drops the databases first. So there is no action unless
 // the replica had all databases after the primary failed.
-func restoreHistory(c *assess.Cluster, i *assess.Server) []advice.Action {
-	here, primary := c.LastTest(i.Addr), c.LastTest(c.PrimaryAddr)
+func restoreHistory(c *assess.Cluster, s *assess.Server) []advice.Action {
+	here, primary := c.LastTest(s.Addr), c.LastTest(c.PrimaryAddr)
 	if !c.IsDead(c.PrimaryAddr) || !c.Primary.WasRead() {
 		return nil
 	}
@@ -308,11 +308,11 @@ func restoreHistory(c *assess.Cluster, i *assess.Server) []advice.Action {
 	if !knowsDatabases || !wasListedSince || slices.ContainsFunc(primary.Databases, isMissing) {
 		return nil
 	}
-	applied := c.ForgottenToRestore(i)
+	applied := c.ForgottenToRestore(s)
 	if applied.Empty() {
 		return nil
 	}
-	return []advice.Action{advice.RestoreGTIDs.On(i.Addr).Running(`SET GLOBAL gtid_purged="+%s"`, applied)}
+	return []advice.Action{advice.RestoreGTIDs.On(s.Addr).Running(`SET GLOBAL gtid_purged="+%s"`, applied)}
 }
 
 // stuckPrimaryAction proposes what to do about a primary that is alive and cannot be read.

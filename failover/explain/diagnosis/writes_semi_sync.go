@@ -44,9 +44,9 @@ func writesThatWait(c *assess.Cluster) model.Writes {
 	}
 	w := impossible(strings.Join(append(causes, wait), " "),
 		actions...).Because(seenOn(c.Primary, topology.CauseAcknowledgement))
-	for _, i := range c.Others() {
-		if isStoppedByPerson(i) {
-			w = w.Because(seenOn(i, topology.CauseStoppedByPerson))
+	for _, s := range c.Others() {
+		if isStoppedByPerson(s) {
+			w = w.Because(seenOn(s, topology.CauseStoppedByPerson))
 		}
 	}
 	if x := c.Primary.Commits; !x.LackReplicas() && x.Stalled == 0 { // an unreadable replica may acknowledge them
@@ -57,9 +57,9 @@ func writesThatWait(c *assess.Cluster) model.Writes {
 
 // isStoppedByPerson reports whether the record of a replica shows who has stopped it. A thread
 // without an error can also have been stopped by Remora, or never have been started.
-func isStoppedByPerson(i *assess.Server) bool {
-	src, _ := i.StoppedChannel()
-	return src != nil && i.Record.Held.Any()
+func isStoppedByPerson(s *assess.Server) bool {
+	src, _ := s.StoppedChannel()
+	return src != nil && s.Record.Held.Any()
 }
 
 // waitOrResume is the action if Remora ends a problem itself, unless the cluster is paused or
@@ -76,28 +76,28 @@ func waitOrResume(c *assess.Cluster) advice.Action {
 func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.Action) {
 	var manual, stopped, away, silent []topology.Addr
 	var repairs, starts []advice.Action
-	for _, i := range c.Others() {
-		switch src, stops := i.StoppedChannel(); {
-		case !i.Fresh():
-			away, starts = append(away, i.Addr), append(starts, restoreServer(c, i))
-		case len(stops) == 0 && c.LeftBehind(i.Addr, c.SourceOf(i.Addr)):
-			silent = append(silent, i.Addr) // starting replication from the old source would not help
-		case len(stops) == 0 && isStoppedByPerson(i):
-			manual, actions = append(manual, i.Addr), append(actions, startReplication(c, i))
+	for _, s := range c.Others() {
+		switch src, stops := s.StoppedChannel(); {
+		case !s.Fresh():
+			away, starts = append(away, s.Addr), append(starts, restoreServer(c, s))
+		case len(stops) == 0 && c.LeftBehind(s.Addr, c.SourceOf(s.Addr)):
+			silent = append(silent, s.Addr) // starting replication from the old source would not help
+		case len(stops) == 0 && isStoppedByPerson(s):
+			manual, actions = append(manual, s.Addr), append(actions, startReplication(c, s))
 		case src != nil && len(stops) == 0:
-			stopped, actions = append(stopped, i.Addr), append(actions, startReplication(c, i))
-		case src != nil && waitsForEndOfDowntime(c, i):
-			causes = append(causes, fmt.Sprintf("An error stopped replication on %s, which is in downtime.", i.Addr))
-			actions = append(actions, advice.EndDowntime.On(i.Addr))
+			stopped, actions = append(stopped, s.Addr), append(actions, startReplication(c, s))
+		case src != nil && waitsForEndOfDowntime(c, s):
+			causes = append(causes, fmt.Sprintf("An error stopped replication on %s, which is in downtime.", s.Addr))
+			actions = append(actions, advice.EndDowntime.On(s.Addr))
 		case src != nil:
-			causes = append(causes, phrase.Sentence(fmt.Sprintf("on %s, %s", i.Addr, describeStop(src, stops))))
-			repairs = append(repairs, repairReplication(c, i))
-		case failsToConnect(c, i):
-			causes = append(causes, phrase.Sentence(fmt.Sprintf("%s cannot connect to the primary: %s", i.Addr,
-				i.ChannelTo(c.PrimaryAddr).IOError)))
-			actions = append(actions, repairConnection(i, i.ChannelTo(c.PrimaryAddr)))
-		case !i.Receives(c.PrimaryAddr):
-			silent = append(silent, i.Addr)
+			causes = append(causes, phrase.Sentence(fmt.Sprintf("on %s, %s", s.Addr, describeStop(src, stops))))
+			repairs = append(repairs, repairReplication(c, s))
+		case failsToConnect(c, s):
+			causes = append(causes, phrase.Sentence(fmt.Sprintf("%s cannot connect to the primary: %s", s.Addr,
+				s.ChannelTo(c.PrimaryAddr).IOError)))
+			actions = append(actions, repairConnection(s, s.ChannelTo(c.PrimaryAddr)))
+		case !s.Receives(c.PrimaryAddr):
+			silent = append(silent, s.Addr)
 		}
 	}
 	causes = slices.Concat(causes, sentenceAbout(manual, "Replication was stopped manually on %s."),
@@ -117,34 +117,34 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 	return causes, append(actions, releaseDumpThread(c)...)
 }
 
-func failsToConnect(c *assess.Cluster, i *assess.Server) bool {
-	src := i.ChannelTo(c.PrimaryAddr)
+func failsToConnect(c *assess.Cluster, s *assess.Server) bool {
+	src := s.ChannelTo(c.PrimaryAddr)
 	return src != nil && src.IO == topology.ThreadConnecting && src.IOErrno != 0
 }
 
 // repairConnection proposes what to do about a replica that cannot connect to its running source.
-func repairConnection(i *assess.Server, src *assess.Channel) advice.Action {
+func repairConnection(s *assess.Server, src *assess.Channel) advice.Action {
 	const accessDenied, unknownHost, tlsFailure = 1045, 2005, 2026
 	switch src.IOErrno {
 	case accessDenied:
-		return advice.Fix.On(i.Addr).Saying("correct the replication account, which %s refuses", src.Source)
+		return advice.Fix.On(s.Addr).Saying("correct the replication account, which %s refuses", src.Source)
 	case unknownHost:
-		return advice.Fix.On(i.Addr).Saying("make the name %s resolvable on the host of the replica", src.Addr.Host())
+		return advice.Fix.On(s.Addr).Saying("make the name %s resolvable on the host of the replica", src.Addr.Host())
 	case tlsFailure:
-		return advice.Fix.On(i.Addr).Saying("check the certificates and the TLS settings of the replica and of %s",
+		return advice.Fix.On(s.Addr).Saying("check the certificates and the TLS settings of the replica and of %s",
 			src.Source)
 	}
-	return advice.Investigate.On(i.Addr).Saying("connect from the host of the replica to %s, and check which host answers",
+	return advice.Investigate.On(s.Addr).Saying("connect from the host of the replica to %s, and check which host answers",
 		src.Addr)
 }
 
 // startReplication proposes to start a stopped replica. Remora's command needs GTID and a managed
 // cluster.
-func startReplication(c *assess.Cluster, i *assess.Server) advice.Action {
-	if c.Observed || !c.UsesGTID || i.MultiSource() {
-		return advice.StartReplication.On(i.Addr).Running("%s", c.Traits.StartReplica)
+func startReplication(c *assess.Cluster, s *assess.Server) advice.Action {
+	if c.Observed || !c.UsesGTID || s.MultiSource() {
+		return advice.StartReplication.On(s.Addr).Running("%s", c.Traits.StartReplica)
 	}
-	return advice.StartReplica.On(i.Addr)
+	return advice.StartReplica.On(s.Addr)
 }
 
 // isReconnecting reports whether commits have only just begun to wait, and a replica may end the
@@ -153,9 +153,9 @@ func isReconnecting(c *assess.Cluster) bool {
 	const reconnectTime = 5 * time.Second
 	s, isMeasured := c.Primary.Commits, c.Primary.GTIDMode == "ON" // see [topology.Stall]
 	return isMeasured && s.Waiting > 0 && s.Stalled < reconnectTime &&
-		slices.ContainsFunc(c.Others(), func(i *assess.Server) bool {
-			src := i.ChannelTo(c.PrimaryAddr)
-			return i.Fresh() && src != nil && src.IO == topology.ThreadConnecting
+		slices.ContainsFunc(c.Others(), func(server *assess.Server) bool {
+			src := server.ChannelTo(c.PrimaryAddr)
+			return server.Fresh() && src != nil && src.IO == topology.ThreadConnecting
 		})
 }
 
@@ -167,9 +167,9 @@ const longWait = 20 * time.Second
 // receiver, and later connections of its replica wait for that thread (seen on 10.11). Disabling
 // semi-sync ends the wait.
 func releaseDumpThread(c *assess.Cluster) []advice.Action {
-	getsNothing := func(i *assess.Server) bool {
-		src := i.ChannelTo(c.PrimaryAddr)
-		return i.Fresh() && src != nil && src.IO != topology.ThreadNo && src.IOErrno == 0
+	getsNothing := func(server *assess.Server) bool {
+		src := server.ChannelTo(c.PrimaryAddr)
+		return server.Fresh() && src != nil && src.IO != topology.ThreadNo && src.IOErrno == 0
 	}
 	if s := c.Primary.Commits; !c.Traits.DumpThreadsHang || s.Stalled < longWait || s.Clients > 0 ||
 		!slices.ContainsFunc(c.Others(), getsNothing) {
@@ -198,47 +198,47 @@ func stalledReplicasActions(c *assess.Cluster) []advice.Action {
 
 // restoreReplica proposes how to get back the replicas that cannot replicate as they are.
 func restoreReplica(c *assess.Cluster) (list []advice.Action) {
-	for _, i := range c.Others() {
-		if !i.Fresh() {
+	for _, s := range c.Others() {
+		if !s.Fresh() {
 			continue
 		}
 		switch {
-		case i.HasIDOfPrimary():
-			list = append(list, newServerID(c, i))
-		case !needsClone(c, i) || cannotReachPrimary(c, i):
+		case s.HasIDOfPrimary():
+			list = append(list, newServerID(c, s))
+		case !needsClone(c, s) || cannotReachPrimary(c, s):
 			continue
-		case c.KeepsFilteringLog(i.Addr):
-			list = append(list, advice.Fix.On(c.PrimaryAddr).Saying("%s must be rebuilt by cloning, but %s", i.Addr,
+		case c.KeepsFilteringLog(s.Addr):
+			list = append(list, advice.Fix.On(c.PrimaryAddr).Saying("%s must be rebuilt by cloning, but %s", s.Addr,
 				repair.AdviseRemovingLogFilters(c)))
-		case repair.CloneWouldWait(c, i):
+		case repair.CloneWouldWait(c, s):
 			a := advice.ReleaseForClone.On(c.PrimaryAddr).Running("SET GLOBAL rpl_semi_sync_source_enabled=0").
 				Saying("a replica must be cloned, but a clone cannot start while commits wait")
 			list = append(list, a.Using(fmt.Sprintf("remora pause %s --for 4h --reason clone && %s", c.Snapshot.Cluster,
 				advice.Describe(c.Snapshot.Cluster, c.Traits.Client, a)[0].Command)))
 		default:
-			list = append(list, advice.Clone.On(i.Addr), advice.ForceClone.On(i.Addr))
+			list = append(list, advice.Clone.On(s.Addr), advice.ForceClone.On(s.Addr))
 		}
 	}
 	return list
 }
 
 // needsClone reports whether a replica cannot replicate with the data that it has.
-func needsClone(c *assess.Cluster, i *assess.Server) bool {
-	if i.IsTainted() && i.Integrity.Reason != assess.Cloning {
+func needsClone(c *assess.Cluster, s *assess.Server) bool {
+	if s.IsTainted() && s.Integrity.Reason != assess.Cloning {
 		return true
 	}
-	if !i.Below(c.Primary).Unavailable().Empty() {
+	if !s.Below(c.Primary).Unavailable().Empty() {
 		return true
 	}
-	src, stops := i.StoppedChannel()
-	return src != nil && len(stops) > 0 && repair.NeedsRepairByHand(c, i, stops)
+	src, stops := s.StoppedChannel()
+	return src != nil && len(stops) > 0 && repair.NeedsRepairByHand(c, s, stops)
 }
 
 // cannotReachPrimary reports whether the IO thread of a replica runs, but gets no answer from the
 // primary. A clone would delete its data, and it still could not acknowledge anything.
-func cannotReachPrimary(c *assess.Cluster, i *assess.Server) bool {
-	src := i.ChannelTo(c.PrimaryAddr)
-	if !i.Fresh() || src == nil || src.IO == topology.ThreadNo || i.Receives(c.PrimaryAddr) {
+func cannotReachPrimary(c *assess.Cluster, s *assess.Server) bool {
+	src := s.ChannelTo(c.PrimaryAddr)
+	if !s.Fresh() || src == nil || src.IO == topology.ThreadNo || s.Receives(c.PrimaryAddr) {
 		return false
 	}
 	if src.IO == topology.ThreadConnecting || src.SQL == topology.ThreadYes {
@@ -257,9 +257,9 @@ func withDuplicateID(c *assess.Cluster, w model.Writes) model.Writes {
 	if !c.Traits.DumpThreadsHang || c.Policy.Durability != policy.SemiSync {
 		return w
 	}
-	for _, i := range slices.Backward(c.ReplicasOf(c.PrimaryAddr)) {
+	for _, s := range slices.Backward(c.ReplicasOf(c.PrimaryAddr)) {
 		// The command must not start a thread that somebody has stopped.
-		if src, _ := i.StoppedChannel(); !i.Fresh() || src != nil || c.WouldDisconnect(i, c.PrimaryAddr) == nil {
+		if src, _ := s.StoppedChannel(); !s.Fresh() || src != nil || c.WouldDisconnect(s, c.PrimaryAddr) == nil {
 			continue
 		}
 		w.Cause += " Two replicas have the same server_id. They disconnect each other, which can make the primary hang."
@@ -267,7 +267,7 @@ func withDuplicateID(c *assess.Cluster, w model.Writes) model.Writes {
 		if c.RefuseInactive() != nil { // the end of the pause comes first
 			at = min(1, len(w.Actions))
 		}
-		w.Actions = slices.Insert(w.Actions, at, newServerID(c, i))
+		w.Actions = slices.Insert(w.Actions, at, newServerID(c, s))
 		return w
 	}
 	return w
@@ -275,7 +275,7 @@ func withDuplicateID(c *assess.Cluster, w model.Writes) model.Writes {
 
 // newServerID proposes a server_id of its own for a replica. If starting replication could delete
 // the relay log, it leaves that to the failover.
-func newServerID(c *assess.Cluster, i *assess.Server) advice.Action {
+func newServerID(c *assess.Cluster, s *assess.Server) advice.Action {
 	id := uint32(1_000_000) // far from the numbers that people choose
 	for _, o := range c.Servers {
 		if o.WasRead() && o.ServerID >= id && o.ServerID < 2_000_000 {
@@ -283,8 +283,8 @@ func newServerID(c *assess.Cluster, i *assess.Server) advice.Action {
 		}
 	}
 	// Remora attaches a server without a source.
-	return advice.ChangeServerID.On(i.Addr).Running("SET GLOBAL server_id=%d%s", id,
-		phrase.When(i.IsReplica() && !c.StartMayDeleteLastCopy(i), "; %s", i.Traits.StartReplica))
+	return advice.ChangeServerID.On(s.Addr).Running("SET GLOBAL server_id=%d%s", id,
+		phrase.When(s.IsReplica() && !c.StartMayDeleteLastCopy(s), "; %s", s.Traits.StartReplica))
 }
 
 // sentenceAbout returns one sentence about some servers, or none if there are no servers.
@@ -297,7 +297,7 @@ func sentenceAbout(servers []topology.Addr, format string) []string {
 
 // waitsForEndOfDowntime reports whether only a downtime keeps Remora from repairing a stopped
 // replica.
-func waitsForEndOfDowntime(c *assess.Cluster, i *assess.Server) bool {
-	_, stops := i.StoppedChannel()
-	return c.Downtime(i.Addr) != nil && !repair.NeedsRepairByHand(c, i, stops)
+func waitsForEndOfDowntime(c *assess.Cluster, s *assess.Server) bool {
+	_, stops := s.StoppedChannel()
+	return c.Downtime(s.Addr) != nil && !repair.NeedsRepairByHand(c, s, stops)
 }

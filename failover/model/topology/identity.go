@@ -77,8 +77,8 @@ func (d Identity) hasMostDataIn(st *State) bool {
 
 // hasID reports whether replicas report this ID for the server. It allocates no memory, because it
 // is called very often.
-func (i *Server) hasID(id string) bool {
-	key := i.key()
+func (s *Server) hasID(id string) bool {
+	key := s.key()
 	if key.uuid != "" {
 		return key.uuid == id
 	}
@@ -93,10 +93,10 @@ type serverKey struct {
 }
 
 // key returns the zero value if the server is unknown.
-func (i *Server) key() serverKey {
-	uuid, id := i.Identity.ServerUUID, i.Identity.ServerID
-	if i.State != nil {
-		uuid, id = i.State.ServerUUID, i.State.ServerID
+func (s *Server) key() serverKey {
+	uuid, id := s.Identity.ServerUUID, s.Identity.ServerID
+	if s.State != nil {
+		uuid, id = s.State.ServerUUID, s.State.ServerID
 	}
 	if uuid != "" {
 		id = 0
@@ -106,12 +106,12 @@ func (i *Server) key() serverKey {
 
 // started returns the start time of the server. It is up to one second too late, because servers
 // report their uptime in whole seconds.
-func (i *Server) started() time.Time { return i.ReadAt.Add(-i.State.Uptime.D()) }
+func (s *Server) started() time.Time { return s.ReadAt.Add(-s.State.Uptime.D()) }
 
 // ranAtTheSameTime reports whether two readings are certainly from different servers, because both
 // ran at the same time.
 func ranAtTheSameTime(a, b *Server) bool {
-	hasBootID := func(i *Server) bool { return i.State != nil && i.State.Boot != "" }
+	hasBootID := func(s *Server) bool { return s.State != nil && s.State.Boot != "" }
 	if !hasBootID(a) || !hasBootID(b) || a.State.sameBoot(b.State) {
 		return false
 	}
@@ -140,18 +140,18 @@ func sameServer(a, b *Server) bool {
 	return a.Fresh() && !b.Fresh() && a.State.Group == "" && a.State.Executed.Contains(b.lastHistory())
 }
 
-func (i *Server) machine() string {
-	if i.State == nil {
-		return i.Identity.Machine
+func (s *Server) machine() string {
+	if s.State == nil {
+		return s.Identity.Machine
 	}
-	return i.State.Machine
+	return s.State.Machine
 }
 
-func (i *Server) lastHistory() gtid.Set {
-	if i.State == nil {
-		return i.Identity.History
+func (s *Server) lastHistory() gtid.Set {
+	if s.State == nil {
+		return s.Identity.History
 	}
-	return i.State.position(i.State.Received())
+	return s.State.position(s.State.Received())
 }
 
 // otherServer returns the error of a view that found another server at the address of a server.
@@ -170,9 +170,9 @@ func otherServer(known Identity, found *State) string {
 // ServerLike returns the server from which a reading is, whatever its address; empty if it is
 // from another server.
 func (s *Snapshot) ServerLike(st *State) Addr {
-	for _, i := range s.Servers {
-		if i.State != nil && i.State.SameServer(st) && i.State.Machine == st.Machine {
-			return i.Addr
+	for _, server := range s.Servers {
+		if server.State != nil && server.State.SameServer(st) && server.State.Machine == st.Machine {
+			return server.Addr
 		}
 	}
 	return ""

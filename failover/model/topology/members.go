@@ -132,13 +132,13 @@ func (m *Members) unite(servers []Server) []Server {
 		if names[o.Addr] == "" {
 			continue
 		}
-		i := s.Server(names[o.Addr])
-		i.Names = append(i.Names, o.Addr)
-		if i.Reach == Unclear && o.Fresh() { // the server has answered at the other address
-			i.Reach, i.State, i.ReadAt = o.Reach, o.State, o.ReadAt
+		server := s.Server(names[o.Addr])
+		server.Names = append(server.Names, o.Addr)
+		if server.Reach == Unclear && o.Fresh() { // the server has answered at the other address
+			server.Reach, server.State, server.ReadAt = o.Reach, o.State, o.ReadAt
 		}
 	}
-	return slices.DeleteFunc(s.Servers, func(i Server) bool { return names[i.Addr] != "" })
+	return slices.DeleteFunc(s.Servers, func(server Server) bool { return names[server.Addr] != "" })
 }
 
 // uniteGroup finds servers that are the same server, among servers with the same ID. In names,
@@ -150,15 +150,15 @@ func (m *Members) uniteGroup(group []*Server, names map[Addr]Addr) {
 		return cmp.Or(cmp.Compare(m.rank(a, answers), m.rank(b, answers)), cmp.Compare(reportsItself(b), reportsItself(a)),
 			cmp.Compare(a.Addr, b.Addr))
 	})
-	for n, i := range group {
-		if names[i.Addr] != "" {
+	for n, s := range group {
+		if names[s.Addr] != "" {
 			continue
 		}
 		for _, o := range group[n+1:] {
 			// Two recorded servers remain two when one of them cannot be read.
-			recorded := onDifferentMachines(m.Identities[i.Addr], m.Identities[o.Addr]) && i.machine() != o.machine()
-			if names[o.Addr] == "" && !recorded && sameServer(i, o) {
-				names[o.Addr] = i.Addr
+			recorded := onDifferentMachines(m.Identities[s.Addr], m.Identities[o.Addr]) && s.machine() != o.machine()
+			if names[o.Addr] == "" && !recorded && sameServer(s, o) {
+				names[o.Addr] = s.Addr
 			}
 		}
 	}
@@ -167,13 +167,13 @@ func (m *Members) uniteGroup(group []*Server, names map[Addr]Addr) {
 // uniteUnread adds addresses to names that a server reports for itself, but at which no sidecar
 // has ever reached it, for example because of NAT.
 func uniteUnread(servers []Server, unread []*Server, names map[Addr]Addr) {
-	for _, i := range unread {
-		if i.Reach == Up || i.Reach == Unclear {
+	for _, s := range unread {
+		if s.Reach == Up || s.Reach == Unclear {
 			continue
 		}
 		for k := range servers {
-			if o := &servers[k]; o.Fresh() && o.State.ReportedAs == i.Addr && names[o.Addr] == "" {
-				names[i.Addr] = o.Addr
+			if o := &servers[k]; o.Fresh() && o.State.ReportedAs == s.Addr && names[o.Addr] == "" {
+				names[s.Addr] = o.Addr
 				break
 			}
 		}
@@ -183,27 +183,27 @@ func uniteUnread(servers []Server, unread []*Server, names map[Addr]Addr) {
 // rank returns a lower number for a better address. Addresses in the route or in an open intent are
 // the best, then recorded ones. The writer and the primaries of the intent keep their address even
 // if the server only answers at another one.
-func (m *Members) rank(i *Server, answers bool) int {
-	_, noted := m.Identities[i.Addr]
+func (m *Members) rank(s *Server, answers bool) int {
+	_, noted := m.Identities[s.Addr]
 	rank := 4
 	switch {
-	case i.Addr == m.Writer:
+	case s.Addr == m.Writer:
 		return 0
-	case slices.Contains(m.Changing, i.Addr):
+	case slices.Contains(m.Changing, s.Addr):
 		return 1
-	case slices.ContainsFunc(m.Readers, func(r Reader) bool { return r.Addr == i.Addr }):
+	case slices.ContainsFunc(m.Readers, func(r Reader) bool { return r.Addr == s.Addr }):
 		rank = 2
-	case noted && !slices.Contains(m.Aliases, i.Addr):
+	case noted && !slices.Contains(m.Aliases, s.Addr):
 		rank = 3
 	}
-	if answers && i.Reach == Down {
+	if answers && s.Reach == Down {
 		rank += 10
 	}
 	return rank
 }
 
-func reportsItself(i *Server) int {
-	if i.State != nil && i.State.ReportedAs == i.Addr {
+func reportsItself(s *Server) int {
+	if s.State != nil && s.State.ReportedAs == s.Addr {
 		return 1
 	}
 	return 0

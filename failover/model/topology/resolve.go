@@ -33,14 +33,14 @@ func sorted[T any](list []T, compare func(a, b T) int) []T {
 // NameOf returns the address that Remora should use for a server that it found at i.Addr. This
 // is the address that the server reports for itself, unless sidecars have already tried that one
 // without finding the server there.
-func (s *Snapshot) NameOf(i *Server) Addr {
-	if i.State == nil || i.State.ReportedAs == "" || slices.Contains(i.Names, i.State.ReportedAs) {
-		return i.Addr
+func (s *Snapshot) NameOf(server *Server) Addr {
+	if server.State == nil || server.State.ReportedAs == "" || slices.Contains(server.Names, server.State.ReportedAs) {
+		return server.Addr
 	}
-	if at := s.Server(i.State.ReportedAs); at != nil && (at.State != nil || at.Reach != Unclear) {
-		return i.Addr
+	if at := s.Server(server.State.ReportedAs); at != nil && (at.State != nil || at.Reach != Unclear) {
+		return server.Addr
 	}
-	return i.State.ReportedAs
+	return server.State.ReportedAs
 }
 
 // Resolve returns the address under which the snapshot lists a server. `a` can also be another
@@ -71,8 +71,8 @@ func (s *Snapshot) SourceOfChannel(src *Source) Addr {
 	if src.SourceID == "" {
 		return named
 	}
-	if i := s.Server(named); i != nil {
-		hasOtherID := i.key() != (serverKey{}) && !i.hasID(src.SourceID)
+	if server := s.Server(named); server != nil {
+		hasOtherID := server.key() != (serverKey{}) && !server.hasID(src.SourceID)
 		if !hasOtherID || src.IO != ThreadYes { // without a connection, the ID may be that of a former source
 			return named
 		}
@@ -105,13 +105,13 @@ func (s *Snapshot) SourceOf(a Addr) Addr {
 
 // ChannelTo returns the channel on which a server replicates from `source`; nil if there is
 // none.
-func (s *Snapshot) ChannelTo(i *Server, source Addr) *Source {
-	if i == nil || i.State == nil || source == "" {
+func (s *Snapshot) ChannelTo(server *Server, source Addr) *Source {
+	if server == nil || server.State == nil || source == "" {
 		return nil
 	}
-	for n := range i.State.Sources {
-		if s.SourceOfChannel(&i.State.Sources[n]) == source {
-			return &i.State.Sources[n]
+	for n := range server.State.Sources {
+		if s.SourceOfChannel(&server.State.Sources[n]) == source {
+			return &server.State.Sources[n]
 		}
 	}
 	return nil

@@ -329,14 +329,14 @@ func (s *Snapshot) Server(a Addr) *Server {
 
 // State returns the state of a server; nil if it is unknown.
 func (s *Snapshot) State(a Addr) *State {
-	if i := s.Server(a); i != nil {
-		return i.State
+	if server := s.Server(a); server != nil {
+		return server.State
 	}
 	return nil
 }
 
 // Fresh reports whether the server is up, so that its State is recent.
-func (i *Server) Fresh() bool { return i != nil && i.Reach == Up && i.State != nil }
+func (s *Server) Fresh() bool { return s != nil && s.Reach == Up && s.State != nil }
 
 // MaxAttached limits the connections that a paused proxy reports. Its other sessions end when it
 // opens the new writer.

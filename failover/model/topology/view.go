@@ -52,8 +52,8 @@ type View struct {
 func Allow(limit time.Duration, roundTrip Duration) time.Duration { return limit + 30*roundTrip.D() }
 
 // RoundTrip returns the longest round trip from a sidecar to the server; zero if none is known.
-func (i *Server) RoundTrip() (longest Duration) {
-	for _, v := range i.Views {
+func (s *Server) RoundTrip() (longest Duration) {
+	for _, v := range s.Views {
 		longest = max(longest, v.RoundTrip)
 	}
 	return longest

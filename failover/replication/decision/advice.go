@@ -85,10 +85,10 @@ func refusalOf(c *assess.Cluster, r model.Request) *model.Refusal {
 }
 
 // describeApplying describes how far a server has applied its relay log during the open recovery.
-func describeApplying(c *assess.Cluster, i *assess.Server) string {
-	p := diagnosis.ProgressOf(c, i)
-	why := c.BlockageOf(i.Addr).DescribeApplier()
-	return fmt.Sprintf("%s is applying its relay log: %d of %s done%s%s", i.Addr, p.Done,
+func describeApplying(c *assess.Cluster, s *assess.Server) string {
+	p := diagnosis.ProgressOf(c, s)
+	why := c.BlockageOf(s.Addr).DescribeApplier()
+	return fmt.Sprintf("%s is applying its relay log: %d of %s done%s%s", s.Addr, p.Done,
 		phrase.Plural(p.Total, "transaction is", "transactions are"),
 		phrase.When(p.Left > 0, ", about %s left", phrase.Duration(p.Left.D())),
 		phrase.When(why != nil, ". %s", strings.TrimSuffix(why.String(), ".")))

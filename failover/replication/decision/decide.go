@@ -171,12 +171,12 @@ func signsOfLife(c *assess.Cluster) string {
 // newIntent returns the intent to commit. The ledger sets its epoch.
 func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason string) *model.Intent {
 	in := &model.Intent{
-		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: kind,
-		From: c.PrimaryAddr, To: ch.Best.Addr, Reason: reason, Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
-		Stopped: stoppedReplicas(c), At: c.Snapshot.TakenAt, Positions: !c.UsesGTID,
-		IsInStandby: c.Site.State == model.SiteStandby, OutsideSources: c.OutsideSources(), Settings: manualSettings(c),
-		Guarantee: c.Guarantee(ch.Best.Server), LackingErrant: c.LackingErrant(ch.Best.Addr),
-		Strangers: c.StrangersOf(c.Primary),
+		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: kind, From: c.PrimaryAddr, To: ch.Best.Addr,
+		Reason: reason, At: c.Snapshot.TakenAt, Guarantee: c.Guarantee(ch.Best.Server),
+		Course: model.Course{LackingErrant: c.LackingErrant(ch.Best.Addr)},
+		Origin: model.Origin{Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr), Stopped: stoppedReplicas(c),
+			Positions: !c.UsesGTID, IsInStandby: c.Site.State == model.SiteStandby,
+			OutsideSources: c.OutsideSources(), Settings: manualSettings(c), Strangers: c.StrangersOf(c.Primary)},
 	}
 	if req := c.Request; req != nil {
 		in.Request, in.By, in.Chosen = req.ID, byWhom(req), req.To != ""
@@ -199,7 +199,7 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 func lastWritable(c *assess.Cluster) time.Time {
 	stopped, lastCommit := c.ObservedWriter.Writes.All, c.SeenCommits().Last
 	hasWorked := !stopped.IsZero() || c.ObservedWriter.Writes.Last.IsNormal()
-	isDead := c.IsDead(c.PrimaryAddr) && c.Primary.TakesChanges()
+	isDead := c.IsDead(c.PrimaryAddr) && c.Primary.IsWritableOrTop()
 	isMeasured := c.Heartbeats.Primary == c.PrimaryAddr && !c.Heartbeats.CommittedAt.IsZero()
 	switch {
 	case !isDead && c.StallOf() == nil && stopped.IsZero():
@@ -272,8 +272,8 @@ func decideOpen(c *assess.Cluster) model.Decision {
 			next = step.Reason
 		}
 		next += plan.DescribeFailure(c, stages[0])
-		if i := diagnosis.Applying(c, stages[0]); i != nil { // an attempt that times out is no failure
-			next = describeApplying(c, i)
+		if s := diagnosis.Applying(c, stages[0]); s != nil { // an attempt that times out is no failure
+			next = describeApplying(c, s)
 		}
 	}
 	d := model.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s %s; %s", c.Snapshot.Cluster, in.Kind,
@@ -294,12 +294,12 @@ func decideNoRoute(c *assess.Cluster) model.Decision {
 
 // countReplicating counts the replicas that follow the primary, and those of them that are running.
 func countReplicating(c *assess.Cluster) (under, running int) {
-	for _, i := range c.Servers {
-		if i.Addr == c.PrimaryAddr || !i.IsReplica() || !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+	for _, s := range c.Servers {
+		if s.Addr == c.PrimaryAddr || !s.IsReplica() || !c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
 			continue
 		}
 		under++
-		if i.Replicates() {
+		if s.Replicates() {
 			running++
 		}
 	}
@@ -346,19 +346,19 @@ func decideIdle(c *assess.Cluster, findings []model.Finding) model.Decision {
 func stoppedReplicas(c *assess.Cluster) []topology.Addr {
 	return assess.Addrs(xslices.Filter(c.DirectReplicas, func(r *assess.Server) bool {
 		src, _ := r.StoppedChannel()
-		return r.Record.StoppedBy == "" && (!r.Fresh() || src != nil)
+		return !r.Record.Undo.Has(model.StoppedInRecovery) && (!r.Fresh() || src != nil)
 	}))
 }
 
 // manualSettings returns what a person has set, and a recovery might change.
 func manualSettings(c *assess.Cluster) (list []model.ServerSettings) {
-	for _, i := range c.Servers {
-		s := i.Record.Restore
-		s.Stopped = model.Threads{Receiver: s.Stopped.Receiver || i.Record.Held.Receiver, Applier: i.Record.Held.Applier}
-		s.SemiSync = i == c.Primary && usesOwnSemiSync(c)
-		s.AllowsAdminWrites = i.IsReplica() && !i.TakesChanges() && !i.RefusesChanges()
+	for _, server := range c.Servers {
+		s := server.Record.Undo.ManualSettings()
+		s.Stopped = model.Threads{Receiver: s.Stopped.Receiver || server.Record.Held.Receiver, Applier: server.Record.Held.Applier}
+		s.SemiSync = server == c.Primary && usesOwnSemiSync(c)
+		s.AllowsAdminWrites = server.IsReplica() && !server.IsWritableOrTop() && !server.IsFullyReadOnly()
 		if s != (model.ManualSettings{}) {
-			list = append(list, model.ServerSettings{Server: i.Addr, Settings: s})
+			list = append(list, model.ServerSettings{Server: server.Addr, Settings: s})
 		}
 	}
 	return list
@@ -368,5 +368,5 @@ func manualSettings(c *assess.Cluster) (list []model.ServerSettings) {
 // policy does not require it. That stays true while Remora has disabled it.
 func usesOwnSemiSync(c *assess.Cluster) bool {
 	return c.Policy.Durability != policy.SemiSync && c.Primary != nil &&
-		(c.Primary.Commits.IsEnabled || c.Primary.Record.Restore.SemiSync)
+		(c.Primary.Commits.IsEnabled || c.Primary.Record.Undo.Has(model.DisabledSemiSync))
 }

@@ -13,10 +13,12 @@ import (
 // decideOperatorsChoice completes the failover that an operator has made while there was no leader.
 func decideOperatorsChoice(c *assess.Cluster, o *topology.Override) model.Decision {
 	in := &model.Intent{
-		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: model.KindFailover, From: c.PrimaryAddr, To: o.Primary,
-		Reason: o.String() + " while there was no leader", Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
-		At: c.Snapshot.TakenAt, Positions: !c.UsesGTID, Chosen: true, ChosenWithoutLeader: true, By: o.By,
-		Waived: model.Waived{model.AllRules}, Guarantee: model.Guarantee{Reason: o.String()}, Settings: manualSettings(c),
+		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: model.KindFailover, From: c.PrimaryAddr,
+		To: o.Primary, Reason: o.String() + " while there was no leader", At: c.Snapshot.TakenAt, Chosen: true,
+		By: o.By, Waived: model.Waived{model.AllRules}, Guarantee: model.Guarantee{Reason: o.String()},
+		Failure: model.Failure{ChosenWithoutLeader: true},
+		Origin: model.Origin{Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr), Positions: !c.UsesGTID,
+			Settings: manualSettings(c)},
 	}
 	return model.Decision{Intent: in, Message: fmt.Sprintf("%s: %s; completing that failover", in.Cluster, in.Reason)}
 }
@@ -50,8 +52,8 @@ func canEnd(c *assess.Cluster, o *topology.Override) bool {
 		return true
 	}
 	isUnread := func(a topology.Addr) bool {
-		i := c.Server(a)
-		return i != nil && (i.Reach == topology.Unclear || i.Reach == topology.Partial)
+		s := c.Server(a)
+		return s != nil && (s.Reach == topology.Unclear || s.Reach == topology.Partial)
 	}
 	return primary != c.OnlyWritable() && !slices.ContainsFunc([]topology.Addr{primary, c.PrimaryAddr}, isUnread)
 }

@@ -40,8 +40,8 @@ func PlanManage(c *assess.Cluster) model.ManagePlan {
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
 		return t
 	}
-	for _, i := range c.Servers {
-		if no := i.RefuseGroupMember(); no != nil {
+	for _, s := range c.Servers {
+		if no := s.RefuseGroupMember(); no != nil {
 			t.Refusals = append(t.Refusals, *no)
 		}
 	}
@@ -75,7 +75,7 @@ func planTakingProxies(c *assess.Cluster) model.ManagePlan {
 	case c.IsDead(c.PrimaryAddr):
 		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will try to fail over at once.",
 			c.PrimaryAddr))
-	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
+	case !c.Primary.Fresh() || !c.Primary.IsWritableOrTop():
 		refuse("primary", "wait until the other tool promotes another server, or make the primary writable. If the "+
 			"primary is down, start it first",
 			"primary %s is unavailable or read-only", c.PrimaryAddr)
@@ -137,7 +137,7 @@ func PlanRelease(c *assess.Cluster) model.ManagePlan {
 		refuse("open_intent", "wait for the running recovery to finish", "%s %s is in progress", c.Intent.Kind, c.Intent.ID)
 	case c.IsChangingRole():
 		refuse("site", "see `remora status`", "the state of this site is %s", c.Site.State)
-	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
+	case !c.Primary.Fresh() || !c.Primary.IsWritableOrTop():
 		refuse("primary", "first follow the advice in `remora status` to restore "+
 			"writes", "primary %s is unavailable or read-only",
 			c.PrimaryAddr)

@@ -88,17 +88,17 @@ func commitsStalled(c *assess.Cluster) *model.Intent {
 // unsyncedRestart returns the outage of a primary that is still read-only after a restart and may
 // have lost its last commits; otherwise nil. Nothing shows whether its host has failed.
 func unsyncedRestart(c *assess.Cluster) *model.Intent {
-	i := c.Server(c.Snapshot.Route.Writer)
-	if c.Intent != nil || !i.Fresh() || i.TakesChanges() {
+	s := c.Server(c.Snapshot.Route.Writer)
+	if c.Intent != nil || !s.Fresh() || s.IsWritableOrTop() {
 		return nil
 	}
-	if !i.MayLoseCommits || c.WhyReadOnlyOnPurpose() != nil {
+	if !s.MayLoseCommits || c.WhyReadOnlyOnPurpose() != nil {
 		return nil
 	}
 	outage := diagnosis.RecoveryForFinding(c,
-		model.Finding{Code: model.CodeRestartedUnsynced, Server: i.Addr, Recovery: model.KindOutage,
+		model.Finding{Code: model.CodeRestartedUnsynced, Server: s.Addr, Recovery: model.KindOutage,
 			Message: fmt.Sprintf("primary %s restarted; if its host crashed, recent commits may have been lost",
-				i.Addr)})
+				s.Addr)})
 	return &outage.Intent
 }
 

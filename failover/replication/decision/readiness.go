@@ -130,12 +130,12 @@ func (x *preflight) tryPlan() {
 	x.compareRights()
 	x.findStoppedAppliers()
 	for _, step := range slices.Concat(forecast(c, *newIntent(c, model.KindFailover, &ch, ""))...) {
-		i := c.Server(step.Target)
-		if i == nil || i == c.Primary || step.Kind.Info().Executor == model.ByLedger {
+		s := c.Server(step.Target)
+		if s == nil || s == c.Primary || step.Kind.Info().Executor == model.ByLedger {
 			continue
 		}
-		x.add(c.WhyStepsFail(i)...)
-		if t := cmp.Or(c.LastTest(i.Addr), &model.ServerTest{}); t.Preflight.At.Before(x.testedAt) {
+		x.add(c.WhyStepsFail(s)...)
+		if t := cmp.Or(c.LastTest(s.Addr), &model.ServerTest{}); t.Preflight.At.Before(x.testedAt) {
 			x.testedAt = t.Preflight.At
 		}
 	}
@@ -148,10 +148,10 @@ func (x *preflight) tryPlan() {
 // findStoppedAppliers warns about replicas that may be the only ones to receive a transaction, and
 // whose applier a failover does not start.
 func (x *preflight) findStoppedAppliers() {
-	for _, i := range x.Acknowledgers(x.PrimaryAddr) {
-		if i.Record.Held.Applier && x.Policy.Durability == policy.SemiSync {
+	for _, s := range x.Acknowledgers(x.PrimaryAddr) {
+		if s.Record.Held.Applier && x.Policy.Durability == policy.SemiSync {
 			x.warnings = append(x.warnings, fmt.Sprintf("%s acknowledges commits, but its SQL thread was stopped manually; "+
-				"if only this replica has received the last commit, a failover needs an operator", i.Addr))
+				"if only this replica has received the last commit, a failover needs an operator", s.Addr))
 		}
 	}
 }

@@ -181,7 +181,7 @@ func TestARecoveryRecordsWhyItChoseItsTarget(t *testing.T) {
 func TestTheStatusNamesTheStepThatBlocksARecovery(t *testing.T) {
 	b := scene.Three().Kill("a").Begin()
 	step := plan.Remaining(b.Assessed())[0][0]
-	b.Case.RepairAttempts = []model.RepairAttempt{{Step: step.String(), Server: step.Target, Count: 2,
+	b.Case.Attempts = model.Attempts{{Step: step.Key(), Owner: model.OwnerRepair, Count: 2,
 		Last: b.Case.Snapshot.TakenAt, Error: "access denied"}}
 	if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(w.Cause, "keeps failing: access denied") {
 		t.Errorf("%+v", w)

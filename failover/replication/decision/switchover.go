@@ -79,7 +79,7 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 			r.Overridable = true
 			checks = append(checks, assess.FailedCheck("primary accepts new sessions", r))
 		}
-		if c.Primary.TakesChanges() {
+		if c.Primary.IsWritableOrTop() {
 			checks = append(checks, assess.MetCheck("primary writable", "primary %s accepts writes", c.PrimaryAddr))
 		} else {
 			holder, _ := c.LostByPrimary() // only a failover collects the lost transactions

@@ -64,33 +64,33 @@ func stepsOf(c *assess.Cluster, m model.Move) ([]model.Step, *model.Refusal) {
 	if refusal := refuseReplica(c, m); refusal != nil {
 		return nil, refusal
 	}
-	i := c.Server(m.Server)
-	src := i.Channel()
+	s := c.Server(m.Server)
+	src := s.Channel()
 	switch m.Action {
 	case model.MoveStop:
 		if src.IO == topology.ThreadNo && src.SQL == topology.ThreadNo {
-			return copyRelayLog(c, i), nil
+			return copyRelayLog(c, s), nil
 		}
-		return []model.Step{stop(i)}, refuseLastAcknowledger(c, i)
+		return []model.Step{stop(s)}, refuseLastAcknowledger(c, s)
 	case model.MoveDetach:
-		return detach(c, i)
+		return detach(c, s)
 	default:
-		return follow(c, i, sourceOf(c, m))
+		return follow(c, s, sourceOf(c, m))
 	}
 }
 
-func stop(i *assess.Server) model.Step {
-	return model.Step{Kind: model.StopReplica, Target: i.Addr, Reason: fmt.Sprintf("%s stops replicating", i.Addr)}
+func stop(s *assess.Server) model.Step {
+	return model.Step{Kind: model.StopReplica, Target: s.Addr, Reason: fmt.Sprintf("%s stops replicating", s.Addr)}
 }
 
 // acknowledges reports whether a replica may have the only copy of acknowledged transactions apart
 // from the primary.
-func acknowledges(c *assess.Cluster, i *assess.Server) bool {
-	src := i.ChannelTo(c.PrimaryAddr)
-	if src == nil || src.SQL != topology.ThreadYes || i.IsDelayed() {
+func acknowledges(c *assess.Cluster, s *assess.Server) bool {
+	src := s.ChannelTo(c.PrimaryAddr)
+	if src == nil || src.SQL != topology.ThreadYes || s.IsDelayed() {
 		return false
 	}
-	if !i.IsSemiSyncReplica() {
+	if !s.IsSemiSyncReplica() {
 		return false
 	}
 	return c.Primary.Commits.IsEnabled || c.Policy.Durability == policy.SemiSync
@@ -101,96 +101,99 @@ const margin = policy.Duration(10 * time.Second)
 
 // copyRelayLog waits until other replicas have the transactions that a stopped replica may have
 // acknowledged and has not applied. A new source deletes them, and on MariaDB a start too.
-func copyRelayLog(c *assess.Cluster, i *assess.Server) (steps []model.Step) {
-	src := i.ChannelTo(c.PrimaryAddr)
-	if src == nil || !i.IsSemiSyncReplica() || i.HasApplied(src.Received) {
+func copyRelayLog(c *assess.Cluster, s *assess.Server) (steps []model.Step) {
+	src := s.ChannelTo(c.PrimaryAddr)
+	if src == nil || !s.IsSemiSyncReplica() || s.HasApplied(src.Received) {
 		return nil
 	}
 	needed := c.WaitCount(c.Primary)
-	for _, o := range otherAcknowledgers(c, i) {
+	for _, o := range otherAcknowledgers(c, s) {
 		if o.Received.Contains(src.Received) == assess.Yes {
 			needed--
 			continue
 		}
 		steps = append(steps, model.Step{Kind: model.CatchUp, Target: o.Addr, Until: src.Received.Set(),
 			Wait: c.Policy.Lag.Max + margin, Reason: fmt.Sprintf("%s must apply the transactions that %s has "+
-				"acknowledged", o.Addr, i.Addr)})
+				"acknowledged", o.Addr, s.Addr)})
 	}
 	return steps[:max(0, min(needed, len(steps)))]
 }
 
 // handOver stops a replica, and waits until other servers have everything that it has executed.
 // A replica that acknowledges first applies its relay log, which a change of the source deletes.
-func handOver(c *assess.Cluster, i *assess.Server, others ...*assess.Server) (steps []model.Step) {
-	src := i.Channel()
+func handOver(c *assess.Cluster, s *assess.Server, others ...*assess.Server) (steps []model.Step) {
+	src := s.Channel()
 	switch isRunning := src != nil && (src.IO != topology.ThreadNo ||
-		(src.SQL == topology.ThreadYes && !i.HasApplied(src.Received))); {
-	case isRunning && acknowledges(c, i):
-		steps = append(steps, model.Step{Kind: model.ApplyRelayLog, Target: i.Addr, Wait: c.Policy.Lag.Max + margin,
-			Reason: fmt.Sprintf("%s must stop its IO thread and apply the transactions that it has acknowledged", i.Addr)})
+		(src.SQL == topology.ThreadYes && !s.HasApplied(src.Received))); {
+	case isRunning && acknowledges(c, s):
+		steps = append(steps, model.Step{Kind: model.ApplyRelayLog, Target: s.Addr, Wait: c.Policy.Lag.Max + margin,
+			Reason: fmt.Sprintf("%s must stop its IO thread and apply the transactions that it has acknowledged", s.Addr)})
 	case isRunning:
-		steps = append(steps, stop(i))
+		steps = append(steps, stop(s))
 	default:
-		steps = copyRelayLog(c, i)
+		steps = copyRelayLog(c, s)
 	}
 	for _, o := range others {
-		if len(steps) > 0 || !o.HasApplied(i.Executed) {
-			steps = append(steps, model.Step{Kind: model.CatchUp, Target: o.Addr, Until: i.Executed.Set(),
+		if len(steps) > 0 || !o.HasApplied(s.Executed) {
+			steps = append(steps, model.Step{Kind: model.CatchUp, Target: o.Addr, Until: s.Executed.Set(),
 				Wait: c.Policy.Lag.Max + margin, Reason: fmt.Sprintf("%s must apply all transactions that %s has "+
-					"executed", o.Addr, i.Addr)})
+					"executed", o.Addr, s.Addr)})
 		}
 	}
 	return steps
 }
 
-func detach(c *assess.Cluster, i *assess.Server) ([]model.Step, *model.Refusal) {
-	if !i.IsReplica() {
+func detach(c *assess.Cluster, s *assess.Server) ([]model.Step, *model.Refusal) {
+	if !s.IsReplica() {
 		return nil, nil
 	}
-	if below := c.ReplicasOf(i.Addr); len(below) > 0 {
-		return nil, refuse("replicas", i.Addr, fmt.Sprintf("run `remora replica relocate --replicas-of %s --below %s` first",
-			i.Addr.ShellWord(), c.PrimaryAddr.ShellWord()), "%s replicates from %s", below[0].Addr, i.Addr)
+	if below := c.ReplicasOf(s.Addr); len(below) > 0 {
+		return nil, refuse("replicas", s.Addr, fmt.Sprintf("run `remora replica relocate --replicas-of %s --below %s` first",
+			s.Addr.ShellWord(), c.PrimaryAddr.ShellWord()), "%s replicates from %s", below[0].Addr, s.Addr)
 	}
 	var others []*assess.Server
-	if acknowledges(c, i) {
-		others = otherAcknowledgers(c, i)
+	if acknowledges(c, s) {
+		others = otherAcknowledgers(c, s)
 		others = others[:min(len(others), c.WaitCount(c.Primary))]
 	}
-	return append(handOver(c, i, others...), model.Step{Kind: model.Detach, Target: i.Addr,
-			Reason: fmt.Sprintf("%s will no longer have a replication source and will stay read-only", i.Addr)}),
-		cmp.Or(refuseLastAcknowledger(c, i), refuseDetach(c, i), refuseLag(c, i, acknowledges(c, i)))
+	return append(handOver(c, s, others...), model.Step{Kind: model.Detach, Target: s.Addr,
+			Reason: fmt.Sprintf("%s will no longer have a replication source and will stay read-only", s.Addr)}),
+		cmp.Or(refuseLastAcknowledger(c, s), refuseDetach(c, s), refuseLag(c, s, acknowledges(c, s)))
 }
 
 // follow returns the steps after which a server replicates from a source.
-func follow(c *assess.Cluster, i *assess.Server, source topology.Addr) ([]model.Step, *model.Refusal) {
-	src, old := i.Channel(), c.SourceOf(i.Addr)
-	if old == source && i.Replicates() {
+func follow(c *assess.Cluster, s *assess.Server, source topology.Addr) ([]model.Step, *model.Refusal) {
+	src, old := s.Channel(), c.SourceOf(s.Addr)
+	if old == source && s.Replicates() {
 		return nil, nil
 	}
-	if refusal := refuseSource(c, i, source); refusal != nil {
+	if refusal := refuseSource(c, s, source); refusal != nil {
 		return nil, refusal
 	}
-	step := model.Step{Kind: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.ReplicaSemiSync(i),
-		Model: c.ModelFor(i, source), Reason: fmt.Sprintf("%s replicates from %s", i.Addr, source)}
+	step := model.Step{
+		Kind: model.Repoint, Target: s.Addr, Source: source, SemiSync: c.ReplicaSemiSync(s),
+		Reason:         fmt.Sprintf("%s replicates from %s", s.Addr, source),
+		ChannelOptions: model.ChannelOptions{Model: c.ModelFor(s, source)},
+	}
 	if old == source && src.GTID {
 		step.Kind, step.Source = model.StartReplica, src.Addr
 		return []model.Step{step}, nil
 	}
-	if src != nil && c.Server(old).Fresh() && !i.Record.Manual.IsHold() {
-		step.Undo = src.Addr
+	if src != nil && c.Server(old).Fresh() && !s.Record.Manual.IsHold() {
+		step.ReturnsTo = src.Addr
 	}
-	isAbove := c.ReplicatesFrom(i.Addr, source) && !c.ReplicatesFrom(c.PrimaryAddr, source)
+	isAbove := c.ReplicatesFrom(s.Addr, source) && !c.ReplicatesFrom(c.PrimaryAddr, source)
 	if source == c.PrimaryAddr || isAbove { // it has everything
 		return []model.Step{step}, nil
 	}
 	to := c.Server(source)
-	isBehind := i.Replicates() || !to.HasApplied(i.Executed)
-	return append(handOver(c, i, to), step),
-		cmp.Or(refuseLastAcknowledger(c, i), refuseLag(c, i, acknowledges(c, i)), refuseLag(c, to, isBehind))
+	isBehind := s.Replicates() || !to.HasApplied(s.Executed)
+	return append(handOver(c, s, to), step),
+		cmp.Or(refuseLastAcknowledger(c, s), refuseLag(c, s, acknowledges(c, s)), refuseLag(c, to, isBehind))
 }
 
-func otherAcknowledgers(c *assess.Cluster, i *assess.Server) []*assess.Server {
-	return xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool { return o != i && o.Replicates() })
+func otherAcknowledgers(c *assess.Cluster, s *assess.Server) []*assess.Server {
+	return xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool { return o != s && o.Replicates() })
 }
 
 // EndedStates returns the servers whose manual state no longer applies, because they replicate.

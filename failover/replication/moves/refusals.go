@@ -53,18 +53,18 @@ func refuseCluster(c *assess.Cluster) *model.Refusal {
 
 // refuseReplica returns the reason why the server of a move cannot be changed.
 func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
-	a, i := m.Server, c.Server(m.Server)
+	a, s := m.Server, c.Server(m.Server)
 	if r := cmp.Or(refuseCluster(c), refuseUnusable(c, a)); r != nil {
 		return r
 	}
-	src, isDetached := i.Channel(), c.Record(a).Manual.Action == model.MoveDetach
+	src, isDetached := s.Channel(), c.Record(a).Manual.Action == model.MoveDetach
 	switch {
-	case i == c.Primary:
+	case s == c.Primary:
 		return refuse("target", a, "to change the primary, run `remora switchover`", "%s is the primary", a)
-	case i == c.RingPartner() || i.MultiSource():
+	case s == c.RingPartner() || s.MultiSource():
 		return refuse("channels", a, "reconfigure its replication manually", "%s either has several sources or is in a "+
 			"replication ring with the primary", a)
-	case i.TakesChanges():
+	case s.IsWritableOrTop():
 		return refuse("writable", a, "make it read-only first", "%s accepts writes", a)
 	case src == nil && !isDetached && (m.Action != model.MoveDetach || !c.IsMoving(a)):
 		return refuse("no_replica", a, fmt.Sprintf("run `remora server rejoin %s %s`", c.Snapshot.Cluster, a.ShellWord()),
@@ -80,14 +80,14 @@ func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
 // refuseUnusable returns the reason why a server can be neither the replica nor the source of a
 // move.
 func refuseUnusable(c *assess.Cluster, a topology.Addr) *model.Refusal {
-	switch i := c.Server(a); {
-	case i == nil:
+	switch s := c.Server(a); {
+	case s == nil:
 		return refuse("target", a, fmt.Sprintf("see `remora topology %s`", c.Snapshot.Cluster),
 			"%s is not a server of cluster %s", a, c.Snapshot.Cluster)
-	case !i.Fresh():
-		return refuse("stale", a, tryLater, "%s cannot be read (%s)", a, i.Reach.Describe())
-	case i.IsGroupMember():
-		return i.RefuseGroupMember()
+	case !s.Fresh():
+		return refuse("stale", a, tryLater, "%s cannot be read (%s)", a, s.Reach.Describe())
+	case s.IsGroupMember():
+		return s.RefuseGroupMember()
 	case c.ActiveRejoin(a) != nil || c.Record(a).Cloning != nil:
 		return refuse("busy", a, "complete the rejoin first", "%s is being rejoined", a)
 	}
@@ -95,34 +95,34 @@ func refuseUnusable(c *assess.Cluster, a topology.Addr) *model.Refusal {
 }
 
 // refuseSource returns the reason why a server cannot replicate from a source.
-func refuseSource(c *assess.Cluster, i *assess.Server, source topology.Addr) *model.Refusal {
+func refuseSource(c *assess.Cluster, s *assess.Server, source topology.Addr) *model.Refusal {
 	if r := refuseUnusable(c, source); r != nil {
 		return r
 	}
 	to := c.Server(source)
-	if to == i || (to != c.Primary && c.ReplicatesFrom(source, i.Addr)) {
+	if to == s || (to != c.Primary && c.ReplicatesFrom(source, s.Addr)) {
 		return refuse("cycle", source, fmt.Sprintf("choose a source that does not replicate from %s, directly or "+
-			"indirectly", i.Addr),
-			"%s would replicate from itself%s", i.Addr, phrase.When(to != i, " through %s", source))
+			"indirectly", s.Addr),
+			"%s would replicate from itself%s", s.Addr, phrase.When(to != s, " through %s", source))
 	}
-	if t := c.LastTest(source); t != nil && t.GetsNoPassword && to != c.Primary && source != c.SourceOf(i.Addr) {
+	if t := c.LastTest(source); t != nil && t.GetsNoPassword && to != c.Primary && source != c.SourceOf(s.Addr) {
 		return refuse("replication_account", source, "add the server to discovery.allow on each voter, and run `remora "+
 			"config reload`", "%s would send the replication password to %s, which the configuration file of the leader "+
-			"does not list", i.Addr, source)
+			"does not list", s.Addr, source)
 	}
-	if source != c.SourceOf(i.Addr) {
-		if r := cmp.Or(refuseIntermediate(c, to), refuseData(c, i, to)); r != nil {
+	if source != c.SourceOf(s.Addr) {
+		if r := cmp.Or(refuseIntermediate(c, to), refuseData(c, s, to)); r != nil {
 			return r
 		}
 	}
-	switch why := cmp.Or(i.Below(to).Follows().WhyNot(), c.WouldDisconnect(i, source)); {
+	switch why := cmp.Or(s.Below(to).Follows().WhyNot(), c.WouldDisconnect(s, source)); {
 	case why == nil:
 		return nil
-	case !i.Below(to).IsCompatible():
-		return refuse("cannot_follow", i.Addr, "choose a source whose version is not newer than the replica's, and do "+
+	case !s.Below(to).IsCompatible():
+		return refuse("cannot_follow", s.Addr, "choose a source whose version is not newer than the replica's, and do "+
 			"not mix MySQL and MariaDB. Also check that the binlog_format settings are compatible", "%s", why)
 	default:
-		return refuse("cannot_follow", i.Addr, otherSource+", or see `remora doctor`", "%s", why)
+		return refuse("cannot_follow", s.Addr, otherSource+", or see `remora doctor`", "%s", why)
 	}
 }
 
@@ -151,11 +151,11 @@ func refuseIntermediate(c *assess.Cluster, to *assess.Server) *model.Refusal {
 }
 
 // refuseData describes which transactions or rows prevent that a server gets a new source.
-func refuseData(c *assess.Cluster, i, to *assess.Server) *model.Refusal {
+func refuseData(c *assess.Cluster, s, to *assess.Server) *model.Refusal {
 	rejoin := func(a topology.Addr) string {
 		return fmt.Sprintf("run `remora server rejoin %s %s --dry-run` to see your options", c.Snapshot.Cluster, a.ShellWord())
 	}
-	for _, x := range []*assess.Server{i, to} {
+	for _, x := range []*assess.Server{s, to} {
 		if errant := x.Errant; !errant.Empty() {
 			return refuse("errant", x.Addr, rejoin(x.Addr), "%s has errant transactions: %s", x.Addr,
 				assess.ClipSet(errant))
@@ -164,54 +164,54 @@ func refuseData(c *assess.Cluster, i, to *assess.Server) *model.Refusal {
 	if to.IsTainted() {
 		return refuse("incomplete", to.Addr, otherSource, "%s", to.Integrity.Message)
 	}
-	if src := i.Channel(); src != nil && src.SQLErrno != 0 {
-		return refuse("sql_error", i.Addr, "correct the error first", "the SQL thread on %s stopped with error %d", i.Addr,
+	if src := s.Channel(); src != nil && src.SQLErrno != 0 {
+		return refuse("sql_error", s.Addr, "correct the error first", "the SQL thread on %s stopped with error %d", s.Addr,
 			src.SQLErrno)
 	}
-	if c.RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil && !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
-		return refuse("incomplete", i.Addr, rejoin(i.Addr), "the rows on %s may differ from those on the primary", i.Addr)
+	if c.RowsMayDiffer(s.Addr, c.PrimaryAddr) != nil && !c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
+		return refuse("incomplete", s.Addr, rejoin(s.Addr), "the rows on %s may differ from those on the primary", s.Addr)
 	}
 	return nil
 }
 
 // refuseLastAcknowledger refuses to take a replica from the primary if commits would then wait.
-func refuseLastAcknowledger(c *assess.Cluster, i *assess.Server) *model.Refusal {
-	have, want := len(otherAcknowledgers(c, i)), max(c.WaitCount(c.Primary), c.Primary.Commits.Required)
-	isReceiving := i.Receives(c.PrimaryAddr) && i.IsSemiSyncReplica()
-	if have >= want || (!acknowledges(c, i) && (!isReceiving || !c.Primary.Commits.IsEnabled)) {
+func refuseLastAcknowledger(c *assess.Cluster, s *assess.Server) *model.Refusal {
+	have, want := len(otherAcknowledgers(c, s)), max(c.WaitCount(c.Primary), c.Primary.Commits.Required)
+	isReceiving := s.Receives(c.PrimaryAddr) && s.IsSemiSyncReplica()
+	if have >= want || (!acknowledges(c, s) && (!isReceiving || !c.Primary.Commits.IsEnabled)) {
 		return nil
 	}
 	left := "no replica"
 	if have > 0 {
 		left = "only " + phrase.Count(have, "replica")
 	}
-	return refuse("acknowledgements", i.Addr, "first connect another semi-sync replica directly to the primary",
+	return refuse("acknowledgements", s.Addr, "first connect another semi-sync replica directly to the primary",
 		"each commit on %s waits for %s. Without %s, %s would be left to acknowledge commits", c.PrimaryAddr,
-		phrase.Count(want, "acknowledgement"), i.Addr, left)
+		phrase.Count(want, "acknowledgement"), s.Addr, left)
 }
 
 // refuseDetach refuses a detach that attach cannot revert, or that prevents automatic failovers.
-func refuseDetach(c *assess.Cluster, i *assess.Server) *model.Refusal {
-	remedy := fmt.Sprintf("run `remora replica stop %s` instead", i.Addr.ShellWord())
-	if i.IsDelayed() || i.Channel().Filters != "" {
-		return refuse("channels", i.Addr, remedy, "detaching %s would remove its replication delay or replication "+
-			"filters", i.Addr)
+func refuseDetach(c *assess.Cluster, s *assess.Server) *model.Refusal {
+	remedy := fmt.Sprintf("run `remora replica stop %s` instead", s.Addr.ShellWord())
+	if s.IsDelayed() || s.Channel().Filters != "" {
+		return refuse("channels", s.Addr, remedy, "detaching %s would remove its replication delay or replication "+
+			"filters", s.Addr)
 	}
 	usable := xslices.Filter(c.Servers, func(o *assess.Server) bool {
 		return o != c.Primary && o.Fresh() && o.IsReplica() && o.CanAcknowledge()
 	})
-	if c.Policy.Durability == policy.SemiSync && slices.Contains(usable, i) && len(usable) == c.WaitCount(c.Primary)+1 {
-		return refuse("acknowledgements", i.Addr, remedy, "detaching %s would block automatic failover, "+
-			"because a new primary would have too few semi-sync replicas", i.Addr)
+	if c.Policy.Durability == policy.SemiSync && slices.Contains(usable, s) && len(usable) == c.WaitCount(c.Primary)+1 {
+		return refuse("acknowledgements", s.Addr, remedy, "detaching %s would block automatic failover, "+
+			"because a new primary would have too few semi-sync replicas", s.Addr)
 	}
 	return nil
 }
 
 // refuseLag refuses a move that would have to wait too long for a server.
-func refuseLag(c *assess.Cluster, i *assess.Server, mustWait bool) *model.Refusal {
-	if lag, known := i.Lag(); mustWait && known && lag > c.Policy.Lag.Max.D() {
-		return refuse("lag", i.Addr, "wait until the replica has caught up",
-			"%s is lagging by %s, which exceeds lag.max", i.Addr,
+func refuseLag(c *assess.Cluster, s *assess.Server, mustWait bool) *model.Refusal {
+	if lag, known := s.Lag(); mustWait && known && lag > c.Policy.Lag.Max.D() {
+		return refuse("lag", s.Addr, "wait until the replica has caught up",
+			"%s is lagging by %s, which exceeds lag.max", s.Addr,
 			phrase.Duration(lag))
 	}
 	return nil

@@ -23,8 +23,8 @@ const attemptWait = policy.Duration(5 * time.Second)
 // failingFor returns for how long steps have failed on a server that is to become the primary.
 // Old failures do not count, because the cause may be gone.
 func failingFor(c *assess.Cluster, a topology.Addr) (d time.Duration) {
-	for _, t := range c.StepAttempts {
-		if t.Server == a && c.Snapshot.TakenAt.Sub(t.Last) < c.Policy.Lag.Wait.D() {
+	for _, t := range c.Attempts.Failing() {
+		if t.Step.Target == a && c.Snapshot.TakenAt.Sub(t.Last) < c.Policy.Lag.Wait.D() {
 			d = max(d, c.Snapshot.TakenAt.Sub(t.First))
 		}
 	}
@@ -58,16 +58,15 @@ func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
 // DescribeFailure describes which step keeps the open recovery from continuing, for how long and
 // why; empty if none does.
 func DescribeFailure(c *assess.Cluster, stage model.Stage) string {
-	var last *model.RepairAttempt
-	for i := range c.StepAttempts {
-		t := &c.StepAttempts[i]
-		if slices.ContainsFunc(stage, func(s model.Step) bool { return s.String() == t.Step }) {
-			last = t
+	var last *model.Attempt
+	for _, t := range c.Attempts.Failing() {
+		if slices.ContainsFunc(stage, t.AppliesTo) {
+			last = &t
 			break
 		}
 		recent := c.Snapshot.TakenAt.Sub(t.Last) < 2*attemptWait.D() && !c.Intent.IsReversed()
 		if recent && (last == nil || t.Last.After(last.Last)) {
-			last = t
+			last = &t
 		}
 	}
 	if last == nil {

@@ -142,11 +142,11 @@ func TestABlockedTargetIsReplaced(t *testing.T) {
 	tried := func(b *scene.Builder, a string, since time.Duration) *scene.Builder {
 		step := drain
 		step.Target = scene.At(a)
-		if b.Case.StepAttempts == nil {
+		if b.Case.Attempts == nil {
 			b.Effect(plan.Remaining(b.Assessed())[0][0]) // the proxies
 		}
-		b.Case.StepAttempts = append(b.Case.StepAttempts,
-			model.RepairAttempt{Step: step.String(), Server: step.Target, Count: 1,
+		b.Case.Attempts = append(b.Case.Attempts,
+			model.Attempt{Step: step.Key(), Owner: model.OwnerRecovery, Count: 1,
 				First: b.Case.Snapshot.TakenAt.Add(-since), Last: b.Case.Snapshot.TakenAt, Error: "it waits for a lock"})
 		return b
 	}

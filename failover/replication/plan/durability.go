@@ -42,8 +42,8 @@ func stopSteps(p *Planner) []model.Step {
 		return nil
 	}
 	var steps []model.Step
-	for _, i := range p.Servers {
-		if step, may := stopStep(p, i); may && (receivesFromOld(p, i) || p.HasPendingStatement(i)) {
+	for _, s := range p.Servers {
+		if step, may := stopStep(p, s); may && (receivesFromOld(p, s) || p.HasPendingStatement(s)) {
 			steps = append(steps, step)
 		}
 	}
@@ -52,26 +52,26 @@ func stopSteps(p *Planner) []model.Step {
 
 // receivesFromOld describes that, by its last reading, a replica receives or tries to receive from
 // the old primary.
-func receivesFromOld(p *Planner, i *assess.Server) bool {
-	src := i.ChannelTo(p.In.From)
+func receivesFromOld(p *Planner, s *assess.Server) bool {
+	src := s.ChannelTo(p.In.From)
 	return src != nil && src.IO != topology.ThreadNo
 }
 
 // stopStep stops replication from the old primary on one replica; false if that is impossible or
 // risky.
-func stopStep(p *Planner, i *assess.Server) (model.Step, bool) {
-	src, source := i.ChannelTo(p.In.From), p.In.From
+func stopStep(p *Planner, s *assess.Server) (model.Step, bool) {
+	src, source := s.ChannelTo(p.In.From), p.In.From
 	if src != nil {
 		source = src.Addr
 	}
 	// With both threads stopped, MariaDB would discard the relay log.
 	hasApplierFailed := src != nil && src.SQL == topology.ThreadNo && src.SQLError != ""
-	if i.Addr == p.In.From || !i.Fresh() || hasApplierFailed {
+	if s.Addr == p.In.From || !s.Fresh() || hasApplierFailed {
 		return model.Step{}, false
 	}
 	return model.Step{
-		Kind: model.StopReceiving, Target: i.Addr, Source: source, Optional: true,
-		Reason: fmt.Sprintf("%s must stop acknowledging writes from %s", i.Addr, p.In.From),
+		Kind: model.StopReceiving, Target: s.Addr, Source: source, Optional: true,
+		Reason: fmt.Sprintf("%s must stop acknowledging writes from %s", s.Addr, p.In.From),
 	}, true
 }
 
@@ -124,15 +124,15 @@ func (p *Planner) secureFence() {
 	// A silent proxy is soon fenced, so until then no backup is ended and no replica is detached.
 	isUrgent := p.Snapshot.TakenAt.Sub(p.RecoveryStart()) > p.LeaseTime.D()+p.grace()
 	var steps []model.Step
-	for _, i := range stopped {
-		switch step, ok := p.repointOrDetach(i); {
+	for _, s := range stopped {
+		switch step, ok := p.repointOrDetach(s); {
 		case ok && (isUrgent || step.Kind != model.Detach):
 			step.BlocksWrites = step.BlocksWrites && isUrgent
 			steps = append(steps, step)
-		case !ok && i.Record.Held.Receiver:
-			steps = append(steps, model.Step{Kind: model.SetSemiSync, Target: i.Addr, Optional: true,
+		case !ok && s.Record.Held.Receiver:
+			steps = append(steps, model.Step{Kind: model.SetSemiSync, Target: s.Addr, Optional: true,
 				SemiSync: &model.SemiSyncPlan{}, Reason: fmt.Sprintf(
-					"%s stays stopped, and must not acknowledge writes from %s when somebody starts it", i.Addr, p.In.From)})
+					"%s stays stopped, and must not acknowledge writes from %s when somebody starts it", s.Addr, p.In.From)})
 		}
 	}
 	if len(p.stages) == 0 {
@@ -159,8 +159,8 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 	var steps []model.Step
 	if _, acking := countAttached(p); acking >= p.WaitCount(p.Primary) &&
 		p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {
-		for _, i := range p.Servers {
-			if stop, may := stopStep(p, i); may && receivesFromOld(p, i) {
+		for _, s := range p.Servers {
+			if stop, may := stopStep(p, s); may && receivesFromOld(p, s) {
 				stop.Optional = false
 				steps = append(steps, stop)
 			}

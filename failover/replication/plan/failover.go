@@ -124,9 +124,9 @@ func attachReplicas(p *Planner) bool {
 		step.Optional = counted >= required
 		step.BlocksWrites = !step.Optional // nobody can write while a lock delays this step
 		counted++
-		i := p.Server(step.Target)
-		if stop, may := stopStep(p, i); may && receivesFromOld(p, i) && !step.Optional &&
-			!p.planned(model.StopReceiving, i.Addr) {
+		s := p.Server(step.Target)
+		if stop, may := stopStep(p, s); may && receivesFromOld(p, s) && !step.Optional &&
+			!p.planned(model.StopReceiving, s.Addr) {
 			stop.Optional = false
 			stops = append(stops, stop)
 		}
@@ -178,11 +178,11 @@ func markAwaited(p *Planner, steps []model.Step) []model.Step {
 	}
 	attached, _ := countAttached(p)
 	for n, step := range steps {
-		i := p.Server(step.Target)
+		s := p.Server(step.Target)
 		if attached < p.WaitCount(p.Server(p.target)) && step.Kind == model.Repoint &&
-			i.Addr != p.In.From && i.CanAcknowledge() {
+			s.Addr != p.In.From && s.CanAcknowledge() {
 			steps[n].BlocksWrites = true
-			if failingFor(p.Cluster, i.Addr) == 0 {
+			if failingFor(p.Cluster, s.Addr) == 0 {
 				attached++
 			}
 		}
@@ -193,15 +193,15 @@ func markAwaited(p *Planner, steps []model.Step) []model.Step {
 // countAttached counts the replicas that follow the target and can acknowledge, and those that
 // still acknowledge writes of the old primary.
 func countAttached(p *Planner) (attached, acking int) {
-	for _, i := range p.Servers {
-		if !i.Fresh() || i.Addr == p.target {
+	for _, s := range p.Servers {
+		if !s.Fresh() || s.Addr == p.target {
 			continue
 		}
-		if src := i.ChannelTo(p.target); src != nil && src.IO != topology.ThreadNo &&
-			i.CanAcknowledge() {
+		if src := s.ChannelTo(p.target); src != nil && src.IO != topology.ThreadNo &&
+			s.CanAcknowledge() {
 			attached++
 		}
-		if receivesFromOld(p, i) && i.IsSemiSyncReplica() {
+		if receivesFromOld(p, s) && s.IsSemiSyncReplica() {
 			acking++
 		}
 	}

@@ -18,13 +18,13 @@ type byGTID struct{ *Planner }
 
 func (byGTID) usesGTID() bool { return true }
 
-func (p byGTID) follow(i *assess.Server) (model.Step, bool) {
-	return p.repoint(i.Addr, p.target), p.mayFollow(i) && !p.isDuplicate(i)
+func (p byGTID) follow(s *assess.Server) (model.Step, bool) {
+	return p.repoint(s.Addr, p.target), p.mayFollow(s) && !p.isDuplicate(s)
 }
 
-func (p byGTID) goBack(i *assess.Server) (model.Step, bool) {
-	step := p.repoint(i.Addr, p.In.From)
-	if src := i.ChannelTo(p.In.From); src != nil && i.IsLeftAlone() {
+func (p byGTID) goBack(s *assess.Server) (model.Step, bool) {
+	step := p.repoint(s.Addr, p.In.From)
+	if src := s.ChannelTo(p.In.From); src != nil && s.IsLeftAlone() {
 		step.Kind, step.Source = model.StartReplica, src.Addr // only this channel
 	}
 	return step, true
@@ -114,7 +114,7 @@ func hasAppliedRelayLog(p *Planner, x *promotion.Candidate) bool {
 // because only then is the last transaction known.
 func (p byGTID) handOver(from, to *assess.Server, left policy.Duration) {
 	until := gtid.Set{}
-	shut := from.Fresh() && from.RefusesChanges()
+	shut := from.Fresh() && from.IsFullyReadOnly()
 	if shut {
 		until = from.Executed.Set()
 		if to.Fresh() && to.HasApplied(from.Executed) {

@@ -12,10 +12,10 @@ import (
 
 // check passes a step to the guard, with what the recovery needs from its server.
 func (p *Planner) check(step model.Step) (model.Step, *model.Refusal) {
-	i, isTarget := p.Server(step.Target), step.Target == p.target && !p.isRollingBack
+	s, isTarget := p.Server(step.Target), step.Target == p.target && !p.isRollingBack
 	return guard.Check(p.Cluster, step, guard.Consent{IsPromotionOrCommand: isTarget,
-		AcceptsLoss: isTarget && p.In.Waived.Has(model.RuleDurability), MayStartReceiver: i != nil && i.Record.Held.Any() &&
-			p.needsReceiver(i)})
+		AcceptsLoss: isTarget && p.In.Waived.Has(model.RuleDurability), MayStartReceiver: s != nil && s.Record.Held.Any() &&
+			p.needsReceiver(s)})
 }
 
 // guarded returns the stages with their effects. The first stage omits optional steps that the
@@ -51,19 +51,19 @@ func (p *Planner) guarded() (stages []model.Stage) {
 
 // needsReceiver reports whether the primary cannot commit without a replica that a person has
 // stopped.
-func (p *Planner) needsReceiver(i *assess.Server) bool {
+func (p *Planner) needsReceiver(s *assess.Server) bool {
 	to := p.Server(p.target)
-	if p.Policy.Durability != policy.SemiSync || !i.CanAcknowledge() || to == nil || p.isRollingBack {
+	if p.Policy.Durability != policy.SemiSync || !s.CanAcknowledge() || to == nil || p.isRollingBack {
 		return false
 	}
 	missing := p.WaitCount(to)
 	for _, o := range p.Servers {
 		isFailedPrimary := o.Addr == p.In.From && p.replacesFailedPrimary
-		if o == i || isFailedPrimary {
+		if o == s || isFailedPrimary {
 			continue
 		}
 		// Stopped replicas are started in the order of their addresses.
-		isFirst := !o.Record.Held.Any() || o.Addr < i.Addr
+		isFirst := !o.Record.Held.Any() || o.Addr < s.Addr
 		if isFirst && p.willFollow(o, to) && o.CanAcknowledge() {
 			missing--
 		}

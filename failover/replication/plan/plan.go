@@ -93,9 +93,9 @@ type positioning interface {
 	// handOver closes the old primary and lets the target apply its last transaction.
 	handOver(from, to *assess.Server, wait policy.Duration)
 	// follow returns the step that moves a server to the target; false if that is impossible.
-	follow(i *assess.Server) (model.Step, bool)
+	follow(s *assess.Server) (model.Step, bool)
 	// goBack returns the step with which a server follows the old primary again; false if none can.
-	goBack(i *assess.Server) (model.Step, bool)
+	goBack(s *assess.Server) (model.Step, bool)
 }
 
 func (p *Planner) add(steps ...model.Step) {
@@ -124,7 +124,7 @@ func (p *Planner) IsPastPointOfNoReturn() bool {
 	if p.In.Regroups() || to == nil || to.Reach == topology.Down {
 		return false
 	}
-	return to.TakesChanges() && !to.IsReplica()
+	return to.IsWritableOrTop() && !to.IsReplica()
 }
 
 // unfencedProxies names the proxies that may still send writes to From.
@@ -181,8 +181,8 @@ func (p *Planner) followBeside(to *assess.Server) []model.Step {
 	}
 	var steps []model.Step
 	for _, step := range p.repoints(false) {
-		if i := p.Server(step.Target); step.Kind == model.Repoint && step.Target != p.In.From &&
-			(p.planned(model.CatchUp, p.target) || i.Below(to).IsCovered()) {
+		if s := p.Server(step.Target); step.Kind == model.Repoint && step.Target != p.In.From &&
+			(p.planned(model.CatchUp, p.target) || s.Below(to).IsCovered()) {
 			steps = append(steps, step)
 		}
 	}
@@ -210,9 +210,9 @@ func (p *Planner) primarySemiSync(to *assess.Server) *model.SemiSyncPlan {
 // countAcknowledgers counts the replicas that will acknowledge the commits of the new primary.
 func (p *Planner) countAcknowledgers(to *assess.Server) int {
 	others := 0
-	for _, i := range p.Servers {
-		willUseSemiSync := i.CanAcknowledge() && (p.Policy.Durability == policy.SemiSync || i.IsSemiSyncReplica())
-		if willUseSemiSync && p.willFollow(i, to) && !p.staysStopped(i) {
+	for _, s := range p.Servers {
+		willUseSemiSync := s.CanAcknowledge() && (p.Policy.Durability == policy.SemiSync || s.IsSemiSyncReplica())
+		if willUseSemiSync && p.willFollow(s, to) && !p.staysStopped(s) {
 			others++
 		}
 	}
@@ -230,28 +230,28 @@ func relievedSemiSync(to *assess.Server, others int) *model.SemiSyncPlan {
 
 // willFollow reports whether the recovery makes a server a replica of its target. A failover never
 // relies on the old primary: MySQL reports read_only even while that statement waits for a disk.
-func (p *Planner) willFollow(i, to *assess.Server) bool {
-	if !i.Fresh() || i.Addr == p.target || i.IsLeftAlone() {
+func (p *Planner) willFollow(s, to *assess.Server) bool {
+	if !s.Fresh() || s.Addr == p.target || s.IsLeftAlone() {
 		return false
 	}
-	stepsDown := i.Addr == p.In.From && !p.replacesFailedPrimary
-	if !i.IsReplica() && !p.wasDetached(i) && !stepsDown {
+	stepsDown := s.Addr == p.In.From && !p.replacesFailedPrimary
+	if !s.IsReplica() && !p.wasDetached(s) && !stepsDown {
 		return false
 	}
 	if !to.Fresh() { // nothing is known against it
 		return true
 	}
-	return p.mayFollow(i) && i.Below(to).Follows().Answer == assess.Yes && !p.isDuplicate(i)
+	return p.mayFollow(s) && s.Below(to).Follows().Answer == assess.Yes && !p.isDuplicate(s)
 }
 
 // isDuplicate reports whether another replica with the same ID follows the target, or is moved
 // instead.
-func (p *Planner) isDuplicate(i *assess.Server) bool {
+func (p *Planner) isDuplicate(s *assess.Server) bool {
 	first, _ := xslices.Find(p.Servers, func(o *assess.Server) bool {
-		return o.Fresh() && o.Addr != p.target && o.SharesID(i) &&
+		return o.Fresh() && o.Addr != p.target && o.SharesID(s) &&
 			p.WouldDisconnect(o, p.target) == nil
 	})
-	return i.ID() != "" && first != i
+	return s.ID() != "" && first != s
 }
 
 // commit routes writes to the target. With durability: semi_sync it moves the replicas at the same
@@ -313,17 +313,17 @@ func cutShort(in *model.Intent) string {
 func (p *Planner) repoints(late bool) []model.Step {
 	var steps []model.Step
 	to := p.Server(p.target)
-	for _, i := range p.Servers {
-		if i.Addr == p.target || !i.Fresh() || i.IsDelayed() != late || !to.WasRead() {
+	for _, s := range p.Servers {
+		if s.Addr == p.target || !s.Fresh() || s.IsDelayed() != late || !to.WasRead() {
 			continue
 		}
-		dropped := len(p.ProxiesStillWritingTo(i)) == 0 || p.planned(model.FenceProxies, "")
-		returns := dropped && (i.Addr != p.In.From || p.fromReturns(i))
+		dropped := len(p.ProxiesStillWritingTo(s)) == 0 || p.planned(model.FenceProxies, "")
+		returns := dropped && (s.Addr != p.In.From || p.fromReturns(s))
 		switch {
-		case i.Addr == p.In.From && !i.RefusesChanges() && !p.planned(model.SetReadOnly, i.Addr):
+		case s.Addr == p.In.From && !s.IsFullyReadOnly() && !p.planned(model.SetReadOnly, s.Addr):
 			steps = append(steps, p.setOldPrimaryReadOnly())
-		case returns && p.needsMove(i) && !p.planned(model.Repoint, i.Addr):
-			if step, may := p.by.follow(i); may {
+		case returns && p.needsMove(s) && !p.planned(model.Repoint, s.Addr):
+			if step, may := p.by.follow(s); may {
 				steps = append(steps, step)
 			}
 		}
@@ -339,70 +339,70 @@ func (p *Planner) fromReturns(from *assess.Server) bool {
 
 // needsMove reports whether a server must be moved to the target. These are the old primary, its
 // replicas, and moved replicas whose replication did not start.
-func (p *Planner) needsMove(i *assess.Server) bool {
-	if i.IsLeftAlone() || p.staysStopped(i) {
+func (p *Planner) needsMove(s *assess.Server) bool {
+	if s.IsLeftAlone() || p.staysStopped(s) {
 		return false
 	}
-	if src := i.ChannelTo(p.target); src != nil {
-		return p.needsRestart(i, src)
+	if src := s.ChannelTo(p.target); src != nil {
+		return p.needsRestart(s, src)
 	}
-	if i.Addr == p.In.From {
-		return !p.ReplicatesFrom(i.Addr, p.target)
+	if s.Addr == p.In.From {
+		return !p.ReplicatesFrom(s.Addr, p.target)
 	}
-	if p.movedTo(i) != "" || p.wasDetached(i) {
+	if p.movedTo(s) != "" || p.wasDetached(s) {
 		return true // for an earlier target, which was replaced
 	}
-	if !i.IsReplica() || (p.ReplicatesFrom(i.Addr, p.target) && p.SourceOf(i.Addr) != p.In.From) {
+	if !s.IsReplica() || (p.ReplicatesFrom(s.Addr, p.target) && p.SourceOf(s.Addr) != p.In.From) {
 		return false
 	}
-	source := p.SourceOf(i.Addr)
+	source := p.SourceOf(s.Addr)
 	known := p.Server(source)
 	// The replicas of a living replica move with it.
 	return source == p.In.From || (known != nil && (!known.Fresh() || !known.IsReplica()))
 }
 
 // needsRestart reports whether a replica has the target as its source, but must connect again.
-func (p *Planner) needsRestart(i *assess.Server, src *assess.Channel) bool {
-	plan := p.ReplicaSemiSync(i)
-	lacksSemiSync := plan != nil && plan.Replica && !i.IsSemiSyncReplica()
-	return src.IsIdle() || p.wasAheadOfTarget(i, src) || lacksSemiSync
+func (p *Planner) needsRestart(s *assess.Server, src *assess.Channel) bool {
+	plan := p.ReplicaSemiSync(s)
+	lacksSemiSync := plan != nil && plan.Replica && !s.IsSemiSyncReplica()
+	return src.IsIdle() || p.wasAheadOfTarget(s, src) || lacksSemiSync
 }
 
 // wasAheadOfTarget reports whether a replica stopped because the target had not logged its
 // position, and the target has it now. Until the promotion, the target cannot have written another
 // history.
-func (p *Planner) wasAheadOfTarget(i *assess.Server, src *assess.Channel) bool {
+func (p *Planner) wasAheadOfTarget(s *assess.Server, src *assess.Channel) bool {
 	to := p.Server(p.target)
 	isBeforePromotion := p.replacesFailedPrimary && !p.IsPastPointOfNoReturn() && !p.IsNewRouteCommitted()
 	wasRefused := src.GTID && assess.RemedyOf(src.Stops) == assess.AwaitIt
 	if !isBeforePromotion || !wasRefused || !to.Fresh() {
 		return false
 	}
-	return to.HasApplied(i.Received) && i.Below(to).Follows().Answer == assess.Yes
+	return to.HasApplied(s.Received) && s.Below(to).Follows().Answer == assess.Yes
 }
 
 // staysStopped reports whether the guard lets the recovery neither move nor start a replica.
-func (p *Planner) staysStopped(i *assess.Server) bool {
-	if !i.Record.Held.Any() {
+func (p *Planner) staysStopped(s *assess.Server) bool {
+	if !s.Record.Held.Any() {
 		return false
 	}
-	_, no := p.check(p.repoint(i.Addr, p.target))
+	_, no := p.check(p.repoint(s.Addr, p.target))
 	return no != nil && no.Rule == model.RuleStoppedManually
 }
 
 // wasDetached reports whether a server has lost its source since the recovery began, or a failover
 // relies on a former primary.
-func (p *Planner) wasDetached(i *assess.Server) bool {
-	wasReplica := slices.Contains(p.In.Replicas, i.Addr)
-	if wasReplica && !i.IsReplica() && i.RefusesChanges() {
+func (p *Planner) wasDetached(s *assess.Server) bool {
+	wasReplica := slices.Contains(p.In.Replicas, s.Addr)
+	if wasReplica && !s.IsReplica() && s.IsFullyReadOnly() {
 		return true
 	}
-	return p.replacesFailedPrimary && p.Policy.Durability == policy.SemiSync && p.AwaitsRejoin(i)
+	return p.replacesFailedPrimary && p.Policy.Durability == policy.SemiSync && p.AwaitsRejoin(s)
 }
 
 // movedTo is the other replica under which a recovery has moved this one; empty if it has not.
-func (p *Planner) movedTo(i *assess.Server) topology.Addr {
-	if source := p.SourceOf(i.Addr); slices.Contains(p.In.Replicas, i.Addr) &&
+func (p *Planner) movedTo(s *assess.Server) topology.Addr {
+	if source := p.SourceOf(s.Addr); slices.Contains(p.In.Replicas, s.Addr) &&
 		slices.Contains(p.In.Replicas, source) {
 		return source
 	}
@@ -410,10 +410,11 @@ func (p *Planner) movedTo(i *assess.Server) topology.Addr {
 }
 
 func (p *Planner) repoint(a, source topology.Addr) model.Step {
-	return model.Step{Kind: model.Repoint, Target: a, Source: source,
-		SemiSync: p.ReplicaSemiSync(p.Server(a)),
-		Model:    p.ModelFor(p.Server(a), source), Optional: true,
-		Reason: fmt.Sprintf("%s must replicate from the new primary", a)}
+	return model.Step{
+		Kind: model.Repoint, Target: a, Source: source, SemiSync: p.ReplicaSemiSync(p.Server(a)), Optional: true,
+		Reason:         fmt.Sprintf("%s must replicate from the new primary", a),
+		ChannelOptions: model.ChannelOptions{Model: p.ModelFor(p.Server(a), source)},
+	}
 }
 
 // setOldPrimaryReadOnly sets the old primary read-only if it answers.
@@ -424,7 +425,7 @@ func (p *Planner) setOldPrimaryReadOnly() model.Step {
 
 func (p *Planner) isOldPrimaryWritable() bool {
 	from := p.Server(p.In.From)
-	return from.Fresh() && !from.RefusesChanges()
+	return from.Fresh() && !from.IsFullyReadOnly()
 }
 
 // eventsOf lists the scheduled events of a server by its last reading; nil: unknown.
@@ -440,14 +441,14 @@ func eventsOf(p *Planner, a topology.Addr) *topology.Events {
 
 // mayFollow reports whether a replica can follow the target without losing anything. In the
 // forecast of a switchover, or with a donor, the target will catch up first.
-func (p *Planner) mayFollow(i *assess.Server) bool {
+func (p *Planner) mayFollow(s *assess.Server) bool {
 	to := p.Server(p.target)
-	if i.Below(to).Follows().Answer == assess.No {
+	if s.Below(to).Follows().Answer == assess.No {
 		return false
 	}
 	isSwitchover := !p.replacesFailedPrimary && !p.IsNewRouteCommitted() && !p.IsPastPointOfNoReturn()
 	if isSwitchover || p.planned(model.CatchUp, p.target) {
 		return true
 	}
-	return i.Below(to).IsCovered() && i.OnlyInRelayLog(to).Empty()
+	return s.Below(to).IsCovered() && s.OnlyInRelayLog(to).Empty()
 }

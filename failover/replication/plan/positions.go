@@ -51,12 +51,12 @@ func awaitFollowers(p *Planner) {
 	why := fmt.Sprintf("%s would have too few replicas to acknowledge its writes; the policy requires %d",
 		p.target, p.WaitCount(to))
 	waits := p.target
-	for _, i := range p.Servers {
-		src := i.PositionIn(p.In.From)
+	for _, s := range p.Servers {
+		src := s.PositionIn(p.In.From)
 		missesAnchor := src != nil && an != nil && src.Applied != an.Source
-		if missesAnchor && i.Addr != p.target && i.Fresh() {
-			why += fmt.Sprintf("; %s: %s", i.Addr, assess.DescribeMissedAnchor(p.In.From, src.Applied, an.Source))
-			waits = i.Addr
+		if missesAnchor && s.Addr != p.target && s.Fresh() {
+			why += fmt.Sprintf("; %s: %s", s.Addr, assess.DescribeMissedAnchor(p.In.From, src.Applied, an.Source))
+			waits = s.Addr
 		}
 	}
 	if p.Server(p.In.From).Fresh() {
@@ -83,7 +83,7 @@ func (p byPosition) handOver(from, to *assess.Server, wait policy.Duration) {
 	if !p.anchored() {
 		startReceiver(p.Planner, to, wait)
 	}
-	if !from.Fresh() || !from.RefusesChanges() {
+	if !from.Fresh() || !from.IsFullyReadOnly() {
 		p.add(setPrimaryReadOnly(p.Planner, wait))
 	}
 	p.locate(p.In.From, wait)
@@ -91,48 +91,48 @@ func (p byPosition) handOver(from, to *assess.Server, wait policy.Duration) {
 
 // follow repoints a server that is at the anchor, or waits until it gets there. A failover does not
 // wait for the old primary; a repair handles it when it returns.
-func (p byPosition) follow(i *assess.Server) (model.Step, bool) {
-	an, isFrom, at, pair := p.In.Anchor, i.Addr == p.In.From, i.PositionIn(p.In.From), i.Below(p.Server(p.target))
-	switch src := i.ChannelTo(p.target); {
+func (p byPosition) follow(s *assess.Server) (model.Step, bool) {
+	an, isFrom, at, pair := p.In.Anchor, s.Addr == p.In.From, s.PositionIn(p.In.From), s.Below(p.Server(p.target))
+	switch src := s.ChannelTo(p.target); {
 	case !p.anchored():
 		reaches := at != nil && pair.DescribeBehind() == nil
-		return p.repoint(i.Addr, p.target), p.planned(model.Locate, p.target) && ((isFrom && !p.replacesFailedPrimary) || reaches)
+		return p.repoint(s.Addr, p.target), p.planned(model.Locate, p.target) && ((isFrom && !p.replacesFailedPrimary) || reaches)
 	case src != nil && (!isFrom || an.Complete): // it was repointed already
-		step := p.repoint(i.Addr, src.Addr)
+		step := p.repoint(s.Addr, src.Addr)
 		step.Kind = model.StartReplica
 		return step, true
 	case !pair.IsCovered():
 		return model.Step{}, false
 	case isFrom:
-		return p.RepointAt(i.Addr, p.target, an.At, an.Source), an.Complete && !i.IsReplica()
+		return p.RepointAt(s.Addr, p.target, an.At, an.Source), an.Complete && !s.IsReplica()
 	case at == nil || !at.IsSameSource:
 		return model.Step{}, false
 	case at.Applied == an.Source:
-		return p.RepointAt(i.Addr, p.target, an.At, an.Source), true
+		return p.RepointAt(s.Addr, p.target, an.At, an.Source), true
 	}
-	return p.awaitAnchor(i, at)
+	return p.awaitAnchor(s, at)
 }
 
 // awaitAnchor waits for a replica that is before the anchor; false if it cannot reach it.
-func (p byPosition) awaitAnchor(i *assess.Server, at *assess.Position) (model.Step, bool) {
+func (p byPosition) awaitAnchor(s *assess.Server, at *assess.Position) (model.Step, bool) {
 	an := p.In.Anchor
-	receives := at.Received.Compare(an.Source) != gtid.Behind || (i.ChannelTo(p.In.From).IO == topology.ThreadYes &&
+	receives := at.Received.Compare(an.Source) != gtid.Behind || (s.ChannelTo(p.In.From).IO == topology.ThreadYes &&
 		!p.replacesFailedPrimary)
-	comes := receives && at.Applied.Compare(an.Source) == gtid.Behind && !i.IsDelayed() &&
-		!p.planned(model.CatchUp, i.Addr)
-	return model.Step{Kind: model.CatchUp, Target: i.Addr, Position: an.Source, Wait: joinWait, Optional: true,
-		Reason: fmt.Sprintf("%s can replicate from %s after reaching position %s in the binary log of %s", i.Addr, p.target,
+	comes := receives && at.Applied.Compare(an.Source) == gtid.Behind && !s.IsDelayed() &&
+		!p.planned(model.CatchUp, s.Addr)
+	return model.Step{Kind: model.CatchUp, Target: s.Addr, Position: an.Source, Wait: joinWait, Optional: true,
+		Reason: fmt.Sprintf("%s can replicate from %s after reaching position %s in the binary log of %s", s.Addr, p.target,
 			an.Source, p.In.From)}, comes
 }
 
-func (p byPosition) goBack(i *assess.Server) (model.Step, bool) {
-	if src := i.ChannelTo(p.In.From); src != nil {
-		step := p.repoint(i.Addr, src.Addr)
+func (p byPosition) goBack(s *assess.Server) (model.Step, bool) {
+	if src := s.ChannelTo(p.In.From); src != nil {
+		step := p.repoint(s.Addr, src.Addr)
 		step.Kind = model.StartReplica
 		return step, true
 	}
-	if an := p.In.Anchor; an != nil && an.Target == i.Addr && i.Addr == p.In.To && !i.IsReplica() {
-		return p.RepointAt(i.Addr, p.In.From, an.Source, an.At), true
+	if an := p.In.Anchor; an != nil && an.Target == s.Addr && s.Addr == p.In.To && !s.IsReplica() {
+		return p.RepointAt(s.Addr, p.In.From, an.Source, an.At), true
 	}
 	return model.Step{}, false
 }

@@ -110,7 +110,7 @@ func whyNotReady(p *Planner) *reason.Reason {
 func regroupFails(p *Planner) *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	switch why := whyNotReady(p); {
-	case to.Fresh() && to.TakesChanges():
+	case to.Fresh() && to.IsWritableOrTop():
 		return reason.Newf("%s is writable, but it is not the primary", p.In.To)
 	case from.Fresh() && mayAcknowledge(p.Cluster) < requiredAcknowledgements(p.Cluster):
 		return reason.Newf("%s has too few semi-sync replicas left", p.In.From)

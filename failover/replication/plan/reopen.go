@@ -57,9 +57,10 @@ func (p *Planner) isDelayed() bool {
 
 // failureOf returns the error of the last attempt at a step in this epoch; empty if there is none.
 func (p *Planner) failureOf(step model.Step) string {
-	t, _ := xslices.Find(p.StepAttempts, func(t model.RepairAttempt) bool {
-		return t.Step == step.String() && !t.Last.Before(p.RecoveryStart())
-	})
+	t := p.Attempts.Find(model.OwnerRecovery, step)
+	if t.Last.Before(p.RecoveryStart()) {
+		return ""
+	}
 	return t.Error
 }
 
@@ -81,7 +82,7 @@ func (p *Planner) reopenOldPrimary() {
 	open, no := guard.MakeWritable(p.Cluster, cause, p.whyReversed())
 	open.Events, open.TestsCommit, open.BlocksWrites = &topology.Events{}, true, true
 	end := model.Step{Kind: model.RollBack, Target: p.In.From, Reason: p.whyReversed()}
-	isOpen := from.Fresh() && from.TakesChanges() && from.Unmet(open.SemiSync) == nil
+	isOpen := from.Fresh() && from.IsWritableOrTop() && from.Unmet(open.SemiSync) == nil
 	if isOpen && from.StillLost().Empty() && !p.IsPastPointOfNoReturn() {
 		p.add(end)
 		return

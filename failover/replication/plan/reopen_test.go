@@ -21,7 +21,7 @@ func TestWhenAFailoverReopensItsOldPrimary(t *testing.T) {
 		afterCancel model.StepKind
 	}{
 		"it is complete":        {func(*scene.Builder) {}, true, reopens},
-		"no step has timed out": {func(b *scene.Builder) { b.Case.StepAttempts = nil }, false, reopens},
+		"no step has timed out": {func(b *scene.Builder) { b.Case.Attempts = nil }, false, reopens},
 		"it was alive":          {func(b *scene.Builder) { b.Case.Intent.WasDead = false }, false, reopens},
 		"it was just reopened": {func(b *scene.Builder) { b.Case.Last = scene.ReopenedAt(scene.Noon.Add(-time.Minute)) },
 			false, reopens},

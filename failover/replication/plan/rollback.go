@@ -36,14 +36,14 @@ func followAgain(p *Planner, from, to *assess.Server) []model.Step {
 // hasDiverged reports whether a replica has transactions that the old primary lacks. While the old
 // primary accepts writes, a replica that was read later may have more of them, which is no
 // divergence.
-func hasDiverged(p *Planner, i, from *assess.Server) bool {
-	if p.HasLostData().Answer != assess.No && !i.Below(from).Lost().Empty() {
+func hasDiverged(p *Planner, s, from *assess.Server) bool {
+	if p.HasLostData().Answer != assess.No && !s.Below(from).Lost().Empty() {
 		return true // a repoint could delete the last copy in its relay log
 	}
 	if p.In.Regroups() {
-		return !i.Errant.Empty()
+		return !s.Errant.Empty()
 	}
-	return from.Fresh() && !i.Below(from).IsCovered()
+	return from.Fresh() && !s.Below(from).IsCovered()
 }
 
 // ReceiveAgain lets replicas receive from the old primary again that were stopped for the fence or
@@ -51,18 +51,18 @@ func hasDiverged(p *Planner, i, from *assess.Server) bool {
 func ReceiveAgain(p *Planner) []model.Step {
 	var steps []model.Step
 	from := p.Server(p.In.From)
-	for _, i := range xslices.Filter(p.Servers, (*assess.Server).Fresh) {
-		src := i.ChannelTo(p.In.From)
-		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == "" && !i.Record.Held.Receiver
-		moved := i.Addr != p.In.To && (p.movedTo(i) != "" || p.wasDetached(i))
-		if i.Addr == p.In.From || (!stopped && !moved) {
+	for _, s := range xslices.Filter(p.Servers, (*assess.Server).Fresh) {
+		src := s.ChannelTo(p.In.From)
+		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == "" && !s.Record.Held.Receiver
+		moved := s.Addr != p.In.To && (p.movedTo(s) != "" || p.wasDetached(s))
+		if s.Addr == p.In.From || (!stopped && !moved) {
 			continue
 		}
-		if hasDiverged(p, i, from) || (p.In.Regroups() && src != nil && src.IOError != "") {
+		if hasDiverged(p, s, from) || (p.In.Regroups() && src != nil && src.IOError != "") {
 			continue
 		}
-		if step, ok := p.by.goBack(i); ok {
-			step.Reason = fmt.Sprintf("%s receives from %s again", i.Addr, p.In.From)
+		if step, ok := p.by.goBack(s); ok {
+			step.Reason = fmt.Sprintf("%s receives from %s again", s.Addr, p.In.From)
 			steps = append(steps, step)
 		}
 	}
@@ -75,7 +75,7 @@ func ReceiveAgain(p *Planner) []model.Step {
 func reopen(p *Planner, why string) string {
 	from := p.Server(p.In.From)
 	cause := guard.Rollback
-	if p.HasReturned() && !from.TakesChanges() {
+	if p.HasReturned() && !from.IsWritableOrTop() {
 		cause = guard.RestartRollback
 	}
 	open, no := guard.MakeWritable(p.Cluster, cause,
@@ -99,7 +99,7 @@ func reopen(p *Planner, why string) string {
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s has lost transactions and must not accept writes, because %s", p.In.From, lacks)})
 		return why
-	case from.TakesChanges() && (from.Unmet(open.SemiSync) == nil || !isWithinRetryWindow(p)):
+	case from.IsWritableOrTop() && (from.Unmet(open.SemiSync) == nil || !isWithinRetryWindow(p)):
 		return why
 	}
 	p.add(open)
@@ -118,7 +118,7 @@ func isWithinRetryWindow(p *Planner) bool {
 func (p *Planner) rollBack(why string) {
 	p.isRollingBack = true
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
-	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.TakesChanges()) {
+	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.IsWritableOrTop()) {
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.To,
 			Reason: fmt.Sprintf("%s must not accept writes. Reason for the rollback: %s", p.In.To, why)})
 	}

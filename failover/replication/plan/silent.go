@@ -40,7 +40,7 @@ func (p *Planner) fenceSilentProxies() {
 		p.add(wait)
 		return
 	}
-	if hasSource && to.TakesChanges() {
+	if hasSource && to.IsWritableOrTop() {
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.target,
 			Reason: fmt.Sprintf("%s must not accept writes before it is promoted", p.target)})
 	}
@@ -57,10 +57,10 @@ func (p *Planner) fenceSilentProxies() {
 // preventMajority returns the fewest and least harmful steps after which no majority confirms the
 // old route, or says why there are none.
 func (p *Planner) preventMajority() (steps []model.Step, obstacle *reason.Reason) {
-	hasLeft := func(i *assess.Server) bool { return p.willHaveLeft(i, steps) }
+	hasLeft := func(s *assess.Server) bool { return p.willHaveLeft(s, steps) }
 	var options []model.Step
-	for _, i := range p.Servers {
-		if step, ok := p.repointOrDetach(i); ok && slices.Contains(p.EverListed, i.Addr) {
+	for _, s := range p.Servers {
+		if step, ok := p.repointOrDetach(s); ok && slices.Contains(p.EverListed, s.Addr) {
 			options = append(options, step)
 		}
 	}
@@ -79,40 +79,40 @@ func (p *Planner) preventMajority() (steps []model.Step, obstacle *reason.Reason
 
 // willHaveLeft reports whether a server does not replicate from the old primary after the planned
 // stages and further steps.
-func (p *Planner) willHaveLeft(i *assess.Server, steps []model.Step) bool {
+func (p *Planner) willHaveLeft(server *assess.Server, steps []model.Step) bool {
 	for range p.Servers { // a ring has no end
 		switch {
-		case i == nil || i.Addr == p.In.From:
+		case server == nil || server.Addr == p.In.From:
 			return false
-		case i.Addr == p.target || p.planned(model.Repoint, i.Addr) || !p.LeftSince(i).IsZero() ||
-			slices.ContainsFunc(steps, func(s model.Step) bool { return s.Target == i.Addr }):
+		case server.Addr == p.target || p.planned(model.Repoint, server.Addr) || !p.LeftSince(server).IsZero() ||
+			slices.ContainsFunc(steps, func(s model.Step) bool { return s.Target == server.Addr }):
 			return true
-		case !i.Fresh() || !i.IsReplica():
-			return i.Fresh()
+		case !server.Fresh() || !server.IsReplica():
+			return server.Fresh()
 		}
-		i = p.Server(p.SourceOf(i.Addr))
+		server = p.Server(p.SourceOf(server.Addr))
 	}
 	return false
 }
 
 // repointOrDetach returns the optional step with which a replica leaves the old primary for good:
 // it follows the target, or else it loses its source. The result is false if Remora may do neither.
-func (p *Planner) repointOrDetach(i *assess.Server) (model.Step, bool) {
-	isOtherReplica := i.Fresh() && i.IsReplica() && i.Addr != p.In.From && i.Addr != p.target
+func (p *Planner) repointOrDetach(s *assess.Server) (model.Step, bool) {
+	isOtherReplica := s.Fresh() && s.IsReplica() && s.Addr != p.In.From && s.Addr != p.target
 	if !isOtherReplica {
 		return model.Step{}, false
 	}
-	if i.IsLeftAlone() || p.staysStopped(i) || p.planned(model.Repoint, i.Addr) {
+	if s.IsLeftAlone() || p.staysStopped(s) || p.planned(model.Repoint, s.Addr) {
 		return model.Step{}, false
 	}
-	step, may := p.by.follow(i)
+	step, may := p.by.follow(s)
 	if !may {
-		step = model.Step{Kind: model.Detach, Target: i.Addr, Reason: fmt.Sprintf(
-			"%s cannot follow %s, and must not return to %s", i.Addr, p.target, p.In.From)}
+		step = model.Step{Kind: model.Detach, Target: s.Addr, Reason: fmt.Sprintf(
+			"%s cannot follow %s, and must not return to %s", s.Addr, p.target, p.In.From)}
 		_, no := p.check(step)
-		may = no == nil && !i.Record.Held.Any()
+		may = no == nil && !s.Record.Held.Any()
 	}
-	step.Optional, step.BlocksWrites = true, !i.IsDelayed() // BlocksWrites would remove a delay
+	step.Optional, step.BlocksWrites = true, !s.IsDelayed() // BlocksWrites would remove a delay
 	return step, may
 }
 

@@ -37,7 +37,7 @@ func (p *Planner) continuesAsFailover() bool {
 	if hasLost && p.isTargetDetached() {
 		return true
 	}
-	hasFinalHistory := !hasLost && from.RefusesChanges() && from.ReadAt.After(p.RecoveryStart())
+	hasFinalHistory := !hasLost && from.IsFullyReadOnly() && from.ReadAt.After(p.RecoveryStart())
 	handedOver := false
 	if hasFinalHistory && to.Fresh() {
 		handedOver = to.HasApplied(from.Executed) && to.Progress().Contains(from.Executed) != assess.Unknown
@@ -187,7 +187,7 @@ func (p *Planner) lostByPromotion() *reason.Reason {
 	if !wasOpenedLate || p.In.Waived.Has(model.RuleDurability) || p.OperatorsChoice() != nil {
 		return nil
 	}
-	canGoBack := from.Fresh() && from.RefusesChanges() && !from.IsReplica()
+	canGoBack := from.Fresh() && from.IsFullyReadOnly() && !from.IsReplica()
 	if !canGoBack || !to.Fresh() || to.HasApplied(from.Executed) {
 		return nil
 	}

@@ -18,30 +18,30 @@ const worthRelaxing = 500 * time.Millisecond
 // planSyncing relaxes the syncing of the target while a failover waits for its applier, and
 // restores the syncing of each server before a step relies on it.
 func (p *Planner) planSyncing() {
-	for _, i := range p.Servers {
-		if !i.Fresh() {
+	for _, s := range p.Servers {
+		if !s.Fresh() {
 			continue
 		}
-		first, afterLast := p.waitsFor(i)
+		first, afterLast := p.waitsFor(s)
 		switch {
-		case i.IsRelaxed() && !p.mayRelax(i):
-			p.restoreSyncing(i, 0)
-		case i.IsRelaxed() && p.isAboutToRollBack(): // clients must not wait for its disk, so a repair follows
+		case s.IsRelaxed() && !p.mayRelax(s):
+			p.restoreSyncing(s, 0)
+		case s.IsRelaxed() && p.isAboutToRollBack(): // clients must not wait for its disk, so a repair follows
 			continue
-		case i.IsRelaxed():
-			p.restoreSyncing(i, max(afterLast, p.countFencingStages()))
-		case afterLast > 0 && p.shouldRelax(i):
-			p.restoreSyncing(i, afterLast)
-			p.stages = slices.Insert(p.stages, first, model.Stage{relaxStep(i)})
+		case s.IsRelaxed():
+			p.restoreSyncing(s, max(afterLast, p.countFencingStages()))
+		case afterLast > 0 && p.shouldRelax(s):
+			p.restoreSyncing(s, afterLast)
+			p.stages = slices.Insert(p.stages, first, model.Stage{relaxStep(s)})
 		}
 	}
 }
 
 // waitsFor returns the range of the stages that wait for the applier of a server; 0, 0 if none
 // does.
-func (p *Planner) waitsFor(i *assess.Server) (first, afterLast int) {
+func (p *Planner) waitsFor(server *assess.Server) (first, afterLast int) {
 	isWait := func(s model.Step) bool {
-		return s.Target == i.Addr && !s.OnlyWaits && (s.Kind == model.ApplyRelayLog || s.Kind == model.CatchUp)
+		return s.Target == server.Addr && !s.OnlyWaits && (s.Kind == model.ApplyRelayLog || s.Kind == model.CatchUp)
 	}
 	for n, stage := range p.stages {
 		if !slices.ContainsFunc(stage, isWait) {
@@ -73,20 +73,20 @@ func (p *Planner) countFencingStages() (n int) {
 }
 
 // shouldRelax allows one attempt for each server, because the failover also works without it.
-func (p *Planner) shouldRelax(i *assess.Server) bool {
-	step := relaxStep(i)
-	wasTried := slices.Contains(p.DoneSteps, step.String()) || p.failureOf(step) != ""
+func (p *Planner) shouldRelax(s *assess.Server) bool {
+	step := relaxStep(s)
+	wasTried := p.Attempts.Find(model.OwnerRecovery, step).HasSucceeded || p.failureOf(step) != ""
 	if !p.replacesFailedPrimary || wasTried {
 		return false
 	}
-	t := i.ApplyTime()
-	return t.IsMeasured && t.Usual >= worthRelaxing && p.mayRelax(i)
+	t := s.ApplyTime()
+	return t.IsMeasured && t.Usual >= worthRelaxing && p.mayRelax(s)
 }
 
 // mayRelax reports whether the recovery would still have a primary after a restart of a relaxed
 // server.
-func (p *Planner) mayRelax(i *assess.Server) bool {
-	spares := p.SpareCopies(i)
+func (p *Planner) mayRelax(s *assess.Server) bool {
+	spares := p.SpareCopies(s)
 	if len(spares) == 0 || !p.replacesFailedPrimary {
 		return len(spares) > 0
 	}
@@ -96,17 +96,17 @@ func (p *Planner) mayRelax(i *assess.Server) bool {
 	})
 }
 
-func relaxStep(i *assess.Server) model.Step {
-	return model.Step{Kind: model.RelaxSyncing, Target: i.Addr,
-		Reason: fmt.Sprintf("writes wait for %s, which applies faster without syncing", i.Addr)}
+func relaxStep(s *assess.Server) model.Step {
+	return model.Step{Kind: model.RelaxSyncing, Target: s.Addr,
+		Reason: fmt.Sprintf("writes wait for %s, which applies faster without syncing", s.Addr)}
 }
 
 // restoreSyncing adds that step at a stage. After a failure it is left to a repair, unless the
 // server is about to accept writes.
-func (p *Planner) restoreSyncing(i *assess.Server, at int) {
-	step := model.Step{Kind: model.RestoreSyncing, Target: i.Addr,
-		Reason: fmt.Sprintf("%s must have all its transactions on disk", i.Addr)}
-	isOpened := p.planned(model.Promote, i.Addr) || p.planned(model.SetWritable, i.Addr)
+func (p *Planner) restoreSyncing(s *assess.Server, at int) {
+	step := model.Step{Kind: model.RestoreSyncing, Target: s.Addr,
+		Reason: fmt.Sprintf("%s must have all its transactions on disk", s.Addr)}
+	isOpened := p.planned(model.Promote, s.Addr) || p.planned(model.SetWritable, s.Addr)
 	if !isOpened {
 		step.Wait = policy.Duration(model.RelaxSyncing.Info().Limit)
 	}

@@ -14,7 +14,7 @@ import (
 
 func TestAnotherReplicaIsPromotedAfterAFailedPromotion(t *testing.T) {
 	failed := func(b *scene.Builder) *scene.Builder {
-		b.Case.RepairAttempts = []model.RepairAttempt{{Step: "promote b:3306", Server: scene.At("b"), Count: 1,
+		b.Case.Attempts = model.Attempts{{Step: promoteB, Owner: model.OwnerRepair, Count: 1,
 			First: scene.Noon.Add(time.Second),
 			Last:  scene.Noon.Add(time.Second), Error: "a lock"}}
 		b.Case.Snapshot.TakenAt = scene.Noon.Add(2 * time.Second)
@@ -77,8 +77,10 @@ func refusedPromotion(b *scene.Builder) *scene.Builder {
 	if b.Case.Intent != nil {
 		at = b.Case.Intent.At.Add(time.Millisecond)
 	}
-	b.Case.RepairAttempts = []model.RepairAttempt{{Step: "promote b:3306", Server: "b:3306", Count: 1, First: at,
+	b.Case.Attempts = model.Attempts{{Step: promoteB, Owner: model.OwnerRepair, Count: 1, First: at,
 		Last:  at,
 		Error: "locked for backup"}}
 	return b
 }
+
+var promoteB = model.StepKey{Kind: model.Promote, Target: scene.At("b")}

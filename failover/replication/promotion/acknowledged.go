@@ -130,25 +130,25 @@ func (ch *Choice) awaitMore() {
 	if !ch.TrustsHistories() || !ch.Best.Restarted || left <= 0 {
 		return
 	}
-	for _, i := range ch.Servers {
-		isStillAway := i.WasRead() && !i.Fresh() && started.After(i.ReadAt)
-		if !isStillAway || i.IsGroupMember() || i.Record.Cloning != nil {
+	for _, s := range ch.Servers {
+		isStillAway := s.WasRead() && !s.Fresh() && started.After(s.ReadAt)
+		if !isStillAway || s.IsGroupMember() || s.Record.Cloning != nil {
 			continue
 		}
-		if i.Addr != ch.PrimaryAddr && !ch.Related(i.Addr) {
+		if s.Addr != ch.PrimaryAddr && !ch.Related(s.Addr) {
 			continue
 		}
-		rest := ch.final().Missing(i.Holds())
-		if rest.Empty() || ch.final().Contains(i.Holds()) == assess.Yes {
+		rest := ch.final().Missing(s.Holds())
+		if rest.Empty() || ch.final().Contains(s.Holds()) == assess.Yes {
 			continue
 		}
 		ch.Wait = true
 		ch.Refusals = append(ch.Refusals, model.Refusal{
-			Rule: "known_loss", Subject: i.Addr, Overridable: true,
+			Rule: "known_loss", Subject: s.Addr, Overridable: true,
 			Message: fmt.Sprintf("%s has just started and is missing %s that %s had when last seen (%s): %s. "+
 				"Remora will wait up to %s more for %s to come back",
-				ch.Best.Addr, rest.Amount(), i.Addr, ch.Ago(i.ReadAt), rest, phrase.Duration(left), i.Addr),
-			Remedy: fmt.Sprintf("start %s, or wait", i.Addr),
+				ch.Best.Addr, rest.Amount(), s.Addr, ch.Ago(s.ReadAt), rest, phrase.Duration(left), s.Addr),
+			Remedy: fmt.Sprintf("start %s, or wait", s.Addr),
 		})
 	}
 }

@@ -97,9 +97,9 @@ func (x *Candidate) foreign() bool {
 // newSelection evaluates every server but the primary.
 func newSelection(c *assess.Cluster, q Criteria) *selection {
 	s := &selection{Cluster: c, Request: q}
-	for _, i := range c.Servers {
-		if i.Addr != c.PrimaryAddr {
-			s.All = append(s.All, s.candidate(i))
+	for _, server := range c.Servers {
+		if server.Addr != c.PrimaryAddr {
+			s.All = append(s.All, s.candidate(server))
 		}
 	}
 	for _, x := range s.All {
@@ -117,14 +117,14 @@ func canBeMoved(c *assess.Cluster, x *Candidate) bool {
 	return x.Fresh() && x.IsReplica() && c.Related(x.Addr) && x.Record.Cloning == nil
 }
 
-func (s *selection) candidate(i *assess.Server) *Candidate {
-	x := &Candidate{Server: i, rule: s.Policy.Server(i.Addr), Counted: i.Progress()}
+func (s *selection) candidate(server *assess.Server) *Candidate {
+	x := &Candidate{Server: server, rule: s.Policy.Server(server.Addr), Counted: server.Progress()}
 	if s.Request.mayWaive(model.RuleErrant) || s.Policy.ToleratesErrant() {
-		x.Counted = i.ProgressWithoutErrant()
+		x.Counted = server.ProgressWithoutErrant()
 	}
-	x.lag, x.lagKnown = i.ApplyLag()
-	x.applyTime = i.ApplyTime()
-	x.direct = i.ChannelTo(s.PrimaryAddr) != nil
+	x.lag, x.lagKnown = server.ApplyLag()
+	x.applyTime = server.ApplyTime()
+	x.direct = server.ChannelTo(s.PrimaryAddr) != nil
 	// A place that the policy allows only as the last resort lowers the rank.
 	home := s.Policy.Server(s.PrimaryAddr)
 	if Crosses(home.DataCenter, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.LastResort {

@@ -64,7 +64,7 @@ func antiFlap(c *assess.Cluster) *model.Refusal {
 	if last == nil || last.Intent.Kind != model.KindFailover || last.Acknowledged != nil {
 		return nil
 	}
-	isLeftReadOnly := last.Outcome == model.RolledBack && c.Primary.Fresh() && !c.Primary.TakesChanges()
+	isLeftReadOnly := last.Outcome == model.RolledBack && c.Primary.Fresh() && !c.Primary.IsWritableOrTop()
 	if isLeftReadOnly || last.NewPrimaryDied() || last.Intent.IsReversed() {
 		return nil
 	}

@@ -13,24 +13,24 @@ import (
 
 // autoClone returns the clone of a server that has data, but cannot replicate with them. The guard
 // refuses it while the server may have the last copy of something.
-func autoClone(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	if !mayRebuild(c, i) || i.IsEmpty() || !needsClone(c, i) {
+func autoClone(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
+	if !mayRebuild(c, s) || s.IsEmpty() || !needsClone(c, s) {
 		return model.Step{}, false
 	}
-	hasOutsideSource := i.IsReplica() && c.Server(c.SourceOf(i.Addr)) == nil
-	if hasOutsideSource || !i.RefusesChanges() {
+	hasOutsideSource := s.IsReplica() && c.Server(c.SourceOf(s.Addr)) == nil
+	if hasOutsideSource || !s.IsFullyReadOnly() {
 		return model.Step{}, false
 	}
-	return cloneStep(c, i, ""), true
+	return cloneStep(c, s, ""), true
 }
 
 // emptyServerClones returns the clones of the empty members. Each becomes the operation of
 // `remora server add`, which examines the server again, and never deletes a table.
 func emptyServerClones(c *assess.Cluster) (steps []model.Step) {
-	for _, i := range c.Others() {
-		if i.IsEmpty() && mayRebuild(c, i) && !c.IsRewritingHistory() {
-			steps = append(steps, model.Step{Kind: model.Clone, Target: i.Addr, Source: donorFor(c, i),
-				Wait: c.Policy.Clone.Timeout, Reason: fmt.Sprintf("%s is empty", i.Addr)})
+	for _, s := range c.Others() {
+		if s.IsEmpty() && mayRebuild(c, s) && !c.IsRewritingHistory() {
+			steps = append(steps, model.Step{Kind: model.Clone, Target: s.Addr, Source: donorFor(c, s),
+				Wait: c.Policy.Clone.Timeout, Reason: fmt.Sprintf("%s is empty", s.Addr)})
 		}
 	}
 	return steps
@@ -38,58 +38,58 @@ func emptyServerClones(c *assess.Cluster) (steps []model.Step) {
 
 // mayRebuild reports whether the policy allows a clone to a server, and nobody has another use for
 // that server.
-func mayRebuild(c *assess.Cluster, i *assess.Server) bool {
-	if c.Policy.Rejoin != policy.RejoinClone || !c.Primary.Fresh() || refuseCloneFromPrimary(c, i) != nil {
+func mayRebuild(c *assess.Cluster, s *assess.Server) bool {
+	if c.Policy.Rejoin != policy.RejoinClone || !c.Primary.Fresh() || refuseCloneFromPrimary(c, s) != nil {
 		return false
 	}
-	awaitsOperator := i.Record.Cloning != nil && i.Record.Cloning.AwaitsOperator
-	if awaitsOperator || c.ActiveRejoin(i.Addr) != nil {
+	awaitsOperator := s.Record.Cloning != nil && s.Record.Cloning.AwaitsOperator
+	if awaitsOperator || c.ActiveRejoin(s.Addr) != nil {
 		return false
 	}
-	isStoppedByPerson := i.Record.Held.Any() || i.Record.Manual.IsHold()
-	if isStoppedByPerson || i.IsDelayed() || c.Downtime(i.Addr) != nil {
+	isStoppedByPerson := s.Record.Held.Any() || s.Record.Manual.IsHold()
+	if isStoppedByPerson || s.IsDelayed() || c.Downtime(s.Addr) != nil {
 		return false
 	}
-	return len(c.ReplicasOf(i.Addr)) == 0
+	return len(c.ReplicasOf(s.Addr)) == 0
 }
 
 // needsClone reports whether a clone was interrupted, the primary has purged what the server needs,
 // or no automatic revert lets it rejoin.
-func needsClone(c *assess.Cluster, i *assess.Server) bool {
-	if i.Record.Cloning != nil {
+func needsClone(c *assess.Cluster, s *assess.Server) bool {
+	if s.Record.Cloning != nil {
 		return true
 	}
-	extra := c.ExtraOf(i)
+	extra := c.ExtraOf(s)
 	if extra.Empty() {
-		return needsPurgedLogs(c, i) && !isOnlyOtherCopy(c, i) && !mayHaveOwnData(c, i)
+		return needsPurgedLogs(c, s) && !isOnlyOtherCopy(c, s) && !mayHaveOwnData(c, s)
 	}
-	return !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !IsRevertedAutomatically(c, i, extra)
+	return !c.ReplicatesFrom(s.Addr, c.PrimaryAddr) && !IsRevertedAutomatically(c, s, extra)
 }
 
 // needsPurgedLogs reports whether the primary cannot send the next transaction to a server. A
 // replica counts only after the primary has refused it, because a reading can be old.
-func needsPurgedLogs(c *assess.Cluster, i *assess.Server) bool {
-	if !i.IsReplica() {
-		return i.Below(c.Primary).Follows().Reason == assess.Purged
+func needsPurgedLogs(c *assess.Cluster, s *assess.Server) bool {
+	if !s.IsReplica() {
+		return s.Below(c.Primary).Follows().Reason == assess.Purged
 	}
-	x := i.ChannelTo(c.PrimaryAddr)
-	return x != nil && x.NeedsPurgedLogs() && !hasOldPosition(c, i)
+	x := s.ChannelTo(c.PrimaryAddr)
+	return x != nil && x.NeedsPurgedLogs() && !hasOldPosition(c, s)
 }
 
 // isOnlyOtherCopy reports whether a server may have acknowledged commits that no other replica has.
-func isOnlyOtherCopy(c *assess.Cluster, i *assess.Server) bool {
+func isOnlyOtherCopy(c *assess.Cluster, s *assess.Server) bool {
 	hasThem := func(o *assess.Server) bool {
-		return o != i && o.Fresh() && o.Received.Contains(i.Received) == assess.Yes
+		return o != s && o.Fresh() && o.Received.Contains(s.Received) == assess.Yes
 	}
-	return i.Record.Acks.May && !slices.ContainsFunc(c.DirectReplicas, hasThem)
+	return s.Record.Acks.May && !slices.ContainsFunc(c.DirectReplicas, hasThem)
 }
 
 // mayHaveOwnData reports whether a server may have rows that the primary lacks although no GTID
 // shows them: its filters can keep deleted rows, and a database can be written without a binary
 // log.
-func mayHaveOwnData(c *assess.Cluster, i *assess.Server) bool {
-	test := c.RecentTest(i.Addr)
-	if test == nil || len(test.Databases) == 0 || c.DescribeOwnFilters(i) != nil {
+func mayHaveOwnData(c *assess.Cluster, s *assess.Server) bool {
+	test := c.RecentTest(s.Addr)
+	if test == nil || len(test.Databases) == 0 || c.DescribeOwnFilters(s) != nil {
 		return true
 	}
 	primary := c.RecentTest(c.PrimaryAddr)
@@ -100,11 +100,11 @@ func mayHaveOwnData(c *assess.Cluster, i *assess.Server) bool {
 
 // mayBeEmpty reports whether the policy would rebuild a server without GTIDs if it has no tables,
 // and no test has found one. The binary logs of the primary need not contain its first data.
-func mayBeEmpty(c *assess.Cluster, i *assess.Server) bool {
-	if c.Policy.Rejoin != policy.RejoinClone || !i.Executed.Empty() || c.Primary.Executed.Empty() {
+func mayBeEmpty(c *assess.Cluster, s *assess.Server) bool {
+	if c.Policy.Rejoin != policy.RejoinClone || !s.Executed.Empty() || c.Primary.Executed.Empty() {
 		return false
 	}
-	t := c.RecentTest(i.Addr)
+	t := c.RecentTest(s.Addr)
 	return t == nil || t.HasTables == nil || !*t.HasTables
 }
 
@@ -114,8 +114,8 @@ func withOneClone(c *assess.Cluster, steps []model.Step) (list []model.Step) {
 	isBusy := slices.ContainsFunc(c.Operations, func(op model.Operation) bool {
 		return op.Clone && (op.IsOpen() || op.State == model.OperationFailed)
 	})
-	isBusy = isBusy || slices.ContainsFunc(c.Servers, func(i *assess.Server) bool {
-		return i.Record.Cloning != nil && i.Record.Cloning.AwaitsOperator
+	isBusy = isBusy || slices.ContainsFunc(c.Servers, func(s *assess.Server) bool {
+		return s.Record.Cloning != nil && s.Record.Cloning.AwaitsOperator
 	})
 	for _, step := range steps {
 		if step.Kind == model.Clone && isBusy {

@@ -10,12 +10,12 @@ import (
 
 // disableEvents is for the events that a recovery has left, and for an old primary that became
 // read-only by its restart. The account of an event may write in spite of read_only.
-func disableEvents(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	isAlone := i != c.Primary && i.RefusesChanges() && !i.IsReplica()
-	isDue := c.EventsLeft(i).ToDisable || (isAlone && i.Events != nil && i.Events.Enabled)
-	return model.Step{Kind: model.DisableEvents, Target: i.Addr,
-			Reason: fmt.Sprintf("scheduled events are enabled on %s, which does not take the writes", i.Addr)},
-		isDue && c.Downtime(i.Addr) == nil
+func disableEvents(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
+	isAlone := s != c.Primary && s.IsFullyReadOnly() && !s.IsReplica()
+	isDue := c.EventsLeft(s).ToDisable || (isAlone && s.Events != nil && s.Events.Enabled)
+	return model.Step{Kind: model.DisableEvents, Target: s.Addr,
+			Reason: fmt.Sprintf("scheduled events are enabled on %s, which does not take the writes", s.Addr)},
+		isDue && c.Downtime(s.Addr) == nil
 }
 
 // primaryEvents continues the work for which a promotion or a switch of sites had no time.
@@ -42,9 +42,9 @@ func enableEvents(c *assess.Cluster) (model.Step, bool) {
 
 // awaitsEventsOf reports whether a server has become read-only, and its events are being listed.
 func awaitsEventsOf(c *assess.Cluster, a topology.Addr) bool {
-	i := c.Server(a)
-	if !i.Fresh() || i.TakesChanges() || i.EventsError+i.Unread != "" {
+	s := c.Server(a)
+	if !s.Fresh() || s.IsWritableOrTop() || s.EventsError+s.Unread != "" {
 		return false
 	}
-	return i.Events == nil || !i.Events.ReadOnly
+	return s.Events == nil || !s.Events.ReadOnly
 }

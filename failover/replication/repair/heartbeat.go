@@ -16,7 +16,7 @@ import (
 // heartbeat period of the policy and the current password. Only one replica at a time reconnects,
 // and none that commits wait for.
 func repairPasswordOrHeartbeatPeriod(c *assess.Cluster) []model.Step {
-	if !c.Primary.Fresh() || !c.Primary.TakesChanges() ||
+	if !c.Primary.Fresh() || !c.Primary.IsWritableOrTop() ||
 		c.Primary.IsReplica() {
 		return nil
 	}
@@ -28,8 +28,11 @@ func repairPasswordOrHeartbeatPeriod(c *assess.Cluster) []model.Step {
 		} else if c.Policy.Repair.HeartbeatPeriod {
 			why = WrongHeartbeatPeriod(c, r)
 		}
-		step := model.Step{Kind: model.Repoint, Target: r.Addr, Source: r.ChannelTo(c.PrimaryAddr).Addr,
-			SemiSync: c.ReplicaSemiSync(r), NewPassword: needsPassword, Reason: why.String()}
+		step := model.Step{
+			Kind: model.Repoint, Target: r.Addr, Source: r.ChannelTo(c.PrimaryAddr).Addr,
+			SemiSync: c.ReplicaSemiSync(r), Reason: why.String(),
+			ChannelOptions: model.ChannelOptions{NewPassword: needsPassword},
+		}
 		if why != nil && canBeRepointed(c, r) && !IsExhausted(c, step) {
 			return []model.Step{step}
 		}
@@ -49,8 +52,11 @@ func indirectPasswordRepair(c *assess.Cluster) []model.Step {
 			continue
 		}
 		src := r.Channel()
-		step := model.Step{Kind: model.Repoint, Target: a, Source: src.Addr, NewPassword: true,
-			Reason: fmt.Sprintf("replica %s still has the old replication password", a)}
+		step := model.Step{
+			Kind: model.Repoint, Target: a, Source: src.Addr,
+			Reason:         fmt.Sprintf("replica %s still has the old replication password", a),
+			ChannelOptions: model.ChannelOptions{NewPassword: true},
+		}
 		if isRepointHarmless(c, r) && isNewPasswordAccepted(c) && !IsExhausted(c, step) {
 			return []model.Step{step}
 		}

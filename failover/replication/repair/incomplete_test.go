@@ -101,7 +101,10 @@ func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 	broken := func() *scene.Builder { return scene.Primary("a").Replica("c").Replica("b", scene.FailedBy(1236, 0)) }
 	for name, b := range map[string]*scene.Builder{
 		"an unsynced former primary": broken().With(func(c *model.Input) {
-			scene.EndRecovery(c, &model.Recovery{Intent: model.Intent{From: scene.At("b"), WasUnsynced: true}})
+			scene.EndRecovery(c, &model.Recovery{Intent: model.Intent{
+				From:   scene.At("b"),
+				Origin: model.Origin{WasUnsynced: true},
+			}})
 		}),
 		"a former primary whose log was closed": broken().With(lacks("a", "b", model.LogWasClosed)),
 		"a primary that was below a filter":     broken().With(lacks("a", "c", model.SourceWasFiltered)),

@@ -17,9 +17,10 @@ import (
 func TestReplicasLeftByARecoveryAreMoved(t *testing.T) {
 	chain := func() *scene.Builder { return scene.Primary("b").Replica("a").Replica("c", scene.Under("a")) }
 	ended := func(outcome model.Outcome, from, to, primary string, left ...topology.Addr) *model.Recovery {
-		return &model.Recovery{Intent: model.Intent{ID: "main-9", Kind: model.KindSwitchover, From: scene.At(from),
-			To:       scene.At(to),
-			Replicas: []topology.Addr{scene.At("c")}},
+		return &model.Recovery{Intent: model.Intent{
+			ID: "main-9", Kind: model.KindSwitchover, From: scene.At(from), To: scene.At(to),
+			Origin: model.Origin{Replicas: []topology.Addr{scene.At("c")}},
+		},
 			Outcome: outcome, To: scene.At(primary), EndedAt: scene.Noon.Add(-time.Hour), MissingReplicas: left}
 	}
 	tests := []struct {
@@ -119,8 +120,11 @@ func TestAnOldPrimaryThatARecoveryLeftStoppedIsStarted(t *testing.T) {
 	} {
 		b := scene.Primary("b").Replica("a", tt.state).Replica("c").
 			Noticed(tt.code, "a", tt.stopped).Last(&model.Recovery{
-			Intent: model.Intent{ID: "main-9", Kind: model.KindSwitchover, From: scene.At("a"), To: scene.At("b"),
-				Replicas: []topology.Addr{scene.At("b"), scene.At("c")}, At: scene.Noon.Add(-61 * time.Second)},
+			Intent: model.Intent{
+				ID: "main-9", Kind: model.KindSwitchover, From: scene.At("a"), To: scene.At("b"),
+				At:     scene.Noon.Add(-61 * time.Second),
+				Origin: model.Origin{Replicas: []topology.Addr{scene.At("b"), scene.At("c")}},
+			},
 			Outcome: model.Succeeded, To: scene.At("b"), EndedAt: scene.Noon.Add(-time.Minute),
 		})
 		if tt.stopped != time.Minute { // it has replicated since the recovery, and somebody stopped it later
@@ -139,8 +143,11 @@ func TestAReplicaOfAReplicaThatARecoveryDrainedIsStarted(t *testing.T) {
 		b := scene.Primary("b").Replica("c").Replica("d", scene.Under("c"),
 			scene.Threads(topology.ThreadNo, topology.ThreadYes)).
 			Noticed("ReplicationStopped", "d", time.Minute).Last(&model.Recovery{
-			Intent: model.Intent{ID: "main-9", Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
-				Replicas: []topology.Addr{scene.At("b"), scene.At("c")}, At: scene.Noon.Add(-61 * time.Second)},
+			Intent: model.Intent{
+				ID: "main-9", Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
+				At:     scene.Noon.Add(-61 * time.Second),
+				Origin: model.Origin{Replicas: []topology.Addr{scene.At("b"), scene.At("c")}},
+			},
 			Steps:   []model.StepResult{{Step: model.Step{Kind: model.ApplyRelayLog, Target: drained}}},
 			Outcome: model.Succeeded, To: scene.At("b"), EndedAt: scene.Noon.Add(-time.Minute),
 		})

@@ -18,10 +18,11 @@ func TestRepairsByPosition(t *testing.T) {
 	after := func(b *scene.Builder) *scene.Builder {
 		anchor := &model.Anchor{Target: scene.At("b"), Source: scene.Position(100),
 			At: topology.Coordinates{File: "own.000001", Pos: 5}}
-		scene.EndRecovery(&b.Case, &model.Recovery{Intent: model.Intent{ID: "main-11", Kind: model.KindFailover,
-			From: scene.At("a"),
-			To:   scene.At("b"), Positions: true,
-			Anchor: anchor}, Outcome: model.Succeeded, To: scene.At("b"), EndedAt: scene.Noon.Add(-time.Minute)})
+		scene.EndRecovery(&b.Case, &model.Recovery{Intent: model.Intent{
+			ID: "main-11", Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
+			Course: model.Course{Anchor: anchor},
+			Origin: model.Origin{Positions: true},
+		}, Outcome: model.Succeeded, To: scene.At("b"), EndedAt: scene.Noon.Add(-time.Minute)})
 		return b
 	}
 	cluster := func(opts ...scene.Option) *scene.Builder {
@@ -92,10 +93,11 @@ func TestReplicasLeftByARecoveryWithoutGTIDAreMoved(t *testing.T) {
 		b := scene.Primary("b").Replica("a").Replica("c", append([]scene.Option{scene.Under("a")}, opts...)...).ByPosition()
 		anchor := &model.Anchor{Target: scene.At("b"), Source: scene.Position(100),
 			At: topology.Coordinates{File: "own.000001", Pos: 5}}
-		return b.Last(&model.Recovery{Intent: model.Intent{ID: "main-9", Kind: model.KindSwitchover,
-			From:      scene.At("a"),
-			To:        scene.At("b"),
-			Positions: true, Anchor: anchor, Replicas: []topology.Addr{scene.At("c")}},
+		return b.Last(&model.Recovery{Intent: model.Intent{
+			ID: "main-9", Kind: model.KindSwitchover, From: scene.At("a"), To: scene.At("b"),
+			Course: model.Course{Anchor: anchor},
+			Origin: model.Origin{Positions: true, Replicas: []topology.Addr{scene.At("c")}},
+		},
 			Outcome: model.Succeeded, To: scene.At("b"), EndedAt: scene.Noon.Add(-time.Hour),
 			MissingReplicas: []topology.Addr{scene.At("c")}})
 	}

@@ -44,29 +44,29 @@ func RefuseRebuild(c *assess.Cluster, allowsLoss bool) *model.Refusal {
 // WhySiteHasLastCopy names data of a standby that are neither in its upstream nor in a file; nil if
 // Remora knows of none.
 func WhySiteHasLastCopy(c *assess.Cluster) *reason.Reason {
-	for _, i := range c.Servers {
-		isReplaced := (i.Record.Cloning != nil && !i.Record.Cloning.IsUnchecked) || isNewCopy(c, i)
-		if !i.Fresh() || isReplaced {
+	for _, s := range c.Servers {
+		isReplaced := (s.Record.Cloning != nil && !s.Record.Cloning.IsUnchecked) || isNewCopy(c, s)
+		if !s.Fresh() || isReplaced {
 			continue
 		}
-		if why := whyOnlyCopy(c, i); why != nil {
-			return reason.Newf("%s may have the only copy of some rows: %s", i.Addr, why)
+		if why := whyOnlyCopy(c, s); why != nil {
+			return reason.Newf("%s may have the only copy of some rows: %s", s.Addr, why)
 		}
 	}
 	return nil
 }
 
-func isNewCopy(c *assess.Cluster, i *assess.Server) bool {
-	return i.Addr == c.NextTopServer() && c.OpenOperation(model.SiteRebuild).Tasks[0].Phase == model.PhaseStarting
+func isNewCopy(c *assess.Cluster, s *assess.Server) bool {
+	return s.Addr == c.NextTopServer() && c.OpenOperation(model.SiteRebuild).Tasks[0].Phase == model.PhaseStarting
 }
 
-func whyOnlyCopy(c *assess.Cluster, i *assess.Server) *reason.Reason {
-	extra, unidentified := c.ExtraOf(i), c.WhyLastCopy(i)
-	if i == c.Primary {
+func whyOnlyCopy(c *assess.Cluster, s *assess.Server) *reason.Reason {
+	extra, unidentified := c.ExtraOf(s), c.WhyLastCopy(s)
+	if s == c.Primary {
 		extra, unidentified = c.OnlyAtThisSite(), reason.Reported(c.Site.Obstacle)
 	}
-	extra = extra.Union(i.OnlyInUpstreamRelayLog())
-	if !c.IsSaved(i.Addr, extra) {
+	extra = extra.Union(s.OnlyInUpstreamRelayLog())
+	if !c.IsSaved(s.Addr, extra) {
 		return reason.Newf("the transactions %s are not completely saved", assess.ClipSet(extra))
 	}
 	return unidentified

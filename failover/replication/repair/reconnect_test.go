@@ -23,7 +23,11 @@ func connectingFor(d time.Duration, opts ...scene.Option) *scene.Builder {
 }
 
 func TestAReplicaThatKeepsConnectingIsRestarted(t *testing.T) {
-	const long, step = 4 * time.Second, "reconnect c:3306 to a:3306"
+	const long = 4 * time.Second
+	step := model.Step{
+		Kind: model.StartReplica, Target: scene.At("c"), Source: scene.At("a"),
+		ChannelOptions: model.ChannelOptions{Reconnect: true},
+	}
 	errno := func(n int) scene.Option {
 		return scene.With(func(st *topology.State) { st.Sources[0].IOErrno, st.Sources[0].IOError = n, "cannot connect" })
 	}

@@ -226,8 +226,8 @@ func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 	if got := donor(); got != scene.At("b") {
 		t.Errorf("the donor is %s", got)
 	}
-	b.Case.RepairAttempts = []model.RepairAttempt{{Step: model.Step{Kind: model.Clone, Target: scene.At("c"),
-		Source: scene.At("b")}.String(), Server: scene.At("c"),
+	b.Case.Attempts = model.Attempts{{Step: model.Step{Kind: model.Clone, Target: scene.At("c"),
+		Source: scene.At("b")}.Key(), Owner: model.OwnerRepair,
 		Count: 1, First: scene.Noon, Last: scene.Noon, Error: "no plugin"}}
 	if got := donor(); got != scene.At("a") {
 		t.Errorf("after it failed the donor is %s", got)
@@ -294,7 +294,7 @@ func TestAFinalErrorEndsTheAttemptsToClone(t *testing.T) {
 			r.Cloning = &model.Cloning{Donor: scene.At("b"), Since: scene.Noon.Add(-time.Minute)}
 		})
 	step := decision.Examine(b.Assessed()).Repairs[0]
-	b.Case.RepairAttempts = []model.RepairAttempt{{Step: step.String(), Server: step.Target, Count: 1,
+	b.Case.Attempts = model.Attempts{{Step: step.Key(), Owner: model.OwnerRepair, Count: 1,
 		First: scene.Noon,
 		Last:  scene.Noon, Error: "access denied", Solution: "grant the privileges"}}
 	if again := decision.Examine(assess.Of(&b.Pass(time.Minute).Case)).Repairs; step.Kind != model.Clone ||

@@ -46,11 +46,11 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 			steps = append(steps, s)
 		}
 	}
-	for _, i := range c.Servers {
-		if !i.Fresh() || mayBeMember(c, i) {
+	for _, server := range c.Servers {
+		if !server.Fresh() || mayBeMember(c, server) {
 			continue
 		}
-		repairServer(c, i, add)
+		repairServer(c, server, add)
 	}
 	if next := c.NextTopServer(); next != "" { // the old top server keeps applying
 		steps = append(steps, xslices.Filter(semiSyncRepairs(c), func(s model.Step) bool { return s.Target != next })...)
@@ -65,43 +65,43 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 	return append(allowed(c, slices.Concat(steps, settings, restoreSettings(c))), emptyServerClones(c)...)
 }
 
-func repairServer(c *assess.Cluster, i *assess.Server, add func(step model.Step, wanted bool)) {
+func repairServer(c *assess.Cluster, s *assess.Server, add func(step model.Step, wanted bool)) {
 	switch {
-	case i.Addr != c.PrimaryAddr && i.TakesChanges():
-		add(fenceRogueWriter(c, i))
-	case c.NextTopServer() != "" && c.NextTopServer() != i.Addr: // the rebuild waits for these files
-		add(saveExtra(c, i))
+	case s.Addr != c.PrimaryAddr && s.IsWritableOrTop():
+		add(fenceRogueWriter(c, s))
+	case c.NextTopServer() != "" && c.NextTopServer() != s.Addr: // the rebuild waits for these files
+		add(saveExtra(c, s))
 	case c.IsRewritingHistory():
 		return
-	case i.Addr == c.PrimaryAddr:
+	case s.Addr == c.PrimaryAddr:
 		add(openPrimary(c))
 		add(detachPrimary(c))
 		add(primaryEvents(c))
 		// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
-	case c.ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.ActiveRejoin(i.Addr).Current() != nil):
+	case c.ActiveRejoin(s.Addr) != nil && (s.Record.Cloning == nil || c.ActiveRejoin(s.Addr).Current() != nil):
 		return
-	case i.MultiSource():
-		step, wanted := moveChannel(c, i)
+	case s.MultiSource():
+		step, wanted := moveChannel(c, s)
 		if !wanted {
-			step, wanted = Resume(c, i)
+			step, wanted = Resume(c, s)
 		}
 		add(step, wanted)
-	case i.Record.Cloning != nil:
-		add(model.Step{Kind: model.SetReadOnly, Target: i.Addr,
+	case s.Record.Cloning != nil:
+		add(model.Step{Kind: model.SetReadOnly, Target: s.Addr,
 			Reason: fmt.Sprintf("%s has incomplete data, and some accounts can still write to it because super_read_only is "+
 				"off",
-				i.Addr)},
-			!i.RefusesChanges())
-		add(autoClone(c, i))
+				s.Addr)},
+			!s.IsFullyReadOnly())
+		add(autoClone(c, s))
 	default:
-		repairReplica(c, i, add)
+		repairReplica(c, s, add)
 	}
 }
 
 // mayBeMember reports whether a server is in a Galera or Group Replication group, or may be joining
 // that of the primary.
-func mayBeMember(c *assess.Cluster, i *assess.Server) bool {
-	return i.IsGroupMember() || (c.Primary.IsGroupMember() && !i.IsReplica())
+func mayBeMember(c *assess.Cluster, s *assess.Server) bool {
+	return s.IsGroupMember() || (c.Primary.IsGroupMember() && !s.IsReplica())
 }
 
 // allowed returns the steps that the guard allows, and that do not undo an operator's move.
@@ -174,129 +174,132 @@ func Successor(c *assess.Cluster, dead topology.Addr, replicas []topology.Addr) 
 }
 
 // repairReplica adds the repairs of a read-only server that is not the primary.
-func repairReplica(c *assess.Cluster, i *assess.Server, add func(step model.Step, wanted bool)) {
-	if step, yes := setSuperReadOnly(c, i); yes {
+func repairReplica(c *assess.Cluster, s *assess.Server, add func(step model.Step, wanted bool)) {
+	if step, yes := setSuperReadOnly(c, s); yes {
 		add(step, true)
 		return
 	}
-	add(disableEvents(c, i))
-	add(saveExtra(c, i))
-	if nodes := c.ProxiesStillWritingTo(i); len(nodes) > 0 {
-		add(c.KeepWaitingForReplicas(i, nodes))
+	add(disableEvents(c, s))
+	add(saveExtra(c, s))
+	if nodes := c.ProxiesStillWritingTo(s); len(nodes) > 0 {
+		add(c.KeepWaitingForReplicas(s, nodes))
 		return
 	}
-	add(injectExtra(c, i))
+	add(injectExtra(c, s))
 	repoint := repointByPosition
 	if c.UsesGTID {
-		add(autoRevert(c, i))
-		add(autoClone(c, i))
+		add(autoRevert(c, s))
+		add(autoClone(c, s))
 		repoint = repointByGTID
 	}
-	if step, yes := repoint(c, i); yes {
+	if step, yes := repoint(c, s); yes {
 		add(step, true)
 		return
 	}
-	add(restartStep(c, i))
-	add(reconnectStep(c, i))
+	add(restartStep(c, s))
+	add(reconnectStep(c, s))
 }
 
 // fenceRogueWriter makes a writable server read-only that is not the primary. Without a source it
 // is a second writer, and no policy can prevent this. A replica is exempt if the policy says so,
 // or if it may be the primary of another cluster.
-func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	why := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, c.PrimaryAddr)
-	if !i.Writable() {
-		why = fmt.Sprintf("%s has a channel from the upstream, but %s is the top server", i.Addr, c.PrimaryAddr)
+func fenceRogueWriter(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
+	why := fmt.Sprintf("%s is writable, but %s is the primary", s.Addr, c.PrimaryAddr)
+	if !s.Writable() {
+		why = fmt.Sprintf("%s has a channel from the upstream, but %s is the top server", s.Addr, c.PrimaryAddr)
 	}
-	return model.Step{Kind: model.SetReadOnly, Target: i.Addr, Reason: why},
-		!i.IsReplica() || (c.Policy.Repair.WritableReplica && !c.MayBeForeignPrimary(i))
+	return model.Step{Kind: model.SetReadOnly, Target: s.Addr, Reason: why},
+		!s.IsReplica() || (c.Policy.Repair.WritableReplica && !c.MayBeForeignPrimary(s))
 }
 
 // setSuperReadOnly sets super_read_only on a MySQL server that has only read_only, which lets some
 // accounts write. This is necessary before a rejoin that discards or compares transactions: later
 // writes would be overwritten unnoticed.
-func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	if i.Record.NeedsSuperReadOnly && !i.RefusesChanges() {
-		return model.Step{Kind: model.SetReadOnly, Target: i.Addr,
-			Reason: fmt.Sprintf("super_read_only is off on %s since its promotion was rolled back", i.Addr)}, true
+func setSuperReadOnly(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
+	if s.Record.Undo.Has(model.AllowedAdminWrites) && !s.IsFullyReadOnly() {
+		return model.Step{Kind: model.SetReadOnly, Target: s.Addr,
+			Reason: fmt.Sprintf("super_read_only is off on %s since its promotion was rolled back", s.Addr)}, true
 	}
-	if i.RefusesChanges() || c.Downtime(i.Addr) != nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+	if s.IsFullyReadOnly() || c.Downtime(s.Addr) != nil || c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
 		return model.Step{}, false
 	}
-	if i.IsReplica() && c.ExtraOf(i).Empty() { // a repoint is enough
+	if s.IsReplica() && c.ExtraOf(s).Empty() { // a repoint is enough
 		return model.Step{}, false
 	}
-	step, wanted := fenceRogueWriter(c, i)
+	step, wanted := fenceRogueWriter(c, s)
 	step.Reason = fmt.Sprintf("%s must be fully read-only before it can rejoin, but super_read_only "+
-		"is off", i.Addr)
+		"is off", s.Addr)
 	return step, wanted
 }
 
-func repointByGTID(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	source, why := sourceFor(c, i)
-	step := model.Step{Kind: model.Repoint, Target: i.Addr, Source: source, SemiSync: c.ReplicaSemiSync(i),
-		Reason: why.String(), Model: c.ModelFor(i, source)}
-	if i.Replicates() && c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
-		step.Undo = i.Channel().Addr
+func repointByGTID(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
+	source, why := sourceFor(c, s)
+	step := model.Step{
+		Kind: model.Repoint, Target: s.Addr, Source: source, SemiSync: c.ReplicaSemiSync(s),
+		Reason:         why.String(),
+		ChannelOptions: model.ChannelOptions{Model: c.ModelFor(s, source)},
 	}
-	return step, why != nil && c.WouldDisconnect(i, source) == nil
+	if s.Replicates() && c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
+		step.ReturnsTo = s.Channel().Addr
+	}
+	return step, why != nil && c.WouldDisconnect(s, source) == nil
 }
 
 // sourceFor selects the new source of a read-only server, with the reason; without a reason, the
 // server is left alone.
-func sourceFor(c *assess.Cluster, i *assess.Server) (source topology.Addr, why *reason.Reason) {
-	if !c.Primary.Fresh() || c.Downtime(i.Addr) != nil || !canFollowPrimary(c, i) {
+func sourceFor(c *assess.Cluster, s *assess.Server) (source topology.Addr, why *reason.Reason) {
+	if !c.Primary.Fresh() || c.Downtime(s.Addr) != nil || !canFollowPrimary(c, s) {
 		return "", nil
 	}
-	if !i.IsReplica() {
-		return c.PrimaryAddr, reason.If(c.Policy.Rejoin != policy.RejoinManual && !mayBeEmpty(c, i),
-			"%s has no replication source, and all of its transactions are on primary %s", i.Addr, c.PrimaryAddr)
+	if !s.IsReplica() {
+		return c.PrimaryAddr, reason.If(c.Policy.Rejoin != policy.RejoinManual && !mayBeEmpty(c, s),
+			"%s has no replication source, and all of its transactions are on primary %s", s.Addr, c.PrimaryAddr)
 	}
-	source = c.SourceOf(i.Addr)
+	source = c.SourceOf(s.Addr)
 	known := c.Server(source)
-	switch src := i.ChannelTo(c.PrimaryAddr); {
+	switch src := s.ChannelTo(c.PrimaryAddr); {
 	case src != nil && src.NeverConnected && src.SQL == topology.ThreadNo && src.SQLError == "":
 		return c.PrimaryAddr, reason.Newf("%s was repointed to primary %s, but replication was never started",
-			i.Addr, c.PrimaryAddr)
+			s.Addr, c.PrimaryAddr)
 	case known == nil || source == c.PrimaryAddr:
 		return "", nil // an operator has configured a source outside of the cluster
-	case wrongSource(c, i, known) != nil:
-		return c.PrimaryAddr, reason.If(c.Policy.Repair.WrongSource, "%s replicates from %s", i.Addr,
-			wrongSource(c, i, known))
+	case wrongSource(c, s, known) != nil:
+		return c.PrimaryAddr, reason.If(c.Policy.Repair.WrongSource, "%s replicates from %s", s.Addr,
+			wrongSource(c, s, known))
 	case c.IsDead(source) && c.Policy.Failover == policy.Automatic && c.Downtime(source) == nil && c.Policy.Repair.Orphans:
-		return newSourceFor(c, i), reason.Newf("%s replicates from %s, which is dead", i.Addr, source)
-	case couldReleaseCommits(c, i):
+		return newSourceFor(c, s), reason.Newf("%s replicates from %s, which is dead", s.Addr, source)
+	case couldReleaseCommits(c, s):
 		return c.PrimaryAddr, reason.Newf("commits on primary %s are waiting for a semi-sync acknowledgement, "+
-			"which %s can send once it replicates directly from the primary", c.PrimaryAddr, i.Addr)
+			"which %s can send once it replicates directly from the primary", c.PrimaryAddr, s.Addr)
 	}
 	return "", nil
 }
 
 // couldReleaseCommits reports whether commits wait, that a replica at the end of a chain could
 // acknowledge them, and the policy lets Remora move it.
-func couldReleaseCommits(c *assess.Cluster, i *assess.Server) bool {
+func couldReleaseCommits(c *assess.Cluster, s *assess.Server) bool {
 	if !c.Policy.Repair.Orphans || c.Policy.Durability != policy.SemiSync {
 		return false
 	}
 	areCommitsBlocked := lastsFor(c, BlockedCode, c.PrimaryAddr) >= assess.StalledFor
-	return areCommitsBlocked && i.Channel().SQL == topology.ThreadYes && i.Below(c.Primary).WouldAcknowledge()
+	return areCommitsBlocked && s.Channel().SQL == topology.ThreadYes && s.Below(c.Primary).WouldAcknowledge()
 }
 
 // canFollowPrimary reports whether a server can replicate from the primary: it has no errant
 // transactions and can apply what the primary writes. As in a recovery, a replica with a taint
 // stays a replica, and may acknowledge. A failover then accounts for it like for any other.
-func canFollowPrimary(c *assess.Cluster, i *assess.Server) bool {
-	return i.Below(c.Primary).CanMove() && (i.IsReplica() || c.RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil)
+func canFollowPrimary(c *assess.Cluster, s *assess.Server) bool {
+	return s.Below(c.Primary).CanMove() && (s.IsReplica() || c.RowsMayDiffer(s.Addr, c.PrimaryAddr) == nil)
 }
 
 // wrongSource describes what is wrong with the source of a replica. It is nil if the replica
 // replicates from the primary, directly or through a chain that an operator has configured.
-func wrongSource(c *assess.Cluster, i, source *assess.Server) *reason.Reason {
+func wrongSource(c *assess.Cluster, s, source *assess.Server) *reason.Reason {
 	switch {
-	case !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !(source.Fresh() && source.IsReplica()):
+	case !c.ReplicatesFrom(s.Addr, c.PrimaryAddr) && !(source.Fresh() && source.IsReplica()):
 		return reason.Newf("%s, which does not replicate from primary %s", source.Addr, c.PrimaryAddr)
-	case c.LeftBehind(i.Addr, source.Addr):
-		return reason.New(DescribeFormerSource(c, i.Addr, source.Addr))
+	case c.LeftBehind(s.Addr, source.Addr):
+		return reason.New(DescribeFormerSource(c, s.Addr, source.Addr))
 	}
 	return nil
 }
@@ -316,17 +319,17 @@ func newSourceFor(c *assess.Cluster, orphan *assess.Server) topology.Addr {
 	if !promotion.Crosses(c.Policy.Server(c.PrimaryAddr).DataCenter, home) {
 		return c.PrimaryAddr
 	}
-	for _, i := range c.DirectReplicas {
-		if i == orphan || c.Policy.Server(i.Addr).DataCenter != home {
+	for _, s := range c.DirectReplicas {
+		if s == orphan || c.Policy.Server(s.Addr).DataCenter != home {
 			continue
 		}
-		isInService := i.Replicates() && c.Downtime(i.Addr) == nil
-		hasCleanLog := i.LogsReplicated && !i.IsTainted() && i.Errant.Empty()
+		isInService := s.Replicates() && c.Downtime(s.Addr) == nil
+		hasCleanLog := s.LogsReplicated && !s.IsTainted() && s.Errant.Empty()
 		if !isInService || !hasCleanLog {
 			continue
 		}
-		if orphan.Below(i).IsCovered() && orphan.Below(i).Follows().Answer == assess.Yes {
-			return i.Addr
+		if orphan.Below(s).IsCovered() && orphan.Below(s).Follows().Answer == assess.Yes {
+			return s.Addr
 		}
 	}
 	return c.PrimaryAddr
@@ -335,29 +338,30 @@ func newSourceFor(c *assess.Cluster, orphan *assess.Server) topology.Addr {
 // fences reports whether a repair sets a server read-only that accepts writes next to the primary.
 // A pause does not prevent that, because there must be one writer.
 func fences(c *assess.Cluster, s model.Step) bool {
-	i := c.Server(s.Target)
-	return s.Kind == model.SetReadOnly && i.TakesChanges() && !i.IsReplica()
+	server := c.Server(s.Target)
+	return s.Kind == model.SetReadOnly && server.IsWritableOrTop() && !server.IsReplica()
 }
 
 // moveChannel lets the one channel of a multi-source replica that belongs to the cluster replicate
 // from the primary, if its source is dead or wrong. The other channels are not changed.
-func moveChannel(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	inside := xslices.Filter(i.Channels, func(src *assess.Channel) bool { return c.Server(src.Source) != nil })
+func moveChannel(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
+	inside := xslices.Filter(s.Channels, func(src *assess.Channel) bool { return c.Server(src.Source) != nil })
 	if len(inside) != 1 || !inside[0].GTID || !c.Primary.Fresh() {
 		return model.Step{}, false
 	}
-	isInUse := inside[0].SQL == topology.ThreadYes || i.IsInterrupted(inside[0])
-	if !isInUse || c.Downtime(i.Addr) != nil || i.Below(c.Primary).Follows().Answer != assess.Yes {
+	isInUse := inside[0].SQL == topology.ThreadYes || s.IsInterrupted(inside[0])
+	if !isInUse || c.Downtime(s.Addr) != nil || s.Below(c.Primary).Follows().Answer != assess.Yes {
 		return model.Step{}, false
 	}
 	old := c.Server(inside[0].Source)
-	if old == c.Primary || !old.WasRead() || i.Below(c.Primary).HasExtraOfCluster() {
+	if old == c.Primary || !old.WasRead() || s.Below(c.Primary).HasExtraOfCluster() {
 		return model.Step{}, false
 	}
 	isOrphan := c.IsDead(old.Addr) && c.Policy.Repair.Orphans && c.Downtime(old.Addr) == nil
 	return model.Step{
-		Kind: model.Repoint, Target: i.Addr, Source: c.PrimaryAddr, Replaces: inside[0].Addr,
-		Reason: fmt.Sprintf("a replication channel on %s still points to %s, but %s is the primary", i.Addr, old.Addr,
+		Kind: model.Repoint, Target: s.Addr, Source: c.PrimaryAddr,
+		Reason: fmt.Sprintf("a replication channel on %s still points to %s, but %s is the primary", s.Addr, old.Addr,
 			c.PrimaryAddr),
-	}, isOrphan || (c.Policy.Repair.WrongSource && wrongSource(c, i, old) != nil)
+		ChannelOptions: model.ChannelOptions{Replaces: inside[0].Addr},
+	}, isOrphan || (c.Policy.Repair.WrongSource && wrongSource(c, s, old) != nil)
 }

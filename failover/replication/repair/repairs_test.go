@@ -25,9 +25,9 @@ func restarted() scene.Option {
 	})
 }
 
-func withAttempts(b *scene.Builder, step string, count int, first, last time.Duration, err string) *scene.Builder {
-	b.Case.RepairAttempts = append(b.Case.RepairAttempts,
-		model.RepairAttempt{Step: step, Count: count, First: scene.Noon.Add(-first),
+func withAttempts(b *scene.Builder, step model.Step, count int, first, last time.Duration, err string) *scene.Builder {
+	b.Case.Attempts = append(b.Case.Attempts,
+		model.Attempt{Step: step.Key(), Owner: model.OwnerRepair, Count: count, First: scene.Noon.Add(-first),
 			Last: scene.Noon.Add(-last), Error: err})
 	return b
 }
@@ -390,7 +390,7 @@ func TestTheRepairOfAReadOnlyPrimaryReportsPossibleLoss(t *testing.T) {
 
 // A repair without success is repeated only a few times.
 func TestRepairsAreBounded(t *testing.T) {
-	const step = "start replication on b:3306"
+	step := model.Step{Kind: model.StartReplica, Target: scene.At("b")}
 	broken := func() *scene.Builder { return scene.Primary("a").Replica("b", scene.FailedBy(0, 1213)).Replica("c") }
 	fence := func() *scene.Builder { return scene.Primary("a").Replica("b", scene.Writable()) }
 	tests := []struct {
@@ -411,11 +411,11 @@ func TestRepairsAreBounded(t *testing.T) {
 			false, true},
 		{"a new attempt is made when the window is over", withAttempts(broken(), step, 5, 10*time.Minute, 9*time.Minute,
 			"refused"), true, false},
-		{"attempts for another replica do not count", withAttempts(broken(), "start replication on c:3306", 5,
+		{"attempts for another replica do not count", withAttempts(broken(), model.Step{Kind: model.StartReplica, Target: scene.At("c")}, 5,
 			time.Minute, time.Second, ""), true, false},
-		{"attempts to close a writable replica never end", withAttempts(fence(), "set b:3306 read-only", 50, time.Minute,
+		{"attempts to close a writable replica never end", withAttempts(fence(), model.Step{Kind: model.SetReadOnly, Target: scene.At("b")}, 50, time.Minute,
 			2*time.Second, "refused"), true, true},
-		{"attempts to close a writable replica have a constant wait", withAttempts(fence(), "set b:3306 read-only",
+		{"attempts to close a writable replica have a constant wait", withAttempts(fence(), model.Step{Kind: model.SetReadOnly, Target: scene.At("b")},
 			50, time.Minute, time.Second, "refused"), false, true},
 	}
 	for _, tt := range tests {

@@ -12,34 +12,34 @@ import (
 
 // IsRevertedAutomatically reports whether Remora reverts the extra transactions of an old primary
 // without an operator, and has not given up.
-func IsRevertedAutomatically(c *assess.Cluster, i *assess.Server, extra gtid.Set) bool {
-	return c.Policy.Rejoin != policy.RejoinManual && c.MayBeReverted(i.Addr, extra) &&
-		!IsExhausted(c, model.Step{Kind: model.Discard, Target: i.Addr})
+func IsRevertedAutomatically(c *assess.Cluster, s *assess.Server, extra gtid.Set) bool {
+	return c.Policy.Rejoin != policy.RejoinManual && c.MayBeReverted(s.Addr, extra) &&
+		!IsExhausted(c, model.Step{Kind: model.Discard, Target: s.Addr})
 }
 
 // autoRevert reverts the extra transactions of an old primary, so that it can rejoin. They are
 // heartbeats, or commits that were still waiting for a replica.
-func autoRevert(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	extra := c.ExtraOf(i)
-	isLeftToOperator := c.Policy.Rejoin == policy.RejoinManual || c.Downtime(i.Addr) != nil
-	isInUse := i.IsReplica() || !i.RefusesChanges() || len(c.ReplicasOf(i.Addr)) > 0
-	if isLeftToOperator || isInUse || !c.MayBeReverted(i.Addr, extra) {
+func autoRevert(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
+	extra := c.ExtraOf(s)
+	isLeftToOperator := c.Policy.Rejoin == policy.RejoinManual || c.Downtime(s.Addr) != nil
+	isInUse := s.IsReplica() || !s.IsFullyReadOnly() || len(c.ReplicasOf(s.Addr)) > 0
+	if isLeftToOperator || isInUse || !c.MayBeReverted(s.Addr, extra) {
 		return model.Step{}, false
 	}
 	why := "no client saw that succeed"
-	if c.IsHarmless(i.Addr, extra) {
+	if c.IsHarmless(s.Addr, extra) {
 		why = "the revert changes no user data"
 	}
 	return model.Step{
-		Kind: model.Discard, Target: i.Addr, Until: c.Whole(i, extra), Wait: policy.Duration(model.Discard.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s does not have (%s); %s", i.Addr,
+		Kind: model.Discard, Target: s.Addr, Until: c.Whole(s, extra), Wait: policy.Duration(model.Discard.Info().Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have (%s); %s", s.Addr,
 			phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra), why),
 	}, true
 }
 
 // DescribeSavedTransactions describes whether the extra transactions of a server are saved.
-func DescribeSavedTransactions(c *assess.Cluster, i *assess.Server, set gtid.Set) string {
-	s, subject := c.SavingsOf(i.Addr, set), "these transactions are "
+func DescribeSavedTransactions(c *assess.Cluster, server *assess.Server, set gtid.Set) string {
+	s, subject := c.SavingsOf(server.Addr, set), "these transactions are "
 	if set.Count() == 1 {
 		subject = "this transaction is "
 	}
@@ -48,17 +48,17 @@ func DescribeSavedTransactions(c *assess.Cluster, i *assess.Server, set gtid.Set
 		return subject + s.String()
 	case s.HasFiles():
 		return fmt.Sprintf("transactions %s are %s; the other transactions are %s", assess.ClipSet(s.Untried),
-			whyUnsaved(c, i), s)
+			whyUnsaved(c, server), s)
 	default:
-		return subject + whyUnsaved(c, i)
+		return subject + whyUnsaved(c, server)
 	}
 }
 
-func whyUnsaved(c *assess.Cluster, i *assess.Server) string {
+func whyUnsaved(c *assess.Cluster, s *assess.Server) string {
 	if !c.Policy.Repair.SaveErrant {
 		return "not saved, because repair.save_errant is disabled in the policy"
 	}
-	step, wanted := saveExtra(c, i)
+	step, wanted := saveExtra(c, s)
 	if t := c.LastTry(step); wanted && t != nil && t.Error != "" {
 		return "not saved: " + t.Error
 	}
@@ -67,19 +67,19 @@ func whyUnsaved(c *assess.Cluster, i *assess.Server) string {
 
 // saveExtra returns the step that saves the extra transactions of a server. Each is saved only
 // once.
-func saveExtra(c *assess.Cluster, i *assess.Server) (model.Step, bool) {
-	set := c.SavingsOf(i.Addr, c.ExtraOf(i)).Untried
+func saveExtra(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
+	set := c.SavingsOf(s.Addr, c.ExtraOf(s)).Untried
 	if !c.Policy.Repair.SaveErrant || set.Empty() {
 		return model.Step{}, false
 	}
-	return saveStep(c, i, set), true
+	return saveStep(c, s, set), true
 }
 
-func saveStep(c *assess.Cluster, i *assess.Server, set gtid.Set) model.Step {
+func saveStep(c *assess.Cluster, s *assess.Server, set gtid.Set) model.Step {
 	return model.Step{
-		Kind: model.SaveErrant, Target: i.Addr, Until: c.Whole(i, set),
+		Kind: model.SaveErrant, Target: s.Addr, Until: c.Whole(s, set),
 		Wait: policy.Duration(model.SaveErrant.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", i.Addr, phrase.Count(set.Count(), "transaction"),
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", s.Addr, phrase.Count(set.Count(), "transaction"),
 			c.PrimaryAddr,
 			assess.ClipSet(set)),
 	}

@@ -84,7 +84,7 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 			diverged().Rescued("c", "0-1-(101..105)", ""), "not saved yet"},
 		{"the policy saves nothing", "", diverged().Repair(off), "repair.save_errant is disabled in the policy"},
 		{"a failure is reported", "save errant transactions of a:3306",
-			withAttempts(diverged(), "save errant transactions of a:3306", 1, 1e9, 1e9, "grant BINLOG MONITOR"),
+			withAttempts(diverged(), model.Step{Kind: model.SaveErrant, Target: scene.At("a")}, 1, 1e9, 1e9, "grant BINLOG MONITOR"),
 			"these transactions are not saved: grant BINLOG MONITOR"},
 		{"of a replica", "save errant transactions of b:3306", errant(), "not saved yet"},
 		{"a writable server is closed first", "set a:3306 read-only",

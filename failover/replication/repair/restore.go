@@ -13,12 +13,12 @@ import (
 
 // restoreSettings restores what a person had set before a recovery had to change it.
 func restoreSettings(c *assess.Cluster) (steps []model.Step) {
-	if !c.Primary.Fresh() || !c.Primary.TakesChanges() {
+	if !c.Primary.Fresh() || !c.Primary.IsWritableOrTop() {
 		return nil
 	}
 	acknowledgers := c.Acknowledgers(c.PrimaryAddr)
 	needed := max(1, c.Primary.Commits.Required)
-	if c.Primary.Record.Restore.SemiSync && len(acknowledgers) >= needed && !c.Primary.Commits.HasNoPlugin {
+	if c.Primary.Record.Undo.Has(model.DisabledSemiSync) && len(acknowledgers) >= needed && !c.Primary.Commits.HasNoPlugin {
 		plan := c.Primary.WithoutWaiting()
 		plan.Source, plan.WaitCount = true, needed
 		return []model.Step{{Kind: model.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan,
@@ -26,15 +26,18 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 	}
 	for _, r := range c.DirectReplicas {
 		others := xslices.Filter(acknowledgers, func(o *assess.Server) bool {
-			return o.Record.Restore == model.ManualSettings{}
+			return o.Record.Undo.ManualSettings() == model.ManualSettings{}
 		})
 		if !r.Fresh() || (c.Policy.Durability == policy.SemiSync && len(others) < max(needed, c.WaitCount(c.Primary))) {
 			continue
 		}
-		switch todo, source := r.Record.Restore, r.ChannelTo(c.PrimaryAddr).Addr; {
+		switch todo, source := r.Record.Undo.ManualSettings(), r.ChannelTo(c.PrimaryAddr).Addr; {
 		case todo.Delay > 0:
-			steps = append(steps, model.Step{Kind: model.Repoint, Target: r.Addr, Source: source, Delay: todo.Delay,
-				Reason: fmt.Sprintf("%s had a replication delay of %s before the last recovery", r.Addr, todo.Delay)})
+			steps = append(steps, model.Step{
+				Kind: model.Repoint, Target: r.Addr, Source: source,
+				Reason:         fmt.Sprintf("%s had a replication delay of %s before the last recovery", r.Addr, todo.Delay),
+				ChannelOptions: model.ChannelOptions{Delay: todo.Delay},
+			})
 		case todo.Stopped.Receiver:
 			steps = append(steps, model.Step{Kind: model.StopReceiving, Target: r.Addr, Source: source,
 				Reason: fmt.Sprintf("the IO thread on %s was stopped before the last recovery, and commits no longer "+
@@ -47,19 +50,19 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 // syncingRepairs relaxes the syncing of the replica for which a switchover waits, and restores that
 // of every other server. A new leader knows no preparation, so it restores all.
 func syncingRepairs(c *assess.Cluster) (steps []model.Step) {
-	for _, i := range c.Servers {
-		isAwaited := c.Preparation != nil && c.Preparation.Target == i.Addr
-		isWanted := isAwaited && c.Primary.Fresh() && c.MayRelax(i)
-		if !i.Fresh() {
+	for _, s := range c.Servers {
+		isAwaited := c.Preparation != nil && c.Preparation.Target == s.Addr
+		isWanted := isAwaited && c.Primary.Fresh() && c.MayRelax(s)
+		if !s.Fresh() {
 			continue
 		}
 		switch {
-		case isWanted && !i.IsRelaxed() && !hasNothingToRelax(c, i):
-			steps = append(steps, model.Step{Kind: model.RelaxSyncing, Target: i.Addr,
-				Reason: fmt.Sprintf("a switchover waits for %s, which applies faster without syncing", i.Addr)})
-		case !isWanted && i.IsRelaxed():
-			steps = append(steps, model.Step{Kind: model.RestoreSyncing, Target: i.Addr,
-				Reason: fmt.Sprintf("Remora had relaxed the syncing on %s", i.Addr)})
+		case isWanted && !s.IsRelaxed() && !hasNothingToRelax(c, s):
+			steps = append(steps, model.Step{Kind: model.RelaxSyncing, Target: s.Addr,
+				Reason: fmt.Sprintf("a switchover waits for %s, which applies faster without syncing", s.Addr)})
+		case !isWanted && s.IsRelaxed():
+			steps = append(steps, model.Step{Kind: model.RestoreSyncing, Target: s.Addr,
+				Reason: fmt.Sprintf("Remora had relaxed the syncing on %s", s.Addr)})
 		}
 	}
 	return steps
@@ -67,9 +70,9 @@ func syncingRepairs(c *assess.Cluster) (steps []model.Step) {
 
 // hasNothingToRelax reports whether an earlier attempt has found a person's settings relaxed
 // already.
-func hasNothingToRelax(c *assess.Cluster, i *assess.Server) bool {
-	t := c.LastTry(model.Step{Kind: model.RelaxSyncing, Target: i.Addr})
-	return i.MayLoseCommits && t != nil && t.Last.After(c.Preparation.Since)
+func hasNothingToRelax(c *assess.Cluster, s *assess.Server) bool {
+	t := c.LastTry(model.Step{Kind: model.RelaxSyncing, Target: s.Addr})
+	return s.MayLoseCommits && t != nil && t.Last.After(c.Preparation.Since)
 }
 
 // PlanFix returns the step for a fix of the doctor, or why it must not run now.

@@ -24,7 +24,7 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 			Reason: fmt.Sprintf("commits on primary %s are waiting for acknowledgements, but the transactions are already on %s",
 				c.PrimaryAddr, topology.JoinAddrs(have))}}
 	}
-	isPrimaryInService := c.Primary.Fresh() && c.Primary.TakesChanges() && !c.Primary.IsReplica()
+	isPrimaryInService := c.Primary.Fresh() && c.Primary.IsWritableOrTop() && !c.Primary.IsReplica()
 	if !c.Policy.SemiSync.Manage || !isPrimaryInService || c.Primary.IsGroupMember() {
 		return nil
 	}

@@ -236,7 +236,7 @@ func TestARepairThatCommitsWaitForEndsLocksAndIsNotGivenUp(t *testing.T) {
 		if first := repair.Repairs(b.Assessed()); len(first) > 0 && first[0].BlocksWrites {
 			t.Errorf("%s: the first attempt may end sessions", name)
 		}
-		b.Case.RepairAttempts = []model.RepairAttempt{{Step: move.String(), Server: scene.At("c"), Count: 100,
+		b.Case.Attempts = model.Attempts{{Step: move.Key(), Owner: model.OwnerRepair, Count: 100,
 			First: scene.Noon.Add(-time.Minute), Last: scene.Noon.Add(-time.Minute), Error: "timed out"}}
 		steps := repair.Repairs(b.Assessed())
 		if got := len(steps) > 0 && steps[0].BlocksWrites && repair.Due(b.Assessed(), steps[0]); got != tt.want {

@@ -43,7 +43,7 @@ func refuseCommand(c *assess.Cluster) *model.Refusal {
 		return no("open_intent", "wait for the running recovery to finish", "%s %s is running", c.Intent.Kind, c.Intent.ID)
 	case c.Site.State == model.SiteStandby:
 		return no("site", "see `remora site --help`", "the state of this site is %s", c.Site.State)
-	case c.Primary.Fresh() && c.Primary.TakesChanges():
+	case c.Primary.Fresh() && c.Primary.IsWritableOrTop():
 		return no("target", seeStatus, "primary %s is already writable", c.PrimaryAddr)
 	}
 	return nil

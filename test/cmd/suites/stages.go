@@ -47,7 +47,7 @@ const (
 // All packages that are not listed here belong to the stage "unit".
 var (
 	adapters = []string{"./mysql", "./proxysql", "./mysql/binlog", "./mysql/client",
-		"./mysql/dialect", "./failover/model/gtid"}
+		"./mysql/dialect", "./mysql/probe", "./failover/model/gtid"}
 	fleets     = []string{"./test/fleet"}
 	simulation = []string{"./test/world"}
 	model      = []string{"./test/model"}
@@ -86,7 +86,7 @@ func adapterStage(name string, server lab.Version) stage {
 // versionStage leaves out the adapter of ProxySQL, which does not depend on a server's version.
 func versionStage(name string, server lab.Version) stage {
 	return stage{name: name, about: "each statement that Remora sends to a server", server: server,
-		packages: []string{"./mysql", "./mysql/dialect"}, flags: "-p 2 -parallel 4"}
+		packages: []string{"./mysql", "./mysql/dialect", "./mysql/probe"}, flags: "-p 2 -parallel 4"}
 }
 
 func mainJobStage(name string, server lab.Version) stage {

@@ -1,4 +1,4 @@
-package mysql
+package session
 
 import (
 	"sync"
@@ -18,21 +18,21 @@ type answeredLogin struct {
 	at       time.Time
 }
 
-// identify notes the server of a new session.
-func (s *session) identify(serverID string) {
-	s.serverID = serverID
+// Identify notes the server of a new session.
+func (s *Session) Identify(serverID string) {
+	s.ServerID = serverID
 	if serverID != "" {
-		lastLogins.Store(s.addr, answeredLogin{serverID, s.opened})
+		lastLogins.Store(s.Addr, answeredLogin{serverID, s.Opened})
 	}
 }
 
-// isCurrent reports whether a kept session is still connected to the server at its address, as far
+// IsCurrent reports whether a kept session is still connected to the server at its address, as far
 // as this process knows. s may be nil.
-func (s *session) isCurrent() bool {
+func (s *Session) IsCurrent() bool {
 	if s == nil || s.Broken() || s.HasMoved() {
 		return false
 	}
-	stored, _ := lastLogins.Load(s.addr)
+	stored, _ := lastLogins.Load(s.Addr)
 	last, _ := stored.(answeredLogin)
-	return last.serverID == s.serverID || !last.at.After(s.opened)
+	return last.serverID == s.ServerID || !last.at.After(s.Opened)
 }

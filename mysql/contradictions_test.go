@@ -3,12 +3,9 @@ package mysql
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -32,36 +29,11 @@ func TestADrainDoesNotInventAHistory(t *testing.T) {
 	}
 }
 
-func TestForgottenTransactions(t *testing.T) {
-	const u = "00000000-0000-0000-0000-00000000000a:"
-	for _, tt := range []struct {
-		name   string
-		change func(*dialect.Reading)
-		want   string
-	}{
-		{"nothing, it has applied all", func(r *dialect.Reading) { r.State.Executed = gtid.MustParse(u + "1-9") }, ""},
-		{"everything that it received", func(*dialect.Reading) {}, u + "1-7"},
-		{"nothing, it still applies", func(r *dialect.Reading) { r.Channels[0].ApplierState = "Executing event" }, ""},
-		{"nothing, half a transaction is left", func(r *dialect.Reading) { r.Channels[0].PartialTransaction = true }, ""},
-		{"nothing, a worker still applies", func(r *dialect.Reading) { r.Channels[0].AppliedPosition = "log.000001:600" }, ""},
-		{"nothing, its SQL thread is stopped", func(r *dialect.Reading) { r.Channels[0].SQL = topology.ThreadNo }, ""},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			c := dialect.Channel{ApplierState: "Replica has read all relay log; waiting for more updates"}
-			c.ReadPosition, c.AppliedPosition = "log.000001:900", "log.000001:900"
-			c.GTID, c.SQL, c.Received = true, topology.ThreadYes, gtid.MustParse(u+"1-7")
-			r := &dialect.Reading{State: &topology.State{Flavor: "mysql"}, Channels: []dialect.Channel{c}}
-			tt.change(r)
-			if got := forgotten(r).String(); got != tt.want {
-				t.Errorf("%q, want %q", got, tt.want)
-			}
-		})
-	}
-}
-
 // MySQL counts a connection that has ended for up to another second, if no acknowledgement arrives.
 func TestReplicasThatReconnectAreNoUnknownClients(t *testing.T) {
 	only(t, lab.MySQL, "MariaDB does not count connections that have ended")
+	const dumpThreads = "SELECT COUNT(*) AS threads, SUM(STATE = 'Waiting to finalize termination') AS ending" +
+		" FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'"
 	top := startReplication(t, lab.Spec{Servers: 2})
 	s, primary, replica := servers(t, testConfig()), top.Servers[0], top.Servers[1]
 	must(t, s.Do(testContext(t), model.Step{Kind: model.SetSemiSync, Target: addr(primary),
@@ -92,23 +64,4 @@ func TestReplicasThatReconnectAreNoUnknownClients(t *testing.T) {
 		}
 		return overcounted >= 2, fmt.Sprint(overcounted, " readings")
 	})
-}
-
-func TestOnlyAppliedTransactionsCountAsForgotten(t *testing.T) {
-	const u = "00000000-0000-0000-0000-00000000000a:"
-	var l lasting
-	now := time.Now()
-	read := func(received, executed string, applier topology.Thread) string {
-		c := dialect.Channel{ApplierState: "Replica has read all relay log; waiting for more updates"}
-		c.GTID, c.SQL, c.Received = true, applier, gtid.MustParse(u+received)
-		st := &topology.State{Flavor: "mysql", Executed: gtid.MustParse(u + executed), Sources: make([]topology.Source, 1)}
-		now = now.Add(lastsFor)
-		l.note(now, &dialect.Reading{State: st, Channels: []dialect.Channel{c}})
-		return st.Source().Forgotten.String()
-	}
-	read("5-6", "1-6", topology.ThreadYes)
-	read("5-8", "8", topology.ThreadYes) // after the reset
-	if got := read("5-20", "8", topology.ThreadNo); got != u+"1-7" {
-		t.Errorf("forgotten: %s", got)
-	}
 }

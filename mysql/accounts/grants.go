@@ -1,11 +1,11 @@
-package mysql
+package accounts
 
 import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 )
 
 // Each privilege with its purpose.
-var mariadbPrivileges = []string{
+var MariaDBBasic = []string{
 	"SLAVE MONITOR",            // SHOW ALL SLAVES STATUS
 	"REPLICATION SLAVE ADMIN",  // STOP, START, RESET SLAVE, CHANGE MASTER, gtid_slave_pos, rpl_semi_sync_slave_enabled
 	"REPLICATION MASTER ADMIN", // SHOW SLAVE HOSTS, rpl_semi_sync_master_enabled
@@ -17,7 +17,7 @@ var mariadbPrivileges = []string{
 	"BINLOG ADMIN",             // test writes that are not logged
 }
 
-var mysqlPrivileges = []string{
+var MySQLBasic = []string{
 	"REPLICATION CLIENT",      // SHOW REPLICA STATUS
 	"REPLICATION SLAVE",       // SHOW REPLICAS
 	"REPLICATION_SLAVE_ADMIN", // STOP, START, RESET REPLICA, CHANGE REPLICATION SOURCE
@@ -28,20 +28,23 @@ var mysqlPrivileges = []string{
 	"RELOAD",           // RESET REPLICA
 }
 
-// tablePrivileges are the privileges that Remora needs for a table.
-type tablePrivileges struct {
-	name       string // with its schema
-	privileges []string
+// TablePrivileges are the privileges that Remora needs for a table.
+type TablePrivileges struct {
+	Name       string // with its schema
+	Privileges []string
 }
 
 // heartbeatSchema are the objects of the heartbeat table. Remora works without them, but measures
 // less.
 const heartbeatSchema = "remora.*"
 
-// tablesOf returns the tables that Remora uses.
-func tablesOf(flavor string) []tablePrivileges {
-	tables := []tablePrivileges{
-		{testTable, []string{"SELECT", "INSERT", "DELETE"}}, // test writes
+// TestTable gets the test writes.
+const TestTable = "mysql.innodb_table_stats"
+
+// TablesOf returns the tables that Remora uses.
+func TablesOf(flavor string) []TablePrivileges {
+	tables := []TablePrivileges{
+		{TestTable, []string{"SELECT", "INSERT", "DELETE"}}, // test writes
 		{heartbeatSchema, []string{"CREATE", "SELECT", "INSERT", "DELETE"}},
 	}
 	if flavor != string(gtid.MySQL) {
@@ -53,31 +56,31 @@ func tablesOf(flavor string) []tablePrivileges {
 		"replication_applier_configuration",    // the checks that a new channel gets
 		"replication_group_members",            // whether the server takes part in Group Replication
 	} {
-		tables = append(tables, tablePrivileges{"performance_schema." + name, []string{"SELECT"}})
+		tables = append(tables, TablePrivileges{"performance_schema." + name, []string{"SELECT"}})
 	}
 	return tables
 }
 
-// mysqlTag is the privilege to set GTIDs with tags.
-const mysqlTag = "TRANSACTION_GTID_TAG"
+// MySQLTag is the privilege to set GTIDs with tags.
+const MySQLTag = "TRANSACTION_GTID_TAG"
 
 var (
-	mariadbRescue = []string{
+	MariaDBRescue = []string{
 		"REPLICATION SLAVE", // the binary logs' contents
 		"BINLOG MONITOR",    // their names
 		"SELECT",            // the names and types of columns
 	}
-	mysqlRescue = []string{"SELECT"}
-	mysqlClone  = []string{"CLONE_ADMIN", "BACKUP_ADMIN", "INSERT"} // INSERT: on mysql.plugin, to install it
+	MySQLRescue = []string{"SELECT"}
+	MySQLClone  = []string{"CLONE_ADMIN", "BACKUP_ADMIN", "INSERT"} // INSERT: on mysql.plugin, to install it
 	// in addition to SELECT; TRIGGER: to read triggers
-	discardPrivileges = []string{"INSERT", "UPDATE", "DELETE", "TRIGGER"}
+	DiscardPrivileges = []string{"INSERT", "UPDATE", "DELETE", "TRIGGER"}
 )
 
 // The privileges for scheduled events in addition to the basic ones: to read and change
 // them with their
 // definers, and on MariaDB to do it without logging.
 var (
-	mariadbEvents       = []string{"EVENT", "SET USER", "BINLOG ADMIN"}
-	mysqlEvents         = []string{"EVENT", "SET_ANY_DEFINER"}
-	mysqlEventsBefore82 = []string{"EVENT", "SET_USER_ID"}
+	MariaDBEvents       = []string{"EVENT", "SET USER", "BINLOG ADMIN"}
+	MySQLEvents         = []string{"EVENT", "SET_ANY_DEFINER"}
+	MySQLEventsBefore82 = []string{"EVENT", "SET_USER_ID"}
 )

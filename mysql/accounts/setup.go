@@ -1,11 +1,8 @@
-package mysql
+package accounts
 
 import (
 	"context"
 	"crypto/sha1" //nolint:gosec // see identifiedBy
-	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,48 +11,12 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
-	"github.com/remora-ha/remora/mysql/login"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// ReadState reads a server once. replicaHosts are the hosts from which replicas are connected, also
-// those without report_host. The error is a *login.Refusal if the server asks for the password
-// and is not verified.
-func ReadState(ctx context.Context, addr topology.Addr, cfg *Config) (_ *topology.State, replicaHosts []string,
-	err error) {
-	s, err := dial(ctx, addr, cfg)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer s.Close()
-	r, err := s.read(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	threads, err := s.QueryOne(ctx, "SELECT HOST AS host FROM information_schema.PROCESSLIST "+
-		"WHERE COMMAND LIKE 'Binlog Dump%'")
-	for _, t := range threads {
-		replicaHosts = append(replicaHosts, t["host"][:max(0, strings.LastIndex(t["host"], ":"))])
-	}
-	return r.State, replicaHosts, err
-}
-
-// Certificate returns the TLS certificate that a server presents. It does not verify it, and does
-// not log in.
-func Certificate(ctx context.Context, addr topology.Addr) (cert *x509.Certificate, err error) {
-	conf := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, //nolint:gosec // nothing is sent
-		VerifyConnection: func(s tls.ConnectionState) error {
-			cert = s.PeerCertificates[0]
-			return errors.New("only the certificate is needed")
-		}}
-	if _, err := client.Connect(ctx, "", login.Options{Server: string(addr), TLS: conf}); cert == nil {
-		return nil, fmt.Errorf("read its certificate: %w", err)
-	}
-	return cert, nil
-}
-
-// NewAccounts are Remora's accounts for a cluster that does not have them yet.
-type NewAccounts struct {
+// New are Remora's accounts for a cluster that does not have them yet.
+type New struct {
 	User, Password                       string
 	ReplicationUser, ReplicationPassword string
 	Host                                 string            // such as %
@@ -66,7 +27,7 @@ type NewAccounts struct {
 
 // Statements returns the statements that create the accounts on the primary. They contain the
 // passwords.
-func (a NewAccounts) Statements() []string {
+func (a New) Statements() []string {
 	own := sqltext.Quote(a.User) + "@" + sqltext.Quote(a.Host)
 	repl := sqltext.Quote(a.ReplicationUser) + "@" + sqltext.Quote(a.Host)
 	return []string{
@@ -80,7 +41,7 @@ func (a NewAccounts) Statements() []string {
 
 // identifiedBy gives MariaDB a hash if possible, because it writes the statement to the binary log
 // as it is. The password never expires, because then all logins of a failover would fail.
-func (a NewAccounts) identifiedBy(password string) string {
+func (a New) identifiedBy(password string) string {
 	value := sqltext.Quote(password)
 	if a.Servers[0].Flavor == string(gtid.MariaDB) && !a.validatesPasswords {
 		once := sha1.Sum([]byte(password))                       //nolint:gosec // mysql_native_password defines it
@@ -91,34 +52,34 @@ func (a NewAccounts) identifiedBy(password string) string {
 
 // privileges leaves out what one of the servers does not know, because such a GRANT would stop
 // replication there.
-func (a NewAccounts) privileges() []string {
-	list := slices.Concat(mariadbPrivileges, mariadbRescue, mariadbEvents)
+func (a New) privileges() []string {
+	list := slices.Concat(MariaDBBasic, MariaDBRescue, MariaDBEvents)
 	if a.Servers[0].Flavor == string(gtid.MySQL) {
 		var releases []int
 		for _, s := range a.Servers {
 			releases = append(releases, (&dialect.Reading{State: s}).Release())
 		}
 		oldest, newest := slices.Min(releases), slices.Max(releases)
-		list = slices.Concat(mysqlPrivileges, mysqlRescue, mysqlClone, []string{"EVENT"})
+		list = slices.Concat(MySQLBasic, MySQLRescue, MySQLClone, []string{"EVENT"})
 		switch {
 		case oldest >= 80300:
-			list = append(slices.Concat(list, mysqlEvents), mysqlTag)
+			list = append(slices.Concat(list, MySQLEvents), MySQLTag)
 		case oldest >= 80200:
-			list = append(list, mysqlEvents...)
+			list = append(list, MySQLEvents...)
 		case newest < 80200:
-			list = append(list, mysqlEventsBefore82...)
+			list = append(list, MySQLEventsBefore82...)
 		}
 		if oldest < 80017 {
 			list = slices.DeleteFunc(list, func(p string) bool { return p == "CLONE_ADMIN" || p == "SYSTEM_USER" })
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(append(list, discardPrivileges...))))
+	return slices.Compact(slices.Sorted(slices.Values(append(list, DiscardPrivileges...))))
 }
 
 // Prepare adapts the statements to the primary. It returns an error if an account with one of the
 // names exists, unless cfg's account may not read the accounts.
-func (a *NewAccounts) Prepare(ctx context.Context, primary topology.Addr, cfg *Config) error {
-	s, err := dial(ctx, primary, cfg)
+func (a *New) Prepare(ctx context.Context, primary topology.Addr, cfg *session.Config) error {
+	s, err := session.Dial(ctx, primary, cfg)
 	if err != nil {
 		return err
 	}
@@ -143,13 +104,13 @@ func (a *NewAccounts) Prepare(ctx context.Context, primary topology.Addr, cfg *C
 
 // Create runs the statements. It refuses a server that is read-only or has a source, because the
 // statements would be errant transactions there.
-func (a NewAccounts) Create(ctx context.Context, primary topology.Addr, cfg *Config) error {
-	s, err := dial(ctx, primary, cfg)
+func (a New) Create(ctx context.Context, primary topology.Addr, cfg *session.Config) error {
+	s, err := session.Dial(ctx, primary, cfg)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	r, err := s.read(ctx)
+	r, err := s.Read(ctx)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package mysql
+package session
 
 import (
 	"context"
@@ -19,12 +19,15 @@ import (
 // both KILL and their time limit. So Remora does not repeat a request while the server still runs
 // earlier copies of it. Other requests are not affected.
 const (
-	// abandonedCopies is how many copies may run. With two, a single timeout costs no round trip.
-	abandonedCopies = 2
+	// AbandonedCopies is how many copies may run. With two, a single timeout costs no round trip.
+	AbandonedCopies = 2
 	// abandonedKept limits the requests that are remembered for one server.
 	abandonedKept = 64
 	abandonedPoll = 200 * time.Millisecond
 )
+
+// ProcessList is the statement that lists the sessions of a server.
+const ProcessList = "SHOW PROCESSLIST"
 
 // abandonedRequest is a request whose session was closed before the answer came.
 type abandonedRequest struct {
@@ -81,8 +84,8 @@ func (x *abandonedRequests) copies(a topology.Addr, request string) []*abandoned
 }
 
 // Query is [client.Conn.Query] within the limit for abandoned requests.
-func (s *session) Query(ctx context.Context, request string) (results []sqltext.Result, err error) {
-	err = s.request(ctx, request, abandonedCopies, func() error {
+func (s *Session) Query(ctx context.Context, request string) (results []sqltext.Result, err error) {
+	err = s.request(ctx, request, AbandonedCopies, func() error {
 		results, err = s.Conn.Query(ctx, request)
 		return err
 	})
@@ -90,7 +93,7 @@ func (s *session) Query(ctx context.Context, request string) (results []sqltext.
 }
 
 // request calls send when the server runs fewer than `most` abandoned copies of the text.
-func (s *session) request(ctx context.Context, text string, most int, send func() error) error {
+func (s *Session) request(ctx context.Context, text string, most int, send func() error) error {
 	if ctx.Err() != nil {
 		return send() // this only closes the connection
 	}
@@ -99,21 +102,21 @@ func (s *session) request(ctx context.Context, text string, most int, send func(
 	}
 	err := send()
 	if err != nil && client.ErrorNumber(err) == 0 && ctx.Err() != nil {
-		abandoned.add(s.addr, &abandonedRequest{session: s.ID, digest: digestOf(text), err: err})
+		abandoned.add(s.Addr, &abandonedRequest{session: s.ID, digest: digestOf(text), err: err})
 	}
 	return err
 }
 
 // awaitCopies waits until fewer than `most` copies run. If ctx ends first, it closes the session
 // and returns the error of the last copy, because one more would have ended in the same way.
-func (s *session) awaitCopies(ctx context.Context, text string, most int) error {
+func (s *Session) awaitCopies(ctx context.Context, text string, most int) error {
 	var stuck error
 	for {
-		copies := abandoned.copies(s.addr, text)
+		copies := abandoned.copies(s.Addr, text)
 		if len(copies) < most {
 			return nil
 		}
-		list, err := s.Conn.QueryOne(ctx, processList)
+		list, err := s.Conn.QueryOne(ctx, ProcessList)
 		switch {
 		case stuck != nil && ctx.Err() != nil:
 			s.Abandon()
@@ -134,10 +137,10 @@ func (s *session) awaitCopies(ctx context.Context, text string, most int) error 
 }
 
 // forget removes the requests that are not in a process list, and returns the others.
-func (s *session) forget(requests []*abandonedRequest, list sqltext.Result) (running []*abandonedRequest) {
+func (s *Session) forget(requests []*abandonedRequest, list sqltext.Result) (running []*abandonedRequest) {
 	isBusy := map[uint32]bool{}
 	for _, line := range list {
-		if line["User"] == s.user && (line["Command"] == "Query" || line["Command"] == "Killed") {
+		if line["User"] == s.User && (line["Command"] == "Query" || line["Command"] == "Killed") {
 			isBusy[uint32(line.Integer("Id"))] = true
 		}
 	}
@@ -145,7 +148,7 @@ func (s *session) forget(requests []*abandonedRequest, list sqltext.Result) (run
 		if isBusy[r.session] && r.session != s.ID { // after a restart, the IDs begin again
 			running = append(running, r)
 		} else {
-			abandoned.remove(s.addr, r)
+			abandoned.remove(s.Addr, r)
 		}
 	}
 	return running

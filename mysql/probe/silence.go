@@ -1,4 +1,4 @@
-package mysql
+package probe
 
 import (
 	"maps"

@@ -1,4 +1,4 @@
-package mysql
+package probe
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -64,10 +65,10 @@ func (c *logCheck) note(now time.Time, st *topology.State, readEnd func() (sqlte
 
 // readLogEnd reads the status of the binary log. `took` is the duration of the last reading, which
 // reflects the network latency and the load of the server.
-func (s *session) readLogEnd(ctx context.Context, took time.Duration) (sqltext.Result, error) {
+func readLogEnd(ctx context.Context, s *session.Session, took time.Duration) (sqltext.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, took+askLogWithin)
 	defer cancel()
-	return s.QueryOne(ctx, s.dialect.Texts().BinlogEnd)
+	return s.QueryOne(ctx, s.Dialect.Texts().BinlogEnd)
 }
 
 func (c *logCheck) ask(now time.Time, st *topology.State, readEnd func() (sqltext.Result, error)) {

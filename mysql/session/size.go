@@ -1,9 +1,7 @@
-package mysql
+package session
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -21,31 +19,31 @@ const (
 	// clusterLimit is how much all states of a cluster may exceed usualSize together. One server can
 	// register many addresses.
 	clusterLimit = 2 << 20
-	// oversizedFor is how long such a server is not read again, and sizeKept how long a size counts.
-	oversizedFor, sizeKept = 5 * time.Second, time.Minute
+	// OversizedFor is how long such a server is not read again, and sizeKept how long a size counts.
+	OversizedFor, sizeKept = 5 * time.Second, time.Minute
 )
 
-var errOversized = fmt.Errorf("%w: the replication status is too large; the limits are %d KiB for a server and %d KiB "+
+var ErrOversized = fmt.Errorf("%w: the replication status is too large; the limits are %d KiB for a server and %d KiB "+
 	"for a cluster", sqltext.ErrMalformed, stateLimit>>10, clusterLimit>>10)
 
 // measure notes the size of a state, and returns an error if it exceeds stateLimit. It encodes the
 // state only if the results from which it comes are unusually large.
-func (s *session) measure(r *dialect.Reading, results map[string]sqltext.Result) error {
-	s.stateSize = 0
+func (s *Session) measure(r *dialect.Reading, results map[string]sqltext.Result) error {
+	s.StateSize = 0
 	for _, result := range results {
 		for _, row := range result {
 			for name, value := range row {
-				s.stateSize += len(name) + encodedSize(value)
+				s.StateSize += len(name) + encodedSize(value)
 			}
 		}
 	}
-	if s.stateSize <= usualSize {
+	if s.StateSize <= usualSize {
 		return nil
 	}
 	raw, err := json.Marshal(r.State)
-	s.stateSize = len(raw)
+	s.StateSize = len(raw)
 	if err != nil || len(raw) > stateLimit {
-		return errOversized
+		return ErrOversized
 	}
 	return nil
 }
@@ -75,8 +73,8 @@ type excess struct {
 	at    time.Time
 }
 
-// take records the size of the state of a server; false if the cluster has no room for it.
-func (b *Budget) take(a topology.Addr, size int, now time.Time) bool {
+// Take records the size of the state of a server; false if the cluster has no room for it.
+func (b *Budget) Take(a topology.Addr, size int, now time.Time) bool {
 	if b == nil || size <= usualSize {
 		return true
 	}
@@ -98,20 +96,4 @@ func (b *Budget) take(a topology.Addr, size int, now time.Time) bool {
 	}
 	b.large[a] = excess{size - usualSize, now}
 	return true
-}
-
-// readLimited is [Prober.read] within the limits for sizes.
-func (p *Prober) readLimited(ctx context.Context, light bool) (*dialect.Reading, error) {
-	if p.now().Sub(p.oversizedAt) < oversizedFor {
-		return nil, errOversized
-	}
-	r, err := p.read(ctx, light)
-	if r != nil && !p.cfg.Budget.take(p.addr, p.session.stateSize, p.now()) {
-		p.drop()
-		r, err = nil, errOversized
-	}
-	if errors.Is(err, errOversized) {
-		p.oversizedAt = p.now()
-	}
-	return r, err
 }

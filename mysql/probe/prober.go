@@ -1,4 +1,4 @@
-package mysql
+package probe
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -19,7 +20,7 @@ import (
 type Prober struct {
 	addr     topology.Addr
 	observer string
-	cfg      *Config
+	cfg      *session.Config
 	onBreak  func()
 	now      func() time.Time
 
@@ -29,7 +30,7 @@ type Prober struct {
 
 	turn chan struct{} // a lock for the fields below
 
-	session     *session
+	session     *session.Session
 	failures    int
 	state       *topology.State
 	stateAt     time.Time
@@ -51,14 +52,14 @@ const deniedRetry = time.Minute
 // errClosed is returned by probes after Close.
 var errClosed = fmt.Errorf("probing has been stopped: %w", context.Canceled)
 
-// NewProber returns a prober for the sidecar named observer. The configuration must be complete.
+// New returns a prober for the sidecar named observer. The configuration must be complete.
 // The prober connects at the first probe.
 //
 // onBreak is called when the kept connection ends without Close, for example because the server
 // died or ended it. It is called within microseconds, also between probes, by the goroutine that
 // reads the connection, so it must not block. It may be nil. It only says when to probe again. A
 // server that ends each connection causes a call after each probe, so limit the rate of probes.
-func NewProber(addr topology.Addr, cfg *Config, observer string, onBreak func()) *Prober {
+func New(addr topology.Addr, cfg *session.Config, observer string, onBreak func()) *Prober {
 	if onBreak == nil {
 		onBreak = func() {}
 	}
@@ -90,7 +91,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 	if _, bounded := ctx.Deadline(); bounded {
 		ctx, cancel = context.WithCancel(ctx)
 	} else {
-		ctx, cancel = context.WithTimeout(ctx, p.cfg.current().ProbeTimeout.D())
+		ctx, cancel = context.WithTimeout(ctx, p.cfg.Current().ProbeTimeout.D())
 	}
 	defer cancel()
 	select {
@@ -125,21 +126,21 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 		if r != nil && r.State == p.state {
 			p.stateAt = v.At
 		} else if r != nil {
-			p.session.showFirstWorkerError(ctx, r)
-			p.session.discountEndingClients(ctx, r, p.state)
-			p.log.note(v.At, r.State, func() (sqltext.Result, error) { return p.session.readLogEnd(ctx, p.took) })
+			p.session.ShowFirstWorkerError(ctx, r)
+			discountEndingClients(ctx, p.session, r, p.state)
+			p.log.note(v.At, r.State, func() (sqltext.Result, error) { return readLogEnd(ctx, p.session, p.took) })
 			p.gap.note(r.State, r.Logged())
 			p.silences.note(v.At, r)
 			p.lasting.note(v.At, r)
 			p.stall.Note(v.At, r.State)
 			p.lastLag.Note(v.At, r.State)
-			r.State.Unread = p.session.failures()
+			r.State.Unread = p.session.Failures()
 			if p.events != nil {
-				p.events.note(v.At, r.State)
+				p.events.note(r.State)
 			}
 			p.state, p.stateAt = r.State, v.At
 		}
-		v.Error = p.session.missing()
+		v.Error = p.session.Missing()
 	case v.Cause == topology.CauseTimeout && errors.Is(err, context.DeadlineExceeded):
 		v.Error = fmt.Sprintf("no response within %v", v.Took.D().Round(time.Millisecond))
 	default:
@@ -161,37 +162,37 @@ func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err 
 	if p.over() {
 		return nil, errClosed
 	}
-	if s := p.session; s != nil && (!s.isCurrent() || (len(s.denied) > 0 && p.now().Sub(s.opened) > deniedRetry)) {
+	if s := p.session; s != nil && (!s.IsCurrent() || (len(s.Denied) > 0 && p.now().Sub(s.Opened) > deniedRetry)) {
 		p.drop()
 	}
 	if s := p.session; s != nil {
 		if light {
 			err = s.Ping(ctx)
 		} else {
-			r, err = s.read(ctx)
+			r, err = s.Read(ctx)
 		}
 		if err == nil {
 			return r, nil
 		}
 		p.drop()
-		if ctx.Err() != nil || errors.Is(err, errOversized) {
+		if ctx.Err() != nil || errors.Is(err, session.ErrOversized) {
 			return nil, err
 		}
 		// The connection is broken, or the server is shutting down or killed the session. A new
 		// connection shows the reason.
 	}
-	s, err := dial(ctx, p.addr, p.cfg.current())
+	s, err := session.Dial(ctx, p.addr, p.cfg.Current())
 	if err != nil {
 		return nil, err
 	}
-	s.opened, s.rare = p.now(), map[string]sqltext.Result{}
+	s.Opened, s.Rare = p.now(), map[string]sqltext.Result{}
 	p.session = s
 	s.OnEnd(p.onBreak)
-	if r, err = s.read(ctx); err != nil {
+	if r, err = s.Read(ctx); err != nil {
 		p.drop()
 		return nil, err
 	}
-	s.identify(r.State.ID())
+	s.Identify(r.State.ID())
 	return r, nil
 }
 
@@ -233,3 +234,35 @@ func (p *Prober) over() bool {
 
 // done ends a probe.
 func (p *Prober) done() { p.turn <- struct{}{} }
+
+// readLimited is [Prober.read] within the limits for sizes.
+func (p *Prober) readLimited(ctx context.Context, light bool) (*dialect.Reading, error) {
+	if p.now().Sub(p.oversizedAt) < session.OversizedFor {
+		return nil, session.ErrOversized
+	}
+	r, err := p.read(ctx, light)
+	if r != nil && !p.cfg.Budget.Take(p.addr, p.session.StateSize, p.now()) {
+		p.drop()
+		r, err = nil, session.ErrOversized
+	}
+	if errors.Is(err, session.ErrOversized) {
+		p.oversizedAt = p.now()
+	}
+	return r, err
+}
+
+// resultOfStep returns the reading with which a step has just ended; nil if there is none, or if it
+// may be older than the last probe.
+func (p *Prober) resultOfStep(ctx context.Context) *dialect.Reading {
+	r := p.cfg.Results.Await(ctx, p.addr)
+	switch {
+	case r.Reading == nil || !p.session.IsCurrent() || p.state == nil:
+		return nil
+	case r.State == p.state: // the probe before has waited for it
+		return r.Reading
+	case !r.At.After(p.stateAt) || r.State.BootID() != p.state.BootID() || !r.State.Executed.Contains(p.state.Executed) ||
+		!r.State.Received().Contains(p.state.Received()):
+		return nil
+	}
+	return r.Reading
+}

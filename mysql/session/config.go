@@ -1,12 +1,15 @@
-package mysql
+package session
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/login"
 )
 
@@ -71,7 +74,8 @@ type Config struct {
 	Latest func() *Config `yaml:"-" json:"-"`
 }
 
-func (c *Config) current() *Config {
+// Current returns the settings for the next login or step.
+func (c *Config) Current() *Config {
 	if c.Latest != nil {
 		return c.Latest()
 	}
@@ -178,13 +182,28 @@ func (t TLS) For(addr topology.Addr) (conf *tls.Config, fallback bool, err error
 const loginAdvice = "set `mysql.tls.mode` to `verify` and set `mysql.tls.ca`, or add the server's public key to " +
 	"`mysql.public_keys`; see docs/reference/privileges.md"
 
-// login returns the options for a login to a server.
-func (c Config) login(addr topology.Addr) (login.Options, error) {
+// LoginOptions returns the options for a login to a server.
+func (c Config) LoginOptions(addr topology.Addr) (login.Options, error) {
 	conf, fallback, err := c.TLS.For(addr)
 	return login.Options{
 		Server: string(addr), Advice: loginAdvice, Password: c.Password, TLS: conf, Optional: fallback,
-		PublicKeys: c.PublicKeys, IsUnlisted: !c.lists(addr),
+		PublicKeys: c.PublicKeys, IsUnlisted: !c.IsListed(addr),
 	}, err
 }
 
-func (c Config) lists(a topology.Addr) bool { return c.Lists == nil || c.Lists(a) }
+// IsListed reports whether the operator allows a server to receive passwords.
+func (c Config) IsListed(a topology.Addr) bool { return c.Lists == nil || c.Lists(a) }
+
+// Certificate returns the TLS certificate that a server presents. It does not verify it, and does
+// not log in.
+func Certificate(ctx context.Context, addr topology.Addr) (cert *x509.Certificate, err error) {
+	conf := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, //nolint:gosec // nothing is sent
+		VerifyConnection: func(s tls.ConnectionState) error {
+			cert = s.PeerCertificates[0]
+			return errors.New("only the certificate is needed")
+		}}
+	if _, err := client.Connect(ctx, "", login.Options{Server: string(addr), TLS: conf}); cert == nil {
+		return nil, fmt.Errorf("read its certificate: %w", err)
+	}
+	return cert, nil
+}

@@ -1,4 +1,4 @@
-package mysql
+package probe
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
 )
 
 // lastsFor is how long the parts of readings must contradict each other before that counts. A
@@ -35,7 +36,7 @@ func (l *lasting) note(now time.Time, r *dialect.Reading) {
 	}
 	l.forgotten = l.forgotten.Subtract(r.State.Executed).Intersect(received)
 	if l.forgotten.Empty() {
-		l.forgotten, l.forgottenAt = forgotten(r), now
+		l.forgotten, l.forgottenAt = r.Forgotten(), now
 	}
 	if !l.forgotten.Empty() && now.Sub(l.forgottenAt) >= lastsFor {
 		for n := range r.State.Sources {
@@ -52,21 +53,6 @@ func (l *lasting) note(now time.Time, r *dialect.Reading) {
 	}
 }
 
-// forgotten returns the transactions that a MySQL replica has received and applied but does not
-// count as executed. RESET BINARY LOGS AND GTIDS has this effect, and so has a clone that was
-// interrupted. Only the first keeps the data, and Remora cannot tell them apart.
-func forgotten(r *dialect.Reading) (missing gtid.Set) {
-	for _, c := range r.Channels {
-		applierRuns := c.SQL == topology.ThreadYes && c.SQLErrno == 0
-		isAtEnd := !c.PartialTransaction && c.AppliedAll() && c.AppliedPosition == c.ReadPosition
-		if r.State.Flavor != "mysql" || !c.GTID || !applierRuns || !isAtEnd {
-			return gtid.Set{}
-		}
-		missing = missing.Union(c.Received.Subtract(r.State.Executed))
-	}
-	return missing
-}
-
 // dumpThreads counts the threads that send the binary log, and those among them that are ending.
 const dumpThreads = "SELECT COUNT(*) AS threads, SUM(STATE = 'Waiting to finalize termination') AS ending" +
 	" FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'"
@@ -75,7 +61,7 @@ const dumpThreads = "SELECT COUNT(*) AS threads, SUM(STATE = 'Waiting to finaliz
 // MySQL counts each for up to another second, so replicas that reconnect repeatedly would look like
 // unknown clients. Without the privilege to see these threads, the number remains. A replica
 // can disconnect between the two queries, so unknown clients in the state before are never removed.
-func (s *session) discountEndingClients(ctx context.Context, r *dialect.Reading, before *topology.State) {
+func discountEndingClients(ctx context.Context, s *session.Session, r *dialect.Reading, before *topology.State) {
 	doubtful := r.Unlisted
 	if before != nil {
 		doubtful -= before.SemiSync.Unlisted

@@ -1,4 +1,4 @@
-package mysql
+package accounts
 
 import (
 	"slices"
@@ -10,12 +10,12 @@ import (
 // A GRANT of a privilege that a replica does not know stops its replication.
 func TestNewAccountsGetOnlyPrivilegesThatAllServersKnow(t *testing.T) {
 	for _, tc := range []struct{ versions, has, lacks []string }{
-		{[]string{"8.0.40"}, []string{"SET_USER_ID", "CLONE_ADMIN"}, []string{"SET_ANY_DEFINER", mysqlTag}},
-		{[]string{"8.0.40", "8.4.3"}, []string{"EVENT"}, []string{"SET_USER_ID", "SET_ANY_DEFINER", mysqlTag}},
-		{[]string{"8.4.3", "9.7.4"}, []string{"SET_ANY_DEFINER", mysqlTag}, []string{"SET_USER_ID"}},
+		{[]string{"8.0.40"}, []string{"SET_USER_ID", "CLONE_ADMIN"}, []string{"SET_ANY_DEFINER", MySQLTag}},
+		{[]string{"8.0.40", "8.4.3"}, []string{"EVENT"}, []string{"SET_USER_ID", "SET_ANY_DEFINER", MySQLTag}},
+		{[]string{"8.4.3", "9.7.4"}, []string{"SET_ANY_DEFINER", MySQLTag}, []string{"SET_USER_ID"}},
 		{[]string{"8.0.16", "8.0.40"}, []string{"PROCESS"}, []string{"CLONE_ADMIN", "SYSTEM_USER"}},
 	} {
-		var a NewAccounts
+		var a New
 		for _, v := range tc.versions {
 			a.Servers = append(a.Servers, &topology.State{Flavor: "mysql", Version: v})
 		}

@@ -1,4 +1,4 @@
-package mysql
+package session
 
 import (
 	"errors"
@@ -29,8 +29,8 @@ func CheckReplicationTLS(mode string, files ReplicationTLSFiles) error {
 	return nil
 }
 
-// channelTLS returns the options for a server that has no TLS options for replication yet.
-func (c Config) channelTLS() *dialect.TLS {
+// ChannelTLS returns the options for a server that has no TLS options for replication yet.
+func (c Config) ChannelTLS() *dialect.TLS {
 	verify := c.ReplicationTLS == TLSVerify
 	files := c.ReplicationTLSFiles
 	return &dialect.TLS{On: c.ReplicationTLS == "on" || verify, Verify: verify, CA: files.CA, Cert: files.Cert,

@@ -1,0 +1,94 @@
+package preflight
+
+import (
+	"cmp"
+	"reflect"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+)
+
+// result is what the tests of one server have found.
+type result struct {
+	model.ServerTest
+	hasPreflight bool // the last test included the preflight and the replication account
+	hasWrites    bool // it included what would prevent writes
+	isLate       bool // it reached its time limit
+	isNews       bool // it differs from the one before, or is the first and has a problem
+
+	preflightAt        time.Time // when the replication account was tested last
+	refused            refusal   // of Remora's account
+	refusedReplication refusal
+}
+
+// merge returns the result after a test. The parts that the test did not include stay valid.
+func merge(before, now result) result {
+	now.refused = before.refused.after(cmp.Or(now.Login, now.Failure), now.At)
+	if !now.hasWrites {
+		now.Write, now.IsLocked, now.Privileged = before.Write, before.IsLocked, before.Privileged
+	}
+	if !now.HasReadLogs { // a gap in the binary log remains after a promotion
+		now.Purged = before.Purged
+	}
+	if now.Accounts == nil { // those of a dead primary show which users the new one needs
+		now.Accounts, now.HasOldAccounts = before.Accounts, before.Accounts != nil
+	}
+	now.CompareDatabases(&before.ServerTest, time.Now())
+	if now.hasPreflight {
+		now.preflightAt, now.refusedReplication = now.At, before.refusedReplication.after(now.Replication, now.At)
+	} else {
+		now.preflightAt, now.refusedReplication = before.preflightAt, before.refusedReplication
+		now.Replication, now.Untested, now.Preflight = before.Replication, before.Untested, before.Preflight
+	}
+	now.isNews = needsCycle(before.ServerTest, now.ServerTest)
+	return now
+}
+
+// needsCycle reports whether two tests differ in something that the leader must see at once.
+func needsCycle(before, now model.ServerTest) bool {
+	before.Server, before.At, before.Privileged = now.Server, now.At, now.Privileged
+	before.HasReadLogs, before.Cause = now.HasReadLogs, now.Cause
+	if !before.Preflight.At.IsZero() {
+		before.Preflight.At = now.Preflight.At
+	}
+	before.ListedAt, before.Databases, before.Dropped = now.ListedAt, now.Databases, now.Dropped
+	return !reflect.DeepEqual(before, now)
+}
+
+func (r result) isRefused() bool { return r.refused.isSet() || r.refusedReplication.isSet() }
+
+// isPreflightDue reports whether the next test must include the preflight and the replication
+// account.
+func (r result) isPreflightDue(now time.Time, interval time.Duration) bool {
+	if r.refusedReplication.isSet() {
+		return now.Sub(r.refusedReplication.last) >= r.refusedReplication.pause()
+	}
+	if len(r.Preflight.Obstacles) > 0 {
+		interval = min(interval, testAgain)
+	}
+	return now.Sub(r.preflightAt) >= interval
+}
+
+// refusal is when a server refused an account for the first and the last time. The last time is
+// zero if the password has changed since.
+type refusal struct{ first, last time.Time }
+
+func (r refusal) isSet() bool { return !r.first.IsZero() }
+
+// after returns the refusal after a login. why is empty if the server has accepted it.
+func (r refusal) after(why string, now time.Time) refusal {
+	if why == "" {
+		return refusal{}
+	}
+	return refusal{first: cmp.Or(r.first, now), last: now}
+}
+
+// pause returns the time until the next test of the account, if nobody asks for it. It grows
+// without a limit, because servers block a host after max_connect_errors failed handshakes in a
+// row. The default is 100, and this makes about 60 attempts in a year.
+func (r refusal) pause() time.Duration {
+	if r.last.IsZero() {
+		return 0
+	}
+	return max(testAgain, r.last.Sub(r.first)/4)
+}
