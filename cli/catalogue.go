@@ -14,7 +14,6 @@ import (
 	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/replication/promotion"
 )
 
 // entry explains the code of a finding, a check or a refusal.
@@ -68,8 +67,8 @@ func checkEntries() (list []entry) {
 
 // refusalEntries explain the rules of refusals.
 func refusalEntries() (list []entry) {
-	for _, r := range promotion.Rules() {
-		list = append(list, entry{Code: r.Name, Forced: r.Overridable}.about(r.Subject()))
+	for _, r := range catalogue.Rules() {
+		list = append(list, entry{Code: r.Rule, Forced: r.IsWaivable}.about(r))
 	}
 	return list
 }

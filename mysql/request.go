@@ -50,7 +50,7 @@ func (a *actor) readAfter(ctx context.Context, first string, queries ...string) 
 func (a *actor) readAll(ctx context.Context, watch watchFunc, queries ...string) (*dialect.Reading, error) {
 	r, err := a.flushAndRead(ctx, a.session.NewBatch(true), watch, queries)
 	if err == nil {
-		a.result = session.StepResult{r, time.Now()}
+		a.result = session.StepResult{Reading: r, At: time.Now()}
 	}
 	return r, err
 }
@@ -69,7 +69,7 @@ func (a *actor) flushAndRead(ctx context.Context, b *session.Batch, watch watchF
 func (a *actor) noteReading(r *dialect.Reading) *dialect.Reading {
 	a.result = session.StepResult{}
 	if r != nil && r.State.IsReplica() {
-		a.result = session.StepResult{r, time.Now()}
+		a.result = session.StepResult{Reading: r, At: time.Now()}
 	}
 	return r
 }

@@ -4,21 +4,22 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
 func TestTheCauseOfAStallNeedsEvidence(t *testing.T) {
-	session := func(user, state, statement string) sqltext.Row {
+	row := func(user, state, statement string) sqltext.Row {
 		return sqltext.Row{"Id": "7", "User": user, "Command": "Query", "Time": "20", "State": state, "Info": statement}
 	}
-	heartbeat := func(state string) sqltext.Row { return session("remora", state, heartbeatMark+"INSERT") }
+	heartbeat := func(state string) sqltext.Row { return row("remora", state, heartbeatMark+"INSERT") }
 	for name, tt := range map[string]struct {
 		state topology.State
 		list  sqltext.Result
 		want  topology.CauseKind
 	}{
 		"slow reads": {want: topology.CauseUnknown,
-			list: sqltext.Result{heartbeat("update"), session("app", "executing", "SELECT 1")}},
+			list: sqltext.Result{heartbeat("update"), row("app", "executing", "SELECT 1")}},
 		"a commit that hangs": {want: topology.CauseStorage, list: sqltext.Result{heartbeat("Commit")}},
 		"a backup":            {want: topology.CauseLock, list: sqltext.Result{heartbeat("Waiting for backup lock")}},
 		"semi-sync": {want: topology.CauseAcknowledgement, list: sqltext.Result{heartbeat("Commit")},

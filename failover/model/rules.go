@@ -6,7 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// The rules of a [Refusal] that other decisions depend on. promotion.Rules explains all rules.
+// The rules of a [Refusal] that other decisions depend on. catalogue.Rules explains all rules.
 const (
 	RuleAcknowledgements = "acknowledgements"
 	RuleAlive            = "alive"

@@ -18,9 +18,9 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/httpapi/report"
@@ -425,7 +425,7 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case errors.As(err, &refused):
 		status, reply.Refusals, reply.Checks = http.StatusConflict, slices.Clone(refused.Refusals), refused.Checks
-		promotion.CompleteRefusals(r.PathValue("cluster"), reply.Refusals)
+		catalogue.CompleteRefusals(r.PathValue("cluster"), reply.Refusals)
 	case errors.As(err, &tooLarge):
 		status = http.StatusRequestEntityTooLarge
 		reply.Error = fmt.Sprintf("%v: the body is longer than %d KiB", api.ErrBadInput, tooLarge.Limit>>10)

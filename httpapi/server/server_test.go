@@ -16,9 +16,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/httpapi/peer"
 )
 
@@ -138,7 +138,7 @@ func TestTheClientReturnsTheErrorOfTheNode(t *testing.T) {
 				t.Errorf("%v came back and is %q: %v", tc.err, kind, errors.Is(err, kind))
 			}
 		}
-		promotion.CompleteRefusals("main", refused.Refusals)
+		catalogue.CompleteRefusals("main", refused.Refusals)
 		var back *api.RefusedError
 		if errors.As(err, &back) != (tc.status == 409) {
 			t.Errorf("%v came back as a refusal, or not as one: %v", tc.err, err)

@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/decision"
-	"github.com/remora-ha/remora/failover/replication/promotion"
 )
 
 // A step of a recovery holds the turn of its cluster for many seconds. So a command does not wait
@@ -95,6 +95,6 @@ func (ctl *Controller) refuseDuringRecovery() error {
 
 func (ctl *Controller) refused(no *model.Refusal) error {
 	list := []model.Refusal{*no}
-	promotion.CompleteRefusals(ctl.cluster, list)
+	catalogue.CompleteRefusals(ctl.cluster, list)
 	return &api.RefusedError{Message: fmt.Sprintf("%s: %s", ctl.cluster, no), Refusals: list}
 }

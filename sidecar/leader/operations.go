@@ -309,6 +309,9 @@ func (o *operations) runStep(ctx context.Context, id string, step model.Step, pr
 	if step.Kind.Info().LongRunning {
 		return o.runner.runLong(ctx, step)
 	}
+	if step.Kind == model.Discard { // it is never repeated without a person, so each error ends the operation
+		return o.runner.runCommand(ctx, step, func() error { return nil })
+	}
 	res, err := o.runner.runCommand(ctx, step, func() error {
 		cl := o.Ports.Consensus.State().Clusters[o.cluster]
 		op := cl.Operations.Find(id)

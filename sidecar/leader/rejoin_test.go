@@ -177,6 +177,24 @@ func TestAReadingDuringADiscardProvesNoLoss(t *testing.T) {
 	})
 }
 
+// A revert can start replication, so a recovery must know of it, and be able to cancel it.
+func TestTheRevertOfAnOperatorRunsInTheRunner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
+		s.hasDuringReset = "0-1-100"
+		d, _ := s.lead(1)
+		fake.AdvanceTime(5 * time.Second)
+		running := make(chan []*task, 1)
+		time.AfterFunc(2*time.Second, func() { running <- d.runner.find((*task).isShortRepair) })
+		if _, err := d.BeginOperation(context.Background(), rejoin(true, false, false)); err != nil {
+			t.Error(err)
+		}
+		if tasks := <-running; len(tasks) != 1 || tasks[0].step.Kind != model.Discard {
+			t.Errorf("a recovery would cancel %v", tasks)
+		}
+	})
+}
+
 // Transactions that could not be saved completely are discarded only if the operator confirms it.
 func TestARejoinWithIncompletelySavedTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

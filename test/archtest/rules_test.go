@@ -19,12 +19,12 @@ var rules = []rule{
 	{pkg: "failover/model/topology", pure: true, imports: "failover/model/gtid failover/model/phrase failover/model/reason"},
 	{pkg: "failover/model/policy", pure: true, imports: "failover/model/topology",
 		tests: "failover/explain/diagnosis test/scene"},
-	{pkg: "failover/explain/catalogue", pure: true},
 	{pkg: "failover/model/reason", pure: true},
 	{pkg: "failover/model/advice", pure: true, imports: "failover/model/phrase failover/model/topology"},
 	{pkg: "failover/model", pure: true, imports: "failover/model/advice failover/model/gtid failover/model/phrase failover/model/policy " +
 		"failover/model/reason failover/model/topology",
 		tests: "test/scene"},
+	{pkg: "failover/explain/catalogue", pure: true, imports: "failover/model failover/model/phrase failover/model/topology"},
 	{pkg: "failover/assess", pure: true, imports: model,
 		tests: "failover/replication/decision test/scene"},
 	{pkg: "failover/replication/promotion", pure: true, imports: model + "failover/assess",
@@ -288,11 +288,6 @@ var rules = []rule{
 			"github.com/go-zookeeper/zk gopkg.in/yaml.v3",
 	},
 	{pkg: "test/hostile", imports: "test/fleet test/lab github.com/hashicorp/raft golang.org/x/sys"},
-	{
-		pkg: "test/incidents",
-		tests: "api api/event failover/model httpapi/access test/fleet test/lab github.com/go-sql-driver/mysql " +
-			"golang.org/x/sys gopkg.in/yaml.v3",
-	},
 	{pkg: "test/lab", imports: "github.com/go-sql-driver/mysql golang.org/x/sync golang.org/x/sys"},
 	{pkg: "test/scale", imports: model + "api failover/assess failover/replication/decision httpapi/access test/endpoints test/lab"},
 	{pkg: "test/scene", imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis failover/replication/plan " +

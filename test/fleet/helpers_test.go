@@ -59,16 +59,20 @@ func eventually(t *testing.T, ctx context.Context, what string, fn func() (done 
 
 // state is that of the fleet's cluster.
 func state(ctx context.Context, f *fleet.Fleet) (api.ClusterStatus, error) {
+	return stateOf(ctx, f, fleet.Cluster)
+}
+
+func stateOf(ctx context.Context, f *fleet.Fleet, cluster string) (api.ClusterStatus, error) {
 	s, err := f.Status(ctx)
 	if err != nil {
 		return api.ClusterStatus{}, err
 	}
 	for _, c := range s.Clusters {
-		if c.Name == fleet.Cluster {
+		if c.Name == cluster {
 			return c, nil
 		}
 	}
-	return api.ClusterStatus{}, fmt.Errorf("no cluster %s in the status", fleet.Cluster)
+	return api.ClusterStatus{}, fmt.Errorf("the status has no cluster %s", cluster)
 }
 
 // ledState is the same where a leader tells it; between two leaders it waits.
@@ -189,6 +193,9 @@ type output struct {
 	code           int
 	stdout, stderr string
 }
+
+// all returns both outputs, and the exit code.
+func (o output) all() (text string, code int) { return o.stdout + o.stderr, o.code }
 
 // remora runs a command line against the fleet.
 func remora(t *testing.T, ctx context.Context, f *fleet.Fleet, stdin string, args ...string) output {

@@ -19,7 +19,6 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -199,9 +198,9 @@ func messagesPage() *page {
 		}
 	}
 	p.heading(2, "Other refusals")
-	for _, r := range promotion.Rules() {
-		if s := r.Subject(); s.Finding == "" && s.Check == "" {
-			p.subject("Refusal "+r.Name, s)
+	for _, r := range catalogue.Rules() {
+		if r.Finding == "" && r.Check == "" {
+			p.subject("Refusal "+r.Rule, r)
 		}
 	}
 	p.heading(2, "Actions")
@@ -221,11 +220,9 @@ func (p *page) subject(heading string, s catalogue.Subject, notes ...string) {
 				phrase.When(c.Fixable, "`remora doctor --fix` can correct this."))
 		}
 	}
-	for _, r := range promotion.Rules() {
-		if r.Name == s.Rule {
-			notes = append(notes, phrase.When(s.Finding+s.Check != "", "The refusal is `%s`.", r.Name),
-				phrase.When(r.Overridable, "Force overrides it."))
-		}
+	if s.Rule != "" {
+		notes = append(notes, phrase.When(s.Finding+s.Check != "", "The refusal is `%s`.", s.Rule),
+			phrase.When(s.IsWaivable, "Force overrides it."))
 	}
 	p.heading(3, heading)
 	p.paragraph("%s %s %s", s.Meaning, s.Why, strings.Join(notes, " "))

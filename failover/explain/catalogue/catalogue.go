@@ -19,6 +19,13 @@ type Subject struct {
 	Why string
 	// Remedy is what an operator can do. CLUSTER and SERVER stand for names.
 	Remedy string
+
+	// IsWaivable is true if a forced request continues in spite of the rule.
+	IsWaivable bool
+	// RefusalTitle has at most twelve words. SUBJECT stands for a server.
+	RefusalTitle string
+	// Command is the shell command of the remedy for a refusal, with the same placeholders.
+	Command string
 }
 
 // Subjects returns all subjects.

@@ -4,6 +4,7 @@ package catalogue
 var shared = []Subject{
 	{
 		Finding: "NoLoggingReplicasStructureWarning", Check: "binary_log", Rule: "log_bin",
+		RefusalTitle: "SUBJECT does not log the transactions that it applies",
 		Meaning: "A server does not write replicated transactions to its binary log: log_bin or log_replica_updates " +
 			"is off.",
 		Why: "Remora can promote a replica only if the replica writes all replicated transactions to its binary " +
@@ -12,7 +13,8 @@ var shared = []Subject{
 			"MariaDB, the second setting is called log_slave_updates.",
 	},
 	{
-		Finding: "StatementAndRowLoggingReplicasStructureWarning", Check: "binlog_format", Rule: "binlog_format",
+		Finding: "StatementAndRowLoggingReplicasStructureWarning", Check: "binlog_format", Rule: "binlog_format", IsWaivable: true,
+		RefusalTitle: "Most replicas cannot replicate from SUBJECT because of binlog_format",
 		Meaning: "A server does not log full rows, or the servers use different values of binlog_format. A replica " +
 			"with STATEMENT cannot replicate from a server with ROW or MIXED.",
 		Why: "With statement-based logging, a statement can give a different result on a replica. Remora also needs " +
@@ -20,13 +22,15 @@ var shared = []Subject{
 		Remedy: "Set binlog_format = ROW and binlog_row_image = FULL on all servers.",
 	},
 	{
-		Finding: "BinlogFiltered", Rule: "binlog_filters",
+		Finding: "BinlogFiltered", Rule: "binlog_filters", IsWaivable: true,
+		RefusalTitle: "SUBJECT has binary log filters",
 		Meaning: "A replica excludes databases from its binary log with binlog_do_db or binlog_ignore_db. Remora " +
 			"does not promote it, because its replicas would not receive changes to those databases.",
 		Remedy: "Remove binlog_do_db and binlog_ignore_db from the replica's option file, and restart the replica.",
 	},
 	{
 		Finding: "DuplicateServerID", Check: "server_id", Rule: "server_id",
+		RefusalTitle: "SUBJECT has the same server_id as another server",
 		Meaning: "Two servers have the same server_id or server_uuid. Replication between them either stops or " +
 			"silently skips transactions.",
 		Why: "A replica silently skips transactions that carry its own server_id.",
@@ -43,13 +47,15 @@ var shared = []Subject{
 	},
 	{
 		Finding: "NoFailoverSupportStructureWarning", Rule: "gtid",
+		RefusalTitle: "SUBJECT does not use GTID positioning",
 		Meaning: "A replica does not use GTID positioning. If other replicas use GTID positioning, Remora does not " +
 			"promote this replica.",
 		Remedy: "Configure the replica with MASTER_USE_GTID=slave_pos (MariaDB) or SOURCE_AUTO_POSITION=1 (MySQL). " +
 			"See docs/on-call/replication.md#without-gtid.",
 	},
 	{
-		Finding: "MultipleMajorVersionsLoggingReplicasStructureWarning", Check: "versions", Rule: "version",
+		Finding: "MultipleMajorVersionsLoggingReplicasStructureWarning", Check: "versions", Rule: "version", IsWaivable: true,
+		RefusalTitle: "SUBJECT runs a newer version than most replicas",
 		Meaning: "The servers run different major versions, or the cluster mixes MySQL and MariaDB. Remora does not " +
 			"promote a server that is newer than most replicas.",
 		Why: "An older server may be unable to replicate from a newer one.",
@@ -64,15 +70,18 @@ var shared = []Subject{
 			"PERSIST IF EXISTS read_only; RESET PERSIST IF EXISTS super_read_only`.",
 	},
 	{
-		Check: "semi_sync_plugin", Rule: "semi_sync_plugin",
-		Meaning: "The cluster uses `durability: semi_sync`, but a MySQL server is missing a semi-sync plugin.",
+		Check: "semi_sync_plugin", Rule: "semi_sync_plugin", IsWaivable: true,
+		RefusalTitle: "SUBJECT does not have the semi-sync plugin",
+		Meaning:      "The cluster uses `durability: semi_sync`, but a MySQL server is missing a semi-sync plugin.",
 		Why: "Every server needs both semi-sync plugins (source and replica), because any server can become the " +
 			"primary or a replica.",
 		Remedy: "Install the plugin with the statement that `remora doctor` prints. If you force the promotion " +
 			"instead, commits will not wait for any replica.",
+		Command: "remora doctor CLUSTER",
 	},
 	{
 		Finding: "LogInRefused", Rule: "log_in",
+		RefusalTitle: "Remora cannot log in to SUBJECT",
 		Meaning: "A server rejects new connections from Remora's account. Existing connections still work, but " +
 			"Remora cannot promote or reconfigure this server.",
 		Remedy: "If the server is a new replica, wait until it has replicated the account. Otherwise fix the " +
@@ -89,7 +98,8 @@ var shared = []Subject{
 			"If it is right, check that the account allows this host.",
 	},
 	{
-		Finding: "ReplicationLogInRefused", Check: "replication_account", Rule: "replication_account",
+		Finding: "ReplicationLogInRefused", Check: "replication_account", Rule: "replication_account", IsWaivable: true,
+		RefusalTitle: "The replication user cannot log in to SUBJECT",
 		Meaning: "The replication account in Remora's configuration is missing, has the wrong password, or lacks a " +
 			"privilege.",
 		Why: "After a failover, servers use this account to replicate from the new primary.",
@@ -97,7 +107,8 @@ var shared = []Subject{
 			"mysql.replication_password. Otherwise, fix the account on the server.",
 	},
 	{
-		Finding: "ApplicationCannotLogIn", Rule: "users",
+		Finding: "ApplicationCannotLogIn", Rule: "users", IsWaivable: true,
+		RefusalTitle: "An application user cannot log in to SUBJECT",
 		Meaning: "A ProxySQL user can log in to the primary but not to one of the other servers. The server that " +
 			"rejects the login receives no reads, and Remora prefers other candidates for promotion. If Remora had " +
 			"to promote such a server, the finding names the new primary.",
@@ -106,6 +117,7 @@ var shared = []Subject{
 	},
 	{
 		Finding: "NewConnectionsFail", Check: "preflight", Rule: "preflight",
+		RefusalTitle: "A step of a failover would fail",
 		Meaning: "Remora has tried what a failover needs, such as a new connection, and it has failed or may fail " +
 			"soon. Open connections can still work, and Remora still attempts a real failover.",
 		Why:    "A failover depends on new connections, on hooks and on every proxy. The probes test none of them.",
@@ -137,7 +149,8 @@ var shared = []Subject{
 		Remedy: "Check that the sidecar is running, and that it can reach the others.",
 	},
 	{
-		Finding: "Paused", Check: "paused", Rule: "paused",
+		Finding: "Paused", Check: "paused", Rule: "paused", IsWaivable: true,
+		RefusalTitle: "Automatic failover is paused",
 		Meaning: "An operator has paused the cluster, so Remora does not start failovers, rejoins or repairs. " +
 			"Routing, fencing and switchovers still work.",
 		Why: "If the primary fails now, clients cannot write until someone starts a failover or resumes the " +
@@ -147,12 +160,14 @@ var shared = []Subject{
 	},
 	{
 		Finding: "Observed", Rule: "observed",
+		RefusalTitle: "The cluster is in observe mode",
 		Meaning: "Another tool manages the cluster. Remora monitors the cluster and reports the actions it would " +
 			"take, but does not change servers, proxies or KV stores.",
 		Remedy: "Stop any other failover tool while the cluster is healthy, then run `remora cluster manage CLUSTER`.",
 	},
 	{
 		Finding: "ServerReplaced", Rule: "replaced",
+		RefusalTitle: "The server at SUBJECT has been replaced",
 		Meaning: "The server at a known address is not the one that Remora saw there before. Remora " +
 			"does not change or use the new server until it becomes a replica in this cluster.",
 		Remedy: "If it is empty, copy the data with `remora server add`; `rejoin: clone` does that by itself. " +
@@ -161,6 +176,7 @@ var shared = []Subject{
 	},
 	{
 		Finding: "ReplicationBroken", Rule: "sql_error",
+		RefusalTitle: "An error stopped the SQL thread on SUBJECT",
 		Meaning: "An error stopped replication on a replica. Remora restarts replication after temporary errors, " +
 			"but not if the data has diverged.",
 		Remedy: "Fix the error shown by `SHOW REPLICA STATUS`, then start replication. See " +
@@ -168,34 +184,42 @@ var shared = []Subject{
 	},
 	{
 		Finding: "RejoinUnderWay", Rule: "busy",
+		RefusalTitle: "SUBJECT is in use by an operation",
 		Meaning: "Remora is reconfiguring a server as a replica. The server cannot be promoted until the " +
 			"rejoin finishes.",
 		Remedy: "Wait for the rejoin to finish. If mysqld shuts down after a clone, start it again.",
 	},
 	{
-		Finding: "ErrantGTIDStructureWarning", Rule: "errant",
+		Finding: "ErrantGTIDStructureWarning", Rule: "errant", IsWaivable: true,
+		RefusalTitle: "SUBJECT has errant transactions",
 		Meaning: "A replica has transactions that the primary does not have. By default, Remora saves them as SQL " +
 			"statements. If the policy sets `errant: refuse`, the replica is promoted only by `remora failover " +
 			"--to` or `remora switchover --force --to`.",
 		Remedy: "Review the errant transactions first. If Remora has saved them, `remora rescued list` shows them. " +
 			"Then run `remora server rejoin CLUSTER SERVER --discard --dry-run` to see whether they can be reverted. If " +
 			"they cannot, use --clone to replace all data. See docs/on-call/after-failover.md#a-diverged-server.",
+		Command: "remora server rejoin CLUSTER SERVER --discard --dry-run",
 	},
 	{
-		Finding: "ReplicaIncomplete", Rule: "incomplete",
+		Finding: "ReplicaIncomplete", Rule: "incomplete", IsWaivable: true,
+		RefusalTitle: "SUBJECT may be missing rows",
 		Meaning: "The server may be missing rows that the primary has, even though the server's GTID set looks " +
 			"complete. Remora does not route reads to the server and does not promote it.",
 		Remedy: "Run `remora server rejoin CLUSTER SERVER --clone` to replace its data. See " +
 			"docs/on-call/replication.md#missing-rows.",
+		Command: "remora server rejoin CLUSTER SERVER --clone",
 	},
 	{
 		Finding: "SourceHasPurged", Rule: "purged",
+		RefusalTitle: "SUBJECT needs binary logs that were purged",
 		Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
 			"purged them, or has never logged them, for example because they were part of a backup.",
-		Remedy: "Run `remora server rejoin CLUSTER SERVER --clone`. See docs/on-call/after-failover.md#clone-a-server.",
+		Remedy:  "Run `remora server rejoin CLUSTER SERVER --clone`. See docs/on-call/after-failover.md#clone-a-server.",
+		Command: "remora server rejoin CLUSTER SERVER --clone",
 	},
 	{
-		Finding: "ReplicaFiltered", Rule: "filters",
+		Finding: "ReplicaFiltered", Rule: "filters", IsWaivable: true,
+		RefusalTitle: "SUBJECT has replication filters",
 		Meaning: "A replica's filters can exclude data that the primary has. Remora does not route reads to this " +
 			"replica, and promotes it only in a forced recovery. If this replica is the only one that received a " +
 			"transaction, either Remora refuses the failover or the transaction is lost.",
@@ -203,7 +227,8 @@ var shared = []Subject{
 			"and disable semi-sync on it. Otherwise, remove them, and clone the replica while the primary is running.",
 	},
 	{
-		Finding: "MultiSourceReplica", Rule: "channels",
+		Finding: "MultiSourceReplica", Rule: "channels", IsWaivable: true,
+		RefusalTitle: "SUBJECT replicates from several sources",
 		Meaning: "The server replicates from several sources. Remora repoints only the channel that belongs to " +
 			"this cluster, and promotes the server only in a forced recovery.",
 		Remedy: "Before a promotion, remove all replication channels except the one from the primary. If " +
@@ -212,8 +237,9 @@ var shared = []Subject{
 	},
 	{
 		Check: "report_host", Rule: "report_host",
-		Meaning: "report_host is not set, or differs from the address Remora uses.",
-		Why:     "Remora discovers a new replica by the address that the replica reports to its source.",
-		Remedy:  "Set report_host and report_port in the option file, and restart the server.",
+		RefusalTitle: "SUBJECT has no report_host",
+		Meaning:      "report_host is not set, or differs from the address Remora uses.",
+		Why:          "Remora discovers a new replica by the address that the replica reports to its source.",
+		Remedy:       "Set report_host and report_port in the option file, and restart the server.",
 	},
 }

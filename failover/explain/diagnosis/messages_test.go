@@ -7,9 +7,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -18,8 +18,8 @@ func TestEveryFindingAndRefusalHasAShortTitle(t *testing.T) {
 	for _, p := range diagnosis.Catalogue() {
 		titles[string(p.Code)] = p.Title
 	}
-	for _, r := range promotion.Rules() {
-		titles[r.Name] = r.Title
+	for _, r := range catalogue.Rules() {
+		titles[r.Rule] = r.RefusalTitle
 	}
 	for code, template := range titles {
 		title := phrase.Title(template, "a:3306")

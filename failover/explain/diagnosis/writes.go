@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -495,6 +496,6 @@ func HeldBack(c *assess.Cluster) []model.Refusal {
 	if ch := promotion.Choose(c, q); !ch.Wait {
 		list = append(list, ch.Refusals...)
 	}
-	promotion.CompleteRefusals(c.Snapshot.Cluster, list)
+	catalogue.CompleteRefusals(c.Snapshot.Cluster, list)
 	return list
 }

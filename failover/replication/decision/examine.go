@@ -2,10 +2,10 @@ package decision
 
 import (
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/plan"
-	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -23,9 +23,9 @@ func Examine(c *assess.Cluster) model.Examination {
 	v.Warnings = diagnosis.Warnings(c, &v)
 	addAdvice(c, &v)
 	v.Decision = Decide(c, v.Findings)
-	promotion.CompleteRefusals(v.Cluster, v.Decision.Refusals)
+	catalogue.CompleteRefusals(v.Cluster, v.Decision.Refusals)
 	for _, x := range v.Decision.Candidates {
-		promotion.CompleteRefusals(v.Cluster, x.Refusals)
+		catalogue.CompleteRefusals(v.Cluster, x.Refusals)
 	}
 	v.Suppressed = suppressedActions(c, &v)
 	if v.Decision.Intent == nil {

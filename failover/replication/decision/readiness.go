@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -48,7 +49,7 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	if len(x.obstacles) == 0 {
 		r.Outage = x.outage
 	}
-	promotion.CompleteRefusals(c.Snapshot.Cluster, x.obstacles)
+	catalogue.CompleteRefusals(c.Snapshot.Cluster, x.obstacles)
 	r.Target, r.Obstacles, r.PreflightAt, r.Warnings = x.target, x.obstacles, x.testedAt,
 		append(x.warnings, expiries(c)...)
 	return r

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -189,9 +190,9 @@ func TestTheAdviceForErrantTransactionsIsDiscardOrClone(t *testing.T) {
 	if !strings.Contains(advice, "remora server rejoin main b:3306 --discard --dry-run") || !strings.Contains(advice, "--clone") {
 		t.Errorf("the advice is %q", advice)
 	}
-	for _, r := range promotion.Rules() {
-		if strings.Contains(r.Subject().Remedy, "inject") {
-			t.Errorf("%s advises: %s", r.Name, r.Subject().Remedy)
+	for _, r := range catalogue.Rules() {
+		if strings.Contains(r.Remedy, "inject") {
+			t.Errorf("%s advises: %s", r.Rule, r.Remedy)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -75,9 +76,9 @@ var overrides = map[string]override{
 
 // DescribeOverridden gives a title and an effect to each refusal that a promotion overrides.
 func DescribeOverridden(cluster string, promoted topology.Addr, list []model.Refusal) {
-	CompleteRefusals(cluster, list)
+	catalogue.CompleteRefusals(cluster, list)
 	for n, r := range list {
-		list[n].Effect = WithNames(cmp.Or(overrides[r.Rule].effect, followsAnyway), cluster, promoted)
+		list[n].Effect = catalogue.WithNames(cmp.Or(overrides[r.Rule].effect, followsAnyway), cluster, promoted)
 	}
 }
 

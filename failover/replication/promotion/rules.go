@@ -3,8 +3,6 @@ package promotion
 import (
 	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
@@ -12,57 +10,11 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
-	"github.com/remora-ha/remora/failover/model/topology"
 )
-
-// Rule is a reason why Remora refuses something. A [Refusal] names its rule.
-type Rule struct {
-	Name        string `json:"name"`
-	Overridable bool   `json:"overridable,omitempty"` // a forced request continues in spite of it
-	Title       string `json:"title"`                 // at most twelve words; SUBJECT stands for a server
-	Command     string `json:"command,omitempty"`     // of the remedy; CLUSTER and SERVER stand for names
-}
-
-// Subject returns the meaning and the remedy of the rule.
-func (r Rule) Subject() catalogue.Subject { return catalogue.OfRule(r.Name) }
-
-// WithNames replaces the placeholders CLUSTER and SERVER.
-func WithNames(text, cluster string, server topology.Addr) string {
-	return strings.ReplaceAll(strings.ReplaceAll(text, "CLUSTER", cluster), "SERVER", server.ShellWord())
-}
-
-var rulesByName = func() map[string]Rule {
-	byName := map[string]Rule{}
-	for _, r := range Rules() {
-		byName[r.Name] = r
-	}
-	return byName
-}()
-
-// CompleteRefusals gives each refusal the title of its rule, and the command unless it has its own.
-func CompleteRefusals(cluster string, list []model.Refusal) {
-	for n := range list {
-		r, rule := &list[n], rulesByName[list[n].Rule]
-		r.Title = phrase.Title(rule.Title, cmp.Or(string(r.Subject), "The server"))
-		if r.Command == "" && cluster != "" && (r.Subject != "" || !strings.Contains(rule.Command, "SERVER")) {
-			r.Command = WithNames(rule.Command, cluster, r.Subject)
-		}
-	}
-}
-
-// Rules lists all rules, sorted by name.
-func Rules() []Rule {
-	list := slices.Clone(otherRules)
-	for _, r := range PromotionRules {
-		list = append(list, r.Rule)
-	}
-	slices.SortFunc(list, func(a, b Rule) int { return strings.Compare(a.Name, b.Name) })
-	return list
-}
 
 // promotionRule is a reason why a server cannot become primary.
 type promotionRule struct {
-	Rule
+	Name  string // the rule in the catalogue
 	Check string // the check of a dry run that fails: a name in [PromotionChecks]
 	phase phase
 	// find returns the sentence of the refusal; nil: the rule allows the promotion.
@@ -97,13 +49,14 @@ func (s *selection) refusalsOf(x *Candidate, p phase) []model.Refusal {
 			continue
 		}
 		if sentence := r.find(s, x); sentence != nil {
-			remedy := phrase.Clause(r.Subject().Remedy)
+			subject := catalogue.OfRule(r.Name)
+			remedy := phrase.Clause(subject.Remedy)
 			if r.remedy != nil {
 				remedy = cmp.Or(r.remedy(s, x), remedy)
 			}
 			list = append(list, model.Refusal{
-				Rule: r.Name, Subject: x.Addr, Message: sentence.String(), Remedy: WithNames(remedy, s.Snapshot.Cluster, x.Addr),
-				Overridable: r.Overridable,
+				Rule: r.Name, Subject: x.Addr, Message: sentence.String(), Overridable: subject.IsWaivable,
+				Remedy: catalogue.WithNames(remedy, s.Snapshot.Cluster, x.Addr),
 			})
 		}
 	}

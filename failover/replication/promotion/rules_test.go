@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 )
@@ -21,33 +22,32 @@ func TestEachPromotionRuleBelongsToACheck(t *testing.T) {
 			func(q promotion.PromotionCheck) bool { return q.Name == r.Check }) {
 			t.Errorf("rule %s has no check: %q is not in promotionChecks", r.Name, r.Check)
 		}
+		if catalogue.OfRule(r.Name).Rule == "" {
+			t.Errorf("rule %s is not in the catalogue", r.Name)
+		}
 	}
 }
 
 func TestEachRuleIsExplainedOnce(t *testing.T) {
 	seen := map[string]bool{}
-	for _, r := range promotion.Rules() {
-		if r.Name == "" || r.Subject().Remedy == "" || !strings.HasSuffix(r.Subject().Meaning, ".") || seen[r.Name] {
+	for _, r := range catalogue.Rules() {
+		if r.Remedy == "" || !strings.HasSuffix(r.Meaning, ".") || seen[r.Rule] {
 			t.Errorf("rule without name, meaning or action, or a duplicate: %+v", r)
 		}
-		seen[r.Name] = true
+		seen[r.Rule] = true
 	}
 }
 
 // The test searches the source code for refusals. Each must name a rule from the tables, and must
 // be overridable only if the rule is.
 func TestEachRefusalHasARule(t *testing.T) {
-	rules := map[string]promotion.Rule{}
-	for _, r := range promotion.Rules() {
-		rules[r.Name] = r
-	}
 	check := func(e ast.Expr, overridable bool) {
 		lit, ok := e.(*ast.BasicLit)
 		if !ok || lit.Kind != token.STRING || lit.Value == `""` { // an empty text is a subject
 			return
 		}
 		name, err := strconv.Unquote(lit.Value)
-		if r, known := rules[name]; err != nil || !known || (overridable && !r.Overridable) {
+		if r := catalogue.OfRule(name); err != nil || r.Rule == "" || (overridable && !r.IsWaivable) {
 			t.Errorf("refusal %s (overridable: %t) does not match the tables of rules", lit.Value, overridable)
 		}
 	}
@@ -105,7 +105,7 @@ func sources(t *testing.T) []*ast.File {
 
 func TestARefusalNamesTheCommandOfItsRemedy(t *testing.T) {
 	list := []model.Refusal{{Rule: "downtime", Subject: "[::1]:3306"}, {Rule: "paused", Command: "remora resume --all"}}
-	promotion.CompleteRefusals("main", list)
+	catalogue.CompleteRefusals("main", list)
 	if list[0].Title != "[::1]:3306 is in downtime" ||
 		list[0].Command != "remora server undrain --downtime-only main '[::1]:3306'" ||
 		list[1].Command != "remora resume --all" {

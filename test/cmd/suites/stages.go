@@ -53,7 +53,7 @@ var (
 	model      = []string{"./test/model"}
 	// integrations need other programs, such as Consul, HAProxy, Prometheus and a browser.
 	integrations = []string{"./web", "./templates", "./kv/consul", "./examples/prometheus", "./test/kubernetes",
-		"./test/incidents", "./test/hostile", "./test/applications", "./test/standin", "./test/demo"}
+		"./test/hostile", "./test/applications", "./test/standin", "./test/demo"}
 	// labs are the tools that start and measure servers.
 	labs = []string{"./test/lab", "./test/bench"}
 )
@@ -170,7 +170,7 @@ func longStages(unit []string, seed uint64) []stage {
 // one lab at a time.
 func longStagesOn(server lab.Version, seed uint64) []stage {
 	stages := []stage{
-		{name: "integrations", about: "adapters, integrations and incidents, with limits on time",
+		{name: "integrations", about: "adapters and integrations, with limits on time",
 			packages: slices.Concat(adapters, integrations), flags: "-p 1 -parallel 1"},
 		{name: "fleets", about: "whole fleets with the default timeouts, and limits on time",
 			packages: fleets, flags: "-parallel 1 -skip " + walk + "|" + rounds},

@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"context"
@@ -19,7 +19,7 @@ func TestPasswordsAreChangedAsThePageSays(t *testing.T) {
 	ctx, f := longReplay(t, fleet.Options{Topology: lab.Spec{Servers: 3, Server: lab.ServerOptions{Resumes: true}}})
 	p := patient{f, t, ctx}
 	files := passwordFiles(t, f)
-	restart(t, ctx, f)
+	restartSidecars(t, ctx, f)
 
 	page := blocks(t, "security.md", pages(t)["security.md"])
 	// step runs the block with the given beginning, for an account.
@@ -40,11 +40,11 @@ func TestPasswordsAreChangedAsThePageSays(t *testing.T) {
 	}
 	switchOver := func(what string) {
 		t.Helper()
-		if out, code := remora(t, ctx, f, "doctor"); code != 0 && strings.Contains(out, "denied") {
+		if out, code := remora(t, ctx, f, "", "doctor").all(); code != 0 && strings.Contains(out, "denied") {
 			t.Errorf("%s: the doctor says:\n%s", what, out)
 		}
 		eventually(t, ctx, "a switchover after "+what, func() (bool, string) {
-			out, code := remora(t, ctx, f, "switchover", fleet.Cluster)
+			out, code := remora(t, ctx, f, "", "switchover", fleet.Cluster).all()
 			return code == 0, out
 		})
 		p.isWell()
@@ -52,13 +52,13 @@ func TestPasswordsAreChangedAsThePageSays(t *testing.T) {
 
 	step(both, lab.RemoraUser.Name, lab.RemoraUser.Password, "new-remora")
 	must(t, os.WriteFile(files["mysql"], []byte("new-remora"), 0o600))
-	restart(t, ctx, f)
+	restartSidecars(t, ctx, f)
 	step(only, lab.RemoraUser.Name, lab.RemoraUser.Password, "new-remora")
 	switchOver("another password of remora")
 
 	step(both, lab.ReplUser.Name, lab.ReplUser.Password, "new-repl")
 	must(t, os.WriteFile(files["replication"], []byte("new-repl"), 0o600))
-	restart(t, ctx, f)
+	restartSidecars(t, ctx, f)
 	switchOver("both passwords of repl")
 	primary, err := f.Primary(ctx)
 	must(t, err)
@@ -73,7 +73,7 @@ func TestPasswordsAreChangedAsThePageSays(t *testing.T) {
 
 	step("SET admin-admin_credentials", "", "", "new-admin")
 	must(t, os.WriteFile(files["proxysql"], []byte("new-admin"), 0o600))
-	restart(t, ctx, f)
+	restartSidecars(t, ctx, f)
 	switchOver("another password of ProxySQL's admin")
 }
 
@@ -89,7 +89,7 @@ func passwordFiles(t *testing.T, f *fleet.Fleet) map[string]string {
 		files[name] = filepath.Join(f.Lab.Dir(), name+".password")
 		must(t, os.WriteFile(files[name], []byte(secret.password), 0o600))
 		for _, s := range f.Sidecars {
-			edit(t, s.ConfigFile(), func(text string) string {
+			editFile(t, s.ConfigFile(), func(text string) string {
 				return regexp.MustCompile(`\{env: `+secret.env+`\}`).ReplaceAllString(text, fmt.Sprintf("{file: %q}", files[name]))
 			})
 		}
@@ -97,8 +97,8 @@ func passwordFiles(t *testing.T, f *fleet.Fleet) map[string]string {
 	return files
 }
 
-// restart restarts one sidecar after the other.
-func restart(t *testing.T, ctx context.Context, f *fleet.Fleet) {
+// restartSidecars restarts one sidecar after the other.
+func restartSidecars(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 	t.Helper()
 	for _, s := range f.Sidecars {
 		must(t, s.Restart(ctx))
@@ -106,8 +106,8 @@ func restart(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 	}
 }
 
-// edit changes a file.
-func edit(t *testing.T, path string, change func(string) string) {
+// editFile changes a file.
+func editFile(t *testing.T, path string, change func(string) string) {
 	t.Helper()
 	old, err := os.ReadFile(path)
 	must(t, err)

@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"context"
@@ -27,7 +27,7 @@ func calledLocalhost(t *testing.T, ctx context.Context, s *lab.Server) {
 func instances(t *testing.T, ctx context.Context, f *fleet.Fleet, want int) {
 	t.Helper()
 	eventually(t, ctx, fmt.Sprintf("%d servers and no finding", want), func() (bool, string) {
-		c, err := status(ctx, f)
+		c, err := state(ctx, f)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -47,7 +47,7 @@ func TestAReplicaWithAnotherNameBecomesPrimary(t *testing.T) {
 	ctx, f := replay(t, fleet.Options{})
 	calledLocalhost(t, ctx, f.DB.Servers[1])
 	instances(t, ctx, f, 2)
-	if out, code := remora(t, ctx, f, "switchover", fleet.Cluster, "--to", f.DB.Servers[1].Addr); code != 0 {
+	if out, code := remora(t, ctx, f, "", "switchover", fleet.Cluster, "--to", f.DB.Servers[1].Addr).all(); code != 0 {
 		t.Fatalf("exit code %d: %s", code, out)
 	}
 	clientsWrite(t, ctx, f)
@@ -98,20 +98,20 @@ func TestAServerOfAnotherApplicationIsLeftAlone(t *testing.T) {
 	instances(t, ctx, f, 3)
 	s := f.DB.Servers[2]
 	eventually(t, ctx, "its identity in the ledger", func() (bool, string) {
-		out, _ := remora(t, ctx, f, "cluster", "snapshot", fleet.Cluster)
+		out, _ := remora(t, ctx, f, "", "cluster", "snapshot", fleet.Cluster).all()
 		return strings.Count(out, `"identity"`) == 3, out
 	})
 	must(t, s.Renew(ctx))
 	must(t, s.SetWritable(ctx, true))
 	must(t, s.Exec(ctx, "CREATE DATABASE payroll"))
-	finds(t, ctx, f, "ServerReplaced", s.Addr)
+	found(t, ctx, f, "ServerReplaced", s.Addr)
 	if closed, err := s.Closed(ctx); err != nil || closed {
 		t.Errorf("Remora closed it: %t, %v", closed, err)
 	}
 	if r, err := s.Replica(ctx); err != nil || r != nil {
 		t.Errorf("Remora made it a replica: %+v, %v", r, err)
 	}
-	c, err := status(ctx, f)
+	c, err := state(ctx, f)
 	must(t, err)
 	if slices.ContainsFunc(c.Findings, func(f model.Finding) bool { return f.Code == "TwoWriters" }) {
 		t.Errorf("%v", c.Findings)

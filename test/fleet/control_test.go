@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 func holdsBackAFailover(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 	t.Helper()
 	eventually(t, ctx, "the suppressed failover", func() (bool, string) {
-		c, err := status(ctx, f)
+		c, err := state(ctx, f)
 		return err == nil && strings.Contains(fmt.Sprint(c.Suppressed), "failover from"), fmt.Sprint(c.Message, err)
 	})
 }
@@ -60,7 +60,7 @@ func TestAPauseSurvivesAResetOfAllMachines(t *testing.T) {
 	}
 	holdsBackAFailover(t, ctx, f)
 	must(t, primary.Start(ctx))
-	says(t, ctx, f, "status -v", 2, "remora cluster set-writable main")
+	prints(t, ctx, f, "status -v", 2, "remora cluster set-writable main")
 	does(t, ctx, f, "resume", fleet.Cluster)
 	clientsWrite(t, ctx, f)
 	if now, err := f.Primary(ctx); err != nil || now != primary {
@@ -126,14 +126,14 @@ func TestAFailingWebhookKeepsItsURLSecret(t *testing.T) {
 	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "an event for the receivers")
 	texts := map[string]string{}
 	for _, name := range names {
-		out, code := remora(t, ctx, f, "events", "test", name)
+		out, code := remora(t, ctx, f, "", "events", "test", name).all()
 		if code == 0 {
 			t.Errorf("the test of %s succeeded: %s", name, out)
 		}
 		texts["the test of "+name] = out
 	}
 	eventually(t, ctx, "the status to report the webhooks", func() (bool, string) {
-		texts["the status"], _ = remora(t, ctx, f, "status")
+		texts["the status"], _ = remora(t, ctx, f, "", "status").all()
 		return strings.Contains(texts["the status"], "misconfigured"), texts["the status"]
 	})
 	texts["the events"] = does(t, ctx, f, "events")
@@ -157,27 +157,27 @@ func TestAFailingWebhookKeepsItsURLSecret(t *testing.T) {
 // observe it. Clients must write, and the status must not hide that Remora only observes again.
 func TestTheLedgerIsWipedAfterATakeoverAndAPause(t *testing.T) {
 	ctx, f := longReplay(t, fleet.Options{Observe: true})
-	says(t, ctx, f, "cluster manage main", 0, "Remora manages cluster main")
+	prints(t, ctx, f, "cluster manage main", 0, "Remora manages cluster main")
 	must(t, f.Converged(ctx))
 	next := f.DB.Servers[1]
-	says(t, ctx, f, "switchover main --to "+next.Addr, 0)
+	prints(t, ctx, f, "switchover main --to "+next.Addr, 0)
 	clientsWrite(t, ctx, f)
 	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "new disks")
 	must(t, f.Sidecars[0].Stop(ctx))
 	must(t, os.RemoveAll(f.DataDir(0)))
 	must(t, f.Sidecars[0].Start(ctx))
 	eventually(t, ctx, "the primary to be found again", func() (bool, string) {
-		c, err := status(ctx, f)
+		c, err := state(ctx, f)
 		return err == nil && string(c.Primary) == next.Addr && c.Writes.Possible == model.WritesPossible,
 			fmt.Sprint(c.Message, err)
 	})
 	clientsWrite(t, ctx, f)
-	out, _ := remora(t, ctx, f, "status")
+	out, _ := remora(t, ctx, f, "", "status").all()
 	t.Log(out)
 	if !strings.Contains(strings.ToLower(out), "observe") {
 		t.Error("the status does not say that the cluster is only observed")
 	}
-	says(t, ctx, f, "cluster manage main", 0, "Remora manages cluster main")
+	prints(t, ctx, f, "cluster manage main", 0, "Remora manages cluster main")
 	must(t, f.Converged(ctx))
 	must(t, next.Kill())
 	clientsWrite(t, ctx, f)

@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"context"
@@ -79,10 +79,10 @@ func TestTheMetricsOfAServerEndWithIt(t *testing.T) {
 	ctx, f := longReplay(t, fleet.Options{Nodes: 3, Unencrypted: true, Topology: lab.Spec{Servers: 3}})
 	gone, next := f.DB.Servers[2], f.DB.Servers[1]
 	must(t, gone.Kill())
-	if out, code := remora(t, ctx, f, "server", "forget", fleet.Cluster, gone.Addr); code != 0 {
+	if out, code := remora(t, ctx, f, "", "server", "forget", fleet.Cluster, gone.Addr).all(); code != 0 {
 		t.Fatalf("the dead replica is not forgotten: exit code %d: %s", code, out)
 	}
-	says(t, ctx, f, "switchover main --to "+next.Addr, 0)
+	prints(t, ctx, f, "switchover main --to "+next.Addr, 0)
 	does(t, ctx, f, "fleet", "transfer-leader")
 	eventually(t, ctx, "the metrics of one leader", func() (bool, string) {
 		all := ""

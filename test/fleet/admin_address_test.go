@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"os"
@@ -22,16 +22,16 @@ func TestAWrongAdminAddressIsNoEndedProxySQL(t *testing.T) {
 	must(t, os.WriteFile(s.ConfigFile(), []byte(strings.ReplaceAll(string(text), admin, "127.0.0.1:9")), 0o600))
 	must(t, s.Restart(ctx))
 	eventually(t, ctx, "the status to name the address", func() (bool, string) {
-		c, err := status(ctx, f)
+		c, err := state(ctx, f)
 		return err == nil && strings.Contains(c.Writes.String(),
 				"never reached ProxySQL at that address"),
 			c.Writes.String()
 	})
-	if out, code := remora(t, ctx, f, "switchover", fleet.Cluster, "--dry-run"); code == 0 ||
+	if out, code := remora(t, ctx, f, "", "switchover", fleet.Cluster, "--dry-run").all(); code == 0 ||
 		!strings.Contains(out, "nothing is listening on 127.0.0.1:9") {
 		t.Errorf("exit code %d: %s", code, out)
 	}
-	if out, _ := remora(t, ctx, f, "doctor"); !strings.Contains(strings.ToLower(out), "check proxysql.admin") {
+	if out, _ := remora(t, ctx, f, "", "doctor").all(); !strings.Contains(strings.ToLower(out), "check proxysql.admin") {
 		t.Errorf("the doctor says %s", out)
 	}
 }

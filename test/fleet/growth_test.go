@@ -1,7 +1,6 @@
-package incidents
+package fleet_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,18 +9,6 @@ import (
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
-
-// nothingLost ends a load and compares its acknowledged writes with the rows of the primary.
-func nothingLost(t *testing.T, ctx context.Context, load *lab.Load, primary *lab.Server) {
-	t.Helper()
-	load.Stop()
-	v, err := load.Verify(ctx, primary.DB())
-	must(t, err)
-	t.Log(v)
-	if len(v.Lost) > 0 || v.Doubled > 0 {
-		t.Error(v)
-	}
-}
 
 // cybozu-go/moco#947: a single server grows to three. Semi-sync is asked for while the
 // new replicas are still empty.
@@ -35,7 +22,7 @@ func TestASingleServerGrowsToThreeWhileClientsWrite(t *testing.T) {
 	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: f.ClientAddrs(), Pace: 10 * time.Millisecond})
 	must(t, err)
 	began := time.Now()
-	edit(t, f.Sidecars[0].ConfigFile(), func(text string) string {
+	editFile(t, f.Sidecars[0].ConfigFile(), func(text string) string {
 		return strings.Replace(text, "policy:\n      {}", "policy:\n      durability: semi_sync", 1)
 	})
 	must(t, f.Sidecars[0].Restart(ctx))
@@ -65,5 +52,5 @@ func TestASingleServerGrowsToThreeWhileClientsWrite(t *testing.T) {
 	} else {
 		t.Log(w)
 	}
-	nothingLost(t, ctx, load, primary)
+	nothingLost(t, ctx, f, load)
 }

@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"context"
@@ -135,7 +135,7 @@ func TestTheInstallationPage(t *testing.T) {
 
 	f := startAsOnThePage(t, ctx, l, page, servers, proxy)
 	eventually(t, ctx, "a doctor who finds nothing", func() (bool, string) {
-		out, code := remora(t, ctx, f, "doctor")
+		out, code := remora(t, ctx, f, "", "doctor").all()
 		return code == 0, out
 	})
 	db, err := sql.Open("mysql", proxy.DSN(lab.AppUser, "shop"))

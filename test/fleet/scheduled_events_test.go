@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"context"
@@ -20,8 +20,8 @@ var tick = []string{
 // many is how many other events there are. They follow after the switchover.
 const many = 300
 
-// newest returns which server's event wrote last, and how often.
-func newest(ctx context.Context, s *lab.Server) (server, rows string) {
+// lastTick returns which server's event wrote last, and how often.
+func lastTick(ctx context.Context, s *lab.Server) (server, rows string) {
 	row, err := s.Row(ctx, "SELECT server, (SELECT COUNT(*) FROM lab.ticks) AS n FROM lab.ticks ORDER BY id DESC LIMIT 1")
 	if err != nil {
 		return err.Error(), ""
@@ -41,11 +41,11 @@ func TestAScheduledEventFollowsThePrimary(t *testing.T) {
 				i)))
 	}
 	eventually(t, ctx, "the event to run", func() (bool, string) {
-		_, rows := newest(ctx, next)
+		_, rows := lastTick(ctx, next)
 		return rows != "", rows
 	})
 	for _, s := range []*lab.Server{next, old} { // there and back
-		if out, code := remora(t, ctx, f, "switchover", fleet.Cluster); code != 0 {
+		if out, code := remora(t, ctx, f, "", "switchover", fleet.Cluster).all(); code != 0 {
 			t.Fatalf("exit code %d: %s", code, out)
 		}
 		row, err := s.Row(ctx, "SELECT @@server_id AS id")
@@ -63,13 +63,13 @@ func TestAScheduledEventFollowsThePrimary(t *testing.T) {
 		for _, reader := range f.DB.Servers {
 			since := time.Now()
 			eventually(t, ctx, "ticks of "+s.Name+" on "+reader.Name, func() (bool, string) {
-				server, rows := newest(ctx, reader)
+				server, rows := lastTick(ctx, reader)
 				return server == row["id"] && time.Since(since) > 2*time.Second, server + " " + rows
 			})
 		}
 	}
 	eventually(t, ctx, "a status without findings", func() (bool, string) {
-		c, err := status(ctx, f)
+		c, err := state(ctx, f)
 		return err == nil && len(c.Findings) == 0, fmt.Sprint(c.Findings, err)
 	})
 }

@@ -1,13 +1,9 @@
-package incidents
+package fleet_test
 
 import (
-	"bytes"
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -15,8 +11,6 @@ import (
 
 	_ "github.com/go-sql-driver/mysql"
 
-	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -33,6 +27,8 @@ func longReplay(t *testing.T, opts fleet.Options) (context.Context, *fleet.Fleet
 // options do not say otherwise.
 func replay(t *testing.T, opts fleet.Options) (context.Context, *fleet.Fleet) {
 	t.Helper()
+	oneFlavorIsEnough(t)
+	t.Parallel()
 	if opts.Nodes == 0 {
 		opts.Nodes = 1
 	}
@@ -44,72 +40,6 @@ func replay(t *testing.T, opts fleet.Options) (context.Context, *fleet.Fleet) {
 	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), opts)
 	must(t, err)
 	return ctx, f
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	lab.Must(t, err)
-}
-
-// eventually waits up to a minute for a condition. The state says how far it is.
-func eventually(t *testing.T, ctx context.Context, what string, condition func() (done bool, state string)) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	must(t, lab.Eventually(ctx, what, 20*time.Millisecond, condition))
-}
-
-// status is that of the cluster.
-func status(ctx context.Context, f *fleet.Fleet) (api.ClusterStatus, error) {
-	return statusOf(ctx, f, fleet.Cluster)
-}
-
-func statusOf(ctx context.Context, f *fleet.Fleet, cluster string) (api.ClusterStatus, error) {
-	s, err := f.Status(ctx)
-	if err != nil {
-		return api.ClusterStatus{}, err
-	}
-	for _, c := range s.Clusters {
-		if c.Name == cluster {
-			return c, nil
-		}
-	}
-	return api.ClusterStatus{}, fmt.Errorf("the status has no cluster %s", cluster)
-}
-
-// finds waits for a finding. If the server is not empty, the finding must be about it.
-func finds(t *testing.T, ctx context.Context, f *fleet.Fleet, code model.Code,
-	instance string) (found model.Finding) {
-	t.Helper()
-	eventually(t, ctx, fmt.Sprintf("the finding %s %s", code, instance), func() (bool, string) {
-		c, err := status(ctx, f)
-		if err != nil {
-			return false, err.Error()
-		}
-		i := slices.IndexFunc(c.Findings, func(f model.Finding) bool {
-			return f.Code == code && (instance == "" || string(f.Server) == instance)
-		})
-		if i < 0 {
-			return false, fmt.Sprintf("%s; findings: %v", c.Message, c.Findings)
-		}
-		found = c.Findings[i]
-		return true, ""
-	})
-	return found
-}
-
-// remora runs a command line and returns its whole output and exit code.
-func remora(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string) (out string, code int) {
-	t.Helper()
-	var both bytes.Buffer
-	cmd := exec.CommandContext(ctx, f.Binary, args...)
-	cmd.Env = append(os.Environ(), "REMORA_CONFIG="+f.Sidecars[0].ConfigFile())
-	cmd.Stdout, cmd.Stderr = &both, &both
-	var exit *exec.ExitError
-	if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
-		t.Fatalf("remora %v: %v", args, err)
-	}
-	return both.String(), cmd.ProcessState.ExitCode()
 }
 
 // clientsWrite waits until an application can write through the first proxy.
@@ -150,7 +80,7 @@ func takesOver(t *testing.T, ctx context.Context, f *fleet.Fleet, dead *lab.Serv
 	t.Helper()
 	var now *lab.Server
 	eventually(t, ctx, "another primary", func() (bool, string) {
-		c, err := status(ctx, f)
+		c, err := state(ctx, f)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -160,12 +90,12 @@ func takesOver(t *testing.T, ctx context.Context, f *fleet.Fleet, dead *lab.Serv
 	return now
 }
 
-// says waits until a command prints all of the words and has the given exit code.
-func says(t *testing.T, ctx context.Context, f *fleet.Fleet, command string, want int, words ...string) {
+// prints waits until a command prints all of the words and has the given exit code.
+func prints(t *testing.T, ctx context.Context, f *fleet.Fleet, command string, want int, words ...string) {
 	t.Helper()
 	last := ""
 	eventually(t, ctx, fmt.Sprintf("`remora %s` to say %q", command, words), func() (bool, string) {
-		out, code := remora(t, ctx, f, strings.Fields(command)...)
+		out, code := remora(t, ctx, f, "", strings.Fields(command)...).all()
 		last = out
 		return code == want && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(out, w) }),
 			fmt.Sprintf("exit code %d: %s", code, out)
@@ -176,7 +106,7 @@ func says(t *testing.T, ctx context.Context, f *fleet.Fleet, command string, wan
 // does runs a command that must succeed.
 func does(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string) string {
 	t.Helper()
-	out, code := remora(t, ctx, f, args...)
+	out, code := remora(t, ctx, f, "", args...).all()
 	if code != 0 {
 		t.Fatalf("remora %v: exit code %d: %s", args, code, out)
 	}

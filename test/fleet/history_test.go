@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"fmt"
@@ -36,7 +36,7 @@ func TestAPowerFailureLosesNoAcknowledgedTransaction(t *testing.T) {
 	must(t, other.Start(ctx))
 	must(t, f.Sidecars[0].Start(ctx))
 	eventually(t, ctx, "the refusal", func() (bool, string) {
-		c, err := status(ctx, f)
+		c, err := state(ctx, f)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -51,7 +51,7 @@ func TestAPowerFailureLosesNoAcknowledgedTransaction(t *testing.T) {
 	clientsWrite(t, ctx, f)
 	row, err := primary.Row(ctx, "SELECT COUNT(*) AS n FROM lab.writes WHERE writer=1")
 	must(t, err)
-	if c, err := status(ctx, f); err != nil || row["n"] != "1" || string(c.Primary) != primary.Addr {
+	if c, err := state(ctx, f); err != nil || row["n"] != "1" || string(c.Primary) != primary.Addr {
 		t.Errorf("%s is primary, and the old one has %s rows: %v", c.Primary, row["n"], err)
 	}
 }
@@ -72,7 +72,7 @@ func TestAPrimaryThatClosedItsBinaryLogIsReported(t *testing.T) {
 		t.Fatal("the rotation succeeded")
 	}
 	must(t, primary.Exec(ctx, "INSERT INTO lab.writes VALUES (1, 1)"))
-	if found := finds(t, ctx, f, "PrimaryLogClosed", primary.Addr); !strings.Contains(found.Actions[0].Text, "restart") {
-		t.Error(found.Message)
+	if finding := found(t, ctx, f, "PrimaryLogClosed", primary.Addr); !strings.Contains(finding.Actions[0].Text, "restart") {
+		t.Error(finding.Message)
 	}
 }

@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"context"
@@ -27,7 +27,7 @@ func switchTo(t *testing.T, ctx context.Context, f *fleet.Fleet, s *lab.Server) 
 	t.Helper()
 	must(t, f.Converged(ctx))
 	eventually(t, ctx, "the switchover to "+s.Name, func() (bool, string) {
-		out, code := remora(t, ctx, f, "switchover", fleet.Cluster, "--to", s.Addr)
+		out, code := remora(t, ctx, f, "", "switchover", fleet.Cluster, "--to", s.Addr).all()
 		if code != 0 && code != 3 { // 3: refused, as while a replica lags on a busy machine
 			t.Fatalf("exit code %d: %s", code, out)
 		}

@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"context"
@@ -17,20 +17,20 @@ import (
 func TestALeaderWhosePasswordIsRefusedHandsOver(t *testing.T) {
 	ctx, f := longReplay(t, fleet.Options{Nodes: 3, Topology: lab.Spec{Servers: 3}})
 	copyAccount(t, ctx, f, "remora", "remora3")
-	edit(t, f.Sidecars[2].ConfigFile(), func(text string) string {
+	editFile(t, f.Sidecars[2].ConfigFile(), func(text string) string {
 		return strings.Replace(text, "user: remora\n", "user: remora3\n", 1)
 	})
 	must(t, f.Sidecars[2].Restart(ctx))
 	must(t, f.Converged(ctx))
 	eventually(t, ctx, "node3 as the leader", func() (bool, string) {
-		out, code := remora(t, ctx, f, "fleet", "transfer-leader", "node3")
+		out, code := remora(t, ctx, f, "", "fleet", "transfer-leader", "node3").all()
 		return code == 0, out
 	})
 	must(t, f.DB.Primary().Exec(ctx, "ALTER USER remora3@`%` IDENTIFIED BY 'another'"))
-	if found := finds(t, ctx, f, "SidecarLogInRefused", ""); !strings.Contains(found.Message, "node3") {
-		t.Errorf("the finding does not name the sidecar: %s", found.Message)
+	if finding := found(t, ctx, f, "SidecarLogInRefused", ""); !strings.Contains(finding.Message, "node3") {
+		t.Errorf("the finding does not name the sidecar: %s", finding.Message)
 	}
-	if out, code := remora(t, ctx, f, "doctor"); code != 2 || !strings.Contains(out, "node3") ||
+	if out, code := remora(t, ctx, f, "", "doctor").all(); code != 2 || !strings.Contains(out, "node3") ||
 		!strings.Contains(out, "mysql.password is rejected") {
 		t.Errorf("the doctor does not name the sidecar: %s", out)
 	}
@@ -68,7 +68,7 @@ func TestTheSidecarWithTheRightPasswordLeads(t *testing.T) {
 	wrong := filepath.Join(f.Lab.Dir(), "wrong")
 	must(t, os.WriteFile(wrong, []byte("wrong"), 0o600))
 	for _, s := range f.Sidecars[1:] {
-		edit(t, s.ConfigFile(), func(text string) string {
+		editFile(t, s.ConfigFile(), func(text string) string {
 			return strings.Replace(text, "{env: REMORA_MYSQL_PASSWORD}", fmt.Sprintf("{file: %q}", wrong), 1)
 		})
 		must(t, s.Restart(ctx))
@@ -81,7 +81,7 @@ func TestTheSidecarWithTheRightPasswordLeads(t *testing.T) {
 		})
 	}
 	leads(func(leader string) bool { return leader == "node1" })
-	finds(t, ctx, f, "SidecarLogInRefused", "")
+	found(t, ctx, f, "SidecarLogInRefused", "")
 	must(t, f.Sidecars[0].Kill())
 	leads(func(leader string) bool { return leader == "node2" || leader == "node3" })
 	must(t, f.DB.Primary().Kill())

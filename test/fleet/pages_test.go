@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"testing"
@@ -19,13 +19,11 @@ func TestASwitchoverBesideClientsThatConnectAgainAtOnce(t *testing.T) {
 	must(t, err)
 	eventually(t, ctx, "the switchover", func() (bool, string) { // a busy machine may need another attempt
 		began := time.Now()
-		out, code := remora(t, ctx, f, "switchover", fleet.Cluster)
+		out, code := remora(t, ctx, f, "", "switchover", fleet.Cluster).all()
 		t.Logf("exit code %d after %s", code, time.Since(began))
 		return code == 0, out
 	})
 	clientsWrite(t, ctx, f)
 	must(t, f.Converged(ctx))
-	now, err := f.Primary(ctx)
-	must(t, err)
-	nothingLost(t, ctx, load, now)
+	nothingLost(t, ctx, f, load)
 }

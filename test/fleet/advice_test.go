@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"context"
@@ -111,7 +111,7 @@ func grantOnAReplica(p patient) []string {
 		grant = []string{"SET GLOBAL super_read_only=OFF", grant[0], "SET GLOBAL super_read_only=ON"}
 	}
 	p.run("the replica", grant...)
-	found := finds(p.t, p.ctx, p.Fleet, "ErrantGTIDStructureWarning", p.replica().Addr)
+	found := found(p.t, p.ctx, p.Fleet, "ErrantGTIDStructureWarning", p.replica().Addr)
 	gtid := regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f-]{27}:\d+`).FindString(found.Message)
 	return []string{"UUID:NUMBER", gtid}
 }
@@ -159,7 +159,7 @@ func (p patient) isWell() {
 		}
 	}
 	eventually(p.t, p.ctx, "replicas without transactions of their own", func() (bool, string) {
-		c, err := status(p.ctx, p.Fleet)
+		c, err := state(p.ctx, p.Fleet)
 		i := slices.IndexFunc(c.Findings, func(f model.Finding) bool {
 			return f.Code == "ErrantGTIDStructureWarning" || f.Code == "ReplicationBroken"
 		})

@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"context"
@@ -34,14 +34,14 @@ func TestThePrimaryOfAnotherClusterIsLeftAlone(t *testing.T) {
 			other := f.Second
 			if known {
 				eventually(t, ctx, "the second cluster to be routed", func() (bool, string) {
-					c, err := statusOf(ctx, f, fleet.SecondCluster)
+					c, err := stateOf(ctx, f, fleet.SecondCluster)
 					return err == nil && string(c.Primary) == other.Primary().Addr && c.Mode == "open", fmt.Sprint(c.Message, err)
 				})
 			} else {
 				var err error
 				other, err = f.StartDownstreamCluster(ctx, spec)
 				must(t, err)
-				finds(t, ctx, f, "ReplicaIsWritable", other.Primary().Addr)
+				found(t, ctx, f, "ReplicaIsWritable", other.Primary().Addr)
 			}
 			undisturbed(t, ctx, f, other.Primary())
 			switchTo(t, ctx, f, f.DB.Servers[1])

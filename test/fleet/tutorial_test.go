@@ -1,4 +1,4 @@
-package incidents
+package fleet_test
 
 import (
 	"bytes"
@@ -328,6 +328,7 @@ func (s *site) withProcesses() {
 }
 
 func TestTheTutorial(t *testing.T) {
+	oneFlavorIsEnough(t)
 	s := newSite(t)
 	s.withProcesses()
 	s.followTheTutorial()
@@ -336,6 +337,7 @@ func TestTheTutorial(t *testing.T) {
 
 // The first node runs alone, and the others join later. Mistakes change nothing.
 func TestInitWithFlags(t *testing.T) {
+	oneFlavorIsEnough(t)
 	s := newSite(t, "--report-host=")
 	s.withProcesses()
 	file := func(content string) string {

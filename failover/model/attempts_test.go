@@ -1,0 +1,41 @@
+package model
+
+import (
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/policy"
+)
+
+func TestHowAttemptsAreCounted(t *testing.T) {
+	start := Step{Kind: StartReplica, Target: "b:3306"}
+	for name, tt := range map[string]struct {
+		owner  Owner
+		step   Step
+		errors []string
+		want   int
+	}{
+		"a repair that is needed again has not helped": {OwnerRepair, start, []string{"", "", "denied"}, 3},
+		"a repair in parts counts only failures":       {OwnerRepair, Step{Kind: EnableEvents}, []string{"denied", ""}, 0},
+		"a recovery counts failures since a success":   {OwnerRecovery, start, []string{"denied", "", "denied"}, 1},
+		"a wait is no failure":                         {OwnerRecovery, Step{Kind: CatchUp, OnlyWaits: true}, []string{"late"}, 0},
+	} {
+		var list Attempts
+		for _, text := range tt.errors {
+			list = list.With(tt.owner, StepResult{Step: tt.step, Error: text}, nil)
+		}
+		if got := list.Find(tt.owner, tt.step).Count; got != tt.want || len(list) != 1 {
+			t.Errorf("%s: the count is %d in %+v", name, got, list)
+		}
+	}
+}
+
+// A site is not sealed while its last attempt to set the primary read-only has failed.
+func TestTheErrorOfASiteOutlastsTheWindowOfRepairs(t *testing.T) {
+	noon, fence := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), Step{Kind: SetReadOnly, Target: "a:3306"}
+	list := Attempts{}.With(OwnerSite, StepResult{Step: fence, Started: noon, Error: "timeout"}, nil)
+	list = list.With(OwnerRepair, StepResult{Step: fence, Started: noon.Add(2 * policy.RepairWindow)}, nil)
+	if got := list.LastError(OwnerSite); got != "timeout" {
+		t.Errorf("the last error is %q", got)
+	}
+}
