@@ -51,7 +51,9 @@ var conditions = []struct {
 	{refuseIfCommitsWouldWait, []Cause{Reopening, Cancellation}},
 }
 
-// RefuseWritable is the only answer to whether a server may become writable; nil if it may.
+// RefuseWritable returns why the state of a cluster forbids making a server writable; nil if it
+// does not. A promotion also needs a candidate (promotion.Choose), and its plan fences the old
+// primary first. The executor refuses any server whose syncing is still relaxed.
 func RefuseWritable(c *assess.Cluster, cause Cause) *model.Refusal {
 	for _, x := range conditions {
 		if !slices.Contains(x.causes, cause) {

@@ -6,7 +6,7 @@
 // component of a controller has one task:
 //
 //   - refresher requests new readings of servers before a change, and schedules the next cycle
-//   - runner knows all running steps, and gives a recovery priority; executor executes one step
+//   - runner runs all steps and records their attempts; executor executes one step
 //   - recovery executes the plan of the open recovery
 //   - sessions keeps a session for steps on each server, and ends those of former leaders
 //   - repairs starts the repairs that are due, beside the cycle

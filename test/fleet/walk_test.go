@@ -252,8 +252,7 @@ func (w *walker) awaitUptime(t *testing.T, ctx context.Context) {
 	}
 }
 
-// giveUpUnsent reverts the unacknowledged transactions of an old primary. MariaDB removes them
-// during crash recovery (see ServerOptions.DropUnacked). MySQL keeps them.
+// giveUpUnsent reverts the unacknowledged transactions of an old primary.
 func (w *walker) giveUpUnsent(t *testing.T, ctx context.Context, from *lab.Server) {
 	t.Helper()
 	if from.Flavor() != lab.MySQL || !w.semiSync {

@@ -10,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/sidecar/monitor"
 )
 
-// prober reads one server for one sidecar, as mysql.Prober does. It reports a broken connection at
+// prober reads one server for one sidecar, as probe.Prober does. It reports a broken connection at
 // once, counts failures, and measures the silence of a source since this prober last saw an event
 // from it.
 type prober struct {

@@ -221,7 +221,7 @@ type Rejoin string
 
 // What to do with an old primary that returns. Remora always sets it read-only.
 const (
-	RejoinAuto   Rejoin = "auto"   // make it a replica, unless it has diverged
+	RejoinAuto   Rejoin = "auto"   // make it a replica; revert only commits that were never acknowledged
 	RejoinManual Rejoin = "manual" // wait for an operator
 	RejoinClone  Rejoin = "clone"  // make it a replica; replace the data of each server that needs a copy
 )

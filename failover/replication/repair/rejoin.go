@@ -14,8 +14,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// PlanRejoin returns the steps that make a server a replica again, or a refusal. After the first
-// step that changes data, it is called again for a plain rejoin.
+// PlanRejoin returns the steps for a request to make a server a replica again, or a refusal. After
+// the first step that changes data, it is called again for a plain rejoin.
 func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.Refusal) {
 	if r.Restored {
 		c = c.Trusting(r.Server)

@@ -18,11 +18,11 @@ import (
 
 // Repairs returns the corrections that the `repair` section of the policy allows. There are none
 // while an intent is open. Repairs set every server except the routed writer read-only, and let
-// it replicate from the writer if its transactions permit that. They never delete transactions that
-// the writer lacks, and never make another server writable. Repairs that have failed too often
-// are missing. In an observed cluster there are none. In a paused one, Remora only sets a server
-// read-only that accepts writes next to the primary, and keeps the syncing correct. [Due] says
-// whether a repair may run now.
+// it replicate from the writer if its transactions permit that. They never make another server
+// writable. The package comment says when they delete transactions. Repairs that have failed too
+// often are missing. In an observed cluster there are none. In a paused one, Remora only sets a
+// server read-only that accepts writes next to the primary, and keeps the syncing correct. [Due]
+// says whether a repair may run now.
 func Repairs(c *assess.Cluster) []model.Step {
 	if c.Observed {
 		return nil
