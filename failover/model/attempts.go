@@ -20,8 +20,10 @@ const (
 	OwnerRecovery Owner = "recovery"
 	OwnerRepair   Owner = "repair"
 	OwnerSite     Owner = "site"
-	// OwnerCommand stands for commands, operations and the fixes of the doctor.
+	// OwnerCommand stands for commands, the fixes of the doctor, and the short steps of operations.
 	OwnerCommand Owner = "command"
+	// OwnerOperation stands for the saves, reverts and clones of operations.
+	OwnerOperation Owner = "operation"
 )
 
 // Attempt summarizes the recent runs of one step.

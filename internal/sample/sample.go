@@ -205,7 +205,7 @@ func (s *Sampler[K, T]) store(key K, r *reading[T]) (Sample[T], bool) {
 		return last, false
 	case next.Err != nil:
 		next.Value = last.Value
-		if last.Err != nil && last.BootID == next.BootID {
+		if last.Err != nil && last.BootID == next.BootID && srv.sampledAfter == r.changes {
 			next.FailingFor = last.FailingFor + next.At.Sub(last.At)
 		}
 	case s.source.Merge != nil:

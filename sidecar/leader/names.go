@@ -21,13 +21,14 @@ const findNamesEvery = 30 * time.Second
 // compares the servers that answer, so it also works for a second network interface.
 type proxyNames struct {
 	*Controller
-	samples *sample.Sampler[topology.Addr, topology.Addr] // the server at each name; empty: none of the cluster
+	// samples have the server at each name. It is empty for a foreign one, and nil before any answer.
+	samples *sample.Sampler[topology.Addr, *topology.Addr]
 }
 
 func newProxyNames(ctl *Controller) *proxyNames {
-	return &proxyNames{Controller: ctl, samples: sample.New(sample.Source[topology.Addr, topology.Addr]{
-		Every:  func(sample.Sample[topology.Addr]) time.Duration { return findNamesEvery },
-		Stored: func(topology.Addr, sample.Sample[topology.Addr]) { ctl.wake() },
+	return &proxyNames{Controller: ctl, samples: sample.New(sample.Source[topology.Addr, *topology.Addr]{
+		Every:  func(sample.Sample[*topology.Addr]) time.Duration { return findNamesEvery },
+		Stored: func(topology.Addr, sample.Sample[*topology.Addr]) { ctl.wake() },
 	})}
 }
 
@@ -35,8 +36,8 @@ func newProxyNames(ctl *Controller) *proxyNames {
 func (p *proxyNames) rows(c *model.Input) []topology.Row {
 	found := map[topology.Addr]topology.Addr{}
 	for name, s := range p.samples.All() {
-		if s.Err == nil || s.Value != "" {
-			found[name] = s.Value
+		if s.Value != nil {
+			found[name] = *s.Value
 		}
 	}
 	return routing.RowsOf(&c.Snapshot, found)
@@ -44,7 +45,12 @@ func (p *proxyNames) rows(c *model.Input) []topology.Row {
 
 // findSoon starts the readings that are due.
 func (p *proxyNames) findSoon(ctx context.Context, c *model.Input) {
-	for _, name := range p.allowedNames(c) {
+	names := p.allowedNames(c)
+	p.samples.Forget(func(name topology.Addr) bool {
+		isRouted := slices.ContainsFunc(c.Snapshot.Route.Rows, func(r topology.Row) bool { return r.Name == name })
+		return !isRouted && !slices.Contains(names, name)
+	})
+	for _, name := range names {
 		p.samples.Refresh(ctx, name, "", p.reader(c, name))
 	}
 }
@@ -67,17 +73,17 @@ func (p *proxyNames) allowedNames(c *model.Input) []topology.Addr {
 	})
 }
 
-func (p *proxyNames) reader(c *model.Input, name topology.Addr) sample.Read[topology.Addr] {
+func (p *proxyNames) reader(c *model.Input, name topology.Addr) sample.Read[*topology.Addr] {
 	snapshot, limit := c.Snapshot, 2*c.Policy.Detection.Timeout.D()
-	return func(ctx context.Context) (topology.Addr, error) {
+	return func(ctx context.Context) (*topology.Addr, error) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		prober := p.Observer.Prober(p.cluster, name, func() {})
 		defer prober.Close()
 		v := prober.Probe(ctx)
 		if v.Reach != topology.Answered {
-			return "", errors.New(v.Error)
+			return nil, errors.New(v.Error)
 		}
-		return snapshot.ServerLike(v.State), nil
+		return new(snapshot.ServerLike(v.State)), nil
 	}
 }

@@ -306,11 +306,8 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 // no operation.
 func (o *operations) runStep(ctx context.Context, id string, step model.Step, primary topology.Addr) (model.StepResult,
 	error) {
-	if step.Kind.Info().LongRunning {
+	if step.Kind.Info().Executor == model.ByLeader { // a save, a revert or a clone
 		return o.runner.runLong(ctx, step)
-	}
-	if step.Kind == model.Discard { // it is never repeated without a person, so each error ends the operation
-		return o.runner.runCommand(ctx, step, func() error { return nil })
 	}
 	res, err := o.runner.runCommand(ctx, step, func() error {
 		cl := o.Ports.Consensus.State().Clusters[o.cluster]

@@ -66,7 +66,7 @@ func (q *propertyQueries) refresh(ctx context.Context, c *model.Input) {
 	q.samples.Forget(func(a topology.Addr) bool { return !hasWork || c.Snapshot.Server(a) == nil })
 	for _, server := range c.Snapshot.Servers {
 		if hasWork && server.Fresh() {
-			q.samples.Refresh(ctx, server.Addr, server.State.BootID(), func(ctx context.Context) (struct{}, error) {
+			q.samples.Refresh(ctx, server.Addr, "", func(ctx context.Context) (struct{}, error) {
 				return struct{}{}, q.read(ctx, server.Addr, c.Policy.Queries)
 			})
 		}

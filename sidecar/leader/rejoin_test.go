@@ -177,7 +177,7 @@ func TestAReadingDuringADiscardProvesNoLoss(t *testing.T) {
 	})
 }
 
-// A revert can start replication, so a recovery must know of it, and be able to cancel it.
+// A revert can start replication, so a recovery must know of it. It must not cancel it.
 func TestTheRevertOfAnOperatorRunsInTheRunner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
@@ -185,12 +185,12 @@ func TestTheRevertOfAnOperatorRunsInTheRunner(t *testing.T) {
 		d, _ := s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
 		running := make(chan []*task, 1)
-		time.AfterFunc(2*time.Second, func() { running <- d.runner.find((*task).isShortRepair) })
+		time.AfterFunc(2*time.Second, func() { running <- d.runner.find(func(*task) bool { return true }) })
 		if _, err := d.BeginOperation(context.Background(), rejoin(true, false, false)); err != nil {
 			t.Error(err)
 		}
-		if tasks := <-running; len(tasks) != 1 || tasks[0].step.Kind != model.Discard {
-			t.Errorf("a recovery would cancel %v", tasks)
+		if tasks := <-running; len(tasks) != 1 || tasks[0].step.Kind != model.Discard || tasks[0].isShortRepair() {
+			t.Errorf("the runner has %+v", tasks)
 		}
 	})
 }

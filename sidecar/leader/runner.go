@@ -41,7 +41,7 @@ type task struct {
 // isShortRepair reports whether a recovery cancels the task. Long steps, such as saving
 // transactions, continue.
 func (t *task) isShortRepair() bool {
-	return t.owner != model.OwnerRecovery && !t.step.Kind.Info().LongRunning
+	return t.owner != model.OwnerRecovery && t.owner != model.OwnerOperation && !t.step.Kind.Info().LongRunning
 }
 
 // conflictsWith reports whether a repair must not start beside the task. Only one step runs on each
@@ -78,7 +78,7 @@ func (r *runner) isRunning(step model.Step) bool {
 func (r *runner) begin(ctx context.Context, owner model.Owner, step model.Step) (context.Context, *task) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	startsAtOnce := owner == model.OwnerRecovery || (owner == model.OwnerCommand && step.Kind.Info().LongRunning)
+	startsAtOnce := owner == model.OwnerRecovery || owner == model.OwnerOperation
 	if !startsAtOnce && slices.ContainsFunc(r.tasks, func(t *task) bool { return t.conflictsWith(step) }) {
 		return ctx, nil
 	}
@@ -130,9 +130,10 @@ var (
 	errCancelled = errors.New("the step was cancelled")
 )
 
-// runLong executes a long step of an operation. It continues during a recovery.
+// runLong executes a long step of an operation. It continues during a recovery, because an
+// interrupted revert or clone leaves a server that needs a new copy.
 func (r *runner) runLong(ctx context.Context, step model.Step) (model.StepResult, error) {
-	ctx, t := r.begin(ctx, model.OwnerCommand, step)
+	ctx, t := r.begin(ctx, model.OwnerOperation, step)
 	defer r.finish(t)
 	return r.executor.execute(ctx, step)
 }

@@ -4,6 +4,7 @@
 package preflight
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -73,7 +74,10 @@ type Tests struct {
 func New(deps Dependencies) *Tests {
 	t := &Tests{Dependencies: deps}
 	t.samples = sample.New(sample.Source[topology.Addr, result]{
-		Every: func(last sample.Sample[result]) time.Duration { return last.Value.refused.pause() },
+		Every: func(last sample.Sample[result]) time.Duration {
+			refused := last.Value.refused // a later test without a result does not prolong the pause
+			return refused.pause() - last.At.Sub(cmp.Or(refused.last, last.At))
+		},
 		Merge: merge,
 		Stored: func(a topology.Addr, s sample.Sample[result]) {
 			if s.Err == nil && s.Value.isNews {
@@ -207,9 +211,10 @@ func (t *Tests) Test(ctx context.Context, cluster string, a topology.Addr, asked
 
 // testOptions describe one test of a server.
 type testOptions struct {
-	asked  bool // somebody waits for the result
-	writes bool // also test what would prevent writes
-	limit  time.Duration
+	asked    bool // somebody waits for the result
+	isForced bool // test all accounts now, even those that were refused
+	writes   bool // also test what would prevent writes
+	limit    time.Duration
 }
 
 // run tests a server if that is due or asked for, and waits for the result.
@@ -223,10 +228,10 @@ func (t *Tests) run(ctx context.Context, cluster string, a topology.Addr, o test
 		bootID = own.State.BootID()
 	}
 	mayHaveNewAccounts := t.hasLoggedInAgain(a, own.Reach) || hasRestarted
-	o.asked = o.asked || mayHaveNewAccounts
+	o.isForced = o.asked || mayHaveNewAccounts
 	o.limit = topology.Allow(o.limit, own.RoundTrip)
 	read := func(ctx context.Context) (result, error) { return t.read(ctx, cluster, a, o) }
-	if o.asked {
+	if o.isForced {
 		t.samples.Take(ctx, a, bootID, read)
 		return
 	}
@@ -257,7 +262,7 @@ func (t *Tests) read(ctx context.Context, cluster string, a topology.Addr, o tes
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.limit)
 	defer cancel()
-	withPreflight := o.asked || last.Value.isPreflightDue(time.Now(), interval)
+	withPreflight := o.isForced || last.Value.isPreflightDue(time.Now(), interval)
 	r := result{ServerTest: test(ctx, a, withPreflight), hasWrites: o.writes}
 	r.hasPreflight, r.isLate = withPreflight && r.Login+r.Failure == "", ctx.Err() != nil
 	if t.viewOf(a).Reach != topology.Answered { // a failed login is news only while the probes work
