@@ -4,7 +4,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 )
 
-// Each privilege with its purpose.
+// MariaDBBasic are the privileges that a recovery needs on MariaDB, each with its purpose.
 var MariaDBBasic = []string{
 	"SLAVE MONITOR",            // SHOW ALL SLAVES STATUS
 	"REPLICATION SLAVE ADMIN",  // STOP, START, RESET SLAVE, CHANGE MASTER, gtid_slave_pos, rpl_semi_sync_slave_enabled
@@ -17,6 +17,7 @@ var MariaDBBasic = []string{
 	"BINLOG ADMIN",             // test writes that are not logged
 }
 
+// MySQLBasic are those for MySQL.
 var MySQLBasic = []string{
 	"REPLICATION CLIENT",      // SHOW REPLICA STATUS
 	"REPLICATION SLAVE",       // SHOW REPLICAS
@@ -64,6 +65,7 @@ func TablesOf(flavor string) []TablePrivileges {
 // MySQLTag is the privilege to set GTIDs with tags.
 const MySQLTag = "TRANSACTION_GTID_TAG"
 
+// The further privileges to save transactions, to clone a server, and to revert transactions.
 var (
 	MariaDBRescue = []string{
 		"REPLICATION SLAVE", // the binary logs' contents
@@ -72,13 +74,12 @@ var (
 	}
 	MySQLRescue = []string{"SELECT"}
 	MySQLClone  = []string{"CLONE_ADMIN", "BACKUP_ADMIN", "INSERT"} // INSERT: on mysql.plugin, to install it
-	// in addition to SELECT; TRIGGER: to read triggers
+	// DiscardPrivileges are needed in addition to SELECT. TRIGGER permits reading the triggers.
 	DiscardPrivileges = []string{"INSERT", "UPDATE", "DELETE", "TRIGGER"}
 )
 
-// The privileges for scheduled events in addition to the basic ones: to read and change
-// them with their
-// definers, and on MariaDB to do it without logging.
+// The privileges for scheduled events in addition to the basic ones: to read and change them with
+// their definers, and on MariaDB to do it without logging.
 var (
 	MariaDBEvents       = []string{"EVENT", "SET USER", "BINLOG ADMIN"}
 	MySQLEvents         = []string{"EVENT", "SET_ANY_DEFINER"}

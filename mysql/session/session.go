@@ -30,7 +30,7 @@ type Session struct {
 	Opened   time.Time
 
 	// Only for a session of a step:
-	HasLock   bool                      // it has the leader's lock, see [Servers.Hold]
+	HasLock   bool                      // it has the leader's lock
 	IsAltered bool                      // an error has left it unfit for another step
 	Prelude   string                    // statements without a result that precede the next reading
 	Answers   map[string]sqltext.Result // of the queries that were sent with the last reading
@@ -219,6 +219,7 @@ func (s *Session) Batch() *Batch {
 // batches contains the batches without denied parts. Thousands of sessions share them.
 var batches sync.Map
 
+// NewBatch returns the parts of a reading without the denied ones, and with the rare ones if asked.
 func (s *Session) NewBatch(rare bool) *Batch {
 	if len(s.Denied) > 0 {
 		return s.compose(rare)

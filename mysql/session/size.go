@@ -23,6 +23,7 @@ const (
 	OversizedFor, sizeKept = 5 * time.Second, time.Minute
 )
 
+// ErrOversized is returned for a state that exceeds these limits.
 var ErrOversized = fmt.Errorf("%w: the replication status is too large; the limits are %d KiB for a server and %d KiB "+
 	"for a cluster", sqltext.ErrMalformed, stateLimit>>10, clusterLimit>>10)
 

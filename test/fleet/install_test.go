@@ -196,5 +196,6 @@ func startAsOnThePage(t *testing.T, ctx context.Context, l *lab.Lab, page string
 	}
 	p, err := l.Sidecar(ctx, lab.SidecarOptions{Name: "node1", Binary: binary, Config: config})
 	must(t, err)
-	return &fleet.Fleet{Lab: l, Binary: binary, Sidecars: []*lab.Process{p}, Proxies: []*lab.Proxy{proxy}}
+	return &fleet.Fleet{Lab: l, Binary: binary, Sidecars: []*lab.Process{p}, Proxies: []*lab.Proxy{proxy},
+		Nodes: []*lab.Host{nil}}
 }
