@@ -135,6 +135,9 @@ func (p patient) run(place string, statements ...string) {
 		must(p.t, p.replica().Exec(p.ctx, statements...))
 	case "ProxySQL's admin interface":
 		for _, st := range statements {
+			if strings.Contains(st, "PGSQL") { // the simulator lacks it; TestTheTutorial runs it on ProxySQL 3
+				continue
+			}
 			if _, err := p.Proxies[0].Admin().ExecContext(p.ctx, st); err != nil {
 				p.t.Fatalf("%s: %v", st, err)
 			}

@@ -25,7 +25,7 @@ func TestASingleServerGrowsToThreeWhileClientsWrite(t *testing.T) {
 	editFile(t, f.Sidecars[0].ConfigFile(), func(text string) string {
 		return strings.Replace(text, "policy:\n      {}", "policy:\n      durability: semi_sync", 1)
 	})
-	must(t, f.Sidecars[0].Restart(ctx))
+	does(t, ctx, f, "config", "apply", f.Sidecars[0].ConfigFile())
 	for _, name := range []string{"db1", "db2"} {
 		opts := lab.ServerOptions{Name: name, SemiSync: true}
 		if primary.Flavor() == lab.MariaDB {

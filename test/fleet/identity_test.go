@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -98,8 +98,8 @@ func TestAServerOfAnotherApplicationIsLeftAlone(t *testing.T) {
 	instances(t, ctx, f, 3)
 	s := f.DB.Servers[2]
 	eventually(t, ctx, "its identity in the ledger", func() (bool, string) {
-		out, _ := remora(t, ctx, f, "", "cluster", "snapshot", fleet.Cluster).all()
-		return strings.Count(out, `"identity"`) == 3, out
+		record := snapshot(t, ctx, f).Records.Of(topology.Addr(s.Addr))
+		return !record.Identity.IsZero(), fmt.Sprintf("%+v", record)
 	})
 	must(t, s.Renew(ctx))
 	must(t, s.SetWritable(ctx, true))

@@ -30,10 +30,7 @@ func TestALeaderWhosePasswordIsRefusedHandsOver(t *testing.T) {
 	if finding := found(t, ctx, f, "SidecarLogInRefused", ""); !strings.Contains(finding.Message, "node3") {
 		t.Errorf("the finding does not name the sidecar: %s", finding.Message)
 	}
-	if out, code := remora(t, ctx, f, "", "doctor").all(); code != 2 || !strings.Contains(out, "node3") ||
-		!strings.Contains(out, "mysql.password is rejected") {
-		t.Errorf("the doctor does not name the sidecar: %s", out)
-	}
+	remora(t, ctx, f, "", "doctor").want(t, 2, "(node3) [node_login]")
 	must(t, f.DB.Primary().Kill())
 	takesOver(t, ctx, f, f.DB.Primary())
 	clientsWrite(t, ctx, f)
