@@ -64,6 +64,10 @@ func (c *Cluster) leftOn(s, to *Server) gtid.Set {
 	if s.Addr != c.Intent.From && s.IsReplica() { // no client of the cluster wrote its errant transactions
 		rest = rest.Subtract(keepOrigin(s.Errant, s).Subtract(c.stateOf(c.Intent.From).Received()))
 	}
+	// An earlier primary that has not rejoined: the recovery that replaced it has recorded this loss.
+	if from := c.stateOf(c.Intent.From); s.Addr != c.Intent.From && !s.IsReplica() && from != nil {
+		rest = rest.Subtract(keepOrigin(rest, s).Subtract(from.Received()))
+	}
 	return rest
 }
 

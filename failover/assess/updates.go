@@ -33,6 +33,7 @@ func (c *Cluster) updateRecords() {
 		r.RestartedAsPrimary, r.WasDetached = false, false
 		r.Strangers, r.Excluded = model.OutsideAcks{}, model.OutsideAcks{}
 		c.updateAcks(s, r)
+		updateSurvival(s, r)
 		if s.Fresh() && c.SourceOf(s.Addr) == r.Source {
 			r.Source = ""
 		}
@@ -67,6 +68,18 @@ func (c *Cluster) isDetachmentSettled(r *model.Record) bool {
 		return !c.Primary.IsReplica()
 	}
 	return c.Primary.IsReplica() || c.Primary.ReadAt.Sub(c.endOf(r.PrimaryChange)) > writtenBackAfter
+}
+
+// updateSurvival sets [model.PrimaryChange.HasSurvived] until the comparison of an old primary.
+func updateSurvival(s *Server, r *model.Record) {
+	h := r.PrimaryChange
+	if h == nil || !h.AwaitsComparison || h.HasSurvived {
+		return
+	}
+	if s.Fresh() && s.IsFullyReadOnly() && s.BootID() == h.FromBootID {
+		r.PrimaryChange = new(*h)
+		r.PrimaryChange.HasSurvived = true
+	}
 }
 
 // endOf returns the end of a recovery on the clock of this leader; zero if that is unknown.

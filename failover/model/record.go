@@ -150,6 +150,9 @@ type PrimaryChange struct {
 	// AwaitsComparison is true if this server is From, and Remora has not yet compared it with the
 	// primary to correct the recorded loss.
 	AwaitsComparison bool `json:"awaits_comparison,omitempty"`
+	// HasSurvived is true if this server is From, and Remora has found it fenced before any restart.
+	// A later crash proves nothing about its transactions, because a person may have written there.
+	HasSurvived bool `json:"has_survived,omitempty"`
 }
 
 // Records are the records of a cluster, sorted by address. No method changes the list, because

@@ -42,6 +42,9 @@ func (c *Cluster) provesUnacknowledged(x model.Rescued, beforeCrash gtid.Set) bo
 	if failover == nil || !failover.ProvesUnacknowledged(x.Data) {
 		return false
 	}
+	if record.PrimaryChange.HasSurvived {
+		return record.Unconfirmed.Contains(x.Data)
+	}
 	return record.Unconfirmed.Union(beforeCrash).Contains(x.Data)
 }
 

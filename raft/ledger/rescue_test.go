@@ -44,3 +44,25 @@ func TestSavedTransactionsAreRecorded(t *testing.T) {
 		t.Errorf("without a note it says %q", saved)
 	}
 }
+
+func TestACrashAfterTheFenceProvesNothing(t *testing.T) {
+	waited, both := gtid.MustParse("0-1-(101..101)"), gtid.MustParse("0-1-(101..102)")
+	for name, tt := range map[string]struct {
+		hasSurvived bool
+		saved       gtid.Set
+		want        bool
+	}{
+		"it crashed as the primary":            {false, both, true},
+		"it has only what the fence has ended": {true, waited, true},
+		"somebody has written after the fence": {true, both, false},
+	} {
+		failover := model.Recovery{Outcome: model.Succeeded, PromotedWith: gtid.MustParse("0-1-100"),
+			Intent: model.Intent{ID: "main-1", Kind: model.KindFailover, Guarantee: model.Guarantee{Holds: true}}}
+		change := &model.PrimaryChange{Recovery: "main-1", AwaitsComparison: true, HasSurvived: tt.hasSurvived}
+		c := Cluster{Recoveries: []model.Recovery{failover},
+			Records: model.Records{{Addr: "a:3306", PrimaryChange: change, Unconfirmed: waited}}}
+		if got := c.provesUnacknowledged(model.Rescued{Server: "a:3306", Data: tt.saved}, tt.saved); got != tt.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}

@@ -5141,6 +5141,11 @@ export interface components {
              *     primary to correct the recorded loss.
              */
             awaits_comparison?: boolean;
+            /**
+             * @description HasSurvived is true if this server is From, and Remora has found it fenced before any restart.
+             *     A later crash proves nothing about its transactions, because a person may have written there.
+             */
+            has_survived?: boolean;
         };
         /** @description PrivilegedSession stands for the sessions of one user from one host. */
         PrivilegedSession: {

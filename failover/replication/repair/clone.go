@@ -54,14 +54,18 @@ func mayRebuild(c *assess.Cluster, s *assess.Server) bool {
 }
 
 // needsClone reports whether a clone was interrupted, the primary has purged what the server needs,
-// or no automatic revert lets it rejoin.
+// or no automatic revert lets it rejoin. A server that may have data of its own is left to a
+// person.
 func needsClone(c *assess.Cluster, s *assess.Server) bool {
 	if s.Record.Cloning != nil {
 		return true
 	}
+	if mayHaveOwnData(c, s) {
+		return false
+	}
 	extra := c.ExtraOf(s)
 	if extra.Empty() {
-		return needsPurgedLogs(c, s) && !isOnlyOtherCopy(c, s) && !mayHaveOwnData(c, s)
+		return needsPurgedLogs(c, s) && !isOnlyOtherCopy(c, s)
 	}
 	return !c.ReplicatesFrom(s.Addr, c.PrimaryAddr) && !IsRevertedAutomatically(c, s, extra)
 }

@@ -121,8 +121,10 @@ func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
 
 func TestWhenADivergedServerIsCloned(t *testing.T) {
 	auto := func(p *policy.Policy) { p.Rejoin = policy.RejoinClone }
+	shop := model.ServerTest{Databases: []string{"shop"}}
 	diverged := func() *scene.Builder {
-		return scene.Primary("b").Replica("c").Orphan("a", scene.Has("", "0-1-105")).Policy(auto)
+		return scene.Primary("b").Replica("c").Orphan("a", scene.Has("", "0-1-105")).Policy(auto).
+			Tested("a", shop).Tested("b", shop)
 	}
 	for name, tt := range map[string]struct {
 		b    *scene.Builder
@@ -130,7 +132,10 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 	}{
 		"not before the transactions are saved":  {diverged(), "save errant transactions of a:3306"},
 		"cloned when the transactions are saved": {diverged().Rescued("a", "0-1-105", ""), "clone a:3306 from c:3306"},
-		"not if they are saved incompletely":     {diverged().Rescued("a", "0-1-105", "TRUNCATED"), ""},
+		"not with a database of its own": {diverged().Rescued("a", "0-1-105", "").With(func(c *model.Input) {
+			c.ServerTests[0].Databases = []string{"archive", "shop"}
+		}), ""},
+		"not if they are saved incompletely": {diverged().Rescued("a", "0-1-105", "TRUNCATED"), ""},
 		"not by default": {diverged().Rescued("a", "0-1-105", "").
 			Policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinAuto }), ""},
 		"not if it may have unlogged rows": {diverged().Rescued("a", "0-1-105", "").Change("a", func(st *topology.State) {
@@ -156,9 +161,11 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 			Emptied("a").OnMySQL().Change("a", func(st *topology.State) { st.ReadOnly, st.SuperReadOnly = true, false }),
 			"set a:3306 read-only"},
 		"not a replica of an unknown server": {scene.Primary("b").Replica("c").
-			Replica("a", scene.Under("x"), scene.Has("", "0-1-105")).Rescued("a", "0-1-105", "").Policy(auto), ""},
+			Replica("a", scene.Under("x"), scene.Has("", "0-1-105")).Rescued("a", "0-1-105", "").Policy(auto).
+			Tested("a", shop).Tested("b", shop), ""},
 		"not a replica with errant transactions": {scene.Primary("a").
-			Replica("b", scene.Has("0-1-100", "0-1-100,0-2-101")).Rescued("b", "0-2-101", "").Policy(auto), ""},
+			Replica("b", scene.Has("0-1-100", "0-1-100,0-2-101")).Rescued("b", "0-2-101", "").Policy(auto).
+			Tested("a", shop).Tested("b", shop), ""},
 	} {
 		if got := model.Stage(repair.Repairs(tt.b.Assessed())).String(); got != tt.want {
 			t.Errorf("%s: repairs are %q, want %q", name, got, tt.want)
