@@ -155,6 +155,9 @@ func ask[F raft.Future](ctx context.Context, n *Node, request func() F) (F, erro
 		if errors.Is(a.err, raft.ErrEnqueueTimeout) { // Raft's error for an expired deadline
 			return none, fmt.Errorf("%w: %w", a.err, context.DeadlineExceeded)
 		}
+		if errors.Is(a.err, raft.ErrRaftShutdown) { // this answer can come before the end of the node
+			return none, ErrClosed
+		}
 		return a.future, a.err
 	case <-ctx.Done():
 		return none, ctx.Err()
