@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -53,9 +54,7 @@ type Addition struct {
 // refusals collects the reasons against an operation.
 type refusals []model.Refusal
 
-func (l *refusals) add(rule string, subject topology.Addr, remedy, format string, args ...any) {
-	*l = append(*l, model.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy})
-}
+func (l *refusals) add(no *model.Refusal) { *l = append(*l, *no) }
 
 // assessed returns the servers with their assessments.
 func assessed(servers ...Server) []Server {
@@ -72,16 +71,13 @@ func (l *refusals) refuseUnread(servers []Server) bool {
 	for _, s := range servers {
 		switch {
 		case s.Denied && s.SessionsRefused == "":
-			l.add("log_in", s.Addr, "for a new server, name an account with all privileges with --user, and its password "+
-				"with --password-file", "Remora cannot log in to %s: %s", s.Addr, s.Error)
+			l.add(refuse.NewServerLogIn(s.Addr, s.Error))
 		case !s.read():
-			l.add("stale", s.Addr, "make sure that the server runs, and that the sidecars can log in. A new server needs --user",
-				"Remora cannot query %s: %s", s.Addr, s.Error)
+			l.add(refuse.NewServerUnread(s.Addr, s.Error))
 		case s.is.IsGroupMember():
 			*l = append(*l, *s.is.RefuseGroupMember())
 		case !s.Inventory.SeesAll:
-			l.add("privileges", s.Addr, "grant SELECT ON *.* to that account", "%s may not list the tables of %s",
-				s.Account.Name, s.Addr)
+			l.add(refuse.CannotListTables(s.Addr, s.Account.Name))
 		}
 	}
 	return len(*l) == before
@@ -99,8 +95,7 @@ func (x *Addition) CheckTarget() (needsCopy bool, _ []model.Refusal) {
 	}
 	t, primary := &x.Target, &x.Primary
 	if t.is.Product != primary.is.Product {
-		list.add("flavor", t.Addr, "install the same product", "%s runs %s, but the cluster runs %s", t.Addr, t.is.Product,
-			primary.is.Product)
+		list.add(refuse.NewServerFlavor(t.Addr, t.is.Product, primary.is.Product))
 		return false, list
 	}
 	x.checkOrigin(&list)
@@ -112,9 +107,7 @@ func (x *Addition) CheckTarget() (needsCopy bool, _ []model.Refusal) {
 func RefuseSecondCopy(cluster string, t Server) *model.Refusal {
 	var list refusals
 	if data := t.Inventory.Databases; list.refuseUnread(assessed(t)) && len(data) > 0 {
-		list.add("data", t.Addr, fmt.Sprintf("if nobody needs these data, run `remora server add %s %s --clone`", cluster,
-			t.Addr.ShellWord()), "%s has data (%s), which a new copy would delete", t.Addr,
-			phrase.Clip(strings.Join(data, ", "), 200))
+		list.add(refuse.SecondCopy(t.Addr, phrase.Clip(strings.Join(data, ", "), 200), cluster))
 	}
 	if len(list) == 0 {
 		return nil
@@ -127,35 +120,29 @@ func (x *Addition) checkSettings(list *refusals) {
 	t, a := &x.Target, x.Target.Addr
 	for _, m := range x.Members {
 		if m.Addr != a && (m.ID() == t.is.ID() || (m.WasRead() && m.ServerID == t.is.ServerID)) {
-			list.add("server_id", a, "set a unique server_id"+inFile+". On MySQL, also delete a copied auto.cnf",
-				"%s has the same server_id or server_uuid as %s", a, m.Addr)
+			list.add(refuse.NewServerID(a, m.Addr))
 		}
 	}
 	origin := func(name string) string { return strings.ToUpper(t.Origins[name]) }
 	wasSetAtRuntime := origin("read_only") == "SQL" || origin("read_only") == "DYNAMIC"
 	wasImpliedAtRuntime := origin("read_only") == "COMPILED" && origin("super_read_only") == "DYNAMIC"
 	if !t.is.IsFullyReadOnly() || wasSetAtRuntime || wasImpliedAtRuntime {
-		list.add("writable", a, "set read_only = ON, and on MySQL also super_read_only = ON,"+inFile,
-			"%s is writable, or may be after its next start", a)
+		list.add(refuse.NewServerWritable(a))
 	}
 	if !t.is.LogsReplicated || t.is.GTIDMode != x.Primary.is.GTIDMode {
-		list.add("log_bin", a, "set log_bin, log_slave_updates, and the gtid_mode of the primary"+inFile,
-			"%s does not log the transactions that it applies, or its gtid_mode differs from the primary's", a)
+		list.add(refuse.NewServerLogs(a))
 	}
 	if t.is.ReportedAs == "" {
-		list.add("report_host", a, "set report_host and report_port"+inFile,
-			"%s has no report_host, so the primary could not name it as a replica", a)
+		list.add(refuse.NewServerReportHost(a))
 	}
 	if t.is.IsOlderThan(x.Primary.is) {
-		list.add("version", a, "install the version of the primary", "%s runs version %s, which is older than %s on "+
-			"the primary", a, t.is.Version, x.Primary.is.Version)
+		list.add(refuse.NewServerOlder(a, t.is.Version, x.Primary.is.Version))
 	}
 	if t.SessionsRefused != "" {
-		list.add("log_in", a, "add its public key to mysql.public_keys on each node, or verify TLS",
-			"Remora could not log in to %s after its restart: %s", a, t.SessionsRefused)
+		list.add(refuse.NewServerPassword(a, t.SessionsRefused))
 	}
 	if t.is.HasReplicas() {
-		list.add("replicas", a, "choose another server", "other servers replicate from %s", a)
+		list.add(refuse.NewServerHasReplicas(a))
 	}
 }
 
@@ -174,10 +161,9 @@ func (x *Addition) CheckCopy(donor Server) (warnings []string, _ []model.Refusal
 	t, from := &x.Target, &servers[0]
 	switch why := WhyNoClone(t, from); {
 	case x.Policy.Clone.Command == "" && why != nil:
-		list.add("clone", t.Addr, "correct that, and try again", "%s", why)
+		list.add(refuse.CloneUnsupported(t.Addr, why))
 	case t.is.Series != from.is.Series:
-		list.add("version", t.Addr, "install the version of the donor, or choose another donor with --from",
-			"%s runs version %s, but a copy of %s needs version %s", t.Addr, t.is.Version, from.Addr, from.is.Series)
+		list.add(refuse.CopyAcrossVersions(t.Addr, t.is.Version, from.Addr, from.is.Series))
 	}
 	x.compareWith(from, &list)
 	kept, _ := strconv.ParseFloat(x.Primary.Variables["binlog_expire_logs_seconds"], 64)
@@ -186,9 +172,7 @@ func (x *Addition) CheckCopy(donor Server) (warnings []string, _ []model.Refusal
 	}
 	if needed := from.Inventory.CopyTime().Seconds(); kept > 0 && kept < needed {
 		seconds := func(n float64) string { return phrase.Duration(time.Duration(min(n, 1e9)) * time.Second) }
-		list.add("retention", x.Primary.Addr, fmt.Sprintf("raise binlog_expire_logs_seconds to at least %.0f on all "+
-			"servers", needed+1), "primary %s keeps its binary logs for %s, but a copy of %s may take %s", x.Primary.Addr,
-			seconds(kept), phrase.Bytes(from.Inventory.Bytes), seconds(needed))
+		list.add(refuse.ShortRetention(x.Primary.Addr, seconds(kept), phrase.Bytes(from.Inventory.Bytes), seconds(needed), needed+1))
 	}
 	if data := t.Inventory.Databases; len(data) > 0 {
 		warnings = append(warnings, fmt.Sprintf("The copy deletes these databases on %s: %s.", t.Addr,
@@ -215,21 +199,18 @@ func (x *Addition) compareWith(from *Server, list *refusals) {
 		same = append(same, "character_set_server", "collation_server", "innodb_data_file_path")
 		for _, s := range []*Server{t, from} {
 			if size, err := strconv.Atoi(s.Variables["max_allowed_packet"]); err == nil && size < 2<<20 {
-				list.add("settings", s.Addr, "raise it", "CLONE needs a max_allowed_packet of 2 MB on %s", s.Addr)
+				list.add(refuse.SmallPacket(s.Addr))
 			}
 		}
 	}
 	for _, name := range needed {
 		if _, isActive := t.Inventory.Plugins[name]; !isActive {
-			list.add("plugin", t.Addr, fmt.Sprintf("add `plugin-load-add = %s` to its option file, and restart it",
-				cmp.Or(from.Inventory.Plugins[name], name)), "%s lacks the plugin %s, which the donor %s uses", t.Addr, name,
-				from.Addr)
+			list.add(refuse.MissingPlugin(t.Addr, name, from.Addr, cmp.Or(from.Inventory.Plugins[name], name)))
 		}
 	}
 	for _, name := range same {
 		if have, want := t.Variables[name], from.Variables[name]; have != want {
-			list.add("settings", t.Addr, "initialize the server again with the value of the donor",
-				"%s is %s on %s, but %s on the donor %s", name, have, t.Addr, want, from.Addr)
+			list.add(refuse.SettingDiffers(t.Addr, name, have, want, from.Addr))
 		}
 	}
 }

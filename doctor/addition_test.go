@@ -41,9 +41,9 @@ func TestTheChecksBeforeAnAddition(t *testing.T) {
 		"a member of a group":    {func(x *Addition, _ *Server) { x.Target.State.Group = topology.Galera }, "member"},
 		"a restored backup":      {func(x *Addition, _ *Server) { restore(x) }, "attach"},
 		"a backup with --clone":  {func(x *Addition, _ *Server) { restore(x); x.MayDeleteData = true }, "copy"},
-		"data without GTIDs":     {func(x *Addition, _ *Server) { restore(x); x.Target.State.Executed = gtid.Set{} }, "data"},
-		"another cluster":        {func(x *Addition, _ *Server) { restore(x); clear(x.Target.Inventory.Heartbeats) }, "data"},
-		"data and a lent login":  {func(x *Addition, _ *Server) { restore(x); x.LacksAccount = true }, "data"},
+		"data without GTIDs":     {func(x *Addition, _ *Server) { restore(x); x.Target.State.Executed = gtid.Set{} }, "last_copy"},
+		"another cluster":        {func(x *Addition, _ *Server) { restore(x); clear(x.Target.Inventory.Heartbeats) }, "last_copy"},
+		"data and a lent login":  {func(x *Addition, _ *Server) { restore(x); x.LacksAccount = true }, "last_copy"},
 		"hidden tables":          {func(x *Addition, _ *Server) { x.Target.Inventory.SeesAll = false }, "privileges"},
 		"a used server_id":       {func(x *Addition, _ *Server) { x.Target.State.ServerID = 1 }, "server_id"},
 		"read-only until a stop": {func(x *Addition, _ *Server) { x.Target.Origins["read_only"] = "DYNAMIC" }, "writable"},
@@ -51,15 +51,15 @@ func TestTheChecksBeforeAnAddition(t *testing.T) {
 		"an older series":        {func(x *Addition, _ *Server) { x.Target.State.Version = "8.0.40" }, "version"},
 		"a newer series":         {func(x *Addition, _ *Server) { x.Target.State.Version = "9.1.0" }, "clone"},
 		"another patch release":  {func(x *Addition, _ *Server) { x.Target.State.Version = "8.4.5" }, "copy"},
-		"a missing plugin":       {func(_ *Addition, d *Server) { d.Inventory.Plugins["audit_log"] = "audit_log.so" }, "plugin"},
+		"a missing plugin":       {func(_ *Addition, d *Server) { d.Inventory.Plugins["audit_log"] = "audit_log.so" }, "settings"},
 		"a MyISAM table":         {func(_ *Addition, d *Server) { d.OtherEngines = []string{"shop.m (MyISAM)"} }, "clone"},
 		"another page size":      {func(_ *Addition, d *Server) { d.Variables["innodb_page_size"] = "8192" }, "settings"},
 		"2 TB and logs for a day": {func(x *Addition, d *Server) {
 			d.Inventory.Bytes, x.Primary.Variables["binlog_expire_logs_seconds"] = 2e12, "86400"
-		}, "retention"},
+		}, "settings"},
 		"a command and a missing engine": {func(x *Addition, d *Server) {
 			x.Policy.Clone.Command, d.Inventory.Engines = "clone", []string{"InnoDB", "ROCKSDB"}
-		}, "plugin"},
+		}, "settings"},
 	} {
 		donor := inventoried("d:3306", 2, "mysql", "8.4.2")
 		x := Addition{Cluster: "main", Target: inventoried("t:3306", 4, "mysql", "8.4.2"),
@@ -125,13 +125,13 @@ func TestAServerOfAnotherClusterIsNotAdded(t *testing.T) {
 		"a recent backup":          {own: beats(0, 1, 899, 900), primary: kept},
 		"an old backup":            {own: beats(0, 1, 50), primary: kept},
 		"a backup of a replica":    {own: kept, primary: kept, source: "p:3306"},
-		"a foreign replica":        {kept, kept, "other:3306", false, "source", "source"},
-		"the same with --clone":    {kept, kept, "other:3306", true, "source", "source"},
-		"a younger cluster":        {beats(7, 1, 50), kept, "", false, "data", "data"},
-		"a copy that went on":      {append(beats(0, 1), beats(7, 900)...), kept, "", false, "data", "data"},
-		"an old copy that went on": {append(beats(0, 1), beats(880, 50)...), kept, "", false, "data", "data"},
-		"more than the primary":    {beats(0, 1, 902), kept, "", false, "data", "data"},
-		"no heartbeats at all":     {mariadb: "data"},
+		"a foreign replica":        {kept, kept, "other:3306", false, "target", "target"},
+		"the same with --clone":    {kept, kept, "other:3306", true, "target", "target"},
+		"a younger cluster":        {beats(7, 1, 50), kept, "", false, "last_copy", "last_copy"},
+		"a copy that went on":      {append(beats(0, 1), beats(7, 900)...), kept, "", false, "last_copy", "last_copy"},
+		"an old copy that went on": {append(beats(0, 1), beats(880, 50)...), kept, "", false, "last_copy", "last_copy"},
+		"more than the primary":    {beats(0, 1, 902), kept, "", false, "last_copy", "last_copy"},
+		"no heartbeats at all":     {mariadb: "last_copy"},
 	} {
 		for flavor, want := range map[string]string{"mariadb": tt.mariadb, "mysql": tt.mysql} {
 			x := Addition{Cluster: "main", MayDeleteData: tt.clones, Target: inventoried("t:3306", 4, flavor, "10.11.6"),

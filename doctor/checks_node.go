@@ -15,8 +15,6 @@ const (
 	// syncMost is the maximum time for a small synchronous write. Every raft commit waits for one on
 	// a majority of the nodes.
 	syncMost = topology.Duration(100 * time.Millisecond)
-	// logMost is the maximum normal size of the Raft log in bytes. It contains only decisions.
-	logMost = 256 << 20
 )
 
 // nodeChecks are the checks of the sidecars.
@@ -34,7 +32,7 @@ var nodeChecks = []Check{
 	},
 	{
 		Name: "leader",
-		look: func(f *Facts, found *hits) {
+		look: both(func(f *Facts, found *hits) {
 			if f.Leader == "" {
 				found.at("", "fleet")(diagnostics.Error, "Start a majority of the sidecars, and check the network between them.",
 					"%s does not know of any leader", f.Node)
@@ -47,7 +45,14 @@ var nodeChecks = []Check{
 							"%s", orWord(n.Raft.Leader), f.Node, f.Leader)
 				}
 			}
-		},
+		}, nodes(func(_ *Facts, n *Node, add adder) {
+			for _, p := range n.Peers {
+				if p.Error != "" {
+					add(diagnostics.Warning, "Check that the sidecar is running on the unreachable node, and check the firewalls.",
+						"this sidecar cannot connect to %s at %s: %s", p.Name, p.Addr, p.Error)
+				}
+			}
+		})),
 	},
 	{
 		Name: "node_login",
@@ -99,17 +104,6 @@ var nodeChecks = []Check{
 		}),
 	},
 	{
-		Name: "raft_peers",
-		look: nodes(func(_ *Facts, n *Node, add adder) {
-			for _, p := range n.Peers {
-				if p.Error != "" {
-					add(diagnostics.Warning, "Check that the sidecar is running on the unreachable node, and check the firewalls.",
-						"this sidecar cannot connect to %s at %s: %s", p.Name, p.Addr, p.Error)
-				}
-			}
-		}),
-	},
-	{
 		Name: "raft_disk",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			switch d := n.Disk; {
@@ -127,28 +121,8 @@ var nodeChecks = []Check{
 		}),
 	},
 	{
-		Name: "raft_log",
-		look: nodes(func(_ *Facts, n *Node, add adder) {
-			if n.Raft.Bytes > logMost {
-				add(diagnostics.Warning, "Look for repeated messages in this sidecar's "+
-					"log.", "this sidecar's Raft log is %d MiB and "+
-					"has %d entries", n.Raft.Bytes>>20, n.Raft.Entries)
-			}
-		}),
-	},
-	{
-		Name: "node_versions",
-		look: nodes(func(f *Facts, n *Node, add adder) {
-			if first := f.answered(); first != nil && n.Version != first.Version {
-				add(diagnostics.Warning, "Install the same version everywhere.", "this sidecar runs version %s, but %s "+
-					"runs %s", n.Version,
-					first.Name, first.Version)
-			}
-		}),
-	},
-	{
 		Name: "node_settings",
-		look: nodes(func(f *Facts, n *Node, add adder) {
+		look: both(nodes(func(f *Facts, n *Node, add adder) {
 			first := f.answered()
 			if first == nil || first.Settings == nil || n.Settings == nil {
 				return
@@ -169,15 +143,13 @@ var nodeChecks = []Check{
 					"this sidecar and %s have different settings in these configuration sections: "+
 						"%s", first.Name, strings.Join(differ, ", "))
 			}
-		}),
-	},
-	{
-		Name: "node_clock",
-		look: nodes(func(_ *Facts, n *Node, add adder) {
-			if off, yes := n.Clock.off(); yes {
-				add(diagnostics.Warning, "Run an NTP client on this host.", "this host's clock is %s", off)
+		}), nodes(func(f *Facts, n *Node, add adder) {
+			if first := f.answered(); first != nil && n.Version != first.Version {
+				add(diagnostics.Warning, "Install the same version everywhere.", "this sidecar runs version %s, but %s "+
+					"runs %s", n.Version,
+					first.Name, first.Version)
 			}
-		}),
+		})),
 	},
 }
 

@@ -73,8 +73,8 @@ var proxyChecks = []Check{
 		},
 	},
 	{
-		Name: "proxy_monitor_tables",
-		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+		Name: "proxy_conflict", Fixable: true,
+		look: both(proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, claim := range p.HostgroupRules {
 				for _, c := range f.Clusters {
 					if !c.Observed && (slices.Contains(claim.Groups, c.WriterGroup) || slices.Contains(claim.Groups, c.ReaderGroup)) {
@@ -82,11 +82,7 @@ var proxyChecks = []Check{
 					}
 				}
 			}
-		}),
-	},
-	{
-		Name: "proxy_cluster_sync", Fixable: true,
-		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
+		}), proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			isManaged := slices.ContainsFunc(f.Clusters, func(c Cluster) bool { return !c.Observed })
 			if isManaged && p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
 				add(diagnostics.Error, "", "", "ProxySQL Cluster syncs mysql_servers, because proxysql_servers "+
@@ -94,7 +90,7 @@ var proxyChecks = []Check{
 					"%s is %s", phrase.Count(p.Peers, "row"), varSync, p.Runtime[varSync]).
 					onProxy(n.Name, model.Setting{Name: varSync, Value: "0"})
 			}
-		}),
+		})),
 	},
 	{
 		Name: checkKills, Fixable: true, RisksData: true,

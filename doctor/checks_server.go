@@ -10,7 +10,6 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -30,23 +29,11 @@ var serverChecks = []Check{
 	},
 	{
 		Name: checkGroupMember,
-		look: servers(func(c *Cluster, s *Server, add adder) {
-			if no := s.is.RefuseGroupMember(); no != nil && !c.Policy.Server(s.Addr).Ignore {
-				add(diagnostics.Error, phrase.Sentence(no.Remedy), "%s", no.Message)
-			}
-		}),
+		look: asInStatus(checkGroupMember),
 	},
 	{
 		Name: "binary_log",
-		look: servers(func(_ *Cluster, s *Server, add adder) {
-			if !s.is.LogBin {
-				add(diagnostics.Error, "Enable log_bin in the option file and restart the server.", "log_bin is off")
-			} else if !s.is.LogsReplicated {
-				add(diagnostics.Error, "Set `"+s.spelled("log_slave_updates", "log_replica_updates")+" = ON` in the "+
-					"option file and restart the server.", "this server does not write "+
-					"replicated transactions to its binary log")
-			}
-		}),
+		look: asInStatus("binary_log"),
 	},
 	{
 		Name: "binlog_format", RisksData: true,
@@ -99,7 +86,7 @@ var serverChecks = []Check{
 	},
 	{
 		Name: "server_id",
-		look: duplicates,
+		look: asInStatus("server_id"),
 	},
 	{
 		Name: "gtid",
@@ -168,12 +155,16 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "server_clock",
-		look: servers(func(_ *Cluster, s *Server, add adder) {
+		Name: "clock",
+		look: both(servers(func(_ *Cluster, s *Server, add adder) {
 			if off, yes := s.Clock.off(); yes {
 				add(diagnostics.Warning, "Run an NTP client on the server's host.", "this server's clock is %s", off)
 			}
-		}),
+		}), nodes(func(_ *Facts, n *Node, add adder) {
+			if off, yes := n.Clock.off(); yes {
+				add(diagnostics.Warning, "Run an NTP client on this host.", "this host's clock is %s", off)
+			}
+		})),
 	},
 }
 
@@ -261,33 +252,6 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 		add(diagnostics.Error, "Set `read_only = ON` in the server's option "+
 			"file.", "this server is writable at startup, "+
 			"because read_only is OFF (variable source: %s)", strings.ToLower(origin))
-	}
-}
-
-func duplicates(f *Facts, found *hits) {
-	for _, c := range f.Clusters {
-		ids, uuids := map[uint32]topology.Addr{}, map[string]topology.Addr{}
-		for n, s := range c.Servers {
-			// A program on the host of a server may register under another name of that server.
-			if !s.read() || slices.ContainsFunc(c.Servers[:n], func(o Server) bool {
-				return o.read() && s.is.IsSameProcess(o.is)
-			}) {
-				continue
-			}
-			add := found.at(c.Name, string(s.Addr))
-			if first, twice := ids[s.is.ServerID]; twice {
-				add(diagnostics.Error, "Set a unique server_id in the option file and restart the server.",
-					"this server has the same server_id as %s (server_id = %d)", first, s.is.ServerID)
-			}
-			ids[s.is.ServerID] = s.Addr
-			if uuid := s.is.ServerUUID; uuid != "" {
-				if first, twice := uuids[uuid]; twice {
-					add(diagnostics.Error, "Stop the server, delete auto.cnf in its data directory, and start the server again.",
-						"this server has the same server_uuid as %s", first)
-				}
-				uuids[uuid] = s.Addr
-			}
-		}
 	}
 }
 

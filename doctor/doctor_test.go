@@ -37,8 +37,8 @@ var sicknesses = []sick{
 	{"server_unreadable", diagnostics.Unknown, "cluster shop", "Remora has not discovered any servers in this cluster", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
 	{"password_protection", diagnostics.Error, "x:3306", "will not send it, because no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
 	{"discovery", diagnostics.Hint, "d:3306", "does not match discovery.allow", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
-	{"binary_log", diagnostics.Error, "b:3306", "log_bin is off", "", main(1, func(s *Server) { s.State.LogBin = false })},
-	{"binary_log", diagnostics.Error, "y:3306", "does not write replicated transactions", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
+	{"binary_log", diagnostics.Error, "b:3306", "does not log replicated", "", main(1, func(s *Server) { s.State.LogBin = false })},
+	{"binary_log", diagnostics.Error, "y:3306", "does not log replicated transactions", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
 	{"group_member", diagnostics.Error, "b:3306", "is a member of a Galera cluster", "", main(1, func(s *Server) {
 		s.State.Group = topology.Galera
 		s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" // a member gets no other advice
@@ -57,7 +57,7 @@ var sicknesses = []sick{
 	{"read_only_at_boot", diagnostics.Warning, "x:3306", "is set to `never`", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever }),
 		shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} }))},
 	{"super_read_only", diagnostics.Warning, "y:3306", "but super_read_only is OFF", "SET GLOBAL super_read_only = ON", shop(1, func(s *Server) { s.State.SuperReadOnly = false })},
-	{"server_id", diagnostics.Error, "c:3306", "this server has the same server_id as a:3306 (server_id = 1)", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
+	{"server_id", diagnostics.Error, "c:3306", "both have server_id 1", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
 	{"server_id", diagnostics.Error, "y:3306", "server_uuid", "", shop(1, func(s *Server) { s.State.ServerUUID = "x:3306" })},
 	{"gtid", diagnostics.Warning, "a:3306", "gtid_strict_mode is off", "", main(0, func(s *Server) { s.State.GTIDStrict = false })},
 	{"gtid", diagnostics.Error, "y:3306", "OFF_PERMISSIVE", "", shop(1, func(s *Server) { s.State.GTIDMode = "OFF_PERMISSIVE" })},
@@ -83,8 +83,8 @@ var sicknesses = []sick{
 			f.Clusters[1].Servers[i].State.Version = "8.0.16"
 		}
 	}},
-	{"server_clock", diagnostics.Warning, "b:3306", "3s behind", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: -3 * time.Second} })},
-	{"server_clock", diagnostics.Warning, "b:3306", "3s ahead", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: 3 * time.Second, Uncertainty: time.Second} })},
+	{"clock", diagnostics.Warning, "b:3306", "3s behind", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: -3 * time.Second} })},
+	{"clock", diagnostics.Warning, "b:3306", "3s ahead", "", main(1, func(s *Server) { s.Clock = &Clock{Ahead: 3 * time.Second, Uncertainty: time.Second} })},
 
 	{"channel_retry", diagnostics.Warning, "b:3306", "retry interval is 1m0s", "", main(1, func(s *Server) { s.Channels[0].ConnectRetry = 60 * second })},
 	{"channel_retry", diagnostics.Error, "y:3306", "after 5 failed attempts", "", shop(1, func(s *Server) { s.Channels[0].Retries = &number5 })},
@@ -169,15 +169,15 @@ var sicknesses = []sick{
 	{"tls", diagnostics.Warning, "a:3306", "valid only until 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},
 
 	{"proxy_unreachable", diagnostics.Unknown, "n2's proxy", "connection refused", "", func(f *Facts) { f.Nodes[1].Proxy = &Proxy{Error: "connection refused"} }},
-	{"proxy_monitor_tables", diagnostics.Error, "n2's proxy", "mysql_galera_hostgroups has a row for", "", func(f *Facts) {
+	{"proxy_conflict", diagnostics.Error, "n2's proxy", "mysql_galera_hostgroups has a row for", "", func(f *Facts) {
 		f.Nodes[1].Proxy.HostgroupRules = []HostgroupRule{{"mysql_galera_hostgroups", []int{10, 11, 12, 13}}}
 	}},
-	{"proxy_monitor_tables", diagnostics.Error, "n2's proxy", "mysql_replication_hostgroups has a row for",
+	{"proxy_conflict", diagnostics.Error, "n2's proxy", "mysql_replication_hostgroups has a row for",
 		"",
 		func(f *Facts) {
 			f.Nodes[1].Proxy.HostgroupRules = []HostgroupRule{{"mysql_replication_hostgroups", []int{10, 11}}}
 		}},
-	{"proxy_cluster_sync", diagnostics.Error, "n2's proxy", "proxysql_servers has 2 rows",
+	{"proxy_conflict", diagnostics.Error, "n2's proxy", "proxysql_servers has 2 rows",
 		"UPDATE global_variables SET variable_value = '0' WHERE variable_name = 'admin-cluster_mysql_servers_diffs_before_sync'; LOAD ADMIN VARIABLES TO RUNTIME; " +
 			"REPLACE INTO disk.global_variables VALUES ('admin-cluster_mysql_servers_diffs_before_sync', '0')",
 		func(f *Facts) { f.Nodes[1].Proxy.Peers = 2 }},
@@ -226,14 +226,13 @@ var sicknesses = []sick{
 			f.Nodes[i].Raft.Members, f.Nodes[i].Peers = f.Nodes[i].Raft.Members[:2], []Peer{{Name: f.Nodes[1-i].Name}}
 		}
 	}},
-	{"raft_peers", diagnostics.Warning, "n2", "cannot connect to n3 at n3:3031: refused", "", func(f *Facts) { f.Nodes[1].Peers[1].Error = "refused" }},
+	{"leader", diagnostics.Warning, "n2", "cannot connect to n3 at n3:3031: refused", "", func(f *Facts) { f.Nodes[1].Peers[1].Error = "refused" }},
 	{"raft_disk", diagnostics.Error, "n2", "cannot write to data_dir: full", "", func(f *Facts) { f.Nodes[1].Disk.Error = "full" }},
 	{"raft_disk", diagnostics.Warning, "n2", "data_dir is 300ms", "", func(f *Facts) { f.Nodes[1].Disk.Median = 300 * second / 1000 }},
 	{"raft_disk", diagnostics.Hint, "n2", "no data_dir", "", func(f *Facts) { f.Nodes[1].Disk = nil }},
-	{"raft_log", diagnostics.Warning, "n2", "is 1024 MiB", "", func(f *Facts) { f.Nodes[1].Raft.Bytes = 1 << 30 }},
-	{"node_versions", diagnostics.Warning, "n2", "runs version 0.9, but n1 runs 1.0", "", func(f *Facts) { f.Nodes[1].Version = "0.9" }},
+	{"node_settings", diagnostics.Warning, "n2", "runs version 0.9, but n1 runs 1.0", "", func(f *Facts) { f.Nodes[1].Version = "0.9" }},
 	{"node_settings", diagnostics.Warning, "n2", "n1 have different settings in these configuration sections: clusters.main.policy, lease", "", func(f *Facts) { f.Nodes[1].Settings = map[string]string{"lease": "z"} }},
-	{"node_clock", diagnostics.Warning, "n2", "2s ahead", "", func(f *Facts) { f.Nodes[1].Clock.Ahead = 2 * time.Second }},
+	{"clock", diagnostics.Warning, "n2", "2s ahead", "", func(f *Facts) { f.Nodes[1].Clock.Ahead = 2 * time.Second }},
 	{"consul_access", diagnostics.Error, "n2's store east (c:8500)", "denied", "", func(f *Facts) {
 		f.Nodes[1].Stores[0] = Store{Name: "east", Agent: "c:8500", Error: "denied", Denied: true}
 	}},

@@ -184,8 +184,6 @@ type Raft struct {
 	State   string       `json:"state,omitempty"`
 	Leader  string       `json:"leader,omitempty"`
 	Members []RaftMember `json:"members,omitempty"` // as committed
-	Entries uint64       `json:"entries,omitempty"` // in its log
-	Bytes   int64        `json:"bytes,omitempty"`   // of its log on disk
 	Halted  string       `json:"halted,omitempty"`
 }
 
@@ -293,7 +291,7 @@ func (s *Server) either(names ...string) (name, value string, ok bool) {
 }
 
 // assess sets the assessment of each server. The doctor also examines ignored servers.
-func (c *Cluster) assess() {
+func (c *Cluster) assess() *assess.Cluster {
 	input := model.Input{Policy: c.Policy, Snapshot: topology.Snapshot{Route: topology.Route{Writer: c.Writer}}}
 	input.Policy.Servers = nil
 	for _, s := range c.Servers {
@@ -304,4 +302,5 @@ func (c *Cluster) assess() {
 	for n := range c.Servers {
 		c.Servers[n].is = assessed.Server(c.Servers[n].Addr)
 	}
+	return assessed
 }

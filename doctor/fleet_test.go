@@ -23,7 +23,7 @@ func well() *Facts {
 			Clock:    &Clock{Ahead: time.Second / 10, Uncertainty: time.Second / 100},
 			Stores:   []Store{{Name: "east", Agent: "c:8500", Epochs: map[string]uint64{"main": 7}}}}
 		n.Raft = Raft{Leader: "n1", Members: []RaftMember{{Name: "n1", Voter: true}, {Name: "n2", Voter: true},
-			{Name: "n3", Voter: true}}, Entries: 9, Bytes: 1 << 20}
+			{Name: "n3", Voter: true}}}
 		for _, other := range []string{"n1", "n2", "n3"} {
 			if other != name {
 				n.Peers = append(n.Peers, Peer{Name: other, Addr: other + ":3031"})

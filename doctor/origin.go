@@ -2,11 +2,11 @@ package doctor
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -38,9 +38,7 @@ func (x *Addition) CheckOrigin() ([]model.Refusal, error) {
 func (x *Addition) checkOrigin(list *refusals) {
 	t := &x.Target
 	if source := x.foreignSource(); source != "" {
-		list.add("source", t.Addr, fmt.Sprintf("check the address. If %s must leave that source, remove it from the "+
-			"other cluster, and run STOP REPLICA and RESET REPLICA ALL for each of its channels", t.Addr),
-			"%s is a replica of %s, which Remora does not know as a server of cluster %s", t.Addr, source, x.Cluster)
+		list.add(refuse.ForeignSource(t.Addr, source, x.Cluster))
 		return
 	}
 	data := t.Inventory.Databases
@@ -48,9 +46,7 @@ func (x *Addition) checkOrigin(list *refusals) {
 		return
 	}
 	if why := x.whyNoBackup(); why != nil {
-		list.add("data", t.Addr, "if nobody needs these data, add --clone, which deletes them",
-			"%s has data (%s), and is not a backup of cluster %s as far as Remora can tell: %s", t.Addr,
-			phrase.Clip(strings.Join(data, ", "), 200), x.Cluster, why)
+		list.add(refuse.ForeignData(t.Addr, phrase.Clip(strings.Join(data, ", "), 200), x.Cluster, why))
 	}
 }
 

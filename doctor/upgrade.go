@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -87,13 +88,11 @@ func CheckUpgrade(servers []Server, series string) (obstacles []model.Refusal, w
 	for _, s := range servers {
 		switch now := s.is.Series; {
 		case compareSeries(series, now) < 0:
-			list.add("version", s.Addr, "add servers of that version instead", "%s runs version %s, and cannot be "+
-				"downgraded to %s", s.Addr, s.is.Version, series)
+			list.add(refuse.Downgrade(s.Addr, s.is.Version, series))
 		case !s.mariadb() && compareSeries(now, "8.4") < 0 && compareSeries(series, "8.4") > 0:
-			list.add("version", s.Addr, "upgrade to 8.4 first", "%s runs version %s, and cannot skip 8.4", s.Addr, s.is.Version)
+			list.add(refuse.SkippedSeries(s.Addr, s.is.Version))
 		case now != series && s.Variables["innodb_fast_shutdown"] == "2":
-			list.add("upgrade", s.Addr, "run `SET GLOBAL innodb_fast_shutdown = 1`. If the command does that, add --force",
-				"%s would not shut down cleanly, which an upgrade needs, because innodb_fast_shutdown is 2", s.Addr)
+			list.add(refuse.FastShutdown(s.Addr))
 			list[len(list)-1].Overridable = true
 		}
 	}
@@ -104,8 +103,7 @@ func CheckUpgrade(servers []Server, series string) (obstacles []model.Refusal, w
 		case len(where) > 0 && check.IsWarning:
 			warnings = append(warnings, phrase.Sentence("In "+series+", "+message))
 		case len(where) > 0:
-			list = append(list, model.Refusal{Rule: "upgrade", Subject: where[0], Overridable: true, Remedy: check.Remedy,
-				Message: fmt.Sprintf("on %s, %s", topology.JoinAddrs(where), message)})
+			list = append(list, *refuse.UpgradeObstacle(where[0], topology.JoinAddrs(where), message, check.Remedy))
 		case isUnknown:
 			warnings = append(warnings, fmt.Sprintf("Remora lacks a privilege for the check %s. Run this yourself: %s",
 				check.Name, check.Query))

@@ -15,14 +15,6 @@ import (
 // since reports whether a MySQL server has this release or a later one.
 func (s *Server) since(release string) bool { return !older(s.is.Version, release) }
 
-// spelled returns the old name, which MariaDB still uses, or the new one of MySQL since 8.0.26.
-func (s *Server) spelled(old, renamed string) string {
-	if s.mariadb() || !s.since("8.0.26") {
-		return old
-	}
-	return renamed
-}
-
 // disableEvents returns the statements that disable the events on a replica. Only the primary runs
 // them.
 func (s *Server) disableEvents() []string {

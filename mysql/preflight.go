@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -81,32 +82,26 @@ func (a *actor) testReplicationAccount(ctx context.Context, passwords []password
 func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []password) model.Preflight {
 	found := model.Preflight{At: began, Expiries: expiries(a.cfg.TLS), Rights: a.rights(ctx),
 		Appliers: a.countAppliers(ctx)}
-	obstacle := func(remedy, format string, args ...any) {
-		found.Obstacles = append(found.Obstacles, model.Refusal{Rule: "preflight", Subject: a.addr, Remedy: remedy,
-			Message: fmt.Sprintf(format, args...)})
-	}
+	obstacle := func(no *model.Refusal) { found.Obstacles = append(found.Obstacles, *no) }
 	r, err := a.readForPromotion(ctx)
 	if err != nil {
-		obstacle("see `remora doctor`", "a new session cannot read the status of %s: %s", a.addr,
-			topology.ErrorText(cause(err)))
+		obstacle(refuse.SessionCannotRead(a.addr, topology.ErrorText(cause(err))))
 		return found
 	}
 	if err := a.tryQueries(ctx, r); err != nil {
-		obstacle("fix the cause of the error", "a query that a promotion needs fails on %s: %s", a.addr,
-			topology.ErrorText(err))
+		obstacle(refuse.PromotionQueryFails(a.addr, topology.ErrorText(err)))
 		return found
 	}
 	found.Risks = a.risks(ctx, r)
 	if grants, err := a.session.QueryOne(ctx, "SHOW GRANTS"); err == nil {
 		found.GainsMostByRelaxing = r.IsMariaDB() && found.Appliers == 1 && accounts.ParseGrants(grants).Has("SUPER")
 		if lacks := accounts.ParseGrants(grants).Lacking(accounts.BasicPrivileges(r)); len(lacks) > 0 {
-			obstacle("grant the privileges that `remora doctor` lists", "Remora's account lacks %s on %s",
-				phrase.List(lacks), a.addr)
+			obstacle(refuse.LacksPrivileges(a.addr, phrase.List(lacks)))
 		}
 	}
 	c := r.DefaultChannel()
 	if _, err := a.startStatement(ctx, r, ""); err != nil && c != nil {
-		obstacle(storeAccount, "%s has not stored its replication account, and Remora cannot set one", a.addr)
+		obstacle(refuse.AccountNotStored(a.addr))
 	}
 	for _, p := range passwords {
 		if !p.expires.IsZero() {
@@ -117,7 +112,7 @@ func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []p
 	if end := certificateEnd(status); !end.IsZero() {
 		found.Expiries = append(found.Expiries, model.Expiry{Subject: "the certificate of " + string(a.addr), At: end})
 		if end.Before(began) && (a.cfg.ReplicationTLS == session.TLSVerify || (c != nil && c.TLS.Verify)) {
-			obstacle("renew the certificate", "replicas could not connect to %s, because its certificate has expired", a.addr)
+			obstacle(refuse.CertificateExpired(a.addr))
 		}
 	}
 	return found

@@ -30,7 +30,7 @@ func (s *Sidecar) ExamineNode(ctx context.Context) (doctor.Node, error) {
 	n := doctor.Node{Name: s.cfg.Node, Version: s.version, Settings: s.examiner.settings(),
 		Peers: make([]doctor.Peer, 0, len(s.voters()))}
 	var asking sync.WaitGroup
-	asking.Go(func() { n.Raft = s.examiner.raftFacts(ctx) })
+	n.Raft = s.examiner.raftFacts()
 	if s.ports.Disk != nil {
 		asking.Go(func() { n.Disk = s.examiner.diskFacts(ctx) })
 	}
@@ -64,16 +64,11 @@ func (s *Sidecar) ExamineNode(ctx context.Context) (doctor.Node, error) {
 	return n, nil
 }
 
-// raftFacts examines Raft. It omits the size of the log if the disk hangs.
-func (e *examiner) raftFacts(ctx context.Context) doctor.Raft {
+func (e *examiner) raftFacts() doctor.Raft {
 	stats := e.ports.Consensus.Stats()
 	r := doctor.Raft{State: stats.State, Leader: stats.Leader, Halted: stats.Halted}
 	for _, p := range e.ports.Consensus.Peers() {
 		r.Members = append(r.Members, doctor.RaftMember{Name: consensus.NameOf(p.ID), Addr: p.Addr, Voter: !p.NonVoter})
-	}
-	sized := r
-	if async.Abandonable(ctx, diskTimeout, func() { sized.Entries, sized.Bytes = e.ports.Consensus.LogSize() }) {
-		return sized
 	}
 	return r
 }

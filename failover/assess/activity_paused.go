@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 )
@@ -13,11 +15,7 @@ import (
 
 // RefuseObserved is the refusal to change a cluster in observe mode.
 func (c *Cluster) RefuseObserved() model.Refusal {
-	return model.Refusal{
-		Rule: "observed", Subject: c.PrimaryAddr, Message: fmt.Sprintf("cluster %s is in observe mode", c.Snapshot.Cluster),
-		Remedy: fmt.Sprintf("stop the other failover tool, then run `remora cluster manage %s`", c.Snapshot.Cluster),
-		Action: new(advice.UseOtherTool.Now()),
-	}
+	return *refuse.Observed(c.PrimaryAddr, c.Snapshot.Cluster).Proposing(advice.UseOtherTool.Now())
 }
 
 // RefuseInactive returns the reason why Remora does nothing on its own in this cluster; nil if it
@@ -36,15 +34,12 @@ func (c *Cluster) RefuseInactive() *model.Refusal {
 	change, command := "", resume
 	switch {
 	case !c.IsDead(c.PrimaryAddr): // `remora failover` would replace a primary that works
-		change = fmt.Sprintf("when the maintenance is finished, run `%s`", resume)
+		change = say.ResumeAfterMaintenance(resume)
 	case ofFleet:
-		command = "remora failover " + c.Snapshot.Cluster
-		change = fmt.Sprintf("run `remora failover %s` to fail over now. Alternatively, end the pause with `%s`, which "+
-			"also resumes all other clusters",
-			c.Snapshot.Cluster, resume)
+		command = say.FailoverCommand(c.Snapshot.Cluster)
+		change = say.FailOverOrResume(c.Snapshot.Cluster, resume)
 	default:
-		change = fmt.Sprintf("run `%s` to end the pause, or run `remora failover %s` to fail over now", resume,
-			c.Snapshot.Cluster)
+		change = say.ResumeOrFailOver(resume, c.Snapshot.Cluster)
 	}
 	return &model.Refusal{
 		Rule: "paused", Subject: c.PrimaryAddr, Message: fmt.Sprintf("%s is %s", p.Subject(c.Snapshot.Cluster), p),

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -50,13 +51,13 @@ func (s *Server) ApplyTime() ApplyTime {
 	byCount, bySize := timeFor(s.Unapplied(), t.ApplyRate), timeFor(s.Channel().raw.UnappliedBytes, t.ByteRate)
 	switch {
 	case s.Channel().SQL != topology.ThreadYes:
-		t.WhyUnknown = reason.Newf("the SQL thread on %s is stopped", s.Addr)
+		t.WhyUnknown = say.ApplierStopped.Reason(s.Addr)
 	case t.IsStalled():
-		t.WhyUnknown = reason.Newf("%s has completed no transaction for %s", s.Addr, phrase.Duration(t.StalledFor.D()))
+		t.WhyUnknown = say.ApplierStalled.Reason(s.Addr, phrase.Duration(t.StalledFor.D()))
 	case t.BehindFor.D() >= measuredAfter && max(byCount, bySize) > 0:
 		t.Usual, t.Longest, t.IsMeasured = cmp.Or(byCount, bySize), max(byCount, bySize), true
 	case !isLagKnown || lag > time.Second: // the servers count whole seconds
-		t.WhyUnknown = reason.Newf("%s is behind, and its speed has not been measured", s.Addr)
+		t.WhyUnknown = say.SpeedUnmeasured.Reason(s.Addr)
 	}
 	return t
 }

@@ -2,11 +2,11 @@ package assess
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -116,12 +116,12 @@ func (c *Cluster) DescribeDowntime(a topology.Addr) *reason.Reason {
 	if d == nil {
 		return nil
 	}
-	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(c.Snapshot.TakenAt)))
+	words := say.InDowntime(a, phrase.Duration(d.Until.Sub(c.Snapshot.TakenAt)))
 	if d.IsDrain() {
-		words = fmt.Sprintf("%s is drained", a)
+		words = say.Drained(a)
 	}
 	if d.By != "" {
-		words += ", set by " + d.By
+		words += say.SetBy(d.By)
 	}
 	return reason.New(words + phrase.Colon(d.Reason))
 }

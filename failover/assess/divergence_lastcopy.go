@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -20,28 +21,24 @@ func (c *Cluster) WhyLastCopy(s *Server) *reason.Reason {
 	}
 	switch lacking := c.lacksRowsOf(c.PrimaryAddr, s.Addr); {
 	case s.Record.Cloning.HasUncheckedData():
-		return reason.New("it was unavailable when its site was rebuilt, so Remora has not checked its data")
+		return say.MissedSiteRebuild.Reason()
 	case c.HasLostTransactions(s) || c.mayHoldLostHistory(s):
-		return reason.New("the primary lost transactions, or a GTID history was reset")
+		return say.PrimaryLostHistory.Reason()
 	case hasReusedGTIDs(s.state):
-		return reason.New("it lost transactions and then reused their GTIDs for new transactions")
+		return say.ReusedItsGTIDs.Reason()
 	case c.hasUnloggedRows(s.state) || isRecorded(model.LogWasTruncated):
 		return reason.New(model.LogWasTruncated.String())
 	case lacking != nil:
-		return reason.Newf("primary %s may lack them. On %s, %s", c.PrimaryAddr, lacking.Origin(), lacking.Reason)
+		return say.PrimaryMayLackRows.Reason(c.PrimaryAddr, lacking.Origin(), lacking.Reason)
 	case s.Record.Cloning == nil && // a clone deletes the history together with the data
 		(isRecorded(model.OwnTransactionsSkipped) || skipsOwnTransactions(c.Primary, s)):
-		return reason.New("its GTID history lacks transactions that it wrote, for example after `RESET MASTER` or a " +
-			"crash, so the history does not show which rows it has")
+		return say.HistoryLacksOwnWrites.Reason()
 	case c.wasUnsynced(s) && c.wasPrimary(s):
-		return reason.New("it is a former primary that did not flush every commit to disk, so a crash may have left rows " +
-			"that its GTID position does not show (see sync_binlog)")
+		return say.FormerPrimaryUnsynced.Reason()
 	case c.wasAheadOfSource(s):
-		return reason.New("its source refused it because it had transactions that the source does not know, for example " +
-			"after a restore of the source")
+		return say.SourceRefusedHistory.Reason()
 	case c.hasUnexplainedRows(s):
-		return reason.New("it is a former primary whose data conflicts with new transactions, even though it has no " +
-			"errant GTIDs")
+		return say.FormerPrimaryConflicts.Reason()
 	}
 	return nil
 }

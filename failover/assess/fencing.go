@@ -1,8 +1,7 @@
 package assess
 
 import (
-	"fmt"
-
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -62,11 +61,7 @@ func (c *Cluster) KeepWaitingForReplicas(s *Server, nodes []string) (model.Step,
 	unmet := plan.Unmet(s.state)
 	return model.Step{
 		Kind: model.SetSemiSync, Target: s.Addr, SemiSync: plan,
-		Reason: fmt.Sprintf("%s. If %s becomes writable, it could commit these writes without a semi-sync "+
-			"acknowledgement, because %s",
-			ServedWords(nodes),
-			s.Addr,
-			unmet),
+		Reason: say.CouldCommitUnacknowledged(ServedWords(nodes), s.Addr, unmet),
 	}, unmet != nil && c.Policy.SemiSync.Manage && !s.state.SemiSync.NoSource && !s.IsReplica()
 }
 
@@ -83,22 +78,20 @@ func (c *Cluster) lastChange(s *Server) *model.PrimaryChange {
 // primary.
 func ServedWords(nodes []string) string {
 	if len(nodes) == 1 {
-		return fmt.Sprintf("the proxy on %s may still send writes to the old primary", nodes[0])
+		return say.ProxyMayStillWrite(nodes[0])
 	}
-	return fmt.Sprintf("the proxies on %s may still send writes to the old primary", phrase.List(nodes))
+	return say.ProxiesMayStillWrite(phrase.List(nodes))
 }
 
 // FenceProxiesAdvice returns what an operator can do so that the proxies of these nodes no longer
 // send writes to the old primary.
 func FenceProxiesAdvice(nodes []string) string {
-	words := "wait until each proxy has switched to the new primary or its sidecar's lease has expired. Stop any " +
-		"proxy that is not responding. If you stop a proxy whose sidecar is not reporting, also run"
+	words := say.AwaitProxies
 	if len(nodes) == 1 {
-		words = "wait until the proxy has switched to the new primary or its sidecar's lease has expired. If the proxy " +
-			"is not responding, stop it. If you stop the proxy while its sidecar is not reporting, also run"
+		words = say.AwaitProxy
 	}
 	for n, node := range nodes {
-		words += phrase.When(n > 0, " and") + fmt.Sprintf(" `remora node confirm-fenced %s`", node)
+		words += say.ConfirmFencedHint(phrase.When(n > 0, " and"), node)
 	}
 	return words
 }
@@ -153,23 +146,23 @@ func (c *Cluster) HasLeft(s *Server) bool {
 
 func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *reason.Reason {
 	if c.Policy.Durability != policy.SemiSync {
-		return reason.New("the policy does not require semi-sync")
+		return say.SemiSyncNotRequired.Reason()
 	}
 	ref, want := c.primaryReading(), c.WaitCount(c.Primary)
 	if ref == nil {
-		return reason.New("its semi-sync settings are unknown")
+		return say.SemiSyncUnknown.Reason()
 	}
 	switch s := ref.SemiSync; {
 	case !s.SourceEnabled || !s.SourceActive:
-		return reason.New("semi-sync was not active when Remora last checked that server")
+		return say.SemiSyncWasInactive.Reason()
 	case !s.Timeout.Endless():
-		return reason.Newf("its semi-sync timeout is %s, after which it falls back to asynchronous replication", s.Timeout)
+		return say.SemiSyncTimesOut.Reason(s.Timeout)
 	case !s.WaitsWithoutReplicas:
-		return reason.New("it does not wait for acknowledgements when too few replicas are connected")
+		return say.CommitsWithoutReplicas.Reason()
 	case c.Policy.SemiSync.Manage && c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return reason.New("Remora may have lowered its semi-sync wait count since the last check")
+		return say.WaitCountMayBeLowered.Reason()
 	case s.WaitCount < want:
-		return reason.Newf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)
+		return say.WaitCountTooLow.Reason(s.WaitCount, want)
 	}
 	// A restart can enable semi-sync, so every server counts that has not certainly left.
 	might := Addrs(xslices.Filter(c.Servers, func(s *Server) bool {
@@ -186,5 +179,5 @@ func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *
 	if len(might) > 0 {
 		words = topology.JoinAddrs(might) + phrase.When(unknown > 0, " and %s", words)
 	}
-	return reason.New(words + " might acknowledge its transactions")
+	return say.MightAcknowledge.Reason(words)
 }

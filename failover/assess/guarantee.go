@@ -3,6 +3,7 @@ package assess
 import (
 	"slices"
 
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -33,22 +34,22 @@ func guaranteeUnless(why *reason.Reason) model.Guarantee {
 func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 	switch {
 	case c.Policy.Durability != policy.SemiSync:
-		return reason.New("the policy sets `durability: async`")
+		return say.PolicyIsAsync.Reason()
 	case !c.Primary.WasRead():
-		return reason.New("Remora has not read the primary")
+		return say.PrimaryNeverRead.Reason()
 	case !c.Primary.Commits.Wait:
-		return reason.New("semi-sync is not in effect on the primary")
+		return say.SemiSyncNotInEffect.Reason()
 	case !c.Primary.Commits.WaitForever || c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return reason.New("commits continue without a replica after a timeout")
+		return say.CommitsTimeOut.Reason()
 	case c.Policy.GTID != policy.GTIDStrict:
-		return reason.New("the `gtid` mode of the policy cannot prove that a replica has every transaction")
+		return say.GTIDModeProvesNothing.Reason()
 	case c.Primary.BinlogFilters != "" || c.Primary.LogClosed:
-		return reason.New("the primary does not write every transaction to its binary log")
+		return say.PrimaryFiltersLog.Reason()
 	case c.Primary.MayLoseCommits:
-		return reason.New("the primary does not sync its commits to disk")
+		return say.PrimaryUnsynced.Reason()
 	}
 	if p, ok := xslices.Find(c.Snapshot.Proxies, c.CanEndWaits); ok {
-		return reason.Newf("the proxy on %s kills statements, which can end the wait for a replica", p.Node)
+		return say.ProxyKillsStatements.Reason(p.Node)
 	}
 	return nil
 }
@@ -62,7 +63,7 @@ func (c *Cluster) CanEndWaits(p topology.Proxy) bool {
 // that may have acknowledged commits.
 func (c *Cluster) whyOthersMayHaveMore(to *Server) *reason.Reason {
 	if c.Primary == nil {
-		return reason.Newf("the policy ignores primary %s", c.PrimaryAddr)
+		return say.PrimaryIgnored.Reason(c.PrimaryAddr)
 	}
 	if o := c.OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
 		return reason.New(o.String())
@@ -75,8 +76,7 @@ func (c *Cluster) whyOthersMayHaveMore(to *Server) *reason.Reason {
 		has = to.state.Received()
 	}
 	wasIgnoredSince := c.Intent != nil && slices.ContainsFunc(c.Intent.Replicas, c.isIgnored)
-	return reason.If(wasIgnoredSince || c.countBeyond(c.Primary.Record.Excluded, has) > 0,
-		"an ignored or forgotten server may have acknowledged transactions that no other replica has")
+	return say.ForgottenAcknowledger.If(wasIgnoredSince || c.countBeyond(c.Primary.Record.Excluded, has) > 0)
 }
 
 // ignoredAcknowledgers returns the records of ignored servers that may have acknowledged commits.

@@ -1,8 +1,7 @@
 package assess
 
 import (
-	"fmt"
-
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -82,9 +81,9 @@ func (h History) String() string {
 	case h.log == nil:
 		return ClipSet(h.set)
 	case h.from != nil:
-		return fmt.Sprintf("positions %s to %s in the binary log of %s", h.from, h.log, h.owner)
+		return say.LogPositions(h.from, h.log, h.owner)
 	}
-	return fmt.Sprintf("position %s in the binary log of %s", h.log, h.owner)
+	return say.LogPosition(h.log, h.owner)
 }
 
 // whole is a history that another one contains only if it has every GTID.

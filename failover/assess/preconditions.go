@@ -1,10 +1,8 @@
 package assess
 
 import (
-	"fmt"
-
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -15,8 +13,8 @@ type Precondition struct {
 }
 
 // MetCheck returns a precondition that holds.
-func MetCheck(name, sentence string, args ...any) Precondition {
-	return Precondition{Check: model.Check{Name: name, OK: true, Message: fmt.Sprintf(sentence, args...)}}
+func MetCheck(name, message string) Precondition {
+	return Precondition{Check: model.Check{Name: name, OK: true, Message: message}}
 }
 
 // FailedCheck returns a precondition that fails with a refusal.
@@ -30,10 +28,9 @@ func AdviseApplying(replica *Server) string {
 	src := replica.Channel()
 	switch {
 	case src.SQL == topology.ThreadYes:
-		return fmt.Sprintf("wait until %s has applied its relay log. %s", replica.Addr, page)
+		return say.AwaitRelayLog(replica.Addr)
 	case replica.IsDelayed(): // it may have been stopped to keep data that the others have deleted
-		return fmt.Sprintf("find out why the delayed replica %s was stopped before you start it. %s", replica.Addr, page)
+		return say.CheckDelayedReplica(replica.Addr)
 	}
-	return fmt.Sprintf("start only the SQL thread on %s%s, and wait until it has applied its relay log. %s",
-		replica.Addr, phrase.When(src.SQLErrno != 0, " after you have fixed error %d", src.SQLErrno), page)
+	return say.StartApplierOnly(replica.Addr, say.AfterFixingError.When(src.SQLErrno != 0, src.SQLErrno))
 }

@@ -2,10 +2,10 @@ package assess
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -23,11 +23,11 @@ func (c *Cluster) WhyStepsFail(s *Server) []model.Refusal {
 	refusal := model.Refusal{Rule: "preflight", Subject: s.Addr, Causes: []model.Cause{t.Cause}}
 	switch {
 	case t.Login != "":
-		refusal.Message = fmt.Sprintf("Remora can no longer log in to %s: %s", s.Addr, t.Login)
+		refusal.Message = say.LogInFails(s.Addr, t.Login)
 		refusal.Remedy = RemedyFor(cmp.Or(t.Cause.Kind, topology.CauseLoginRefused))
 	case t.Failure != "":
-		refusal.Message = fmt.Sprintf("Remora cannot open a new connection to %s: %s", s.Addr, t.Failure)
-		refusal.Remedy = RemedyFor(t.Cause.Kind) + ". Then run `remora doctor`, which tries again"
+		refusal.Message = say.ConnectionFails(s.Addr, t.Failure)
+		refusal.Remedy = say.ThenRunDoctor(RemedyFor(t.Cause.Kind))
 	default:
 		return t.Preflight.Obstacles
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -33,7 +34,7 @@ func (c *Cluster) ObserverEvidence(s *Server) []string {
 	for _, v := range s.Views {
 		line := fmt.Sprintf("%s: %s %s %s", v.Observer, s.Addr, reachWords[v.Reach], c.Ago(v.At))
 		if v.Failures > 1 {
-			line += fmt.Sprintf(" (%d times in a row)", v.Failures)
+			line += say.TimesInARow(v.Failures)
 		}
 		if v.Error != "" && !strings.Contains(v.Error, reachWords[v.Reach]) {
 			line += ": " + v.Error
@@ -52,10 +53,9 @@ func (c *Cluster) ReplicaEvidence(source topology.Addr) []string {
 		case !r.Fresh():
 			lines = append(lines, fmt.Sprintf("%s: unavailable (%s), %s", r.Addr, r.Reach.Describe(), c.LastSeen(r)))
 		case src.Silence != nil:
-			lines = append(lines, fmt.Sprintf("%s: Replica_IO_Running=%s, last event %s ago",
-				r.Addr, OrUnknown(src.IO), phrase.Duration(src.Silence.D())))
+			lines = append(lines, say.ReceiverSilentFor(r.Addr, OrUnknown(src.IO), phrase.Duration(src.Silence.D())))
 		default:
-			lines = append(lines, fmt.Sprintf("%s: Replica_IO_Running=%s", r.Addr, OrUnknown(src.IO)))
+			lines = append(lines, say.ReceiverState(r.Addr, OrUnknown(src.IO)))
 		}
 	}
 	return lines
@@ -112,7 +112,7 @@ func (c *Cluster) LastSeen(s *Server) string {
 	if s == nil || s.ReadAt.IsZero() {
 		return "never seen"
 	}
-	return "last seen " + c.Ago(s.ReadAt)
+	return say.LastSeen(c.Ago(s.ReadAt))
 }
 
 // ProbeFailures returns why the current probes of a server have failed, once for each kind.
@@ -140,17 +140,17 @@ func (c *Cluster) ProbeFailures(s *Server) (list []model.Cause) {
 func RemedyFor(kind topology.CauseKind) string {
 	switch kind {
 	case topology.CauseLoginRefused:
-		return "fix Remora's account on that server, or correct mysql.user and mysql.password on the sidecars"
+		return say.FixAccount
 	case topology.CauseTLS:
-		return "compare mysql.tls on the sidecars with the certificate and the TLS settings of that server"
+		return say.CompareTLS
 	case topology.CauseNameResolution:
-		return "check the DNS record, and the name servers that the sidecars use"
+		return say.CheckDNS
 	case topology.CauseConnectionLimit:
-		return "end unneeded sessions on that server, or raise its connection limit"
+		return say.FreeConnections
 	case topology.CauseTimeout:
-		return "log in to that server from the host of a sidecar, and find out what takes long"
+		return say.FindSlowLogIn
 	default:
-		return "fix the cause of that error"
+		return say.FixError
 	}
 }
 
@@ -234,8 +234,7 @@ func (c *Cluster) KeepsConnecting(s *Server, x *Channel) bool {
 func (c *Cluster) WouldDisconnect(s *Server, source topology.Addr) *reason.Reason {
 	for _, r := range c.ReplicasOf(source) {
 		if r != s && r.Fresh() && r.ChannelTo(source).IO != topology.ThreadNo && s.SharesID(r) {
-			return reason.Newf("%s has the same server ID as replica %s, so the two servers would disconnect each other from "+
-				"the source", s.Addr, r.Addr)
+			return say.ReplicasShareID.Reason(s.Addr, r.Addr)
 		}
 	}
 	return nil

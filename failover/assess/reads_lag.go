@@ -3,6 +3,7 @@ package assess
 import (
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -121,11 +122,11 @@ func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) *reason.Reason {
 	missing := c.CountMissing(has, goal)
 	switch lag, isKnown := c.staleness(s); {
 	case missing > 0:
-		return reason.New(phrase.Count(missing, "transaction") + " left")
+		return say.TransactionsLeft.Reason(phrase.Count(missing, "transaction"))
 	case !isKnown:
-		return reason.New("its lag is not known yet")
+		return say.LagNotKnownYet.Reason()
 	case !s.IsDelayed() && lag > c.Policy.Switchover.MaxLag.D():
-		return reason.New("its lag is " + phrase.Duration(lag))
+		return say.LagIs.Reason(phrase.Duration(lag))
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package assess
 import (
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -130,8 +131,8 @@ func (s *Server) CanCommit() Verdict {
 	}
 	x, receivers := s.Commits, len(s.cluster.Receivers(s.Addr))
 	waiting := func() string {
-		return phrase.Plural(x.Waiting, "session is waiting", "sessions are waiting") + " for " + phrase.Count(x.Required,
-			"acknowledgement")
+		return phrase.Plural(x.Waiting, "session is waiting", "sessions are waiting") + " for " +
+			phrase.Count(x.Required, "acknowledgement")
 	}
 	clients := func() string { return phrase.Plural(x.Clients, "semi-sync replica is", "semi-sync replicas are") }
 	if !x.Wait {
@@ -139,18 +140,16 @@ func (s *Server) CanCommit() Verdict {
 	}
 	switch {
 	case x.Waiting > 0 && (x.LackReplicas() || receivers == 0):
-		return verdict(No, Blocked, "commits on primary %s are blocked: %s. Currently, %s connected, and %s transactions",
-			s.Addr, waiting(), clients(), phrase.Plural(receivers, "replica is receiving", "replicas are receiving"))
+		return Verdict{No, Blocked, say.CommitsBlocked(s.Addr, waiting(), clients(),
+			phrase.Plural(receivers, "replica is receiving", "replicas are receiving"))}
 	case x.LackReplicas():
-		v := verdict(Unknown, WillBlock, "the next commit on primary %s will wait for a semi-sync replica "+
-			"(acknowledgements required: %d, semi-sync replicas connected: %d)", s.Addr, x.Required, x.Clients)
+		v := Verdict{Unknown, WillBlock, say.NextCommitWaits(s.Addr, x.Required, x.Clients)}
 		if x.WaitForever {
 			v.Answer = No
 		}
 		return v
 	case x.Stalled >= StalledFor:
-		return verdict(No, Stalled, "commits on primary %s have been stalled for %s: %s, although %s connected", s.Addr,
-			phrase.Duration(x.Stalled), waiting(), clients())
+		return Verdict{No, Stalled, say.CommitsStalled(s.Addr, phrase.Duration(x.Stalled), waiting(), clients())}
 	}
 	return yes
 }

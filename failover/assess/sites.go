@@ -1,9 +1,10 @@
 package assess
 
 import (
-	"fmt"
 	"slices"
 
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -29,12 +30,12 @@ func (c *Cluster) firstSite() model.Site {
 	}
 	var active, configured model.Site
 	if c.Upstream.Role == policy.RoleStandby {
-		configured = model.Site{State: model.SiteStandby, Message: "it is configured as a standby"}
+		configured = model.Site{State: model.SiteStandby, Message: say.ConfiguredAsStandby}
 	}
-	asking := model.Site{State: model.SiteAsking, Message: "its ledger is new"}
+	asking := model.Site{State: model.SiteAsking, Message: say.LedgerIsNew}
 	switch other := c.OtherSite(); {
 	case follows && !isWritable:
-		return model.Site{State: model.SiteStandby, Message: "its servers follow the upstream"}
+		return model.Site{State: model.SiteStandby, Message: say.ServersFollowUpstream}
 	case c.Upstream.Site == "" || c.Observed:
 		return configured
 	case !isWritable || other == nil:
@@ -53,29 +54,18 @@ func (c *Cluster) firstSite() model.Site {
 func (c *Cluster) RefuseFirstRoute() *model.Refusal {
 	hasAsked := c.Upstream.Report != nil || c.Upstream.ReportError != ""
 	if c.isNewSite() && c.Upstream.Site != "" && !hasAsked {
-		return &model.Refusal{Rule: "adopt", Remedy: "wait", Action: new(advice.Wait.Now()),
-			Message: fmt.Sprintf("Remora is asking site %s which site is active", c.Upstream.Site)}
+		return refuse.AskingOtherSite(c.Upstream.Site).Proposing(advice.Wait.Now())
 	}
 	isUnanswered := c.isNewSite() && c.Site.State == model.SiteAsking && c.OtherSite() == nil
 	for _, s := range c.Servers {
 		if s.IsOpen() && isUnanswered { // closing it could stop the only active site
-			return &model.Refusal{Rule: "adopt", Subject: s.Addr,
-				Message: fmt.Sprintf("%s is writable, but site %s has not said whether it has taken over", s.Addr,
-					c.Upstream.Site),
-				Remedy: "check the sidecars of that site, and its token. If it is certainly not active, remove `upstream` " +
-					"from the cluster until it answers"}
+			return refuse.OtherSiteUndecided(s.Addr, c.Upstream.Site)
 		}
 		if s.IsOpen() && c.Site.State == model.SiteStandby {
-			return &model.Refusal{Rule: "adopt", Subject: s.Addr,
-				Message: fmt.Sprintf("%s is writable, but the cluster is configured as a standby", s.Addr),
-				Remedy: "if it is a standby, run `SET GLOBAL read_only=1` there. If it has left its upstream, remove " +
-					"`upstream` from the cluster"}
+			return refuse.WritableStandby(s.Addr)
 		}
 		if x := s.UpstreamChannel(); x != nil && !s.Writable() && !c.Upstream.IsSet() {
-			return &model.Refusal{Rule: "adopt", Subject: s.Addr,
-				Message: fmt.Sprintf("%s is the top server of a standby of %s, but the cluster has no upstream", s.Addr, x.Addr),
-				Remedy: "do not make it writable while the other site may accept writes. Pair the sites again; see " +
-					"docs/optional/standby.md#a-lost-ledger"}
+			return refuse.StandbyWithoutUpstream(s.Addr, x.Addr)
 		}
 	}
 	return nil

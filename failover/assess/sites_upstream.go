@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -172,13 +173,13 @@ func (c *Cluster) whyNoSource(wanted topology.Addr, writable int) string {
 	})
 	switch {
 	case wanted != "" && !c.Upstream.Has(wanted):
-		return fmt.Sprintf("upstream.addresses does not contain %s", wanted)
+		return say.NotInUpstream(wanted)
 	case writable > 1:
-		return "several servers of the upstream are writable"
+		return say.UpstreamHasSeveralWriters
 	case hasFailed:
-		return fmt.Sprintf("the leader cannot read %s: %s", failed.Addr, failed.Error)
+		return say.UpstreamUnreadable(failed.Addr, failed.Error)
 	}
-	return "the leader has found no writable server in the upstream"
+	return say.UpstreamHasNoWriter
 }
 
 // AheadOfUpstream returns the transactions that the primary must lose before it can follow its
@@ -269,15 +270,15 @@ func (c *Cluster) WhyNotFollow() *reason.Reason {
 	case c.Primary.IsTainted():
 		return reason.New(c.Primary.Integrity.Message)
 	case x != nil && x.SQLErrno != 0:
-		return reason.Newf("its SQL thread has stopped with error %d: %s", x.SQLErrno, x.SQLError)
+		return say.ChannelApplierFailed.Reason(x.SQLErrno, x.SQLError)
 	case x != nil && c.isUpstreamHeld(x):
-		return reason.New("somebody has stopped it")
+		return say.ChannelStoppedByPerson.Reason()
 	case source == nil:
 		return why
 	case !c.sharedDomain(source).Empty():
-		return reason.Newf("it writes in the GTID domain of %s; give this cluster another gtid_domain_id", source.Addr)
+		return say.SharesDomain.Reason(source.Addr)
 	case !c.AheadOfUpstream().Empty():
-		return reason.Newf("it has transactions that %s lacks", source.Addr)
+		return say.AheadOfSource.Reason(source.Addr)
 	}
 	return c.WhyNotReplaceChannel()
 }
@@ -289,9 +290,9 @@ func (c *Cluster) WhyNotReplaceChannel() *reason.Reason {
 	case x == nil:
 		return reason.Reported(c.Site.Obstacle)
 	case x.Name != topology.UpstreamChannel && (!x.GTID || x.Filters != "" || x.Delay > 0):
-		return reason.New("the channel from the upstream has had a filter or a delay, or no GTIDs, which Remora cannot carry")
+		return say.ChannelHasOptions.Reason()
 	case unknownToSource.MatchString(x.IOError):
-		return reason.New("its source has lost transactions that it has, and may have reused their GTIDs")
+		return say.SourceHasLost.Reason()
 	case x.Runs():
 		return nil
 	}
@@ -346,11 +347,11 @@ func (c *Cluster) HasDiverged() bool {
 func (c *Cluster) WhyNotRevert(extra gtid.Set) *reason.Reason {
 	saved := c.SavingsOf(c.PrimaryAddr, extra)
 	if saved.HasGaps() {
-		return reason.New("Remora could not save all of them")
+		return say.NotAllSaved.Reason()
 	}
 	for _, r := range saved.files {
 		if r.Irreversible > 0 {
-			return reason.Newf("%d of them cannot be undone from the binary log, as is the case for DDL", r.Irreversible)
+			return say.SomeIrreversible.Reason(r.Irreversible)
 		}
 	}
 	return nil

@@ -1,7 +1,6 @@
 package assess
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -32,10 +31,6 @@ type Verdict struct {
 }
 
 var yes = Verdict{Answer: Yes}
-
-func verdict(a Answer, r Reason, format string, args ...any) Verdict {
-	return Verdict{a, r, fmt.Sprintf(format, args...)}
-}
 
 // Why returns the message if the verdict has one of the reasons; otherwise nil.
 func (v Verdict) Why(reasons ...Reason) *reason.Reason {

@@ -3,6 +3,7 @@ package assess
 import (
 	"slices"
 
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -15,18 +16,18 @@ func (c *Cluster) WhyUnfitForReturn() *reason.Reason {
 	from := c.Primary
 	switch {
 	case c.Intent.Reopening == model.ReopeningAbandoned:
-		return reason.Newf("an attempt to reopen %s was abandoned", from.Addr)
+		return say.ReopeningAbandoned.Reason(from.Addr)
 	case !c.lossByRestart(from, c.Intent).IsZero():
 		return reason.New(c.lossByRestart(from, c.Intent).Message)
 	case c.Server(c.SourceOf(from.Addr)) != nil:
-		return reason.Newf("%s replicates from %s", from.Addr, c.SourceOf(from.Addr))
+		return say.ReplicatesFrom.Reason(from.Addr, c.SourceOf(from.Addr))
 	case from.Obstacle != nil:
-		return reason.Newf("applications cannot write to %s: %s", from.Addr, from.Obstacle)
+		return say.ApplicationsCannotWrite.Reason(from.Addr, from.Obstacle)
 	case !from.LogBin || from.LogClosed:
-		return reason.Newf("%s does not write its binary log", from.Addr)
+		return say.WritesNoBinlog.Reason(from.Addr)
 	}
 	if s, ok := xslices.Find(c.Servers, c.mayHaveBeenOpened); ok {
-		return reason.Newf("%s may already have been promoted", s.Addr)
+		return say.MayBePromoted.Reason(s.Addr)
 	}
 	return nil
 }
@@ -48,14 +49,14 @@ func (c *Cluster) WhyCommitsWouldWait() *reason.Reason {
 		return nil
 	}
 	if c.Primary.Commits.HasNoPlugin {
-		return reason.Newf("%s does not have the semi-sync plugin", c.PrimaryAddr)
+		return say.LacksSemiSyncPlugin.Reason(c.PrimaryAddr)
 	}
 	able := xslices.Filter(c.Servers, func(s *Server) bool {
 		canReceive := s != c.Primary && s.Fresh() && !s.Record.Held.Receiver
 		return canReceive && s.Below(c.Primary).WouldAcknowledge()
 	})
 	if len(able) < c.WaitCount(c.Primary) {
-		return reason.Newf("too few replicas can acknowledge the commits of %s", c.PrimaryAddr)
+		return say.TooFewCanAcknowledge.Reason(c.PrimaryAddr)
 	}
 	return nil
 }

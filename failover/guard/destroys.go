@@ -2,9 +2,10 @@ package guard
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -38,15 +39,13 @@ func (k *check) relayLog() (*reason.Reason, *model.Refusal) {
 		return nil, nil
 	}
 	if only.Empty() {
-		return reason.Newf("deletes the relay log of %s, whose transactions exist elsewhere", s.Addr), nil
+		return say.DeletesCopiedRelayLog.Reason(s.Addr), nil
 	}
-	message := fmt.Sprintf("deletes the relay log of %s, which has the only copy of %s", s.Addr, assess.ClipSet(only))
+	message := say.DeletesLastRelayLog(s.Addr, assess.ClipSet(only))
 	if k.AcceptsLoss {
 		return reason.New(message), nil
 	}
-	return reason.New(message), k.refuse("last_copy", AdviseSavingRelayLog(k.Cluster, s),
-		"the relay log on %s may contain the only copy "+
-			"of %s, and Remora would have to delete it", s.Addr, assess.ClipSet(only))
+	return reason.New(message), refuse.LastCopyInRelayLog(k.step.Target, assess.ClipSet(only), AdviseSavingRelayLog(k.Cluster, s))
 }
 
 // selectedChannel returns the only channel of a multi-source replica that the step changes, or nil.
@@ -75,42 +74,35 @@ func (k *check) keepsRelayLog() bool {
 // AdviseSavingRelayLog describes how to rejoin a replica whose relay log has the last copy of
 // transactions.
 func AdviseSavingRelayLog(c *assess.Cluster, s *assess.Server) string {
-	return fmt.Sprintf("if the SQL thread is running, wait until it has applied the transactions, so that Remora can "+
-		"save them. Otherwise copy the relay log files, read them with mysqlbinlog, and then run "+
-		"`remora server rejoin %s %s --allow-data-loss`", c.Snapshot.Cluster, s.Addr.ShellWord())
+	return say.SaveRelayLog(c.Snapshot.Cluster, s.Addr)
 }
 
 // binaryLog refuses while the primary has lost transactions, and if a repair would delete some that
 // are not saved. An operator's rejoin saves them in the step before.
 func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
-	message := fmt.Sprintf("deletes the binary logs of %s", k.step.Target)
+	message := say.DeletesBinaryLogs(k.step.Target)
 	if holder, lost := k.LostByPrimary(); holder != nil {
-		return reason.New(message), &model.Refusal{Rule: "last_copy", Subject: holder.Addr,
-			Message: fmt.Sprintf("primary %s has lost %s that %s still has", k.PrimaryAddr,
-				phrase.Count(lost.Count(), "transaction"), holder.Addr),
-			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", k.Snapshot.Cluster)}
+		return reason.New(message), refuse.PrimaryHasLost(holder.Addr, k.PrimaryAddr,
+			phrase.Count(lost.Count(), "transaction"), k.Snapshot.Cluster)
 	}
 	if extra := k.ExtraOf(k.server); !k.IsPromotionOrCommand && !k.IsSaved(k.step.Target, extra) {
-		return reason.New(message), k.refuse("last_copy", "wait until Remora has saved them", "%s has the only copy of %s",
-			k.step.Target, assess.ClipSet(extra))
+		return reason.New(message), refuse.UnsavedTransactions(k.step.Target, assess.ClipSet(extra))
 	}
 	return reason.New(message), nil
 }
 
 // data refuses to delete rows that Remora can neither identify nor save.
 func (k *check) data() (*reason.Reason, *model.Refusal) {
-	message, why := fmt.Sprintf("deletes all data of %s", k.step.Target), k.WhyLastCopy(k.server)
+	message, why := say.DeletesData(k.step.Target), k.WhyLastCopy(k.server)
 	if why == nil || k.AcceptsLoss || (k.server.Record.Cloning != nil &&
 		!k.IsPromotionOrCommand) { // an earlier clone has deleted them
 		return reason.New(message), nil
 	}
-	return reason.New(message), k.refuse("last_copy",
-		"back up the server, or verify that the primary has all rows. Then repeat "+
-			"the command with --allow-data-loss", "%s may have the only copy of some rows: %s", k.step.Target, why)
+	return reason.New(message), refuse.LastCopyOfRows(k.step.Target, why)
 }
 
 func (k *check) rows() (*reason.Reason, *model.Refusal) {
-	return reason.Newf("reverts the rows of %s on %s", assess.ClipSet(k.step.Until), k.step.Target), nil
+	return say.RevertsRows.Reason(assess.ClipSet(k.step.Until), k.step.Target), nil
 }
 
 // isOutage reports whether writes are down, and not because Remora has paused them.
@@ -132,9 +124,9 @@ func (k *check) sessions() (*reason.Reason, *model.Refusal) {
 	case !k.step.BlocksWrites && k.step.Kind != model.Promote:
 		return nil, nil
 	case limits.NeedsEvidence:
-		return reason.Newf("ends a session on %s only if the server shows that its lock blocks this step", s.Addr), nil
+		return say.EndsProvenBlocker.Reason(s.Addr), nil
 	}
-	return reason.Newf("ends the sessions on %s that may hold a lock, if a lock blocks this step", s.Addr), nil
+	return say.EndsPossibleBlockers.Reason(s.Addr), nil
 }
 
 // limitKillsForReadOnly is [check.sessions] for a server that becomes read-only. A fence ends all
@@ -146,16 +138,16 @@ func (k *check) limitKillsForReadOnly() string {
 	isSiteSwitch := k.Intent == nil && k.step.GracePeriod > 0
 	isPlanned := isSwitchover || isSiteSwitch
 	if !isPlanned && (k.Intent != nil || (server.IsWritableOrTop() && !server.IsReplica())) {
-		return fmt.Sprintf("ends all sessions of applications on %s", server.Addr)
+		return say.EndsAllSessions(server.Addr)
 	}
 	limits.NeedsEvidence = true
 	limits.KeepsClients = !isPlanned || (k.NeedsProxy && len(k.Snapshot.Publications)+len(k.Snapshot.Files) == 0)
 	if t := k.RecentTest(server.Addr); t != nil && isPlanned {
 		limits.PrivilegedUsers = xslices.Map(t.Privileged, func(s model.PrivilegedSession) string { return s.User })
 	}
-	text := fmt.Sprintf("interrupts the writes on %s that it can roll back, and waits for the others", server.Addr)
+	text := say.InterruptsWrites(server.Addr)
 	if !limits.KeepsClients {
-		return text + "; then ends all sessions there, so that clients connect to the new primary"
+		return say.ThenEndsAllSessions(text)
 	}
 	limits.Attached = nil
 	for _, p := range k.Snapshot.Proxies {
@@ -163,7 +155,7 @@ func (k *check) limitKillsForReadOnly() string {
 			limits.Attached = append(limits.Attached, p.Attached...)
 		}
 	}
-	return text + phrase.When(isPlanned, "; then ends the sessions that ProxySQL cannot move")
+	return text + say.ThenEndsPinnedSessions.When(isPlanned)
 }
 
 // connection refuses a repair that replaces a working connection, if a new one would be refused.
@@ -179,8 +171,7 @@ func (k *check) connection() (*reason.Reason, *model.Refusal) {
 	}
 	source := k.Resolve(cmp.Or(k.step.Source, k.SourceOf(s.Addr)))
 	if t := k.RecentTest(source); t != nil && t.Replication != "" && s.Receives(k.SourceOf(s.Addr)) {
-		return nil, k.refuse("replication_account", "fix the replication account, see `remora doctor`",
-			"%s could not connect again, because %s rejects the replication account: %s", s.Addr, source, t.Replication)
+		return nil, refuse.CouldNotReconnect(k.step.Target, source, t.Replication)
 	}
-	return reason.Newf("interrupts replication on %s for a moment", s.Addr), nil
+	return say.InterruptsReplication.Reason(s.Addr), nil
 }

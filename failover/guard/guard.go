@@ -8,7 +8,6 @@ package guard
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
@@ -94,8 +93,4 @@ func CheckAll(c *assess.Cluster, steps []model.Step, consent Consent) ([]model.S
 		}
 	}
 	return checked, nil
-}
-
-func (k *check) refuse(rule, remedy, format string, args ...any) *model.Refusal {
-	return &model.Refusal{Rule: rule, Subject: k.step.Target, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 }

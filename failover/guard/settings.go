@@ -1,9 +1,9 @@
 package guard
 
 import (
-	"fmt"
-
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -14,8 +14,7 @@ import (
 
 // refuseHeld refuses a step that would start what a person has stopped.
 func (k *check) refuseHeld() *model.Refusal {
-	return k.refuse("stopped_manually", "start replication on the replica when you no longer need its present data",
-		"replication on %s was stopped manually", k.step.Target)
+	return refuse.StoppedByPerson(k.step.Target)
 }
 
 // receiver keeps a receiver stopped unless commits need it. A repair may still give it a new
@@ -24,12 +23,12 @@ func (k *check) receiver() (*reason.Reason, *model.Refusal) {
 	if !k.server.Record.Held.Receiver {
 		return nil, nil
 	}
-	message := fmt.Sprintf("starts the IO thread on %s, which was stopped manually", k.step.Target)
+	message := say.StartsHeldReceiver(k.step.Target)
 	switch {
 	case k.IsPromotionOrCommand:
 		return reason.New(message), nil
 	case k.MayStartReceiver:
-		return reason.New(message + "; Remora stops it again when other replicas acknowledge the commits"), nil
+		return say.StopsReceiverLater.Reason(message), nil
 	case k.canRepointWhileStopped():
 		k.step.Limits.KeepsReceiver = true
 		return nil, nil
@@ -45,7 +44,7 @@ func (k *check) applier() (*reason.Reason, *model.Refusal) {
 	case !s.Record.Held.Applier:
 		return nil, nil
 	case k.IsPromotionOrCommand:
-		return reason.Newf("starts the SQL thread on %s, which was stopped manually", s.Addr), nil
+		return say.StartsHeldApplier.Reason(s.Addr), nil
 	}
 	k.step.Limits.KeepsApplier = true
 	runsUntil := s.Channel().SQL != topology.ThreadNo
@@ -53,7 +52,7 @@ func (k *check) applier() (*reason.Reason, *model.Refusal) {
 	case act == model.StopReceiving, k.step.OnlyWaits:
 		return nil, nil
 	case act == model.Repoint && runsUntil && k.MayStartReceiver:
-		return reason.Newf("stops the SQL thread on %s before its UNTIL condition is met", s.Addr), nil
+		return say.StopsApplierEarly.Reason(s.Addr), nil
 	case act == model.Repoint && !runsUntil, act == model.StartReplica && s.Channel().IO == topology.ThreadNo:
 		return nil, nil
 	}
@@ -64,17 +63,15 @@ func (k *check) delay() (*reason.Reason, *model.Refusal) {
 	if !k.server.IsDelayed() || !k.step.BlocksWrites {
 		return nil, nil
 	}
-	message := fmt.Sprintf("removes the replication delay of %s on %s", k.server.Channel().Delay, k.step.Target)
+	message := say.RemovesDelay(k.server.Channel().Delay, k.step.Target)
 	if k.IsPromotionOrCommand {
 		return reason.New(message), nil
 	}
-	return reason.New(message), k.refuse("stopped_manually", "remove the delay when you no longer need the present data",
-		"%s is a delayed replica", k.step.Target)
+	return reason.New(message), refuse.DelayedOnPurpose(k.step.Target)
 }
 
 func (k *check) channel() (*reason.Reason, *model.Refusal) {
-	return reason.If(k.server.IsReplica(), "sets the replication account, the heartbeat period and the retry "+
-		"interval on %s to the values in Remora's configuration", k.step.Target), nil
+	return say.SetsChannel.If(k.server.IsReplica(), k.step.Target), nil
 }
 
 // semiSync reports a step after which commits wait for fewer replicas than before.
@@ -84,17 +81,15 @@ func (k *check) semiSync() (*reason.Reason, *model.Refusal) {
 	setsPrimary := k.step.Kind == model.Promote || (s == k.Primary && k.step.Kind == model.SetSemiSync)
 	switch {
 	case k.step.Kind == model.Promote && !waits && k.Intent != nil && k.Intent.SettingsOf(k.Intent.From).SemiSync:
-		return reason.Newf("opens %s without semi-sync; Remora enables it as soon as a replica can acknowledge",
-			s.Addr), nil
+		return say.OpensWithoutSemiSync.Reason(s.Addr), nil
 	case setsPrimary && !waits && k.Policy.Durability == policy.SemiSync:
-		return reason.Newf("lets %s commit without semi-sync until a replica can acknowledge", s.Addr), nil
+		return say.CommitsWithoutSemiSync.Reason(s.Addr), nil
 	}
 	return nil, nil
 }
 
 func (k *check) writes() (*reason.Reason, *model.Refusal) {
-	message := reason.If(k.server.Obstacle != nil, "changes what prevents writes on %s: %s", k.step.Target,
-		k.server.Obstacle)
+	message := say.RemovesObstacle.If(k.server.Obstacle != nil, k.step.Target, k.server.Obstacle)
 	if k.step.Kind == model.Promote {
 		return message, RefuseWritable(k.Cluster, Promotion)
 	}
@@ -111,8 +106,7 @@ func (k *check) proxies() (*reason.Reason, *model.Refusal) {
 		source = ""
 	}
 	nodes := k.ProxiesFencedBy(k.server, source, isPromoted)
-	return reason.If(len(nodes) > 0, "makes ProxySQL on %s block writes until its sidecar reports again",
-		phrase.Clip(phrase.List(nodes), 200)), nil
+	return say.FencesSilentProxies.If(len(nodes) > 0, phrase.Clip(phrase.List(nodes), 200)), nil
 }
 
 // canRepointWhileStopped reports whether a repair only changes the source, and deletes no relay
@@ -127,31 +121,28 @@ func (k *check) canRepointWhileStopped() bool {
 
 // syncing refuses to put the last copy of an acknowledged transaction at risk.
 func (k *check) syncing() (*reason.Reason, *model.Refusal) {
-	message := reason.Newf("lets %s apply without syncing until it has caught up; if it restarts meanwhile, it needs a clone",
-		k.step.Target)
+	message := say.RelaxesSyncing.Reason(k.step.Target)
 	if k.MayRelax(k.server) {
 		return message, nil
 	}
-	return message, k.refuse("last_copy", "wait until it has caught up",
-		"%s may have the only copy of acknowledged transactions", k.step.Target)
+	return message, refuse.RelaxingLastCopy(k.step.Target)
 }
 
 // applierRestart allows one restart at a time, and only while the source could send the relay log
 // again.
 func (k *check) applierRestart() (*reason.Reason, *model.Refusal) {
 	s := k.server
-	message := reason.Newf("restarts the SQL thread on %s", s.Addr)
+	message := say.RestartsApplier.Reason(s.Addr)
 	other, isOtherStopped := xslices.Find(k.Servers, func(o *assess.Server) bool { return o.InterruptedChannel() != nil })
 	switch {
 	case s.Record.Held.Any():
 		return message, k.refuseHeld()
 	case !k.Primary.Fresh() || !s.Replicates() || !s.Receives(k.SourceOf(s.Addr)):
-		return message, k.refuse("last_copy", "repair replication first", "%s is not replicating from a running primary", s.Addr)
+		return message, refuse.RestartWithoutSource(k.step.Target)
 	case isOtherStopped:
-		return message, k.refuse("request", "try again when it replicates", "replication on %s is interrupted", other.Addr)
+		return message, refuse.SecondApplierRestart(k.step.Target, other.Addr)
 	case s.ApplyTime().WhyUnknown != nil && !s.IsDelayed():
-		return message, k.refuse("lag", "try again later", "%s, and a restart would roll back its current transaction",
-			s.ApplyTime().WhyUnknown)
+		return message, refuse.RestartDuringTransaction(k.step.Target, s.ApplyTime().WhyUnknown)
 	}
 	return message, nil
 }

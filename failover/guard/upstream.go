@@ -1,9 +1,9 @@
 package guard
 
 import (
-	"fmt"
-
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -16,21 +16,19 @@ func (k *check) upstreamLog() (*reason.Reason, *model.Refusal) {
 	if unapplied.Empty() || k.keepsUpstreamLog(x) {
 		return nil, nil
 	}
-	message := fmt.Sprintf("deletes the relay log of the upstream channel on %s", s.Addr)
+	message := say.DeletesUpstreamLog(s.Addr)
 	lost := s.OnlyInUpstreamRelayLog()
 	if k.opensSite() { // it will never fetch them again
 		lost = unapplied
 	}
 	if lost.Empty() {
-		return reason.New(message + ", whose transactions exist elsewhere"), nil
+		return say.ExistsElsewhere.Reason(message), nil
 	}
-	message += ", which may have the only copy of " + assess.ClipSet(lost)
+	message += say.MayBeLastCopy(assess.ClipSet(lost))
 	if k.AcceptsLoss || k.isFence() {
 		return reason.New(message), nil
 	}
-	return reason.New(message), k.refuse("last_copy", k.keepUpstreamLog(x),
-		"%s has received %s from the upstream and has not "+
-			"applied that, so its relay log may have the only copy", s.Addr, assess.ClipSet(lost))
+	return reason.New(message), refuse.LastCopyInUpstreamLog(k.step.Target, assess.ClipSet(lost), k.keepUpstreamLog(x))
 }
 
 func (k *check) keepsUpstreamLog(x *assess.Channel) bool {
@@ -65,18 +63,16 @@ func (k *check) isFence() bool {
 // keepUpstreamLog describes how to apply the relay log, and how to give it up.
 func (k *check) keepUpstreamLog(x *assess.Channel) string {
 	if x.SQL == topology.ThreadYes {
-		return "wait until it has applied these transactions"
+		return say.AwaitApplied
 	}
-	keep := "correct any error of the SQL thread of that channel, and start only that thread"
+	keep := say.FixUpstreamApplier
 	if x.GTID && k.server.StartDeletesRelayLogOf(x) {
-		keep = "do not start that channel, because MariaDB would delete its relay log; see " +
-			"docs/optional/standby.md#an-unapplied-relay-log"
+		keep = say.KeepChannelStopped
 	}
 	if k.opensSite() {
-		return fmt.Sprintf("%s. To give up these transactions, run `remora site takeover %s --force`", keep,
-			k.Snapshot.Cluster)
+		return say.OrForceTakeover(keep, k.Snapshot.Cluster)
 	}
-	return keep + ". To give up these transactions, stop the channel, and remove it with RESET REPLICA ALL"
+	return say.OrRemoveChannel(keep)
 }
 
 // RefuseOpening returns the reason why the guard will not let the top server become the primary of

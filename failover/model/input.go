@@ -213,6 +213,12 @@ type Refusal struct {
 
 func (r Refusal) String() string { return r.Message + "; " + r.Remedy }
 
+// Proposing sets the action of the refusal, and returns the refusal.
+func (r *Refusal) Proposing(a advice.Action) *Refusal {
+	r.Action = &a
+	return r
+}
+
 // Candidate is a server with the reasons for and against its promotion.
 type Candidate struct {
 	Addr topology.Addr `json:"addr"`

@@ -126,6 +126,9 @@ type ManagePlan struct {
 	Warnings []string `json:"warnings"`
 }
 
+// Add adds a reason why the request is refused.
+func (p *ManagePlan) Add(no *Refusal) { p.Refusals = append(p.Refusals, *no) }
+
 // ManageChange is one change in a proxy or on a server.
 type ManageChange struct {
 	// Node is the sidecar of the proxy, or the server.

@@ -53,7 +53,6 @@ const (
 	RuleStoppedManually  = "stopped_manually"
 	RuleTarget           = "target"
 	RuleTooFewReplicas   = "too_few_replicas"
-	RuleUnread           = "unread"
 	RuleVersion          = "version"
 	RuleWrites           = "writes"
 )

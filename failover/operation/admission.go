@@ -2,10 +2,11 @@ package operation
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -25,11 +26,10 @@ func PlanAdmission(c *assess.Cluster, order model.Order, now time.Time) (model.O
 	}
 	s := c.Server(op.Server)
 	if s.Writable() {
-		op.Warnings = append(op.Warnings, fmt.Sprintf("Remora will set %s read-only, so writes to it will fail.", s.Addr))
+		op.Warnings = append(op.Warnings, say.WillBeReadOnly(s.Addr))
 	}
 	if !s.Errant.Empty() {
-		op.Warnings = append(op.Warnings, fmt.Sprintf("%s has %s that the primary lacks, which Remora will report as "+
-			"errant.", s.Addr, phrase.Count(s.Errant.Count(), "transaction")))
+		op.Warnings = append(op.Warnings, say.WillBeErrant(s.Addr, phrase.Count(s.Errant.Count(), "transaction")))
 	}
 	return op, nil
 }
@@ -38,25 +38,23 @@ func PlanAdmission(c *assess.Cluster, order model.Order, now time.Time) (model.O
 func refuseAdmission(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	a, s := op.Server, c.Server(op.Server)
 	if !c.Primary.Fresh() || c.Intent != nil {
-		return refuse("primary", a, "wait until `remora status` shows a healthy primary", "the primary is unavailable")
+		return refuse.AdmissionWithoutPrimary(a)
 	}
 	if no := s.RefuseGroupMember(); no != nil {
 		return no
 	}
 	if !c.ReplicatesFrom(a, c.PrimaryAddr) || s.IsLeftAlone() {
-		return refuse("target", a, "check the report_host of the replica, and its replication channels",
-			"the server at %s is not a plain replica of cluster %s", a, op.Cluster)
+		return refuse.NotPlainReplica(a, op.Cluster)
 	}
 	for _, o := range c.Servers {
 		if o != s && o.Fresh() && o.IsSameProcess(s) {
-			return refuse("target", a, "set report_host on that server", "%s is another name of %s", a, o.Addr)
+			return refuse.OtherName(a, o.Addr)
 		}
 	}
 	// A writable server with replicas may be the primary of another cluster.
 	mayBeClosed := c.Policy.Repair.WritableReplica && !s.HasReplicas()
 	if s.Writable() && !mayBeClosed {
-		return refuse("writable", a, "if no application writes there, run `SET GLOBAL read_only=1` on it",
-			"%s is writable%s", a, phrase.When(s.HasReplicas(), ", and other servers replicate from it"))
+		return refuse.WritableStranger(a, say.HasReplicasToo.When(s.HasReplicas()))
 	}
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -90,19 +92,18 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	case op.State == model.OperationPaused && !t.mustFinishCurrentServer():
 		return t.paused()
 	case c.Intent != nil:
-		return Action{Activity: fmt.Sprintf("waiting for the end of %s %s", c.Intent.Kind, c.Intent.ID)}
+		return Action{Activity: say.AwaitingRecovery(c.Intent.Kind, c.Intent.ID)}
 	case c.Observed:
 		return t.blocked(new(c.RefuseObserved()))
 	case op.Kind == model.SiteRebuild:
 		return t.rebuilding()
 	case op.Kind == model.UndrainServer && c.ActiveRejoin(op.Server) != nil:
 		rejoin := c.ActiveRejoin(op.Server)
-		return Action{Activity: fmt.Sprintf("waiting for %s (operation %s)", rejoin, rejoin.ID)}
+		return Action{Activity: say.AwaitingOperation(rejoin, rejoin.ID)}
 	case t.task == nil:
 		return t.begin()
 	case t.server == nil:
-		return t.blocked(refuse("target", t.task.Server, "cancel the operation", "%s is not a server of the cluster",
-			t.task.Server))
+		return t.blocked(refuse.NotAMember(t.task.Server))
 	}
 	return phases[t.task.Phase](t)
 }
@@ -116,7 +117,7 @@ func (t *decider) mustFinishCurrentServer() bool {
 
 func (t *decider) scheduled() Action {
 	if t.now.Before(t.op.StartAt) {
-		return Action{Activity: "starts in " + phrase.Duration(t.op.StartAt.Sub(t.now))}
+		return Action{Activity: say.StartsIn(phrase.Duration(t.op.StartAt.Sub(t.now)))}
 	}
 	started, no := t.op, t.RefuseInactive()
 	started.Warnings = nil
@@ -124,19 +125,19 @@ func (t *decider) scheduled() Action {
 		no = planTasks(t.Cluster, &started)
 	}
 	if t.op.State == model.OperationPaused {
-		no = refuse("paused", "", "resume it", "it is paused%s", phrase.Colon(t.op.Message))
+		no = refuse.ScheduledWhilePaused(phrase.Colon(t.op.Message))
 	}
 	switch {
 	case t.now.Sub(t.op.StartAt) > StartWindow:
-		why := "no leader was available"
+		why := say.NoLeaderAvailable
 		if no != nil && t.op.Progress.Activity != "" { // otherwise this leader is new
 			why = no.Message
 		}
-		t.op.State, t.op.Remedy = model.OperationExpired, "schedule it again"
-		t.op.Message = fmt.Sprintf("it could not start within %s after its time: %s", phrase.Duration(StartWindow), why)
+		t.op.State, t.op.Remedy = model.OperationExpired, say.ScheduleAgain
+		t.op.Message = say.MissedStart(phrase.Duration(StartWindow), why)
 		return t.commit()
 	case no != nil:
-		return Action{Activity: "cannot start yet: " + no.Message}
+		return Action{Activity: say.CannotStartYet(no.Message)}
 	}
 	t.op.Tasks, t.op.State, t.op.StartedAt = started.Tasks, model.OperationRunning, t.now
 	return t.commit()
@@ -160,7 +161,7 @@ func (t *decider) withdraw() Action {
 	d := t.Downtime(t.task.Server)
 	if t.task.BootID != "" && d != nil {
 		t.task.Phase = model.PhaseCommand
-		t.op = failed(t.op, "the command was not repeated"+phrase.Colon(t.op.Message))
+		t.op = failed(t.op, say.CommandNotRepeated(phrase.Colon(t.op.Message)))
 		if t.op.IsCancelling {
 			t.op = cancelled(t.Cluster, t.op, t.op.Message)
 		}
@@ -232,7 +233,7 @@ func (t *decider) switchOver() Action {
 	}
 	if t.op.PauseBeforeSwitchover {
 		t.op.PauseBeforeSwitchover, t.op.State = false, model.OperationPaused
-		t.op.Message = "all replicas are done, and the switchover needs a confirmation"
+		t.op.Message = say.SwitchoverNeedsConfirmation
 		t.op.Remedy = resumeCommand(&t.op)
 		return t.commit()
 	}
@@ -249,12 +250,12 @@ func (t *decider) switching() Action {
 	case t.server != t.Primary:
 		return t.enter(model.PhaseWaiting)
 	case t.Preparation != nil && t.Preparation.Request == t.op.Switchover: // the request fails if the target is too slow
-		return Action{Activity: "writes continue while " + t.Preparation.Message, Switchover: switchoverRequest(&t.op)}
+		return Action{Activity: say.WritesContinue(t.Preparation.Message), Switchover: switchoverRequest(&t.op)}
 	}
 	if no := refuseSwitchover(t.Cluster, &t.op); no != nil {
 		return t.blocked(no)
 	}
-	return Action{Activity: fmt.Sprintf("switching over from %s", t.PrimaryAddr), Switchover: switchoverRequest(&t.op)}
+	return Action{Activity: say.SwitchingOver(t.PrimaryAddr), Switchover: switchoverRequest(&t.op)}
 }
 
 func (t *decider) draining() Action {
@@ -267,20 +268,19 @@ func (t *decider) draining() Action {
 	}
 	nodes, hasNewReads := routing.NodesStillReading(&t.Snapshot, a)
 	if len(nodes) > 0 && (hasNewReads || t.op.EndReadsAfter == 0 || t.now.Sub(t.task.Since) < t.op.EndReadsAfter.D()) {
-		return t.await("end these sessions, or repeat the command with --end-reads-after",
-			"the reads on %s to end (ProxySQL on %s)", a, phrase.List(nodes))
+		return t.await(say.EndSessionsOrReads, say.ReadsToEnd(a, phrase.List(nodes)))
 	}
 	switch {
 	case t.NeededAcknowledgers() > 0 && t.setGoalIfUnset():
 		return t.commit()
 	case !haveOthersReceivedGoal(t.Cluster, t.server, t.task.Goal):
-		return t.await("find out why they are slow", "other replicas to receive the commits that %s has acknowledged", a)
+		return t.await(say.FindSlowReplicas, say.ReplicasToReceive(a))
 	case t.op.Kind == model.DrainServer:
 		return t.finishDrain()
 	}
 	t.task.BootID = cmp.Or(t.server.BootID(), t.server.Record.BootID)
 	action := t.enter(model.PhaseCommand)
-	action.Activity, action.Restart = fmt.Sprintf("running the command %q for %s", t.op.Command, a), a
+	action.Activity, action.Restart = say.RunningCommand(t.op.Command, a), a
 	return action
 }
 
@@ -302,7 +302,7 @@ func (t *decider) interrupted() Action {
 		return t.enter(model.PhaseWaiting)
 	}
 	t.op.IsInterrupted = true
-	t.op = failed(t.op, "the leader changed, so the result of "+describeWork(&t.op)+" is unknown")
+	t.op = failed(t.op, say.ResultUnknown(describeWork(&t.op)))
 	return t.commit()
 }
 
@@ -323,28 +323,24 @@ func (t *decider) starting() Action {
 	case t.op.Kind == model.RollingRestart && d != nil && !isDrainOf(&t.op, d):
 		return t.blocked(refuseDrained(t.Cluster, s))
 	case isInSameRun && s.ReadAt.Sub(t.task.Since) > stopTime:
-		return t.fail(refuse("not_restarted", s.Addr, "restart the server yourself, or correct the command and use --repeat",
-			"the command has succeeded, but %s has not restarted within %s", s.Addr, phrase.Duration(stopTime)))
+		return t.fail(refuse.NotRestarted(s.Addr, phrase.Duration(stopTime)))
 	case t.op.Kind == model.UndrainServer && s.IsEmpty(): // a drain would prevent its copy
 		a := t.enter(model.PhaseAttaching)
 		a.Change.Undrain = s.Addr
 		return a
 	case isInSameRun, !s.Fresh():
-		return t.await("start the server", "%s to %s", s.Addr, cmp.Or(phrase.When(s.Fresh(), "restart"), "start"))
+		return t.await(say.StartServer, say.ServerTo(s.Addr, cmp.Or(phrase.When(s.Fresh(), "restart"), "start")))
 	case t.op.Series != "" && s.Series != t.op.Series:
-		return t.fail(refuse("version", s.Addr, "correct the command, and use --repeat",
-			"%s runs version %s after the command, and not %s", s.Addr, s.Version, t.op.Series))
+		return t.fail(refuse.WrongVersion(s.Addr, s.Version, t.op.Series))
 	case t.op.Series == "" && t.task.Series != "" && s.Series != t.task.Series:
 		t.op.Series, t.op.State = s.Series, model.OperationPaused
-		t.op.Message = fmt.Sprintf("the command has upgraded %s to version %s, and nothing was checked for that", s.Addr,
-			s.Version)
-		t.op.Remedy = fmt.Sprintf("run `remora operation cancel %s`, and start again with --upgrade-to %s", t.op.ID, s.Series)
+		t.op.Message = say.UncheckedUpgrade(s.Addr, s.Version)
+		t.op.Remedy = say.RestartWithUpgrade(t.op.ID, s.Series)
 	}
 	next := model.PhaseAttaching
 	if s == t.Primary || (!s.Replicates() && wasStoppedBefore(s, d)) {
 		next = model.PhaseDone
-		t.op.Warnings = append(slices.Clone(t.op.Warnings), phrase.When(s != t.Primary,
-			"Replication on %s stays stopped, because somebody had stopped it before the drain.", s.Addr))
+		t.op.Warnings = append(slices.Clone(t.op.Warnings), say.StaysStopped.When(s != t.Primary, s.Addr))
 		t.op.Warnings = slices.DeleteFunc(t.op.Warnings, func(w string) bool { return w == "" })
 	}
 	a := t.enter(next)
@@ -390,14 +386,12 @@ func (t *decider) attaching() Action {
 	case s == t.Primary:
 		return t.enter(model.PhaseDone)
 	case !t.op.IsRejoin() && s.IsEmpty(): // the policy may begin a copy
-		no = refuse("stopped", s.Addr, fmt.Sprintf("run `remora server add %s %s`", t.op.Cluster, s.Addr.ShellWord()),
-			"%s is empty", s.Addr)
+		no = refuse.EmptyServer(s.Addr, t.op.Cluster)
 	case t.op.IsRejoin() || (s.Fresh() && !s.IsReplica() && !s.Record.Manual.IsHold()):
 		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), model.RejoinRequest{Server: s.Addr,
 			Restored: t.op.Restored, AllowDataLoss: t.op.AllowDataLoss})
 	case s.Record.Manual.IsHold(), s.IsReplica() && s.Channel().HasUntil:
-		no = refuse("stopped", s.Addr, fmt.Sprintf("run `remora replica start %s`", s.Addr.ShellWord()),
-			"an operator has stopped replication on %s", s.Addr)
+		no = refuse.StoppedByOperator(s.Addr)
 	case !s.Fresh() || s.Channel().IsStopped():
 		steps, no = moves.Remaining(t.Cluster, model.Move{Server: s.Addr, Action: model.MoveStart})
 	}
@@ -427,13 +421,13 @@ func (t *decider) catchingUp() Action {
 		return t.commit()
 	}
 	if behind := t.DescribeBacklog(s, t.task.Goal); behind != nil {
-		return t.await("wait, or find out why the replica is slow", "%s to catch up: %s", s.Addr, behind)
+		return t.await(say.AwaitSlowReplica, say.ToCatchUp(s.Addr, behind))
 	}
 	no := refusePreflightProblems(t.Cluster, s)
 	test := t.LastTest(s.Addr)
 	isCurrent := test != nil && t.Snapshot.TakenAt.Sub(test.At) <= t.now.Sub(t.task.Since)
 	if !isCurrent || (no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter) {
-		a := t.await("see `remora doctor`", "the preflight of %s", s.Addr)
+		a := t.await(say.SeeDoctor, say.PreflightOf(s.Addr))
 		if isCurrent {
 			a = t.blocked(no)
 		}
@@ -458,21 +452,19 @@ func (t *decider) setGoalIfUnset() bool {
 	return true
 }
 
-const seeStatus = "see `remora status`"
-
 func (t *decider) refuseBroken() *model.Refusal {
 	switch s := t.server; {
 	case !t.Primary.Fresh():
-		return refuse("primary", t.PrimaryAddr, seeStatus, "primary %s is unavailable", t.PrimaryAddr)
+		return refuse.PrimaryUnavailable(t.PrimaryAddr)
 	case !s.Fresh():
-		return refuse("stale", s.Addr, "start the server", "%s is unavailable (%s)", s.Addr, s.Reach.Describe())
+		return refuse.ServerUnavailable(s.Addr, s.Reach.Describe())
 	case s.Writable():
-		return refuse("writable", s.Addr, "set read_only in its option file", "%s is writable", s.Addr)
+		return refuse.WritableAfterStart(s.Addr)
 	case s.IsTainted():
-		return refuse("incomplete", s.Addr, seeStatus, "%s", s.Integrity.Message)
+		return refuse.IncompleteData(s.Addr, s.Integrity.Message)
 	case !s.Replicates() || !t.ReplicatesFrom(s.Addr, t.PrimaryAddr):
 		x := cmp.Or(s.Channel(), &assess.Channel{})
-		return refuse("stopped", s.Addr, seeStatus, "%s does not replicate%s", s.Addr, phrase.Colon(cmp.Or(x.SQLError,
+		return refuse.NotReplicating(s.Addr, phrase.Colon(cmp.Or(x.SQLError,
 			x.IOError)))
 	}
 	return nil
@@ -484,10 +476,10 @@ func refusePreflightProblems(c *assess.Cluster, s *assess.Server) *model.Refusal
 		return &list[0]
 	}
 	if why := c.DescribeRefusedUsers(s.Addr); why != nil {
-		return refuse("users", s.Addr, "correct these accounts, or load their authentication plugin", "%s", why)
+		return refuse.UsersRefused(s.Addr, why)
 	}
 	if s.Unread != "" {
-		return refuse("preflight", s.Addr, "after an upgrade of MariaDB, run mariadb-upgrade", "%s", s.Unread)
+		return refuse.StatusUnreadable(s.Addr, s.Unread)
 	}
 	return nil
 }
@@ -500,11 +492,11 @@ func (t *decider) refuseUnused() *model.Refusal {
 	mayLackCommits := s.Record.Acks.Discarded != nil && !t.Primary.IsTopServer // the upstream has those of a standby
 	switch {
 	case acknowledges && (s.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || mayLackCommits):
-		return refuse("acknowledgements", s.Addr, "see `remora doctor`", "%s does not acknowledge commits yet", s.Addr)
+		return refuse.NotAcknowledgingYet(s.Addr)
 	case s.IsDelayed() || t.DescribeOwnFilters(s) != nil:
 		return nil
 	case !routing.AllSendReads(&t.Snapshot, s.Addr):
-		return refuse("readers", s.Addr, seeStatus, "%s gets no reads yet", s.Addr)
+		return refuse.NoReadsYet(s.Addr)
 	}
 	return nil
 }
@@ -519,12 +511,11 @@ func (t *decider) enter(phase model.Phase) Action {
 }
 
 // await waits for something that takes time, until the timeout of the phase.
-func (t *decider) await(remedy, format string, args ...any) Action {
-	what := fmt.Sprintf(format, args...)
+func (t *decider) await(remedy, what string) Action {
 	if t.now.Sub(t.task.Since) > t.op.Timeout.D() {
-		return t.fail(refuse("timeout", t.task.Server, remedy, "Remora waited %s for %s", t.op.Timeout, what))
+		return t.fail(refuse.Timeout(t.task.Server, t.op.Timeout, what, remedy))
 	}
-	return Action{Activity: "waiting for " + what + phrase.When(t.op.IsCancelling, "; cancel again to stop waiting")}
+	return Action{Activity: say.WaitingFor(what, say.CancelAgain.When(t.op.IsCancelling))}
 }
 
 // blocked waits a moment for the end of a problem, such as missing readings after an election.
@@ -532,7 +523,7 @@ func (t *decider) blocked(no *model.Refusal) Action {
 	if since := t.op.Progress.BlockedSince; !since.IsZero() && t.now.Sub(since) > patience {
 		return t.fail(no)
 	}
-	return Action{Activity: no.Message + phrase.When(no.Remedy != "", "; if that lasts, %s", no.Remedy), IsBlocked: true}
+	return Action{Activity: no.Message + say.IfThatLasts.When(no.Remedy != "", no.Remedy), IsBlocked: true}
 }
 
 func (t *decider) fail(no *model.Refusal) Action {

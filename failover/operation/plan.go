@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -54,8 +56,7 @@ func Plan(c *assess.Cluster, order model.Order, now time.Time) (model.Operation,
 }
 
 func refuseConflict(other *model.Operation) *model.Refusal {
-	return refuse("busy", other.Server, fmt.Sprintf("wait for its end, or run `remora operation cancel %s`", other.ID),
-		"%s is %s (operation %s)%s", other, other.State, other.ID, phrase.Colon(other.Progress.String()))
+	return refuse.OtherOperation(other.Server, other, other.State, other.ID, phrase.Colon(other.Progress.String()))
 }
 
 // planTasks sets the tasks and the warnings of an operation that has not started.
@@ -68,7 +69,7 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	case c.Observed:
 		return new(c.RefuseObserved())
 	case c.PrimaryAddr == "":
-		return refuse("route", "", "check `remora status`", "the primary is not known yet")
+		return refuse.NoPrimaryYet()
 	case op.IsRejoin():
 		steps, no := planRejoin(c, op)
 		if step, ok := xslices.Find(steps, isClone); ok {
@@ -78,8 +79,7 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	case op.Kind == model.SiteRebuild:
 		return planRebuild(c, op)
 	case s == nil:
-		return refuse("target", op.Server, "choose a server that `remora topology` lists",
-			"%s is not a server of cluster %s", op.Tasks[0].Server, op.Cluster)
+		return refuse.UnknownServer(op.Server, op.Tasks[0].Server, op.Cluster)
 	case op.Kind == model.RollingRestart:
 		return planRestarts(c, op)
 	case op.Kind == model.ScheduledSwitchover:
@@ -89,7 +89,7 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 		if no := refuseDrain(c, s); no != nil || s != c.Primary {
 			return no
 		}
-		op.Warnings = append(op.Warnings, fmt.Sprintf("%s is the primary, so Remora switches over first.", s.Addr))
+		op.Warnings = append(op.Warnings, say.SwitchesOverFirst(s.Addr))
 		return refuseSwitchover(c, op)
 	}
 	return nil
@@ -122,8 +122,7 @@ func planRestarts(c *assess.Cluster, op *model.Operation) *model.Refusal {
 			}
 		}
 		if no := refusePreflightProblems(c, s); no != nil && isDue(s) {
-			op.Warnings = append(op.Warnings, fmt.Sprintf("The operation will stop after %s, unless the command corrects "+
-				"this: %s", s.Addr, phrase.Sentence(no.Message)))
+			op.Warnings = append(op.Warnings, say.WillStopAfter(s.Addr, phrase.Sentence(no.Message)))
 		}
 		op.Tasks = append(op.Tasks, t)
 	}
@@ -138,7 +137,7 @@ func planRejoin(c *assess.Cluster, op *model.Operation) ([]model.Step, *model.Re
 			return isClone(s) && s.Target == op.Server
 		})
 		if len(steps) == 0 {
-			return nil, refuse("policy", op.Server, "check `remora status`", "the policy no longer asks for a copy")
+			return nil, refuse.CopyNoLongerWanted(op.Server)
 		}
 		return steps, nil
 	}
@@ -149,8 +148,7 @@ func planRejoin(c *assess.Cluster, op *model.Operation) ([]model.Step, *model.Re
 		steps = xslices.Filter(steps, isClone)
 	}
 	if isNew && no != nil && no.Rule == model.RuleCloneCommand {
-		no.Remedy = "define the command, and run `remora config reload` and `remora config apply`; see " +
-			"docs/operate/servers.md#copy-a-server"
+		no.Remedy = say.DefineCloneCommand
 	}
 	return steps, no
 }
@@ -165,8 +163,7 @@ func RefuseAfterSaving(c *assess.Cluster, op *model.Operation, saved model.Step)
 	if (op.Clone && op.AllowDataLoss) || steps[0].Until.Equal(saved.Until) {
 		return nil
 	}
-	return refuse("last_copy", op.Server, "find out what writes to it",
-		"the errant transactions of %s changed while Remora saved them", op.Server)
+	return refuse.ChangedWhileSaving(op.Server)
 }
 
 // without assesses the cluster without an operation, which would otherwise refuse its own steps.
@@ -180,7 +177,6 @@ func without(c *assess.Cluster, op *model.Operation) *assess.Cluster {
 // accepts a stop of replication on `next`, because an old primary may be unable to follow the
 // upgraded one.
 func refuseUnhealthy(c *assess.Cluster, op *model.Operation, next *assess.Server) *model.Refusal {
-	const remedy = "repair the cluster first; see `remora status`"
 	if no := c.RefuseInactive(); no != nil {
 		return no
 	}
@@ -193,15 +189,15 @@ func refuseUnhealthy(c *assess.Cluster, op *model.Operation, next *assess.Server
 		case d != nil:
 			return refuseDrained(c, s)
 		case !s.Fresh():
-			return refuse("stale", s.Addr, remedy, "%s is unavailable (%s)", s.Addr, s.Reach.Describe())
+			return refuse.UnhealthyUnread(s.Addr, s.Reach.Describe())
 		case c.OperationOn(s.Addr) != nil:
 			return refuseConflict(c.OperationOn(s.Addr))
 		case s.IsTainted():
-			return refuse("incomplete", s.Addr, remedy, "%s", s.Integrity.Message)
+			return refuse.UnhealthyIncomplete(s.Addr, s.Integrity.Message)
 		case s.IsGroupMember():
 			return s.RefuseGroupMember()
 		case s != c.Primary && s != next && (!s.Replicates() || !c.ReplicatesFrom(s.Addr, c.PrimaryAddr)):
-			return refuse("stopped", s.Addr, remedy, "%s does not replicate from primary %s", s.Addr, c.PrimaryAddr)
+			return refuse.UnhealthyStopped(s.Addr, c.PrimaryAddr)
 		}
 	}
 	return nil
@@ -213,25 +209,21 @@ func isDrainOf(op *model.Operation, d *model.Downtime) bool {
 }
 
 func refuseDrained(c *assess.Cluster, s *assess.Server) *model.Refusal {
-	return refuse("drained", s.Addr, fmt.Sprintf("run `remora server undrain %s %s`", c.Snapshot.Cluster,
-		s.Addr.ShellWord()), "%s is drained or in downtime", s.Addr)
+	return refuse.Drained(s.Addr, c.Snapshot.Cluster)
 }
 
 // refuseDrain returns the reason why clients would get errors, or could not commit, without a
 // server. For the primary, one of the replicas takes its place.
 func refuseDrain(c *assess.Cluster, s *assess.Server) *model.Refusal {
 	if !c.Primary.Fresh() {
-		return refuse("primary", c.PrimaryAddr, "wait until the primary is reachable", "primary %s is unavailable",
-			c.PrimaryAddr)
+		return refuse.DrainWithoutPrimary(c.PrimaryAddr)
 	}
 	if have, want := spareAcknowledgers(c, s), c.NeededAcknowledgers(); have < want {
-		return refuse("acknowledgements", s.Addr, "first add, start or undrain another semi-sync replica",
-			"each commit waits for %s, and without %s too few could acknowledge it", phrase.Count(want, "replica"), s.Addr)
+		return refuse.DrainBlocksCommits(s.Addr, phrase.Count(want, "replica"))
 	}
 	readers := xslices.Filter(c.Servers, func(o *assess.Server) bool { return c.Snapshot.Route.Serves(o.Addr) })
 	if c.Policy.Readers.Writer == policy.WriterNever && len(readers) > 0 && countWithout(c, readers, s) < 1 {
-		return refuse("readers", s.Addr, "first add another replica, or set readers.writer to `fallback` in the policy",
-			"without %s, no server would answer reads", s.Addr)
+		return refuse.DrainEndsReads(s.Addr)
 	}
 	return nil
 }
@@ -269,13 +261,11 @@ func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 			needed = append(needed, s.Addr)
 		}
 		if below := c.ReplicasOf(s.Addr); s != c.Primary && len(below) > 0 {
-			list = append(list, fmt.Sprintf("While %s is stopped, its replicas get no transactions: %s.", s.Addr,
-				topology.JoinAddrs(assess.Addrs(below))))
+			list = append(list, say.ReplicasGetNothing(s.Addr, topology.JoinAddrs(assess.Addrs(below))))
 		}
 	}
 	if len(needed) > 0 {
-		list = append(list, fmt.Sprintf("No automatic failover is possible while %s%s is stopped, because too few "+
-			"replicas remain.", phrase.When(len(needed) > 1, "one of "), topology.JoinAddrs(needed)))
+		list = append(list, say.NoFailoverDuringWork(phrase.When(len(needed) > 1, "one of "), topology.JoinAddrs(needed)))
 	}
 	return list
 }
@@ -294,17 +284,12 @@ func refuseSwitchover(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	case d.Intent == nil && len(d.Refusals) > 0:
 		return &d.Refusals[0]
 	case d.Intent == nil || c.Intent != nil:
-		return refuse("open_intent", "", "check `remora status`", "%s", d.Message)
+		return refuse.SwitchoverPlanned(d.Message)
 	}
 	if to := c.Server(d.Intent.To); to.IsOlderThan(c.Primary) {
-		return refuse("older", to.Addr, "upgrade that server first, or choose another one with --to",
-			"%s runs version %s, which is older than %s on primary %s", to.Addr, to.Version, c.Primary.Version, c.PrimaryAddr)
+		return refuse.OlderTarget(to.Addr, to.Version, c.Primary.Version, c.PrimaryAddr)
 	}
 	return nil
-}
-
-func refuse(rule string, subject topology.Addr, remedy, format string, args ...any) *model.Refusal {
-	return &model.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
 func isNeededForFailover(c *assess.Cluster, s *assess.Server) bool {

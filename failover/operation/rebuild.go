@@ -2,10 +2,11 @@ package operation
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -42,9 +43,7 @@ func planRebuild(c *assess.Cluster, op *model.Operation) *model.Refusal {
 		case s == top:
 			continue
 		case !s.Fresh() || s.MultiSource() || s.IsDelayed():
-			op.Warnings = append(op.Warnings, fmt.Sprintf("%s is unavailable, is delayed or has several sources. It keeps "+
-				"its data, and gets no reads until you run `remora server rejoin %s %s --clone%s`.", s.Addr, op.Cluster,
-				s.Addr.ShellWord(), phrase.When(!s.Fresh(), " --allow-data-loss")))
+			op.Warnings = append(op.Warnings, say.SkippedByRebuild(s.Addr, op.Cluster, phrase.When(!s.Fresh(), " --allow-data-loss")))
 		default:
 			op.Tasks = append(op.Tasks, model.Task{Server: s.Addr, Phase: model.PhaseWaiting, Donor: top.Addr})
 		}
@@ -60,11 +59,9 @@ func refuseDonor(c *assess.Cluster, donor topology.Addr) *model.Refusal {
 	case donor == source.Addr:
 		return nil
 	case !slices.ContainsFunc(c.ReadableUpstream(), isDonor):
-		return refuse("donor", donor, "choose a server of upstream.addresses", "%s is no readable server of the upstream",
-			donor)
+		return refuse.DonorOutsideUpstream(donor)
 	case other == nil || !slices.Contains(other.Donors, donor):
-		return refuse("donor", donor, "choose another server, or omit --from",
-			"no fleet of the upstream reports that %s has all rows", donor)
+		return refuse.DonorUnverified(donor)
 	}
 	return nil
 }
@@ -76,20 +73,18 @@ func mayBecomeTop(c *assess.Cluster, s *assess.Server) bool {
 }
 
 func rebuildWarnings(c *assess.Cluster, top *assess.Server) []string {
-	list := []string{fmt.Sprintf("This deletes all data of these servers. %s becomes the top server.", top.Addr)}
+	list := []string{say.RebuildDeletesData(top.Addr)}
 	if top == c.Primary {
-		list = append(list, "No replica can take that role, so reads can fail during the first copy, and a takeover is "+
-			"impossible meanwhile.")
+		list = append(list, say.NoOtherTopServer)
 	}
 	if needed := c.NeededAcknowledgers(); needed > 0 && len(c.Acknowledgers(c.PrimaryAddr)) <= needed {
-		list = append(list, fmt.Sprintf("During the first copy, %s may stop applying, because too few replicas "+
-			"acknowledge its commits.", c.PrimaryAddr))
+		list = append(list, say.RebuildMayBlockApplier(c.PrimaryAddr))
 	}
 	if saved := c.SavingsOf(c.PrimaryAddr, c.OnlyAtThisSite()); saved.HasFiles() {
-		list = append(list, fmt.Sprintf("The transactions that the upstream lacks are %s.", saved))
+		list = append(list, say.ExtraOfSiteAre(saved))
 	}
 	if why := repair.WhySiteHasLastCopy(c); why != nil {
-		list = append(list, fmt.Sprintf("--allow-data-loss gives up data, because %s.", why))
+		list = append(list, say.GivesUpData(why))
 	}
 	return list
 }
@@ -103,8 +98,7 @@ func (t *decider) rebuilding() Action {
 	t.task, t.server = &t.op.Tasks[n], t.Server(t.op.Tasks[n].Server)
 	switch isTop := n == 0; {
 	case t.server == nil && isTop:
-		return t.fail(refuse("target", t.task.Server, "start a new rebuild, or add it again",
-			"%s is not a server of the cluster", t.task.Server))
+		return t.fail(refuse.RebuildOfUnknown(t.task.Server))
 	case t.server == nil: // an operator has removed it
 		return t.enter(model.PhaseDone)
 	case t.task.Phase == model.PhaseWaiting && isTop:
@@ -136,10 +130,9 @@ func (t *decider) copyTop() Action {
 	case t.server.Record.Cloning == nil: // it has got a copy meanwhile
 		return t.enter(model.PhaseAttaching)
 	case !t.Primary.Fresh():
-		return t.blocked(refuse("primary", t.PrimaryAddr, "start it", "%s is unavailable", t.PrimaryAddr))
+		return t.blocked(refuse.TopServerUnavailable(t.PrimaryAddr))
 	case t.hasUncheckedData() && !t.op.AllowDataLoss:
-		return t.blocked(refuse("last_copy", t.server.Addr, "back it up, cancel this rebuild, and rejoin the remaining "+
-			"servers with --clone", "%s has data that the rebuild has not checked", t.server.Addr))
+		return t.blocked(refuse.UncheckedData(t.server.Addr))
 	}
 	t.task.Donor = t.PrimaryAddr
 	return t.copy()
@@ -156,7 +149,7 @@ func (t *decider) hasUncheckedData() bool {
 func (t *decider) copy() Action {
 	s := t.server
 	if !s.Fresh() {
-		return t.blocked(refuse("stale", s.Addr, "start the server", "%s is unavailable (%s)", s.Addr, s.Reach.Describe()))
+		return t.blocked(refuse.ServerUnavailable(s.Addr, s.Reach.Describe()))
 	}
 	var steps []model.Step
 	for _, r := range xslices.Filter(t.ReplicasOf(s.Addr), (*assess.Server).Fresh) {
@@ -175,7 +168,7 @@ func (t *decider) copy() Action {
 // data, in the whole site.
 func (t *decider) run(steps []model.Step) Action {
 	for n := range steps {
-		steps[n].Reason = "the site is being rebuilt"
+		steps[n].Reason = say.SiteIsRebuilt
 	}
 	steps, no := guard.CheckAll(t.Cluster, steps, guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: true})
 	if no != nil {
@@ -189,7 +182,7 @@ func (t *decider) afterCopy(isTop bool) Action {
 	s := t.server
 	switch {
 	case !s.Fresh() || s.ReadAt.Before(t.LocalTime(t.task.Since)):
-		return t.await("start the server", "%s to start", s.Addr)
+		return t.await(say.StartServer, say.ToStart(s.Addr))
 	case !s.IsReadOnly() || s.UpstreamChannel() != nil:
 		return t.run([]model.Step{{Kind: model.SetReadOnly, Target: s.Addr}})
 	case !isTop:
@@ -213,8 +206,7 @@ func (t *decider) becomeTop() Action {
 	s := t.server
 	source, _ := t.UpstreamSource()
 	if s.Executed.Empty() || !s.Executed.Set().SubtractLinear(source.Executed).Empty() {
-		return t.blocked(refuse("divergent", s.Addr, "check the clone command and the donor, and start a new rebuild",
-			"after the copy, %s does not have the history of %s", s.Addr, source.Addr))
+		return t.blocked(refuse.CopyLacksHistory(s.Addr, source.Addr))
 	}
 	top := &model.NewTopServer{Server: s.Addr, Dropped: t.RemovedFrom(s)}
 	for _, o := range t.Servers {
@@ -236,15 +228,14 @@ func (t *decider) followingUpstream() Action {
 	x := t.Primary.UpstreamChannel()
 	switch {
 	case !t.IsStandby():
-		return t.fail(refuse("site", "", "rejoin the other servers with --clone, when you no longer need their data",
-			"this site has taken over before %s had caught up", t.task.Server))
+		return t.fail(refuse.TakeoverDuringRebuild(t.task.Server))
 	case source == nil || x == nil || !x.Runs():
-		return t.blocked(refuse("stopped", t.PrimaryAddr, seeStatus, "%s does not follow the upstream yet", t.PrimaryAddr))
+		return t.blocked(refuse.NotFollowingUpstreamYet(t.PrimaryAddr))
 	case t.task.Goal.Empty():
 		t.task.Goal = source.Executed
 		return t.commit()
 	case !t.Primary.Executed.Has(t.task.Goal):
-		return t.await("find out why it is slow", "%s to catch up with the upstream", t.PrimaryAddr)
+		return t.await(say.FindWhySlow, say.ToCatchUpWithUpstream(t.PrimaryAddr))
 	}
 	return t.enter(model.PhaseDone)
 }

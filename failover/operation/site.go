@@ -2,11 +2,12 @@ package operation
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -31,12 +32,11 @@ func PlanSite(c *assess.Cluster, order model.Order, isForced bool, now time.Time
 	site := c.Site
 	switch other := c.Operations.Conflict(&op); {
 	case !c.Upstream.IsSet() || c.Upstream.Role == policy.RoleWritable:
-		return op, site, refuse("site", "", "see docs/optional/standby.md", "cluster %s is neither a standby nor an active "+
-			"site", op.Cluster)
+		return op, site, refuse.NoSite(op.Cluster)
 	case c.Observed:
 		return op, site, new(c.RefuseObserved())
 	case c.PrimaryAddr == "" || site.State == "":
-		return op, site, refuse("route", "", "check `remora status`", "the primary is not known yet")
+		return op, site, refuse.NoPrimaryYet()
 	case op.Kind == model.SiteTakeover:
 		return op, site, planTakeover(c, &op, &site, isForced)
 	case other != nil:
@@ -46,37 +46,32 @@ func PlanSite(c *assess.Cluster, order model.Order, isForced bool, now time.Time
 	case c.Upstream.Site == "":
 		return op, site, planMigration(c, &op, &site)
 	}
-	site.State, site.Message = model.SitePausing, "a site switch has begun"
+	site.State, site.Message = model.SitePausing, say.SiteSwitchBegun
 	return op, site, refuseSiteSwitch(c, &op)
 }
 
 func refuseSiteSwitch(c *assess.Cluster, op *model.Operation) *model.Refusal {
-	const seeOther = "run `remora status` at the other site"
 	other := c.OtherSite()
 	switch {
 	case c.Site.State != model.SiteActive:
-		return refuse("site", "", "run the switch at the active site. If that is lost, see `remora site takeover`",
-			"the state of this site is %s", c.Site.State)
+		return refuse.SwitchInSiteState(c.Site.State)
 	case op.Holds:
-		return refuse("request", "", "omit --hold", "a switch between two fleets always holds writes")
+		return refuse.SwitchAlwaysHolds()
 	case other == nil:
-		return refuse("site", "", seeOther, "site %s does not report%s", c.Upstream.Site,
-			phrase.Colon(c.Upstream.ReportError))
+		return refuse.OtherSiteSilent(c.Upstream.Site, phrase.Colon(c.Upstream.ReportError))
 	case other.State != model.SiteStandby || other.Generation != c.Site.Generation:
-		return refuse("site", "", seeOther, "site %s is %s in generation %d, and this one is active in generation %d",
-			c.Upstream.Site, other.State, other.Generation, c.Site.Generation)
+		return refuse.OtherSiteState(c.Upstream.Site, other.State, other.Generation, c.Site.Generation)
 	case other.Obstacle != "":
-		return refuse("site", "", seeOther, "site %s cannot take the writes: %s", c.Upstream.Site, other.Obstacle)
+		return refuse.OtherSiteUnfit(c.Upstream.Site, other.Obstacle)
 	}
 	if len(c.Upstream.ForwardTo) == 0 && c.NeedsProxy {
-		op.Warnings = append(op.Warnings, "upstream.forward_to is not set, so the proxies of this site will refuse writes.")
+		op.Warnings = append(op.Warnings, say.WillRefuseWrites)
 	}
 	if no := cmp.Or(c.RefuseInactive(), refuseUnlisted(c), decision.RefusePause(c)); no != nil {
 		return no
 	}
 	if extra := c.OnlyAtOtherSite(); !extra.Empty() {
-		return refuse("errant", other.Primary, "see docs/optional/standby.md#transactions-of-the-standby",
-			"%s has transactions that primary %s lacks: %s", other.Primary, c.PrimaryAddr, assess.ClipSet(extra))
+		return refuse.ErrantBeforeSiteSwitch(other.Primary, c.PrimaryAddr, assess.ClipSet(extra))
 	}
 	return nil
 }
@@ -87,8 +82,7 @@ func refuseUnlisted(c *assess.Cluster) *model.Refusal {
 	other := cmp.Or(c.OtherSite(), &model.SiteReport{})
 	if unlisted := xslices.Filter(other.Servers,
 		func(a topology.Addr) bool { return !c.Upstream.Has(a) }); len(unlisted) > 0 {
-		return refuse("site", "", "pair the sites again, or add them and run `remora config apply`",
-			"upstream.addresses lacks these servers of the other site: %s", topology.JoinAddrs(unlisted))
+		return refuse.UnlistedUpstream(topology.JoinAddrs(unlisted))
 	}
 	return nil
 }
@@ -96,27 +90,24 @@ func refuseUnlisted(c *assess.Cluster) *model.Refusal {
 // RefuseActivation returns the reason why a standby could not take the writes in a switch now; nil
 // if it could.
 func RefuseActivation(c *assess.Cluster) *model.Refusal {
-	const remedy = "see `remora status`"
 	x, behind, gaps := c.Primary.UpstreamChannel(), c.Upstream.Behind, dataGaps(c)
 	switch {
 	case c.Site.State != model.SiteStandby:
-		return refuse("site", "", remedy, "the state of this site is %s", c.Site.State)
+		return refuse.ActivationInSiteState(c.Site.State)
 	case c.Observed:
 		return new(c.RefuseObserved())
 	case !c.Primary.Fresh() || x == nil || !x.Runs():
-		return refuse("stopped", c.PrimaryAddr, remedy, "%s does not replicate from the upstream", c.PrimaryAddr)
+		return refuse.NotFollowingUpstream(c.PrimaryAddr)
 	case c.OpenOperation(model.SiteRebuild) != nil:
-		return refuse("site", "", remedy, "its rebuild has not ended")
+		return refuse.RebuildRunning()
 	case len(gaps) > 0:
 		return gaps[0]
 	case behind == nil:
-		return refuse("lag", c.PrimaryAddr, remedy, "the lag of %s has not been measured", c.PrimaryAddr)
+		return refuse.UpstreamLagUnknown(c.PrimaryAddr)
 	case *behind > c.Policy.Switchover.MaxLag:
-		return refuse("lag", c.PrimaryAddr, "wait until it has caught up", "%s is behind its upstream by more than "+
-			"switchover.max_lag (%s)", c.PrimaryAddr, c.Policy.Switchover.MaxLag)
+		return refuse.BehindUpstream(c.PrimaryAddr, c.Policy.Switchover.MaxLag)
 	case len(c.Acknowledgers(c.PrimaryAddr)) < c.NeededAcknowledgers():
-		return refuse("acknowledgements", c.PrimaryAddr, remedy, "too few replicas of %s could acknowledge commits",
-			c.PrimaryAddr)
+		return refuse.SiteLacksAcknowledgers(c.PrimaryAddr)
 	}
 	return cmp.Or(c.RefuseInactive(), refuseUnlisted(c), decision.RefusePause(c))
 }
@@ -124,18 +115,15 @@ func RefuseActivation(c *assess.Cluster) *model.Refusal {
 // planMigration is the switch from an upstream without a fleet.
 func planMigration(c *assess.Cluster, op *model.Operation, site *model.Site) *model.Refusal {
 	if site.State == model.SiteActive {
-		return refuse("site", "", "see docs/optional/migrate.md#the-way-back", "this site is already active, and no fleet "+
-			"manages its upstream")
+		return refuse.AlreadyActive()
 	}
 	for _, r := range c.Upstream.Readings {
 		if r.Error != "" {
-			return refuse("site", r.Addr, "if it no longer exists, remove it from upstream.addresses",
-				"the leader cannot read %s, which may accept writes: %s", r.Addr, r.Error)
+			return refuse.UpstreamUnreadable(r.Addr, r.Error)
 		}
 	}
 	site.Holds = op.Holds
-	op.Warnings = append(op.Warnings, fmt.Sprintf("This site opens when you have made %s read-only. Remora cannot "+
-		"prevent anybody from making the upstream writable again.", topology.JoinAddrs(c.Upstream.Addresses)))
+	op.Warnings = append(op.Warnings, say.OpensWhenUpstreamCloses(topology.JoinAddrs(c.Upstream.Addresses)))
 	return RefuseActivation(c)
 }
 
@@ -146,10 +134,9 @@ func planTakeover(c *assess.Cluster, op *model.Operation, site *model.Site, isFo
 	isStuck := site.State == model.SiteOpening && discardsRelayLog
 	switch {
 	case site.State.MayWrite() && !hasRival && !isStuck:
-		return refuse("site", "", "check `remora status`", "this site is already %s", site.State)
+		return refuse.AlreadyInState(site.State)
 	case c.Intent != nil || !c.Primary.Fresh():
-		return refuse("primary", c.PrimaryAddr, "check `remora status`", "%s is unavailable, or is being changed",
-			c.PrimaryAddr)
+		return refuse.TakeoverWithoutTop(c.PrimaryAddr)
 	}
 	risks := takeoverRisks(c)
 	if len(risks) > 0 && !isForced {
@@ -158,17 +145,15 @@ func planTakeover(c *assess.Cluster, op *model.Operation, site *model.Site, isFo
 		return &no
 	}
 	for _, r := range risks {
-		op.Warnings = append(op.Warnings, fmt.Sprintf("--force overrides the rule %q: %s.", r.Rule, r.Message))
+		op.Warnings = append(op.Warnings, say.ForceOverrides(r.Rule, r.Message))
 	}
 	if discardsRelayLog {
-		op.Warnings = append(op.Warnings, "The takeover deletes that relay log, so no server of this site will have "+
-			"these transactions.")
+		op.Warnings = append(op.Warnings, say.TakeoverDeletesRelayLog)
 	}
 	op.Warnings = append(op.Warnings, describeTakeoverLoss(c)...)
-	op.Warnings = append(op.Warnings, "If the other site is only cut off, it accepts writes until it "+
-		"learns of the takeover. Stop its proxies or its primary if you can.")
+	op.Warnings = append(op.Warnings, say.OtherSiteMayWrite)
 	if n := len(c.Acknowledgers(c.PrimaryAddr)); n < c.NeededAcknowledgers() {
-		op.Warnings = append(op.Warnings, "Commits will wait, because too few replicas can acknowledge them.")
+		op.Warnings = append(op.Warnings, say.CommitsWillWait)
 	}
 	// A new or restored ledger does not know the generation of the other site, but the time is higher.
 	site.Generation = max(site.Generation, cmp.Or(c.Upstream.Report, &model.SiteReport{}).Generation,
@@ -176,7 +161,7 @@ func planTakeover(c *assess.Cluster, op *model.Operation, site *model.Site, isFo
 	if site.State == model.SiteStandby && c.Upstream.Report != nil {
 		site.Events = cmp.Or(c.Upstream.Report.Events, site.Events)
 	}
-	site.State, site.Message = model.SiteOpening, cmp.Or(op.By, "an operator")+" has started a takeover"
+	site.State, site.Message = model.SiteOpening, say.TakeoverBy(cmp.Or(op.By, "an operator"))
 	site.Takeover = model.Takeover{Generation: site.Generation, To: c.PrimaryAddr,
 		From: cmp.Or(c.Upstream.Report, &model.SiteReport{Primary: site.Source}).Primary}
 	site.IsTakeover, site.WasReplaced, site.Forward, site.Holds = true, false, nil, false
@@ -190,18 +175,16 @@ func takeoverRisks(c *assess.Cluster) (list []*model.Refusal) {
 	isAlive := (other != nil && other.State.MayWrite()) ||
 		slices.ContainsFunc(c.ReadableUpstream(), func(r model.UpstreamReading) bool { return !r.ReadOnly })
 	if isAlive && !c.Site.State.MayWrite() {
-		list = append(list, refuse("site", "", "run `remora site switch`, which loses nothing. Or add --force",
-			"the other site still accepts writes"))
+		list = append(list, refuse.OtherSiteWrites())
 	}
 	if !c.Site.Reverting.Empty() {
-		list = append(list, refuse("site", "", "wait. If the revert fails, add --force, and rebuild the replicas that "+
-			"it has changed", "the servers are reverting %s", assess.ClipSet(c.Site.Reverting)))
+		list = append(list, refuse.SiteIsReverting(assess.ClipSet(c.Site.Reverting)))
 	}
 	if no := guard.RefuseOpening(c); no != nil {
 		list = append(list, no)
 	}
 	for _, no := range dataGaps(c) {
-		no.Remedy = "if this site must accept writes without these data, add --force"
+		no.Remedy = say.ForceWithoutData
 		list = append(list, no)
 	}
 	return list
@@ -211,14 +194,12 @@ func takeoverRisks(c *assess.Cluster) (list []*model.Refusal) {
 func dataGaps(c *assess.Cluster) (list []*model.Refusal) {
 	switch x := c.Primary.UpstreamChannel(); {
 	case x != nil && x.Filters != "":
-		list = append(list, refuse("filters", c.PrimaryAddr, "rebuild the standby without filters",
-			"%s has replication filters, so it lacks data that its GTIDs claim", c.PrimaryAddr))
+		list = append(list, refuse.FilteredTopServer(c.PrimaryAddr))
 	case (x == nil || x.NeverConnected) && c.Site.Obstacle != "": // that of an earlier top server
-		list = append(list, refuse("incomplete", c.PrimaryAddr, seeStatus, "%s may lack data: %s", c.PrimaryAddr,
-			c.Site.Obstacle))
+		list = append(list, refuse.IncompleteTopServer(c.PrimaryAddr, c.Site.Obstacle))
 	}
 	if c.Primary.IsTainted() {
-		list = append(list, refuse("incomplete", c.PrimaryAddr, seeStatus, "%s", c.Primary.Integrity.Message))
+		list = append(list, refuse.IncompleteData(c.PrimaryAddr, c.Primary.Integrity.Message))
 	}
 	return list
 }
@@ -226,12 +207,11 @@ func dataGaps(c *assess.Cluster) (list []*model.Refusal) {
 // describeTakeoverLoss describes which writes of the other site this one lacks.
 func describeTakeoverLoss(c *assess.Cluster) []string {
 	if c.Site.State != model.SiteStandby {
-		return []string{"If the other site has accepted writes since this one was last open, they will be lost here."}
+		return []string{say.WritesSinceOpenLost}
 	}
-	text := "It is unknown how far this site is behind, so any of the other site's writes may be lost."
+	text := say.LossUnknown
 	if behind := c.Upstream.Behind; behind != nil {
-		text = fmt.Sprintf("The other site's writes of the last %s may be lost.",
-			phrase.Duration(behind.D().Truncate(time.Second)+2*time.Second)) // it is measured twice a second
+		text = say.RecentWritesLost(phrase.Duration(behind.D().Truncate(time.Second) + 2*time.Second)) // it is measured twice a second
 	}
 	has := c.Primary.Executed.Set()
 	if x := c.Primary.UpstreamChannel(); x != nil && x.SQL == topology.ThreadYes {
@@ -242,38 +222,32 @@ func describeTakeoverLoss(c *assess.Cluster) []string {
 		known = known.Union(r.Executed)
 	}
 	if lost := known.SubtractLinear(has); !lost.Empty() {
-		return []string{text, fmt.Sprintf("At least %s will be lost: %s.", phrase.Count(lost.Count(), "transaction"),
-			assess.ClipSet(lost))}
+		return []string{text, say.AtLeastLost(phrase.Count(lost.Count(), "transaction"), assess.ClipSet(lost))}
 	}
 	switch {
 	case len(dataGaps(c)) > 0:
-		return []string{text, "The GTIDs do not show which rows the servers of this site lack."}
+		return []string{text, say.RowsUnknown}
 	case !c.Primary.UnappliedFromUpstream().Empty():
-		return []string{text, "This site has received all transactions that Remora has seen there, and opens when it " +
-			"has applied them."}
+		return []string{text, say.ReceivedAllSeen}
 	}
-	return []string{text, "This site has all transactions that Remora has seen there, but there may be later ones."}
+	return []string{text, say.HasAllSeen}
 }
 
 func planSiteRejoin(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	extra := c.OnlyAtThisSite().Union(c.Site.Reverting)
-	rebuild := fmt.Sprintf("run `remora site rebuild %s`", op.Cluster)
+	rebuild := say.RebuildSite(op.Cluster)
 	switch why := c.WhyNotRevert(extra); {
 	case !c.IsStandby() || extra.Empty():
-		return refuse("site", "", "check `remora status`", "this site is no standby that has diverged from its upstream")
+		return refuse.SiteNotDiverged()
 	case c.IsRewritingHistory():
-		return refuse("site", "", "wait. If that fails, "+rebuild, "Remora is already changing the data of this site%s",
-			phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
+		return refuse.SiteIsChanging(phrase.Colon(c.Attempts.LastError(model.OwnerSite)), rebuild)
 	case why != nil:
-		return refuse("divergent", c.PrimaryAddr, rebuild, "Remora cannot revert the transactions %s: %s",
-			assess.ClipSet(extra), why)
+		return refuse.SiteCannotRevert(c.PrimaryAddr, assess.ClipSet(extra), why, rebuild)
 	case !c.IsSaved(c.PrimaryAddr, extra):
-		return refuse("last_copy", c.PrimaryAddr, "wait until `remora rescued list` shows them, or "+rebuild,
-			"the transactions %s are not saved yet", assess.ClipSet(extra))
+		return refuse.SiteNotSaved(c.PrimaryAddr, assess.ClipSet(extra), rebuild)
 	}
 	op.Tasks[0].Phase = model.PhaseAttaching
-	op.Warnings = []string{fmt.Sprintf("All servers of this site revert %s (%s), and lose their binary logs.",
-		phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra))}
+	op.Warnings = []string{say.SiteReverts(phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra))}
 	return c.RefuseInactive()
 }
 
@@ -287,7 +261,7 @@ func (t *decider) trackSiteOperation() Action {
 		t.op.Kind == model.SiteTakeover && site.State == model.SiteStandby:
 		return t.endOfSite(site.Message)
 	case len(standby.ProxiesBehind(t.Cluster)) > 0:
-		return Action{Activity: "waiting for the proxies"}
+		return Action{Activity: say.AwaitingProxies}
 	case site.State == model.SiteActive, isFollowing && (leaves || t.op.Kind == model.SiteRejoin):
 		t.task.Phase, t.task.Since = model.PhaseDone, t.now
 		t.op.State, t.op.IsCancelling, t.op.Message, t.op.Remedy = model.OperationSucceeded, false, "", ""
@@ -306,9 +280,9 @@ func (t *decider) untilFollowing(hasLeft bool) Action {
 	case t.op.State == model.OperationPaused:
 		return t.endOfSite(t.op.Message)
 	case isReverted && t.NeedsNewCopy():
-		return t.endOfSite("the transactions are reverted, but this site cannot follow the upstream")
+		return t.endOfSite(say.RevertedButNotFollowing)
 	case isLate || (hasLeft && t.Snapshot.TakenAt.Sub(t.LocalTime(t.Site.Since)) > patience):
-		return t.endOfSite("this site is a standby, and Remora is still " + standby.Activity(t.Cluster))
+		return t.endOfSite(say.StandbyIsStill(standby.Activity(t.Cluster)))
 	}
 	return Action{Activity: standby.Activity(t.Cluster)}
 }
@@ -317,7 +291,7 @@ func (t *decider) endOfSite(why string) Action {
 	t.op.State = model.OperationCancelled
 	if !t.op.IsCancelling {
 		t.op.State, t.op.Message = model.OperationFailed, why
-		t.op.Remedy = "check `remora status` at both sites. Then repeat the command"
+		t.op.Remedy = say.CheckBothSites
 	}
 	return t.commit()
 }

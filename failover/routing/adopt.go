@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -36,39 +38,23 @@ func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 	}
 	switch {
 	case len(c.Servers) == 0:
-		return refuse("", "add the address of a server to the cluster's `seeds`", "cluster %s has no servers",
-			c.Snapshot.Cluster)
+		return topology.Route{}, refuse.NoServers(c.Snapshot.Cluster)
 	case len(writable) == 0 && !c.Site.State.MayWrite():
-		return refuse("", "start the top server, and add it to the cluster's seeds",
-			"all reachable servers are replicas%s", c.ForeignSourcesNote())
+		return topology.Route{}, refuse.OnlyReplicas(c.ForeignSourcesNote())
 	case len(writable) == 0:
 		return topology.Route{}, refuseReadOnly(c)
 	case len(writable) > 1 && !c.Site.State.MayWrite():
-		return refuse("", "let all other servers of this site replicate from one of them",
-			"more than one server could be the top server: %s", topology.JoinAddrs(writable))
+		return topology.Route{}, refuse.SeveralTopServers(topology.JoinAddrs(writable))
 	case len(writable) > 1:
-		return refuse("",
-			"run `SET GLOBAL read_only=1` on all servers except the primary. If a server belongs to another "+
-				"cluster, exclude it: add a rule with `ignore: true` to policy.servers",
-			"more than one server is writable: %s", topology.JoinAddrs(writable))
+		return topology.Route{}, refuse.SeveralWriters(topology.JoinAddrs(writable))
 	}
 	return adoptWritable(c, writable[0], down)
-}
-
-func refuse(subject topology.Addr, remedy, format string, args ...any) (topology.Route, *model.Refusal) {
-	return topology.Route{}, &model.Refusal{Rule: "adopt", Subject: subject, Message: fmt.Sprintf(format, args...),
-		Remedy: remedy}
 }
 
 // adoptWritable adopts the only writable server, if the replicas confirm that it is the primary.
 func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Addr) (topology.Route, *model.Refusal) {
 	if c.Server(primary).IsReplica() && !c.ReplicatesFromOutside(primary) {
-		return refuse(primary,
-			"if the writable server is the primary, remove its replication configuration. "+
-				"If its source is the primary, make the source the only writable server. If the source is missing from this "+
-				"cluster, add it to the cluster's seeds. If the source belongs to another cluster, exclude it: add a rule "+
-				"with `ignore: true` to policy.servers",
-			"%s is writable, but it replicates from %s", primary, c.SourceOf(primary))
+		return topology.Route{}, refuse.WritableReplica(primary, c.SourceOf(primary))
 	}
 	testimony := 0
 	for _, s := range c.Servers {
@@ -77,7 +63,7 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 		}
 		if !c.ReplicatesFrom(s.Addr, primary) {
 			kind, remedy := adviseAttaching(c.Server(primary), s)
-			route, no := refuse(s.Addr, remedy, "%s is writable, but %s does not replicate from it", primary, s.Addr)
+			route, no := topology.Route{}, refuse.NotBelowWriter(s.Addr, primary, remedy)
 			no.Action = new(kind.On(s.Addr).Saying("%s", remedy))
 			no.Action.Source = primary
 			return route, no
@@ -85,9 +71,7 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 		testimony++
 	}
 	if len(down) > 0 && testimony == 0 {
-		return refuse(primary, "start each unreachable server, or remove it from the cluster",
-			"%s is writable, but Remora cannot confirm that it is the primary without reaching %s", primary,
-			topology.JoinAddrs(down))
+		return topology.Route{}, refuse.WriterUnconfirmed(primary, topology.JoinAddrs(down))
 	}
 	return RouteTo(c, primary), nil
 }
@@ -95,47 +79,33 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 // adviseAttaching describes what to do with a server that does not replicate from the writable one.
 // Replication could overwrite rows that only that server has, and would delete its relay log.
 func adviseAttaching(primary, s *assess.Server) (advice.Kind, string) {
-	const exclude = "add a rule with `ignore: true` to policy.servers, and then run `remora config apply`"
 	unapplied := primary.Executed.With(s.Executed).Missing(s.Received).Set()
 	if extra := s.Below(primary).Extra().Union(unapplied); !extra.Empty() {
-		return advice.ExcludeServer, fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica, "+
-			"because it has %s "+
-			"that the primary lacks: %s. See %s", primary.Addr, s.Addr, exclude, phrase.Count(extra.Count(), "transaction"),
-			assess.ClipSet(extra), rivalsPage)
+		return advice.ExcludeServer, say.ExcludeOrRepairErrant(primary.Addr, s.Addr,
+			phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra), rivalsPage)
 	}
 	if why := s.Below(primary).DescribeUnavailable(); why != nil {
-		return advice.ExcludeServer, fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica: "+
-			"%s", primary.Addr,
-			s.Addr, exclude, why)
+		return advice.ExcludeServer, say.ExcludeForNow(primary.Addr, s.Addr, why)
 	}
 	opening, otherwise := "if", ""
 	switch src := s.Channel(); {
 	case src == nil:
-		otherwise = ". If that fails because a crash has damaged its old replication settings, copy its relay log " +
-			"files, and run `STOP REPLICA; RESET REPLICA ALL` on it"
+		otherwise = say.IfSettingsDamaged
 	case src.Received.Empty(): // after a restart, MariaDB does not show what the relay log contains
-		opening = fmt.Sprintf("first copy the relay log files of %s, because they may hold the last copy of some "+
-			"transactions. If", s.Addr)
+		opening = say.CopyRelayLogFirst(s.Addr)
 	}
-	return advice.AttachByHand, fmt.Sprintf("%s %s is the primary, make %s a replica of it%s. To exclude that server "+
-		"instead, %s",
-		opening, primary.Addr, s.Addr, otherwise, exclude)
+	return advice.AttachByHand, say.AttachOrExclude(opening, primary.Addr, s.Addr, otherwise)
 }
 
 const rivalsPage = "docs/on-call/emergency.md#several-servers-may-be-the-primary"
 
 // refuseReadOnly explains what to do if no server is writable.
 func refuseReadOnly(c *assess.Cluster) *model.Refusal {
-	r := &model.Refusal{Rule: "adopt", Subject: readOnlyPrimary(c),
-		Message: fmt.Sprintf("no server in cluster %s is writable%s", c.Snapshot.Cluster, c.ForeignSourcesNote()),
-		Remedy: "run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the " +
-			"cluster's seeds with `remora config apply`"}
+	r := refuse.NoWriter(readOnlyPrimary(c), c.Snapshot.Cluster, c.ForeignSourcesNote())
 	action := advice.Fix.Now()
 	if down, ok := xslices.Find(possiblePrimaries(c), func(s *assess.Server) bool { return !s.Fresh() }); ok {
-		const otherwise = "If you cannot, promote a replica manually as described in docs/on-call/emergency.md. If it is " +
-			"not a server of this cluster, add a rule with `ignore: true` to policy.servers"
-		r.Remedy = fmt.Sprintf("start %s, which is unreachable and may be the primary. %s", down.Addr, otherwise)
-		r.Action = new(advice.StartServer.On(down.Addr).Saying("it may be the primary. %s", otherwise))
+		r.Remedy = say.StartPossiblePrimary(down.Addr)
+		r.Action = new(advice.StartServer.On(down.Addr).Saying("%s", say.MayBePrimary))
 		return r
 	}
 	if r.Subject != "" {
@@ -167,19 +137,16 @@ func rivalPrimaries(c *assess.Cluster) []*assess.Server {
 // adviseChoice lists the evidence for each server that may be the primary. It names no winner:
 // after an interrupted failover, the replicas can still follow the old primary.
 func adviseChoice(c *assess.Cluster, rivals []*assess.Server) string {
-	text := fmt.Sprintf("find out which of %s was the primary last, and make only that one writable. See %s",
-		topology.JoinAddrs(assess.Addrs(rivals)), rivalsPage)
+	text := say.ChooseLastPrimary(topology.JoinAddrs(assess.Addrs(rivals)), rivalsPage)
 	for _, s := range rivals {
 		text += fmt.Sprintf(". %s has %s", s.Addr, phrase.Count(len(c.ReplicasOf(s.Addr)), "replica"))
 		for _, other := range rivals {
 			extra := other.Received.Missing(s.Received).Set()
-			text += phrase.When(!extra.Empty(), ", and %s that %s lacks", phrase.Count(extra.Count(), "transaction"),
-				other.Addr)
+			text += say.AndOtherLacks.When(!extra.Empty(), phrase.Count(extra.Count(), "transaction"), other.Addr)
 		}
 		isAhead := func(r *assess.Server) bool { return hasLostFor(s, r) }
 		if replica, ok := xslices.Find(c.ReplicasOf(s.Addr), isAhead); ok {
-			text += fmt.Sprintf(". Do not make %s writable, because it lacks transactions that its replica %s has",
-				s.Addr, replica.Addr)
+			text += say.DoNotOpenBehind(s.Addr, replica.Addr)
 		}
 	}
 	return text
@@ -210,17 +177,12 @@ func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy string
 			continue
 		}
 		if hasLostFor(top, s) {
-			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. The "+
-					"most recent writes may be lost, or may exist only in the tables of %[1]s, so keep a copy of its data. "+
-					"Promote the most advanced replica manually as described in docs/on-call/emergency.md", top.Addr, s.Addr),
+			return say.DoNotOpenTop(top.Addr, s.Addr),
 				advice.PromoteByHand.On(top.Addr)
 		}
 		errant = append(errant, s.Addr)
 	}
-	return fmt.Sprintf("%s is not a replica, and it has every transaction that the other servers have%s. "+
-			"If %[1]s is the primary, run `SET GLOBAL read_only=0` on it. Do not do that at a standby site"+
-			"; see `remora site join`", top.Addr,
-			phrase.When(len(errant) > 0, ", except for errant transactions on %s", topology.JoinAddrs(errant))),
+	return say.OpenTopByHand(top.Addr, say.ExceptErrant.When(len(errant) > 0, topology.JoinAddrs(errant))),
 		advice.OpenByHand.On(top.Addr).Running("SET GLOBAL read_only=0")
 }
 
@@ -248,14 +210,7 @@ func readOnlyPrimary(c *assess.Cluster) topology.Addr {
 // RefuseUnreadable explains why a server that is neither readable nor down prevents a route.
 func RefuseUnreadable(c *assess.Cluster, s *assess.Server) *model.Refusal {
 	if v, ok := xslices.Find(s.Views, func(v topology.View) bool { return v.Reach == topology.Denied }); ok {
-		return &model.Refusal{Rule: "adopt", Subject: s.Addr,
-			Message: fmt.Sprintf("%s rejects Remora's login: %s", s.Addr, v.Error),
-			Remedy: "if Remora's account does not exist, create it on the primary as described in " +
-				"docs/reference/privileges.md. Otherwise, correct the password. If the cluster uses a separate account, " +
-				"set `account` in the cluster's configuration"}
+		return refuse.AdoptionLogIn(s.Addr, v.Error)
 	}
-	return &model.Refusal{Rule: "adopt", Subject: s.Addr,
-		Message: fmt.Sprintf("%s is unavailable (%s)", s.Addr, c.WhyUnreadable(s.Addr)),
-		Remedy: "make the server reachable from the sidecars. To exclude it instead, remove it from the seeds or add " +
-			"a rule with `ignore: true` to policy.servers, and then run `remora config apply`"}
+	return refuse.AdoptionUnread(s.Addr, c.WhyUnreadable(s.Addr))
 }

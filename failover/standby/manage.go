@@ -1,10 +1,10 @@
 package standby
 
 import (
-	"fmt"
-
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -16,23 +16,20 @@ import (
 func PlanManage(c *assess.Cluster) model.ManagePlan {
 	plan := decision.PlanManage(c)
 	for _, a := range diagnosis.WritableServers(c) {
-		plan.Refusals = append(plan.Refusals, model.Refusal{Rule: "site", Subject: a,
-			Message: fmt.Sprintf("%s is writable, but Remora knows this cluster as a standby", a),
-			Remedy:  "set it read-only. If this site is active now, remove the cluster and add it again"})
+		plan.Refusals = append(plan.Refusals, *refuse.ManageWritableStandby(a))
 	}
 	return plan
 }
 
 // Leftovers describes what stays as it is when Remora stops managing a standby.
 func Leftovers(c *assess.Cluster) []string {
-	writes := "The proxies keep refusing writes."
+	writes := say.KeepRefusing
 	if forward := c.Snapshot.Route.Forward; len(forward) > 0 {
-		writes = fmt.Sprintf("The proxies keep forwarding writes to %s.", topology.JoinAddrs(forward))
+		writes = say.KeepForwarding(topology.JoinAddrs(forward))
 	}
 	return append([]string{
-		"All servers stay read-only. " + writes,
-		fmt.Sprintf("%s keeps its channel %s. Nothing replaces that server, or moves the channel after a failover of the "+
-			"upstream. No site switch and no takeover is possible.", c.PrimaryAddr, topology.UpstreamChannel),
+		say.AllStayReadOnly(writes),
+		say.ChannelRemains(c.PrimaryAddr, topology.UpstreamChannel),
 	}, decision.LeftInStores(c)...)
 }
 
@@ -43,8 +40,7 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 
 // CheckPrimary refuses to open a proxy, because only the fleets know whether that is safe.
 func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal *reason.Reason, warnings []string) {
-	return reason.Newf("%s is read-only, because this site is a standby; see `remora site takeover %s --help`", primary,
-		c.Snapshot.Cluster), nil
+	return say.StandbyIsReadOnly.Reason(primary, c.Snapshot.Cluster), nil
 }
 
 // CheckRelease lets one host release its proxy. That opens no server of this site.

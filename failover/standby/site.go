@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -39,7 +40,7 @@ type decider struct {
 }
 
 var states = map[model.SiteState]func(*decider){
-	"":                  func(t *decider) { t.enter(model.SiteActive, "the cluster has an upstream now") },
+	"":                  func(t *decider) { t.enter(model.SiteActive, say.HasUpstreamNow) },
 	model.SiteActive:    (*decider).active,
 	model.SitePausing:   (*decider).pausing,
 	model.SiteSealing:   (*decider).sealing,
@@ -74,8 +75,8 @@ func Next(c *assess.Cluster) *model.Site {
 	return &t.next
 }
 
-func (t *decider) enter(state model.SiteState, format string, args ...any) {
-	t.next.State, t.next.Message, t.next.Holds = state, fmt.Sprintf(format, args...), false
+func (t *decider) enter(state model.SiteState, why string) {
+	t.next.State, t.next.Message, t.next.Holds = state, why, false
 }
 
 // lasted is the time since the state began.
@@ -102,7 +103,7 @@ func (t *decider) yield() {
 	if t.other.IsTakeover {
 		event = "has taken over"
 	}
-	t.enter(model.SiteStandby, "the other site %s in generation %d", event, t.other.Generation)
+	t.enter(model.SiteStandby, say.OtherSiteEvent(event, t.other.Generation))
 	t.next.WasReplaced, t.next.IsTakeover, t.next.ChannelBoot = t.other.IsTakeover, false, ""
 	if t.other.IsTakeover {
 		t.next.Takeover = model.Takeover{Generation: t.other.Generation, To: t.other.Primary}
@@ -144,7 +145,7 @@ func (t *decider) afterRestart() {
 	if t.Primary.IsOpen() && !t.Primary.Restarted {
 		t.next.SidecarProcesses = SidecarProcesses(t.Cluster)
 	} else {
-		t.enter(model.SiteAsking, "all sidecars have restarted, and the primary has not stayed writable")
+		t.enter(model.SiteAsking, say.AllRestarted)
 		t.next.Operation, t.next.Forward = "", nil
 	}
 }
@@ -223,10 +224,9 @@ func (t *decider) timeout() time.Duration {
 func (t *decider) whyGiveUp() *reason.Reason {
 	switch op := t.operation(); {
 	case op == nil:
-		return reason.New("the switch was stopped")
+		return say.SwitchStopped.Reason()
 	case t.Snapshot.TakenAt.Sub(t.LocalTime(op.Tasks[0].Since)) > t.timeout():
-		return reason.Newf("the switch was not done within %s; Remora was %s", phrase.Duration(t.timeout()),
-			Activity(t.Cluster))
+		return say.SwitchTimedOut.Reason(phrase.Duration(t.timeout()), Activity(t.Cluster))
 	}
 	return nil
 }
@@ -245,11 +245,11 @@ func ProxiesBehind(c *assess.Cluster) (nodes []string) {
 func (t *decider) pausing() {
 	switch why := t.whyGiveUp(); {
 	case t.Intent != nil:
-		t.enter(model.SiteActive, "%s %s has stopped the switch", t.Intent.Kind, t.Intent.ID)
+		t.enter(model.SiteActive, say.RecoveryStoppedSwitch(t.Intent.Kind, t.Intent.ID))
 	case why != nil:
-		t.enter(model.SiteActive, "%s", why)
+		t.enter(model.SiteActive, why.String())
 	case len(ProxiesBehind(t.Cluster)) == 0 && t.Primary.IsOpen():
-		t.enter(model.SiteSealing, "the proxies hold writes")
+		t.enter(model.SiteSealing, say.ProxiesHold)
 		t.next.Generation, t.next.IsTakeover, t.next.Events = t.Site.Generation+1, false, t.Primary.Events
 		t.next.Forward = nil // after a withdrawal, the other site still forwards
 	}
@@ -257,21 +257,21 @@ func (t *decider) pausing() {
 
 func (t *decider) sealing() {
 	if why := t.whyGiveUp(); why != nil {
-		t.enter(model.SiteWithdrawn, "%s", why)
+		t.enter(model.SiteWithdrawn, why.String())
 		return
 	}
 	isReadOnly := t.Intent == nil && t.Primary.IsReadOnly() && t.Attempts.LastError(model.OwnerSite) == ""
 	if isReadOnly && !t.Primary.IsTainted() && guard.RefuseWritable(t.Cluster, guard.SiteSwitch) == nil {
-		t.enter(model.SiteSealed, "%s is read-only", t.PrimaryAddr)
+		t.enter(model.SiteSealed, say.IsReadOnly(t.PrimaryAddr))
 		t.next.Final = t.Primary.Executed.Set()
 	}
 }
 
 func (t *decider) sealed() {
 	if why := t.whyGiveUp(); why != nil {
-		t.enter(model.SiteWithdrawn, "%s", why)
+		t.enter(model.SiteWithdrawn, why.String())
 	} else if t.Primary.Fresh() && !t.Site.Final.Contains(t.Primary.Executed.Set().Heads()) {
-		t.enter(model.SiteWithdrawn, "somebody has written to %s after the seal", t.PrimaryAddr)
+		t.enter(model.SiteWithdrawn, say.WrittenAfterSeal(t.PrimaryAddr))
 	}
 }
 
@@ -289,7 +289,7 @@ func (t *decider) withdrawn() {
 	if t.Site.Operation != "" || t.Primary.UpstreamChannel() != nil {
 		t.next.State = model.SiteOpening
 	} else {
-		t.next.Message = "the other site is still a standby"
+		t.next.Message = say.OtherStillStandby
 	}
 }
 
@@ -303,13 +303,13 @@ func (t *decider) isDeclined() bool {
 func (t *decider) asking() {
 	switch follows := t.Primary.UpstreamChannel() != nil; {
 	case t.Upstream.Site == "" && t.Primary.IsOpen() && !follows: // without a fleet, only the primary knows
-		t.enter(model.SiteActive, "%s has left its upstream", t.PrimaryAddr)
+		t.enter(model.SiteActive, say.LeftUpstream(t.PrimaryAddr))
 	case t.Upstream.Site == "" && t.Primary.IsReadOnly() && follows:
-		t.enter(model.SiteStandby, "%s still follows its upstream", t.PrimaryAddr)
+		t.enter(model.SiteStandby, say.StillFollowsUpstream(t.PrimaryAddr))
 	case t.other == nil:
 		return
 	case t.other.State == model.SiteStandby:
-		t.enter(model.SiteWithdrawn, "%s", t.Site.Message)
+		t.enter(model.SiteWithdrawn, t.Site.Message)
 		t.next.Generation, t.next.IsTakeover = max(t.Site.Generation, t.other.Generation)+1, false
 	case t.other.State == model.SiteSealed || t.other.State == model.SiteWithdrawn:
 		if t.other.Generation == t.Site.Generation {
@@ -342,7 +342,7 @@ func (t *decider) standby() {
 		t.leaveUpstream()
 	case other != nil && other.State == model.SiteSealed && other.Generation > t.Site.Generation &&
 		t.isReadyToOpen(other.Executed):
-		t.enter(model.SiteOpening, "the other site is sealed, and %s has all its transactions", t.PrimaryAddr)
+		t.enter(model.SiteOpening, say.OtherSealed(t.PrimaryAddr))
 		t.next.Generation, t.next.Events, t.next.Operation = other.Generation, other.Events, ""
 	}
 }
@@ -403,7 +403,7 @@ func (t *decider) leaveUpstream() {
 	if why := t.whyGiveUp(); why != nil && t.Site.Holds {
 		t.next.Holds, t.next.Operation, t.next.Message = false, "", why.String()
 	} else if final, why := finalOfUpstream(t.Cluster); why == nil && t.isReadyToOpen(final) {
-		t.enter(model.SiteOpening, "the upstream is read-only, and %s has all its transactions", t.PrimaryAddr)
+		t.enter(model.SiteOpening, say.UpstreamClosed(t.PrimaryAddr))
 		t.next.Generation, t.next.Holds = t.Site.Generation+1, true
 	}
 }
@@ -415,11 +415,11 @@ func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why *reason.Reason) {
 		r, ok := xslices.Find(c.ReadableUpstream(), func(r model.UpstreamReading) bool { return r.Addr == a })
 		switch {
 		case !ok:
-			return final, reason.Newf("waiting for a reading of %s, which may accept writes", a)
+			return final, say.AwaitingReading.Reason(a)
 		case !r.ReadOnly:
-			return final, reason.Newf("waiting until you make %s read-only", a)
+			return final, say.AwaitingReadOnly.Reason(a)
 		case r.At.Sub(r.UnchangedSince) < closedFor:
-			return final, reason.Newf("waiting until %s gets no more transactions", a)
+			return final, say.AwaitingQuiet.Reason(a)
 		}
 		final = final.Union(r.Executed)
 	}
@@ -430,26 +430,26 @@ func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why *reason.Reason) {
 func Activity(c *assess.Cluster) string {
 	switch _, why := finalOfUpstream(c); c.Site.State {
 	case model.SitePausing:
-		return "waiting until all proxies hold writes"
+		return say.AwaitingHold
 	case model.SiteSealing:
-		return fmt.Sprintf("setting %s read-only%s", c.PrimaryAddr, phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
+		return say.SettingReadOnly(c.PrimaryAddr, phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
 	case model.SiteSealed:
-		return "waiting until the other site has all transactions and is open"
+		return say.AwaitingOtherOpen
 	case model.SiteWithdrawn, model.SiteAsking:
-		return "waiting until the other site confirms that it will not open"
+		return say.AwaitingWithdrawal
 	case model.SiteOpening:
-		return fmt.Sprintf("making %s writable%s", c.PrimaryAddr, phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
+		return say.MakingWritable(c.PrimaryAddr, phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
 	case model.SiteStandby:
 		if c.Upstream.Site == "" && why != nil {
-			return phrase.When(c.Site.Holds, "holding writes, and ") + why.String()
+			return say.HoldingAnd.When(c.Site.Holds) + why.String()
 		}
 		if !c.Site.Reverting.Empty() {
-			return "reverting the transactions" + phrase.Colon(c.Attempts.LastError(model.OwnerSite))
+			return say.Reverting(phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
 		}
-		return fmt.Sprintf("waiting until %s follows the upstream and has caught up", c.PrimaryAddr)
+		return say.AwaitingUpstream(c.PrimaryAddr)
 	case model.SiteActive:
 	}
-	return "waiting for the proxies"
+	return say.AwaitingProxies
 }
 
 // Report returns what the other site must know, without an obstacle.

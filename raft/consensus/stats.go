@@ -2,8 +2,6 @@ package consensus
 
 import (
 	"cmp"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 )
@@ -42,19 +40,4 @@ func (n *Node) Stats() Stats {
 		s.Halted = err.Error()
 	}
 	return s
-}
-
-// LogSize is the number of entries in the log and its size on disk in bytes, which is 0 for a log
-// in memory. It waits for a disk that hangs.
-func (n *Node) LogSize() (entries uint64, bytes int64) {
-	first, err := n.stores.Logs.FirstIndex()
-	if last, lastErr := n.stores.Logs.LastIndex(); err == nil && lastErr == nil && first > 0 && last >= first {
-		entries = last - first + 1
-	}
-	if n.cfg.Dir != "" {
-		if info, err := os.Stat(filepath.Join(n.cfg.Dir, logFile)); err == nil {
-			bytes = info.Size()
-		}
-	}
-	return entries, bytes
 }

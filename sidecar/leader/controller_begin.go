@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -75,30 +76,20 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 		if isRepeated(c.Input, dec.Intent) {
 			record = c.Stopped.Intent.ID
 		}
-		r := model.Refusal{
-			Rule: "hook", Subject: dec.Intent.From, Message: hookFailed(results[n-1]), Overridable: true,
-			Remedy: fmt.Sprintf("fix the hook, or set `may_fail: true` for it. To see the hook's output, run `remora "+
-				"recovery show %s`", record),
-		}
+		r := *refuse.HookFailed(dec.Intent.From, hookFailed(results[n-1]), record)
 		if dec.Intent.Kind == model.KindFailover {
 			r.Remedy += fmt.Sprintf(". The next `remora failover %s` overrides the hook", ctl.cluster)
 		}
 		return dec, ctl.decline(ctx, c.Input, dec.Intent, results, r)
 	}
 	if ctl.hooks.pauseOf(c.Input) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
-		r := model.Refusal{Rule: "paused", Subject: dec.Intent.From,
-			Message: "the cluster was paused while the hooks were running",
-			Remedy:  "when the maintenance is finished, run the resume command that `remora status` shows"}
+		r := *refuse.PausedDuringHooks(dec.Intent.From)
 		return dec, ctl.decline(ctx, c.Input, dec.Intent, results, r)
 	}
 	now, unread := ctl.readAll(ctx, c.Request)
 	v := decision.Examine(now)
 	if v.Decision.Intent == nil {
-		r := model.Refusal{
-			Rule: "hook", Subject: dec.Intent.From,
-			Message: "the situation changed while the hooks were running: " + v.Decision.Message,
-			Remedy:  "check `remora status`; repeat the request if it is still needed",
-		}
+		r := *refuse.ChangedDuringHooks(dec.Intent.From, v.Decision.Message)
 		return v.Decision, ctl.decline(ctx, now.Input, dec.Intent, results, r)
 	}
 	if unread != "" {

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -245,15 +246,11 @@ func (o *operations) refuseNewData(ctx context.Context, op *model.Operation) *mo
 func (o *operations) checkCopies(ctx context.Context, op *model.Operation) []model.Refusal {
 	for _, t := range op.Tasks {
 		if !o.Config.Current().Lists(t.Donor) {
-			return []model.Refusal{{Rule: "allow", Subject: t.Donor,
-				Message: fmt.Sprintf("the configuration file on %s does not allow %s to receive Remora's password",
-					o.Config.Node, t.Donor),
-				Remedy: "add it to discovery.allow on each voter, and run `remora config reload`"}}
+			return []model.Refusal{*refuse.DonorNotAllowed(t.Donor, o.Config.Node)}
 		}
 		step := model.Step{Kind: model.Clone, Target: t.Server, Source: t.Donor}
 		if _, err := o.readyClone(ctx, []model.Step{step}, false); err != nil {
-			return []model.Refusal{{Rule: "clone", Subject: t.Server, Message: err.Error(),
-				Remedy: "see docs/operate/servers.md#copy-a-server"}}
+			return []model.Refusal{*refuse.CopyImpossible(t.Server, err.Error())}
 		}
 	}
 	return nil
@@ -264,8 +261,7 @@ func (o *operations) checkRestarts(ctx context.Context, c *assess.Cluster, op *m
 	isForced bool) (refusals []model.Refusal) {
 	for _, t := range op.Tasks {
 		if _, err := restartCommand(o.Config.Current(), op.Command, t.Server); err != nil {
-			return []model.Refusal{{Rule: "command", Subject: t.Server, Message: err.Error(),
-				Remedy: "correct the name, or the file on each voter. After a change of the file, run `remora config reload`"}}
+			return []model.Refusal{*refuse.RestartCommand(t.Server, err.Error())}
 		}
 	}
 	if op.Series == "" || o.adapters.Provisioner == nil {
@@ -356,7 +352,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	}
 	step := model.Step{Kind: model.Clone, Target: r.Server, Source: op.Tasks[0].Donor}
 	if why := whyCloneCommandIsForbidden(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != nil {
-		return op, nil, []model.Refusal{{Rule: "command", Message: why.String(), Remedy: "then try again"}}
+		return op, nil, []model.Refusal{*refuse.CloneCommandForbidden(why.String())}
 	}
 	donor := inventory(step.Source)
 	if r.Timeout == 0 {
@@ -397,9 +393,6 @@ func (o *operations) checkOrigin(ctx context.Context, op *model.Operation) ([]mo
 // refuseAddress refuses an addition before any password is sent to the server.
 func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	a := op.Server
-	no := func(rule, remedy, format string, args ...any) *model.Refusal {
-		return &model.Refusal{Rule: rule, Subject: a, Message: fmt.Sprintf(format, args...), Remedy: remedy}
-	}
 	state := o.Ports.Consensus.State()
 	known, of := c.Server(c.Resolve(a)), o.Observer.ClusterOf(a)
 	hasData := known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty() && !known.IsEmpty()
@@ -409,18 +402,15 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) *mode
 	case c.RefuseInactive() != nil:
 		return c.RefuseInactive()
 	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:
-		return no("primary", "wait until `remora status` shows a healthy primary", "the primary is unavailable")
+		return refuse.AdmissionWithoutPrimary(a)
 	case (of != "" && of != o.cluster) || slices.Contains(c.Foreign, a) || c.Policy.Server(a).Ignore:
-		return no("target", "remove it there first", "%s belongs to another cluster, or the policy ignores it", a)
+		return refuse.OtherClustersServer(a)
 	case known != nil && (known == c.Primary || known.Addr != a || hasData):
-		return no("target", fmt.Sprintf("to replace its data, run `remora server rejoin %s %s --clone`", o.cluster, a.ShellWord()),
-			"%s is already a server of cluster %s", a, o.cluster)
+		return refuse.AlreadyMember(a, o.cluster)
 	case !o.Config.Current().Lists(a):
-		return no("allow", "add it to discovery.allow on each voter, and run `remora config reload`",
-			"the configuration file on %s does not allow %s to receive passwords", o.Config.Node, a)
+		return refuse.NotAllowed(a, o.Config.Node)
 	case o.Config.Current().MySQL.For(state.Spec(o.cluster).Account).ReplicationUser == "":
-		return no("replication_account", "set mysql.replication_user and its password",
-			"Remora has no account with which %s could replicate", a)
+		return refuse.NoReplicationAccount(a)
 	}
 	return nil
 }

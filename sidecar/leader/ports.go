@@ -157,8 +157,6 @@ type Consensus interface {
 	SetPeer(ctx context.Context, p consensus.Peer) error
 	RemovePeer(ctx context.Context, id string) error
 	Stats() consensus.Stats
-	// LogSize returns the number of entries in Raft's log and its size on disk in bytes.
-	LogSize() (entries uint64, bytes int64)
 	// Close stops Raft and closes the channel of Terms. It closes the connections to other nodes at
 	// once, even if ctx ends before everything has stopped.
 	Close(ctx context.Context) error

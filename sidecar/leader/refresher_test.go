@@ -305,7 +305,7 @@ func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 		f.Evidence.Add(peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq, Since: f.seq - 1,
 			Started: time.Unix(1, 0), ProbeGroup: "all",
 			Unchanged: again}, time.Now())
-		refused("unread")
+		refused("stale")
 	})
 }
 

@@ -25,6 +25,8 @@ var rules = []rule{
 		"failover/model/reason failover/model/topology",
 		tests: "test/scene"},
 	{pkg: "failover/explain/catalogue", pure: true, imports: "failover/model failover/model/phrase failover/model/topology"},
+	{pkg: "failover/explain/say", pure: true, imports: "failover/model/reason failover/model/topology"},
+	{pkg: "failover/explain/refuse", pure: true, imports: "failover/explain/say failover/model failover/model/topology"},
 	{pkg: "failover/assess", pure: true, imports: model,
 		tests: "failover/replication/decision test/scene"},
 	{pkg: "failover/replication/promotion", pure: true, imports: model + "failover/assess",
@@ -67,7 +69,7 @@ var rules = []rule{
 	{pkg: "api/diagnostics", pure: true, imports: "failover/model/reason failover/model failover/model/topology"},
 	{pkg: "raft/ledger", pure: true, imports: model + "api/event"},
 	{pkg: "raft/membership", pure: true, imports: "failover/model/phrase failover/model/reason"},
-	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess"},
+	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis"},
 	{pkg: "mysql/sqltext", pure: true, imports: "failover/model/topology"},
 	{
 		pkg:     "mysql/dialect",
@@ -259,7 +261,7 @@ var rules = []rule{
 	{pkg: "packaging/release", tests: "k8s.io/api k8s.io/apimachinery",
 		imports: "github.com/CycloneDX/cyclonedx-go github.com/google/go-containerregistry github.com/goreleaser/nfpm"},
 	{pkg: "test/applications", imports: "test/fleet test/lab github.com/go-sql-driver/mysql"},
-	{pkg: "test/archtest"},
+	{pkg: "test/archtest", tests: model},
 	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
 		"sidecar/config"},
 	{pkg: "test/cmd/agents", imports: "failover/model/topology sidecar sidecar/config sidecar/monitor test/fake"},
@@ -320,7 +322,8 @@ var rules = []rule{
 }
 
 // model is the packages that define the data of a cluster.
-const model = "failover/model/advice failover/explain/catalogue failover/model/gtid failover/model/phrase " +
+const model = "failover/model/advice failover/explain/catalogue failover/explain/say failover/explain/refuse " +
+	"failover/model/gtid failover/model/phrase " +
 	"failover/model/reason failover/model/topology failover/model/policy failover/model "
 
 // everywhere is what all packages may import besides.

@@ -106,8 +106,6 @@ func (r *Raft) TransferLeadership(_ context.Context, to string) error {
 	return stays
 }
 
-func (r *Raft) LogSize() (entries uint64, bytes int64) { return 7, 0 }
-
 func (r *Raft) Stats() consensus.Stats {
 	r.Mu.Lock()
 	defer r.Mu.Unlock()

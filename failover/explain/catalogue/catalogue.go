@@ -2,7 +2,10 @@
 // of the status, as a check of the doctor, and as the rule of a refusal. It has one entry for all
 // of them, so an operator gets the same meaning and the same remedy from each.
 //
-// The packages diagnosis, doctor and promotion say when a problem exists.
+// Each problem has one condition. If it forbids a promotion, that is a row of
+// promotion.PromotionRules. The status reports the same hits, or has the condition in a list of
+// package diagnosis. The doctor reports the hits of the status, or has a check for a setting that
+// only the doctor reads.
 package catalogue
 
 import (
@@ -22,6 +25,8 @@ type Subject struct {
 
 	// IsWaivable is true if a forced request continues in spite of the rule.
 	IsWaivable bool
+	// Effect is what happens then, as a clause. SERVER stands for the new primary.
+	Effect string
 	// RefusalTitle has at most twelve words. SUBJECT stands for a server.
 	RefusalTitle string
 	// Command is the shell command of the remedy for a refusal, with the same placeholders.

@@ -16,12 +16,6 @@ var checks = []Subject{
 		Remedy: "Enable parallel replication, and configure it to preserve commit order.",
 	},
 	{
-		Check:   "candidate",
-		Meaning: "No replica can be promoted now.",
-		Why:     "If the primary fails now, clients cannot write until a replica can be promoted.",
-		Remedy:  "Run `remora status` to see the reasons.",
-	},
-	{
 		Check:   "channel_account",
 		Meaning: "A replica uses an account other than mysql.replication_user.",
 		Why: "Remora tests only the account in mysql.replication_user. When Remora gives a replica another source, " +
@@ -54,20 +48,6 @@ var checks = []Subject{
 		Meaning: "A replica's retry interval is longer than one second, or its retry count is too low.",
 		Why:     "A replica that loses its source must reconnect quickly and keep retrying.",
 		Remedy:  "Run the statements that `remora doctor` prints.",
-	},
-	{
-		Check:   "clone",
-		Meaning: "`rejoin: clone` is set, but a server is not ready for cloning.",
-		Why:     "With `rejoin: clone`, Remora copies another server to one that has diverged, is empty, or needs purged logs.",
-		Remedy:  "On MariaDB, set clone.command. On MySQL, install the clone plugin.",
-	},
-	{
-		Check:   "consul_access",
-		Meaning: "A sidecar cannot read or write the cluster's keys in Consul.",
-		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader, so every " +
-			"sidecar needs write access to the cluster's keys.",
-		Remedy: "If Consul denies access, correct the token or its ACL policy. Otherwise check the Consul agent and " +
-			"the network. See docs/optional/consul.md.",
 	},
 	{
 		Check:   "consul_epoch",
@@ -106,12 +86,6 @@ var checks = []Subject{
 		Remedy: "Revoke EXECUTE from the account and its roles. See docs/reference/privileges.md for what it needs.",
 	},
 	{
-		Check:   "group_member",
-		Meaning: "A server is a member of Galera or Group Replication.",
-		Why:     "Such a cluster has its own consensus. Remora neither changes nor promotes its members.",
-		Remedy:  "Use ProxySQL's monitor for that cluster, and remove it from Remora.",
-	},
-	{
 		Check:   "host_blocking",
 		Meaning: "max_connect_errors is too low, so the server may block ProxySQL.",
 		Why: "While a server is hung, ProxySQL's connection attempts time out and count toward max_connect_errors. " +
@@ -126,36 +100,11 @@ var checks = []Subject{
 		Remedy: "Set the variable to 1.",
 	},
 	{
-		Check:   "leader",
-		Meaning: "The sidecars have no leader, or disagree about the leader.",
-		Why:     "Without a leader, Remora cannot fail over, and even a replica failure can block writes.",
-		Remedy:  "Start a majority of the sidecars, and check the network between them.",
-	},
-	{
 		Check:   "net_timeout",
 		Meaning: "slave_net_timeout (replica_net_timeout) is above 60 s.",
 		Why: "After a network failure, a replica waits for this timeout to expire before it reconnects. Until then, " +
 			"it cannot acknowledge transactions.",
 		Remedy: "Set the variable to 60.",
-	},
-	{
-		Check:   "node_clock",
-		Meaning: "A node's clock is off by more than 500 ms.",
-		Why:     "Downtimes, anti_flap and history timestamps need accurate clocks. Leases are not affected.",
-		Remedy:  "Run an NTP client on the affected host.",
-	},
-	{
-		Check:   "node_settings",
-		Meaning: "The sidecars have different configurations.",
-		Why:     "Remora uses the leader's configuration, so Remora may behave differently after a leader change.",
-		Remedy: "In the sections that differ, use the same values on all nodes. Then run `remora config reload` on " +
-			"each node. The command lists the changes that need a restart.",
-	},
-	{
-		Check:   "node_versions",
-		Meaning: "The sidecars run different versions.",
-		Why:     "Different versions may make different decisions. Mix versions only during an upgrade.",
-		Remedy:  "Install the same version everywhere.",
 	},
 	{
 		Check:   "own_semi_sync",
@@ -171,24 +120,11 @@ var checks = []Subject{
 		Remedy:  "Set `mysql.tls.mode: verify`. See docs/reference/privileges.md.",
 	},
 	{
-		Check:   "privileges",
-		Meaning: "Remora's account is missing a privilege.",
-		Why:     "Failovers and repairs fail on servers where the account is missing a privilege.",
-		Remedy: "Run the GRANT statement that `remora doctor` prints. Run it only on the server that the output " +
-			"names.",
-	},
-	{
 		Check:   "proxy_admin",
 		Meaning: "Other hosts can reach ProxySQL's admin interface.",
 		Why:     "Anyone who can log in to the admin interface can redirect writes to any server.",
 		Remedy: "Set `admin-mysql_ifaces = '127.0.0.1:6032'`. In ProxySQL 3, also set `admin-pgsql_ifaces = " +
 			"'127.0.0.1:6132'`.",
-	},
-	{
-		Check:   "proxy_cluster_sync",
-		Meaning: "ProxySQL Cluster overwrites mysql_servers.",
-		Why:     "ProxySQL Cluster would overwrite Remora's hostgroups with another proxy's server list.",
-		Remedy:  "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
 	},
 	{
 		Check:   "proxy_connect_retries",
@@ -240,13 +176,6 @@ var checks = []Subject{
 			"mysql-shun_recovery_time_sec is above 10, set it to 10.",
 	},
 	{
-		Check:   "proxy_monitor_tables",
-		Meaning: "ProxySQL's own monitor moves servers between Remora's hostgroups.",
-		Why: "Rows in tables such as mysql_replication_hostgroups make ProxySQL move servers between hostgroups, " +
-			"which undoes Remora's changes.",
-		Remedy: "Run the statements that `remora doctor` prints, or set `hostgroups.remove_conflicts: true`.",
-	},
-	{
 		Check: "proxy_one_writer",
 		Meaning: "The writer hostgroup's max_num_online_servers is not 1, or this ProxySQL version does not support " +
 			"the setting.",
@@ -277,12 +206,6 @@ var checks = []Subject{
 		Remedy: "Set mysql-server_version to the primary's version. For MariaDB 10, add the prefix `5.5.5-`.",
 	},
 	{
-		Check:   "proxy_unreachable",
-		Meaning: "A ProxySQL is not responding.",
-		Why:     "A failover may have to wait for a proxy that is not responding.",
-		Remedy:  "Start ProxySQL, and check proxysql.admin.",
-	},
-	{
 		Check: "proxy_users",
 		Meaning: "A ProxySQL user has `transaction_persistent = 0`, or the user's default_hostgroup is a reader " +
 			"hostgroup or has no servers.",
@@ -297,31 +220,10 @@ var checks = []Subject{
 		Remedy: "Install ProxySQL 3.0.11 or newer.",
 	},
 	{
-		Check:   "raft_disk",
-		Meaning: "data_dir is slow, not writable, or not set.",
-		Why: "A decision takes effect only after a majority of the sidecars have written it to disk, so slow disks " +
-			"delay failovers.",
-		Remedy: "Use a fast disk for data_dir.",
-	},
-	{
-		Check:   "raft_log",
-		Meaning: "The Raft log is larger than 256 MiB.",
-		Why: "The Raft log contains only Remora's decisions, so it is normally small. A large log suggests that " +
-			"Remora keeps repeating an action.",
-		Remedy: "Look for repeated messages in the sidecar's log.",
-	},
-	{
 		Check:   "raft_members",
 		Meaning: "A node cannot vote, a removed node can still vote, or the number of voters is even.",
 		Why:     "Only voters count toward the majority that every failover needs.",
 		Remedy:  "See docs/operate/configure.md.",
-	},
-	{
-		Check:   "raft_peers",
-		Meaning: "A sidecar cannot connect to another sidecar.",
-		Why: "If sidecars cannot connect to each other, they can lose quorum. Without quorum, Remora cannot fail " +
-			"over.",
-		Remedy: "Check that the other sidecar is running, and check the firewalls.",
 	},
 	{
 		Check: "relay_log",
@@ -356,20 +258,6 @@ var checks = []Subject{
 			"call NEXTVAL itself, or remove the trigger.",
 	},
 	{
-		Check:   "server_clock",
-		Meaning: "A server's clock is off by more than 500 ms.",
-		Why:     "The reported replication lag is accurate only if the clocks of the source and the replica agree.",
-		Remedy:  "Run an NTP client on the server's host.",
-	},
-	{
-		Check: "server_unreadable",
-		Meaning: "Remora cannot read a server's status: the login fails, the server does not respond, or a " +
-			"privilege is missing.",
-		Why: "Remora does not promote a server whose status it cannot read.",
-		Remedy: "If the server is down, start it. If the login fails or a privilege is missing, correct Remora's " +
-			"account on the server.",
-	},
-	{
 		Check:   "skipped_errors",
 		Meaning: "A replica ignores errors (slave_skip_errors, slave_exec_mode).",
 		Why: "A replica that ignores errors diverges from its primary. After a failover, clients would see the " +
@@ -396,5 +284,26 @@ var checks = []Subject{
 		Meaning: "A replica has not stored its replication account.",
 		Why:     "The replica forgets the account when its IO thread stops, and then cannot connect.",
 		Remedy:  "Store the account with CHANGE REPLICATION SOURCE, or set mysql.replication_user.",
+	},
+	{
+		Check:   "clock",
+		Meaning: "The clock of a node or a server is off by more than 500 ms.",
+		Why: "Downtimes, anti_flap, the history and the lag that replicas report need accurate clocks. Leases are " +
+			"not affected.",
+		Remedy: "Run an NTP client on the affected host.",
+	},
+	{
+		Check:   "node_settings",
+		Meaning: "The sidecars have different versions or configurations.",
+		Why: "Remora uses the leader's version and configuration, so it may behave differently after a leader " +
+			"change.",
+		Remedy: "Install the same version on all nodes, and use the same values in the sections that differ. Then " +
+			"run `remora config reload` on each node. The command lists the changes that need a restart.",
+	},
+	{
+		Check:   "leader",
+		Meaning: "The sidecars have no leader, disagree about the leader, or cannot connect to each other.",
+		Why:     "Without a leader, Remora cannot fail over, and even a replica failure can block writes.",
+		Remedy:  "Start a majority of the sidecars, and check the network between them.",
 	},
 }

@@ -3,18 +3,6 @@ package catalogue
 // findings are the subjects that only the status reports.
 var findings = []Subject{
 	{
-		Finding: "AllIntermediateMasterReplicasNotReplicating",
-		Meaning: "An intermediate primary is reachable, but none of its replicas is replicating.",
-		Remedy: "Run `SHOW REPLICA STATUS` on each of its replicas. If they cannot connect, check the replication " +
-			"account, the TLS settings, and the network between these servers.",
-	},
-	{
-		Finding: "AllMasterReplicasNotReplicating",
-		Meaning: "The primary is reachable, but its replicas are down or not replicating.",
-		Remedy: "Start the replicas that are down, and run `SHOW REPLICA STATUS` on the others. Look for a common " +
-			"cause, such as a failed statement, a problem with the replication account, or purged binary logs.",
-	},
-	{
 		Finding: "BinlogConsumer",
 		Meaning: "A program has registered as a replica but does not accept MySQL connections. When the program " +
 			"disconnects, Remora removes it from the list of servers.",
@@ -48,24 +36,6 @@ var findings = []Subject{
 			"the existing definer, or `DISABLE` for an event that must run nowhere.",
 	},
 	{
-		Finding: "EventsNotListed",
-		Meaning: "The list takes too long or is too large. Failovers still work, but they may leave events " +
-			"disabled.",
-		Remedy: "Check the load of the server. Drop unused events, and move large bodies into stored procedures.",
-	},
-	{
-		Finding: "FirstTierReplicaFailingToConnectToMaster",
-		Meaning: "A replica cannot connect to the primary, but the sidecars can.",
-		Remedy:  "Remove the cause of the error that the replica reports.",
-	},
-	{
-		Finding: "GroupMember",
-		Meaning: "A server is a member of Galera or Group Replication. Remora neither changes nor promotes it. If it " +
-			"is the primary, there is no failover.",
-		Remedy: "Use ProxySQL's monitor for that cluster. If the server is the primary, run `remora cluster remove " +
-			"CLUSTER`. Otherwise add a rule with `ignore: true` to policy.servers.",
-	},
-	{
 		Finding: "HeartbeatUnavailable",
 		Meaning: "Remora cannot use its heartbeat table, so it cannot detect a full disk or a replica that skips " +
 			"transactions. To measure lag, Remora relies on the values that replicas report.",
@@ -73,22 +43,9 @@ var findings = []Subject{
 			"the table so that Remora can create its own. See docs/reference/privileges.md#heartbeats.",
 	},
 	{
-		Finding: "KVBehind",
-		Meaning: "Remora could not update a KV store such as Consul. Applications that look up the primary in that " +
-			"store may get the address of the old primary.",
-		Remedy: "Fix the cause of the error. To check whether the keys list the current primary, run `remora kv " +
-			"show`. See docs/optional/consul.md.",
-	},
-	{
 		Finding: "KVDrift",
 		Meaning: "Another tool changed or deleted keys that Remora manages in a KV store. Remora restored them.",
 		Remedy:  "Find and stop the tool that changes these keys.",
-	},
-	{
-		Finding: "LeaderCannotSee",
-		Meaning: "The leader cannot reach a server that other sidecars can reach, so it cannot manage that " +
-			"server. Remora transfers leadership to a sidecar with better connectivity.",
-		Remedy: "Check the network on the leader's host.",
 	},
 	{
 		Finding: "LeaderLockTaken",
@@ -118,12 +75,6 @@ var findings = []Subject{
 			"docs/on-call/after-failover.md#a-diverged-server.",
 	},
 	{
-		Finding: "OperationStopped",
-		Meaning: "An addition, a rolling restart, a drain, an undrain or a scheduled switchover has failed, is " +
-			"paused, or has missed its time.",
-		Remedy: "Follow the next step that `remora operation show` prints, or cancel the operation.",
-	},
-	{
 		Finding: "OtherSiteUnavailable",
 		Meaning: "The fleet of the other site does not answer, or its standby could not take the writes.",
 		Remedy: "Run `remora status` at the other site. docs/optional/standby.md says how to pair the sites again, to take " +
@@ -135,12 +86,6 @@ var findings = []Subject{
 			"from that external source.",
 		Remedy: "Set up replication from the external source on the new primary. If you no longer need this " +
 			"replication, run `remora recovery ack`.",
-	},
-	{
-		Finding: "PartlyUnreadable",
-		Meaning: "A query that Remora can do without fails on the server. Remora still uses the server. If the " +
-			"query reads the scheduled events, Remora cannot enable or disable them there.",
-		Remedy: "Fix the cause of the error. After an upgrade of MariaDB, run `mariadb-upgrade`.",
 	},
 	{
 		Finding: "PolicyMismatch",
@@ -224,25 +169,10 @@ var findings = []Subject{
 			"max_user_connections.",
 	},
 	{
-		Finding: "ProxyBehind",
-		Meaning: "ProxySQL has not applied the current routing. ProxySQL may be hung, stopped, fenced or still " +
-			"updating, or its sidecar may have stopped reporting.",
-		Remedy: "If ProxySQL is hung or stopped, restart it. If its sidecar is not reporting, start the sidecar. " +
-			"Otherwise check the address and password of the ProxySQL admin interface. See " +
-			"docs/on-call/emergency.md#a-proxysql-that-does-not-answer.",
-	},
-	{
 		Finding: "ProxyCannotUseServer",
 		Meaning: "ProxySQL cannot connect to a server or has shunned it. " +
 			"Clients get errors even if Remora itself can use the server.",
 		Remedy: "Check stats_mysql_errors and the ProxySQL error log.",
-	},
-	{
-		Finding: "ProxyConflict",
-		Meaning: "Remora is not updating the hostgroups in this ProxySQL because of a conflicting setting, such as " +
-			"ProxySQL Cluster synchronization or a row in mysql_replication_hostgroups. During a failover, Remora " +
-			"fences this proxy but does not point it to the new primary. Clients of this proxy then cannot write.",
-		Remedy: "Remove the conflicting setting from ProxySQL. See docs/reference/proxysql.md#conflicts.",
 	},
 	{
 		Finding: "AgentAwaitsRemoval",
@@ -270,23 +200,10 @@ var findings = []Subject{
 			"Otherwise correct the query.",
 	},
 	{
-		Finding: "RejoinFailed",
-		Meaning: "Remora could not rejoin a server to the cluster as a replica.",
-		Remedy:  "Fix the cause of the error, and run `remora server rejoin` again.",
-	},
-	{
 		Finding: "RejoinIsManual",
 		Meaning: "A server has no replication source. With `rejoin: manual`, Remora does not give it one. Until it " +
 			"replicates, it serves no reads and cannot be promoted.",
 		Remedy: "Run `remora server rejoin`.",
-	},
-	{
-		Finding: "RejoinWaits",
-		Meaning: "Remora is waiting to make the old primary a replica, because a proxy may still send writes to " +
-			"that server. These writes cannot commit at the moment, but they could commit after a rejoin if someone " +
-			"made the old primary writable.",
-		Remedy: "Do not make the old primary writable. Wait until the proxy's lease expires. If ProxySQL is not " +
-			"responding, see docs/on-call/emergency.md#a-proxysql-that-does-not-answer.",
 	},
 	{
 		Finding: "RenderFailed",
@@ -305,24 +222,6 @@ var findings = []Subject{
 		Finding: "ReplicaDead",
 		Meaning: "A majority of the sidecars cannot reach a replica.",
 		Remedy:  "Start the replica. If it no longer exists, run `remora server forget`.",
-	},
-	{
-		Finding: "ReplicaFailingToConnect",
-		Meaning: "A replica cannot connect to its intermediate primary, although the sidecars can.",
-		Remedy:  "Remove the cause of the error that the replica reports.",
-	},
-	{
-		Finding: "ReplicaIsWritable",
-		Meaning: "A replica is writable, so clients can create errant transactions on it. Remora sets it read-only " +
-			"immediately, unless it might be the primary of another cluster.",
-		Remedy: "Enable read_only in the replica's option file.",
-	},
-	{
-		Finding: "ReplicaLagging",
-		Meaning: "A replica is lagging by more than lag.max or readers.max_lag. Remora prefers other candidates for " +
-			"promotion. If the lag exceeds readers.max_lag, Remora also stops routing reads to the replica.",
-		Remedy: "Remove the cause that the finding names: add a missing primary key, split large transactions, or use a " +
-			"faster disk. Otherwise check the load on the replica.",
 	},
 	{
 		Finding: "FailoverWouldBeSlow",
@@ -345,11 +244,6 @@ var findings = []Subject{
 			"automatically.",
 	},
 	{
-		Finding: "ReplicaUnreadable",
-		Meaning: "A replica responds only with errors. It receives no reads, and Remora cannot promote it.",
-		Remedy:  "Remove the cause of the error. If the server is starting, wait.",
-	},
-	{
 		Finding: "ReplicaWaitsForAcknowledgement",
 		Meaning: "A replica is not applying transactions. Source-side semi-sync is enabled on the replica, so each " +
 			"commit on the replica waits for an acknowledgement.",
@@ -363,13 +257,6 @@ var findings = []Subject{
 		Remedy: "Follow the next step of `remora status` to get a working primary.",
 	},
 	{
-		Finding: "ReplicationStopped",
-		Meaning: "Replication is stopped on a replica, but no error is reported. This usually means that someone " +
-			"stopped replication manually.",
-		Remedy: "Start replication. With `repair.stopped: start`, Remora does this automatically, unless someone " +
-			"stopped replication with `remora replica stop`.",
-	},
-	{
 		Finding: "RingOfPrimaries",
 		Meaning: "The primary replicates from one of its own replicas. Accidental writes on that replica would " +
 			"reach the primary. Remora does not support such a ring.",
@@ -380,21 +267,6 @@ var findings = []Subject{
 		Meaning: "A recovery had to change a setting that a person had made, because writes depended on it. Remora " +
 			"restores the setting as soon as commits can continue with it.",
 		Remedy: "Start a replica that acknowledges commits. Semi-sync must be enabled on that replica.",
-	},
-	{
-		Finding: "SidecarAlone",
-		Meaning: "Some sidecars cannot reach a server that the other sidecars can reach. This never causes a " +
-			"failover.",
-		Remedy: "Connect to the server from the hosts of these sidecars. The evidence quotes their errors.",
-	},
-	{
-		Finding: "SidecarDiskHung",
-		Meaning: "A sidecar cannot use its data_dir, or the sidecar's version is too old to read the Raft log. If " +
-			"this sidecar is the leader, it transfers leadership. A failover treats it as silent, which can take " +
-			"longer.",
-		Remedy: "If the sidecar cannot use its data_dir, check that directory, and the free space and inodes of its " +
-			"disk. If the sidecar is too old to read the Raft log, upgrade it. See " +
-			"docs/on-call/emergency.md#damaged-files.",
 	},
 	{
 		Finding: "TwoActiveSites",
@@ -487,5 +359,29 @@ var findings = []Subject{
 		Remedy: "Correct the cause. To start the channel yourself, run `START REPLICA FOR CHANNEL " +
 			"'remora_upstream'`, or `START SLAVE 'remora_upstream'` on MariaDB. If the source has purged " +
 			"its logs, or if the rows differ, a standby needs `remora site rebuild CLUSTER`.",
+	},
+	{
+		Finding: "SidecarAlone",
+		Meaning: "Some sidecars cannot reach a server that the other sidecars can reach. This never causes a " +
+			"failover. If the leader is among them, it transfers leadership.",
+		Remedy: "Connect to the server from the hosts of these sidecars. The evidence quotes their errors.",
+	},
+	{
+		Finding: "PartlyUnreadable",
+		Meaning: "A query that Remora can do without fails on the server. Remora still uses the server. If the query " +
+			"reads the scheduled events, Remora cannot enable or disable them there.",
+		Remedy: "Fix the cause of the error. After an upgrade of MariaDB, run `mariadb-upgrade`. If the list of " +
+			"events is too large, drop unused events.",
+	},
+	{
+		Finding: "FirstTierReplicaFailingToConnectToMaster",
+		Meaning: "A replica cannot connect to its source, but the sidecars can.",
+		Remedy:  "Remove the cause of the error that the replica reports.",
+	},
+	{
+		Finding: "AllMasterReplicasNotReplicating",
+		Meaning: "The primary or an intermediate primary is reachable, but its replicas are down or not replicating.",
+		Remedy: "Start the replicas that are down, and run `SHOW REPLICA STATUS` on the others. Look for a common " +
+			"cause, such as a failed statement, a problem with the replication account, or purged binary logs.",
 	},
 }

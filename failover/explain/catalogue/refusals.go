@@ -9,19 +9,13 @@ var refusals = []Subject{
 		Remedy:       "First attach another semi-sync replica directly to the primary.",
 	},
 	{
-		Rule:         "adopt",
-		RefusalTitle: "Remora cannot tell which server is the primary",
-		Meaning:      "Remora cannot yet tell which server is the primary.",
-		Remedy: "Make exactly one server writable, and make all others replicate from it. If they have diverged, " +
-			"see docs/on-call/emergency.md#several-servers-may-be-the-primary.",
-	},
-	{
 		Rule: "alive", IsWaivable: true,
 		RefusalTitle: "The primary is still running",
 		Meaning:      "An operator requested a failover, but the primary is still running.",
 		Remedy: "To change the primary safely, run `remora switchover CLUSTER`. To fail over anyway, run `remora " +
 			"failover CLUSTER`.",
 		Command: "remora switchover CLUSTER",
+		Effect:  "Remora fences the old primary, and its open transactions are lost",
 	},
 	{
 		Rule: "anti_flap", IsWaivable: true,
@@ -39,26 +33,6 @@ var refusals = []Subject{
 		Remedy:       "To return to the old primary after a recovery, run `remora switchover CLUSTER`.",
 	},
 	{
-		Rule:         "cannot_follow",
-		RefusalTitle: "SUBJECT cannot replicate from the requested source",
-		Meaning: "The source runs a newer version or a different product (MySQL or MariaDB), has the same server ID " +
-			"as the replica, or has purged binary logs that the replica needs.",
-		Remedy: "Choose another source.",
-	},
-	{
-		Rule:         "clone",
-		RefusalTitle: "The clone to SUBJECT has not finished",
-		Meaning:      "A clone to this server did not finish, so its data is incomplete.",
-		Remedy:       "Run `remora server rejoin CLUSTER SERVER --clone`.",
-		Command:      "remora server rejoin CLUSTER SERVER --clone",
-	},
-	{
-		Rule:         "clone_command",
-		RefusalTitle: "The policy has no clone command",
-		Meaning:      "MariaDB has no built-in clone feature, and the policy has no clone.command.",
-		Remedy:       "Restore a backup of the primary to the server, or set clone.command and use --clone.",
-	},
-	{
 		Rule:         "command",
 		RefusalTitle: "A command of the operation cannot run",
 		Meaning:      "The operation needs a command that the configuration lacks or does not allow.",
@@ -72,12 +46,6 @@ var refusals = []Subject{
 		Command:      "remora server rejoin CLUSTER SERVER",
 	},
 	{
-		Rule:         "cycle",
-		RefusalTitle: "The replica would replicate from itself",
-		Meaning:      "The requested source is the replica itself, or a server that replicates from it.",
-		Remedy:       "Choose another source.",
-	},
-	{
 		Rule: "data_center", IsWaivable: true,
 		RefusalTitle: "SUBJECT is in another data center",
 		Meaning:      "The policy does not allow promoting a server in another data center.",
@@ -88,6 +56,7 @@ var refusals = []Subject{
 		RefusalTitle: "SUBJECT is a delayed replica",
 		Meaning:      "The server is configured with a replication delay.",
 		Remedy:       "Remove the replication delay.",
+		Effect:       "SERVER applies its whole relay log, so its delayed data are gone",
 	},
 	{
 		Rule: "divergent", IsWaivable: true,
@@ -95,6 +64,7 @@ var refusals = []Subject{
 		Meaning:      "Two servers have diverged: each has transactions that the other does not have.",
 		Remedy: "If you are failing over, choose the new primary with `remora failover CLUSTER --to SERVER`. If " +
 			"you are rejoining a server, use --discard or --clone.",
+		Effect: "transactions that SERVER has not received are lost, and servers that have them cannot follow it",
 	},
 	{
 		Rule: "doctor", IsWaivable: true,
@@ -109,35 +79,19 @@ var refusals = []Subject{
 		Remedy:       "Choose another donor, or let Remora choose.",
 	},
 	{
-		Rule: "downtime", IsWaivable: true,
-		RefusalTitle: "SUBJECT is in downtime",
-		Meaning:      "The server is in downtime, so Remora does not promote it.",
-		Remedy:       "Run `remora server undrain --downtime-only CLUSTER SERVER`.",
-		Command:      "remora server undrain --downtime-only CLUSTER SERVER",
-	},
-	{
-		Rule:         "drained",
-		RefusalTitle: "SUBJECT is out of service",
-		Meaning:      "The server is drained or in downtime.",
-		Remedy:       "Return the server to service first.",
-	},
-	{
 		Rule: "durability", IsWaivable: true,
 		RefusalTitle: "Semi-sync durability cannot be guaranteed",
 		Meaning:      "Acknowledged transactions could be lost.",
 		Remedy:       "Start the missing replicas or the old primary.",
+		Effect: "acknowledged transactions that SERVER lacks are lost, and its commits wait only for the replicas " +
+			"that can follow it",
 	},
 	{
 		Rule: "empty", IsWaivable: true,
 		RefusalTitle: "SUBJECT has received no transactions from the primary",
 		Meaning:      "The server has not received any transactions from the primary.",
 		Remedy:       "Wait until the server has caught up, or replace its data by rejoining it with --clone.",
-	},
-	{
-		Rule:         "ended",
-		RefusalTitle: "The operation has ended",
-		Meaning:      "An operation that has ended cannot be changed.",
-		Remedy:       "Start a new operation.",
+		Effect:       "clients do not find the rows that SERVER lacks, and replicas that have them can stop with an error",
 	},
 	{
 		Rule: "flavor", IsWaivable: true,
@@ -145,6 +99,7 @@ var refusals = []Subject{
 		Meaning: "The server runs MariaDB in a MySQL cluster, or MySQL in a MariaDB cluster. The other servers " +
 			"would not be able to replicate from it.",
 		Remedy: "Promote another server.",
+		Effect: "the other servers stop replicating, and serve no reads",
 	},
 	{
 		Rule:         "forgotten",
@@ -161,6 +116,7 @@ var refusals = []Subject{
 		Remedy: "Check the hook's output with `remora recovery show ID`. To fail over despite the hook, run `remora " +
 			"failover CLUSTER`.",
 		Command: "remora failover CLUSTER",
+		Effect:  "the hooks run, but cannot stop the recovery",
 	},
 	{
 		Rule:         "indirect",
@@ -177,13 +133,7 @@ var refusals = []Subject{
 			"lost transactions and a replica is unavailable.",
 		Remedy: "Start the servers that are down, or wait until they return. To accept the loss instead, run " +
 			"`remora failover CLUSTER`.",
-	},
-	{
-		Rule: "lag", IsWaivable: true,
-		RefusalTitle: "SUBJECT is lagging too much",
-		Meaning:      "The server is lagging by more than the policy allows.",
-		Remedy: "Wait until the server has caught up. `remora status` names the cause of a long lag. A higher lag.max " +
-			"or switchover.max_lag lets writes wait for the server instead.",
+		Effect: "transactions that SERVER has not received are lost, and servers that have them cannot follow it",
 	},
 	{
 		Rule:         "last_copy",
@@ -194,13 +144,6 @@ var refusals = []Subject{
 			"rejoin it with --clone --allow-data-loss.",
 	},
 	{
-		Rule:         "left_behind",
-		RefusalTitle: "A proxy may still send writes to SUBJECT",
-		Meaning:      "A proxy missed the last failover and may still send writes to the server.",
-		Remedy: "Wait until the proxy routes to the new primary or the sidecar's lease expires. If the proxy hangs, " +
-			"stop it.",
-	},
-	{
 		Rule: "manual", IsWaivable: true,
 		RefusalTitle: "Automatic failover is turned off",
 		Meaning:      "The policy does not allow automatic failovers.",
@@ -209,40 +152,16 @@ var refusals = []Subject{
 		Command: "remora failover CLUSTER",
 	},
 	{
-		Rule:         "member",
-		RefusalTitle: "SUBJECT is a Group Replication or Galera member",
-		Meaning:      "The server belongs to a Group Replication or Galera cluster, which handles its own failover.",
-		Remedy:       "Use mysql_galera_hostgroups or mysql_group_replication_hostgroups in ProxySQL instead of Remora.",
-	},
-	{
-		Rule:         "mode",
-		RefusalTitle: "The cluster is already in that mode",
-		Meaning:      "Remora already manages or observes the cluster, as requested.",
-		Remedy:       "No action is needed.",
-	},
-	{
 		Rule: "must_not", IsWaivable: true,
 		RefusalTitle: "The policy forbids promoting SUBJECT",
 		Meaning:      "A rule in policy.servers forbids the promotion.",
 		Remedy:       "Change the server's promotion rule in `policy.servers`.",
 	},
 	{
-		Rule:         "no_candidate",
-		RefusalTitle: "No server can be promoted",
-		Meaning:      "No server can be promoted. Remora lists the reasons for each server.",
-		Remedy:       "Fix the listed problems on at least one server.",
-	},
-	{
 		Rule:         "no_replica",
 		RefusalTitle: "SUBJECT does not replicate from the primary",
 		Meaning:      "The server does not replicate from the primary.",
 		Remedy:       "Configure the server as a replica of the primary, even if the primary is dead.",
-	},
-	{
-		Rule:         "not_restarted",
-		RefusalTitle: "SUBJECT has not restarted",
-		Meaning:      "The restart command has succeeded, but the server has not restarted within a minute.",
-		Remedy:       "Restart the server yourself, or correct the command and use --repeat.",
 	},
 	{
 		Rule:         "older",
@@ -262,12 +181,7 @@ var refusals = []Subject{
 		Meaning: "The server is missing transactions from the primary and is more than lag.max behind. No other " +
 			"replica has these transactions.",
 		Remedy: "Start the old primary. If you force a failover instead, the missing transactions will be lost.",
-	},
-	{
-		Rule:         "policy",
-		RefusalTitle: "The policy no longer asks for a copy",
-		Meaning:      "The reason for an automatic copy has ended before the copy began.",
-		Remedy:       "Check `remora status`.",
+		Effect: "transactions that SERVER has not received are lost, and servers that have them cannot follow it",
 	},
 	{
 		Rule:         "position",
@@ -289,12 +203,7 @@ var refusals = []Subject{
 		Meaning: "A client has an active session on the primary, and its account can write even when read_only is " +
 			"on.",
 		Remedy: "Stop that client, or revoke SUPER and READ_ONLY ADMIN from its account.",
-	},
-	{
-		Rule:         "privileges",
-		RefusalTitle: "A privilege is missing on SUBJECT",
-		Meaning:      "Remora's account may not list the tables of the server.",
-		Remedy:       "Grant SELECT ON *.* to that account.",
+		Effect: "later writes of that client exist only on the old primary",
 	},
 	{
 		Rule: "promotion", IsWaivable: true,
@@ -302,6 +211,7 @@ var refusals = []Subject{
 		Meaning: "This server could not be promoted during the current recovery, so Remora tries another " +
 			"candidate.",
 		Remedy: "Fix the cause shown in the error.",
+		Effect: "Remora tries SERVER again, and writes stay down while that fails",
 	},
 	{
 		Rule: "primary_downtime", IsWaivable: true,
@@ -309,20 +219,7 @@ var refusals = []Subject{
 		Meaning:      "The primary is in downtime, so Remora does not fail over automatically.",
 		Remedy:       "Run `remora server undrain --downtime-only CLUSTER SERVER`.",
 		Command:      "remora server undrain --downtime-only CLUSTER SERVER",
-	},
-	{
-		Rule: "proxies", IsWaivable: true,
-		RefusalTitle: "A proxy cannot pause writes",
-		Meaning: "A proxy cannot pause writes because it is not responding, its routing is outdated, or its sidecar " +
-			"is not reporting.",
-		Remedy: "Fix the proxy problem that `remora status` shows. If every ProxySQL is responding, you can also " +
-			"run `remora switchover CLUSTER --force`.",
-	},
-	{
-		Rule:         "proxy",
-		RefusalTitle: "A proxy is not ready for the change",
-		Meaning:      "Remora cannot confirm the state of a proxy.",
-		Remedy:       "See `remora status`, and try again.",
+		Effect:       "the downtime of the old primary continues",
 	},
 	{
 		Rule:         "readers",
@@ -337,12 +234,6 @@ var refusals = []Subject{
 		Remedy:       "Set data_center.cross_region to `last_resort` or `allow` in the policy.",
 	},
 	{
-		Rule:         "repeated",
-		RefusalTitle: "This request was already executed",
-		Meaning:      "A request with this ID was already executed.",
-		Remedy:       "To run the operation again, send the request with a new ID.",
-	},
-	{
 		Rule:         "replicas",
 		RefusalTitle: "Other servers replicate from SUBJECT",
 		Meaning:      "Other servers replicate from this server.",
@@ -354,30 +245,6 @@ var refusals = []Subject{
 		Meaning:      "Remora reports this finding, but does not fail over because of it.",
 		Remedy:       "Run `remora failover CLUSTER` if a failover is necessary.",
 		Command:      "remora failover CLUSTER",
-	},
-	{
-		Rule:         "request",
-		RefusalTitle: "The request is not valid",
-		Meaning:      "The request is invalid or has conflicting options.",
-		Remedy:       "Correct the request.",
-	},
-	{
-		Rule:         "retention",
-		RefusalTitle: "The binary logs expire too soon",
-		Meaning:      "The primary may purge its binary logs before a copy has ended.",
-		Remedy:       "Raise binlog_expire_logs_seconds on all servers.",
-	},
-	{
-		Rule:         "route",
-		RefusalTitle: "The primary is not known yet",
-		Meaning:      "The primary is not known yet.",
-		Remedy:       "Make exactly one server writable, and make all others replicate from it.",
-	},
-	{
-		Rule:         "settings",
-		RefusalTitle: "A setting of SUBJECT prevents the copy",
-		Meaning:      "The server or its donor has a setting with which a copy would fail.",
-		Remedy:       "Correct the setting that the refusal names.",
 	},
 	{
 		Rule:         "silent_proxy",
@@ -400,19 +267,7 @@ var refusals = []Subject{
 			"replication.",
 		Remedy: "Remove that replication channel first. Alternatively, use --force, and then set up the channel on " +
 			"the new primary.",
-	},
-	{
-		Rule:         "stale",
-		RefusalTitle: "Remora cannot read SUBJECT",
-		Meaning:      "Remora cannot read the current status of the server.",
-		Remedy: "If the server is down, start it read-only. Otherwise, make sure that the sidecars can connect to " +
-			"it.",
-	},
-	{
-		Rule:         "stopped",
-		RefusalTitle: "Replication is not running on SUBJECT",
-		Meaning:      "A switchover requires both replication threads on the server to be running.",
-		Remedy:       "Start replication on the server, or fix its connection to the primary.",
+		Effect: "SERVER does not replicate from the external source",
 	},
 	{
 		Rule: "stopped_manually", IsWaivable: true,
@@ -420,6 +275,7 @@ var refusals = []Subject{
 		Meaning: "A person has stopped the SQL thread, or has told it where to stop. The replica may have data that " +
 			"the next transaction deletes, so Remora does not start the thread.",
 		Remedy: "Start the SQL thread, or choose the server with --to.",
+		Effect: "SERVER applies its whole relay log, so its earlier state is gone",
 	},
 	{
 		Rule:         "target",
@@ -430,18 +286,13 @@ var refusals = []Subject{
 		Command: "remora topology CLUSTER",
 	},
 	{
-		Rule:         "timeout",
-		RefusalTitle: "The operation has waited too long",
-		Meaning:      "A step of an operation has not ended within the timeout.",
-		Remedy:       "Follow the next step that `remora operation show` prints.",
-	},
-	{
 		Rule: "too_few_replicas", IsWaivable: true,
 		RefusalTitle: "SUBJECT would have too few semi-sync replicas",
 		Meaning: "The new primary would have too few semi-sync replicas. Force lowers the wait count, or turns semi-sync " +
 			"off if no replica can follow. Remora restores it when the replicas return.",
 		Remedy: "Start the missing replicas or the old primary. A cluster needs one replica more than wait_count. " +
 			"If it has fewer, add a replica, or change wait_count or durability in the policy.",
+		Effect: "commits wait only for the replicas that follow SERVER, or for none",
 	},
 	{
 		Rule:         "unconfirmed",
@@ -450,22 +301,10 @@ var refusals = []Subject{
 		Remedy:       "Repeat the command, and read the overridden rules again.",
 	},
 	{
-		Rule:         "unread",
-		RefusalTitle: "The Raft leader has not checked all servers yet",
-		Meaning:      "The Raft leader does not have the status of every server yet.",
-		Remedy:       "Try again in a few seconds.",
-	},
-	{
 		Rule: "upgrade", IsWaivable: true,
 		RefusalTitle: "SUBJECT is not ready for the upgrade",
 		Meaning:      "The server has a setting or an object that the upgrade does not support.",
 		Remedy:       "Correct what the refusal names, or use --force.",
-	},
-	{
-		Rule:         "writable",
-		RefusalTitle: "SUBJECT is writable",
-		Meaning:      "The server is writable.",
-		Remedy:       "Set the server read-only first.",
 	},
 	{
 		Rule: "writes", IsWaivable: true,
@@ -474,5 +313,41 @@ var refusals = []Subject{
 			"is ON, a session holds a lock, or there are too many connections.",
 		Remedy: "Fix the cause. If you force the promotion instead, Remora turns off offline_mode and " +
 			"transaction_read_only, and kills the sessions that block writes.",
+		Effect: "Remora changes the settings and ends the sessions that block writes",
+	},
+	{
+		Rule:         "route",
+		RefusalTitle: "The primary is not known yet",
+		Meaning:      "The primary is not known yet.",
+		Remedy: "Make exactly one server writable, and make all others replicate from it. If they have diverged, see " +
+			"docs/on-call/emergency.md#several-servers-may-be-the-primary.",
+	},
+	{
+		Rule:         "request",
+		RefusalTitle: "The request does not apply",
+		Meaning:      "The request is invalid, was already executed, or no longer applies.",
+		Remedy:       "Correct the request. To repeat an operation, send the request with a new ID.",
+	},
+	{
+		Rule:         "cannot_follow",
+		RefusalTitle: "SUBJECT cannot replicate from the requested source",
+		Meaning: "The source runs a newer version or a different product, has the same server ID as the replica, has " +
+			"purged binary logs that the replica needs, or replicates from that replica.",
+		Remedy: "Choose another source.",
+	},
+	{
+		Rule: "downtime", IsWaivable: true,
+		RefusalTitle: "SUBJECT is in downtime",
+		Meaning:      "The server is in downtime, so Remora does not promote it.",
+		Remedy:       "Run `remora server undrain --downtime-only CLUSTER SERVER`.",
+		Command:      "remora server undrain --downtime-only CLUSTER SERVER",
+		Effect:       "SERVER takes all writes, and the other servers replicate them, and the downtime continues",
+	},
+	{
+		Rule:         "settings",
+		RefusalTitle: "A setting of SUBJECT prevents the copy",
+		Meaning: "The server, its donor or the primary has a setting with which a copy would fail, or the server " +
+			"lacks a plugin.",
+		Remedy: "Correct the setting that the refusal names.",
 	},
 }

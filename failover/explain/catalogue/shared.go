@@ -20,6 +20,7 @@ var shared = []Subject{
 		Why: "With statement-based logging, a statement can give a different result on a replica. Remora also needs " +
 			"row events to revert the transactions of a diverged server.",
 		Remedy: "Set binlog_format = ROW and binlog_row_image = FULL on all servers.",
+		Effect: "these replicas may stop replicating, and then serve no reads",
 	},
 	{
 		Finding: "BinlogFiltered", Rule: "binlog_filters", IsWaivable: true,
@@ -27,6 +28,7 @@ var shared = []Subject{
 		Meaning: "A replica excludes databases from its binary log with binlog_do_db or binlog_ignore_db. Remora " +
 			"does not promote it, because its replicas would not receive changes to those databases.",
 		Remedy: "Remove binlog_do_db and binlog_ignore_db from the replica's option file, and restart the replica.",
+		Effect: "the other servers receive no more changes of the filtered databases",
 	},
 	{
 		Finding: "DuplicateServerID", Check: "server_id", Rule: "server_id",
@@ -61,6 +63,7 @@ var shared = []Subject{
 		Why: "An older server may be unable to replicate from a newer one.",
 		Remedy: "Upgrade the replicas that run an older version, and the primary last. Do not mix MySQL and MariaDB " +
 			"in one cluster.",
+		Effect: "these replicas may stop replicating, and then serve no reads",
 	},
 	{
 		Finding: "OpenAtBoot", Check: "read_only_at_boot",
@@ -78,6 +81,7 @@ var shared = []Subject{
 		Remedy: "Install the plugin with the statement that `remora doctor` prints. If you force the promotion " +
 			"instead, commits will not wait for any replica.",
 		Command: "remora doctor CLUSTER",
+		Effect:  "commits wait for no replica, so the next failover can lose them",
 	},
 	{
 		Finding: "LogInRefused", Rule: "log_in",
@@ -105,6 +109,7 @@ var shared = []Subject{
 		Why: "After a failover, servers use this account to replicate from the new primary.",
 		Remedy: "If the credentials on the sidecars are wrong, correct mysql.replication_user and " +
 			"mysql.replication_password. Otherwise, fix the account on the server.",
+		Effect: "the other servers cannot replicate until the account is corrected",
 	},
 	{
 		Finding: "ApplicationCannotLogIn", Rule: "users", IsWaivable: true,
@@ -114,6 +119,7 @@ var shared = []Subject{
 			"to promote such a server, the finding names the new primary.",
 		Remedy: "If the account is missing or locked on the server, create or unlock it. If the account's " +
 			"authentication plugin is not loaded, load the plugin.",
+		Effect: "these users cannot write until their accounts are corrected",
 	},
 	{
 		Finding: "NewConnectionsFail", Check: "preflight", Rule: "preflight",
@@ -157,6 +163,7 @@ var shared = []Subject{
 			"cluster.",
 		Remedy: "When the maintenance is finished, run `remora resume CLUSTER`, or `remora resume --all` if all " +
 			"clusters are paused. A pause does not prevent `remora failover CLUSTER`.",
+		Effect: "the pause continues, so Remora repairs nothing after the failover",
 	},
 	{
 		Finding: "Observed", Rule: "observed",
@@ -199,6 +206,7 @@ var shared = []Subject{
 			"Then run `remora server rejoin CLUSTER SERVER --discard --dry-run` to see whether they can be reverted. If " +
 			"they cannot, use --clone to replace all data. See docs/on-call/after-failover.md#a-diverged-server.",
 		Command: "remora server rejoin CLUSTER SERVER --discard --dry-run",
+		Effect:  "its errant transactions can change or delete acknowledged rows on all servers",
 	},
 	{
 		Finding: "ReplicaIncomplete", Rule: "incomplete", IsWaivable: true,
@@ -208,6 +216,7 @@ var shared = []Subject{
 		Remedy: "Run `remora server rejoin CLUSTER SERVER --clone` to replace its data. See " +
 			"docs/on-call/replication.md#missing-rows.",
 		Command: "remora server rejoin CLUSTER SERVER --clone",
+		Effect:  "clients do not find the rows that SERVER lacks, and replicas that have them can stop with an error",
 	},
 	{
 		Finding: "SourceHasPurged", Rule: "purged",
@@ -225,6 +234,7 @@ var shared = []Subject{
 			"transaction, either Remora refuses the failover or the transaction is lost.",
 		Remedy: "If the filters are intentional, add a rule with `ignore: true` for the replica to policy.servers, " +
 			"and disable semi-sync on it. Otherwise, remove them, and clone the replica while the primary is running.",
+		Effect: "clients do not find the rows that SERVER lacks, and replicas that have them can stop with an error",
 	},
 	{
 		Finding: "MultiSourceReplica", Rule: "channels", IsWaivable: true,
@@ -234,6 +244,7 @@ var shared = []Subject{
 		Remedy: "Before a promotion, remove all replication channels except the one from the primary. If " +
 			"replication stops on this server, repair it manually. See " +
 			"docs/on-call/replication.md#a-replica-with-several-sources.",
+		Effect: "no server receives the transactions of the other sources any more",
 	},
 	{
 		Check: "report_host", Rule: "report_host",
@@ -241,5 +252,134 @@ var shared = []Subject{
 		Meaning:      "report_host is not set, or differs from the address Remora uses.",
 		Why:          "Remora discovers a new replica by the address that the replica reports to its source.",
 		Remedy:       "Set report_host and report_port in the option file, and restart the server.",
+	},
+	{
+		Finding: "GroupMember", Check: "group_member", Rule: "member",
+		RefusalTitle: "SUBJECT is a Group Replication or Galera member",
+		Meaning: "A server is a member of Galera or Group Replication. Remora neither changes nor promotes it. If it " +
+			"is the primary, there is no failover.",
+		Why: "Such a cluster has its own consensus. Remora neither changes nor promotes its members.",
+		Remedy: "Use ProxySQL's monitor for that cluster. If the server is the primary, run `remora cluster remove " +
+			"CLUSTER`. Otherwise add a rule with `ignore: true` to policy.servers.",
+	},
+	{
+		Check: "privileges", Rule: "privileges",
+		RefusalTitle: "A privilege is missing on SUBJECT",
+		Meaning:      "Remora's account is missing a privilege.",
+		Why:          "Failovers and repairs fail on servers where the account is missing a privilege.",
+		Remedy: "Run the GRANT statement that `remora doctor` prints. Run it only on the server that the output " +
+			"names.",
+	},
+	{
+		Finding: "ReplicaUnreadable", Check: "server_unreadable", Rule: "stale",
+		RefusalTitle: "Remora cannot read SUBJECT",
+		Meaning: "Remora has no current status of a server. The server does not answer, answers only with errors, or " +
+			"has not been read yet.",
+		Why:    "Such a server gets no reads, and Remora does not promote it.",
+		Remedy: "If the server is down, start it read-only. Otherwise, make sure that the sidecars can connect to it.",
+	},
+	{
+		Finding: "ReplicationStopped", Rule: "stopped",
+		RefusalTitle: "Replication is not running on SUBJECT",
+		Meaning: "A replication thread of a replica is not running, and reports no error. A switchover requires both " +
+			"threads.",
+		Remedy: "Start replication on the server, or fix its connection to the primary.",
+	},
+	{
+		Finding: "ReplicaIsWritable", Rule: "writable",
+		RefusalTitle: "SUBJECT is writable",
+		Meaning: "A replica is writable, so clients can create errant transactions on it. Remora sets it read-only " +
+			"immediately, unless it might be the primary of another cluster.",
+		Remedy: "Set the server read-only, and enable read_only in its option file.",
+	},
+	{
+		Finding: "ReplicaLagging", Rule: "lag", IsWaivable: true,
+		RefusalTitle: "SUBJECT is lagging too much",
+		Meaning: "A replica is lagging by more than lag.max or readers.max_lag. Remora prefers other candidates for " +
+			"promotion. If the lag exceeds readers.max_lag, Remora also stops routing reads to the replica.",
+		Remedy: "Wait until the server has caught up. If it does not, see docs/on-call/replication.md#a-replica-lags. A higher lag.max or " +
+			"switchover.max_lag lets writes wait for the server instead.",
+		Effect: "writes wait until SERVER has caught up",
+	},
+	{
+		Finding: "RejoinWaits", Rule: "left_behind",
+		RefusalTitle: "A proxy may still send writes to SUBJECT",
+		Meaning: "Remora is waiting to make the old primary a replica, because a proxy may still send writes to that " +
+			"server. These writes cannot commit at the moment, but they could commit after a rejoin if someone made the " +
+			"old primary writable.",
+		Remedy: "Do not make the old primary writable. Wait until the proxy's lease expires. If ProxySQL is not " +
+			"responding, see docs/on-call/emergency.md#a-proxysql-that-does-not-answer.",
+	},
+	{
+		Finding: "OperationStopped", Rule: "timeout",
+		RefusalTitle: "The operation has waited too long",
+		Meaning: "An addition, a rolling restart, a drain, an undrain or a scheduled switchover has failed, is " +
+			"paused, or has missed its time.",
+		Remedy: "Follow the next step that `remora operation show` prints, or cancel the operation.",
+	},
+	{
+		Finding: "RejoinFailed", Rule: "clone",
+		RefusalTitle: "The clone to SUBJECT has not finished",
+		Meaning:      "A rejoin has failed, or a clone to the server has not finished, so that its data is incomplete.",
+		Remedy: "Fix the cause of the error. Then repeat the rejoin. After an unfinished clone, run `remora server " +
+			"rejoin CLUSTER SERVER --clone`.",
+		Command: "remora server rejoin CLUSTER SERVER --clone",
+	},
+	{
+		Check: "clone", Rule: "clone_command",
+		RefusalTitle: "The policy has no clone command",
+		Meaning: "A server cannot be cloned. MariaDB needs clone.command in the policy, and MySQL needs the clone " +
+			"plugin.",
+		Why: "With `rejoin: clone`, Remora copies another server to one that has diverged, is empty, or needs " +
+			"purged logs.",
+		Remedy: "On MariaDB, set clone.command, or restore a backup of the primary to the server. On MySQL, install " +
+			"the clone plugin.",
+	},
+	{
+		Finding: "ProxyConflict", Check: "proxy_conflict",
+		Meaning: "Remora is not updating the hostgroups in this ProxySQL because of a conflicting setting, such as " +
+			"ProxySQL Cluster synchronization or a row in mysql_replication_hostgroups. During a failover, Remora fences " +
+			"this proxy but does not point it to the new primary. Clients of this proxy then cannot write.",
+		Why: "ProxySQL Cluster and ProxySQL's monitor move servers between hostgroups, which undoes Remora's " +
+			"changes.",
+		Remedy: "Remove the conflicting setting from ProxySQL. See docs/reference/proxysql.md#conflicts.",
+	},
+	{
+		Finding: "ProxyBehind", Check: "proxy_unreachable", Rule: "proxies", IsWaivable: true,
+		RefusalTitle: "A proxy is not ready for the change",
+		Meaning: "ProxySQL has not applied the current routing. ProxySQL may be hung, stopped, fenced or still " +
+			"updating, or its sidecar may have stopped reporting.",
+		Why: "A failover may have to wait for a proxy that is not responding.",
+		Remedy: "If ProxySQL is hung or stopped, restart it. If its sidecar is not reporting, start the sidecar. " +
+			"Otherwise check the address and password of the ProxySQL admin interface. See " +
+			"docs/on-call/emergency.md#a-proxysql-that-does-not-answer.",
+		Effect: "clients of these proxies can get errors",
+	},
+	{
+		Finding: "SidecarDiskHung", Check: "raft_disk",
+		Meaning: "A sidecar's data_dir is slow or unusable, or its version is too old to read the Raft log. If a " +
+			"leader cannot use its disk, it transfers leadership. A failover treats such a sidecar as silent, which can " +
+			"take longer.",
+		Why: "A decision takes effect only after a majority of the sidecars have written it to disk, so slow " +
+			"disks delay failovers.",
+		Remedy: "If the sidecar cannot use its data_dir, check that directory, and the free space and inodes of its " +
+			"disk. If the sidecar is too old to read the Raft log, upgrade it. See " +
+			"docs/on-call/emergency.md#damaged-files.",
+	},
+	{
+		Finding: "KVBehind", Check: "consul_access",
+		Meaning: "Remora could not update a KV store such as Consul. Applications that look up the primary in that " +
+			"store may get the address of the old primary.",
+		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader, so every " +
+			"sidecar needs write access to the cluster's keys.",
+		Remedy: "Fix the cause of the error. If Consul denies access, correct the token or its ACL policy. To check " +
+			"whether the keys list the current primary, run `remora kv show`. See docs/optional/consul.md.",
+	},
+	{
+		Check: "candidate", Rule: "no_candidate",
+		RefusalTitle: "No server can be promoted",
+		Meaning:      "No server can be promoted now. Remora lists the reasons for each server.",
+		Why:          "If the primary fails now, clients cannot write until a replica can be promoted.",
+		Remedy:       "Fix the listed problems on at least one server.",
 	},
 }

@@ -169,7 +169,7 @@ func TestAnalyze(t *testing.T) {
 			[]string{"StatementAndRowLoggingReplicasStructureWarning a"}},
 		{"no binary logs", scene.Primary("a").Replica("b", scene.With(func(st *topology.State) {
 			st.LogReplicaUpdates = false
-		})), []string{"NoLoggingReplicasStructureWarning a"}},
+		})), []string{"NoLoggingReplicasStructureWarning b"}},
 		{"a silent sidecar", withoutViewsOf(three(), "s3"), []string{"SidecarSilent"}},
 		{"a silent agent", three().Proxy("s2", func(p *topology.Proxy) { p.Agent, p.LeaseExpired = true, true }),
 			[]string{"SidecarSilent"}},
@@ -197,7 +197,7 @@ func TestAnalyze(t *testing.T) {
 			Message: "the check refused it"}), []string{"RenderFailed"}},
 		{"a file as it should be", withFile(three(), topology.File{Node: "s1", Destination: "/f", Valid: true}), nil},
 		{"a leader that cannot reach what others reach", three().Unreachable("a", "s1").Leads("s1"),
-			[]string{"LeaderCannotSee a", "SidecarAlone a"}},
+			[]string{"SidecarAlone a"}},
 		{"a sidecar other than the leader cannot reach the primary", three().Unreachable("a", "s2").Leads("s1"),
 			[]string{"SidecarAlone a"}},
 		{"a probe that failed before the server started", three().Unreachable("a", "s1").Leads("s1").Started("a", 0), nil},

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -191,6 +192,28 @@ func each(list []*assess.Server, match func(*assess.Server) (string, bool)) []hi
 		}
 	}
 	return found
+}
+
+// violating returns the condition of a problem that also forbids a promotion.
+func violating(rules ...string) func(*assess.Cluster) []hit {
+	return func(c *assess.Cluster) (found []hit) {
+		for _, s := range c.Servers {
+			for _, rule := range rules {
+				if why := promotion.Violation(c, s, rule); why != nil {
+					found = append(found, hitAt(s.Addr, why.String()))
+				}
+			}
+		}
+		return found
+	}
+}
+
+// Hits returns the servers that have a problem, with the message for each. The doctor uses it.
+func Hits(c *assess.Cluster, code model.Code) []model.Finding {
+	p, _ := Explain(code)
+	return xslices.Map(p.match(c), func(h hit) model.Finding {
+		return model.Finding{Code: code, Server: h.server, Message: h.sentence}
+	})
 }
 
 // tally counts the replicas of one source. The names are those of orchestrator.

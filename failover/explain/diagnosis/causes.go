@@ -30,7 +30,6 @@ var consequences = []consequence{
 	{[]model.Code{"ReplicaDead"}, []model.Code{"DeadIntermediateMaster", "UnreachableIntermediateMaster"}, true},
 	{[]model.Code{"ReplicaDead", "ReplicationBroken", "ReplicationStopped", "FirstTierReplicaFailingToConnectToMaster"},
 		[]model.Code{"AllMasterReplicasNotReplicating", repair.BlockedCode, tooFewAcknowledgers}, false},
-	{[]model.Code{"SidecarAlone"}, []model.Code{"LeaderCannotSee"}, true},
 	{[]model.Code{"SidecarSilent"}, []model.Code{"ProxyBehind"}, true},
 	{[]model.Code{"Observed"}, []model.Code{"ProxyConflict"}, false},
 }

@@ -35,8 +35,7 @@ func isLeaving(p topology.Proxy) bool { return p.IsLeaving && !p.Hung && !p.Leas
 // expected are the findings that a stop and a start of a replica cause. A writable or damaged
 // server is a problem during planned work too.
 var expected = []model.Code{"ReplicaDead", "ReplicaUnreadable", "ReplicationStopped", "ReplicaLagging",
-	"SidecarAlone",
-	"LeaderCannotSee", "NewConnectionsFail", "PolicyMismatch", "ReplicaNotAcknowledging",
+	"SidecarAlone", "NewConnectionsFail", "PolicyMismatch", "ReplicaNotAcknowledging",
 	assess.CodeCannotConnectToPrimary}
 
 // markPlanned marks the findings that planned work explains, and replaces their actions.

@@ -36,17 +36,13 @@ var intermediateProblems = []Problem{
 				s.Reach == topology.Down && t.receiving > 0
 		}),
 	},
-	{
-		Code: "AllIntermediateMasterReplicasNotReplicating", Priority: broken,
-		Variants: []model.Code{"AllIntermediateMasterReplicasFailingToConnectOrDead"},
-		Title:    "No replica of SUBJECT is replicating",
-		match: intermediates(func(c *assess.Cluster, s *assess.Server, t tally) (hit, bool) {
-			h := hitf(s.Addr, "intermediate primary %s is up, but no reachable replica is replicating from it (%d of %s "+
-				"reachable)%s", s.Addr, t.valid, phrase.Count(t.all, "replica"), downtimeNote(c, s.Addr))
-			return withEvidence(c, h, variant{"AllIntermediateMasterReplicasFailingToConnectOrDead", t.connecting == t.valid}),
-				s.Fresh() && t.valid > 0 && t.running == 0
-		}),
-	},
+}
+
+func intermediateWithoutFollowers(c *assess.Cluster, s *assess.Server, t tally) (hit, bool) {
+	h := hitf(s.Addr, "intermediate primary %s is up, but no reachable replica is replicating from it (%d of %s "+
+		"reachable)%s", s.Addr, t.valid, phrase.Count(t.all, "replica"), downtimeNote(c, s.Addr))
+	return withEvidence(c, h, variant{"AllIntermediateMasterReplicasFailingToConnectOrDead", t.connecting == t.valid},
+		variant{"AllIntermediateMasterReplicasNotReplicating", true}), s.Fresh() && t.valid > 0 && t.running == 0
 }
 
 // intermediates matches each replica that has replicas other than the primary.

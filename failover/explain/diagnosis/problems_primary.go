@@ -91,14 +91,7 @@ var primaryProblems = []Problem{
 	{
 		Code: "GroupMember", Priority: serious,
 		Title: "SUBJECT {belongs|belong} to a group, which Remora does not manage",
-		match: func(c *assess.Cluster) (found []hit) {
-			for _, s := range c.Servers {
-				if no := s.RefuseGroupMember(); no != nil {
-					found = append(found, hitAt(s.Addr, no.Message, no.Remedy))
-				}
-			}
-			return found
-		},
+		match: violating(model.RuleMember),
 	},
 }
 

@@ -22,12 +22,7 @@ var replicaProblems = []Problem{
 	{
 		Code: "ReplicaIncomplete", Priority: broken, Title: "SUBJECT may be missing rows",
 		Actions: []advice.Kind{advice.Clone, advice.ForceClone},
-		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(s *assess.Server) (string, bool) {
-				words := s.Integrity.Why(assess.Incomplete, assess.Forgotten) // the other reasons have their own findings
-				return words.String(), words != nil
-			})
-		},
+		match:   violating("incomplete", model.RuleForgotten),
 	},
 	{
 		Code: "ReplicaDead", Priority: weak, Title: "SUBJECT {is|are} down",
@@ -171,25 +166,6 @@ var replicaProblems = []Problem{
 	{
 		Code: "SyncingNotRestored", Priority: broken, Title: "SUBJECT may not sync {its|their} commits to disk",
 		match: unrestoredSyncing,
-	},
-	{
-		Code: assess.CodeCannotConnectToSource, Priority: broken, Title: "SUBJECT cannot connect to {its|their} source",
-		propose: func(c *assess.Cluster, h hit) []advice.Action {
-			return []advice.Action{repairConnection(c.Server(h.server), c.Server(h.server).Channel())}
-		},
-		causes: shows(topology.CauseNotReceiving),
-		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(s *assess.Server) (string, bool) {
-				src, source := s.Channel(), c.Server(c.SourceOf(s.Addr))
-				isConnecting := s.Fresh() && src != nil && src.IO == topology.ThreadConnecting
-				if !isConnecting || !source.Fresh() || source.Addr == c.PrimaryAddr {
-					return "", false
-				}
-				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can reach "+
-					"the source%s", s.Addr, source.Addr,
-					phrase.Colon(src.IOError)), true
-			})
-		},
 	},
 	{
 		Code: "SourceHasPurged", Priority: broken, Title: "SUBJECT {needs|need} binary logs that were purged",

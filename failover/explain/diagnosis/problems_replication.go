@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
@@ -17,30 +18,48 @@ var replicationProblems = []Problem{
 	{
 		Code: "AllMasterReplicasNotReplicating", Priority: broken,
 		Variants: []model.Code{"MasterSingleReplicaNotReplicating", "MasterSingleReplicaDead",
-			"AllMasterReplicasNotReplicatingOrDead", "AllCoMasterReplicasNotReplicating"},
+			"AllMasterReplicasNotReplicatingOrDead", "AllCoMasterReplicasNotReplicating",
+			"AllIntermediateMasterReplicasNotReplicating", "AllIntermediateMasterReplicasFailingToConnectOrDead"},
 		Title: "No replica of SUBJECT is replicating",
-		match: withoutFollowers,
+		match: func(c *assess.Cluster) []hit {
+			return append(withoutFollowers(c), intermediates(intermediateWithoutFollowers)(c)...)
+		},
 	},
 	{
-		Code: assess.CodeCannotConnectToPrimary, Priority: broken, Title: "SUBJECT {is|are} not connected to the primary",
+		Code: assess.CodeCannotConnectToPrimary, Variants: []model.Code{assess.CodeCannotConnectToSource},
+		Priority: broken, Title: "SUBJECT {is|are} not connected to {its|their} source",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
 			s := c.Server(h.server)
-			return []advice.Action{repairConnection(s, s.ChannelTo(c.PrimaryAddr))}
+			return []advice.Action{repairConnection(s, channelInCluster(c, s))}
 		},
 		causes: shows(topology.CauseNotReceiving),
-		match: func(c *assess.Cluster) []hit {
-			return each(c.DirectReplicas, func(r *assess.Server) (string, bool) {
-				src := r.ChannelTo(c.PrimaryAddr)
-				isConnecting := c.Primary.Fresh() && r.Fresh() && src.IO == topology.ThreadConnecting
-				if src.IOErrno == 0 && src.IOError == "" {
-					return fmt.Sprintf("replica %s is connecting to primary %s, and has reported no error yet", r.Addr,
-						c.PrimaryAddr), isConnecting
-				}
-				return fmt.Sprintf("replica %s cannot connect to primary %s, although the sidecars can reach the primary%s",
-					r.Addr, c.PrimaryAddr, phrase.Colon(src.IOError)), isConnecting
-			})
-		},
+		match:  failingToConnect,
 	},
+}
+
+func channelInCluster(c *assess.Cluster, s *assess.Server) *assess.Channel {
+	return cmp.Or(s.ChannelTo(c.PrimaryAddr), s.Channel())
+}
+
+func failingToConnect(c *assess.Cluster) (found []hit) {
+	for _, s := range c.Others() {
+		src := channelInCluster(c, s)
+		if !s.Fresh() || src == nil || src.IO != topology.ThreadConnecting {
+			continue
+		}
+		source := c.Server(c.Resolve(src.Addr))
+		if !source.Fresh() {
+			continue
+		}
+		h := hitf(s.Addr, "replica %s cannot connect to its source %s, although the sidecars can reach that server%s",
+			s.Addr, source.Addr, phrase.Colon(src.IOError))
+		if src.IOErrno == 0 && src.IOError == "" {
+			h = hitf(s.Addr, "replica %s is connecting to its source %s, and has reported no error yet", s.Addr, source.Addr)
+		}
+		h.variant = firstOf(variant{assess.CodeCannotConnectToSource, source != c.Primary})
+		found = append(found, h)
+	}
+	return found
 }
 
 // semiSyncProblems concern a primary that waits for acknowledgements.

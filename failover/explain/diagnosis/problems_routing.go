@@ -70,20 +70,6 @@ var routingProblems = []Problem{
 		match:  sidecarAlone,
 	},
 	{
-		Code: "LeaderCannotSee", Priority: broken, Repaired: true, Title: "The leader cannot reach SUBJECT",
-		causes: byProbes,
-		match: func(c *assess.Cluster) []hit {
-			var found []hit
-			for _, server := range c.Servers {
-				if leader := leaderSidecar(c); leader != "" && slices.Contains(c.SidecarsCutOff(server), leader) {
-					sentence := fmt.Sprintf("the leader %s cannot reach %s, but other sidecars can", leader, server.Addr)
-					found = append(found, hitAt(server.Addr, sentence, c.ObserverEvidence(server)...))
-				}
-			}
-			return found
-		},
-	},
-	{
 		Code: "SidecarDiskHung", Priority: broken, Repaired: true, Title: "Remora cannot use its data directory on SUBJECT",
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
@@ -334,14 +320,4 @@ func observing(c *assess.Cluster) int {
 // isNewLeader reports whether the other sidecars may not have learned yet who leads.
 func isNewLeader(c *assess.Cluster) bool {
 	return c.Snapshot.TakenAt.Sub(c.ObservedWriter.Since) < c.LeaseTime.D()
-}
-
-// leaderSidecar returns the name of the leader; empty if the input does not contain it.
-func leaderSidecar(c *assess.Cluster) string {
-	for _, s := range c.Snapshot.Sidecars {
-		if s.Leads {
-			return s.Node
-		}
-	}
-	return ""
 }

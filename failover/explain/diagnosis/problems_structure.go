@@ -37,13 +37,8 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "NoLoggingReplicasStructureWarning", Priority: Advice,
-		Title: "No replica writes replicated transactions to its binary log",
-		match: func(c *assess.Cluster) []hit {
-			return hits(c.Primary.Fresh() && slices.ContainsFunc(c.DirectReplicas, (*assess.Server).Fresh) &&
-				len(loggingReplicas(c)) == 0, func() hit {
-				return hitAt(c.PrimaryAddr, "no replica has both log_bin and log_replica_updates enabled, so none can be promoted")
-			})
-		},
+		Title: "SUBJECT {does|do} not log replicated transactions",
+		match: violating(model.RuleLogBin),
 	},
 	{
 		Code: "DifferentGTIDModesStructureWarning", Priority: Advice, Title: "Servers have different gtid_mode values",
@@ -70,14 +65,7 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "MultiSourceReplica", Priority: Advice, Title: "SUBJECT {replicates|replicate} from several sources",
-		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(server *assess.Server) (string, bool) {
-				if !server.Fresh() || !server.MultiSource() || server.IsGroupMember() {
-					return "", false
-				}
-				return fmt.Sprintf("%s replicates from several sources (%s)", server.Addr, server.ChannelNames()), true
-			})
-		},
+		match: violating("channels"),
 	},
 	{
 		Code: "SettingNotRestored", Priority: weak, Repaired: true, Title: "Remora has changed a setting on SUBJECT",
@@ -104,18 +92,11 @@ var structureProblems = []Problem{
 				if !server.Fresh() {
 					return "", false
 				}
-				return fmt.Sprintf("on %s, Remora %s", server.Addr, server.Unread), server.Unread != ""
-			})
-		},
-	},
-	{
-		Code: "EventsNotListed", Priority: Advice, Title: "Remora cannot list the scheduled events of SUBJECT",
-		match: func(c *assess.Cluster) []hit {
-			return each(c.Servers, func(server *assess.Server) (string, bool) {
-				if !server.Fresh() || server.EventsError == "" {
-					return "", false
+				if server.Unread == "" {
+					return fmt.Sprintf("the last listing of the scheduled events of %s failed: %s", server.Addr, server.EventsError),
+						server.EventsError != ""
 				}
-				return fmt.Sprintf("the last listing of the scheduled events of %s failed: %s", server.Addr, server.EventsError), true
+				return fmt.Sprintf("on %s, Remora %s", server.Addr, server.Unread), true
 			})
 		},
 	},
@@ -136,12 +117,7 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "BinlogFiltered", Priority: weak, Title: "SUBJECT {has|have} binary log filters",
-		match: func(c *assess.Cluster) []hit {
-			return each(c.Others(), func(server *assess.Server) (string, bool) {
-				words := c.DescribeBinlogFilters(server)
-				return words.String(), server.Fresh() && words != nil
-			})
-		},
+		match: violating(model.RuleBinlogFilters),
 	},
 	{
 		Code: "OpenAtBoot", Priority: weak, Title: "SUBJECT will be writable after a restart",

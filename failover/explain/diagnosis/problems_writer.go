@@ -68,20 +68,9 @@ var writerProblems = []Problem{
 		Code: "ReplicationLogInRefused", Priority: serious, Title: "The replication user cannot log in to SUBJECT",
 		match: func(c *assess.Cluster) []hit {
 			if leaderIsWrong(c, ofReplication) {
-				return nil
+				return nil // SidecarLogInRefused
 			}
-			return each(c.Servers, func(s *assess.Server) (string, bool) {
-				t := c.RecentTest(s.Addr)
-				switch {
-				case t == nil || t.Replication == "":
-					return "", false
-				case s.Addr == c.PrimaryAddr:
-					return fmt.Sprintf("primary %s rejects the replication account, so replicas probably could not log in to "+
-						"a new primary either: %s", s.Addr, t.Replication), true
-				}
-				return fmt.Sprintf("replicas would not be able to connect if %s became the primary, because it "+
-					"rejects the replication account: %s", s.Addr, t.Replication), true
-			})
+			return violating("replication_account")(c)
 		},
 	},
 	{

@@ -8,6 +8,8 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -24,8 +26,7 @@ import (
 func Decide(c *assess.Cluster, findings []model.Finding) model.Decision {
 	d := decideByState(c, findings)
 	if in := d.Intent; in != nil && len(in.LackingErrant) > 0 {
-		d.Loss = append(d.Loss, fmt.Sprintf("%s may never receive the errant transactions of %s. Remora will not use "+
-			"such a server for reads or a failover until you clone it", topology.JoinAddrs(in.LackingErrant), in.To))
+		d.Loss = append(d.Loss, say.MayMissErrant(topology.JoinAddrs(in.LackingErrant), in.To))
 	}
 	return CheckOverrides(c, d)
 }
@@ -61,18 +62,16 @@ func decideFailover(c *assess.Cluster, why model.Finding) model.Decision {
 	d := model.Decision{Candidates: ch.List(), Wait: ch.Wait}
 	d.Refusals = append(promotion.FailoverGuards(c), ch.Refusals...)
 	if why.Recovery != model.KindFailover && len(d.Refusals) == 0 {
-		d.Refusals = append(d.Refusals, model.Refusal{Rule: "reported_only", Subject: c.PrimaryAddr,
-			Message: "the finding " + string(why.Code) + " does not trigger an automatic failover",
-			Remedy:  "to replace the primary anyway, run `remora failover " + c.Snapshot.Cluster + "`"})
+		d.Refusals = append(d.Refusals, *refuse.ReportedOnly(c.PrimaryAddr, why.Code, c.Snapshot.Cluster))
 	}
 	d.Loss = expectedLoss(c, &ch, ch.Refusals)
 	if len(d.Refusals) > 0 {
-		d.Message = fmt.Sprintf("%s: %s; no failover: %s", c.Snapshot.Cluster, why.Message, d.Refusals[0])
+		d.Message = say.NoFailover(c.Snapshot.Cluster, why.Message, d.Refusals[0])
 		return d
 	}
 	d.Intent = newIntent(c, model.KindFailover, &ch, why.Message)
 	d.Intent.Code, d.Intent.Evidence = why.Code, slices.Concat(why.Evidence, describeRanking(d.Candidates))
-	d.Message = fmt.Sprintf("%s: %s; failing over to %s", c.Snapshot.Cluster, why.Message, ch.Best.Addr)
+	d.Message = say.FailingOver(c.Snapshot.Cluster, why.Message, ch.Best.Addr)
 	return d
 }
 
@@ -83,8 +82,7 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 	ch := promotion.Choose(c, q)
 	d := model.Decision{Candidates: ch.List(), Refusals: RefuseRepeated(c), Wait: ch.Wait}
 	if req.Kind != model.KindFailover {
-		d.Refusals = append(d.Refusals, model.Refusal{Rule: "request", Message: fmt.Sprintf("unknown request kind %q",
-			req.Kind), Remedy: "request a failover or a switchover"})
+		d.Refusals = append(d.Refusals, *refuse.UnknownRequest(req.Kind))
 	}
 	if no := c.Primary.RefuseGroupMember(); no != nil {
 		d.Refusals = append(d.Refusals, *no)
@@ -96,7 +94,7 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 	d.Refusals = append(d.Refusals, ch.Refusals...)
 	d.Loss = expectedLoss(c, &ch, slices.Concat(ofPrimary, ch.Refusals, ch.Overridden))
 	if len(d.Refusals) > 0 {
-		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
+		d.Message = say.FailoverRefused(c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
 		return d
 	}
 	ch.Overridden = slices.Concat(ofPrimary, ch.Overridden)
@@ -104,8 +102,7 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 	d.Intent = newIntent(c, model.KindFailover, &ch, RequestReason(c, len(ch.Overridden) > 0))
 	d.Intent.Evidence = slices.Concat(c.ObserverEvidence(c.Primary), c.ReplicaEvidence(c.PrimaryAddr),
 		describeRanking(d.Candidates))
-	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", c.Snapshot.Cluster, c.PrimaryAddr,
-		ch.Best.Addr, byWhom(req))
+	d.Message = say.FailingOverOnRequest(c.Snapshot.Cluster, c.PrimaryAddr, ch.Best.Addr, byWhom(req))
 	return d
 }
 
@@ -126,11 +123,7 @@ func refuseReplacing(c *assess.Cluster) []model.Refusal {
 	if diagnosis.NeedsFailover(c) {
 		return nil
 	}
-	return []model.Refusal{{
-		Rule: model.RuleAlive, Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is not considered dead, because %s",
-			c.PrimaryAddr, signsOfLife(c)),
-		Remedy: "run a switchover, which loses no data, or force the failover", Overridable: true,
-	}}
+	return []model.Refusal{*refuse.PrimaryAlive(c.PrimaryAddr, signsOfLife(c))}
 }
 
 // postponements are the rules that only postpone an automatic failover. An operator's request
@@ -147,9 +140,9 @@ func describeRanking(candidates []model.Candidate) (lines []string) {
 	for n, c := range candidates[:min(shown, len(candidates))] {
 		why := strings.Join(c.Rank, "; ")
 		if !c.Eligible && len(c.Refusals) > 0 {
-			why = "refused, because " + c.Refusals[0].Message
+			why = say.RefusedBecause(c.Refusals[0].Message)
 		}
-		lines = append(lines, fmt.Sprintf("candidate %d was %s%s", n+1, c.Addr, phrase.Colon(why)))
+		lines = append(lines, say.CandidateWas(n+1, c.Addr, phrase.Colon(why)))
 	}
 	return lines
 }
@@ -158,13 +151,13 @@ func describeRanking(candidates []model.Candidate) (lines []string) {
 func signsOfLife(c *assess.Cluster) string {
 	switch receivers := c.Receivers(c.PrimaryAddr); {
 	case c.Primary == nil:
-		return "Remora does not know its status and cannot confirm a failure"
+		return say.StatusUnknown
 	case c.Primary.Reach == topology.Up:
-		return "it is responding"
+		return say.Responding
 	case len(receivers) > 0:
-		return diagnosis.ReceiversWords(receivers) + " events from it"
+		return say.EventsFromIt(diagnosis.ReceiversWords(receivers))
 	default:
-		return fmt.Sprintf("the sidecars have not confirmed that it is down (%s)", c.Primary.Reach.Describe())
+		return say.DeathUnconfirmed(c.Primary.Reach.Describe())
 	}
 }
 
@@ -233,9 +226,9 @@ func earliest(t, other time.Time) time.Time {
 // RequestReason describes who has asked for a recovery, and why.
 func RequestReason(c *assess.Cluster, isForced bool) string {
 	req := c.Request
-	words := fmt.Sprintf("%s asked for a %s", byWhom(req), req.Kind)
+	words := say.AskedFor(byWhom(req), req.Kind)
 	if isForced {
-		words = fmt.Sprintf("%s forced a %s", byWhom(req), req.Kind)
+		words = say.Forced(byWhom(req), req.Kind)
 	}
 	return words + phrase.Colon(req.Reason)
 }
@@ -253,19 +246,14 @@ func RefuseRepeated(c *assess.Cluster) []model.Refusal {
 	if last == nil || !last.Intent.Is(req.ID) {
 		return nil
 	}
-	return []model.Refusal{{
-		Rule: "repeated", Message: fmt.Sprintf("request %s was already executed (result: %s); %s is the primary", req.ID,
-			last.Outcome,
-			last.To),
-		Remedy: "to run the operation again, send the request with a new ID",
-	}}
+	return []model.Refusal{*refuse.Repeated(req.ID, last.Outcome, last.To)}
 }
 
 // decideOpen never starts anything, because only one recovery runs at a time. A forced failover
 // changes the open one.
 func decideOpen(c *assess.Cluster) model.Decision {
 	in := c.Intent
-	next := "no steps remain"
+	next := say.NoStepsRemain
 	if stages := plan.Remaining(c); len(stages) > 0 {
 		next = "next: " + stages[0].String()
 		if step := stages[0][0]; step.OnlyWaits {
@@ -276,8 +264,8 @@ func decideOpen(c *assess.Cluster) model.Decision {
 			next = describeApplying(c, s)
 		}
 	}
-	d := model.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s %s; %s", c.Snapshot.Cluster, in.Kind,
-		in.ID, in.From, in.To, in.DescribeState(), next), Activity: next}
+	d := model.Decision{Message: say.OpenRecovery(c.Snapshot.Cluster, in.Kind, in.ID, in.From, in.To, in.DescribeState(),
+		next), Activity: next}
 	if req := c.Request; req != nil && !in.Is(req.ID) {
 		if no := overrideIntent(c, &d); no != nil {
 			d.Refusals = append(d.Refusals, *no)
@@ -313,8 +301,8 @@ func decideIdle(c *assess.Cluster, findings []model.Finding) model.Decision {
 	if running != 1 {
 		replicate = "are replicating"
 	}
-	d := model.Decision{Message: fmt.Sprintf("%s: %s is the primary (epoch %d); %d of %s %s", c.Snapshot.Cluster,
-		c.PrimaryAddr, c.Snapshot.Route.Epoch, running, phrase.Count(under, "replica"), replicate)}
+	d := model.Decision{Message: say.Idle(c.Snapshot.Cluster, c.PrimaryAddr, c.Snapshot.Route.Epoch, running,
+		phrase.Count(under, "replica"), replicate)}
 	w := diagnosis.ClientWrites(c)
 	switch {
 	case !w.Possible.IsNormal():
@@ -329,15 +317,15 @@ func decideIdle(c *assess.Cluster, findings []model.Finding) model.Decision {
 	if repairs := repair.Repairs(c); len(repairs) > 0 {
 		d.Activity = "repairing: " + model.Stage(repairs).String()
 	} else if d.Wait {
-		d.Activity = "waiting to confirm the failure"
+		d.Activity = say.AwaitingConfirmation
 	} else if c.Preparation != nil {
-		d.Activity = fmt.Sprintf("letting %s catch up for a switchover", c.Preparation.Target)
+		d.Activity = say.LettingCatchUp(c.Preparation.Target)
 	}
 	switch {
 	case d.Activity != "":
 		d.Message += "; " + d.Activity
 	case w.Possible.IsNormal():
-		d.Message += "; nothing to do"
+		d.Message += say.NothingToDo
 	}
 	return d
 }

@@ -187,7 +187,7 @@ func TestRequestedFailover(t *testing.T) {
 		{"the target is unknown", scene.Primary("a").Replica("b").Ask(to("z")), "", []string{"target"}},
 		{"the request is repeated", scene.Primary("a").Replica("b").
 			Last(&model.Recovery{Intent: model.Intent{ID: "r1"}, Outcome: model.Succeeded}).Ask(force), "",
-			[]string{"repeated"}},
+			[]string{"request"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -46,58 +48,41 @@ func PlanManage(c *assess.Cluster) model.ManagePlan {
 		}
 	}
 	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage {
-		t.Warnings = append(t.Warnings, fmt.Sprintf("Remora will enable semi-sync on all replicas, and then on %s. "+
-			"After that, each commit waits for an acknowledgement. The wait is unlimited unless you set "+
-			"semi_sync.timeout.", c.PrimaryAddr))
+		t.Warnings = append(t.Warnings, say.WillEnableSemiSync(c.PrimaryAddr))
 	}
 	t.Changes = append(t.Changes, firstServerChanges(c)...)
-	t.Warnings = append(t.Warnings, "For the servers, the list has only the first changes. Remora then continues to "+
-		"correct read_only and the replication settings that differ from the policy.")
+	t.Warnings = append(t.Warnings, say.OnlyFirstChanges)
 	return t
 }
 
 // planTakingProxies is the part of [PlanManage] that concerns the proxies.
 func planTakingProxies(c *assess.Cluster) model.ManagePlan {
 	t := model.ManagePlan{Changes: []model.ManageChange{}, Refusals: []model.Refusal{}, Warnings: []string{
-		"Stop the tool that currently manages the cluster. Otherwise that tool and Remora may start conflicting " +
-			"failovers.",
+		say.StopOtherTool,
 	}}
-	refuse := func(rule, change, format string, args ...any) {
-		t.Refusals = append(t.Refusals, model.Refusal{Rule: rule, Subject: c.PrimaryAddr, Remedy: change,
-			Message: fmt.Sprintf(format, args...)})
-	}
 	switch {
 	case !c.Observed:
-		refuse("mode", "no action is needed", "Remora already manages cluster %s", c.Snapshot.Cluster)
+		t.Add(refuse.AlreadyManaged(c.PrimaryAddr, c.Snapshot.Cluster))
 		return t
 	case c.PrimaryAddr == "":
 		return t
 	case c.IsDead(c.PrimaryAddr):
-		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will try to fail over at once.",
-			c.PrimaryAddr))
+		t.Warnings = append(t.Warnings, say.WillFailOverAtOnce(c.PrimaryAddr))
 	case !c.Primary.Fresh() || !c.Primary.IsWritableOrTop():
-		refuse("primary", "wait until the other tool promotes another server, or make the primary writable. If the "+
-			"primary is down, start it first",
-			"primary %s is unavailable or read-only", c.PrimaryAddr)
+		t.Add(refuse.ManageWithoutPrimary(c.PrimaryAddr))
 	}
 	for _, p := range c.Snapshot.Proxies {
 		switch {
 		case p.IsSilentAgent():
-			refuse("proxy", fmt.Sprintf("start the agent. If its ProxySQL has ended, run `remora node remove %s --force`", p.Node),
-				"agent %s is not reporting", p.Node)
+			t.Add(refuse.ManageSilentAgent(c.PrimaryAddr, p.Node))
 		case p.Seen.IsZero() || p.Silent || p.LeaseExpired:
-			refuse("proxy", "start the sidecar", "the sidecar on %s is not reporting", p.Node)
+			t.Add(refuse.ManageSilentSidecar(c.PrimaryAddr, p.Node))
 		case p.Conflict != "":
-			refuse("proxy", "see docs/reference/proxysql.md#conflicts", "Remora cannot manage the proxy on %s: %s", p.Node,
-				p.Conflict)
+			t.Add(refuse.ManageProxyConflict(c.PrimaryAddr, p.Node, p.Conflict))
 		case p.Error != "":
-			refuse("proxy", "fix the cause of this error, and run `remora cluster manage` "+
-				"again", "the sidecar on %s reports a problem with its proxy: "+
-				"%s", p.Node, p.Error)
+			t.Add(refuse.ManageProxyError(c.PrimaryAddr, p.Node, p.Error))
 		case p.Mode == topology.Open && p.Writer != c.PrimaryAddr:
-			refuse("proxy", "wait until the other tool updates the proxy's routing",
-				"the proxy on %s sends writes to %s instead of primary %s",
-				p.Node, p.Writer, c.PrimaryAddr)
+			t.Add(refuse.ManageOtherWriter(c.PrimaryAddr, p.Node, p.Writer))
 		}
 		for _, what := range p.Drift {
 			t.Changes = append(t.Changes, model.ManageChange{Node: p.Node, Description: what})
@@ -114,7 +99,7 @@ func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
 	}
 	if c.Policy.Heartbeat.Interval > 0 {
 		list = append(list, model.ManageChange{Node: string(c.PrimaryAddr),
-			Description: "write heartbeats, and create the table remora.heartbeat if they need it"})
+			Description: say.WritesHeartbeats})
 	}
 	return list
 }
@@ -123,31 +108,22 @@ func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
 // in their proxies.
 func PlanRelease(c *assess.Cluster) model.ManagePlan {
 	t := model.ManagePlan{Changes: []model.ManageChange{}, Refusals: []model.Refusal{}}
-	refuse := func(rule, change, format string, args ...any) {
-		t.Refusals = append(t.Refusals, model.Refusal{Rule: rule, Subject: c.PrimaryAddr, Remedy: change,
-			Message: fmt.Sprintf(format, args...)})
-	}
 	switch {
 	case c.Observed:
-		refuse("mode", "no action is needed", "cluster %s is already in observe mode", c.Snapshot.Cluster)
+		t.Add(refuse.AlreadyObserved(c.PrimaryAddr, c.Snapshot.Cluster))
 		return t
 	case c.PrimaryAddr == "":
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
 	case c.Intent != nil:
-		refuse("open_intent", "wait for the running recovery to finish", "%s %s is in progress", c.Intent.Kind, c.Intent.ID)
+		t.Add(refuse.PrimaryInRecovery(c.PrimaryAddr, c.Intent.Kind, c.Intent.ID))
 	case c.IsChangingRole():
-		refuse("site", "see `remora status`", "the state of this site is %s", c.Site.State)
+		t.Add(refuse.ReleaseInSiteState(c.PrimaryAddr, c.Site.State))
 	case !c.Primary.Fresh() || !c.Primary.IsWritableOrTop():
-		refuse("primary", "first follow the advice in `remora status` to restore "+
-			"writes", "primary %s is unavailable or read-only",
-			c.PrimaryAddr)
+		t.Add(refuse.ReleaseWithoutPrimary(c.PrimaryAddr))
 	}
 	for _, p := range c.Snapshot.Proxies {
 		if fault := p.Fault(); fault != "" && p.Conflict == "" {
-			refuse("proxy", fmt.Sprintf("make sure that the sidecar and ProxySQL on %s are running and responding. To "+
-				"release the cluster while the sidecars are unavailable, see "+
-				"docs/on-call/emergency.md", p.Node), "the proxy on %s cannot be released while its status is "+
-				"\"%s\"", p.Node, fault)
+			t.Add(refuse.ReleaseFaultyProxy(c.PrimaryAddr, p.Node, fault))
 		}
 	}
 	return t
@@ -156,13 +132,11 @@ func PlanRelease(c *assess.Cluster) model.ManagePlan {
 // Leftovers describes what stays as it is when Remora stops managing a cluster.
 func Leftovers(c *assess.Cluster) []string {
 	list := []string{
-		"After the release, this cluster will have no automatic failover. Start the tool that replaces Remora.",
-		"Remora's accounts and the `remora` database remain on the servers. Replicas stay read-only and keep the " +
-			"replication account and the heartbeat period that Remora configured.",
+		say.NoFailoverAfterRelease,
+		say.AccountsRemain,
 	}
 	if c.Primary.Fresh() && c.Primary.Commits.WaitForever {
-		list = append(list, fmt.Sprintf("Semi-sync stays enabled on %s without a timeout, so commits wait until a "+
-			"replica acknowledges them.", c.PrimaryAddr))
+		list = append(list, say.SemiSyncRemains(c.PrimaryAddr))
 	}
 	return append(list, LeftInStores(c)...)
 }
@@ -170,8 +144,7 @@ func Leftovers(c *assess.Cluster) []string {
 // LeftInStores is the part of [Leftovers] that also applies to a standby.
 func LeftInStores(c *assess.Cluster) (list []string) {
 	if len(c.Snapshot.Publications) > 0 {
-		list = append(list, "Remora will stop updating this cluster's keys in KV stores such as Consul. It will not "+
-			"delete the existing keys or the generated files.")
+		list = append(list, say.KeysRemain)
 	}
 	return list
 }
@@ -186,6 +159,5 @@ func WarnOfEmptyPods(c *assess.Cluster) []string {
 	if !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return c.Pods[p.Node] != "" }) {
 		return nil
 	}
-	return []string{"New proxy pods will get no servers for this cluster, but will become ready. THEIR CLIENTS WILL " +
-		"GET ERRORS. Move the applications to other proxies first, or use `remora pause` instead."}
+	return []string{say.PodsGetNoServers}
 }

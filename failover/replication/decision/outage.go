@@ -1,12 +1,12 @@
 package decision
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/repair"
@@ -20,18 +20,17 @@ func OutageOf(c *assess.Cluster, v *model.Examination) (in *model.Intent, why st
 		return nil, ""
 	}
 	if in := unsyncedRestart(c); in != nil && v.State != model.StateWriterDown {
-		return in, "the primary restarted, and its settings are not crash-safe (`sync_binlog` or " +
-			"`innodb_flush_log_at_trx_commit` is not 1)"
+		return in, say.RestartedUnsynced
 	}
 	if in := commitsStalled(c); in != nil {
-		return in, "the primary resumed committing before a failover started"
+		return in, say.ResumedCommitting
 	}
 	if in := blockedBy(c, v, "PrimaryTooManyConnections"); in != nil {
 		in.LastWritable = time.Time{} // heartbeats keep their connection, so they do not show the beginning
-		return in, "a failover does not help against a connection limit"
+		return in, say.ConnectionLimitNeedsNoFailover
 	}
 	if in := blockedBy(c, v, "PrimaryStuck", "UnreachableMaster"); in != nil && v.State == model.StateWritesBlocked {
-		return in, "Remora could not confirm that the primary was dead"
+		return in, say.DeathWasUnconfirmed
 	}
 	primary := c.Snapshot.Route.Writer
 	i := slices.IndexFunc(v.Findings, func(x model.Finding) bool { return x.Server == primary })
@@ -45,7 +44,7 @@ func OutageOf(c *assess.Cluster, v *model.Examination) (in *model.Intent, why st
 	if len(v.Decision.Refusals) > 0 {
 		return in, diagnosis.RecordOf(c, diagnosis.MainReason(v.Decision.Refusals))
 	}
-	return in, "the primary recovered before a failover started"
+	return in, say.PrimaryRecovered
 }
 
 // blockedBy returns an outage if no client can write and a finding has one of the codes.
@@ -97,8 +96,7 @@ func unsyncedRestart(c *assess.Cluster) *model.Intent {
 	}
 	outage := diagnosis.RecoveryForFinding(c,
 		model.Finding{Code: model.CodeRestartedUnsynced, Server: s.Addr, Recovery: model.KindOutage,
-			Message: fmt.Sprintf("primary %s restarted; if its host crashed, recent commits may have been lost",
-				s.Addr)})
+			Message: say.RestartMayHaveLost(s.Addr)})
 	return &outage.Intent
 }
 

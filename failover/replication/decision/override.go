@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/promotion"
@@ -24,9 +26,7 @@ func CheckOverrides(c *assess.Cluster, d model.Decision) model.Decision {
 		if c.Request.Confirmed == nil || slices.Contains(c.Request.Confirmed, r.Rule) {
 			continue
 		}
-		no := model.Refusal{Rule: "unconfirmed", Subject: r.Subject,
-			Message: "the situation has changed since the dry run: " + r.Message,
-			Remedy:  "repeat the command, and read the overridden rules again"}
+		no := *refuse.Unconfirmed(r.Subject, r.Message)
 		return model.Decision{Message: fmt.Sprintf("%s: %s refused: %s", c.Snapshot.Cluster, c.Request.Kind, no),
 			Refusals: []model.Refusal{no}, Candidates: d.Candidates}
 	}
@@ -43,10 +43,10 @@ func overriddenHooks(c *assess.Cluster) []model.Refusal {
 	no := model.Refusal{Rule: "hook", Subject: c.PrimaryAddr, Overridable: true}
 	switch {
 	case req.Kind == model.KindSwitchover:
-		no.Message, no.Remedy = "the before_switchover hooks may fail", "omit --force"
+		no.Message, no.Remedy = say.HooksMayFail, "omit --force"
 	case last != nil && last.Intent.From == c.PrimaryAddr:
-		no.Message = fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, c.Ago(last.EndedAt), last.Error)
-		no.Remedy = fmt.Sprintf("check the hook's output with `remora recovery show %s`", last.Intent.ID)
+		no.Message = say.StoppedByHook(last.Intent.ID, c.Ago(last.EndedAt), last.Error)
+		no.Remedy = say.CheckHookOutput(last.Intent.ID)
 	default:
 		return nil
 	}
@@ -56,15 +56,14 @@ func overriddenHooks(c *assess.Cluster) []model.Refusal {
 // RefuseDuringRecovery is the answer to a command that meets the open recovery.
 func RefuseDuringRecovery(c *assess.Cluster) *model.Refusal {
 	in := c.Intent
-	what := fmt.Sprintf("%s %s from %s to %s", in.Kind, in.ID, in.From, in.To)
-	no := &model.Refusal{Rule: "open_intent", Subject: in.To, Remedy: "wait for the running recovery to finish",
-		Message: fmt.Sprintf("%s started %s and is still running", what, c.Ago(in.At))}
+	what := say.Recovery(in.Kind, in.ID, in.From, in.To)
+	no := refuse.RecoveryStillRunning(in.To, what, c.Ago(in.At))
 	switch {
 	case in.CancelledBy != "":
-		no.Message = fmt.Sprintf("%s %s, but has not ended yet", what, in.DescribeState())
-		no.Remedy = fmt.Sprintf("follow the next step of `remora status %s`", in.Cluster)
+		no.Message = say.NotEndedYet(what, in.DescribeState())
+		no.Remedy = say.FollowStatus(in.Cluster)
 	case !HasPassed(c):
-		no.Remedy += fmt.Sprintf(", or cancel it with `remora recovery cancel %s`", in.Cluster)
+		no.Remedy += say.OrCancel(in.Cluster)
 	}
 	return no
 }
@@ -108,8 +107,7 @@ func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 	}
 	d.Intent, d.Overridden, d.Candidates = &changed, slices.Concat(overridden, remainingPause(c)), ch.List()
 	d.Loss = expectedLoss(c, &ch, overridden)
-	d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, as requested by %s", c.Snapshot.Cluster, in.Kind,
-		in.ID, changed.To, changed.By)
+	d.Message = say.ContinuingWithTarget(c.Snapshot.Cluster, in.Kind, in.ID, changed.To, changed.By)
 	return nil
 }
 
@@ -128,7 +126,7 @@ func refuseOverride(c *assess.Cluster) *model.Refusal {
 	case in.Kind != model.KindFailover && !hasFailed:
 		return no
 	case HasPassed(c):
-		no.Message = fmt.Sprintf("%s already accepts writes", in.To)
+		no.Message = say.AlreadyAcceptsWrites(in.To)
 		return no
 	}
 	return nil
@@ -143,27 +141,26 @@ func refusalsOfPlan(c *assess.Cluster, in model.Intent) []model.Refusal {
 	if len(stages) == 0 || len(forced) == 0 || stages[0].String() == forced[0].String() {
 		return nil
 	}
-	message := fmt.Sprintf("the %s to %s waits for servers that may have or acknowledge transactions", in.Kind, in.To)
+	message := say.AwaitsPossibleHolders(in.Kind, in.To)
 	if step := stages[0][0]; step.OnlyWaits {
 		message = step.Reason
 	}
-	return []model.Refusal{{Rule: "durability", Subject: in.To, Overridable: true, Message: message,
-		Remedy: "start the servers that are down"}}
+	return []model.Refusal{*refuse.PlanWaits(in.To, message)}
 }
 
 // RefuseCancel returns the reason why an operator cannot cancel a recovery now; nil if that is
 // possible. An empty ID means the open recovery.
 func RefuseCancel(c *assess.Cluster, id string) *model.Refusal {
 	in := c.Intent
-	no := &model.Refusal{Rule: "cannot_cancel", Remedy: "run `remora recovery list` to see the result of the last one"}
+	no := &model.Refusal{Rule: "cannot_cancel", Remedy: say.SeeLastRecovery}
 	switch {
 	case in == nil:
-		no.Message = "no recovery is running"
+		no.Message = say.NoRecovery
 	case id != "" && !in.Is(id):
-		no.Message = fmt.Sprintf("the running recovery is now %s", in.ID)
+		no.Message = say.OtherRecovery(in.ID)
 	case in.CancelledBy == "" && HasPassed(c):
-		no.Message = fmt.Sprintf("%s %s has passed its point of no return", in.Kind, in.ID)
-		no.Remedy = fmt.Sprintf("wait for its end. When %s is healthy, a switchover can return to it", in.From)
+		no.Message = say.PastPointOfNoReturn(in.Kind, in.ID)
+		no.Remedy = say.SwitchBackLater(in.From)
 	default:
 		return nil
 	}

@@ -216,10 +216,10 @@ func TestATakeoverNeedsProxiesThatSendWritesToThePrimary(t *testing.T) {
 		"possible":         {func(*scene.Builder) {}, nil},
 		"dead":             {func(b *scene.Builder) { b.Kill("a") }, nil}, // a failover follows
 		"read-only":        {func(b *scene.Builder) { b.Inst("a").State.ReadOnly = true }, []string{"primary"}},
-		"another writer":   {func(b *scene.Builder) { b.Case.Snapshot.Proxies[1].Writer = scene.At("b") }, []string{"proxy"}},
-		"another tool":     {func(b *scene.Builder) { b.Case.Snapshot.Proxies[1].Conflict = "a monitor" }, []string{"proxy"}},
-		"a silent sidecar": {func(b *scene.Builder) { b.Case.Snapshot.Proxies[1].Silent = true }, []string{"proxy"}},
-		"managed":          {func(b *scene.Builder) { b.Case.Observed = false }, []string{"mode"}},
+		"another writer":   {func(b *scene.Builder) { b.Case.Snapshot.Proxies[1].Writer = scene.At("b") }, []string{"proxies"}},
+		"another tool":     {func(b *scene.Builder) { b.Case.Snapshot.Proxies[1].Conflict = "a monitor" }, []string{"proxies"}},
+		"a silent sidecar": {func(b *scene.Builder) { b.Case.Snapshot.Proxies[1].Silent = true }, []string{"proxies"}},
+		"managed":          {func(b *scene.Builder) { b.Case.Observed = false }, []string{"request"}},
 	} {
 		b := observedCluster()
 		x.change(b)

@@ -7,6 +7,8 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/replication/promotion"
@@ -27,11 +29,9 @@ func prepareTarget(c *assess.Cluster, x *promotion.Candidate) (*model.Preparatio
 	now := c.Snapshot.TakenAt
 	p := *cmp.Or(c.Preparation, &model.Preparation{Target: x.Addr, Since: now, CheckedAt: now, Backlog: x.Unapplied()})
 	if p.Target != x.Addr {
-		return nil, []model.Refusal{{Rule: model.RuleTarget, Subject: x.Addr, Remedy: "wait for its end",
-			Message: fmt.Sprintf("another switchover is waiting for %s to catch up", p.Target)}}
+		return nil, []model.Refusal{*refuse.OtherCatchUp(x.Addr, p.Target)}
 	}
-	state := fmt.Sprintf("%s left; it applies %.0f a second, and receives %.0f", phrase.Count(x.Unapplied(), "transaction"),
-		t.ApplyRate, t.ReceiveRate)
+	state := say.Backlog(phrase.Count(x.Unapplied(), "transaction"), t.ApplyRate, t.ReceiveRate)
 	p.Request, p.Message = c.Request.ID, fmt.Sprintf("%s has %s", x.Addr, state)
 	trial, available := now.Sub(p.CheckedAt), p.Since.Add(limits.CatchUpTimeout.D()).Sub(p.CheckedAt)
 	shareDone := 1 - float64(x.Unapplied())/float64(p.Backlog)
@@ -44,8 +44,6 @@ func prepareTarget(c *assess.Cluster, x *promotion.Candidate) (*model.Preparatio
 	case t.Longest <= limits.MaxLag.D():
 		return nil, nil
 	}
-	return nil, []model.Refusal{{Rule: model.RuleLag, Subject: x.Addr,
-		Message: fmt.Sprintf("%s is too slow to catch up within switchover.catch_up_timeout (%s). After %s it has %s", x.Addr,
-			limits.CatchUpTimeout, phrase.Duration(now.Sub(p.Since)), state),
-		Remedy: diagnosis.RemedyForLag(c, x.Server)}}
+	return nil, []model.Refusal{*refuse.TooSlowToCatchUp(x.Addr, limits.CatchUpTimeout, phrase.Duration(now.Sub(p.Since)),
+		state, diagnosis.RemedyForLag(c, x.Server))}
 }

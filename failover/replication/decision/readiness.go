@@ -9,6 +9,8 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -25,9 +27,9 @@ const expiryWarning = 14 * 24 * time.Hour
 func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	switch {
 	case c.Intent != nil:
-		return model.NewReadiness(model.ReadinessUnknown, fmt.Sprintf("a %s is in progress", c.Intent.Kind))
+		return model.NewReadiness(model.ReadinessUnknown, say.RecoveryInProgress(c.Intent.Kind))
 	case c.PrimaryAddr == "":
-		return model.NewReadiness(model.ReadinessUnknown, "the cluster has no primary yet")
+		return model.NewReadiness(model.ReadinessUnknown, say.NoPrimaryYet)
 	}
 	x := preflight{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended)}
 	isTested := slices.ContainsFunc(c.ServerTests, func(t model.ServerTest) bool {
@@ -76,7 +78,7 @@ func (x *preflight) result() model.Readiness {
 	case len(x.obstacles) > 0:
 		return model.NewReadiness(model.NotReady, diagnosis.MainObstacle(x.obstacles))
 	case x.testedAt.IsZero():
-		return model.NewReadiness(model.ReadinessUnknown, "the preflight has not finished")
+		return model.NewReadiness(model.ReadinessUnknown, say.PreflightUnfinished)
 	}
 	if g := x.Guarantee(x.Server(x.target)); !g.Holds {
 		return model.NewReadiness(model.ReadyWithLoss, g.Reason)
@@ -89,7 +91,7 @@ func (x *preflight) result() model.Readiness {
 	for _, p := range x.Snapshot.Proxies {
 		if p.RepeatsWrites != "" {
 			return model.Readiness{Level: model.ReadyWithLoss,
-				Message: fmt.Sprintf("ready, but can repeat writes: in the proxy on %s, %s", p.Node, p.RepeatsWrites)}
+				Message: say.CanRepeatWrites(p.Node, p.RepeatsWrites)}
 		}
 	}
 	return model.NewReadiness(model.ReadyWithoutLoss, "")
@@ -101,10 +103,6 @@ func (x *preflight) add(list ...model.Refusal) {
 			x.obstacles = append(x.obstacles, r)
 		}
 	}
-}
-
-func (x *preflight) fail(remedy, format string, args ...any) {
-	x.add(model.Refusal{Rule: "preflight", Message: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
 // tryPlan examines the servers on which the failover has a step.
@@ -123,7 +121,7 @@ func (x *preflight) tryPlan() {
 	}
 	for _, r := range ch.Unusable(ch.Best) {
 		if t := c.RecentTest(x.target); r.Rule == model.RuleWrites && t != nil && t.IsLocked {
-			x.warnings = append(x.warnings, fmt.Sprintf("a failover would end sessions on %s: %s", x.target, t.Write))
+			x.warnings = append(x.warnings, say.WouldEndSessions(x.target, t.Write))
 		} else {
 			x.add(r)
 		}
@@ -141,8 +139,7 @@ func (x *preflight) tryPlan() {
 		}
 	}
 	if nodes := c.SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
-		x.fail("connect to that server from there", "%s cannot reach %s, which would be promoted", phrase.List(nodes),
-			x.target)
+		x.add(*refuse.TargetUnreachable(phrase.List(nodes), x.target))
 	}
 }
 
@@ -151,8 +148,7 @@ func (x *preflight) tryPlan() {
 func (x *preflight) findStoppedAppliers() {
 	for _, s := range x.Acknowledgers(x.PrimaryAddr) {
 		if s.Record.Held.Applier && x.Policy.Durability == policy.SemiSync {
-			x.warnings = append(x.warnings, fmt.Sprintf("%s acknowledges commits, but its SQL thread was stopped manually; "+
-				"if only this replica has received the last commit, a failover needs an operator", s.Addr))
+			x.warnings = append(x.warnings, say.AcknowledgesWithHeldApplier(s.Addr))
 		}
 	}
 }
@@ -174,8 +170,7 @@ func (x *preflight) compareRights() {
 		}
 	}
 	if len(users) > 0 {
-		x.warnings = append(x.warnings, fmt.Sprintf("the hosts, the password or the write privileges of %s differ on %s, "+
-			"which would be promoted; compare SHOW GRANTS with the primary", phrase.List(users), x.target))
+		x.warnings = append(x.warnings, say.RightsDiffer(phrase.List(users), x.target))
 	}
 }
 
@@ -186,14 +181,11 @@ func (x *preflight) tryProxies() {
 		case p.RoutesNothing():
 		case p.OutlastsLease && (p.Silent || p.Hung):
 			if x.WhyNoDurabilityFence() != nil {
-				x.fail(fmt.Sprintf("repair ProxySQL and the sidecar on %s. If that ProxySQL is stopped, run `remora node "+
-					"confirm-fenced %[1]s`", p.Node), "a failover would wait for ProxySQL on %s, which Remora cannot fence",
-					p.Node)
+				x.add(*refuse.CannotFenceProxy(p.Node))
 			}
 		case p.Silent || p.Agent: // among hundreds of agents, one usually has a problem
 		case p.Conflict != "" || p.LoginRefused || p.Error != "":
-			x.fail("see the findings of that node", "Remora cannot update ProxySQL on %s: %s", p.Node,
-				cmp.Or(p.Conflict, p.Error))
+			x.add(*refuse.CannotUpdateProxy(p.Node, cmp.Or(p.Conflict, p.Error)))
 		}
 		if !p.Silent && !p.Agent {
 			x.tryTargetIn(&p)
@@ -204,14 +196,12 @@ func (x *preflight) tryProxies() {
 // tryTargetIn examines whether a proxy can connect to the future primary.
 func (x *preflight) tryTargetIn(p *topology.Proxy) {
 	if slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target }) {
-		x.fail("check the accounts and the TLS settings of ProxySQL", "ProxySQL on %s fails to use %s, which would be "+
-			"promoted", p.Node, x.target)
+		x.add(*refuse.ProxyCannotUseTarget(p.Node, x.target))
 	}
 	if slices.ContainsFunc(p.Rows, func(r topology.Row) bool {
 		return r.Writer && r.MaxConnections == 0 && x.Resolve(r.Name) == x.target
 	}) {
-		x.fail("raise max_connections in mysql_servers", "ProxySQL on %s allows no connection to %s as the writer", p.Node,
-			x.target)
+		x.add(*refuse.ProxyAllowsNoConnection(p.Node, x.target))
 	}
 }
 
@@ -219,34 +209,31 @@ func (x *preflight) tryTargetIn(p *topology.Proxy) {
 func (x *preflight) trySidecars() {
 	for _, s := range x.Snapshot.Sidecars {
 		if len(s.Problems) > 0 {
-			x.fail("fix the problem on that node", "the sidecar on %s could not lead a failover: %s", s.Node, s.Problems[0])
+			x.add(*refuse.SidecarCannotLead(s.Node, s.Problems[0]))
 		}
 		l := cmp.Or(s.LoginFailures, &topology.LoginFailures{})
 		for _, refused := range []topology.Refusals{l.Servers, l.Replication} {
 			if !s.Leads && refused.Count > 0 && x.Server(refused.First).Fresh() && x.Record(refused.First).Cloning == nil {
 				cause := model.CauseOn(refused.First, refused.Cause, time.Time{}).Quoting(refused.Error)
 				x.add(model.Refusal{Rule: "preflight", Causes: []model.Cause{cause}, Remedy: assess.RemedyFor(refused.Cause),
-					Message: fmt.Sprintf("the sidecar on %s cannot log in to %s", s.Node, refused)})
+					Message: say.SidecarCannotLogIn(s.Node, refused)})
 			}
 		}
 		if l.Proxy != "" && x.NeedsProxy {
-			x.fail("correct proxysql.password on that node", "ProxySQL on %s refuses a new session of its sidecar: %s",
-				s.Node, l.Proxy)
+			x.add(*refuse.ProxyRefusesSidecar(s.Node, l.Proxy))
 		}
 	}
 }
 
 // tryHooks examines the hooks that can stop a failover. A preflight never runs them.
 func (x *preflight) tryHooks() {
-	command := "remora hooks test " + x.Snapshot.Cluster
+	command := say.HookTestCommand(x.Snapshot.Cluster)
 	for _, h := range x.BlockingHooks {
 		switch {
 		case h.Error != "":
-			x.fail(fmt.Sprintf("fix the hook and run `%s`, or set `may_fail: true` for it", command),
-				"%s would stop a failover: %s", h.Name, h.Error)
+			x.add(*refuse.FailingHook(h.Name, h.Error, command))
 		case !h.HasSucceeded:
-			x.warnings = append(x.warnings, fmt.Sprintf("%s can stop a failover, and has never succeeded on the leader; "+
-				"run `%s`", h.Name, command))
+			x.warnings = append(x.warnings, say.HookNeverSucceeded(h.Name, command))
 		}
 	}
 }
@@ -263,7 +250,7 @@ func expiries(c *assess.Cluster) (list []string) {
 				if left > 0 {
 					verb = "expires"
 				}
-				list = append(list, fmt.Sprintf("%s %s at %s UTC", e.Subject, verb, e.At.UTC().Format(time.DateTime)))
+				list = append(list, say.Expiry(e.Subject, verb, e.At.UTC().Format(time.DateTime)))
 			}
 		}
 	}

@@ -7,10 +7,11 @@ package moves
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -80,7 +81,7 @@ func stepsOf(c *assess.Cluster, m model.Move) ([]model.Step, *model.Refusal) {
 }
 
 func stop(s *assess.Server) model.Step {
-	return model.Step{Kind: model.StopReplica, Target: s.Addr, Reason: fmt.Sprintf("%s stops replicating", s.Addr)}
+	return model.Step{Kind: model.StopReplica, Target: s.Addr, Reason: say.StopsReplicating(s.Addr)}
 }
 
 // acknowledges reports whether a replica may have the only copy of acknowledged transactions apart
@@ -113,8 +114,7 @@ func copyRelayLog(c *assess.Cluster, s *assess.Server) (steps []model.Step) {
 			continue
 		}
 		steps = append(steps, model.Step{Kind: model.CatchUp, Target: o.Addr, Until: src.Received.Set(),
-			Wait: c.Policy.Lag.Max + margin, Reason: fmt.Sprintf("%s must apply the transactions that %s has "+
-				"acknowledged", o.Addr, s.Addr)})
+			Wait: c.Policy.Lag.Max + margin, Reason: say.MustCopyAcknowledged(o.Addr, s.Addr)})
 	}
 	return steps[:max(0, min(needed, len(steps)))]
 }
@@ -127,7 +127,7 @@ func handOver(c *assess.Cluster, s *assess.Server, others ...*assess.Server) (st
 		(src.SQL == topology.ThreadYes && !s.HasApplied(src.Received))); {
 	case isRunning && acknowledges(c, s):
 		steps = append(steps, model.Step{Kind: model.ApplyRelayLog, Target: s.Addr, Wait: c.Policy.Lag.Max + margin,
-			Reason: fmt.Sprintf("%s must stop its IO thread and apply the transactions that it has acknowledged", s.Addr)})
+			Reason: say.MustApplyAcknowledged(s.Addr)})
 	case isRunning:
 		steps = append(steps, stop(s))
 	default:
@@ -136,8 +136,7 @@ func handOver(c *assess.Cluster, s *assess.Server, others ...*assess.Server) (st
 	for _, o := range others {
 		if len(steps) > 0 || !o.HasApplied(s.Executed) {
 			steps = append(steps, model.Step{Kind: model.CatchUp, Target: o.Addr, Until: s.Executed.Set(),
-				Wait: c.Policy.Lag.Max + margin, Reason: fmt.Sprintf("%s must apply all transactions that %s has "+
-					"executed", o.Addr, s.Addr)})
+				Wait: c.Policy.Lag.Max + margin, Reason: say.MustApplyExecuted(o.Addr, s.Addr)})
 		}
 	}
 	return steps
@@ -148,8 +147,7 @@ func detach(c *assess.Cluster, s *assess.Server) ([]model.Step, *model.Refusal) 
 		return nil, nil
 	}
 	if below := c.ReplicasOf(s.Addr); len(below) > 0 {
-		return nil, refuse("replicas", s.Addr, fmt.Sprintf("run `remora replica relocate --replicas-of %s --below %s` first",
-			s.Addr.ShellWord(), c.PrimaryAddr.ShellWord()), "%s replicates from %s", below[0].Addr, s.Addr)
+		return nil, refuse.DetachWithReplicas(s.Addr, below[0].Addr, c.PrimaryAddr)
 	}
 	var others []*assess.Server
 	if acknowledges(c, s) {
@@ -157,7 +155,7 @@ func detach(c *assess.Cluster, s *assess.Server) ([]model.Step, *model.Refusal) 
 		others = others[:min(len(others), c.WaitCount(c.Primary))]
 	}
 	return append(handOver(c, s, others...), model.Step{Kind: model.Detach, Target: s.Addr,
-			Reason: fmt.Sprintf("%s will no longer have a replication source and will stay read-only", s.Addr)}),
+			Reason: say.WillBeDetached(s.Addr)}),
 		cmp.Or(refuseLastAcknowledger(c, s), refuseDetach(c, s), refuseLag(c, s, acknowledges(c, s)))
 }
 
@@ -172,7 +170,7 @@ func follow(c *assess.Cluster, s *assess.Server, source topology.Addr) ([]model.
 	}
 	step := model.Step{
 		Kind: model.Repoint, Target: s.Addr, Source: source, SemiSync: c.ReplicaSemiSync(s),
-		Reason:         fmt.Sprintf("%s replicates from %s", s.Addr, source),
+		Reason:         say.ReplicatesFrom(s.Addr, source),
 		ChannelOptions: model.ChannelOptions{Model: c.ModelFor(s, source)},
 	}
 	if old == source && src.GTID {

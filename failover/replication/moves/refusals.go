@@ -2,10 +2,11 @@ package moves
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -13,24 +14,13 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-const (
-	tryLater    = "check `remora status`, and try again"
-	otherSource = "choose another source"
-)
-
-func refuse(rule string, subject topology.Addr, remedy, format string, args ...any) *model.Refusal {
-	return &model.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy}
-}
-
 // MayEnd reports whether a refusal may end by itself in a moment, for example after an election.
 func MayEnd(r *model.Refusal) bool {
 	return IsAboutReading(r) || r.Rule == model.RuleStopped || r.Rule == model.RuleAcknowledgements
 }
 
 // IsAboutReading reports whether the only cause of a refusal is a server without a current reading.
-func IsAboutReading(r *model.Refusal) bool {
-	return r.Rule == model.RuleStale || r.Rule == model.RuleUnread
-}
+func IsAboutReading(r *model.Refusal) bool { return r.Rule == model.RuleStale }
 
 // refuseCluster returns the reason why no replica of the cluster can be changed now.
 func refuseCluster(c *assess.Cluster) *model.Refusal {
@@ -38,15 +28,13 @@ func refuseCluster(c *assess.Cluster) *model.Refusal {
 	case c.Observed:
 		return new(c.RefuseObserved())
 	case c.Intent != nil:
-		return refuse("open_intent", "", "wait for the running recovery to "+
-			"finish", "%s %s is running", c.Intent.Kind, c.Intent.ID)
+		return refuse.RecoveryRunning(c.Intent.Kind, c.Intent.ID)
 	case c.PrimaryAddr == "":
-		return refuse("route", "", tryLater, "the primary is not known yet")
+		return refuse.NoPrimaryYet()
 	case !c.Primary.Fresh():
-		return refuse("stale", c.PrimaryAddr, tryLater, "primary %s cannot be read", c.PrimaryAddr)
+		return refuse.PrimaryUnread(c.PrimaryAddr)
 	case !c.UsesGTID:
-		return refuse("gtid", c.PrimaryAddr, "enable GTID positioning, or reconfigure the replica manually",
-			"the cluster does not use GTID positioning")
+		return refuse.MoveWithoutGTID(c.PrimaryAddr)
 	}
 	return nil
 }
@@ -60,19 +48,17 @@ func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
 	src, isDetached := s.Channel(), c.Record(a).Manual.Action == model.MoveDetach
 	switch {
 	case s == c.Primary:
-		return refuse("target", a, "to change the primary, run `remora switchover`", "%s is the primary", a)
+		return refuse.MoveOfPrimary(a)
 	case s == c.RingPartner() || s.MultiSource():
-		return refuse("channels", a, "reconfigure its replication manually", "%s either has several sources or is in a "+
-			"replication ring with the primary", a)
+		return refuse.MoveWithChannels(a)
 	case s.IsWritableOrTop():
-		return refuse("writable", a, "make it read-only first", "%s accepts writes", a)
+		return refuse.MoveOfWritable(a)
 	case src == nil && !isDetached && (m.Action != model.MoveDetach || !c.IsMoving(a)):
-		return refuse("no_replica", a, fmt.Sprintf("run `remora server rejoin %s %s`", c.Snapshot.Cluster, a.ShellWord()),
-			"%s has no replication source and was not detached with `remora replica detach`", a)
+		return refuse.MoveWithoutSource(a, c.Snapshot.Cluster)
 	case src == nil && (m.Action == model.MoveStop || m.Action == model.MoveStart):
-		return refuse("no_replica", a, fmt.Sprintf("run `remora replica attach %s`", a.ShellWord()), "%s is detached", a)
+		return refuse.Detached(a)
 	case src != nil && !src.GTID:
-		return refuse("gtid", a, "enable GTID positioning on it", "%s does not use GTID positioning", a)
+		return refuse.ReplicaWithoutGTID(a)
 	}
 	return nil
 }
@@ -82,14 +68,13 @@ func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
 func refuseUnusable(c *assess.Cluster, a topology.Addr) *model.Refusal {
 	switch s := c.Server(a); {
 	case s == nil:
-		return refuse("target", a, fmt.Sprintf("see `remora topology %s`", c.Snapshot.Cluster),
-			"%s is not a server of cluster %s", a, c.Snapshot.Cluster)
+		return refuse.NotInCluster(a, c.Snapshot.Cluster)
 	case !s.Fresh():
-		return refuse("stale", a, tryLater, "%s cannot be read (%s)", a, s.Reach.Describe())
+		return refuse.ServerUnread(a, s.Reach.Describe())
 	case s.IsGroupMember():
 		return s.RefuseGroupMember()
 	case c.ActiveRejoin(a) != nil || c.Record(a).Cloning != nil:
-		return refuse("busy", a, "complete the rejoin first", "%s is being rejoined", a)
+		return refuse.BeingRejoined(a)
 	}
 	return nil
 }
@@ -101,14 +86,10 @@ func refuseSource(c *assess.Cluster, s *assess.Server, source topology.Addr) *mo
 	}
 	to := c.Server(source)
 	if to == s || (to != c.Primary && c.ReplicatesFrom(source, s.Addr)) {
-		return refuse("cycle", source, fmt.Sprintf("choose a source that does not replicate from %s, directly or "+
-			"indirectly", s.Addr),
-			"%s would replicate from itself%s", s.Addr, phrase.When(to != s, " through %s", source))
+		return refuse.Cycle(source, s.Addr, phrase.When(to != s, " through %s", source))
 	}
 	if t := c.LastTest(source); t != nil && t.GetsNoPassword && to != c.Primary && source != c.SourceOf(s.Addr) {
-		return refuse("replication_account", source, "add the server to discovery.allow on each voter, and run `remora "+
-			"config reload`", "%s would send the replication password to %s, which the configuration file of the leader "+
-			"does not list", s.Addr, source)
+		return refuse.SourceGetsNoPassword(source, s.Addr)
 	}
 	if source != c.SourceOf(s.Addr) {
 		if r := cmp.Or(refuseIntermediate(c, to), refuseData(c, s, to)); r != nil {
@@ -119,10 +100,9 @@ func refuseSource(c *assess.Cluster, s *assess.Server, source topology.Addr) *mo
 	case why == nil:
 		return nil
 	case !s.Below(to).IsCompatible():
-		return refuse("cannot_follow", s.Addr, "choose a source whose version is not newer than the replica's, and do "+
-			"not mix MySQL and MariaDB. Also check that the binlog_format settings are compatible", "%s", why)
+		return refuse.IncompatibleSource(s.Addr, why)
 	default:
-		return refuse("cannot_follow", s.Addr, otherSource+", or see `remora doctor`", "%s", why)
+		return refuse.CannotFollowSource(s.Addr, why)
 	}
 }
 
@@ -130,21 +110,20 @@ func refuseSource(c *assess.Cluster, s *assess.Server, source topology.Addr) *mo
 // primary.
 func refuseIntermediate(c *assess.Cluster, to *assess.Server) *model.Refusal {
 	if to != c.Primary && !c.ReplicatesFrom(to.Addr, c.PrimaryAddr) {
-		return refuse("no_replica", to.Addr, otherSource, "%s does not replicate from primary %s", to.Addr, c.PrimaryAddr)
+		return refuse.SourceOutsideTree(to.Addr, c.PrimaryAddr)
 	}
 	for _, to := range append([]*assess.Server{to}, c.Between(to)...) {
 		switch a := to.Addr; {
 		case to == c.Primary:
 			return nil
 		case !to.Replicates():
-			return refuse("stopped", a, "start its replication, or "+otherSource, "%s is not replicating", a)
+			return refuse.SourceStopped(a)
 		case !to.LogsReplicated || to.LogClosed:
-			return refuse("log_bin", a, otherSource, "%s does not write the primary's transactions to its binary log", a)
+			return refuse.SourceWithoutLog(a)
 		case to.Channel().Filters != "" || to.BinlogFilters != "":
-			return refuse("filters", a, otherSource, "%s has replication or binary log filters, so its replicas would "+
-				"miss transactions", a)
+			return refuse.SourceFiltered(a)
 		case to.IsDelayed():
-			return refuse("delayed", a, otherSource, "%s is delayed by %s", a, to.Channel().Delay)
+			return refuse.SourceDelayed(a, to.Channel().Delay)
 		}
 	}
 	return nil
@@ -153,23 +132,21 @@ func refuseIntermediate(c *assess.Cluster, to *assess.Server) *model.Refusal {
 // refuseData describes which transactions or rows prevent that a server gets a new source.
 func refuseData(c *assess.Cluster, s, to *assess.Server) *model.Refusal {
 	rejoin := func(a topology.Addr) string {
-		return fmt.Sprintf("run `remora server rejoin %s %s --dry-run` to see your options", c.Snapshot.Cluster, a.ShellWord())
+		return say.SeeRejoinOptions(c.Snapshot.Cluster, a)
 	}
 	for _, x := range []*assess.Server{s, to} {
 		if errant := x.Errant; !errant.Empty() {
-			return refuse("errant", x.Addr, rejoin(x.Addr), "%s has errant transactions: %s", x.Addr,
-				assess.ClipSet(errant))
+			return refuse.MoveWithErrant(x.Addr, assess.ClipSet(errant), rejoin(x.Addr))
 		}
 	}
 	if to.IsTainted() {
-		return refuse("incomplete", to.Addr, otherSource, "%s", to.Integrity.Message)
+		return refuse.SourceIncomplete(to.Addr, to.Integrity.Message)
 	}
 	if src := s.Channel(); src != nil && src.SQLErrno != 0 {
-		return refuse("sql_error", s.Addr, "correct the error first", "the SQL thread on %s stopped with error %d", s.Addr,
-			src.SQLErrno)
+		return refuse.MoveWithSQLError(s.Addr, src.SQLErrno)
 	}
 	if c.RowsMayDiffer(s.Addr, c.PrimaryAddr) != nil && !c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
-		return refuse("incomplete", s.Addr, rejoin(s.Addr), "the rows on %s may differ from those on the primary", s.Addr)
+		return refuse.MoveWithDifferentRows(s.Addr, rejoin(s.Addr))
 	}
 	return nil
 }
@@ -185,24 +162,20 @@ func refuseLastAcknowledger(c *assess.Cluster, s *assess.Server) *model.Refusal 
 	if have > 0 {
 		left = "only " + phrase.Count(have, "replica")
 	}
-	return refuse("acknowledgements", s.Addr, "first connect another semi-sync replica directly to the primary",
-		"each commit on %s waits for %s. Without %s, %s would be left to acknowledge commits", c.PrimaryAddr,
-		phrase.Count(want, "acknowledgement"), s.Addr, left)
+	return refuse.LastAcknowledger(s.Addr, c.PrimaryAddr, phrase.Count(want, "acknowledgement"), left)
 }
 
 // refuseDetach refuses a detach that attach cannot revert, or that prevents automatic failovers.
 func refuseDetach(c *assess.Cluster, s *assess.Server) *model.Refusal {
-	remedy := fmt.Sprintf("run `remora replica stop %s` instead", s.Addr.ShellWord())
+	remedy := say.StopInstead(s.Addr)
 	if s.IsDelayed() || s.Channel().Filters != "" {
-		return refuse("channels", s.Addr, remedy, "detaching %s would remove its replication delay or replication "+
-			"filters", s.Addr)
+		return refuse.DetachRemovesOptions(s.Addr, remedy)
 	}
 	usable := xslices.Filter(c.Servers, func(o *assess.Server) bool {
 		return o != c.Primary && o.Fresh() && o.IsReplica() && o.CanAcknowledge()
 	})
 	if c.Policy.Durability == policy.SemiSync && slices.Contains(usable, s) && len(usable) == c.WaitCount(c.Primary)+1 {
-		return refuse("acknowledgements", s.Addr, remedy, "detaching %s would block automatic failover, "+
-			"because a new primary would have too few semi-sync replicas", s.Addr)
+		return refuse.DetachBlocksFailover(s.Addr, remedy)
 	}
 	return nil
 }
@@ -210,9 +183,7 @@ func refuseDetach(c *assess.Cluster, s *assess.Server) *model.Refusal {
 // refuseLag refuses a move that would have to wait too long for a server.
 func refuseLag(c *assess.Cluster, s *assess.Server, mustWait bool) *model.Refusal {
 	if lag, known := s.Lag(); mustWait && known && lag > c.Policy.Lag.Max.D() {
-		return refuse("lag", s.Addr, "wait until the replica has caught up",
-			"%s is lagging by %s, which exceeds lag.max", s.Addr,
-			phrase.Duration(lag))
+		return refuse.MoveWithLag(s.Addr, phrase.Duration(lag))
 	}
 	return nil
 }

@@ -1,10 +1,10 @@
 package plan
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -22,8 +22,7 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 	case relief != nil && settled:
 		p.target = relief.Addr
 		p.add(model.Step{Kind: model.Retarget, Target: p.target,
-			Reason: fmt.Sprintf("%s cannot be promoted right now, and %s has received all the same transactions",
-				p.In.To, p.target)})
+			Reason: say.EqualTargetIsReady(p.In.To, p.target)})
 		return true
 	case ch.Ok() && ch.Best.Addr != p.In.To && settled && p.isBetter(ch.Best, kept):
 		p.target = ch.Best.Addr
@@ -33,15 +32,13 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 		return true
 	case p.Server(p.In.From).Fresh() && settled:
 		p.stages = nil // without a new primary, the old one is not fenced
-		p.rollBack(fmt.Sprintf("the old primary %s is responding again, and neither %s nor any other replica can be "+
-			"promoted", p.In.From, p.In.To))
+		p.rollBack(say.OldPrimaryIsOnlyChoice(p.In.From, p.In.To))
 	case p.Policy.Durability == policy.SemiSync && settled && (!ch.Missing.Empty() || ch.Unread != ""):
 		p.add(awaitLost(p, ch))
 	case settled && len(ch.Refusals) > 0:
 		awaitCandidate(p, ch.Refusals[0].String())
 	default:
-		awaitCandidate(p, fmt.Sprintf("%s is unavailable (%s), so Remora cannot tell whether it was already promoted",
-			p.In.To, p.Reach(p.In.To).Describe()))
+		awaitCandidate(p, say.PromotionUnknown(p.In.To, p.Reach(p.In.To).Describe()))
 	}
 	return false
 }
@@ -82,11 +79,11 @@ func (p *Planner) isBetter(best *promotion.Candidate, kept promotion.Choice) boo
 func whyRetarget(p *Planner, kept promotion.Choice) string {
 	switch {
 	case !kept.Ok():
-		return fmt.Sprintf("%s can no longer be promoted, but %s can", p.In.To, p.target)
+		return say.TargetUnfit(p.In.To, p.target)
 	case kept.Best.Late:
-		return fmt.Sprintf("%s lags, %s does not", p.In.To, p.target)
+		return say.TargetLags(p.In.To, p.target)
 	default:
-		return fmt.Sprintf("%s received more than %s", p.target, p.In.To)
+		return say.ReceivedMore(p.target, p.In.To)
 	}
 }
 
@@ -130,8 +127,7 @@ func attachReplicas(p *Planner) bool {
 			stop.Optional = false
 			stops = append(stops, stop)
 		}
-		step.Reason = fmt.Sprintf("%s must stop acknowledging writes from %s, and start acknowledging writes from %s",
-			step.Target, p.In.From, p.target)
+		step.Reason = say.MustAcknowledgeNewPrimary(step.Target, p.In.From, p.target)
 		steps = append(steps, step)
 	}
 	areTooFew := attached+counted < p.WaitCount(p.Server(p.target))

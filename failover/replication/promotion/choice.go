@@ -2,10 +2,11 @@ package promotion
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -128,11 +129,7 @@ func (ch *Choice) refuseDivergent(sources []*Candidate) {
 	for n, a := range sources {
 		for _, b := range sources[n+1:] {
 			if a.Counted.Compare(b.Counted) == gtid.Divergent {
-				ch.Refusals = append(ch.Refusals, model.Refusal{
-					Rule: "divergent", Subject: a.Addr, Overridable: true, Message: divergence(a, b),
-					Remedy: "run `remora failover`, and choose the new primary with --to. Transactions that exist only on " +
-						"the server that you do not choose will be lost",
-				})
+				ch.Refusals = append(ch.Refusals, *refuse.Divergent(a.Addr, divergence(a, b)))
 			}
 		}
 	}
@@ -145,8 +142,7 @@ func divergence(a, b *Candidate) string {
 		}
 		return x.Counted // positions in different logs cannot be subtracted
 	}
-	return fmt.Sprintf("%s and %s have diverged: only %s has %s, and only %s has %s", a.Addr, b.Addr,
-		a.Addr, only(a, b), b.Addr, only(b, a))
+	return say.Diverged(a.Addr, b.Addr, only(a, b), only(b, a))
 }
 
 // refuseNoCandidate refuses because no candidate is fit, with the reasons.
@@ -156,28 +152,24 @@ func (ch *Choice) refuseNoCandidate() {
 			ch.Refusals = append(ch.Refusals, x.Refusals...)
 			return
 		}
-		sentence := fmt.Sprintf("%s is not a server of cluster %s", target, ch.Snapshot.Cluster)
+		sentence := say.NotInCluster(target, ch.Snapshot.Cluster)
 		switch {
 		case target == ch.PrimaryAddr:
-			sentence = fmt.Sprintf("%s is already the primary", target)
+			sentence = say.AlreadyPrimary(target)
 		case ch.Policy.Server(target).Ignore:
-			sentence = fmt.Sprintf("%s is excluded, because a rule in `policy.servers` sets `ignore: true`", target)
+			sentence = say.Ignored(target)
 		}
-		ch.Refusals = append(ch.Refusals, model.Refusal{Rule: "target", Subject: target, Message: sentence,
-			Remedy: "choose one of the primary's replicas"})
+		ch.Refusals = append(ch.Refusals, *refuse.InvalidTarget(target, sentence))
 		return
 	}
-	change := "start a replica, or make sure that the sidecars can connect to one"
+	change := say.StartReplica
 	if len(ch.All) > 0 {
-		change = "fix the listed problems on at least one server"
+		change = say.FixOneServer
 	}
 	if ch.Wait {
-		change += "; Remora will check again while the replicas catch up"
+		change += say.WillCheckAgain
 	}
-	ch.Refusals = append(ch.Refusals, model.Refusal{
-		Rule: "no_candidate", Message: fmt.Sprintf("no server in cluster %s can be promoted",
-			ch.Snapshot.Cluster), Remedy: change,
-	})
+	ch.Refusals = append(ch.Refusals, *refuse.NoCandidate(ch.Snapshot.Cluster, change))
 	for _, x := range ch.All {
 		ch.Refusals = append(ch.Refusals, x.Refusals...)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/explain/catalogue"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -22,74 +23,50 @@ const (
 	losesRows                         // older rows or whole tables are lost
 )
 
-// override describes what happens if force lifts the refusal of a rule.
-type override struct {
-	cost   cost   // zero for a rule that does not depend on the candidate
-	effect string // SERVER stands for the new primary
-}
-
-const (
-	followsAnyway = "SERVER takes all writes, and the other servers replicate them"
-	rowsMissing   = "clients do not find the rows that SERVER lacks, and replicas that have them can stop with an error"
-	newestLost    = "transactions that SERVER has not received are lost, and servers that have them cannot follow it"
-	cannotFollow  = "these replicas may stop replicating, and then serve no reads"
-)
-
-// overrides has an entry for each overridable promotion rule, and for other rules with an effect.
-var overrides = map[string]override{
-	"lag":                 {costsTime, "writes wait until SERVER has caught up"},
-	"must_not":            {breaksPolicy, followsAnyway},
-	"downtime":            {breaksPolicy, followsAnyway + ", and the downtime continues"},
-	"data_center":         {breaksPolicy, followsAnyway},
-	"region":              {breaksPolicy, followsAnyway},
-	"version":             {harmsService, cannotFollow},
-	"binlog_format":       {harmsService, cannotFollow},
-	"semi_sync_plugin":    {harmsService, "commits wait for no replica, so the next failover can lose them"},
-	"promotion":           {harmsService, "Remora tries SERVER again, and writes stay down while that fails"},
-	"replication_account": {harmsService, "the other servers cannot replicate until the account is corrected"},
-	"users":               {harmsService, "these users cannot write until their accounts are corrected"},
-	"writes":              {harmsService, "Remora changes the settings and ends the sessions that block writes"},
-	"too_few_replicas":    {harmsService, "commits wait only for the replicas that follow SERVER, or for none"},
-	"durability": {harmsService, "acknowledged transactions that SERVER lacks are lost, and its commits wait " +
-		"only for the replicas that can follow it"},
-	"channels":         {undoesSetting, "no server receives the transactions of the other sources any more"},
-	"delayed":          {undoesSetting, "SERVER applies its whole relay log, so its delayed data are gone"},
-	"stopped_manually": {undoesSetting, "SERVER applies its whole relay log, so its earlier state is gone"},
-	"outdated":         {losesTransactions, newestLost},
-	"flavor":           {losesRows, "the other servers stop replicating, and serve no reads"},
-	"filters":          {losesRows, rowsMissing},
-	"incomplete":       {losesRows, rowsMissing},
-	"empty":            {losesRows, rowsMissing},
-	"binlog_filters":   {losesRows, "the other servers receive no more changes of the filtered databases"},
-	"errant":           {losesRows, "its errant transactions can change or delete acknowledged rows on all servers"},
-
-	"divergent":          {effect: newestLost},
-	"known_loss":         {effect: newestLost},
-	"alive":              {effect: "Remora fences the old primary, and its open transactions are lost"},
-	"proxies":            {effect: "clients of these proxies can get errors"},
-	"sources":            {effect: "SERVER does not replicate from the external source"},
-	"privileged_session": {effect: "later writes of that client exist only on the old primary"},
-	"hook":               {effect: "the hooks run, but cannot stop the recovery"},
-	"primary_downtime":   {effect: "the downtime of the old primary continues"},
-	"paused":             {effect: "the pause continues, so Remora repairs nothing after the failover"},
+// costOf has an entry for each promotion rule that force can override.
+var costOf = map[string]cost{
+	"lag":                 costsTime,
+	"must_not":            breaksPolicy,
+	"downtime":            breaksPolicy,
+	"data_center":         breaksPolicy,
+	"region":              breaksPolicy,
+	"version":             harmsService,
+	"binlog_format":       harmsService,
+	"semi_sync_plugin":    harmsService,
+	"promotion":           harmsService,
+	"replication_account": harmsService,
+	"users":               harmsService,
+	"writes":              harmsService,
+	"too_few_replicas":    harmsService,
+	"durability":          harmsService,
+	"channels":            undoesSetting,
+	"delayed":             undoesSetting,
+	"stopped_manually":    undoesSetting,
+	"outdated":            losesTransactions,
+	"flavor":              losesRows,
+	"filters":             losesRows,
+	"incomplete":          losesRows,
+	"empty":               losesRows,
+	"binlog_filters":      losesRows,
+	"errant":              losesRows,
 }
 
 // DescribeOverridden gives a title and an effect to each refusal that a promotion overrides.
 func DescribeOverridden(cluster string, promoted topology.Addr, list []model.Refusal) {
 	catalogue.CompleteRefusals(cluster, list)
 	for n, r := range list {
-		list[n].Effect = catalogue.WithNames(cmp.Or(overrides[r.Rule].effect, followsAnyway), cluster, promoted)
+		list[n].Effect = catalogue.WithNames(cmp.Or(catalogue.OfRule(r.Rule).Effect, say.TakesAllWrites), cluster, promoted)
 	}
 }
 
 // LosesRows reports whether overriding a refusal can lose more than the newest transactions.
-func LosesRows(r model.Refusal) bool { return overrides[r.Rule].cost == losesRows }
+func LosesRows(r model.Refusal) bool { return costOf[r.Rule] == losesRows }
 
 // costs lists what a forced promotion of a candidate costs, the worst first.
 func (x *Candidate) costs() []cost {
 	list := slices.Repeat([]cost{losesTransactions}, x.serversAhead)
 	for _, r := range x.Refusals {
-		list = append(list, overrides[r.Rule].cost)
+		list = append(list, costOf[r.Rule])
 	}
 	if x.lacks != "" {
 		list = append(list, mayLoseDatabase)
@@ -120,7 +97,7 @@ func nameErrant(s *selection, x *Candidate) string {
 	if !s.Request.Force || s.isNamed(x) {
 		return ""
 	}
-	return "choose another server, or name this one with `--to SERVER`. In that case, " + overrides["errant"].effect
+	return say.NameErrantServer(catalogue.OfRule(model.RuleErrant).Effect)
 }
 
 // liftRefusals moves the refusals that a forced request overrides to Overridden. Between diverged

@@ -1,10 +1,10 @@
 package promotion
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -19,8 +19,7 @@ func refusesUsers(s *selection, x *Candidate) *reason.Reason {
 // These promotion rules are about the server itself, its settings, and the policy.
 
 func unread(s *selection, x *Candidate) *reason.Reason {
-	return reason.If(!x.Fresh(), "Remora cannot read the status of %s: %s (%s)", x.Addr,
-		s.WhyUnreadable(x.Addr), s.LastSeen(x.Server))
+	return say.Unreadable.If(!x.Fresh(), x.Addr, s.WhyUnreadable(x.Addr), s.LastSeen(x.Server))
 }
 
 func groupMember(_ *selection, x *Candidate) *reason.Reason {
@@ -31,18 +30,16 @@ func groupMember(_ *selection, x *Candidate) *reason.Reason {
 }
 
 func otherFlavor(s *selection, x *Candidate) *reason.Reason {
-	return reason.If(x.Fresh() && x.Product != s.Product,
-		"%s runs %s, but the other servers run %s and would not be able to replicate from it",
-		x.Addr, x.Product, s.Product)
+	return say.OtherFlavor.If(x.Fresh() && x.Product != s.Product, x.Addr, x.Product, s.Product)
 }
 
 func beingRejoined(s *selection, x *Candidate) *reason.Reason {
 	op := s.ActiveRejoin(x.Addr)
-	return reason.If(op != nil && !op.IsResting(), "Remora is rejoining %s to the cluster", x.Addr)
+	return say.BeingRejoined.If(op != nil && !op.IsResting(), x.Addr)
 }
 
 func mustNot(_ *selection, x *Candidate) *reason.Reason {
-	return reason.If(x.rule.Promotion == policy.MustNot, "%s has promotion rule must_not", x.Addr)
+	return say.MustNot.If(x.rule.Promotion == policy.MustNot, x.Addr)
 }
 
 func inDowntime(s *selection, x *Candidate) *reason.Reason {
@@ -50,8 +47,7 @@ func inDowntime(s *selection, x *Candidate) *reason.Reason {
 }
 
 func withoutLog(_ *selection, x *Candidate) *reason.Reason {
-	return reason.If(x.Fresh() && !x.LogsReplicated,
-		"%s does not log replicated transactions, so other servers would not be able to replicate from it", x.Addr)
+	return say.DoesNotLog.If(x.Fresh() && !x.LogsReplicated, x.Addr)
 }
 
 func logFiltered(s *selection, x *Candidate) *reason.Reason {
@@ -60,16 +56,14 @@ func logFiltered(s *selection, x *Candidate) *reason.Reason {
 
 func inOtherDataCenter(s *selection, x *Candidate) *reason.Reason {
 	from := s.Policy.Server(s.PrimaryAddr).DataCenter
-	return reason.If(Crosses(from, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.Forbid,
-		"%s is in data center %s, but primary %s is in %s, and the policy forbids promotion across data centers",
-		x.Addr, x.rule.DataCenter, s.PrimaryAddr, from)
+	return say.OtherDataCenter.If(Crosses(from, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.Forbid, x.Addr,
+		x.rule.DataCenter, s.PrimaryAddr, from)
 }
 
 func inOtherRegion(s *selection, x *Candidate) *reason.Reason {
 	from := s.Policy.Server(s.PrimaryAddr).Region
-	return reason.If(Crosses(from, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.Forbid,
-		"%s is in region %s, but primary %s is in %s, and the policy forbids promotion across regions",
-		x.Addr, x.rule.Region, s.PrimaryAddr, from)
+	return say.OtherRegion.If(Crosses(from, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.Forbid, x.Addr,
+		x.rule.Region, s.PrimaryAddr, from)
 }
 
 // Crosses reports whether two data centers or regions are known and differ.
@@ -77,14 +71,12 @@ func Crosses(from, to string) bool { return from != "" && to != "" && from != to
 
 func tooNew(s *selection, x *Candidate) *reason.Reason {
 	below, of := s.countLost(x, func(o *Candidate) bool { return o.Below(x.Server).IsOlder() })
-	return reason.If(2*below > of, "%s runs version %s, but %d of %d replicas run an older version and would "+
-		"not be able to replicate from this server", x.Addr, x.Version, below, of)
+	return say.TooNew.If(2*below > of, x.Addr, x.Version, below, of)
 }
 
 func logsRows(s *selection, x *Candidate) *reason.Reason {
 	refuse, of := s.countLost(x, func(o *Candidate) bool { return o.Below(x.Server).RefusesRows() })
-	return reason.If(2*refuse > of, "%s uses binlog_format %s, but %d of %d replicas use STATEMENT and would not "+
-		"be able to replicate from this server", x.Addr, x.BinlogFormat, refuse, of)
+	return say.LogsRows.If(2*refuse > of, x.Addr, x.BinlogFormat, refuse, of)
 }
 
 func tooFewAcknowledge(s *selection, x *Candidate) *reason.Reason {
@@ -93,14 +85,11 @@ func tooFewAcknowledge(s *selection, x *Candidate) *reason.Reason {
 	}
 	replicas, behind := s.acknowledging(x)
 	have, want := len(replicas), s.WaitCount(x.Server)
-	return reason.If(have < want,
-		"%s would have too few semi-sync replicas (%d available, %d required)%s",
-		x.Addr, have, want, phrase.Colon(strings.Join(behind, "; ")))
+	return say.TooFewAcknowledgers.If(have < want, x.Addr, have, want, phrase.Colon(strings.Join(behind, "; ")))
 }
 
 func withoutPlugin(s *selection, x *Candidate) *reason.Reason {
-	return reason.If(s.Policy.Durability == policy.SemiSync && x.Fresh() && x.Commits.HasNoPlugin,
-		"%s does not have the rpl_semi_sync_source plugin, but the policy requires semi-sync", x.Addr)
+	return say.PluginRequired.If(s.Policy.Durability == policy.SemiSync && x.Fresh() && x.Commits.HasNoPlugin, x.Addr)
 }
 
 // failsPreflight refuses a switchover for every failure of the preflight. In a failover, a failure
@@ -122,7 +111,7 @@ func promotionFailed(s *selection, x *Candidate) *reason.Reason {
 	if t == nil || !s.Request.Open {
 		return nil
 	}
-	return reason.Newf("%s could not be promoted: %s", x.Addr, t.Error)
+	return say.PromotionFailed.Reason(x.Addr, t.Error)
 }
 
 func refusesReplication(s *selection, x *Candidate) *reason.Reason {
@@ -130,13 +119,12 @@ func refusesReplication(s *selection, x *Candidate) *reason.Reason {
 	if t == nil || t.Replication == "" {
 		return nil
 	}
-	return reason.Newf("replicas would be unable to connect, because %s rejects the replication account: %s", x.Addr,
-		t.Replication)
+	return say.RejectsReplication.Reason(x.Addr, t.Replication)
 }
 
 func refusesApplications(s *selection, x *Candidate) *reason.Reason {
 	why := s.RefusesWrites(x.Server)
-	return reason.If(why != nil, "clients would be unable to write to %s: %s", x.Addr, why)
+	return say.RefusesClients.If(why != nil, x.Addr, why)
 }
 
 // countLost counts the readable replicas, including x, and those that could not replicate from x. A
@@ -162,7 +150,7 @@ func (s *selection) countLost(x *Candidate, cannotFollow func(*Candidate) bool) 
 func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []string) {
 	for _, o := range s.All {
 		if o != x && o.Fresh() && o.IsDelayed() {
-			behind = append(behind, fmt.Sprintf("%s is a delayed replica and does not count as a semi-sync replica", o.Addr))
+			behind = append(behind, say.DelayedDoesNotCount(o.Addr))
 			continue
 		}
 		if !s.couldAcknowledge(o, x) {
@@ -194,9 +182,9 @@ func remedyForFollowers(s *selection, x *Candidate) string {
 		}
 		switch why := o.Below(x.Server).Follows().Reason; {
 		case why == assess.Older:
-			return fmt.Sprintf("upgrade %s first, or promote another replica", o.Addr)
+			return say.UpgradeFirst(o.Addr)
 		case why == assess.SameID:
-			return fmt.Sprintf("give %s a unique server_id, or promote another replica", o.Addr)
+			return say.ChangeServerID(o.Addr)
 		case why == assess.MustApplyFirst && s.couldAcknowledge(o, x):
 			return assess.AdviseApplying(o.Server)
 		}
@@ -217,7 +205,5 @@ func cannotFenceSilentProxy(s *selection, x *Candidate) *reason.Reason {
 
 // rejoinFirst is the remedy for a diverged server, which must not simply be made a replica.
 func rejoinFirst(s *selection, x *Candidate) string {
-	return phrase.When(s.Primary.Fresh() && !x.Errant.Empty(),
-		"run `remora server rejoin %s %s --discard --dry-run` to see whether its errant transactions can be reverted",
-		s.Snapshot.Cluster, x.Addr.ShellWord())
+	return say.TryDiscard.When(s.Primary.Fresh() && !x.Errant.Empty(), s.Snapshot.Cluster, x.Addr)
 }

@@ -1,13 +1,7 @@
 package promotion_test
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"go/types"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -36,71 +30,6 @@ func TestEachRuleIsExplainedOnce(t *testing.T) {
 		}
 		seen[r.Rule] = true
 	}
-}
-
-// The test searches the source code for refusals. Each must name a rule from the tables, and must
-// be overridable only if the rule is.
-func TestEachRefusalHasARule(t *testing.T) {
-	check := func(e ast.Expr, overridable bool) {
-		lit, ok := e.(*ast.BasicLit)
-		if !ok || lit.Kind != token.STRING || lit.Value == `""` { // an empty text is a subject
-			return
-		}
-		name, err := strconv.Unquote(lit.Value)
-		if r := catalogue.OfRule(name); err != nil || r.Rule == "" || (overridable && !r.IsWaivable) {
-			t.Errorf("refusal %s (overridable: %t) does not match the tables of rules", lit.Value, overridable)
-		}
-	}
-	found := 0
-	for _, file := range sources(t) {
-		ast.Inspect(file, func(n ast.Node) bool {
-			if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 3 && types.ExprString(call.Fun) == "refuse" {
-				check(call.Args[0], false)
-			}
-			lit, ok := n.(*ast.CompositeLit)
-			if !ok {
-				return true
-			}
-			fields := map[string]ast.Expr{}
-			for _, e := range lit.Elts {
-				if kv, ok := e.(*ast.KeyValueExpr); ok {
-					if key, ok := kv.Key.(*ast.Ident); ok {
-						fields[key.Name] = kv.Value
-					}
-				}
-			}
-			if rule := fields["Rule"]; rule != nil {
-				check(rule, fields["Overridable"] != nil)
-				found++
-			}
-			return true
-		})
-	}
-	if found < 20 {
-		t.Errorf("only %d refusals were found", found)
-	}
-}
-
-func sources(t *testing.T) []*ast.File {
-	t.Helper()
-	names, err := filepath.Glob("../../*/*.go")
-	nested, _ := filepath.Glob("../../*/*/*.go") // only a malformed pattern causes an error
-	names = append(names, nested...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var list []*ast.File
-	for _, n := range names {
-		if strings.HasSuffix(n, "_test.go") {
-			continue
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), n, nil, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		list = append(list, file)
-	}
-	return list
 }
 
 func TestARefusalNamesTheCommandOfItsRemedy(t *testing.T) {

@@ -2,9 +2,10 @@ package repair
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 )
@@ -12,31 +13,24 @@ import (
 // RefuseRebuild returns the reason why the data of a standby must not be replaced by a copy of its
 // upstream now.
 func RefuseRebuild(c *assess.Cluster, allowsLoss bool) *model.Refusal {
-	no := func(rule, remedy, format string, args ...any) *model.Refusal {
-		return &model.Refusal{Rule: rule, Message: fmt.Sprintf(format, args...), Remedy: remedy}
-	}
 	source, whyNoSource := c.UpstreamSource()
 	other := cmp.Or(c.OtherSite(), &model.SiteReport{})
 	switch {
 	case !c.IsStandby():
-		return no("site", "run the command at the standby", "this site is not a standby")
+		return refuse.NotAStandby()
 	case c.RefuseInactive() != nil:
 		return c.RefuseInactive()
 	case c.Intent != nil || !c.Primary.Fresh():
-		return no("primary", "start it, or wait until another server has its role",
-			"top server %s is unavailable, or is being changed", c.PrimaryAddr)
+		return refuse.RebuildWithoutTop(c.PrimaryAddr)
 	case source == nil:
-		return no("site", "first restore the connection to the upstream", "%s", whyNoSource)
+		return refuse.RebuildWithoutSource(whyNoSource)
 	case c.Upstream.Site != "" && other.State != model.SiteActive:
-		return no("site", "run `remora status` at the other site", "site %s does not report that it is active",
-			c.Upstream.Site)
+		return refuse.OtherSiteNotActive(c.Upstream.Site)
 	case whyNoClone(c, c.Primary) != nil:
-		return no("clone_command", "define that command first; see docs/operate/servers.md#copy-a-server", "%s",
-			whyNoClone(c, c.Primary))
+		return refuse.RebuildWithoutCommand(whyNoClone(c, c.Primary))
 	}
 	if why := WhySiteHasLastCopy(c); why != nil && !allowsLoss {
-		return no("last_copy", "back up this site unless Remora saves these transactions, and add --allow-data-loss", "%s",
-			why)
+		return refuse.SiteHasLastCopy(why)
 	}
 	return nil
 }
@@ -50,7 +44,7 @@ func WhySiteHasLastCopy(c *assess.Cluster) *reason.Reason {
 			continue
 		}
 		if why := whyOnlyCopy(c, s); why != nil {
-			return reason.Newf("%s may have the only copy of some rows: %s", s.Addr, why)
+			return say.MayHaveLastRows.Reason(s.Addr, why)
 		}
 	}
 	return nil
@@ -67,7 +61,7 @@ func whyOnlyCopy(c *assess.Cluster, s *assess.Server) *reason.Reason {
 	}
 	extra = extra.Union(s.OnlyInUpstreamRelayLog())
 	if !c.IsSaved(s.Addr, extra) {
-		return reason.Newf("the transactions %s are not completely saved", assess.ClipSet(extra))
+		return say.NotCompletelySaved.Reason(assess.ClipSet(extra))
 	}
 	return unidentified
 }

@@ -2,9 +2,10 @@ package repair
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -25,17 +26,13 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 		return nil, no
 	}
 	if s.HasIDOfPrimary() {
-		return nil, &model.Refusal{Rule: "server_id", Subject: s.Addr, Message: s.Integrity.Message,
-			Remedy: "first give the server a unique server_id, both at runtime and in its option file"}
+		return nil, refuse.RejoinWithSameID(s.Addr, s.Integrity.Message)
 	}
 	if why := c.WouldDisconnect(s, c.PrimaryAddr); why != nil {
-		return nil, &model.Refusal{Rule: "server_id", Subject: s.Addr, Message: why.String(),
-			Remedy: "give one of the two servers a unique server_id in its option file. On MySQL, also delete its " +
-				"auto.cnf. Then restart that server"}
+		return nil, refuse.RejoinDisconnectsReplica(s.Addr, why.String())
 	}
 	if s.Integrity.Reason == assess.Cloning && !r.Clone {
-		return nil, &model.Refusal{Rule: "clone", Subject: s.Addr, Message: s.Integrity.Message,
-			Remedy: "run the rejoin with --clone to copy the data again. If you restored the data yourself, use --restored"}
+		return nil, refuse.UnfinishedClone(s.Addr, s.Integrity.Message)
 	}
 	if no := refuseCloneFromPrimary(c, s); no != nil && r.Clone {
 		return nil, no
@@ -49,10 +46,7 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 		}
 	}
 	if s.IsTainted() && !r.Clone {
-		return nil, &model.Refusal{
-			Rule: "incomplete", Subject: s.Addr, Message: s.Integrity.Message,
-			Remedy: "rebuild the server with --clone. If you know that no data is missing, use --restored",
-		}
+		return nil, refuse.RejoinOfIncomplete(s.Addr, s.Integrity.Message)
 	}
 	rejoin := rejoinByPosition
 	if c.UsesGTID {
@@ -68,30 +62,20 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 // refuseCloneFromPrimary refuses a clone that cannot succeed in the current state of the primary.
 func refuseCloneFromPrimary(c *assess.Cluster, s *assess.Server) *model.Refusal {
 	if c.Primary.LogClosed {
-		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
-			Message: fmt.Sprintf("primary %s has closed its binary log, so a copy would miss its next writes", c.PrimaryAddr),
-			Remedy:  "first repair the primary as described in docs/on-call/replication.md#missing-rows"}
+		return refuse.DonorLogClosed(c.PrimaryAddr)
 	}
 	if c.KeepsFilteringLog(s.Addr) {
-		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
-			Message: fmt.Sprintf("primary %s still has binary log filters (%s), so a copy would miss its next writes",
-				c.PrimaryAddr, c.Primary.BinlogFilters),
-			Remedy: AdviseRemovingLogFilters(c)}
+		return refuse.DonorLogFiltered(c.PrimaryAddr, c.Primary.BinlogFilters, AdviseRemovingLogFilters(c))
 	}
 	if CloneWouldWait(c, s) {
-		return &model.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
-			Message: fmt.Sprintf("MySQL cannot clone from primary %s while commits wait for a semi-sync replica",
-				c.PrimaryAddr),
-			Remedy: "start another replica. Alternatively, pause the cluster, and disable semi-sync on the primary for the " +
-				"time of the clone"}
+		return refuse.DonorCommitsWait(c.PrimaryAddr)
 	}
 	return nil
 }
 
 // AdviseRemovingLogFilters describes how to make the primary log all databases without a failover.
 func AdviseRemovingLogFilters(c *assess.Cluster) string {
-	return fmt.Sprintf("first remove binlog_do_db and binlog_ignore_db from the option file of %s, and restart that "+
-		"server while the cluster is paused", c.PrimaryAddr)
+	return say.RemoveLogFilters(c.PrimaryAddr)
 }
 
 // CloneWouldWait reports whether MySQL's CLONE would delete the data of a server and then wait for
@@ -104,21 +88,15 @@ func CloneWouldWait(c *assess.Cluster, s *assess.Server) bool {
 func rejoinByGTID(c *assess.Cluster, s *assess.Server, r model.RejoinRequest) ([]model.Step, *model.Refusal) {
 	repoint := model.Step{
 		Kind: model.Repoint, Target: s.Addr, Source: c.PrimaryAddr, SemiSync: c.ReplicaSemiSync(s),
-		Reason:         fmt.Sprintf("%s follows primary %s again", s.Addr, c.PrimaryAddr),
+		Reason:         say.FollowsPrimaryAgain(s.Addr, c.PrimaryAddr),
 		ChannelOptions: model.ChannelOptions{Model: c.ModelFor(s, c.PrimaryAddr)},
 	}
 	if hasOldPosition(c, s) {
 		repoint.Until = s.Executed.Set()
 	}
 	extra, pair := c.ExtraOf(s), s.Below(c.Primary)
-	refuse := func(rule, change, format string, args ...any) ([]model.Step, *model.Refusal) {
-		return nil, &model.Refusal{Rule: rule, Subject: s.Addr, Message: fmt.Sprintf(format, args...), Remedy: change}
-	}
 	if gone := c.PurgedExtra(s); !gone.Empty() && !(r.Clone && r.AllowDataLoss) {
-		return refuse("last_copy", "back up the server, because it may have the only copy of some rows. Then "+
-			replaceAllData(c, s)+" --allow-data-loss",
-			"Remora cannot revert or save the errant transactions %s, because %s has purged them from its binary logs",
-			assess.ClipSet(gone), s.Addr)
+		return nil, refuse.ErrantPurged(s.Addr, assess.ClipSet(gone), replaceAllData(c, s))
 	}
 	if _, no := guard.Check(c, repoint, guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: r.AllowDataLoss}); no != nil &&
 		no.Rule == model.RuleLastCopy {
@@ -137,27 +115,20 @@ func rejoinByGTID(c *assess.Cluster, s *assess.Server, r model.RejoinRequest) ([
 		}
 		return append(steps, cloneStep(c, s, r.Donor)), nil
 	case pair.MustApplyFirst():
-		return refuse("purged", assess.AdviseApplying(s), "%s", pair.DescribeUnavailable())
+		return nil, refuse.RejoinNeedsPurged(s.Addr, pair.DescribeUnavailable(), assess.AdviseApplying(s))
 	case pair.DescribeUnavailable() != nil:
-		return refuse("purged", replaceAllData(c, s), "%s", pair.DescribeUnavailable())
+		return nil, refuse.RejoinNeedsPurged(s.Addr, pair.DescribeUnavailable(), replaceAllData(c, s))
 	case extra.Empty() && !pair.IsContained():
-		return refuse("divergent", replaceAllData(c, s),
-			"%s has transactions that originated on primary %s, but %s no longer has "+
-				"them", s.Addr, c.PrimaryAddr, c.PrimaryAddr)
+		return nil, refuse.PrimaryLostOwn(s.Addr, c.PrimaryAddr, replaceAllData(c, s))
 	case extra.Empty():
 		return []model.Step{repoint}, nil
 	case !r.Discard:
-		return refuse("divergent", "revert the extra transactions with --discard. If that is not possible, "+
-			replaceAllData(c, s),
-			"%s has %s that primary %s does not have: %s; %s",
-			s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra),
-			DescribeSavedTransactions(c, s, extra))
+		return nil, refuse.RejoinOfDiverged(s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr,
+			assess.ClipSet(extra), DescribeSavedTransactions(c, s, extra), replaceAllData(c, s))
 	}
 	return append(steps, model.Step{
 		Kind: model.Discard, Target: s.Addr, Until: c.Whole(s, extra), Wait: policy.Duration(model.Discard.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", s.Addr,
-			phrase.Count(extra.Count(), "transaction"),
-			c.PrimaryAddr, assess.ClipSet(extra)),
+		Reason: say.HasExtraGTIDs(s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra)),
 	}), nil
 }
 
@@ -168,20 +139,15 @@ func PredictRejoinFailure(c *assess.Cluster, r model.RejoinRequest) *model.Refus
 	s := c.Server(r.Server)
 	saved := c.SavingsOf(s.Addr, c.ExtraOf(s))
 	if saved.HasGaps() && !r.AllowDataLoss {
-		return &model.Refusal{Rule: "last_copy", Subject: s.Addr,
-			Message: fmt.Sprintf("Remora cannot save or revert all extra transactions of %s", s.Addr),
-			Remedy:  "back up that server. Then " + replaceAllData(c, s) + " --allow-data-loss"}
+		return refuse.CannotSaveAll(s.Addr, replaceAllData(c, s))
 	}
 	if n := saved.Irreversible(); r.Discard && n > 0 {
-		return &model.Refusal{Rule: "divergent", Subject: s.Addr, Remedy: replaceAllData(c, s),
-			Message: fmt.Sprintf("Remora cannot revert %s of %s, and cannot prove that its data equal those of the primary",
-				phrase.Count(n, "extra transaction"), s.Addr)}
+		return refuse.Irreversible(s.Addr, phrase.Count(n, "extra transaction"), replaceAllData(c, s))
 	}
 	for _, op := range c.Operations {
 		isSameRevert := r.Discard && op.Discard && op.Server == s.Addr
 		if isSameRevert && op.State == model.OperationFailed && !op.IsInterrupted {
-			return &model.Refusal{Rule: "divergent", Subject: s.Addr, Remedy: replaceAllData(c, s),
-				Message: fmt.Sprintf("operation %s could not revert the extra transactions: %s", op.ID, op.Message)}
+			return refuse.RevertFailed(s.Addr, op.ID, op.Message, replaceAllData(c, s))
 		}
 	}
 	return nil
@@ -199,13 +165,7 @@ func FailsAgain(c *assess.Cluster, r model.RejoinRequest) *model.Refusal {
 	if src.SQL != topology.ThreadNo || src.SQLErrno == 0 || stop.Remedy != assess.ByHand {
 		return nil
 	}
-	return &model.Refusal{
-		Rule: "sql_error", Subject: s.Addr,
-		Message: fmt.Sprintf("replication on %s stopped with %s%s", s.Addr, stop, phrase.Colon(src.SQLError)),
-		Remedy: fmt.Sprintf(
-			"to replace all data, run `remora server rejoin %s %s --clone`. If you have fixed the cause, use --restored instead",
-			c.Snapshot.Cluster, s.Addr),
-	}
+	return refuse.RejoinFailsAgain(s.Addr, stop, phrase.Colon(src.SQLError), c.Snapshot.Cluster)
 }
 
 // refuseAnyRejoin returns the refusals that apply to every method of a rejoin.
@@ -218,55 +178,38 @@ func refuseAnyRejoin(c *assess.Cluster, s *assess.Server, r model.RejoinRequest)
 }
 
 func mayRejoinManaged(c *assess.Cluster, s *assess.Server, r model.RejoinRequest) *model.Refusal {
-	no := func(rule, change, format string, args ...any) *model.Refusal {
-		return &model.Refusal{Rule: rule, Subject: r.Server, Message: fmt.Sprintf(format, args...), Remedy: change}
-	}
 	switch {
 	case r.Ways() > 1:
-		return no("request", "use only one of these options", "--discard, --clone and --restored cannot be combined")
+		return refuse.SeveralWays(r.Server)
 	case c.Intent != nil:
-		return no("open_intent", "wait for the running recovery to finish", "%s %s from %s to %s is still running",
-			c.Intent.Kind, c.Intent.ID, c.Intent.From, c.Intent.To)
+		return refuse.RejoinDuringRecovery(r.Server, c.Intent.Kind, c.Intent.ID, c.Intent.From, c.Intent.To)
 	case s == nil:
-		return no("target", "choose a server listed by `remora topology`", "%s is not a server of cluster %s",
-			r.Server, c.Snapshot.Cluster)
+		return refuse.RejoinOfUnknown(r.Server, c.Snapshot.Cluster)
 	case s.Addr == c.PrimaryAddr:
-		return no("target", "switch over first", "%s is the primary", s.Addr)
+		return refuse.RejoinOfPrimary(r.Server)
 	case !c.Primary.Fresh():
-		return no("primary", "wait until the primary is reachable",
-			"Remora cannot compare the server with primary %s, which is unavailable (%s)", c.PrimaryAddr, c.Reach(c.PrimaryAddr).Describe())
+		return refuse.RejoinWithoutPrimary(r.Server, c.PrimaryAddr, c.Reach(c.PrimaryAddr).Describe())
 	case !s.Fresh() && s.ReplacedView() != nil:
-		return no("replaced", "if you have restored it from a backup of the primary, use --restored",
-			"the identity of the server at %s has changed: %s", s.Addr, s.ReplacedView().Error)
+		return refuse.Replaced(r.Server, s.ReplacedView().Error)
 	case !s.Fresh():
-		return no("stale", "start the server, and wait until it is reachable", "%s is unavailable (%s)", s.Addr,
-			s.Reach.Describe())
+		return refuse.RejoinOfUnread(r.Server, s.Reach.Describe())
 	case s.IsGroupMember():
 		return s.RefuseGroupMember()
 	case s.MultiSource():
-		return no("channels", "remove all replication channels except one, or configure the replica manually",
-			"%s replicates from several sources: %s. Remora does not reconfigure multi-source "+
-				"replicas", s.Addr, s.ChannelNames())
+		return refuse.RejoinWithChannels(r.Server, s.ChannelNames())
 	case refuseBusy(c, s) != nil:
 		return refuseBusy(c, s)
 	case s.Product != c.Product:
-		return no("flavor", "replace the server with a server that runs the same database product as the "+
-			"primary", "%s runs %s, but primary %s runs %s",
-			s.Addr, s.Product, c.PrimaryAddr, c.Product)
+		return refuse.RejoinOfOtherFlavor(r.Server, s.Product, c.PrimaryAddr, c.Product)
 	case !s.IsFullyReadOnly():
-		return no("writable", "on the server, run `SET GLOBAL read_only=1` (MariaDB) or "+
-			"`SET GLOBAL super_read_only=1` (MySQL)",
-			"%s is not fully read-only, so some accounts can still write to it", s.Addr)
+		return refuse.NotFullyReadOnly(r.Server)
 	}
 	if nodes := c.ProxiesStillWritingTo(s); len(nodes) > 0 {
-		return no("left_behind", assess.FenceProxiesAdvice(nodes), "%s. As a replica, %s would commit these writes without "+
-			"a semi-sync acknowledgement", assess.ServedWords(nodes), s.Addr)
+		return refuse.ProxyLeftBehind(r.Server, assess.ServedWords(nodes), assess.FenceProxiesAdvice(nodes))
 	}
 	isAlive := func(x *assess.Server) bool { return x.Reach != topology.Down } // a dead one cannot be repointed
 	if list := xslices.Filter(c.ReplicasOf(s.Addr), isAlive); (r.Discard || r.Clone) && len(list) > 0 {
-		return no("replicas", "first repoint the server's replicas to the primary",
-			"%s is still the replication source of %s", s.Addr,
-			topology.JoinAddrs(assess.Addrs(list)))
+		return refuse.StillASource(r.Server, topology.JoinAddrs(assess.Addrs(list)))
 	}
 	return nil
 }
@@ -274,18 +217,13 @@ func mayRejoinManaged(c *assess.Cluster, s *assess.Server, r model.RejoinRequest
 // refuseClone returns the reason why a server cannot get a copy. An empty donor lets Remora choose
 // one.
 func refuseClone(c *assess.Cluster, s *assess.Server, donor topology.Addr) *model.Refusal {
-	no := func(rule, remedy, format string, args ...any) *model.Refusal {
-		return &model.Refusal{Rule: rule, Subject: s.Addr, Message: fmt.Sprintf(format, args...), Remedy: remedy}
-	}
 	switch d := c.Server(donor); {
 	case whyClone(c, s) == nil:
-		return no("contained", "rejoin it without --clone", "%s does not need to be cloned: it is not empty, it can "+
-			"replicate, and primary %s has all of its transactions", s.Addr, c.PrimaryAddr)
+		return refuse.CloneUnneeded(s.Addr, c.PrimaryAddr)
 	case whyNoClone(c, s) != nil:
-		return no("clone_command", replaceAllData(c, s), "%s", whyNoClone(c, s))
+		return refuse.NoCloneCommand(s.Addr, whyNoClone(c, s), replaceAllData(c, s))
 	case donor != "" && (d == nil || (d != c.Primary && !canDonate(c, d, s))):
-		return no("donor", "choose another donor, or let Remora choose", "%s is not a healthy replica with all data and "+
-			"the version of %s", donor, s.Addr)
+		return refuse.UnfitDonor(s.Addr, donor)
 	}
 	return nil
 }
@@ -293,12 +231,10 @@ func refuseClone(c *assess.Cluster, s *assess.Server, donor topology.Addr) *mode
 // refuseBusy refuses a rejoin beside another operation that replaces data.
 func refuseBusy(c *assess.Cluster, s *assess.Server) *model.Refusal {
 	if c.NextTopServer() != "" {
-		return &model.Refusal{Rule: "site", Subject: s.Addr, Remedy: "wait for the end of the rebuild",
-			Message: fmt.Sprintf("the site is being rebuilt, and %s still has the old data", c.PrimaryAddr)}
+		return refuse.RejoinDuringRebuild(s.Addr, c.PrimaryAddr)
 	}
 	if op := c.ActiveRejoin(s.Addr); op != nil {
-		return &model.Refusal{Rule: "busy", Subject: s.Addr, Remedy: "wait for the rejoin to finish",
-			Message: fmt.Sprintf("%s is already running (operation %s)%s", op, op.ID, phrase.Colon(op.Progress.String()))}
+		return refuse.RejoinRunning(s.Addr, op, op.ID, phrase.Colon(op.Progress.String()))
 	}
 	return nil
 }
@@ -311,38 +247,35 @@ func whyClone(c *assess.Cluster, s *assess.Server) *reason.Reason {
 	case s.IsTainted():
 		return reason.New(s.Integrity.Message)
 	case !extra.Empty():
-		return reason.Newf("%s has %s that primary %s does not have", s.Addr, phrase.Count(extra.Count(), "transaction"),
-			c.PrimaryAddr)
+		return say.HasExtra.Reason(s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr)
 	case s.Executed.Empty():
-		return reason.Newf("%s has no GTID history", s.Addr)
+		return say.NoHistory.Reason(s.Addr)
 	case src != nil && len(src.Stops) > 0 && assess.RemedyOf(src.Stops) <= assess.AwaitIt:
-		return reason.Newf("replication on %s stopped with %s", s.Addr, src.Stops[0])
+		return say.StoppedWith.Reason(s.Addr, src.Stops[0])
 	case !pair.IsContained():
-		return reason.Newf("the GTID history of %s differs from that of primary %s", s.Addr, c.PrimaryAddr)
+		return say.HistoryDiffers.Reason(s.Addr, c.PrimaryAddr)
 	}
 	return pair.DescribeUnavailable()
 }
 
 // whyNoClone returns the reason why a clone to a server is impossible; nil if it is possible.
 func whyNoClone(c *assess.Cluster, s *assess.Server) *reason.Reason {
-	return reason.If(c.Policy.Clone.Command == "" && !s.Traits.CanClone,
-		"MariaDB has no built-in clone feature, and the policy for cluster %s has no clone.command", c.Snapshot.Cluster)
+	return say.NoBuiltInClone.If(c.Policy.Clone.Command == "" && !s.Traits.CanClone, c.Snapshot.Cluster)
 }
 
 // replaceAllData describes how a server gets the data of the primary if nothing else is possible.
 func replaceAllData(c *assess.Cluster, s *assess.Server) string {
 	if whyNoClone(c, s) == nil {
-		return "replace all data with --clone"
+		return say.CloneInstead
 	}
-	return fmt.Sprintf("restore a backup of the primary on this server, and then run `remora server rejoin %s %s --restored`. "+
-		"Or set clone.command in the policy and use --clone", c.Snapshot.Cluster, s.Addr.ShellWord())
+	return say.RestoreInstead(c.Snapshot.Cluster, s.Addr)
 }
 
 func cloneStep(c *assess.Cluster, s *assess.Server, donor topology.Addr) model.Step {
 	donor = cmp.Or(donor, donorFor(c, s))
 	return model.Step{
 		Kind: model.Clone, Target: s.Addr, Source: donor, Wait: c.Policy.Clone.Timeout,
-		Reason: fmt.Sprintf("%s; all data on the server will be replaced with a copy from %s", whyClone(c, s), donor),
+		Reason: say.ReplacedByCopy(whyClone(c, s), donor),
 	}
 }
 

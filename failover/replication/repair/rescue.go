@@ -1,9 +1,8 @@
 package repair
 
 import (
-	"fmt"
-
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -26,14 +25,13 @@ func autoRevert(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	if isLeftToOperator || isInUse || !c.MayBeReverted(s.Addr, extra) {
 		return model.Step{}, false
 	}
-	why := "no client saw that succeed"
+	why := say.NeverAcknowledged
 	if c.IsHarmless(s.Addr, extra) {
-		why = "the revert changes no user data"
+		why = say.RevertChangesNoData
 	}
 	return model.Step{
 		Kind: model.Discard, Target: s.Addr, Until: c.Whole(s, extra), Wait: policy.Duration(model.Discard.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s does not have (%s); %s", s.Addr,
-			phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra), why),
+		Reason: say.RevertBecause(s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra), why),
 	}, true
 }
 
@@ -47,8 +45,7 @@ func DescribeSavedTransactions(c *assess.Cluster, server *assess.Server, set gti
 	case s.Untried.Empty():
 		return subject + s.String()
 	case s.HasFiles():
-		return fmt.Sprintf("transactions %s are %s; the other transactions are %s", assess.ClipSet(s.Untried),
-			whyUnsaved(c, server), s)
+		return say.PartlySaved(assess.ClipSet(s.Untried), whyUnsaved(c, server), s)
 	default:
 		return subject + whyUnsaved(c, server)
 	}
@@ -56,13 +53,13 @@ func DescribeSavedTransactions(c *assess.Cluster, server *assess.Server, set gti
 
 func whyUnsaved(c *assess.Cluster, s *assess.Server) string {
 	if !c.Policy.Repair.SaveErrant {
-		return "not saved, because repair.save_errant is disabled in the policy"
+		return say.SavingDisabled
 	}
 	step, wanted := saveExtra(c, s)
 	if t := c.LastTry(step); wanted && t != nil && t.Error != "" {
-		return "not saved: " + t.Error
+		return say.SaveFailed(t.Error)
 	}
-	return "not saved yet"
+	return say.NotSavedYet
 }
 
 // saveExtra returns the step that saves the extra transactions of a server. Each is saved only
@@ -78,9 +75,7 @@ func saveExtra(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 func saveStep(c *assess.Cluster, s *assess.Server, set gtid.Set) model.Step {
 	return model.Step{
 		Kind: model.SaveErrant, Target: s.Addr, Until: c.Whole(s, set),
-		Wait: policy.Duration(model.SaveErrant.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", s.Addr, phrase.Count(set.Count(), "transaction"),
-			c.PrimaryAddr,
-			assess.ClipSet(set)),
+		Wait:   policy.Duration(model.SaveErrant.Info().Limit),
+		Reason: say.HasExtraGTIDs(s.Addr, phrase.Count(set.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(set)),
 	}
 }

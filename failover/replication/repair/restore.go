@@ -1,9 +1,8 @@
 package repair
 
 import (
-	"fmt"
-
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -22,7 +21,7 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 		plan := c.Primary.WithoutWaiting()
 		plan.Source, plan.WaitCount = true, needed
 		return []model.Step{{Kind: model.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan,
-			Reason: "semi-sync was enabled before the last recovery, and " + readyWords(len(acknowledgers))}}
+			Reason: say.RestoreSemiSync(readyWords(len(acknowledgers)))}}
 	}
 	for _, r := range c.DirectReplicas {
 		others := xslices.Filter(acknowledgers, func(o *assess.Server) bool {
@@ -35,13 +34,12 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 		case todo.Delay > 0:
 			steps = append(steps, model.Step{
 				Kind: model.Repoint, Target: r.Addr, Source: source,
-				Reason:         fmt.Sprintf("%s had a replication delay of %s before the last recovery", r.Addr, todo.Delay),
+				Reason:         say.RestoreDelay(r.Addr, todo.Delay),
 				ChannelOptions: model.ChannelOptions{Delay: todo.Delay},
 			})
 		case todo.Stopped.Receiver:
 			steps = append(steps, model.Step{Kind: model.StopReceiving, Target: r.Addr, Source: source,
-				Reason: fmt.Sprintf("the IO thread on %s was stopped before the last recovery, and commits no longer "+
-					"need it", r.Addr)})
+				Reason: say.RestoreStop(r.Addr)})
 		}
 	}
 	return steps
@@ -59,10 +57,10 @@ func syncingRepairs(c *assess.Cluster) (steps []model.Step) {
 		switch {
 		case isWanted && !s.IsRelaxed() && !hasNothingToRelax(c, s):
 			steps = append(steps, model.Step{Kind: model.RelaxSyncing, Target: s.Addr,
-				Reason: fmt.Sprintf("a switchover waits for %s, which applies faster without syncing", s.Addr)})
+				Reason: say.RelaxForSwitchover(s.Addr)})
 		case !isWanted && s.IsRelaxed():
 			steps = append(steps, model.Step{Kind: model.RestoreSyncing, Target: s.Addr,
-				Reason: fmt.Sprintf("Remora had relaxed the syncing on %s", s.Addr)})
+				Reason: say.WasRelaxed(s.Addr)})
 		}
 	}
 	return steps
@@ -77,7 +75,7 @@ func hasNothingToRelax(c *assess.Cluster, s *assess.Server) bool {
 
 // PlanFix returns the step for a fix of the doctor, or why it must not run now.
 func PlanFix(c *assess.Cluster, a topology.Addr, settings []model.Setting, restartsApplier bool) (model.Step, *model.Refusal) {
-	step := model.Step{Kind: model.SetVariables, Target: a, Settings: settings, Reason: "an operator has asked for this fix"}
+	step := model.Step{Kind: model.SetVariables, Target: a, Settings: settings, Reason: say.FixRequested}
 	if restartsApplier {
 		step.Kind = model.ConfigureApplier
 	}

@@ -2,10 +2,10 @@ package repair
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -21,8 +21,7 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 	}
 	if have := c.Unacknowledged(); len(have) > 0 {
 		return []model.Step{{Kind: model.ReleaseCommits, Target: c.PrimaryAddr, Until: c.Primary.Executed.Set(),
-			Reason: fmt.Sprintf("commits on primary %s are waiting for acknowledgements, but the transactions are already on %s",
-				c.PrimaryAddr, topology.JoinAddrs(have))}}
+			Reason: say.AcknowledgementsLost(c.PrimaryAddr, topology.JoinAddrs(have))}}
 	}
 	isPrimaryInService := c.Primary.Fresh() && c.Primary.IsWritableOrTop() && !c.Primary.IsReplica()
 	if !c.Policy.SemiSync.Manage || !isPrimaryInService || c.Primary.IsGroupMember() {
@@ -62,8 +61,7 @@ func unblockAppliers(c *assess.Cluster) []model.Step {
 		plan := c.ReplicaSemiSync(r)
 		if r.Fresh() && r.Unmet(plan) != nil && r.Commits.Waiting > 0 && c.Downtime(r.Addr) == nil {
 			return []model.Step{{Kind: model.SetSemiSync, Target: r.Addr, SemiSync: plan,
-				Reason: fmt.Sprintf("replica %s is not applying transactions: it is also configured as a semi-sync source, "+
-					"so its SQL thread waits for acknowledgements", r.Addr)}}
+				Reason: say.ApplierWaitsForAcknowledgement(r.Addr)}}
 		}
 	}
 	return nil
@@ -85,32 +83,25 @@ func sourceAdjustment(c *assess.Cluster) (*model.SemiSyncPlan, string) {
 		return nil, ""
 	case ready >= want && !isBlocked(c):
 		plan := c.SourceSemiSync(want)
-		return plan, fmt.Sprintf("settings on primary %s do not match the policy: %s. Currently, %s", c.PrimaryAddr,
-			c.Primary.Unmet(plan), readyWords(ready))
+		return plan, say.PrimarySettingsDiffer(c.PrimaryAddr, c.Primary.Unmet(plan), readyWords(ready))
 	case c.Primary.IsTopServer && !s.IsEnabled: // no client commits there, and its applier would wait
 		return nil, ""
 	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.IsEnabled && !mayLackAcknowledgers(c):
-		return c.SourceSemiSync(want), fmt.Sprintf(
-			"semi-sync is off on primary %s. Remora is turning it on even though commits may block, because "+
-				"`semi_sync.blocked` is set to `wait`. Currently, %s",
-			c.PrimaryAddr, readyWords(ready))
+		return c.SourceSemiSync(want), say.EnablingDespiteBlocking(c.PrimaryAddr, readyWords(ready))
 	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
 	case isBlocked(c) && attached < have &&
 		lastsFor(c, BlockedCode, c.PrimaryAddr) >= c.Policy.SemiSync.DegradeAfter.D():
-		change := cmp.Or(phrase.When(attached > 0, "lowering the semi-sync wait count to %d", attached),
-			"turning off semi-sync")
-		why := fmt.Sprintf("commits on primary %s have been blocked for %s, and `semi_sync.blocked` is set to "+
-			"`degrade`. Remora is %s, so committed transactions may be lost if the primary fails",
-			c.PrimaryAddr, c.Policy.SemiSync.DegradeAfter, change)
+		change := cmp.Or(say.LoweringWaitCount.When(attached > 0, attached),
+			say.DisablingSemiSync)
+		why := say.Degrading(c.PrimaryAddr, c.Policy.SemiSync.DegradeAfter, change)
 		if attached == 0 {
 			return &model.SemiSyncPlan{}, why
 		}
 		return c.SourceSemiSync(attached), why
 	case have < ready && ready < want:
 		return c.SourceSemiSync(ready),
-			fmt.Sprintf("the semi-sync wait count on primary %s is only %d, but %s", c.PrimaryAddr, have,
-				readyWords(ready))
+			say.WaitCountCanRise(c.PrimaryAddr, have, readyWords(ready))
 	}
 	return nil, ""
 }
@@ -137,23 +128,17 @@ func BlockedResolution(c *assess.Cluster) string {
 	rest := c.Policy.SemiSync.DegradeAfter.D() - lastsFor(c, BlockedCode, c.PrimaryAddr)
 	switch {
 	case c.Policy.Durability != policy.SemiSync:
-		return "the policy does not require semi-sync. Start the replicas, or disable semi-sync on the primary with " +
-			"`SET GLOBAL rpl_semi_sync_source_enabled=0` (on MariaDB, the variable is rpl_semi_sync_master_enabled)"
+		return say.BlockedWithoutPolicy
 	case !c.Policy.SemiSync.Manage:
-		return "Remora does not manage semi-sync in this cluster. Start the replicas to unblock the commits"
+		return say.BlockedUnmanaged
 	case c.Policy.SemiSync.Blocked == policy.BlockedWait:
-		return "writes will wait until the replicas return, because `semi_sync.blocked` is set to `wait`" +
-			phrase.When(c.Traits.ConfirmsOnShutdown,
-				". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful")
+		return say.BlockedUntilReplicasReturn(say.DoNotShutDown.When(c.Traits.ConfirmsOnShutdown))
 	case c.RefuseInactive() != nil:
-		return "writes are blocked until replicas return. Remora will not degrade semi-sync, because " +
-			c.RefuseInactive().Message
+		return say.WillNotDegrade(c.RefuseInactive().Message)
 	case rest > 0:
-		return fmt.Sprintf("Remora will degrade semi-sync in %s so that commits no longer wait for the missing "+
-			"replicas (`semi_sync.blocked` is set to `degrade`)", phrase.Duration(rest))
+		return say.DegradesIn(phrase.Duration(rest))
 	default:
-		return "Remora is about to degrade semi-sync so that commits no longer wait for the missing replicas " +
-			"(`semi_sync.blocked` is set to `degrade`)"
+		return say.DegradesNow
 	}
 }
 
@@ -165,18 +150,14 @@ func WhySemiSyncDiffers(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	}
 	plan := c.ReplicaSemiSync(r)
 	if unmet := r.Unmet(plan); unmet != nil && r.IsDelayed() {
-		return reason.Newf(
-			"settings on replica %s do not match the policy: %s. If this delayed replica is the only one to "+
-				"acknowledge a transaction, a failover must wait until the replication delay has passed",
-			r.Addr, unmet)
+		return say.DelayedReplicaSettingsDiffer.Reason(r.Addr, unmet)
 	} else if unmet != nil {
-		return reason.Newf("settings on replica %s do not match the policy: %s", r.Addr, unmet)
+		return say.ReplicaSettingsDiffer.Reason(r.Addr, unmet)
 	}
 	shouldAcknowledge := plan != nil && plan.Replica
 	primaryWaits := c.Primary.Fresh() && c.Primary.Commits.IsEnabled
 	if shouldAcknowledge && primaryWaits && r.Acknowledges(c.PrimaryAddr).Reason == assess.Inactive {
-		return reason.Newf("replica %s is not acknowledging transactions, because it connected before semi-sync was "+
-			"enabled", r.Addr)
+		return say.ConnectedBeforeSemiSync.Reason(r.Addr)
 	}
 	return nil
 }
@@ -209,7 +190,7 @@ func waitsAsSource(c *assess.Cluster, r *assess.Server) bool {
 }
 
 func readyWords(n int) string {
-	return phrase.Plural(n, "replica is ready", "replicas are ready") + " to acknowledge commits"
+	return say.ReadyToAcknowledge(phrase.Plural(n, "replica is ready", "replicas are ready"))
 }
 
 func isBlocked(c *assess.Cluster) bool { return c.Primary.CanCommit().Reason == assess.Blocked }
@@ -220,9 +201,8 @@ func isBlocked(c *assess.Cluster) bool { return c.Primary.CanCommit().Reason == 
 func StalledResolution(c *assess.Cluster) string {
 	have := c.Unacknowledged()
 	if len(have) == 0 {
-		return "Too few replicas have received the transactions. Check whether the replicas can write their " +
-			"relay logs, and whether a large transaction is in progress"
+		return say.TooFewReceived
 	}
-	return "The transactions are already on " + topology.JoinAddrs(have) + phrase.When(
-		c.RefuseInactive() == nil && c.Policy.Durability == policy.SemiSync, ", so Remora is unblocking the waiting commits")
+	return say.AlreadyReceived(topology.JoinAddrs(have), say.Unblocking.When(c.RefuseInactive() == nil &&
+		c.Policy.Durability == policy.SemiSync))
 }

@@ -1,9 +1,9 @@
 package repair
 
 import (
-	"fmt"
-
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/refuse"
+	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 )
@@ -20,31 +20,27 @@ func PlanWritable(c *assess.Cluster, allowsLoss bool) (model.Step, *model.Refusa
 		cause = guard.CommandWithLoss
 	}
 	step, no := guard.MakeWritable(c, cause,
-		"no other server is writable, and none has transactions that the primary may have lost")
+		say.NoOtherWriterOrLoss)
 	if no != nil {
 		return model.Step{}, no
 	}
 	if waived := guard.RefuseWritable(c, guard.Command); waived != nil {
-		step.Reason = "an operator accepts that " + waived.Message
+		step.Reason = say.LossAccepted(waived.Message)
 	}
 	return guard.Check(c, step, guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: allowsLoss})
 }
 
 // refuseCommand returns the reason why the command does not apply in the present state.
 func refuseCommand(c *assess.Cluster) *model.Refusal {
-	no := func(rule, remedy, format string, args ...any) *model.Refusal {
-		return &model.Refusal{Rule: rule, Subject: c.PrimaryAddr, Message: fmt.Sprintf(format, args...), Remedy: remedy}
-	}
-	const seeStatus = "see `remora status`"
 	switch {
 	case c.Observed:
 		return new(c.RefuseObserved())
 	case c.Intent != nil:
-		return no("open_intent", "wait for the running recovery to finish", "%s %s is running", c.Intent.Kind, c.Intent.ID)
+		return refuse.PrimaryInRecovery(c.PrimaryAddr, c.Intent.Kind, c.Intent.ID)
 	case c.Site.State == model.SiteStandby:
-		return no("site", "see `remora site --help`", "the state of this site is %s", c.Site.State)
+		return refuse.OpeningInSiteState(c.PrimaryAddr, c.Site.State)
 	case c.Primary.Fresh() && c.Primary.IsWritableOrTop():
-		return no("target", seeStatus, "primary %s is already writable", c.PrimaryAddr)
+		return refuse.AlreadyWritable(c.PrimaryAddr)
 	}
 	return nil
 }
