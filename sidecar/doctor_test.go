@@ -18,13 +18,14 @@ import (
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/sidecar/publish"
 	"github.com/remora-ha/remora/test/fake"
 )
 
 // problemFleet simulates the servers, proxies and nodes that `remora doctor` examines.
 type problemFleet struct {
-	leader.Servers
+	runner.Servers
 	mu       sync.Mutex
 	sync     map[topology.Addr]string // sync_binlog of each server
 	hold     map[string]string        // mysql-connect_timeout_server_max of each node's proxy

@@ -151,7 +151,9 @@ func TestALeaderThatCannotReachWhatOthersReachHandsOver(t *testing.T) {
 					t.Errorf("handed to %v, want %v", got, tc.want)
 				}
 				found := l.Status().Clusters[0].Findings
-				says := slices.ContainsFunc(found, func(f model.Finding) bool { return f.Code == "SidecarAlone" })
+				says := slices.ContainsFunc(found, func(f model.Finding) bool {
+					return f.Code == "SidecarAlone" && strings.HasPrefix(f.Message, "n1 ")
+				})
 				if says != (tc.want != nil) {
 					t.Errorf("the findings are %v", found)
 				}

@@ -27,6 +27,7 @@ import (
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/events"
 	"github.com/remora-ha/remora/sidecar/leader"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/sidecar/proxy"
@@ -310,7 +311,7 @@ func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger)
 // peerTransport returns a transport that keeps its connections open.
 func peerTransport(fleet *access.Fleet) *http.Transport {
 	transport := fleet.Transport(dialPeer)
-	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 0, leader.MaxParallelRequests
+	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 0, survey.MaxParallelRequests
 	return transport
 }
 

@@ -25,6 +25,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/leader/history"
 	"github.com/remora-ha/remora/sidecar/preflight"
 
 	"github.com/remora-ha/remora/api"
@@ -58,9 +59,9 @@ type Sidecar struct {
 	// nextHandover is the earliest time at which this node may transfer the leadership on its own
 	// again. Only the loop of the leader uses it.
 	nextHandover time.Time
-	endings      leader.RecoveryEnds
+	endings      history.RecoveryEnds
 	// counters count what happens until this process ends.
-	counters *leader.Counters
+	counters *history.Counters
 	alive    atomic.Pointer[time.Time] // end of the last report; nil before the first
 
 	webhooks   *events.Webhooks
@@ -79,7 +80,7 @@ type Sidecar struct {
 func New(cfg config.Config, ports Ports, log *slog.Logger, version string) *Sidecar {
 	cfg.EnableReload()
 	s := &Sidecar{cfg: cfg, ports: ports, log: log, version: version, started: time.Now(),
-		counters: leader.NewCounters(time.Now()), webhooks: &events.Webhooks{}}
+		counters: history.NewCounters(time.Now()), webhooks: &events.Webhooks{}}
 	s.leaderless.started = s.started
 	s.build()
 	return s

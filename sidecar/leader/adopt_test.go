@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -37,13 +38,13 @@ func TestASidecarThatRefusesRequestsIsNotAskedAgainAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := fleetOf(t, 1)
 		var asked atomic.Int64
-		f.survey.peer = func(string) Peer { return refusingPeers{asked: &asked} }
+		f.survey.Peer = func(string) survey.Peer { return refusingPeers{asked: &asked} }
 		begin, beat := confirming(t, f)
 		beat(2)
 		end := begin()
 		const d = 900 * time.Millisecond
 		fake.AdvanceTime(d)
-		if n := asked.Load(); n == 0 || n > int64(len(f.Config.Nodes))*int64(d/askEvery) {
+		if n := asked.Load(); n == 0 || n > int64(len(f.Config.Nodes))*int64(d/survey.AskEvery) {
 			t.Errorf("in %s %d questions were asked", d, n)
 		}
 		end()
@@ -117,7 +118,7 @@ func TestAHeartbeatAfterAnAnswer(t *testing.T) {
 				f.Evidence.Add(peer.Report{Node: node, ID: node, Proxy: true, Seq: 2, Since: 1, Started: time.Unix(1, 0),
 					ProbeGroup: "x",
 					Unchanged:  []peer.UnchangedView{{Server: a}}}, time.Now())
-				c := f.Controller("c0000").refresher.inputOf(nil)
+				c := f.Controller("c0000").refresher.InputOf(nil)
 				i, want := c.Snapshot.Server(a), answer.At
 				if blip {
 					want = told
@@ -178,7 +179,7 @@ func TestManyClustersAreAdoptedInTurn(t *testing.T) {
 		const clusters = 300
 		f := fleetOf(t, clusters)
 		peers := &load{now: map[string]int{}, answers: map[string]int{}}
-		f.survey.peer = func(name string) Peer { return busyPeers{node: name, load: peers} }
+		f.survey.Peer = func(name string) survey.Peer { return busyPeers{node: name, load: peers} }
 		begin, beat := confirming(t, f)
 		beat(2)
 		end := begin()
@@ -198,7 +199,7 @@ func TestManyClustersAreAdoptedInTurn(t *testing.T) {
 		if n := adopted(); n < clusters {
 			t.Errorf("after %s %d of %d clusters are adopted", time.Since(began), n, clusters)
 		}
-		if peers.most > maxAdopting {
+		if peers.most > survey.MaxAdopting {
 			t.Errorf("%d clusters are read at once", peers.most)
 		}
 		for name, n := range peers.answers {
@@ -239,14 +240,14 @@ func TestARequestedReadingStartsACycle(t *testing.T) {
 				f.Evidence.Add(peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq, Since: f.seq - 1,
 					Started: time.Unix(1, 0), ProbeGroup: "all",
 					Unchanged: []peer.UnchangedView{{Server: fake.A}, {Server: fake.B}, {Server: fake.C}}}, time.Now())
-				c := f.refresher.inputOf(nil)
-				if f.refresher.checkOrRequestReadings(context.Background(), &c) {
+				c := f.refresher.InputOf(nil)
+				if f.refresher.CheckOrRequestReadings(context.Background(), &c) {
 					t.Error("readings of 2 s ago are current")
 				}
 				if !routed {
-					looked = f.refresher.readAgain(context.Background(), &c)
+					looked = f.refresher.ReadAgain(context.Background(), &c)
 					fake.AdvanceTime(time.Second)
-					if f.refresher.readAgain(context.Background(), &c) {
+					if f.refresher.ReadAgain(context.Background(), &c) {
 						t.Error("it was read twice in one turn: a server that cannot be read would hold up other clusters")
 					}
 				}

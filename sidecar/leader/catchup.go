@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
 )
 
 // abandonedAfter is how long a preparation lasts without a request. So an interrupted command
@@ -40,7 +41,7 @@ func (c *catchUp) set(p *model.Preparation, lasts time.Duration) {
 
 // switchOverAfterCatchUp answers one request of a client that repeats it while the target lags.
 func (ctl *Controller) switchOverAfterCatchUp(ctx context.Context, r api.RecoveryRequest) (api.RecoveryReply, error) {
-	if known := findRecovery(ctl.Ports.Consensus.State().Clusters[ctl.cluster], r.ID); known != nil {
+	if known := recovery.FindRecovery(ctl.Ports.Consensus.State().Clusters[ctl.cluster], r.ID); known != nil {
 		return api.RecoveryReply{Recovery: known.Intent.ID}, nil
 	}
 	defer ctl.wake()

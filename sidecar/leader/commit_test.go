@@ -14,6 +14,9 @@ import (
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -49,7 +52,7 @@ func TestAClusterWithUnrecordedServersIsNotAdopted(t *testing.T) {
 		if d.cycle(context.Background(), true) || raft.routes > 0 {
 			t.Errorf("%d routes were committed to a ledger that knows no server", raft.routes)
 		}
-		if d.LastExamination().Decision.Message == "" || d.refresher.idle.isIdle {
+		if d.LastExamination().Decision.Message == "" || d.refresher.Idle.IsIdle {
 			t.Errorf("the cluster was not examined, or counts as idle: %q", d.LastExamination().Decision.Message)
 		}
 		d.background.Wait()
@@ -63,7 +66,7 @@ func TestOnlyRoutedServersAreRecordedAsIncomplete(t *testing.T) {
 		f.setTerm(f.newTerm(1))
 		f.routed(t)
 		d := f.leading().Controller("main")
-		c := d.refresher.inputOf(nil)
+		c := d.refresher.InputOf(nil)
 		for i := range c.Snapshot.Servers {
 			inst := &c.Snapshot.Servers[i]
 			inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{LogBin: true}, c.Snapshot.TakenAt
@@ -108,16 +111,16 @@ func TestARecoveryContinuesOnlyWhenTheOutcomeOfItsLastCommitIsKnown(t *testing.T
 		raft.MustApply(t, ledger.Command{Begin: &ledger.Begin{Expect: epoch,
 			Intent: model.Intent{ID: "main-1", Cluster: "main", Kind: model.KindFailover, From: fake.A, To: fake.B}}})
 		c := &model.Input{Committed: model.Committed{Intent: raft.State().Clusters["main"].Intent}}
-		r := &recovery{cluster: "main", proposer: consensus.Proposer{Raft: raft}, memory: &memory{},
-			runner: &runner{}} // no executor
+		r := &recovery.Recovery{Cluster: "main", Proposer: consensus.Proposer{Raft: raft}, Memory: &survey.Memory{},
+			Runner: &runner.Runner{}} // no executor
 		rollback := ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: c.Intent.ID,
 			Outcome: model.RolledBack}}
-		if _, err := r.commit(t.Context(), c.Intent.ID, rollback); err == nil {
+		if _, err := r.Commit(t.Context(), c.Intent.ID, rollback); err == nil {
 			t.Fatal("the commit did not hang")
 		}
-		r.advance(t.Context(), assess.Of(c), plan.Remaining(assess.Of(c)))
+		r.Advance(t.Context(), assess.Of(c), plan.Remaining(assess.Of(c)))
 		raft.isHanging = false
-		r.advance(t.Context(), assess.Of(c), plan.Remaining(assess.Of(c)))
+		r.Advance(t.Context(), assess.Of(c), plan.Remaining(assess.Of(c)))
 		if last := raft.State().Clusters["main"].Last(); last == nil || last.Outcome != model.RolledBack {
 			t.Errorf("the last recovery is %+v", last)
 		}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/preflight"
 
 	"github.com/remora-ha/remora/api"
@@ -139,7 +141,7 @@ func (t *Term) checkDefinitions(ctx context.Context, state *ledger.State,
 	if len(config.Undefined(clusters, nil)) == 0 {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, askClients)
+	ctx, cancel := context.WithTimeout(ctx, recovery.AskClients)
 	defer cancel()
 	nodes := state.NodesWith(ledger.Voter, ledger.Joining)
 	keys, errs := make([][]string, len(nodes)), make([]error, len(nodes))
@@ -162,10 +164,10 @@ func (t *Term) checkDefinitions(ctx context.Context, state *ledger.State,
 
 // checkNewClusters refuses a new cluster with a seed that is a member of a group. The warnings name
 // those whose first seed refuses Remora's login. It reads as many seeds as it can within
-// askClients.
+// AskClients.
 func (t *Term) checkNewClusters(ctx context.Context, state *ledger.State,
 	clusters map[string]policy.Cluster) (warnings []string, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, askClients)
+	ctx, cancel := context.WithTimeout(ctx, recovery.AskClients)
 	defer cancel()
 	for _, name := range slices.Sorted(maps.Keys(clusters)) {
 		if _, exists := state.Specs.Clusters[name]; exists || t.Ports.ReadSeed == nil || ctx.Err() != nil {
@@ -217,7 +219,7 @@ func (t *Term) releaseForRemoval(ctx context.Context, cluster string, r api.Mana
 	}
 	removal := policy.Difference{Cluster: cluster, Action: policy.Remove}
 	for began := time.Now(); !r.DryRun && time.Since(began) < manageTimeout; {
-		if t.Ports.Consensus.State().RefuseChange(removal) == nil || !async.Sleep(ctx, IdleCycle) {
+		if t.Ports.Consensus.State().RefuseChange(removal) == nil || !async.Sleep(ctx, survey.IdleCycle) {
 			break
 		}
 	}

@@ -16,20 +16,22 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/discovery"
+	"github.com/remora-ha/remora/sidecar/leader/heartbeat"
+	"github.com/remora-ha/remora/sidecar/leader/history"
+	"github.com/remora-ha/remora/sidecar/leader/hookrun"
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 )
 
 const (
-	// IdleCycle is the interval between two cycles of a cluster that is not settled.
-	IdleCycle = 100 * time.Millisecond
 	// restFactor limits the share of the time that the reports about one cluster can cost: after an
 	// examination, they wait this many times as long as it took. It applies in a large fleet, and
 	// with more than manyProxies. Elsewhere it would only delay each stage of a recovery.
 	restFactor, manyProxies = 4, 16
 	// longestProxyWait limits how long a slow proxy can postpone the next cycle of a recovery.
 	longestProxyWait = 400 * time.Millisecond
-	// askEvery is the minimum interval between two requests to all sidecars to read a cluster whose
-	// primary is in doubt.
-	askEvery = 50 * time.Millisecond
 	// settleReaders is how long the read replicas must differ from the route before the leader
 	// changes the route. So a replica that is being repointed does not cause a change.
 	settleReaders = 2 * time.Second
@@ -40,10 +42,11 @@ const (
 type Controller struct {
 	Dependencies
 	termState
-	cluster       string
-	turn          turn
+	cluster string
+	// turn prevents two recoveries at once. The cycle and each request of an operator take it.
+	turn          async.Turn
 	background    *sync.WaitGroup // goroutines that run in parallel to the cycle
-	memory        *memory
+	memory        *survey.Memory
 	catchUp       catchUp
 	job           async.Job
 	adapters      Adapters
@@ -71,21 +74,21 @@ type Controller struct {
 	testedRecovery string
 	answeredEpoch  uint64 // the last awaitedEpoch for which no proxy was behind
 
-	refresher  *refresher
-	executor   *executor
-	sessions   *sessions
+	refresher  *survey.Refresher
+	executor   *runner.Executor
+	sessions   *runner.Sessions
 	repairs    *repairs
-	runner     *runner
-	recovery   *recovery
-	hooks      *hookRunner
-	outages    *outages
-	discovery  *discovery
-	preparer   *preparer
-	heartbeats *heartbeats
+	runner     *runner.Runner
+	recovery   *recovery.Recovery
+	hooks      *hookrun.Runner
+	outages    *history.Outages
+	discovery  *discovery.Discovery
+	preparer   *recovery.Preparer
+	heartbeats *heartbeat.Heartbeats
 	names      *proxyNames
 	operations *operations
 	site       *site
-	queries    *propertyQueries
+	queries    *discovery.Queries
 }
 
 // start runs a cycle after each change that concerns the cluster, and at regular intervals. The
@@ -98,27 +101,27 @@ func (ctl *Controller) start(ctx context.Context, running *sync.WaitGroup) (end 
 		ctl.LedgerChanged.Listen(ctl.cluster, ctl.job.Ask),
 	}
 	ctl.wake()
-	if ctl.heartbeats.servers != nil {
-		running.Go(func() { ctl.heartbeats.run(ctx) })
+	if ctl.heartbeats.Servers != nil {
+		running.Go(func() { ctl.heartbeats.Run(ctx) })
 	}
 	return func() {
 		for _, stop := range stops {
 			stop()
 		}
 		ctl.job.End(func() {
-			ctl.refresher.unsettled.set(false)
+			ctl.refresher.Unsettled.Set(false)
 			ctl.background.Wait()
-			ctl.queries.samples.Wait()
+			ctl.queries.Samples.Wait()
 			ctl.names.samples.Wait()
-			ctl.sessions.release()
+			ctl.sessions.Release()
 		})
 	}
 }
 
 // work repeats the cycle until there is nothing more to do, and schedules the next one.
 func (ctl *Controller) work(ctx context.Context, why async.Reason) {
-	if !why.Asked && ctl.refresher.isUnchanged(time.Now()) {
-		ctl.job.RunAfter(ctl.refresher.nextCycle())
+	if !why.Asked && ctl.refresher.IsUnchanged(time.Now()) {
+		ctl.job.RunAfter(ctl.refresher.NextCycle())
 		return
 	}
 	if !why.Due && ctl.awaitsProxies() {
@@ -129,11 +132,11 @@ func (ctl *Controller) work(ctx context.Context, why async.Reason) {
 	} else if rest := time.Until(ctl.restUntil); rest > time.Millisecond {
 		async.Sleep(ctx, rest)
 	}
-	defer ctl.refresher.acquireAdoptionSlot(ctx)()
+	defer ctl.refresher.AcquireAdoptionSlot(ctx)()
 	for isUrgent := why.Asked; ctx.Err() == nil && ctl.cycle(ctx, isUrgent); {
 		isUrgent = true
 	}
-	next := ctl.refresher.nextCycle()
+	next := ctl.refresher.NextCycle()
 	if ctl.awaitedEpoch > 0 && (next > longestProxyWait || ctl.awaitsProxies()) {
 		next = longestProxyWait
 	}
@@ -154,16 +157,16 @@ func (ctl *Controller) awaitsProxies() bool {
 // cycle collects the data, decides what to do, and does it. It returns whether the next cycle must
 // follow at once.
 func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
-	if !ctl.turn.take(ctx) {
+	if !ctl.turn.Take(ctx) {
 		return false
 	}
-	defer ctl.turn.end()
+	defer ctl.turn.End()
 	ctl.awaitedEpoch = 0
 	c, v, ok := ctl.examine(ctx, isUrgent)
 	if !ok {
 		return false
 	}
-	found, recorded := ctl.discovery.discover(ctx, c)
+	found, recorded := ctl.discovery.Discover(ctx, c)
 	if (found && recorded) || ctl.recordOverride(ctx, c) {
 		return true
 	}
@@ -172,13 +175,13 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 		v.Decision.Message += "; " + transfer.String()
 	}
 	ctl.recordExamination(v, c)
-	ctl.outages.note(ctx, c, &v)
-	ctl.hooks.detect(ctx, c, v.Findings)
-	ctl.hooks.attachHookResults(ctx)
-	ctl.hooks.startDue(ctx, c)
+	ctl.outages.Note(ctx, c, &v)
+	ctl.hooks.Detect(ctx, c, v.Findings)
+	ctl.hooks.AttachHookResults(ctx)
+	ctl.hooks.StartDue(ctx, c)
 	ctl.operations.startDue(ctx)
 	ctl.site.startIfNeeded(ctx, c)
-	ctl.refresher.checkSuspects(ctx, c.Input, &v, !ctl.readersAt.IsZero())
+	ctl.refresher.CheckSuspects(ctx, c.Input, &v, !ctl.readersAt.IsZero())
 	if standby.MayHaveMissedTakeover(c) {
 		return false
 	}
@@ -207,7 +210,7 @@ const (
 func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.Examination, hasNewServers,
 	isHandingOver bool) cycleState {
 	switch {
-	case willChange(c.Input, v) && !ctl.refresher.checkOrRequestReadings(ctx, c.Input):
+	case survey.WillChange(c.Input, v) && !ctl.refresher.CheckOrRequestReadings(ctx, c.Input):
 		return stateOutdated
 	case !ctl.lockServers(ctx, c.Input, v):
 		return stateLockingServers
@@ -224,7 +227,7 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.
 		return stateHandingOver
 	case v.Decision.Intent != nil:
 		return stateFailed
-	case ctl.refresher.isPrimarySuspect(c.Input):
+	case ctl.refresher.IsPrimarySuspect(c.Input):
 		return statePrimarySuspect
 	}
 	return stateRunning
@@ -238,18 +241,18 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 	}
 	switch state {
 	case stateOutdated:
-		ctl.refresher.expectAnswer()
-		return ctl.refresher.readAgain(ctx, c.Input) // otherwise the answers start the next cycle
+		ctl.refresher.ExpectAnswer()
+		return ctl.refresher.ReadAgain(ctx, c.Input) // otherwise the answers start the next cycle
 	case stateRecovering:
 		if c.IsNewRouteCommitted() {
-			ctl.heartbeats.follow(c.PrimaryAddr)
+			ctl.heartbeats.Follow(c.PrimaryAddr)
 		}
 		if ctl.isCostly(c.Input) && onlyAwaitsProxies(c, v.Plan) {
 			ctl.awaitedEpoch = max(c.Intent.Epoch, c.Snapshot.Route.Epoch)
 		}
-		return ctl.recovery.advance(ctx, ctl.testNewPrimary(ctx, c, v.Plan), v.Plan)
+		return ctl.recovery.Advance(ctx, ctl.testNewPrimary(ctx, c, v.Plan), v.Plan)
 	case stateDiscovering, stateUninformed:
-		ctl.refresher.expectAnswer()
+		ctl.refresher.ExpectAnswer()
 	case stateUnadopted:
 		return ctl.adopt(ctx, c)
 	case stateHandingOver, stateLockingServers:
@@ -257,7 +260,7 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		_, err := ctl.launch(ctx, c, v.Decision)
 		return err == nil
 	case statePrimarySuspect:
-		ctl.refresher.askAll(ctx, c.Input)
+		ctl.refresher.AskAll(ctx, c.Input)
 		ctl.repairs.startAll(ctx, c, xslices.Filter(v.Repairs, func(s model.Step) bool { return s.Kind == model.RestoreSyncing }))
 		if ctl.replaceDeadReader(ctx, c) {
 			return true
@@ -287,12 +290,12 @@ func hasAnsweredSinceFailures(server *topology.Server) bool {
 // maintain starts repairs and updates the read replicas of a cluster whose primary is running. It
 // returns whether the next cycle must follow at once.
 func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model.Examination) bool {
-	ctl.discovery.identify(ctx, c.Input)
-	ctl.discovery.forgetConsumers(ctx, c)
+	ctl.discovery.Identify(ctx, c.Input)
+	ctl.discovery.ForgetConsumers(ctx, c)
 	ctl.recordPassword(ctx, c.Input)
-	ctl.queries.refresh(ctx, c.Input)
+	ctl.queries.Refresh(ctx, c.Input)
 	ctl.keepSessions(ctx, c.Input, v)
-	repairs := ctl.hooks.gateRepairs(ctx, c, v)
+	repairs := ctl.hooks.GateRepairs(ctx, c, v)
 	ctl.repairs.startAll(ctx, c, repairs)
 	return ctl.updateReadRoute(ctx, c, repairs) || ctl.recordRouteStored(ctx, c) || ctl.endManualStates(ctx, c)
 }
@@ -301,25 +304,25 @@ func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model
 // takeover. True does not mean that it has got every lock.
 func (ctl *Controller) lockServers(ctx context.Context, c *model.Input, v *model.Examination) bool {
 	if c.Intent != nil || v.Decision.Intent != nil {
-		return ctl.sessions.lockServers(ctx, c)
+		return ctl.sessions.LockServers(ctx, c)
 	}
 	return len(v.Repairs) == 0 ||
-		ctl.sessions.lockServers(ctx, c, xslices.Map(v.Repairs, func(s model.Step) topology.Addr { return s.Target })...)
+		ctl.sessions.LockServers(ctx, c, xslices.Map(v.Repairs, func(s model.Step) topology.Addr { return s.Target })...)
 }
 
 // keepSessions keeps the sessions for steps. The leader of a large fleet cannot have one on each
 // server, so it opens them before a change.
 func (ctl *Controller) keepSessions(ctx context.Context, c *model.Input, v *model.Examination) {
-	if !c.Observed && !ctl.survey.shared() {
-		ctl.sessions.keep(ctx, c)
+	if !c.Observed && !ctl.survey.Shared() {
+		ctl.sessions.Keep(ctx, c)
 	} else if len(v.Repairs) == 0 {
-		ctl.sessions.release()
+		ctl.sessions.Release()
 	}
 }
 
 // examine collects the input and examines it; ok is false if ctx or the cluster ended first. In a
 // large fleet only a few clusters are examined at the same time. Those without a route have their
-// own limit, see [refresher.acquireAdoptionSlot].
+// own limit, see [survey.Refresher.AcquireAdoptionSlot].
 func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cluster, v model.Examination, ok bool) {
 	do := func() {
 		began := time.Now()
@@ -328,11 +331,11 @@ func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cl
 			v = decision.Examine(c)
 		}
 		if ctl.isCostly(c.Input) {
-			ctl.restUntil = time.Now().Add(min(IdleCycle/2, restFactor*time.Since(began)))
+			ctl.restUntil = time.Now().Add(min(survey.IdleCycle/2, restFactor*time.Since(began)))
 		}
 	}
-	if ctl.survey.shared() {
-		ctl.activity.examine(ctx, isUrgent, do)
+	if ctl.survey.Shared() {
+		ctl.activity.Examine(ctx, isUrgent, do)
 	} else {
 		do()
 	}
@@ -341,18 +344,13 @@ func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cl
 
 // isCostly reports whether the leader cannot examine the cluster after each report.
 func (ctl *Controller) isCostly(c *model.Input) bool {
-	return len(c.Snapshot.Proxies) > manyProxies || ctl.survey.shared()
+	return len(c.Snapshot.Proxies) > manyProxies || ctl.survey.Shared()
 }
 
 // onlyAwaitsProxies reports whether the leader has nothing to do in the next stage.
 func onlyAwaitsProxies(c *assess.Cluster, stages []model.Stage) bool {
 	isOwn := func(s model.Step) bool { return s.Kind.Info().Executor != model.ByProxies }
 	return len(stages) > 0 && (!slices.ContainsFunc(stages[0], isOwn) || diagnosis.AwaitsWritableProxy(c, stages[0]))
-}
-
-// willChange reports whether the cycle is about to change something.
-func willChange(c *model.Input, v *model.Examination) bool {
-	return c.Intent != nil || c.Snapshot.Route.Epoch == 0 || v.Decision.Intent != nil || len(v.Repairs) > 0
 }
 
 // adopt commits the first route of a cluster.
@@ -362,7 +360,7 @@ func (ctl *Controller) adopt(ctx context.Context, c *assess.Cluster) bool {
 		return false // the sentence of the decision explains it
 	}
 	if ctl.awaitsRegistrations() {
-		ctl.refresher.expectAnswer()
+		ctl.refresher.ExpectAnswer()
 		return false
 	}
 	site := c.Site

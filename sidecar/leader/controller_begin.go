@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/hookrun"
 )
 
 // begin commits the intent of a recovery after a quorum round. The results are those of the hooks
@@ -26,22 +27,22 @@ func (ctl *Controller) begin(ctx context.Context, assessed *assess.Cluster, dec 
 	if slices.ContainsFunc(c.Snapshot.Servers, func(s topology.Server) bool {
 		return s.Fresh() && !s.Identity.Matches(s.State)
 	}) {
-		ctl.discovery.identify(ctx, c)
+		ctl.discovery.Identify(ctx, c)
 	}
 	if dec.Intent.Kind == model.KindSwitchover {
-		ctl.sessions.openBeforeSwitchover(ctx, c)
+		ctl.sessions.OpenBeforeSwitchover(ctx, c)
 	}
 	epoch := c.Snapshot.Route.Epoch
 	if dec.Intent.Regroups() { // a later step pauses the writes
-		epoch = ctl.preparer.withdrawReads(ctx, c, dec.Intent)
+		epoch = ctl.preparer.WithdrawReads(ctx, c, dec.Intent)
 	} else if dec.Intent.Request != "" { // before an automatic one, writes may already hang
-		ctl.preparer.awaitEndOfLongTransactions(ctx, dec.Intent)
+		ctl.preparer.AwaitEndOfLongTransactions(ctx, dec.Intent)
 	}
 	if err := ctl.Ports.Consensus.Confirm(ctx); err != nil {
 		return fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", ctl.cluster,
 			dec.Intent.Kind, err)
 	}
-	ctl.runner.cancelShortRepairs()
+	ctl.runner.CancelShortRepairs()
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{Begin: &ledger.Begin{Intent: *dec.Intent,
 		Readers: routing.InsteadOfWriter(assessed),
 		Expect:  epoch, Hooks: results, Appeared: ctl.Recorder.Unannounced(ctl.cluster, dec.Intent.Code)}})
@@ -67,22 +68,22 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 	ctx, stop := ctl.detachUntilTermEnds(ctx)
 	defer stop()
 	ctl.setSentence(fmt.Sprintf("%s; running the %s hooks first", dec.Message, point))
-	results, err := ctl.hooks.before(ctx, c, point, dec.Intent)
+	results, err := ctl.hooks.Before(ctx, c, point, dec.Intent)
 	if err != nil {
 		return dec, err
 	}
-	if n := len(results); n > 0 && stopsRecovery(c.Input, results[n-1]) && !dec.Intent.Waived.Has(model.RuleHook) {
+	if n := len(results); n > 0 && hookrun.StopsRecovery(c.Input, results[n-1]) && !dec.Intent.Waived.Has(model.RuleHook) {
 		record := dec.Intent.ID
-		if isRepeated(c.Input, dec.Intent) {
+		if hookrun.IsRepeated(c.Input, dec.Intent) {
 			record = c.Stopped.Intent.ID
 		}
-		r := *refuse.HookFailed(dec.Intent.From, hookFailed(results[n-1]), record)
+		r := *refuse.HookFailed(dec.Intent.From, hookrun.HookFailed(results[n-1]), record)
 		if dec.Intent.Kind == model.KindFailover {
 			r.Remedy += fmt.Sprintf(". The next `remora failover %s` overrides the hook", ctl.cluster)
 		}
 		return dec, ctl.decline(ctx, c.Input, dec.Intent, results, r)
 	}
-	if ctl.hooks.pauseOf(c.Input) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
+	if ctl.hooks.PauseOf(c.Input) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
 		r := *refuse.PausedDuringHooks(dec.Intent.From)
 		return dec, ctl.decline(ctx, c.Input, dec.Intent, results, r)
 	}
@@ -103,7 +104,7 @@ func (ctl *Controller) decline(ctx context.Context, c *model.Input, in *model.In
 	results []model.HookResult, r model.Refusal) error {
 	cmd := ledger.Decline{Intent: *in, Error: r.Message, Hooks: results}
 	switch {
-	case isRepeated(c, in):
+	case hookrun.IsRepeated(c, in):
 		cmd.Replaces = c.Stopped.Intent.ID
 	case len(c.Policy.Hooks.OnFailure) > 0:
 		cmd.PendingHooks = policy.OnFailure
@@ -111,7 +112,7 @@ func (ctl *Controller) decline(ctx context.Context, c *model.Input, in *model.In
 	_, err := ctl.Proposer.Commit(ctx, ledger.Command{Decline: &cmd})
 	if err != nil {
 		ctl.Log.Warn("declined recovery not recorded", "recovery", in.ID, "error", err)
-		async.Sleep(ctx, recordPause) // otherwise the hooks would run again at once
+		async.Sleep(ctx, hookrun.RecordPause) // otherwise the hooks would run again at once
 	}
 	sentence := fmt.Sprintf("%s: Remora did not start the %s from %s: %s", ctl.cluster, in.Kind, in.From, r)
 	ctl.setSentence(sentence)

@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/overview"
 )
 
@@ -23,19 +24,19 @@ func (ctl *Controller) recordExamination(v model.Examination, c *assess.Cluster)
 	before, isFirst := ctl.examination.State, ctl.examination.Cluster == ""
 	ctl.examination, ctl.examinationAt = v, c.Snapshot.TakenAt
 	ctl.mu.Unlock()
-	ctl.memory.noteServers(&c.Snapshot, c.NextClaims())
-	ctl.runner.attempts.forgetRestarted(&c.Snapshot)
+	ctl.memory.NoteServers(&c.Snapshot, c.NextClaims())
+	ctl.runner.Attempts.ForgetRestarted(&c.Snapshot)
 	if now := (preflightInputs{c.PrimaryAddr, c.Policy, xslices.Map(c.Servers, (*assess.Server).BootID)}); !reflect.DeepEqual(now,
 		ctl.lastPreflight) {
 		ctl.lastPreflight = now
 		ctl.Tests.Outdate(c.Addresses())
 	}
-	ctl.memory.noteWrites(v.Writes.Possible, c.Snapshot.TakenAt)
+	ctl.memory.NoteWrites(v.Writes.Possible, c.Snapshot.TakenAt)
 	ctl.Overview.Set(overview.Of(c.Input, &v))
 	ctl.Examined.Notify()
-	appeared, gone := ctl.memory.updateFindings(v.Findings, c.Snapshot.TakenAt)
+	appeared, gone := ctl.memory.UpdateFindings(v.Findings, c.Snapshot.TakenAt)
 	if isFirst || len(appeared)+len(gone) > 0 {
-		ctl.Recorder.Observe(ctl.cluster, ctl.memory.recordable(ctl.cluster, v.Findings), c.Snapshot.TakenAt)
+		ctl.Recorder.Observe(ctl.cluster, ctl.memory.Recordable(ctl.cluster, v.Findings), c.Snapshot.TakenAt)
 	}
 	if v.State != before {
 		ctl.Log.Log(context.Background(), levelOf(v.State), "cluster state changed", "state", v.State, "before", before)
@@ -103,7 +104,7 @@ func (ctl *Controller) ExaminationFor(c model.Input) model.Examination {
 	ctl.mu.Lock()
 	v, age := ctl.examination, time.Since(ctl.examinationAt)
 	ctl.mu.Unlock()
-	if c.Intent == nil || age < IdleCycle {
+	if c.Intent == nil || age < survey.IdleCycle {
 		return v
 	}
 	return decision.Examine(assess.Of(new(ctl.WithLeaderState(c))))

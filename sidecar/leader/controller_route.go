@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 )
 
 // updateReadRoute commits a changed route to the same writer when it has stayed the same for
@@ -41,7 +42,7 @@ func (ctl *Controller) updateReadRoute(ctx context.Context, c *assess.Cluster, r
 	isAwaited := c.Operations.CurrentMove() != nil || c.IsDraining() ||
 		slices.ContainsFunc(repairs, func(s model.Step) bool { return routing.MustWithdrawReads(c, s) })
 	isUrgent := lost || isAwaited
-	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.checkOrRequestReadings(ctx, c.Input) {
+	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.CheckOrRequestReadings(ctx, c.Input) {
 		return false
 	}
 	ctl.readersAt = time.Time{}
@@ -95,7 +96,7 @@ func (ctl *Controller) AwaitEndOfReads(ctx context.Context, a topology.Addr) {
 		want := ctl.wantedRoute(c, nil)
 		beginsToLeave := c.Snapshot.Route.Serves(a) && !want.Serves(a)
 		stays := c.Snapshot.Server(a).Fresh() && want.Reads(a) && !beginsToLeave
-		if stays || c.Intent != nil || !async.Sleep(ctx, IdleCycle) {
+		if stays || c.Intent != nil || !async.Sleep(ctx, survey.IdleCycle) {
 			return
 		}
 		c = ctl.assessed()

@@ -7,6 +7,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/leader/cloning"
+	"github.com/remora-ha/remora/sidecar/leader/discovery"
+	"github.com/remora-ha/remora/sidecar/leader/heartbeat"
+	"github.com/remora-ha/remora/sidecar/leader/history"
+	"github.com/remora-ha/remora/sidecar/leader/hookrun"
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/preflight"
 	"github.com/remora-ha/remora/sidecar/rescue"
 
@@ -33,8 +41,8 @@ type Dependencies struct {
 	Observer      *monitor.Monitor
 	LedgerChanged *async.Signals // notifies about each cluster whose ledger entry changed
 	Tests         *preflight.Tests
-	RecoveryEnds  *RecoveryEnds
-	Counters      *Counters
+	RecoveryEnds  *history.RecoveryEnds
+	Counters      *history.Counters
 	Problems      func() []string  // problems that prevent this node from leading
 	Webhooks      *events.Webhooks // nil: none
 	// NextHandover is the earliest time at which this node may transfer the leadership on its own
@@ -45,15 +53,15 @@ type Dependencies struct {
 
 // Adapters read and change the servers of one cluster.
 type Adapters struct {
-	Servers     Servers
-	Tester      Tester         // nil: no tests
-	Heartbeater Heartbeater    // nil: nothing is measured
-	Rescuer     rescue.Servers // nil: binary logs cannot be read
-	Locator     Locator        // nil if all servers have GTIDs
-	Examiner    Examiner       // nil: servers cannot be examined
-	Provisioner Provisioner    // nil: no server can be added
-	Upstream    UpstreamReader // nil: no cluster follows an upstream
-	Querier     Querier        // nil: the queries of policies do not run
+	Servers     runner.Servers
+	Tester      Tester                // nil: no tests
+	Heartbeater heartbeat.Heartbeater // nil: nothing is measured
+	Rescuer     rescue.Servers        // nil: binary logs cannot be read
+	Locator     runner.Locator        // nil if all servers have GTIDs
+	Examiner    Examiner              // nil: servers cannot be examined
+	Provisioner Provisioner           // nil: no server can be added
+	Upstream    UpstreamReader        // nil: no cluster follows an upstream
+	Querier     discovery.Querier     // nil: the queries of policies do not run
 }
 
 // Ports connect a leader with servers, proxies and other sidecars.
@@ -89,8 +97,8 @@ type termState struct {
 	Receiver    *reporting.Receiver
 	Overview    *overview.Overview
 	Recorder    *events.Recorder
-	survey      *survey
-	activity    *activity
+	survey      *survey.Survey
+	activity    *survey.Activity
 	unreachable *unreachableServers
 	// handover explains the leadership transfer in progress; nil if there is none.
 	handover *atomic.Pointer[string]
@@ -118,23 +126,6 @@ func (t *termState) untilEnd(ctx context.Context) (context.Context, context.Canc
 	}()
 	return ctx, cancel
 }
-
-// turn is a semaphore. With one slot it prevents two recoveries of a cluster at the same time: the
-// controller's cycle and each request of an operator take it. It is a channel and not a mutex
-// because waiting for a channel can be cancelled and works in the virtual time of tests.
-type turn chan struct{}
-
-// take waits for the lock. It returns false if ctx ended first.
-func (t turn) take(ctx context.Context) bool {
-	select {
-	case t <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-func (t turn) end() { <-t }
 
 // wake starts a cycle now.
 func (ctl *Controller) wake() { ctl.job.Ask() }
@@ -175,49 +166,51 @@ func (ctl *Controller) hasRoute() bool {
 func newController(deps Dependencies, t termState, cluster string) *Controller {
 	deps.Log = deps.Log.With("cluster", cluster)
 	ctl := &Controller{
-		Dependencies: deps, termState: t, cluster: cluster, turn: make(turn, 1), background: &sync.WaitGroup{},
+		Dependencies: deps, termState: t, cluster: cluster, turn: make(async.Turn, 1), background: &sync.WaitGroup{},
 		adapters:    deps.Ports.Adapters(cluster),
-		examination: overview.Unexamined, memory: &memory{watch: model.ObservedWriter{Since: time.Now()}},
+		examination: overview.Unexamined, memory: &survey.Memory{Watch: model.ObservedWriter{Since: time.Now()}},
 	}
-	ctl.refresher = &refresher{cluster: cluster, cfg: deps.Config, observer: deps.Observer, evidence: t.Evidence,
-		survey: t.survey, activity: t.activity, wake: ctl.wake, background: ctl.background, memory: ctl.memory,
-		hasRoute: ctl.hasRoute, clock: deps.Ports.Clock, suspected: countedFlag{counter: &t.activity.suspected},
-		active: countedFlag{counter: &t.activity.active}, unsettled: countedFlag{counter: &ctl.Evidence.Unsettled}}
-	ctl.preparer = &preparer{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
-		raft: deps.Ports.Consensus, nodeClient: deps.Ports.NodeClient, tester: ctl.adapters.Tester,
-		refresher: ctl.refresher, prepareAgents: t.Receiver.PrepareAgents}
-	ctl.discovery = &discovery{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
-		proposer: t.Proposer, evidence: t.Evidence, raft: deps.Ports.Consensus}
-	ctl.heartbeats = &heartbeats{cluster: cluster, cfg: deps.Config, log: deps.Log, survey: t.survey, wake: ctl.wake,
-		raft: deps.Ports.Consensus, servers: ctl.adapters.Heartbeater, asked: make(chan struct{}, 1)}
-	ctl.hooks = &hookRunner{cluster: cluster, cfg: deps.Config, log: deps.Log, counters: deps.Counters,
-		proposer: t.Proposer, evidence: t.Evidence, background: ctl.background, raft: deps.Ports.Consensus,
-		commands: deps.Ports.Commands, detected: map[topology.Addr]time.Time{}, detections: map[topology.Addr]detection{},
-		recorder: t.Recorder, intermediates: map[topology.Addr]*intermediateRecovery{}}
-	ctl.queries, ctl.names = newPropertyQueries(ctl), newProxyNames(ctl)
-	ctl.outages = &outages{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus}
-	ctl.operations = &operations{Controller: ctl, deciding: make(turn, 1), progress: map[string]model.Progress{}}
+	ctl.refresher = &survey.Refresher{Cluster: cluster, Config: deps.Config, Observer: deps.Observer, Evidence: t.Evidence,
+		Survey: t.survey, Activity: t.activity, Wake: ctl.wake, Background: ctl.background, Memory: ctl.memory,
+		HasRoute: ctl.hasRoute, Clock: deps.Ports.Clock, Suspected: survey.CountedFlag{Counter: &t.activity.Suspected},
+		Active: survey.CountedFlag{Counter: &t.activity.Active}, Unsettled: survey.CountedFlag{Counter: &ctl.Evidence.Unsettled}}
+	ctl.preparer = &recovery.Preparer{Cluster: cluster, Config: deps.Config, Log: deps.Log, Proposer: t.Proposer,
+		Raft: deps.Ports.Consensus, NodeClient: func(name string) recovery.NodeClient { return deps.Ports.NodeClient(name) },
+		Tester: ctl.adapters.Tester, Refresher: ctl.refresher, PrepareAgents: t.Receiver.PrepareAgents}
+	ctl.discovery = &discovery.Discovery{Cluster: cluster, Config: deps.Config, Log: deps.Log, Observer: deps.Observer,
+		Proposer: t.Proposer, Evidence: t.Evidence, Raft: deps.Ports.Consensus}
+	ctl.heartbeats = heartbeat.New(heartbeat.Dependencies{Cluster: cluster, Config: deps.Config, Log: deps.Log,
+		Survey: t.survey, Wake: ctl.wake,
+		Raft: deps.Ports.Consensus, Servers: ctl.adapters.Heartbeater})
+	ctl.hooks = hookrun.New(hookrun.Dependencies{Cluster: cluster, Config: deps.Config, Log: deps.Log, Count: deps.Counters.HookRan,
+		Proposer: t.Proposer, Evidence: t.Evidence, Background: ctl.background, Raft: deps.Ports.Consensus,
+		Commands: deps.Ports.Commands, Recorder: t.Recorder})
+	ctl.queries = discovery.NewQueries(cluster, deps.Log, t.Proposer, deps.Ports.Consensus, ctl.adapters.Querier)
+	ctl.names = newProxyNames(ctl)
+	ctl.outages = &history.Outages{Cluster: cluster, Log: deps.Log, Proposer: t.Proposer, Raft: deps.Ports.Consensus}
+	ctl.operations = &operations{Controller: ctl, deciding: make(async.Turn, 1), progress: map[string]model.Progress{}}
 	ctl.site = newSite(ctl)
-	cloner := &dataCloner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
-		raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: ctl.adapters.Servers,
-		refresher: ctl.refresher, forgetDropped: deps.Tests.ForgetDropped, provisioner: ctl.adapters.Provisioner,
-		noteCopy: ctl.operations.noteCopy}
+	cloner := &cloning.Cloner{Cluster: cluster, Config: deps.Config, Log: deps.Log, Proposer: t.Proposer,
+		Raft: deps.Ports.Consensus, Commands: deps.Ports.Commands, Servers: ctl.adapters.Servers,
+		Refresher: ctl.refresher, ForgetDropped: deps.Tests.ForgetDropped, Provisioner: ctl.adapters.Provisioner,
+		NoteCopy: ctl.operations.noteCopy}
 	extra := &rescue.Steps{Cluster: cluster, Config: deps.Config, Log: deps.Log, Version: deps.Version,
 		Proposer: t.Proposer, Ledger: deps.Ports.Consensus, Servers: ctl.adapters.Rescuer}
-	ctl.executor = &executor{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
-		proposer: t.Proposer, observes: ctl.observes, raft: deps.Ports.Consensus, servers: ctl.adapters.Servers,
-		locator: ctl.adapters.Locator, endedAt: map[start]time.Time{}, resetAt: map[topology.Addr]time.Time{},
-		leaderSteps: map[model.StepKind]leaderStep{model.SaveErrant: extra.Save, model.Discard: extra.Revert,
-			model.Clone: cloner.clone}}
-	ctl.sessions = &sessions{servers: ctl.adapters.Servers, log: deps.Log, began: time.Now(), background: ctl.background,
-		read: ctl.executor.read, locks: map[topology.Addr]lockAttempt{}}
-	ctl.executor.setPassword = ctl.setPassword
-	ctl.executor.leaderSteps[model.Locate] = ctl.executor.locate
-	ctl.runner = &runner{executor: ctl.executor, turn: ctl.turn, wake: func() { t.Evidence.Changed.Notify(cluster) },
-		isRecovering: func() bool { return deps.Ports.Consensus.State().Clusters[cluster].Intent != nil }}
+	ctl.executor = &runner.Executor{Cluster: cluster, Config: deps.Config, Log: deps.Log, Observer: deps.Observer,
+		Proposer: t.Proposer, Observes: ctl.observes, Raft: deps.Ports.Consensus, Servers: ctl.adapters.Servers,
+		Locator: ctl.adapters.Locator,
+		LeaderSteps: map[model.StepKind]runner.LeaderStep{model.SaveErrant: extra.Save, model.Discard: extra.Revert,
+			model.Clone: cloner.Clone}}
+	ctl.sessions = &runner.Sessions{Servers: ctl.adapters.Servers, Log: deps.Log, Began: time.Now(), Background: ctl.background,
+		Read: ctl.executor.Read}
+	ctl.executor.SetPassword = ctl.setPassword
+	ctl.executor.LeaderSteps[model.Locate] = ctl.executor.Locate
+	ctl.runner = &runner.Runner{Executor: ctl.executor, Turn: ctl.turn, Wake: func() { t.Evidence.Changed.Notify(cluster) },
+		IsRecovering: func() bool { return deps.Ports.Consensus.State().Clusters[cluster].Intent != nil }}
 	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, recorder: t.Recorder, background: ctl.background,
 		handoverReason: t.handoverReason, runner: ctl.runner, beginClone: ctl.operations.beginClone}
-	ctl.recovery = &recovery{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
-		background: ctl.background, memory: ctl.memory, runner: ctl.runner, preparer: ctl.preparer, raft: deps.Ports.Consensus}
+	ctl.recovery = &recovery.Recovery{Cluster: cluster, Config: deps.Config, Log: deps.Log, Proposer: t.Proposer,
+		Evidence: t.Evidence, Background: ctl.background, Memory: ctl.memory,
+		Runner: ctl.runner, Preparer: ctl.preparer, Raft: deps.Ports.Consensus}
 	return ctl
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/sidecar/leader/discovery"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -21,14 +22,14 @@ func TestTheNumberOfDiscoveredServersIsLimited(t *testing.T) {
 		defer f.background.Wait()
 		f.beat(fake.A, fake.B, fake.C)
 		for round := range 3 {
-			c := f.refresher.inputOf(nil)
-			for i := range maxServers {
+			c := f.refresher.InputOf(nil)
+			for i := range discovery.MaxServers {
 				st := c.Snapshot.Server(fake.B).State
 				st.Replicas = append(st.Replicas, topology.Addr(fmt.Sprintf("x%d-%d:3306", round, i)))
 			}
-			f.discovery.discover(context.Background(), assess.Of(&c))
+			f.discovery.Discover(context.Background(), assess.Of(&c))
 		}
-		if n := len(f.raft.State().Clusters["main"].Servers); n != maxServers {
+		if n := len(f.raft.State().Clusters["main"].Servers); n != discovery.MaxServers {
 			t.Errorf("%d servers are known", n)
 		}
 	})
@@ -71,7 +72,7 @@ func TestWhoIsDiscovered(t *testing.T) {
 				f.cfg.Discovery.Allow = []string{"*"}
 				defer f.background.Wait()
 				f.beat(fake.A, fake.B, fake.C)
-				c := f.refresher.inputOf(nil)
+				c := f.refresher.InputOf(nil)
 				tc.change(c.Snapshot.Server(tc.at).State)
 				if !tc.routed {
 					c.Snapshot.Route = topology.Route{Cluster: "main"}
@@ -79,7 +80,7 @@ func TestWhoIsDiscovered(t *testing.T) {
 				if tc.of != "" {
 					f.observer.Targets = map[topology.Addr]monitor.Target{x: {Cluster: tc.of}}
 				}
-				f.discovery.discover(context.Background(), assess.Of(&c))
+				f.discovery.Discover(context.Background(), assess.Of(&c))
 				if got := slices.Contains(f.raft.State().Clusters["main"].Servers, x); got != tc.discovers {
 					t.Errorf("discovered: %t", got)
 				}

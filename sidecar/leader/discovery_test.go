@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/leader/discovery"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -50,11 +51,11 @@ func TestAServerThatIsNotAllowedIsNotDiscovered(t *testing.T) {
 		f.cfg.Discovery.Allow = []string{"10.0.4.0/24"}
 		defer f.background.Wait()
 		f.beat(fake.A, fake.B, fake.C)
-		c := f.refresher.inputOf(nil)
+		c := f.refresher.InputOf(nil)
 		replicas := &c.Snapshot.Server(fake.A).State.Replicas
 		*replicas = append(*replicas, "10.0.4.7:3306", "10.0.5.7:3306")
-		f.discovery.discover(context.Background(), assess.Of(&c))
-		f.discovery.discover(context.Background(), assess.Of(&c))
+		f.discovery.Discover(context.Background(), assess.Of(&c))
+		f.discovery.Discover(context.Background(), assess.Of(&c))
 		known := f.raft.State().Clusters["main"].Servers
 		if !slices.Contains(known, "10.0.4.7:3306") || slices.Contains(known, "10.0.5.7:3306") {
 			t.Errorf("known are %v", known)
@@ -62,10 +63,10 @@ func TestAServerThatIsNotAllowedIsNotDiscovered(t *testing.T) {
 		if got := f.DisallowedServers(); !slices.Equal(got, []topology.Addr{"10.0.5.7:3306"}) {
 			t.Errorf("kept away are %v", got)
 		}
-		for i := range 2 * maxNotAllowed {
-			f.discovery.noteDisallowed([]topology.Addr{topology.Addr("x:" + strings.Repeat("1", i))})
+		for i := range 2 * discovery.MaxNotAllowed {
+			f.discovery.NoteDisallowed([]topology.Addr{topology.Addr("x:" + strings.Repeat("1", i))})
 		}
-		if got := len(f.DisallowedServers()); got != maxNotAllowed {
+		if got := len(f.DisallowedServers()); got != discovery.MaxNotAllowed {
 			t.Errorf("%d servers are remembered", got)
 		}
 	})
@@ -84,10 +85,10 @@ func TestAnEmptyListAdmitsServersOnlyUntilTheClusterIsManaged(t *testing.T) {
 			f := newSharedFixture(t, unchanged)
 			defer f.background.Wait()
 			f.beat(fake.A, fake.B, fake.C)
-			c := f.refresher.inputOf(nil)
+			c := f.refresher.InputOf(nil)
 			c.Snapshot.Route.Epoch, c.Observed = tt.epoch, tt.isObserved
 			c.Snapshot.State(fake.A).Replicas = []topology.Addr{fake.B, fake.C, "warehouse:3306"}
-			f.discovery.discover(t.Context(), assess.Of(&c))
+			f.discovery.Discover(t.Context(), assess.Of(&c))
 			if known := f.raft.State().Clusters["main"].Servers; slices.Contains(known, "warehouse:3306") != tt.want {
 				t.Errorf("%s: the members are %v", name, known)
 			}

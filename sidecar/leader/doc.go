@@ -2,19 +2,20 @@
 // ends when it loses the leadership. It has one [Controller] for each cluster.
 //
 // A controller repeats one cycle, see Controller.cycle: it collects what all sidecars reported
-// ([Controller.InputOf]), lets package failover examine it, and executes the decision. Each
-// component of a controller has one task:
+// ([Controller.InputOf]), lets package failover examine it, and executes the decision. Each package
+// below this one has one task:
 //
-//   - refresher requests new readings of servers before a change, and schedules the next cycle
-//   - runner runs all steps and records their attempts; executor executes one step
+//   - survey collects the input, requests new readings, and schedules the next cycle
+//   - runner executes all steps, and records their attempts
 //   - recovery executes the plan of the open recovery
-//   - sessions keeps a session for steps on each server, and ends those of former leaders
-//   - repairs starts the repairs that are due, beside the cycle
-//   - hookRunner runs the hooks of an operator
-//   - outages records outages of the primary that end without a failover
-//   - discovery finds servers and records their identities
-//   - preparer waits for long transactions and for proxies before a switchover
-//   - operations executes long operations, and dataCloner their copies
+//   - heartbeat measures commits and replicas
+//   - discovery finds servers, and records their identities
+//   - hookrun runs the hooks of an operator
+//   - history records outages, and counts recoveries
+//   - cloning replaces the data of a server
+//
+// This package keeps the cycle, the requests of operators, long operations, sites and the fleet's
+// members.
 //
 // # What a former leader can still do
 //

@@ -47,7 +47,7 @@ func (t *Term) ApplyFix(ctx context.Context, fix diagnostics.Fix, facts *doctor.
 	if no != nil {
 		return fmt.Errorf("skipped, because %s", no)
 	}
-	_, err := d.runner.runCommand(ctx, step, func() error {
+	_, err := d.runner.RunCommand(ctx, step, func() error {
 		writer := t.Ports.Consensus.State().Clusters[fix.Cluster].Desired().Writer
 		if !slices.ContainsFunc(facts.Clusters, func(c doctor.Cluster) bool { return c.Name == fix.Cluster && c.Writer == writer }) {
 			return fmt.Errorf("the primary of %s has changed; try again", fix.Cluster)

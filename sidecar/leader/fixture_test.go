@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/leader/history"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/sidecar/preflight"
 	"github.com/remora-ha/remora/sidecar/rescue"
 
@@ -32,7 +34,7 @@ type node struct {
 	observer *monitor.Monitor
 	agreed   async.Signals
 	tests    *preflight.Tests
-	endings  RecoveryEnds
+	endings  history.RecoveryEnds
 	handover time.Time // earliest time of the next leadership transfer
 	log      *slog.Logger
 	follow   func(*config.Config) // gives the ledger the configuration
@@ -45,7 +47,7 @@ type nodePorts struct {
 	Ports
 	Provisioner Provisioner
 	// These are by cluster.
-	Servers  map[string]Servers
+	Servers  map[string]runner.Servers
 	Testers  map[string]Tester
 	Rescuers map[string]rescue.Servers
 	Prober   func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober
@@ -163,7 +165,7 @@ func newFixture() fixture {
 	f := fixture{raft: fake.NewRaft("n2"), peer: &fake.Peer{GrantsLease: true}}
 	f.peer.Index = func() uint64 { return f.raft.State().Index }
 	f.node = &node{cfg: cfg, follow: f.raft.Follow, log: slog.New(slog.DiscardHandler), ports: nodePorts{
-		Servers: map[string]Servers{}, Ports: Ports{
+		Servers: map[string]runner.Servers{}, Ports: Ports{
 			Consensus: f.raft, Clock: lease.GoClock(),
 			Peer: func(string) Peer { return f.peer }, NodeClient: func(string) NodeClient { return silentColleague{} },
 		},

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 )
 
 // recordTimeWithoutLeader records for how long the fleet had no leader before this term, if that
@@ -23,7 +24,7 @@ func (t *Term) recordTimeWithoutLeader(ctx context.Context) {
 		return // a new fleet
 	}
 	for !t.Evidence.AllReported(nodes, time.Now()) {
-		if !async.Sleep(ctx, IdleCycle) {
+		if !async.Sleep(ctx, survey.IdleCycle) {
 			return
 		}
 	}
@@ -59,7 +60,7 @@ func (t *Term) Upgrade(ctx context.Context, r api.UpgradeRequest) (api.UpgradeRe
 		said, _ := t.Evidence.Node(name)
 		return said.LastReport.Before(asked)
 	}
-	for slices.ContainsFunc(members, isOutdated) && time.Since(asked) < limit && async.Sleep(ctx, IdleCycle) {
+	for slices.ContainsFunc(members, isOutdated) && time.Since(asked) < limit && async.Sleep(ctx, survey.IdleCycle) {
 		continue
 	}
 	var older []string

@@ -122,7 +122,7 @@ func (t *Term) fitnesses() (self fitness, others []fitness) {
 	refused := t.Tests.RefusedLong(now, t.Tests.IsTestedByEverySidecar)
 	self = fitness{node: t.Config.Node, heard: true, trouble: t.Problems(), unreachable: blind[t.Config.Node],
 		logIns: &refused}
-	missing, patience := 0, t.Config.Lease.TTL.D()*time.Duration(max(1, t.activity.loadFactor()))
+	missing, patience := 0, t.Config.Lease.TTL.D()*time.Duration(max(1, t.activity.LoadFactor()))
 	for _, n := range t.Ports.Consensus.State().NodesWith(ledger.Voter) {
 		said, ok := t.Evidence.Node(n.Name)
 		if n.Name == t.Config.Node {
@@ -223,7 +223,7 @@ func (t *Term) requiredTime(self *fitness) time.Duration {
 		fresh = max(fresh, c.Policy.Detection.MaxAge.D())
 	}
 	enough := max(worseFor, fresh+worseFor/2)
-	return max(enough, min(maxWorseFor, enough*time.Duration(t.activity.loadFactor())))
+	return max(enough, min(maxWorseFor, enough*time.Duration(t.activity.LoadFactor())))
 }
 
 // mayHandOver reports whether this node may transfer the leadership now. It waits for handoverPause
@@ -270,12 +270,12 @@ func (t *Term) TransferTo(ctx context.Context, to, why string) error {
 	t.handover.Store(&why)
 	defer t.handover.Store(nil)
 	for _, d := range t.controllers() {
-		d.runner.cancelShortRepairs()
+		d.runner.CancelShortRepairs()
 	}
 	bounded, cancel := context.WithTimeout(ctx, HandoverTime/4)
 	defer cancel()
 	for _, d := range t.controllers() {
-		if err := d.runner.awaitShortRepairs(bounded, ""); err != nil {
+		if err := d.runner.AwaitShortRepairs(bounded, ""); err != nil {
 			t.Log.Warn("repair still running before leadership transfer", "error", err)
 		}
 	}

@@ -3,8 +3,6 @@ package leader
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -256,24 +254,5 @@ func TestHooksOnDetectionRunOnceWithoutARecovery(t *testing.T) {
 		fake.AdvanceTime(time.Minute)
 		s.want("commands, after it was well for two minutes", s.lines(), "detected DeadMaster", "detected DeadMaster")
 		s.want("history", s.history(), "main-1 aborted, on_detection 1: 0")
-	})
-}
-
-func TestTheProgramOfAHookIsCheckedWithoutRunningIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var p programs
-		path := filepath.Join(t.TempDir(), "hook")
-		for _, mode := range []os.FileMode{0o700, 0o600} {
-			if err := errors.Join(os.WriteFile(path, nil, mode), os.Chmod(path, mode)); err != nil {
-				t.Fatal(err)
-			}
-			p.problem(path + " {failedHost}")
-			fake.AdvanceTime(programCheck)
-			synctest.Wait()
-			if got := p.problem(path); (got == "") != (mode == 0o700) {
-				t.Errorf("with the mode %v: %q", mode, got)
-			}
-			fake.AdvanceTime(programCheck)
-		}
 	})
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/discovery"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -38,7 +40,7 @@ func TestNewDataChangeTheRecordedIdentity(t *testing.T) {
 	for executed, want := range map[string]bool{"0-2-950": false, "0-1-800": true} {
 		st := &topology.State{ServerID: 2, Machine: "m", Flavor: "mariadb", GTIDStrict: true,
 			Executed: gtid.MustParse(executed)}
-		x, changed := noteServer(cl, &topology.Server{Addr: fake.B, Reach: topology.Up, State: st})
+		x, changed := discovery.NoteServer(cl, &topology.Server{Addr: fake.B, Reach: topology.Up, State: st})
 		if changed != want || !x.Identity.Matches(st) {
 			t.Errorf("%s: changed: %v, %+v", executed, changed, x)
 		}
@@ -56,7 +58,7 @@ func TestOtherNamesOfAServer(t *testing.T) {
 		Committed: model.Committed{Downtime: []model.Downtime{{Server: name}},
 			Records: model.Records{{Addr: name, Cloning: &model.Cloning{}}}},
 	}
-	resolveNames(&c)
+	survey.ResolveNames(&c)
 	if c.Request.To != fake.B || c.Downtime[0].Server != fake.B || c.Records.Of(fake.B).Cloning == nil {
 		t.Errorf("%+v", c)
 	}

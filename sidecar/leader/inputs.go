@@ -16,20 +16,21 @@ import (
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 )
 
 // WithLeaderState adds to an input what only the leader remembers, such as earlier attempts.
 func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 	c = ctl.WithHeartbeats(c)
-	ctl.memory.remember(&c, time.Now())
-	c.Attempts = ctl.runner.attempts.during(c.Intent)
+	ctl.memory.Remember(&c, time.Now())
+	c.Attempts = ctl.runner.Attempts.During(c.Intent)
 	c.Preparation = ctl.catchUp.current()
 	ctl.site.facts(&c)
 	c.Operations = ctl.operations.withProgress(c.Operations)
 	c.FirstSeen.Ended = ctl.RecoveryEnds.At(ctl.cluster, c.Last)
 	c.PendingStatements = ctl.pendingReplicationStarts(&c)
-	c.ServerTests, c.BlockingHooks = ctl.Tests.Of(&c.Snapshot), ctl.hooks.blocking(&c.Policy.Hooks)
-	c.Foreign, c.FailedQueries = ctl.discovery.foreignFound(), ctl.queries.failures(&c.Snapshot)
+	c.ServerTests, c.BlockingHooks = ctl.Tests.Of(&c.Snapshot), ctl.hooks.Blocking(&c.Policy.Hooks)
+	c.Foreign, c.FailedQueries = ctl.discovery.ForeignFound(), ctl.queries.Failures(&c.Snapshot)
 	if isUntrusted := ctl.Ports.IsUntrusted; isUntrusted != nil { // their repairs could only fail
 		c.Untrusted = xslices.Filter(c.Snapshot.Route.Servers, func(a topology.Addr) bool {
 			return c.Records.Of(a).HasOldPassword && isUntrusted(ctl.cluster, a)
@@ -61,20 +62,20 @@ func podsOf(state *ledger.State, s *topology.Snapshot) map[string]topology.Pod {
 
 // WithHeartbeats adds to an input what the leader has measured with heartbeats.
 func (ctl *Controller) WithHeartbeats(c model.Input) model.Input {
-	c.Heartbeats = ctl.heartbeats.measured()
+	c.Heartbeats = ctl.heartbeats.Measured()
 	return c
 }
 
 // InputOf returns all data on which a decision about the cluster depends.
-func (ctl *Controller) InputOf(r *model.Request) model.Input { return ctl.refresher.inputOf(r) }
+func (ctl *Controller) InputOf(r *model.Request) model.Input { return ctl.refresher.InputOf(r) }
 
 // PendingSteps returns the steps of an open recovery that are not committed yet.
 func (ctl *Controller) PendingSteps(id string) []model.StepResult {
-	return ctl.recovery.pendingSteps(id)
+	return ctl.recovery.PendingSteps(id)
 }
 
 // DisallowedServers returns the discovered servers that discovery.allow does not allow.
-func (ctl *Controller) DisallowedServers() []topology.Addr { return ctl.discovery.keptAway() }
+func (ctl *Controller) DisallowedServers() []topology.Addr { return ctl.discovery.KeptAway() }
 
 // SetWritable makes the read-only primary writable for an operator, after new readings of all
 // servers.
@@ -96,7 +97,7 @@ func (ctl *Controller) trySetWritable(ctx context.Context, r api.WritableRequest
 		return api.WritableReply{}, err
 	}
 	c, unread := ctl.readAll(ctx, nil)
-	ctl.turn.end()
+	ctl.turn.End()
 	step, no := repair.PlanWritable(c, r.AllowDataLoss)
 	if no == nil && unread != "" && !r.AllowDataLoss {
 		no = new(notRead(unread))
@@ -108,7 +109,7 @@ func (ctl *Controller) trySetWritable(ctx context.Context, r api.WritableRequest
 	if r.DryRun {
 		return api.WritableReply{Step: step}, nil
 	}
-	res, err := ctl.runner.runCommand(ctx, step, func() error {
+	res, err := ctl.runner.RunCommand(ctx, step, func() error {
 		if ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Epoch != c.Snapshot.Route.Epoch {
 			return errRouteChanged
 		}
@@ -117,7 +118,7 @@ func (ctl *Controller) trySetWritable(ctx context.Context, r api.WritableRequest
 	switch {
 	case errors.Is(err, errRouteChanged):
 		return api.WritableReply{}, errRouteChanged
-	case errors.Is(err, errNotSent):
+	case errors.Is(err, runner.ErrNotSent):
 		return api.WritableReply{}, api.Refusef("%s: %v", ctl.cluster, err)
 	case err != nil:
 		return api.WritableReply{}, fmt.Errorf("%s: %s may still be read-only: %s", ctl.cluster, step.Target, res.Error)
@@ -129,7 +130,7 @@ func (ctl *Controller) trySetWritable(ctx context.Context, r api.WritableRequest
 }
 
 // Trend returns the lag and the commit time that this leader has measured in the last hour.
-func (ctl *Controller) Trend() api.Trend { return ctl.heartbeats.trend.lastHour(time.Now()) }
+func (ctl *Controller) Trend() api.Trend { return ctl.heartbeats.Trend.LastHour(time.Now()) }
 
 // readAll makes all sidecars read the cluster now. It returns the case when no more answers are
 // expected, or after the detection timeout. Then unread is a server that nobody has read yet.
@@ -139,13 +140,13 @@ func (ctl *Controller) readAll(ctx context.Context, r *model.Request) (c *assess
 	bound := ctl.Ports.Consensus.State().Spec(ctl.cluster).Policy.Detection.Timeout.D()
 	inTerm, cancel := ctl.untilEnd(ctx)
 	defer cancel()
-	ctl.sessions.lockServers(inTerm, new(ctl.InputOf(nil)))
-	ctl.survey.ask(ctx, ctl.cluster, ctl.Observer.Servers(ctl.cluster), bound)
+	ctl.sessions.LockServers(inTerm, new(ctl.InputOf(nil)))
+	ctl.survey.Ask(ctx, ctl.cluster, ctl.Observer.Servers(ctl.cluster), bound)
 	timer := time.NewTimer(bound)
 	defer timer.Stop()
 	for {
-		now := ctl.WithLeaderState(ctl.refresher.inputOf(r))
-		unread = ctl.refresher.unread(&now)
+		now := ctl.WithLeaderState(ctl.refresher.InputOf(r))
+		unread = ctl.refresher.Unread(&now)
 		if unread != "" {
 			select {
 			case <-news:
@@ -177,21 +178,21 @@ func (ctl *Controller) pendingReplicationStarts(c *model.Input) (list []model.Pe
 		primary = c.Intent.From
 	}
 	for _, server := range c.Snapshot.Servers {
-		of := func(s start) bool {
-			return s.at == server.Addr && (s.source == "" || c.Snapshot.Resolve(s.source) == primary)
+		of := func(s runner.Start) bool {
+			return s.At == server.Addr && (s.Source == "" || c.Snapshot.Resolve(s.Source) == primary)
 		}
 		until, over := ctl.adapters.Servers.StatementsEnded(server.Addr)
-		for _, t := range ctl.runner.find(func(t *task) bool { return t.step.Target == server.Addr }) {
-			if s, ok := startOf(t.step); ok && of(s) {
+		for _, t := range ctl.runner.Find(func(t *runner.Task) bool { return t.Step.Target == server.Addr }) {
+			if s, ok := runner.StartOf(t.Step); ok && of(s) {
 				over = false
 			}
 		}
 		// Read this last: the executor notes the end of a step before the step leaves the runner.
-		if at := ctl.executor.lastEnd(of); at.After(until) {
+		if at := ctl.executor.LastEnd(of); at.After(until) {
 			until = at
 		}
 		switch {
-		case !over || ctl.sessions.mayRunOldBatch(server.Addr):
+		case !over || ctl.sessions.MayRunOldBatch(server.Addr):
 			list = append(list, model.PendingStatement{Server: server.Addr})
 		case until.After(c.FirstSeen.Intent): // earlier readings are ignored anyway
 			list = append(list, model.PendingStatement{Server: server.Addr, Until: until})
@@ -203,8 +204,8 @@ func (ctl *Controller) pendingReplicationStarts(c *model.Input) (list []model.Pe
 // AwaitCycle returns when the current cycle and the request of an operator have ended, or when ctx
 // ends. Later decisions use the current ledger.
 func (ctl *Controller) AwaitCycle(ctx context.Context) {
-	if ctl.turn.take(ctx) {
-		ctl.turn.end()
+	if ctl.turn.Take(ctx) {
+		ctl.turn.End()
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -33,14 +34,14 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 				s := withDetachedReplica(t)
 				d := s.newTerm(1).Controller("main")
 				told := func() []model.PendingStatement {
-					c := d.WithLeaderState(d.refresher.inputOf(nil))
+					c := d.WithLeaderState(d.refresher.InputOf(nil))
 					return c.PendingStatements
 				}
 				wait := make(chan struct{})
-				ctx, m := d.runner.begin(context.Background(), model.OwnerRepair, checked(tt.step))
+				ctx, m := d.runner.Begin(context.Background(), model.OwnerRepair, checked(tt.step))
 				go func() {
-					d.executor.execute(ctx, m.step)
-					d.runner.finish(m)
+					d.executor.Execute(ctx, m.Step)
+					d.runner.Finish(m)
 					close(wait)
 				}()
 				fake.AdvanceTime(time.Second)
@@ -52,11 +53,11 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 					t.Errorf("without a recovery: %+v", list)
 				}
 				s.begin(t, model.KindFailover)
-				d.runner.cancelShortRepairs()
+				d.runner.CancelShortRepairs()
 				if list := told(); !slices.Equal(list, want) {
 					t.Errorf("while it goes on: %+v", list)
 				}
-				if m.cancel(); tt.step.Kind != model.Clone && !m.isCancelled.Load() {
+				if m.Cancel(); tt.step.Kind != model.Clone && !m.IsCancelled.Load() {
 					t.Error("it was not broken off")
 				}
 				<-wait
@@ -84,16 +85,16 @@ func (s *withStatement) StatementsEnded(a topology.Addr) (time.Time, bool) {
 func TestCancelledStatementsAreUnsettled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &withStatement{stage: withDetachedReplica(t).stage}
-		s.ports.Servers = map[string]Servers{"main": s}
+		s.ports.Servers = map[string]runner.Servers{"main": s}
 		d := s.newTerm(1).Controller("main")
 		s.begin(t, model.KindFailover)
-		c := d.WithLeaderState(d.refresher.inputOf(nil))
+		c := d.WithLeaderState(d.refresher.InputOf(nil))
 		if !slices.Equal(c.PendingStatements, []model.PendingStatement{{Server: fake.C}}) {
 			t.Errorf("while it waits: %+v", c.PendingStatements)
 		}
 		fake.AdvanceTime(time.Second)
 		s.since = time.Now()
-		c = d.WithLeaderState(d.refresher.inputOf(nil))
+		c = d.WithLeaderState(d.refresher.InputOf(nil))
 		if u := c.PendingStatements; len(u) == 0 || !u[len(u)-1].Until.Equal(s.since) {
 			t.Errorf("when it was ended: %+v", u)
 		}

@@ -34,7 +34,7 @@ func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := f.leading().Controller("main")
-	c := d.refresher.inputOf(nil)
+	c := d.refresher.InputOf(nil)
 	for i := range c.Snapshot.Servers {
 		inst := &c.Snapshot.Servers[i]
 		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.TakenAt
@@ -52,7 +52,7 @@ func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
 		Addrs: []topology.Addr{fake.A, fake.B}}})
 	f.setTerm(f.newTerm(1))
 	d := f.leading().Controller("main")
-	c := d.refresher.inputOf(nil)
+	c := d.refresher.InputOf(nil)
 	for i := range c.Snapshot.Servers {
 		inst := &c.Snapshot.Servers[i]
 		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.TakenAt

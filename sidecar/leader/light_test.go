@@ -9,12 +9,13 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/reporting"
 	"github.com/remora-ha/remora/test/fake"
 )
 
 // The leader skips the cycles of a healthy cluster until a view is too old, other sidecars report,
-// or unchangedFor has passed.
+// or UnchangedFor has passed.
 func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture()
@@ -30,38 +31,38 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 		}
 		beat(1, fake.HealthyView("n2", fake.A, fake.A, time.Now()))
 		looked := func() {
-			d.refresher.idle = idleState{isIdle: true, isHealthy: true, at: time.Now(), freshViews: 1,
-				livenessKey: e.LivenessKey(time.Now(), d.Ports.Clock().Boot)}
-			if !d.refresher.isUnchanged(time.Now()) {
+			d.refresher.Idle = survey.IdleState{IsIdle: true, IsHealthy: true, At: time.Now(), FreshViews: 1,
+				LivenessKey: e.LivenessKey(time.Now(), d.Ports.Clock().Boot)}
+			if !d.refresher.IsUnchanged(time.Now()) {
 				t.Fatal("a cycle is not skipped although nothing has changed")
 			}
 		}
 		looked()
-		d.refresher.idle.isHealthy = false
-		if d.refresher.isUnchanged(time.Now()) {
+		d.refresher.Idle.IsHealthy = false
+		if d.refresher.IsUnchanged(time.Now()) {
 			t.Error("a cycle is skipped although there is a finding")
 		}
 		looked()
 		e.Add(peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x"},
 			time.Now())
 		<-time.After(reporting.LivenessInterval)
-		if d.refresher.isUnchanged(time.Now()) {
+		if d.refresher.IsUnchanged(time.Now()) {
 			t.Error("a cycle is skipped although another sidecar reports")
 		}
 		looked()
 		<-time.After(fresh + time.Millisecond)
-		d.refresher.idle.livenessKey = e.LivenessKey(time.Now(), d.Ports.Clock().Boot)
-		d.refresher.idle.at = time.Now()
-		if d.refresher.isUnchanged(time.Now()) {
+		d.refresher.Idle.LivenessKey = e.LivenessKey(time.Now(), d.Ports.Clock().Boot)
+		d.refresher.Idle.At = time.Now()
+		if d.refresher.IsUnchanged(time.Now()) {
 			t.Error("a cycle is skipped although the views are old")
 		}
 		beat(2, fake.HealthyView("n2", fake.A, fake.A, time.Now()))
 		looked()
-		<-time.After(unchangedFor + time.Millisecond)
+		<-time.After(survey.UnchangedFor + time.Millisecond)
 		beat(3, fake.HealthyView("n2", fake.A, fake.A, time.Now()))
-		d.refresher.idle.livenessKey = e.LivenessKey(time.Now(), d.Ports.Clock().Boot)
-		if d.refresher.isUnchanged(time.Now()) {
-			t.Errorf("cycles were skipped for %s", unchangedFor)
+		d.refresher.Idle.LivenessKey = e.LivenessKey(time.Now(), d.Ports.Clock().Boot)
+		if d.refresher.IsUnchanged(time.Now()) {
+			t.Errorf("cycles were skipped for %s", survey.UnchangedFor)
 		}
 	})
 }
@@ -80,8 +81,8 @@ func TestAClusterThatWaitsForAReadingIsNotIdle(t *testing.T) {
 		d.Evidence.Add(peer.Report{Node: "n2", ID: "n2", Proxy: true, Seq: 1, Started: time.Unix(1, 0), ProbeGroup: "x",
 			Views: []peer.AgedView{aged}}, time.Now())
 		d.cycle(context.Background(), true)
-		if d.refresher.idle.isIdle || !d.refresher.active.isSet {
-			t.Errorf("the cluster is idle for %s: %s", d.refresher.nextCycle(), d.LastExamination().Decision.Message)
+		if d.refresher.Idle.IsIdle || !d.refresher.Active.IsSet {
+			t.Errorf("the cluster is idle for %s: %s", d.refresher.NextCycle(), d.LastExamination().Decision.Message)
 		}
 		d.background.Wait()
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -17,7 +18,7 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newSharedFixture(t, unchanged)
 		f.cutOff = "n3"
-		f.survey.ask(context.Background(), "main", []topology.Addr{fake.A, fake.C}, time.Second)
+		f.survey.Ask(context.Background(), "main", []topology.Addr{fake.A, fake.C}, time.Second)
 		fake.AdvanceTime(time.Second)
 		for _, x := range []struct {
 			node string
@@ -31,8 +32,8 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 				t.Errorf("%s is asked for %v, %v; want %v", x.node, reply.ProbeNow, err, x.want)
 			}
 		}
-		f.survey.ask(context.Background(), "main", []topology.Addr{fake.A}, time.Second)
-		fake.AdvanceTime(askAgain)
+		f.survey.Ask(context.Background(), "main", []topology.Addr{fake.A}, time.Second)
+		fake.AdvanceTime(survey.AskAgain)
 		f.seq++
 		if reply, err := f.SubmitReport(context.Background(), peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: f.seq,
 			Started:    time.Unix(1, 0),
@@ -45,8 +46,8 @@ func TestAnUnansweredRequestIsRepeatedWithTheHeartbeat(t *testing.T) {
 func TestTheIntervalOfRequestsIsLimited(t *testing.T) {
 	f := newFixture()
 	term := f.newTerm(1)
-	term.activity.suspected.Store(100_000)
-	if got := term.activity.askInterval(); got > askAgain {
+	term.activity.Suspected.Store(100_000)
+	if got := term.activity.AskInterval(); got > survey.AskAgain {
 		t.Errorf("of 100,000 clusters in doubt each is asked every %s", got)
 	}
 }
@@ -56,10 +57,10 @@ func TestTheIntervalOfRequestsIsLimited(t *testing.T) {
 func TestALateNodeKeepsItsShareUnderHighLoad(t *testing.T) {
 	f := newFixture()
 	term, beats := f.newTerm(1), monitor.MissedReports*f.cfg.Lease.ReportInterval.D()
-	for active, want := range map[int32]time.Duration{0: beats, activeAtOnce: beats, 3 * activeAtOnce: 3 * beats,
-		100_000: maxUnreadFor} {
-		term.activity.active.Store(active)
-		if got := term.activity.maxReportSilence(f.cfg.Lease.ReportInterval.D()); got != want {
+	for active, want := range map[int32]time.Duration{0: beats, survey.ActiveAtOnce: beats, 3 * survey.ActiveAtOnce: 3 * beats,
+		100_000: survey.MaxUnreadFor} {
+		term.activity.Active.Store(active)
+		if got := term.activity.MaxReportSilence(f.cfg.Lease.ReportInterval.D()); got != want {
 			t.Errorf("with %d clusters where something goes on a node is missing after %s, want %s", active, got, want)
 		}
 	}

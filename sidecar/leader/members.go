@@ -96,10 +96,10 @@ func (t *Term) forgetNode(ctx context.Context, name, by string, isWithheld bool)
 
 // Admit lets a node join the fleet, or records the new addresses of a member.
 func (t *Term) Admit(ctx context.Context, h peer.Hello) error {
-	if !t.admitting.take(ctx) {
+	if !t.admitting.Take(ctx) {
 		return ctx.Err()
 	}
-	defer t.admitting.end()
+	defer t.admitting.End()
 	state := t.Ports.Consensus.State()
 	n := state.Nodes[h.Name]
 	if n.ID == h.ID && n.Raft == h.Raft && n.API == h.API {
@@ -151,10 +151,10 @@ func (t *Term) refuseAdmission(h peer.Hello, state *ledger.State) *reason.Reason
 
 // RemoveNode removes a node from the ledger, and waits until it is no member of Raft.
 func (t *Term) RemoveNode(ctx context.Context, n ledger.Node, r api.RemoveRequest) error {
-	if !t.admitting.take(ctx) {
+	if !t.admitting.Take(ctx) {
 		return ctx.Err()
 	}
-	defer t.admitting.end()
+	defer t.admitting.End()
 	if why := t.refuseRemoval(n, r); why != nil {
 		return api.Refusef("cannot remove %s: %s", n.Name, why)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 )
 
 func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
@@ -18,7 +19,7 @@ func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
 		return c
 	}
 	at := func(seconds int) time.Time { return noon.Add(time.Duration(seconds) * time.Second) }
-	var m memory
+	var m survey.Memory
 	for n, step := range []struct {
 		c    *model.Input
 		want model.FirstSeen
@@ -30,7 +31,7 @@ func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
 		{of(6, 7), model.FirstSeen{Intent: at(1), Route: at(2)}},
 		{of(9, 7), model.FirstSeen{Intent: at(5), Route: at(2)}},
 	} {
-		if m.noteSeen(step.c, at(n)); step.c.FirstSeen.Intent != step.want.Intent ||
+		if m.NoteSeen(step.c, at(n)); step.c.FirstSeen.Intent != step.want.Intent ||
 			step.c.FirstSeen.Route != step.want.Route {
 			t.Errorf("case %d has %+v, want %+v", n, step.c.FirstSeen, step.want)
 		}
@@ -39,17 +40,17 @@ func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
 
 // A new leader cannot know who has made the new primary writable.
 func TestAPromotionIsRepeatedUntilThisLeaderHasDoneIt(t *testing.T) {
-	m, to := &memory{}, topology.Addr("b:3306")
+	m, to := &survey.Memory{}, topology.Addr("b:3306")
 	isUnpromoted := func(writer topology.Addr) bool {
 		c := model.Input{Committed: model.Committed{Intent: &model.Intent{Epoch: 7, To: to}}}
 		c.Snapshot.Route.Writer = writer
-		m.remember(&c, time.Now())
+		m.Remember(&c, time.Now())
 		return c.FirstSeen.Unpromoted
 	}
 	if !isUnpromoted("a:3306") || isUnpromoted(to) {
 		t.Error("want a promotion before the route is committed, and none afterwards")
 	}
-	m.notePromotion(to)
+	m.NotePromotion(to)
 	if isUnpromoted("a:3306") {
 		t.Error("the promotion is repeated")
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/replication/moves"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
 )
 
 // readPatience is how long a request waits for a server that is slow to answer.
@@ -35,7 +36,7 @@ func (ctl *Controller) beginMoves(ctx context.Context, r api.OperationRequest) (
 			return ctl.operations.begin(ctx, op, nil)
 		}
 		mayEnd := moves.IsAboutReading(refusal) && time.Since(began) <= readPatience
-		if !mayEnd || !async.Sleep(ctx, behindPoll) {
+		if !mayEnd || !async.Sleep(ctx, recovery.BehindPoll) {
 			return op, &api.RefusedError{Message: fmt.Sprintf("%s: nothing was changed: %s", ctl.cluster, refusal),
 				Refusals: []model.Refusal{*refusal}}
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 )
 
 // follow changes the route of an observed cluster when another tool has promoted a server.
@@ -43,7 +44,7 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 	if err := ctl.takeTurnUnlessRecovering(ctx); err != nil {
 		return reply, err
 	}
-	defer ctl.turn.end()
+	defer ctl.turn.End()
 	c, unread := ctl.readAll(ctx, nil)
 	reply.ManagePlan = kind.Of(c).PlanManage(c)
 	reply.Refusals = append(reply.Refusals, doctor...)
@@ -82,7 +83,7 @@ func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply 
 	if err := ctl.takeTurnUnlessRecovering(ctx); err != nil {
 		return reply, err
 	}
-	defer ctl.turn.end()
+	defer ctl.turn.End()
 	c, _ := ctl.readAll(ctx, nil)
 	reply.ManagePlan = decision.PlanRelease(c)
 	reply.Warnings = append(kind.Of(c).Leftovers(c), decision.WarnOfEmptyPods(c)...)
@@ -96,7 +97,7 @@ func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply 
 		return reply, &api.RefusedError{Refusals: reply.Refusals,
 			Message: fmt.Sprintf("Remora cannot release %s: %s", ctl.cluster, reply.Refusals[0])}
 	}
-	ctl.runner.cancelShortRepairs()
+	ctl.runner.CancelShortRepairs()
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By, Release: &ledger.Release{Cluster: ctl.cluster,
 		Expect: c.Snapshot.Route.Epoch}})
 	if res.IsRefused() {
@@ -140,7 +141,7 @@ func (ctl *Controller) planReleases(ctx context.Context) (changes []model.Manage
 // awaitReaders waits until the route has the current read replicas, and the proxies are compared
 // with it. Otherwise `manage` soon after a failover would withdraw reads from working replicas.
 func (ctl *Controller) awaitReaders(ctx context.Context) {
-	for began := time.Now(); ctx.Err() == nil && time.Since(began) < manageTimeout; async.Sleep(ctx, IdleCycle) {
+	for began := time.Now(); ctx.Err() == nil && time.Since(began) < manageTimeout; async.Sleep(ctx, survey.IdleCycle) {
 		c := ctl.InputOf(nil)
 		behind := slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return p.LedgerEpoch < c.Snapshot.Route.Epoch
@@ -156,7 +157,7 @@ const manageTimeout = 10 * time.Second
 
 // awaitProxies waits until all proxies are done. It returns the nodes of the others.
 func (ctl *Controller) awaitProxies(ctx context.Context, isDone func(topology.Proxy) bool) (behind []string) {
-	for began := time.Now(); ; async.Sleep(ctx, IdleCycle) {
+	for began := time.Now(); ; async.Sleep(ctx, survey.IdleCycle) {
 		behind = nil
 		for _, p := range ctl.InputOf(nil).Snapshot.Proxies {
 			if !isDone(p) {

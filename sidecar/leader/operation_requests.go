@@ -20,10 +20,10 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/leader/cloning"
 )
 
 // inventoryTime limits the examination of servers before an operation.
@@ -206,10 +206,10 @@ func errorOfAddition(no model.Refusal, target topology.Addr) error {
 func (ctl *Controller) ControlOperation(ctx context.Context, id string, r api.ControlRequest) (model.Operation,
 	error) {
 	o := ctl.operations
-	if !o.deciding.take(ctx) {
+	if !o.deciding.Take(ctx) {
 		return model.Operation{}, ctx.Err()
 	}
-	defer o.deciding.end()
+	defer o.deciding.End()
 	c, _ := ctl.readAll(ctx, nil)
 	op := o.list().Find(id)
 	if op == nil {
@@ -304,17 +304,6 @@ func restartCommand(cfg *config.Config, name string, a topology.Addr) (string, e
 	return line, nil
 }
 
-// commandError describes the failure of a command with the end of its output; nil for a success.
-func commandError(out hooks.Result) error {
-	if out.Err == nil {
-		return nil
-	}
-	const shown = 300
-	text := []rune(out.Output)
-	return fmt.Errorf("%w%s", out.Err, phrase.When(len(text) > 0, ". Its output ends with: %s",
-		string(text[max(0, len(text)-shown):])))
-}
-
 // planAddition examines a new server, and decides whether it needs a copy. Only `prepare` changes
 // the server; it is nil if Remora's account works there.
 func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api.OperationRequest) (
@@ -351,7 +340,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 		return op, nil, nil
 	}
 	step := model.Step{Kind: model.Clone, Target: r.Server, Source: op.Tasks[0].Donor}
-	if why := whyCloneCommandIsForbidden(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != nil {
+	if why := cloning.WhyCloneCommandIsForbidden(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != nil {
 		return op, nil, []model.Refusal{*refuse.CloneCommandForbidden(why.String())}
 	}
 	donor := inventory(step.Source)

@@ -18,6 +18,8 @@ import (
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/cloning"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 )
 
 // operationPoll is the time between two decisions about an operation that waits.
@@ -29,7 +31,7 @@ type operations struct {
 	*Controller
 	// deciding makes decisions wait for each other. Otherwise two drains could each count on the
 	// server of the other one.
-	deciding turn
+	deciding async.Turn
 
 	mu       sync.Mutex
 	progress map[string]model.Progress // by ID, of those that have a goroutine
@@ -119,10 +121,10 @@ func (o *operations) advance(ctx context.Context, id string) bool {
 // decide reads all servers again, and commits the change of the next action. If that fails, the
 // action only waits.
 func (o *operations) decide(ctx context.Context, id string) operation.Action {
-	if !o.deciding.take(ctx) {
+	if !o.deciding.Take(ctx) {
 		return operation.Action{}
 	}
-	defer o.deciding.end()
+	defer o.deciding.End()
 	c, unread := o.readAll(ctx, nil)
 	op := c.Operations.Find(id)
 	if op == nil || !op.IsOpen() || ctx.Err() != nil {
@@ -250,7 +252,7 @@ func (o *operations) runCommand(ctx context.Context, op *model.Operation, a topo
 	}()
 	select {
 	case out := <-ended:
-		return commandError(out)
+		return cloning.CommandError(out)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -267,7 +269,7 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 			if err != nil {
 				res.Error = topology.ErrorText(err)
 			}
-			o.runner.attempts.note(model.OwnerRepair, res, err)
+			o.runner.Attempts.Note(model.OwnerRepair, res, err)
 		}(time.Now())
 		go func() {
 			defer cancel()
@@ -307,9 +309,9 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 func (o *operations) runStep(ctx context.Context, id string, step model.Step, primary topology.Addr) (model.StepResult,
 	error) {
 	if step.Kind.Info().Executor == model.ByLeader { // a save, a revert or a clone
-		return o.runner.runLong(ctx, step)
+		return o.runner.RunLong(ctx, step)
 	}
-	res, err := o.runner.runCommand(ctx, step, func() error {
+	res, err := o.runner.RunCommand(ctx, step, func() error {
 		cl := o.Ports.Consensus.State().Clusters[o.cluster]
 		op := cl.Operations.Find(id)
 		wasCancelled := op != nil && !op.IsOpen()
@@ -318,7 +320,7 @@ func (o *operations) runStep(ctx context.Context, id string, step model.Step, pr
 		}
 		return nil
 	})
-	if errors.Is(err, errNotSent) || errors.Is(err, errCancelled) {
+	if errors.Is(err, runner.ErrNotSent) || errors.Is(err, runner.ErrCancelled) {
 		return res, errRepeat
 	}
 	return res, err

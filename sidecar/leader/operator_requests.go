@@ -7,9 +7,12 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/hookrun"
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
 )
 
 // Recover decides on an operator's request. It starts the recovery unless the request is a dry run.
@@ -23,9 +26,9 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 func (ctl *Controller) prepareAndDecide(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
 	inTerm, cancel := ctl.untilEnd(ctx)
 	defer cancel()
-	prepared := !r.DryRun && r.Kind == model.KindSwitchover && ctl.preparer.prepare(inTerm, &r.Request)
+	prepared := !r.DryRun && r.Kind == model.KindSwitchover && ctl.preparer.Prepare(inTerm, &r.Request)
 	if reply, err = ctl.decideRequest(ctx, r, prepared); errors.Is(err, errUnprepared) {
-		ctl.preparer.prepareProxies(inTerm)
+		ctl.preparer.PrepareProxies(inTerm)
 		return ctl.decideRequest(ctx, r, true)
 	}
 	return reply, err
@@ -47,14 +50,14 @@ func (ctl *Controller) decideRequest(ctx context.Context, r api.RecoveryRequest,
 			return reply, err
 		}
 	}
-	defer ctl.turn.end()
+	defer ctl.turn.End()
 	return ctl.decideInTurn(ctx, r, prepared)
 }
 
 // answerDuringRecovery answers a request by the current readings. The answer is not final if the
 // request would change the open recovery, or if none is open.
 func (ctl *Controller) answerDuringRecovery(r api.RecoveryRequest) (reply api.RecoveryReply, isFinal bool, err error) {
-	if known := findRecovery(ctl.Ports.Consensus.State().Clusters[ctl.cluster], r.ID); known != nil {
+	if known := recovery.FindRecovery(ctl.Ports.Consensus.State().Clusters[ctl.cluster], r.ID); known != nil {
 		return api.RecoveryReply{Recovery: known.Intent.ID}, true, nil
 	}
 	c := assess.Of(new(ctl.WithLeaderState(ctl.InputOf(&r.Request))))
@@ -81,13 +84,13 @@ func refusalOf(d model.Decision) error {
 func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	prepared bool) (reply api.RecoveryReply, err error) {
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
-	if known := findRecovery(cl, r.ID); known != nil {
+	if known := recovery.FindRecovery(cl, r.ID); known != nil {
 		return api.RecoveryReply{Recovery: known.Intent.ID}, nil // the client repeated its request
 	}
 	if prepared {
 		inTerm, cancel := ctl.untilEnd(ctx)
 		defer cancel()
-		ctl.preparer.awaitReady(inTerm, &r.Request) // the read replicas may have changed since prepare
+		ctl.preparer.AwaitReady(inTerm, &r.Request) // the read replicas may have changed since prepare
 	}
 	// Read everything again, because the views may be one probe interval old.
 	ctl.Tests.TestNow(ctx, ctl.cluster)
@@ -100,8 +103,8 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	if r.DryRun {
 		reply.Readiness = v.Readiness
 		if r.Kind == model.KindSwitchover && v.Decision.Intent != nil {
-			reply.Disconnects, reply.Transactions = ctl.preparer.clientsOf(ctx, &c.Snapshot)
-			reply.DirectUsers = ctl.preparer.directUsers(ctx, &c.Snapshot)
+			reply.Disconnects, reply.Transactions = ctl.preparer.ClientsOf(ctx, &c.Snapshot)
+			reply.DirectUsers = ctl.preparer.DirectUsers(ctx, &c.Snapshot)
 		}
 		return reply, nil
 	}
@@ -147,7 +150,7 @@ func (ctl *Controller) retargetRecovery(ctx context.Context, in *model.Intent) e
 			ctl.cluster, in.Kind, err)
 	}
 	// This replaces a command of the plan whose outcome is unknown.
-	_, err := ctl.recovery.commit(ctx, in.ID,
+	_, err := ctl.recovery.Commit(ctx, in.ID,
 		ledger.Command{Retarget: &ledger.Retarget{Cluster: ctl.cluster, IntentID: in.ID,
 			To: in.To, By: in.By, Chosen: in.Chosen, Waived: in.Waived,
 			LackingErrant: in.LackingErrant}})
@@ -167,12 +170,12 @@ func (ctl *Controller) Cancel(ctx context.Context, r api.CancelRequest) (api.Can
 	if err := ctl.takeTurnFromRecovery(ctx); err != nil {
 		return reply, err
 	}
-	defer ctl.turn.end()
+	defer ctl.turn.End()
 	c, _ := ctl.readAll(ctx, nil) // the last step may have been the promotion
 	if reply, err = ctl.planCancel(c, reply.Recovery); err != nil {
 		return reply, err
 	}
-	res, err := ctl.recovery.commit(ctx, reply.Recovery, ledger.Command{By: r.By,
+	res, err := ctl.recovery.Commit(ctx, reply.Recovery, ledger.Command{By: r.By,
 		Cancel: &ledger.Cancel{Cluster: ctl.cluster, IntentID: reply.Recovery, By: r.By, Reason: r.Reason}})
 	if res.IsRefused() {
 		return reply, &api.RefusedError{Message: res.Refused}
@@ -193,10 +196,26 @@ func (ctl *Controller) planCancel(c *assess.Cluster, id string) (api.CancelReply
 	return api.CancelReply{Recovery: c.Intent.ID, Effect: effect, Ends: ends}, nil
 }
 
-// findRecovery finds an open or ended recovery by its own ID or by that of its request.
-func findRecovery(cl ledger.Cluster, id string) *model.Recovery {
-	if cl.Recovery != nil && cl.Recovery.Intent.Is(id) {
-		return cl.Recovery
+// TestHook runs one hook for an operator. A dry run only returns its command.
+func (ctl *Controller) TestHook(ctx context.Context, r api.HookTestRequest) (model.HookResult, error) {
+	c := ctl.assessed()
+	hooks := c.Policy.Hooks.At(r.Hook)
+	switch {
+	case r.Number < 1 || r.Number > len(hooks):
+		return model.HookResult{}, fmt.Errorf("%w: cluster %s has no hook %.30s %d", api.ErrBadInput, ctl.cluster,
+			r.Hook, r.Number)
+	case c.Intent != nil || c.PrimaryAddr == "":
+		return model.HookResult{}, api.Refusef("%s: hooks can be tested only while the primary is known and no "+
+			"recovery is running", ctl.cluster)
 	}
-	return cl.Ended(id)
+	o := diagnosis.TestHookContext(c, r.Hook, ctl.Config.Node)
+	if r.DryRun {
+		return model.HookResult{Hook: r.Hook, Number: r.Number, Node: ctl.Config.Node,
+			Command: o.Expand(ctl.Config.Current().Commands[hooks[r.Number-1].Command])}, nil
+	}
+	ctx, stop := ctl.detachUntilTermEnds(ctx)
+	defer stop()
+	result := ctl.hooks.Run(ctx, c, r.Number-1, o, hookrun.TestVariable)
+	ctl.Log.Info("hook tested", "hook", result.String(), "by", r.By, "error", result.Error)
+	return result, ctl.hooks.NoteRun(ctx, c, result)
 }

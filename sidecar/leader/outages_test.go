@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/history"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -168,19 +169,19 @@ func TestARepeatedOutageIsCountedAndMergedUnlessItLosesData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, policy.Hooks{})
 		ctl, _ := s.lead(1)
-		raft, counters := ctl.Ports.Consensus, NewCounters(time.Now())
-		o := outages{cluster: "main", log: ctl.Log, proposer: ctl.Proposer, raft: raft}
+		raft, counters := ctl.Ports.Consensus, history.NewCounters(time.Now())
+		o := history.Outages{Cluster: "main", Log: ctl.Log, Proposer: ctl.Proposer, Raft: raft}
 		for _, lost := range [][]model.LostPart{nil, nil, {{Message: "a returned with older data"}}} {
 			fake.AdvanceTime(time.Second)
 			before := raft.State()
-			o.record(t.Context(), &model.Input{PastRecoveries: model.PastRecoveries{NextID: s.main().NextID()}},
+			o.Record(t.Context(), &model.Input{PastRecoveries: model.PastRecoveries{NextID: s.main().NextID()}},
 				&ledger.Decline{Lost: lost,
 					Intent: model.Intent{Cluster: "main", Kind: model.KindOutage, From: fake.A, At: time.Now()}})
 			counters.Note(before, raft.State(), []string{"main"})
 		}
 		s.want("the history", s.history(), "main-1 aborted", "main-2 aborted")
 		registry := prometheus.NewRegistry()
-		registry.MustRegister(counters.recoveries.WithLabelValues("outage", "aborted"))
+		registry.MustRegister(counters.Recoveries.WithLabelValues("outage", "aborted"))
 		families, _ := registry.Gather()
 		if n := families[0].GetMetric()[0].GetCounter().GetValue(); n != 3 {
 			t.Errorf("%v outages were counted, want 3", n)

@@ -2,13 +2,12 @@ package leader
 
 import (
 	"context"
-	"time"
 
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
 	"github.com/remora-ha/remora/sidecar/preflight"
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
-	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/peer"
@@ -18,49 +17,10 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// Servers changes servers.
-type Servers interface {
-	// Do executes a step that changes a server. Repeating a step is harmless.
-	Do(ctx context.Context, step model.Step) error
-	// StatementsEnded reports whether a server can still execute a statement of a cancelled step. If
-	// it cannot, ok is true and since is the time from which that is certain; zero if no step was
-	// cancelled.
-	StatementsEnded(addr topology.Addr) (since time.Time, ok bool)
-	// Hold opens the session for the steps on a server, unless one was opened after notBefore. When it
-	// has succeeded, the server can no longer execute a batch of a former leader.
-	Hold(ctx context.Context, addr topology.Addr, notBefore time.Time) error
-	// Release closes these sessions, unless they are in use.
-	Release()
-	Close()
-}
-
 // Tester tests whether a recovery would work on a server.
 type Tester interface {
 	preflight.Tester
-	// LongTransactions describes the application sessions whose transaction has been open for a
-	// second or more.
-	LongTransactions(ctx context.Context, addr topology.Addr) ([]string, error)
-	// SessionUsers returns the users whose sessions a switchover would end on a primary.
-	SessionUsers(ctx context.Context, addr topology.Addr) ([]string, error)
-	// AwaitShortTransactions waits until a primary has no long transactions. Other sessions would
-	// have to wait for these while writes are paused.
-	AwaitShortTransactions(ctx context.Context, addr topology.Addr) error
-	// RemembersInsertIDs reports whether triggers or routines use the ID that an earlier statement of
-	// the session created.
-	RemembersInsertIDs(ctx context.Context, addr topology.Addr) (bool, error)
-}
-
-// Heartbeater writes and reads the heartbeat table. [mysql.Servers] describes the methods.
-type Heartbeater interface {
-	WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string, epoch, last uint64) (model.HeartbeatRows,
-		error)
-	TestCommit(ctx context.Context, addr topology.Addr) error
-	CheckCommits(ctx context.Context, addr topology.Addr) (locked int, err error)
-	Inspect(ctx context.Context, addr topology.Addr, isReplica bool) (model.Blockage, error)
-	ExplainStall(ctx context.Context, addr topology.Addr, lasts time.Duration) (mysql.StalledServer, error)
-	ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string, last uint64) (model.HeartbeatRows, error)
-	QueryLag(ctx context.Context, addr topology.Addr, query string) (time.Duration, error)
-	CloseHeartbeatSessions(except ...topology.Addr)
+	recovery.Tester
 }
 
 // UpstreamReader reads the servers of an upstream. [mysql.Servers] describes the methods.
@@ -68,18 +28,6 @@ type UpstreamReader interface {
 	ReadUpstream(ctx context.Context, addr topology.Addr) (readOnly bool, executed gtid.Set, err error)
 	IsRefusedLogin(err error) bool
 	CloseUpstreamSessions(except ...topology.Addr)
-}
-
-// Querier runs the queries of a policy. [mysql.Servers] describes the method.
-type Querier interface {
-	QueryValue(ctx context.Context, addr topology.Addr, query string) (string, error)
-}
-
-// Locator finds the replication positions of servers without GTIDs.
-type Locator interface {
-	// Locate executes a [model.Locate] step. The result is valid as long as the target receives no
-	// writes and its replication stays stopped.
-	Locate(ctx context.Context, step model.Step) (model.Anchor, error)
 }
 
 // Examiner reads the settings of servers for `remora doctor`.
@@ -111,11 +59,7 @@ type ProxyExaminer interface {
 type NodeClient interface {
 	// ExamineNode returns what the sidecar knows about itself, its host and its proxy.
 	ExamineNode(ctx context.Context) (doctor.Node, error)
-	// PinnedSessions returns the sessions of its proxy that cannot change servers.
-	PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error)
-	// PrepareProxy lets the sessions of its proxy change servers, because a switchover will begin
-	// soon.
-	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
+	recovery.NodeClient
 	// PlanRelease returns what the release of a cluster would change in its proxy.
 	PlanRelease(ctx context.Context, cluster string) ([]string, error)
 	// Definitions returns the keys of the commands and accounts in its file.

@@ -16,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -26,8 +27,8 @@ func TestASwitchoverWaitsForProxiesThatFollowTheLastOne(t *testing.T) {
 		follows, least, most time.Duration
 	}{
 		"at once":             {0, 0, 0},
-		"half a second later": {500 * time.Millisecond, 500 * time.Millisecond, 500*time.Millisecond + 2*behindPoll},
-		"never":               {time.Hour, maxBehind, maxBehind + 2*behindPoll},
+		"half a second later": {500 * time.Millisecond, 500 * time.Millisecond, 500*time.Millisecond + 2*recovery.BehindPoll},
+		"never":               {time.Hour, recovery.MaxBehind, recovery.MaxBehind + 2*recovery.BehindPoll},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -50,7 +51,7 @@ func TestASwitchoverWaitsForProxiesThatFollowTheLastOne(t *testing.T) {
 				}
 				defer time.AfterFunc(c.follows, func() { acknowledge(epoch) }).Stop()
 				began := time.Now()
-				now := d.preparer.awaitReady(t.Context(), &model.Request{Kind: model.KindSwitchover})
+				now := d.preparer.AwaitReady(t.Context(), &model.Request{Kind: model.KindSwitchover})
 				if refused := decision.Examine(assess.Of(&now)).Decision.Refusals; (len(refused) == 0) != (name != "never") {
 					t.Errorf("refused: %v", refused)
 				}
@@ -67,7 +68,7 @@ func TestASwitchoverWaitsForProxiesThatFollowTheLastOne(t *testing.T) {
 func TestASwitchoverToAReplicaThatLagsIsRefusedAtOnce(t *testing.T) {
 	for name, c := range map[string]struct{ lag, least, most time.Duration }{
 		"by a minute":      {time.Minute, 0, time.Second},
-		"by three seconds": {3 * time.Second, maxBehind, maxBehind + time.Second},
+		"by three seconds": {3 * time.Second, recovery.MaxBehind, recovery.MaxBehind + time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -147,7 +148,7 @@ func TestASwitchoverThatHasJustBecomePossibleIsPreparedToo(t *testing.T) {
 		s.set(fake.B, true)
 		fake.AdvanceTime(5 * time.Second)
 		preparations := 0
-		d.preparer.prepareAgents = func(context.Context, string, bool) { preparations++ }
+		d.preparer.PrepareAgents = func(context.Context, string, bool) { preparations++ }
 		s.set(fake.B, false) // no probe has noticed this yet
 		r := switchover("r1")
 		r.To = fake.B
@@ -162,7 +163,7 @@ func TestThePreparationOfASwitchoverEndsWithTheTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, policy.Hooks{})
 		d, end := s.lead(1)
-		d.preparer.prepareAgents = func(ctx context.Context, _ string, _ bool) {
+		d.preparer.PrepareAgents = func(ctx context.Context, _ string, _ bool) {
 			end()
 			<-ctx.Done()
 		}

@@ -3,7 +3,6 @@ package leader
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"reflect"
 	"slices"
 
@@ -27,7 +26,7 @@ func (ctl *Controller) recordFacts(ctx context.Context, c *assess.Cluster) bool 
 // updateRecords commits the changed records. It returns true if a taint has changed, because the
 // decisions of this cycle are then outdated.
 func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) bool {
-	changed := xslices.Filter(c.ChangedRecords(ctl.executor.readDuringGTIDReset(&c.Snapshot)...),
+	changed := xslices.Filter(c.ChangedRecords(ctl.executor.ReadDuringGTIDReset(&c.Snapshot)...),
 		func(r model.Record) bool {
 			encoded, _ := json.Marshal(r)
 			return slices.Contains(c.Snapshot.Route.Servers, r.Addr) && len(encoded) <= largestRecord
@@ -55,37 +54,4 @@ func (ctl *Controller) noteFirstCommit(ctx context.Context, c *assess.Cluster) b
 	isNews := !first.IsZero() || (last.Outcome == model.Succeeded && diagnosis.HasNoCommit(c))
 	return isNews && ctl.commit(ctx, "first commit not recorded",
 		ledger.Command{NoteCommit: &ledger.NoteCommit{Cluster: ctl.cluster, Recovery: last.Intent.ID, At: first}})
-}
-
-// recordAcknowledger commits that a server may acknowledge commits, before a step lets it do so. A
-// failover usually finds that recorded already.
-func (e *executor) recordAcknowledger(ctx context.Context, step model.Step) error {
-	cl := e.raft.State().Clusters[e.cluster]
-	acks := cl.Records.Of(step.Target).Acks
-	_, starts := step.Starts()
-	willAcknowledge := starts && step.SemiSync != nil && step.SemiSync.Replica
-	isRecorded := acks.May && acks.Until == nil
-	if !willAcknowledge || isRecorded || !slices.Contains(cl.Servers, step.Target) {
-		return nil
-	}
-	_, err := e.proposer.Commit(ctx, ledger.Command{MayAcknowledge: &ledger.MayAcknowledge{Cluster: e.cluster,
-		Server: step.Target, Restart: step.Limits.Restart}})
-	if err != nil {
-		return fmt.Errorf("%s: nothing was changed: %w", step, err)
-	}
-	return nil
-}
-
-// recordChange commits a temporary change that the adapter announces. `in` is the recovery that was
-// open when the step began.
-func (e *executor) recordChange(ctx context.Context, step *model.Step, in *model.Intent,
-	change model.Change) error {
-	cl := e.raft.State().Clusters[e.cluster]
-	change = change.ToRecord(step, new(cl.Records.Of(step.Target)), in)
-	if change == (model.Change{}) || !slices.Contains(cl.Servers, step.Target) {
-		return nil
-	}
-	_, err := e.proposer.Commit(ctx, ledger.Command{NoteChange: &ledger.NoteChange{Cluster: e.cluster,
-		Server: step.Target, Change: change}})
-	return err
 }

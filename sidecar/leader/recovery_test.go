@@ -13,27 +13,29 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/test/fake"
 )
 
 func TestARecoveryWaitsAMomentForOptionalSteps(t *testing.T) {
 	for took, want := range map[time.Duration]time.Duration{
 		300 * time.Millisecond: 300 * time.Millisecond,
-		5 * time.Second:        settleSteps,
+		5 * time.Second:        recovery.SettleSteps,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFixture()
-			f.ports.Servers = map[string]Servers{"main": fake.SlowServers(took)}
+			f.ports.Servers = map[string]runner.Servers{"main": fake.SlowServers(took)}
 			d := f.newTerm(1).Controller("main")
-			d.recovery.startOptionalStep(context.Background(), nil, checked(model.Step{Kind: model.Repoint, Target: fake.B,
+			d.recovery.StartOptionalStep(context.Background(), nil, checked(model.Step{Kind: model.Repoint, Target: fake.B,
 				Source:   fake.A,
 				Optional: true}))
 			began := time.Now()
-			d.recovery.awaitOptionalSteps(context.Background())
+			d.recovery.AwaitOptionalSteps(context.Background())
 			if waited := time.Since(began); waited != want {
 				t.Errorf("for a step of %s it waited %s, want %s", took, waited, want)
 			}
-			if n := len(d.recovery.takeSteps()); (n == 1) != (took < settleSteps) {
+			if n := len(d.recovery.TakeSteps()); (n == 1) != (took < recovery.SettleSteps) {
 				t.Errorf("%d steps are on record after %s", n, want)
 			}
 			d.background.Wait()
@@ -46,16 +48,16 @@ func TestARecoveryWaitsAMomentForOptionalSteps(t *testing.T) {
 func TestThePauseAfterAStepThatOnlyWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture()
-		f.ports.Servers = map[string]Servers{"main": fake.SlowServers(0)}
+		f.ports.Servers = map[string]runner.Servers{"main": fake.SlowServers(0)}
 		d := f.newTerm(1).Controller("main")
 		began := time.Now()
 		for range 10 {
-			d.recovery.advance(context.Background(), assess.Of(stalled()), plan.Remaining(assess.Of(stalled())))
+			d.recovery.Advance(context.Background(), assess.Of(stalled()), plan.Remaining(assess.Of(stalled())))
 		}
-		if took := time.Since(began); took < 10*retryPause {
+		if took := time.Since(began); took < 10*recovery.RetryPause {
 			t.Errorf("ten times within %s", took)
 		}
-		if steps := d.recovery.takeSteps(); len(steps) != 1 || steps[0].Took.D() < 9*retryPause {
+		if steps := d.recovery.TakeSteps(); len(steps) != 1 || steps[0].Took.D() < 9*recovery.RetryPause {
 			t.Errorf("on record: %+v", steps)
 		}
 	})
@@ -100,12 +102,12 @@ func TestEachActHasItsExecutor(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
 		s.begin(t, model.KindFailover)
-		c := d.WithLeaderState(d.refresher.inputOf(nil))
+		c := d.WithLeaderState(d.refresher.InputOf(nil))
 		for act, info := range model.StepKinds() {
-			if byLeader := d.executor.leaderSteps[act] != nil; byLeader != (info.Executor == model.ByLeader) {
+			if byLeader := d.executor.LeaderSteps[act] != nil; byLeader != (info.Executor == model.ByLeader) {
 				t.Errorf("%s: its executor is %s, and the leader has a function for it: %t", act, info.Executor, byLeader)
 			}
-			committed := d.recovery.commandOf(assess.Of(&c), model.Step{Kind: act, Target: fake.B}, nil) != ledger.Command{}
+			committed := d.recovery.CommandOf(assess.Of(&c), model.Step{Kind: act, Target: fake.B}, nil) != ledger.Command{}
 			if committed != (info.Executor == model.ByLedger) {
 				t.Errorf("%s: its executor is %s, and the ledger has a command for it: %t", act, info.Executor, committed)
 			}
@@ -119,7 +121,7 @@ func TestOnlyTheOpeningOfTheTargetOverlapsWithAMove(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStage(t, policy.Hooks{})
 			d, _ := s.lead(1)
-			d.recovery.executeStage(t.Context(), assess.Of(stalled()), model.Stage{
+			d.recovery.ExecuteStage(t.Context(), assess.Of(stalled()), model.Stage{
 				checked(model.Step{Kind: model.Promote, Target: target}), checked(move)})
 			if fake.AdvanceTime(time.Millisecond / 2); target == fake.A {
 				fake.AdvanceTime(time.Millisecond)
@@ -142,7 +144,7 @@ func TestAStepThatTheGuardHasNotAllowedIsNotExecuted(t *testing.T) {
 		s := withDetachedReplica(t)
 		s.answer()
 		d := s.newTerm(1).Controller("main")
-		res := d.recovery.act(t.Context(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
+		res := d.recovery.Act(t.Context(), model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		if !strings.Contains(res.Error, "the guard has not allowed") || len(s.done()) > 0 {
 			t.Errorf("the result is %+v", res)
 		}

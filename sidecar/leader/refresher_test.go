@@ -22,6 +22,8 @@ import (
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -53,7 +55,7 @@ func newSharedFixture(t *testing.T, change func(*policy.Policy)) *sharedFixture 
 	f.cfg.Clusters["main"] = c
 	f.ports.Peer = func(name string) Peer { return sharedPeer{f: f, name: name} }
 	f.ports.Commands = sharedHooks{f}
-	f.ports.Servers = map[string]Servers{"main": &stage{idle: map[topology.Addr]bool{},
+	f.ports.Servers = map[string]runner.Servers{"main": &stage{idle: map[topology.Addr]bool{},
 		source: map[topology.Addr]topology.Addr{}, open: map[topology.Addr]bool{}}}
 	f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 		Addrs: []topology.Addr{fake.A, fake.B, fake.C}}})
@@ -107,7 +109,7 @@ func (f *sharedFixture) dies() {
 
 // cycles runs cycles and sends heartbeats for a time, or until there is an intent.
 func (f *sharedFixture) cycles(d time.Duration, seen ...topology.Addr) *model.Intent {
-	for end := time.Now().Add(d); time.Now().Before(end); fake.AdvanceTime(IdleCycle) {
+	for end := time.Now().Add(d); time.Now().Before(end); fake.AdvanceTime(survey.IdleCycle) {
 		f.beat(seen...)
 		f.cycle(context.Background(), true)
 		if in := f.raft.State().Clusters["main"].Intent; in != nil {
@@ -186,7 +188,7 @@ func TestWhoIsAskedWhenAPrimaryIsInDoubt(t *testing.T) {
 			}}}
 		check := func(what string, want map[string][]topology.Addr) {
 			t.Helper()
-			if diff := cmp.Diff(want, f.refresher.observersToAsk(&c)); diff != "" {
+			if diff := cmp.Diff(want, f.refresher.ObserversToAsk(&c)); diff != "" {
 				t.Errorf("%s (-want +got)\n%s", what, diff)
 			}
 		}
@@ -318,24 +320,24 @@ func TestTimeoutsUnderHighLoad(t *testing.T) {
 		reach  topology.Reach
 		at, by time.Duration // the request must be sent after at and until by
 	}{
-		"a timeout at normal load": {0, topology.TimedOut, 0, IdleCycle},
-		"a timeout under overload": {overload * activeAtOnce, topology.TimedOut, overload * unreadFor, overload*unreadFor + 2*IdleCycle},
-		"a refusal under overload": {overload * activeAtOnce, topology.Refused, 0, IdleCycle},
+		"a timeout at normal load": {0, topology.TimedOut, 0, survey.IdleCycle},
+		"a timeout under overload": {survey.Overload * survey.ActiveAtOnce, topology.TimedOut, survey.Overload * survey.UnreadFor, survey.Overload*survey.UnreadFor + 2*survey.IdleCycle},
+		"a refusal under overload": {survey.Overload * survey.ActiveAtOnce, topology.Refused, 0, survey.IdleCycle},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newSharedFixture(t, unchanged)
 				defer f.background.Wait()
-				f.term.activity.active.Store(tc.active)
+				f.term.activity.Active.Store(tc.active)
 				began := time.Now()
 				for !f.wasAsked(fake.C) && time.Since(began) <= tc.by {
 					f.beat(fake.A, fake.B)
-					c := f.refresher.inputOf(nil)
+					c := f.refresher.InputOf(nil)
 					i := c.Snapshot.Server(fake.C)
 					i.Reach, i.Views = topology.Partial, []topology.View{{Observer: "n2", Server: fake.C, At: time.Now(),
 						Reach: tc.reach, Failures: 2}}
-					f.refresher.askAboutSuspects(context.Background(), &c)
-					fake.AdvanceTime(IdleCycle)
+					f.refresher.AskAboutSuspects(context.Background(), &c)
+					fake.AdvanceTime(survey.IdleCycle)
 				}
 				if took := time.Since(began); !f.wasAsked(fake.C) || took <= tc.at {
 					t.Errorf("asked about: %t, after %s, want after %s to %s", f.wasAsked(fake.C), took, tc.at, tc.by)
@@ -355,18 +357,18 @@ func TestAPrimaryThatAnswersIsNotInDoubtUnderOverload(t *testing.T) {
 		want    bool
 	}{
 		"a timeout at normal load":     {0, topology.Up, topology.TimedOut, true},
-		"a timeout under overload":     {overload * activeAtOnce, topology.Up, topology.TimedOut, false},
-		"a refusal under overload":     {overload * activeAtOnce, topology.Up, topology.Refused, true},
-		"only timeouts under overload": {overload * activeAtOnce, topology.Partial, topology.TimedOut, true},
+		"a timeout under overload":     {survey.Overload * survey.ActiveAtOnce, topology.Up, topology.TimedOut, false},
+		"a refusal under overload":     {survey.Overload * survey.ActiveAtOnce, topology.Up, topology.Refused, true},
+		"only timeouts under overload": {survey.Overload * survey.ActiveAtOnce, topology.Partial, topology.TimedOut, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newSharedFixture(t, unchanged)
-				f.term.activity.active.Store(tc.active)
-				c := f.refresher.inputOf(nil)
+				f.term.activity.Active.Store(tc.active)
+				c := f.refresher.InputOf(nil)
 				i := c.Snapshot.Server(fake.A)
 				i.Reach, i.Views = tc.primary, []topology.View{{Observer: "n2", Server: fake.A, Reach: tc.other}}
-				if got := f.refresher.isPrimarySuspect(&c); got != tc.want {
+				if got := f.refresher.IsPrimarySuspect(&c); got != tc.want {
 					t.Errorf("in doubt: %t, want %t", got, tc.want)
 				}
 			})
@@ -404,14 +406,14 @@ func TestAReadingIsRequestedIfNobodyReadsAServer(t *testing.T) {
 		}
 		f.wasAsked(fake.A)
 		asked := tell(whole)
-		for read := time.Now(); time.Since(read) < f.refresher.maxReadingAge() && !asked; fake.AdvanceTime(time.Second) {
+		for read := time.Now(); time.Since(read) < f.refresher.MaxReadingAge() && !asked; fake.AdvanceTime(time.Second) {
 			if asked = tell(confirmed); asked {
 				t.Errorf("it was asked for after %s: %s", time.Since(read), f.LastExamination().Decision.Message)
 			}
 		}
 		fake.AdvanceTime(time.Second)
 		if !tell(confirmed) {
-			t.Errorf("in %s nobody was asked for it", f.refresher.maxReadingAge())
+			t.Errorf("in %s nobody was asked for it", f.refresher.MaxReadingAge())
 		}
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/operation"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/cloning"
 )
 
 // beginRejoin is [Controller.BeginOperation] for a rejoin.
@@ -35,9 +36,9 @@ func (ctl *Controller) storeRejoin(ctx context.Context, r api.OperationRequest) 
 	if err := takeTurn(ctx); err != nil {
 		return nil, op, err
 	}
-	defer ctl.turn.end()
+	defer ctl.turn.End()
 	if r.Restored { // a restore may have changed the identity of the server
-		defer ctl.memory.expectNewIdentity(r.Server)()
+		defer ctl.memory.ExpectNewIdentity(r.Server)()
 	}
 	c, unread := ctl.readAll(ctx, nil)
 	r.Server = c.Snapshot.Resolve(r.Server)
@@ -119,7 +120,7 @@ func (ctl *Controller) readyClone(ctx context.Context, steps []model.Step, mayCh
 	[]model.Step, error) {
 	spec := ctl.Ports.Consensus.State().Spec(ctl.cluster)
 	for _, step := range steps {
-		if why := whyCloneCommandIsForbidden(ctl.Config.Current(), spec, step); why != nil {
+		if why := cloning.WhyCloneCommandIsForbidden(ctl.Config.Current(), spec, step); why != nil {
 			return nil, fmt.Errorf("%s cannot be rebuilt by cloning: %s", step.Target, why)
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/leader/cloning"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/sidecar/rescue"
 
 	"github.com/remora-ha/remora/api"
@@ -194,12 +196,12 @@ func TestTheRevertOfAnOperatorRunsInTheRunner(t *testing.T) {
 		s.hasDuringReset = "0-1-100"
 		d, _ := s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
-		running := make(chan []*task, 1)
-		time.AfterFunc(2*time.Second, func() { running <- d.runner.find(func(*task) bool { return true }) })
+		running := make(chan []*runner.Task, 1)
+		time.AfterFunc(2*time.Second, func() { running <- d.runner.Find(func(*runner.Task) bool { return true }) })
 		if _, err := d.BeginOperation(context.Background(), rejoin(true, false, false)); err != nil {
 			t.Error(err)
 		}
-		if tasks := <-running; len(tasks) != 1 || tasks[0].step.Kind != model.Discard || tasks[0].isShortRepair() {
+		if tasks := <-running; len(tasks) != 1 || tasks[0].Step.Kind != model.Discard || tasks[0].IsShortRepair() {
 			t.Errorf("the runner has %+v", tasks)
 		}
 	})
@@ -315,7 +317,7 @@ func TestACloneCommandRunsOnlyForListedServers(t *testing.T) {
 	cfg := &config.Config{Clusters: map[string]policy.Cluster{"main": spec}}
 	for step, isAllowed := range map[[2]topology.Addr]bool{{fake.B, fake.A}: true, {fake.C, fake.A}: false,
 		{fake.B, fake.C}: false} {
-		why := whyCloneCommandIsForbidden(cfg, spec, model.Step{Kind: model.Clone, Target: step[0], Source: step[1]}).String()
+		why := cloning.WhyCloneCommandIsForbidden(cfg, spec, model.Step{Kind: model.Clone, Target: step[0], Source: step[1]}).String()
 		if (why == "") != isAllowed {
 			t.Errorf("%v: %q", step, why)
 		}
@@ -459,7 +461,7 @@ func TestNoCloneStartsWithoutAPrimary(t *testing.T) {
 		fake.AdvanceTime(5 * time.Second)
 		s.set(fake.A, true)
 		fake.AdvanceTime(2 * time.Second)
-		err := d.executor.leaderSteps[model.Clone](context.Background(), model.Step{Kind: model.Clone, Target: fake.B,
+		err := d.executor.LeaderSteps[model.Clone](context.Background(), model.Step{Kind: model.Clone, Target: fake.B,
 			Source: fake.A})
 		if err == nil || !strings.Contains(err.Error(), "nothing was changed") || len(clonings(s.main())) != 0 {
 			t.Errorf("%v, recorded are %+v", err, clonings(s.main()))

@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/sidecar/events"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 )
 
 // repairs starts the repairs of a cluster. They run beside the cycle, so that a server that does
@@ -27,14 +28,14 @@ type repairs struct {
 	handoverReason func() *reason.Reason
 	beginClone     func(context.Context, model.Step) error
 
-	runner *runner
+	runner *runner.Runner
 }
 
 // startAll starts the repairs that are due.
 func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []model.Step) {
 	for _, step := range steps {
 		// A repair counts its attempt before it ends. In this order, one of the first two checks sees it.
-		if r.runner.isRunning(step) || r.isPostponed(c, step) || routing.AwaitsWithdrawal(c, step) || r.handoverReason() != nil {
+		if r.runner.IsRunning(step) || r.isPostponed(c, step) || routing.AwaitsWithdrawal(c, step) || r.handoverReason() != nil {
 			continue
 		}
 		r.start(ctx, step)
@@ -44,13 +45,13 @@ func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []model
 // isPostponed reports whether a repair must wait after earlier attempts. It uses the current
 // attempts, because the input may be older than the end of the last one.
 func (r *repairs) isPostponed(c *assess.Cluster, step model.Step) bool {
-	return !repair.Due(c.With(func(x *model.Input) { x.Attempts = r.runner.attempts.during(c.Intent) }), step)
+	return !repair.Due(c.With(func(x *model.Input) { x.Attempts = r.runner.Attempts.During(c.Intent) }), step)
 }
 
 // start runs a repair in the background. It does nothing if another repair conflicts with it,
 // because the end of that one starts the next cycle.
 func (r *repairs) start(ctx context.Context, step model.Step) {
-	ctx, m := r.runner.begin(ctx, model.OwnerRepair, step)
+	ctx, m := r.runner.Begin(ctx, model.OwnerRepair, step)
 	if m == nil {
 		return
 	}
@@ -59,27 +60,27 @@ func (r *repairs) start(ctx context.Context, step model.Step) {
 			r.recorder.Add(event.Event{Kind: event.Rejoin, Cluster: r.cluster, Server: step.Target,
 				Message: fmt.Sprintf("%s now replicates from %s, because %s.", step.Target, step.Source, step.Reason)})
 		}
-		r.runner.finish(m)
+		r.runner.Finish(m)
 	})
 }
 
 // run returns why a repair failed; empty if it succeeded. A cancelled repair does not count as an
 // attempt.
-func (r *repairs) run(ctx context.Context, m *task) string {
-	res, err := r.execute(ctx, m.step)
-	broken, tried := m.isCancelled.Load() && res.Error != "", 0
+func (r *repairs) run(ctx context.Context, m *runner.Task) string {
+	res, err := r.execute(ctx, m.Step)
+	broken, tried := m.IsCancelled.Load() && res.Error != "", 0
 	if !broken {
-		tried = r.runner.attempts.note(model.OwnerRepair, res, err)
+		tried = r.runner.Attempts.Note(model.OwnerRepair, res, err)
 	}
 	switch {
 	case broken:
-		r.log.Info("repair cancelled for a recovery", "step", m.step.String(), "why", m.step.Reason, "error", res.Error)
+		r.log.Info("repair cancelled for a recovery", "step", m.Step.String(), "why", m.Step.Reason, "error", res.Error)
 	case res.Error != "":
-		r.log.Warn("repair failed", "step", m.step.String(), "why", m.step.Reason, "attempt", tried, "error", res.Error)
-	case m.step.Kind == model.Clone:
-		r.log.Info("rebuild started", "server", m.step.Target, "why", m.step.Reason)
+		r.log.Warn("repair failed", "step", m.Step.String(), "why", m.Step.Reason, "attempt", tried, "error", res.Error)
+	case m.Step.Kind == model.Clone:
+		r.log.Info("rebuild started", "server", m.Step.Target, "why", m.Step.Reason)
 	default:
-		r.log.Info("repair done", "step", m.step.String(), "why", m.step.Reason, "attempt", tried, "took", res.Took)
+		r.log.Info("repair done", "step", m.Step.String(), "why", m.Step.Reason, "attempt", tried, "took", res.Took)
 	}
 	return res.Error
 }
@@ -87,7 +88,7 @@ func (r *repairs) run(ctx context.Context, m *task) string {
 // execute runs a step. For a clone, it only begins the operation.
 func (r *repairs) execute(ctx context.Context, step model.Step) (model.StepResult, error) {
 	if step.Kind != model.Clone {
-		return r.runner.executor.execute(ctx, step)
+		return r.runner.Executor.Execute(ctx, step)
 	}
 	res := model.StepResult{Step: step, Started: time.Now()}
 	err := r.beginClone(ctx, step)

@@ -16,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -75,7 +76,7 @@ func (r raftBefore) Apply(ctx context.Context, cmd ledger.Command) (ledger.Resul
 func withDetachedReplica(t *testing.T) *slowStage {
 	t.Helper()
 	s := &slowStage{stage: newStage(t, policy.Hooks{}), under: map[topology.Addr]int{}, hung: fake.C}
-	s.ports.Servers = map[string]Servers{"main": s}
+	s.ports.Servers = map[string]runner.Servers{"main": s}
 	s.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.C}}})
 	return s
 }
@@ -91,16 +92,14 @@ func TestAFailoverDoesNotWaitForARepair(t *testing.T) {
 			if cmd.Begin == nil {
 				return
 			}
-			d.runner.mu.Lock()
-			defer d.runner.mu.Unlock()
-			if !d.runner.tasks[0].isCancelled.Load() {
+			if !tasksOf(d)[0].IsCancelled.Load() {
 				t.Error("the intent was committed before the repair was broken off")
 			}
 		}}
 		d, _ = s.lead(1)
 		fake.AdvanceTime(time.Second)
-		if len(d.runner.tasks) != 1 || d.runner.tasks[0].step.Target != fake.C {
-			t.Fatalf("under way are %v", d.runner.tasks)
+		if len(tasksOf(d)) != 1 || tasksOf(d)[0].Step.Target != fake.C {
+			t.Fatalf("under way are %v", tasksOf(d))
 		}
 		s.set(fake.A, true)
 		began := time.Now()
@@ -111,7 +110,7 @@ func TestAFailoverDoesNotWaitForARepair(t *testing.T) {
 		}
 		s.answer()
 		fake.AdvanceTime(15 * time.Second)
-		tries := d.runner.attempts.during(nil)
+		tries := d.runner.Attempts.During(nil)
 		if slices.ContainsFunc(tries, func(t model.Attempt) bool { return t.Step.String() == "repoint c:3306 to a:3306" }) {
 			t.Errorf("cancelled repairs count as attempts: %+v", tries)
 		}
@@ -147,47 +146,26 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
-		_, m := d.runner.begin(context.Background(), model.OwnerRepair,
+		_, m := d.runner.Begin(context.Background(), model.OwnerRepair,
 			model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
-		d.runner.cancelShortRepairs()
-		res := d.recovery.act(context.Background(), model.Step{Kind: model.SetReadOnly, Target: fake.C,
+		d.runner.CancelShortRepairs()
+		res := d.recovery.Act(context.Background(), model.Step{Kind: model.SetReadOnly, Target: fake.C,
 			Wait: policy.Duration(time.Second)})
 		if !strings.Contains(res.Error, `the repair "repoint c:3306 to a:3306" was cancelled but has not stopped`) ||
 			res.Took.D() != time.Second {
 			t.Errorf("%+v", res)
 		}
-		if res := d.recovery.act(context.Background(), checked(model.Step{Kind: model.SetReadOnly,
+		if res := d.recovery.Act(context.Background(), checked(model.Step{Kind: model.SetReadOnly,
 			Target: fake.B})); res.Error != "" {
 			t.Errorf("on another server: %s", res.Error)
 		}
-		d.runner.finish(m)
+		d.runner.Finish(m)
 		s.answer()
-		if res := d.recovery.act(context.Background(), checked(model.Step{Kind: model.SetReadOnly,
+		if res := d.recovery.Act(context.Background(), checked(model.Step{Kind: model.SetReadOnly,
 			Target: fake.C})); res.Error != "" {
 			t.Errorf("when it has ended: %s", res.Error)
 		}
 	})
-}
-
-func TestConflictingRepairs(t *testing.T) {
-	step := func(do model.StepKind, a topology.Addr) model.Step {
-		return model.Step{Kind: do, Target: a, SemiSync: &model.SemiSyncPlan{Replica: true}}
-	}
-	for _, tt := range []struct {
-		a, b model.Step
-		want bool
-	}{
-		{step(model.StartReplica, fake.B), step(model.SetReadOnly, fake.B), true},
-		{step(model.StartReplica, fake.B), step(model.StartReplica, fake.C), false},
-		{step(model.SetSemiSync, fake.B), step(model.SetSemiSync, fake.C), true},
-		{step(model.SaveErrant, fake.B), step(model.SetReadOnly, fake.B), false},
-		{step(model.SaveErrant, fake.B), step(model.SaveErrant, fake.B), true},
-		{step(model.SetReadOnly, fake.B), step(model.Clone, fake.B), false},
-	} {
-		if got := (&task{step: tt.a}).conflictsWith(tt.b); got != tt.want {
-			t.Errorf("%s beside %s: %v, want %v", tt.b, tt.a, got, tt.want)
-		}
-	}
 }
 
 // The leader must wait for its repairs before it transfers the leadership. Otherwise a repair could
@@ -198,17 +176,17 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 		term := s.newTerm(1)
 		s.setTerm(term)
 		d := term.Controller("main")
-		ctx, m := d.runner.begin(context.Background(), model.OwnerRepair,
+		ctx, m := d.runner.Begin(context.Background(), model.OwnerRepair,
 			model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		// A long step, for which the transfer does not wait.
-		_, saving := d.runner.begin(context.Background(), model.OwnerRepair, model.Step{Kind: model.SaveErrant, Target: fake.C})
-		defer d.runner.finish(saving)
+		_, saving := d.runner.Begin(context.Background(), model.OwnerRepair, model.Step{Kind: model.SaveErrant, Target: fake.C})
+		defer d.runner.Finish(saving)
 		var ended time.Time
 		go func() {
 			<-ctx.Done()
 			fake.AdvanceTime(100 * time.Millisecond)
 			ended = time.Now()
-			d.runner.finish(m)
+			d.runner.Finish(m)
 		}()
 		began := time.Now()
 		s.raft.EndTerm = func() {
@@ -227,9 +205,9 @@ func TestALeadershipTransferWaitsForRepairs(t *testing.T) {
 func TestARecoveryDoesNotCancelSavingTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := withDetachedReplica(t).newTerm(1).Controller("main")
-		saving, _ := d.runner.begin(context.Background(), model.OwnerRepair, model.Step{Kind: model.SaveErrant, Target: fake.C})
-		start, _ := d.runner.begin(context.Background(), model.OwnerRepair, model.Step{Kind: model.StartReplica, Target: fake.C})
-		d.runner.cancelShortRepairs()
+		saving, _ := d.runner.Begin(context.Background(), model.OwnerRepair, model.Step{Kind: model.SaveErrant, Target: fake.C})
+		start, _ := d.runner.Begin(context.Background(), model.OwnerRepair, model.Step{Kind: model.StartReplica, Target: fake.C})
+		d.runner.CancelShortRepairs()
 		if saving.Err() != nil || start.Err() == nil {
 			t.Errorf("the saving: %v; the start: %v", saving.Err(), start.Err())
 		}
@@ -245,7 +223,7 @@ func TestARepairThatHasJustEndedIsNotRepeated(t *testing.T) {
 		d := s.newTerm(1).Controller("main")
 		ended, stop := d.Evidence.Changed.Watch("main")
 		defer stop()
-		c := d.WithLeaderState(d.refresher.inputOf(nil))
+		c := d.WithLeaderState(d.refresher.InputOf(nil))
 		step := checked(model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		for range 2 {
 			d.repairs.startAll(context.Background(), assess.Of(&c), []model.Step{step})
@@ -265,7 +243,7 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 		d := s.newTerm(1).Controller("main")
 		step := checked(model.Step{Kind: model.Repoint, Target: fake.C, Source: fake.A})
 		began := time.Now()
-		time.AfterFunc(time.Second, d.runner.cancelShortRepairs)
+		time.AfterFunc(time.Second, d.runner.CancelShortRepairs)
 		if res, err := d.operations.runStep(context.Background(), "", step, fake.A); !errors.Is(err, errRepeat) ||
 			time.Since(began) != time.Second+cancelDelay {
 			t.Errorf("after %s: %+v", time.Since(began), res)
@@ -276,4 +254,8 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 			t.Errorf("in a recovery: %+v", res)
 		}
 	})
+}
+
+func tasksOf(d *Controller) []*runner.Task {
+	return d.runner.Find(func(*runner.Task) bool { return true })
 }

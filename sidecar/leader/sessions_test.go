@@ -11,6 +11,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -25,21 +26,21 @@ func (s *refusingServers) Hold(context.Context, topology.Addr, time.Time) error 
 func TestReadingsCountOnlyAfterTheTakeoverOfTheirServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		servers, readings := &refusingServers{refusal: errors.New("too many connections")}, 0
-		s := &sessions{servers: servers, log: slog.New(slog.DiscardHandler), background: &sync.WaitGroup{},
-			read: func(context.Context, ...topology.Addr) bool { readings++; return true }, locks: map[topology.Addr]lockAttempt{}}
+		s := &runner.Sessions{Servers: servers, Log: slog.New(slog.DiscardHandler), Background: &sync.WaitGroup{},
+			Read: func(context.Context, ...topology.Addr) bool { readings++; return true }}
 		isCurrent := func(age time.Duration) bool {
-			defer s.background.Wait()
-			return s.lockServers(t.Context(), &model.Input{Snapshot: topology.Snapshot{
+			defer s.Background.Wait()
+			return s.LockServers(t.Context(), &model.Input{Snapshot: topology.Snapshot{
 				TakenAt: time.Now().Add(-age), Route: topology.Route{Epoch: 1},
 				Servers: []topology.Server{{Addr: fake.A, Reach: topology.Up, State: &topology.State{}}}}})
 		}
-		if isCurrent(0) || !isCurrent(0) || !s.mayRunOldBatch(fake.A) {
+		if isCurrent(0) || !isCurrent(0) || !s.MayRunOldBatch(fake.A) {
 			t.Error("after a failure, the recovery must continue without relying on that server")
 		}
 		servers.refusal = nil
-		<-time.After(holdAgain)
-		if !isCurrent(0) || s.mayRunOldBatch(fake.A) || readings != 1 {
-			t.Errorf("the second attempt: %+v, %d readings", s.at(fake.A), readings)
+		<-time.After(runner.HoldAgain)
+		if !isCurrent(0) || s.MayRunOldBatch(fake.A) || readings != 1 {
+			t.Errorf("the second attempt: %+v, %d readings", s.At(fake.A), readings)
 		}
 		if isCurrent(time.Millisecond) || !isCurrent(0) {
 			t.Error("only a case from after the takeover is current")

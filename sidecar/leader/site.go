@@ -23,6 +23,7 @@ import (
 	"github.com/remora-ha/remora/internal/sample"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
 )
 
 const (
@@ -109,18 +110,6 @@ func (s *site) startIfNeeded(ctx context.Context, c *assess.Cluster) {
 	})
 }
 
-// await returns after a cycle of the controller, after news, or after a time.
-func await(ctx context.Context, examined, news <-chan struct{}, limit time.Duration) {
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
-	select {
-	case <-examined:
-	case <-news:
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-}
-
 func (s *site) decide(ctx context.Context) {
 	examined, stopExamined := s.Examined.Watch()
 	defer stopExamined()
@@ -131,7 +120,7 @@ func (s *site) decide(ctx context.Context) {
 		c, limit := s.assessed(), sitePoll
 		if standby.IsEndingForwarding(c) && prepared != c.Site.Generation {
 			prepared = c.Site.Generation
-			s.background.Go(func() { s.preparer.prepareProxies(ctx) })
+			s.background.Go(func() { s.preparer.PrepareProxies(ctx) })
 		}
 		step, _ := standby.NextStep(c)
 		switch next := standby.Next(c); {
@@ -140,9 +129,9 @@ func (s *site) decide(ctx context.Context) {
 				continue
 			}
 		case step == nil:
-			s.runner.attempts.forget(model.OwnerSite)
+			s.runner.Attempts.Forget(model.OwnerSite)
 			if standby.IsChanging(c) && c.Site.State == model.SiteStandby {
-				s.executor.read(ctx, assess.Addrs(xslices.Filter(c.Servers, (*assess.Server).Fresh))...)
+				s.executor.Read(ctx, assess.Addrs(xslices.Filter(c.Servers, (*assess.Server).Fresh))...)
 				limit = switchPoll
 				if standby.Next(s.assessed()) != nil {
 					continue
@@ -153,7 +142,7 @@ func (s *site) decide(ctx context.Context) {
 				continue
 			}
 		}
-		await(ctx, examined, news, limit)
+		async.Await(ctx, examined, news, limit)
 	}
 }
 
@@ -163,7 +152,7 @@ func (s *site) record(ctx context.Context, c *assess.Cluster, next *model.Site) 
 	if next.State == model.SiteSealed && c.Site.State != next.State {
 		var unread topology.Addr
 		c, unread = s.readAll(ctx, nil)
-		if unread != "" || s.sessions.mayRunOldBatch(c.PrimaryAddr) {
+		if unread != "" || s.sessions.MayRunOldBatch(c.PrimaryAddr) {
 			return false
 		}
 		next = standby.Next(c)
@@ -177,7 +166,7 @@ func (s *site) record(ctx context.Context, c *assess.Cluster, next *model.Site) 
 	}
 	if next.State != c.Site.State {
 		s.Log.Info("site state changed", "state", next.State, "generation", next.Generation, "why", next.Message)
-		s.runner.attempts.forget(model.OwnerSite)
+		s.runner.Attempts.Forget(model.OwnerSite)
 	}
 	s.news.Notify()
 	return true
@@ -205,7 +194,7 @@ func (s *site) runNextStep(ctx context.Context) bool {
 		}
 	}
 	attempt.Started = time.Now()
-	s.runner.attempts.note(model.OwnerSite, attempt, nil)
+	s.runner.Attempts.Note(model.OwnerSite, attempt, nil)
 	s.wake()
 	return attempt.Error == ""
 }
@@ -265,7 +254,7 @@ func (s *site) ask(ctx context.Context) {
 	var last model.SiteReport
 	var lastAt time.Time
 	var refusal error // the last answer, if it has rejected the token
-	for ; ctx.Err() == nil; await(ctx, examined, news, sitePoll) {
+	for ; ctx.Err() == nil; async.Await(ctx, examined, news, sitePoll) {
 		c := s.assessed()
 		if c.Upstream.Site == "" || s.Ports.AskSite == nil {
 			continue
@@ -339,16 +328,16 @@ func (s *site) plan(ctx context.Context, c *assess.Cluster, r *api.OperationRequ
 	if no != nil || r.DryRun || r.Kind != model.SiteSwitch {
 		return op, &next, no
 	}
-	s.preparer.prepareProxies(ctx)
+	s.preparer.PrepareProxies(ctx)
 	if next.State == model.SitePausing {
-		s.preparer.awaitEndOfLongTransactions(ctx, &model.Intent{Kind: model.KindSwitchover, From: c.PrimaryAddr})
+		s.preparer.AwaitEndOfLongTransactions(ctx, &model.Intent{Kind: model.KindSwitchover, From: c.PrimaryAddr})
 	}
 	op, next, no = s.planWhenReady(ctx, s.assessed(), r)
 	return op, &next, no
 }
 
-// planWhenReady waits like [preparer.awaitReady]. The proxies of both sites are behind for a moment
-// after each change of their readers.
+// planWhenReady waits like [recovery.Preparer.AwaitReady]. The proxies of both sites are behind for
+// a moment after each change of their readers.
 func (s *site) planWhenReady(ctx context.Context, c *assess.Cluster, r *api.OperationRequest) (model.Operation,
 	model.Site, *model.Refusal) {
 	for began := time.Now(); ; c = s.assessed() {
@@ -358,7 +347,7 @@ func (s *site) planWhenReady(ctx context.Context, c *assess.Cluster, r *api.Oper
 		}
 		other := c.OtherSite()
 		mayPass := no.Rule == model.RuleProxies || (other != nil && other.Obstacle != "")
-		if !mayPass || time.Since(began) > maxBehind || !async.Sleep(ctx, behindPoll) {
+		if !mayPass || time.Since(began) > recovery.MaxBehind || !async.Sleep(ctx, recovery.BehindPoll) {
 			return op, next, no
 		}
 	}

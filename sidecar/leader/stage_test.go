@@ -21,6 +21,7 @@ import (
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -80,7 +81,7 @@ func newStageWith(t *testing.T, h policy.Hooks, groups topology.Hostgroups) *sta
 		return fake.ProbeFunc(func(context.Context) topology.View { return s.probe(a) })
 	}
 	s.build()
-	s.ports.Servers = map[string]Servers{"main": s}
+	s.ports.Servers = map[string]runner.Servers{"main": s}
 	s.ports.Commands = s
 	s.routed(t)
 	return s

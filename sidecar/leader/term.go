@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/events"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/overview"
 	"github.com/remora-ha/remora/sidecar/publish"
 	"github.com/remora-ha/remora/sidecar/reporting"
@@ -27,34 +28,35 @@ type Term struct {
 	number uint64
 	// current contains the controller of each cluster. A change replaces the map.
 	current   atomic.Pointer[map[string]*Controller]
-	admitting turn // held while a node joins or is removed
+	admitting async.Turn // held while a node joins or is removed
 	Stores    []*publish.Publisher
 }
 
 // New returns a Term. It does nothing until Run is called.
 func New(deps Dependencies, number uint64) *Term {
-	t := &Term{Dependencies: deps, number: number, admitting: make(turn, 1)}
+	t := &Term{Dependencies: deps, number: number, admitting: make(async.Turn, 1)}
 	t.termState = termState{
 		Proposer: consensus.Proposer{Raft: deps.Ports.Consensus},
 		Evidence: reporting.NewEvidence(deps.Config.Lease, deps.Ports.Clock().Boot),
-		activity: newActivity(), handover: &atomic.Pointer[string]{}, ended: make(chan struct{}),
+		activity: survey.NewActivity(), handover: &atomic.Pointer[string]{}, ended: make(chan struct{}),
 		unreachable: &unreachableServers{of: map[string]map[string][]topology.Addr{}},
 	}
 	t.Proposer.Format = func() int { return deps.Ports.Consensus.State().Version }
 	t.Evidence.ClusterOf = deps.Observer.ClusterOf
 	t.Overview = overview.New(deps.Ports.Consensus.State().Specs.Names(), t.describeFleet, t.ended)
 	t.Recorder = events.NewRecorder(deps.Ports.Consensus, t.Proposer.Commit, deps.Log)
-	t.survey = &survey{
-		cfg: deps.Config, ledger: deps.Ports.Consensus, observer: deps.Observer, evidence: t.Evidence,
-		clock: deps.Ports.Clock, peer: deps.Ports.Peer, tests: deps.Tests, activity: t.activity,
-		troubles: deps.Problems, publications: t.publications, asking: make(async.Limit, MaxParallelRequests),
-		log: deps.Log,
+	t.survey = &survey.Survey{
+		Config: deps.Config, Ledger: deps.Ports.Consensus, Observer: deps.Observer, Evidence: t.Evidence,
+		Clock: deps.Ports.Clock, Peer: func(name string) survey.Peer { return deps.Ports.Peer(name) }, Tests: deps.Tests,
+		Activity: t.activity,
+		Troubles: deps.Problems, Publications: t.publications, Asking: make(async.Limit, survey.MaxParallelRequests),
+		Log: deps.Log,
 	}
 	t.Receiver = &reporting.Receiver{
 		Config: deps.Config, Term: number, Consensus: deps.Ports.Consensus, Proposer: t.Proposer, Evidence: t.Evidence,
 		Clock:     deps.Ports.Clock,
 		ClusterOf: deps.Observer.ClusterOf, Log: deps.Log,
-		MaxReportSilence: func() time.Duration { return t.activity.maxReportSilence(deps.Config.Lease.ReportInterval.D()) },
+		MaxReportSilence: func() time.Duration { return t.activity.MaxReportSilence(deps.Config.Lease.ReportInterval.D()) },
 	}
 	controllers := map[string]*Controller{}
 	for name := range deps.Ports.Consensus.State().Specs.Clusters {
@@ -62,7 +64,7 @@ func New(deps Dependencies, number uint64) *Term {
 	}
 	t.current.Store(&controllers)
 	for _, store := range deps.Ports.Stores {
-		caseOf := func(cluster string) model.Input { return t.survey.inputOf(cluster, nil, nil, nil) }
+		caseOf := func(cluster string) model.Input { return t.survey.InputOf(cluster, nil, nil, nil) }
 		t.Stores = append(t.Stores, publish.New(deps.Ports.Consensus, deps.LedgerChanged, caseOf, store,
 			deps.Log))
 	}

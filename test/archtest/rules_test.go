@@ -163,7 +163,8 @@ var rules = []rule{
 	// The sidecar and the CLI.
 	{
 		pkg: "sidecar",
-		imports: model + "api api/diagnostics api/event failover/explain/diagnosis failover/assess failover/kind " +
+		imports: model + "sidecar/leader/history sidecar/leader/runner sidecar/leader/survey " +
+			"api api/diagnostics api/event failover/explain/diagnosis failover/assess failover/kind " +
 			"failover/replication/promotion sidecar/preflight sidecar/rescue " +
 			"httpapi/access internal/async internal/atomicfile raft/consensus internal/dial " +
 			"doctor internal/hooks internal/host kv/consul raft/ledger " +
@@ -200,6 +201,26 @@ var rules = []rule{
 		imports: "failover/model failover/model/gtid failover/model/phrase failover/model/topology internal/atomicfile " +
 			"internal/host mysql raft/consensus raft/ledger sidecar/config",
 	},
+	{pkg: "sidecar/leader/cloning", imports: model + "failover/routing internal/async internal/hooks raft/consensus " +
+		"raft/ledger sidecar/config sidecar/leader/hookrun sidecar/leader/runner sidecar/leader/survey"},
+	{pkg: "sidecar/leader/discovery", imports: model + "failover/assess failover/explain/diagnosis internal/sample " +
+		"raft/consensus raft/ledger sidecar/config sidecar/monitor sidecar/reporting"},
+	{pkg: "sidecar/leader/heartbeat", imports: model + "api failover/assess failover/explain/diagnosis internal/async " +
+		"internal/sample mysql raft/ledger sidecar/config sidecar/leader/survey"},
+	{pkg: "sidecar/leader/history", imports: model + "github.com/prometheus/client_golang failover/assess " +
+		"failover/explain/diagnosis failover/replication/decision raft/consensus raft/ledger " +
+		"sidecar/leader/hookrun"},
+	{pkg: "sidecar/leader/hookrun", imports: model + "api/event failover/assess failover/explain/diagnosis " +
+		"failover/replication/repair internal/async internal/hooks raft/consensus raft/ledger sidecar/config " +
+		"sidecar/events sidecar/reporting", tests: "test/fake"},
+	{pkg: "sidecar/leader/recovery", imports: model + "api/diagnostics failover/assess failover/explain/diagnosis " +
+		"failover/replication/decision failover/replication/plan failover/routing httpapi/peer internal/async" +
+		" raft/consensus raft/ledger sidecar/config sidecar/leader/hookrun sidecar/leader/runner " +
+		"sidecar/leader/survey sidecar/reporting"},
+	{pkg: "sidecar/leader/runner", imports: model + "failover/standby internal/async raft/consensus raft/ledger " +
+		"sidecar/config sidecar/monitor", tests: "test/fake"},
+	{pkg: "sidecar/leader/survey", imports: model + "httpapi/peer internal/async raft/ledger sidecar/config sidecar/lease " +
+		"sidecar/monitor sidecar/preflight sidecar/reporting"},
 	{
 		pkg: "sidecar/leader",
 		imports: model + "api api/diagnostics api/event failover/replication/decision failover/explain/diagnosis failover/assess " +
@@ -207,7 +228,9 @@ var rules = []rule{
 			"failover/kind failover/standby internal/async internal/sample " +
 			"internal/atomicfile raft/consensus doctor internal/hooks internal/host " +
 			"raft/ledger raft/membership internal/metric mysql httpapi/peer sidecar/config " +
-			"sidecar/events sidecar/preflight sidecar/rescue " +
+			"sidecar/events sidecar/preflight sidecar/rescue sidecar/leader/cloning sidecar/leader/discovery " +
+			"sidecar/leader/heartbeat sidecar/leader/history sidecar/leader/hookrun sidecar/leader/recovery " +
+			"sidecar/leader/runner sidecar/leader/survey " +
 			"sidecar/reporting sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +
 			"github.com/prometheus/client_golang",
 		tests: "proxysql test/fake github.com/prometheus/common",
@@ -311,7 +334,8 @@ var rules = []rule{
 	{pkg: "test/standin/cmd/standin", imports: "test/standin"},
 	{pkg: "test/standin/wire"},
 	{pkg: "test/suite"},
-	{pkg: "test/walker", imports: model + "raft/ledger sidecar sidecar/config sidecar/leader"},
+	{pkg: "test/walker", imports: model + "sidecar/leader/runner " +
+		"raft/ledger sidecar sidecar/config sidecar/leader"},
 	{
 		pkg: "test/world",
 		imports: model + "api raft/consensus internal/hooks raft/ledger httpapi/peer proxysql sidecar " +

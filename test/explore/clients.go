@@ -4,7 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"sync"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -33,76 +33,70 @@ const (
 
 // clients are the applications: next to each proxy, one writes and one reads.
 type clients struct {
-	pools  []*sql.DB // for writes, by node
-	tokens atomic.Int64
-	record func(operation)
-	stop   func()
+	pools   []*sql.DB // for writes, by node
+	tokens  atomic.Int64
+	record  func(operation)
+	readers []*sql.DB
+	loads   []*lab.Load
 }
 
 func (c *clients) newToken() int64 { return tokenBase + c.tokens.Add(1) }
 
 // startClients starts the clients. They send nothing while isIdle is true.
 func startClients(ctx context.Context, s *site, record func(operation), isIdle func() bool) (*clients, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	var all []*sql.DB
 	c := &clients{record: record}
-	c.stop = sync.OnceFunc(func() {
-		cancel()
-		running.Wait()
-		for _, db := range all {
-			db.Close()
-		}
-	})
-	nodes := time.Duration(len(s.proxies))
+	var addrs []string
 	for node, p := range s.proxies {
-		for range 2 {
-			db, err := s.sidecars[node].host.Connect(p.ClientAddr, lab.AppUser)
-			if err != nil {
-				c.stop()
-				return nil, err
-			}
-			all = append(all, db)
+		writer, err := s.sidecars[node].host.Connect(p.ClientAddr, lab.AppUser)
+		if err != nil {
+			return c, err
 		}
-		writer, reader := all[2*node], all[2*node+1]
+		reader, err := s.sidecars[node].host.Connect(p.ClientAddr, lab.AppUser)
+		if err != nil {
+			return c, err
+		}
 		reader.SetMaxIdleConns(0) // each read logs in, and ProxySQL chooses a server again
-		c.pools = append(c.pools, writer)
-		running.Go(func() {
-			repeat(ctx, writePace*nodes, isIdle, func() {
-				token := c.newToken()
-				c.attempt(ctx, operation{kind: write, node: node, token: token},
-					func(ctx context.Context) (int, error) { return insert(ctx, writer, token) })
-			})
-		})
-		running.Go(func() {
-			repeat(ctx, readPace*nodes, isIdle, func() {
-				c.attempt(ctx, operation{kind: read, node: node}, func(ctx context.Context) (offset int, err error) {
-					err = reader.QueryRowContext(ctx,
-						"SELECT @@global.auto_increment_offset FROM lab.writes LIMIT 1").Scan(&offset)
-					return offset - 1, err
-				})
-			})
-		})
+		addrs, c.pools, c.readers = append(addrs, p.ClientAddr), append(c.pools, writer), append(c.readers, reader)
+	}
+	for pace, send := range map[time.Duration]func(context.Context, int){writePace: c.write, readPace: c.read} {
+		if len(addrs) == 0 {
+			break
+		}
+		load, err := s.lab.Load(ctx, lab.LoadOptions{Addrs: addrs, Writers: len(addrs), Timeout: retryPace,
+			Pace: pace * time.Duration(len(addrs)),
+			Request: func(ctx context.Context, node int) {
+				if !isIdle() {
+					send(ctx, node)
+				}
+			}})
+		if err != nil {
+			return c, err
+		}
+		c.loads = append(c.loads, load)
 	}
 	return c, nil
 }
 
-// repeat calls send at a pace. If a call hangs, the next one starts after retryPace, like a new
-// request of an application. So the clients notice when the service is back.
-func repeat(ctx context.Context, pace time.Duration, isIdle func() bool, send func()) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	for sleep(ctx, pace) {
-		if isIdle() {
-			continue
-		}
-		done := make(chan struct{})
-		running.Go(func() { send(); close(done) })
-		select {
-		case <-done:
-		case <-time.After(retryPace):
-		}
+func (c *clients) stop() {
+	for _, load := range c.loads {
+		load.Stop()
 	}
+	for _, db := range slices.Concat(c.pools, c.readers) {
+		db.Close()
+	}
+}
+
+func (c *clients) write(ctx context.Context, node int) {
+	token := c.newToken()
+	c.attempt(ctx, operation{kind: write, node: node, token: token},
+		func(ctx context.Context) (int, error) { return insert(ctx, c.pools[node], token) })
+}
+
+func (c *clients) read(ctx context.Context, node int) {
+	c.attempt(ctx, operation{kind: read, node: node}, func(ctx context.Context) (offset int, err error) {
+		err = c.readers[node].QueryRowContext(ctx, "SELECT @@global.auto_increment_offset FROM lab.writes LIMIT 1").Scan(&offset)
+		return offset - 1, err
+	})
 }
 
 // attempt runs and records one operation. One that the end of the run interrupts is not recorded.

@@ -31,6 +31,9 @@ type LoadOptions struct {
 	RejectsReadOnly bool
 	// Prepares makes each writer use prepared statements after its first write.
 	Prepares bool
+	// Request replaces the write. It records its own result, so the load keeps none, and Addrs only
+	// count the clients. If a request gets no answer within Timeout, the next one starts beside it.
+	Request func(ctx context.Context, client int)
 	// User is the account of the writers; the zero value for AppUser.
 	User User
 }
@@ -95,11 +98,18 @@ func (l *Lab) Load(ctx context.Context, opts LoadOptions) (*Load, error) {
 		offset := opts.Pace * time.Duration(i) / time.Duration(opts.Writers)
 		go func() {
 			defer load.done.Done()
+			if opts.Request != nil {
+				w.request(runCtx, i, offset)
+				return
+			}
 			w.run(runCtx, offset)
 		}()
 	}
 	if err := l.onClose(func() error { load.Stop(); return nil }); err != nil {
 		return nil, fmt.Errorf("start a load: %w", err)
+	}
+	if opts.Request != nil {
+		return load, nil
 	}
 	if _, err := load.AwaitWrites(ctx, load.begin); err != nil {
 		load.Stop()

@@ -61,6 +61,23 @@ func (w *writer) run(ctx context.Context, offset time.Duration) {
 	}
 }
 
+// request is [writer.run] for [LoadOptions.Request].
+func (w *writer) request(ctx context.Context, client int, offset time.Duration) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for pause := offset; w.wait(ctx, time.Now().Add(pause)); pause = w.load.opts.Pace {
+		done := make(chan struct{})
+		running.Go(func() {
+			defer close(done)
+			w.load.opts.Request(ctx, client)
+		})
+		select {
+		case <-done:
+		case <-time.After(w.patience):
+		}
+	}
+}
+
 // wait sleeps until the given time and reports whether the load is still running.
 func (w *writer) wait(ctx context.Context, until time.Time) bool {
 	timer := time.NewTimer(time.Until(until))

@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/leader"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 )
 
 // The delays after which the process kills itself "during" a step. A step on a server takes some
@@ -52,7 +53,7 @@ func (w *walk) watch(p *sidecar.Ports) {
 
 // acts are the acts on servers.
 type acts struct {
-	leader.Servers
+	runner.Servers
 	walk *walk
 }
 

@@ -84,7 +84,7 @@ var sabotages = []sabotage{
 		always("failover/assess/outsiders.go", "c.isHeld(a.Until)"),
 	}},
 	{"busy: promote without syncing", "invariant 4", 1, []edit{
-		never("sidecar/leader/executor.go", "opens && record.Undo.Has(model.RelaxedSyncing)"),
+		never("sidecar/leader/runner/executor.go", "opens && record.Undo.Has(model.RelaxedSyncing)"),
 		never("failover/replication/plan/syncing.go", `isOpened || p.failureOf(step) == ""`),
 	}},
 	{"busy: trust a restarted server", "invariant 4", 1, []edit{
@@ -123,8 +123,8 @@ var sabotages = []sabotage{
 	}},
 	{"promote one with errant transactions", "invariant 5", 154, []edit{seeNoErrant}},
 	{"act without verified leadership", "invariant 3", 4, []edit{
-		{"sidecar/leader/executor.go", "err := e.raft.Confirm(bounded)",
-			"err := bounded.Err()\nif !SABOTAGED {\nerr = e.raft.Confirm(bounded)\n}"},
+		{"sidecar/leader/runner/executor.go", "err := e.Raft.Confirm(bounded)",
+			"err := bounded.Err()\nif !SABOTAGED {\nerr = e.Raft.Confirm(bounded)\n}"},
 	}},
 	{"promote before the relay log is applied", "invariant 4", 1145, []edit{
 		skip("failover/replication/plan/failover.go", "p.by.gather(&ch)"),
@@ -169,7 +169,7 @@ var sabotages = []sabotage{
 	}},
 	{"take each name for a server", "invariant 11", 291, []edit{
 		prefix("failover/model/topology/merge.go", "if SABOTAGED {\nreturn servers\n}\n", "return opt.Members.unite(servers)"),
-		always("sidecar/leader/discovery.go", "!c.Snapshot.Server(c.Snapshot.Resolve(a)).Fresh()"),
+		always("sidecar/leader/discovery/discovery.go", "!c.Snapshot.Server(c.Snapshot.Resolve(a)).Fresh()"),
 		admitAll,
 	}},
 	{"take whoever answers for the server", "invariant 12", 16, []edit{
@@ -225,7 +225,7 @@ var sabotages = []sabotage{
 		never("sidecar/lease/confirm.go", "k.TTL-k.Lease.Left() > *k.Limit"),
 	}},
 	{"statements: guess a cause", judged + "cause", 17, []edit{
-		prefix("sidecar/leader/heartbeats.go", "if SABOTAGED && stall.Cause == topology.CauseUnknown {\n"+
+		prefix("sidecar/leader/heartbeat/heartbeat.go", "if SABOTAGED && stall.Cause == topology.CauseUnknown {\n"+
 			"stall.Cause, stall.IsProven = topology.CauseStorage, true\n}\n", "hasReachedCommit := "),
 	}},
 	{"statements: hide a loss", judged + "loss: hidden", 43, []edit{

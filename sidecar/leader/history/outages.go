@@ -1,4 +1,5 @@
-package leader
+// Package history records the outages of a primary that no failover ends, and counts recoveries.
+package history
 
 import (
 	"context"
@@ -11,15 +12,19 @@ import (
 	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/hookrun"
 )
 
-// outages records in the history when the primary was dead or did not commit, and no failover
+// Consensus is this node's part of Raft.
+type Consensus interface{ State() *ledger.State }
+
+// Outages records in the history when the primary was dead or did not commit, and no failover
 // replaced it.
-type outages struct {
-	cluster  string
-	log      *slog.Logger
-	proposer consensus.Proposer
-	raft     Consensus
+type Outages struct {
+	Cluster  string
+	Log      *slog.Logger
+	Proposer consensus.Proposer
+	Raft     Consensus
 
 	open *ledger.Decline // the current outage; nil if there is none
 	run  string          // of the primary, before that outage
@@ -27,8 +32,8 @@ type outages struct {
 	suppressed bool
 }
 
-// note follows the state of the primary. It commits an outage when clients can write again.
-func (o *outages) note(ctx context.Context, c *assess.Cluster, v *model.Examination) {
+// Note follows the state of the primary. It commits an outage when clients can write again.
+func (o *Outages) Note(ctx context.Context, c *assess.Cluster, v *model.Examination) {
 	o.noteSuppressed(ctx, c, v)
 	in, why := decision.OutageOf(c, v)
 	switch {
@@ -51,8 +56,8 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *model.Examinat
 				"%s returned with older data, without %s", c.PrimaryAddr, assess.ClipSet(lost))}}
 		}
 		o.open.Intent.IsUnconfirmed = o.open.Intent.IsUnconfirmed && !c.Primary.RestartedSince(o.run)
-		if !isRepeated(c.Input, &o.open.Intent) { // otherwise the history has the failover that a hook stopped
-			o.record(ctx, c.Input, o.open)
+		if !hookrun.IsRepeated(c.Input, &o.open.Intent) { // otherwise the history has the failover that a hook stopped
+			o.Record(ctx, c.Input, o.open)
 		}
 		o.open = nil
 	}
@@ -61,9 +66,9 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *model.Examinat
 	}
 }
 
-// record commits an outage. If the last one ended shortly before, both become one entry. Otherwise
+// Record commits an outage. If the last one ended shortly before, both become one entry. Otherwise
 // a server that crashes again and again would remove older recoveries from the history.
-func (o *outages) record(ctx context.Context, c *model.Input, cmd *ledger.Decline) {
+func (o *Outages) Record(ctx context.Context, c *model.Input, cmd *ledger.Decline) {
 	if last := o.lastOf(&cmd.Intent); last != nil && len(cmd.Lost) == 0 && repeats(&cmd.Intent, last) {
 		cmd.Intent.IsUnconfirmed = cmd.Intent.IsUnconfirmed && last.Intent.IsUnconfirmed
 		cmd.Replaces, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.LastWritable
@@ -72,15 +77,15 @@ func (o *outages) record(ctx context.Context, c *model.Input, cmd *ledger.Declin
 		}
 	}
 	cmd.Intent.ID = c.NextID
-	if _, err := o.proposer.Commit(ctx, ledger.Command{Decline: cmd}); err != nil {
-		o.log.Warn("outage not recorded", "primary", cmd.Intent.From, "error", err)
+	if _, err := o.Proposer.Commit(ctx, ledger.Command{Decline: cmd}); err != nil {
+		o.Log.Warn("outage not recorded", "primary", cmd.Intent.From, "error", err)
 	}
 }
 
 // repeats reports whether an outage follows a recorded one with the same cause, which has lost
 // nothing.
 func repeats(in *model.Intent, last *model.Recovery) bool {
-	return in.Code == last.Intent.Code && in.At.Sub(last.EndedAt) < detectAgain && len(last.Lost) == 0
+	return in.Code == last.Intent.Code && in.At.Sub(last.EndedAt) < hookrun.DetectAgain && len(last.Lost) == 0
 }
 
 // hidesLoss reports whether only the earlier of two outages reports a possible loss of commits.
@@ -90,8 +95,8 @@ func hidesLoss(later, earlier *model.Intent) bool {
 
 // lastOf returns the newest record of the same kind and primary. It ignores the other records of
 // outages, and returns nil if there was a recovery since.
-func (o *outages) lastOf(in *model.Intent) *model.Recovery {
-	list := o.raft.State().Clusters[o.cluster].Recoveries
+func (o *Outages) lastOf(in *model.Intent) *model.Recovery {
+	list := o.Raft.State().Clusters[o.Cluster].Recoveries
 	for i := len(list) - 1; i >= 0; i-- {
 		switch r := &list[i]; {
 		case r.Intent.Kind == in.Kind && r.Intent.From == in.From:
@@ -104,7 +109,7 @@ func (o *outages) lastOf(in *model.Intent) *model.Recovery {
 }
 
 // noteSuppressed records once for each outage which failover Remora would have started.
-func (o *outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *model.Examination) {
+func (o *Outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *model.Examination) {
 	in, why := decision.SuppressedIn(c, v)
 	if in == nil {
 		o.suppressed = o.suppressed && v.State == model.StateWriterDown
@@ -115,16 +120,16 @@ func (o *outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *mode
 	}
 	cmd := &ledger.Decline{Intent: *in, Error: why}
 	cmd.Intent.ID = c.NextID
-	if last := o.lastOf(in); last != nil && in.At.Sub(last.EndedAt) < detectAgain {
+	if last := o.lastOf(in); last != nil && in.At.Sub(last.EndedAt) < hookrun.DetectAgain {
 		cmd.Replaces = last.Intent.ID // the same outage under another leader, or a server that crashes again and again
 	}
-	_, err := o.proposer.Commit(ctx, ledger.Command{Decline: cmd})
+	_, err := o.Proposer.Commit(ctx, ledger.Command{Decline: cmd})
 	o.suppressed = err == nil
 	if err != nil {
-		o.log.Warn("suppressed failover not recorded", "primary", in.From, "error", err)
+		o.Log.Warn("suppressed failover not recorded", "primary", in.From, "error", err)
 		return
 	}
-	o.log.Warn("failover suppressed", "from", in.From, "to", in.To, "reason", why)
+	o.Log.Warn("failover suppressed", "from", in.From, "to", in.To, "reason", why)
 }
 
 func haveWritesReturned(c *assess.Cluster, v *model.Examination) bool {

@@ -1,4 +1,4 @@
-package leader
+package history
 
 import (
 	"slices"
@@ -16,7 +16,7 @@ import (
 // recoveries in its copy of the ledger, so that none is missing after a change of the leader.
 type Counters struct {
 	started    time.Time
-	recoveries *prometheus.CounterVec
+	Recoveries *prometheus.CounterVec
 	phases     *prometheus.HistogramVec
 	outages    *prometheus.HistogramVec
 	hooks      *prometheus.CounterVec
@@ -36,7 +36,7 @@ const (
 func NewCounters(started time.Time) *Counters {
 	c := &Counters{
 		started: started,
-		recoveries: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "remora_recoveries_total",
+		Recoveries: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "remora_recoveries_total",
 			Help: "Number of finished recoveries. Every node counts all recoveries, so aggregate with max instead of sum."}, []string{"kind", "outcome"}),
 		phases: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "remora_recovery_phase_seconds",
 			Buckets: durations,
@@ -53,10 +53,10 @@ func NewCounters(started time.Time) *Counters {
 	for _, kind := range []model.Kind{model.KindFailover, model.KindSwitchover} {
 		for _, outcome := range []model.Outcome{model.Succeeded, model.NoCommit, model.RolledBack,
 			model.Aborted} {
-			c.recoveries.WithLabelValues(string(kind), label(outcome))
+			c.Recoveries.WithLabelValues(string(kind), label(outcome))
 		}
 	}
-	c.recoveries.WithLabelValues(string(model.KindOutage), label(model.Aborted))
+	c.Recoveries.WithLabelValues(string(model.KindOutage), label(model.Aborted))
 	for _, point := range policy.HookPoints {
 		c.hooks.WithLabelValues(string(point), "ok")
 		c.hooks.WithLabelValues(string(point), "failed")
@@ -68,7 +68,7 @@ func label(o model.Outcome) string { return strings.ReplaceAll(string(o), " ", "
 
 // Collectors returns the metrics.
 func (c *Counters) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{c.recoveries, c.phases, c.outages, c.hooks}
+	return []prometheus.Collector{c.Recoveries, c.phases, c.outages, c.hooks}
 }
 
 // Note counts the recoveries that ended between two states of the ledger.
@@ -87,7 +87,7 @@ func (c *Counters) Note(before, now *ledger.State, clusters []string) {
 
 func (c *Counters) count(r *model.Recovery) {
 	kind := string(r.Intent.Kind)
-	c.recoveries.WithLabelValues(kind, label(r.Outcome)).Inc()
+	c.Recoveries.WithLabelValues(kind, label(r.Outcome)).Inc()
 	if w := r.Interruption(); w != nil {
 		c.outages.WithLabelValues(kind).Observe(w.Took.D().Seconds())
 	}
@@ -104,8 +104,8 @@ func (c *Counters) count(r *model.Recovery) {
 	phase(completing, r.RoutedAt, r.EndedAt)
 }
 
-// hookRan counts a hook.
-func (c *Counters) hookRan(r *model.HookResult) {
+// HookRan counts a hook.
+func (c *Counters) HookRan(r *model.HookResult) {
 	if c == nil { // in tests
 		return
 	}

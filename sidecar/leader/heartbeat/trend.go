@@ -1,4 +1,4 @@
-package leader
+package heartbeat
 
 import (
 	"slices"
@@ -64,7 +64,7 @@ func (t *trend) noteLags(now time.Time, c *assess.Cluster) {
 	}
 }
 
-func (t *trend) lastHour(now time.Time) api.Trend {
+func (t *trend) LastHour(now time.Time) api.Trend {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.current(now)

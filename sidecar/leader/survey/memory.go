@@ -1,4 +1,4 @@
-package leader
+package survey
 
 import (
 	"cmp"
@@ -13,14 +13,14 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// memory is what a leader remembers about a cluster between cycles, such as the age of findings. It
+// Memory is what a leader remembers about a cluster between cycles, such as the age of findings. It
 // ends with the term, so the next leader starts without it. Inputs share the lists, so a list is
 // replaced and never changed.
-type memory struct {
+type Memory struct {
 	mu        sync.Mutex
-	findings  []model.ActiveFinding
-	restored  topology.Addr // see expectNewIdentity
-	watch     model.ObservedWriter
+	Findings  []model.ActiveFinding
+	restored  topology.Addr // see ExpectNewIdentity
+	Watch     model.ObservedWriter
 	claims    []model.Claim
 	firstSeen model.FirstSeen
 	intent    uint64                       // epoch of the intent in seen
@@ -35,19 +35,19 @@ type seenSource struct {
 	since time.Time
 }
 
-// remember adds the memory to an input. It also notes what this input shows for the first time.
-func (m *memory) remember(c *model.Input, now time.Time) {
+// Remember adds the memory to an input. It also notes what this input shows for the first time.
+func (m *Memory) Remember(c *model.Input, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.watch.Commits.Note(&c.Snapshot, &c.Heartbeats)
-	c.ActiveFindings, c.ObservedWriter, c.Claims = m.findings, m.watch, m.claims
-	m.noteSeen(c, now)
+	m.Watch.Commits.Note(&c.Snapshot, &c.Heartbeats)
+	c.ActiveFindings, c.ObservedWriter, c.Claims = m.Findings, m.Watch, m.claims
+	m.NoteSeen(c, now)
 }
 
-// noteSeen adds to an input when this leader first saw its intent and its route. Call it after they
+// NoteSeen adds to an input when this leader first saw its intent and its route. Call it after they
 // were read from the ledger: then every later reading of a server is also later than their commit.
 // A case with an older epoch than the last one gets no time. The caller holds m.mu.
-func (m *memory) noteSeen(c *model.Input, now time.Time) {
+func (m *Memory) NoteSeen(c *model.Input, now time.Time) {
 	if in := c.Intent; in != nil {
 		if in.Epoch > m.intent {
 			m.intent, m.firstSeen.Intent, m.sources = in.Epoch, now, map[topology.Addr]seenSource{}
@@ -68,7 +68,7 @@ func (m *memory) noteSeen(c *model.Input, now time.Time) {
 
 // noteSources adds to an input since when each server has had its source during the open intent.
 // The caller holds m.mu.
-func (m *memory) noteSources(c *model.Input, now time.Time) {
+func (m *Memory) noteSources(c *model.Input, now time.Time) {
 	in := c.Intent
 	if in == nil || in.Epoch != m.intent {
 		return
@@ -94,15 +94,15 @@ func (m *memory) noteSources(c *model.Input, now time.Time) {
 	c.FirstSeen.Backlog = maps.Clone(m.firstSeen.Backlog)
 }
 
-// noteWrites records since when clients cannot write.
-func (m *memory) noteWrites(possible model.Possible, now time.Time) {
+// NoteWrites records since when clients cannot write.
+func (m *Memory) NoteWrites(possible model.Possible, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.watch.Writes = m.watch.Writes.Next(possible, now)
+	m.Watch.Writes = m.Watch.Writes.Next(possible, now)
 }
 
-// updateFindings stores the findings of a cycle and returns which ones are new and which have gone.
-func (m *memory) updateFindings(found []model.Finding, taken time.Time) (appeared []model.Finding,
+// UpdateFindings stores the findings of a cycle and returns which ones are new and which have gone.
+func (m *Memory) UpdateFindings(found []model.Finding, taken time.Time) (appeared []model.Finding,
 	gone []model.ActiveFinding) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -113,30 +113,30 @@ func (m *memory) updateFindings(found []model.Finding, taken time.Time) (appeare
 		if findNoticed(now, n) != nil {
 			continue
 		}
-		if old := findNoticed(m.findings, n); old != nil {
+		if old := findNoticed(m.Findings, n); old != nil {
 			n = *old
 		} else {
 			appeared = append(appeared, f)
 		}
 		now = append(now, n)
 	}
-	for _, n := range m.findings {
+	for _, n := range m.Findings {
 		if findNoticed(now, n) == nil {
 			gone = append(gone, n)
 		}
 	}
-	m.findings = now
+	m.Findings = now
 	return appeared, gone
 }
 
-// recordable returns the current findings with the time when each appeared, for their events.
-func (m *memory) recordable(cluster string, found []model.Finding) []ledger.Finding {
+// Recordable returns the current findings with the time when each appeared, for their events.
+func (m *Memory) Recordable(cluster string, found []model.Finding) []ledger.Finding {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	list := make([]ledger.Finding, 0, len(found))
 	for i := range found {
 		f := &found[i]
-		if n := findNoticed(m.findings, activeFinding(f)); n != nil {
+		if n := findNoticed(m.Findings, activeFinding(f)); n != nil {
 			list = append(list, ledger.Finding{Cluster: cluster, Code: f.Code, Server: f.Server, TextKey: n.TextKey,
 				Title: f.Title, Priority: f.Priority, At: n.Since, Message: f.Message})
 		}
@@ -162,8 +162,8 @@ func findNoticed(list []model.ActiveFinding, n model.ActiveFinding) *model.Activ
 	return nil
 }
 
-// notePromotion records that this leader has promoted a server for the open intent.
-func (m *memory) notePromotion(a topology.Addr) {
+// NotePromotion records that this leader has promoted a server for the open intent.
+func (m *Memory) NotePromotion(a topology.Addr) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.promoted = fmt.Sprint(m.intent, a)
@@ -171,7 +171,7 @@ func (m *memory) notePromotion(a topology.Addr) {
 
 // newIdentities returns the servers at whose addresses any server is accepted, because their data
 // are being replaced.
-func (m *memory) newIdentities(operations model.Operations) (list []topology.Addr) {
+func (m *Memory) newIdentities(operations model.Operations) (list []topology.Addr) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.restored != "" {
@@ -183,20 +183,20 @@ func (m *memory) newIdentities(operations model.Operations) (list []topology.Add
 	return list
 }
 
-// noteServers records the claims of replicas, and when the primary in the route was last seen
+// NoteServers records the claims of replicas, and when the primary in the route was last seen
 // writable.
-func (m *memory) noteServers(s *topology.Snapshot, claims []model.Claim) {
+func (m *Memory) NoteServers(s *topology.Snapshot, claims []model.Claim) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.claims = claims
 	if w := s.Server(s.Route.Writer); w.Fresh() && w.State.Writable() {
-		m.watch.Writer, m.watch.Open = w.Addr, w.ReadAt
+		m.Watch.Writer, m.Watch.Open = w.Addr, w.ReadAt
 	}
 }
 
-// expectNewIdentity lets cases accept any server at an address until end is called. The caller
+// ExpectNewIdentity lets cases accept any server at an address until end is called. The caller
 // holds the turn of the controller for that time.
-func (m *memory) expectNewIdentity(a topology.Addr) (end func()) {
+func (m *Memory) ExpectNewIdentity(a topology.Addr) (end func()) {
 	set := func(a topology.Addr) {
 		m.mu.Lock()
 		defer m.mu.Unlock()

@@ -1,4 +1,5 @@
-package leader
+// Package discovery finds the servers of a cluster, and records their identities and properties.
+package discovery
 
 import (
 	"context"
@@ -9,7 +10,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/consensus"
@@ -19,19 +19,22 @@ import (
 	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
-// maxNotAllowed limits how many servers that discovery.allow rejects are remembered and logged. A
-// client that may register as a replica can report any number of addresses.
-const maxNotAllowed = 100
+// Consensus is this node's part of Raft.
+type Consensus interface{ State() *ledger.State }
 
-// discovery finds the servers of a cluster and records their identities.
-type discovery struct {
-	cluster  string
-	cfg      *config.Config
-	log      *slog.Logger
-	observer *monitor.Monitor
-	proposer consensus.Proposer
-	evidence *reporting.Evidence
-	raft     Consensus
+// MaxNotAllowed limits how many servers that discovery.allow rejects are remembered and logged. A
+// client that may register as a replica can report any number of addresses.
+const MaxNotAllowed = 100
+
+// Discovery finds the servers of a cluster and records their identities.
+type Discovery struct {
+	Cluster  string
+	Config   *config.Config
+	Log      *slog.Logger
+	Observer *monitor.Monitor
+	Proposer consensus.Proposer
+	Evidence *reporting.Evidence
+	Raft     Consensus
 
 	mu         sync.Mutex
 	foreign    []topology.Addr // servers of other clusters in the last result; written under mu
@@ -39,35 +42,35 @@ type discovery struct {
 	full       bool            // more servers were found than a cluster can have
 }
 
-// noteDisallowed records servers that discovery.allow rejects, and logs each once.
-func (s *discovery) noteDisallowed(found []topology.Addr) {
+// NoteDisallowed records servers that discovery.allow rejects, and logs each once.
+func (s *Discovery) NoteDisallowed(found []topology.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, a := range topology.SortAddrs(found) {
-		if len(s.notAllowed) >= maxNotAllowed || slices.Contains(s.notAllowed, a) {
+		if len(s.notAllowed) >= MaxNotAllowed || slices.Contains(s.notAllowed, a) {
 			continue
 		}
 		s.notAllowed = append(s.notAllowed, a)
-		s.log.Warn("discovered server is not allowed", "server", a,
+		s.Log.Warn("discovered server is not allowed", "server", a,
 			"action", "add the address to discovery.allow, or prevent the server from registering as a replica")
 	}
 }
 
-// keptAway returns the servers that discovery.allow rejects.
-func (s *discovery) keptAway() []topology.Addr {
+// KeptAway returns the servers that discovery.allow rejects.
+func (s *Discovery) KeptAway() []topology.Addr {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.notAllowed)
 }
 
-// foreignFound returns the servers of other clusters that the last cycle found.
-func (s *discovery) foreignFound() []topology.Addr {
+// ForeignFound returns the servers of other clusters that the last cycle found.
+func (s *Discovery) ForeignFound() []topology.Addr {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.foreign
 }
 
-// discover records new servers that known ones report as their source or replica. It returns
+// Discover records new servers that known ones report as their source or replica. It returns
 // whether there were any, and whether they were recorded.
 //
 // The leader later sets each recorded server read-only, except the primary. So discover must not
@@ -75,18 +78,18 @@ func (s *discovery) foreignFound() []topology.Addr {
 // known, and only for servers with one source. It ignores servers of other clusters, and other
 // names of servers that can be read. A replica that it does not admit is a stranger, see
 // [assess.Cluster.StrangersOf].
-func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, recorded bool) {
-	known := s.raft.State().Clusters[s.cluster].Servers
-	rules, seeds := s.cfg.Current().Discovery, s.raft.State().Spec(s.cluster).Seeds
+func (s *Discovery) Discover(ctx context.Context, c *assess.Cluster) (some, recorded bool) {
+	known := s.Raft.State().Clusters[s.Cluster].Servers
+	rules, seeds := s.Config.Current().Discovery, s.Raft.State().Spec(s.Cluster).Seeds
 	isManaged := c.Snapshot.Route.Epoch > 0 && !c.Observed
 	var found, foreign, notAllowed []topology.Addr
 	add := func(a topology.Addr) {
-		of := s.observer.ClusterOf(a)
+		of := s.Observer.ClusterOf(a)
 		if a == "" || slices.Contains(known, a) || c.Policy.Server(a).Ignore {
 			return
 		}
 		switch {
-		case of != "" && of != s.cluster:
+		case of != "" && of != s.Cluster:
 			foreign = append(foreign, a)
 		case rules.Admits(a, isManaged) || slices.Contains(seeds, a):
 			found = append(found, a)
@@ -97,46 +100,46 @@ func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, reco
 	for _, a := range addressesIn(c) {
 		add(a)
 	}
-	s.noteDisallowed(notAllowed)
+	s.NoteDisallowed(notAllowed)
 	c.Foreign = topology.SortAddrs(foreign)
 	if !slices.Equal(c.Foreign, s.foreign) {
 		s.mu.Lock()
 		s.foreign = c.Foreign
 		s.mu.Unlock()
-		s.log.Info("servers belong to another cluster", "servers", topology.JoinAddrs(c.Foreign))
+		s.Log.Info("servers belong to another cluster", "servers", topology.JoinAddrs(c.Foreign))
 	}
 	found = s.limit(topology.SortAddrs(found), len(known))
 	if len(found) == 0 {
 		return false, false
 	}
-	cmd := &ledger.Discover{Cluster: s.cluster, Addrs: found}
-	if _, exists := s.raft.State().Clusters[s.cluster]; !exists && s.raft.State().Observes(s.cluster) {
+	cmd := &ledger.Discover{Cluster: s.Cluster, Addrs: found}
+	if _, exists := s.Raft.State().Clusters[s.Cluster]; !exists && s.Raft.State().Observes(s.Cluster) {
 		if !s.knowsAllProxies() {
 			return true, false
 		}
 		// If a sidecar or a proxy has a route, Remora controlled the cluster with a former ledger,
 		// unless it has released the cluster since.
-		cmd.Observe = s.evidence.NewestEpoch(s.cluster) == 0 || s.isReleased()
+		cmd.Observe = s.Evidence.NewestEpoch(s.Cluster) == 0 || s.isReleased()
 	}
-	_, err := s.proposer.Commit(ctx, ledger.Command{Discover: cmd})
+	_, err := s.Proposer.Commit(ctx, ledger.Command{Discover: cmd})
 	if err != nil {
-		s.log.Warn("discovered servers not recorded", "servers", topology.JoinAddrs(found), "error", err)
+		s.Log.Warn("discovered servers not recorded", "servers", topology.JoinAddrs(found), "error", err)
 		return true, false
 	}
-	s.log.Info("servers discovered", "servers", topology.JoinAddrs(found))
+	s.Log.Info("servers discovered", "servers", topology.JoinAddrs(found))
 	return true, true
 }
 
 // knowsAllProxies reports whether the voters have reported, and the ledger has their proxies.
-func (s *discovery) knowsAllProxies() bool {
-	state, now := s.raft.State(), time.Now()
-	return s.evidence.AllReported(state.Voters(), now) && !s.evidence.IsRegistering(state, now)
+func (s *Discovery) knowsAllProxies() bool {
+	state, now := s.Raft.State(), time.Now()
+	return s.Evidence.AllReported(state.Voters(), now) && !s.Evidence.IsRegistering(state, now)
 }
 
 // isReleased reports whether all registered sidecars with a proxy only observe the cluster.
-func (s *discovery) isReleased() bool {
-	for _, n := range s.raft.State().Nodes {
-		if s.raft.State().MayRoute(&n, s.cluster) && !slices.Contains(n.Holds, s.cluster) {
+func (s *Discovery) isReleased() bool {
+	for _, n := range s.Raft.State().Nodes {
+		if s.Raft.State().MayRoute(&n, s.Cluster) && !slices.Contains(n.Holds, s.Cluster) {
 			return false
 		}
 	}
@@ -166,47 +169,27 @@ func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 	return named
 }
 
-// separateConsumers moves the addresses at which no server has ever answered from the snapshot to
-// the consumers. Programs that read the binary log register like replicas.
-func separateConsumers(c *model.Input, cl *ledger.Cluster, seeds []topology.Addr) {
-	c.Snapshot.Servers = slices.DeleteFunc(c.Snapshot.Servers, func(s topology.Server) bool {
-		if s.State != nil || s.Reach != topology.Down || cl.Route.Epoch == 0 || len(cl.Records) == 0 {
-			return false
-		}
-		_, identified := cl.Server(s.Addr)
-		r := cl.Records.Of(s.Addr)
-		wasPrimary := r.PrimaryChange != nil && r.PrimaryChange.From == s.Addr
-		isRecordedServer := identified || wasPrimary || r.Cloning != nil
-		isRouted := s.Addr == cl.Route.Writer || cl.Route.Reads(s.Addr)
-		if isRecordedServer || isRouted || slices.Contains(seeds, s.Addr) {
-			return false
-		}
-		c.Consumers = append(c.Consumers, s.Addr)
-		return true
-	})
-}
-
-// forgetConsumers removes the consumers that have disconnected from the ledger, and the servers of
+// ForgetConsumers removes the consumers that have disconnected from the ledger, and the servers of
 // the upstream that were discovered before it was configured.
-func (s *discovery) forgetConsumers(ctx context.Context, c *assess.Cluster) {
+func (s *Discovery) ForgetConsumers(ctx context.Context, c *assess.Cluster) {
 	for _, a := range append(diagnosis.DisconnectedConsumers(c), xslices.Filter(c.Snapshot.Route.Servers,
 		c.Upstream.Has)...) {
-		if _, err := s.proposer.Commit(ctx, ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
-			s.log.Debug("consumer not forgotten", "server", a, "error", err)
+		if _, err := s.Proposer.Commit(ctx, ledger.Command{Forget: &ledger.Forget{Cluster: s.Cluster, Addr: a}}); err != nil {
+			s.Log.Debug("consumer not forgotten", "server", a, "error", err)
 		}
 	}
 }
 
-// maxServers is how many servers a cluster can have. Every client that may replicate from a
+// MaxServers is how many servers a cluster can have. Every client that may replicate from a
 // server can report more addresses.
-const maxServers = 1000
+const MaxServers = 1000
 
-// limit shortens the list of new servers so that the cluster stays below maxServers.
-func (s *discovery) limit(found []topology.Addr, known int) []topology.Addr {
-	room := max(0, maxServers-known)
+// limit shortens the list of new servers so that the cluster stays below MaxServers.
+func (s *Discovery) limit(found []topology.Addr, known int) []topology.Addr {
+	room := max(0, MaxServers-known)
 	full := len(found) > room
 	if full && !s.full {
-		s.log.Warn("too many servers discovered", "known", known, "found", len(found), "limit", maxServers)
+		s.Log.Warn("too many servers discovered", "known", known, "found", len(found), "limit", MaxServers)
 	}
 	s.full = full
 	return found[:min(len(found), room)]

@@ -1,4 +1,4 @@
-package leader
+package discovery
 
 import (
 	"context"
@@ -28,45 +28,46 @@ const (
 // plainValue matches the results that are harmless in hooks and templates.
 var plainValue = regexp.MustCompile(`^[\w.:/@-]{0,128}$`)
 
-// propertyQueries runs the queries of a policy beside the cycle, and commits changed results. So
+// Queries runs the queries of a policy beside the cycle, and commits changed results. So
 // no decision waits for them, and the properties of a dead server stay known.
-type propertyQueries struct {
+type Queries struct {
 	cluster  string
 	log      *slog.Logger
 	proposer consensus.Proposer
 	raft     Consensus
 	querier  Querier
 
-	samples *sample.Sampler[topology.Addr, struct{}] // the ledger has the values
+	Samples *sample.Sampler[topology.Addr, struct{}] // the ledger has the values
 }
 
-func newPropertyQueries(ctl *Controller) *propertyQueries {
-	q := &propertyQueries{cluster: ctl.cluster, log: ctl.Log, proposer: ctl.Proposer, raft: ctl.Ports.Consensus,
-		querier: ctl.adapters.Querier}
-	q.samples = sample.New(sample.Source[topology.Addr, struct{}]{Every: func(sample.Sample[struct{}]) time.Duration {
+// NewQueries returns queries without results. The querier may be nil.
+func NewQueries(cluster string, log *slog.Logger, proposer consensus.Proposer, raft Consensus,
+	querier Querier) *Queries {
+	q := &Queries{cluster: cluster, log: log, proposer: proposer, raft: raft, querier: querier}
+	q.Samples = sample.New(sample.Source[topology.Addr, struct{}]{Every: func(sample.Sample[struct{}]) time.Duration {
 		return max(queryEvery, time.Duration(len(q.raft.State().Specs.Clusters))*querySpacing)
 	}})
 	return q
 }
 
-// failures returns the readable servers whose last queries have failed.
-func (q *propertyQueries) failures(s *topology.Snapshot) (list []model.FailedQuery) {
+// Failures returns the readable servers whose last queries have failed.
+func (q *Queries) Failures(s *topology.Snapshot) (list []model.FailedQuery) {
 	for _, server := range s.Servers {
-		if err := q.samples.Last(server.Addr).Err; err != nil && server.Fresh() {
+		if err := q.Samples.Last(server.Addr).Err; err != nil && server.Fresh() {
 			list = append(list, model.FailedQuery{Server: server.Addr, Error: topology.ErrorText(err)})
 		}
 	}
 	return list
 }
 
-// refresh starts the queries that are due.
-func (q *propertyQueries) refresh(ctx context.Context, c *model.Input) {
+// Refresh starts the queries that are due.
+func (q *Queries) Refresh(ctx context.Context, c *model.Input) {
 	hasValues := slices.ContainsFunc(c.Properties, func(p policy.Properties) bool { return p.Queried != policy.Queried{} })
 	hasWork := q.querier != nil && (c.Policy.Queries != (policy.Queries{}) || hasValues) // old values must be removed
-	q.samples.Forget(func(a topology.Addr) bool { return !hasWork || c.Snapshot.Server(a) == nil })
+	q.Samples.Forget(func(a topology.Addr) bool { return !hasWork || c.Snapshot.Server(a) == nil })
 	for _, server := range c.Snapshot.Servers {
 		if hasWork && server.Fresh() {
-			q.samples.Refresh(ctx, server.Addr, "", func(ctx context.Context) (struct{}, error) {
+			q.Samples.Refresh(ctx, server.Addr, "", func(ctx context.Context) (struct{}, error) {
 				return struct{}{}, q.read(ctx, server.Addr, c.Policy.Queries)
 			})
 		}
@@ -74,7 +75,7 @@ func (q *propertyQueries) refresh(ctx context.Context, c *model.Input) {
 }
 
 // read runs the queries on one server. After an error, the property keeps its last value.
-func (q *propertyQueries) read(ctx context.Context, a topology.Addr, queries policy.Queries) (failed error) {
+func (q *Queries) read(ctx context.Context, a topology.Addr, queries policy.Queries) (failed error) {
 	bounded, cancel := context.WithTimeout(ctx, queryLimit)
 	defer cancel()
 	before := q.raft.State().Clusters[q.cluster].PropertiesOf(a).Queried
@@ -112,4 +113,9 @@ func (q *propertyQueries) read(ctx context.Context, a topology.Addr, queries pol
 		q.log.Debug("properties not recorded", "server", a, "error", err)
 	}
 	return failed
+}
+
+// Querier runs the queries of a policy. [mysql.Servers] describes the method.
+type Querier interface {
+	QueryValue(ctx context.Context, addr topology.Addr, query string) (string, error)
 }

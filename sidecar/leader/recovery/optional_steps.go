@@ -1,4 +1,4 @@
-package leader
+package recovery
 
 import (
 	"context"
@@ -10,28 +10,29 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
 )
 
-// startOptionalStep runs an optional step in parallel to everything else. Only one step runs on
+// StartOptionalStep runs an optional step in parallel to everything else. Only one step runs on
 // each server at a time. For example, a replica must not be repointed while it is being stopped.
-func (r *recovery) startOptionalStep(ctx context.Context, c *assess.Cluster, step model.Step) {
-	before, _ := xslices.Find(r.optionalTasks(), func(t *task) bool { return t.step.Target == step.Target })
-	if before != nil && !mayFollow(c, before.step, step) {
-		if step.BlocksWrites && before.step.Kind == step.Kind && !before.step.BlocksWrites {
-			before.cancel() // it may wait for a lock, which only the new step ends
+func (r *Recovery) StartOptionalStep(ctx context.Context, c *assess.Cluster, step model.Step) {
+	before, _ := xslices.Find(r.optionalTasks(), func(t *runner.Task) bool { return t.Step.Target == step.Target })
+	if before != nil && !mayFollow(c, before.Step, step) {
+		if step.BlocksWrites && before.Step.Kind == step.Kind && !before.Step.BlocksWrites {
+			before.Cancel() // it may wait for a lock, which only the new step ends
 		}
 		return
 	}
-	ctx, own := r.runner.begin(ctx, model.OwnerRecovery, step)
-	r.background.Go(func() {
-		defer r.runner.finish(own)
+	ctx, own := r.Runner.Begin(ctx, model.OwnerRecovery, step)
+	r.Background.Go(func() {
+		defer r.Runner.Finish(own)
 		if before != nil {
-			context.AfterFunc(ctx, before.cancel)
-			<-before.ended
+			context.AfterFunc(ctx, before.Cancel)
+			<-before.Ended
 		}
-		res := r.act(ctx, step)
+		res := r.Act(ctx, step)
 		if r.record(res); res.Error != "" && step.BlocksWrites {
-			async.Sleep(ctx, retryPause)
+			async.Sleep(ctx, RetryPause)
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -47,8 +48,8 @@ func mayFollow(c *assess.Cluster, running, next model.Step) bool {
 }
 
 // optionalTasks returns the running optional steps, the newest first.
-func (r *recovery) optionalTasks() []*task {
-	list := r.runner.find(func(t *task) bool { return t.owner == model.OwnerRecovery && t.step.Optional })
+func (r *Recovery) optionalTasks() []*runner.Task {
+	list := r.Runner.Find(func(t *runner.Task) bool { return t.Owner == model.OwnerRecovery && t.Step.Optional })
 	slices.Reverse(list)
 	return list
 }
@@ -57,23 +58,23 @@ func (r *recovery) optionalTasks() []*task {
 // necessary before a recovery ends and before the old primary becomes writable again. A server that
 // answers later may have changed since the plan was made. The leader then decides on a repair
 // instead.
-func (r *recovery) endOptionalSteps(ctx context.Context) {
-	r.awaitOptionalSteps(ctx)
+func (r *Recovery) endOptionalSteps(ctx context.Context) {
+	r.AwaitOptionalSteps(ctx)
 	for _, t := range r.optionalTasks() {
-		t.cancel()
+		t.Cancel()
 	}
-	r.awaitOptionalSteps(ctx)
+	r.AwaitOptionalSteps(ctx)
 }
 
-// awaitOptionalSteps waits until no optional step is running, but only for a moment.
-func (r *recovery) awaitOptionalSteps(ctx context.Context) {
-	ended, stop := r.evidence.Changed.Watch(r.cluster)
+// AwaitOptionalSteps waits until no optional step is running, but only for a moment.
+func (r *Recovery) AwaitOptionalSteps(ctx context.Context) {
+	ended, stop := r.Evidence.Changed.Watch(r.Cluster)
 	defer stop()
 	var roundTrip topology.Duration
 	for _, t := range r.optionalTasks() {
-		roundTrip = max(roundTrip, t.step.Limits.RoundTrip)
+		roundTrip = max(roundTrip, t.Step.Limits.RoundTrip)
 	}
-	bounded, cancel := context.WithTimeout(ctx, topology.Allow(settleSteps, roundTrip))
+	bounded, cancel := context.WithTimeout(ctx, topology.Allow(SettleSteps, roundTrip))
 	defer cancel()
 	for len(r.optionalTasks()) > 0 {
 		select {

@@ -1,4 +1,4 @@
-package leader
+package hookrun
 
 import (
 	"context"
@@ -30,9 +30,9 @@ type intermediateRecovery struct {
 // one replica is enough.
 const replicaStartTime = 10 * time.Second
 
-// gateRepairs runs the hooks around the repair of an intermediate primary's replicas. It returns
+// GateRepairs runs the hooks around the repair of an intermediate primary's replicas. It returns
 // the repairs that may start now.
-func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *model.Examination) []model.Step {
+func (h *Runner) GateRepairs(ctx context.Context, c *assess.Cluster, v *model.Examination) []model.Step {
 	if len(c.Policy.Hooks.BeforeIntermediate)+len(c.Policy.Hooks.AfterIntermediate) == 0 {
 		return v.Repairs
 	}
@@ -49,7 +49,7 @@ func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *mode
 		if x == nil || (!x.isRunning && !x.retryAt.IsZero() && time.Now().After(x.retryAt)) {
 			x = &intermediateRecovery{record: diagnosis.IntermediateRecovery(c, v.Findings, dead, step.Source), isRunning: true}
 			h.intermediates[dead] = x
-			h.background.Go(func() { h.beforeIntermediate(ctx, c, x) })
+			h.Background.Go(func() { h.beforeIntermediate(ctx, c, x) })
 		}
 		return x.isRunning || !x.retryAt.IsZero()
 	})
@@ -68,13 +68,13 @@ func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *mode
 		delete(h.intermediates, dead)
 		if hasSucceeded && x.retryAt.IsZero() {
 			x.record.Outcome, x.record.To = model.Succeeded, successor
-			h.background.Go(func() { h.runAll(ctx, c, policy.AfterIntermediate, &x.record) })
+			h.Background.Go(func() { h.runAll(ctx, c, policy.AfterIntermediate, &x.record) })
 		}
 	}
 	return allowed
 }
 
-func (h *hookRunner) beforeIntermediate(ctx context.Context, c *assess.Cluster, x *intermediateRecovery) {
+func (h *Runner) beforeIntermediate(ctx context.Context, c *assess.Cluster, x *intermediateRecovery) {
 	isPermitted := h.runAll(ctx, c, policy.BeforeIntermediate, &x.record)
 	h.mu.Lock()
 	x.isRunning = false
@@ -82,23 +82,23 @@ func (h *hookRunner) beforeIntermediate(ctx context.Context, c *assess.Cluster, 
 		x.retryAt = time.Now().Add(c.Policy.Hooks.Retry.D())
 	}
 	h.mu.Unlock()
-	h.evidence.Changed.Notify(h.cluster)
+	h.Evidence.Changed.Notify(h.Cluster)
 }
 
 // runAll runs the hooks of a point, and records each as an event. It returns false if one has
 // stopped the repair.
-func (h *hookRunner) runAll(ctx context.Context, c *assess.Cluster, p policy.HookPoint, rec *model.Recovery) bool {
+func (h *Runner) runAll(ctx context.Context, c *assess.Cluster, p policy.HookPoint, rec *model.Recovery) bool {
 	for n := range c.Policy.Hooks.At(p) {
-		if h.raft.Verify(ctx) != nil {
+		if h.Raft.Verify(ctx) != nil {
 			return false
 		}
 		r := h.runHook(ctx, c, p, n, rec)
-		x := event.Event{Kind: event.RecoveryStep, Cluster: h.cluster, Server: rec.Intent.From, Title: "Ran a hook",
+		x := event.Event{Kind: event.RecoveryStep, Cluster: h.Cluster, Server: rec.Intent.From, Title: "Ran a hook",
 			Message: "Ran " + r.String() + " for " + string(rec.Intent.From) + "."}
 		if r.Error != "" {
-			x.Title, x.Message = "A hook failed", hookFailed(r)+"."
+			x.Title, x.Message = "A hook failed", HookFailed(r)+"."
 		}
-		if h.recorder.Add(x); p == policy.BeforeIntermediate && stopsRecovery(c.Input, r) {
+		if h.Recorder.Add(x); p == policy.BeforeIntermediate && StopsRecovery(c.Input, r) {
 			return false
 		}
 	}

@@ -1,4 +1,5 @@
-package leader
+// Package hookrun runs the hooks of an operator around recoveries, and records their results.
+package hookrun
 
 import (
 	"context"
@@ -25,27 +26,44 @@ import (
 	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
+// Consensus is this node's part of Raft.
+type Consensus interface {
+	State() *ledger.State
+	// Verify asks a quorum whether this node is still the leader.
+	Verify(ctx context.Context) error
+}
+
+// Commands runs an operator's commands.
+type Commands interface {
+	Run(ctx context.Context, c hooks.Command) hooks.Result
+}
+
 const (
-	// detectAgain is how long a failure must be absent before it counts as a new one for the hooks on
+	// DetectAgain is how long a failure must be absent before it counts as a new one for the hooks on
 	// detection.
-	detectAgain = time.Minute
-	// recordPause is the pause before another attempt to commit a hook's result.
-	recordPause = time.Second
+	DetectAgain = time.Minute
+	// RecordPause is the pause before another attempt to commit a hook's result.
+	RecordPause = time.Second
 )
 
-// hookRunner runs the hooks of a cluster.
-type hookRunner struct {
-	cluster    string
-	cfg        *config.Config
-	log        *slog.Logger
-	counters   *Counters
-	proposer   consensus.Proposer
-	evidence   *reporting.Evidence
-	background *sync.WaitGroup
-	raft       Consensus
-	commands   Commands
-	recorder   *events.Recorder
-	programs   programs
+// Dependencies are what a [Runner] needs.
+type Dependencies struct {
+	Cluster    string
+	Config     *config.Config
+	Log        *slog.Logger
+	Count      func(*model.HookResult)
+	Proposer   consensus.Proposer
+	Evidence   *reporting.Evidence
+	Background *sync.WaitGroup
+	Raft       Consensus
+	Commands   Commands
+	Recorder   *events.Recorder
+}
+
+// Runner runs the hooks of a cluster.
+type Runner struct {
+	Dependencies
+	programs programs
 
 	mu            sync.Mutex
 	detected      map[topology.Addr]time.Time             // when a failure that needs a recovery was last found
@@ -54,13 +72,19 @@ type hookRunner struct {
 	busy          atomic.Bool                             // hooks of ended recoveries are running
 }
 
-// stopsRecovery reports whether the failure of a hook stops the recovery.
-func stopsRecovery(c *model.Input, r model.HookResult) bool {
+// New returns a runner that has run no hook.
+func New(deps Dependencies) *Runner {
+	return &Runner{Dependencies: deps, detected: map[topology.Addr]time.Time{}, detections: map[topology.Addr]detection{},
+		intermediates: map[topology.Addr]*intermediateRecovery{}}
+}
+
+// StopsRecovery reports whether the failure of a hook stops the recovery.
+func StopsRecovery(c *model.Input, r model.HookResult) bool {
 	return r.Error != "" && !c.Policy.Hooks.At(r.Hook)[r.Number-1].MayFail
 }
 
-// hookFailed describes the failure of a hook with the last line of its output.
-func hookFailed(r model.HookResult) string {
+// HookFailed describes the failure of a hook with the last line of its output.
+func HookFailed(r model.HookResult) string {
 	words := fmt.Sprintf("%s failed on %s: %s", r, r.Node, r.Error)
 	if last := r.Output[strings.LastIndexByte(r.Output, '\n')+1:]; last != "" {
 		words += fmt.Sprintf("; its last output was %q", last)
@@ -68,12 +92,12 @@ func hookFailed(r model.HookResult) string {
 	return words
 }
 
-// before runs the hooks that come before a recovery, until one of them stops it. It returns an
+// Before runs the hooks that come before a recovery, until one of them stops it. It returns an
 // error only if the hooks could not run.
-func (h *hookRunner) before(ctx context.Context, c *assess.Cluster, p policy.HookPoint,
+func (h *Runner) Before(ctx context.Context, c *assess.Cluster, p policy.HookPoint,
 	in *model.Intent) ([]model.HookResult, error) {
-	if err := h.raft.Verify(ctx); err != nil {
-		return nil, fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", h.cluster,
+	if err := h.Raft.Verify(ctx); err != nil {
+		return nil, fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", h.Cluster,
 			in.Kind, err)
 	}
 	var results []model.HookResult
@@ -81,44 +105,44 @@ func (h *hookRunner) before(ctx context.Context, c *assess.Cluster, p policy.Hoo
 		r := h.runHook(ctx, c, p, i, &model.Recovery{Intent: *in})
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%s: %s was interrupted because this node is no longer the leader; nothing was changed",
-				h.cluster, r)
+				h.Cluster, r)
 		}
-		h.background.Go(func() { _ = h.noteRun(ctx, c, r) }) // without it, the warning stays
+		h.Background.Go(func() { _ = h.NoteRun(ctx, c, r) }) // without it, the warning stays
 		results = append(results, r)
-		if (stopsRecovery(c.Input, r) && !in.Waived.Has(model.RuleHook)) || h.pauseOf(c.Input) != nil {
+		if (StopsRecovery(c.Input, r) && !in.Waived.Has(model.RuleHook)) || h.PauseOf(c.Input) != nil {
 			break
 		}
 	}
 	return results, nil
 }
 
-// pauseOf returns a pause that prevents the recovery of an input; nil if there is none. It may have
+// PauseOf returns a pause that prevents the recovery of an input; nil if there is none. It may have
 // begun while a hook ran. The next hook must not start then, because it may fence a host.
-func (h *hookRunner) pauseOf(c *model.Input) *model.Paused {
+func (h *Runner) PauseOf(c *model.Input) *model.Paused {
 	if c.Request != nil {
 		return nil
 	}
 	now := time.Now()
-	return h.evidence.Paused(h.raft.State().PauseOf(h.cluster), now).Current(now)
+	return h.Evidence.Paused(h.Raft.State().PauseOf(h.Cluster), now).Current(now)
 }
 
 // runHook runs one hook; place is its index among the hooks of point p.
-func (h *hookRunner) runHook(ctx context.Context, c *assess.Cluster, p policy.HookPoint, place int,
+func (h *Runner) runHook(ctx context.Context, c *assess.Cluster, p policy.HookPoint, place int,
 	rec *model.Recovery) model.HookResult {
-	return h.run(ctx, c, place, diagnosis.HookContextOf(c, p, rec, h.cfg.Node))
+	return h.Run(ctx, c, place, diagnosis.HookContextOf(c, p, rec, h.Config.Node))
 }
 
-// run runs a hook with the values of a context, and further environment variables.
-func (h *hookRunner) run(ctx context.Context, c *assess.Cluster, place int, o diagnosis.HookContext,
+// Run runs a hook with the values of a context, and further environment variables.
+func (h *Runner) Run(ctx context.Context, c *assess.Cluster, place int, o diagnosis.HookContext,
 	env ...string) model.HookResult {
 	p, rec := o.Hook, &o.Recovery
 	hook := c.Policy.Hooks.At(p)[place]
-	line, isDefined := h.cfg.Current().Commands[hook.Command]
+	line, isDefined := h.Config.Current().Commands[hook.Command]
 	r := model.HookResult{Hook: p, Number: place + 1, Command: o.Expand(line), Started: time.Now(),
-		Node: h.cfg.Node}
-	out := hooks.Result{Err: errUndefined(h.cfg, hook.Command)}
+		Node: h.Config.Node}
+	out := hooks.Result{Err: ErrUndefined(h.Config, hook.Command)}
 	if isDefined {
-		out = h.commands.Run(ctx, hooks.Command{
+		out = h.Commands.Run(ctx, hooks.Command{
 			Args: hooks.Shell(r.Command), Env: append(o.Environment(), env...), Timeout: c.Policy.Hooks.TimeoutOf(hook),
 		})
 	}
@@ -126,32 +150,33 @@ func (h *hookRunner) run(ctx context.Context, c *assess.Cluster, place int, o di
 	if out.Err != nil {
 		r.Error = out.Err.Error()
 	}
-	h.counters.hookRan(&r)
+	h.Count(&r)
 	if r.Error != "" {
-		h.log.Warn("hook failed", "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took,
+		h.Log.Warn("hook failed", "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took,
 			"error", r.Error, "output", r.Output)
 		return r
 	}
-	h.log.Info("hook done", "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took)
+	h.Log.Info("hook done", "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took)
 	return r
 }
 
-func errUndefined(cfg *config.Config, command string) error {
+// ErrUndefined returns the error for a command that the configuration file of this node lacks.
+func ErrUndefined(cfg *config.Config, command string) error {
 	return fmt.Errorf("the configuration file on %s does not define commands.%s", cfg.Node, command)
 }
 
-// isRepeated reports whether a hook stopped the same automatic recovery shortly before. The hooks
+// IsRepeated reports whether a hook stopped the same automatic recovery shortly before. The hooks
 // on failure run only for the first attempt.
-func isRepeated(c *model.Input, in *model.Intent) bool {
+func IsRepeated(c *model.Input, in *model.Intent) bool {
 	last := c.Stopped
 	areAutomatic := in.By == "" && last != nil && last.Intent.By == ""
 	return areAutomatic && last.Intent.From == in.From &&
-		c.Snapshot.TakenAt.Sub(last.EndedAt).Abs() < c.Policy.Hooks.Retry.D()+detectAgain
+		c.Snapshot.TakenAt.Sub(last.EndedAt).Abs() < c.Policy.Hooks.Retry.D()+DetectAgain
 }
 
-// dueHooks returns which hooks must run after a recovery with this outcome; empty if there are
+// DueHooks returns which hooks must run after a recovery with this outcome; empty if there are
 // none.
-func dueHooks(c *model.Input, o model.Outcome) policy.HookPoint {
+func DueHooks(c *model.Input, o model.Outcome) policy.HookPoint {
 	p := model.HooksAfter(c.Intent.Kind, o)
 	if len(c.Policy.Hooks.At(p)) == 0 {
 		return ""
@@ -159,20 +184,20 @@ func dueHooks(c *model.Input, o model.Outcome) policy.HookPoint {
 	return p
 }
 
-// startDue starts the hooks that are due for ended recoveries, in parallel to the cycle. The
+// StartDue starts the hooks that are due for ended recoveries, in parallel to the cycle. The
 // recovery may have ended under an earlier leader.
-func (h *hookRunner) startDue(ctx context.Context, c *assess.Cluster) {
+func (h *Runner) StartDue(ctx context.Context, c *assess.Cluster) {
 	if !h.busy.CompareAndSwap(false, true) {
 		return
 	}
 	// Read the ledger after busy was set. Otherwise hooks that have just ended would run again.
-	list := h.raft.State().Clusters[h.cluster].Recoveries
+	list := h.Raft.State().Clusters[h.Cluster].Recoveries
 	i := slices.IndexFunc(list, func(r model.Recovery) bool { return r.PendingHooks != "" })
 	if i < 0 {
 		h.busy.Store(false)
 		return
 	}
-	h.background.Go(func() {
+	h.Background.Go(func() {
 		defer h.busy.Store(false)
 		h.after(ctx, c, &list[i])
 	})
@@ -181,7 +206,7 @@ func (h *hookRunner) startDue(ctx context.Context, c *assess.Cluster) {
 // after runs the hooks that are due for a recovery. It commits each result before the next hook
 // starts. So a new leader continues with the first hook that has no result, and repeats a hook that
 // was interrupted.
-func (h *hookRunner) after(ctx context.Context, c *assess.Cluster, rec *model.Recovery) {
+func (h *Runner) after(ctx context.Context, c *assess.Cluster, rec *model.Recovery) {
 	list := c.Policy.Hooks.At(rec.PendingHooks)
 	next := 0
 	for _, r := range rec.Hooks {
@@ -190,16 +215,16 @@ func (h *hookRunner) after(ctx context.Context, c *assess.Cluster, rec *model.Re
 		}
 	}
 	if next >= len(list) { // hooks were removed from the policy
-		h.recordHook(ctx, &ledger.RecordHook{Cluster: h.cluster, RecoveryID: rec.Intent.ID, Done: true})
+		h.recordHook(ctx, &ledger.RecordHook{Cluster: h.Cluster, RecoveryID: rec.Intent.ID, Done: true})
 		return
 	}
 	for i := next; i < len(list); i++ {
-		if err := h.raft.Verify(ctx); err != nil {
-			async.Sleep(ctx, recordPause)
+		if err := h.Raft.Verify(ctx); err != nil {
+			async.Sleep(ctx, RecordPause)
 			return
 		}
 		r := h.runHook(ctx, c, rec.PendingHooks, i, rec)
-		if !h.recordHook(ctx, &ledger.RecordHook{Cluster: h.cluster, RecoveryID: rec.Intent.ID, Result: &r,
+		if !h.recordHook(ctx, &ledger.RecordHook{Cluster: h.Cluster, RecoveryID: rec.Intent.ID, Result: &r,
 			Done: i == len(list)-1}) {
 			return
 		}
@@ -209,17 +234,17 @@ func (h *hookRunner) after(ctx context.Context, c *assess.Cluster, rec *model.Re
 // recordHook retries until the result is committed, the ledger refuses it, or ctx ends. If ctx
 // ended before, the hook was interrupted. Then nothing is committed, and the next leader runs the
 // hook again.
-func (h *hookRunner) recordHook(ctx context.Context, r *ledger.RecordHook) bool {
+func (h *Runner) recordHook(ctx context.Context, r *ledger.RecordHook) bool {
 	for ctx.Err() == nil {
-		_, err := h.proposer.Commit(ctx, ledger.Command{RecordHook: r})
+		_, err := h.Proposer.Commit(ctx, ledger.Command{RecordHook: r})
 		if err == nil {
 			return true
 		}
-		h.log.Warn("hook result not recorded", "recovery", r.RecoveryID, "error", err)
+		h.Log.Warn("hook result not recorded", "recovery", r.RecoveryID, "error", err)
 		if errors.Is(err, ledger.ErrRefused) {
 			return false
 		}
-		async.Sleep(ctx, recordPause)
+		async.Sleep(ctx, RecordPause)
 	}
 	return false
 }
@@ -230,9 +255,9 @@ type detection struct {
 	results []model.HookResult
 }
 
-// detect starts the hooks on detection in parallel to the cycle. They run once for each failure
+// Detect starts the hooks on detection in parallel to the cycle. They run once for each failure
 // that needs a recovery, even if many cycles find it or its code changes.
-func (h *hookRunner) detect(ctx context.Context, c *assess.Cluster, findings []model.Finding) {
+func (h *Runner) Detect(ctx context.Context, c *assess.Cluster, findings []model.Finding) {
 	if len(c.Policy.Hooks.OnDetection) == 0 || c.Observed {
 		return
 	}
@@ -243,19 +268,19 @@ func (h *hookRunner) detect(ctx context.Context, c *assess.Cluster, findings []m
 		}
 		last, seen := h.detected[x.Server]
 		h.detected[x.Server] = now
-		if seen && now.Sub(last) < detectAgain {
+		if seen && now.Sub(last) < DetectAgain {
 			continue
 		}
 		rec := diagnosis.RecoveryForFinding(c, x)
 		h.mu.Lock()
 		h.detections[x.Server] = detection{since: rec.Intent.At}
 		h.mu.Unlock()
-		h.background.Go(func() { h.runDetectionHooks(ctx, c, &rec) })
+		h.Background.Go(func() { h.runDetectionHooks(ctx, c, &rec) })
 	}
 }
 
-func (h *hookRunner) runDetectionHooks(ctx context.Context, c *assess.Cluster, rec *model.Recovery) {
-	if err := h.raft.Verify(ctx); err != nil {
+func (h *Runner) runDetectionHooks(ctx context.Context, c *assess.Cluster, rec *model.Recovery) {
+	if err := h.Raft.Verify(ctx); err != nil {
 		return // the next leader detects it itself
 	}
 	for i := range c.Policy.Hooks.OnDetection {
@@ -268,10 +293,10 @@ func (h *hookRunner) runDetectionHooks(ctx context.Context, c *assess.Cluster, r
 	}
 }
 
-// attachHookResults stores the results of hooks on detection in the recovery that the failure
+// AttachHookResults stores the results of hooks on detection in the recovery that the failure
 // caused. Until there is one, it keeps the results.
-func (h *hookRunner) attachHookResults(ctx context.Context) {
-	cl := h.raft.State().Clusters[h.cluster]
+func (h *Runner) AttachHookResults(ctx context.Context) {
+	cl := h.Raft.State().Clusters[h.Cluster]
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for from, t := range h.detections {
@@ -280,9 +305,9 @@ func (h *hookRunner) attachHookResults(ctx context.Context) {
 			continue
 		}
 		h.detections[from] = detection{since: t.since}
-		h.background.Go(func() {
+		h.Background.Go(func() {
 			for _, r := range t.results {
-				h.recordHook(ctx, &ledger.RecordHook{Cluster: h.cluster, RecoveryID: id, Result: &r})
+				h.recordHook(ctx, &ledger.RecordHook{Cluster: h.Cluster, RecoveryID: id, Result: &r})
 			}
 		})
 	}

@@ -1,4 +1,4 @@
-package leader
+package recovery
 
 import (
 	"context"
@@ -12,24 +12,24 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// askClients limits the time for questions about client sessions.
-const askClients = 2 * time.Second
+// AskClients limits the time for questions about client sessions.
+const AskClients = 2 * time.Second
 
-// clientsOf returns the sessions that a switchover would affect: idle sessions that a proxy would
+// ClientsOf returns the sessions that a switchover would affect: idle sessions that a proxy would
 // disconnect, and sessions with a long transaction or an advisory lock. A server or proxy that
 // does not answer in time counts as such a session, so that one slow answer does not end a wait.
 // Silent proxies and those of agents are not asked.
-func (p *preparer) clientsOf(ctx context.Context, s *topology.Snapshot) (disconnects []diagnostics.PinnedSessions,
+func (p *Preparer) ClientsOf(ctx context.Context, s *topology.Snapshot) (disconnects []diagnostics.PinnedSessions,
 	transactions []string) {
-	ctx, cancel := context.WithTimeout(ctx, askClients)
+	ctx, cancel := context.WithTimeout(ctx, AskClients)
 	defer cancel()
 	primary := s.Route.Writer
 	var asking sync.WaitGroup
-	if p.tester != nil {
+	if p.Tester != nil {
 		asking.Go(func() {
 			var err error
-			if transactions, err = p.tester.LongTransactions(ctx, primary); err != nil {
-				p.log.Warn("open transactions not read", "server", primary, "error", err)
+			if transactions, err = p.Tester.LongTransactions(ctx, primary); err != nil {
+				p.Log.Warn("open transactions not read", "server", primary, "error", err)
 				transactions = []string{fmt.Sprintf("a possible transaction on %s (Remora could not check)", primary)}
 			}
 		})
@@ -39,17 +39,17 @@ func (p *preparer) clientsOf(ctx context.Context, s *topology.Snapshot) (disconn
 	})
 	lists, errs := make([][]diagnostics.PinnedSessions, len(proxies)), make([]error, len(proxies))
 	for i, x := range proxies {
-		asking.Go(func() { lists[i], errs[i] = p.nodeClient(x.Node).PinnedSessions(ctx) })
+		asking.Go(func() { lists[i], errs[i] = p.NodeClient(x.Node).PinnedSessions(ctx) })
 	}
 	asking.Wait()
 	for i, x := range proxies {
 		if errs[i] != nil {
-			p.log.Warn("proxy sessions not read", "node", x.Node, "error", errs[i])
+			p.Log.Warn("proxy sessions not read", "node", x.Node, "error", errs[i])
 			transactions = append(transactions,
 				fmt.Sprintf("a possible advisory lock held through ProxySQL on %s (Remora could not check)", x.Node))
 		}
 	}
-	writers := p.raft.State().Spec(p.cluster).Hostgroups.Writer
+	writers := p.Raft.State().Spec(p.Cluster).Hostgroups.Writer
 	disconnects = slices.DeleteFunc(slices.Concat(lists...),
 		func(s diagnostics.PinnedSessions) bool { return s.Hostgroup != writers || s.Reason == "" })
 	disconnects = diagnostics.MergeSessions(disconnects)
@@ -61,15 +61,15 @@ func (p *preparer) clientsOf(ctx context.Context, s *topology.Snapshot) (disconn
 	return disconnects, transactions
 }
 
-// directUsers returns the users that have sessions on the primary, and that no proxy has for this
+// DirectUsers returns the users that have sessions on the primary, and that no proxy has for this
 // cluster. A switchover ends these sessions.
-func (p *preparer) directUsers(ctx context.Context, s *topology.Snapshot) []string {
-	if p.tester == nil {
+func (p *Preparer) DirectUsers(ctx context.Context, s *topology.Snapshot) []string {
+	if p.Tester == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, askClients)
+	ctx, cancel := context.WithTimeout(ctx, AskClients)
 	defer cancel()
-	users, _ := p.tester.SessionUsers(ctx, s.Route.Writer) // clientsOf reports sessions that cannot be read
+	users, _ := p.Tester.SessionUsers(ctx, s.Route.Writer) // ClientsOf reports sessions that cannot be read
 	return slices.DeleteFunc(users, func(user string) bool {
 		return slices.ContainsFunc(s.Proxies, func(x topology.Proxy) bool { return slices.Contains(x.Users, user) })
 	})

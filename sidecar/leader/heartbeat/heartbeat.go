@@ -1,10 +1,13 @@
-package leader
+// Package heartbeat writes the heartbeats of a cluster, and measures commits and replicas with
+// them.
+package heartbeat
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -16,9 +19,15 @@ import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/sample"
 	"github.com/remora-ha/remora/mysql"
+	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 )
+
+// Consensus is this node's part of Raft.
+type Consensus interface{ State() *ledger.State }
 
 const (
 	// measureEvery is the time between two readings of a lag query without heartbeats, and the
@@ -34,21 +43,26 @@ const (
 	reportedFailures = 3
 )
 
-// heartbeats writes the heartbeats of a cluster, and measures commits and replicas with them.
-type heartbeats struct {
-	cluster string
-	cfg     *config.Config
-	log     *slog.Logger
-	survey  *survey
-	wake    func()
-	raft    Consensus
+// Dependencies are what [Heartbeats] need.
+type Dependencies struct {
+	Cluster string
+	Config  *config.Config
+	Log     *slog.Logger
+	Survey  *survey.Survey
+	Wake    func()
+	Raft    Consensus
+	Servers Heartbeater
+}
 
-	servers Heartbeater
+// Heartbeats writes the heartbeats of a cluster, and measures commits and replicas with them.
+type Heartbeats struct {
+	Dependencies
 
 	// asked ends the pause before the next round.
 	asked chan struct{}
 
-	trend trend
+	Trend     trend
+	blockages *sample.Sampler[topology.Addr, model.Blockage]
 
 	mu     sync.Mutex
 	latest model.Heartbeats
@@ -58,43 +72,58 @@ type heartbeats struct {
 	rows    model.HeartbeatRows // on the primary, after the last heartbeat
 	beganAt time.Time           // when the last heartbeat was sent
 	// wroteAt is when the last heartbeat was committed; zero: never. It is never reset.
-	wroteAt     time.Time
-	executed    gtid.Set // of the primary, when a stall was last checked
-	committed   uint64   // the number of its transactions in the last round
-	reads       model.ReadProgress
-	retryAt     time.Time
-	inspectedAt time.Time
-	failures    int // consecutive heartbeats that the server has refused
+	wroteAt   time.Time
+	executed  gtid.Set // of the primary, when a stall was last checked
+	committed uint64   // the number of its transactions in the last round
+	reads     model.ReadProgress
+	retryAt   time.Time
+	failures  int // consecutive heartbeats that the server has refused
 	// A replica that has executed proof must have the heartbeat proofOf.
 	proof   assess.History
 	proofOf uint64
 	behind  map[topology.Addr]bool // replicas that contradicted the proof in the last round
 }
 
-// measured returns the last measurements.
-func (h *heartbeats) measured() model.Heartbeats {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.latest
+// New returns Heartbeats that measure nothing until Run is called.
+func New(deps Dependencies) *Heartbeats {
+	return &Heartbeats{Dependencies: deps, asked: make(chan struct{}, 1),
+		blockages: sample.New(sample.Source[topology.Addr, model.Blockage]{
+			Limit:  measureLimit,
+			Every:  func(sample.Sample[model.Blockage]) time.Duration { return inspectEvery },
+			Stored: func(topology.Addr, sample.Sample[model.Blockage]) { deps.Wake() },
+		})}
 }
 
-func (h *heartbeats) publish() {
+// Measured returns the last measurements.
+func (h *Heartbeats) Measured() model.Heartbeats {
+	h.mu.Lock()
+	latest := h.latest
+	h.mu.Unlock()
+	samples := h.blockages.All()
+	for _, a := range slices.Sorted(maps.Keys(samples)) {
+		if samples[a].Err == nil {
+			latest.Blockages = append(latest.Blockages, samples[a].Value)
+		}
+	}
+	return latest
+}
+
+func (h *Heartbeats) publish() {
 	h.mu.Lock()
 	changed := h.latest.Stall != h.now.Stall || h.latest.Unavailable != h.now.Unavailable ||
 		h.latest.LockedWrites != h.now.LockedWrites || h.latest.Unexplained != h.now.Unexplained
-	hasBlockages := len(h.latest.Blockages)+len(h.now.Blockages) > 0
 	hasResumed := h.now.CommittedAt.Sub(h.latest.CommittedAt) > model.RecentCommit
 	h.latest = h.now
 	h.mu.Unlock()
-	if changed || hasBlockages || hasResumed {
-		h.wake()
+	if changed || hasResumed {
+		h.Wake()
 	}
 }
 
-// follow starts the next round at once if the route has a new primary, so that its first commit is
+// Follow starts the next round at once if the route has a new primary, so that its first commit is
 // measured.
-func (h *heartbeats) follow(primary topology.Addr) {
-	if h.measured().Primary == primary {
+func (h *Heartbeats) Follow(primary topology.Addr) {
+	if h.Measured().Primary == primary {
 		return
 	}
 	select {
@@ -104,38 +133,39 @@ func (h *heartbeats) follow(primary topology.Addr) {
 }
 
 // period returns the time between two rounds. The clusters of a large fleet share a fixed rate.
-func (h *heartbeats) period() time.Duration {
-	period := cmp.Or(h.raft.State().Spec(h.cluster).Policy.Heartbeat.Interval.D(), measureEvery)
-	if h.survey.shared() {
-		return max(period, time.Duration(len(h.raft.State().Specs.Clusters))*sharedHeartbeatSpacing)
+func (h *Heartbeats) period() time.Duration {
+	period := cmp.Or(h.Raft.State().Spec(h.Cluster).Policy.Heartbeat.Interval.D(), measureEvery)
+	if h.Survey.Shared() {
+		return max(period, time.Duration(len(h.Raft.State().Specs.Clusters))*sharedHeartbeatSpacing)
 	}
 	return period
 }
 
-// run measures until ctx ends. It reads the replicas just before each heartbeat, so a replica
+// Run measures until ctx ends. It reads the replicas just before each heartbeat, so a replica
 // without lag has all earlier ones.
-func (h *heartbeats) run(ctx context.Context) {
-	defer h.servers.CloseHeartbeatSessions()
-	await(ctx, nil, h.asked, rand.N(h.period())) //nolint:gosec // it only spreads the load
+func (h *Heartbeats) Run(ctx context.Context) {
+	defer h.Servers.CloseHeartbeatSessions()
+	async.Await(ctx, nil, h.asked, rand.N(h.period())) //nolint:gosec // it only spreads the load
 	for ctx.Err() == nil {
-		if p := h.raft.State().Spec(h.cluster).Policy.Heartbeat; p.Interval == 0 && p.LagQuery == "" {
+		if p := h.Raft.State().Spec(h.Cluster).Policy.Heartbeat; p.Interval == 0 && p.LagQuery == "" {
 			h.now = model.Heartbeats{}
+			h.inspect(ctx, nil)
 			h.publish()
 			async.Sleep(ctx, h.period())
 			continue
 		}
-		seen := h.survey.inputOf(h.cluster, nil, nil, nil)
-		seen.Heartbeats = h.now
+		seen := h.Survey.InputOf(h.Cluster, nil, nil, nil)
+		seen.Heartbeats = h.Measured()
 		c := assess.Of(&seen)
 		plan := diagnosis.PlanHeartbeat(c)
-		if h.survey.shared() {
+		if h.Survey.Shared() {
 			plan.Replicas = nil // the leader cannot keep a session to each of thousands of servers
 		}
 		if primary := c.Snapshot.Route.Writer; primary != h.now.Primary || !c.Site.State.MayWrite() {
 			h.now, h.rows, h.proofOf, h.retryAt = model.Heartbeats{Primary: primary}, model.HeartbeatRows{}, 0, time.Time{}
 		}
 		h.readReplicas(ctx, c, plan)
-		h.trend.noteLags(time.Now(), c)
+		h.Trend.noteLags(time.Now(), c)
 		h.inspect(ctx, plan.Blocked)
 		h.publish()
 		switch err := h.watchClients(ctx, plan.Watched); {
@@ -147,37 +177,38 @@ func (h *heartbeats) run(ctx context.Context) {
 			h.now.Stall = nil
 		}
 		h.publish()
-		h.servers.CloseHeartbeatSessions(c.Snapshot.Route.Servers...)
-		h.follow(h.raft.State().Clusters[h.cluster].Route.Writer)
+		h.Servers.CloseHeartbeatSessions(c.Snapshot.Route.Servers...)
+		h.Follow(h.Raft.State().Clusters[h.Cluster].Route.Writer)
 		if h.now.Stall != nil {
-			await(ctx, nil, h.asked, min(measureEvery, h.period()))
+			async.Await(ctx, nil, h.asked, min(measureEvery, h.period()))
 		} else {
-			await(ctx, nil, h.asked, h.period())
+			async.Await(ctx, nil, h.asked, h.period())
 		}
 	}
 }
 
-// inspect finds out what delays the writes or the applier on servers. The logins and the process
-// lists cost the servers time, so it reads them only every few seconds.
-func (h *heartbeats) inspect(ctx context.Context, servers []*assess.Server) {
-	const every = 2 * time.Second
-	if len(servers) > 0 && time.Since(h.inspectedAt) < every {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, measureLimit)
-	defer cancel()
-	h.now.Blockages = nil
+// inspectEvery limits the readings of the process list, because they cost a server time.
+const inspectEvery = 2 * time.Second
+
+// inspect samples what delays the writes or the applier on servers, and forgets all other servers.
+func (h *Heartbeats) inspect(ctx context.Context, servers []*assess.Server) {
+	h.blockages.Forget(func(a topology.Addr) bool { return !slices.Contains(assess.Addrs(servers), a) })
 	for _, s := range servers {
-		h.inspectedAt = time.Now()
-		if b, err := h.servers.Inspect(ctx, s.Addr, s.Addr != h.now.Primary); err == nil {
-			h.now.Blockages = append(h.now.Blockages, b)
-		}
+		h.sampleBlockage(ctx, s.Addr)
 	}
+	h.blockages.Wait() // a reading can use the session of the heartbeats
+}
+
+func (h *Heartbeats) sampleBlockage(ctx context.Context, a topology.Addr) {
+	isReplica := a != h.now.Primary
+	h.blockages.Refresh(ctx, a, "", func(ctx context.Context) (model.Blockage, error) {
+		return h.Servers.Inspect(ctx, a, isReplica)
+	})
 }
 
 // readReplicas measures the lag of the replicas, and whether they lack heartbeats. If a replica
 // cannot be read, its last measurement stays.
-func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan diagnosis.HeartbeatPlan) {
+func (h *Heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan diagnosis.HeartbeatPlan) {
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
 	found, behind := h.compare(ctx, c, plan.Replicas)
@@ -185,7 +216,7 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 	if slices.Contains(behind, true) || slices.ContainsFunc(found, func(r *model.ReplicaHeartbeat) bool {
 		return r != nil && r.Missing > 0
 	}) {
-		rows, err := h.servers.ReadHeartbeats(ctx, h.now.Primary, h.cluster, h.rows.Newest)
+		rows, err := h.Servers.ReadHeartbeats(ctx, h.now.Primary, h.Cluster, h.rows.Newest)
 		if err != nil {
 			return
 		}
@@ -215,14 +246,14 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 // readReplica returns the measurement of a replica, or nil. behind says that its GTID set contains
 // heartbeats that its table lacks. That counts the second time, because a commit changes the GTID
 // set and the table one after the other.
-func (h *heartbeats) readReplica(ctx context.Context, s *assess.Server, query string) (r *model.ReplicaHeartbeat,
+func (h *Heartbeats) readReplica(ctx context.Context, s *assess.Server, query string) (r *model.ReplicaHeartbeat,
 	behind bool) {
 	r = &model.ReplicaHeartbeat{Server: s.Addr, At: time.Now(), BootID: s.BootID(), Written: h.beganAt}
 	if query != "" {
-		lag, err := h.servers.QueryLag(ctx, s.Addr, query)
+		lag, err := h.Servers.QueryLag(ctx, s.Addr, query)
 		r.Lag = topology.Duration(lag)
 		if err != nil {
-			h.log.Debug("lag query failed", "server", s.Addr, "error", err)
+			h.Log.Debug("lag query failed", "server", s.Addr, "error", err)
 			return nil, false
 		}
 		return r, false
@@ -230,9 +261,9 @@ func (h *heartbeats) readReplica(ctx context.Context, s *assess.Server, query st
 	if h.rows.Newest == 0 || (h.now.Unavailable != "" && h.failures == 0) {
 		return nil, false
 	}
-	rows, err := h.servers.ReadHeartbeats(ctx, s.Addr, h.cluster, h.rows.Newest)
+	rows, err := h.Servers.ReadHeartbeats(ctx, s.Addr, h.Cluster, h.rows.Newest)
 	if err != nil {
-		h.log.Debug("heartbeats not read", "server", s.Addr, "error", err)
+		h.Log.Debug("heartbeats not read", "server", s.Addr, "error", err)
 		return nil, false
 	}
 	// Heartbeats are counted and not timed, so that neither clocks nor time without a leader matter.
@@ -246,7 +277,7 @@ func (h *heartbeats) readReplica(ctx context.Context, s *assess.Server, query st
 }
 
 // write commits one heartbeat. While that takes long, it checks on the server why.
-func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, epoch uint64) {
+func (h *Heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, epoch uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	began, useTable := time.Now(), plan.Replicated && !time.Now().Before(h.retryAt)
@@ -256,9 +287,9 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 	go func() {
 		var err error
 		if useTable {
-			rows, err = h.servers.WriteHeartbeat(ctx, plan.Primary, h.cluster, epoch, last)
+			rows, err = h.Servers.WriteHeartbeat(ctx, plan.Primary, h.Cluster, epoch, last)
 		} else {
-			err = h.servers.TestCommit(ctx, plan.Primary)
+			err = h.Servers.TestCommit(ctx, plan.Primary)
 		}
 		done <- err
 	}()
@@ -267,7 +298,7 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 	for {
 		select {
 		case <-h.asked:
-			if h.raft.State().Clusters[h.cluster].Route.Writer != plan.Primary {
+			if h.Raft.State().Clusters[h.Cluster].Route.Writer != plan.Primary {
 				cancel()
 			}
 		case <-check.C:
@@ -282,7 +313,7 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 				return
 			case useTable && err == nil:
 				h.now.CommittedAt = time.Now()
-				h.trend.noteCommit(time.Now(), time.Since(began))
+				h.Trend.noteCommit(time.Now(), time.Since(began))
 				h.rows, h.beganAt, h.wroteAt, h.now.Unavailable, h.failures = rows, began, time.Now(), "", 0
 			case useTable && errors.Is(err, mysql.ErrNoHeartbeatTable):
 				h.now.Unavailable, h.retryAt, h.failures = err.Error(), time.Now().Add(tableRetry), 0
@@ -300,7 +331,7 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 
 // watchClients looks for writes of clients that hang. The process list of a busy server is
 // expensive, so it is read only if the GTIDs show hardly any commits since the last round.
-func (h *heartbeats) watchClients(ctx context.Context, primary *assess.Server) (err error) {
+func (h *Heartbeats) watchClients(ctx context.Context, primary *assess.Server) (err error) {
 	const ownTransactions = 3 // two heartbeats between two probes, and the deletion of old ones
 	h.now.LockedWrites, h.now.ClientsCommit = 0, false
 	if primary == nil || primary.GTIDMode != "ON" {
@@ -314,24 +345,24 @@ func (h *heartbeats) watchClients(ctx context.Context, primary *assess.Server) (
 	}
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
-	h.now.LockedWrites, err = h.servers.CheckCommits(ctx, primary.Addr)
+	h.now.LockedWrites, err = h.Servers.CheckCommits(ctx, primary.Addr)
 	return err
 }
 
 // checkStall records why a heartbeat hangs or has failed. It returns false if the heartbeat is of
 // no use any more, because the primary has changed or has not received it.
-func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure error) bool {
-	if h.raft.State().Clusters[h.cluster].Route.Writer != h.now.Primary {
+func (h *Heartbeats) checkStall(ctx context.Context, began time.Time, failure error) bool {
+	if h.Raft.State().Clusters[h.Cluster].Route.Writer != h.now.Primary {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, measureLimit)
+	bounded, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
 	defer h.publish()
 	stall := model.Stall{Since: began}
 	if h.now.Stall != nil {
 		stall.Since, stall.ExcusedAt = h.now.Stall.Since, h.now.Stall.ExcusedAt
 	}
-	found, err := h.servers.ExplainStall(ctx, h.now.Primary, time.Since(stall.Since))
+	found, err := h.Servers.ExplainStall(bounded, h.now.Primary, time.Since(stall.Since))
 	h.now.Unexplained = ""
 	switch {
 	case err != nil:
@@ -361,13 +392,14 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 	}
 	h.now.Stall, h.executed = &stall, found.Executed
 	if found.Cause == topology.CauseLock {
-		h.inspect(ctx, []*assess.Server{{Addr: h.now.Primary}})
+		h.sampleBlockage(ctx, h.now.Primary)
+		h.blockages.Wait()
 	}
 	return true
 }
 
-// compare reads replicas at the same time, see [heartbeats.readReplica].
-func (h *heartbeats) compare(ctx context.Context, c *assess.Cluster,
+// compare reads replicas at the same time, see [Heartbeats.readReplica].
+func (h *Heartbeats) compare(ctx context.Context, c *assess.Cluster,
 	replicas []*assess.Server) (found []*model.ReplicaHeartbeat, behind []bool) {
 	found, behind = make([]*model.ReplicaHeartbeat, len(replicas)), make([]bool, len(replicas))
 	var reading sync.WaitGroup
@@ -376,4 +408,17 @@ func (h *heartbeats) compare(ctx context.Context, c *assess.Cluster,
 	}
 	reading.Wait()
 	return found, behind
+}
+
+// Heartbeater writes and reads the heartbeat table. [mysql.Servers] describes the methods.
+type Heartbeater interface {
+	WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string, epoch, last uint64) (model.HeartbeatRows,
+		error)
+	TestCommit(ctx context.Context, addr topology.Addr) error
+	CheckCommits(ctx context.Context, addr topology.Addr) (locked int, err error)
+	Inspect(ctx context.Context, addr topology.Addr, isReplica bool) (model.Blockage, error)
+	ExplainStall(ctx context.Context, addr topology.Addr, lasts time.Duration) (mysql.StalledServer, error)
+	ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string, last uint64) (model.HeartbeatRows, error)
+	QueryLag(ctx context.Context, addr topology.Addr, query string) (time.Duration, error)
+	CloseHeartbeatSessions(except ...topology.Addr)
 }

@@ -1,4 +1,4 @@
-package leader
+package runner
 
 import (
 	"sync"
@@ -16,31 +16,31 @@ type attempts struct {
 	bootIDs  map[topology.Addr]string // at the last cycle
 }
 
-// note records a run of a step, and returns its number.
-func (a *attempts) note(owner model.Owner, res model.StepResult, err error) int {
+// Note records a run of a step, and returns its number.
+func (a *attempts) Note(owner model.Owner, res model.StepResult, err error) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.list = a.list.With(owner, res, err)
 	return a.list[len(a.list)-1].Count
 }
 
-// during returns the attempts that count while an intent is open, or while none is if it is nil.
-func (a *attempts) during(in *model.Intent) model.Attempts {
+// During returns the attempts that count while an intent is open, or while none is if it is nil.
+func (a *attempts) During(in *model.Intent) model.Attempts {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	isSameRecovery := in != nil && in.ID == a.recovery
 	return xslices.Filter(a.list, func(t model.Attempt) bool { return isSameRecovery || t.Owner != model.OwnerRecovery })
 }
 
-// forget deletes the attempts of an owner.
-func (a *attempts) forget(owner model.Owner) {
+// Forget deletes the attempts of an owner.
+func (a *attempts) Forget(owner model.Owner) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.list = xslices.Filter(a.list, func(t model.Attempt) bool { return t.Owner != owner })
 }
 
-// beginRecovery deletes the attempts of any earlier recovery.
-func (a *attempts) beginRecovery(id string) {
+// BeginRecovery deletes the attempts of any earlier recovery.
+func (a *attempts) BeginRecovery(id string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.recovery != id {
@@ -49,9 +49,9 @@ func (a *attempts) beginRecovery(id string) {
 	}
 }
 
-// forgetRestarted deletes the repairs of servers that have restarted, because their problems are
+// ForgetRestarted deletes the repairs of servers that have restarted, because their problems are
 // new ones.
-func (a *attempts) forgetRestarted(s *topology.Snapshot) {
+func (a *attempts) ForgetRestarted(s *topology.Snapshot) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.list = xslices.Filter(a.list, func(t model.Attempt) bool {

@@ -1,4 +1,6 @@
-package leader
+// Package recovery executes the plan of an open failover or switchover. [Preparer] first waits for
+// long transactions and for the proxies.
+package recovery
 
 import (
 	"context"
@@ -20,32 +22,38 @@ import (
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/leader/hookrun"
+	"github.com/remora-ha/remora/sidecar/leader/runner"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/reporting"
 )
 
+// Consensus is this node's part of Raft.
+type Consensus interface{ State() *ledger.State }
+
 const (
-	// retryPause is the pause after a stage that failed or only waited. Without it, the leader would
+	// RetryPause is the pause after a stage that failed or only waited. Without it, the leader would
 	// send requests to the server continuously.
-	retryPause = 200 * time.Millisecond
-	// settleSteps is how long the end of a recovery waits for running optional steps, so that its
+	RetryPause = 200 * time.Millisecond
+	// SettleSteps is how long the end of a recovery waits for running optional steps, so that its
 	// history includes them.
-	settleSteps = time.Second
+	SettleSteps = time.Second
 )
 
-// recovery executes the plan of the open recovery.
-type recovery struct {
-	raft       Consensus
-	cluster    string
-	cfg        *config.Config
-	log        *slog.Logger
-	proposer   consensus.Proposer
-	evidence   *reporting.Evidence
-	background *sync.WaitGroup
-	memory     *memory
+// Recovery executes the plan of the open recovery.
+type Recovery struct {
+	Raft       Consensus
+	Cluster    string
+	Config     *config.Config
+	Log        *slog.Logger
+	Proposer   consensus.Proposer
+	Evidence   *reporting.Evidence
+	Background *sync.WaitGroup
+	Memory     *survey.Memory
 
-	runner   *runner
-	preparer *preparer
-	waits    interruptibleWaits
+	Runner   *runner.Runner
+	Preparer *Preparer
+	Waits    interruptibleWaits
 
 	mu    sync.Mutex
 	steps []model.StepResult // results that are not committed yet
@@ -62,20 +70,20 @@ type recovery struct {
 	uncertainOf string
 }
 
-// advance executes the next stage of the open intent. Later stages are only a forecast: after every
+// Advance executes the next stage of the open intent. Later stages are only a forecast: after every
 // stage the leader reads the servers again and makes a new plan. advance returns whether the next
 // cycle must follow at once.
-func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []model.Stage) bool {
+func (r *Recovery) Advance(ctx context.Context, c *assess.Cluster, stages []model.Stage) bool {
 	r.newRecovery(c.Intent.ID)
 	// begin has done this already. But if its commit seemed to fail, new repairs may have started.
-	r.runner.cancelShortRepairs()
+	r.Runner.CancelShortRepairs()
 	// A rollback that is committed late must not follow a promotion. So no server is changed until the
 	// outcome of the last command is known.
 	if cmd := r.uncertainCommand(c.Intent.ID); cmd != nil {
-		if _, err := r.commit(ctx, c.Intent.ID, *cmd); err != nil {
-			async.Sleep(ctx, retryPause)
+		if _, err := r.Commit(ctx, c.Intent.ID, *cmd); err != nil {
+			async.Sleep(ctx, RetryPause)
 		} else if cmd.CommitRoute != nil {
-			steps := r.takeSteps()
+			steps := r.TakeSteps()
 			r.setSteps(steps[min(len(steps), len(cmd.CommitRoute.Steps)):]) // the ledger has these now
 		}
 		return true
@@ -87,18 +95,18 @@ func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []mode
 		r.endOptionalSteps(ctx)
 		return true // one of these steps may have just set the old primary read-only
 	}
-	return r.isOutdated(c.Input) || r.executeStage(ctx, c, stages[0])
+	return r.isOutdated(c.Input) || r.ExecuteStage(ctx, c, stages[0])
 }
 
 // isOutdated reports whether an optional step has ended after the input was collected.
-func (r *recovery) isOutdated(c *model.Input) bool {
+func (r *Recovery) isOutdated(c *model.Input) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.optionalEnd.After(c.Snapshot.TakenAt)
 }
 
-// executeStage returns whether the next cycle must follow at once.
-func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage model.Stage) bool {
+// ExecuteStage returns whether the next cycle must follow at once.
+func (r *Recovery) ExecuteStage(ctx context.Context, c *assess.Cluster, stage model.Stage) bool {
 	var now []model.Step
 	waiting := false
 	for _, step := range stage {
@@ -107,7 +115,7 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage mo
 			waiting = true
 			r.startProxyWait(step)
 		case step.Optional:
-			r.startOptionalStep(ctx, c, step)
+			r.StartOptionalStep(ctx, c, step)
 		default:
 			now = append(now, step)
 		}
@@ -123,16 +131,16 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage mo
 	} else if !slices.ContainsFunc(now, func(s model.Step) bool { return s.OnlyWaits }) {
 		return true
 	}
-	async.Sleep(ctx, retryPause)
+	async.Sleep(ctx, RetryPause)
 	return true
 }
 
 // mustAwaitBlockingStep reports whether a replica is still being moved to the target, and the plan
 // has other steps than to open that target. It may have read the replica in the middle of the move.
-func (r *recovery) mustAwaitBlockingStep(steps []model.Step) bool {
+func (r *Recovery) mustAwaitBlockingStep(steps []model.Step) bool {
 	for _, o := range r.optionalTasks() {
-		if o.step.BlocksWrites && slices.ContainsFunc(steps, func(s model.Step) bool {
-			return s.Target != o.step.Source ||
+		if o.Step.BlocksWrites && slices.ContainsFunc(steps, func(s model.Step) bool {
+			return s.Target != o.Step.Source ||
 				!slices.Contains([]model.StepKind{model.Promote, model.CommitRoute, model.Conclude}, s.Kind)
 		}) {
 			return true
@@ -149,23 +157,23 @@ func changesDirection(stage model.Stage) bool {
 }
 
 // runStage executes steps in parallel and returns whether none has failed.
-func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []model.Step) bool {
-	ctx, end := r.waits.during(ctx, steps)
+func (r *Recovery) runStage(ctx context.Context, c *assess.Cluster, steps []model.Step) bool {
+	ctx, end := r.Waits.during(ctx, steps)
 	defer end()
 	results := make([]model.StepResult, len(steps))
 	var running sync.WaitGroup
 	for i, step := range steps {
 		if step.Kind == model.SetReadOnly && step.GracePeriod > 0 { // the target usually has all transactions by now
-			running.Go(func() { r.runner.executor.read(ctx, c.Intent.To) })
+			running.Go(func() { r.Runner.Executor.Read(ctx, c.Intent.To) })
 		}
 		running.Go(func() {
 			if step.Kind.Info().Executor == model.ByLedger {
 				results[i] = r.commitStep(ctx, c, step)
 				return
 			}
-			ctx, t := r.runner.begin(ctx, model.OwnerRecovery, step)
-			defer r.runner.finish(t)
-			results[i] = r.act(ctx, step, alsoToRead(c.Intent, step)...)
+			ctx, t := r.Runner.Begin(ctx, model.OwnerRecovery, step)
+			defer r.Runner.Finish(t)
+			results[i] = r.Act(ctx, step, alsoToRead(c.Intent, step)...)
 		})
 	}
 	running.Wait()
@@ -189,33 +197,33 @@ func alsoToRead(in *model.Intent, step model.Step) []topology.Addr {
 	return nil
 }
 
-// act executes a step of a recovery after the repairs on the same server have ended.
-func (r *recovery) act(ctx context.Context, step model.Step, also ...topology.Addr) model.StepResult {
+// Act executes a step of a recovery after the repairs on the same server have ended.
+func (r *Recovery) Act(ctx context.Context, step model.Step, also ...topology.Addr) model.StepResult {
 	began := time.Now()
 	bounded, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
-	if err := r.runner.awaitShortRepairs(bounded, step.Target); err != nil {
+	if err := r.Runner.AwaitShortRepairs(bounded, step.Target); err != nil {
 		return model.StepResult{
-			Step: step, Started: began, Took: topology.Duration(time.Since(began)), Node: r.cfg.Node,
-			Error: fmt.Sprintf("%s: %v: %v", step, errNotSent, err),
+			Step: step, Started: began, Took: topology.Duration(time.Since(began)), Node: r.Config.Node,
+			Error: fmt.Sprintf("%s: %v: %v", step, runner.ErrNotSent, err),
 		}
 	}
-	res, _ := r.runner.executor.execute(ctx, r.preparer.awaitEmptyTransactions(bounded, step), also...)
+	res, _ := r.Runner.Executor.Execute(ctx, r.Preparer.awaitEmptyTransactions(bounded, step), also...)
 	return res
 }
 
 // commitStep commits a step of the plan that changes the ledger.
-func (r *recovery) commitStep(ctx context.Context, c *assess.Cluster, step model.Step) model.StepResult {
-	res := model.StepResult{Step: step, Started: time.Now(), Node: r.cfg.Node}
+func (r *Recovery) commitStep(ctx context.Context, c *assess.Cluster, step model.Step) model.StepResult {
+	res := model.StepResult{Step: step, Started: time.Now(), Node: r.Config.Node}
 	switch step.Kind {
 	case model.Conclude:
 		r.endOptionalSteps(ctx)
 	case model.HoldWrites:
-		r.preparer.awaitEndOfLongTransactions(ctx, c.Intent)
+		r.Preparer.AwaitEndOfLongTransactions(ctx, c.Intent)
 	}
-	steps := r.takeSteps()
-	cmd := r.commandOf(c, step, steps)
-	out, err := r.commit(ctx, c.Intent.ID, cmd)
+	steps := r.TakeSteps()
+	cmd := r.CommandOf(c, step, steps)
+	out, err := r.Commit(ctx, c.Intent.ID, cmd)
 	res.Took = topology.Duration(time.Since(res.Started))
 	if err != nil || (cmd.CommitRoute == nil && cmd.Conclude == nil) {
 		r.setSteps(steps) // they are not in the ledger yet
@@ -224,26 +232,26 @@ func (r *recovery) commitStep(ctx context.Context, c *assess.Cluster, step model
 		res.Error = fmt.Sprintf("commit %s: %v", step, err)
 		return res
 	}
-	r.log.Info("step committed", "step", step.String(), "epoch", out.Epoch, "took", res.Took, "why", step.Reason)
+	r.Log.Info("step committed", "step", step.String(), "epoch", out.Epoch, "took", res.Took, "why", step.Reason)
 	return res
 }
 
-// commandOf returns the ledger command for a step; an empty command for steps that change servers.
-func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.StepResult) (cmd ledger.Command) {
+// CommandOf returns the ledger command for a step; an empty command for steps that change servers.
+func (r *Recovery) CommandOf(c *assess.Cluster, step model.Step, steps []model.StepResult) (cmd ledger.Command) {
 	id := c.Intent.ID
 	switch step.Kind {
 	case model.Retarget:
-		cmd.Retarget = &ledger.Retarget{Cluster: r.cluster, IntentID: id, To: step.Target,
+		cmd.Retarget = &ledger.Retarget{Cluster: r.Cluster, IntentID: id, To: step.Target,
 			LackingErrant: c.LackingErrant(step.Target)}
 	case model.BeginReopening:
-		cmd.Reopen = &ledger.Reopen{Cluster: r.cluster, IntentID: id, State: model.ReopeningStarted}
+		cmd.Reopen = &ledger.Reopen{Cluster: r.Cluster, IntentID: id, State: model.ReopeningStarted}
 	case model.AbandonReopening:
-		cmd.Reopen = &ledger.Reopen{Cluster: r.cluster, IntentID: id, State: model.ReopeningAbandoned}
+		cmd.Reopen = &ledger.Reopen{Cluster: r.Cluster, IntentID: id, State: model.ReopeningAbandoned}
 	case model.HoldWrites:
-		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id}
+		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.Cluster, IntentID: id}
 	case model.CommitRoute:
 		route := routing.RouteTo(c, step.Target)
-		cmd.CommitRoute = &ledger.CommitRoute{Cluster: r.cluster, IntentID: id, Writer: step.Target,
+		cmd.CommitRoute = &ledger.CommitRoute{Cluster: r.Cluster, IntentID: id, Writer: step.Target,
 			Readers: route.Readers, Replication: route.Replication, Steps: steps,
 			Guarantee: c.Guarantee(c.Server(step.Target))}
 		if st := c.Snapshot.State(step.Target); st != nil {
@@ -251,15 +259,15 @@ func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.S
 		}
 	case model.RollBack:
 		cmd.Conclude = &ledger.Conclude{
-			Cluster: r.cluster, IntentID: id, Outcome: model.RolledBack, To: step.Target, Steps: steps,
+			Cluster: r.Cluster, IntentID: id, Outcome: model.RolledBack, To: step.Target, Steps: steps,
 			Error: r.failureReason(c.Intent, step), Lost: c.LostDespiteRollback(),
-			MissingReplicas: c.MissingReplicas(step.Target), PendingHooks: dueHooks(c.Input, model.RolledBack),
+			MissingReplicas: c.MissingReplicas(step.Target), PendingHooks: hookrun.DueHooks(c.Input, model.RolledBack),
 		}
 	case model.Conclude:
 		cmd.Conclude = &ledger.Conclude{
-			Cluster: r.cluster, IntentID: id, Outcome: model.Succeeded, To: c.Intent.To, Steps: steps,
+			Cluster: r.Cluster, IntentID: id, Outcome: model.Succeeded, To: c.Intent.To, Steps: steps,
 			Lost:            c.LostTransactions(),
-			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: dueHooks(c.Input, model.Succeeded),
+			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: hookrun.DueHooks(c.Input, model.Succeeded),
 			Error:       plan.NewPrimaryDeath(c),
 			CommittedAt: c.SeenCommits().First, AwaitsCommit: diagnosis.AwaitsCommit(c),
 		}
@@ -275,7 +283,7 @@ func (r *recovery) commandOf(c *assess.Cluster, step model.Step, steps []model.S
 
 // failureReason returns the reason of a rollback: the error of the first failed step, or else the
 // reason in the plan. No step is the cause of a cancellation or a reopening.
-func (r *recovery) failureReason(in *model.Intent, step model.Step) string {
+func (r *Recovery) failureReason(in *model.Intent, step model.Step) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.firstError != "" && !in.IsReversed() {
@@ -286,20 +294,20 @@ func (r *recovery) failureReason(in *model.Intent, step model.Step) string {
 
 // abortSwitchover ends a switchover at its first failure. Before the point of no return a rollback
 // is harmless, and clients wait meanwhile.
-func (r *recovery) abortSwitchover(ctx context.Context, c *model.Input) {
+func (r *Recovery) abortSwitchover(ctx context.Context, c *model.Input) {
 	routed := c.Snapshot.Route.Writer == c.Intent.To
 	if c.Intent.Kind != model.KindSwitchover || !c.Snapshot.TakenAt.Before(c.Intent.Deadline) || routed {
 		return
 	}
-	_, err := r.commit(ctx, c.Intent.ID, ledger.Command{Abort: &ledger.Abort{Cluster: r.cluster, IntentID: c.Intent.ID,
+	_, err := r.Commit(ctx, c.Intent.ID, ledger.Command{Abort: &ledger.Abort{Cluster: r.Cluster, IntentID: c.Intent.ID,
 		Reason: r.failureReason(c.Intent, model.Step{})}})
 	if err != nil {
-		r.log.Warn("switchover not aborted", "error", err)
+		r.Log.Warn("switchover not aborted", "error", err)
 	}
 }
 
 // startProxyWait records when the wait for the proxies started.
-func (r *recovery) startProxyWait(step model.Step) {
+func (r *Recovery) startProxyWait(step model.Step) {
 	if r.proxyWait.IsZero() {
 		r.proxyWait = time.Now()
 	}
@@ -307,19 +315,19 @@ func (r *recovery) startProxyWait(step model.Step) {
 }
 
 // endProxyWait adds the wait for the proxies to the steps when it is over.
-func (r *recovery) endProxyWait() {
+func (r *Recovery) endProxyWait() {
 	if r.proxyWait.IsZero() {
 		return
 	}
 	r.record(model.StepResult{
-		Step: r.proxyWaitStep, Started: r.proxyWait, Node: r.cfg.Node, Took: topology.Duration(time.Since(r.proxyWait)),
+		Step: r.proxyWaitStep, Started: r.proxyWait, Node: r.Config.Node, Took: topology.Duration(time.Since(r.proxyWait)),
 	})
 	r.proxyWait = time.Time{}
 }
 
 // record keeps a step's result for the history and logs it. Repeated waits and repeated attempts
 // count as one step.
-func (r *recovery) record(res model.StepResult) {
+func (r *Recovery) record(res model.StepResult) {
 	r.mu.Lock()
 	last := len(r.steps) - 1
 	same := last >= 0 && r.steps[last].Step.Key() == res.Step.Key() &&
@@ -338,34 +346,34 @@ func (r *recovery) record(res model.StepResult) {
 	}
 	r.mu.Unlock()
 	if !res.Step.Optional || res.Step.BlocksWrites {
-		r.runner.attempts.note(model.OwnerRecovery, res, nil)
+		r.Runner.Attempts.Note(model.OwnerRecovery, res, nil)
 	}
 	if res.Step.Kind == model.Promote && res.Error == "" {
-		r.memory.notePromotion(res.Step.Target)
+		r.Memory.NotePromotion(res.Step.Target)
 	}
 	r.countFailedPromotion(res)
 	if goesOn {
 		return
 	}
 	if res.Error != "" {
-		r.log.Warn("step failed", "step", res.Step.String(), "why", res.Step.Reason, "took", res.Took, "error", res.Error)
+		r.Log.Warn("step failed", "step", res.Step.String(), "why", res.Step.Reason, "took", res.Took, "error", res.Error)
 		return
 	}
-	r.log.Info("step done", "step", res.Step.String(), "took", res.Took, "why", res.Step.Reason)
+	r.Log.Info("step done", "step", res.Step.String(), "took", res.Took, "why", res.Step.Reason)
 }
 
 // countFailedPromotion lets the next plan choose another candidate. It counts like a repair, so
 // that a restart of the server ends it.
-func (r *recovery) countFailedPromotion(res model.StepResult) {
+func (r *Recovery) countFailedPromotion(res model.StepResult) {
 	if res.Error != "" && (res.Step.Kind == model.Promote || (res.Step.Kind == model.Detach && res.Step.BlocksWrites)) {
 		res.Step.Kind = model.Promote
-		r.runner.attempts.note(model.OwnerRepair, res, nil)
+		r.Runner.Attempts.Note(model.OwnerRepair, res, nil)
 	}
 }
 
 // newRecovery deletes the steps of the previous recovery.
-func (r *recovery) newRecovery(id string) {
-	r.runner.attempts.beginRecovery(id)
+func (r *Recovery) newRecovery(id string) {
+	r.Runner.Attempts.BeginRecovery(id)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.stepsOf != id {
@@ -374,14 +382,14 @@ func (r *recovery) newRecovery(id string) {
 	}
 }
 
-func (r *recovery) setSteps(steps []model.StepResult) {
+func (r *Recovery) setSteps(steps []model.StepResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.steps = steps
 }
 
-// pendingSteps returns the steps of an open recovery that are not committed yet.
-func (r *recovery) pendingSteps(id string) []model.StepResult {
+// PendingSteps returns the steps of an open recovery that are not committed yet.
+func (r *Recovery) PendingSteps(id string) []model.StepResult {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.stepsOf != id {
@@ -390,7 +398,8 @@ func (r *recovery) pendingSteps(id string) []model.StepResult {
 	return slices.Clone(r.steps)
 }
 
-func (r *recovery) takeSteps() []model.StepResult {
+// TakeSteps removes the results that are not committed yet, and returns them.
+func (r *Recovery) TakeSteps() []model.StepResult {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	steps := r.steps
@@ -398,10 +407,10 @@ func (r *recovery) takeSteps() []model.StepResult {
 	return steps
 }
 
-// commit commits a command of an intent, and remembers it if its outcome is unknown. To repeat
+// Commit commits a command of an intent, and remembers it if its outcome is unknown. To repeat
 // the last command of a recovery has no further effect.
-func (r *recovery) commit(ctx context.Context, intent string, cmd ledger.Command) (ledger.Result, error) {
-	res, err := r.proposer.Commit(ctx, cmd)
+func (r *Recovery) Commit(ctx context.Context, intent string, cmd ledger.Command) (ledger.Result, error) {
+	res, err := r.Proposer.Commit(ctx, cmd)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if errors.Is(err, consensus.ErrAmbiguous) {
@@ -412,11 +421,19 @@ func (r *recovery) commit(ctx context.Context, intent string, cmd ledger.Command
 	return res, err
 }
 
-func (r *recovery) uncertainCommand(intent string) *ledger.Command {
+func (r *Recovery) uncertainCommand(intent string) *ledger.Command {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.uncertainOf != intent {
 		return nil
 	}
 	return r.uncertain
+}
+
+// FindRecovery finds an open or ended recovery by its own ID or by that of its request.
+func FindRecovery(cl ledger.Cluster, id string) *model.Recovery {
+	if cl.Recovery != nil && cl.Recovery.Intent.Is(id) {
+		return cl.Recovery
+	}
+	return cl.Ended(id)
 }
