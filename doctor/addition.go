@@ -116,7 +116,6 @@ func RefuseSecondCopy(cluster string, t Server) *model.Refusal {
 }
 
 func (x *Addition) checkSettings(list *refusals) {
-	const inFile = " in the option file of the server, and restart it"
 	t, a := &x.Target, x.Target.Addr
 	for _, m := range x.Members {
 		if m.Addr != a && (m.ID() == t.is.ID() || (m.WasRead() && m.ServerID == t.is.ServerID)) {

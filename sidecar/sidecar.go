@@ -1,6 +1,6 @@
 // Package sidecar is one Remora process. It connects the components and runs their loops:
 //
-//   - Package monitor probes the servers, and package report reports the results to the
+//   - Package monitor probes the servers, and package reporting sends the results to the
 //     leader.
 //   - Package proxy configures this node's ProxySQL as the ledger says.
 //   - Package leader makes and executes the decisions while this node is the leader.

@@ -24,7 +24,6 @@ func FailedCheck(name string, r model.Refusal) Precondition {
 
 // AdviseApplying is the remedy for [MustApplyFirst].
 func AdviseApplying(replica *Server) string {
-	const page = "See docs/on-call/replication.md#a-replica-must-apply-its-relay-log-first"
 	src := replica.Channel()
 	switch {
 	case src.SQL == topology.ThreadYes:

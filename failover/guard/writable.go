@@ -31,7 +31,9 @@ const (
 )
 
 // conditions lists what keeps a server read-only, with the causes to which that applies. Every
-// other cause skips the condition. The first refusal is reported.
+// other cause skips the condition. The first refusal is reported. Two causes have no condition: a
+// rollback only restores the state before the recovery, and a takeover has passed the checks of
+// its command.
 var conditions = []struct {
 	refuse func(*assess.Cluster) *model.Refusal
 	causes []Cause
@@ -68,7 +70,8 @@ func RefuseWritable(c *assess.Cluster, cause Cause) *model.Refusal {
 }
 
 // MakeWritable returns the step that makes the primary writable, and the refusal of
-// [RefuseWritable]. No other function builds that step.
+// [RefuseWritable]. No other function builds that step. A caller must drop a refused step: [Check]
+// does not know its cause.
 func MakeWritable(c *assess.Cluster, cause Cause, why string) (model.Step, *model.Refusal) {
 	step := model.Step{Kind: model.SetWritable, Target: c.PrimaryAddr, Reason: why}
 	// A recovery may open an old primary as it was before, which can be without the plugin.

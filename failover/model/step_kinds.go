@@ -47,8 +47,7 @@ const (
 	CommitRoute StepKind = "commit_route"
 	// Repoint lets Target replicate from Source.
 	Repoint StepKind = "repoint"
-	// SetWritable makes Target writable again: the old primary in a rollback, the primary in a
-	// repair.
+	// SetWritable makes the primary writable again. Package guard lists the causes.
 	SetWritable StepKind = "set_writable"
 	// StartReplica starts replication on Target from Source.
 	StartReplica StepKind = "start_replica"

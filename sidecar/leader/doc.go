@@ -2,7 +2,7 @@
 // ends when it loses the leadership. It has one [Controller] for each cluster.
 //
 // A controller repeats one cycle, see Controller.cycle: it collects what all sidecars reported
-// ([Controller.InputOf]), lets package failover examine it, and executes the decision. Each package
+// ([Controller.InputOf]), lets package decision examine it, and executes the decision. Each package
 // below this one has one task:
 //
 //   - survey collects the input, requests new readings, and schedules the next cycle

@@ -1,3 +1,3 @@
 // Package policy defines the settings of a cluster that determine the decisions of Remora: types,
-// defaults and validation. Package failover makes the decisions.
+// defaults and validation.
 package policy

@@ -77,7 +77,6 @@ func repairServer(c *assess.Cluster, s *assess.Server, add func(step model.Step,
 		add(openPrimary(c))
 		add(detachPrimary(c))
 		add(primaryEvents(c))
-		// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
 	case c.ActiveRejoin(s.Addr) != nil && (s.Record.Cloning == nil || c.ActiveRejoin(s.Addr).Current() != nil):
 		return
 	case s.MultiSource():
@@ -87,6 +86,7 @@ func repairServer(c *assess.Cluster, s *assess.Server, add func(step model.Step,
 		}
 		add(step, wanted)
 	case s.Record.Cloning != nil:
+		// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
 		add(model.Step{Kind: model.SetReadOnly, Target: s.Addr,
 			Reason: say.IncompleteAndOpen(s.Addr)},
 			!s.IsFullyReadOnly())
