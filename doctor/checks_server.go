@@ -33,7 +33,15 @@ var serverChecks = []Check{
 	},
 	{
 		Name: "binary_log",
-		look: asInStatus("binary_log"),
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			if !s.is.LogBin {
+				add(diagnostics.Error, "Enable log_bin in the option file and restart the server.", "log_bin is off")
+			} else if !s.is.LogsReplicated {
+				add(diagnostics.Error, "Set `"+s.spelled("log_slave_updates", "log_replica_updates")+" = ON` in the "+
+					"option file and restart the server.", "this server does not write "+
+					"replicated transactions to its binary log")
+			}
+		}),
 	},
 	{
 		Name: "binlog_format", RisksData: true,
@@ -86,7 +94,7 @@ var serverChecks = []Check{
 	},
 	{
 		Name: "server_id",
-		look: asInStatus("server_id"),
+		look: duplicates,
 	},
 	{
 		Name: "gtid",
@@ -252,6 +260,33 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 		add(diagnostics.Error, "Set `read_only = ON` in the server's option "+
 			"file.", "this server is writable at startup, "+
 			"because read_only is OFF (variable source: %s)", strings.ToLower(origin))
+	}
+}
+
+func duplicates(f *Facts, found *hits) {
+	for _, c := range f.Clusters {
+		ids, uuids := map[uint32]topology.Addr{}, map[string]topology.Addr{}
+		for n, s := range c.Servers {
+			// A program on the host of a server may register under another name of that server.
+			if !s.read() || slices.ContainsFunc(c.Servers[:n], func(o Server) bool {
+				return o.read() && s.is.IsSameProcess(o.is)
+			}) {
+				continue
+			}
+			add := found.at(c.Name, string(s.Addr))
+			if first, twice := ids[s.is.ServerID]; twice {
+				add(diagnostics.Error, "Set a unique server_id in the option file and restart the server.",
+					"this server has the same server_id as %s (server_id = %d)", first, s.is.ServerID)
+			}
+			ids[s.is.ServerID] = s.Addr
+			if uuid := s.is.ServerUUID; uuid != "" {
+				if first, twice := uuids[uuid]; twice {
+					add(diagnostics.Error, "Stop the server, delete auto.cnf in its data directory, and start the server again.",
+						"this server has the same server_uuid as %s", first)
+				}
+				uuids[uuid] = s.Addr
+			}
+		}
 	}
 }
 

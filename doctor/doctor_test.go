@@ -37,8 +37,8 @@ var sicknesses = []sick{
 	{"server_unreadable", diagnostics.Unknown, "cluster shop", "Remora has not discovered any servers in this cluster", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
 	{"password_protection", diagnostics.Error, "x:3306", "will not send it, because no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
 	{"discovery", diagnostics.Hint, "d:3306", "does not match discovery.allow", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
-	{"binary_log", diagnostics.Error, "b:3306", "does not log replicated", "", main(1, func(s *Server) { s.State.LogBin = false })},
-	{"binary_log", diagnostics.Error, "y:3306", "does not log replicated transactions", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
+	{"binary_log", diagnostics.Error, "b:3306", "log_bin is off", "", main(1, func(s *Server) { s.State.LogBin = false })},
+	{"binary_log", diagnostics.Error, "y:3306", "does not write replicated transactions", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
 	{"group_member", diagnostics.Error, "b:3306", "is a member of a Galera cluster", "", main(1, func(s *Server) {
 		s.State.Group = topology.Galera
 		s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" // a member gets no other advice
@@ -57,7 +57,7 @@ var sicknesses = []sick{
 	{"read_only_at_boot", diagnostics.Warning, "x:3306", "is set to `never`", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever }),
 		shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} }))},
 	{"super_read_only", diagnostics.Warning, "y:3306", "but super_read_only is OFF", "SET GLOBAL super_read_only = ON", shop(1, func(s *Server) { s.State.SuperReadOnly = false })},
-	{"server_id", diagnostics.Error, "c:3306", "both have server_id 1", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
+	{"server_id", diagnostics.Error, "c:3306", "this server has the same server_id as a:3306 (server_id = 1)", "", main(2, func(s *Server) { s.State.ServerID = 1 })},
 	{"server_id", diagnostics.Error, "y:3306", "server_uuid", "", shop(1, func(s *Server) { s.State.ServerUUID = "x:3306" })},
 	{"gtid", diagnostics.Warning, "a:3306", "gtid_strict_mode is off", "", main(0, func(s *Server) { s.State.GTIDStrict = false })},
 	{"gtid", diagnostics.Error, "y:3306", "OFF_PERMISSIVE", "", shop(1, func(s *Server) { s.State.GTIDMode = "OFF_PERMISSIVE" })},

@@ -304,3 +304,11 @@ func (c *Cluster) assess() *assess.Cluster {
 	}
 	return assessed
 }
+
+// spelled returns the old name, which MariaDB still uses, or the new one of MySQL since 8.0.26.
+func (s *Server) spelled(old, renamed string) string {
+	if s.mariadb() || !s.since("8.0.26") {
+		return old
+	}
+	return renamed
+}

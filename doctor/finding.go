@@ -170,26 +170,20 @@ func servers(look func(*Cluster, *Server, adder)) func(*Facts, *hits) {
 	}
 }
 
-// asInStatus returns a check that reports the hits of its finding as errors.
+// asInStatus returns a check that reports the hits of its finding as errors. Like the status, it
+// leaves out ignored servers.
 func asInStatus(check string) func(*Facts, *hits) {
 	subject := catalogue.OfCheck(check)
 	return func(f *Facts, found *hits) {
 		for _, c := range f.Clusters {
 			for _, x := range diagnosis.Hits(c.assess(), model.Code(subject.Finding)) {
-				if !c.Policy.Server(x.Server).Ignore && !c.isOtherName(x.Server) {
+				if !c.Policy.Server(x.Server).Ignore {
 					found.at(c.Name, string(x.Server))(diagnostics.Error, catalogue.WithNames(subject.Remedy, c.Name, x.Server),
 						"%s", x.Message)
 				}
 			}
 		}
 	}
-}
-
-// isOtherName reports whether an earlier entry of the cluster is the same server. A program on the
-// host of a server may register under another name of that server.
-func (c *Cluster) isOtherName(a topology.Addr) bool {
-	s, _ := xslices.Find(c.Servers, func(s Server) bool { return s.Addr == a })
-	return slices.ContainsFunc(c.Servers, func(o Server) bool { return o.Addr < a && o.read() && s.is.IsSameProcess(o.is) })
 }
 
 // both returns a check that has two conditions.
