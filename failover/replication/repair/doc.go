@@ -9,8 +9,8 @@
 //  2. It saves the transactions that the primary lacks as SQL, unless the policy forbids that
 //     (saveExtra).
 //  3. Under semi-sync, it waits while a proxy may still send writes to the server.
-//  4. If they change no data, a MySQL primary gets empty transactions for them (injectExtra). If they
-//     are heartbeats or were never acknowledged, and the file can undo them, it reverts them
+//  4. If they change no data, a MySQL primary gets empty transactions for them (injectExtra). If
+//     they are heartbeats or were never acknowledged, and the file can undo them, it reverts them
 //     (autoRevert).
 //  5. If none is left, it lets the server replicate from the primary (sourceFor).
 //  6. Otherwise it replaces the data under `rejoin: clone` (autoClone), or waits for an operator.

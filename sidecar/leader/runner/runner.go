@@ -1,4 +1,4 @@
-// Package runner executes every step on a server. [Runner] has the queue of each server and the
+// Package runner executes every step on a server. [Runner] has the steps that run and the
 // record of attempts, [Executor] executes one step, and [Sessions] keeps former leaders off the
 // servers.
 package runner
@@ -26,9 +26,9 @@ type Consensus interface {
 }
 
 // Runner runs the steps on the servers of a cluster, and records their attempts. The steps of a
-// recovery start at once, and cancel the short steps of all other owners. A repair starts only if
-// no step conflicts with it. The steps of commands, operations and sites wait in the queue of their
-// server.
+// recovery start at once, and cancel the short steps of all other owners. A command waits for the
+// short steps on its server. Other conflicts are refused instead of queued, because a step that has
+// waited must be planned again from new readings.
 type Runner struct {
 	Executor     *Executor
 	Attempts     attempts
@@ -55,17 +55,6 @@ type Task struct {
 // transactions, continue.
 func (t *Task) IsShortRepair() bool {
 	return t.Owner != model.OwnerRecovery && t.Owner != model.OwnerOperation && !t.Step.Kind.Info().LongRunning
-}
-
-// precedes reports whether a step of an owner must not start before the task has ended.
-func (t *Task) precedes(owner model.Owner, step model.Step) bool {
-	switch owner {
-	case model.OwnerRecovery:
-		return false
-	case model.OwnerOperation:
-		return t.Step.Target == step.Target
-	}
-	return t.conflictsWith(step)
 }
 
 // conflictsWith reports whether a repair must not start beside the task. Only one step runs on each
@@ -98,11 +87,13 @@ func (r *Runner) IsRunning(step model.Step) bool {
 }
 
 // Begin registers a step, and returns the context that cancels it. The task is nil if another one
-// precedes it.
+// conflicts with it. That never applies to a recovery, or to the long step of an operation, which
+// has reserved its server in the ledger.
 func (r *Runner) Begin(ctx context.Context, owner model.Owner, step model.Step) (context.Context, *Task) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if slices.ContainsFunc(r.tasks, func(t *Task) bool { return t.precedes(owner, step) }) {
+	startsAtOnce := owner == model.OwnerRecovery || owner == model.OwnerOperation
+	if !startsAtOnce && slices.ContainsFunc(r.tasks, func(t *Task) bool { return t.conflictsWith(step) }) {
 		return ctx, nil
 	}
 	t := &Task{Step: step, Owner: owner, Ended: make(chan struct{})}
@@ -147,37 +138,18 @@ func (r *Runner) AwaitShortRepairs(ctx context.Context, a topology.Addr) error {
 	return nil
 }
 
-// These errors of [Runner.runCommand] mean that the step may be planned again.
+// These errors of [Runner.RunCommand] mean that the step may be planned again.
 var (
 	ErrNotSent   = errors.New("no SQL was sent")
 	ErrCancelled = errors.New("the step was cancelled")
 )
 
-// RunLong executes a long step of an operation after the other steps on its server. It continues
-// during a recovery, because an interrupted revert or clone leaves a server that needs a new copy.
+// RunLong executes a long step of an operation. It continues during a recovery, because an
+// interrupted revert or clone leaves a server that needs a new copy.
 func (r *Runner) RunLong(ctx context.Context, step model.Step) (model.StepResult, error) {
-	for {
-		own, t := r.Begin(ctx, model.OwnerOperation, step)
-		if t != nil {
-			defer r.Finish(t)
-			return r.Executor.Execute(own, step)
-		}
-		if err := r.awaitQueue(ctx, model.OwnerOperation, step); err != nil {
-			return model.StepResult{Step: step}, fmt.Errorf("%s: %w: %w", step, ErrNotSent, err)
-		}
-	}
-}
-
-// awaitQueue waits for the end of the tasks that precede a step now.
-func (r *Runner) awaitQueue(ctx context.Context, owner model.Owner, step model.Step) error {
-	for _, t := range r.Find(func(t *Task) bool { return t.precedes(owner, step) }) {
-		select {
-		case <-t.Ended:
-		case <-ctx.Done():
-			return fmt.Errorf("the step %q is still running: %w", t.Step, ctx.Err())
-		}
-	}
-	return nil
+	ctx, t := r.Begin(ctx, model.OwnerOperation, step)
+	defer r.Finish(t)
+	return r.Executor.Execute(ctx, step)
 }
 
 // RunCommand executes a short step that does not come from the cycle. It waits for the other steps
@@ -200,18 +172,9 @@ func (r *Runner) RunCommand(ctx context.Context, step model.Step, stillApplies f
 }
 
 func (r *Runner) beginCommand(ctx context.Context, step model.Step) (context.Context, *Task, error) {
-	for {
-		if err := r.awaitQueue(ctx, model.OwnerCommand, step); err != nil {
-			return ctx, nil, err
-		}
-		own, t, err := r.beginInTurn(ctx, step)
-		if t != nil || err != nil {
-			return own, t, err
-		}
+	if err := r.AwaitShortRepairs(ctx, step.Target); err != nil {
+		return ctx, nil, err
 	}
-}
-
-func (r *Runner) beginInTurn(ctx context.Context, step model.Step) (context.Context, *Task, error) {
 	if !r.Turn.Take(ctx) {
 		return ctx, nil, ctx.Err()
 	}
@@ -220,5 +183,8 @@ func (r *Runner) beginInTurn(ctx context.Context, step model.Step) (context.Cont
 		return ctx, nil, errors.New("a recovery is running; try again when it has finished")
 	}
 	ctx, t := r.Begin(ctx, model.OwnerCommand, step)
+	if t == nil {
+		return ctx, nil, errors.New("another repair has just started on this server; try again")
+	}
 	return ctx, t, nil
 }
