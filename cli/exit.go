@@ -40,7 +40,8 @@ const exitHelp = `All commands use these exit codes:
   5  The result is unknown. The operation may still be running. After a switchover or
      failover, run ` + "`remora recovery list`" + `. After other commands, run ` + "`remora status`" + `.
   6  Some doctor checks could not run. The other checks found no problems.
-  7  For ` + "`remora status`" + `: clients can write, but a cluster is not ready for a failover.
+  7  For ` + "`remora status`" + `: clients can write, but a cluster is not ready for a failover,
+     or is a standby that needs a rebuild.
   8  A long operation has failed, is paused, or was cancelled. The output shows the next step.`
 
 func exitCodesTopic() *cobra.Command {

@@ -44,7 +44,7 @@ func viewBrief(p *page, s *api.Status, columns int) {
 	}
 	for n := range clusters {
 		c := &clusters[n]
-		if len(clusters) > 1 && c.Writes.Possible.IsNormal() &&
+		if len(clusters) > 1 && c.Writes.Possible.IsNormal() && c.Next.Reverted == "" &&
 			len(c.Next.Actions)+len(c.Operations)+len(c.Next.Losses) == 0 {
 			quiet.add(c.Name, headline(c.Writes.Possible), c.Primary, model.NewReadiness(c.Readiness.Level, "").Message)
 			continue
@@ -88,6 +88,9 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	b.table(briefIndent, serversInBrief(c))
 	b.gap()
 	b.field("Reads", warn, oldReadsInBrief(c))
+	if c.Next.Code != model.CodeProxyDrift {
+		b.field("Reverted", warn, c.Next.Reverted)
+	}
 	b.field("Paused", plain, pauseWords(b.page, c, s.TakenAt))
 	b.field("Failover", plain, readinessInBrief(c))
 	b.field("Also", plain, othersInBrief(s, c))
@@ -236,13 +239,13 @@ func readinessInBrief(c *api.ClusterStatus) string {
 	return text + phrase.When(c.Durability == policy.SemiSync && c.Readiness.IsReady(), " (semi_sync)") + outageWords(c.Readiness)
 }
 
-// othersInBrief names the problems that the first screen does not explain.
 // oldReadsInBrief says how old the data of a replica are that serves reads instead of the primary.
 func oldReadsInBrief(c *api.ClusterStatus) string {
 	x, isFound := xslices.Find(c.Findings, func(x model.Finding) bool { return x.Code == "ReadsAreOld" })
 	return phrase.When(isFound, "%s", phrase.Sentence(x.Message))
 }
 
+// othersInBrief names the problems that the first screen does not explain.
 func othersInBrief(s *api.Status, c *api.ClusterStatus) string {
 	var list []string
 	for _, g := range diagnosis.GroupFindings(c.Findings) {

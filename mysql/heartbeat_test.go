@@ -269,7 +269,7 @@ func TestCommitsOfClientsThatHangAreRecognised(t *testing.T) {
 	}
 }
 
-func TestTheHolderOfALockIsNamedWithoutValues(t *testing.T) {
+func TestALockIsDescribedWithoutValuesOrGuesses(t *testing.T) {
 	s := alone(t, lab.ServerOptions{})
 	ctx, sv := testContext(t), servers(t, testConfig())
 	holder, err := s.DB().Conn(ctx)
@@ -286,11 +286,12 @@ func TestTheHolderOfALockIsNamedWithoutValues(t *testing.T) {
 		return row["n"] == "1", fmt.Sprint(err)
 	})
 	go func() { done <- s.Exec(ctx, "INSERT INTO lab.writes VALUES (4711, 1)") }()
-	eventually(t, "the holder to be named", func() (bool, string) {
+	eventually(t, "the lock to be described", func() (bool, string) {
 		b, err := sv.Inspect(ctx, addr(s), false)
 		text := b.DescribeLock("") + b.Busiest
-		return b.Table == "lab.writes" && b.Holder != nil && b.Holder.ID == id && b.SchemaChange != nil &&
-			!strings.Contains(text, "secret") && !strings.Contains(text, "4711,"), fmt.Sprint(text, err)
+		isTrue := b.Holder == nil || b.Holder.ID == id // only performance_schema names it
+		hasValues := strings.Contains(text, "secret") || strings.Contains(text, "4711,")
+		return b.Table == "lab.writes" && isTrue && b.SchemaChange != nil && !hasValues, fmt.Sprint(text, err)
 	})
 	_, err = holder.ExecContext(ctx, "ROLLBACK")
 	must(t, errors.Join(err, <-done, <-done))

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -19,9 +18,6 @@ import (
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
-
-const transactionAges = "SELECT trx_mysql_thread_id AS id, trx_state AS state," +
-	" TIMESTAMPDIFF(SECOND, trx_started, NOW()) AS age FROM information_schema.INNODB_TRX"
 
 // statementStarts is the process list with enough of each statement to find its table.
 const statementStarts = "SELECT ID AS Id, USER AS User, HOST AS Host, DB AS db, COMMAND AS Command, TIME AS Time," +
@@ -49,7 +45,7 @@ func (s *Servers) Inspect(ctx context.Context, addr topology.Addr, isReplica boo
 		if err != nil {
 			return err
 		}
-		open, _ := a.session.QueryOne(ctx, transactionAges) // the rest is still useful
+		open, _ := a.session.QueryOne(ctx, openTransactions) // the rest is still useful
 		x := inspection{actor: a, list: list, open: open,
 			sessions: lockHolders(list, open, a.cfg.User, a.cfg.ReplicationUser)}
 		b = x.inspect(ctx, isReplica)
@@ -85,7 +81,7 @@ func (x *inspection) inspect(ctx context.Context, isReplica bool) (b model.Block
 		return b
 	}
 	id := uint64(line.Integer("Id"))
-	b.IsLocked = waitsForLock(line) || x.transaction(line)["state"] == "LOCK WAIT"
+	b.IsLocked = lockWait(line, x.list, x.open) != ""
 	b.Statement, b.Table = statementKind(line["Info"]), phrase.Clip(x.tableOf(ctx, line), 130)
 	b.For, _ = line.Seconds("Time")
 	if isReplica { // for an applier, Time is the age of the event
@@ -100,7 +96,7 @@ func (x *inspection) inspect(ctx context.Context, isReplica bool) (b model.Block
 	if p, ok := xslices.Find(x.sessions, func(p process) bool { return p.id == id }); ok && changesSchema(line) {
 		b.SchemaChange = describeSession(p)
 	}
-	b.Holder, b.IsProven = x.holder(ctx, id, b.For.D())
+	b.Holder = x.holder(ctx, id)
 	return b
 }
 
@@ -133,11 +129,11 @@ func (x *inspection) transaction(line sqltext.Row) sqltext.Row {
 func (x *inspection) slowestApplier() (found sqltext.Row) {
 	for _, line := range x.list {
 		t := x.transaction(line)
-		if line["User"] != "system user" || line["Command"] == "Daemon" {
+		if !isApplier(line) {
 			continue
 		}
 		switch {
-		case waitsForLock(line) || t["state"] == "LOCK WAIT":
+		case lockWait(line, x.list, x.open) != "":
 			return line
 		case t != nil && (found == nil || t.Integer("age") > x.transaction(found).Integer("age")):
 			found = line
@@ -185,25 +181,18 @@ func (x *inspection) tableOf(ctx context.Context, line sqltext.Row) string {
 	return phrase.When(len(used) == 1, "%s.%s", used.First()["Database"], used.First()["Table"])
 }
 
-// holder returns the session that holds the lock for which another one has waited for some time. If the
-// server does not name it, there must be exactly one older transaction or statement.
-func (x *inspection) holder(ctx context.Context, waiter uint64, waited time.Duration) (_ *model.ServerSession, isProven bool) {
+// holder returns the session that holds the lock for which another one waits; nil unless the server
+// names it.
+func (x *inspection) holder(ctx context.Context, waiter uint64) *model.ServerSession {
 	var named []uint64
 	for _, query := range dialect.LockHolders {
 		named = append(named, sessionIDs(ctx, x.session, fmt.Sprintf(query, waiter))...)
 	}
-	others := xslices.Filter(x.sessions, func(p process) bool { return p.id != waiter && !p.waits })
-	if p, ok := xslices.Find(others, func(p process) bool { return slices.Contains(named, p.id) }); ok {
-		return describeSession(p), true
+	holds := func(p process) bool { return p.id != waiter && !p.waits && slices.Contains(named, p.id) }
+	if p, ok := xslices.Find(x.sessions, holds); ok {
+		return describeSession(p)
 	}
-	older := xslices.Filter(others, func(p process) bool {
-		age, _ := x.transaction(sqltext.Row{"Id": strconv.FormatUint(p.id, 10)}).Seconds("age")
-		return (p.open && age.D() >= waited) || (p.command != "Sleep" && p.age >= waited)
-	})
-	if len(older) != 1 || waited == 0 {
-		return nil, false
-	}
-	return describeSession(older[0]), false
+	return nil
 }
 
 // busiest describes the account that runs the most statements; empty if none runs any.

@@ -31,7 +31,8 @@ type applierWatch struct {
 
 // openTransactions lists the sessions with a transaction, including transactions that only read.
 // The ID 0 is a prepared XA transaction.
-const openTransactions = "SELECT trx_mysql_thread_id AS id, trx_state AS state FROM information_schema.INNODB_TRX"
+const openTransactions = "SELECT trx_mysql_thread_id AS id, trx_state AS state, trx_lock_structs AS locks," +
+	" TIMESTAMPDIFF(SECOND, trx_started, NOW()) AS age FROM information_schema.INNODB_TRX"
 
 // check reads the obstacle, but not at the start of a wait.
 //
@@ -107,17 +108,35 @@ func (a *actor) disableAckWait(ctx context.Context, r *dialect.Reading) error {
 // applierWait returns the lock or the acknowledgement for which an applier thread waits, in the
 // words of the server; empty if there is none.
 func applierWait(list, open sqltext.Result) string {
-	for _, line := range list {
-		if line["User"] != "system user" || line["Command"] == "Daemon" {
-			continue
+	for _, line := range xslices.Filter(list, isApplier) {
+		if strings.Contains(line["State"], "semi-sync ACK") {
+			return line["State"]
 		}
-		state := line["State"]
-		if waitsForLock(line) || strings.Contains(state, "semi-sync ACK") {
-			return state
+		if wait := lockWait(line, list, open); wait != "" {
+			return wait
 		}
-		if slices.ContainsFunc(open, func(t sqltext.Row) bool { return t["id"] == line["Id"] && t["state"] == "LOCK WAIT" }) {
-			return "Waiting for row lock"
-		}
+	}
+	return ""
+}
+
+func isApplier(line sqltext.Row) bool {
+	return line["User"] == "system user" && line["Command"] != "Daemon"
+}
+
+// lockWait returns the lock for which a session waits; empty if there is none. Parallel appliers
+// wait for the rows of each other all the time. So a row lock counts only if another kind of
+// session, or a prepared XA transaction, holds locks.
+func lockWait(line sqltext.Row, list, open sqltext.Result) string {
+	if waitsForLock(line) {
+		return line["State"]
+	}
+	waitsForRow := func(t sqltext.Row) bool { return t["id"] == line["Id"] && t["state"] == "LOCK WAIT" }
+	holdsForeignLocks := func(t sqltext.Row) bool {
+		isOwner := func(o sqltext.Row) bool { return o["Id"] == t["id"] && isApplier(o) }
+		return t.Integer("locks") > 0 && !slices.ContainsFunc(list, isOwner)
+	}
+	if slices.ContainsFunc(open, waitsForRow) && slices.ContainsFunc(open, holdsForeignLocks) {
+		return "Waiting for row lock"
 	}
 	return ""
 }

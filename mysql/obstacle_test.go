@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -212,5 +213,23 @@ func TestALockBehindACancelledStopDoesNotBlockWrites(t *testing.T) {
 			step.Kind, step.BlocksWrites, step.Wait = act, true, actLimit
 			must(t, s.Do(testContext(t), step))
 		})
+	}
+}
+
+func TestAppliersThatWaitForEachOtherAreNotBlocked(t *testing.T) {
+	list := sqltext.Result{{"Id": "1", "User": "system user"}, {"Id": "2", "User": "system user"}, {"Id": "3", "User": "app"}}
+	waiting := sqltext.Row{"id": "1", "state": "LOCK WAIT", "locks": "2"}
+	for name, tt := range map[string]struct {
+		other     sqltext.Row
+		isBlocked bool
+	}{
+		"another applier":           {sqltext.Row{"id": "2", "locks": "2"}, false},
+		"a reader":                  {sqltext.Row{"id": "3", "locks": "0"}, false},
+		"a session with locks":      {sqltext.Row{"id": "3", "locks": "2"}, true},
+		"a prepared XA transaction": {sqltext.Row{"id": "0", "locks": "2"}, true},
+	} {
+		if got := applierWait(list, sqltext.Result{waiting, tt.other}); (got != "") != tt.isBlocked {
+			t.Errorf("beside %s: %q", name, got)
+		}
 	}
 }

@@ -112,7 +112,7 @@ func (a *actor) writesFail(ctx context.Context) (why string, isLocked bool) {
 	case client.LacksPrivilege(err), n == client.ServerReadOnly:
 		return "", false
 	case n == client.LockWaitTimeout, n == 0 && bounded.Err() != nil && a.isLocked(ctx):
-		return "a global read lock (for example, from a backup) is blocking writes", true
+		return "a global read lock is blocking writes", true
 	case n == 0:
 		return "", false // a broken connection or a busy machine: nothing is known
 	}
@@ -147,7 +147,7 @@ func (a *actor) tableLocksStopWrites(ctx context.Context) string {
 func (a *actor) tableLocksStopPromotion(ctx context.Context) string {
 	state, err := a.session.QueryOne(ctx, a.session.Dialect.Texts().ReadOnly)
 	return phrase.When(err == nil && state.First().On("closed") && a.hasLockedTable(ctx),
-		"a session has locked a table (for example, for a dump)")
+		"a session has locked a table")
 }
 
 // isLocked reports whether the statement of this session waits for a lock.

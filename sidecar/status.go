@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -187,6 +189,9 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		c = ctl.WithHeartbeats(ctl.InputOf(nil))
 		cs.Operations = ctl.Operations().Notable(now)
 		warnings = ShowExamination(&cs, &c, new(ctl.ExaminationFor(c)), now)
+	}
+	if x := state.Events.LastReverted(name, now.Add(-time.Hour)); x != nil {
+		cs.Next.Reverted = fmt.Sprintf("%s ago: %s", phrase.Duration(now.Sub(x.At).Truncate(time.Second)), x.Message)
 	}
 	var open *model.Intent
 	if cs.Recovery != nil {

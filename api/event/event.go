@@ -59,6 +59,7 @@ const (
 	OperationChanged Kind = "operation_changed" // its state, or it has finished a server
 	SiteChanged      Kind = "site_changed"      // its state in a site switch or a takeover
 	Rejoin           Kind = "rejoin"
+	ChangeReverted   Kind = "change_reverted"  // Remora has made a running server read-only
 	PrimaryWritable  Kind = "primary_writable" // by an operator
 	NodeRegistered   Kind = "node_registered"
 	NodeDrained      Kind = "node_drained"
@@ -79,7 +80,7 @@ const (
 var Kinds = []Kind{
 	FindingAppeared, FindingCleared, RecoveryStarted, RecoveryStep, RecoveryEnded, Suppressed, Paused, Resumed, Observed,
 	Managed, Acknowledged, DowntimeStarted, DowntimeEnded, ServerDiscovered, ServerForgotten, ServerChanged,
-	ReplicaChanged, OperationChanged, SiteChanged, Rejoin, PrimaryWritable, NodeRegistered, NodeDrained,
+	ReplicaChanged, OperationChanged, SiteChanged, Rejoin, ChangeReverted, PrimaryWritable, NodeRegistered, NodeDrained,
 	NodeRemoved, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
 	NoLeader, ProxyOverridden, FleetUpgraded, FleetRecovered,
 }

@@ -211,6 +211,19 @@ func (s *Server) Holds() History {
 	return s.cluster.writtenByPrimary(set)
 }
 
+// HeldEarlier is the part of [Server.Holds] that the server already had some readings ago. While
+// the primary writes, only this part can be compared with another replica: that one may have been
+// read before the rest arrived. It is unknown without GTID.
+func (s *Server) HeldEarlier() History {
+	if !s.WasRead() || !s.cluster.UsesGTID {
+		return History{}
+	}
+	held := s.Holds()
+	held.set = held.set.Subtract(s.state.Recent)
+	held.decides = held.decides.Subtract(s.state.Recent)
+	return held
+}
+
 // Discarded is what a replica had received from the primary and has lost again. If the primary
 // accepted writes after that loss, it had written all that the replica really received. The rest
 // was only a wrong position.

@@ -119,7 +119,7 @@ var ReplicationErrors = map[int]replicationError{
 			"histories (see the error message). In either case, " + adviseClone},
 	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
 		adviseClone},
-	1950: {ByHand, "a GTID is out of order", "someone probably wrote directly to the replica; see " +
+	1950: {ByHand, "a GTID is out of order", "compare the replica with its source; see " +
 		"docs/on-call/after-failover.md#a-diverged-server"},
 	1951: {ByHand, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
 		"the replica differ, so " + adviseClone},

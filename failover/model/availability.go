@@ -188,6 +188,8 @@ type NextStep struct {
 	Work string `json:"work,omitempty"`
 	// Losses are the recoveries with lost transactions that nobody has acknowledged, the newest last.
 	Losses []LossNotice `json:"losses,omitempty"`
+	// Reverted describes the last change by somebody else that Remora has undone within an hour.
+	Reverted string `json:"reverted,omitempty"`
 }
 
 // LossNotice records that a recovery has lost transactions, or may have.

@@ -27,12 +27,10 @@ type Blockage struct {
 	LacksPrimaryKey bool `json:"lacks_primary_key,omitempty"`
 	// WaitsForCommits is true if the applier did nothing but commit in most of several samples.
 	WaitsForCommits bool `json:"waits_for_commits,omitempty"`
-	// IsLocked is true if it waits for a lock.
+	// IsLocked is true if it waits for a lock. Appliers that wait for each other do not count.
 	IsLocked bool `json:"is_locked,omitempty"`
-	// Holder is the session that holds the lock. It is omitted if several sessions may hold it.
+	// Holder is the session that holds the lock. It is omitted unless the server names it.
 	Holder *ServerSession `json:"holder,omitempty"`
-	// IsProven is true if the server names Holder. Otherwise it is the only session that can be it.
-	IsProven bool `json:"is_proven,omitempty"`
 	// SchemaChange is a statement such as ALTER that waits for the lock, and behind which others wait.
 	SchemaChange *ServerSession `json:"schema_change,omitempty"`
 	// Busiest describes the account with the most running statements.
@@ -51,7 +49,7 @@ type ServerSession struct {
 
 // Cause returns the statement about the cause of a wait for a lock.
 func (b *Blockage) Cause() Cause {
-	if b.Holder != nil && b.Holder.ChangesSchema && b.IsProven {
+	if b.Holder != nil && b.Holder.ChangesSchema {
 		return CauseOn(b.Server, topology.CauseSchemaChange, b.At)
 	}
 	return CauseOn(b.Server, topology.CauseLock, b.At)
@@ -60,13 +58,10 @@ func (b *Blockage) Cause() Cause {
 // DescribeLock returns sentences about the lock for which `waiter` waits.
 func (b *Blockage) DescribeLock(waiter string) string {
 	text := fmt.Sprintf("%s for a lock%s.", waiter, phrase.When(b.Table != "", " on table %s", b.Table))
-	switch {
-	case b.Holder == nil:
+	if b.Holder == nil {
 		text += " The server does not say which session holds it."
-	case b.IsProven:
+	} else {
 		text += fmt.Sprintf(" It is held by %s.", b.Holder.Description)
-	default:
-		text += fmt.Sprintf(" It is probably held by %s.", b.Holder.Description)
 	}
 	if b.SchemaChange != nil {
 		text += fmt.Sprintf(" The writes are queued behind %s.", b.SchemaChange.Description)
@@ -92,7 +87,7 @@ func (b *Blockage) DescribeApplier() *reason.Reason {
 		sentences = append(sentences, fmt.Sprintf("Table %s has no primary key, so the applier must search for the rows.", b.Table))
 	}
 	if b.WaitsForCommits {
-		sentences = append(sentences, "Its applier spends most of its time in commits, probably waiting for the disk.")
+		sentences = append(sentences, "Its applier spends most of its time in commits.")
 	}
 	return reason.If(len(sentences) > 0, "%s", strings.Join(sentences, " "))
 }

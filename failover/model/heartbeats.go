@@ -28,6 +28,9 @@ type Heartbeats struct {
 	// Unavailable is the reason why the leader cannot use the table. It then tests commits with a
 	// write that is not replicated.
 	Unavailable string `json:"unavailable,omitempty"`
+	// QueryAge is the result of heartbeat.lag_query on the primary: the age of the last row that the
+	// user's heartbeat program has written.
+	QueryAge topology.Duration `json:"query_age,omitempty"`
 	// Replicas contains the last measurement of each replica.
 	Replicas []ReplicaHeartbeat `json:"replicas,omitempty"`
 }

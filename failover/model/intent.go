@@ -363,6 +363,9 @@ type Anchor struct {
 // block writes yet. It accepts nil.
 func (i *Intent) Regroups() bool { return i != nil && len(i.Regroup) > 0 }
 
+// CodeProxyDrift is the finding about changes in ProxySQL that Remora has reverted.
+const CodeProxyDrift Code = "ProxyDrift"
+
 // CodeRestartedUnsynced marks an outage in which the primary may have lost commits.
 const CodeRestartedUnsynced Code = "PrimaryRestartedUnsynced"
 

@@ -3,10 +3,12 @@ package model
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -192,8 +194,7 @@ type Upstream struct {
 	policy.Upstream
 	// Readings has one entry for each address that the leader has tried.
 	Readings []UpstreamReading `json:"readings,omitempty"`
-	// Behind is how far the primary is behind its upstream. It is omitted if that is unknown.
-	Behind *policy.Duration `json:"behind,omitempty"`
+	UpstreamLag
 	// Report is the last one of the other site.
 	Report *SiteReport `json:"report,omitempty"`
 	// HeardAt is when that report arrived.
@@ -234,10 +235,36 @@ type SiteStatus struct {
 	Generation uint64 `json:"generation"`
 	// Source is the server from which the primary replicates.
 	Source topology.Addr `json:"source,omitempty"`
-	// Behind is how far the primary is behind its upstream. It is omitted if that is unknown.
-	Behind *policy.Duration `json:"behind,omitempty"`
+	UpstreamLag
 	// Other is the state of the other site. It is empty if that site does not report.
 	Other SiteState `json:"other,omitempty"`
 	// Message contains the same in a sentence.
 	Message string `json:"message"`
+}
+
+// UpstreamLag is how far a primary is behind its upstream. The zero value means that it is unknown.
+type UpstreamLag struct {
+	// Behind is the lag. It is omitted if it is unknown.
+	Behind *policy.Duration `json:"behind,omitempty"`
+	// BehindAtLeast is a lower bound of an unknown lag, which began before this leader saw it.
+	BehindAtLeast policy.Duration `json:"behind_at_least,omitempty"`
+}
+
+// Least returns the lag, or else its lower bound.
+func (l UpstreamLag) Least() policy.Duration {
+	if l.Behind != nil {
+		return *l.Behind
+	}
+	return l.BehindAtLeast
+}
+
+// DescribeLag returns "1.5 s behind", "at least 40 s behind" or "lag unknown".
+func (l UpstreamLag) DescribeLag() string {
+	switch {
+	case l.Behind != nil:
+		return fmt.Sprintf("%.1f s behind", l.Behind.D().Seconds())
+	case l.BehindAtLeast > 0:
+		return "at least " + phrase.Duration(l.BehindAtLeast.D()) + " behind"
+	}
+	return "lag unknown"
 }

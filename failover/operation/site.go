@@ -90,7 +90,7 @@ func refuseUnlisted(c *assess.Cluster) *model.Refusal {
 // RefuseActivation returns the reason why a standby could not take the writes in a switch now; nil
 // if it could.
 func RefuseActivation(c *assess.Cluster) *model.Refusal {
-	x, behind, gaps := c.Primary.UpstreamChannel(), c.Upstream.Behind, dataGaps(c)
+	x, gaps := c.Primary.UpstreamChannel(), dataGaps(c)
 	switch {
 	case c.Site.State != model.SiteStandby:
 		return refuse.ActivationInSiteState(c.Site.State)
@@ -102,10 +102,10 @@ func RefuseActivation(c *assess.Cluster) *model.Refusal {
 		return refuse.RebuildRunning()
 	case len(gaps) > 0:
 		return gaps[0]
-	case behind == nil:
-		return refuse.UpstreamLagUnknown(c.PrimaryAddr)
-	case *behind > c.Policy.Switchover.MaxLag:
+	case c.Upstream.Least() > c.Policy.Switchover.MaxLag:
 		return refuse.BehindUpstream(c.PrimaryAddr, c.Policy.Switchover.MaxLag)
+	case c.Upstream.Behind == nil:
+		return refuse.UpstreamLagUnknown(c.PrimaryAddr)
 	case len(c.Acknowledgers(c.PrimaryAddr)) < c.NeededAcknowledgers():
 		return refuse.SiteLacksAcknowledgers(c.PrimaryAddr)
 	}

@@ -19,14 +19,16 @@ const mostSamples, mostBytes = 600, 4 << 20
 type Lag struct {
 	pending []model.UpstreamReading // the oldest first
 	lastAt  time.Time               // the time of the last reading of the source
+	// hasReached is true once the primary has had all transactions of a reading. Until then, nothing
+	// shows how old the first one is that it lacks.
+	hasReached bool
 }
 
-// Note adds the current readings, and returns the lag; nil if it is unknown. If the source cannot
-// be read, the lag grows.
-func (l *Lag) Note(c *assess.Cluster) *policy.Duration {
+// Note adds the current readings, and returns the lag. If the source cannot be read, the lag grows.
+func (l *Lag) Note(c *assess.Cluster) model.UpstreamLag {
 	if !c.FollowsUpstream() || !c.Primary.WasRead() {
 		*l = Lag{}
-		return nil
+		return model.UpstreamLag{}
 	}
 	source, _ := c.UpstreamSource()
 	if source != nil && source.At.After(l.lastAt) {
@@ -35,7 +37,7 @@ func (l *Lag) Note(c *assess.Cluster) *policy.Duration {
 	// After a failover of the upstream, an older reading may have transactions that never arrive.
 	for n, r := range slices.Backward(l.pending) {
 		if c.Primary.Executed.Has(r.Executed) {
-			l.pending = l.pending[n+1:]
+			l.pending, l.hasReached = l.pending[n+1:], true
 			break
 		}
 	}
@@ -46,11 +48,14 @@ func (l *Lag) Note(c *assess.Cluster) *policy.Duration {
 	var lag time.Duration
 	switch {
 	case l.lastAt.IsZero():
-		return nil
+		return model.UpstreamLag{}
 	case len(l.pending) > 0: // its own figure covers the time before the first reading
 		lag = max(c.Primary.UpstreamLag(), c.Primary.ReadAt.Sub(l.pending[0].At))
 	case source == nil:
 		lag = c.Snapshot.TakenAt.Sub(l.lastAt)
 	}
-	return new(policy.Duration(lag))
+	if !l.hasReached {
+		return model.UpstreamLag{BehindAtLeast: policy.Duration(lag)}
+	}
+	return model.UpstreamLag{Behind: new(policy.Duration(lag))}
 }

@@ -168,7 +168,7 @@ func TestTheLag(t *testing.T) {
 		t.Helper()
 		w.now = w.now.Add(d)
 		west.read()
-		if got := lag.Note(west.assessed()); got == nil || got.D() != want {
+		if got := lag.Note(west.assessed()).Behind; got == nil || got.D() != want {
 			t.Errorf("the lag is %v, want %v", got, want)
 		}
 	}
@@ -180,8 +180,28 @@ func TestTheLag(t *testing.T) {
 	after(time.Second, 0)
 	w.isCut = true
 	after(time.Minute, time.Minute)
-	if lag.Note(assess.Of(&model.Input{})) != nil {
+	if lag.Note(assess.Of(&model.Input{})).Behind != nil {
 		t.Error("a cluster without an upstream has a lag")
+	}
+}
+
+func TestANewLeaderKnowsOnlyALowerBoundOfTheLag(t *testing.T) {
+	w := newWorld(t)
+	east, west := w.sites[0], w.sites[1]
+	east.write()
+	var lag standby.Lag
+	after := func(d time.Duration) string {
+		w.now = w.now.Add(d)
+		west.read()
+		return lag.Note(west.assessed()).DescribeLag()
+	}
+	after(time.Hour)
+	if got := after(5 * time.Second); got != "at least 5.0 s behind" {
+		t.Errorf("before the primary has caught up: %s", got)
+	}
+	west.replicate()
+	if got := after(time.Second); got != "0.0 s behind" {
+		t.Errorf("afterwards: %s", got)
 	}
 }
 

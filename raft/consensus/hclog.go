@@ -84,7 +84,9 @@ func (s *slogSink) admit(key string, now time.Time) (held int, write bool) {
 	return held, true
 }
 
+// slogLevel turns errors into warnings. Raft logs an error for each peer that restarts, but cannot
+// know the effect on clients. The sidecar reports that itself.
 func slogLevel(l hclog.Level) slog.Level {
 	const step = slog.LevelWarn - slog.LevelInfo // both packages have the same levels in the same order
-	return slog.LevelInfo + slog.Level(l-hclog.Info)*step
+	return min(slog.LevelWarn, slog.LevelInfo+slog.Level(l-hclog.Info)*step)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// Raft's log messages arrive in slog with their level, text and attributes.
+// Raft's log messages arrive in slog with their text and attributes, at most as warnings.
 func TestRaftLog(t *testing.T) {
 	var w bytes.Buffer
 	strip := func(_ []string, a slog.Attr) slog.Attr {
@@ -30,8 +30,8 @@ func TestRaftLog(t *testing.T) {
 	want := `level=DEBUG msg="raft: detail" term=7
 level=INFO msg="raft: restored" id=3-9 size="5 / 9"
 level=WARN msg="raft: slow" peer=n2
-level=ERROR msg="raft: failed" peer=n2
-level=ERROR msg="raft: failed" peer=n3
+level=WARN msg="raft: failed" peer=n2
+level=WARN msg="raft: failed" peer=n3
 `
 	if diff := cmp.Diff(want, w.String()); diff != "" {
 		t.Error(diff)

@@ -35,6 +35,22 @@ type Events struct {
 	Delivered map[string]uint64 `json:"delivered,omitempty"`
 }
 
+// LastReverted returns the newest event after a time in which Remora has undone a change that
+// somebody had made on a server or a proxy of a cluster; nil if there is none.
+func (l *Events) LastReverted(cluster string, after time.Time) *event.Event {
+	if l == nil {
+		return nil
+	}
+	for n := range slices.Backward(l.List) {
+		x := &l.List[n]
+		isDrift := x.Kind == event.FindingAppeared && x.Code == model.CodeProxyDrift
+		if (isDrift || x.Kind == event.ChangeReverted) && x.Cluster == cluster && x.At.After(after) {
+			return x
+		}
+	}
+	return nil
+}
+
 // After returns the events after an ID, oldest first. With 0 it returns all events. If missed is
 // true, some events after the ID no longer exist.
 func (l *Events) After(id uint64) (list []event.Event, missed bool) {

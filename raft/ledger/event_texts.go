@@ -182,6 +182,7 @@ var titles = map[event.Kind]string{
 		"there was no leader",
 	event.FleetUpgraded:  "Upgraded the fleet's format version",
 	event.FleetRecovered: "Recovered the fleet from an older copy of its state",
+	event.ChangeReverted: "Remora made SUBJECT read-only",
 	event.NodeFenced:     "Marked a node as fenced",
 	event.LeaderChanged:  "The leader changed", event.TokenCreated: "Created an API token",
 	event.TokenRevoked: "Revoked an API token", event.SettingFixed: "Applied a doctor fix",

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -43,11 +44,7 @@ func (ctl *Controller) recordExamination(v model.Examination, c *assess.Cluster)
 	}
 	ctl.logSentence(v.Decision.Message)
 	for _, f := range appeared {
-		level := slog.LevelInfo
-		if f.Recovery != "" {
-			level = slog.LevelWarn
-		}
-		ctl.Log.Log(context.Background(), level, "finding appeared", "finding", f.Code,
+		ctl.Log.Log(context.Background(), levelOfFinding(&f), "finding appeared", "finding", f.Code,
 			"server", f.Server, "message", f.Message)
 	}
 	for _, n := range gone {
@@ -62,13 +59,26 @@ type preflightInputs struct {
 	runs    []string
 }
 
+// levelOf is an error if clients cannot write, and a warning if an operator has something to do.
 func levelOf(s model.State) slog.Level {
 	switch s {
-	case model.StateWriterDown, model.StateWritesBlocked, model.StateUnknown:
+	case model.StateWriterDown, model.StateWritesBlocked:
+		return slog.LevelError
+	case model.StateUnknown, model.StateDegraded, model.StateNotReady:
 		return slog.LevelWarn
 	default:
 		return slog.LevelInfo
 	}
+}
+
+func levelOfFinding(x *model.Finding) slog.Level {
+	switch {
+	case x.IsPlanned || x.Priority >= diagnosis.Advice:
+		return slog.LevelInfo
+	case x.Priority == diagnosis.Urgent:
+		return slog.LevelError
+	}
+	return slog.LevelWarn
 }
 
 // logSentence logs the sentence of a decision if more than its durations has changed.

@@ -38,7 +38,7 @@ func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []model
 		if r.runner.IsRunning(step) || r.isPostponed(c, step) || routing.AwaitsWithdrawal(c, step) || r.handoverReason() != nil {
 			continue
 		}
-		r.start(ctx, step)
+		r.start(ctx, step, r.eventOf(c, step))
 	}
 }
 
@@ -49,19 +49,32 @@ func (r *repairs) isPostponed(c *assess.Cluster, step model.Step) bool {
 }
 
 // start runs a repair in the background. It does nothing if another repair conflicts with it,
-// because the end of that one starts the next cycle.
-func (r *repairs) start(ctx context.Context, step model.Step) {
+// because the end of that one starts the next cycle. `done` announces its success; nil: nothing.
+func (r *repairs) start(ctx context.Context, step model.Step, done *event.Event) {
 	ctx, m := r.runner.Begin(ctx, model.OwnerRepair, step)
 	if m == nil {
 		return
 	}
 	r.background.Go(func() {
-		if failure := r.run(ctx, m); failure == "" && step.Kind == model.Repoint {
-			r.recorder.Add(event.Event{Kind: event.Rejoin, Cluster: r.cluster, Server: step.Target,
-				Message: fmt.Sprintf("%s now replicates from %s, because %s.", step.Target, step.Source, step.Reason)})
+		if failure := r.run(ctx, m); failure == "" && done != nil {
+			r.recorder.Add(*done)
 		}
 		r.runner.Finish(m)
 	})
+}
+
+// eventOf returns the event that announces a repair; nil if there is none.
+func (r *repairs) eventOf(c *assess.Cluster, step model.Step) *event.Event {
+	switch {
+	case step.Kind == model.Repoint:
+		return &event.Event{Kind: event.Rejoin, Cluster: r.cluster, Server: step.Target,
+			Message: fmt.Sprintf("%s now replicates from %s, because %s.", step.Target, step.Source, step.Reason)}
+	case step.Kind == model.SetReadOnly && repair.WasOpenedByHand(c, c.Server(step.Target)):
+		return &event.Event{Kind: event.ChangeReverted, Cluster: r.cluster, Server: step.Target,
+			Message: fmt.Sprintf("%s was writable, and Remora has set it read-only, because the primary is %s. To change "+
+				"the primary, use `remora switchover`.", step.Target, c.PrimaryAddr)}
+	}
+	return nil
 }
 
 // run returns why a repair failed; empty if it succeeded. A cancelled repair does not count as an

@@ -207,7 +207,7 @@ func (s *site) watch(ctx context.Context) {
 	for ctx.Err() == nil {
 		c, wait := s.assessed(), sitePoll
 		behind := lag.Note(c)
-		s.note(func(u *model.Upstream) { u.Behind = behind })
+		s.note(func(u *model.Upstream) { u.UpstreamLag = behind })
 		if standby.IsChanging(c) {
 			wait /= 5
 		}

@@ -68,6 +68,9 @@ func (k *reconciler) fence(ctx context.Context, over time.Duration, why string) 
 	if k.fenced == notFenced {
 		k.fencedAt = time.Now()
 	}
+	if k.route.Mode == topology.Open {
+		k.lastFence = topology.Period{From: k.fencedAt}
+	}
 	k.fenced = want
 	if want == softFenced {
 		k.report(topology.Proxy{Mode: topology.Fenced})

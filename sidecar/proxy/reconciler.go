@@ -142,7 +142,8 @@ type reconciler struct {
 	groups      proxysql.Hostgroups
 	gracePeriod time.Duration
 
-	route topology.Route // last applied
+	route     topology.Route // last applied
+	lastFence topology.Period
 	// isRouteApplied is true if route is in ProxySQL and on disk. Whatever may have changed ProxySQL
 	// clears it, so that the route is applied again.
 	isRouteApplied bool
@@ -375,6 +376,9 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	if k.isRouteApplied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route) {
 		p.Drift = nil // not a change by another tool: servers were discovered, and have no rows yet
 	}
+	if !k.lastFence.From.IsZero() && k.lastFence.To.IsZero() {
+		k.lastFence.To = began
+	}
 	k.route, k.isRouteApplied, k.verifiedEpoch, k.leased, k.since = want, true, p.Epoch, true, began
 	k.report(p)
 	k.logged = ""
@@ -508,6 +512,7 @@ func (k *reconciler) setState(p topology.Proxy) {
 	p.Node, p.LedgerEpoch, p.CutoffMethod = k.Config.Node, k.ledgerEpoch, k.cut.Method
 	p.Error, p.Override, p.Rows = cmp.Or(p.Error, k.unsaved), k.override, k.rows
 	p.Epoch, p.NewestEpoch = min(p.Epoch, k.Acknowledged.epoch(k.cluster)), max(p.NewestEpoch, k.newestEpoch)
+	p.LastFence = k.lastFence
 	k.States.set(k.cluster, p)
 }
 

@@ -220,7 +220,7 @@ func (m measurements) Inspect(ctx context.Context, a topology.Addr, _ bool) (b m
 	err = m.query(ctx, a, func(s *server) {
 		b = model.Blockage{Server: a, At: time.Now(), IsLocked: s.lock != nil || s.suffers(ChangeSchema)}
 		if b.IsLocked {
-			b.Holder, b.IsProven = &model.ServerSession{ID: 7, Description: "session 7", ChangesSchema: s.lock == nil}, true
+			b.Holder = &model.ServerSession{ID: 7, Description: "session 7", ChangesSchema: s.lock == nil}
 		}
 	})
 	return b, err

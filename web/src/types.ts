@@ -3308,12 +3308,10 @@ export interface components {
             lacks_primary_key?: boolean;
             /** @description WaitsForCommits is true if the applier did nothing but commit in most of several samples. */
             waits_for_commits?: boolean;
-            /** @description IsLocked is true if it waits for a lock. */
+            /** @description IsLocked is true if it waits for a lock. Appliers that wait for each other do not count. */
             is_locked?: boolean;
-            /** @description Holder is the session that holds the lock. It is omitted if several sessions may hold it. */
+            /** @description Holder is the session that holds the lock. It is omitted unless the server names it. */
             holder?: components["schemas"]["ServerSession"];
-            /** @description IsProven is true if the server names Holder. Otherwise it is the only session that can be it. */
-            is_proven?: boolean;
             /** @description SchemaChange is a statement such as ALTER that waits for the lock, and behind which others wait. */
             schema_change?: components["schemas"]["ServerSession"];
             /** @description Busiest describes the account with the most running statements. */
@@ -3971,6 +3969,11 @@ export interface components {
              *     write that is not replicated.
              */
             unavailable?: string;
+            /**
+             * @description QueryAge is the result of heartbeat.lag_query on the primary: the age of the last row that the
+             *     user's heartbeat program has written.
+             */
+            query_age?: string;
             /** @description Replicas contains the last measurement of each replica. */
             replicas?: components["schemas"]["ReplicaHeartbeat"][];
         };
@@ -4383,6 +4386,8 @@ export interface components {
             work?: string;
             /** @description Losses are the recoveries with lost transactions that nobody has acknowledged, the newest last. */
             losses?: components["schemas"]["LossNotice"][];
+            /** @description Reverted describes the last change by somebody else that Remora has undone within an hour. */
+            reverted?: string;
         };
         /** @description NodeList contains all sidecars of a fleet. */
         NodeList: {
@@ -6050,8 +6055,10 @@ export interface components {
             generation: number;
             /** @description Source is the server from which the primary replicates. */
             source?: string;
-            /** @description Behind is how far the primary is behind its upstream. It is omitted if that is unknown. */
+            /** @description Behind is the lag. It is omitted if it is unknown. */
             behind?: string;
+            /** @description BehindAtLeast is a lower bound of an unknown lag, which began before this leader saw it. */
+            behind_at_least?: string;
             /** @description Other is the state of the other site. It is empty if that site does not report. */
             other?: string;
             /** @description Message contains the same in a sentence. */
@@ -6547,6 +6554,19 @@ export interface components {
             /** @description Age is the time between that report and the reading. */
             age: string;
         };
+        /** @description Period is a time between two moments, by the clock of a sidecar. */
+        TopologyPeriod: {
+            /**
+             * Format: date-time
+             * @description From is the beginning.
+             */
+            from: string;
+            /**
+             * Format: date-time
+             * @description To is the end. It is omitted while the period lasts.
+             */
+            to?: string;
+        };
         /** @description Proxy is the state of a ProxySQL for this cluster, as its sidecar last reported it. */
         TopologyProxy: {
             /** @description Node is the name of the sidecar. */
@@ -6581,6 +6601,8 @@ export interface components {
              * @description WritesOpenedAt is when the proxy started to send writes again.
              */
             writes_opened_at?: string;
+            /** @description LastFence is the last time in which the sidecar had fenced an open proxy for lack of a lease. */
+            last_fence?: components["schemas"]["TopologyPeriod"];
             /**
              * Format: date-time
              * @description FencedAt is the time of the first report at its epoch since which no write can pass the proxy.
@@ -7325,8 +7347,10 @@ export interface components {
             forward_to?: string[];
             /** @description Readings has one entry for each address that the leader has tried. */
             readings?: components["schemas"]["UpstreamReading"][];
-            /** @description Behind is how far the primary is behind its upstream. It is omitted if that is unknown. */
+            /** @description Behind is the lag. It is omitted if it is unknown. */
             behind?: string;
+            /** @description BehindAtLeast is a lower bound of an unknown lag, which began before this leader saw it. */
+            behind_at_least?: string;
             /** @description Report is the last one of the other site. */
             report?: components["schemas"]["SiteReport"];
             /**
@@ -7593,6 +7617,7 @@ export type TopologyListedServer = components['schemas']['TopologyListedServer']
 export type TopologyLoginFailures = components['schemas']['TopologyLoginFailures'];
 export type TopologyOverride = components['schemas']['TopologyOverride'];
 export type TopologyPastLag = components['schemas']['TopologyPastLag'];
+export type TopologyPeriod = components['schemas']['TopologyPeriod'];
 export type TopologyProxy = components['schemas']['TopologyProxy'];
 export type TopologyPublication = components['schemas']['TopologyPublication'];
 export type TopologyReader = components['schemas']['TopologyReader'];

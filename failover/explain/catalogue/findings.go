@@ -48,6 +48,13 @@ var findings = []Subject{
 		Remedy:  "Find and stop the tool that changes these keys.",
 	},
 	{
+		Finding: "LagQueryStale",
+		Meaning: "The query in heartbeat.lag_query reports a lag on the primary. Until that ends, Remora measures the " +
+			"lag of replicas without it.",
+		Remedy: "Make sure that your heartbeat program runs, and writes to the primary. See " +
+			"docs/reference/privileges.md#heartbeats.",
+	},
+	{
 		Finding: "LeaderLockTaken",
 		Meaning: "A session of another account holds the named lock by which a leader stops the statements of the " +
 			"leader before it. Recoveries still work, but need more round trips.",

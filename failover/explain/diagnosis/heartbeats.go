@@ -110,7 +110,7 @@ func DescribeStall(c *assess.Cluster, s *model.Stall) string {
 	cause, namesLoad := "Remora has not found the cause", false
 	switch s.Cause {
 	case topology.CauseLock:
-		cause = "a session is holding a lock, possibly for a backup"
+		cause = "writes are waiting for a lock"
 	case topology.CauseAcknowledgement:
 		cause = "commits are waiting for a semi-sync acknowledgement"
 	case topology.CauseLargeTransaction:
@@ -138,8 +138,8 @@ func writesThatStall(c *assess.Cluster, s *model.Stall) model.Writes {
 	left := c.Policy.Heartbeat.FailoverAfter.D() - c.Snapshot.TakenAt.Sub(s.CountsFrom())
 	switch {
 	case s.Cause == topology.CauseLock:
-		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("find and end the session that holds the "+
-			"lock on %s. A failover would not help", c.PrimaryAddr)}
+		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("find out what holds the lock on %s. A "+
+			"failover would not help. See docs/on-call/symptoms.md#who-holds-a-lock", c.PrimaryAddr)}
 	case s.Cause == topology.CauseAcknowledgement:
 		w.Actions = stalledReplicasActions(c)
 	case s.Cause == topology.CauseLargeTransaction:
@@ -189,4 +189,18 @@ var heartbeatProblems = []Problem{
 			})
 		},
 	},
+	{
+		Code: "LagQueryStale", Priority: Advice, Title: "The heartbeat table of heartbeat.lag_query is not written",
+		match: func(c *assess.Cluster) []hit {
+			return hits(IsLagQueryStale(c, &c.Heartbeats), func() hit {
+				return hitf(c.PrimaryAddr, "heartbeat.lag_query returns %s on primary %s itself, so Remora does not use it",
+					phrase.Duration(c.Heartbeats.QueryAge.D()), c.PrimaryAddr)
+			})
+		},
+	},
+}
+
+// IsLagQueryStale reports whether the user's lag query says that the primary itself lags.
+func IsLagQueryStale(c *assess.Cluster, h *model.Heartbeats) bool {
+	return h.Primary == c.PrimaryAddr && !c.FollowsUpstream() && h.QueryAge.D() > lagLimit(c)
 }

@@ -80,7 +80,8 @@ func reduceLag(c *assess.Cluster, h hit) []advice.Action {
 	case len(lockActions(b)) > 0:
 		return lockActions(b)
 	case b != nil && b.IsLocked:
-		return []advice.Action{advice.FindLockHolder.On(s.Addr)}
+		return []advice.Action{advice.Investigate.On(s.Addr).Saying("find out what holds the lock on %s. See "+
+			"docs/on-call/replication.md#a-replica-lags", s.Addr)}
 	case b != nil && b.LacksPrimaryKey:
 		return []advice.Action{advice.AddPrimaryKey.On(s.Addr).Saying("Add a primary key to table %s", b.Table)}
 	case s.SilentFor() != nil:

@@ -207,13 +207,13 @@ var routingProblems = []Problem{
 		}),
 	},
 	{
-		Code: "ProxyDrift", Priority: weak, Repaired: true, Title: "Another tool changed ProxySQL on SUBJECT",
+		Code: model.CodeProxyDrift, Priority: weak, Repaired: true, Title: "Another tool changed ProxySQL on SUBJECT",
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) *reason.Reason {
 			if len(p.Drift) == 0 || c.Observed {
 				return nil
 			}
 			return reason.Newf("another tool changed the configuration of the proxy on %s, and Remora reverted these changes: "+
-				"%s", p.Node, phrase.List(p.Drift))
+				"%s. To take the reads from a server, use `remora server drain --downtime-only`", p.Node, phrase.List(p.Drift))
 		}),
 	},
 }

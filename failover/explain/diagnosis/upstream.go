@@ -109,9 +109,8 @@ var upstreamProblems = []Problem{
 	{
 		Code: "UpstreamLagging", Priority: weak, Title: "SUBJECT is behind the upstream",
 		match: func(c *assess.Cluster) []hit {
-			behind := c.Upstream.Behind
-			return hits(behind != nil && *behind > c.Policy.Lag.Max && c.FollowsUpstream(), func() hit {
-				return hitf(c.PrimaryAddr, "%s is %s behind the upstream", c.PrimaryAddr, phrase.Duration(behind.D()))
+			return hits(c.Upstream.Least() > c.Policy.Lag.Max && c.FollowsUpstream(), func() hit {
+				return hitf(c.PrimaryAddr, "%s is %s the upstream", c.PrimaryAddr, c.Upstream.DescribeLag())
 			})
 		},
 	},
@@ -254,16 +253,12 @@ func DescribeSite(c *assess.Cluster) *model.SiteStatus {
 	s := &model.SiteStatus{State: cmp.Or(c.Site.State, model.SiteActive), Generation: c.Site.Generation}
 	s.Message = string(s.State)
 	if x := c.Primary.UpstreamChannel(); c.FollowsUpstream() {
-		words := "lag unknown"
-		s.Behind = c.Upstream.Behind
-		if s.Behind != nil {
-			words = fmt.Sprintf("%.1f s behind", s.Behind.D().Seconds())
-		}
+		s.UpstreamLag = c.Upstream.UpstreamLag
 		if x != nil && x.Runs() {
 			s.Source = x.Addr
 		}
 		s.Message += fmt.Sprintf(", %s, %s", cmp.Or(phrase.When(s.Source != "", "follows %s", s.Source),
-			"not replicating"), words)
+			"not replicating"), s.DescribeLag())
 	}
 	if s.State == model.SiteStandby {
 		if len(c.Site.Forward) > 0 {

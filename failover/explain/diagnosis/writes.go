@@ -213,8 +213,8 @@ func withUnloggedWrites(c *assess.Cluster, w model.Writes) model.Writes {
 func writesBehindLock(c *assess.Cluster, b *model.Blockage) model.Writes {
 	w := impossible(b.DescribeLock(fmt.Sprintf("Writes on primary %s are waiting", c.PrimaryAddr)), lockActions(b)...)
 	if b.Holder == nil {
-		w.Actions = append(w.Actions, advice.Investigate.On(c.PrimaryAddr).Saying("look for a dump or an old transaction "+
-			"in the process list of %s. A failover would not help", c.PrimaryAddr))
+		w.Actions = append(w.Actions, advice.Investigate.On(c.PrimaryAddr).Saying("find out what holds the lock on %s. A failover "+
+			"would not help. See docs/on-call/symptoms.md#who-holds-a-lock", c.PrimaryAddr))
 	}
 	if s := c.StallOf(); s == nil && c.RefusesWrites(c.Primary) == nil &&
 		writesThroughProxies(c).Possible != model.WritesImpossible {
@@ -234,7 +234,7 @@ func writesWithoutConnections(c *assess.Cluster) model.Writes {
 		w.Cause += " " + phrase.Sentence(b.Busiest)
 	}
 	if writesThroughProxies(c).Possible != model.WritesImpossible {
-		w.Possible, w.Affected = model.WritesUnknown, "Probably all clients, because ProxySQL cannot open connections"
+		w.Possible, w.Affected = model.WritesUnknown, "Clients that need a new connection from ProxySQL to the primary"
 	}
 	return w
 }

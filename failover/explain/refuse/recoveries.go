@@ -90,8 +90,8 @@ var (
 			"that its configuration file lists",
 		"add the server to discovery.allow on each voter, and run `remora config reload`").waivable()
 	ReplicationAccountRejected = ofServer("replication_account",
-		"primary {server} rejects the replication account, so replicas probably could not log in to a new primary "+
-			"either: {replication}",
+		"primary {server} rejects the replication account, and a new primary has the same accounts: "+
+			"{replication}",
 		"fix the account on the primary, or correct mysql.replication_user and mysql.replication_password on the "+
 			"sidecars").waivable()
 	AcknowledgedLoss = ofServer("durability", "{sentence}",

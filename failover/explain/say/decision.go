@@ -112,6 +112,8 @@ const (
 		"`innodb_flush_log_at_trx_commit` is not 1)"
 	ResumedCommitting              = "the primary resumed committing before a failover started"
 	ConnectionLimitNeedsNoFailover = "a failover does not help against a connection limit"
+	AllProxiesFenced               = "all proxies blocked writes, because their sidecars had no lease"
+	ProxiesOpenedAgain             = "the proxies opened again for the same primary"
 	DeathWasUnconfirmed            = "Remora could not confirm that the primary was dead"
 	PrimaryRecovered               = "the primary recovered before a failover started"
 	HooksMayFail                   = "the before_switchover hooks may fail"

@@ -31,7 +31,6 @@ const (
 	ApplyFixes      Kind = "apply_fixes"
 	AddAppliers     Kind = "add_appliers"
 	AddPrimaryKey   Kind = "add_primary_key"
-	FindLockHolder  Kind = "find_lock_holder"
 	Manage          Kind = "manage"
 )
 
@@ -163,8 +162,6 @@ var kinds = []Info{
 		Command: "remora doctor CLUSTER --fix"},
 	{Kind: AddPrimaryKey, IsForMany: true, Text: "DETAIL That does not speed up the transactions that already wait.",
 		Meaning: "Add a primary key to the table that slows the applier."},
-	{Kind: FindLockHolder, Text: "Find the session that holds the lock with `SHOW PROCESSLIST` on SERVER, and end it. " +
-		"It is often a backup, or an idle session after LOCK TABLES."},
 	{Kind: Manage, Text: "To let Remora manage the cluster, stop the other tool while the cluster is healthy.",
 		Command: "remora cluster manage CLUSTER --dry-run"},
 

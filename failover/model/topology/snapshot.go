@@ -136,6 +136,8 @@ type Proxy struct {
 	WritesHeldAt time.Time `json:"writes_held_at,omitzero"`
 	// WritesOpenedAt is when the proxy started to send writes again.
 	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
+	// LastFence is the last time in which the sidecar had fenced an open proxy for lack of a lease.
+	LastFence Period `json:"last_fence,omitzero"`
 	// FencedAt is the time of the first report at its epoch since which no write can pass the proxy.
 	FencedAt time.Time `json:"fenced_at,omitzero"`
 	// IsWriterIdle is true if no session had a connection to the writer when the proxy had paused it.
@@ -358,4 +360,12 @@ func (c Connection) Is(user, from string) bool {
 	host, hasPort := strings.CutSuffix(from, ":"+strconv.Itoa(c.Port))
 	isAddress := strings.Contains(host, ":") || strings.Trim(host, "0123456789.") == ""
 	return user == c.User && hasPort && (host == c.Host || !isAddress)
+}
+
+// Period is a time between two moments, by the clock of a sidecar.
+type Period struct {
+	// From is the beginning.
+	From time.Time `json:"from"`
+	// To is the end. It is omitted while the period lasts.
+	To time.Time `json:"to,omitzero"`
 }

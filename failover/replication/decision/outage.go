@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/repair"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // OutageOf describes an outage of the primary for the history, in case it ends without a failover.
@@ -54,8 +55,31 @@ func blockedBy(c *assess.Cluster, v *model.Examination, codes ...model.Code) *mo
 		return nil
 	}
 	in := diagnosis.RecoveryForFinding(c, v.Findings[n]).Intent
-	in.Kind, in.LastWritable = model.KindOutage, c.SeenCommits().Last
+	in.Kind = model.KindOutage
+	if stopped := c.ObservedWriter.Writes.All; !stopped.IsZero() { // otherwise it began before this leader
+		in.LastWritable = earliest(c.SeenCommits().Last, stopped)
+	}
 	return &in
+}
+
+// OutageWithoutLeader describes the last time in which all proxies were fenced because their
+// sidecars had no lease; nil if that was no more than a few seconds. No leader has seen it, and the
+// failure may have begun earlier, so it is a lower bound.
+func OutageWithoutLeader(c *assess.Cluster) (in *model.Intent, why string) {
+	const shortest = 2 * time.Second
+	proxies := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool { return !p.RoutesNothing() })
+	if len(proxies) == 0 || c.Intent != nil || !c.Site.State.MayWrite() {
+		return nil, ""
+	}
+	from := slices.MaxFunc(xslices.Map(proxies, func(p topology.Proxy) time.Time { return p.LastFence.From }), time.Time.Compare)
+	to := slices.MinFunc(xslices.Map(proxies, func(p topology.Proxy) time.Time { return p.LastFence.To }), time.Time.Compare)
+	if to.Sub(from) < shortest || c.LocalTime(to).IsZero() {
+		return nil, ""
+	}
+	outage := diagnosis.RecoveryForFinding(c,
+		model.Finding{Server: c.PrimaryAddr, Recovery: model.KindOutage, Message: say.AllProxiesFenced})
+	outage.Intent.At, outage.Intent.LastBlocked = from, to
+	return &outage.Intent, say.ProxiesOpenedAgain
 }
 
 // onlyTimesOut reports whether the sidecars get no answer from the primary in time, and nothing

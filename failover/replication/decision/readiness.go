@@ -43,6 +43,9 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 		x.trySidecars()
 	}
 	x.tryHooks()
+	if c.NeedsNewCopy() {
+		x.add(*refuse.StandbyNeedsCopy())
+	}
 	r := x.result()
 	if off, isOff := xslices.Find(blockers, isIntended); isOff && (c.Observed || r.Level != model.NotReady) {
 		r = model.NewReadiness(model.ReadinessOff, off.Message+phrase.When(r.Level != model.ReadinessUnknown,

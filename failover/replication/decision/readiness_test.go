@@ -118,6 +118,15 @@ func ahead(b *scene.Builder) *scene.Builder {
 	return b.Change("a", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-120") })
 }
 
+// withBackup has a replica b with a stopped applier, which has received more than c. `earlier` is
+// what it had some readings ago.
+func withBackup(earlier string) *scene.Builder {
+	return ahead(scene.Primary("a").Replica("b", scene.Has("0-1-102", "0-1-90"),
+		scene.Threads(topology.ThreadYes, topology.ThreadNo),
+		scene.With(func(st *topology.State) { st.Recent = gtid.MustParse("0-1-102").Subtract(gtid.MustParse(earlier)) })).
+		Replica("c").SemiSync(1).Ledger(scene.At("b"), func(r *model.Record) { r.Held.Applier = true }))
+}
+
 func TestWhatPreventsTheNextFailover(t *testing.T) {
 	deaf := scene.Threads(topology.ThreadNo, topology.ThreadYes)
 	for name, tt := range map[string]struct {
@@ -131,6 +140,8 @@ func TestWhatPreventsTheNextFailover(t *testing.T) {
 			OnMySQL()), ""},
 		"no replica receives that": {ahead(scene.Primary("a").Replica("b", deaf).Replica("c", deaf).
 			SemiSync(1)), "durability"},
+		"a replica in a backup was read later": {withBackup("0-1-99"), ""},
+		"it has had more for some time":        {withBackup("0-1-101"), "durability"},
 		"the policy": {scene.Primary("a").Replica("b").
 			Policy(func(p *policy.Policy) { p.Failover = policy.Manual }), "manual"},
 		"a downtime":            {scene.Primary("a").Replica("b").Downtime("a"), "primary_downtime"},
@@ -149,5 +160,30 @@ func TestWhatPreventsTheNextFailover(t *testing.T) {
 				t.Errorf("%q, want %q: %+v", got, tt.want, held)
 			}
 		})
+	}
+}
+
+func TestAnOutageWithoutALeaderIsTheTimeInWhichAllProxiesWereFenced(t *testing.T) {
+	for name, tt := range map[string]struct {
+		from, to time.Duration // of the fence on s2, before now; the others were fenced from 20 s to 5 s
+		want     time.Duration
+	}{
+		"all were fenced":    {15 * time.Second, 4 * time.Second, 10 * time.Second},
+		"only for a moment":  {6 * time.Second, 4 * time.Second, 0},
+		"at different times": {time.Hour, 59 * time.Minute, 0},
+	} {
+		b := scene.Three()
+		now := b.Case.Snapshot.TakenAt
+		for n := range b.Case.Snapshot.Proxies {
+			b.Case.Snapshot.Proxies[n].LastFence = topology.Period{From: now.Add(-20 * time.Second), To: now.Add(-5 * time.Second)}
+		}
+		b.Proxy("s2", func(p *topology.Proxy) { p.LastFence = topology.Period{From: now.Add(-tt.from), To: now.Add(-tt.to)} })
+		var got time.Duration
+		if in, _ := decision.OutageWithoutLeader(b.Assessed()); in != nil {
+			got = in.LastBlocked.Sub(in.At)
+		}
+		if got != tt.want {
+			t.Errorf("%s: %s, want %s", name, got, tt.want)
+		}
 	}
 }

@@ -210,6 +210,16 @@ func fenceRogueWriter(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 		!s.IsReplica() || (c.Policy.Repair.WritableReplica && !c.MayBeForeignPrimary(s))
 }
 
+// WasOpenedByHand reports whether a server is writable although it is neither the primary, nor an
+// old primary that has just returned. A statement or its option file has made it so.
+func WasOpenedByHand(c *assess.Cluster, s *assess.Server) bool {
+	if !s.Fresh() || s == c.Primary || !s.Writable() {
+		return false
+	}
+	change := s.Record.PrimaryChange
+	return change == nil || !change.AwaitsComparison
+}
+
 // setSuperReadOnly sets super_read_only on a MySQL server that has only read_only, which lets some
 // accounts write. This is necessary before a rejoin that discards or compares transactions: later
 // writes would be overwritten unnoticed.

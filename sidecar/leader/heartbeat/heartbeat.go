@@ -211,7 +211,8 @@ func (h *Heartbeats) sampleBlockage(ctx context.Context, a topology.Addr) {
 func (h *Heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan diagnosis.HeartbeatPlan) {
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
-	found, behind := h.compare(ctx, c, plan.Replicas)
+	query := h.checkLagQuery(ctx, c)
+	found, behind := h.compare(ctx, query, plan.Replicas)
 	// Applications can change the table, so a difference counts only if the primary still shows it.
 	if slices.Contains(behind, true) || slices.ContainsFunc(found, func(r *model.ReplicaHeartbeat) bool {
 		return r != nil && r.Missing > 0
@@ -222,7 +223,7 @@ func (h *Heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 		}
 		if rows != h.rows {
 			h.rows, h.proofOf = rows, 0
-			found, behind = h.compare(ctx, c, plan.Replicas)
+			found, behind = h.compare(ctx, query, plan.Replicas)
 		}
 	}
 	list := slices.DeleteFunc(slices.Clone(h.now.Replicas), func(r model.ReplicaHeartbeat) bool {
@@ -243,6 +244,23 @@ func (h *Heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 	}
 }
 
+// checkLagQuery runs the user's lag query on the primary, which cannot lag. It returns the query,
+// or an empty one if the result shows that its table is no longer written.
+func (h *Heartbeats) checkLagQuery(ctx context.Context, c *assess.Cluster) string {
+	query := c.Policy.Heartbeat.LagQuery
+	h.now.QueryAge = 0
+	if query == "" || !c.Primary.Fresh() || c.Primary.IsReplica() {
+		return query
+	}
+	if age, err := h.Servers.QueryLag(ctx, c.PrimaryAddr, query); err == nil {
+		h.now.QueryAge = topology.Duration(age)
+	}
+	if diagnosis.IsLagQueryStale(c, &h.now) {
+		return ""
+	}
+	return query
+}
+
 // readReplica returns the measurement of a replica, or nil. behind says that its GTID set contains
 // heartbeats that its table lacks. That counts the second time, because a commit changes the GTID
 // set and the table one after the other.
@@ -251,7 +269,7 @@ func (h *Heartbeats) readReplica(ctx context.Context, s *assess.Server, query st
 	r = &model.ReplicaHeartbeat{Server: s.Addr, At: time.Now(), BootID: s.BootID(), Written: h.beganAt}
 	if query != "" {
 		lag, err := h.Servers.QueryLag(ctx, s.Addr, query)
-		r.Lag = topology.Duration(lag)
+		r.Lag = max(0, topology.Duration(lag)-h.now.QueryAge)
 		if err != nil {
 			h.Log.Debug("lag query failed", "server", s.Addr, "error", err)
 			return nil, false
@@ -399,12 +417,12 @@ func (h *Heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 }
 
 // compare reads replicas at the same time, see [Heartbeats.readReplica].
-func (h *Heartbeats) compare(ctx context.Context, c *assess.Cluster,
+func (h *Heartbeats) compare(ctx context.Context, query string,
 	replicas []*assess.Server) (found []*model.ReplicaHeartbeat, behind []bool) {
 	found, behind = make([]*model.ReplicaHeartbeat, len(replicas)), make([]bool, len(replicas))
 	var reading sync.WaitGroup
 	for n, s := range replicas {
-		reading.Go(func() { found[n], behind[n] = h.readReplica(ctx, s, c.Policy.Heartbeat.LagQuery) })
+		reading.Go(func() { found[n], behind[n] = h.readReplica(ctx, s, query) })
 	}
 	reading.Wait()
 	return found, behind

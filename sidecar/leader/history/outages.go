@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
@@ -63,6 +64,22 @@ func (o *Outages) Note(ctx context.Context, c *assess.Cluster, v *model.Examinat
 	}
 	if in != nil && o.open != nil {
 		o.open.Intent.LastBlocked = c.Snapshot.TakenAt
+	}
+	if o.open == nil && haveWritesReturned(c, v) {
+		o.noteTimeWithoutLeader(ctx, c)
+	}
+}
+
+// noteTimeWithoutLeader records an outage that the sidecars report, unless a record has ended since
+// it began.
+func (o *Outages) noteTimeWithoutLeader(ctx context.Context, c *assess.Cluster) {
+	in, why := decision.OutageWithoutLeader(c)
+	if in == nil {
+		return
+	}
+	isLater := func(r model.Recovery) bool { return !r.EndedAt.Before(in.At) }
+	if !slices.ContainsFunc(o.Raft.State().Clusters[o.Cluster].Recoveries, isLater) {
+		o.Record(ctx, c.Input, &ledger.Decline{Intent: *in, Error: why})
 	}
 }
 

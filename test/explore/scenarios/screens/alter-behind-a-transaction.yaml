@@ -4,6 +4,6 @@ steps:
   - long-read db0
   - wait 2s
   - run db0 ALTER TABLE lab.writes COMMENT="changed"
-  - expect-next kill_session alter-behind-a-transaction
+  - expect-next kill_statement alter-behind-a-transaction
   - expect-status table lab.writes
   - expect-remedy
