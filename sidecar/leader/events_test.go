@@ -41,6 +41,26 @@ func TestAnAutomaticRejoinIsAnEvent(t *testing.T) {
 	})
 }
 
+func TestClosingASecondWriterIsAnEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, policy.Hooks{})
+		s.lead(1)
+		fake.AdvanceTime(10 * time.Second)
+		before := time.Now()
+		s.mu.Lock()
+		s.open[fake.B] = true
+		s.mu.Unlock()
+		fake.AdvanceTime(10 * time.Second)
+		events := s.raft.State().Events
+		if x := events.LastReverted("main", before); x == nil || x.Kind != event.ChangeReverted || x.Server != fake.B {
+			t.Errorf("the last reverted change is %+v", x)
+		}
+		if x := events.LastReverted("main", time.Now()); x != nil {
+			t.Errorf("an earlier change is returned: %+v", x)
+		}
+	})
+}
+
 func TestTheLeaderRecordsTheEndOfAPauseAndOfADowntime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, policy.Hooks{})

@@ -309,3 +309,14 @@ func TestTheRemedyIfTheOnlyReplicaReceivesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestALagQueryThatReportsALagOnThePrimaryIsStale(t *testing.T) {
+	for age, want := range map[time.Duration]int{time.Second: 0, time.Minute: 1} {
+		b := scene.Three().With(func(c *model.Input) {
+			c.Heartbeats = model.Heartbeats{Primary: scene.At("a"), QueryAge: topology.Duration(age)}
+		})
+		if got := diagnosis.Hits(b.Assessed(), "LagQueryStale"); len(got) != want {
+			t.Errorf("with a result of %s: %v", age, got)
+		}
+	}
+}

@@ -70,6 +70,9 @@ var replicaProblems = []Problem{
 		Code: "ReplicationBroken", Priority: broken, Repaired: true, Title: "An error stopped replication on SUBJECT",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
 			s := c.Server(h.server)
+			if isStoppedByErrant(c, s) {
+				return []advice.Action{advice.Discard.On(s.Addr), advice.Clone.On(s.Addr), advice.ForceClone.On(s.Addr)}
+			}
 			if !needsClone(c, s) {
 				return []advice.Action{repairReplication(c, s)}
 			}
@@ -207,6 +210,12 @@ var replicaProblems = []Problem{
 
 // divergedActions are the ways to make a server with extra transactions a replica again.
 var divergedActions = []advice.Kind{advice.ReviewSaved, advice.Discard, advice.Clone, advice.ForceClone}
+
+// isStoppedByErrant reports whether a recovery has left a replica at its former source, because it
+// has errant transactions. The error of its connection is then only a consequence.
+func isStoppedByErrant(c *assess.Cluster, s *assess.Server) bool {
+	return !s.Errant.Empty() && c.LeftBehind(s.Addr, c.SourceOf(s.Addr))
+}
 
 func lagLimit(c *assess.Cluster) time.Duration {
 	return min(c.Policy.Lag.Max, c.Policy.Readers.MaxLag).D()

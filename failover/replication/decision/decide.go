@@ -189,7 +189,9 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 
 // lastWritable returns the last time at which clients could certainly write before the present
 // outage. It is zero if they still can, or if the outage began before this leader could see it.
-func lastWritable(c *assess.Cluster) time.Time {
+func lastWritable(c *assess.Cluster) time.Time { return unlessFenced(c, primaryLastWritable(c)) }
+
+func primaryLastWritable(c *assess.Cluster) time.Time {
 	stopped, lastCommit := c.ObservedWriter.Writes.All, c.SeenCommits().Last
 	hasWorked := !stopped.IsZero() || c.ObservedWriter.Writes.Last.IsNormal()
 	isDead := c.IsDead(c.PrimaryAddr) && c.Primary.IsWritableOrTop()

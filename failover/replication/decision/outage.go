@@ -57,7 +57,7 @@ func blockedBy(c *assess.Cluster, v *model.Examination, codes ...model.Code) *mo
 	in := diagnosis.RecoveryForFinding(c, v.Findings[n]).Intent
 	in.Kind = model.KindOutage
 	if stopped := c.ObservedWriter.Writes.All; !stopped.IsZero() { // otherwise it began before this leader
-		in.LastWritable = earliest(c.SeenCommits().Last, stopped)
+		in.LastWritable = unlessFenced(c, earliest(c.SeenCommits().Last, stopped))
 	}
 	return &in
 }
@@ -67,19 +67,41 @@ func blockedBy(c *assess.Cluster, v *model.Examination, codes ...model.Code) *mo
 // failure may have begun earlier, so it is a lower bound.
 func OutageWithoutLeader(c *assess.Cluster) (in *model.Intent, why string) {
 	const shortest = 2 * time.Second
-	proxies := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool { return !p.RoutesNothing() })
-	if len(proxies) == 0 || c.Intent != nil || !c.Site.State.MayWrite() {
+	fence := commonFence(c)
+	if c.Intent != nil || !c.Site.State.MayWrite() {
 		return nil, ""
 	}
-	from := slices.MaxFunc(xslices.Map(proxies, func(p topology.Proxy) time.Time { return p.LastFence.From }), time.Time.Compare)
-	to := slices.MinFunc(xslices.Map(proxies, func(p topology.Proxy) time.Time { return p.LastFence.To }), time.Time.Compare)
-	if to.Sub(from) < shortest || c.LocalTime(to).IsZero() {
+	if fence.To.Sub(fence.From) < shortest || c.LocalTime(fence.To).IsZero() {
 		return nil, ""
 	}
 	outage := diagnosis.RecoveryForFinding(c,
 		model.Finding{Server: c.PrimaryAddr, Recovery: model.KindOutage, Message: say.AllProxiesFenced})
-	outage.Intent.At, outage.Intent.LastBlocked = from, to
+	outage.Intent.At, outage.Intent.LastBlocked = fence.From, fence.To
 	return &outage.Intent, say.ProxiesOpenedAgain
+}
+
+// commonFence returns the time that the last fences of all proxies have in common. If there is
+// none, it ends before it begins.
+func commonFence(c *assess.Cluster) (common topology.Period) {
+	proxies := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool { return !p.RoutesNothing() })
+	for n, p := range proxies {
+		if p.LastFence.From.After(common.From) {
+			common.From = p.LastFence.From
+		}
+		if n == 0 || p.LastFence.To.Before(common.To) {
+			common.To = p.LastFence.To
+		}
+	}
+	return common
+}
+
+// unlessFenced returns a time at which the primary accepted writes, or zero if no proxy let clients
+// reach it then.
+func unlessFenced(c *assess.Cluster, t time.Time) time.Time {
+	if fence := commonFence(c); t.After(fence.From) && t.Before(fence.To) {
+		return time.Time{}
+	}
+	return t
 }
 
 // onlyTimesOut reports whether the sidecars get no answer from the primary in time, and nothing
