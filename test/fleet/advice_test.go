@@ -56,6 +56,7 @@ var trials = map[string]trial{
 	"SET mysql-kill_backend_connection_when_disconnect='false'": {on: "ProxySQL's admin interface"},
 	"RESET PERSIST IF EXISTS super_read_only":                   {on: "the replica", flavor: lab.MySQL},
 	"SET GLOBAL gtid_strict_mode=0":                             {in: "the scenario flush-stops-the-last-replica"},
+	"SET GLOBAL innodb_fast_shutdown = 1":                       {on: "the replica", before: on("the replica", "SET GLOBAL innodb_fast_shutdown = 2")},
 	"RESET MASTER":                                              {in: "TestTheInstallationPage"},
 	"RESET BINARY LOGS AND GTIDS":                               {in: "TestTheInstallationPage"},
 
