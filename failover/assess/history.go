@@ -213,10 +213,10 @@ func (s *Server) Holds() History {
 
 // HeldEarlier is the part of [Server.Holds] that the server already had some readings ago. While
 // the primary writes, only this part can be compared with another replica: that one may have been
-// read before the rest arrived. It is unknown without GTID.
+// read before the rest arrived. Without GTID, it is all of it.
 func (s *Server) HeldEarlier() History {
 	if !s.WasRead() || !s.cluster.UsesGTID {
-		return History{}
+		return s.Holds()
 	}
 	held := s.Holds()
 	held.set = held.set.Subtract(s.state.Recent)

@@ -109,6 +109,9 @@ func endedEvent(r *model.Recovery) event.Event {
 		x.Message = fmt.Sprintf("Remora did not start the failover of cluster %s from %s to %s. Reason: %s.", in.Cluster,
 			in.From, in.To, strings.TrimSuffix(r.Error, "."))
 		return x
+	case in.Kind == model.KindOutage && in.Code == "": // no finding was about the primary
+		x.Title = "Writes returned without failover"
+		x.Message = fmt.Sprintf("Clients of cluster %s can write again. Before, %s.", in.Cluster, in.Reason)
 	case in.Kind == model.KindOutage:
 		x.Title = fmt.Sprintf("Primary %s recovered without failover", in.From)
 		x.Message = fmt.Sprintf("Primary %s in cluster %s is working again. There was no failover. Reason: "+

@@ -376,9 +376,6 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	if k.isRouteApplied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route) {
 		p.Drift = nil // not a change by another tool: servers were discovered, and have no rows yet
 	}
-	if !k.lastFence.From.IsZero() && k.lastFence.To.IsZero() {
-		k.lastFence.To = began
-	}
 	k.route, k.isRouteApplied, k.verifiedEpoch, k.leased, k.since = want, true, p.Epoch, true, began
 	k.report(p)
 	k.logged = ""
@@ -512,6 +509,10 @@ func (k *reconciler) setState(p topology.Proxy) {
 	p.Node, p.LedgerEpoch, p.CutoffMethod = k.Config.Node, k.ledgerEpoch, k.cut.Method
 	p.Error, p.Override, p.Rows = cmp.Or(p.Error, k.unsaved), k.override, k.rows
 	p.Epoch, p.NewestEpoch = min(p.Epoch, k.Acknowledged.epoch(k.cluster)), max(p.NewestEpoch, k.newestEpoch)
+	isFenceNoted := !k.lastFence.From.IsZero() && k.lastFence.To.IsZero()
+	if isFenceNoted && p.Mode == topology.Open { // by a route, or by an operator
+		k.lastFence.To = time.Now()
+	}
 	p.LastFence = k.lastFence
 	k.States.set(k.cluster, p)
 }

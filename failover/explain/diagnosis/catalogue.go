@@ -143,14 +143,14 @@ func (p *Problem) actionsFor(c *assess.Cluster, h hit) (list []advice.Action) {
 		remedy = "In observe mode, Remora changes nothing. " + remedy
 	}
 	of := func(k advice.Kind) advice.Action {
+		if k == advice.ReviewSaved {
+			return reviewSaved(c, h.server)
+		}
 		a := k.Now().Saying("%s", phrase.When(k.Info().Text == "DETAIL", "%s", remedy))
 		if h.server != "" {
 			a.Servers = []topology.Addr{h.server}
 		} else if h.node != "" {
 			a.Nodes = []string{h.node}
-		}
-		if r := lastSaved(c, h.server); k == advice.ReviewSaved && r != nil {
-			a = a.Using("remora rescued check " + path.Base(r.File))
 		}
 		return a
 	}
@@ -162,6 +162,16 @@ func (p *Problem) actionsFor(c *assess.Cluster, h hit) (list []advice.Action) {
 		return []advice.Action{of(advice.Fix)}
 	}
 	return slices.DeleteFunc(list, func(a advice.Action) bool { return a.Kind == advice.ReviewSaved && a.Command == "" })
+}
+
+// reviewSaved proposes to check the saved transactions of a server. Without a file, it has no
+// command.
+func reviewSaved(c *assess.Cluster, a topology.Addr) advice.Action {
+	review := advice.ReviewSaved.On(a)
+	if r := lastSaved(c, a); r != nil {
+		return review.Using("remora rescued check " + path.Base(r.File))
+	}
+	return review
 }
 
 // lastSaved returns the newest file with transactions that a server still has; nil if there is

@@ -19,6 +19,8 @@ type HeartbeatPlan struct {
 	// heartbeat table, and not a test write that stays on the server.
 	Primary    topology.Addr
 	Replicated bool
+	// LagQuery measures the lag of Replicas; empty: Remora's own table does.
+	LagQuery string
 	// Watched is the primary whose clients are checked for writes that hang, also in observe mode.
 	Watched  *assess.Server
 	Replicas []*assess.Server // their table or their lag is read
@@ -38,12 +40,15 @@ func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 	if plan.Watched != nil && !c.Observed {
 		plan.Primary, plan.Replicated = c.PrimaryAddr, mayReplicateHeartbeats(c)
 	}
+	if !isLagQueryStale(c) {
+		plan.LagQuery = c.Policy.Heartbeat.LagQuery
+	}
 	for _, s := range c.Under(c.PrimaryAddr) {
 		if !s.Fresh() || c.Intent != nil {
 			continue
 		}
 		getsHeartbeats := plan.Replicated && !isBehindFilter(c, s)
-		if getsHeartbeats || c.Policy.Heartbeat.LagQuery != "" {
+		if getsHeartbeats || plan.LagQuery != "" {
 			plan.Replicas = append(plan.Replicas, s)
 		}
 	}
@@ -192,7 +197,7 @@ var heartbeatProblems = []Problem{
 	{
 		Code: "LagQueryStale", Priority: Advice, Title: "The heartbeat table of heartbeat.lag_query is not written",
 		match: func(c *assess.Cluster) []hit {
-			return hits(IsLagQueryStale(c, &c.Heartbeats), func() hit {
+			return hits(isLagQueryStale(c), func() hit {
 				return hitf(c.PrimaryAddr, "heartbeat.lag_query returns %s on primary %s itself, so Remora does not use it",
 					phrase.Duration(c.Heartbeats.QueryAge.D()), c.PrimaryAddr)
 			})
@@ -200,7 +205,8 @@ var heartbeatProblems = []Problem{
 	},
 }
 
-// IsLagQueryStale reports whether the user's lag query says that the primary itself lags.
-func IsLagQueryStale(c *assess.Cluster, h *model.Heartbeats) bool {
+// isLagQueryStale reports whether the user's lag query says that the primary itself lags.
+func isLagQueryStale(c *assess.Cluster) bool {
+	h := &c.Heartbeats
 	return h.Primary == c.PrimaryAddr && !c.FollowsUpstream() && h.QueryAge.D() > lagLimit(c)
 }

@@ -71,7 +71,8 @@ var replicaProblems = []Problem{
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
 			s := c.Server(h.server)
 			if isStoppedByErrant(c, s) {
-				return []advice.Action{advice.Discard.On(s.Addr), advice.Clone.On(s.Addr), advice.ForceClone.On(s.Addr)}
+				return []advice.Action{reviewSaved(c, s.Addr), advice.Discard.On(s.Addr), advice.Clone.On(s.Addr),
+					advice.ForceClone.On(s.Addr)}
 			}
 			if !needsClone(c, s) {
 				return []advice.Action{repairReplication(c, s)}
@@ -214,6 +215,9 @@ var divergedActions = []advice.Kind{advice.ReviewSaved, advice.Discard, advice.C
 // isStoppedByErrant reports whether a recovery has left a replica at its former source, because it
 // has errant transactions. The error of its connection is then only a consequence.
 func isStoppedByErrant(c *assess.Cluster, s *assess.Server) bool {
+	if c.StartMayDeleteLastCopy(s) || hasWhatThePrimaryLost(c, s) {
+		return false // its data must be kept
+	}
 	return !s.Errant.Empty() && c.LeftBehind(s.Addr, c.SourceOf(s.Addr))
 }
 

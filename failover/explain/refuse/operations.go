@@ -121,8 +121,8 @@ var (
 		"see `remora status`")
 	NotFollowingUpstream = ofServer("stopped", "{server} does not replicate from the upstream",
 		"see `remora status`")
-	StandbyNeedsCopy = ofCluster("site", "this standby cannot follow its upstream with the data that it has",
-		"see docs/optional/standby.md#rebuild-a-standby")
+	StandbyNeedsCopy = ofCluster("site", "this standby does not follow its upstream, and a restart of the channel does not help",
+		"follow the advice of `remora status`")
 	RebuildRunning = ofCluster("site", "its rebuild has not ended",
 		"see `remora status`")
 	UpstreamLagUnknown = ofServer("lag", "the lag of {server} has not been measured",

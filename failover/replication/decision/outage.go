@@ -10,7 +10,6 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/repair"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // OutageOf describes an outage of the primary for the history, in case it ends without a failover.
@@ -66,12 +65,13 @@ func blockedBy(c *assess.Cluster, v *model.Examination, codes ...model.Code) *mo
 // sidecars had no lease; nil if that was no more than a few seconds. No leader has seen it, and the
 // failure may have begun earlier, so it is a lower bound.
 func OutageWithoutLeader(c *assess.Cluster) (in *model.Intent, why string) {
-	const shortest = 2 * time.Second
+	const shortest, oldest = 2 * time.Second, time.Minute
 	fence := commonFence(c)
 	if c.Intent != nil || !c.Site.State.MayWrite() {
 		return nil, ""
 	}
-	if fence.To.Sub(fence.From) < shortest || c.LocalTime(fence.To).IsZero() {
+	isRecent := c.Snapshot.TakenAt.Sub(c.LocalTime(fence.To)) < oldest // later, the fleet may have other proxies
+	if fence.To.Sub(fence.From) < shortest || !isRecent {
 		return nil, ""
 	}
 	outage := diagnosis.RecoveryForFinding(c,
@@ -83,8 +83,7 @@ func OutageWithoutLeader(c *assess.Cluster) (in *model.Intent, why string) {
 // commonFence returns the time that the last fences of all proxies have in common. If there is
 // none, it ends before it begins.
 func commonFence(c *assess.Cluster) (common topology.Period) {
-	proxies := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool { return !p.RoutesNothing() })
-	for n, p := range proxies {
+	for n, p := range c.Snapshot.Proxies {
 		if p.LastFence.From.After(common.From) {
 			common.From = p.LastFence.From
 		}

@@ -43,7 +43,7 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 		x.trySidecars()
 	}
 	x.tryHooks()
-	if c.NeedsNewCopy() {
+	if channel := c.Primary.UpstreamChannel(); c.NeedsNewCopy() && (channel == nil || !channel.Runs()) {
 		x.add(*refuse.StandbyNeedsCopy())
 	}
 	r := x.result()

@@ -211,8 +211,8 @@ func (h *Heartbeats) sampleBlockage(ctx context.Context, a topology.Addr) {
 func (h *Heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan diagnosis.HeartbeatPlan) {
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
-	query := h.checkLagQuery(ctx, c)
-	found, behind := h.compare(ctx, query, plan.Replicas)
+	h.measureQueryAge(ctx, c)
+	found, behind := h.compare(ctx, plan.LagQuery, plan.Replicas)
 	// Applications can change the table, so a difference counts only if the primary still shows it.
 	if slices.Contains(behind, true) || slices.ContainsFunc(found, func(r *model.ReplicaHeartbeat) bool {
 		return r != nil && r.Missing > 0
@@ -223,7 +223,7 @@ func (h *Heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 		}
 		if rows != h.rows {
 			h.rows, h.proofOf = rows, 0
-			found, behind = h.compare(ctx, query, plan.Replicas)
+			found, behind = h.compare(ctx, plan.LagQuery, plan.Replicas)
 		}
 	}
 	list := slices.DeleteFunc(slices.Clone(h.now.Replicas), func(r model.ReplicaHeartbeat) bool {
@@ -244,21 +244,20 @@ func (h *Heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 	}
 }
 
-// checkLagQuery runs the user's lag query on the primary, which cannot lag. It returns the query,
-// or an empty one if the result shows that its table is no longer written.
-func (h *Heartbeats) checkLagQuery(ctx context.Context, c *assess.Cluster) string {
+// measureQueryAge runs the user's lag query on the primary, which cannot lag. If that fails, the
+// last result stays.
+func (h *Heartbeats) measureQueryAge(ctx context.Context, c *assess.Cluster) {
 	query := c.Policy.Heartbeat.LagQuery
-	h.now.QueryAge = 0
-	if query == "" || !c.Primary.Fresh() || c.Primary.IsReplica() {
-		return query
+	if query == "" || c.FollowsUpstream() {
+		h.now.QueryAge = 0
+		return
+	}
+	if !c.Primary.Fresh() {
+		return
 	}
 	if age, err := h.Servers.QueryLag(ctx, c.PrimaryAddr, query); err == nil {
 		h.now.QueryAge = topology.Duration(age)
 	}
-	if diagnosis.IsLagQueryStale(c, &h.now) {
-		return ""
-	}
-	return query
 }
 
 // readReplica returns the measurement of a replica, or nil. behind says that its GTID set contains

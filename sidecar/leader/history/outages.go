@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
@@ -91,6 +92,8 @@ func (o *Outages) Record(ctx context.Context, c *model.Input, cmd *ledger.Declin
 		cmd.Replaces, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.LastWritable
 		if !last.Intent.LastWritable.IsZero() { // a lower bound must not contain the time between the two
 			cmd.Intent.At = last.Intent.At
+		} else if blockedFor(&last.Intent) > blockedFor(&cmd.Intent) {
+			cmd.Intent.At, cmd.Intent.LastBlocked = last.Intent.At, last.Intent.LastBlocked
 		}
 	}
 	cmd.Intent.ID = c.NextID
@@ -98,6 +101,9 @@ func (o *Outages) Record(ctx context.Context, c *model.Input, cmd *ledger.Declin
 		o.Log.Warn("outage not recorded", "primary", cmd.Intent.From, "error", err)
 	}
 }
+
+// blockedFor returns for how long writes were certainly impossible.
+func blockedFor(in *model.Intent) time.Duration { return in.LastBlocked.Sub(in.At) }
 
 // repeats reports whether an outage follows a recorded one with the same cause, which has lost
 // nothing.
