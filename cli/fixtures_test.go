@@ -344,7 +344,7 @@ func verdict() model.Examination {
 }
 
 func toFix(text string) []advice.Action {
-	return advice.Describe("", "", advice.Fix.Now().Saying("%s", text))
+	return advice.Describe("", "", advice.Read.Now().Saying("%s", text))
 }
 
 // withNextSteps adds what the leader derives from the answer about writes.

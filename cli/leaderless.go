@@ -138,7 +138,8 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 		})...).Saying("if this fleet has run before, see docs/on-call/emergency.md")}
 	} else if s.Index == 0 {
 		cause += " No sidecar has any fleet data, which is normal during the first start."
-		actions = append(actions, advice.RestartFleet.Now())
+		actions = append(actions, advice.Read.Now().Seeing("docs/on-call/emergency.md#all-sidecars-have-lost-their-data").
+			Saying("if this fleet has run before, read how to restore it"))
 	}
 	pods := map[string]topology.Pod{}
 	for _, n := range s.Nodes {
@@ -231,8 +232,8 @@ func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause
 			restore
 	case len(runs) >= need:
 		return fmt.Sprintf("%d of %d sidecars are running, but they have no leader.", len(runs), total),
-			[]advice.Action{advice.Investigate.Now().Saying("try again in a few seconds. If there is still no leader, check " +
-				"the sidecar logs, and that the sidecars can reach each other's Raft ports")}
+			[]advice.Action{advice.Read.Now().Seeing("docs/on-call/emergency.md#no-leader").
+				Saying("try again in a few seconds. If there is still no leader, check the logs of the sidecars")}
 	case len(runs)+len(silent) < need:
 		verb := "are"
 		if len(runs) == 1 {

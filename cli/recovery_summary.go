@@ -90,7 +90,7 @@ func writesWords(p *page, r *model.Recovery) string {
 	case r.Intent.IsUnconfirmed:
 		return fmt.Sprintf("not known. The sidecars got no answer from the primary for at most %s, but it did not "+
 			"restart, and "+
-			"no proxy reported an error", phrase.Duration(r.EndedAt.Sub(cmp.Or(r.Intent.LastWritable, r.Intent.At))))
+			"no proxy reported an error", phrase.UpperBound(r.EndedAt.Sub(cmp.Or(r.Intent.LastWritable, r.Intent.At))))
 	case w != nil:
 		from, to := w.From.In(p.zone), w.To.In(p.zone)
 		return fmt.Sprintf("impossible for %s, from %s to %s", impossibleFor(r), from.Format("15:04:05.0"),

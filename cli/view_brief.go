@@ -44,8 +44,7 @@ func viewBrief(p *page, s *api.Status, columns int) {
 	}
 	for n := range clusters {
 		c := &clusters[n]
-		if len(clusters) > 1 && c.Writes.Possible.IsNormal() && c.Next.Reverted == "" &&
-			len(c.Next.Actions)+len(c.Operations)+len(c.Next.Losses) == 0 {
+		if len(clusters) > 1 && isQuiet(c) {
 			quiet.add(c.Name, headline(c.Writes.Possible), c.Primary, model.NewReadiness(c.Readiness.Level, "").Message)
 			continue
 		}
@@ -61,12 +60,22 @@ func viewBrief(p *page, s *api.Status, columns int) {
 	b.field("More", dim, "remora status --verbose")
 }
 
+// isQuiet reports whether a cluster has nothing to report.
+func isQuiet(c *api.ClusterStatus) bool {
+	a := &c.Availability
+	if a.News != "" || a.Reverted != "" || a.HasNoReader {
+		return false
+	}
+	return c.Writes.Possible.IsNormal() && len(c.Next.Actions)+len(c.Operations)+len(c.Next.Losses) == 0
+}
+
 func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	start := strings.Count(b.b.String(), "\n")
 	b.headline(s, c)
-	if c.Next.Cause+c.Activity+operationsInBrief(c) != "" || len(c.Next.Actions) > 0 || c.Site != nil {
+	if c.Availability.News+c.Next.Cause+c.Activity+operationsInBrief(c) != "" || len(c.Next.Actions) > 0 || c.Site != nil {
 		b.gap()
 	}
+	b.field("News", warn, c.Availability.News)
 	for _, x := range c.Next.Losses {
 		if x.Certainty == model.CertaintyKnown {
 			b.field("Lost", bad, x.Message)
@@ -89,7 +98,7 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	b.gap()
 	b.field("Reads", warn, oldReadsInBrief(c))
 	if c.Next.Code != model.CodeProxyDrift {
-		b.field("Reverted", warn, c.Next.Reverted)
+		b.field("Reverted", warn, c.Availability.Reverted)
 	}
 	b.field("Paused", plain, pauseWords(b.page, c, s.TakenAt))
 	b.field("Failover", plain, readinessInBrief(c))
@@ -105,6 +114,9 @@ func (b screen) headline(s *api.Status, c *api.ClusterStatus) {
 	head, state, loss := headline(c.Writes.Possible), "", ""
 	if c.Writes.Certainty == model.CertaintyPossible {
 		head.text += " (" + c.Writes.Reservation() + ")"
+	}
+	if c.Availability.HasNoReader {
+		head.text, head.tone = head.text+", AND NO SERVER GETS READS", bad
 	}
 	switch since := c.Writes.Since; {
 	case c.Writes.Possible.IsNormal():
@@ -133,7 +145,7 @@ func (b screen) actions(list []advice.Action) {
 				label = "Then"
 			}
 		}
-		if n > 0 && a.Command == "" {
+		if n > 0 && (a.Command == "" || a.Command == list[0].Command) {
 			continue
 		}
 		if a.Cost == advice.CanLoseData {
@@ -261,7 +273,7 @@ func othersInBrief(s *api.Status, c *api.ClusterStatus) string {
 }
 
 func (b screen) last(s *api.Status, c *api.ClusterStatus) string {
-	if c.Last == nil || c.Recovery != nil {
+	if c.Last == nil || c.Recovery != nil || c.Availability.News != "" {
 		return ""
 	}
 	return lastWords(b.page, c.Last, s.TakenAt)

@@ -206,7 +206,7 @@ func TestWithoutALeaderAndWithoutCommitsWritesAreUnknown(t *testing.T) {
 }
 
 func TestAMajorityWithoutDataNeedsARecovery(t *testing.T) {
-	for empty, want := range []string{"investigate", "investigate", "recover_fleet r3"} {
+	for empty, want := range []string{"read", "read", "recover_fleet r3"} {
 		var answers []nodeAnswer
 		for n, name := range []string{"r1", "r2", "r3"} {
 			s := alone(name)

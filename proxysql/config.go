@@ -43,7 +43,7 @@ var (
 	ErrUnreachable = errors.New("the admin interface did not respond")
 	// ErrBusy comes with ErrUnreachable if the caller's context ended while ProxySQL was answering
 	// other requests of this Admin. It comes alone if [Admin.Status] was postponed.
-	ErrBusy = errors.New("the proxy is busy with requests for other clusters")
+	ErrBusy = errors.New("the admin interface is busy with other requests of this sidecar")
 	// ErrNotReadBack: ProxySQL accepted all statements, but runtime does not show the wanted state.
 	ErrNotReadBack = errors.New("the change did not take effect")
 	// ErrRefused: the admin interface answered a statement with an error.

@@ -75,9 +75,8 @@ func (s *Sidecar) writesWithoutLeader(status *api.ClusterStatus) model.Writes {
 	voters := len(slices.DeleteFunc(s.ports.Consensus.Peers(), func(p consensus.Peer) bool { return p.NonVoter }))
 	voters = cmp.Or(voters, len(s.cfg.Nodes))
 	w.Cause = strings.TrimSpace(w.Cause + " " + s.cfg.Node + " cannot reach a leader. No failover is possible.")
-	w.Actions = advice.Describe(cluster, "", advice.Investigate.Now().Saying(
-		"make sure that at least %d of the %d voters "+
-			"are running and can reach each other. See docs/on-call/emergency.md", voters/2+1, voters))
+	w.Actions = advice.Describe(cluster, "", advice.Read.Now().Seeing("docs/on-call/emergency.md#no-leader").Saying(
+		"make sure that at least %d of the %d voters are running and can reach each other", voters/2+1, voters))
 	paths := model.ProxyPaths{Unknown: []string{"the other nodes"}}
 	if p := s.local.States.Of(cluster); p.Mode != "" && !p.Hung && w.Possible != model.WritesElsewhere {
 		if p.Mode == topology.Open {

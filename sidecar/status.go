@@ -190,9 +190,6 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		cs.Operations = ctl.Operations().Notable(now)
 		warnings = ShowExamination(&cs, &c, new(ctl.ExaminationFor(c)), now)
 	}
-	if x := state.Events.LastReverted(name, now.Add(-time.Hour)); x != nil {
-		cs.Next.Reverted = fmt.Sprintf("%s ago: %s", phrase.Duration(now.Sub(x.At).Truncate(time.Second)), x.Message)
-	}
 	var open *model.Intent
 	if cs.Recovery != nil {
 		open = &cs.Recovery.Intent
@@ -200,15 +197,28 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	cs.Availability = model.AvailabilityOf(name, cs.Writes, cs.Activity, open)
 	cs.Availability.Work = cs.Next.Work
 	cs.Availability.Warnings, cs.Availability.Losses = warnings, cs.Next.Losses
+	if cs.Recovery == nil {
+		cs.Availability.News = cs.Last.News(now)
+	}
+	if x := state.Events.LastReverted(name, now.Add(-model.NewsTime)); x != nil {
+		cs.Availability.Reverted = fmt.Sprintf("%s ago: %s", phrase.Duration(now.Sub(x.At).Truncate(time.Second)), x.Message)
+	}
 	if t == nil {
 		cs.Availability.Headline, cs.Availability.HasNoLeader = "No leader, so no failover is possible", true
 	}
 	rules := s.Specs().Clusters[name].Policy.WithProperties(cl.Properties, now)
 	cs.Servers = ServersOf(&c, cl.Route, now)
+	cs.Availability.HasNoReader = t != nil && hasNoReader(&cs)
 	for n := range cs.Servers {
 		describeProperties(&cs.Servers[n], &rules, &cl, now)
 	}
 	return cs
+}
+
+// hasNoReader reports whether Remora routes the reads of a cluster, and no server gets them.
+func hasNoReader(cs *api.ClusterStatus) bool {
+	isRouted := cs.Primary != "" && !cs.Observed && cs.State != model.StateUnknown
+	return isRouted && !slices.ContainsFunc(cs.Servers, func(s api.ServerStatus) bool { return s.ServesReads })
 }
 
 // ShowExamination copies the leader's verdict to a status, and returns its warnings.

@@ -373,5 +373,5 @@ func large(n int) *state {
 }
 
 func toFix(text string) []advice.Action {
-	return advice.Describe("", "", advice.Fix.Now().Saying("%s", text))
+	return advice.Describe("", "", advice.Read.Now().Saying("%s", text))
 }

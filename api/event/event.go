@@ -59,7 +59,7 @@ const (
 	OperationChanged Kind = "operation_changed" // its state, or it has finished a server
 	SiteChanged      Kind = "site_changed"      // its state in a site switch or a takeover
 	Rejoin           Kind = "rejoin"
-	ChangeReverted   Kind = "change_reverted"  // Remora has made a running server read-only
+	ChangeReverted   Kind = "change_reverted"  // Remora has undone a change by somebody else on a server
 	PrimaryWritable  Kind = "primary_writable" // by an operator
 	NodeRegistered   Kind = "node_registered"
 	NodeDrained      Kind = "node_drained"

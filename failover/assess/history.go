@@ -19,6 +19,12 @@ type History struct {
 	log      *topology.Coordinates // only without GTID; the zero value means that it is unknown
 	from     *topology.Coordinates // for a part of the log: where it starts
 	owner    topology.Addr         // whose log it is
+
+	// isGrowing is true if its server receives from a primary that commits, so that the reading
+	// is already outdated.
+	isGrowing bool
+	// recent is the part of set that may have arrived after another server was read.
+	recent gtid.Set
 }
 
 // Contains is the only comparison of histories. It is unknown if one of them is, or if they are
@@ -42,8 +48,12 @@ func (h History) Compare(o History) gtid.Order {
 	return gtid.OrderOf(h.Contains(o) == Yes, o.Contains(h) == Yes)
 }
 
-// Missing returns the part of another history that h certainly lacks.
+// Missing returns the part of another history that h certainly lacks. Servers are read at different
+// moments, so a growing history is not known to lack what another one has only just received.
 func (h History) Missing(o History) History {
+	if h.isGrowing {
+		o.set = o.set.Subtract(o.recent)
+	}
 	switch {
 	case h.log != nil && h.Compare(o) == gtid.Behind:
 		return History{isKnown: true, log: o.log, from: h.log, owner: o.owner}
@@ -187,7 +197,18 @@ func (s *Server) Progress() History {
 	if c := s.cluster; !c.UsesGTID {
 		return History{isKnown: true, log: new(c.heldLog(s)), owner: c.PrimaryAddr}
 	}
-	return s.Received
+	return s.withTime(s.Received)
+}
+
+// withTime adds to a history of the server what is needed to compare it with that of another one.
+func (s *Server) withTime(h History) History {
+	c := s.cluster
+	isPrimaryWriting := c.Intent == nil && c.Primary.Fresh() && c.Primary.IsWritableOrTop()
+	if !isPrimaryWriting || !s.WasRead() || c.CannotCommit() {
+		return h
+	}
+	h.isGrowing, h.recent = s.Receives(c.PrimaryAddr), s.state.Recent.Subtract(s.Errant)
+	return h
 }
 
 // ProgressWithoutErrant is [Server.Progress] for a request that tolerates errant transactions.
@@ -195,7 +216,7 @@ func (s *Server) ProgressWithoutErrant() History {
 	if s.Errant.Empty() || !s.cluster.UsesGTID {
 		return s.Progress()
 	}
-	return s.cluster.history(s.state, s.Received.set.Subtract(s.Errant))
+	return s.withTime(s.cluster.history(s.state, s.Received.set.Subtract(s.Errant)))
 }
 
 // Holds is the part of [Server.Progress] that a failover must keep. Of a server with errant
@@ -208,20 +229,7 @@ func (s *Server) Holds() History {
 	for _, x := range s.Channels {
 		set = set.Union(x.raw.Received)
 	}
-	return s.cluster.writtenByPrimary(set)
-}
-
-// HeldEarlier is the part of [Server.Holds] that the server already had some readings ago. While
-// the primary writes, only this part can be compared with another replica: that one may have been
-// read before the rest arrived. Without GTID, it is all of it.
-func (s *Server) HeldEarlier() History {
-	if !s.WasRead() || !s.cluster.UsesGTID {
-		return s.Holds()
-	}
-	held := s.Holds()
-	held.set = held.set.Subtract(s.state.Recent)
-	held.decides = held.decides.Subtract(s.state.Recent)
-	return held
+	return s.withTime(s.cluster.writtenByPrimary(set))
 }
 
 // Discarded is what a replica had received from the primary and has lost again. If the primary

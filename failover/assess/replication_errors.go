@@ -23,136 +23,104 @@ const (
 type replicationError struct {
 	Remedy remedy
 	Means  string // "duplicate key", for the finding
-	Advice string // what an operator should do; empty: only wait
 }
-
-// Advice for several errors.
-const (
-	adviseData = "the replica's data differs from the source's. Do not just skip the transaction. Compare the row on " +
-		"both servers, then fix the row or " + adviseClone
-	adviseSchema = "compare the affected database or table on both servers. If neither has the table, it was a " +
-		"temporary one, which needs binlog_format=ROW. Otherwise fix the replica's schema after `SET sql_log_bin=0`, " +
-		"so that the repair is no errant transaction, or " + adviseClone
-	adviseClone = "rebuild the replica by cloning. That deletes its data, so first save any transactions that only " +
-		"this replica has"
-	adviseLogin = "on the source, check the replication account's host, password, authentication plugin, privileges " +
-		"and TLS settings"
-	adviseSpace = "if the error recurs, free some disk space on the replica"
-	adviseSetup = "check the replica's error log, and configure replication again"
-	adviseTwin  = "give each server a unique server_id and server_uuid (auto.cnf), then start replication"
-	adviseRoom  = "on both servers, raise the limit named in the error message, then start replication"
-)
 
 // ReplicationErrors lists the known errors of both flavors by number. Numbers above 13000 are those
 // of MySQL's error log, which the replication threads use since 8.0. Other errors need an operator.
 var ReplicationErrors = map[int]replicationError{
 	// The network or the source was not available.
-	1040: {startIt, "too many connections on the source", ""},
-	1053: {startIt, "the server was shutting down", ""},
-	1152: {startIt, "the connection was aborted", ""},
-	1158: {startIt, "a network error", ""},
-	1159: {startIt, "a network timeout", ""},
-	1160: {startIt, "a network error", ""},
-	1161: {startIt, "a network timeout", ""},
-	1189: {startIt, "a network error", ""},
-	1190: {startIt, "a network error", ""},
-	1203: {startIt, "the account has too many connections on the source", ""},
-	1218: {startIt, "the source could not be reached", ""},
-	1226: {startIt, "the account exceeded a resource limit on the source", ""},
-	2002: {startIt, "the source could not be reached", ""},
-	2003: {startIt, "the source could not be reached", ""},
-	2005: {startIt, "the source's host name could not be resolved", ""},
-	2006: {startIt, "the source closed the connection", ""},
-	2013: {startIt, "the connection to the source was lost", ""},
-	2055: {startIt, "the connection to the source was lost", ""},
+	1040: {startIt, "too many connections on the source"},
+	1053: {startIt, "the server was shutting down"},
+	1152: {startIt, "the connection was aborted"},
+	1158: {startIt, "a network error"},
+	1159: {startIt, "a network timeout"},
+	1160: {startIt, "a network error"},
+	1161: {startIt, "a network timeout"},
+	1189: {startIt, "a network error"},
+	1190: {startIt, "a network error"},
+	1203: {startIt, "the account has too many connections on the source"},
+	1218: {startIt, "the source could not be reached"},
+	1226: {startIt, "the account exceeded a resource limit on the source"},
+	2002: {startIt, "the source could not be reached"},
+	2003: {startIt, "the source could not be reached"},
+	2005: {startIt, "the source's host name could not be resolved"},
+	2006: {startIt, "the source closed the connection"},
+	2013: {startIt, "the connection to the source was lost"},
+	2055: {startIt, "the connection to the source was lost"},
 
 	// Other temporary errors.
-	1021:  {startIt, "a disk was full", adviseSpace},
-	1037:  {startIt, "the server ran out of memory", ""},
-	1041:  {startIt, "the server ran out of memory", ""},
-	1114:  {startIt, "a table or disk was full", adviseSpace},
-	1205:  {startIt, "a lock wait timed out", ""},
-	1213:  {startIt, "a deadlock", ""},
-	1317:  {startIt, "a statement was interrupted", ""},
-	1595:  {startIt, "the relay log could not be written", adviseSpace},
-	1623:  {startIt, "the source sent an invalid heartbeat", ""},
-	1927:  {startIt, "the replication thread was killed", ""},
-	1964:  {startIt, "an earlier transaction failed", ""},
-	3030:  {startIt, "another parallel worker failed", ""},
-	13115: {startIt, "an event was corrupted in transit", ""},
-	13118: {startIt, "the source sent an invalid heartbeat", ""},
-	13120: {startIt, "a query to the source failed", ""},
-	13122: {startIt, "the relay log could not be written", adviseSpace},
+	1021:  {startIt, "a disk was full"},
+	1037:  {startIt, "the server ran out of memory"},
+	1041:  {startIt, "the server ran out of memory"},
+	1114:  {startIt, "a table or disk was full"},
+	1205:  {startIt, "a lock wait timed out"},
+	1213:  {startIt, "a deadlock"},
+	1317:  {startIt, "a statement was interrupted"},
+	1595:  {startIt, "the relay log could not be written"},
+	1623:  {startIt, "the source sent an invalid heartbeat"},
+	1927:  {startIt, "the replication thread was killed"},
+	1964:  {startIt, "an earlier transaction failed"},
+	3030:  {startIt, "another parallel worker failed"},
+	13115: {startIt, "an event was corrupted in transit"},
+	13118: {startIt, "the source sent an invalid heartbeat"},
+	13120: {startIt, "a query to the source failed"},
+	13122: {startIt, "the relay log could not be written"},
 
 	// The relay log is damaged, but the source still has the transactions.
-	1594:  {RefetchIt, "the relay log cannot be read", ""},
-	1201:  {RefetchIt, "the relay log cannot be opened", adviseSetup},
-	1872:  {RefetchIt, "the relay log cannot be opened", adviseSetup},
-	13124: {RefetchIt, "the relay log cannot be opened", adviseSetup},
-	13121: {RefetchIt, "the relay log cannot be read", ""},
+	1594:  {RefetchIt, "the relay log cannot be read"},
+	1201:  {RefetchIt, "the relay log cannot be opened"},
+	1872:  {RefetchIt, "the relay log cannot be opened"},
+	13124: {RefetchIt, "the relay log cannot be opened"},
+	13121: {RefetchIt, "the relay log cannot be read"},
 
 	// The data differ.
-	1032: {ByHand, "a row is missing", adviseData},
-	1062: {ByHand, "duplicate key", adviseData},
-	1169: {ByHand, "duplicate key", adviseData},
-	1451: {ByHand, "a foreign key constraint failed", adviseData},
-	1452: {ByHand, "a foreign key constraint failed", adviseData},
-	1007: {ByHand, "the database already exists", adviseSchema},
-	1008: {ByHand, "the database does not exist", adviseSchema},
-	1049: {ByHand, "the database does not exist", adviseSchema},
-	1050: {ByHand, "the table already exists", adviseSchema},
-	1051: {ByHand, "the table does not exist", adviseSchema},
-	1054: {ByHand, "the column does not exist", adviseSchema},
-	1060: {ByHand, "the column already exists", adviseSchema},
-	1091: {ByHand, "the column or key does not exist", adviseSchema},
-	1146: {ByHand, "the table does not exist", adviseSchema},
-	1396: {ByHand, "an account statement such as CREATE USER or DROP USER failed",
-		"make the account on the replica match the one on the source, then start replication"},
-	1666: {ByHand, "the source uses `binlog_format=ROW`, but the replica uses `binlog_format=STATEMENT`",
-		"set `binlog_format=ROW` on the replica, then start replication"},
-	1535: {ByHand, "the tables differ", adviseSchema},
-	1677: {ByHand, "a column has a different type", adviseSchema},
+	1032: {ByHand, "a row is missing"},
+	1062: {ByHand, "duplicate key"},
+	1169: {ByHand, "duplicate key"},
+	1451: {ByHand, "a foreign key constraint failed"},
+	1452: {ByHand, "a foreign key constraint failed"},
+	1007: {ByHand, "the database already exists"},
+	1008: {ByHand, "the database does not exist"},
+	1049: {ByHand, "the database does not exist"},
+	1050: {ByHand, "the table already exists"},
+	1051: {ByHand, "the table does not exist"},
+	1054: {ByHand, "the column does not exist"},
+	1060: {ByHand, "the column already exists"},
+	1091: {ByHand, "the column or key does not exist"},
+	1146: {ByHand, "the table does not exist"},
+	1396: {ByHand, "an account statement such as CREATE USER or DROP USER failed"},
+	1666: {ByHand, "the source uses `binlog_format=ROW`, but the replica uses `binlog_format=STATEMENT`"},
+	1535: {ByHand, "the tables differ"},
+	1677: {ByHand, "a column has a different type"},
 
 	// The GTID sets or binary logs do not match.
-	1236: {AwaitIt, "the source cannot send the next transaction",
-		"either the source has purged binary logs that the replica needs, or the two servers have different GTID " +
-			"histories (see the error message). In either case, " + adviseClone},
-	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
-		adviseClone},
-	1950: {ByHand, "a GTID is out of order", "compare the replica with its source; see " +
-		"docs/on-call/after-failover.md#a-diverged-server"},
-	1951: {ByHand, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
-		"the replica differ, so " + adviseClone},
-	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the GTID histories of the source " +
-		"and the replica differ, so " + adviseClone},
-	13114: {AwaitIt, "the source cannot send the next transaction",
-		"either the source has purged binary logs that the replica needs, or the two servers have different GTID " +
-			"histories (see the error message). In either case, " + adviseClone},
-	13119: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
-		adviseClone},
+	1236:  {AwaitIt, "the source cannot send the next transaction"},
+	1590:  {ByHand, "the source logged an incident event"},
+	1950:  {ByHand, "a GTID is out of order"},
+	1951:  {ByHand, "the replica's position is not in the source's binary log"},
+	1955:  {AwaitIt, "the replica's position is not in the source's binary log"},
+	13114: {AwaitIt, "the source cannot send the next transaction"},
+	13119: {ByHand, "the source logged an incident event"},
 
 	// The configuration is wrong.
-	1044: {ByHand, "the source denied access", adviseLogin},
-	1045: {ByHand, "the source denied access", adviseLogin},
-	1129: {ByHand, "the source has blocked the replica's host",
-		"on the source, run `FLUSH LOCAL HOSTS` (MariaDB) or `TRUNCATE TABLE performance_schema.host_cache` (MySQL)"},
-	1130: {ByHand, "the source does not allow connections from the replica's host", adviseLogin},
-	1142: {ByHand, "a privilege is missing", adviseLogin},
-	1153: {ByHand, "an event is larger than max_allowed_packet", adviseRoom},
-	1197: {ByHand, "a transaction is larger than max_binlog_cache_size", adviseRoom},
-	1227: {ByHand, "a privilege is missing", adviseLogin},
-	1593: {ByHand, "a fatal error", "check the error message for a duplicate server ID or UUID, or for incompatible " +
-		"settings"},
-	1698: {ByHand, "the source denied access", adviseLogin},
-	2026: {ByHand, "TLS failed", adviseLogin},
-	2059: {ByHand, "an authentication plugin is missing", adviseLogin},
-	2061: {ByHand, "the authentication plugin requires TLS", adviseLogin},
-	3159: {ByHand, "the source requires TLS", adviseLogin},
-	4052: {ByHand, "another replica has the same server ID", adviseTwin},
-	13117: {ByHand, "a fatal error", "check the error message for a duplicate server ID or UUID, or for incompatible " +
-		"settings"},
-	13125: {ByHand, "an event is larger than max_allowed_packet", adviseRoom},
-	13146: {ByHand, "a column has a different type", adviseSchema},
+	1044:  {ByHand, "the source denied access"},
+	1045:  {ByHand, "the source denied access"},
+	1129:  {ByHand, "the source has blocked the replica's host"},
+	1130:  {ByHand, "the source does not allow connections from the replica's host"},
+	1142:  {ByHand, "a privilege is missing"},
+	1153:  {ByHand, "an event is larger than max_allowed_packet"},
+	1197:  {ByHand, "a transaction is larger than max_binlog_cache_size"},
+	1227:  {ByHand, "a privilege is missing"},
+	1593:  {ByHand, "a fatal error"},
+	1698:  {ByHand, "the source denied access"},
+	2026:  {ByHand, "TLS failed"},
+	2059:  {ByHand, "an authentication plugin is missing"},
+	2061:  {ByHand, "the authentication plugin requires TLS"},
+	3159:  {ByHand, "the source requires TLS"},
+	4052:  {ByHand, "another replica has the same server ID"},
+	13117: {ByHand, "a fatal error"},
+	13125: {ByHand, "an event is larger than max_allowed_packet"},
+	13146: {ByHand, "a column has a different type"},
 }
 
 // Stop is an error with which a replication thread stopped, and its description.
@@ -172,7 +140,7 @@ func NewStop(number int, text string) Stop {
 		}
 	}
 	if number == fatalError && unreadableEvent.MatchString(text) {
-		known = replicationError{RefetchIt, "the relay log cannot be read", ""}
+		known = replicationError{RefetchIt, "the relay log cannot be read"}
 	}
 	return Stop{number, known}
 }
@@ -193,16 +161,13 @@ var Unsent = []struct {
 	Says string
 	replicationError
 }{
-	{"memory allocation failed reading log event", replicationError{startIt, "the source ran out of memory", ""}},
-	{"I/O error reading", replicationError{startIt, "the source could not read its binary log",
-		"if the error recurs, check the source's disk"}},
+	{"memory allocation failed reading log event", replicationError{startIt, "the source ran out of memory"}},
+	{"I/O error reading", replicationError{startIt, "the source could not read its binary log"}},
 	{"truncated in the middle of event", replicationError{startIt, "the source's binary log ends in the middle of an " +
-		"event",
-		"check whether the source's disk is full. If the error persists, switch over to another server"}},
-	{"max_allowed_packet", replicationError{ByHand, "an event is larger than max_allowed_packet", adviseRoom}},
-	{"same server_uuid/server_id", replicationError{ByHand, "another replica has the same server ID or UUID", adviseTwin}},
-	{"GTID_MODE", replicationError{ByHand, "the source's gtid_mode is not ON",
-		"set gtid_mode to ON on the source, then start replication"}},
+		"event"}},
+	{"max_allowed_packet", replicationError{ByHand, "an event is larger than max_allowed_packet"}},
+	{"same server_uuid/server_id", replicationError{ByHand, "another replica has the same server ID or UUID"}},
+	{"GTID_MODE", replicationError{ByHand, "the source's gtid_mode is not ON"}},
 }
 
 // stoppedBy lists the errors of the stopped threads of a channel, the worst first; none if both run

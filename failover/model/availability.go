@@ -41,6 +41,12 @@ type Availability struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Losses are the losses of transactions that nobody has acknowledged.
 	Losses []LossNotice `json:"losses,omitempty"`
+	// News describes a failover of the last hour, until somebody acknowledges it.
+	News string `json:"news,omitempty"`
+	// Reverted describes the last change by somebody else that Remora has undone within an hour.
+	Reverted string `json:"reverted,omitempty"`
+	// HasNoReader is true if no server gets the reads of the reader hostgroup.
+	HasNoReader bool `json:"has_no_reader,omitempty"`
 	// HasNoLeader is true if the answering node knows no leader, so that no failover is possible.
 	HasNoLeader bool `json:"has_no_leader,omitempty"`
 }
@@ -70,6 +76,7 @@ func FleetAvailability(clusters []*Availability) Availability {
 		a.Losses = append(a.Losses, c.Losses...)
 		if a.Possible == WritesPossible && len(clusters) == 1 {
 			a.Reservation, a.Work = c.Reservation, c.Work
+			a.News, a.Reverted, a.HasNoReader = c.News, c.Reverted, c.HasNoReader
 		}
 	}
 	slices.SortStableFunc(a.Losses, func(x, y LossNotice) int {
@@ -188,8 +195,6 @@ type NextStep struct {
 	Work string `json:"work,omitempty"`
 	// Losses are the recoveries with lost transactions that nobody has acknowledged, the newest last.
 	Losses []LossNotice `json:"losses,omitempty"`
-	// Reverted describes the last change by somebody else that Remora has undone within an hour.
-	Reverted string `json:"reverted,omitempty"`
 }
 
 // LossNotice records that a recovery has lost transactions, or may have.

@@ -15,7 +15,7 @@ func TestTheFleetsAnswerIsTheWorst(t *testing.T) {
 	of := func(cluster string, p model.Possible, action string, since int) *model.Availability {
 		w := model.Writes{Possible: p, Since: scene.Noon.Add(time.Duration(since) * time.Second)}
 		if action != "" {
-			w.Actions = []advice.Action{advice.Fix.Now()}
+			w.Actions = []advice.Action{advice.Read.Now()}
 		}
 		a := model.AvailabilityOf(cluster, w, "", nil)
 		return &a
@@ -39,6 +39,24 @@ func TestTheFleetsAnswerIsTheWorst(t *testing.T) {
 		got := model.FleetAvailability(tt.clusters)
 		if diff := cmp.Diff([]any{tt.headline, tt.name, tt.more}, []any{got.Headline, got.Cluster, got.More}); diff != "" {
 			t.Error(diff)
+		}
+	}
+}
+
+func TestAFailoverIsNewsForAnHour(t *testing.T) {
+	ended := time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
+	for name, tt := range map[string]struct {
+		kind   model.Kind
+		age    time.Duration
+		isNews bool
+	}{
+		"a recent failover": {model.KindFailover, time.Minute, true},
+		"an old failover":   {model.KindFailover, 2 * time.Hour, false},
+		"a switchover":      {model.KindSwitchover, time.Minute, false},
+	} {
+		r := model.Recovery{Intent: model.Intent{Kind: tt.kind}, Outcome: model.Succeeded, EndedAt: ended}
+		if news := r.News(ended.Add(tt.age)); (news != "") != tt.isNews {
+			t.Errorf("%s: %q", name, news)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -22,6 +23,8 @@ type Interruption struct {
 	AtMost bool `json:"at_most,omitempty"`
 	// AtLeast is true if Took is a lower bound: Remora has not seen the beginning or the end.
 	AtLeast bool `json:"at_least,omitempty"`
+	// Text is the length with its bound, rounded outward: "at most 120 ms".
+	Text string `json:"text"`
 }
 
 // String returns the length with its bound: "at most 120 ms".
@@ -29,7 +32,7 @@ func (w *Interruption) String() string {
 	if w.AtMost {
 		return "at most " + phrase.UpperBound(w.Took.D())
 	}
-	return phrase.When(w.AtLeast, "at least ") + phrase.Duration(w.Took.D())
+	return phrase.When(w.AtLeast, "at least ") + phrase.LowerBound(w.Took.D())
 }
 
 func between(from, to time.Time) *Interruption {
@@ -51,11 +54,13 @@ func (r *Recovery) Interruption() *Interruption {
 	}
 	if w := between(r.lastWritable(), r.writableAgain()); w != nil {
 		w.AtMost = true
+		w.Text = w.String()
 		return w
 	}
 	w := between(r.firstBlocked(), r.lastBlocked())
 	if w != nil {
 		w.AtLeast = true
+		w.Text = w.String()
 	}
 	return w
 }
@@ -114,3 +119,23 @@ func (r *Recovery) lastBlocked() time.Time {
 // OpeningTime is how long the end of a recovery waits for proxies to open, so that the record is
 // complete.
 const OpeningTime = time.Second
+
+// NewsTime is how long the first screen reports what Remora has done by itself.
+const NewsTime = time.Hour
+
+// News describes a recent failover that nobody has acknowledged; empty for any other recovery.
+func (r *Recovery) News(now time.Time) string {
+	if r == nil || r.Intent.Kind != KindFailover || !r.Outcome.HasPromoted() {
+		return ""
+	}
+	age := now.Sub(r.EndedAt)
+	if r.Acknowledged != nil || age > NewsTime {
+		return ""
+	}
+	text := fmt.Sprintf("Failed over from %s to %s %s ago (%s).", r.Intent.From, r.To,
+		phrase.Duration(max(time.Second, age.Truncate(time.Second))), r.Intent.ID)
+	if w := r.Interruption(); w != nil {
+		text += fmt.Sprintf(" Writes stopped for %s.", w)
+	}
+	return text
+}

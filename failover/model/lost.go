@@ -101,7 +101,7 @@ func (r *Recovery) Notice(cluster string) LossNotice {
 	if set, _ := r.LostSet(); !set.Empty() {
 		what = "about " + phrase.Count(set.Count(), "transaction")
 	} else if len(r.Lost) == 1 && r.Lost[0].Within > 0 {
-		what = "the writes of at most " + phrase.Duration(r.Lost[0].Within.D())
+		what = "the writes of at most " + phrase.UpperBound(r.Lost[0].Within.D())
 	}
 	x.Message = fmt.Sprintf("Cluster %s may have lost %s in %s %s.", cluster, what, in.Kind, in.ID)
 	if slices.ContainsFunc(r.Lost, func(part LostPart) bool { return part.Server != "" && part.Server == in.From }) {

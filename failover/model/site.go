@@ -264,7 +264,7 @@ func (l UpstreamLag) DescribeLag() string {
 	case l.Behind != nil:
 		return fmt.Sprintf("%.1f s behind", l.Behind.D().Seconds())
 	case l.BehindAtLeast > 0:
-		return "at least " + phrase.Duration(l.BehindAtLeast.D()) + " behind"
+		return "at least " + phrase.LowerBound(l.BehindAtLeast.D()) + " behind"
 	}
 	return "lag unknown"
 }

@@ -102,7 +102,7 @@ const rivalsPage = "docs/on-call/emergency.md#several-servers-may-be-the-primary
 // refuseReadOnly explains what to do if no server is writable.
 func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 	r := refuse.NoWriter(readOnlyPrimary(c), c.Snapshot.Cluster, c.ForeignSourcesNote())
-	action := advice.Fix.Now()
+	action := advice.Read.Now().Seeing(rivalsPage)
 	if down, ok := xslices.Find(possiblePrimaries(c), func(s *assess.Server) bool { return !s.Fresh() }); ok {
 		r.Remedy = say.StartPossiblePrimary(down.Addr)
 		r.Action = new(advice.StartServer.On(down.Addr).Saying("%s", say.MayBePrimary))

@@ -152,7 +152,7 @@ func TestASwitchIsRefused(t *testing.T) {
 		"lacks these servers":    func(s *site) { s.upstream.Report.Servers = []topology.Addr{"new:3306"} },
 		"has transactions that":  func(s *site) { s.upstream.Report.Executed = errant },
 		"is read-only":           func(s *site) { s.server.ReadOnly = true },
-		"outdated routing":       func(s *site) { s.proxy.Epoch-- },
+		"the newest route":       func(s *site) { s.proxy.Epoch-- },
 	} {
 		east := newWorld(t).sites[0]
 		change(east)

@@ -185,7 +185,7 @@ var titles = map[event.Kind]string{
 		"there was no leader",
 	event.FleetUpgraded:  "Upgraded the fleet's format version",
 	event.FleetRecovered: "Recovered the fleet from an older copy of its state",
-	event.ChangeReverted: "Remora made SUBJECT read-only",
+	event.ChangeReverted: "Remora reverted a change on SUBJECT",
 	event.NodeFenced:     "Marked a node as fenced",
 	event.LeaderChanged:  "The leader changed", event.TokenCreated: "Created an API token",
 	event.TokenRevoked: "Revoked an API token", event.SettingFixed: "Applied a doctor fix",

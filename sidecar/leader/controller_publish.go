@@ -27,6 +27,7 @@ func (ctl *Controller) recordExamination(v model.Examination, c *assess.Cluster)
 	ctl.mu.Unlock()
 	ctl.memory.NoteServers(&c.Snapshot, c.NextClaims())
 	ctl.runner.Attempts.ForgetRestarted(&c.Snapshot)
+	ctl.repairs.overrides.note(c)
 	if now := (preflightInputs{c.PrimaryAddr, c.Policy, xslices.Map(c.Servers, (*assess.Server).BootID)}); !reflect.DeepEqual(now,
 		ctl.lastPreflight) {
 		ctl.lastPreflight = now

@@ -208,7 +208,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.runner = &runner.Runner{Executor: ctl.executor, Turn: ctl.turn, Wake: func() { t.Evidence.Changed.Notify(cluster) },
 		IsRecovering: func() bool { return deps.Ports.Consensus.State().Clusters[cluster].Intent != nil }}
 	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, recorder: t.Recorder, background: ctl.background,
-		handoverReason: t.handoverReason, runner: ctl.runner, beginClone: ctl.operations.beginClone}
+		handoverReason: t.handoverReason, runner: ctl.runner, beginClone: ctl.operations.beginClone, overrides: overrides{}}
 	ctl.recovery = &recovery.Recovery{Cluster: cluster, Config: deps.Config, Log: deps.Log, Proposer: t.Proposer,
 		Evidence: t.Evidence, Background: ctl.background, Memory: ctl.memory,
 		Runner: ctl.runner, Preparer: ctl.preparer, Raft: deps.Ports.Consensus}

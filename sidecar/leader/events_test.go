@@ -26,14 +26,26 @@ func (s *stage) events(kinds ...event.Kind) (lines []string) {
 	return lines
 }
 
-func TestAnAutomaticRejoinIsAnEvent(t *testing.T) {
+func TestARevertedChangeIsAnEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, policy.Hooks{})
 		s.lead(1)
 		fake.AdvanceTime(10 * time.Second)
 		s.mu.Lock()
-		s.source[fake.B] = "" // as after its return from a failure
+		s.source[fake.B] = "" // the server keeps running, so somebody has done that
 		s.mu.Unlock()
+		fake.AdvanceTime(10 * time.Second)
+		s.want("events", s.events(event.Rejoin, event.ChangeReverted),
+			fmt.Sprintf("change_reverted  The source of %s was changed or removed, and Remora has pointed it to %s. To take it "+
+				"out of replication, use `remora replica detach`.", fake.B, fake.A))
+	})
+}
+
+func TestAnAutomaticRejoinIsAnEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, policy.Hooks{})
+		s.source[fake.B] = "" // as after its return from a failure
+		s.lead(1)
 		fake.AdvanceTime(10 * time.Second)
 		s.want("events", s.events(event.Rejoin),
 			fmt.Sprintf("rejoin  %s now replicates from %s, because %s has no replication source, and all of its "+

@@ -28,7 +28,8 @@ type repairs struct {
 	handoverReason func() *reason.Reason
 	beginClone     func(context.Context, model.Step) error
 
-	runner *runner.Runner
+	runner    *runner.Runner
+	overrides overrides
 }
 
 // startAll starts the repairs that are due.
@@ -65,14 +66,12 @@ func (r *repairs) start(ctx context.Context, step model.Step, done *event.Event)
 
 // eventOf returns the event that announces a repair; nil if there is none.
 func (r *repairs) eventOf(c *assess.Cluster, step model.Step) *event.Event {
-	switch {
-	case step.Kind == model.Repoint:
+	if override := r.overrides.describe(c, step); override != "" {
+		return &event.Event{Kind: event.ChangeReverted, Cluster: r.cluster, Server: step.Target, Message: override}
+	}
+	if step.Kind == model.Repoint {
 		return &event.Event{Kind: event.Rejoin, Cluster: r.cluster, Server: step.Target,
 			Message: fmt.Sprintf("%s now replicates from %s, because %s.", step.Target, step.Source, step.Reason)}
-	case step.Kind == model.SetReadOnly && repair.WasOpenedByHand(c, c.Server(step.Target)):
-		return &event.Event{Kind: event.ChangeReverted, Cluster: r.cluster, Server: step.Target,
-			Message: fmt.Sprintf("%s was writable, and Remora has set it read-only, because the primary is %s. To change "+
-				"the primary, use `remora switchover`.", step.Target, c.PrimaryAddr)}
 	}
 	return nil
 }

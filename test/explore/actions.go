@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os/exec"
 	"slices"
 	"text/tabwriter"
 
@@ -90,6 +91,7 @@ const (
 	clocks
 	realProxySQL
 	backups
+	tools
 )
 
 // The text arguments that ParseStep checks.
@@ -216,6 +218,14 @@ func init() { // some of the functions read the table
 		"replicate": {"a person points the server to a source", server, "a server", 0, false,
 			damages | changesReplication, replicate},
 
+		// Routine work, with the real tools.
+		"dump":                 {"a consistent dump of the server", server, "", tools, false, degrades, dump},
+		"online-schema-change": {"pt-online-schema-change adds a column", 0, "", tools, false, degrades, onlineSchemaChange},
+		"table-checksum":       {"pt-table-checksum compares the servers", 0, "", tools, false, degrades, tableChecksum},
+		"heartbeat-program":    {"pt-heartbeat writes to the primary", 0, "", tools, true, 0, heartbeatProgram},
+		"slow-alter":           {"a schema change takes 15 s on each server", 0, "", 0, false, degrades, slowAlter},
+		"hot-rows":             {"eight sessions update the same two rows", 0, "", 0, true, degrades, hotRows},
+
 		// Remora's commands. Remora may refuse them.
 		"switchover":      {"remora switchover, after a dry run", 0, "", 0, false, switches, switchover},
 		"switchover-to":   {"the same with --to", server, "", 0, false, switches, switchover},
@@ -244,8 +254,11 @@ func init() { // some of the functions read the table
 		"repair":   {"ends all lasting steps of the target", anyProcess, "", 0, false, 0, repair},
 
 		// Expectations of written scenarios, in addition to the checks.
-		"expect-writes":  {"clients write again without a remedy", 0, "", 0, false, expects, expectWrites},
-		"expect-remedy":  {"clients write again if the printed remedies are followed", 0, "", 0, false, expects, expectRemedy},
+		"expect-writes": {"clients write again without a remedy", 0, "", 0, false, expects, expectWrites},
+		"expect-remedy": {"clients write again if the printed remedies are followed", 0, "", 0, false, expects, expectRemedy},
+		"expect-advice": {"the status advises this kind of action, and the operator follows it", 0, "a kind", 0, false, expects,
+			expectAdvice},
+		"expect-calm":    {"the status neither alternates nor advises to end any work", 0, "", 0, true, expects, expectCalm},
 		"expect-primary": {"the server is the primary", server, "", 0, false, expects, expectPrimary},
 		"expect-replica": {"the server replicates and has no finding", server, "", 0, false, expects, expectReplica},
 		"expect-finding": {"the server has the finding", server, "the code of a finding", 0, false, expects,
@@ -295,6 +308,7 @@ func missingFeatures(ctx context.Context) map[feature]error {
 	missing := map[feature]error{
 		network: lab.NetworkAvailable(), disks: lab.DisksAvailable(), clocks: lab.ClockJumpsAvailable(),
 	}
+	_, missing[tools] = exec.LookPath("pt-online-schema-change")
 	if path, _, err := lab.ProxySQL(ctx); path == "" && err == nil {
 		missing[realProxySQL] = errNeedsProxySQL
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -232,7 +233,7 @@ func (r *run) follow(ctx context.Context, a advice.Action) error {
 		advice.RestartProxy: r.restoreService, advice.RemoveConflict: r.removeConflict, advice.RepairAccount: r.repairAccount,
 		advice.EnableBinlog: r.enableBinlog, advice.StartServer: r.startUnknownPrimary,
 		advice.ChoosePrimary: r.openLastPrimary,
-		advice.ExcludeServer: r.exclude, advice.AttachByHand: r.attachByHand, advice.RestartFleet: r.restartFleet,
+		advice.ExcludeServer: r.exclude, advice.AttachByHand: r.attachByHand,
 		advice.PromoteByHand: func(ctx context.Context, a advice.Action) error {
 			return r.failOverByHand(ctx, r.serverAt(string(a.Server())))
 		},
@@ -241,7 +242,7 @@ func (r *run) follow(ctx context.Context, a advice.Action) error {
 			return nil
 		},
 	}[a.Kind]
-	if how == nil && (a.Command == "" || a.Kind == advice.Investigate || a.Kind == advice.ReviewSaved) {
+	if how == nil && (a.Command == "" || a.Kind == advice.Read || a.Kind == advice.ReviewSaved) {
 		return errCannot
 	}
 	r.note("following %s: %s", a, a.Line())
@@ -408,6 +409,24 @@ func expectRemedy(ctx context.Context, r *run, c call) (undo, error) {
 		r.awaitProgress(ctx)
 	}
 	return expectWrites(ctx, r, c)
+}
+
+// expectAdvice waits until the status advises a kind of action, and follows it.
+func expectAdvice(ctx context.Context, r *run, c call) (undo, error) {
+	var a advice.Action
+	if _, err := r.eventually(ctx, "the advice", func(s status) (isFound bool) {
+		a, isFound = xslices.Find(s.actions(), func(a advice.Action) bool { return string(a.Kind) == c.text })
+		return isFound
+	}); err != nil {
+		return nil, err
+	}
+	if a.Kind != advice.StartServer {
+		return nil, r.follow(ctx, a)
+	}
+	r.endAll(ctx, xslices.Filter(r.inForce(), func(e *episode) bool {
+		return e.target != nil && e.target.kind == server && slices.Contains(a.Servers, topology.Addr(addr(e.target)))
+	}))
+	return nil, nil
 }
 
 func followAdvice(ctx context.Context, r *run, _ call) (undo, error) {

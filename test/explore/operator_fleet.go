@@ -38,13 +38,6 @@ func (r *run) attachByHand(ctx context.Context, a advice.Action) error {
 	return errCannot
 }
 
-func (r *run) restartFleet(ctx context.Context, _ advice.Action) error {
-	for _, node := range r.healthyNodes() {
-		_ = r.perform(ctx, Step{Action: "restart"}, r.sidecars[node]) // the check of progress shows the result
-	}
-	return nil
-}
-
 // openLastPrimary makes the server of a list writable that has the newest heartbeat.
 // If that is the same one, the rows of the application decide.
 func (r *run) openLastPrimary(ctx context.Context, a advice.Action) error {

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model/advice"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/test/lab"
@@ -36,7 +38,8 @@ func TestAGeneratedScenarioIsReplayedByItsFile(t *testing.T) {
 		}
 	}
 	for name, a := range actions {
-		isForFiles := slices.Contains([]string{"sql", "session", "run", "replicate", "wait", healAction}, name)
+		isForFiles := slices.Contains([]string{"sql", "session", "run", "replicate", "wait", "slow-alter", "hot-rows", healAction}, name)
+		isForFiles = isForFiles || a.needs&tools != 0
 		if !used[name] && a.effect&expects == 0 && !isForFiles {
 			t.Errorf("the generator never uses %s", name)
 		}
@@ -153,6 +156,28 @@ func TestAFailurePrintsTheCommandThatRepeatsIt(t *testing.T) {
 	} {
 		if !strings.Contains(summary.String(), want) {
 			t.Errorf("%q is missing in:\n%s", want, &summary)
+		}
+	}
+}
+
+// Remora may advise a step by hand only if a scenario follows it on real servers.
+func TestEachManualStepIsProved(t *testing.T) {
+	all, err := LoadAll("scenarios")
+	if err != nil {
+		t.Fatal(err)
+	}
+	followed := map[advice.Kind]bool{advice.Wait: true, advice.Read: true, advice.UseOtherTool: true} // they change nothing
+	for _, s := range all {
+		for _, step := range s.Steps {
+			if step.Action == "expect-advice" {
+				followed[advice.Kind(step.Text)] = true
+			}
+		}
+	}
+	for _, info := range advice.Kinds() {
+		isCommand := strings.Contains(info.Command, "remora ") || strings.HasPrefix(string(info.Kind), "review_")
+		if !isCommand && !followed[info.Kind] {
+			t.Errorf("no scenario has `expect-advice %s`. Write one, or advise a page instead", info.Kind)
 		}
 	}
 }

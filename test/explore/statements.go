@@ -43,6 +43,7 @@ var truths = []struct{ actions, causes, effects string }{
 	{"delay unstore-account reset-logs", "", "stopped_by_person"},
 	{"shift-clock flush purge-logs revoke write-directly consume-with-acks privileged-tool sync-proxies failover pause " +
 		"release close-proxy drain change-policy downtime", "", ""},
+	{"dump online-schema-change table-checksum slow-alter hot-rows", "", "lock schema_change"},
 	{"rotate-password", "", "login_refused"},
 	{"switchover switchover-to expect-switchover expect-command follow-advice", "", "connection_refused stopped_by_person"},
 }
@@ -142,12 +143,17 @@ func (r *run) judgeAdvice(ctx context.Context, a advice.Action, out output) {
 	}
 }
 
-func (s status) advises(a advice.Action) bool {
-	all := s.Writes.Actions
+// actions returns all that a status advises.
+func (s status) actions() []advice.Action {
+	all := slices.Concat(s.Writes.Actions, s.Next.Actions)
 	for _, f := range s.Findings {
-		all = slices.Concat(all, f.Actions)
+		all = append(all, f.Actions...)
 	}
-	return slices.ContainsFunc(all, func(o advice.Action) bool { return o.Command == a.Command })
+	return all
+}
+
+func (s status) advises(a advice.Action) bool {
+	return slices.ContainsFunc(s.actions(), func(o advice.Action) bool { return o.Command == a.Command })
 }
 
 // overload lets slow reads take all threads that may enter InnoDB. MariaDB has no such limit, so

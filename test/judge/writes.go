@@ -151,35 +151,69 @@ func (r *Run) hasOtherRecovery(rec *model.Recovery, from, to time.Time) bool {
 }
 
 // judgeReadiness compares the last readiness before the death of a primary with its failover. Other
-// faults that begin around that time prevent a verdict.
+// faults that begin or end around that time prevent a verdict.
 func (r *Run) judgeReadiness() {
 	for _, f := range r.Faults {
-		deadline := f.Begin.Add(2 * r.Delay)
+		from, deadline := f.Begin.Add(-r.Delay), f.Begin.Add(2*r.Delay)
 		n := slices.IndexFunc(r.Samples, func(s Sample) bool { return !s.At.Before(f.Begin) }) - 1
 		if !f.KillsPrimary || n < 0 {
 			continue
 		}
-		said := r.Samples[n].Readiness
 		isDisturbed := slices.ContainsFunc(r.Faults, func(o Fault) bool {
-			return o.Name != f.Name && isBetween(o.Begin, f.Begin.Add(-r.Delay), deadline)
+			return o.Name != f.Name && (isBetween(o.Begin, from, deadline) || isBetween(o.End, from, deadline))
 		})
-		if !said.IsReady() || isDisturbed || !f.overlaps(deadline, deadline) || deadline.After(r.End) {
+		switch said := r.Samples[n].Readiness; {
+		case isDisturbed || !f.overlaps(deadline, deadline) || deadline.After(r.End):
 			r.report.Skip(Readiness)
-			continue
-		}
-		hasStarted := slices.ContainsFunc(r.Samples[n:], func(s Sample) bool {
-			return s.At.Before(deadline) && (s.Recovery != nil || s.Primary != r.Samples[n].Primary)
-		})
-		hasLost := slices.ContainsFunc(r.Writes, func(w Write) bool {
-			return w.isLost() && isBetween(w.Done, f.Begin.Add(-r.Delay), deadline)
-		})
-		switch {
-		case !hasStarted:
-			r.report.Refute(Readiness, "no failover", "a failover was ready before %q, but none began", f.Name)
-		case hasLost && said.Level == model.ReadyWithoutLoss:
-			r.report.Refute(Readiness, "loss", "a failover was ready without loss before %q, but writes are lost", f.Name)
+		case said.IsReady():
+			r.judgeReady(&f, n, deadline)
+		case (said.Level == model.NotReady || said.Level == model.ReadinessOff) && r.hasReadinessLasted(n):
+			r.judgeNotReady(&f, said, deadline)
 		default:
-			r.report.Confirm(Readiness)
+			r.report.Skip(Readiness)
 		}
 	}
+}
+
+// hasReadinessLasted reports whether a sample repeats the readiness of a moment ago. An obstacle
+// that has just appeared can end before the failover needs a decision.
+func (r *Run) hasReadinessLasted(n int) bool {
+	last := &r.Samples[n]
+	return !slices.ContainsFunc(r.Samples[:n], func(s Sample) bool {
+		return last.At.Sub(s.At) < 2*promptly && s.Readiness.Level != last.Readiness.Level
+	})
+}
+
+// judgeReady requires a failover. `n` is the last sample before the fault.
+func (r *Run) judgeReady(f *Fault, n int, deadline time.Time) {
+	hasStarted := slices.ContainsFunc(r.Samples[n:], func(s Sample) bool {
+		return s.At.Before(deadline) && (s.Recovery != nil || s.Primary != r.Samples[n].Primary)
+	})
+	hasLost := slices.ContainsFunc(r.Writes, func(w Write) bool {
+		return w.isLost() && isBetween(w.Done, f.Begin.Add(-r.Delay), deadline)
+	})
+	switch {
+	case !hasStarted:
+		r.report.Refute(Readiness, "no failover", "a failover was ready before %q, but none began", f.Name)
+	case hasLost && r.Samples[n].Readiness.Level == model.ReadyWithoutLoss:
+		r.report.Refute(Readiness, "loss", "a failover was ready without loss before %q, but writes are lost", f.Name)
+	default:
+		r.report.Confirm(Readiness)
+	}
+}
+
+// judgeNotReady requires that no automatic failover restores the writes.
+func (r *Run) judgeNotReady(f *Fault, said model.Readiness, deadline time.Time) {
+	for _, rec := range r.Records {
+		isAutomatic := rec.Intent.Kind == model.KindFailover && rec.Intent.Request == ""
+		if !isAutomatic || !isBetween(rec.RoutedAt, f.Begin, deadline) {
+			continue
+		}
+		if slices.ContainsFunc(r.Writes, func(w Write) bool { return isBetween(w.Done, rec.RoutedAt, deadline) }) {
+			r.report.Refute(Readiness, "false alarm", "%s restored the writes after %q, but the status had said: %s",
+				rec.Intent.ID, f.Name, said.Message)
+			return
+		}
+	}
+	r.report.Confirm(Readiness)
 }

@@ -101,7 +101,7 @@ func (w *World) strikeWhileRelaxed(f Fault, n int) (heal func()) {
 	case "leader":
 		f.Kind = Kill
 	}
-	declareEnd := w.declare(f)
+	_, declareEnd := w.declare(f)
 	end := w.strike(f, n)
 	return func() { end(); declareEnd() }
 }

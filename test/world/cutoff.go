@@ -28,7 +28,7 @@ func (c cutoffMethod) Disconnect(ctx context.Context, _ string, _ []topology.Add
 		return proxy.CutoffResult{}, err
 	}
 	c.x.w.event("%s: cuts its proxy off", c.x.name)
-	end := c.x.w.declare(Fault{Kind: KillProxy, Who: []string{c.x.name}})
+	_, end := c.x.w.declare(Fault{Kind: KillProxy, Who: []string{c.x.name}})
 	c.x.crash()
 	c.x.unfreeze()
 	time.AfterFunc(angelTime, func() {

@@ -444,9 +444,12 @@ func (w *World) play(faults []Fault) {
 		all.Go(func() {
 			time.Sleep(f.At - time.Since(w.began))
 			site := w.site(f.Site)
-			declareEnd := site.declare(f)
+			repaired, declareEnd := site.declare(f)
 			end := site.strike(f, n)
-			time.Sleep(f.For)
+			select {
+			case <-time.After(f.For):
+			case <-repaired:
+			}
 			end()
 			declareEnd()
 		})

@@ -26,7 +26,7 @@ func (s Schedule) WithJudge() Schedule {
 	d := drawer{r: draws(s.Seed, 40), s: &s}
 	f := Fault{At: d.between(6*time.Second, 8*time.Second), For: d.between(13*time.Second, 18*time.Second),
 		Kind: pick(d.r, Overload, ChangeSchema, StallDisk, StallSilently, SlowLogin, ChangeAddress, LoseDNS)}
-	shape := d.r.IntN(6)
+	shape := d.r.IntN(8)
 	if shape == 0 {
 		f.Kind = pick(d.r, Crash, Crash, Freeze, PowerLoss, TooManyConnections, KeepLock, TakeConnections, Kill, KillHost,
 			KillProxy, FreezeProxy)
@@ -46,8 +46,33 @@ func (s Schedule) WithJudge() Schedule {
 		s.Faults, s.Faulty = []Fault{f, restart}, ""
 	case 3:
 		s.Faults, s.Faulty = append(slices.Clone(s.Faults), f), ""
+	case 4, 5:
+		s.Faults, s.Faulty = d.testOfReadiness(), ""
 	}
 	return s
+}
+
+// testOfReadiness kills the primary in a steady state, in which Remora may or may not be ready.
+// The faults last until the operator repairs them.
+func (d *drawer) testOfReadiness() []Fault {
+	const long = 40 * time.Second
+	kill := Fault{At: d.between(10*time.Second, 11*time.Second), For: long, Kind: Crash, Who: []string{"primary"}}
+	before := pick(d.r,
+		Fault{},
+		Fault{Kind: Crash, Who: []string{"b"}},
+		Fault{Kind: Crash, Who: d.replicas()},
+		Fault{Kind: Hold, Who: []string{"b"}},
+		Fault{Kind: Detach, Who: []string{"b"}},
+		Fault{Kind: Kill, Who: []string{"n1"}},
+		Fault{Kind: KillHost, Who: []string{"n2"}},
+		Fault{Kind: KillProxy, Who: []string{"n1"}},
+		Fault{Kind: Partition, Who: []string{"b"}, OtherSide: nodeNames},
+		Fault{Kind: Partition, Who: []string{"b"}, OtherSide: []string{"a"}})
+	if before.Kind == "" {
+		return []Fault{kill}
+	}
+	before.At, before.For = faultsFrom, long
+	return []Fault{before, kill}
 }
 
 // truth is what Remora can observe of a kind of fault, see [judge.Fault]. The words are cause
@@ -125,10 +150,11 @@ var truths = map[FaultKind]truth{
 	Reconfigure: {"", "sidecar_silent"},
 }
 
-// declare tells the judge that a fault begins.
-func (w *World) declare(f Fault) (end func()) {
+// declare tells the judge that a fault begins. The channel gets a value when the operator repairs
+// the fault before its end.
+func (w *World) declare(f Fault) (repaired <-chan struct{}, end func()) {
 	if !w.options.IsJudged {
-		return func() {}
+		return nil, func() {}
 	}
 	known, isDeclared := truths[f.Kind]
 	if !isDeclared {
@@ -152,11 +178,13 @@ func (w *World) declare(f Fault) (end func()) {
 	defer w.mu.Unlock()
 	n := len(w.truth.Faults)
 	w.truth.Faults = append(w.truth.Faults, x)
+	repair := make(chan struct{}, 1)
+	w.repairs[n] = repair
 	if w.other != nil { // it concerns the clients there too, but that site need not name it
 		w.other.truth.Faults = append(w.other.truth.Faults,
 			judge.Fault{Name: "the other site: " + x.Name, Begin: x.Begin, Effects: judge.Kinds(unrepaired)})
 	}
-	return func() {
+	return repair, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		for _, site := range w.sites() {
@@ -268,7 +296,12 @@ func (w *World) followFirstAdvice() {
 		if !sleep(w.ctx, 2*time.Second) {
 			return
 		}
-		if a.Kind == "" || a.Kind == advice.Wait || w.firstAdvice().String() != a.String() {
+		changesNothing := a.Kind == "" || a.Kind == advice.Wait || a.Kind == advice.Read || a.Kind == advice.ReviewLoss
+		if changesNothing || w.firstAdvice().String() != a.String() {
+			continue
+		}
+		if slices.Contains(workOnHosts, a.Kind) {
+			w.repairAsAdvised(a)
 			continue
 		}
 		err := w.follow(a)
@@ -279,6 +312,7 @@ func (w *World) followFirstAdvice() {
 		case isRefused:
 			w.advice.Refute(judge.Advice, "refused "+string(a.Kind), "%s: %v", a.Command, err)
 		case err != nil:
+			w.eventLocked("the advice %s is not judged: %v", a, err)
 			w.advice.Skip(judge.Advice)
 		default:
 			w.advice.Confirm(judge.Advice)
@@ -287,8 +321,76 @@ func (w *World) followFirstAdvice() {
 	}
 }
 
-// follow executes an action. It returns errors.ErrUnsupported for work on a host or in the network,
-// which the schedule does when the fault ends.
+// workOnHosts are the actions that end a fault of a process or of the network.
+var workOnHosts = []advice.Kind{advice.StartServer, advice.StartSidecar, advice.CheckSidecar, advice.StartProxy,
+	advice.RestartProxy}
+
+const (
+	// patience is how long the operator lets Remora work after the newest fault. The judge needs
+	// that time to compare the readiness with the failover.
+	patience = 13 * time.Second
+	// helpTime is how long the status may repeat an advice that the operator has followed.
+	helpTime = 10 * time.Second
+)
+
+// repairAsAdvised ends the faults of the subjects of an action, unless they end by themselves
+// first. The advice is true if it then disappears. It is false if it stays without a fault.
+func (w *World) repairAsAdvised(a advice.Action) {
+	var calmSince time.Time
+	for w.firstAdvice().String() == a.String() {
+		if w.repairFaultsOf(a) || calmSince.IsZero() {
+			calmSince = time.Now()
+		}
+		if time.Since(calmSince) > helpTime {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.advice.Refute(judge.Advice, "useless "+string(a.Kind), "%s is still advised, but has had no fault for %v", a, helpTime)
+			return
+		}
+		if !sleep(w.ctx, time.Second/2) {
+			return
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if slices.ContainsFunc(w.truth.Faults, func(f judge.Fault) bool { return concerns(&f, a) }) {
+		w.advice.Confirm(judge.Advice)
+	} else {
+		w.advice.Skip(judge.Advice)
+	}
+}
+
+// repairFaultsOf ends the faults that concern an action, once the operator's patience is over. It
+// reports whether there are any.
+func (w *World) repairFaultsOf(a advice.Action) (hasFaults bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	isPatient := slices.ContainsFunc(w.truth.Faults, func(f judge.Fault) bool { return time.Since(f.Begin) < patience })
+	for n := range w.truth.Faults {
+		f := &w.truth.Faults[n]
+		if !f.End.IsZero() || !concerns(f, a) {
+			continue
+		}
+		hasFaults = true
+		if repair := w.repairs[n]; repair != nil && !isPatient {
+			w.eventLocked("an operator follows %s, and ends %q", a, f.Name)
+			repair <- struct{}{}
+			delete(w.repairs, n)
+		}
+	}
+	return hasFaults
+}
+
+// concerns reports whether a fault shows on a subject of an action.
+func concerns(f *judge.Fault, a advice.Action) bool {
+	isSubject := func(subject string) bool {
+		isNode := func(name string) bool { return name == subject || strings.HasPrefix(name, subject+".") }
+		return slices.Contains(a.Servers, topology.Addr(subject)) || slices.ContainsFunc(a.Nodes, isNode)
+	}
+	return len(f.Subjects) == 0 || slices.ContainsFunc(f.Subjects, isSubject)
+}
+
+// follow executes an action. It returns errors.ErrUnsupported if the world has no such action.
 func (w *World) follow(a advice.Action) error {
 	send := commands[a.Kind]
 	switch {
@@ -340,17 +442,23 @@ var commands = map[advice.Kind]func(ctx context.Context, p *process, a advice.Ac
 			Order: model.Order{Kind: model.MoveReplicas, Moves: []model.Move{move}}})
 		return err
 	},
-	advice.Discard: func(ctx context.Context, p *process, a advice.Action, _ string) error {
-		p.node.w.mu.Lock()
-		p.node.w.hasDiscarded = true
-		p.node.w.mu.Unlock()
-		r := model.RejoinRequest{Server: a.Server(), Discard: true}
-		_, err := p.sidecar.BeginOperation(ctx, Cluster, api.OperationRequest{ID: rand.Text(), Order: r.Order(), Wait: true})
-		return err
-	},
+	advice.Rejoin:     rejoin,
+	advice.Discard:    rejoin,
+	advice.Clone:      rejoin,
+	advice.ForceClone: rejoin,
 }
 
 func setWritable(ctx context.Context, p *process, a advice.Action, _ string) error {
 	_, err := p.sidecar.SetWritable(ctx, Cluster, api.WritableRequest{AllowDataLoss: a.Kind == advice.ForceWritable})
+	return err
+}
+
+func rejoin(ctx context.Context, p *process, a advice.Action, _ string) error {
+	r := model.RejoinRequest{Server: a.Server(), Discard: a.Kind == advice.Discard,
+		Clone: a.Kind == advice.Clone || a.Kind == advice.ForceClone, AllowDataLoss: a.Kind == advice.ForceClone}
+	p.node.w.mu.Lock()
+	p.node.w.hasDiscarded = p.node.w.hasDiscarded || r.Discard || r.Clone
+	p.node.w.mu.Unlock()
+	_, err := p.sidecar.BeginOperation(ctx, Cluster, api.OperationRequest{ID: rand.Text(), Order: r.Order(), Wait: true})
 	return err
 }

@@ -95,7 +95,9 @@ type World struct {
 	struck map[string]bool // hosts affected by any fault
 	truth  judge.Run
 	advice judge.Report
-	ailing map[ailment]int // how many faults cause each one
+	// repairs end the faults of truth early, by their index.
+	repairs map[int]chan<- struct{}
+	ailing  map[ailment]int // how many faults cause each one
 }
 
 // shared is what two sites have in common.
@@ -123,7 +125,7 @@ func New(o Options) *World { return newWorld(o, &shared{vouchers: map[int]map[to
 func newWorld(o Options, common *shared) *World {
 	rng := draws(o.Seed, 1)
 	w := &World{options: o, timing: usual, began: time.Now(), shared: common,
-		usurpers: map[topology.Addr]*server{}, struck: map[string]bool{}, ailing: map[ailment]int{}}
+		usurpers: map[topology.Addr]*server{}, struck: map[string]bool{}, repairs: map[int]chan<- struct{}{}, ailing: map[ailment]int{}}
 	w.ctx, w.end = context.WithCancel(context.Background())
 	w.news = make(chan struct{}, 1)
 	w.net = newNetwork(rng)

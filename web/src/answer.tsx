@@ -50,7 +50,7 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
     );
   }
   const hasLost = answer.losses?.some(({ certainty }) => certainty === 'known');
-  const tone = answer.has_no_leader || hasLost ? 'bad' : toneOf(answer);
+  const tone = answer.has_no_leader || answer.has_no_reader || hasLost ? 'bad' : toneOf(answer);
   const waits = answer.possible === 'no' && !!forOperator(answer.actions); // nobody can write until a person acts
   const losses = answer.losses ?? [];
   const look =
@@ -63,10 +63,13 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
         <div role="status">
           <h1 class={`st ${tone}`}>
             {answer.headline}
+            {answer.has_no_reader && ', and no server gets reads'}
             {hasLost && answer.possible === 'yes' && ', but transactions were lost'}
           </h1>
         </div>
         {answer.reservation && <p class="muted">Not certain: {answer.reservation}.</p>}
+        {answer.news && <p class="warning">{marked(answer.news)}</p>}
+        {answer.reverted && <p class="warning">Reverted {marked(answer.reverted)}</p>}
         {answer.work && <p>Planned work: {answer.work}.</p>}
         {losses.map(({ recovery, message, certainty }) => (
           <p key={recovery} class={certainty === 'known' ? 'loss' : 'warning'}>

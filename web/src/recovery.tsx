@@ -30,8 +30,7 @@ export function outcomeOf({ intent, outcome }: Recovery): [Tone, string] {
 /** How long writes were impossible: "0.9 s", "at most 1.2 s". */
 export function stopped({ writes, intent }: Recovery): string {
   if (!writes) return intent.is_unconfirmed ? 'not known' : '';
-  const bound = writes.at_most ? 'at most ' : writes.at_least ? 'at least ' : '';
-  return bound + duration(seconds(writes.took) ?? 0);
+  return writes.text;
 }
 
 /** "nothing", "3 transactions", or "–" if it never ran. */

@@ -61,6 +61,8 @@ export function serverState(server: Server, cluster: Cluster): { tone: Tone; wor
     return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
   if (role !== 'replica') return { tone: 'warn', word: 'Not replicating', text };
   if (partly) return { tone: 'warn', word: 'Replica', text: partly };
+  const isSourceDown = cluster.servers?.some(({ addr, reach }) => addr === server.source && reach === 'down');
+  if (isSourceDown && server.sql === 'yes') return { tone: 'info', word: 'Source is down', text };
   if (server.io === 'connecting' && server.sql === 'yes') return { tone: 'warn', word: 'Not connected', text };
   const runs = server.io === 'yes' && server.sql === 'yes';
   return { tone: runs ? 'ok' : 'warn', word: runs ? 'Replica' : 'Replication stopped', text };

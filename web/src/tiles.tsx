@@ -38,7 +38,7 @@ const worstFirst: Tone[] = ['bad', 'warn', 'unknown', 'paused', 'info'];
 /** How many things are well. The tile has the colour of the worst one. */
 export function Count({ label, tones }: { label: string; tones: Tone[] }): JSX.Element | null {
   if (tones.length === 0) return null;
-  const well = tones.filter((tone) => tone === 'ok').length;
+  const well = tones.filter((tone) => tone === 'ok' || tone === 'info').length;
   return (
     <Tile
       label={label}

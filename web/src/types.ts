@@ -3286,6 +3286,12 @@ export interface components {
             warnings?: string[];
             /** @description Losses are the losses of transactions that nobody has acknowledged. */
             losses?: components["schemas"]["LossNotice"][];
+            /** @description News describes a failover of the last hour, until somebody acknowledges it. */
+            news?: string;
+            /** @description Reverted describes the last change by somebody else that Remora has undone within an hour. */
+            reverted?: string;
+            /** @description HasNoReader is true if no server gets the reads of the reader hostgroup. */
+            has_no_reader?: boolean;
             /** @description HasNoLeader is true if the answering node knows no leader, so that no failover is possible. */
             has_no_leader?: boolean;
         };
@@ -4229,6 +4235,8 @@ export interface components {
             at_most?: boolean;
             /** @description AtLeast is true if Took is a lower bound: Remora has not seen the beginning or the end. */
             at_least?: boolean;
+            /** @description Text is the length with its bound, rounded outward: "at most 120 ms". */
+            text: string;
         };
         /** @description KVReply is the content of the external stores for a cluster. */
         KVReply: {
@@ -4386,8 +4394,6 @@ export interface components {
             work?: string;
             /** @description Losses are the recoveries with lost transactions that nobody has acknowledged, the newest last. */
             losses?: components["schemas"]["LossNotice"][];
-            /** @description Reverted describes the last change by somebody else that Remora has undone within an hour. */
-            reverted?: string;
         };
         /** @description NodeList contains all sidecars of a fleet. */
         NodeList: {

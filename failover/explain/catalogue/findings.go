@@ -105,7 +105,7 @@ var findings = []Subject{
 		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
 			"transaction_read_only or a lock. A failover would not help.",
 		Remedy: "If offline_mode or transaction_read_only is enabled on the primary, disable it. If a lock is " +
-			"blocking writes, kill the session that holds the lock. Backups often hold such locks.",
+			"blocking writes, kill the session that holds the lock.",
 	},
 	{
 		Finding: "PrimaryCannotCommit",
@@ -128,7 +128,7 @@ var findings = []Subject{
 	},
 	{
 		Finding: "PrimaryHistoryShortened",
-		Meaning: "Transactions have disappeared from the primary's GTID history, for example after `RESET MASTER`. " +
+		Meaning: "Transactions have disappeared from the primary's GTID history. " +
 			"Replicas silently skip new transactions that reuse these GTIDs.",
 		Remedy: "Back up a replica first, because the replicas may have rows that the primary is missing. Then " +
 			"follow docs/on-call/replication.md#missing-rows.",
@@ -183,7 +183,7 @@ var findings = []Subject{
 	},
 	{
 		Finding: "AgentAwaitsRemoval",
-		Meaning: "An agent that shares a container with its ProxySQL is not reporting. Usually its pod was killed. " +
+		Meaning: "An agent that shares a container with its ProxySQL is not reporting. " +
 			"Until Remora removes the agent, a failover treats its proxy like any silent one.",
 		Remedy: "If the container still runs, check the network to it. Otherwise wait, or run `remora node remove NAME --force`.",
 	},

@@ -222,7 +222,7 @@ var shared = []Subject{
 		Finding: "SourceHasPurged", Rule: "purged",
 		RefusalTitle: "SUBJECT needs binary logs that were purged",
 		Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
-			"purged them, or has never logged them, for example because they were part of a backup.",
+			"purged them, or has never logged them.",
 		Remedy:  "Run `remora server rejoin CLUSTER SERVER --clone`. See docs/on-call/after-failover.md#clone-a-server.",
 		Command: "remora server rejoin CLUSTER SERVER --clone",
 	},

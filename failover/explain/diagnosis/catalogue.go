@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
@@ -27,8 +26,8 @@ type Problem struct {
 	// Title has at most twelve words. SUBJECT stands for the servers or nodes, and {is|are} for the
 	// singular and the plural of a word.
 	Title string
-	// Actions are proposed for the subject of each finding. Without any, the action is to follow
-	// the remedy of [Problem.Subject].
+	// Actions are proposed for the subject of each finding. Without any, the action is to read
+	// the entry of [Problem.Subject].
 	Actions []advice.Kind
 	causes  func(*assess.Cluster, hit) []model.Cause   // nil: the finding names no cause
 	propose func(*assess.Cluster, hit) []advice.Action // replaces Actions
@@ -135,18 +134,14 @@ func Analyze(c *assess.Cluster) []model.Finding {
 
 // actionsFor proposes what to do about one finding.
 func (p *Problem) actionsFor(c *assess.Cluster, h hit) (list []advice.Action) {
-	remedy := strings.ReplaceAll(p.Subject().Remedy, " CLUSTER", " "+c.Snapshot.Cluster)
-	if h.server != "" {
-		remedy = strings.ReplaceAll(remedy, " SERVER", " "+h.server.ShellWord())
-	}
-	if c.Observed && (p.Repaired || p.Recovery != "") {
-		remedy = "In observe mode, Remora changes nothing. " + remedy
-	}
 	of := func(k advice.Kind) advice.Action {
 		if k == advice.ReviewSaved {
 			return reviewSaved(c, h.server)
 		}
-		a := k.Now().Saying("%s", phrase.When(k.Info().Text == "DETAIL", "%s", remedy))
+		a := k.Now()
+		if k == advice.Read {
+			a = a.Saying("%s", p.whatFollows(c)).Explaining(string(p.Code), p.Subject().Anchor())
+		}
 		if h.server != "" {
 			a.Servers = []topology.Addr{h.server}
 		} else if h.node != "" {
@@ -159,9 +154,17 @@ func (p *Problem) actionsFor(c *assess.Cluster, h hit) (list []advice.Action) {
 		list = p.propose(c, h)
 	}
 	if len(list) == 0 {
-		return []advice.Action{of(advice.Fix)}
+		return []advice.Action{of(advice.Read)}
 	}
 	return slices.DeleteFunc(list, func(a advice.Action) bool { return a.Kind == advice.ReviewSaved && a.Command == "" })
+}
+
+// whatFollows is the text of the advice for a problem without a proved step.
+func (p *Problem) whatFollows(c *assess.Cluster) string {
+	if c.Observed && (p.Repaired || p.Recovery != "") {
+		return "In observe mode, Remora changes nothing. Read what you can do."
+	}
+	return "Read what this means, and what you can do."
 }
 
 // reviewSaved proposes to check the saved transactions of a server. Without a file, it has no

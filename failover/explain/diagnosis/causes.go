@@ -172,12 +172,8 @@ func lockInTest(c *assess.Cluster) []model.Cause {
 
 // restoreServer proposes what to do about a server that Remora cannot read.
 func restoreServer(c *assess.Cluster, s *assess.Server) advice.Action {
-	switch {
-	case hasUnresolvedName(c.ProbeFailures(s)):
-		return advice.Investigate.On(s.Addr).Saying("the name of %s cannot be resolved; %s", s.Addr,
-			assess.RemedyFor(topology.CauseNameResolution))
-	case s.Reach == topology.Down:
+	if s.Reach == topology.Down && !hasUnresolvedName(c.ProbeFailures(s)) {
 		return advice.StartServer.On(s.Addr)
 	}
-	return advice.Fix.On(s.Addr).Saying("make %s readable for Remora: %s", s.Addr, c.WhyUnreadable(s.Addr))
+	return findUnreachable(s.Addr)
 }

@@ -76,12 +76,11 @@ func writesBeforeMeasurement(c *assess.Cluster) model.Writes {
 	if h := &c.Heartbeats; h.Primary == c.PrimaryAddr && h.LockedWrites > 0 {
 		return unknown("Clients that write to a locked table", fmt.Sprintf("A table lock is blocking %s on primary %s, and "+
 			"hardly anything else is committing.", phrase.Plural(h.LockedWrites, "write", "writes"), c.PrimaryAddr),
-			advice.Investigate.On(c.PrimaryAddr).Saying("look for a dump, a schema change or an open transaction in the "+
-				"process list of %s", c.PrimaryAddr))
+			findLock(c.PrimaryAddr))
 	}
 	if h := &c.Heartbeats; h.Primary == c.PrimaryAddr && h.Unexplained != "" {
 		return unknown("", phrase.Sentence(fmt.Sprintf("Remora's heartbeat write is hanging on primary %s, and Remora "+
-			"cannot check why: %s", c.PrimaryAddr, h.Unexplained)), checkDisk(c))
+			"cannot check why: %s", c.PrimaryAddr, h.Unexplained)), findStall(c))
 	}
 	cutOff := slices.DeleteFunc(c.SidecarsCutOff(c.Primary), func(node string) bool {
 		return !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == node })
@@ -129,8 +128,7 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 	cause = reason.New(phrase.Sentence(describeProxyFailure(p, x)))
 	switch users := c.DescribeRefusedUsers(c.PrimaryAddr); {
 	case x.Lagged:
-		return cause, []advice.Action{advice.Fix.At(p.Node).Saying("set max_replication_lag to 0 for the writer " +
-			"hostgroup in ProxySQL")}
+		return cause, []advice.Action{readAt(shunnedPage, p.Node).Saying("check max_replication_lag of the writer hostgroup")}
 	case users != nil:
 		return reason.New(cause.String() + " " + phrase.Sentence(users.String())),
 			[]advice.Action{advice.RepairAccount.On(c.PrimaryAddr)}
@@ -141,7 +139,7 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 		actions = append(actions, advice.RepairAccount.On(c.PrimaryAddr).Saying("check whether applications still need it"))
 	}
 	if !slices.Contains(c.SidecarsCutOff(c.Primary), p.Node) { // so the login may be what fails
-		return cause, append(actions, advice.Investigate.At(p.Node).Saying("check stats_mysql_errors in ProxySQL"))
+		return cause, append(actions, readAt(shunnedPage, p.Node).Saying("check stats_mysql_errors in ProxySQL"))
 	}
 	actions = append(actions, checkNetwork(p.Node, c.PrimaryAddr))
 	if ch := promotion.Choose(c, promotion.Criteria{Kind: model.KindSwitchover}); c.Primary.Fresh() && ch.Ok() &&

@@ -47,7 +47,7 @@ func LocalWrites(c *assess.Cluster) (w model.Writes) {
 	w = writesOnServer(c)
 	if v := c.Primary.CanCommit(); v.Answer == assess.No { // no repair and no command runs without a leader
 		w.Cause = fmt.Sprintf("Commits on %s are waiting for a semi-sync acknowledgement.", c.PrimaryAddr)
-		w.Actions = []advice.Action{advice.Fix.Now().Saying("start a replica, or fix replication on a running replica")}
+		w.Actions = []advice.Action{read(stallPage).Saying("find out why no replica acknowledges")}
 	}
 	if idle := c.Snapshot.TakenAt.Sub(idleSince); w.Possible == model.WritesPossible && idle >= usualPause {
 		w = unknown("Perhaps all clients", fmt.Sprintf("Remora has seen no commit on primary %s for %s. If applications "+
@@ -57,7 +57,7 @@ func LocalWrites(c *assess.Cluster) (w model.Writes) {
 	return w
 }
 
-var startFleet = advice.Fix.Now().Saying("bring a majority of the sidecars back online")
+var startFleet = read(emergencyPage + "#no-leader").Saying("find out why the sidecars have no majority")
 
 // DirectWrites returns the primary, and whether the clients of this host's proxy can write to it.
 // The primary is the only writable server, or else that of the stored route.

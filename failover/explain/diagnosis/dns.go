@@ -30,8 +30,8 @@ func describeDNS(c *assess.Cluster) string {
 }
 
 func restoreDNS() advice.Action {
-	return advice.Investigate.Now().Saying("check the name servers, and restore DNS. Do not restart proxies or sidecars " +
-		"before that, because they would forget the addresses of the servers")
+	return read(unreachablePage).Saying("check the name servers. Do not restart proxies or sidecars while DNS fails, " +
+		"because they would forget the addresses of the servers")
 }
 
 // withDNS adds a failure of DNS to an answer that clients may be unable to write. Its action comes

@@ -143,22 +143,22 @@ func writesThatStall(c *assess.Cluster, s *model.Stall) model.Writes {
 	left := c.Policy.Heartbeat.FailoverAfter.D() - c.Snapshot.TakenAt.Sub(s.CountsFrom())
 	switch {
 	case s.Cause == topology.CauseLock:
-		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("find out what holds the lock on %s. A "+
-			"failover would not help. See docs/on-call/symptoms.md#who-holds-a-lock", c.PrimaryAddr)}
+		w.Actions = []advice.Action{findLock(c.PrimaryAddr)}
 	case s.Cause == topology.CauseAcknowledgement:
 		w.Actions = stalledReplicasActions(c)
 	case s.Cause == topology.CauseLargeTransaction:
 		w.Actions = append([]advice.Action{advice.Wait.Now().Saying("writes return when the commit has finished, unless " +
 			"the disk has failed")}, failoverActions(c)...)
 	case s.Cause == topology.CauseOverload:
-		w.Actions = []advice.Action{advice.LimitLoad.On(c.PrimaryAddr)}
+		w.Actions = []advice.Action{read(overloadPage, c.PrimaryAddr).Saying("find out what sends these reads. A " +
+			"failover would move the same load to the next primary")}
 	case c.Intent != nil:
 		return w
 	case left > 0 && c.Primary.GTIDMode == "ON" && len(HeldBack(c)) == 0:
 		w.Cause += fmt.Sprintf(" Remora will fail over in %s unless a commit succeeds.", phrase.Duration(left))
-		w.Actions = []advice.Action{advice.Wait.Now(), checkDisk(c)}
+		w.Actions = []advice.Action{advice.Wait.Now(), findStall(c)}
 	default:
-		w.Actions = append([]advice.Action{checkDisk(c)}, failoverActions(c)...)
+		w.Actions = append([]advice.Action{findStall(c)}, failoverActions(c)...)
 	}
 	return w
 }

@@ -206,10 +206,10 @@ func TestARefusedUserIsNamedAlthoughNoServerAcceptsIt(t *testing.T) {
 	}{
 		{[]string{"remora"}, true, "repair_account"},
 		{[]string{"remora", "web"}, true, "repair_account"},
-		{[]string{"remora", "web"}, true, "investigate"}, // shop may be obsolete
-		{[]string{"", "remora"}, false, "investigate"},
-		{[]string{"remora", "shop", "web"}, false, "investigate"},
-		{nil, false, "investigate"},
+		{[]string{"remora", "web"}, true, "read"}, // shop may be obsolete
+		{[]string{"", "remora"}, false, "read"},
+		{[]string{"remora", "shop", "web"}, false, "read"},
+		{nil, false, "read"},
 	} {
 		b := scene.Three().Tested("a", model.ServerTest{Accounts: tt.accounts}).Proxy("s1", func(p *topology.Proxy) {
 			p.Users = []string{"shop", "web"}
@@ -283,14 +283,13 @@ func TestAStallIsReportedWhileARecoveryStillMovesReplicas(t *testing.T) {
 
 func TestTheRemedyIfTheOnlyReplicaReceivesNothing(t *testing.T) {
 	for _, tt := range []struct {
-		name, gap           string
-		waited              time.Duration
-		command, lastResort string
+		name, gap string
+		waited    time.Duration
+		command   string
 	}{
-		{"it needs a gap", "0-1-(45..90)", time.Second, "remora server rejoin main b:3306 --clone", ""},
-		{"the cause is unknown", "", 10 * time.Second, "", ""},
-		{"the cause stays unknown", "", time.Minute, "",
-			"mariadb -h a -P 3306 -e 'SET GLOBAL rpl_semi_sync_master_enabled=0'"},
+		{"it needs a gap", "0-1-(45..90)", time.Second, "remora server rejoin main b:3306 --clone"},
+		{"the cause is unknown", "", 10 * time.Second, ""},
+		{"the cause stays unknown", "", time.Minute, ""},
 	} {
 		b := scene.Primary("a").Replica("b", scene.Has("0-1-60", "0-1-60")).SemiSync(1).
 			Policy(func(p *policy.Policy) { p.Clone.Command = "clone" }).
@@ -299,7 +298,7 @@ func TestTheRemedyIfTheOnlyReplicaReceivesNothing(t *testing.T) {
 				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(tt.waited)
 			})
 		v := decision.Examine(b.Assessed())
-		if w := v.Writes; scene.Commands(w.Actions) != tt.command+tt.lastResort ||
+		if w := v.Writes; scene.Commands(w.Actions) != tt.command ||
 			scene.HasFinding(&v, "SourceHasPurged") != (tt.gap != "") {
 			t.Errorf("%s: %+v", tt.name, w)
 		}

@@ -46,7 +46,7 @@ func TestAReplacedPrimaryIsNotCalledDead(t *testing.T) {
 		w := decision.Examine(b.Assessed()).Writes
 		if !strings.HasPrefix(w.Cause, "An unexpected server") || strings.Contains(scene.Actions(w.Actions),
 			"start_server") ||
-			strings.Contains(scene.ActionText(w.Actions), "SET GLOBAL server_id=3") != advisesID ||
+			strings.Contains(scene.ActionText(w.Actions), "server_id was 3") != advisesID ||
 			scene.Commands(w.Actions) != "" {
 			t.Errorf("with server_uuid %q, the answer is %+v", uuid, w)
 		}

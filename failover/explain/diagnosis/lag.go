@@ -80,16 +80,13 @@ func reduceLag(c *assess.Cluster, h hit) []advice.Action {
 	case len(lockActions(b)) > 0:
 		return lockActions(b)
 	case b != nil && b.IsLocked:
-		return []advice.Action{advice.Investigate.On(s.Addr).Saying("find out what holds the lock on %s. See "+
-			"docs/on-call/replication.md#a-replica-lags", s.Addr)}
-	case b != nil && b.LacksPrimaryKey:
-		return []advice.Action{advice.AddPrimaryKey.On(s.Addr).Saying("Add a primary key to table %s", b.Table)}
+		return []advice.Action{findLock(s.Addr)}
 	case s.SilentFor() != nil:
 		return []advice.Action{repairConnection(s, s.Channel())}
 	case tooFewAppliers(c, s) > 0:
 		return []advice.Action{advice.AddAppliers.On(s.Addr)}
 	}
-	return nil
+	return []advice.Action{read(lagPage, h.server).Saying("if the lag does not fall, look for its cause")}
 }
 
 // RemedyForLag describes in a clause how a replica that makes progress can become faster.

@@ -82,8 +82,7 @@ var primaryProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			lost := MissingHistory(c)
 			return hits(!lost.Empty(), func() hit {
-				return hitf(c.PrimaryAddr, "the executed GTID set on primary %s is missing %s (%s). It may "+
-					"have crashed, or someone may have restored an older backup or run `RESET MASTER`", c.PrimaryAddr,
+				return hitf(c.PrimaryAddr, "the executed GTID set on primary %s is missing %s (%s)", c.PrimaryAddr,
 					phrase.Count(lost.Count(), "transaction"), assess.ClipSet(lost))
 			})
 		},
@@ -102,8 +101,8 @@ func stillReceives(c *assess.Cluster) string {
 		len(c.ObserversOfFailure(c.Primary)), len(c.Snapshot.Observers), c.PrimaryAddr,
 		ReceiversWords(c.Receivers(c.PrimaryAddr)))
 	if mayBeShuttingDown(c) {
-		return sentence + ". It refuses connections, as MySQL does for about 10 s during a shutdown. Remora waits until " +
-			"the replicas are disconnected, because a shutdown without them confirms commits that no replica has"
+		return sentence + ". It refuses connections. Remora waits until the replicas are disconnected, because MySQL " +
+			"confirms commits that no replica has if it shuts down without them"
 	}
 	for _, r := range c.Receivers(c.PrimaryAddr) {
 		src := r.ChannelTo(c.PrimaryAddr)

@@ -1,7 +1,6 @@
 package diagnosis
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -159,7 +158,7 @@ var replicaProblems = []Problem{
 				}
 				age := c.AgeOfData(s)
 				return fmt.Sprintf("%s serves reads because primary %s cannot. Its data are at least %s old", s.Addr,
-					c.PrimaryAddr, phrase.Duration(age)), age > c.Policy.Readers.MaxLag.D()
+					c.PrimaryAddr, phrase.LowerBound(age)), age > c.Policy.Readers.MaxLag.D()
 			})
 		},
 	},
@@ -230,10 +229,8 @@ func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
 		return []advice.Action{a}
 	}
 	note := "If it no longer exists, run `remora server forget`"
-	if last := c.Record(h.server).PrimaryChange; last != nil && last.Kind == model.KindFailover &&
-		last.From == h.server {
-		note = "This old primary must start with `read_only=ON`. Remora then compares it with the new one, and makes it a " +
-			"replica"
+	if last := c.Record(h.server).PrimaryChange; last != nil && last.AwaitsComparison && last.From == h.server {
+		note = "This old primary must start with `read_only=ON`. Remora then compares it with the new one"
 	}
 	return []advice.Action{advice.StartServer.On(h.server).Saying("%s", note)}
 }
@@ -267,18 +264,17 @@ func hasWhatThePrimaryLost(c *assess.Cluster, s *assess.Server) bool {
 func repairReplication(c *assess.Cluster, s *assess.Server) advice.Action {
 	switch src, stops := s.StoppedChannel(); {
 	case c.StartMayDeleteLastCopy(s):
-		return advice.Fix.On(s.Addr).Saying("do not start replication on %s until you have copied its relay log files. "+
+		return read(relayLogPage, s.Addr).Saying("do not start replication on %s until you have copied its relay log files. "+
 			"They may hold the only copy of some transactions, and MariaDB deletes them when replication starts", s.Addr)
 	case hasWhatThePrimaryLost(c, s):
-		return advice.Fix.On(s.Addr).Saying("keep the data of %s, because it has transactions that the primary has lost",
+		return read(missingRowsPage, s.Addr).Saying("keep the data of %s, because it has transactions that the primary has lost",
 			s.Addr)
 	case len(stops) == 0:
 		return startReplication(c, s)
 	case !repair.NeedsRepairByHand(c, s, stops) && repair.WhyNotRestart(c, s, src) == nil:
 		return advice.Wait.Now().Saying("Remora is restarting replication")
 	default:
-		return advice.Fix.On(s.Addr).Saying("%s", cmp.Or(stops[0].Advice, "fix the error, and start replication. See "+
-			"docs/on-call/replication.md#replication-that-stopped"))
+		return read(stoppedPage, s.Addr).Saying("find the cause of the error. Do not skip the transaction")
 	}
 }
 

@@ -153,7 +153,7 @@ func adviseOnAcknowledgers(c *assess.Cluster, _ hit) []advice.Action {
 	if !willEnable || c.Primary.Commits.IsEnabled {
 		return nil
 	}
-	return []advice.Action{advice.Investigate.Now().Using("remora cluster manage " + c.Snapshot.Cluster + " --dry-run").
+	return []advice.Action{read("docs/decide/durability.md").Using("remora cluster manage " + c.Snapshot.Cluster + " --dry-run").
 		Saying("Remora enables semi-sync as soon as it manages the cluster. See what else that changes")}
 }
 

@@ -183,7 +183,8 @@ var routingProblems = []Problem{
 				return reason.Newf("the sidecar on %s is not reporting (last report %s). At that time, its proxy had "+
 					"applied routing epoch %d; the current epoch is %d", p.Node, c.Ago(p.Seen), p.Epoch, want)
 			}
-			return reason.Newf("the proxy on %s has outdated routing (epoch %d instead of %d, as reported %s)%s",
+			return reason.Newf("the proxy on %s has not applied the newest route yet (it has number %d, and the "+
+				"newest is %d, as reported %s)%s",
 				p.Node, p.Epoch, want, c.Ago(p.Seen), phrase.Colon(p.Error))
 		}),
 	},
@@ -255,7 +256,7 @@ func isApplying(c *assess.Cluster, p topology.Proxy) bool {
 // describeProxyWait describes what a failover does about a proxy that cannot be fenced.
 func describeProxyWait(c *assess.Cluster) string {
 	if c.Policy.Durability == policy.SemiSync {
-		return "with semi-sync, a failover usually does not wait for this proxy, but the old primary cannot rejoin " +
+		return "with semi-sync, a failover does not wait for this proxy if it can stop the replicas, but the old primary cannot rejoin " +
 			"until the proxy is fenced"
 	}
 	return "a failover will wait until the proxy responds or is stopped"

@@ -22,8 +22,8 @@ var upstreamProblems = []Problem{
 			if c.OtherSite().Generation == c.Site.Generation {
 				return nil
 			}
-			return []advice.Action{advice.Fix.Now().Saying("stop the proxies of site %s, because what they write will be "+
-				"reverted. Then run `remora status` there to see why it cannot ask this site", c.Upstream.Site)}
+			return []advice.Action{read(takeoverPage).Saying("what clients write at site %s will be reverted. Run "+
+				"`remora status` there to see why it cannot ask this site", c.Upstream.Site)}
 		},
 		match: func(c *assess.Cluster) []hit {
 			other := c.OtherSite()
@@ -163,8 +163,7 @@ func adviseRebuild(c *assess.Cluster, why string) []advice.Action {
 		return []advice.Action{advice.Wait.Now()}
 	}
 	if no := repair.RefuseRebuild(c, true); no != nil {
-		return []advice.Action{advice.Fix.Now().Saying("this site needs `remora site rebuild %s`, but %s. So %s",
-			c.Snapshot.Cluster, no.Message, no.Remedy)}
+		return []advice.Action{ExplainRefusal(*no).Saying("this site needs a rebuild, but %s", no.Message)}
 	}
 	if last := repair.WhySiteHasLastCopy(c); last != nil {
 		return []advice.Action{advice.ForceRebuildSite.Now().Saying("%s", last)}
@@ -206,7 +205,7 @@ func writesOfSite(c *assess.Cluster) (w model.Writes, isDecided bool) {
 	case site.State == model.SiteOpening:
 		if no := guard.RefuseOpening(c); no != nil && !site.DiscardsRelayLog {
 			return impossible(fmt.Sprintf("This site does not open, because %s.", no.Message),
-				advice.Fix.Now().Saying("%s", no.Remedy)), c.Primary.Fresh() && c.Intent == nil
+				read("docs/optional/standby.md#an-unapplied-relay-log").Saying("read how to remove this obstacle")), c.Primary.Fresh() && c.Intent == nil
 		}
 		why := cmp.Or(c.Attempts.LastError(model.OwnerSite), "Remora is making "+string(c.PrimaryAddr)+" writable")
 		return impossible(fmt.Sprintf("This site is opening, because %s. %s", site.Message, phrase.Sentence(why)),
@@ -218,11 +217,10 @@ func writesOfSite(c *assess.Cluster) (w model.Writes, isDecided bool) {
 		c.Upstream.Site, site.Message), advice.Wait.Now())
 	if extra := c.OnlyAtOtherSite(); !extra.Empty() {
 		return impossible(fmt.Sprintf("This site stays closed, because site %s has transactions that it lacks: %s.",
-			c.Upstream.Site, assess.ClipSet(extra)), advice.Fix.Now().Saying("run `remora site takeover %s` at that site, "+
-			"unless these transactions do not matter", c.Snapshot.Cluster), advice.TakeOverSite.Now()), true
+			c.Upstream.Site, assess.ClipSet(extra)), read(takeoverPage).Saying("decide which site takes over"), advice.TakeOverSite.Now()), true
 	}
 	if other == nil || other.State == model.SiteAsking {
-		w.Actions = []advice.Action{advice.Fix.Now().Saying("restore the connection to the fleet of site %s%s",
+		w.Actions = []advice.Action{read(takeoverPage).Saying("check the connection to the fleet of site %s%s",
 			c.Upstream.Site, phrase.Colon(c.Upstream.ReportError)), advice.TakeOverSite.Now()}
 	}
 	return w, true
@@ -234,7 +232,7 @@ func writesOfStandby(c *assess.Cluster, other *model.SiteReport) model.Writes {
 		return impossible("Both sites are standbys.", advice.TakeOverSite.Now())
 	case isLost && len(c.Site.Forward) > 0:
 		w := impossible("This site is a standby that forwards writes, but its leader cannot reach the other site.",
-			advice.Investigate.Now().Saying("find out whether the other site is lost, or only cut off"),
+			read(takeoverPage).Saying("find out whether the other site is lost, or only cut off"),
 			advice.TakeOverSite.Now())
 		w.Possible = model.WritesUnknown
 		return w

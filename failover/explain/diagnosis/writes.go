@@ -183,8 +183,8 @@ func writesOnServer(c *assess.Cluster) model.Writes {
 	}
 	if why := c.RefusesWrites(c.Primary); why != nil && !isFull && !waits {
 		return impossible(fmt.Sprintf("Primary %s is not read-only, but applications cannot write: %s.",
-			c.PrimaryAddr, strings.TrimSuffix(why.String(), ".")), advice.Fix.On(c.PrimaryAddr).Saying(
-			"remove this setting or lock on %s. Remora does not do that, and a failover would not help", c.PrimaryAddr)).
+			c.PrimaryAddr, strings.TrimSuffix(why.String(), ".")), read(stallPage, c.PrimaryAddr).Saying(
+			"find out who needs this setting or lock. Remora does not remove it, and a failover would not help")).
 			Because(lockInTest(c)...)
 	}
 	if s := c.StallOf(); s != nil && w.Possible == model.WritesPossible {
@@ -213,8 +213,7 @@ func withUnloggedWrites(c *assess.Cluster, w model.Writes) model.Writes {
 func writesBehindLock(c *assess.Cluster, b *model.Blockage) model.Writes {
 	w := impossible(b.DescribeLock(fmt.Sprintf("Writes on primary %s are waiting", c.PrimaryAddr)), lockActions(b)...)
 	if b.Holder == nil {
-		w.Actions = append(w.Actions, advice.Investigate.On(c.PrimaryAddr).Saying("find out what holds the lock on %s. A failover "+
-			"would not help. See docs/on-call/symptoms.md#who-holds-a-lock", c.PrimaryAddr))
+		w.Actions = append(w.Actions, findLock(c.PrimaryAddr))
 	}
 	if s := c.StallOf(); s == nil && c.RefusesWrites(c.Primary) == nil &&
 		writesThroughProxies(c).Possible != model.WritesImpossible {
@@ -228,8 +227,7 @@ func writesBehindLock(c *assess.Cluster, b *model.Blockage) model.Writes {
 // connections, so no client can rely on one. Only the proxies show whether writes still succeed.
 func writesWithoutConnections(c *assess.Cluster) model.Writes {
 	w := impossible(fmt.Sprintf("Primary %s has reached its connection limit%s.", c.PrimaryAddr, firstProbeError(c)),
-		advice.Fix.On(c.PrimaryAddr).Saying("end idle sessions or slow statements on %s, or increase max_connections or "+
-			"max_user_connections. A failover would not help", c.PrimaryAddr))
+		read(connectionsPage, c.PrimaryAddr).Saying("find out what uses the connections. A failover would not help"))
 	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.Busiest != "" {
 		w.Cause += " " + phrase.Sentence(b.Busiest)
 	}
@@ -352,17 +350,14 @@ func writesUnread(c *assess.Cluster) model.Writes {
 		return writesWithoutConnections(c)
 	case isStuck(c):
 		w.Cause = fmt.Sprintf("Primary %s is responding, but Remora cannot query it%s.", c.PrimaryAddr, firstProbeError(c))
-		w.Actions = []advice.Action{stuckPrimaryAction(c)}
+		w.Actions = []advice.Action{findUnreachable(c.PrimaryAddr)}
 	case hasUnresolvedName(c.ProbeFailures(c.Primary)):
 		w.Cause = fmt.Sprintf("The name of primary %s cannot be resolved%s.", c.PrimaryAddr, firstProbeError(c))
-		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("%s",
-			assess.RemedyFor(topology.CauseNameResolution))}
+		w.Actions = []advice.Action{findUnreachable(c.PrimaryAddr)}
 	case c.Primary != nil && c.Primary.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from it.",
 			c.PrimaryAddr, ReceiversWords(c.Receivers(c.PrimaryAddr)))
-		w.Actions = append([]advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("connect to %s from an application "+
-			"host. If that hangs, check the load and the thread pool of the server. Otherwise check the network "+
-			"between it and the sidecars", c.PrimaryAddr)}, failoverActions(c)...)
+		w.Actions = append([]advice.Action{checkNetwork("an application host", c.PrimaryAddr)}, failoverActions(c)...)
 	case c.Primary != nil && c.Primary.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("Primary %s is unreachable from %s, and the other sidecars have not checked it recently.",
 			c.PrimaryAddr, phrase.List(c.ObserversOfFailure(c.Primary)))
@@ -415,8 +410,8 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 	inService := proxiesInService(c)
 	if len(inService) == 0 && c.NeedsProxy {
 		return impossible("Clients of this cluster need ProxySQL, but no ProxySQL is in service.",
-			advice.Investigate.Now().Using("remora node list").Saying("if the sidecars on the ProxySQL hosts are stopped, "+
-				"start one. If the nodes are drained, return one to service"))
+			read(emergencyPage+"#no-sidecar-is-running").Using("remora node list").
+				Saying("check whether the nodes are stopped or drained"))
 	}
 	if c.Observed && areAllUnused(inService) {
 		return unknown("Clients of these proxies, if there are any yet", "The proxies have no writer, because Remora only "+

@@ -34,7 +34,7 @@ func manualOpening(c *assess.Cluster) []advice.Action {
 		case s.Reach == topology.Down:
 			continue
 		case !s.Fresh():
-			list = append(list, advice.Fix.On(s.Addr).Saying("restore the sidecars' access to %s", s.Addr))
+			list = append(list, findUnreachable(s.Addr))
 		case s.IsWritableOrTop() && s.IsReplica() && !c.Policy.Repair.WritableReplica:
 			list = append(list, advice.SetReadOnly.On(s.Addr).Running("SET GLOBAL read_only=1").Saying(opens))
 		case s.IsWritableOrTop() && !c.Observed:

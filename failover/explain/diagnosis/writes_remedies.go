@@ -20,18 +20,6 @@ import (
 // The functions of this package only propose actions. decision.Examine drops those that Remora
 // would refuse, and sorts the others.
 
-// actionOf returns the remedy of a refusal as an action.
-func actionOf(no model.Refusal) advice.Action {
-	if no.Action != nil {
-		return *no.Action
-	}
-	a := advice.Fix.Now().Saying("%s", no.Remedy)
-	if no.Subject != "" {
-		a.Servers = []topology.Addr{no.Subject}
-	}
-	return a
-}
-
 // writesDuringRecovery is the answer while the proxies hold writes for the open recovery.
 func writesDuringRecovery(c *assess.Cluster) model.Writes {
 	in, stages := c.Intent, plan.Remaining(c)
@@ -76,7 +64,7 @@ func reversedActions(c *assess.Cluster) []advice.Action {
 		}
 	}
 	if len(list) == 0 && c.HasLostData().Answer != assess.Yes {
-		list = append(list, advice.Investigate.Now().Saying("%s", effect))
+		list = append(list, read(symptomsPage+"#a-failover-takes-long").Saying("%s", effect))
 	}
 	return append(list, failoverActions(c)...)
 }
@@ -144,7 +132,7 @@ func waitingActions(c *assess.Cluster, step model.Step) []advice.Action {
 	if nodes := c.ProxiesKeepingRoute(); step.Kind == model.FenceProxies && len(nodes) > 0 {
 		return []advice.Action{advice.CheckSidecar.At(nodes...), advice.ConfirmFenced.At(nodes...)}
 	}
-	list := []advice.Action{advice.Fix.Now().Saying("%s", step.Reason)}
+	list := []advice.Action{read(symptomsPage+"#a-failover-takes-long").Saying("%s", step.Reason)}
 	if step.EndsWithFailover {
 		return append(list, failoverActions(c)...)
 	}
@@ -167,22 +155,13 @@ func withoutCandidate(c *assess.Cluster, refusals []model.Refusal) []advice.Acti
 	case c.IsDead(c.PrimaryAddr):
 		return slices.Concat(restorePrimary(c), repairs, forced)
 	case c.CannotCommit():
-		return slices.Concat([]advice.Action{checkDisk(c)}, repairs, forced)
+		return slices.Concat([]advice.Action{findStall(c)}, repairs, forced)
 	case len(forced) > 0: // the primary has lost transactions
 		return forced
 	case len(repairs) == 0:
 		repairs = []advice.Action{actionOf(MainReason(refusals))}
 	}
-	return append(repairs, advice.RestoreBackup.On(c.PrimaryAddr).Saying("restore the lost transactions on %s from a "+
-		"backup", c.PrimaryAddr), advice.ForceWritable.On(c.PrimaryAddr))
-}
-
-func checkDisk(c *assess.Cluster) advice.Action {
-	return advice.Investigate.On(c.PrimaryAddr).Saying("check the disk and the process list of %s", c.PrimaryAddr)
-}
-
-func checkNetwork(from string, to topology.Addr) advice.Action {
-	return advice.Investigate.On(to).Saying("connect from %s to %s, and check which host answers", from, to)
+	return append(repairs, read(missingRowsPage, c.PrimaryAddr).Saying("look for a backup that has the lost transactions"), advice.ForceWritable.On(c.PrimaryAddr))
 }
 
 // restorePrimary proposes how to get a dead primary back. If another server responds at its
@@ -197,10 +176,9 @@ func restorePrimary(c *assess.Cluster) []advice.Action {
 			"promoted %s manually, finish the steps in docs/on-call/emergency.md instead.", a))}
 	}
 	known := c.Primary.Identity
-	return []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("Make sure that %s is the address of the primary. "+
-		"%sSee docs/operate/servers.md#a-server-was-replaced.", c.PrimaryAddr, phrase.When(known.ServerUUID == "" &&
-		known.ServerID != 0, "If only its server_id has changed, run `SET GLOBAL server_id=%d` there, and correct its "+
-		"option file. ", known.ServerID))}
+	return []advice.Action{read(serversPage+"#a-server-was-replaced", c.PrimaryAddr).Saying("make sure that %s is the address "+
+		"of the primary%s", c.PrimaryAddr, phrase.When(known.ServerUUID == "" && known.ServerID != 0,
+		", whose server_id was %d", known.ServerID))}
 }
 
 // failoverActions proposes the failover that `remora failover` would choose. If that command needs
@@ -229,7 +207,7 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 	guarantee := c.Guarantee(to.Server)
 	switch lacks := c.DescribeMissingDatabases(to.Addr); {
 	case lacks != nil:
-		return []advice.Action{advice.Investigate.On(to.Addr).Saying("check why %s", lacks),
+		return []advice.Action{read(missingRowsPage, to.Addr).Saying("check why %s", lacks),
 			a.Saying("do this only if no application needs that data. %s", cost)}
 	case guarantee.Holds && len(ch.Overridden) == 0 && c.IsDead(c.PrimaryAddr):
 		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
@@ -244,7 +222,7 @@ func correctLogIn(c *assess.Cluster, to topology.Addr) []advice.Action {
 		return nil
 	}
 	return xslices.Map(c.WhyStepsFail(c.Server(to)), func(no model.Refusal) advice.Action {
-		return advice.Fix.On(to).Saying("%s %s", phrase.Sentence(no.Message), phrase.Sentence(no.Remedy))
+		return ExplainRefusal(no).Saying("%s", no.Message)
 	})
 }
 
@@ -266,7 +244,7 @@ func makePromotable(c *assess.Cluster, refusals []model.Refusal) []advice.Action
 // primary.
 func repairWithoutPrimary(c *assess.Cluster, no model.Refusal) []advice.Action {
 	const relax = "SET GLOBAL gtid_strict_mode=0"
-	s, a := c.Server(no.Subject), advice.Fix.On(no.Subject)
+	s, a := c.Server(no.Subject), read(stoppedPage, no.Subject)
 	switch src := s.Channel(); {
 	case no.Rule == model.RuleLogBin:
 		a = advice.EnableBinlog.On(no.Subject)
@@ -279,17 +257,17 @@ func repairWithoutPrimary(c *assess.Cluster, no model.Refusal) []advice.Action {
 	case no.Rule == model.RuleServerID:
 		a = newServerID(c, s)
 	case no.Rule != model.RuleSQLError || src == nil:
-		a = a.Saying("make %s promotable: %s", no.Subject, no.Remedy)
+		a = ExplainRefusal(no).Saying("%s", no.Message)
 	case src.SQLErrno == topology.OutOfOrderGTID && src.IO == topology.ThreadNo:
 		a = advice.RelaxStrictMode.On(no.Subject).Running(relax).Saying("do not start replication there, because " +
 			"MariaDB would delete the relay log")
 	case src.IO == topology.ThreadNo && src.GTID && c.Traits.DropsRelayLog:
-		a = a.Saying("back up the relay log files on %s, because MariaDB deletes them when replication starts. Then fix "+
-			"the replication error, and start the SQL thread", no.Subject)
+		a = read(relayLogPage, no.Subject).Saying("do not start replication on %s, because MariaDB would delete its relay log",
+			no.Subject)
 	case src.SQLErrno == topology.OutOfOrderGTID:
 		a = advice.RelaxStrictMode.On(no.Subject).Running(relax + "; START SLAVE SQL_THREAD")
 	default:
-		a = a.Saying("fix the replication error on %s, and start its SQL thread", no.Subject)
+		a = a.Saying("find the cause of the replication error on %s", no.Subject)
 	}
 	return []advice.Action{a}
 }
@@ -313,20 +291,6 @@ func restoreHistory(c *assess.Cluster, s *assess.Server) []advice.Action {
 		return nil
 	}
 	return []advice.Action{advice.RestoreGTIDs.On(s.Addr).Running(`SET GLOBAL gtid_purged="+%s"`, applied)}
-}
-
-// stuckPrimaryAction proposes what to do about a primary that is alive and cannot be read.
-func stuckPrimaryAction(c *assess.Cluster) advice.Action {
-	const hostIsBlocked = 1129
-	i := slices.IndexFunc(c.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Denied })
-	switch {
-	case i < 0:
-		return advice.Investigate.On(c.PrimaryAddr).Saying("check the load and the error log on %s", c.PrimaryAddr)
-	case c.Primary.Views[i].Errno == hostIsBlocked:
-		return advice.Fix.On(c.PrimaryAddr).Saying("run `mysqladmin flush-hosts` on %s, and raise max_connect_errors",
-			c.PrimaryAddr)
-	}
-	return advice.Fix.On(c.PrimaryAddr).Saying("%s", assess.RemedyFor(c.Primary.Views[i].Cause))
 }
 
 // BlockingProxyActions proposes what to do about the proxies that a recovery cannot fence.
@@ -356,9 +320,8 @@ func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, 
 	failure := strings.TrimSuffix(p.Error, ".")
 	switch {
 	case p.Absent: // with their old data, two such nodes would form a second fleet
-		return because("NODE has not joined since the fleet was recovered.", advice.Fix.At(p.Node).Saying("if %s is lost, "+
-			"make sure that its ProxySQL is stopped, and run `remora node remove %[1]s --force`. Otherwise run `remora node "+
-			"reset` there before you start its sidecar", p.Node))
+		return because("NODE has not joined since the fleet was recovered.", readAt(emergencyPage+"#recover-a-fleet", p.Node).
+			Saying("do not start the sidecar on %s with its old data", p.Node))
 	case p.ProcessEnded:
 		return because("ProxySQL on NODE is not running.", advice.StartProxy.At(p.Node))
 	case p.CutoffMethod != "":
@@ -368,13 +331,14 @@ func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, 
 			Saying("if it is running, correct proxysql.admin in the sidecar configuration on that host"))
 	case p.Hung:
 		return because("The admin interface of ProxySQL on NODE is not responding, so Remora cannot tell whether that proxy "+
-			"serves clients.", advice.TestProxy.At(p.Node), advice.RestartProxy.At(p.Node).Saying("do this only if the query fails"))
+			"serves clients.", readAt(hungProxyPage, p.Node).Saying("send a query through ProxySQL on %s. If it "+
+			"succeeds, only the admin interface is slow", p.Node), advice.RestartProxy.At(p.Node).Saying("do this only if the query fails"))
 	case p.LeaseExpired && p.SidecarProblem != "":
-		return reason.New(phrase.Sentence(p.DescribeProblem())), []advice.Action{advice.Fix.At(p.Node).
+		return reason.New(phrase.Sentence(p.DescribeProblem())), []advice.Action{readAt(emergencyPage+"#damaged-files", p.Node).
 			Saying("check data_dir and its disk on %s", p.Node)}
 	case p.LeaseExpired:
 		return because("The sidecar on NODE is not reporting"+phrase.When(c.WhyFenced(p) != nil,
-			", and its ProxySQL probably blocks writes, because %s", c.WhyFenced(p))+".", advice.CheckSidecar.At(p.Node))
+			", and the servers do not confirm its route, because %s", c.WhyFenced(p))+".", advice.CheckSidecar.At(p.Node))
 	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr):
 		return nil, nil
 	case p.Conflict != "":
@@ -382,8 +346,8 @@ func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, 
 	case p.Seen.IsZero():
 		return because("The sidecar on NODE has not reported to the current leader.")
 	case p.LoginRefused:
-		return because("ProxySQL on NODE rejects Remora's login.", advice.Fix.At(p.Node).
-			Saying("correct proxysql.user and proxysql.password in the sidecar configuration on %s", p.Node))
+		return because("ProxySQL on NODE rejects Remora's login.", readAt("docs/reference/configuration.md", p.Node).
+			Saying("check proxysql.user and proxysql.password in the sidecar configuration on %s", p.Node))
 	case isReportOutdated(c, p):
 		return because("The sidecar on NODE has not reported the current writer.")
 	}

@@ -114,7 +114,7 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 	if len(away) == 0 {
 		actions = append(actions, replaceWaitingPrimary(c)...)
 	}
-	return causes, append(actions, releaseDumpThread(c)...)
+	return causes, actions
 }
 
 func failsToConnect(c *assess.Cluster, s *assess.Server) bool {
@@ -124,18 +124,7 @@ func failsToConnect(c *assess.Cluster, s *assess.Server) bool {
 
 // repairConnection proposes what to do about a replica that cannot connect to its running source.
 func repairConnection(s *assess.Server, src *assess.Channel) advice.Action {
-	const accessDenied, unknownHost, tlsFailure = 1045, 2005, 2026
-	switch src.IOErrno {
-	case accessDenied:
-		return advice.Fix.On(s.Addr).Saying("correct the replication account, which %s refuses", src.Source)
-	case unknownHost:
-		return advice.Fix.On(s.Addr).Saying("make the name %s resolvable on the host of the replica", src.Addr.Host())
-	case tlsFailure:
-		return advice.Fix.On(s.Addr).Saying("check the certificates and the TLS settings of the replica and of %s",
-			src.Source)
-	}
-	return advice.Investigate.On(s.Addr).Saying("connect from the host of the replica to %s, and check which host answers",
-		src.Addr)
+	return read(unreachablePage, s.Addr).Saying("find out why the replica receives nothing from %s", src.Addr)
 }
 
 // startReplication proposes to start a stopped replica. Remora's command needs GTID and a managed
@@ -162,22 +151,6 @@ func isReconnecting(c *assess.Cluster) bool {
 // longWait is how long commits wait before the status offers a command that can lose data.
 const longWait = 20 * time.Second
 
-// releaseDumpThread is the last resort if a replica can log in to a MariaDB primary, but gets
-// neither events nor an error. A dump thread that ends can wait forever for the semi-sync ACK
-// receiver, and later connections of its replica wait for that thread (seen on 10.11). Disabling
-// semi-sync ends the wait.
-func releaseDumpThread(c *assess.Cluster) []advice.Action {
-	getsNothing := func(server *assess.Server) bool {
-		src := server.ChannelTo(c.PrimaryAddr)
-		return server.Fresh() && src != nil && src.IO != topology.ThreadNo && src.IOErrno == 0
-	}
-	if s := c.Primary.Commits; !c.Traits.DumpThreadsHang || s.Stalled < longWait || s.Clients > 0 ||
-		!slices.ContainsFunc(c.Others(), getsNothing) {
-		return nil
-	}
-	return []advice.Action{advice.DisableSemiSync.On(c.PrimaryAddr).Running("SET GLOBAL rpl_semi_sync_master_enabled=0")}
-}
-
 // replaceWaitingPrimary is the last resort if commits have waited for a long time, and the replicas
 // are enough to commit without the primary.
 func replaceWaitingPrimary(c *assess.Cluster) []advice.Action {
@@ -193,7 +166,7 @@ func stalledReplicasActions(c *assess.Cluster) []advice.Action {
 	if list := restoreReplica(c); len(list) > 0 {
 		return list
 	}
-	return []advice.Action{advice.Investigate.Now().Saying("check the disks and relay logs on the replicas")}
+	return []advice.Action{read(stallPage).Saying("check the disks and relay logs on the replicas")}
 }
 
 // restoreReplica proposes how to get back the replicas that cannot replicate as they are.
@@ -208,8 +181,8 @@ func restoreReplica(c *assess.Cluster) (list []advice.Action) {
 		case !needsClone(c, s) || cannotReachPrimary(c, s):
 			continue
 		case c.KeepsFilteringLog(s.Addr):
-			list = append(list, advice.Fix.On(c.PrimaryAddr).Saying("%s must be rebuilt by cloning, but %s", s.Addr,
-				repair.AdviseRemovingLogFilters(c)))
+			list = append(list, read(missingRowsPage, c.PrimaryAddr).Saying("%s needs a clone, but the primary has binary log "+
+				"filters", s.Addr))
 		case repair.CloneWouldWait(c, s):
 			a := advice.ReleaseForClone.On(c.PrimaryAddr).Running("SET GLOBAL rpl_semi_sync_source_enabled=0").
 				Saying("a replica must be cloned, but a clone cannot start while commits wait")

@@ -41,12 +41,12 @@ func TestWrites(t *testing.T) {
 		"all is well": {three(), model.WritesPossible, "", ""},
 		"a table is locked": {three().With(func(c *model.Input) {
 			c.Heartbeats = model.Heartbeats{Primary: scene.At("a"), LockedWrites: 2}
-		}), model.WritesUnknown, "blocking 2 writes", "investigate a:3306"},
+		}), model.WritesUnknown, "blocking 2 writes", "read a:3306"},
 		"a heartbeat hangs": {three().With(func(c *model.Input) {
 			c.Heartbeats = model.Heartbeats{Primary: scene.At("a"), Unexplained: "access denied"}
-		}), model.WritesUnknown, "access denied", "investigate a:3306"},
+		}), model.WritesUnknown, "access denied", "read a:3306"},
 		"one node is cut off": {three().Unreachable("a", "s2"), model.WritesUnknown, "unreachable from s2",
-			"investigate a:3306"},
+			"read a:3306"},
 		"it only lacks a replica": {three().Unreachable("b", "s2"), model.WritesPossible, "", ""},
 		"a replica is dead":       {three().Kill("c"), model.WritesPossible, "", ""},
 		"someone closed the primary": {scene.Primary("a", scene.With(func(st *topology.State) { st.ReadOnly = true })).
@@ -60,10 +60,10 @@ func TestWrites(t *testing.T) {
 		})).Replica("b").Downtime("a"),
 			model.WritesImpossible, "is in downtime", "end_downtime a:3306, set_writable a:3306"},
 		"offline": {scene.Primary("a", scene.With(func(st *topology.State) { st.OfflineMode = true })).
-			Replica("b"), model.WritesImpossible, "offline_mode is on", "fix a:3306"},
+			Replica("b"), model.WritesImpossible, "offline_mode is on", "read a:3306"},
 		"no connection is free": {scene.Primary("a", scene.With(func(st *topology.State) {
 			st.Connections, st.MaxConnections = 9, 9
-		})).Replica("b"), model.WritesUnknown, "connection limit", "fix a:3306"},
+		})).Replica("b"), model.WritesUnknown, "connection limit", "read a:3306"},
 		"dead": {three().Kill("a"), model.WritesImpossible, "Remora is failing over", "wait"},
 		"dead, failover is manual": {three().Kill("a").Policy(func(p *policy.Policy) { p.Failover = policy.Manual }),
 			model.WritesImpossible, "failover: manual", "start_server a:3306, failover b:3306"},
@@ -95,7 +95,7 @@ func TestWrites(t *testing.T) {
 			scene.With(func(st *topology.State) {
 				st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
 			})).Replica("b")),
-			model.WritesImpossible, "might be writable", "fix b:3306, force_writable a:3306"},
+			model.WritesImpossible, "might be writable", "read b:3306, force_writable a:3306"},
 		"one replica stopped": {scene.Primary("a").Replica("b", stopped).Replica("c").SemiSync(1), model.WritesPossible,
 			"", ""},
 		"all proxies closed": {closed3(three(), func(p *topology.Proxy) {
@@ -112,18 +112,18 @@ func TestWrites(t *testing.T) {
 			model.WritesUnknown,
 			"The sidecar on s3 is not reporting. Clients can write through ProxySQL on the other 2 nodes.", "check_sidecar s3"},
 		"a proxy refuses the login": {three().Proxy("s1", func(p *topology.Proxy) { p.Mode, p.LoginRefused = "", true }),
-			model.WritesPartly, "rejects", "fix s1"},
+			model.WritesPartly, "rejects", "read s1"},
 		"locked out in a failover": {three().Kill("a").Begin().Tested("b", model.ServerTest{Login: "Access denied"}),
-			model.WritesImpossible, "in progress", "fix b:3306, wait"},
-		"Remora is locked out": {denied("a")(three()), model.WritesUnknown, "Access denied", "fix a:3306"},
+			model.WritesImpossible, "in progress", "read b:3306, wait"},
+		"Remora is locked out": {denied("a")(three()), model.WritesUnknown, "Access denied", "read a:3306"},
 		"locked out of every database": {denied("a")(denied("b")(denied("c")(three()))), model.WritesUnknown,
-			"Access denied", "fix a:3306"},
+			"Access denied", "read a:3306"},
 		"locked out, and writes fail": {closed3(denied("a")(three()), func(p *topology.Proxy) {
 			p.Failures = []topology.ServerFailure{{Server: scene.At("a"), Writer: true}}
-		}), model.WritesImpossible, "cannot connect", "fix a:3306, failover b:3306"},
+		}), model.WritesImpossible, "cannot connect", "read a:3306, failover b:3306"},
 		"locked out, and one proxy fails": {denied("a")(three()).Proxy("s1", func(p *topology.Proxy) {
 			p.Failures = []topology.ServerFailure{{Server: scene.At("a"), Writer: true}}
-		}), model.WritesPartly, "s1 cannot connect", "fix a:3306"},
+		}), model.WritesPartly, "s1 cannot connect", "read a:3306"},
 		"nobody has read the primary": {scene.Primary("a", scene.Gone()).Replica("b"), model.WritesUnknown,
 			"No sidecar can currently read", "wait"},
 		"a failover is in progress": {three().Kill("a").Begin(), model.WritesImpossible,
@@ -174,7 +174,7 @@ func TestTheStatusKnowsWhenASilentProxyIsClosed(t *testing.T) {
 		"it missed a failover":   {outdated, model.WritesPartly},
 	} {
 		w := diagnosis.ClientWrites(c.b.Assessed())
-		if w.Possible != c.want || strings.Contains(w.Cause, "probably blocks writes") != (c.want == model.WritesPartly) {
+		if w.Possible != c.want || strings.Contains(w.Cause, "do not confirm its route") != (c.want == model.WritesPartly) {
 			t.Errorf("%s: %s (%s)", name, w.Possible, w.Cause)
 		}
 	}

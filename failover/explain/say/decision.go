@@ -77,7 +77,8 @@ var (
 	ProxyConflict   = New("Remora cannot update the proxy on {node}: {conflict}")
 	SidecarSilent   = New("the sidecar on {node} is not reporting (last report {ago})")
 	AgentStarting   = New("agent {node} is starting")
-	ProxyOutdated   = New("the proxy on {node} has outdated routing (epoch {epoch} instead of {epoch2}){detail}")
+	NextStage       = New("the next step is: {stage}")
+	ProxyOutdated   = New("the proxy on {node} has not applied the newest route yet (it has number {epoch}, and the newest is {epoch2}){detail}")
 	AtEpoch         = New("{sentence} at epoch {epoch}")
 	FixProxyOrForce = New("fix the proxy problem that `remora status` shows, or run `remora switchover {cluster} " +
 		"--force`")
@@ -92,6 +93,7 @@ var (
 const (
 	StatusUnknown        = "Remora does not know its status and cannot confirm a failure"
 	Responding           = "it is responding"
+	RecordingResult      = "Remora is recording the result"
 	NoStepsRemain        = "no steps remain"
 	AwaitingConfirmation = "waiting to confirm the failure"
 	NothingToDo          = "; nothing to do"
@@ -120,6 +122,7 @@ const (
 	SeeLastRecovery                = "run `remora recovery list` to see the result of the last one"
 	NoRecovery                     = "no recovery is running"
 	NoPrimaryYet                   = "the cluster has no primary yet"
+	PrimaryUnread                  = "no sidecar has read the primary yet"
 	PreflightUnfinished            = "the preflight has not finished"
 	CorrectAndSeeStatus            = "correct this; see `remora status`"
 	ReplicationAccountUntested     = "the replication account was not tested"

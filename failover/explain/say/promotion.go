@@ -12,7 +12,7 @@ var (
 		"transactions. Remora can reach {count} of {all} semi-sync replicas, but needs {needed}")
 	RelayLogUnknownWithoutGTID = New("acknowledged transactions may be lost: the relay log on {servers} has not been fully " +
 		"applied. Without GTID positioning, Remora cannot tell which transactions the log contains")
-	AcknowledgersRestarted = New("acknowledged transactions may be lost: {servers} restarted, which can discard the " +
+	AcknowledgersRestarted = New("acknowledged transactions may be lost: {servers} may have restarted, which can discard the " +
 		"relay log, and primary {primary} ({last_seen}) cannot show that nothing is missing. Not counting restarted " +
 		"replicas, Remora can reach {count} of {all} semi-sync replicas, but needs {needed}")
 

@@ -95,6 +95,18 @@ func (a Action) Running(format string, args ...any) Action {
 	return a
 }
 
+// Seeing adds the page that explains the action.
+func (a Action) Seeing(page string) Action {
+	a.Page = page
+	return a
+}
+
+// Explaining adds the entry of the catalogue that explains a problem. `anchor` names its section in
+// the reference.
+func (a Action) Explaining(code, anchor string) Action {
+	return a.Using("remora explain " + code).Seeing("docs/reference/messages.md#" + anchor)
+}
+
 // Using replaces the command of the kind.
 func (a Action) Using(command string) Action {
 	a.Command = command
@@ -155,7 +167,7 @@ func DescribeIn(pods map[string]topology.Pod, cluster, client string, actions ..
 		a, info := &list[n], list[n].Kind.Info()
 		a.Text = strings.Join(strings.Fields(strings.NewReplacer("SERVER", topology.JoinAddrs(a.Servers),
 			"NODE", phrase.List(a.Nodes), "DETAIL", a.detail).Replace(info.Text)), " ")
-		a.Command, a.Page = cmp.Or(a.Command, a.command(pods, cluster, cmp.Or(client, "mysql"))), info.Page
+		a.Command, a.Page = cmp.Or(a.Command, a.command(pods, cluster, cmp.Or(client, "mysql"))), cmp.Or(a.Page, info.Page)
 		if slices.ContainsFunc(a.Nodes, func(node string) bool { return pods[node].IsValid() }) {
 			a.Page = cmp.Or(info.PodPage, a.Page)
 		}
@@ -215,7 +227,7 @@ func (a Action) Line() string {
 // canMergeWith reports whether two actions differ at most in their servers and nodes.
 func (a Action) canMergeWith(o Action) bool {
 	sameWork := o.Kind == a.Kind && o.detail == a.detail && o.Statement == a.Statement
-	if !sameWork || o.Source != a.Source {
+	if !sameWork || o.Source != a.Source || o.Page != a.Page {
 		return false
 	}
 	return a.Kind.Info().IsForMany || o.String() == a.String()

@@ -30,27 +30,24 @@ const (
 	RunDoctor       Kind = "run_doctor"
 	ApplyFixes      Kind = "apply_fixes"
 	AddAppliers     Kind = "add_appliers"
-	AddPrimaryKey   Kind = "add_primary_key"
 	Manage          Kind = "manage"
 )
 
-// Actions on database servers.
+// Actions on database servers. A scenario on real servers follows each manual step; see
+// TestEachManualStepIsProved in test/explore.
 const (
 	StartServer      Kind = "start_server"
 	KillSession      Kind = "kill_session"
 	KillStatement    Kind = "kill_statement"
-	LimitLoad        Kind = "limit_load"
 	SetReadOnly      Kind = "set_read_only"
 	StartReplication Kind = "start_replication"
 	RemoveSource     Kind = "remove_source"
 	ChangeServerID   Kind = "change_server_id"
 	RelaxStrictMode  Kind = "relax_strict_mode"
 	RestoreGTIDs     Kind = "restore_gtids"
-	DisableSemiSync  Kind = "disable_semi_sync"
 	ReleaseForClone  Kind = "release_for_clone"
 	EnableBinlog     Kind = "enable_binlog"
 	RepairAccount    Kind = "repair_account"
-	RestoreBackup    Kind = "restore_backup"
 	OpenByHand       Kind = "open_by_hand"
 	AttachByHand     Kind = "attach_by_hand"
 	TakeOverSite     Kind = "take_over_site"
@@ -66,19 +63,16 @@ const (
 const (
 	StartSidecar   Kind = "start_sidecar"
 	CheckSidecar   Kind = "check_sidecar"
-	RestartFleet   Kind = "restart_fleet"
 	StartProxy     Kind = "start_proxy"
-	TestProxy      Kind = "test_proxy"
 	RestartProxy   Kind = "restart_proxy"
 	RemoveConflict Kind = "remove_conflict"
 )
 
-// Actions that have no command.
+// Actions that change nothing.
 const (
 	Wait         Kind = "wait"
 	UseOtherTool Kind = "use_other_tool"
-	Investigate  Kind = "investigate"
-	Fix          Kind = "fix"
+	Read         Kind = "read"
 )
 
 // Info is a row of the table of actions. In Text and Command, CLUSTER, SERVER and NODE stand for
@@ -100,7 +94,6 @@ type Info struct {
 const (
 	emergency     = "docs/on-call/emergency.md"
 	afterFailover = "docs/on-call/after-failover.md"
-	hungProxy     = "docs/on-call/emergency.md#a-proxysql-that-does-not-answer"
 )
 
 var kinds = []Info{
@@ -155,13 +148,11 @@ var kinds = []Info{
 		Text: "Check which of the saved transactions of SERVER the primary needs."},
 	{Kind: ReviewOperation, Text: "See where the operation has stopped. Then resume or cancel it.",
 		Page: "docs/operate/rolling-restart.md#if-it-stops"},
-	{Kind: RunDoctor, IsForMany: true, Text: "DETAIL", Meaning: "Let the doctor name the setting and its correction.",
+	{Kind: RunDoctor, IsForMany: true, Text: "Let the doctor name the setting and its correction.",
 		Command: "remora doctor CLUSTER"},
 	{Kind: ApplyFixes, IsForMany: true, Text: "Let the doctor correct the setting.", Command: "remora doctor --fix"},
 	{Kind: AddAppliers, IsForMany: true, Text: "Let the doctor add applier threads, on one replica at a time.",
 		Command: "remora doctor CLUSTER --fix"},
-	{Kind: AddPrimaryKey, IsForMany: true, Text: "DETAIL That does not speed up the transactions that already wait.",
-		Meaning: "Add a primary key to the table that slows the applier."},
 	{Kind: Manage, Text: "To let Remora manage the cluster, stop the other tool while the cluster is healthy.",
 		Command: "remora cluster manage CLUSTER --dry-run"},
 
@@ -169,8 +160,6 @@ var kinds = []Info{
 	{Kind: KillSession, Cost: Interrupts, Text: "End the session on SERVER that holds the lock. DETAIL"},
 	{Kind: KillStatement, Cost: Interrupts,
 		Text: "Interrupt the statement on SERVER behind which the writes wait. It has changed nothing yet."},
-	{Kind: LimitLoad, Cost: Interrupts, Page: "docs/on-call/symptoms.md#the-primary-is-overloaded",
-		Text: "Stop or limit these reads, or send them to replicas. A failover would move the same load to the next primary."},
 	{Kind: SetReadOnly, IsForMany: true, Text: "Make SERVER read-only. DETAIL"},
 	{Kind: StartReplication, IsForMany: true, Text: "Start replication on SERVER, unless it was stopped on purpose."},
 	{Kind: RemoveSource, Cost: Interrupts, Text: "Remove the replication source of SERVER. DETAIL"},
@@ -179,14 +168,11 @@ var kinds = []Info{
 		"relay log can be applied. DETAIL"},
 	{Kind: RestoreGTIDs, Cost: CanLoseData, Text: "Verify that SERVER still has all its rows; Remora has only " +
 		"checked its databases. Then restore its GTID history, so that it can be promoted."},
-	{Kind: DisableSemiSync, Cost: CanLoseData, Text: "Disable semi-sync on SERVER to release a binlog dump thread " +
-		"that may be stuck. Until it is enabled again, a failover can lose commits."},
 	{Kind: ReleaseForClone, Cost: CanLoseData, Text: "DETAIL Pause the cluster, and disable semi-sync on SERVER. " +
 		"Then clone the replica, and resume the cluster."},
 	{Kind: EnableBinlog, Text: "Enable log_bin and log_replica_updates on SERVER, and restart that server."},
 	{Kind: RepairAccount, Text: "DETAIL Create or unlock the account on SERVER. If its authentication plugin is " +
 		"missing, choose another one with `ALTER USER ... IDENTIFIED WITH`."},
-	{Kind: RestoreBackup, Cost: ReplacesData, Text: "DETAIL", Meaning: "Restore data from a backup."},
 	{Kind: OpenByHand, Text: "DETAIL", Meaning: "Make the server writable that was the primary of a new cluster."},
 	{Kind: AttachByHand, Text: "DETAIL", Meaning: "Make a server of a new cluster a replica of the source."},
 	{Kind: PromoteByHand, Cost: CanLoseData, Text: "DETAIL", Meaning: "Replace the server with a replica by hand."},
@@ -197,12 +183,8 @@ var kinds = []Info{
 		Command: "ssh NODE systemctl start remora", PodCommand: "kubectl describe pod POD -n NAMESPACE"},
 	{Kind: CheckSidecar, IsForMany: true, Text: "Check the sidecar on NODE, and the network to it. DETAIL",
 		Command: "ssh NODE systemctl status remora", PodCommand: "kubectl describe pod POD -n NAMESPACE"},
-	{Kind: RestartFleet, Cost: ReplacesData, Page: emergency, Text: "If all voters have lost their data, run `remora " +
-		"fleet restore`. Without a backup, restart all sidecars, and repeat `remora config apply` and `remora cluster manage`."},
 	{Kind: StartProxy, IsForMany: true, Text: "Start ProxySQL on NODE. DETAIL",
 		Command: "ssh NODE systemctl start proxysql", PodCommand: "kubectl describe pod POD -n NAMESPACE"},
-	{Kind: TestProxy, IsForMany: true, Page: hungProxy, Text: "Send a query through ProxySQL on NODE. If it " +
-		"succeeds, only the admin interface is slow: check the load of that host, and do not restart ProxySQL."},
 	{Kind: RestartProxy, Cost: Interrupts, IsForMany: true, Text: "Restart ProxySQL on NODE. DETAIL",
 		Command: "ssh NODE systemctl restart proxysql",
 		// An agent can name any pod. With the label, it cannot make an operator delete a database.
@@ -211,8 +193,8 @@ var kinds = []Info{
 		Page: "docs/reference/proxysql.md#conflicts"},
 
 	{Kind: UseOtherTool, Text: "Use the tool that manages this cluster. Remora only observes it."},
-	{Kind: Investigate, IsForMany: true, Text: "DETAIL", Meaning: "Find a cause that Remora cannot see."},
-	{Kind: Fix, IsForMany: true, Text: "DETAIL", Meaning: "Remove a known cause for which there is no command."},
+	{Kind: Read, IsForMany: true, Text: "DETAIL",
+		Meaning: "Read a page that lists possible causes and remedies. Remora knows no step that is proved to help."},
 }
 
 // Kinds returns the table of all actions.

@@ -29,14 +29,20 @@ func Duration(d time.Duration) string {
 }
 
 // UpperBound is [Duration] for a limit, which must not be rounded down.
-func UpperBound(d time.Duration) string {
-	unit := time.Second
-	if d < time.Second {
-		unit = time.Millisecond
-	} else if d < 10*time.Second {
-		unit = 100 * time.Millisecond
+func UpperBound(d time.Duration) string { return Duration((d + unitOf(d) - 1).Truncate(unitOf(d))) }
+
+// LowerBound is [Duration] for a minimum, which must not be rounded up.
+func LowerBound(d time.Duration) string { return Duration(d.Truncate(unitOf(d))) }
+
+// unitOf returns the precision with which [Duration] shows a duration.
+func unitOf(d time.Duration) time.Duration {
+	switch {
+	case d < time.Second:
+		return time.Millisecond
+	case d < 10*time.Second:
+		return 100 * time.Millisecond
 	}
-	return Duration((d + unit - 1).Truncate(unit))
+	return time.Second
 }
 
 var durations = regexp.MustCompile(`<?([0-9]+[hm])*[0-9]+(\.[0-9]+)? ?(µs|ms|s|m|h)\b`)

@@ -44,8 +44,7 @@ func advise(c *assess.Cluster, proposals []advice.Action) []advice.Action {
 		}
 	}
 	if refused != nil && (len(list) == 0 || (len(list) == 1 && list[0].Kind == advice.ReviewSaved)) {
-		list = append(list, advice.Fix.On(proposals[0].Servers...).Saying("%s %s", phrase.Sentence(refused.Message),
-			phrase.Sentence(refused.Remedy)))
+		list = append(list, diagnosis.ExplainRefusal(*refused).Saying("%s", refused.Message))
 	}
 	return advice.DescribeIn(c.Pods, c.Snapshot.Cluster, c.Traits.Client, list...)
 }

@@ -46,13 +46,13 @@ func TestTheNextStep(t *testing.T) {
 				Holder: holder, SchemaChange: alter})), model.StateUnknown, "kill_session a:3306, kill_statement a:3306"},
 		"nobody knows who has the lock": {scene.Three().
 			With(blockedBy(model.Blockage{Server: scene.At("a"), IsLocked: true})),
-			model.StateUnknown, "investigate a:3306"},
+			model.StateUnknown, "read a:3306"},
 		"a lock stops an applier": {scene.Primary("a").Replica("b", scene.Lag(time.Hour)).Replica("c").
 			With(blockedBy(model.Blockage{
 				Server: scene.At("b"), IsLocked: true, Holder: holder})), model.StateDegraded, "kill_session b:3306"},
-		"all connections are in use": {scene.Three().Change("a", full), model.StateUnknown, "fix a:3306"},
+		"all connections are in use": {scene.Three().Change("a", full), model.StateUnknown, "read a:3306"},
 		"an admin interface is slow": {scene.Three().Proxy("s2", func(p *topology.Proxy) { p.Hung = true }),
-			model.StateUnknown, "test_proxy s2, restart_proxy s2"},
+			model.StateUnknown, "read s2, restart_proxy s2"},
 		"a failover has just ended": {scene.Three().After(time.Minute), model.StateNotReady, "acknowledge"},
 		"a replica of a diverged server has diverged": {
 			scene.Primary("a").Replica("b", diverged).Replica("c", scene.Under("b"), diverged).Replica("d"),
@@ -150,7 +150,7 @@ func TestAReadOnlyPrimaryIsNamedOnlyIfItHasEverything(t *testing.T) {
 
 func TestADeadOldPrimaryHasItsOwnRemedy(t *testing.T) {
 	b := scene.Primary("b").Replica("a").Replica("c").Replica("d").Kill("a", "d").
-		Last(&model.Recovery{Intent: model.Intent{Kind: model.KindFailover, From: scene.At("a")}})
+		Last(&model.Recovery{Outcome: model.Succeeded, Intent: model.Intent{Kind: model.KindFailover, From: scene.At("a")}})
 	remedies := map[topology.Addr]string{}
 	for _, x := range decision.Examine(b.Assessed()).Findings {
 		if x.Code == "ReplicaDead" {

@@ -257,9 +257,11 @@ func decideOpen(c *assess.Cluster) model.Decision {
 	in := c.Intent
 	next := say.NoStepsRemain
 	if stages := plan.Remaining(c); len(stages) > 0 {
-		next = "next: " + stages[0].String()
+		next = say.NextStage(stages[0])
 		if step := stages[0][0]; step.OnlyWaits {
 			next = step.Reason
+		} else if step.Kind == model.Conclude {
+			next = say.RecordingResult
 		}
 		next += plan.DescribeFailure(c, stages[0])
 		if s := diagnosis.Applying(c, stages[0]); s != nil { // an attempt that times out is no failure

@@ -74,7 +74,7 @@ func TestTheAdviceToForceAFailoverNamesAMissingDatabase(t *testing.T) {
 		}
 		lacks := `b:3306 lacks "admin" and "shop" of the databases on ` + holder
 		if got := decision.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(got.Actions), lacks) ||
-			!strings.HasSuffix(scene.Actions(got.Actions), "investigate b:3306, failover b:3306") {
+			!strings.HasSuffix(scene.Actions(got.Actions), "read b:3306, failover b:3306") {
 			t.Errorf("%s has it: %+v", holder, got)
 		}
 		b.Ask(model.Request{Kind: model.KindFailover, Force: true, To: scene.At("b")})

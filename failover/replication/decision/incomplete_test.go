@@ -80,7 +80,7 @@ func TestAnUnreadableReplicaLeavesAWayToMakeThePrimaryWritable(t *testing.T) {
 		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
 	})
 	b.Inst("b").Reach, b.Inst("b").State = topology.Stuck, nil
-	if w := decision.Examine(b.Assessed()).Writes; scene.Actions(w.Actions) != "fix b:3306, force_writable a:3306" {
+	if w := decision.Examine(b.Assessed()).Writes; scene.Actions(w.Actions) != "read b:3306, force_writable a:3306" {
 		t.Errorf("%+v", w)
 	}
 }

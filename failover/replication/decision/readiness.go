@@ -30,6 +30,8 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 		return model.NewReadiness(model.ReadinessUnknown, say.RecoveryInProgress(c.Intent.Kind))
 	case c.PrimaryAddr == "":
 		return model.NewReadiness(model.ReadinessUnknown, say.NoPrimaryYet)
+	case !c.Primary.WasRead() && c.Reach(c.PrimaryAddr) == topology.Unclear:
+		return model.NewReadiness(model.ReadinessUnknown, say.PrimaryUnread)
 	}
 	x := preflight{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended)}
 	isTested := slices.ContainsFunc(c.ServerTests, func(t model.ServerTest) bool {

@@ -39,10 +39,9 @@ func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
 }
 
 func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
-	for command, want := range map[string]string{"": "", "copy {donor}": "remora server rejoin main b:3306 --clone"} {
+	for command, want := range map[string]string{"": "remora explain clone_command", "copy {donor}": "remora server rejoin main b:3306 --clone"} {
 		b := scene.Three().Measured("b", 0, 3).Policy(func(p *policy.Policy) { p.Clone.Command = command })
-		if x := decision.Examine(b.Assessed()).Findings[0]; scene.Commands(x.Actions) != want ||
-			strings.Contains(scene.ActionText(x.Actions), "clone.command") != (want == "") {
+		if x := decision.Examine(b.Assessed()).Findings[0]; scene.Commands(x.Actions) != want {
 			t.Errorf("clone.command %q: %+v", command, x)
 		}
 	}
@@ -192,13 +191,13 @@ func TestAVoterOfTheReplacedFleetMustNotSimplyBeStarted(t *testing.T) {
 	b := scene.Three()
 	p := b.ProxyOf("s2")
 	p.Absent, p.Silent, p.LeaseExpired = true, true, true
-	if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(w.Actions), "remora node reset") ||
+	if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(w.Actions), "Do not start") ||
 		scene.Commands(w.Actions) != "" {
 		t.Errorf("%+v", w)
 	}
 	p.Epoch, p.Seen = 0, time.Time{}
-	if got := scene.ToJSON(decision.Examine(b.Assessed()).Findings); !strings.Contains(got, "node reset") ||
-		strings.Contains(got, "start the sidecar") {
+	if got := scene.ToJSON(decision.Examine(b.Assessed()).Findings); !strings.Contains(got, "#recover-a-fleet") ||
+		strings.Contains(got, "start_sidecar") {
 		t.Error(got)
 	}
 }
@@ -242,7 +241,7 @@ func TestACloneIsTheLastResortIfCommitsWaitAndTheOtherReplicaIsDown(t *testing.T
 		Change("a", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.WaitsWithoutReplicas = 0, true })
 	scene.Source(b.Inst("b")).SQLErrno = 1146
 	w := decision.Examine(b.Assessed()).Writes
-	if scene.Actions(w.Actions) != "start_server c:3306, fix b:3306, clone b:3306" {
+	if scene.Actions(w.Actions) != "start_server c:3306, read b:3306, clone b:3306" {
 		t.Errorf("%#v", w)
 	}
 }

@@ -30,7 +30,7 @@ func (ch *Choice) wouldLose() {
 		if x == ch.Best {
 			continue
 		}
-		if rest := ch.final().Missing(ch.comparableOf(x)); !rest.Empty() {
+		if rest := ch.final().Missing(x.Holds()); !rest.Empty() {
 			ch.lost = append(ch.lost, say.WillMissReceived(ch.Best.Addr, rest.Amount(), x.Addr, ch.Ago(x.ReadAt), rest))
 			ch.Missing = ch.Missing.Union(rest.Set())
 			if !x.Fresh() {
@@ -40,16 +40,6 @@ func (ch *Choice) wouldLose() {
 			}
 		}
 	}
-}
-
-// comparableOf returns the transactions of a replica that the chosen candidate must already have. A
-// recovery compares them again after it has stopped the writes.
-func (ch *Choice) comparableOf(x *Candidate) assess.History {
-	isPrimaryWriting := ch.Intent == nil && ch.Primary.Fresh() && ch.Primary.IsWritableOrTop()
-	if isPrimaryWriting && ch.Best.Receives(ch.PrimaryAddr) {
-		return x.HeldEarlier()
-	}
-	return x.Holds()
 }
 
 // suspectedLoss describes the transactions of replicas, the databases and the rows that the chosen

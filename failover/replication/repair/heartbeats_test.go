@@ -54,7 +54,7 @@ func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
 		t.Error(v.Decision.Message)
 	}
 	if v := decision.Examine(assess.Of(&restarted().Kill("c").Case)); v.Decision.Intent != nil ||
-		scene.Actions(v.Writes.Actions) != "fix c:3306, failover b:3306" {
+		scene.Actions(v.Writes.Actions) != "read c:3306, failover b:3306" {
 		t.Errorf("c may have more: %+v", v.Writes)
 	}
 	if _, no := repair.PlanRejoin(assess.Of(&restarted().Case),

@@ -14,6 +14,7 @@ steps:
   - and kill primary
   - repair servers
   - repair sidecars
+  - expect-advice choose_primary
   - expect-remedy
   - expect-primary db1
   - expect-finding db0 OldPrimaryDiverged

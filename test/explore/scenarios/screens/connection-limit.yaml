@@ -12,5 +12,5 @@ steps:
   - and run db0 SET GLOBAL max_connections=500+SLEEP(25)
   - sql db0 SET GLOBAL max_connections=10
   - expect-status root is running
-  - expect-next fix connection-limit
+  - expect-next read connection-limit
   - wait 25s

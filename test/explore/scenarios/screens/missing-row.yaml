@@ -8,6 +8,6 @@ steps:
   - sql db0 UPDATE lab.orders SET n=1
   - wait 3s
   - expect-status on table lab.orders
-  - expect-next fix missing-row
+  - expect-next read missing-row
   - sql replicas SET sql_log_bin=0; SET GLOBAL super_read_only=0; INSERT INTO lab.orders VALUES (1, 0); SET
     GLOBAL super_read_only=1; START REPLICA

@@ -2,4 +2,4 @@
 environment: {version: mariadb, nodes: 3}
 steps:
   - freeze proxy2 for 15s
-  - expect-next test_proxy proxy-does-not-answer
+  - expect-next read proxy-does-not-answer
