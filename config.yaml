@@ -534,6 +534,9 @@ policy:
     catch_up_timeout: 5m
     # Writes are paused only when the new primary needs at most this long to apply its relay log.
     max_lag: 1s
+    # Let the proxies slow down writes while the target catches up, as `--throttle` does. Statements
+    # then wait for up to 2 s.
+    throttle: false
     # Running transactions may continue for this long before Remora kills them. The value is less
     # than `timeout`.
     grace_period: 2s

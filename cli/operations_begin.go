@@ -46,6 +46,7 @@ func (a *app) orderCommand(c *cobra.Command, kind model.OperationKind, o *orderO
 		"fail if one phase of a server takes longer (default: 1h, or clone.timeout for an addition or a rejoin)")
 	if kind == model.DrainServer || kind == model.RollingRestart {
 		f.StringVar(&o.to, "to", "", "switch over to the server at `HOST:PORT` (default: the best candidate)")
+		f.BoolVar(&o.Throttle, "throttle", false, throttleHelp)
 		f.DurationVar((*time.Duration)(&o.EndReadsAfter), "end-reads-after", 0,
 			"continue after `TIME` even if sessions keep a connection to the server; they get errors when it stops")
 	}
@@ -106,6 +107,8 @@ You can repeat the command.`, Args: takes("CLUSTER", "HOST:PORT"),
 	}, model.UndrainServer, &o)
 	return a.withDowntimeOnly(c, &o, nil, "only end the downtime, even if the server is down")
 }
+
+const throttleHelp = "slow down writes until a lagging replica has caught up (default: switchover.throttle in the policy)"
 
 const atHelp = "start at `TIME`, such as 03:00, \"2027-01-31 03:00\" or 2027-01-31T03:00:00Z; the first two are local"
 

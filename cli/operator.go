@@ -90,7 +90,7 @@ func (a *app) withDowntimeOnly(c *cobra.Command, o *orderOptions, period *time.D
 		if !*isDowntimeOnly {
 			return operate(c, args)
 		}
-		unused := []string{"dry-run", "no-wait", "phase-timeout", "to", "end-reads-after"}
+		unused := []string{"dry-run", "no-wait", "phase-timeout", "to", "end-reads-after", "throttle"}
 		if flag, ok := xslices.Find(unused, c.Flags().Changed); ok {
 			return fmt.Errorf("--%s does not apply to --downtime-only; nothing was changed", flag)
 		}

@@ -95,7 +95,7 @@ func (a *app) beginAfterCatchUp(ctx context.Context, f *fleet, cluster string, r
 		r.To = progress.Target // also after a change of the leader or of the primary
 		if !a.flags.json && time.Since(shownAt) >= showEvery {
 			shownAt = time.Now()
-			_ = a.show(func(p *page) { p.say(0, plain, "Writes continue while %s.", progress.Message) })
+			_ = a.show(func(p *page) { p.say(0, plain, "Writes %s while %s.", progress.DescribeWrites(), progress.Message) })
 		}
 		if !pause(ctx, retryEvery) {
 			return "", deadline, fmt.Errorf("the command was interrupted before writes were paused; the leader will restore the "+

@@ -14,7 +14,7 @@ import (
 
 func (a *app) switchoverCommand() *cobra.Command {
 	var o recoveryOptions
-	var dry, force, yes, verbose bool
+	var dry, force, yes, verbose, throttle bool
 	var transactions time.Duration
 	var at string
 	c := &cobra.Command{
@@ -24,11 +24,13 @@ writable. If a step fails before the promotion, the switchover is rolled back.
 
 If the new primary lags, it first catches up while clients still write. Remora relaxes its syncing
 for that time. If it is too slow, the command ends after a few seconds, and Remora undoes that.
+With --throttle, the proxies also slow down the writes. --dry-run shows what that costs.
 
 With --json, the command prints the result of the switchover or the dry run. If Remora refuses
 the request, the output contains the reasons.
 For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora switchover main --dry-run
   remora switchover main --to db2:3306
+  remora switchover main --throttle
   remora switchover main --at 03:00
   remora switchover main --wait-for-transactions 5m`, Args: takesClusterAndNoTarget,
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -36,11 +38,11 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 			if err != nil {
 				return err
 			}
-			r.Force, r.MayCatchUp = force, !force
+			r.Force, r.MayCatchUp, r.Throttle = force, !force, throttle
 			if at != "" {
 				return a.order(ctx, f, args, &orderOptions{at: at, OperationRequest: api.OperationRequest{DryRun: dry,
 					Order: model.Order{Kind: model.ScheduledSwitchover, To: r.To, Reason: r.Reason,
-						SwitchoverTimeout: r.Timeout}}})
+						SwitchoverTimeout: r.Timeout, Throttle: throttle}}})
 			}
 			planned := r.To
 			if dry || force {
@@ -78,6 +80,8 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and any blockers, without changing anything")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with --dry-run: show all checks, candidates and steps")
 	c.Flags().StringVar(&at, "at", "", atHelp)
+	c.Flags().BoolVar(&throttle, "throttle", false, throttleHelp)
+	c.MarkFlagsMutuallyExclusive("throttle", "force")
 	c.MarkFlagsMutuallyExclusive("at", "force")
 	c.MarkFlagsMutuallyExclusive("at", "wait-for-transactions")
 	return c

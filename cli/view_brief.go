@@ -197,7 +197,7 @@ func serversInBrief(c *api.ClusterStatus) *table {
 		if i.Reach != topology.Up {
 			lag = "" // an old value
 		}
-		acknowledges := phrase.When(i.Source != "", "%s", yesOrNo(i.Acknowledges))
+		acknowledges := phrase.When(i.Source != "" && i.Reach != topology.Stuck, "%s", yesOrNo(i.Acknowledges))
 		t.add(i.Addr, role, stateInBrief(c, &i), lag, yesOrNo(i.ServesReads), acknowledges)
 	}
 	return t

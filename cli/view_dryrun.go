@@ -32,10 +32,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		checks := phrase.When(passed > 0, "%s passed. ", phrase.Count(passed, "check"))
 		p.row(0, cell{what + " of " + cluster + " is possible:", good}, cell{fromTo(d.Intent, d.Intent.To) + ".", bold},
 			strings.TrimSpace(checks+phrase.When(q.DryRun, "Nothing was changed.")))
-		if x := d.Preparation; x != nil {
-			p.label("First", warn, x.Message+". It must catch up while clients write, with relaxed syncing. If it is too slow, "+
-				"the switchover is refused.")
-		}
+		viewPreparation(p, d.Preparation)
 		p.label("Clients", plain, clientsNotice(d, r.Plan))
 		viewClients(p, r)
 		for _, c := range d.Checks {
@@ -51,7 +48,9 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		}
 		viewOverridden(p, d, q)
 	}
-	viewReadiness(p, r.Readiness)
+	if len(d.Loss) == 0 { // the readiness assumes a dead primary, so it would contradict the loss
+		viewReadiness(p, r.Readiness)
+	}
 	viewLoss(p, d.Loss)
 	if verbose {
 		viewChecks(p, d.Checks)
@@ -59,8 +58,22 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		viewPlan(p, r.Plan)
 	}
 	if d.Intent != nil && d.Intent.Kind == model.KindSwitchover && (q.DryRun || !q.Force) {
-		force := phrase.When(q.Force, " --force")
+		force := phrase.When(q.Force, " --force") + phrase.When(q.Throttle, " --throttle")
 		p.say(0, plain, "To start the switchover, run `remora switchover %s --to %s%s`.", cluster, d.Intent.To, force)
+	}
+}
+
+// viewPreparation shows how a lagging target catches up.
+func viewPreparation(p *page, x *model.Preparation) {
+	if x == nil {
+		return
+	}
+	p.label("First", warn, x.Message+". It must catch up while clients write, with relaxed syncing. If it is too slow, "+
+		"the switchover is refused.")
+	if x.IsThrottled {
+		p.label("Throttle", warn, "The proxies slow down the writes until then: "+x.ThrottleCost+".")
+	} else if x.ThrottleCost != "" {
+		p.label("Throttle", plain, "--throttle would slow down the writes until then: "+x.ThrottleCost+".")
 	}
 }
 

@@ -28,6 +28,9 @@ func loginAdvice(failure, key, where string) string {
 	if tlsFailure.MatchString(failure) {
 		return "Renew or correct the certificates of the server, or those in mysql.tls on " + where + "."
 	}
+	if strings.Contains(strings.ToLower(failure), "account is locked") {
+		return "Unlock the account on that server."
+	}
 	return "If the server is new or was emptied, restore its data or create the account. If other servers refuse the " +
 		"login too, correct " + key + " on " + where + ", and run `remora config reload`. See " +
 		"docs/operate/security.md#change-a-password."

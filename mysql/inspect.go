@@ -195,21 +195,24 @@ func (x *inspection) holder(ctx context.Context, waiter uint64) *model.ServerSes
 	return nil
 }
 
-// busiest describes the account that runs the most statements; empty if none runs any.
+// busiest describes the account with the most sessions; empty if applications have none.
 func (x *inspection) busiest() string {
-	running := map[string][]process{}
+	sessions := map[string][]process{}
 	for _, p := range x.sessions {
-		if p.statement != "" {
-			running[p.user] = append(running[p.user], p)
-		}
+		sessions[p.user] = append(sessions[p.user], p)
 	}
-	if len(running) == 0 {
+	if len(sessions) == 0 {
 		return ""
 	}
-	user := slices.MaxFunc(slices.Sorted(maps.Keys(running)), func(a, b string) int { return len(running[a]) - len(running[b]) })
-	oldest := slices.MaxFunc(running[user], func(a, b process) int { return cmp.Compare(a.age, b.age) })
-	return phrase.Clip(fmt.Sprintf("account %s is running %s. The oldest is %s", user,
-		phrase.Count(len(running[user]), "statement"), oldest), 300)
+	user := slices.MaxFunc(slices.Sorted(maps.Keys(sessions)), func(a, b string) int { return len(sessions[a]) - len(sessions[b]) })
+	all := phrase.Count(len(sessions[user]), "session")
+	running := xslices.Filter(sessions[user], func(p process) bool { return p.statement != "" })
+	if len(running) == 0 {
+		return phrase.Clip(fmt.Sprintf("account %s has %s, which run no statement", user, all), 300)
+	}
+	oldest := slices.MaxFunc(running, func(a, b process) int { return cmp.Compare(a.age, b.age) })
+	return phrase.Clip(fmt.Sprintf("account %s is running %s in %s. The oldest is %s", user,
+		phrase.Count(len(running), "statement"), all, oldest), 300)
 }
 
 // lacksUniqueKey reports whether a table, named with its database, is visible and has no key that

@@ -3,6 +3,7 @@ package proxysql
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -31,7 +32,9 @@ func (a *Admin) Apply(ctx context.Context, route topology.Route, hg Hostgroups) 
 	t := newTask(looking, fmt.Sprintf("cannot apply the route for cluster %s (epoch %d)", route.Cluster, route.Epoch),
 		subject{route.Cluster, hg})
 	t.given, t.apply = route, true
+	level := slog.LevelDebug // holds repeat an epoch several times a second
 	if last, _ := a.tried.Swap(route.Cluster, route.Epoch); last != route.Epoch {
+		level = slog.LevelInfo
 		a.applying.Add(1)
 		defer a.applying.Add(-1)
 	}
@@ -44,7 +47,7 @@ func (a *Admin) Apply(ctx context.Context, route topology.Route, hg Hostgroups) 
 		return t.status, t.err
 	}
 	if t.written > 0 {
-		a.log.Info("route applied", "cluster", route.Cluster, "epoch", route.Epoch, "writer", route.Writer,
+		a.log.Log(ctx, level, "route applied", "cluster", route.Cluster, "epoch", route.Epoch, "writer", route.Writer,
 			"mode", route.Mode, "took", time.Since(t.asked))
 	}
 	return t.status, nil
@@ -56,7 +59,12 @@ func (a *Admin) prepareApply(t *task) {
 	if !t.wasWriterIdle {
 		t.addrs = attachedTo(t.state, t.route, t.hg)
 	}
-	if t.state.applied == t.route.Epoch && t.state.epoch == t.route.Epoch {
+	if t.state.applied != t.route.Epoch || t.state.epoch != t.route.Epoch {
+		return
+	}
+	held := t.route
+	held.IsHeld = true // an earlier process may have left a hold
+	if len(a.plan(t.state, held, t.hg).drift(t.state, t.hg)) > 0 {
 		t.drift = a.plan(t.state, t.route, t.hg).drift(t.state, t.hg)
 	}
 }
@@ -114,7 +122,9 @@ func (a *Admin) settle(ctx context.Context, tasks []*task) {
 			return
 		}
 	}
-	hasOpened := func(t *task) bool { return t.written > 0 && t.route.Mode == topology.Open && !t.wasWriterIdle }
+	hasOpened := func(t *task) bool {
+		return t.written > 0 && t.route.Mode == topology.Open && !t.route.IsHeld && !t.wasWriterIdle
+	}
 	if slices.ContainsFunc(settled, hasOpened) {
 		a.forgetConnections(ctx)
 	}

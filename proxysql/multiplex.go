@@ -176,3 +176,18 @@ func (a *Admin) CountPinnedSessions(ctx context.Context, hg Hostgroups, idle tim
 func (a *Admin) execAll(ctx context.Context, name string, statements ...string) error {
 	return a.exec(ctx, xslices.Map(statements, func(text string) statement { return statement{name, text} })...)
 }
+
+// IsPoolFull reports whether a writer has as many connections in use as its row allows. Sessions
+// may then be waiting for one.
+func (a *Admin) IsPoolFull(ctx context.Context, hg Hostgroups) (bool, error) {
+	end, err := a.begin(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer end()
+	rows, err := a.query(ctx, 1, statement{"read the connection pool", fmt.Sprintf(
+		"SELECT COUNT(*) FROM stats_mysql_connection_pool p JOIN mysql_servers s ON p.hostgroup = s.hostgroup_id AND "+
+			"p.srv_host = s.hostname AND p.srv_port = s.port WHERE p.hostgroup = %d AND p.ConnUsed >= s.max_connections",
+		hg.Writer)})
+	return len(rows) != 1 || rows[0][0] != "0", err
+}

@@ -32,8 +32,8 @@ type wantedRow struct {
 
 // want lists the wanted rows, one for each known server and hostgroup.
 //
-// The writer is ONLINE if the route is open, OFFLINE_SOFT if it is paused, and otherwise
-// OFFLINE_HARD like all others. A reader is ONLINE with the weight of the route if it has
+// The writer is ONLINE if the route is open, OFFLINE_SOFT if it is paused or held, and
+// otherwise OFFLINE_HARD like all others. A reader is ONLINE with the weight of the route if it has
 // one, or OFFLINE_SOFT if
 // it is leaving, so that running reads end without an error. Other servers are OFFLINE_HARD in
 // the reader hostgroup, because sessions must not wait for a dead one. Only the writer is
@@ -55,6 +55,9 @@ func want(route topology.Route, hg Hostgroups) map[place]wantedRow {
 			wanted[place{hg.Reader, w}] = wantedRow{Status: offlineSoft}
 		case topology.Fenced: // all rows are OFFLINE_HARD already
 		}
+	}
+	if route.IsHeld && route.Mode == topology.Open {
+		wanted[place{hg.Writer, route.Writer}] = wantedRow{Status: offlineSoft}
 	}
 	if route.IsStandby {
 		wanted[place{hg.Writer, route.Writer}] = wantedRow{Status: offlineHard}

@@ -74,6 +74,7 @@ type Agent struct {
 	next  int
 	// received and prepared are the IDs of requests to prepare a switchover, by cluster.
 	received, prepared map[string]string
+	held               map[string]string // the IDs of the last holds
 	// isLed is notified after each successful report.
 	isLed async.Signal
 }
@@ -197,7 +198,8 @@ func (a *Agent) position(ids *map[string]string) peer.Position {
 	state := a.mirror.State()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return peer.Position{Secret: a.identity.Secret, Fleet: state.Fleet, Index: state.Index, Prepared: maps.Clone(*ids)}
+	return peer.Position{Secret: a.identity.Secret, Fleet: state.Fleet, Index: state.Index,
+		Prepared: maps.Clone(*ids), Held: maps.Clone(a.held)}
 }
 
 // removeAfter returns [ledger.Node.RemoveAfter]. An agent that is leaving fences its proxy soon,
@@ -360,6 +362,12 @@ func (a *Agent) take(ctx context.Context, loops *sync.WaitGroup, routes peer.Rou
 		if a.received[cluster] != id {
 			a.received = withEntry(a.received, cluster, id)
 			loops.Go(func() { a.prepare(ctx, cluster, id) })
+		}
+	}
+	for cluster, h := range routes.HoldWrites {
+		if a.held[cluster] != h.ID {
+			a.held = withEntry(a.held, cluster, h.ID)
+			loops.Go(func() { a.local.Hold(ctx, cluster, h.Epoch, h.For.D()) })
 		}
 	}
 	return nil

@@ -165,6 +165,18 @@ func TestASwitchoverWaitsForASilentAgentUntilItsLeaseExpires(t *testing.T) {
 	}
 }
 
+func TestAnAgentEndsAHoldByItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newAgentFleet(t, 3)
+		epoch := f.raft.State().Clusters["main"].Route.Epoch
+		go f.HoldAgents(t.Context(), "main", peer.Hold{ID: "1", Epoch: epoch, For: topology.Duration(time.Hour)})
+		fake.AdvanceTime(model.MaxHold / 2)
+		f.wantMode(topology.Paused)
+		fake.AdvanceTime(model.MaxHold)
+		f.wantMode(topology.Open)
+	})
+}
+
 func TestManyAgentsOpenAtOnceAfterAPause(t *testing.T) {
 	const agents, moment = 40, 50 * time.Millisecond
 	ends := map[string]ledger.Command{

@@ -286,6 +286,10 @@ func (s *Sidecar) PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
 	if s.ports.Proxy == nil {
 		return nil
 	}
+	if r.Hold.For > 0 {
+		s.local.Hold(ctx, r.Cluster, r.Hold.Epoch, r.Hold.For.D())
+		return nil
+	}
 	if r.Transactions > 0 {
 		return s.local.AwaitTransactions(ctx, r.Cluster, r.Transactions.D())
 	}

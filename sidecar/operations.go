@@ -64,12 +64,14 @@ func usedFields(r *api.OperationRequest) model.Order {
 	case model.MoveReplicas:
 		used.Server, used.Timeout, used.Moves = "", 0, r.Moves
 	case model.DrainServer:
-		used.To, used.EndReadsAfter = r.To, r.EndReadsAfter
+		used.To, used.EndReadsAfter, used.Throttle = r.To, r.EndReadsAfter, r.Throttle
 	case model.RollingRestart:
 		used.Server, used.Command, used.Series, used.EndReadsAfter = "", r.Command, r.Series, r.EndReadsAfter
 		used.To, used.StartAt, used.PauseBeforeSwitchover = r.To, r.StartAt, r.PauseBeforeSwitchover
+		used.Throttle = r.Throttle
 	case model.ScheduledSwitchover:
 		used.Server, used.To, used.StartAt, used.SwitchoverTimeout = "", r.To, r.StartAt, r.SwitchoverTimeout
+		used.Throttle = r.Throttle
 	case model.SiteSwitch:
 		used.Server, used.Holds, used.SwitchoverTimeout = "", r.Holds, r.SwitchoverTimeout
 	case model.SiteRebuild:

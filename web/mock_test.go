@@ -192,6 +192,10 @@ func (m *mock) change(w http.ResponseWriter, r *http.Request) {
 			write(w, http.StatusOK, map[string]any{"decision": model.Decision{Refusals: m.state.refusals}})
 			return
 		}
+		if m.state.lags && body["may_catch_up"] == true {
+			write(w, http.StatusOK, catchingUp(body))
+			return
+		}
 		write(w, http.StatusOK, dryRun(body))
 	case strings.HasSuffix(path, "/operations/rejoin"), strings.HasSuffix(path, "/operations/move"):
 		write(
@@ -240,5 +244,15 @@ func dryRun(request map[string]any) any {
 	if dry, _ := request["dry_run"].(bool); !dry {
 		reply["recovery"] = "orders-16"
 	}
+	return reply
+}
+
+// catchingUp is the reply while the target of a switchover lags.
+func catchingUp(request map[string]any) map[string]any {
+	reply, _ := dryRun(request).(map[string]any)
+	delete(reply, "recovery")
+	decision, _ := reply["decision"].(map[string]any)
+	decision["preparation"] = model.Preparation{Message: "db3:3306 has 400 transactions left",
+		IsThrottled: request["throttle"] == true, ThrottleCost: "it takes about 20 s"}
 	return reply
 }

@@ -25,6 +25,7 @@ type state struct {
 	kv         []topology.Stored
 	files      []topology.File
 	refusals   []model.Refusal // of a switchover without force
+	lags       bool            // the target of a switchover never catches up
 }
 
 func ago(d time.Duration) time.Time { return time.Now().UTC().Add(-d) }

@@ -59,6 +59,18 @@ func TestASwitchoverShowsTheDryRunFirst(t *testing.T) {
 	}
 }
 
+func TestASwitchoverWaitsForALaggingTarget(t *testing.T) {
+	state := partly()
+	state.lags = true
+	m := serve(t, state)
+	p := open(t, m, "/ui/clusters/orders", desktop)
+	p.click("Switch over")
+	p.click("Slow down the writes until then: it takes about 20 s")
+	p.sees("remora switchover orders --to db3:3306 --throttle")
+	p.click("Promote db3:3306 in orders")
+	p.sees("Writes are slowed down while db3:3306 has 400 transactions left")
+}
+
 func TestDraggingMovesAReplicaAndNeverChangesThePrimary(t *testing.T) {
 	m := serve(t, partly())
 	p := open(t, m, "/ui/clusters/orders", desktop)

@@ -43,14 +43,49 @@ func (t ApplyTime) IsStalled() bool { return t.StalledFor.D() >= stalledAfter }
 // seconds does not answer that, because a replica can be much slower or faster than its source.
 func (s *Server) ApplyTime() ApplyTime {
 	lag, isLagKnown := s.ApplyLag()
-	t := ApplyTime{Longest: lag}
 	if !s.IsReplica() || s.HasAppliedAll() {
-		return t
+		return ApplyTime{Longest: lag}
 	}
-	t.Applier = s.state.Applier
-	byCount, bySize := timeFor(s.Unapplied(), t.ApplyRate), timeFor(s.Channel().raw.UnappliedBytes, t.ByteRate)
+	return s.applyTimeOf(s.Channel(), s.Unapplied(), lag, isLagKnown)
+}
+
+// TimeToReachUpstream is how long the primary needs for all that its upstream has: at its measured
+// speed, or else its lag.
+func (c *Cluster) TimeToReachUpstream() time.Duration {
+	s, lag := c.Primary, c.Upstream.Least().D()
+	if s.IsReplica() || s.UpstreamChannel() == nil {
+		return lag
+	}
+	goal := s.UnappliedFromUpstream()
+	for _, r := range c.Upstream.Readings {
+		goal = goal.Union(r.Executed)
+	}
+	missing := goal.SubtractLinear(s.Executed.set).Count()
+	return s.applyTimeOf(s.UpstreamChannel(), missing, lag, c.Upstream.Behind != nil).Longest
+}
+
+// TimeToCatchUp is how long a replica needs until it has all that the primary has now, without a
+// configured delay; if false, it is at least that.
+func (s *Server) TimeToCatchUp() (time.Duration, bool) {
+	if t := s.ApplyTime(); t.IsMeasured && !s.IsDelayed() {
+		var missing uint64 // also what it has not received yet
+		if primary := s.cluster.Primary; primary.Fresh() {
+			missing = s.Executed.Missing(primary.Executed).set.Count()
+		}
+		return max(t.Longest, timeFor(missing, t.ApplyRate), s.Disconnected()), s.Channel().IO == topology.ThreadYes
+	}
+	lag, isKnown := s.Lag()
+	if x := s.Channel(); x != nil {
+		lag -= x.Delay.D()
+	}
+	return max(0, lag), isKnown
+}
+
+func (s *Server) applyTimeOf(x *Channel, unapplied uint64, lag time.Duration, isLagKnown bool) ApplyTime {
+	t := ApplyTime{Applier: s.state.Applier, Longest: lag}
+	byCount, bySize := timeFor(unapplied, t.ApplyRate), timeFor(x.raw.UnappliedBytes, t.ByteRate)
 	switch {
-	case s.Channel().SQL != topology.ThreadYes:
+	case x.SQL != topology.ThreadYes:
 		t.WhyUnknown = say.ApplierStopped.Reason(s.Addr)
 	case t.IsStalled():
 		t.WhyUnknown = say.ApplierStalled.Reason(s.Addr, phrase.Duration(t.StalledFor.D()))

@@ -192,6 +192,11 @@ func (s *Server) HasAppliedAll() bool {
 // Backlog counts the transactions that have arrived and are not applied yet.
 func (s *Server) Backlog() uint64 { return s.Executed.Missing(s.Received).set.Count() }
 
+// ReceivedSince counts the transactions that have arrived after an earlier value of Received.
+func (s *Server) ReceivedSince(earlier History) uint64 {
+	return earlier.Missing(s.Received).set.Count()
+}
+
 // Progress is the history by which replicas are ranked: all that has arrived, executed or not.
 func (s *Server) Progress() History {
 	if c := s.cluster; !c.UsesGTID {

@@ -120,7 +120,11 @@ func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) *reason.Reason {
 		has = s.Received
 	}
 	missing := c.CountMissing(has, goal)
-	switch lag, isKnown := c.staleness(s); {
+	lag, isKnown := c.staleness(s)
+	if len(c.Between(s)) == 0 && s.ApplyTime().IsMeasured {
+		lag, isKnown = s.TimeToCatchUp()
+	}
+	switch {
 	case missing > 0:
 		return say.TransactionsLeft.Reason(phrase.Count(missing, "transaction"))
 	case !isKnown:

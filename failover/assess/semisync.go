@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/explain/say"
@@ -139,7 +140,7 @@ func (s *Server) CanCommit() Verdict {
 		return yes
 	}
 	switch {
-	case x.Waiting > 0 && (x.LackReplicas() || receivers == 0):
+	case x.Waiting > 0 && (x.LackReplicas() || (receivers == 0 && !s.mayHaveUnseenReceivers())):
 		return Verdict{No, Blocked, say.CommitsBlocked(s.Addr, waiting(), clients(),
 			phrase.Plural(receivers, "replica is receiving", "replicas are receiving"))}
 	case x.LackReplicas():
@@ -152,6 +153,15 @@ func (s *Server) CanCommit() Verdict {
 		return Verdict{No, Stalled, say.CommitsStalled(s.Addr, phrase.Duration(x.Stalled), waiting(), clients())}
 	}
 	return yes
+}
+
+// mayHaveUnseenReceivers reports whether commits still succeed, as far as that is measured, and a
+// replica that Remora cannot read may acknowledge them.
+func (s *Server) mayHaveUnseenReceivers() bool {
+	isMeasured := s.GTIDMode == "ON" // see [topology.Stall]
+	return s.Commits.Stalled == 0 && slices.ContainsFunc(s.cluster.ReplicasOf(s.Addr), func(r *Server) bool {
+		return !r.Fresh() && (isMeasured || r.Reach != topology.Down)
+	})
 }
 
 // HasEnoughAcknowledgers reports whether a server is a semi-sync primary, and as many replicas are

@@ -33,7 +33,7 @@ type Blockage struct {
 	Holder *ServerSession `json:"holder,omitempty"`
 	// SchemaChange is a statement such as ALTER that waits for the lock, and behind which others wait.
 	SchemaChange *ServerSession `json:"schema_change,omitempty"`
-	// Busiest describes the account with the most running statements.
+	// Busiest describes the account with the most sessions.
 	Busiest string `json:"busiest,omitempty"`
 }
 

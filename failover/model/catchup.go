@@ -63,4 +63,26 @@ type Preparation struct {
 	Backlog uint64 `json:"backlog"`
 	// Message describes the progress.
 	Message string `json:"message"`
+	// IsThrottled is true if the proxies slow down writes for the target.
+	IsThrottled bool `json:"is_throttled,omitempty"`
+	// ApplyRate is the last measured number of transactions that the target applies in a second.
+	ApplyRate float64 `json:"apply_rate,omitempty"`
+	// ThrottleCost describes how long throttling would take, and what clients would notice.
+	ThrottleCost string `json:"throttle_cost,omitempty"`
 }
+
+// DescribeWrites completes the sentence "Writes …".
+func (p *Preparation) DescribeWrites() string {
+	if p.IsThrottled {
+		return "are slowed down"
+	}
+	return "continue"
+}
+
+const (
+	// MaxHold is the longest time for which a proxy holds writes to slow them down. ProxySQL lets a
+	// statement wait for 10 s by default.
+	MaxHold = 2 * time.Second
+	// HoldOpening is the time between two holds, in which the waiting statements start.
+	HoldOpening = 100 * time.Millisecond
+)

@@ -201,6 +201,8 @@ type Request struct {
 	// MayCatchUp lets the target of a switchover catch up first. Meanwhile the reply has no recovery,
 	// and its decision has a preparation. Repeat the request within 5 s, or the preparation ends.
 	MayCatchUp bool `json:"may_catch_up,omitempty"`
+	// Throttle lets the proxies slow down writes during that time, as switchover.throttle does.
+	Throttle bool `json:"throttle,omitempty"`
 	// Timeout is the time limit. With zero, that of the policy applies.
 	Timeout policy.Duration `json:"timeout,omitempty"`
 }

@@ -101,6 +101,9 @@ type Order struct {
 	PauseBeforeSwitchover bool `json:"pause_before_switchover,omitempty"`
 	// To is the new primary of the switchover. If it is empty, Remora chooses one.
 	To topology.Addr `json:"to,omitempty"`
+	// Throttle lets the proxies slow down writes until a replica has caught up (drain, rolling
+	// restart, scheduled switchover).
+	Throttle bool `json:"throttle,omitempty"`
 	// Holds makes the proxies hold writes during a site switch from an upstream without a fleet.
 	Holds bool `json:"holds,omitempty"`
 	// StartAt is the time of the start. Without it, the operation starts at once.

@@ -13,7 +13,9 @@ import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/moves"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/failover/routing"
@@ -43,6 +45,8 @@ type Action struct {
 	Switchover *model.Request
 	// Restart is the server for which the command of the operation runs.
 	Restart topology.Addr
+	// Preparation slows down writes for a replica. It lasts while the leader keeps getting it.
+	Preparation *model.Preparation
 	// Preflight is a server to test. That has no result.
 	Preflight topology.Addr
 }
@@ -250,7 +254,8 @@ func (t *decider) switching() Action {
 	case t.server != t.Primary:
 		return t.enter(model.PhaseWaiting)
 	case t.Preparation != nil && t.Preparation.Request == t.op.Switchover: // the request fails if the target is too slow
-		return Action{Activity: say.WritesContinue(t.Preparation.Message), Switchover: switchoverRequest(&t.op)}
+		return Action{Activity: say.WritesContinue(t.Preparation.DescribeWrites(), t.Preparation.Message),
+			Switchover: switchoverRequest(&t.op)}
 	}
 	if no := refuseSwitchover(t.Cluster, &t.op); no != nil {
 		return t.blocked(no)
@@ -421,7 +426,7 @@ func (t *decider) catchingUp() Action {
 		return t.commit()
 	}
 	if behind := t.DescribeBacklog(s, t.task.Goal); behind != nil {
-		return t.await(say.AwaitSlowReplica, say.ToCatchUp(s.Addr, behind))
+		return t.awaitCatchUp(behind)
 	}
 	no := refusePreflightProblems(t.Cluster, s)
 	test := t.LastTest(s.Addr)
@@ -508,6 +513,35 @@ func (t *decider) commit() Action {
 func (t *decider) enter(phase model.Phase) Action {
 	t.task.Phase, t.task.Since, t.task.Goal = phase, t.now, gtid.Set{}
 	return t.commit()
+}
+
+// awaitCatchUp waits for the replica of the task. A rolling restart may slow down writes for it,
+// because it would otherwise never reach its switchover.
+func (t *decider) awaitCatchUp(behind *reason.Reason) Action {
+	a := t.await(say.AwaitSlowReplica, say.ToCatchUp(t.server.Addr, behind))
+	mayThrottle := t.op.Kind == model.RollingRestart && !t.op.IsCancelling && decision.MayThrottle(t.Cluster, t.op.Throttle)
+	if a.Change != nil || !mayThrottle || !t.isLimitedByItsApplier() {
+		return a
+	}
+	p, no := decision.PrepareTarget(t.Cluster, t.server, &model.Request{ID: t.op.ID, Throttle: true})
+	if no != nil {
+		return t.fail(no)
+	}
+	if p != nil {
+		a.Preparation, a.Activity = p, say.WritesContinue(p.DescribeWrites(), p.Message)
+	}
+	return a
+}
+
+// isLimitedByItsApplier reports whether slower writes can help the replica of the task. They do not
+// while it fetches what it has missed, or applies one large transaction.
+func (t *decider) isLimitedByItsApplier() bool {
+	s := t.server
+	if s.IsDelayed() || s.ApplyTime().IsStalled() || t.CountMissing(s.Received, t.task.Goal) > 0 {
+		return false
+	}
+	isStarted := t.Preparation != nil && t.Preparation.Request == t.op.ID
+	return isStarted || s.ApplyTime().IsMeasured
 }
 
 // await waits for something that takes time, until the timeout of the phase.

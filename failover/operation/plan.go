@@ -272,7 +272,8 @@ func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 
 func switchoverRequest(op *model.Operation) *model.Request {
 	return &model.Request{ID: op.Switchover, Kind: model.KindSwitchover, To: op.To, By: op.By, MayCatchUp: true,
-		Timeout: op.SwitchoverTimeout, Reason: fmt.Sprintf("%s (operation %s)%s", op, op.ID, phrase.Colon(op.Reason))}
+		Throttle: op.Throttle, Timeout: op.SwitchoverTimeout,
+		Reason: fmt.Sprintf("%s (operation %s)%s", op, op.ID, phrase.Colon(op.Reason))}
 }
 
 // refuseSwitchover is the dry run of the switchover of an operation.

@@ -102,7 +102,7 @@ func RefuseActivation(c *assess.Cluster) *model.Refusal {
 		return refuse.RebuildRunning()
 	case len(gaps) > 0:
 		return gaps[0]
-	case c.Upstream.Least() > c.Policy.Switchover.MaxLag:
+	case c.TimeToReachUpstream() > c.Policy.Switchover.MaxLag.D():
 		return refuse.BehindUpstream(c.PrimaryAddr, c.Policy.Switchover.MaxLag)
 	case c.Upstream.Behind == nil:
 		return refuse.UpstreamLagUnknown(c.PrimaryAddr)

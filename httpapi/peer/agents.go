@@ -28,6 +28,8 @@ type Position struct {
 	// Prepared are IDs from [Routes.Prepare], by cluster. In a report they are the completed
 	// requests, otherwise the received ones.
 	Prepared map[string]string `json:"prepared,omitempty"`
+	// Held are the IDs of the last received holds, by cluster.
+	Held map[string]string `json:"held,omitempty"`
 }
 
 // AgentReport registers an agent, reports its proxy and renews its lease.
@@ -81,4 +83,6 @@ type Routes struct {
 	Holds      []string     `json:"holds,omitempty"`
 	// Prepare contains the ID of a [PrepareRequest] for each cluster whose switchover begins soon.
 	Prepare map[string]string `json:"prepare,omitempty"`
+	// HoldWrites contains the holds that begin now, by cluster.
+	HoldWrites map[string]Hold `json:"hold_writes,omitempty"`
 }

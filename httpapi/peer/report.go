@@ -180,6 +180,18 @@ type PrepareRequest struct {
 	// Transactions is set when the proxy has paused writes: wait for open transactions, at most for
 	// this time.
 	Transactions topology.Duration `json:"transactions,omitempty"`
+	// Hold asks the proxy to hold writes instead.
+	Hold Hold `json:"hold,omitzero"`
+}
+
+// Hold asks a proxy to hold new writes for a moment, so that a replica can catch up.
+type Hold struct {
+	// ID is new for each hold.
+	ID string `json:"id"`
+	// Epoch is that of the open route. A proxy with another route does nothing.
+	Epoch uint64 `json:"epoch"`
+	// For is how long the hold lasts. The sidecar limits it.
+	For topology.Duration `json:"for"`
 }
 
 // ProbeRequest asks a sidecar to read the state of servers immediately, instead of at the next

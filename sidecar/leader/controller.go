@@ -297,6 +297,7 @@ func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model
 	ctl.keepSessions(ctx, c.Input, v)
 	repairs := ctl.hooks.GateRepairs(ctx, c, v)
 	ctl.repairs.startAll(ctx, c, repairs)
+	ctl.startThrottling(ctx, c.Preparation)
 	return ctl.updateReadRoute(ctx, c, repairs) || ctl.recordRouteStored(ctx, c) || ctl.endManualStates(ctx, c)
 }
 

@@ -106,6 +106,11 @@ func (o *operations) advance(ctx context.Context, id string) bool {
 			}
 		}
 	})
+	if a.Preparation != nil {
+		o.awaitCatchUp(a.Preparation)
+	} else if p := c.Preparation; p != nil && p.Request == id {
+		o.catchUp.set(nil, 0)
+	}
 	switch {
 	case a.HasWork():
 		o.work(ctx, id, &a)

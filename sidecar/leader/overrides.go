@@ -42,7 +42,7 @@ func (o overrides) note(c *assess.Cluster) {
 			known.source, known.replicated = c.SourceOf(s.Addr), true
 		}
 		known.wasWritable = known.wasWritable || s.IsOpen()
-		known.hadSemiSync = known.hadSemiSync || hasSemiSync(c, s)
+		known.hadSemiSync = (known.hadSemiSync || hasSemiSync(c, s)) && !s.IsDelayed() // Remora disables it there
 		o[s.Addr] = known
 	}
 }
@@ -89,7 +89,7 @@ func (o overrides) describe(c *assess.Cluster, step model.Step) string {
 				"keep it off, run `remora pause %s` first.", s.Addr, cluster)
 		}
 	case model.Detach:
-		if c.RingPartner() != nil {
+		if c.RingPartner() != nil && !c.HasSourceAgain() {
 			return fmt.Sprintf("Primary %s replicated from its own replica, and Remora has removed that source. To keep a "+
 				"ring, change repair.ring in the policy.", s.Addr)
 		}

@@ -202,7 +202,7 @@ func (k *reconciler) withoutLeader(ctx context.Context, want topology.Route, ove
 		}
 		return k.fence(ctx, max(0, min(over, -left)), why)
 	}
-	if k.differs(route) || !time.Now().Before(k.nextLook) {
+	if k.differs(route) || k.route.IsHeld || !time.Now().Before(k.nextLook) {
 		bounded, cancel := context.WithTimeoutCause(ctx, left, errLeaseEnds)
 		defer cancel()
 		wait := k.keep(bounded, route)

@@ -26,6 +26,8 @@ type Admin interface {
 	// CountPinnedSessions counts the sessions that keep a connection to the writer although they have
 	// executed nothing for the given time.
 	CountPinnedSessions(ctx context.Context, hg proxysql.Hostgroups, idle time.Duration) (int, error)
+	// IsPoolFull reports whether the writer has no free connection in ProxySQL.
+	IsPoolFull(ctx context.Context, hg proxysql.Hostgroups) (bool, error)
 	// EndSessions ends the client sessions that hold a connection to the writer.
 	EndSessions(ctx context.Context, hg proxysql.Hostgroups, writer topology.Addr) (int, error)
 	// Save writes the managed rows to ProxySQL's disk in their fenced form.

@@ -53,6 +53,8 @@ type Local struct {
 	Started time.Time
 	// ConnectionLost is notified when the connection to the proxy breaks.
 	ConnectionLost async.Signal
+
+	holds holdRequests
 }
 
 // Run manages all clusters until ctx ends. The caller sends a signal on broke when the connection

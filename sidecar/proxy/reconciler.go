@@ -144,6 +144,7 @@ type reconciler struct {
 
 	route     topology.Route // last applied
 	lastFence topology.Period
+	hold      hold
 	// isRouteApplied is true if route is in ProxySQL and on disk. Whatever may have changed ProxySQL
 	// clears it, so that the route is applied again.
 	isRouteApplied bool
@@ -178,7 +179,7 @@ type reconciler struct {
 // reconcile applies the routes of the ledger until ctx ends. It reacts to changes of the ledger, of
 // the lease and of the connection to ProxySQL.
 func (p *Local) reconcile(ctx context.Context, cluster string) {
-	k := &reconciler{Dependencies: p.Dependencies, cluster: cluster, phase: p.Started}
+	k := &reconciler{Dependencies: p.Dependencies, cluster: cluster, phase: p.Started, hold: hold{requests: &p.holds}}
 	k.Log = p.Log.With("cluster", cluster)
 	defer p.States.remove(cluster)
 	agreed, stopAgreed := p.LedgerChanged.Watch(cluster)
@@ -191,18 +192,23 @@ func (p *Local) reconcile(ctx context.Context, cluster string) {
 	defer stopConfirmed()
 	overridden, stopOverridden := p.Overrides.changed.Watch(cluster)
 	defer stopOverridden()
+	held, stopHeld := p.holds.changed.Watch(cluster)
+	defer stopHeld()
 	for {
 		wait := k.step(ctx)
+		k.noteEndOfHold()
 		timer := time.NewTimer(wait)
 		select {
 		case <-ctx.Done():
 			timer.Stop()
+			k.endHoldBeforeStop(ctx)
 			return
 		case <-timer.C:
 		case <-agreed:
 		case <-leased:
 		case <-confirmed:
 		case <-overridden:
+		case <-held:
 		case <-broke:
 			k.isRouteApplied, k.fenced, k.verifiedEpoch, k.prepared = false, notFenced, 0, nil // ProxySQL may have restarted
 		}
@@ -250,8 +256,13 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 		k.Lease.Ended(bounded)
 		cancel(errLeaseEnds)
 	}()
+	want.IsHeld = k.holdTime(bounded, want) > 0
 	wait := k.keep(bounded, want)
-	k.prepare(bounded, cl.Intent)
+	if want.IsHeld {
+		wait = min(wait, time.Until(k.hold.until))
+	} else {
+		k.prepare(bounded, cl.Intent)
+	}
 	cancel(nil)
 	return max(0, min(k.Lease.Left(), wait))
 }
@@ -290,8 +301,10 @@ func (k *reconciler) keep(ctx context.Context, want topology.Route) time.Duratio
 	switch {
 	case want.Epoch == 0: // no route was agreed yet, so ProxySQL is not changed
 		return k.readUnmanaged(ctx)
-	case k.differs(want):
+	case k.differs(want), want.IsHeld != k.route.IsHeld:
 		return k.apply(ctx, want)
+	case want.IsHeld: // a check could delay the end of the hold
+		return CheckInterval
 	}
 	return k.verifyAndSaveRoute(ctx)
 }
@@ -355,13 +368,19 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	if _, granted := k.Lease.Expiry(); granted > 0 {
 		want.LeaseTTL = topology.Duration(granted)
 	}
-	k.Acknowledged.Note(want) // written while ProxySQL applies the route
+	stored := want
+	stored.IsHeld = false
+	k.Acknowledged.Note(stored) // written while ProxySQL applies the route
 	defer k.preparePauseAttempt(&want)()
 	p, err := k.Admin.Apply(ctx, want, hg)
 	if err == nil {
 		err = k.release(ctx)
 	}
+	if want.IsHeld && p.Mode == topology.Paused { // the route is open, and writes continue in a moment
+		p.Mode = topology.Open
+	}
 	if err != nil {
+		k.isRouteApplied = k.isRouteApplied && !want.IsHeld // the hold may have begun nevertheless
 		return k.handleApplyFailure(ctx, p, want, err)
 	}
 	if err := k.Acknowledged.wait(ctx, k.cluster, want.Epoch); err != nil {
@@ -373,8 +392,8 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	if k.Config.IsAgent() && want.Mode == topology.Paused { // the leader asks only voters to do this
 		_ = k.AwaitTransactions(whole, k.cluster, k.gracePeriod) // the old primary waits for them as well
 	}
-	if k.isRouteApplied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route) {
-		p.Drift = nil // not a change by another tool: servers were discovered, and have no rows yet
+	if k.isRouteApplied && want.Epoch == k.route.Epoch {
+		p.Drift = nil // not a change by another tool: a hold, or servers were discovered and have no rows yet
 	}
 	k.route, k.isRouteApplied, k.verifiedEpoch, k.leased, k.since = want, true, p.Epoch, true, began
 	k.report(p)
@@ -473,6 +492,9 @@ func (k *reconciler) verifyAndSaveRoute(ctx context.Context) time.Duration {
 			k.route.Epoch, "wanted_mode", k.route.Mode, "rows", p.Drift)
 		// The change can come from the watchdog, which can also have cut ProxySQL off.
 		k.isRouteApplied, k.watchdogCutoffReleased = false, false
+		if len(p.Drift) > 0 {
+			k.reverted, k.revertedAt = p.Drift, time.Now()
+		}
 		return 0
 	}
 	if k.lastCheckFailed {

@@ -203,7 +203,7 @@ func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended 
 	if _, isKnown := state.Nodes[q.Node]; !isKnown {
 		return peer.Routes{}, fmt.Errorf("agent %s: %w", q.Node, api.ErrNotFound)
 	}
-	q.Prepared = validPrepared(q.Prepared, state)
+	q.Prepared, q.Held = validPrepared(q.Prepared, state), validPrepared(q.Held, state)
 	if q.NoWait {
 		return r.nextRoutes(ctx, q.Node, q.Position, 0, ended)
 	}
@@ -327,6 +327,16 @@ func (r *Receiver) PrepareAgents(ctx context.Context, cluster string, movesSessi
 	for slices.ContainsFunc(r.Consensus.State().NodesWith(ledger.Agent), isAwaited) && async.Sleep(ctx, roundSpacing) {
 		continue
 	}
+}
+
+// HoldAgents asks all agents of a cluster to hold writes, and returns after the time of the hold.
+// An agent that learns of it late skips it, because it would be out of step with the others.
+func (r *Receiver) HoldAgents(ctx context.Context, cluster string, h peer.Hold) {
+	offered := min(h.For.D(), model.HoldOpening)
+	r.feed.hold(cluster, h)
+	async.Sleep(ctx, offered)
+	r.feed.hold(cluster, peer.Hold{})
+	async.Sleep(ctx, h.For.D()-offered)
 }
 
 // roundSpacing is the minimum time between two quorum rounds for the leases of agents.

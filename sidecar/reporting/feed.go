@@ -32,6 +32,7 @@ type feedView struct {
 	newest            uint64            // the highest value in changedAt
 	unrouted          []string          // the clusters whose open recovery has not committed its route yet
 	prepare           map[string]string // see [peer.Routes.Prepare]
+	holds             map[string]peer.Hold
 }
 
 func (f *routeFeed) view(current func() *ledger.State) feedView {
@@ -89,6 +90,19 @@ func (f *routeFeed) prepare(cluster, id string) {
 	}
 }
 
+// hold offers a hold to the agents, or withdraws the offer if it is empty.
+func (f *routeFeed) hold(cluster string, h peer.Hold) {
+	f.mu.Lock()
+	f.last.holds = merged(f.last.holds, map[string]peer.Hold{cluster: h})
+	if h.ID == "" {
+		delete(f.last.holds, cluster)
+	}
+	f.mu.Unlock()
+	if h.ID != "" {
+		f.preparing.Notify()
+	}
+}
+
 // routes returns what an agent lacks. isNew says that it must get this at once.
 func (v feedView) routes(name string, has peer.Position) (r peer.Routes, isNew bool) {
 	n := v.state.Nodes[name]
@@ -122,7 +136,13 @@ func (v feedView) routes(name string, has peer.Position) (r peer.Routes, isNew b
 			r.Prepare = merged(r.Prepare, map[string]string{cluster: id})
 		}
 	}
-	return r, isNew || r.Specs != nil || len(r.Prepare) > 0 || n.PhaseIndex > has.Index
+	for cluster, h := range v.holds {
+		if n.Serves(cluster) && has.Held[cluster] != h.ID {
+			r.HoldWrites = merged(r.HoldWrites, map[string]peer.Hold{cluster: h})
+		}
+	}
+	hasRequests := len(r.Prepare)+len(r.HoldWrites) > 0
+	return r, isNew || r.Specs != nil || hasRequests || n.PhaseIndex > has.Index
 }
 
 // forAgents removes from a cluster what its desired route does not depend on.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,6 +33,8 @@ const (
 type busySetup struct {
 	isAdvised bool // as after `remora doctor --fix`
 	hasSuper  bool // Remora's account has SUPER on MariaDB
+	// hasBacklog replaces the saturating load by a fixed rate, and blocks the appliers meanwhile.
+	hasBacklog bool
 }
 
 func busyMeasurements() []Measurement {
@@ -46,6 +49,10 @@ func busyMeasurements() []Measurement {
 		{Name: "busy-switchover-super", About: "the same with the privilege SUPER on MariaDB", Times: 5,
 			Run: busySetup{hasSuper: true}.switchovers},
 		{Name: "busy-switchover-advised", About: "the same with the advised appliers", Times: 5, Run: advised.switchovers},
+		{Name: "backlog-kill", About: "SIGKILL to the primary while the replicas have a backlog, and the processors are free",
+			Times: 5, Run: busySetup{hasBacklog: true}.kills},
+		{Name: "throttled-switchover", About: "a switchover with --throttle under a load that no applier can follow", Times: 5,
+			Run: throttledSwitchovers},
 	}
 }
 
@@ -81,7 +88,7 @@ func (b busySetup) versions(ctx context.Context, r *Run,
 			if err != nil {
 				return err
 			}
-			return in.saturate(ctx, func(isRunning func() bool) error {
+			return b.underLoad(ctx, in, func(isRunning func() bool) error {
 				return cmp.Or(play(ctx, in, name, isRunning), in.verify(ctx))
 			})
 		})
@@ -99,18 +106,65 @@ func (b busySetup) grants(flavor lab.Flavor) []string {
 	return []string{"GRANT SUPER ON *.* TO " + lab.RemoraUser.Name}
 }
 
-// saturate calls play after 32 writers have run without a limit for busyTime. They end at their
-// first error.
-func (in *installation) saturate(ctx context.Context, play func(isRunning func() bool) error) error {
+// prepareWriters creates the tables of sysbench through the first proxy.
+func (in *installation) prepareWriters(ctx context.Context) (sysbench, error) {
 	if _, err := in.load.AwaitWrites(ctx, time.Now()); err != nil {
-		return err
+		return sysbench{}, err
 	}
 	host, port, _ := strings.Cut(in.clients[0], ":")
 	writers := sysbench{args: []string{"--db-driver=mysql", "--mysql-host=" + host, "--mysql-port=" + port, "--mysql-db=lab",
 		"--mysql-user=" + lab.AppUser.Name, "--mysql-password=" + lab.AppUser.Password, "--tables=4", "--table-size=10000",
 		"--db-ps-mode=disable", "--auto-inc=off"}}
 	if out, err := writers.run(ctx, "oltp_update_non_index", "prepare"); err != nil {
-		return fmt.Errorf("sysbench prepare: %w\n%s", err, out)
+		return writers, fmt.Errorf("sysbench prepare: %w\n%s", err, out)
+	}
+	return writers, nil
+}
+
+// blockAppliers locks the replicas, once they have applied everything.
+func (in *installation) blockAppliers(ctx context.Context) (release func(), err error) {
+	var sessions []*sql.Conn
+	release = func() {
+		for _, s := range sessions {
+			_, _ = s.ExecContext(ctx, "UNLOCK TABLES") // the measurement shows a lock that has stayed
+			_ = s.Close()
+		}
+		sessions = nil
+	}
+	position, err := in.db.Primary().Position(ctx)
+	if err != nil {
+		return release, err
+	}
+	for _, replica := range in.db.Replicas() {
+		if err := replica.Applied(ctx, position); err != nil {
+			return release, err
+		}
+		s, err := replica.DB().Conn(ctx)
+		if err != nil {
+			return release, err
+		}
+		sessions = append(sessions, s)
+		if _, err := s.ExecContext(ctx, "LOCK TABLES lab.sbtest1 READ"); err != nil {
+			return release, err
+		}
+	}
+	return release, nil
+}
+
+// underLoad calls play after 32 writers have run for busyTime. They end at their first error.
+func (b busySetup) underLoad(ctx context.Context, in *installation, play func(isRunning func() bool) error) error {
+	writers, err := in.prepareWriters(ctx)
+	if err != nil {
+		return err
+	}
+	rate, release := "--rate=0", func() {}
+	if b.hasBacklog {
+		rate = "--rate=400"
+		release, err = in.blockAppliers(ctx)
+		defer release()
+		if err != nil {
+			return err
+		}
 	}
 	running, stop := context.WithCancel(ctx)
 	var ended sync.WaitGroup
@@ -118,11 +172,12 @@ func (in *installation) saturate(ctx context.Context, play func(isRunning func()
 	defer stop()
 	ended.Go(func() {
 		defer stop()
-		_, _ = writers.run(running, "oltp_update_non_index", "--threads=32", "--time=0", "run")
+		_, _ = writers.run(running, "oltp_update_non_index", "--threads=32", "--time=0", rate, "run")
 	})
 	if err := wait(running, busyTime); err != nil {
 		return fmt.Errorf("sysbench has ended: %w", err)
 	}
+	release()
 	return play(func() bool { return running.Err() == nil })
 }
 
@@ -141,7 +196,9 @@ func (b busySetup) kills(ctx context.Context, r *Run) error {
 			if err != nil || name == busyBaseline {
 				return err
 			}
-			compareEstimate(r, status.Clusters[0].Readiness, outage)
+			if !b.hasBacklog { // no estimate is possible behind a lock
+				compareEstimate(r, status.Clusters[0].Readiness, outage)
+			}
 			rec, err := in.lastRecovery(ctx)
 			r.Progress("%s", xslices.Join(rec.Steps, ", ", func(s model.StepResult) string {
 				return fmt.Sprintf("%s %s", s.Step.Kind, phrase.Duration(s.Took.D()))
@@ -203,7 +260,7 @@ func (b busySetup) killWithOrchestrator(ctx context.Context, r *Run) error {
 		if err != nil {
 			return err
 		}
-		return in.saturate(ctx, func(func() bool) error {
+		return b.underLoad(ctx, in, func(func() bool) error {
 			ctx, cancel := context.WithTimeout(ctx, 4*busyTime)
 			defer cancel()
 			_, err := timeKill(ctx, r, in, "orchestrator")

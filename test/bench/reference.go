@@ -138,6 +138,7 @@ type installation struct {
 	binary, config string
 	load           *lab.Load
 	clients        []string // the addresses of the proxies
+	proxies        []*lab.Proxy
 	direct         []*sql.DB
 }
 
@@ -191,6 +192,7 @@ func install(ctx context.Context, r *Run, l *lab.Lab, binary string, spec lab.Sp
 			return nil, err
 		}
 		r.Servers, r.Proxies, in.clients = variables["mysql-server_version"], p.Kind(), append(in.clients, p.ClientAddr)
+		in.proxies = append(in.proxies, p)
 		if err := in.startSidecar(ctx, i, keys, func(keys string) string {
 			return fmt.Sprintf(referenceConfig, i+1, nodes, filepath.Join(l.Dir(), fmt.Sprint("data", i)), keys, p.AdminAddr,
 				in.db.Servers[0].Addr, in.db.Servers[1].Addr, in.db.Servers[2].Addr)
@@ -253,8 +255,12 @@ func (in *installation) settle(ctx context.Context) error {
 }
 
 func switchOver(ctx context.Context, in *installation) (lab.Interval, error) {
+	return switchOverWith(ctx, in)
+}
+
+func switchOverWith(ctx context.Context, in *installation, flags ...string) (lab.Interval, error) {
 	began := time.Now()
-	if _, err := in.remora(ctx, "switchover", "main"); err != nil {
+	if _, err := in.remora(ctx, append([]string{"switchover", "main"}, flags...)...); err != nil {
 		return lab.Interval{}, err
 	}
 	_, err := in.load.AwaitWrites(ctx, time.Now())

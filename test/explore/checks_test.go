@@ -1,7 +1,9 @@
 package explore
 
 import (
+	"encoding/json"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -228,5 +230,22 @@ func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
 				t.Error(diff)
 			}
 		})
+	}
+}
+
+func TestAnAlternatingStatusIsNotCalm(t *testing.T) {
+	for levels, want := range map[string]int{"ready not_ready ready ready": 0, "ready not_ready ready not_ready": 1} {
+		var h history
+		for n, level := range strings.Fields(levels) {
+			s := sample{at: h.start.Add(time.Duration(n) * time.Second)}
+			if err := json.Unmarshal([]byte(`{"readiness": {"level": "`+level+`"}}`), &s.status); err != nil {
+				t.Fatal(err)
+			}
+			s.leader = "node1"
+			h.samples = append(h.samples, s)
+		}
+		if got := h.checkCalm(h.start); len(got) != want {
+			t.Errorf("%s: %v", levels, got)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package explore
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -28,13 +29,14 @@ func (r *run) runTool(cmd *exec.Cmd) error {
 
 func dump(ctx context.Context, r *run, c call) (undo, error) {
 	// The condition makes it last for seconds, as the dump of a large table does.
-	return nil, r.runTool(tool(ctx, c.component, "mariadb-dump", "--single-transaction", "--flush-logs",
+	return nil, r.runTool(tool(ctx, c.component, "mariadb-dump", "--single-transaction", "--result-file="+os.DevNull,
 		"--where=SLEEP(0.01)=0 LIMIT 800", "lab", "writes"))
 }
 
 func onlineSchemaChange(ctx context.Context, r *run, _ call) (undo, error) {
 	return nil, r.runTool(tool(ctx, r.primary(), "pt-online-schema-change", "--execute", "--no-version-check",
-		"--recursion-method=none", "--chunk-size=50", "--sleep=0.2", "--alter=ADD COLUMN online INT", "D=lab,t=writes"))
+		"--recursion-method=none", "--chunk-size=50", "--sleep=0.2", "--alter=ADD COLUMN online INT",
+		fmt.Sprintf("D=lab,t=writes,P=%d", r.primary().db.Port)))
 }
 
 func tableChecksum(ctx context.Context, r *run, _ call) (undo, error) {

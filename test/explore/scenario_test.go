@@ -38,9 +38,9 @@ func TestAGeneratedScenarioIsReplayedByItsFile(t *testing.T) {
 		}
 	}
 	for name, a := range actions {
-		isForFiles := slices.Contains([]string{"sql", "session", "run", "replicate", "wait", "slow-alter", "hot-rows", healAction}, name)
-		isForFiles = isForFiles || a.needs&tools != 0
-		if !used[name] && a.effect&expects == 0 && !isForFiles {
+		isForFiles := slices.Contains([]string{"sql", "session", "run", "replicate", "wait", healAction}, name)
+		isRoutineWork := a.needs&tools != 0 || name == "slow-alter" || name == "hot-rows"
+		if !used[name] && a.effect&expects == 0 && !isForFiles && !isRoutineWork {
 			t.Errorf("the generator never uses %s", name)
 		}
 	}

@@ -57,6 +57,9 @@ func (p *Proxy) Apply(_ context.Context, r topology.Route, _ proxysql.Hostgroups
 		return p.Now, cmp.Or(p.Refusal, proxysql.ErrStaleEpoch)
 	}
 	p.Now = topology.Proxy{Epoch: r.Epoch, Writer: r.Writer, Mode: r.Mode}
+	if r.IsHeld {
+		p.Now.Mode = topology.Paused
+	}
 	return p.Now, nil
 }
 
@@ -166,3 +169,6 @@ func Addrs(n int) []topology.Addr {
 	}
 	return addrs
 }
+
+// IsPoolFull reports that the pool has no limit.
+func (p *Proxy) IsPoolFull(context.Context, proxysql.Hostgroups) (bool, error) { return false, nil }

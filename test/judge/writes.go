@@ -53,6 +53,9 @@ func (r *Run) judgeWrites(s *Sample) {
 		return
 	}
 	failing, working, all := r.experiences(from, to, s.Unused)
+	working = slices.DeleteFunc(working, func(node string) bool { // a new client may only have waited for the end
+		return !slices.ContainsFunc(r.Writes, func(w Write) bool { return w.Node == node && w.Sent.Before(s.At.Add(-promptly)) })
+	})
 	possible := s.Writes.Possible
 	isFalseAlarm := (possible == model.WritesImpossible && len(working) > 0) ||
 		(possible == model.WritesPartly && len(working) == all)

@@ -121,6 +121,25 @@ func (d *drawer) busy() []Fault {
 	return faults
 }
 
+// throttled lets a switchover slow down the writes, and interrupts that at any moment. The
+// appliers stay slow, so only the holds let the target catch up.
+func (d *drawer) throttled() []Fault {
+	at := d.between(5*time.Second, 7*time.Second)
+	faults := []Fault{
+		{At: faultsFrom, For: 30 * time.Second, Kind: SlowApplier, Who: d.replicas(), Delay: d.between(relaxedSpeedup*slowCommit/2, relaxedSpeedup*slowCommit)},
+		{At: at, Kind: Switchover, Who: []string{"b"}},
+	}
+	for range d.r.IntN(3) {
+		f := pick(d.r, Fault{Kind: Kill, Who: []string{"leader"}}, Fault{Kind: Kill, Who: []string{"n2"}},
+			Fault{Kind: FreezeNode, Who: []string{"leader"}}, Fault{Kind: FreezeNode, Who: []string{"n3"}},
+			Fault{Kind: KillProxy, Who: []string{"n1"}}, Fault{Kind: Crash, Who: []string{"a"}}, Fault{Kind: Crash, Who: []string{"b"}},
+			Fault{Kind: Partition, Who: []string{"n1"}, OtherSide: []string{"n2", "n3"}})
+		f.At, f.For = at+d.between(0, 8*time.Second), d.between(time.Second/2, 8*time.Second)
+		faults = append(faults, f)
+	}
+	return faults
+}
+
 // slowCommit is a time for each commit with which a replica cannot follow the clients.
 const slowCommit = 90 * time.Millisecond
 
@@ -129,6 +148,11 @@ func NewBusySchedule(seed uint64, isMySQL bool) Schedule {
 	r := draws(seed, 40)
 	s := Schedule{Seed: seed, Servers: pick(r, 3, 3, 4), SemiSync: r.IntN(4) > 0, Syncs: true}
 	s.setFlavor(isMySQL)
-	s.Faults = (&drawer{r: r, s: &s}).busy()
+	d := drawer{r: r, s: &s}
+	s.Faults = d.busy()
+	s.Throttles = draws(seed, 41).IntN(3) == 0
+	if s.Throttles {
+		s.Faults = d.throttled()
+	}
 	return s
 }

@@ -91,6 +91,7 @@ func (n *node) start() error {
 		Disk: diskPort{n.disk}, BootID: bootID, Routes: n.disk.storedRoutes(), SaveLease: p.saveLease, Greet: p.greet,
 		ReadConfirmed: n.readConfirmed,
 		Peer:          func(addr string) leader.Peer { return peerClient{p, n.w.nodeAt(addr)} },
+		NodeClient:    func(addr string) leader.NodeClient { return nodeClient{p.sidecar, peerClient{p, n.w.nodeAt(addr)}} },
 	}
 	if cfg.IsAgent() {
 		return n.startAgent(p, cfg, ports)

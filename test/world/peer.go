@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/sidecar/leader"
 )
 
 // peerClient is another sidecar's API as a process reaches it.
@@ -88,4 +89,17 @@ func (c peerClient) SubmitReport(ctx context.Context, h peer.Report) (peer.Repor
 // Probe implements sidecar.Peer.
 func (c peerClient) Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error) {
 	return call(ctx, c, func(p *process) (peer.ProbeReply, error) { return p.sidecar.Probe(ctx, r) })
+}
+
+// nodeClient reaches the proxy of another sidecar. Its other methods serve the doctor and the dry
+// run, for which the sidecar of the caller answers.
+type nodeClient struct {
+	leader.NodeClient
+	peer peerClient
+}
+
+// PrepareProxy implements leader.NodeClient.
+func (c nodeClient) PrepareProxy(ctx context.Context, r peer.PrepareRequest) error {
+	_, err := call(ctx, c.peer, func(p *process) (struct{}, error) { return struct{}{}, p.sidecar.PrepareProxy(ctx, r) })
+	return err
 }

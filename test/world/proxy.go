@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model"
+
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/proxysql"
 )
@@ -35,6 +37,7 @@ type proxyServer struct {
 	thaw     chan struct{} // not nil: the process is stopped until it is closed
 	tickets  int           // taken by operations: a late one finds its own taken
 	changed  chan struct{}
+	holds    int // counts the beginnings and the ends of holds
 	// refusesAdmin is true if the admin login fails while clients are still served.
 	refusesAdmin bool
 }
@@ -269,6 +272,10 @@ func (x *proxyServer) set(route topology.Route, isConfirmed bool) {
 			rows[route.Writer] = offlineHard
 		}
 	}
+	if route.IsHeld && route.Mode == topology.Open {
+		rows[route.Writer] = offlineSoft
+	}
+	x.noteHold(route.IsHeld)
 	x.rows, x.epoch, x.applied, x.foreign = rows, route.Epoch, route.Epoch, false
 	x.w.checks.applied(x, route, isConfirmed)
 	x.newest = max(x.newest, route.Epoch)
@@ -278,6 +285,31 @@ func (x *proxyServer) set(route topology.Route, isConfirmed bool) {
 	x.abandon()
 	x.notify()
 }
+
+// longestHold is the time of a hold, plus that in which the watchdog replaces a dead sidecar.
+const longestHold = model.MaxHold + leaseTTL
+
+// noteHold fails the run if a hold does not end. The caller holds the mutex.
+func (x *proxyServer) noteHold(isHeld bool) {
+	x.holds++
+	if !isHeld {
+		return
+	}
+	x.w.holds++
+	hold, born := x.holds, x.born
+	x.w.running.Go(func() {
+		isOver := sleep(x.w.ctx, longestHold)
+		x.w.mu.Lock()
+		defer x.w.mu.Unlock()
+		isSame := x.holds == hold && x.born == born && x.applied != 0 // a fence voids the epoch
+		if isOver && isSame {
+			x.w.failLocked("the proxy of %s has held writes for %v", x.name, longestHold)
+		}
+	})
+}
+
+// IsPoolFull implements sidecar.Proxy. The proxies of the world have no limit.
+func (a admin) IsPoolFull(context.Context, proxysql.Hostgroups) (bool, error) { return false, nil }
 
 // hardTick is how long ProxySQL needs to abandon a statement on a server that was set OFFLINE_HARD.
 const hardTick = 2 * time.Second

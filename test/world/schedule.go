@@ -26,6 +26,7 @@ type Schedule struct {
 	Clones        bool
 	AckTimeout    time.Duration
 	IsJudged      bool
+	Throttles     bool
 	Share         int
 	Faults        []Fault
 	// Faulty names the only node whose clients may notice the faults; empty if others may too.
@@ -385,7 +386,7 @@ func (s Schedule) String() string {
 	if s.Manual {
 		durability += ", failover: manual"
 	}
-	durability += phrase.When(s.Clones, ", rejoin: clone")
+	durability += phrase.When(s.Clones, ", rejoin: clone") + phrase.When(s.Throttles, ", throttled")
 	durability += phrase.When(s.Degrades, ", blocked: degrade") + phrase.When(s.AckTimeout > 0, ", timeout %s", s.AckTimeout)
 	if s.Share > 0 {
 		durability += fmt.Sprintf(", the primary watched by %d", s.Share)
@@ -403,6 +404,7 @@ type Outcome struct {
 	Trace      []string // what happened, a line each
 	Writes     int
 	Acked      int
+	Holds      int
 	Virtual    time.Duration
 	Statements judge.Report
 }
@@ -412,6 +414,7 @@ func (s Schedule) Run(o Options) Outcome {
 	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.Share = s.Seed, s.Servers, s.SemiSync, s.KillHungProxy, s.Share
 	o.MySQL, o.WaitCount, o.Syncs, o.Manual = s.MySQL, s.WaitCount, s.Syncs, s.Manual
 	o.IsJudged, o.Degrades, o.AckTimeout, o.Clones = s.IsJudged, s.Degrades, s.AckTimeout, s.Clones
+	o.Throttles = s.Throttles
 	create := New
 	if s.HasSites {
 		create = NewSites
@@ -426,7 +429,8 @@ func (s Schedule) Run(o Options) Outcome {
 		}
 		w.Finish()
 	}
-	out := Outcome{Writes: len(w.history.attempts), Acked: w.history.acknowledged(), Virtual: time.Since(w.began)}
+	out := Outcome{Writes: len(w.history.attempts), Acked: w.history.acknowledged(), Virtual: time.Since(w.began),
+		Holds: w.holds}
 	if s.IsJudged {
 		for _, site := range w.sites() {
 			out.Statements.Add(site.judge())

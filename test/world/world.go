@@ -42,6 +42,8 @@ type Options struct {
 	// IsJudged adds heartbeats, login tests and the saving of transactions, a judge of the statements,
 	// and an operator who follows the first advice.
 	IsJudged bool
+	// Throttles lets switchovers slow down the writes.
+	Throttles bool
 	// Share is how many sidecars monitor the primary, as in a large fleet; each replica then has one.
 	// 0: all monitor everything.
 	Share int
@@ -95,6 +97,7 @@ type World struct {
 	struck map[string]bool // hosts affected by any fault
 	truth  judge.Run
 	advice judge.Report
+	holds  int // how many the proxies have begun
 	// repairs end the faults of truth early, by their index.
 	repairs map[int]chan<- struct{}
 	ailing  map[ailment]int // how many faults cause each one
@@ -415,7 +418,7 @@ func (w *World) Switchover(id string, to topology.Addr) error {
 		}
 		ctx, cancel := context.WithTimeout(w.ctx, 5*time.Second)
 		reply, err := p.sidecar.Recover(ctx, Cluster, api.RecoveryRequest{Request: model.Request{
-			ID: id, Kind: model.KindSwitchover, To: to, By: "the world", MayCatchUp: true,
+			ID: id, Kind: model.KindSwitchover, To: to, By: "the world", MayCatchUp: true, Throttle: w.options.Throttles,
 		}})
 		cancel()
 		if err != nil || reply.Decision.Preparation == nil || !sleep(w.ctx, time.Second/4) {

@@ -1,6 +1,6 @@
 // The dialog that changes the primary: a switchover, or a failover that can lose transactions.
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { clusterPath, newID, post } from './api';
 import { Candidates } from './candidates';
 import { Dialog, Failure, Field, Refusals } from './dialog';
@@ -8,7 +8,7 @@ import { command, duration, plural } from './format';
 import { proxyState } from './map';
 import { navigate, recoveryLink } from './router';
 import { stepName } from './timeline';
-import type { ClusterStatus as Cluster, RecoveryReply, Refusal } from './types';
+import type { ClusterStatus as Cluster, Preparation, RecoveryReply, Refusal } from './types';
 import { Facts, Name, Status, prose, useLoad } from './ui';
 
 interface Props {
@@ -26,10 +26,15 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
   const failover = kind === 'failover';
   const [force, setForce] = useState(failover);
   const [overridable, setOverridable] = useState<Refusal[]>([]); // what force overrides
+  const [throttle, setThrottle] = useState(false);
+  const [progress, setProgress] = useState<Preparation>();
+  const options = { force, may_catch_up: !force, throttle: throttle && !force, by: 'web UI' };
   const dry = useLoad(
-    (signal) => post<RecoveryReply>(path, { to: to || undefined, force, dry_run: true, by: 'web UI' }, signal),
+    (signal) => post<RecoveryReply>(path, { ...options, to: to || undefined, dry_run: true }, signal),
     [to, force],
   );
+  const isOpen = useRef(true); // the catch-up ends when the requests end
+  useEffect(() => () => void (isOpen.current = false), []);
   useEffect(() => {
     if (force || !dry.data) return;
     const refusals = dry.data.decision.refusals ?? [];
@@ -50,11 +55,23 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
     cluster.name,
     ...(chosen ? ['--to', chosen] : []),
     ...(force && !failover ? ['--force'] : []),
+    ...(options.throttle ? ['--throttle'] : []),
     ...(reason ? ['--reason', reason] : []),
   ];
   const run = async (): Promise<void> => {
     const confirmed = overridden.map((refusal) => refusal.rule);
-    const reply = await post<RecoveryReply>(path, { id, to: chosen, force, confirmed, reason, by: 'web UI' });
+    const request = (): Promise<RecoveryReply> =>
+      post<RecoveryReply>(path, { ...options, id, to: chosen, confirmed, reason });
+    let reply;
+    try {
+      for (reply = await request(); reply.decision.preparation; reply = await request()) {
+        setProgress(reply.decision.preparation);
+        await new Promise((resolve) => setTimeout(resolve, 250));
+        if (!isOpen.current) return;
+      }
+    } finally {
+      setProgress(undefined);
+    }
     if (!reply.recovery) throw new Error(decision?.message ?? 'Nothing was started');
     navigate(recoveryLink(reply.recovery));
   };
@@ -95,6 +112,9 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
           </>
         )}
       </div>
+      {decision?.preparation && !force && (
+        <CatchUp planned={decision.preparation} progress={progress} throttle={throttle} setThrottle={setThrottle} />
+      )}
       {overridable.length > 0 && (
         <div class="choices">
           <label>
@@ -108,6 +128,41 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
         <Field label="Reason" hint="for the history" value={reason} set={setReason} />
       </div>
     </Dialog>
+  );
+}
+
+interface CatchUpProps {
+  planned: Preparation;
+  progress: Preparation | undefined;
+  throttle: boolean;
+  setThrottle(throttle: boolean): void;
+}
+
+/** A target that lags: the choice to slow down writes, and then its progress. */
+function CatchUp({ planned, progress, throttle, setThrottle }: CatchUpProps): JSX.Element {
+  if (progress) {
+    return (
+      <p role="status">
+        Writes {progress.is_throttled ? 'are slowed down' : 'continue'} while {prose(progress.message)} Cancel ends the
+        wait.
+      </p>
+    );
+  }
+  return (
+    <div class="choices">
+      <p>{prose(planned.message)} It must catch up first.</p>
+      {planned.throttle_cost && (
+        <label>
+          <input
+            type="checkbox"
+            checked={throttle || planned.is_throttled}
+            disabled={planned.is_throttled}
+            onChange={(event) => setThrottle(event.currentTarget.checked)}
+          />
+          <span>Slow down the writes until then: {planned.throttle_cost}</span>
+        </label>
+      )}
+    </div>
   );
 }
 

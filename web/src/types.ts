@@ -4520,6 +4520,11 @@ export interface components {
             pause_before_switchover?: boolean;
             /** @description To is the new primary of the switchover. If it is empty, Remora chooses one. */
             to?: string;
+            /**
+             * @description Throttle lets the proxies slow down writes until a replica has caught up (drain, rolling
+             *     restart, scheduled switchover).
+             */
+            throttle?: boolean;
             /** @description Holds makes the proxies hold writes during a site switch from an upstream without a fleet. */
             holds?: boolean;
             /**
@@ -4608,6 +4613,11 @@ export interface components {
             pause_before_switchover?: boolean;
             /** @description To is the new primary of the switchover. If it is empty, Remora chooses one. */
             to?: string;
+            /**
+             * @description Throttle lets the proxies slow down writes until a replica has caught up (drain, rolling
+             *     restart, scheduled switchover).
+             */
+            throttle?: boolean;
             /** @description Holds makes the proxies hold writes during a site switch from an upstream without a fleet. */
             holds?: boolean;
             /**
@@ -5040,6 +5050,8 @@ export interface components {
             timeout: string;
             /** @description CatchUpTimeout is how long a lagging target may take to catch up while clients still write. */
             catch_up_timeout: string;
+            /** @description Throttle lets the proxies slow down writes while the target catches up. */
+            throttle: boolean;
             /** @description MaxLag is how long the target may need for its relay log when writes are paused. */
             max_lag: string;
             /** @description GracePeriod is how long open transactions may continue. Then Remora ends their sessions. */
@@ -5117,6 +5129,12 @@ export interface components {
             backlog: number;
             /** @description Message describes the progress. */
             message: string;
+            /** @description IsThrottled is true if the proxies slow down writes for the target. */
+            is_throttled?: boolean;
+            /** @description ApplyRate is the last measured number of transactions that the target applies in a second. */
+            apply_rate?: number;
+            /** @description ThrottleCost describes how long throttling would take, and what clients would notice. */
+            throttle_cost?: string;
         };
         /** @description PrimaryChange is what a recovery has left for the servers that took part in it. */
         PrimaryChange: {
@@ -5409,6 +5427,8 @@ export interface components {
              *     and its decision has a preparation. Repeat the request within 5 s, or the preparation ends.
              */
             may_catch_up?: boolean;
+            /** @description Throttle lets the proxies slow down writes during that time, as switchover.throttle does. */
+            throttle?: boolean;
             /** @description Timeout is the time limit. With zero, that of the policy applies. */
             timeout?: string;
             /** @description DryRun checks the request and changes nothing. */
@@ -5549,6 +5569,8 @@ export interface components {
              *     and its decision has a preparation. Repeat the request within 5 s, or the preparation ends.
              */
             may_catch_up?: boolean;
+            /** @description Throttle lets the proxies slow down writes during that time, as switchover.throttle does. */
+            throttle?: boolean;
             /** @description Timeout is the time limit. With zero, that of the policy applies. */
             timeout?: string;
         };
@@ -7197,7 +7219,7 @@ export interface components {
             observed_uptime?: string;
             /** @description Sources contains one entry for each replication channel. A primary has none. */
             sources?: components["schemas"]["TopologySource"][];
-            /** @description Applier is the speed of the default channel while that is behind. */
+            /** @description Applier is the speed of the default channel, or else of Upstream, while that is behind. */
             applier?: components["schemas"]["TopologyApplier"];
             /** @description Upstream is the channel [UpstreamChannel], which is not in Sources. Nil: there is none. */
             upstream?: components["schemas"]["TopologySource"];

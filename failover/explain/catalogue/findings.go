@@ -170,7 +170,7 @@ var findings = []Subject{
 	},
 	{
 		Finding: "PrimaryTooManyConnections",
-		Meaning: "The primary is running but has reached a connection limit. A failover would not help, because the " +
+		Meaning: "The primary is running but has reached a connection limit. Remora does not fail over, because the " +
 			"same clients would connect to the new primary.",
 		Remedy: "Find the client that is using the most connections, or increase max_connections or " +
 			"max_user_connections.",
@@ -196,8 +196,8 @@ var findings = []Subject{
 	{
 		Finding: "ProxyDrift",
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
-		Remedy: "Find and stop the tool that changes these rows. To take the reads from a server, use `remora " +
-			"server drain --downtime-only`.",
+		Remedy: "Find and stop the tool that changes these rows. To take a server out of service, use `remora " +
+			"server drain CLUSTER SERVER`.",
 	},
 	{
 		Finding: "QueryFailed",

@@ -27,6 +27,7 @@ const (
 	emergencyPage   = "docs/on-call/emergency.md"
 	hungProxyPage   = emergencyPage + "#a-proxysql-that-does-not-answer"
 	takeoverPage    = "docs/optional/standby.md#take-over"
+	unappliedPage   = "docs/optional/standby.md#an-unapplied-relay-log"
 	serversPage     = "docs/operate/servers.md"
 )
 

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/repair"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // replicationProblems concern a living primary whose replicas do not replicate.
@@ -136,7 +137,7 @@ func notEnoughSemiSync(c *assess.Cluster) []hit {
 	switch {
 	case v.Reason == assess.WillBlock:
 		return []hit{withEvidence(c, hitAt(c.PrimaryAddr, v.Message), variant{"LockedSemiSyncMasterHypothesis", true})}
-	case c.Policy.Durability == policy.SemiSync && ready < want:
+	case c.Policy.Durability == policy.SemiSync && ready < want && !mayHaveEnoughAcknowledgers(c):
 		return []hit{hitf(c.PrimaryAddr, "%s ready to acknowledge writes on primary %s, but the policy requires %d",
 			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), c.PrimaryAddr, want)}
 	case c.Policy.Durability != policy.SemiSync && s.IsEnabled && !s.Wait:
@@ -145,6 +146,16 @@ func notEnoughSemiSync(c *assess.Cluster) []hit {
 			c.PrimaryAddr, s.Required, s.Clients)}
 	}
 	return nil
+}
+
+// mayHaveEnoughAcknowledgers reports whether the primary has enough semi-sync clients, and these
+// can be replicas that Remora cannot read.
+func mayHaveEnoughAcknowledgers(c *assess.Cluster) bool {
+	possible := xslices.Filter(c.DirectReplicas, func(r *assess.Server) bool {
+		v := r.Acknowledges(c.PrimaryAddr)
+		return v.Answer == assess.Yes || (v.Reason == assess.Unreadable && r.Reach != topology.Down)
+	})
+	return min(len(possible), c.Primary.Commits.Clients) >= c.WaitCount(c.Primary)
 }
 
 // adviseOnAcknowledgers keeps an operator from setting up what `remora cluster manage` will set up.

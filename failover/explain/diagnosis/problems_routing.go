@@ -214,7 +214,8 @@ var routingProblems = []Problem{
 				return nil
 			}
 			return reason.Newf("another tool changed the configuration of the proxy on %s, and Remora reverted these changes: "+
-				"%s. To take the reads from a server, use `remora server drain --downtime-only`", p.Node, phrase.List(p.Drift))
+				"%s. To take a server out of service, use `remora server drain %s HOST:PORT`", p.Node, phrase.List(p.Drift),
+				c.Snapshot.Cluster)
 		}),
 	},
 }
@@ -256,8 +257,8 @@ func isApplying(c *assess.Cluster, p topology.Proxy) bool {
 // describeProxyWait describes what a failover does about a proxy that cannot be fenced.
 func describeProxyWait(c *assess.Cluster) string {
 	if c.Policy.Durability == policy.SemiSync {
-		return "with semi-sync, a failover does not wait for this proxy if it can stop the replicas, but the old primary cannot rejoin " +
-			"until the proxy is fenced"
+		return "with semi-sync, a failover does not wait for this proxy if it can stop the replicas, but the old " +
+			"primary cannot rejoin until the proxy is fenced"
 	}
 	return "a failover will wait until the proxy responds or is stopped"
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -134,5 +135,19 @@ func TestBlockedCommitsNameADowntimeThatPreventsTheRepair(t *testing.T) {
 	})
 	if w := diagnosis.ClientWrites(b.Assessed()); scene.Actions(w.Actions) != "end_downtime b:3306" {
 		t.Errorf("%+v", w)
+	}
+}
+
+// A commit is always in flight on a busy primary.
+func TestUnreadableReplicasMayStillAcknowledge(t *testing.T) {
+	for stalled, want := range map[time.Duration]model.Possible{0: model.WritesPossible, time.Second: model.WritesImpossible} {
+		b := scene.Three().SemiSync(1).ChangeSemiSync("a", func(s *topology.SemiSync) {
+			s.Waiting, s.Stalled = 1, topology.Duration(stalled)
+		})
+		b.Inst("b").Reach, b.Inst("c").Reach = topology.Stuck, topology.Stuck
+		v := decision.Examine(b.Assessed())
+		if v.Writes.Possible != want || scene.HasFinding(&v, "NotEnoughValidSemiSyncReplicasStructureWarning") {
+			t.Errorf("after a stall of %v: %s; %v", stalled, v.Writes, v.Findings)
+		}
 	}
 }

@@ -63,6 +63,6 @@ func proposeAdmission(c *assess.Cluster, h hit) []advice.Action {
 	if c.HasAllowList {
 		how = "add it to discovery.allow on each voter, and run `remora config reload`"
 	}
-	return []advice.Action{read(serversPage+"#a-replica-that-is-not-a-member", h.server).Saying("If it should be a read-only member that serves reads, %s. "+
-		"Otherwise, add a rule with `ignore: true` to policy.servers.", how)}
+	return []advice.Action{read(serversPage+"#a-replica-that-is-not-a-member", h.server).Saying("If it should be a "+
+		"read-only member that serves reads, %s. Otherwise, add a rule with `ignore: true` to policy.servers.", how)}
 }

@@ -205,7 +205,7 @@ func writesOfSite(c *assess.Cluster) (w model.Writes, isDecided bool) {
 	case site.State == model.SiteOpening:
 		if no := guard.RefuseOpening(c); no != nil && !site.DiscardsRelayLog {
 			return impossible(fmt.Sprintf("This site does not open, because %s.", no.Message),
-				read("docs/optional/standby.md#an-unapplied-relay-log").Saying("read how to remove this obstacle")), c.Primary.Fresh() && c.Intent == nil
+				read(unappliedPage).Saying("read how to remove this obstacle")), c.Primary.Fresh() && c.Intent == nil
 		}
 		why := cmp.Or(c.Attempts.LastError(model.OwnerSite), "Remora is making "+string(c.PrimaryAddr)+" writable")
 		return impossible(fmt.Sprintf("This site is opening, because %s. %s", site.Message, phrase.Sentence(why)),
@@ -217,7 +217,8 @@ func writesOfSite(c *assess.Cluster) (w model.Writes, isDecided bool) {
 		c.Upstream.Site, site.Message), advice.Wait.Now())
 	if extra := c.OnlyAtOtherSite(); !extra.Empty() {
 		return impossible(fmt.Sprintf("This site stays closed, because site %s has transactions that it lacks: %s.",
-			c.Upstream.Site, assess.ClipSet(extra)), read(takeoverPage).Saying("decide which site takes over"), advice.TakeOverSite.Now()), true
+			c.Upstream.Site, assess.ClipSet(extra)), read(takeoverPage).Saying("decide which site takes over"),
+			advice.TakeOverSite.Now()), true
 	}
 	if other == nil || other.State == model.SiteAsking {
 		w.Actions = []advice.Action{read(takeoverPage).Saying("check the connection to the fleet of site %s%s",

@@ -227,7 +227,7 @@ func writesBehindLock(c *assess.Cluster, b *model.Blockage) model.Writes {
 // connections, so no client can rely on one. Only the proxies show whether writes still succeed.
 func writesWithoutConnections(c *assess.Cluster) model.Writes {
 	w := impossible(fmt.Sprintf("Primary %s has reached its connection limit%s.", c.PrimaryAddr, firstProbeError(c)),
-		read(connectionsPage, c.PrimaryAddr).Saying("find out what uses the connections. A failover would not help"))
+		read(connectionsPage, c.PrimaryAddr).Saying("find out what uses the connections"))
 	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.Busiest != "" {
 		w.Cause += " " + phrase.Sentence(b.Busiest)
 	}

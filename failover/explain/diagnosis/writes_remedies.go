@@ -161,7 +161,8 @@ func withoutCandidate(c *assess.Cluster, refusals []model.Refusal) []advice.Acti
 	case len(repairs) == 0:
 		repairs = []advice.Action{actionOf(MainReason(refusals))}
 	}
-	return append(repairs, read(missingRowsPage, c.PrimaryAddr).Saying("look for a backup that has the lost transactions"), advice.ForceWritable.On(c.PrimaryAddr))
+	return append(repairs, read(missingRowsPage, c.PrimaryAddr).Saying("look for a backup that has the lost transactions"),
+		advice.ForceWritable.On(c.PrimaryAddr))
 }
 
 // restorePrimary proposes how to get a dead primary back. If another server responds at its

@@ -12,7 +12,7 @@ var (
 	UnknownRequest = ofCluster("request", "unknown request kind {kind:%q}",
 		"request a failover or a switchover")
 	PrimaryAlive = ofServer("alive", "primary {server} is not considered dead, because {signs_of_life}",
-		"run a switchover, which loses no data, or force the failover").waivable()
+		"if Remora can read the primary, run a switchover, which loses no data. Otherwise force the failover").waivable()
 	Repeated = ofCluster("request", "request {id} was already executed (result: {outcome}); {to} is the primary",
 		"to run the operation again, send the request with a new ID")
 	AlreadyManaged = ofServer("request", "Remora already manages cluster {cluster}",

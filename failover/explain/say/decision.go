@@ -20,7 +20,16 @@ var (
 	Forced               = New("{by_whom} forced a {kind}")
 	OpenRecovery         = New("{cluster}: {kind} {id} from {from} to {to} {describe_state}; {next}")
 	Idle                 = New("{cluster}: {primary} is the primary (epoch {epoch}); {running} of {replicas} {replicate}")
-	LettingCatchUp       = New("letting {target} catch up for a switchover")
+	LettingCatchUp       = New("letting {target} catch up{throttling}")
+	WithThrottling       = New(", and slowing down writes for that")
+	ThrottleCost         = New("it takes about {time}, writes fall from {rate:%.0f} to about {throttled_rate:%.0f} a second, and " +
+		"a statement waits for up to {hold}")
+	OfferThrottle        = New("add --throttle to slow down the writes: {cost}. Otherwise {remedy}")
+	OneTransactionIsSlow = New("{server} has been applying one transaction for {time}, so slower writes do not help. Try " +
+		"again when it is done")
+	WritesBypassHolds = New("holds of up to {hold} have not slowed the writes enough. See " +
+		"docs/operate/switchover.md#if-throttling-does-not-help, or {remedy}")
+	BacklogTooLarge = New("raise switchover.catch_up_timeout, or {remedy}")
 
 	WithoutLeader      = New("{value} while there was no leader")
 	CompletingFailover = New("{cluster}: {reason}; completing that failover")
@@ -72,13 +81,14 @@ var (
 	CheckThenFailOver     = New("check `remora status {cluster}`; if the primary is down, run `remora failover {cluster}`")
 	FailoverNeededInstead = New("the primary is dead, so a failover is needed instead. Remora has not started one, " +
 		"because {message}; {remedy}")
-	AwaitFailover   = New("wait for the automatic failover; `remora status {cluster}` shows its progress")
-	AgentSilent     = New("agent {node} is not reporting, so clients of its proxy may get errors")
-	ProxyConflict   = New("Remora cannot update the proxy on {node}: {conflict}")
-	SidecarSilent   = New("the sidecar on {node} is not reporting (last report {ago})")
-	AgentStarting   = New("agent {node} is starting")
-	NextStage       = New("the next step is: {stage}")
-	ProxyOutdated   = New("the proxy on {node} has not applied the newest route yet (it has number {epoch}, and the newest is {epoch2}){detail}")
+	AwaitFailover = New("wait for the automatic failover; `remora status {cluster}` shows its progress")
+	AgentSilent   = New("agent {node} is not reporting, so clients of its proxy may get errors")
+	ProxyConflict = New("Remora cannot update the proxy on {node}: {conflict}")
+	SidecarSilent = New("the sidecar on {node} is not reporting (last report {ago})")
+	AgentStarting = New("agent {node} is starting")
+	NextStage     = New("the next step is: {stage}")
+	ProxyOutdated = New("the proxy on {node} has not applied the newest route yet (it has number {epoch}, and the " +
+		"newest is {epoch2}){detail}")
 	AtEpoch         = New("{sentence} at epoch {epoch}")
 	FixProxyOrForce = New("fix the proxy problem that `remora status` shows, or run `remora switchover {cluster} " +
 		"--force`")
@@ -95,7 +105,7 @@ const (
 	Responding           = "it is responding"
 	RecordingResult      = "Remora is recording the result"
 	NoStepsRemain        = "no steps remain"
-	AwaitingConfirmation = "waiting to confirm the failure"
+	AwaitingConfirmation = "Remora starts no failover until it can confirm the failure"
 	NothingToDo          = "; nothing to do"
 	OnlyFirstChanges     = "For the servers, the list has only the first changes. Remora then continues to " +
 		"correct read_only and the replication settings that differ from the policy."
@@ -112,6 +122,7 @@ const (
 		"CLIENTS WILL GET ERRORS. Move the applications to other proxies first, or use `remora pause` instead."
 	RestartedUnsynced = "the primary restarted, and its settings are not crash-safe (`sync_binlog` or " +
 		"`innodb_flush_log_at_trx_commit` is not 1)"
+	NeededNoFailover               = "a failover would not have helped"
 	ResumedCommitting              = "the primary resumed committing before a failover started"
 	ConnectionLimitNeedsNoFailover = "a failover does not help against a connection limit"
 	AllProxiesFenced               = "all proxies blocked writes, because their sidecars had no lease"

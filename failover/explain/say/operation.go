@@ -32,7 +32,7 @@ var (
 	MissedStart        = New("it could not start within {time} after its time: {why}")
 	CannotStartYet     = New("cannot start yet: {message}")
 	CommandNotRepeated = New("the command was not repeated{detail}")
-	WritesContinue     = New("writes continue while {message}")
+	WritesContinue     = New("writes {continue} while {message}")
 	SwitchingOver      = New("switching over from {primary}")
 	ReadsToEnd         = New("the reads on {server} to end (ProxySQL on {nodes})")
 	ReplicasToReceive  = New("other replicas to receive the commits that {server} has acknowledged")

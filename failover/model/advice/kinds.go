@@ -156,7 +156,7 @@ var kinds = []Info{
 	{Kind: Manage, Text: "To let Remora manage the cluster, stop the other tool while the cluster is healthy.",
 		Command: "remora cluster manage CLUSTER --dry-run"},
 
-	{Kind: StartServer, IsForMany: true, Text: "Start SERVER, or repair the network. DETAIL"},
+	{Kind: StartServer, IsForMany: true, Text: "Start or restart SERVER, or repair the network. DETAIL"},
 	{Kind: KillSession, Cost: Interrupts, Text: "End the session on SERVER that holds the lock. DETAIL"},
 	{Kind: KillStatement, Cost: Interrupts,
 		Text: "Interrupt the statement on SERVER behind which the writes wait. It has changed nothing yet."},

@@ -232,6 +232,8 @@ type Switchover struct {
 	Timeout Duration `yaml:"timeout" json:"timeout"`
 	// CatchUpTimeout is how long a lagging target may take to catch up while clients still write.
 	CatchUpTimeout Duration `yaml:"catch_up_timeout" json:"catch_up_timeout"`
+	// Throttle lets the proxies slow down writes while the target catches up.
+	Throttle bool `yaml:"throttle" json:"throttle"`
 	// MaxLag is how long the target may need for its relay log when writes are paused.
 	MaxLag Duration `yaml:"max_lag" json:"max_lag"`
 	// GracePeriod is how long open transactions may continue. Then Remora ends their sessions.

@@ -1,6 +1,9 @@
 package topology
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Applier describes the speed of a replica that is behind. It is the zero value for a replica that
 // applies each transaction before the next reading: that shows only how much the clients write.
@@ -33,7 +36,7 @@ func measureApplier(before, now *State, elapsed time.Duration) Applier {
 	applied := now.MissingFrom(now.Executed, before.Executed).Count()
 	average(&x.ApplyRate, applied)
 	average(&x.ReceiveRate, now.MissingFrom(now.Received(), before.Received()).Count())
-	from, to := before.Source().AppliedOffset, now.Source().AppliedOffset
+	from, to := before.mainChannel().AppliedOffset, now.mainChannel().AppliedOffset
 	if to >= from { // otherwise it has begun the next file
 		average(&x.ByteRate, to-from)
 	}
@@ -44,9 +47,12 @@ func measureApplier(before, now *State, elapsed time.Duration) Applier {
 	return x
 }
 
+// mainChannel is the default channel, or on a top server that from the upstream.
+func (st *State) mainChannel() *Source { return cmp.Or(st.Source(), st.Upstream) }
+
 // wasApplying reports whether the applier had work during the whole time between two readings.
 func wasApplying(before, now *State) bool {
-	old, src := before.Source(), now.Source()
+	old, src := before.mainChannel(), now.mainChannel()
 	if old == nil || src == nil || now.RestartedSince(before.BootID()) {
 		return false
 	}

@@ -34,6 +34,8 @@ type Route struct {
 	LeaseTTL Duration `json:"lease_ttl,omitempty"`
 	// IdleWait is how long the proxy waits for running statements when it applies a pause.
 	IdleWait Duration `json:"-"`
+	// IsHeld makes the proxy hold new writes of an open route for a moment. It is never stored.
+	IsHeld bool `json:"-"`
 	// NeedsLeader is true if the servers cannot confirm this copy of the route, because its node is
 	// drained or is an agent. Only a stored route has it.
 	NeedsLeader bool `json:"needs_leader,omitempty"`

@@ -121,7 +121,7 @@ type State struct {
 
 	// Sources contains one entry for each replication channel. A primary has none.
 	Sources []Source `json:"sources,omitempty"`
-	// Applier is the speed of the default channel while that is behind.
+	// Applier is the speed of the default channel, or else of Upstream, while that is behind.
 	Applier Applier `json:"applier,omitzero"`
 	// Upstream is the channel [UpstreamChannel], which is not in Sources. Nil: there is none.
 	Upstream *Source `json:"upstream,omitempty"`

@@ -100,7 +100,7 @@ func TestASwitchoverWaitsForItsTarget(t *testing.T) {
 	}{
 		"it has just begun":           {time.Second, 50, 60, "waits"},
 		"it gains":                    {10 * time.Second, 60, 50, "waits"},
-		"it does not gain":            {10 * time.Second, 60, 60, "applies 20 a second, and receives 5; give it more applier threads"},
+		"it does not gain":            {10 * time.Second, 60, 60, "applies 20 a second, and receives 5; add --throttle"},
 		"it would take too long":      {10 * time.Second, 60, 59, "too slow"},
 		"the rest is small":           {time.Second, 60, 4, "switching over"},
 		"the rest stays, but it fits": {10 * time.Second, 10, 10, "switching over"},
@@ -122,6 +122,49 @@ func TestASwitchoverWaitsForItsTarget(t *testing.T) {
 		if got := model.Stage(decision.Examine(b.Paused(time.Hour).Assessed()).Repairs).String(); got != "restore the "+
 			"syncing on b:3306" {
 			t.Errorf("%s: the repairs after the wait are %q", name, got)
+		}
+	}
+}
+
+func TestThrottlingStopsIfItDoesNotHelp(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*topology.Applier)
+		want   string
+	}{
+		"sessions bypass the holds": {func(x *topology.Applier) { x.ReceiveRate = 30 }, "#if-throttling-does-not-help"},
+		"one large transaction":     {func(x *topology.Applier) { x.StalledFor = topology.Duration(9 * time.Second) }, "one transaction"},
+	} {
+		b := busy(scene.Applies(60, 20), scene.Applies(90, 1)).
+			Ask(model.Request{ID: "r", Kind: model.KindSwitchover, MayCatchUp: true, Throttle: true})
+		b.Change("b", func(st *topology.State) {
+			tt.change(&st.Applier)
+			st.Sources[0].Lag = new(topology.Duration(9 * time.Second))
+		})
+		since := scene.Noon.Add(-10 * time.Second)
+		b.Case.Preparation = &model.Preparation{Target: scene.At("b"), Since: since, CheckedAt: since, Backlog: 60, ApplyRate: 20}
+		if d := decision.Examine(b.Assessed()).Decision; d.Intent != nil || !strings.Contains(d.Message, tt.want) {
+			t.Errorf("%s: %s", name, d.Message)
+		}
+	}
+}
+
+func TestTheLengthOfAHold(t *testing.T) {
+	behind := func() *scene.Builder { return busy(scene.Applies(60, 20), scene.Applies(90, 1)) }
+	for name, tt := range map[string]struct {
+		cluster *scene.Builder
+		arrived uint64
+		want    time.Duration
+	}{
+		"the target applies twice as much as arrives": {behind(), 10, time.Second - model.HoldOpening},
+		"clients write little":                        {behind(), 1, 0},
+		"the limit":                                   {behind(), 1000, model.MaxHold},
+		"the target has caught up":                    {busy(scene.Applies(0, 20)), 10, 0},
+		"the target has failed":                       {behind().Kill("b"), 10, 0},
+		"the primary has failed":                      {behind().Kill("a"), 10, 0},
+	} {
+		p := &model.Preparation{Target: scene.At("b"), ApplyRate: 20}
+		if got := decision.NextHold(tt.cluster.Assessed(), p, tt.arrived); got != tt.want {
+			t.Errorf("%s: %v, want %v", name, got, tt.want)
 		}
 	}
 }

@@ -323,7 +323,7 @@ func decideIdle(c *assess.Cluster, findings []model.Finding) model.Decision {
 	} else if d.Wait {
 		d.Activity = say.AwaitingConfirmation
 	} else if c.Preparation != nil {
-		d.Activity = say.LettingCatchUp(c.Preparation.Target)
+		d.Activity = say.LettingCatchUp(c.Preparation.Target, say.WithThrottling.When(c.Preparation.IsThrottled))
 	}
 	switch {
 	case d.Activity != "":

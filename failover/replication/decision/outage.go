@@ -1,8 +1,11 @@
 package decision
 
 import (
+	"cmp"
 	"slices"
 	"time"
+
+	"github.com/remora-ha/remora/failover/model/phrase"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
@@ -32,6 +35,9 @@ func OutageOf(c *assess.Cluster, v *model.Examination) (in *model.Intent, why st
 	if in := blockedBy(c, v, "PrimaryStuck", "UnreachableMaster"); in != nil && v.State == model.StateWritesBlocked {
 		return in, say.DeathWasUnconfirmed
 	}
+	if in := blockedOnPrimary(c, v); in != nil {
+		return in, say.NeededNoFailover
+	}
 	primary := c.Snapshot.Route.Writer
 	i := slices.IndexFunc(v.Findings, func(x model.Finding) bool { return x.Server == primary })
 	if v.State != model.StateWriterDown || i < 0 {
@@ -59,6 +65,27 @@ func blockedBy(c *assess.Cluster, v *model.Examination, codes ...model.Code) *mo
 		in.LastWritable = unlessFenced(c, earliest(c.SeenCommits().Last, stopped))
 	}
 	return &in
+}
+
+// blockedOnPrimary returns an outage of some seconds that has any other cause on a running primary.
+// Its length is a lower bound, because heartbeats may commit meanwhile.
+func blockedOnPrimary(c *assess.Cluster, v *model.Examination) *model.Intent {
+	const shortest = 3 * time.Second
+	isOnPrimary := slices.ContainsFunc(v.Writes.Causes, func(x model.Cause) bool { return x.Server == c.PrimaryAddr })
+	if v.State != model.StateWritesBlocked || !isOnPrimary || !c.Site.State.MayWrite() {
+		return nil
+	}
+	since := cmp.Or(c.ObservedWriter.Writes.All, c.ObservedWriter.Since)
+	if c.Snapshot.TakenAt.Sub(since) < shortest {
+		return nil
+	}
+	outage := diagnosis.RecoveryForFinding(c,
+		model.Finding{Server: c.PrimaryAddr, Recovery: model.KindOutage, Message: phrase.Clause(v.Writes.Cause)})
+	outage.Intent.LastWritable = time.Time{}
+	if !c.ObservedWriter.Writes.All.IsZero() {
+		outage.Intent.At = outage.Intent.At.Add(since.Sub(c.Snapshot.TakenAt))
+	}
+	return &outage.Intent
 }
 
 // OutageWithoutLeader describes the last time in which all proxies were fenced because their

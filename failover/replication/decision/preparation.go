@@ -11,16 +11,20 @@ import (
 	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // trialTime is the time between two checks whether a target catches up fast enough.
 const trialTime = 8 * time.Second
 
-// prepareTarget returns the preparation for which a switchover still waits, or the refusals with
-// which it gives up. Both are empty if writes can be paused now. It aims at a quarter of
+// throttledShare is the part of the target's speed at which throttled clients write. The rest
+// reduces the backlog.
+const throttledShare = 0.5
+
+// PrepareTarget returns the preparation with which a request waits for a lagging replica, or the
+// refusal with which it gives up. Both are nil if the replica is ready. It aims at a quarter of
 // switchover.max_lag, so that the lag stays below the limit until the pause begins.
-func prepareTarget(c *assess.Cluster, x *promotion.Candidate) (*model.Preparation, []model.Refusal) {
+func PrepareTarget(c *assess.Cluster, x *assess.Server, r *model.Request) (*model.Preparation, *model.Refusal) {
 	t, limits := x.ApplyTime(), c.Policy.Switchover
 	keepsUp := !t.IsMeasured && t.WhyUnknown == nil
 	if keepsUp || (t.IsMeasured && t.Longest <= limits.MaxLag.D()/4) {
@@ -29,10 +33,14 @@ func prepareTarget(c *assess.Cluster, x *promotion.Candidate) (*model.Preparatio
 	now := c.Snapshot.TakenAt
 	p := *cmp.Or(c.Preparation, &model.Preparation{Target: x.Addr, Since: now, CheckedAt: now, Backlog: x.Unapplied()})
 	if p.Target != x.Addr {
-		return nil, []model.Refusal{*refuse.OtherCatchUp(x.Addr, p.Target)}
+		return nil, refuse.OtherCatchUp(x.Addr, p.Target)
 	}
 	state := say.Backlog(phrase.Count(x.Unapplied(), "transaction"), t.ApplyRate, t.ReceiveRate)
-	p.Request, p.Message = c.Request.ID, fmt.Sprintf("%s has %s", x.Addr, state)
+	p.Request, p.Message = r.ID, fmt.Sprintf("%s has %s", x.Addr, state)
+	if t.IsMeasured && t.ApplyRate > 0 {
+		p.ApplyRate, p.ThrottleCost = t.ApplyRate, describeThrottleCost(t)
+	}
+	p.IsThrottled = MayThrottle(c, r.Throttle) && p.ApplyRate > 0
 	trial, available := now.Sub(p.CheckedAt), p.Since.Add(limits.CatchUpTimeout.D()).Sub(p.CheckedAt)
 	shareDone := 1 - float64(x.Unapplied())/float64(p.Backlog)
 	switch {
@@ -44,6 +52,55 @@ func prepareTarget(c *assess.Cluster, x *promotion.Candidate) (*model.Preparatio
 	case t.Longest <= limits.MaxLag.D():
 		return nil, nil
 	}
-	return nil, []model.Refusal{*refuse.TooSlowToCatchUp(x.Addr, limits.CatchUpTimeout, phrase.Duration(now.Sub(p.Since)),
-		state, diagnosis.RemedyForLag(c, x.Server))}
+	return nil, refuse.TooSlowToCatchUp(x.Addr, limits.CatchUpTimeout, phrase.Duration(now.Sub(p.Since)), state,
+		remedyForSlowTarget(c, x, &p))
+}
+
+// MayThrottle reports whether a request or the policy allows throttling, and the proxies can do it.
+func MayThrottle(c *assess.Cluster, isRequested bool) bool {
+	return (isRequested || c.Policy.Switchover.Throttle) && canThrottle(c)
+}
+
+// canThrottle is false in a standby, whose writes come from another site.
+func canThrottle(c *assess.Cluster) bool {
+	return c.UsesGTID && len(c.Snapshot.Proxies) > 0 && !c.Snapshot.Route.IsStandby
+}
+
+func describeThrottleCost(t assess.ApplyTime) string {
+	rate := min(t.ReceiveRate, throttledShare*t.ApplyRate)
+	took := time.Duration(float64(t.Usual) / (1 - rate/t.ApplyRate))
+	return say.ThrottleCost(phrase.UpperBound(max(time.Second, took.Round(time.Second))), t.ReceiveRate, rate,
+		phrase.Duration(model.MaxHold))
+}
+
+// remedyForSlowTarget offers throttling, or says why it has not helped.
+func remedyForSlowTarget(c *assess.Cluster, x *assess.Server, p *model.Preparation) string {
+	t, otherwise := x.ApplyTime(), diagnosis.RemedyForLag(c, x)
+	switch {
+	case t.IsStalled():
+		return say.OneTransactionIsSlow(x.Addr, phrase.Duration(t.StalledFor.D()))
+	case !canThrottle(c) || p.ThrottleCost == "":
+		return otherwise
+	case !p.IsThrottled:
+		return say.OfferThrottle(p.ThrottleCost, otherwise)
+	case t.ReceiveRate > (1+throttledShare)/2*t.ApplyRate:
+		return say.WritesBypassHolds(phrase.Duration(model.MaxHold), otherwise)
+	}
+	return say.BacklogTooLarge(otherwise)
+}
+
+// NextHold returns how long the proxies must hold writes now, so that the target applies twice as
+// many transactions as have `arrived` since the last hold began. It is 0 if a hold would not help.
+func NextHold(c *assess.Cluster, p *model.Preparation, arrived uint64) time.Duration {
+	x := c.Server(p.Target)
+	isPrimaryOpen := c.Primary.Fresh() && c.Primary.IsOpen() && c.Snapshot.Route.Mode == topology.Open
+	if !isPrimaryOpen || !x.Fresh() || !x.Replicates() {
+		return 0
+	}
+	if x.HasAppliedAll() || x.ApplyTime().IsStalled() {
+		return 0
+	}
+	seconds := min(float64(arrived)/(throttledShare*p.ApplyRate), time.Minute.Seconds())
+	cycle := time.Duration(seconds * float64(time.Second))
+	return max(0, min(cycle-model.HoldOpening, model.MaxHold, c.Policy.Switchover.Timeout.D()))
 }

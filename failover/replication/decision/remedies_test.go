@@ -39,7 +39,8 @@ func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
 }
 
 func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
-	for command, want := range map[string]string{"": "remora explain clone_command", "copy {donor}": "remora server rejoin main b:3306 --clone"} {
+	for command, want := range map[string]string{"": "remora explain clone_command",
+		"copy {donor}": "remora server rejoin main b:3306 --clone"} {
 		b := scene.Three().Measured("b", 0, 3).Policy(func(p *policy.Policy) { p.Clone.Command = command })
 		if x := decision.Examine(b.Assessed()).Findings[0]; scene.Commands(x.Actions) != want {
 			t.Errorf("clone.command %q: %+v", command, x)

@@ -43,9 +43,10 @@ func decideSwitchover(c *assess.Cluster) model.Decision {
 		d.Refusals = ch.Refusals
 	}
 	if len(d.Refusals) == 0 && q.MayCatchUp && ch.CanCatchUp(ch.Best) {
-		d.Preparation, d.Refusals = prepareTarget(c, ch.Best)
-		if len(d.Refusals) > 0 {
-			d.Checks = nil // they have passed on the assumption that the target catches up
+		var no *model.Refusal
+		d.Preparation, no = PrepareTarget(c, ch.Best.Server, req)
+		if no != nil {
+			d.Refusals, d.Checks = []model.Refusal{*no}, nil // they have passed on the assumption that the target catches up
 		}
 	}
 	if len(d.Refusals) > 0 {

@@ -3,6 +3,7 @@ package moves
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/refuse"
@@ -180,9 +181,16 @@ func refuseDetach(c *assess.Cluster, s *assess.Server) *model.Refusal {
 	return nil
 }
 
+func delayOf(s *assess.Server) time.Duration {
+	if !s.IsReplica() {
+		return 0
+	}
+	return s.Channel().Delay.D()
+}
+
 // refuseLag refuses a move that would have to wait too long for a server.
 func refuseLag(c *assess.Cluster, s *assess.Server, mustWait bool) *model.Refusal {
-	if lag, known := s.Lag(); mustWait && known && lag > c.Policy.Lag.Max.D() {
+	if lag, known := s.TimeToCatchUp(); mustWait && known && lag+delayOf(s) > c.Policy.Lag.Max.D() {
 		return refuse.MoveWithLag(s.Addr, phrase.Duration(lag))
 	}
 	return nil

@@ -58,12 +58,13 @@ func requiredAcknowledgements(c *assess.Cluster) int {
 	return max(c.WaitCount(c.Primary), c.Primary.Commits.Required)
 }
 
-// movable reports whether a replica of the primary can follow another server immediately.
+// movable reports whether a replica of the primary can follow another server within the time of
+// the regrouping. Writes continue while it applies its relay log.
 func movable(c *assess.Cluster, r, to *assess.Server) bool {
 	if !r.Replicates() || !r.MayBeMoved() || c.Downtime(r.Addr) != nil {
 		return false
 	}
-	if _, known := r.Lag(); !known || r.ApplyTime().Longest > c.Policy.Switchover.MaxLag.D() {
+	if _, known := r.Lag(); !known || r.ApplyTime().Longest > min(regroupMost, SwitchoverTimeout(c).D()/2) {
 		return false
 	}
 	return r.Errant.Empty() && r.Below(to).WouldAcknowledge()

@@ -84,6 +84,9 @@ func TestWhichReplicasAreMovedFirst(t *testing.T) {
 		{"one lags", four().SemiSync(1).Change("c", func(st *topology.State) {
 			st.Sources[0].Lag = new(topology.Duration(time.Hour))
 		}), []topology.Addr{scene.At("d")}},
+		{"one lags, but less than the regrouping may take", four().SemiSync(1).Change("c", func(st *topology.State) {
+			st.Sources[0].Lag = new(topology.Duration(3 * time.Second))
+		}), []topology.Addr{scene.At("c")}},
 		{"one is delayed", four().SemiSync(1).Change("c", func(st *topology.State) {
 			st.Sources[0].Delay = topology.Duration(time.Hour)
 		}), []topology.Addr{scene.At("d")}},

@@ -28,9 +28,9 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 	}{
 		{"nobody restarted", three().ReadAgo("a", minute), ""},
 		{"all restarted", three().ReadAgo("a", minute).Restart(10*time.Second, "b", "c"),
-			"b:3306 and c:3306 restarted, which can discard"},
+			"b:3306 and c:3306 may have restarted, which can discard"},
 		{"one of two restarted", three().ReadAgo("a", minute).Restart(10*time.Second, "c"),
-			"c:3306 restarted, which can discard"},
+			"c:3306 may have restarted, which can discard"},
 		{"they restarted long before", three().Restart(minute, "b", "c").Change("b", running).Change("c", running), ""},
 		{"they restarted just before", three().Restart(time.Second, "b", "c"), "restarted, which can discard"},
 		{"they were read after their restart and before the primary was last seen", three().Restart(time.Second, "b", "c").

@@ -99,7 +99,7 @@ const keepsUp = time.Second
 // fetched again. On MariaDB that excludes delayed replicas.
 func canBeRepointed(c *assess.Cluster, r *assess.Server) bool {
 	src := r.ChannelTo(c.PrimaryAddr)
-	lag, known := r.Lag()
+	lag, known := r.TimeToCatchUp()
 	needed := c.Policy.Durability == policy.SemiSync &&
 		len(c.Acknowledgers(c.PrimaryAddr)) <= c.WaitCount(c.Primary)
 	if needed || !r.MayBeMoved() || c.ActiveRejoin(r.Addr) != nil {
@@ -109,7 +109,7 @@ func canBeRepointed(c *assess.Cluster, r *assess.Server) bool {
 		return false
 	}
 	losesDelayedEvents := r.IsDelayed() && r.Traits.DropsRelayLog
-	return known && lag-src.Delay.D() <= keepsUp && !losesDelayedEvents
+	return known && lag <= keepsUp && !losesDelayedEvents
 }
 
 // hasOldPassword reports whether a replica needs the current replication password, and may get it.
@@ -127,6 +127,6 @@ func isRepointHarmless(c *assess.Cluster, r *assess.Server) bool {
 	if !src.GTID || !src.Runs() || !r.Receives(src.Source) {
 		return false
 	}
-	lag, known := r.Lag()
+	lag, known := r.TimeToCatchUp()
 	return known && lag <= keepsUp && src.Delay == 0
 }

@@ -177,8 +177,8 @@ func mayReconnect(c *assess.Cluster, r *assess.Server) bool {
 	if !r.Receives(c.PrimaryAddr) || src.SQL != topology.ThreadYes || c.Downtime(r.Addr) != nil {
 		return false
 	}
-	lag, known := r.Lag()
-	isCurrent := known && lag-src.Delay.D() <= c.Policy.Lag.Max.D()
+	lag, known := r.TimeToCatchUp()
+	isCurrent := known && lag <= c.Policy.Lag.Max.D()
 	return isCurrent && c.WouldDisconnect(r, c.PrimaryAddr) == nil
 }
 

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"crypto/rand"
 	"log/slog"
 	"slices"
 	"sync"
@@ -69,6 +70,8 @@ type Preparer struct {
 	Tester     Tester
 	// PrepareAgents does for all agents what PrepareProxy does for a voter.
 	PrepareAgents func(ctx context.Context, cluster string, movesSessions bool)
+	// HoldAgents lets all agents hold writes, and returns when they have opened again.
+	HoldAgents func(ctx context.Context, cluster string, h peer.Hold)
 
 	Refresher *survey.Refresher
 }
@@ -108,6 +111,15 @@ func (p *Preparer) PrepareProxies(ctx context.Context) {
 	p.askProxies(ctx, peer.PrepareRequest{Cluster: p.Cluster})
 }
 
+// HoldWrites lets all proxies hold new writes, and returns when they have opened again. It does not
+// wait long for a sidecar that is silent.
+func (p *Preparer) HoldWrites(ctx context.Context, epoch uint64, length time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, length+5*model.HoldOpening)
+	defer cancel()
+	p.askProxies(ctx, peer.PrepareRequest{Cluster: p.Cluster,
+		Hold: peer.Hold{ID: rand.Text(), Epoch: epoch, For: topology.Duration(length)}})
+}
+
 // WithdrawReads commits a route in which the replicas that a switchover moves first get no new
 // reads, and waits for the proxies. It returns the current epoch. The next route restores them.
 func (p *Preparer) WithdrawReads(ctx context.Context, c *model.Input, in *model.Intent) uint64 {
@@ -130,7 +142,9 @@ func (p *Preparer) WithdrawReads(ctx context.Context, c *model.Input, in *model.
 // askProxies sends a request to all sidecars that have a proxy, and waits for their answers.
 func (p *Preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 	var asking sync.WaitGroup
-	if r.Transactions == 0 { // agents wait for transactions before they acknowledge the pause
+	if r.Hold.For > 0 {
+		asking.Go(func() { p.HoldAgents(ctx, p.Cluster, r.Hold) })
+	} else if r.Transactions == 0 { // agents wait for transactions before they acknowledge the pause
 		asking.Go(func() { p.PrepareAgents(ctx, p.Cluster, true) })
 	}
 	for _, n := range p.Raft.State().NodesWith(ledger.Voter, ledger.Joining) {
@@ -138,7 +152,7 @@ func (p *Preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 			continue
 		}
 		asking.Go(func() {
-			if err := p.NodeClient(n.Name).PrepareProxy(ctx, r); err != nil {
+			if err := p.NodeClient(n.Name).PrepareProxy(ctx, r); err != nil && r.Hold.For == 0 {
 				p.Log.Warn("cannot prepare proxy for switchover", "node", n.Name, "error", err)
 			}
 		})
@@ -185,12 +199,12 @@ func (p *Preparer) AwaitReady(ctx context.Context, r *model.Request) model.Input
 
 // mayCatchUp reports whether the lag of a replica may be short enough after MaxBehind.
 func mayCatchUp(c *model.Input, a topology.Addr) bool {
-	s := c.Snapshot.Server(a)
-	if s == nil {
+	s := assess.Of(c).Server(a)
+	if !s.Fresh() || !s.IsReplica() || s.IsDelayed() {
 		return false
 	}
-	src := s.State.Source()
-	return src != nil && src.Lag != nil && src.Lag.D() <= c.Policy.Switchover.MaxLag.D()+MaxBehind
+	needed, isKnown := s.TimeToCatchUp()
+	return isKnown && needed <= c.Policy.Switchover.MaxLag.D()+MaxBehind
 }
 
 // AwaitEndOfLongTransactions waits for the end of long transactions on the primary before writes

@@ -50,6 +50,7 @@ func (f *Refresher) idleStateOf(c *model.Input, v *model.Examination, mayIdle bo
 	}
 	state := IdleState{IsIdle: true, IsHealthy: len(v.Findings) == 0 && len(v.Repairs) == 0 &&
 		len(c.Attempts.Of(model.OwnerRepair)) == 0 && len(c.Operations) == 0, At: c.Snapshot.TakenAt}
+	state.IsHealthy = state.IsHealthy && v.Readiness.Level != model.NotReady
 	if state.IsHealthy {
 		state.LivenessKey = f.Evidence.LivenessKey(state.At, f.Clock().Boot)
 		for i := range c.Snapshot.Servers {

@@ -89,7 +89,7 @@ func (f *Refresher) CheckSuspects(ctx context.Context, c *model.Input, v *model.
 	shared, inDoubt := f.Survey.Shared(), f.IsPrimarySuspect(c)
 	if shared {
 		f.AskAboutSuspects(ctx, c)
-		f.refreshStale(ctx, c)
+		f.refreshStale(ctx, c, v)
 	}
 	if now := c.Snapshot.TakenAt; shared && (c.Intent != nil || v.Decision.Intent != nil) &&
 		now.Sub(f.looked) >= AskAgain {
@@ -111,10 +111,15 @@ func (f *Refresher) MaxReadingAge() time.Duration {
 }
 
 // refreshStale requests a reading of servers that answer but that nobody reads. This happens if
-// the sidecars disagree about who must read a server.
-func (f *Refresher) refreshStale(ctx context.Context, c *model.Input) {
+// the sidecars disagree about who must read a server. A cluster that seems not ready needs current
+// readings, because an old one can lack what a newer reading of the primary shows.
+func (f *Refresher) refreshStale(ctx context.Context, c *model.Input, v *model.Examination) {
+	maxAge := f.MaxReadingAge()
+	if v.Readiness.Level == model.NotReady {
+		maxAge = min(maxAge, c.Policy.Detection.MaxAge.D())
+	}
 	for n := range c.Snapshot.Servers {
-		if s := &c.Snapshot.Servers[n]; s.Fresh() && c.Snapshot.TakenAt.Sub(s.ReadAt) > f.MaxReadingAge() {
+		if s := &c.Snapshot.Servers[n]; s.Fresh() && c.Snapshot.TakenAt.Sub(s.ReadAt) > maxAge {
 			f.askReaders(ctx, c)
 			return
 		}

@@ -1,9 +1,10 @@
-# The only replica needs a clone, which cannot start while commits wait.
-environment: {version: mysql-8.4, servers: 2, semi_sync: true}
+# The last replica needs a clone, which cannot start while commits wait.
+environment: {version: mysql-8.4, semi_sync: true}
 steps:
+  - stop-receiver db1
   - purge-logs primary
-  - reset-logs replica1
-  - restart replica1
+  - repair db1
+  - kill db2
   - expect-advice release_for_clone
   - expect-writes
   - expect-advice clone
