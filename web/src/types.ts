@@ -3320,7 +3320,7 @@ export interface components {
             holder?: components["schemas"]["ServerSession"];
             /** @description SchemaChange is a statement such as ALTER that waits for the lock, and behind which others wait. */
             schema_change?: components["schemas"]["ServerSession"];
-            /** @description Busiest describes the account with the most running statements. */
+            /** @description Busiest describes the account with the most sessions. */
             busiest?: string;
         };
         /** @description BlockingHook is what the leader knows about a hook whose failure stops a failover. */
