@@ -81,7 +81,7 @@ func (a *actor) privilegedSessions(ctx context.Context) (list []model.Privileged
 	}
 	for _, p := range applicationSessions(processes, a.keep()) {
 		isPrivileged := func(row sqltext.Row) bool { return strings.HasPrefix(row["grantee"], "'"+p.user+"'@") }
-		if p.user == a.cfg.User || !slices.ContainsFunc(users, isPrivileged) {
+		if p.user == a.cfg.User || p.showsDefiner() || !slices.ContainsFunc(users, isPrivileged) {
 			continue
 		}
 		host, _, _ := net.SplitHostPort(p.host)
@@ -93,6 +93,17 @@ func (a *actor) privilegedSessions(ctx context.Context) (list []model.Privileged
 		list[n].Active = list[n].Active || p.isActiveTool()
 	}
 	return list
+}
+
+// showsDefiner reports whether a session seems to run a trigger or a routine. MariaDB's process list
+// then shows the definer's account with the client's port. The usual hosts of definers, a pattern and
+// localhost, are not those of a remote client.
+func (p process) showsDefiner() bool {
+	host, _, err := net.SplitHostPort(p.host)
+	if err != nil || p.command == "Sleep" {
+		return false
+	}
+	return host == "localhost" || strings.Contains(host, "%")
 }
 
 // isActiveTool reports whether a tool seems to use a session. Root also sends statements when

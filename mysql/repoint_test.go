@@ -282,6 +282,29 @@ func TestRootCountsAsAToolInTheDatabaseOfAnApplication(t *testing.T) {
 	}
 }
 
+func TestAStoredProgramDoesNotMakeItsDefinerATool(t *testing.T) {
+	only(t, lab.MariaDB, "MySQL has super_read_only")
+	ctx := testContext(t)
+	primary := startReplication(t, lab.Spec{Servers: 2}).Servers[0]
+	db, err := sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/lab", lab.AppUser.Name, lab.AppUser.Password, primary.Addr))
+	must(t, err)
+	defer db.Close()
+	for n, host := range []string{"%", "localhost"} {
+		must(t, primary.Exec(ctx, fmt.Sprintf("GRANT ALL ON *.* TO admin@'%s' IDENTIFIED BY 'x'", host),
+			fmt.Sprintf("CREATE DEFINER=admin@'%s' PROCEDURE lab.rest%d() DO SLEEP(60)", host, n),
+			fmt.Sprintf("GRANT EXECUTE ON PROCEDURE lab.rest%d TO %s", n, lab.AppUser.Name)))
+		go func() { _, _ = db.ExecContext(ctx, fmt.Sprintf("CALL rest%d()", n)) }() // it ends with the test
+	}
+	must(t, lab.Eventually(ctx, "both procedures run", 10*time.Millisecond, func() (bool, string) {
+		row, err := primary.Row(ctx, "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'")
+		return row["n"] == "2", fmt.Sprint(row, err)
+	}))
+	found := servers(t, testConfig()).Test(ctx, addr(primary), false).Privileged
+	if strings.Contains(fmt.Sprint(found), "admin@") {
+		t.Errorf("%#v", found)
+	}
+}
+
 func TestANewChannelGetsTheChecksOfAnotherReplica(t *testing.T) {
 	only(t, lab.MySQL, "only it has these options")
 	top := startReplication(t, lab.Spec{Servers: 3})
