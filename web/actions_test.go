@@ -54,7 +54,7 @@ func TestForceOverridesTheRefusalsThatPermitIt(t *testing.T) {
 	p.click("Force: switch over despite this refusal")
 	p.sees("Dry run: this switchover is possible, but only by force", "remora switchover orders --to db3:3306 --force")
 	p.click("Force: promote db3:3306 in orders")
-	p.sees("Writes stopped for at most 0.9 s.")
+	p.sees("Writes stopped for at most 900 ms.")
 	if done := m.requests(); !strings.Contains(done, `"force":true`) {
 		t.Errorf("the page sent %s", done)
 	}

@@ -52,7 +52,7 @@ func TestASwitchoverShowsTheDryRunFirst(t *testing.T) {
 		t.Fatalf("the dry run has changed something: %s", done)
 	}
 	p.click("Promote db1:3306 in orders")
-	p.sees("Writes stopped for at most 0.9 s.")
+	p.sees("Writes stopped for at most 900 ms.")
 	if done := m.requests(); !strings.HasPrefix(done, "POST /v1/clusters/orders/switchover") ||
 		!strings.Contains(done, `"to":"db1:3306"`) {
 		t.Errorf("the page sent %s", done)
