@@ -68,21 +68,17 @@ func (ctl *Controller) startThrottling(ctx context.Context, p *model.Preparation
 	})
 }
 
-// throttle repeats a hold and a short opening, until the preparation ends or its switchover pauses
-// the writes.
+// throttle repeats a hold and a short opening, until the preparation ends or a recovery begins.
 func (ctl *Controller) throttle(ctx context.Context, p *model.Preparation) {
 	var received assess.History
 	for primary := ctl.assessed().PrimaryAddr; async.Sleep(ctx, model.HoldOpening); {
 		ctl.survey.Ask(ctx, ctl.cluster, []topology.Addr{p.Target}, 5*model.HoldOpening)
 		c := ctl.assessed()
-		isRegrouping := c.Intent != nil && c.Intent.Is(p.Request) && c.Intent.Regroups()
 		isAwaited := c.Intent == nil && c.Preparation != nil && c.Preparation.IsThrottled
-		if c.PrimaryAddr != primary || !(isAwaited || isRegrouping) {
+		if c.PrimaryAddr != primary || !isAwaited {
 			return
 		}
-		if isAwaited {
-			p = c.Preparation
-		}
+		p = c.Preparation
 		target := c.Server(p.Target)
 		if !target.Fresh() {
 			continue
@@ -111,7 +107,7 @@ func (ctl *Controller) switchOverAfterCatchUp(ctx context.Context, r api.Recover
 		return api.RecoveryReply{Decision: d}, nil
 	}
 	isOwn := c.Preparation != nil && c.Preparation.Request == r.ID
-	if isTooSlow := len(d.Refusals) > 0 && d.Refusals[0].Rule == model.RuleLag; isOwn && isTooSlow {
+	if isOwn && isRefusedForLag(d) {
 		ctl.catchUp.set(nil, 0)
 		return api.RecoveryReply{Decision: d}, refusalOf(d)
 	}
@@ -120,8 +116,16 @@ func (ctl *Controller) switchOverAfterCatchUp(ctx context.Context, r api.Recover
 	}
 	r.MayCatchUp = d.Intent == nil // a target that has caught up only has to stay below switchover.max_lag
 	reply, err := ctl.prepareAndDecide(ctx, r)
+	if isOwn && c.Preparation.IsThrottled && isRefusedForLag(reply.Decision) { // the proxies have opened meanwhile
+		d.Preparation = c.Preparation
+		reply, err = api.RecoveryReply{Decision: d}, nil
+	}
 	if isOwn {
 		ctl.catchUp.set(reply.Decision.Preparation, abandonedAfter)
 	}
 	return reply, err
+}
+
+func isRefusedForLag(d model.Decision) bool {
+	return len(d.Refusals) > 0 && d.Refusals[0].Rule == model.RuleLag
 }

@@ -148,6 +148,17 @@ func TestThrottlingStopsIfItDoesNotHelp(t *testing.T) {
 	}
 }
 
+func TestAThrottledSwitchoverPausesAtOnce(t *testing.T) {
+	for _, isThrottled := range []bool{false, true} {
+		b := busy(scene.Applies(0, 20), scene.Applies(60, 20)).
+			Ask(model.Request{ID: "r", Kind: model.KindSwitchover, MayCatchUp: true})
+		b.Case.Preparation = &model.Preparation{Target: scene.At("b"), IsThrottled: isThrottled}
+		if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil || d.Intent.Regroups() == isThrottled {
+			t.Errorf("throttled %v: %+v", isThrottled, d)
+		}
+	}
+}
+
 func TestTheLengthOfAHold(t *testing.T) {
 	behind := func() *scene.Builder { return busy(scene.Applies(60, 20), scene.Applies(90, 1)) }
 	for name, tt := range map[string]struct {

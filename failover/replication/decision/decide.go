@@ -180,7 +180,9 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 	}
 	if kind == model.KindSwitchover {
 		in.Deadline = c.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(c).D())
-		if len(ch.Overridden) == 0 {
+		// A throttled target falls behind again in each opening, so the pause must begin at once.
+		isThrottled := c.Preparation != nil && c.Preparation.IsThrottled
+		if len(ch.Overridden) == 0 && !isThrottled {
 			in.Regroup = plan.Regroup(c, ch.Best.Server)
 		}
 	}
