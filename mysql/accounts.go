@@ -95,9 +95,9 @@ func (a *actor) privilegedSessions(ctx context.Context) (list []model.Privileged
 	return list
 }
 
-// showsDefiner reports whether a session seems to run a trigger or a routine. MariaDB's process list
-// then shows the definer's account with the client's port. The usual hosts of definers, a pattern and
-// localhost, are not those of a remote client.
+// showsDefiner reports whether a session seems to run a trigger or a routine. MariaDB's process
+// list then shows the definer's account with the client's port. The usual hosts of definers, a
+// pattern and localhost, are not those of a remote client.
 func (p process) showsDefiner() bool {
 	host, _, err := net.SplitHostPort(p.host)
 	if err != nil || p.command == "Sleep" {
