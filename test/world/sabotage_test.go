@@ -170,6 +170,7 @@ var sabotages = []sabotage{
 	{"take each name for a server", "invariant 11", 291, []edit{
 		prefix("failover/model/topology/merge.go", "if SABOTAGED {\nreturn servers\n}\n", "return opt.Members.unite(servers)"),
 		always("sidecar/leader/discovery/discovery.go", "!c.Snapshot.Server(c.Snapshot.Resolve(a)).Fresh()"),
+		always("sidecar/leader/discovery/discovery.go", "rules.Admits(a, isManaged)"),
 		admitAll,
 	}},
 	{"take whoever answers for the server", "invariant 12", 16, []edit{
@@ -208,7 +209,7 @@ var sabotages = []sabotage{
 		prefix("failover/assess/fencing_leases.go", "case SABOTAGED && s != nil && !s.Fresh():\nleft++\n",
 			"case s == nil || s == c.Primary || !hasLeft(s):"),
 	}},
-	{"with a silent proxy, consider only the newest route", twoWriters, 1400, []edit{
+	{"with a silent proxy, consider only the newest route", twoWriters, 2051, []edit{
 		{"raft/ledger/route.go", "if c.Observed { // no proxy", "if SABOTAGED || c.Observed { // no proxy"},
 	}},
 	{"members: start a fleet although a listed node is silent", "invariant 14", 1492, []edit{
