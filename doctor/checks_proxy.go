@@ -271,6 +271,15 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
+		Name: "proxy_untested",
+		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
+			if older(newestProxySQL, series(p.Version)) {
+				add(diagnostics.Warning, "", tryUntested, "this proxy runs ProxySQL %s, but Remora is tested only up to %s",
+					series(p.Version), newestProxySQL)
+			}
+		}),
+	},
+	{
 		Name: "proxy_vulnerable",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones

@@ -21,6 +21,15 @@ const (
 	certificateSoon = 30 * 24 * time.Hour
 )
 
+// These are the newest series in the table "Tested versions" of docs/internals/testing.md.
+const (
+	newestMariaDB  = "11.8"
+	newestMySQL    = "9.7"
+	newestProxySQL = "3.0"
+)
+
+const tryUntested = "Try a switchover and a failover with this version in a test cluster, or upgrade Remora."
+
 // serverChecks are the checks of single servers, and of differences between servers.
 var serverChecks = []Check{
 	{
@@ -141,6 +150,33 @@ var serverChecks = []Check{
 				add(severity, "Upgrade this server. Always upgrade replicas before the primary.",
 					"this server runs version %s, but the primary runs the newer version %s", s.is.Version, w.is.Version)
 			}
+		}),
+	},
+	{
+		Name: "server_untested",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			product, tested := "MySQL", newestMySQL
+			if s.mariadb() {
+				product, tested = "MariaDB", newestMariaDB
+			}
+			if older(tested, series(s.is.Version)) {
+				add(diagnostics.Warning, tryUntested, "this server runs %s %s, but Remora is tested only up to %s", product,
+					series(s.is.Version), tested)
+			}
+		}),
+	},
+	{
+		Name: "binlog_engine", RisksData: true,
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			if !strings.EqualFold(s.Variables["binlog_storage_engine"], "innodb") {
+				return
+			}
+			const advice = "Remove binlog_storage_engine from the option file, and restart the server."
+			if c.Policy.Durability == policy.SemiSync {
+				add(diagnostics.Error, advice, "this server keeps its binary log in InnoDB, which does not support semi-sync")
+				return
+			}
+			add(diagnostics.Warning, advice, "this server keeps its binary log in InnoDB, which Remora is not tested with")
 		}),
 	},
 	{

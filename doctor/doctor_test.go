@@ -69,9 +69,15 @@ var sicknesses = []sick{
 	{"event_scheduler", diagnostics.Warning, "b:3306", "event_scheduler is OFF on this server but ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
 	{"event_scheduler", diagnostics.Error, "b:3306", "events are enabled on this replica (1 in total)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
 	{"versions", diagnostics.Warning, "b:3306", "this server runs version 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
+	{"server_untested", diagnostics.Warning, "b:3306", "MariaDB 12.3, but", "", main(1, func(s *Server) { s.State.Version = "12.3.1-MariaDB" })},
+	{"server_untested", diagnostics.Warning, "y:3306", "MySQL 26.7, but", "", shop(1, func(s *Server) { s.State.Version = "26.7.0" })},
+	{"binlog_engine", diagnostics.Error, "b:3306", "does not support semi-sync", "", func(f *Facts) {
+		f.Clusters[0].Policy.Durability = policy.SemiSync
+		f.Clusters[0].Servers[1].Variables["binlog_storage_engine"] = "InnoDB"
+	}},
 	{"versions", diagnostics.Hint, "y:3306", "this server runs version 8.4.2", "", shop(1, func(s *Server) { s.State.Version = "8.4.2" })},
 	{"versions", diagnostics.Error, "b:3306", "this server runs mysql", "", main(1, func(s *Server) {
-		s.State.Flavor, s.State.SuperReadOnly = "mysql", true
+		s.State.Flavor, s.State.Version, s.State.SuperReadOnly = "mysql", "8.4.3", true
 		s.Variables["rpl_semi_sync_source_enabled"], s.Variables["rpl_semi_sync_replica_enabled"] = "", ""
 	})},
 	{"privileges", diagnostics.Hint, "y:3306", "is missing CLONE_ADMIN", "", shop(1, missing(UseClone, "CLONE_ADMIN"))},
@@ -209,6 +215,7 @@ var sicknesses = []sick{
 	{"proxy_users", diagnostics.Warning, "n1's proxy", "transaction_persistent = 0", "", func(f *Facts) { f.Nodes[0].Proxy.Users[0].Persistent = false }},
 	{"proxy_admin", diagnostics.Warning, "n1's proxy", "listens on 0.0.0.0:6032", "", proxy(0, varAdmin, "0.0.0.0:6032")},
 	{"proxy_admin", diagnostics.Warning, "n1's proxy", "listens on 0.0.0.0:6132", "", proxy(0, varAdminPgSQL, "0.0.0.0:6132")},
+	{"proxy_untested", diagnostics.Warning, "n1's proxy", "ProxySQL 3.1, but", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "3.1.2" }},
 	{"proxy_vulnerable", diagnostics.Hint, "n1's proxy", "3.0.8 has known vulnerabilities", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "3.0.8" }},
 	{"proxy_other_hostgroup", diagnostics.Warning, "n1's proxy", "hostgroup 99 contains the primary a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.Servers = map[topology.Addr][]int{"a:3306": {99}} }},
 

@@ -31,7 +31,7 @@ var examined = []string{
 	"slave_preserve_commit_order", "replica_preserve_commit_order", "relay_log_recovery", "slave_skip_errors",
 	"replica_skip_errors",
 	"slave_exec_mode", "replica_exec_mode", "performance_schema", "skip_slave_start", "skip_replica_start",
-	"event_scheduler", "skip_name_resolve", "max_connect_errors",
+	"event_scheduler", "skip_name_resolve", "max_connect_errors", "binlog_storage_engine",
 	"rpl_semi_sync_source_enabled", "rpl_semi_sync_master_enabled", "rpl_semi_sync_replica_enabled",
 	"rpl_semi_sync_slave_enabled", "rpl_semi_sync_slave_kill_conn_timeout",
 }

@@ -213,6 +213,25 @@ var checks = []Subject{
 		Remedy: "Correct the user's default_hostgroup and transaction_persistent.",
 	},
 	{
+		Check:   "proxy_untested",
+		Meaning: "This series of ProxySQL is newer than any that Remora was tested with.",
+		Why:     "Remora depends on how ProxySQL holds and ends sessions, and a new series can change that.",
+		Remedy:  "Try a switchover and a failover with this version in a test cluster, or upgrade Remora.",
+	},
+	{
+		Check:   "server_untested",
+		Meaning: "This series of MySQL or MariaDB is newer than any that Remora was tested with.",
+		Why:     "A new series can change the statements, the variables and the thread states that Remora depends on.",
+		Remedy:  "Try a switchover and a failover with this version in a test cluster, or upgrade Remora.",
+	},
+	{
+		Check:   "binlog_engine",
+		Meaning: "A MariaDB server keeps its binary log in InnoDB (binlog_storage_engine).",
+		Why: "That binary log does not support semi-sync, so a failover can lose acknowledged commits. Remora is " +
+			"not tested with its file format.",
+		Remedy: "Remove binlog_storage_engine from the option file, and restart the server.",
+	},
+	{
 		Check:   "proxy_vulnerable",
 		Meaning: "This ProxySQL version has known vulnerabilities.",
 		Why: "In ProxySQL 3.0.8 and older, an unauthenticated client can corrupt ProxySQL's memory " +
