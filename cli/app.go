@@ -286,7 +286,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 
 func hasEnded(ctx context.Context) bool { return ctx.Err() != nil }
 
-func (a *app) page() *page { return &page{color: a.color, zone: a.zone} }
+func (a *app) page() *page { return &page{color: a.color, zone: a.zone, columns: a.columns()} }
 
 // show prints the output of a view function to stdout.
 func (a *app) show(view func(*page)) error {
@@ -298,7 +298,7 @@ func (a *app) show(view func(*page)) error {
 
 // showOnStderr is like show. It ignores errors, because nobody could read them.
 func (a *app) showOnStderr(view func(*page)) {
-	p := &page{color: a.color && a.interactive, zone: a.zone}
+	p := &page{color: a.color && a.interactive, zone: a.zone, columns: a.columns()}
 	view(p)
 	_, _ = io.WriteString(a.err, p.b.String())
 }

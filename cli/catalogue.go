@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
 )
 
 // entry explains the code of a finding, a check or a refusal.
@@ -107,8 +108,8 @@ func (a *app) explainCommand() *cobra.Command {
 					"refusals`", args[0])
 			}
 			return a.give(list, func(p *page) {
-				viewEntries(p, list, a.columns())
-				p.wrapped(4, "Also", strings.Join(list[0].otherCodes, ", "), a.columns())
+				viewEntries(p, list)
+				p.wrapped(4, cell{"Also", plain}, plain, strings.Join(list[0].otherCodes, ", "))
 				p.say(4, dim, "See  %sreference/messages.md#%s", documentation, list[0].anchor)
 			})
 		},
@@ -116,21 +117,27 @@ func (a *app) explainCommand() *cobra.Command {
 }
 
 func (a *app) giveEntries(list []entry) error {
-	return a.give(list, func(p *page) { viewEntries(p, list, a.columns()) })
+	return a.give(list, func(p *page) { viewEntries(p, list) })
+}
+
+// terminalWidth returns the columns of the terminal; 0 if stdout is no terminal.
+func (a *app) terminalWidth() int {
+	f, isFile := a.out.(*os.File)
+	if !isFile {
+		return 0
+	}
+	width, _, err := term.GetSize(int(f.Fd()))
+	if err != nil {
+		return 0
+	}
+	return width
 }
 
 // columns returns the width of the terminal; 100 if stdout is no terminal.
-func (a *app) columns() int {
-	if f, isFile := a.out.(*os.File); isFile {
-		if width, _, err := term.GetSize(int(f.Fd())); err == nil && width > 0 {
-			return width
-		}
-	}
-	return 100
-}
+func (a *app) columns() int { return cmp.Or(a.terminalWidth(), 100) }
 
 // viewEntries lists entries below the headings of their groups.
-func viewEntries(p *page, list []entry, columns int) {
+func viewEntries(p *page, list []entry) {
 	group := ""
 	for _, e := range list {
 		if e.group != group {
@@ -139,7 +146,7 @@ func viewEntries(p *page, list []entry, columns int) {
 		}
 		p.row(2, cell{e.Code, warn}, cell{e.remora(), dim})
 		for _, x := range []struct{ label, text string }{{"", e.Meaning}, {"Why", e.Reason}, {"Do", e.Remedy}} {
-			p.wrapped(4, x.label, x.text, columns)
+			p.wrapped(4, cell{phrase.When(x.label != "", "%-4s", x.label), plain}, plain, x.text)
 		}
 	}
 }
@@ -157,24 +164,4 @@ func (e entry) remora() string {
 		return "(a forced switchover or failover overrides this refusal)"
 	}
 	return ""
-}
-
-// wrapped writes a text in several lines that are at most `columns` wide, with a label before the
-// first one.
-func (p *page) wrapped(in int, label, text string, columns int) {
-	if text == "" {
-		return
-	}
-	if label != "" {
-		label = fmt.Sprintf("%-5s", label)
-	}
-	room, line := columns-in-len(label), ""
-	for _, word := range strings.Fields(text) {
-		if line != "" && len(line)+1+len(word) > room {
-			p.say(in, plain, "%s%s", label, line)
-			label, line = strings.Repeat(" ", len(label)), ""
-		}
-		line = joined(" ", line, word)
-	}
-	p.say(in, plain, "%s%s", label, line)
 }

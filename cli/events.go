@@ -35,7 +35,7 @@ their steps, and operator actions. With --audit, it lists only operator actions.
 				return err
 			}
 			if !follow {
-				return a.give(reply, func(p *page) { viewEvents(p, reply.Events) })
+				return a.give(reply, func(p *page) { viewEvents(p, reply.Events, a.terminalWidth()) })
 			}
 			for i := range reply.Events {
 				if err := a.showEvent(&reply.Events[i]); err != nil {
@@ -111,10 +111,12 @@ func (a *app) showEvent(x *event.Event) error {
 	if a.flags.json {
 		return a.encodeJSON(x, "")
 	}
-	return a.show(func(p *page) { viewEvent(p, x) })
+	return a.show(func(p *page) { viewEvents(p, []event.Event{*x}, a.terminalWidth()) })
 }
 
-func viewEvents(p *page, list []event.Event) {
+// viewEvents wraps only in a terminal, so that grep gets each event in one line.
+func viewEvents(p *page, list []event.Event, terminalWidth int) {
+	p.columns = terminalWidth
 	if len(list) == 0 {
 		p.say(0, plain, "No events.")
 	}
@@ -123,15 +125,20 @@ func viewEvents(p *page, list []event.Event) {
 	}
 }
 
-// viewEvent shows an event in one line. The columns have a fixed width, because later events are
-// not known yet.
+// viewEvent uses columns of a fixed width, because later events are not known yet. A message that
+// does not fit beside them stands below.
 func viewEvent(p *page, x *event.Event) {
 	message := x.Message
 	if x.By != "" {
 		message += " By " + x.By + "."
 	}
-	p.row(0, cell{p.instant(x.At), dim}, fmt.Sprintf("%-12s", cmp.Or(x.Cluster, "-")),
-		cell{fmt.Sprintf("%-18s", x.Kind), toneOf(x)}, message)
+	at, cluster, kind := p.instant(x.At), fmt.Sprintf("%-12s", cmp.Or(x.Cluster, "-")), fmt.Sprintf("%-18s", x.Kind)
+	if p.columns == 0 || len(joined(" ", at, cluster, kind, message)) <= p.columns {
+		p.row(0, cell{at, dim}, cluster, cell{kind, toneOf(x)}, message)
+		return
+	}
+	p.row(0, cell{at, dim}, cluster, cell{string(x.Kind), toneOf(x)})
+	p.wrapped(4, cell{}, plain, message)
 }
 
 func toneOf(x *event.Event) tone {

@@ -362,7 +362,7 @@ func (o outcome) want(t *testing.T, code int, texts ...string) {
 		t.Errorf("exit code %d, want %d", o.code, code)
 	}
 	for _, text := range texts {
-		if !strings.Contains(o.out+o.err, text) {
+		if !strings.Contains(o.out+o.err, text) && !strings.Contains(strings.Join(strings.Fields(o.out), " "), text) {
 			t.Errorf("the output lacks %q", text)
 		}
 	}

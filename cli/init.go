@@ -305,7 +305,7 @@ func viewDiscovery(p *page, c *setup.Cluster) {
 func viewNextSteps(p *page, steps []initStep) {
 	p.heading("Next steps:")
 	for n, step := range steps {
-		p.wrapped(2, fmt.Sprint(n+1, "."), step.Text, 100)
+		p.wrapped(2, cell{fmt.Sprintf("%-4s", fmt.Sprint(n+1, ".")), plain}, plain, step.Text)
 		for _, command := range step.Commands {
 			p.say(9, bold, "%s", command)
 		}

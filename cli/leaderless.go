@@ -275,7 +275,7 @@ func describeProxies(p model.ProxyPaths) string {
 }
 
 // viewLeaderless shows what each sidecar knows of itself.
-func viewLeaderless(p *page, s *api.Status, columns int) {
+func viewLeaderless(p *page, s *api.Status) {
 	worst := model.Writes{Possible: model.WritesPossible}
 	for _, c := range s.Clusters {
 		if c.Writes.Possible.Severity() >= worst.Possible.Severity() {
@@ -288,7 +288,7 @@ func viewLeaderless(p *page, s *api.Status, columns int) {
 	}
 	p.say(0, bad, "%s", joined(", and ", "NO LEADER", head.text))
 	p.gap()
-	b := screen{p, columns}
+	b := screen{p}
 	b.field("Why", plain, cmp.Or(worst.Cause, "No leader answers."))
 	b.actions(worst.Actions)
 	p.gap()

@@ -120,7 +120,7 @@ func viewRelease(p *page, cluster string, plan *api.ManageReply) {
 	p.say(0, plain, "To continue, run: remora cluster release %s", cluster)
 }
 
-// viewChanges shows each change once, with all places where it happens.
+// viewChanges shows each change once, below the places where it happens.
 func viewChanges(p *page, plan *api.ManageReply, withWarnings bool) {
 	var changes []string
 	places := map[string][]string{}
@@ -130,18 +130,19 @@ func viewChanges(p *page, plan *api.ManageReply, withWarnings bool) {
 		}
 		places[x.Description] = append(places[x.Description], x.Node)
 	}
-	t := &table{head: []string{"WHERE", "CHANGE"}}
+	heading := ""
 	for _, change := range changes {
-		t.add(strings.Join(places[change], ", "), change)
-	}
-	if len(t.rows) > 0 {
-		p.gap()
-		p.table(2, t)
+		if where := "On " + strings.Join(places[change], ", ") + ":"; where != heading {
+			heading = where
+			p.gap()
+			p.wrapped(2, cell{}, bold, heading)
+		}
+		p.wrapped(4, cell{"-", dim}, plain, change)
 	}
 	if withWarnings {
 		p.gap()
 		for _, w := range plan.Warnings {
-			p.say(2, warn, "%s", w)
+			p.wrapped(2, cell{}, warn, w)
 		}
 	}
 }

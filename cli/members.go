@@ -35,7 +35,7 @@ func (a *app) nodeCommand() *cobra.Command {
 			if statusErr != nil || s.Leader != "" {
 				return err
 			}
-			return errors.Join(a.give(api.NodeList{Nodes: s.Nodes}, func(p *page) { viewLeaderless(p, &s, a.columns()) }),
+			return errors.Join(a.give(api.NodeList{Nodes: s.Nodes}, func(p *page) { viewLeaderless(p, &s) }),
 				exit(exitUnhealthy))
 		}),
 	}

@@ -12,9 +12,10 @@ import (
 
 // page collects the output of a view. It is printed at once, so that --watch does not flicker.
 type page struct {
-	b     strings.Builder
-	color bool
-	zone  *time.Location // of all times
+	b       strings.Builder
+	color   bool
+	zone    *time.Location // of all times
+	columns int            // at which long texts are wrapped; 0 for never
 }
 
 // tone is the color of a text.
@@ -64,6 +65,36 @@ func cellsOf(values []any) (cells []cell) {
 func (p *page) row(in int, values ...any) {
 	texts := xslices.Map(cellsOf(values), func(c cell) string { return p.paint(c.tone, c.text) })
 	p.b.WriteString(strings.Repeat(" ", in) + joined(" ", texts...) + "\n")
+}
+
+// wrapped writes a text in as many lines as it needs, beside a label in the first one. It writes
+// nothing if the text is empty.
+func (p *page) wrapped(in int, label cell, t tone, text string) {
+	below := in
+	if label.text != "" {
+		below += utf8.RuneCountInString(label.text) + 1
+	}
+	for n, line := range p.wrap(below, text) {
+		if n == 0 {
+			p.row(in, label, cell{line, t})
+		} else {
+			p.row(below, cell{line, t})
+		}
+	}
+}
+
+// wrap breaks a text into lines for an indentation. A word that is too long stays whole.
+func (p *page) wrap(in int, text string) (lines []string) {
+	room := max(40, p.columns-in)
+	for _, word := range strings.Fields(clean(text)) {
+		last := len(lines) - 1
+		if last < 0 || (p.columns > 0 && utf8.RuneCountInString(lines[last]+" "+word) > room) {
+			lines = append(lines, word)
+		} else {
+			lines[last] += " " + word
+		}
+	}
+	return lines
 }
 
 func (p *page) gap() { p.b.WriteByte('\n') }

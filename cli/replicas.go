@@ -161,23 +161,32 @@ func viewMoves(p *page, plan *model.Operation, isDryRun bool) {
 	viewPlan(p, xslices.Map(plan.Plan, func(s model.Step) model.Stage { return model.Stage{s} }))
 }
 
-// setProperties changes the tags or the promotion rule of a server.
-func (a *app) setProperties(ctx context.Context, f *fleet, name string, r api.PropertiesRequest, result string) error {
-	found, err := locate(ctx, f, name)
+// setProperties changes the tags or the promotion rule of a server. args begin with its cluster and
+// its address.
+func (a *app) setProperties(ctx context.Context, f *fleet, args []string, r api.PropertiesRequest, result string) error {
+	cluster := args[0]
+	found, err := locate(ctx, f, args[1])
 	if err != nil {
 		return err
+	}
+	if actual := found[0].cluster.Name; actual != cluster {
+		return fmt.Errorf("%s is in cluster %s, not in %s", found[0].Addr, actual, cluster)
 	}
 	for _, tag := range r.Untag {
 		if _, ok := found[0].Tags[tag]; !ok {
 			return fmt.Errorf("%s has no tag %q; `remora server list` shows its tags", found[0].Addr, tag)
 		}
 	}
-	cluster := found[0].cluster.Name
 	r.Server, r.By = found[0].Addr, a.user()
 	if err := f.ask("change "+string(r.Server)).SetProperties(ctx, cluster, r); err != nil {
 		return err
 	}
 	return a.done("%s: %s %s", cluster, r.Server, result)
+}
+
+// takesTags accepts a cluster, a server, and one tag or more.
+func takesTags(c *cobra.Command, args []string) error {
+	return takes("CLUSTER", "HOST:PORT", "NAME")(c, args[:min(len(args), 3)])
 }
 
 func (a *app) serverCommand() *cobra.Command {
@@ -186,39 +195,39 @@ func (a *app) serverCommand() *cobra.Command {
 		Args: takes("[NAME[=VALUE]]"), RunE: a.online(a.listServers),
 	}
 	tag := &cobra.Command{
-		Use: "tag HOST:PORT NAME[=VALUE]...", Short: "Add or change tags", Args: cobra.MinimumNArgs(2),
-		Example: "  remora server tag db3:3306 role=backup",
+		Use: "tag CLUSTER HOST:PORT NAME[=VALUE]...", Short: "Add or change tags", Args: takesTags,
+		Example: "  remora server tag main db3:3306 role=backup",
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r := api.PropertiesRequest{Tags: map[string]string{}}
-			for _, text := range args[1:] {
+			for _, text := range args[2:] {
 				name, value, _ := strings.Cut(text, "=")
 				r.Tags[name] = value
 			}
-			return a.setProperties(ctx, f, args[0], r, "is tagged with "+strings.Join(args[1:], ", "))
+			return a.setProperties(ctx, f, args, r, "is tagged with "+strings.Join(args[2:], ", "))
 		}),
 	}
 	untag := &cobra.Command{
-		Use: "untag HOST:PORT NAME...", Short: "Remove tags", Args: cobra.MinimumNArgs(2),
+		Use: "untag CLUSTER HOST:PORT NAME...", Short: "Remove tags", Args: takesTags,
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			return a.setProperties(ctx, f, args[0], api.PropertiesRequest{Untag: args[1:]},
-				"is no longer tagged with "+strings.Join(args[1:], ", "))
+			return a.setProperties(ctx, f, args, api.PropertiesRequest{Untag: args[2:]},
+				"is no longer tagged with "+strings.Join(args[2:], ", "))
 		}),
 	}
 	var period time.Duration
 	promotion := &cobra.Command{
-		Use: "promotion HOST:PORT RULE", Short: "Set a temporary promotion rule for a " +
-			"server", Args: takes("HOST:PORT", "RULE"),
+		Use: "promotion CLUSTER HOST:PORT RULE", Short: "Set a temporary promotion rule for a server",
+		Args: takes("CLUSTER", "HOST:PORT", "RULE"),
 		Long: `Sets a temporary promotion rule for a server: must, prefer, neutral, prefer_not or must_not.
 Until the temporary rule expires, it overrides the policy, unless the policy sets must_not for
 the server. To remove the temporary rule, use ` + "`--for 0s`" + `.`,
-		Example: "  remora server promotion db2:3306 prefer --for 2h",
+		Example: "  remora server promotion main db2:3306 prefer --for 2h",
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			result := fmt.Sprintf("has the promotion rule %s until %s", args[1],
+			result := fmt.Sprintf("has the promotion rule %s until %s", args[2],
 				a.page().instant(time.Now().Add(period)))
 			if period == 0 {
 				result = "no longer has a temporary promotion rule"
 			}
-			return a.setProperties(ctx, f, args[0], api.PropertiesRequest{Promotion: policy.Promotion(args[1]),
+			return a.setProperties(ctx, f, args, api.PropertiesRequest{Promotion: policy.Promotion(args[2]),
 				For: topology.Duration(period)}, result)
 		}),
 	}

@@ -43,8 +43,8 @@ func TestScreens(t *testing.T) {
 				sidecar.ShowExamination(c, x.Case, new(decision.Examine(assess.Of(x.Case))), x.Status.TakenAt)
 				c.Servers = sidecar.ServersOf(x.Case, x.Case.Snapshot.Route, x.Status.TakenAt)
 			}
-			p := &page{zone: time.UTC}
-			viewStatus(p, &x.Status, detail{columns: 100})
+			p := &page{zone: time.UTC, columns: 100}
+			viewStatus(p, &x.Status, detail{})
 			golden(t, "screens/"+name, p.b.String())
 			for n, line := range strings.Split(p.b.String(), "\n") {
 				canBeWrapped := len(strings.Fields(line)) > 1 // a long path is never cut
@@ -59,8 +59,8 @@ func TestScreens(t *testing.T) {
 func TestTheFirstScreenSaysHowOldTheReadsAre(t *testing.T) {
 	s := api.Status{Leader: "n1", Clusters: []api.ClusterStatus{{Name: "main",
 		Findings: []model.Finding{{Code: "ReadsAreOld", Message: "its data are at least 34 s old"}}}}}
-	p := &page{zone: time.UTC}
-	viewStatus(p, &s, detail{columns: 100})
+	p := &page{zone: time.UTC, columns: 100}
+	viewStatus(p, &s, detail{})
 	if !strings.Contains(p.b.String(), "Reads     Its data are at least 34 s old.") {
 		t.Error(p.b.String())
 	}

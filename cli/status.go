@@ -28,7 +28,6 @@ can write, but a failover would not work.
 With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			get := func(ctx context.Context) (api.Status, error) { return clusterStatus(ctx, f, args...) }
-			d.columns = a.columns()
 			if watching {
 				return watch(ctx, a, get, func(p *page, s api.Status) { viewStatus(p, &s, d) })
 			}

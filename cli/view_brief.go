@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
@@ -19,10 +18,7 @@ import (
 
 // screen writes the first screen of `remora status`. A cluster with three servers usually fits a
 // terminal of 100 × 24. No text is ever cut; only the history is left out if there is no room.
-type screen struct {
-	*page
-	columns int
-}
+type screen struct{ *page }
 
 const (
 	briefIndent = 2
@@ -32,8 +28,8 @@ const (
 
 // viewBrief shows the clusters that need attention, the worst first, and then the others in a
 // table.
-func viewBrief(p *page, s *api.Status, columns int) {
-	b, quiet := screen{p, columns}, &table{head: []string{"CLUSTER", "WRITES", "PRIMARY", "FAILOVER"}}
+func viewBrief(p *page, s *api.Status) {
+	b, quiet := screen{p}, &table{head: []string{"CLUSTER", "WRITES", "PRIMARY", "FAILOVER"}}
 	clusters := slices.Clone(s.Clusters)
 	slices.SortStableFunc(clusters, func(x, y api.ClusterStatus) int {
 		return y.Writes.Possible.Severity() - x.Writes.Possible.Severity()
@@ -105,7 +101,7 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	b.field("Also", plain, othersInBrief(s, c))
 	const footer = 2
 	used := strings.Count(b.b.String(), "\n") - start - max(0, len(c.Servers)-3)
-	if last := b.last(s, c); used+len(b.wrap(last))+footer <= briefLines {
+	if last := b.last(s, c); used+len(b.wrap(briefIndent+labelWidth, last))+footer <= briefLines {
 		b.field("Last", plain, last)
 	}
 }
@@ -161,25 +157,9 @@ func (b screen) actions(list []advice.Action) {
 	}
 }
 
-// wrap breaks a text into lines beside a label. A word that is too long stays whole.
-func (b screen) wrap(text string) (lines []string) {
-	room := max(40, b.columns-briefIndent-labelWidth)
-	for _, word := range strings.Fields(clean(text)) {
-		if n := len(lines) - 1; n >= 0 && utf8.RuneCountInString(lines[n]+" "+word) <= room {
-			lines[n] += " " + word
-		} else {
-			lines = append(lines, word)
-		}
-	}
-	return lines
-}
-
 // field writes a text beside a label.
 func (b screen) field(label string, t tone, text string) {
-	for _, line := range b.wrap(text) {
-		b.row(briefIndent, cell{fmt.Sprintf("%-*s", labelWidth-1, label), dim}, cell{line, t})
-		label = ""
-	}
+	b.wrapped(briefIndent, cell{fmt.Sprintf("%-*s", labelWidth-1, label), dim}, t, text)
 }
 
 func serversInBrief(c *api.ClusterStatus) *table {

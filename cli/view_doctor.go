@@ -21,19 +21,18 @@ var (
 
 // viewReport shows each problem once, with the places where it exists.
 func viewReport(p *page, r diagnostics.Report) {
-	p.say(0, bold, "%s", summary(r))
+	p.wrapped(0, cell{}, bold, summary(r))
 	for _, c := range r.Readiness {
 		if len(r.Readiness) == 1 || !c.Readiness.IsReady() {
-			p.say(0, plain, "Failover of %s: %s%s", c.Cluster, c.Readiness.Message, cmp.Or(outageWords(c.Readiness), "."))
+			p.wrapped(0, cell{}, plain,
+				fmt.Sprintf("Failover of %s: %s%s", c.Cluster, c.Readiness.Message, cmp.Or(outageWords(c.Readiness), ".")))
 		}
 	}
 	for _, same := range problems(r) {
 		first := same[0]
-		p.row(0, cell{severityLabels[first.Severity], severityTones[first.Severity]}, phrase.Capitalize(first.Message),
-			cell{"(" + places(r, same) + ") [" + first.Check + "]", dim})
-		if first.Reason != "" {
-			p.say(2, plain, "Why  %s", first.Reason)
-		}
+		p.wrapped(0, cell{severityLabels[first.Severity], severityTones[first.Severity]}, plain,
+			fmt.Sprintf("%s (%s) [%s]", phrase.Capitalize(first.Message), places(r, same), first.Check))
+		p.wrapped(2, cell{"Why ", plain}, plain, first.Reason)
 		viewAdvice(p, same)
 	}
 }
@@ -106,16 +105,16 @@ func places(r diagnostics.Report, same []diagnostics.Finding) string {
 // viewAdvice shows what to do. If several places need the same statements, it shows them once, with
 // a list of the places.
 func viewAdvice(p *page, same []diagnostics.Finding) {
-	mark := "Do   "
-	say := func(format string, args ...any) {
-		p.say(2, plain, mark+format, args...)
-		mark = "     "
+	label := "Do  "
+	say := func(text string) {
+		if text != "" {
+			p.wrapped(2, cell{label, plain}, plain, text)
+			label = "    "
+		}
 	}
 	if fixes := slices.IndexFunc(same, func(f diagnostics.Finding) bool { return f.Fix == nil }); fixes < 0 {
 		say("Run `remora doctor --fix`.")
-		if text := same[0].Advice.Text; text != "" {
-			say("%s", text)
-		}
+		say(same[0].Advice.Text)
 		return
 	}
 	for rest := slices.Clone(same); len(rest) > 0; {
@@ -128,18 +127,14 @@ func viewAdvice(p *page, same []diagnostics.Finding) {
 			}
 			return equal
 		})
-		if a.Precondition != "" {
-			say("%s", a.Precondition)
-		}
+		say(a.Precondition)
 		if len(a.Statements) > 0 {
-			say("%s", whereToRun(a.Place, on))
+			say(whereToRun(a.Place, on))
 			for _, st := range a.Statements {
-				say("%s;", st)
+				p.say(7, plain, "%s;", st) // in one line, so that it can be copied
 			}
 		}
-		if a.Text != "" {
-			say("%s", a.Text)
-		}
+		say(a.Text)
 	}
 }
 

@@ -20,7 +20,6 @@ import (
 type detail struct {
 	watchers bool // the sidecars that observe each server
 	evidence bool // all details, with the evidence of each finding
-	columns  int  // of the terminal
 }
 
 // viewStatus shows the sidecars and the clusters.
@@ -28,12 +27,12 @@ func viewStatus(p *page, s *api.Status, d detail) {
 	isBrief := !d.evidence && !d.watchers
 	switch {
 	case s.Leader == "":
-		if viewLeaderless(p, s, d.columns); isBrief {
+		if viewLeaderless(p, s); isBrief {
 			viewPrimaries(p, s)
 			return
 		}
 	case isBrief:
-		viewBrief(p, s, d.columns)
+		viewBrief(p, s)
 		return
 	default:
 		viewAnswer(p, s)

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,6 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -64,18 +67,18 @@ func TestViews(t *testing.T) {
 			Route: topology.Route{Epoch: 42, Writer: "a:3306", Mode: topology.Open}},
 	}
 	for name, view := range map[string]func(*page){
-		"status_healthy":         func(p *page) { viewStatus(p, &healthy, detail{columns: 100}) },
-		"status_troubled":        func(p *page) { viewStatus(p, &troubled, detail{columns: 100}) },
-		"status_troubled_color":  func(p *page) { p.color = true; viewStatus(p, &troubled, detail{columns: 100}) },
-		"status_empty":           func(p *page) { viewStatus(p, &empty, detail{columns: 100}) },
+		"status_healthy":         func(p *page) { viewStatus(p, &healthy, detail{}) },
+		"status_troubled":        func(p *page) { viewStatus(p, &troubled, detail{}) },
+		"status_troubled_color":  func(p *page) { p.color = true; viewStatus(p, &troubled, detail{}) },
+		"status_empty":           func(p *page) { viewStatus(p, &empty, detail{}) },
 		"status_watchers":        func(p *page) { viewStatus(p, &healthy, detail{watchers: true}) },
 		"status_shared":          func(p *page) { viewStatus(p, &shared, detail{watchers: true}) },
 		"status_evidence":        func(p *page) { viewStatus(p, &troubled, detail{evidence: true}) },
-		"status_paused":          func(p *page) { viewStatus(p, &paused, detail{columns: 100}) },
+		"status_paused":          func(p *page) { viewStatus(p, &paused, detail{}) },
 		"recovery_suppressed":    func(p *page) { viewRecovery(p, &prevented, summarize(&prevented, nil), true) },
-		"status_blocked":         func(p *page) { viewStatus(p, &blocked, detail{columns: 100}) },
-		"status_two_dead":        func(p *page) { viewStatus(p, &twoDead, detail{columns: 100}) },
-		"status_cut_off":         func(p *page) { viewStatus(p, &split, detail{columns: 100}) },
+		"status_blocked":         func(p *page) { viewStatus(p, &blocked, detail{}) },
+		"status_two_dead":        func(p *page) { viewStatus(p, &twoDead, detail{}) },
+		"status_cut_off":         func(p *page) { viewStatus(p, &split, detail{}) },
 		"topology":               func(p *page) { viewTopology(p, &tree) },
 		"recoveries":             func(p *page) { viewRecoveries(p, []model.Recovery{back, switched, outage, fail}) },
 		"recoveries_none":        func(p *page) { viewRecoveries(p, nil) },
@@ -103,7 +106,7 @@ func TestViews(t *testing.T) {
 		"config":                 func(p *page) { c := exampleConfig(t); viewConfig(p, &c) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := &page{zone: time.UTC}
+			p := &page{zone: time.UTC, columns: 100}
 			view(p)
 			golden(t, name, p.b.String())
 		})
@@ -141,8 +144,33 @@ func exampleConfig(t *testing.T) config.Config {
 }
 
 // Texts from servers must not move the cursor of the terminal.
+func TestLongOutputIsWrapped(t *testing.T) {
+	text := strings.Repeat("many words ", 30)
+	events := []event.Event{{Kind: event.Suppressed, Message: text}}
+	var plan api.ManageReply
+	plan.Warnings = []string{text}
+	for name, view := range map[string]func(*page){
+		"events": func(p *page) { viewEvents(p, events, 80) },
+		"manage": func(p *page) { viewChanges(p, &plan, true) },
+		"doctor": func(p *page) {
+			viewReport(p, diagnostics.Report{Findings: []diagnostics.Finding{{Severity: diagnostics.Error, Message: text,
+				Reason: text, Advice: diagnostics.Advice{Text: text}}}})
+		},
+	} {
+		p := &page{zone: time.UTC, columns: 80}
+		view(p)
+		if slices.ContainsFunc(strings.Split(p.b.String(), "\n"), func(line string) bool { return len(line) > 80 }) {
+			t.Errorf("%s:\n%s", name, &p.b)
+		}
+	}
+	p := &page{zone: time.UTC, columns: 80}
+	if viewEvents(p, events, 0); strings.Count(p.b.String(), "\n") != 1 {
+		t.Errorf("an event in a pipe has several lines:\n%s", &p.b)
+	}
+}
+
 func TestControlCharactersNeverReachTheTerminal(t *testing.T) {
-	p := &page{zone: time.UTC}
+	p := &page{zone: time.UTC, columns: 100}
 	p.say(0, plain, "a\x1b[2Jb\nc")
 	p.row(0, cell{"x\x07", plain})
 	p.table(0, &table{head: []string{"H"}, rows: [][]cell{{{"y\r", plain}}}})

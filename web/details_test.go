@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -254,6 +255,18 @@ func TestARefusedFailoverIsNotAnnounced(t *testing.T) {
 	c.Refusals = []model.Refusal{{Rule: "anti_flap", Message: "too soon", Remedy: "run `remora recovery ack orders`"}}
 	s.clusters["orders"] = c
 	open(t, serve(t, s), "/ui/clusters/orders", desktop).sees("Remora will not start a failover now.")
+}
+
+func TestTheBannerOpensTheAdvisedAction(t *testing.T) {
+	s := nobody()
+	c := s.clusters["orders"]
+	c.Availability.Actions = []advice.Action{{Kind: advice.Acknowledge, Text: "Acknowledge the last recovery."}}
+	c.Refusals = []model.Refusal{{Rule: "anti_flap", Message: "too soon"}}
+	s.clusters["orders"] = c
+	p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
+	p.until("document.querySelector('.answer .do button')?.innerText.includes('Allow failover now')")
+	p.click("Allow failover now")
+	p.until("document.querySelector('dialog[open]')")
 }
 
 func TestEqualFindingsAppearOnceWithTheirConsequences(t *testing.T) {

@@ -31,7 +31,7 @@ func TestAWrongAdminAddressIsNoEndedProxySQL(t *testing.T) {
 		!strings.Contains(out, "nothing is listening on 127.0.0.1:9") {
 		t.Errorf("exit code %d: %s", code, out)
 	}
-	if out, _ := remora(t, ctx, f, "", "doctor").all(); !strings.Contains(strings.ToLower(out), "check proxysql.admin") {
+	if out, _ := remora(t, ctx, f, "", "doctor").all(); !mentions(strings.ToLower(out), "check proxysql.admin") {
 		t.Errorf("the doctor says %s", out)
 	}
 }

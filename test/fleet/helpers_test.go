@@ -233,8 +233,13 @@ func readyStatus(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...stri
 // want checks the exit code, and that stdout or stderr has all of the words.
 func (o output) want(t *testing.T, code int, words ...string) {
 	t.Helper()
-	missing := slices.DeleteFunc(words, func(w string) bool { return strings.Contains(o.stdout+o.stderr, w) })
+	missing := slices.DeleteFunc(words, func(w string) bool { return mentions(o.stdout+o.stderr, w) })
 	if o.code != code || len(missing) > 0 {
 		t.Errorf("exit code %d, want %d; missing: %q; stderr: %q; stdout:\n%s", o.code, code, missing, o.stderr, o.stdout)
 	}
+}
+
+// mentions reports whether an output contains a text, which may be wrapped there.
+func mentions(out, text string) bool {
+	return strings.Contains(out, text) || strings.Contains(strings.Join(strings.Fields(out), " "), text)
 }

@@ -88,7 +88,7 @@ hooks:
 	wantSource(c, a, true)
 	old.want(t, "master/main", fmt.Sprintf(`"Port":%d`, a.Port))
 	old.want(t, fmt.Sprintf("tag/%s/%d?tag=role%%3Dbackup", d.Host, d.Port), `"Code":"OK"`)
-	run("server", "promotion", d.Addr, "prefer").want(t, 0)
+	run("server", "promotion", "main", d.Addr, "prefer").want(t, 0)
 	eventually(t, ctx, "the alias", func() (bool, string) {
 		out := run("sql", "--csv", "SELECT alias, promotion FROM servers JOIN tags USING (cluster, server)")
 		return out.stdout == fmt.Sprintf("alias,promotion\ns%d,must_not\n", d.Port), out.stdout + out.stderr

@@ -26,7 +26,7 @@ func TestOnlyTheFileOfANodeAllowsAServerToGetAPassword(t *testing.T) {
 	remora(t, ctx, f, "", "config", "reload").want(t, 0)
 	edit(t, f.Sidecars[0], "{env: REMORA_REPLICATION_PASSWORD}", fmt.Sprintf("{file: %q}", file))
 	remora(t, ctx, f, "", "config", "reload").want(t, 0)
-	if out := remora(t, ctx, f, "", "doctor").stdout; !strings.Contains(out, "only to listed servers") {
+	if out := remora(t, ctx, f, "", "doctor").stdout; !mentions(out, "only to listed servers") {
 		t.Fatalf("the doctor does not warn:\n%s", out)
 	}
 
@@ -39,7 +39,7 @@ func TestOnlyTheFileOfANodeAllowsAServerToGetAPassword(t *testing.T) {
 	must(t, os.WriteFile(file+".yaml", text, 0o600))
 	remora(t, ctx, f, "", "config", "apply", file+".yaml").want(t, 0)
 	if out := remora(t, ctx, f, "", "doctor").stdout; len(c.oldPasswords()) == 0 ||
-		!strings.Contains(out, "only to listed servers") {
+		!mentions(out, "only to listed servers") {
 		t.Fatalf("a seed from the API may get the password:\n%s", out)
 	}
 	edit(t, f.Sidecars[0], "proxysql:", "discovery: {allow: [\"*\"]}\nproxysql:")

@@ -97,7 +97,7 @@ func prints(t *testing.T, ctx context.Context, f *fleet.Fleet, command string, w
 	eventually(t, ctx, fmt.Sprintf("`remora %s` to say %q", command, words), func() (bool, string) {
 		out, code := remora(t, ctx, f, "", strings.Fields(command)...).all()
 		last = out
-		return code == want && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(out, w) }),
+		return code == want && !slices.ContainsFunc(words, func(w string) bool { return !mentions(out, w) }),
 			fmt.Sprintf("exit code %d: %s", code, out)
 	})
 	t.Logf("remora %s\n%s", command, last)

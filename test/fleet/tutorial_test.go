@@ -86,7 +86,7 @@ func (s *site) want(i int, line, stdin string, code int, words ...string) string
 		s.t.Fatalf("%s: exit code %d, want %d:\n%s", line, got, code, out)
 	}
 	for _, word := range words {
-		if !strings.Contains(out, word) {
+		if !mentions(out, word) {
 			s.t.Errorf("%s: %q is missing in:\n%s", line, word, out)
 		}
 	}

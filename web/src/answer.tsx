@@ -25,12 +25,13 @@ interface Props {
   live: Live<unknown>;
   path?: ComponentChildren; // where this page is
   advice?: ComponentChildren; // stands below the headline when all is well
+  button?: ComponentChildren; // starts the advised action
   cluster?: string; // the cluster of this page
   nodes?: { name: string; api: string }[];
   brief?: boolean; // the page is about something else: only say who has to act
 }
 
-export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief = false }: Props): JSX.Element {
+export function AnswerBand({ answer, live, path, advice, button, cluster, nodes, brief = false }: Props): JSX.Element {
   const headline = live.lost ? 'It is unknown whether clients can write' : answer?.headline;
   useEffect(() => {
     document.title = `${headline ?? 'Loading'} – Remora`;
@@ -80,7 +81,7 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
         {answer.possible === 'yes' && !answer.cause ? (
           !answer.warnings?.length && losses.length === 0 && <p class="muted">{advice ?? 'Nothing to do.'}</p>
         ) : (
-          <Details answer={answer} cluster={cluster} brief={brief} />
+          <Details answer={answer} button={button} cluster={cluster} brief={brief} />
         )}
         {!brief &&
           answer.warnings?.map((warning) => (
@@ -108,11 +109,12 @@ function WhoActs({ answer, brief }: { answer: Answer; brief: boolean }): JSX.Ele
 
 interface DetailsProps {
   answer: Answer;
+  button: ComponentChildren;
   cluster: string | undefined;
   brief: boolean;
 }
 
-function Details({ answer, cluster, brief }: DetailsProps): JSX.Element {
+function Details({ answer, button, cluster, brief }: DetailsProps): JSX.Element {
   const { affected, since, more = 0 } = answer;
   const other = answer.cluster && (brief || answer.cluster !== cluster);
   const open = other && (
@@ -154,6 +156,7 @@ function Details({ answer, cluster, brief }: DetailsProps): JSX.Element {
             <>
               <WhoActs answer={answer} brief={brief} />
               <div class="do">
+                {button}
                 {answer.recovery && !here && <a href={recoveryLink(answer.recovery)}>Follow the recovery</a>}
                 {open}
                 {more > 0 && (

@@ -40,10 +40,40 @@ export function ClusterPage({ name }: { name: string }): JSX.Element {
           </b>
         </>
       }
+      button={cluster && <AdvisedButton cluster={cluster} act={act} />}
       advice={cluster && adviceFor(cluster)}>
       {cluster && !error && <Content cluster={cluster} act={act} />}
       {cluster && dialog && <ActionDialog cluster={cluster} {...dialog} close={() => setDialog(undefined)} />}
     </Page>
+  );
+}
+
+/** The dialog and the label for each kind of advice that the UI can follow. */
+const dialogs: Record<string, [Action, string]> = {
+  acknowledge: ['acknowledge', 'Acknowledge the recovery'],
+  failover: ['failover', 'Fail over'],
+  switchover: ['switchover', 'Switch over'],
+  resume: ['resume', 'Resume failover'],
+  manage: ['manage', 'Manage'],
+  rejoin: ['rejoin', 'Rejoin'],
+  discard: ['rejoin', 'Rejoin'],
+  clone: ['rejoin', 'Rejoin'],
+};
+
+/** Opens the dialog for the first advised action. */
+function AdvisedButton({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element | null {
+  const advised = cluster.availability?.actions?.[0];
+  const dialog = advised && dialogs[advised.kind];
+  if (!dialog) return null;
+  let [action, label] = dialog;
+  if (action === 'acknowledge' && cluster.refusals?.some(({ rule }) => rule === 'anti_flap'))
+    label = 'Allow failover now';
+  if (action === 'resume' && pausesOf(cluster.paused).every(({ fleet }) => fleet))
+    [action, label] = ['resume all', 'Resume all clusters'];
+  return (
+    <button type="button" onClick={() => act(action, advised.servers?.[0])}>
+      {label}…
+    </button>
   );
 }
 
@@ -85,11 +115,6 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
               {!cluster.recovery && !observed && (
                 <button type="button" onClick={() => act('switchover')}>
                   Switch over…
-                </button>
-              )}
-              {failover && cluster.refusals?.some(({ rule }) => rule === 'anti_flap') && (
-                <button type="button" onClick={() => act('acknowledge')}>
-                  Allow failover now…
                 </button>
               )}
               {failover && !observed && (

@@ -22,6 +22,7 @@ interface Props {
   answer: Answer | undefined;
   path?: ComponentChildren;
   advice?: ComponentChildren;
+  button?: ComponentChildren;
   cluster?: string;
   nodes?: { name: string; api: string }[];
   brief?: boolean;

@@ -246,7 +246,7 @@ function Plan({
             'Steps',
             <ol class="plan">
               {plan.flat().map((step, i) => (
-                <li key={i}>{stepName(step)} </li>
+                <li key={i}>{stepName(step)}</li>
               ))}
             </ol>,
           ],

@@ -68,8 +68,8 @@ function Chart({ title, times, lines, marks, least }: ChartProps): JSX.Element {
         cursor: { drag: { x: false, y: false } },
         scales: { x: { range: [end - hour, end] }, y: { range: (_, __, max) => [0, Math.max(least, max * 1.1)] } },
         axes: [
-          { ...axis, values: '{HH}:{mm}', size: 28 },
-          { ...axis, values: (_, ticks) => ticks.map(inWords), size: 64 },
+          { ...axis, values: '{HH}:{mm}', size: 28, space: 70 },
+          { ...axis, values: (_, ticks) => ticks.map(inWords), size: 64, space: 32 },
         ],
         series: [
           { label: 'UTC', value: '{HH}:{mm}:{ss}' },
@@ -108,11 +108,17 @@ function drawMarks(u: uPlot, marks: Mark[], color: string): void {
   ctx.fillStyle = color;
   ctx.textAlign = 'right';
   ctx.textBaseline = 'top';
-  marks.forEach(([at, label], i) => {
+  const gap = 4 * devicePixelRatio;
+  const freeUpTo = [Infinity, Infinity, Infinity]; // in each row of labels, which fills from the right
+  for (const [at, label] of [...marks].sort(([a], [b]) => b - a)) {
     const x = u.valToPos(at, 'x', true);
-    if (x < bbox.left) return;
+    if (x < bbox.left) break;
     ctx.fillRect(x, bbox.top, devicePixelRatio, bbox.height);
-    ctx.fillText(label, x - 4 * devicePixelRatio, bbox.top + (i % 4) * 14 * devicePixelRatio);
-  });
+    const left = x - gap - ctx.measureText(label).width;
+    const row = freeUpTo.findIndex((end) => x <= end);
+    if (row < 0 || left < bbox.left) continue; // the line stays without a label
+    ctx.fillText(label, x - gap, bbox.top + row * 14 * devicePixelRatio);
+    freeUpTo[row] = left - gap;
+  }
   ctx.restore();
 }
