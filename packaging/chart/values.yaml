@@ -1,4 +1,23 @@
-# The guide is docs/start/kubernetes.md. Names of objects begin with the name of the release.
+# The guide is docs/start/kubernetes.md.
+
+# Names of objects begin with the name of the release, or with this. Choose it at the installation.
+fullnameOverride: ""
+# This replaces "remora" in the label app.kubernetes.io/name. Choose it at the installation.
+nameOverride: ""
+# All objects and pods get these.
+commonLabels: {}
+commonAnnotations: {}
+
+global:
+  # This replaces the registry of both images, such as "registry.example.org/mirror".
+  imageRegistry: ""
+
+# The pods get no token of this account, because Remora does not use the API of Kubernetes.
+serviceAccount:
+  create: true
+  # The default is the name of the release, or "default" without `create`.
+  name: ""
+  annotations: {}
 
 # This is the configuration of the voters; see docs/reference/configuration.md. The chart sets the
 # nodes, the listeners, data_dir, the certificates, the tokens and the two passwords.
@@ -33,6 +52,7 @@ image:
   repository: ghcr.io/remora-ha/remora
   # The default is the version of the chart.
   tag: ""
+  pullPolicy: IfNotPresent
 imagePullSecrets: []
 # All pods get these entries in /etc/hosts.
 hostAliases: []
@@ -56,10 +76,17 @@ voters:
   resources:
     requests: {cpu: 250m, memory: 128Mi}
     limits: {memory: 512Mi}
+  podLabels: {}
   podAnnotations: {}
   nodeSelector: {}
+  affinity: {}
   tolerations: []
+  # By default, the pods prefer different zones and nodes.
+  topologySpreadConstraints: []
   priorityClassName: ""
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
   # This is only for "Recover a fleet" in the guide.
   recover: ""
 
@@ -74,21 +101,37 @@ proxies:
   drainSeconds: 5
   # It uses the rest of this time, if necessary, to wait for transactions and to leave the fleet.
   terminationGracePeriodSeconds: 60
+  # This also accepts nodePort, clusterIP, externalIPs, loadBalancerClass, loadBalancerIP,
+  # loadBalancerSourceRanges, externalTrafficPolicy, internalTrafficPolicy, trafficDistribution,
+  # sessionAffinity, ipFamilies and ipFamilyPolicy.
   service:
     type: ClusterIP
+    port: 3306
+    labels: {}
     annotations: {}
   resources:
     requests: {cpu: 250m, memory: 256Mi}
     limits: {memory: 1Gi}
+  podLabels: {}
   podAnnotations: {}
   nodeSelector: {}
+  affinity: {}
   tolerations: []
+  # By default, the pods prefer different zones and nodes.
+  topologySpreadConstraints: []
   priorityClassName: ""
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
 
 proxysql:
   image:
     repository: proxysql/proxysql
     tag: 3.0.11
+    pullPolicy: IfNotPresent
+  metrics:
+    # ProxySQL then serves /metrics on port 6070, without a login. serviceMonitor scrapes it.
+    enabled: false
   # These are mysql_variables without the prefix "mysql-". Add server_version of your servers.
   variables:
     monitor_enabled: false
@@ -105,7 +148,7 @@ proxysql:
 # namespace with the label remora-client=RELEASE.
 networkPolicy:
   enabled: false
-  # These peers can also use the API, such as Prometheus.
+  # These peers can also use the API and ProxySQL's metrics, such as Prometheus.
   apiFrom: []
   # These peers can use the proxies. The default is all pods of the namespace.
   mysqlFrom: [{podSelector: {}}]
@@ -115,7 +158,7 @@ serviceMonitor:
   enabled: false
   # A PrometheusRule contains the alerts of docs/operate/monitoring.md.
   alerts: true
-  # Your Prometheus may select both objects by labels.
+  # Your Prometheus may select these objects by labels.
   labels: {}
 
 # cert-manager issues and renews the certificates of the voters. Choose this at the installation.

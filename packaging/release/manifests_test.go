@@ -27,7 +27,7 @@ func TestTheManifestsMatchTheKubernetesSchemas(t *testing.T) {
 	must(t, r.writeChart())
 	rendered := filepath.Join(r.dir, "chart.yaml")
 	sh(t, `"$(scripts/helm)" template remora `+r.dir+"/remora-1.2.3.tgz -f examples/kubernetes/values.yaml "+
-		"--set networkPolicy.enabled=true,voters.recover=remora-0 | tee "+rendered, "remora-ha/remora:1.2.3")
+		"-f test/kubernetes/testdata/platform.yaml --set voters.recover=ha-0 | tee "+rendered, "remora-ha/remora:1.2.3")
 	for _, name := range []string{rendered, "examples/kubernetes/databases.yaml", "examples/kubernetes/application.yaml"} {
 		text, err := os.ReadFile(name)
 		must(t, err)

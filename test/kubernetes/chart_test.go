@@ -3,10 +3,12 @@ package kubernetes
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -201,6 +203,45 @@ func TestOptionsAddTheirObjects(t *testing.T) {
 				t.Errorf("%s does not depend on %s", name, set)
 			}
 		}
+	}
+}
+
+func TestTheUsualValuesReachTheirObjects(t *testing.T) {
+	text, err := helm("template", "unused", chart, "--kube-version=1.30.0", "-f", examples+"values.yaml",
+		"-f", "testdata/platform.yaml", "--set=serviceMonitor.enabled=true")
+	must(t, err)
+	all := []string{"team: data", "owner: dba", "helm.sh/chart: remora-", "app.kubernetes.io/version: ", "name: failover"}
+	pod := []string{"tier: database", "inject:", "key: dedicated", "serviceAccountName: sql", "imagePullPolicy: Always",
+		"image: registry.example.org/mirror/remora-ha/remora:"}
+	workload := slices.Concat(pod, []string{"topologyKey: rack", "topologyKey: room", "name: TZ", "mountPath: /scratch"})
+	wanted := map[string][]string{
+		"StatefulSet/ha":      append([]string{"topologyKey: kubernetes.io/hostname"}, workload...),
+		"Deployment/ha-proxy": append([]string{"mirror/proxysql/proxysql:", "containerPort: 6070"}, workload...),
+		"Pod/ha-test":         append([]string{"helm.sh/hook: test"}, pod...),
+		"Service/ha-proxy":    {"port: 3307", "nodePort: 30306", "exposed:", "- 10.0.0.0/8"},
+		"ConfigMap/ha-proxy":  {"restapi_enabled=true", "ha-0.ha."},
+		"ServiceAccount/sql":  {"role: reader"},
+		"PodMonitor/ha":       {"port: metrics"},
+	}
+	for document := range strings.SplitSeq(text, "\n---\n") {
+		var o object
+		var tree any
+		must(t, errors.Join(yaml.Unmarshal([]byte(document), &o), yaml.Unmarshal([]byte(document), &tree)))
+		normal, err := yaml.Marshal(tree)
+		must(t, err)
+		name := o.Kind + "/" + o.Metadata.Name
+		for _, want := range slices.Concat(all, wanted[name]) {
+			if !strings.Contains(string(normal), want) {
+				t.Errorf("%s lacks %q", name, want)
+			}
+		}
+		if strings.Contains(document, "unused-") || strings.Contains(document, "component: ignored") {
+			t.Errorf("%s has the name of the release, or a changed selector", name)
+		}
+		delete(wanted, name)
+	}
+	for name := range wanted {
+		t.Errorf("%s is missing", name)
 	}
 }
 

@@ -181,7 +181,7 @@ func install(t *testing.T) *cluster {
 	must(t, err)
 	_, err = helm("install", "remora", chart, "-n", c.namespace, "--wait", "-f", examples+"values.yaml",
 		imageValues("image", remoraImage), imageValues("proxysql.image", proxySQLImage),
-		"--set=voters.onePerNode=false,networkPolicy.enabled=true",
+		"--set=voters.onePerNode=false,networkPolicy.enabled=true,proxysql.metrics.enabled=true",
 		"--set=voters.resources.requests.cpu=20m,proxies.resources.requests.cpu=20m")
 	must(t, err)
 	c.await("the next step in the status", func() bool {
@@ -191,5 +191,13 @@ func install(t *testing.T) *cluster {
 	c.remora("cluster manage main")
 	c.remora("switchover main")
 	c.settle()
+	_, err = helm("test", "remora", "-n", c.namespace)
+	must(t, err)
+	c.kubectl("delete pod remora-test")
+	proxy := c.kubectl("get pods -o jsonpath={.items[0].metadata.name} " + proxies)
+	metrics := c.kubectl("get --raw /api/v1/namespaces/" + c.namespace + "/pods/" + proxy + ":6070/proxy/metrics")
+	if !strings.Contains(metrics, "proxysql_") {
+		t.Errorf("the proxy has no metrics: %.200s", metrics)
+	}
 	return c
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -83,6 +84,43 @@ func TestInACluster(t *testing.T) {
 		if !isSettled {
 			t.Fatal("the remaining events need a healthy cluster")
 		}
+	}
+	t.Run("leave", func(t *testing.T) {
+		c.t = t
+		c.leave()
+	})
+}
+
+// leave runs the commands of the guide.
+func (c *cluster) leave() {
+	guide, err := os.ReadFile("../../docs/start/kubernetes.md")
+	must(c.t, err)
+	_, section, _ := strings.Cut(string(guide), "## Stop using Remora")
+	steps := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, 3)
+	const prelude = `namespace=$1 PRIMARY=$2
+		kubectl() { command kubectl -n "$namespace" "$@"; }
+		helm() { "$(../../scripts/helm)" -n "$namespace" "$@"; }
+	`
+	follow := func(step int, primary string) {
+		_, err := run("", "sh", "-euc", prelude+steps[step][1], "sh", c.namespace, primary)
+		must(c.t, err)
+	}
+	from := len(c.load.all())
+	follow(0, "")
+	c.awaitWrites()
+	judge(c.t, c.measure(from), noErrors)
+	primary := c.primary()
+	follow(1, primary)
+	follow(2, primary)
+	c.sql(primary, "SET GLOBAL rpl_semi_sync_master_enabled = OFF")
+	c.kubectl("delete pods -l app=db,statefulset.kubernetes.io/pod-name!=" + primary)
+	c.await("three ready pods", func() bool { return c.kubectl("get statefulset db -o jsonpath={.status.readyReplicas}") == "3" })
+	c.kubectl("exec client -- mariadb -h db-primary -uapp -e", "INSERT INTO shop.t VALUES (-1)")
+	for _, pod := range []string{"db-0", "db-1", "db-2"} {
+		c.await("the row on "+pod, func() bool {
+			found, _ := c.trySQL(pod, "SELECT id FROM shop.t WHERE id = -1")
+			return found == "-1"
+		})
 	}
 }
 

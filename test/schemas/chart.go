@@ -8,6 +8,15 @@ import (
 
 // chartValues are the values of the Helm chart. Its values.yaml describes them.
 type chartValues struct {
+	FullName          string            `yaml:"fullnameOverride"`
+	Name              string            `yaml:"nameOverride"`
+	CommonLabels      map[string]string `yaml:"commonLabels"`
+	CommonAnnotations map[string]string `yaml:"commonAnnotations"`
+	ServiceAccount    struct {
+		Create      bool              `yaml:"create"`
+		Name        string            `yaml:"name"`
+		Annotations map[string]string `yaml:"annotations"`
+	} `yaml:"serviceAccount"`
 	Config   config.Config `yaml:"config"`
 	Accounts struct {
 		VotersSecret  string   `yaml:"votersSecret" jsonschema:"minLength=1"`
@@ -39,12 +48,13 @@ type chartValues struct {
 		Enabled   bool              `yaml:"enabled"`
 		IssuerRef map[string]string `yaml:"issuerRef"`
 	} `yaml:"certManager"`
-	Global object `yaml:"global"` // Helm adds it to the values of a subchart
+	Global object `yaml:"global"` // a parent chart can add its own keys
 }
 
 type chartImage struct {
 	Repository string `yaml:"repository" jsonschema:"minLength=1"`
 	Tag        string `yaml:"tag"`
+	PullPolicy string `yaml:"pullPolicy" jsonschema:"enum=Always,enum=IfNotPresent,enum=Never"`
 }
 
 type chartPod struct {
@@ -53,6 +63,12 @@ type chartPod struct {
 	NodeSelector      map[string]string `yaml:"nodeSelector"`
 	Tolerations       []object          `yaml:"tolerations"`
 	PriorityClassName string            `yaml:"priorityClassName"`
+	Labels            map[string]string `yaml:"podLabels"`
+	Affinity          object            `yaml:"affinity"`
+	Spread            []object          `yaml:"topologySpreadConstraints"`
+	Env               []object          `yaml:"extraEnv"`
+	Volumes           []object          `yaml:"extraVolumes"`
+	Mounts            []object          `yaml:"extraVolumeMounts"`
 }
 
 type chartVoters struct {
@@ -70,10 +86,26 @@ type chartProxies struct {
 	Config       config.Config `yaml:"config"`
 	DrainSeconds int           `yaml:"drainSeconds" jsonschema:"minimum=0,maximum=600"`
 	GraceSeconds int           `yaml:"terminationGracePeriodSeconds" jsonschema:"minimum=20,maximum=3600"`
-	Service      struct {
-		Type        string            `yaml:"type" jsonschema:"enum=ClusterIP,enum=NodePort,enum=LoadBalancer"`
-		Annotations map[string]string `yaml:"annotations"`
-	} `yaml:"service"`
+	Service      chartService  `yaml:"service"`
+}
+
+type chartService struct {
+	Type              string            `yaml:"type" jsonschema:"enum=ClusterIP,enum=NodePort,enum=LoadBalancer"`
+	Port              int               `yaml:"port" jsonschema:"minimum=1,maximum=65535"`
+	NodePort          int               `yaml:"nodePort" jsonschema:"minimum=1,maximum=65535"`
+	Labels            map[string]string `yaml:"labels"`
+	Annotations       map[string]string `yaml:"annotations"`
+	ClusterIP         string            `yaml:"clusterIP"`
+	ExternalIPs       []string          `yaml:"externalIPs"`
+	LoadBalancerClass string            `yaml:"loadBalancerClass"`
+	LoadBalancerIP    string            `yaml:"loadBalancerIP"`
+	SourceRanges      []string          `yaml:"loadBalancerSourceRanges"`
+	ExternalTraffic   string            `yaml:"externalTrafficPolicy" jsonschema:"enum=Cluster,enum=Local"`
+	InternalTraffic   string            `yaml:"internalTrafficPolicy" jsonschema:"enum=Cluster,enum=Local"`
+	Distribution      string            `yaml:"trafficDistribution"`
+	SessionAffinity   string            `yaml:"sessionAffinity" jsonschema:"enum=None,enum=ClientIP"`
+	IPFamilies        []string          `yaml:"ipFamilies"`
+	IPFamilyPolicy    string            `yaml:"ipFamilyPolicy"`
 }
 
 type chartProxySQL struct {
@@ -81,6 +113,9 @@ type chartProxySQL struct {
 	Variables  object      `yaml:"variables"`
 	Users      []chartUser `yaml:"users"`
 	QueryRules []object    `yaml:"queryRules"`
+	Metrics    struct {
+		Enabled bool `yaml:"enabled"`
+	} `yaml:"metrics"`
 }
 
 // chartUser is a row of ProxySQL's mysql_users, without the password.

@@ -1,19 +1,19 @@
 {{- define "remora.service" -}}
-{{ .Release.Name }}.{{ .Release.Namespace }}.svc
+{{ include "remora.fullname" . }}.{{ .Release.Namespace }}.svc
 {{- end }}
 
 {{/* The addresses of all APIs, separated by commas. */}}
 {{- define "remora.apis" -}}
 {{- range until (int .Values.voters.replicas) -}}
-{{ if . }},{{ end }}{{ $.Release.Name }}-{{ . }}.{{ include "remora.service" $ }}:3030
+{{ if . }},{{ end }}{{ include "remora.fullname" $ }}-{{ . }}.{{ include "remora.service" $ }}:3030
 {{- end }}
 {{- end }}
 
 {{/* It takes (list $ ORDINAL), and returns the names in a voter's certificate as JSON. */}}
 {{- define "remora.voterNames" -}}
 {{- $service := include "remora.service" (first .) }}
-{{- $pod := printf "%s-%d" (first .).Release.Name (last .) }}
-{{- list $pod (printf "%s.%s" $pod (first .).Release.Name) (printf "%s.%s" $pod $service) $service "localhost" | toJson }}
+{{- $pod := printf "%s-%d" (include "remora.fullname" (first .)) (last .) }}
+{{- list $pod (printf "%s.%s" $pod (include "remora.fullname" (first .))) (printf "%s.%s" $pod $service) $service "localhost" | toJson }}
 {{- end }}
 
 {{/* It takes (list $ ORDINAL), and returns the keys that the chart sets for a voter. */}}
@@ -21,11 +21,11 @@
 {{- $root := first . }}
 {{- $n := last . }}
 {{- $config := $root.Values.config }}
-node: {{ $root.Release.Name }}-{{ $n }}
+node: {{ include "remora.fullname" $root }}-{{ $n }}
 nodes:
 {{- range until (max $root.Values.voters.replicas (add1 $n) | int) }}
-{{- $host := printf "%s-%d.%s" $root.Release.Name . (include "remora.service" $root) }}
-  - {name: {{ $root.Release.Name }}-{{ . }}, api: "{{ $host }}:3030", raft: "{{ $host }}:3031", witness: true}
+{{- $host := printf "%s-%d.%s" (include "remora.fullname" $root) . (include "remora.service" $root) }}
+  - {name: {{ include "remora.fullname" $root }}-{{ . }}, api: "{{ $host }}:3030", raft: "{{ $host }}:3031", witness: true}
 {{- end }}
 data_dir: /var/lib/remora/data
 raft: {listen: ":3031"}
@@ -50,7 +50,7 @@ mysql:
 {{- $files := deepCopy .Values.files }}
 {{- range until 7 }}
 {{- $config := mergeOverwrite (deepCopy $.Values.config) (include "remora.voterConfig" (list $ .) | fromYaml) }}
-{{- $_ := set $files (printf "%s-%d.yaml" $.Release.Name .) (toYaml $config) }}
+{{- $_ := set $files (printf "%s-%d.yaml" (include "remora.fullname" $) .) (toYaml $config) }}
 {{- end }}
 {{- toYaml $files }}
 {{- end }}
@@ -88,6 +88,10 @@ admin_variables={
   stats_credentials="stats:{{ $password }}"
   mysql_ifaces="127.0.0.1:6032"
   pgsql_ifaces="127.0.0.1:6132"
+  {{- if .metrics.enabled }}
+  restapi_enabled=true
+  restapi_port=6070
+  {{- end }}
 }
 pgsql_variables={ interfaces="127.0.0.1:6133"; monitor_password="{{ $password }}" }
 mysql_variables={{ include "remora.group" (mergeOverwrite (dict "interfaces" "0.0.0.0:6033" "monitor_password" $password) .variables) }}

@@ -5,9 +5,9 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata: {{- include "remora.metadata" (list $ "credentials" (printf "-voter-%d" .)) | nindent 2 }}
 spec:
-  secretName: {{ $.Release.Name }}-voter-{{ . }}
+  secretName: {{ include "remora.fullname" $ }}-voter-{{ . }}
   issuerRef: {{ toJson $.Values.certManager.issuerRef }}
-  commonName: {{ $.Release.Name }}-{{ . }}
+  commonName: {{ include "remora.fullname" $ }}-{{ . }}
   dnsNames: {{ include "remora.voterNames" (list $ .) }}
   ipAddresses: [127.0.0.1]
   usages: [digital signature, server auth, client auth]
@@ -19,7 +19,7 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata: {{- include "remora.metadata" (list $ "credentials" "-ca") | nindent 2 }}
 spec:
-  secretName: {{ .Release.Name }}-ca
+  secretName: {{ include "remora.fullname" . }}-ca
   issuerRef: {{ toJson .Values.certManager.issuerRef }}
   dnsNames: [unused.{{ include "remora.service" . }}]
 {{- end }}

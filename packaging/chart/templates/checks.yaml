@@ -1,8 +1,8 @@
 {{/* This file creates nothing. It rejects what the schema cannot. */}}
-{{- $name := .Release.Name }}
+{{- $name := include "remora.fullname" . }}
 {{- $config := .Values.config }}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" $name) }}
-{{- fail "The name of the release must begin with a letter, have no dot, and have at most 40 characters." }}
+{{- fail "The name of the release, or fullnameOverride, must begin with a letter, have no dot, and have at most 40 characters." }}
 {{- end }}
 {{- if not $config.clusters }}
 {{- fail "config.clusters is empty. Add a cluster with its seeds and hostgroups; see examples/kubernetes/values.yaml." }}

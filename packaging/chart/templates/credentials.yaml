@@ -14,7 +14,7 @@ Otherwise they are mutable, because a kubelet keeps serving an immutable Secret 
 {{- if not .Values.certManager.enabled }}
 {{/* The key of the authority is not stored, so it signs for the largest possible fleet. */}}
 {{- $days := 36500 }}
-{{- $ca := genCAWithKey (printf "Remora fleet %s" .Release.Name) $days (genPrivateKey "ecdsa") }}
+{{- $ca := genCAWithKey (printf "Remora fleet %s" (include "remora.fullname" .)) $days (genPrivateKey "ecdsa") }}
 {{- $voters := dict "ca" (b64enc $ca.Cert) }}
 {{- range until 7 }}
 {{- $names := include "remora.voterNames" (list $ .) | fromJsonArray }}
@@ -26,7 +26,7 @@ Otherwise they are mutable, because a kubelet keeps serving an immutable Secret 
 {{- end }}
 
 {{- range keys $secrets }}
-{{- $old := lookup "v1" "Secret" $.Release.Namespace (printf "%s-%s" $.Release.Name .) }}
+{{- $old := lookup "v1" "Secret" $.Release.Namespace (printf "%s-%s" (include "remora.fullname" $) .) }}
 {{- if $old }}
 {{- $_ = set $secrets . $old.data }}
 {{- end }}
@@ -39,9 +39,8 @@ Otherwise they are mutable, because a kubelet keeps serving an immutable Secret 
 ---
 apiVersion: v1
 kind: Secret
-metadata:
-  {{- include "remora.metadata" (list $ "credentials" (print "-" $suffix)) | nindent 2 }}
-  annotations: {helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: Prune=false}
+{{- $keep := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false" }}
+metadata: {{- include "remora.metadata" (list $ "credentials" (print "-" $suffix) $keep) | nindent 2 }}
 {{- if not $canLookUp }}
 immutable: true
 {{- end }}

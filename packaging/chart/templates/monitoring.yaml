@@ -2,7 +2,7 @@
 {{- $metadata := include "remora.metadata" (list . "monitoring" "") | fromYaml }}
 {{- $_ := mergeOverwrite $metadata.labels .Values.serviceMonitor.labels }}
 {{/* Each fleet has a job of its own, so that the leader of one cannot hide that another has none. */}}
-{{- $job := printf "%s/%s" .Release.Namespace .Release.Name }}
+{{- $job := printf "%s/%s" .Release.Namespace (include "remora.fullname" .) }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata: {{ toJson $metadata }}
@@ -14,13 +14,27 @@ spec:
       scheme: https
       interval: 15s
       authorization:
-        credentials: {name: {{ .Release.Name }}-read, key: token}
+        credentials: {name: {{ include "remora.fullname" . }}-read, key: token}
       tlsConfig:
         serverName: {{ include "remora.service" . }}
         ca:
-          secret: {name: {{ .Release.Name }}-ca, key: ca.crt}
+          secret: {name: {{ include "remora.fullname" . }}-ca, key: ca.crt}
       relabelings:
         - {action: replace, targetLabel: job, replacement: {{ $job }}}
+{{- if .Values.proxysql.metrics.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata: {{ toJson $metadata }}
+spec:
+  selector:
+    matchLabels: {{- include "remora.selector" (list . "proxy") | nindent 6 }}
+  podMetricsEndpoints:
+    - port: metrics
+      interval: 15s
+      relabelings:
+        - {action: replace, targetLabel: job, replacement: {{ $job }}-proxysql}
+{{- end }}
 {{- if .Values.serviceMonitor.alerts }}
 ---
 apiVersion: monitoring.coreos.com/v1

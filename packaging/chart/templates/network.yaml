@@ -14,9 +14,9 @@ spec:
     - ports: [{port: 3030}]
       from:
         - podSelector:
-            matchLabels: {app.kubernetes.io/name: remora, app.kubernetes.io/instance: {{ quote .Release.Name }}}
+            matchLabels: {{- include "remora.instance" . | nindent 14 }}
         - podSelector:
-            matchLabels: {remora-client: {{ quote .Release.Name }}}
+            matchLabels: {remora-client: {{ quote (include "remora.fullname" .) }}}
         {{- range .Values.networkPolicy.apiFrom }}
         - {{ toJson . }}
         {{- end }}
@@ -33,6 +33,6 @@ spec:
     - {ports: [{port: 6033}], from: {{ toJson . }}}
     {{- end }}
     {{- with .Values.networkPolicy.apiFrom }}
-    - {ports: [{port: 3030}], from: {{ toJson . }}}
+    - {ports: [{port: 3030}, {port: 6070}], from: {{ toJson . }}}
     {{- end }}
 {{- end }}

@@ -8,13 +8,15 @@ data: {{- $files | nindent 2 }}
 ---
 apiVersion: v1
 kind: Service
-metadata: {{- $metadata }}
-  annotations: {{ toJson .Values.proxies.service.annotations }}
+{{- $service := .Values.proxies.service }}
+{{- $serviceMetadata := include "remora.metadata" (list . "proxy" "-proxy" $service.annotations) | fromYaml }}
+{{- $_ := merge $serviceMetadata.labels $service.labels }}
+metadata: {{- toYaml $serviceMetadata | nindent 2 }}
 spec:
-  type: {{ .Values.proxies.service.type }}
+  {{- omit $service "annotations" "labels" "port" "nodePort" | toYaml | nindent 2 }}
   selector: {{- include "remora.selector" $proxy | nindent 4 }}
   ports:
-    - {name: mysql, port: 3306, targetPort: 6033}
+    - {name: mysql, port: {{ $service.port }}, targetPort: 6033{{ with $service.nodePort }}, nodePort: {{ . }}{{ end }}}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -34,17 +36,17 @@ spec:
   selector:
     matchLabels: {{- include "remora.selector" $proxy | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "remora.labels" $proxy | nindent 8 }}
-        remora-agent: {{ quote .Release.Name }}
-      annotations: {{ merge (dict "checksum/config" (sha256sum $files)) .Values.proxies.podAnnotations | toJson }}
+    {{- $pod := include "remora.podMetadata" (list . "proxy" .Values.proxies (dict "checksum/config" (sha256sum $files))) | fromYaml }}
+    {{- $_ := set $pod.labels "remora-agent" (include "remora.fullname" .) }}
+    metadata: {{- toYaml $pod | nindent 6 }}
     spec:
       {{- include "remora.pod" (list . .Values.proxies) | nindent 6 }}
-      {{- include "remora.spread" $proxy | nindent 6 }}
+      {{- include "remora.spread" (append $proxy .Values.proxies) | nindent 6 }}
+      affinity: {{ toJson .Values.proxies.affinity }}
       terminationGracePeriodSeconds: {{ .Values.proxies.terminationGracePeriodSeconds }}
       initContainers:
         - name: remora
-          image: {{ include "remora.image" . }}
+          {{- include "remora.image" (list . .Values.image) | nindent 10 }}
           args: [init, container, /opt/remora, --proxysql-config, /etc/remora/proxysql.cnf]
           resources: {{ toJson .Values.proxies.resources }}
           securityContext: {{ include "remora.containerSecurity" . }}
@@ -55,15 +57,19 @@ spec:
       containers:
         # ProxySQL and its agent share a container, so that the proxy cannot outlive the agent.
         - name: proxysql
-          image: "{{ .Values.proxysql.image.repository }}:{{ .Values.proxysql.image.tag }}"
+          {{- include "remora.image" (list . .Values.proxysql.image) | nindent 10 }}
           command: [/opt/remora/remora, proxy, supervise, --config, /etc/remora/config.yaml, --]
           args: [proxysql, -f, --no-version-check, -c, /opt/remora/proxysql.cnf, -D, /var/lib/proxysql]
           env:
             {{- include "remora.podEnv" . | nindent 12 }}
             - {name: STATE_DIRECTORY, value: /var/lib/proxysql/remora}
+            {{- include "remora.entries" .Values.proxies.extraEnv | indent 12 }}
           ports:
             - {name: mysql, containerPort: 6033}
             - {name: health, containerPort: 3030}
+            {{- if .Values.proxysql.metrics.enabled }}
+            - {name: metrics, containerPort: 6070}
+            {{- end }}
           startupProbe:
             tcpSocket: {port: 6033}
             periodSeconds: 1
@@ -85,17 +91,19 @@ spec:
             - {name: secrets, mountPath: /etc/remora-secrets, readOnly: true}
             - {name: data, mountPath: /var/lib/proxysql}
             - {name: run, mountPath: /run/remora}
+            {{- include "remora.entries" .Values.proxies.extraVolumeMounts | indent 12 }}
       volumes:
+        {{- include "remora.entries" .Values.proxies.extraVolumes | indent 8 }}
         - {name: remora, emptyDir: {}}
         - {name: data, emptyDir: {}}
         - {name: run, emptyDir: {medium: Memory}}
-        - {name: config, configMap: {name: {{ .Release.Name }}-proxy}}
+        - {name: config, configMap: {name: {{ include "remora.fullname" . }}-proxy}}
         - name: secrets
           projected:
             defaultMode: 288 # 0440
             sources:
-              - secret: {name: {{ .Release.Name }}-agent}
-              - secret: {name: {{ .Release.Name }}-ca, items: [{key: ca.crt, path: ca.crt}]}
+              - secret: {name: {{ include "remora.fullname" . }}-agent}
+              - secret: {name: {{ include "remora.fullname" . }}-ca, items: [{key: ca.crt, path: ca.crt}]}
               - secret:
                   name: {{ quote .Values.accounts.proxiesSecret }}
                   items:

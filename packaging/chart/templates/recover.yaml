@@ -4,15 +4,18 @@
 {{- end }}
 apiVersion: v1
 kind: Pod
-metadata: {{- include "remora.metadata" (list $ "recover" "-recover") | nindent 2 }}
+{{- $pod := include "remora.podMetadata" (list $ "recover" $.Values.voters (dict)) | fromYaml }}
+metadata: {{ include "remora.metadata" (list $ "recover" "-recover") | fromYaml | merge $pod | toJson }}
 spec:
   {{- include "remora.pod" (list $ $.Values.voters) | nindent 2 }}
   restartPolicy: Never
   containers:
     - name: recover
-      image: {{ include "remora.image" $ }}
+      {{- include "remora.image" (list $ $.Values.image) | nindent 6 }}
       args: [fleet, recover, --yes, --config, "/etc/remora/{{ . }}.yaml"]
-      env: [{name: REMORA_POD, value: "{{ $.Release.Namespace }}/{{ $.Release.Name }}-recover"}]
+      env:
+        - {name: REMORA_POD, value: "{{ $.Release.Namespace }}/{{ include "remora.fullname" $ }}-recover"}
+        {{- include "remora.entries" $.Values.voters.extraEnv | indent 8 }}
       resources: {{ toJson $.Values.voters.resources }}
       securityContext: {{ include "remora.containerSecurity" $ }}
       volumeMounts:

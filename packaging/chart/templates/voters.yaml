@@ -28,7 +28,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "remora.metadata" (append $voter "") | nindent 2 }}
 spec:
-  serviceName: {{ quote .Release.Name }}
+  serviceName: {{ quote (include "remora.fullname" .) }}
   replicas: {{ .Values.voters.replicas }}
   podManagementPolicy: Parallel # a new fleet starts when all voters are running
   minReadySeconds: 10
@@ -36,28 +36,21 @@ spec:
     matchLabels: {{- include "remora.selector" $voter | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "remora.labels" $voter | nindent 8 }}
-      annotations: {{ merge (dict "checksum/config" (sha256sum $files)) .Values.voters.podAnnotations | toJson }}
+      {{- include "remora.podMetadata" (list . "voter" .Values.voters (dict "checksum/config" (sha256sum $files))) | nindent 6 }}
     spec:
       {{- include "remora.pod" (list . .Values.voters) | nindent 6 }}
-      {{- include "remora.spread" $voter | nindent 6 }}
-      {{- if .Values.voters.onePerNode }}
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {{- include "remora.selector" $voter | nindent 18 }}
-      {{- end }}
+      {{- include "remora.spread" (append $voter .Values.voters) | nindent 6 }}
+      affinity: {{ include "remora.voterAffinity" . }}
       containers:
         - name: remora
-          image: {{ include "remora.image" . }}
+          {{- include "remora.image" (list . .Values.image) | nindent 10 }}
           args: [run]
           env:
             {{- include "remora.podEnv" . | nindent 12 }}
             - {name: REMORA_CONFIG, value: /etc/remora/$(POD_NAME).yaml}
             # Commands in this pod also work without DNS.
             - {name: REMORA_NODES, value: "127.0.0.1:3030,{{ include "remora.apis" . }}"}
+            {{- include "remora.entries" .Values.voters.extraEnv | indent 12 }}
           ports:
             - {name: api, containerPort: 3030}
             - {name: raft, containerPort: 3031}
