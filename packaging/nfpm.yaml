@@ -26,6 +26,7 @@ contents:
   - {src: config.yaml, dst: /usr/share/doc/remora/}
   - {src: config.schema.json, dst: /usr/share/doc/remora/}
   - {src: LICENSE, dst: /usr/share/doc/remora/}
+  - {src: SECURITY.md, dst: /usr/share/doc/remora/}
   - {src: examples/setups/*.yaml, dst: /usr/share/remora/examples/}
   - {src: bin/manuals/man1/*, dst: /usr/share/man/man1/}
   - {src: bin/manuals/remora.bash, dst: /usr/share/bash-completion/completions/remora}

@@ -46,14 +46,9 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Download and verify the package of ProxySQL's makers
+      - uses: ./.github/actions/proxysql
         env:
           REMORA_PROXYSQL_SERIES: ${{ matrix.series }}
-        run: |
-          apt-get update && apt-get install --yes --no-install-recommends libgnutls30 libssl3
-          program=$(scripts/proxysql)
-          test -n "$program"
-          echo "PROXYSQL_BIN=$program" >>"$GITHUB_ENV"
       - run: make test
       - run: make test-all ONLY=integrations,fleets-mariadb
 
@@ -84,13 +79,35 @@ jobs:
           done
       - run: make test-kubernetes
 
+  # This job has not run yet.
+  soak:
+    name: one hour on ${{ matrix.flavor }}
+    if: github.ref_type == 'tag'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        flavor: [mariadb, mysql]
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: ./.github/actions/proxysql
+      - run: make soak FOR=1h FLAVOR=${{ matrix.flavor }}
+
   release:
     if: github.ref_type == 'tag'
-    needs: [test, proxysql, kubernetes]
-    environment: release # give it required reviewers, and permit only version tags
+    needs: [test, proxysql, kubernetes, soak]
+    environment: release # give it required reviewers and the secret SIGNING_KEY, and permit only version tags
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     permissions:
+      actions: write # starts the workflow that publishes the repositories
       contents: write
       packages: write
       id-token: write # signs the attestations
@@ -106,6 +123,21 @@ jobs:
           cache: false # a release uses nothing that another job has stored
       - run: scripts/vulncheck --strict
       - run: make release VERSION="$GITHUB_REF_NAME"
+      - run: sudo env "PATH=$PATH" scripts/deps sign
+      - name: Fetch the repositories of the last release
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: packaging/release/fetch-repositories repositories
+      - name: Sign the packages and the repositories
+        env:
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
+        run: |
+          GNUPGHOME=$(mktemp -d)
+          export GNUPGHOME
+          trap 'gpgconf --kill all; rm -rf "$GNUPGHOME"' EXIT
+          gpg --batch --import <<<"$SIGNING_KEY"
+          packaging/release/sign dist repositories
+          tar -C repositories -cf dist/repositories.tar .
       - uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
         with:
           subject-path: dist/*
@@ -125,6 +157,7 @@ jobs:
           options=(--verify-tag --title "Remora $version" --notes-file CHANGELOG.md)
           [[ $version != *-* ]] || options+=(--prerelease)
           gh release create "$GITHUB_REF_NAME" dist/* "${options[@]}"
+          gh workflow run site.yml
       - uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
         with:
           subject-name: ${{ steps.publish.outputs.image }}

@@ -49,12 +49,7 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Download and verify the package of ProxySQL's makers
-        run: |
-          apt-get update && apt-get install --yes --no-install-recommends libgnutls30 libssl3
-          program=$(scripts/proxysql)
-          test -n "$program"
-          echo "PROXYSQL_BIN=$program" >>"$GITHUB_ENV"
+      - uses: ./.github/actions/proxysql
       - run: make test-long ONLY="$STAGE"
         env:
           STAGE: ${{ matrix.stage }}

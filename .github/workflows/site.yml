@@ -1,9 +1,10 @@
-# Publishes the documentation on GitHub Pages. This workflow has not run yet.
+# Publishes the documentation and the package repositories on GitHub Pages. This workflow has not run yet.
 name: Site
 
 on:
   push:
     branches: [main]
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -21,6 +22,9 @@ jobs:
         working-directory: packaging/site
         env:
           SITE_BASE: /${{ github.event.repository.name }}/
+      - run: packaging/release/fetch-repositories packaging/site/.vitepress/dist/packages
+        env:
+          GH_TOKEN: ${{ github.token }}
       - uses: actions/upload-pages-artifact@56afc609e74202658d3ffba0e8f6dda462b719fa # v3.0.1
         with:
           path: packaging/site/.vitepress/dist

@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -70,12 +72,28 @@ func TestARelease(t *testing.T) {
 		sh(t, "cat "+dir+"/*.cdx.json", "pkg:golang/github.com/hashicorp/raft@v")
 	})
 	t.Run("has an image that runs read-only and without root", func(t *testing.T) { testImage(t, dir) })
-	t.Run("runs under systemd", func(t *testing.T) {
-		if os.Geteuid() != 0 {
-			t.Skip("a Debian root needs root")
-		}
-		sh(t, "packaging/release/test-deb "+dir+"/*.deb "+build(t, "v1.0.1")+"/*.deb")
-	})
+	if os.Geteuid() != 0 {
+		t.Skip("the other tests need root for a Debian root")
+	}
+	next := build(t, "v1.0.1")
+	t.Run("is installed from signed repositories", func(t *testing.T) { testRepositories(t, dir, next) })
+	t.Run("runs under systemd", func(t *testing.T) { sh(t, "packaging/release/test-deb "+dir+"/*.deb "+next+"/*.deb") })
+}
+
+// testRepositories signs two releases with a temporary key, and installs the older one.
+func testRepositories(t *testing.T, release, next string) {
+	t.Setenv("GNUPGHOME", t.TempDir())
+	defer sh(t, "gpgconf --kill all")
+	repositories := t.TempDir()
+	sh(t, "gpg --batch --passphrase '' --quick-generate-key test@example.org rsa3072 sign")
+	for _, dir := range []string{release, next} {
+		sh(t, "packaging/release/sign "+dir+" "+repositories)
+	}
+	sh(t, "cd "+release+"; gpg --verify SHA256SUMS.asc SHA256SUMS; sha256sum --check SHA256SUMS; ar t *.deb",
+		".rpm: OK", "_gpgorigin")
+	server := httptest.NewServer(http.FileServer(http.Dir(repositories)))
+	defer server.Close()
+	sh(t, "packaging/release/test-repositories "+server.URL+" 1.0.0", "deb: remora 1.0.0", "rpm: remora 1.0.0, remora")
 }
 
 func testImage(t *testing.T, release string) {
