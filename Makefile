@@ -42,9 +42,12 @@ NODE_MODULES = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/remora/node/node_modules
 
 # The programs that the demo starts
 DEMO = ./test/demo ./cmd/remora ./test/standin/cmd/standin
-# Most of the first demo is compilation. So it omits debug information, and does not inline in two large libraries.
-DEMO_FLAGS = -ldflags=-w -gcflags=all=-dwarf=false $(foreach library,modernc.org github.com/goccy,'-gcflags=$(library)/...=-dwarf=false -l')
-DEMO_ENV = $(ON_FLAVOR) GOFLAGS="$$(go env GOFLAGS 2>/dev/null) $(DEMO_FLAGS)"
+
+# All targets compile with the same flags, so that they share Go's cache. To compile faster, they omit the information
+# for debuggers, and do not inline in two large libraries. `make release` does not use these flags.
+FAST = -ldflags=-w -gcflags=all=-dwarf=false $(foreach library,modernc.org github.com/goccy,'-gcflags=$(library)/...=-dwarf=false -l')
+export GOFLAGS := $(shell PATH='$(PATH)' go env GOFLAGS 2>/dev/null) $(FAST)
+export CGO_ENABLED := 0
 
 .DEFAULT_GOAL := help
 .PHONY: help build demo test test-all test-long lint generate web site docs sim explore soak model sabotage bench release test-release test-kubernetes clean
@@ -54,11 +57,11 @@ help:
 
 build: ## Build bin/remora, a static binary
 	@scripts/deps build
-	CGO_ENABLED=0 go build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o bin/remora ./cmd/remora
+	go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/remora ./cmd/remora
 
 demo: ## Start three of each, switch over, kill the primary, and show what clients saw (FLAVOR=mysql for MySQL)
-	@$(DEMO_ENV) scripts/deps demo $(DEMO)
-	@$(DEMO_ENV) PROXYSQL_BIN=$$(scripts/proxysql) go run ./test/demo
+	@$(ON_FLAVOR) scripts/deps demo $(DEMO)
+	@$(ON_FLAVOR) PROXYSQL_BIN=$$(scripts/proxysql) go run ./test/demo
 
 test: ## Run the unit tests, and the main job on real servers, in about five minutes (PKG=./mysql RUN=Name for some)
 	@$(DEPS)
