@@ -112,7 +112,7 @@ func (c *cluster) leave() {
 	primary := c.primary()
 	follow(1, primary)
 	follow(2, primary)
-	c.sql(primary, "SET GLOBAL rpl_semi_sync_master_enabled = OFF")
+	c.sql(primary, "SET GLOBAL rpl_semi_sync_master_enabled=0")
 	c.kubectl("delete pods -l app=db,statefulset.kubernetes.io/pod-name!=" + primary)
 	c.await("three ready pods", func() bool { return c.kubectl("get statefulset db -o jsonpath={.status.readyReplicas}") == "3" })
 	c.kubectl("exec client -- mariadb -h db-primary -uapp -e", "INSERT INTO shop.t VALUES (-1)")
