@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -44,7 +46,12 @@ hooks:
 	ctx, f, load := start(t,
 		fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}}, Policy: policy},
 		forSwitchover(lab.LoadOptions{Writers: 4, Pace: 5 * time.Millisecond}))
-	before := ledState(t, ctx, f)
+	var before api.ClusterStatus
+	eventually(t, ctx, "reads on both replicas", func() (bool, string) { // each loses them while it gets semi-sync
+		before = ledState(t, ctx, f)
+		readers := xslices.Filter(before.Servers, func(s api.ServerStatus) bool { return s.ServesReads })
+		return len(readers) == 2, before.Message
+	})
 
 	began := time.Now()
 	remora(t, ctx, f, "", "switchover", fleet.Cluster).
