@@ -54,7 +54,7 @@ func TestWithoutGTID(t *testing.T) {
 
 	// One replica has what the other lacks: whoever was promoted, one would be left out. MySQL
 	// tells a moment late what it has applied, so that the failover may have begun when that is
-	// seen; it is rolled back then.
+	// seen. It then ends on any server, once the old primary has returned and both have the row.
 	primary, err := f.Primary(ctx)
 	must(t, err)
 	others, err := replicas(ctx, f)
@@ -69,11 +69,18 @@ func TestWithoutGTID(t *testing.T) {
 	})
 	c := ledState(t, ctx, f)
 	t.Log(c.Message)
+	outlastLease(ctx, f)
+	for _, stop := range looks {
+		stop()
+	}
 	must(t, primary.Start(ctx))
 	must(t, others[0].StartReceiver(ctx))
 	must(t, f.Converged(ctx))
-	for _, stop := range looks {
-		stop()
+	for _, s := range f.DB.Servers {
+		eventually(t, ctx, "the last row on "+s.Name, func() (bool, string) {
+			row, err := s.Row(ctx, "SELECT COUNT(*) AS n FROM lab.writes WHERE writer = 900")
+			return row["n"] == "1", fmt.Sprint(row, err)
+		})
 	}
 	nothingLost(t, ctx, f, load)
 }
