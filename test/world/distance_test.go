@@ -39,6 +39,9 @@ func (w *World) separate(roundTrip func(from, to string) time.Duration) {
 //
 // A report or a reading also waits for a heartbeat, a probe or a statement that is in flight. That
 // depends on random timers, and one run in ten takes longer for it. So the median counts.
+//
+// It uses MySQL. On MariaDB, the leader also asks the proxies for open transactions unless they are
+// idle, which the simulated ones never report.
 func TestTheRoundTripsOfTheLeader(t *testing.T) {
 	const roundTrip, runs = 80 * time.Millisecond, 15
 	for _, tt := range []struct {
@@ -54,7 +57,7 @@ func TestTheRoundTripsOfTheLeader(t *testing.T) {
 		for range runs {
 			inBubble(t, func(t *testing.T) {
 				var at sync.Map
-				w := distant(t, Options{Seed: 1, Servers: 3, SemiSync: true,
+				w := distant(t, Options{Seed: 1, Servers: 3, SemiSync: true, MySQL: true,
 					AfterStep: func(_ int, _, what string) { at.Store(what, time.Now()) }},
 					func(_, to string) time.Duration { return roundTrip + time.Duration(to[len(to)-1])*time.Microsecond })
 				w.Wait(10 * time.Second)
