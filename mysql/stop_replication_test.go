@@ -27,14 +27,21 @@ func halfway(t *testing.T, primary, replica *lab.Server, cut func() error) {
 		whole, end := look(t, primary).Executed, logEndOf(t, primary)
 		must(t, replica.StartReceiver(testContext(t)))
 		before := relayed(t, replica)
+		isWhole := func() bool {
+			st := look(t, replica)
+			if src := st.Source(); !src.GTID {
+				return src.ReadTo.Compare(end) != gtid.Behind
+			}
+			return st.Received().Contains(whole)
+		}
+		began := time.Now()
 		eventually(t, "a part of it", func() (bool, string) {
 			now := relayed(t, replica)
-			return now > before+1_000_000, fmt.Sprint(before, now)
+			// All of it may have arrived before the first look. That check is slow, so it comes late.
+			return now > before+1_000_000 || (time.Since(began) > time.Second && isWhole()), fmt.Sprint(before, now)
 		})
 		must(t, cut())
-		st := look(t, replica)
-		if src := st.Source(); (!src.GTID && src.ReadTo.Compare(end) == gtid.Behind) || (src.GTID &&
-			!st.Received().Contains(whole)) {
+		if !isWhole() {
 			t.Logf("received %d bytes of it", relayed(t, replica)-before)
 			return
 		}
