@@ -109,3 +109,17 @@ func TestNoCloneIsAdvisedForAReplicaThatCannotReachThePrimary(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyABlockOfSomeSecondsIsAnOutage(t *testing.T) {
+	for isOutage, before := range map[bool]model.Stopped{
+		false: {Last: model.WritesPossible},
+		true:  {Last: model.WritesImpossible, All: scene.Noon.Add(-4 * time.Second)},
+	} {
+		b := scene.Primary("a").Replica("b").Change("a", func(st *topology.State) { st.ReadOnly = true })
+		b.Case.ObservedWriter.Since, b.Case.ObservedWriter.Writes = scene.Noon.Add(-time.Hour), before
+		v := decision.Examine(b.Assessed())
+		if in, _ := decision.OutageOf(b.Assessed(), &v); (in != nil) != isOutage {
+			t.Errorf("after %+v, the outage is %+v", before, in)
+		}
+	}
+}

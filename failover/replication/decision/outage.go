@@ -75,14 +75,15 @@ func blockedOnPrimary(c *assess.Cluster, v *model.Examination) *model.Intent {
 	if v.State != model.StateWritesBlocked || !isOnPrimary || !c.Site.State.MayWrite() {
 		return nil
 	}
-	since := cmp.Or(c.ObservedWriter.Writes.All, c.ObservedWriter.Since)
+	stopped := c.ObservedWriter.Writes.Next(v.Writes.Possible, c.Snapshot.TakenAt).All // it may begin in this cycle
+	since := cmp.Or(stopped, c.ObservedWriter.Since)
 	if c.Snapshot.TakenAt.Sub(since) < shortest {
 		return nil
 	}
 	outage := diagnosis.RecoveryForFinding(c,
 		model.Finding{Server: c.PrimaryAddr, Recovery: model.KindOutage, Message: phrase.Clause(v.Writes.Cause)})
 	outage.Intent.LastWritable = time.Time{}
-	if !c.ObservedWriter.Writes.All.IsZero() {
+	if !stopped.IsZero() {
 		outage.Intent.At = outage.Intent.At.Add(since.Sub(c.Snapshot.TakenAt))
 	}
 	return &outage.Intent
