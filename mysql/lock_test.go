@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -26,6 +27,17 @@ type relay struct {
 	holds    string   // a request with this text waits for release
 	holding  chan struct{}
 	release  chan struct{}
+	// sawReadingApplier is true if an answer has shown an applier that reads its relay log. An idle
+	// applier of MySQL does that for a moment, and a step must then look again.
+	sawReadingApplier atomic.Bool
+}
+
+// Write looks at an answer of the server.
+func (r *relay) Write(answer []byte) (int, error) {
+	if bytes.Contains(answer, []byte("Reading event from the relay log")) {
+		r.sawReadingApplier.Store(true)
+	}
+	return len(answer), nil
 }
 
 func startRelay(t *testing.T, to *lab.Server, holds string) *relay {
@@ -44,7 +56,7 @@ func startRelay(t *testing.T, to *lab.Server, holds string) *relay {
 				continue
 			}
 			context.AfterFunc(t.Context(), func() { client.Close(); server.Close() })
-			running.Go(func() { _, _ = io.Copy(client, server) })
+			running.Go(func() { _, _ = io.Copy(client, io.TeeReader(server, r)) })
 			running.Go(func() { r.forward(t.Context(), client, server) })
 		}
 	})
@@ -66,6 +78,20 @@ func (r *relay) forward(ctx context.Context, client, server net.Conn) {
 		}
 		_, _ = server.Write(b[:n]) // the server may have ended the session
 	}
+}
+
+// expect checks the number of requests since there were `before`.
+func (r *relay) expect(t *testing.T, what string, before, want int32) {
+	t.Helper()
+	got, mayNeedMore := r.requests.Load()-before, r.sawReadingApplier.Swap(false)
+	if got == want || (got > want && mayNeedMore) {
+		return
+	}
+	for n := range got {
+		text, _ := r.texts.Load(before + n + 1)
+		t.Logf("request %d: %.300q", n+1, text)
+	}
+	t.Errorf("%s needs %d requests instead of %d", what, got, want)
 }
 
 func executorWithResults(t *testing.T) (*Servers, *session.Config) {
@@ -92,12 +118,9 @@ func TestTheRequestsOfASwitchoverAndAFailover(t *testing.T) {
 		step.Target, step.Limits = r.addr, model.Limits{NeedsEvidence: true, KeepsClients: true}
 		before := r.requests.Load()
 		must(t, s.Do(ctx, step))
-		if got := r.requests.Load() - before; got != want || !cfg.Results.HasReading(r.addr) {
-			for n := range got {
-				text, _ := r.texts.Load(before + n + 1)
-				t.Logf("request %d: %.300q", n+1, text)
-			}
-			t.Errorf("%s needs %d requests instead of %d, or it does not end with a reading", step.Kind, got, want)
+		r.expect(t, string(step.Kind), before, want)
+		if !cfg.Results.HasReading(r.addr) {
+			t.Errorf("%s does not end with a reading", step.Kind)
 		}
 	}
 	count(old, model.Step{Kind: model.SetReadOnly, GracePeriod: topology.Duration(time.Second), ProxiesAreIdle: true}, 2)
@@ -121,9 +144,7 @@ func TestTheRequestsOfASwitchoverAndAFailover(t *testing.T) {
 	before, done := held.requests.Load(), make(chan error)
 	go func() { done <- s.Do(ctx, model.Step{Kind: model.Repoint, Target: held.addr, Source: addr(next)}) }()
 	<-held.holding
-	if got := held.requests.Load() - before; got != 2 {
-		t.Errorf("a replica starts with request %d", got)
-	}
+	held.expect(t, "the start of a replica", before, 2)
 	close(held.release)
 	must(t, <-done)
 }

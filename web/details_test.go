@@ -197,12 +197,9 @@ func TestTheLastReadingOfAServerBecomesOlder(t *testing.T) {
 	p := open(t, serve(t, allHealthy()), "/ui/clusters/catalog", desktop)
 	p.click("cat3:3306")
 	p.sees("Last seen")
-	eval[bool](p, `(() => {
-		const later = Date.now() + 20_000;
-		Date.now = () => later;
-		return document.dispatchEvent(new Event('visibilitychange')); // draws ages again
-	})()`)
-	p.until(`/Last seen\s+2\d\ss\sago/.test(document.body.innerText)`) // real time passes too
+	// The event draws the ages again. The test cannot advance the browser's clock: the page corrects it.
+	p.until(`document.dispatchEvent(new Event('visibilitychange')) &&
+		/Last seen\s+([2-9]|\d\d)(\.\d)?\ss\sago/.test(document.body.innerText)`)
 }
 
 func TestAProxyNamesADeadPrimary(t *testing.T) {
