@@ -12,6 +12,8 @@ RUN ?=
 # The seed of the random choices, and the number of schedules, scenarios or measurements
 SEED ?=
 N ?=
+# Any value gives the long tests their full sizes, which take many hours
+export REMORA_NIGHTLY := $(NIGHTLY)
 # The servers of the demo, of PKG, of scenarios and of measurements: mariadb or mysql
 FLAVOR ?=
 ON_FLAVOR = $(if $(FLAVOR),REMORA_FLAVOR=$(FLAVOR))
@@ -71,7 +73,7 @@ test-all: ## Run all other repeatable tests, on MariaDB and MySQL (ONLY=stage fo
 	@$(DEPS)
 	@$(SUITE) test-all
 
-test-long: ## Run the tests with random seeds and limits on time, for hours (ONLY=stage for some; ARGS=-list names them)
+test-long: ## Run the tests with random seeds and limits on time, for up to three hours (ONLY=stage for some; ARGS=-list names them)
 	@$(DEPS)
 	@$(SUITE) test-long
 
@@ -120,9 +122,9 @@ test-release: ## Build the release for this machine, and test it
 	@scripts/deps release
 	go -C packaging/release test -count 1 -timeout 20m ./...
 
-test-kubernetes: ## Test the Helm chart under load in the cluster of KUBECONFIG (REMORA_IMAGE=name:tag; RUN=proxies for some events)
+test-kubernetes: ## Test the Helm chart under load in the cluster of KUBECONFIG (REMORA_IMAGE=name:tag; FLAVOR=mysql; RUN=proxies for some events)
 	@scripts/deps build
-	go test -tags kubernetes -count 1 -timeout 90m -v -run 'TestInACluster/$(value RUN)' ./test/kubernetes
+	$(ON_FLAVOR) go test -tags kubernetes -count 1 -timeout 90m -v -run 'TestInACluster/$(value RUN)' ./test/kubernetes
 
 web: ## Build the web UI from web/src into web/dist, which is committed (needs Node.js)
 	@scripts/deps web

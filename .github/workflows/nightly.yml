@@ -24,7 +24,7 @@ jobs:
       - id: list
         shell: bash
         run: |
-          names=$(go run ./test/cmd/suites -list test-long | awk '{print "\"" $1 "\""}' | paste -sd ,)
+          names=$(REMORA_NIGHTLY=1 go run ./test/cmd/suites -list test-long | awk '{print "\"" $1 "\""}' | paste -sd ,)
           echo "names=[$names]" >>"$GITHUB_OUTPUT"
 
   test:
@@ -50,7 +50,7 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: ./.github/actions/proxysql
-      - run: make test-long ONLY="$STAGE"
+      - run: make test-long NIGHTLY=1 ONLY="$STAGE"
         env:
           STAGE: ${{ matrix.stage }}
       - if: failure()

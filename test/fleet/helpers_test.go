@@ -25,11 +25,11 @@ func must(t *testing.T, err error) {
 	lab.Must(t, err)
 }
 
-// oneFlavorIsEnough marks a test whose subject does not depend on the kind of server. Only the long
-// tests run it on MySQL too.
+// oneFlavorIsEnough marks a test whose subject does not depend on the kind of server. Only the
+// nightly tests run it on MySQL too.
 func oneFlavorIsEnough(t *testing.T) {
 	t.Helper()
-	if lab.DefaultFlavor() != lab.MariaDB && !suite.IsLong() {
+	if lab.DefaultFlavor() != lab.MariaDB && !suite.IsNightly() {
 		t.Skip("it runs on MariaDB")
 	}
 }

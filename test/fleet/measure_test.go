@@ -16,14 +16,14 @@ import (
 )
 
 // repetitions marks one of the long tests behind docs/internals/benchmarks.md, and returns how
-// often it plays its fault. REMORA_N replaces the default.
+// often it plays its fault: all times in the nightly run, and otherwise a fifth. REMORA_N replaces that.
 func repetitions(t *testing.T, times int) int {
 	t.Helper()
 	suite.Long(t, "it measures many rounds")
 	if n, err := strconv.Atoi(os.Getenv("REMORA_N")); err == nil {
 		return n
 	}
-	return times
+	return suite.Size(times/5, times)
 }
 
 // figures are one number a run, in milliseconds.

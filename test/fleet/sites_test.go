@@ -236,7 +236,9 @@ func (s *sites) replace(f *fleet.Fleet) time.Duration {
 // With REMORA_LONG=1 the test switches ten times.
 func TestTwoSites(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
+	if lab.DefaultFlavor() == lab.MySQL {
+		suite.Long(t, "it starts six MySQL servers")
+	}
 	s := startSites(t)
 	s.run(s.west, "status").want(t, 0, "main: standby", "forwards writes; site other is active")
 	s.run(s.west, "site", "switch", fleet.Cluster).want(t, 3, "at the active site")

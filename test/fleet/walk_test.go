@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,10 +37,12 @@ const (
 // behind for a moment.
 const walked = "anti_flap: 0s\nswitchover: {max_lag: 1m}"
 
-// TestMeasureWalk walks every step.
+// TestMeasureWalk walks every step in the nightly run. Otherwise the seed chooses every fourth.
 func TestMeasureWalk(t *testing.T) {
 	t.Parallel()
-	suite.Long(t, "it interrupts more than 150 recoveries")
+	suite.Long(t, "it interrupts many recoveries")
+	stride := suite.Size(4, 1)
+	first := rand.New(rand.NewPCG(suite.Seed(), 0))
 	all := []string{switchover, failing, dying}
 	withoutGTID := durable("semi_sync")
 	withoutGTID.NoGTID = true
@@ -59,7 +62,7 @@ func TestMeasureWalk(t *testing.T) {
 			for _, moment := range []string{"after", "during", "before"} {
 				w.ends = map[string]int{}
 				steps := 0
-				for w.interrupt(t, ctx, kind, fmt.Sprintf("%s %d", moment, steps+1)) {
+				for step := 1 + first.IntN(stride); w.interrupt(t, ctx, kind, fmt.Sprint(moment, " ", step)); step += stride {
 					steps++
 				}
 				fmt.Printf("MEASURED walk of a %s, %s, proxies %s: the leader was interrupted %s each of %d steps; ended %v\n",

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +27,6 @@ const (
 var (
 	remoraImage   = os.Getenv("REMORA_IMAGE")
 	proxySQLImage = cmp.Or(os.Getenv("PROXYSQL_IMAGE"), exampleProxySQL)
-	mariaDBImage  = cmp.Or(os.Getenv("MARIADB_IMAGE"), exampleMariaDB)
 )
 
 // cluster is one installation in a namespace of its own.
@@ -55,7 +53,7 @@ func (c *cluster) remora(line string) string {
 }
 
 func (c *cluster) trySQL(pod, text string) (string, error) {
-	return c.try(text, "exec -i "+pod+" -c db -- mariadb -uroot -NB -S /run/mysqld/mysqld.sock")
+	return c.try(text, "exec -i "+pod+" -c db -- "+sqlClient+" -uroot -NB -S /run/mysqld/mysqld.sock")
 }
 
 func (c *cluster) sql(pod, text string) string {
@@ -107,10 +105,8 @@ func (c *cluster) settle() {
 
 // applyExample applies a file with the images of the test, and with more pairs of replacements.
 func (c *cluster) applyExample(name string, pairs ...string) {
-	text, err := os.ReadFile(examples + name)
-	must(c.t, err)
-	pairs = append(pairs, exampleRemora, remoraImage, exampleProxySQL, proxySQLImage, exampleMariaDB, mariaDBImage)
-	_, err = c.try(strings.NewReplacer(pairs...).Replace(string(text)), "apply -f -")
+	pairs = append(pairs, exampleRemora, remoraImage, exampleProxySQL, proxySQLImage, exampleMariaDB, databaseImage)
+	_, err := c.try(strings.NewReplacer(pairs...).Replace(c.read(examples+name)), "apply -f -")
 	must(c.t, err)
 }
 
@@ -120,23 +116,16 @@ var password = rand.Text() + `"$`
 // createDatabases starts the example. While the file no-hooks exists, its hooks only test whether
 // the server answers.
 func (c *cluster) createDatabases() {
-	const install = "mariadb-install-db --datadir=$data --skip-test-db "
-	c.applyExample("databases.yaml", install+"--auth-root-socket-user=mysql",
-		cmp.Or(os.Getenv("MARIADB_INSTALL"), install+"--auth-root-authentication-method=normal"),
-		"--gtid-strict-mode", "--gtid-strict-mode --innodb-buffer-pool-size=32M --innodb-log-file-size=4M",
-		"- /opt/remora/remora server", "- test ! -e /var/lib/mysql/no-hooks || "+
-			"exec mariadb -uroot -S /run/mysqld/mysqld.sock -e 'DO 1'; /opt/remora/remora server")
-	guide, err := os.ReadFile("../../docs/start/kubernetes.md")
-	must(c.t, err)
-	accounts := regexp.MustCompile("(?s)```sql\n(.*?)```").FindSubmatch(guide)[1]
+	c.applyExample("databases.yaml", append(c.startScript(), "- /opt/remora/remora server",
+		"- test ! -e /var/lib/mysql/no-hooks || exec "+sqlClient+" -uroot -S /run/mysqld/mysqld.sock -e 'DO 1'; "+
+			"/opt/remora/remora server")...)
 	c.awaitServer("db-0")
-	c.sql("db-0", strings.ReplaceAll("SET GLOBAL read_only = OFF;\n"+string(accounts)+`CREATE DATABASE shop;
+	c.sql("db-0", strings.ReplaceAll("SET GLOBAL read_only = OFF;\n"+c.remoraAccounts()+`CREATE DATABASE shop;
 		CREATE TABLE shop.t (id BIGINT PRIMARY KEY); CREATE USER app IDENTIFIED BY '…', report IDENTIFIED BY '…';
 		GRANT ALL ON shop.* TO app, report`, "…", password))
 	for _, pod := range []string{"db-1", "db-2"} {
 		c.awaitServer(pod)
-		c.sql(pod, "CHANGE MASTER TO MASTER_HOST = 'db-0.db', MASTER_USER = 'repl', MASTER_PASSWORD = '"+password+
-			"', MASTER_USE_GTID = slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = 0.5; START SLAVE")
+		c.sql(pod, strings.ReplaceAll(c.startOfReplication(), "…", password))
 	}
 }
 
@@ -179,10 +168,10 @@ func install(t *testing.T) *cluster {
 	accounts := strings.ReplaceAll("remora=…\nrepl=…\nremora_agent=…\napp=…\nreport=…\n", "…", password)
 	_, err := c.try(accounts, "create secret generic remora-accounts --from-env-file=/dev/stdin")
 	must(t, err)
-	_, err = helm("install", "remora", chart, "-n", c.namespace, "--wait", "-f", examples+"values.yaml",
+	_, err = helm(append([]string{"install", "remora", chart, "-n", c.namespace, "--wait", "-f", examples + "values.yaml",
 		imageValues("image", remoraImage), imageValues("proxysql.image", proxySQLImage),
 		"--set=voters.onePerNode=false,networkPolicy.enabled=true,proxysql.metrics.enabled=true",
-		"--set=voters.resources.requests.cpu=20m,proxies.resources.requests.cpu=20m")
+		"--set=voters.resources.requests.cpu=20m,proxies.resources.requests.cpu=20m"}, c.flavorValues()...)...)
 	must(t, err)
 	c.await("the next step in the status", func() bool {
 		status, _ := c.try("", "exec remora-0 -- remora status")

@@ -93,9 +93,7 @@ func TestInACluster(t *testing.T) {
 
 // leave runs the commands of the guide.
 func (c *cluster) leave() {
-	guide, err := os.ReadFile("../../docs/start/kubernetes.md")
-	must(c.t, err)
-	_, section, _ := strings.Cut(string(guide), "## Stop using Remora")
+	_, section, _ := strings.Cut(c.read("../../docs/"+guidePage), "## Stop using Remora")
 	steps := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, 3)
 	const prelude = `namespace=$1 PRIMARY=$2
 		kubectl() { command kubectl -n "$namespace" "$@"; }
@@ -112,10 +110,10 @@ func (c *cluster) leave() {
 	primary := c.primary()
 	follow(1, primary)
 	follow(2, primary)
-	c.sql(primary, "SET GLOBAL rpl_semi_sync_master_enabled=0")
+	c.sql(primary, "SET GLOBAL "+semiSync+"_enabled=0")
 	c.kubectl("delete pods -l app=db,statefulset.kubernetes.io/pod-name!=" + primary)
 	c.await("three ready pods", func() bool { return c.kubectl("get statefulset db -o jsonpath={.status.readyReplicas}") == "3" })
-	c.kubectl("exec client -- mariadb -h db-primary -uapp -e", "INSERT INTO shop.t VALUES (-1)")
+	c.kubectl("exec client -- "+sqlClient+" -h db-primary -uapp -e", "INSERT INTO shop.t VALUES (-1)")
 	for _, pod := range []string{"db-0", "db-1", "db-2"} {
 		c.await("the row on "+pod, func() bool {
 			found, _ := c.trySQL(pod, "SELECT id FROM shop.t WHERE id = -1")
@@ -179,7 +177,7 @@ func (c *cluster) changeProxies(command string) {
 
 func (c *cluster) runApplication() {
 	c.watchStatus(func() {
-		c.applyExample("application.yaml", "SELECT NOW()", "INSERT INTO shop.t VALUES (1)")
+		c.applyExample("application.yaml", "SELECT NOW()", "INSERT INTO shop.t VALUES (1)", "[mariadb,", "["+sqlClient+",")
 		c.kubectl("wait --for=condition=Complete --timeout=3m job/application")
 	})
 	if nodes := c.remora("node list"); strings.Contains(nodes, "application") {
@@ -202,7 +200,7 @@ func (c *cluster) upgradeEverything() {
 		}
 	}
 	c.settle()
-	c.kubectl("exec client -- mariadb -h remora-proxy -ureport -e", "SELECT COUNT(*) FROM shop.t")
+	c.kubectl("exec client -- "+sqlClient+" -h remora-proxy -ureport -e", "SELECT COUNT(*) FROM shop.t")
 	c.remora("cluster remove manual --yes")
 	c.t.Log(c.remora("version"))
 	_, err := helm("rollback", "remora", "-n", c.namespace, "--wait")
@@ -262,7 +260,7 @@ func (c *cluster) movePrimary() {
 		c.awaitWrites()
 		pod = c.primary()
 		c.await("both replicas", func() bool {
-			return strings.HasSuffix(c.sql(pod, "SHOW STATUS LIKE 'Rpl_semi_sync_master_clients'"), "2")
+			return strings.HasSuffix(c.sql(pod, "SHOW STATUS LIKE '"+semiSync+"_clients'"), "2")
 		})
 	}
 	c.kubectl("delete pod " + pod)

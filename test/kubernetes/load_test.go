@@ -64,7 +64,7 @@ func (l *load) read(output io.Reader) {
 
 // startLoad writes through the IP address of the service, so that the clients need no DNS.
 func (c *cluster) startLoad() {
-	_, err := c.try(fmt.Sprintf(clientPod, mariaDBImage), "apply -f -")
+	_, err := c.try(fmt.Sprintf(clientPod, databaseImage), "apply -f -")
 	must(c.t, err)
 	file := filepath.Join(c.t.TempDir(), "load")
 	arch := c.kubectl("get nodes -o jsonpath={.items[0].status.nodeInfo.architecture}")

@@ -27,6 +27,18 @@ const (
 // and only they check durations.
 func IsLong() bool { return os.Getenv("REMORA_LONG") != "" }
 
+// IsNightly reports whether the long tests have their full sizes. Otherwise they must end within
+// three hours on two cores.
+func IsNightly() bool { return os.Getenv("REMORA_NIGHTLY") != "" }
+
+// Size chooses the size of a long test.
+func Size[T any](usual, nightly T) T {
+	if IsNightly() {
+		return nightly
+	}
+	return usual
+}
+
 // Long skips a test unless the long tests run. The reason says why its result is not repeatable, or
 // why it takes minutes.
 func Long(t TB, reason string) {

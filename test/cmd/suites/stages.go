@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // The suites have the names of their make targets.
@@ -132,30 +133,30 @@ func isSequential(pkg string) bool {
 }
 
 func longStages(unit []string, seed uint64) []stage {
+	// schedules plays random schedules with a test of the simulation. The nightly run has four times as many.
+	schedules := func(name, about, test, flavor string, n int) stage {
+		n *= suite.Size(1, 4)
+		return stage{name: name, about: fmt.Sprint(n, " random schedules ", about), packages: simulation,
+			env:   []string{fmt.Sprint("SIM_N=", n), "SIM_FLAVOR=" + flavor, fmt.Sprint("SIM_SEED=", seed)},
+			flags: "-run ^" + test + "$"}
+	}
+	fuzzTime, hostileTime := suite.Size("10s", "2m"), suite.Size("2m", "10m")
 	return []stage{
 		{name: "properties", about: "the unit tests with a random seed and ten times as many cases",
 			env: []string{"RAPID_CHECKS=1000"}, packages: unit},
-		{name: "simulation", about: "2,000 random schedules of faults",
-			env: []string{"SIM_N=2000", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation, flags: "-run ^TestSchedules$"},
-		{name: "statements", about: "2,000 random schedules with the judge of statements",
-			env: []string{"SIM_N=2000", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation, flags: "-run ^TestStatements$"},
-		{name: "simulated-sites", about: "1,000 random schedules for two sites, with the judge of statements",
-			env: []string{"SIM_N=1000", "SIM_FLAVOR=sites", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation,
-			flags: "-run ^TestStatements$"},
-		{name: "guarantee", about: "1,000 random schedules with weakened semi-sync, strangers and waived rules",
-			env: []string{"SIM_N=1000", "SIM_FLAVOR=guarantee", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation,
-			flags: "-run ^TestSchedules$"},
-		{name: "returns", about: "1,000 random schedules in which an old primary returns with commits that waited",
-			env: []string{"SIM_N=1000", "SIM_FLAVOR=return", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation,
-			flags: "-run ^TestStatements$"},
+		schedules("simulation", "of faults", "TestSchedules", "", 500),
+		schedules("statements", "with the judge of statements", "TestStatements", "", 500),
+		schedules("simulated-sites", "for two sites, with the judge of statements", "TestStatements", "sites", 250),
+		schedules("guarantee", "with weakened semi-sync, strangers and waived rules", "TestSchedules", "guarantee", 250),
+		schedules("returns", "in which an old primary returns with commits that waited", "TestStatements", "return", 250),
 		{name: "sabotage", about: "the simulation must find each deliberate mistake",
 			packages: simulation, flags: "-run ^TestSabotages$"},
 		{name: "model", about: "all configurations of the models", packages: model},
-		{name: "fuzz", about: "each parser for 30 s", command: "scripts/fuzz 30s"},
+		{name: "fuzz", about: "each parser for " + fuzzTime, command: "scripts/fuzz " + fuzzTime},
 		{name: "rounds", about: "many disturbances, moves of replicas, and faults of Consul and HAProxy",
 			server: "mariadb", packages: fleets, flags: "-parallel 1 -run " + rounds},
-		{name: "hostile", about: "invalid traffic on all ports for 10 minutes", server: "mariadb",
-			command: "go run ./test/cmd/bench -what hostile -out bin/hostile"},
+		{name: "hostile", about: "invalid traffic on all ports for " + hostileTime, server: "mariadb",
+			command: "go run ./test/cmd/bench -what hostile -out bin/hostile -for " + hostileTime},
 		{name: "zookeeper", about: "failovers that are published in ZooKeeper", server: "mariadb",
 			command: "scripts/deps zookeeper && REMORA_ZOOKEEPER=/usr/share/java/zookeeper.jar " +
 				"go test -count 1 -run WithoutProxySQL ./test/fleet"},
@@ -166,19 +167,24 @@ func longStages(unit []string, seed uint64) []stage {
 	}
 }
 
-// longStagesOn returns the long tests that run on both flavors. They check durations, so they run
-// one lab at a time.
+// longStagesOn returns the long tests of a flavor. Those that check durations run one lab at a time.
 func longStagesOn(server lab.Version, seed uint64) []stage {
+	generated := suite.Size(10, 100)
 	stages := []stage{
 		{name: "integrations", about: "adapters and integrations, with limits on time",
 			packages: slices.Concat(adapters, integrations), flags: "-p 1 -parallel 1"},
 		{name: "fleets", about: "whole fleets with the default timeouts, and limits on time",
 			packages: fleets, flags: "-parallel 1 -skip " + walk + "|" + rounds},
-		{name: "walk", about: "the leader dies at each step of each recovery", packages: fleets, flags: "-run " + walk},
-		{name: "scenarios", about: "all scenario files", command: explore + "-reduce=false -jobs 1 test/explore/scenarios"},
-		{name: "explore", about: "40 generated scenarios", command: explore + fmt.Sprint("-jobs 1 -n 40 -seed ", seed)},
+		{name: "walk", about: "the leader dies at " + suite.Size("every fourth", "each") + " step of each recovery",
+			packages: fleets, flags: "-run " + walk},
+		{name: "explore", about: fmt.Sprint(generated, " generated scenarios"),
+			command: explore + fmt.Sprint(suite.Size("-jobs 2", "-jobs 1"), " -n ", generated, " -seed ", seed)},
 		{name: "large", about: "servers with 20,000 tables, 20,000 events and 2,000 sessions",
 			command: "go run ./test/cmd/bench -what large -out bin/large -flavor " + string(server)},
+	}
+	if server == "mariadb" || suite.IsNightly() { // most files choose their servers themselves
+		stages = append(stages, stage{name: "scenarios", about: "all scenario files",
+			command: explore + suite.Size("-repeatable -jobs 3", "-jobs 1") + " test/explore/scenarios"})
 	}
 	for i := range stages {
 		stages[i].name += "-" + string(server)

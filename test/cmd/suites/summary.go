@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // summarize prints what ran, what did not, and what failed. It reports whether the suite has
@@ -119,6 +120,9 @@ func (o *options) commandFor(stage string) string {
 	}
 	if o.filter != "" {
 		line += fmt.Sprintf(" RUN='%s'", o.filter)
+	}
+	if suite.IsNightly() {
+		line += " NIGHTLY=1"
 	}
 	return fmt.Sprint(line, " SEED=", o.seed)
 }

@@ -2,7 +2,7 @@
 environment: {servers: 3, nodes: 3, semi_sync: true}
 steps:
   - replace-disk leader for 1s
-  - settle
+  - heal
   - remove-node follower for 1s
   - settle
   - change-policy
