@@ -1,6 +1,9 @@
 package doctor
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
 
 // oldMariaDB precedes the version that MariaDB 10 tells its clients. Without it MySQL's Connector/J
 // reads a variable that only MySQL 8 has, and cannot connect.
@@ -15,8 +18,11 @@ func HandshakeVersion(version string) string {
 	return version
 }
 
+// plainVersion matches the part of a server's text that can stand in a statement without quoting.
+var plainVersion = regexp.MustCompile(`^[A-Za-z0-9.+~_-]{0,80}`)
+
 func (s *Server) greeting() string {
-	version := s.is.Version
+	version := plainVersion.FindString(s.is.Version)
 	if s.mariadb() && !strings.Contains(version, "MariaDB") {
 		version += "-MariaDB"
 	}

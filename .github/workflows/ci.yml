@@ -104,6 +104,7 @@ jobs:
     if: github.ref_type == 'tag'
     needs: [test, proxysql, kubernetes, soak]
     environment: release # give it required reviewers and the secret SIGNING_KEY, and permit only version tags
+    concurrency: release # each release extends the repositories of the last one
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     permissions:
@@ -121,12 +122,15 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache: false # a release uses nothing that another job has stored
+      - name: Check the name of the tag
+        run: '[[ $GITHUB_REF_NAME =~ ^v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$ ]]'
       - run: scripts/vulncheck --strict
       - run: make release VERSION="$GITHUB_REF_NAME"
       - run: sudo env "PATH=$PATH" scripts/deps sign
       - name: Fetch the repositories of the last release
         env:
           GH_TOKEN: ${{ github.token }}
+          PUBLIC_KEY: ${{ vars.PUBLIC_KEY }}
         run: packaging/release/fetch-repositories repositories
       - name: Sign the packages and the repositories
         env:
@@ -138,6 +142,7 @@ jobs:
           gpg --batch --import <<<"$SIGNING_KEY"
           packaging/release/sign dist repositories
           tar -C repositories -cf dist/repositories.tar .
+          gpg --batch --detach-sign dist/repositories.tar
       - uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
         with:
           subject-path: dist/*

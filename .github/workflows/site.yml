@@ -25,6 +25,7 @@ jobs:
       - run: packaging/release/fetch-repositories packaging/site/.vitepress/dist/packages
         env:
           GH_TOKEN: ${{ github.token }}
+          PUBLIC_KEY: ${{ vars.PUBLIC_KEY }}
       - uses: actions/upload-pages-artifact@56afc609e74202658d3ffba0e8f6dda462b719fa # v3.0.1
         with:
           path: packaging/site/.vitepress/dist

@@ -148,8 +148,10 @@ proxysql:
 # namespace with the label remora-client=RELEASE.
 networkPolicy:
   enabled: false
-  # These peers can also use the API and ProxySQL's metrics, such as Prometheus.
+  # These peers can also use Remora's API and metrics, such as agents and Prometheus.
   apiFrom: []
+  # These peers can read ProxySQL's metrics, which need no password.
+  metricsFrom: []
   # These peers can use the proxies. The default is all pods of the namespace.
   mysqlFrom: [{podSelector: {}}]
 

@@ -35,9 +35,10 @@ type chartValues struct {
 	Proxies          chartProxies      `yaml:"proxies"`
 	ProxySQL         chartProxySQL     `yaml:"proxysql"`
 	NetworkPolicy    struct {
-		Enabled   bool     `yaml:"enabled"`
-		APIFrom   []object `yaml:"apiFrom"`
-		MySQLFrom []object `yaml:"mysqlFrom"`
+		Enabled     bool     `yaml:"enabled"`
+		APIFrom     []object `yaml:"apiFrom"`
+		MetricsFrom []object `yaml:"metricsFrom"`
+		MySQLFrom   []object `yaml:"mysqlFrom"`
 	} `yaml:"networkPolicy"`
 	ServiceMonitor struct {
 		Enabled bool              `yaml:"enabled"`

@@ -6,6 +6,8 @@ kind: Certificate
 metadata: {{- include "remora.metadata" (list $ "credentials" (printf "-voter-%d" .)) | nindent 2 }}
 spec:
   secretName: {{ include "remora.fullname" $ }}-voter-{{ . }}
+  secretTemplate:
+    labels: {{- include "remora.instance" $ | nindent 6 }}
   issuerRef: {{ toJson $.Values.certManager.issuerRef }}
   commonName: {{ include "remora.fullname" $ }}-{{ . }}
   dnsNames: {{ include "remora.voterNames" (list $ .) }}
@@ -20,6 +22,8 @@ kind: Certificate
 metadata: {{- include "remora.metadata" (list $ "credentials" "-ca") | nindent 2 }}
 spec:
   secretName: {{ include "remora.fullname" . }}-ca
+  secretTemplate:
+    labels: {{- include "remora.instance" . | nindent 6 }}
   issuerRef: {{ toJson .Values.certManager.issuerRef }}
   dnsNames: [unused.{{ include "remora.service" . }}]
 {{- end }}

@@ -33,6 +33,9 @@ spec:
     - {ports: [{port: 6033}], from: {{ toJson . }}}
     {{- end }}
     {{- with .Values.networkPolicy.apiFrom }}
-    - {ports: [{port: 3030}, {port: 6070}], from: {{ toJson . }}}
+    - {ports: [{port: 3030}], from: {{ toJson . }}}
+    {{- end }}
+    {{- with .Values.networkPolicy.metricsFrom }}
+    - {ports: [{port: 6070}], from: {{ toJson . }}}
     {{- end }}
 {{- end }}
