@@ -553,11 +553,20 @@ func (t *decider) await(remedy, what string) Action {
 }
 
 // blocked waits a moment for the end of a problem, such as missing readings after an election.
-func (t *decider) blocked(no *model.Refusal) Action {
+func (t *decider) blocked(no *model.Refusal) Action { return t.blockedUntil(t.fail, no) }
+
+// blockedUntil is blocked with another end.
+func (t *decider) blockedUntil(end func(*model.Refusal) Action, no *model.Refusal) Action {
 	if since := t.op.Progress.BlockedSince; !since.IsZero() && t.now.Sub(since) > patience {
-		return t.fail(no)
+		return end(no)
 	}
 	return Action{Activity: no.Message + say.IfThatLasts.When(no.Remedy != "", no.Remedy), IsBlocked: true}
+}
+
+// giveUp is fail for a cause that would stop a resumed operation again. The remedy names another way.
+func (t *decider) giveUp(no *model.Refusal) Action {
+	t.op.State, t.op.Message, t.op.Remedy = model.OperationFailed, no.Message, no.Remedy
+	return t.commit()
 }
 
 func (t *decider) fail(no *model.Refusal) Action {

@@ -98,7 +98,7 @@ func (t *decider) rebuilding() Action {
 	t.task, t.server = &t.op.Tasks[n], t.Server(t.op.Tasks[n].Server)
 	switch isTop := n == 0; {
 	case t.server == nil && isTop:
-		return t.fail(refuse.RebuildOfUnknown(t.task.Server))
+		return t.giveUp(refuse.RebuildOfUnknown(t.task.Server))
 	case t.server == nil: // an operator has removed it
 		return t.enter(model.PhaseDone)
 	case t.task.Phase == model.PhaseWaiting && isTop:
@@ -132,7 +132,7 @@ func (t *decider) copyTop() Action {
 	case !t.Primary.Fresh():
 		return t.blocked(refuse.TopServerUnavailable(t.PrimaryAddr))
 	case t.hasUncheckedData() && !t.op.AllowDataLoss:
-		return t.blocked(refuse.UncheckedData(t.server.Addr))
+		return t.blockedUntil(t.giveUp, refuse.UncheckedData(t.server.Addr))
 	}
 	t.task.Donor = t.PrimaryAddr
 	return t.copy()
@@ -206,7 +206,7 @@ func (t *decider) becomeTop() Action {
 	s := t.server
 	source, _ := t.UpstreamSource()
 	if s.Executed.Empty() || !s.Executed.Set().SubtractLinear(source.Executed).Empty() {
-		return t.blocked(refuse.CopyLacksHistory(s.Addr, source.Addr))
+		return t.blockedUntil(t.giveUp, refuse.CopyLacksHistory(s.Addr, source.Addr))
 	}
 	top := &model.NewTopServer{Server: s.Addr, Dropped: t.RemovedFrom(s)}
 	for _, o := range t.Servers {
@@ -228,7 +228,7 @@ func (t *decider) followingUpstream() Action {
 	x := t.Primary.UpstreamChannel()
 	switch {
 	case !t.IsStandby():
-		return t.fail(refuse.TakeoverDuringRebuild(t.task.Server))
+		return t.giveUp(refuse.TakeoverDuringRebuild(t.task.Server))
 	case source == nil || x == nil || !x.Runs():
 		return t.blocked(refuse.NotFollowingUpstreamYet(t.PrimaryAddr))
 	case t.task.Goal.Empty():

@@ -237,6 +237,9 @@ func (s *site) startProxies(ctx context.Context, _ feature) error {
 		variables["admin-cluster_username"], variables["admin-cluster_password"] = lab.ClusterUser.Name,
 			lab.ClusterUser.Password
 		variables["admin-cluster_mysql_servers_diffs_before_sync"] = "0" // as docs/reference/proxysql.md asks
+		// Remora does not set variables that the members copy.
+		variables["mysql-query_retries_on_failure"] = "0"
+		variables["mysql-kill_backend_connection_when_disconnect"] = "false"
 	}
 	for i, node := range s.sidecars {
 		p, err := s.lab.Proxy(ctx, lab.ProxyOptions{Name: "proxy" + strconv.Itoa(i+1), Host: node.host,

@@ -129,12 +129,12 @@ func (w *World) orderSoon(kind model.OperationKind) (end func()) {
 	return func() {}
 }
 
-// followLastAdvice is an operator who has waited in vain. He resumes a rebuild that has failed, and
-// runs the commands for the site that the status offers later than first.
+// followLastAdvice is an operator who has waited in vain. He resumes a failed rebuild if its remedy
+// says so, and runs the commands for the site that the status offers later than first.
 func (w *World) followLastAdvice() {
 	s, _ := w.status()
 	for _, op := range s.Operations {
-		if op.Kind == model.SiteRebuild && op.State == model.OperationFailed {
+		if op.Kind == model.SiteRebuild && op.State == model.OperationFailed && strings.Contains(op.Remedy, "operation resume") {
 			_ = w.command("operation resume", func(ctx context.Context, p *process) error {
 				_, err := p.sidecar.ControlOperation(ctx, Cluster, op.ID, api.ControlRequest{Action: "resume"})
 				return err

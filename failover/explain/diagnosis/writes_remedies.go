@@ -207,9 +207,9 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 	}
 	guarantee := c.Guarantee(to.Server)
 	switch lacks := c.DescribeMissingDatabases(to.Addr); {
-	case lacks != nil:
-		return []advice.Action{read(missingRowsPage, to.Addr).Saying("check why %s", lacks),
-			a.Saying("do this only if no application needs that data. %s", cost)}
+	case lacks != nil: // so the failover is no remedy that can simply be run
+		return []advice.Action{read(missingRowsPage, to.Addr).
+			Saying("check why %s. Force a failover to it only if no application needs that data", lacks)}
 	case guarantee.Holds && len(ch.Overridden) == 0 && c.IsDead(c.PrimaryAddr):
 		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
 	}

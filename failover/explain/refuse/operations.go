@@ -95,7 +95,7 @@ var (
 	UncheckedData = ofServer("last_copy", "{server} has data that the rebuild has not checked",
 		"back it up, cancel this rebuild, and rejoin the remaining servers with --clone")
 	CopyLacksHistory = ofServer("divergent", "after the copy, {server} does not have the history of {source}",
-		"check the clone command and the donor, and start a new rebuild")
+		"start a new rebuild. Unless the upstream has failed over meanwhile, first check the clone command and the donor")
 	TakeoverDuringRebuild = ofCluster("site", "this site has taken over before {server} had caught up",
 		"rejoin the other servers with --clone, when you no longer need their data")
 	NotFollowingUpstreamYet = ofServer("stopped", "{server} does not follow the upstream yet",

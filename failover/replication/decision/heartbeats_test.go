@@ -65,7 +65,7 @@ func TestOnlyOneOfTwoReplicasWithTheSameIDIsMoved(t *testing.T) {
 }
 
 // A new leader has seen neither the drop nor the databases of the dead primary.
-func TestTheAdviceToForceAFailoverNamesAMissingDatabase(t *testing.T) {
+func TestNoFailoverIsAdvisedToAServerThatLacksADatabase(t *testing.T) {
 	for _, holder := range []string{"a", "c"} {
 		b := scene.Primary("a").Replica("b").Replica("c", scene.Gone()).SemiSync(1).Kill("a")
 		b.Case.ServerTests = []model.ServerTest{
@@ -74,7 +74,7 @@ func TestTheAdviceToForceAFailoverNamesAMissingDatabase(t *testing.T) {
 		}
 		lacks := `b:3306 lacks "admin" and "shop" of the databases on ` + holder
 		if got := decision.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(got.Actions), lacks) ||
-			!strings.HasSuffix(scene.Actions(got.Actions), "read b:3306, failover b:3306") {
+			!strings.HasSuffix(scene.Actions(got.Actions), "read b:3306") {
 			t.Errorf("%s has it: %+v", holder, got)
 		}
 		b.Ask(model.Request{Kind: model.KindFailover, Force: true, To: scene.At("b")})

@@ -131,6 +131,9 @@ func (x *preflight) tryPlan() {
 			x.add(r)
 		}
 	}
+	if lacks := x.DescribeMissingDatabases(x.target); lacks != nil {
+		x.warnings = append(x.warnings, lacks.String())
+	}
 	x.compareRights()
 	x.findStoppedAppliers()
 	for _, step := range slices.Concat(forecast(c, *newIntent(c, model.KindFailover, &ch, ""))...) {

@@ -79,6 +79,10 @@ func TestReadiness(t *testing.T) {
 				b.Case.ServerTests[n].Preflight.Rights = map[string]uint16{"app": uint16(min(n, 1)), "other": uint16(n)}
 			}
 		}, model.ReadyWithoutLoss, "", 1},
+		"the replicas lack a database": {func(b *scene.Builder) {
+			both(model.ServerTest{Databases: []string{"mysql"}})(b)
+			tested("a", model.ServerTest{Databases: []string{"mysql", "shop"}})(b)
+		}, model.ReadyWithoutLoss, "", 1},
 		"a proxy allows no connection": {func(b *scene.Builder) {
 			b.Case.Snapshot.Proxies[0].Rows = []topology.Row{{Name: scene.At("b"), Writer: true}}
 		}, model.NotReady, "no connection", 0},

@@ -10,3 +10,4 @@ steps:
   - freeze sidecars for 12s
   - and close-proxy leader for 3s
   - stall-disk primary for 6s
+  - repair replicas # behind a lock, an applier cannot show that it will fail
