@@ -153,7 +153,7 @@ func TestScreenshotsOfIncidents(t *testing.T) {
 		for _, s := range f.Sidecars[1:] {
 			lab.Must(t, s.Kill())
 		}
-		p.sees("Without a leader")
+		p.sees("No leader")
 		p.save(filepath.Join(dir, "no-leader.png"), true)
 	})
 	t.Run("README", func(t *testing.T) { // docs/images/web-ui.png

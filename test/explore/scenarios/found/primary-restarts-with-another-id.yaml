@@ -5,4 +5,6 @@ steps:
   - restore-backup primary
   - and restart-with replicas --server-id=1
   - and settle
+  - expect-status a-server-was-replaced
+  - repair replicas # as that page says
   - expect-remedy
