@@ -204,7 +204,7 @@ var sicknesses = []sick{
 	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "is 10.11.14-MariaDB, but a:3306 reports 5.5.5-10.11", repaired(varVersion, "5.5.5-10.11.14-MariaDB-log"),
 		proxy(0, varVersion, "10.11.14-MariaDB")},
 	{"proxy_server_version", diagnostics.Warning, "n1's proxy", "reports 5.5.5-10.11", repaired(varVersion, "5.5.5-10.11.14-MariaDB"),
-		all(proxy(0, varVersion, "8.0.11"), main(0, func(s *Server) { s.State.Version = "10.11.14-MariaDB'; DELETE FROM mysql_users; --" }))},
+		all(proxy(0, varVersion, "8.0.11"), main(0, func(s *Server) { s.State.Version = "10.11.14-MariaDB'; DROP TABLE t" }))},
 	{"proxy_one_writer", diagnostics.Error, "n1's proxy", "for hostgroup 30 is not 1", "", func(f *Facts) { delete(f.Nodes[0].Proxy.Online, 30) }},
 	{"proxy_one_writer", diagnostics.Warning, "n1's proxy", "ProxySQL 2.5.5 ignores", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "2.5.5" }},
 	{"proxy_monitor", diagnostics.Warning, "n1's proxy", "cannot log in to a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.MonitorLoginErrors = []string{"a:3306"} }},

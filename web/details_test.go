@@ -197,7 +197,7 @@ func TestTheLastReadingOfAServerBecomesOlder(t *testing.T) {
 	p := open(t, serve(t, allHealthy()), "/ui/clusters/catalog", desktop)
 	p.click("cat3:3306")
 	p.sees("Last seen")
-	// The event draws the ages again. The test cannot advance the browser's clock: the page corrects it.
+	// The event draws the ages again. The page would correct a change of the browser's clock.
 	p.until(`document.dispatchEvent(new Event('visibilitychange')) &&
 		/Last seen\s+([2-9]|\d\d)(\.\d)?\ss\sago/.test(document.body.innerText)`)
 }

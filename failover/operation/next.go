@@ -563,7 +563,7 @@ func (t *decider) blockedUntil(end func(*model.Refusal) Action, no *model.Refusa
 	return Action{Activity: no.Message + say.IfThatLasts.When(no.Remedy != "", no.Remedy), IsBlocked: true}
 }
 
-// giveUp is fail for a cause that would stop a resumed operation again. The remedy names another way.
+// giveUp is fail for a cause that would also stop a resumed operation. Its remedy is another one.
 func (t *decider) giveUp(no *model.Refusal) Action {
 	t.op.State, t.op.Message, t.op.Remedy = model.OperationFailed, no.Message, no.Remedy
 	return t.commit()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -214,6 +215,10 @@ var errCannot = errors.New("the operator cannot do that")
 // the operator reads the findings. It reports whether anything was done.
 func (r *run) followRemedy(ctx context.Context, s status) bool {
 	for _, a := range s.Writes.Actions {
+		if r.hasOldPassword(s, a) {
+			r.note("following %s: the password is set again: %v", a, r.restorePassword(ctx, r.serverAt(string(a.Server()))))
+			return true
+		}
 		switch err := r.follow(ctx, a); {
 		case err == nil:
 			return true
@@ -324,6 +329,24 @@ func (r *run) removeConflict(ctx context.Context, _ advice.Action) error {
 func (r *run) repairAccount(ctx context.Context, _ advice.Action) error {
 	return execute(ctx, r.primary(), fmt.Sprintf("ALTER USER %s@`%%` IDENTIFIED WITH caching_sha2_password BY '%s'",
 		lab.AppUser.Name, lab.AppUser.Password))
+}
+
+// hasOldPassword reports whether the page of an action leads the operator to a server that refuses
+// Remora's password, although no fault changes it. A restored backup does that.
+func (r *run) hasOldPassword(s status, a advice.Action) bool {
+	c := r.serverAt(string(a.Server()))
+	if c == nil || !strings.HasSuffix(a.Page, "#a-server-does-not-answer") || r.has(c, blocksRemora) {
+		return false
+	}
+	return slices.ContainsFunc(s.Findings, func(f finding) bool { return f.Code == "LogInRefused" && f.server == c.index })
+}
+
+func (r *run) restorePassword(ctx context.Context, c *component) error {
+	password, err := os.ReadFile(r.secretFile(lab.RemoraUser.Name))
+	if err != nil {
+		return err
+	}
+	return unlogged(ctx, c, fmt.Sprintf("ALTER USER %s@'%%' IDENTIFIED BY '%s'", lab.RemoraUser.Name, password))
 }
 
 func (r *run) enableBinlog(ctx context.Context, a advice.Action) error {

@@ -58,6 +58,13 @@ func (r *run) setting(ctx context.Context, c call, what string, holds func(map[s
 					"since %s, %s on %s. Remora has changed that without a report", h.clock(began), what, c.Name)})
 			}
 		}
+		// A recovery may have changed the setting. Remora restores it within a moment.
+		for range 12 {
+			if len(replica) == 0 || holds(replica) || !r.reportsChange(ctx, c.component, began) || !sleep(ctx, time.Second/4) {
+				break
+			}
+			replica = read(ctx)
+		}
 		if len(replica) > 0 || !c.Running() || r.has(c.component, unusable) { // not if Remora has promoted it
 			_ = execute(ctx, c.component, strings.Split(revert, ";")...) // nobody would try again
 		}

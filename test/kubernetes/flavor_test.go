@@ -83,7 +83,8 @@ func (c *cluster) flavorValues() []string {
 	}
 	var keys strings.Builder
 	for _, pod := range []string{"db-0", "db-1", "db-2"} {
-		keys.WriteString(c.kubectl("exec "+pod+" -c db -- sh -c", "cd /var/lib/mysql/data && cat public_key.pem server-cert.pem") + "\n")
+		const show = "cd /var/lib/mysql/data && cat public_key.pem server-cert.pem"
+		keys.WriteString(c.kubectl("exec "+pod+" -c db -- sh -c", show) + "\n")
 	}
 	file := filepath.Join(c.t.TempDir(), "keys.pem")
 	must(c.t, os.WriteFile(file, []byte(keys.String()), 0o600))

@@ -133,7 +133,8 @@ func isSequential(pkg string) bool {
 }
 
 func longStages(unit []string, seed uint64) []stage {
-	// schedules plays random schedules with a test of the simulation. The nightly run has four times as many.
+	// schedules plays random schedules with a test of the simulation.
+	// The nightly run has four times as many.
 	schedules := func(name, about, test, flavor string, n int) stage {
 		n *= suite.Size(1, 4)
 		return stage{name: name, about: fmt.Sprint(n, " random schedules ", about), packages: simulation,
@@ -167,7 +168,7 @@ func longStages(unit []string, seed uint64) []stage {
 	}
 }
 
-// longStagesOn returns the long tests of a flavor. Those that check durations run one lab at a time.
+// longStagesOn returns the long tests of a flavor. Those with limits on time run one lab at a time.
 func longStagesOn(server lab.Version, seed uint64) []stage {
 	generated := suite.Size(10, 100)
 	stages := []stage{
