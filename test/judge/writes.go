@@ -53,8 +53,11 @@ func (r *Run) judgeWrites(s *Sample) {
 		return
 	}
 	failing, working, all := r.experiences(from, to, s.Unused)
-	working = slices.DeleteFunc(working, func(node string) bool { // a new client may only have waited for the end
-		return !slices.ContainsFunc(r.Writes, func(w Write) bool { return w.Node == node && w.Sent.Before(s.At.Add(-promptly)) })
+	// A new client may only have waited for the end, and an idle one has not noticed the beginning.
+	working = slices.DeleteFunc(working, func(node string) bool {
+		wroteBefore := func(w Write) bool { return w.Node == node && w.Sent.Before(s.At.Add(-promptly)) }
+		wroteSince := func(w Write) bool { return w.Node == node && w.Done.After(s.At) && w.Sent.Before(to) }
+		return !slices.ContainsFunc(r.Writes, wroteBefore) || !slices.ContainsFunc(r.Writes, wroteSince)
 	})
 	possible := s.Writes.Possible
 	isFalseAlarm := (possible == model.WritesImpossible && len(working) > 0) ||

@@ -5,7 +5,7 @@ steps:
   - idle
   - session db1 DO GET_LOCK('backup', 0); FLUSH TABLES WITH READ LOCK
   - >-
-    expect-output switchover main --to {db1} --dry-run | a global read lock (for example, from a backup) is
+    expect-output switchover main --to {db1} --dry-run | a global read lock is
     blocking writes
   - kill db0
   - expect-writes
