@@ -23,7 +23,7 @@ steps:
   - expect-output status main -v | exit code 0 | Downtime | disks
   - expect-command server undrain --downtime-only main {db1} | exit code 0
   - and kill db0
-  - expect-output status -v | exit code 7 | clients can write | Blocked | automatic failover is blocked until | Last
+  - expect-output status -v | exit code 7 | clients can write | Blocked | too few semi-sync replicas | Last
   - >-
     expect-output recovery show main- | exit code 0 | Failover of main | no acknowledged transaction | is down.
     After you start it | remora recovery ack main

@@ -4,4 +4,4 @@ steps:
   - change-password servers remora
   - expect-output status -v | exit code 0 | clients can write
   - and restart sidecar1
-  - expect-output status -v | exit code 2 | CANNOT TELL WHETHER CLIENTS CAN WRITE | Fix Remora's account
+  - expect-output status -v | exit code 2 | CANNOT TELL WHETHER CLIENTS CAN WRITE | Access denied
