@@ -6,5 +6,6 @@ steps:
   - and restart-with replicas --server-id=1
   - and settle
   - expect-status a-server-was-replaced
-  - repair replicas # as that page says
+  - restart-with db1 --server-id=2 # as that page says
+  - restart-with db2 --server-id=3
   - expect-remedy

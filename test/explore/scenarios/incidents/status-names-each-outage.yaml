@@ -26,7 +26,7 @@ steps:
   - expect-output status -v | exit code 7 | clients can write | Blocked | too few semi-sync replicas | Last
   - >-
     expect-output recovery show main- | exit code 0 | Failover of main | no acknowledged transaction | is down.
-    After you start it | remora recovery ack main
+    After you start it
   - and kill sidecar2,sidecar3
   - >-
     expect-output status -v | exit code 2 | Only 1 of 3 sidecars is running, but the quorum is 2. | Start the
