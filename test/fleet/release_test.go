@@ -74,7 +74,7 @@ func TestAUsualSetupIsManagedAndReleased(t *testing.T) {
 	}
 	unnoticed("observe mode and manage", func() {
 		run("status", 0, "Observed")
-		run("doctor", 2, "These settings permit a failover")
+		run("doctor", 2, "1 error,", "[proxy_query_retries]") // manage corrects it
 		run("cluster manage main --dry-run", 0, "mysql_replication_hostgroups")
 		run("cluster manage main", 0)
 	})

@@ -54,6 +54,7 @@ func TestThePreviousBinaryWorksUntilTheFleetIsUpgraded(t *testing.T) {
 	install(next, f.Sidecars[:2]...)
 	remora(t, ctx, f, "", "fleet", "upgrade").want(t, 3, "node3 supports only format version 1")
 	install(next, f.Sidecars[2])
+	outlastLease(ctx, f) // until then, the leader may have only the report of the previous process
 	remora(t, ctx, f, "", "switchover", "main").want(t, 0)
 	remora(t, ctx, f, "", "fleet", "upgrade", "--dry-run").want(t, 0, "would be raised from 1 to 2")
 	install(previous, f.Sidecars...)
