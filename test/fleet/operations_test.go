@@ -448,7 +448,7 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 				eventually(t, w.ctx, "a new copy", func() (bool, string) {
 					out := w.run("operation", "resume")
 					if strings.Contains(out.stderr, "--clone") { // the first copy has ended without its leader
-						out = w.run(w.addCommand(s, "--clone")...)
+						out = w.run(w.addCommand(s, "--clone", "--yes")...)
 					}
 					return out.code == 0, fmt.Sprint(out)
 				})
