@@ -57,7 +57,7 @@ func editConfig(p *lab.Process, old, now string) error {
 	return os.WriteFile(p.ConfigFile(), bytes.Replace(text, []byte(old), []byte(now), 1), 0o600)
 }
 
-// Each fault outlasts a lease. In the long tests it lasts for up to 10 minutes.
+// Each fault outlasts a lease. In the nightly tests it lasts for up to 10 minutes.
 func TestWritesSurviveTheFailureOfRemora(t *testing.T) {
 	t.Parallel()
 	for name, semiSync := range map[string]bool{"async": false, "semi_sync": true} {
@@ -67,7 +67,7 @@ func TestWritesSurviveTheFailureOfRemora(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ctx, f := startGuarded(t, semiSync, 20*time.Minute)
 			for _, fault := range fleetFaults(t, ctx, f) {
-				if !suite.IsLong() {
+				if !suite.IsNightly() {
 					fault.lasts = f.LeaseTTL() + f.FenceTime() + time.Second
 				}
 				began := time.Now()
