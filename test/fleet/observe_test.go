@@ -22,7 +22,7 @@ func TestAnObservedClusterIsNotChangedUntilItIsTakenOver(t *testing.T) {
 	t.Parallel()
 	var lasts time.Duration // one round
 	if suite.IsLong() {
-		lasts = 10 * time.Minute
+		lasts = suite.Size(time.Minute, 10*time.Minute)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), lasts+8*time.Minute)
 	t.Cleanup(cancel)

@@ -168,14 +168,16 @@ func longStages(unit []string, seed uint64) []stage {
 	}
 }
 
-// longStagesOn returns the long tests of a flavor. Those with limits on time run one lab at a time.
+// longStagesOn returns the long tests of a flavor. The nightly run starts one lab at a time, which
+// gives the most exact times.
 func longStagesOn(server lab.Version, seed uint64) []stage {
 	generated := suite.Size(10, 100)
+	labsAtOnce := suite.Size("-parallel 2", "-parallel 1")
 	stages := []stage{
 		{name: "integrations", about: "adapters and integrations, with limits on time",
 			packages: slices.Concat(adapters, integrations), flags: "-p 1 -parallel 1"},
 		{name: "fleets", about: "whole fleets with the default timeouts, and limits on time",
-			packages: fleets, flags: "-parallel 1 -skip " + walk + "|" + rounds},
+			packages: fleets, flags: labsAtOnce + " -skip " + walk + "|" + rounds},
 		{name: "walk", about: "the leader dies at " + suite.Size("every fourth", "each") + " step of each recovery",
 			packages: fleets, flags: "-run " + walk},
 		{name: "explore", about: fmt.Sprint(generated, " generated scenarios"),
