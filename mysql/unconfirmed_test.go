@@ -65,8 +65,10 @@ func (p *isolated) confirmAlone(count int) gtid.Set {
 
 func (p *isolated) extra() gtid.Set { return look(p.t, p.Server).Executed.Subtract(p.shared) }
 
-func (p *isolated) fence() (unconfirmed gtid.Set) {
-	must(p.t, servers(p.t, testConfig()).Do(testContext(p.t), model.Step{
+func (p *isolated) fence(keepSessionsOf ...string) (unconfirmed gtid.Set) {
+	cfg := testConfig()
+	cfg.KeepSessionsOf = keepSessionsOf
+	must(p.t, servers(p.t, cfg).Do(testContext(p.t), model.Step{
 		Kind: model.SetReadOnly, Target: addr(p.Server),
 		Execution: model.Execution{Announce: func(c model.Change) error {
 			if c.Unconfirmed != nil {
@@ -100,6 +102,15 @@ func TestAFenceRecordsOnlyCommitsThatNoClientSawSucceed(t *testing.T) {
 		if <-results == nil {
 			t.Error("a client saw its commit succeed")
 		}
+	}
+}
+
+func TestAFenceProvesNothingIfItKeepsASession(t *testing.T) {
+	p := newIsolated(t)
+	p.commit(1)
+	do(t, sessionOf(t, p.Server, lab.MonitorUser), "SELECT 1")
+	if got := p.fence(lab.MonitorUser.Name); !got.Empty() {
+		t.Errorf("unconfirmed are %q, although the kept session may have committed", got)
 	}
 }
 

@@ -139,3 +139,13 @@ func TestANewLeaderKnowsTheAccountsOfADeadPrimary(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestAPreflightIsRepeatedAfterItsInterval(t *testing.T) {
+	last, interval := result{preflightAt: time.Now()}, time.Minute
+	if last.isPreflightDue(last.preflightAt.Add(interval-time.Second), interval) {
+		t.Error("it is due too early")
+	}
+	if !last.isPreflightDue(last.preflightAt.Add(interval), interval) {
+		t.Error("it is not due")
+	}
+}

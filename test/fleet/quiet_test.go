@@ -10,6 +10,8 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -146,8 +148,12 @@ func TestMeasureQuiet(t *testing.T) {
 	}
 	after, err := f.Status(ctx)
 	must(t, err)
-	alarms, err := f.Recoveries(ctx)
+	records, err := f.Recoveries(ctx)
 	must(t, err)
+	alarms := xslices.Filter(records, func(r model.Recovery) bool { return r.Intent.Kind != model.KindOutage })
+	if outages := len(records) - len(alarms); outages > rounds { // writes wait once in a round, while no replica runs
+		t.Errorf("%d outages are recorded in %d rounds", outages, rounds)
+	}
 	fmt.Printf("MEASURED quiet, proxies %s: %d rounds of %d disturbances in %s: %d failovers; %s\n",
 		f.ProxyKind(), rounds, len(disturbances), time.Since(began).Round(time.Second), len(alarms), verify(t, ctx, f, load))
 	for _, r := range alarms {

@@ -29,6 +29,16 @@ func promoted() *scene.Builder {
 	return b
 }
 
+// relaxed returns a cluster in which Remora has relaxed the syncing of b, and has tried to restore it.
+func relaxed(failure string) *scene.Builder {
+	b := scene.Three().Ledger(scene.At("b"), func(r *model.Record) {
+		r.Undo = append(r.Undo, model.Undo{Kind: model.RelaxedSyncing})
+	})
+	b.Case.Attempts = model.Attempts{{Step: model.Step{Kind: model.RestoreSyncing, Target: scene.At("b")}.Key(),
+		Owner: model.OwnerRepair, Count: 1, First: scene.Noon, Last: scene.Noon, Error: failure}}
+	return b
+}
+
 func TestAnalyze(t *testing.T) {
 	yes, no, connecting := topology.ThreadYes, topology.ThreadNo, topology.ThreadConnecting
 	three := func() *scene.Builder { return scene.Primary("a").Replica("b").Replica("c") }
@@ -38,6 +48,8 @@ func TestAnalyze(t *testing.T) {
 		want []string
 	}{
 		{"all is well", three(), nil},
+		{"syncing that is being restored is no problem", relaxed(""), nil},
+		{"syncing cannot be restored", relaxed("access denied"), []string{"SyncingNotRestored b"}},
 		{"a killed primary is dead", three().Kill("a"), []string{"DeadMaster a"}},
 		{"a frozen primary is dead when its replicas' heartbeats stay away", three().Freeze("a", time.Second),
 			[]string{"DeadMaster a"}},

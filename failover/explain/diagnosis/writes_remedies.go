@@ -209,7 +209,7 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 	switch lacks := c.DescribeMissingDatabases(to.Addr); {
 	case lacks != nil: // so the failover is no remedy that can simply be run
 		return []advice.Action{read(missingRowsPage, to.Addr).
-			Saying("check why %s. Force a failover to it only if no application needs that data", lacks)}
+			Saying("check why %s. Force a failover to it only if no application needs that data. %s", lacks, cost)}
 	case guarantee.Holds && len(ch.Overridden) == 0 && c.IsDead(c.PrimaryAddr):
 		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
 	}

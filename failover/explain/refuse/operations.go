@@ -21,7 +21,7 @@ var (
 	NotRestartedSinceCommand = ofServer("request", "{server} has not restarted since the command began",
 		"to run the command again, add --repeat. Or restart the server yourself first")
 	NotAMember = ofServer("target", "{server} is not a server of the cluster",
-		"cancel the operation")
+		"add it again, unless you cancel the operation")
 	ScheduledWhilePaused = ofCluster("paused", "it is paused{detail}",
 		"resume it")
 	NotRestarted = ofServer("timeout",
