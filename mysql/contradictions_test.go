@@ -17,7 +17,7 @@ func TestADrainDoesNotInventAHistory(t *testing.T) {
 	next := top.Servers[1]
 	write(t, top.Primary(), 1)
 	hasWritten(t, next, 1)
-	must(t, next.Exec(testContext(t), "RESET BINARY LOGS AND GTIDS"))
+	must(t, next.Exec(testContext(t), since82(t, next, "RESET MASTER", "RESET BINARY LOGS AND GTIDS")))
 	p, _ := prober(t, addr(next), testConfig())
 	eventually(t, "the probe to notice it", func() (bool, string) {
 		v := probeWithin(t, p, testLimit)

@@ -278,7 +278,7 @@ func TestEventsEndWhenAPrimaryBecomesReadOnly(t *testing.T) {
 	must(t, p.Exec(testContext(t),
 		"CREATE EVENT lab.runs ON SCHEDULE EVERY 1 HOUR DO DELETE FROM lab.writes WHERE writer=99",
 		"CREATE EVENT lab.off ON SCHEDULE EVERY 1 HOUR DISABLE DO DELETE FROM lab.writes WHERE writer=99"))
-	off := map[lab.Flavor]string{lab.MariaDB: "DISABLE ON SLAVE", lab.MySQL: "DISABLE ON REPLICA"}[p.Flavor()]
+	off := since82(t, p, "DISABLE ON SLAVE", "DISABLE ON REPLICA")
 	must(t, p.Exec(testContext(t), "CREATE EVENT lab.slave ON SCHEDULE EVERY 1 HOUR "+off+" DO DELETE FROM lab.writes"+
 		" WHERE writer=99"))
 	if st := look(t, p); st.Events == nil || !slices.Equal(st.Events.Idle, []string{"lab.off", "lab.slave"}) {

@@ -116,6 +116,17 @@ func in(s *lab.Server, mariadb, mysql string) string {
 	return mariadb
 }
 
+// since82 chooses between the words of MariaDB and MySQL 8.0, and those that MySQL has since 8.2.
+func since82(t *testing.T, s *lab.Server, older, newer string) string {
+	t.Helper()
+	row, err := s.Row(testContext(t), "SELECT 0 /*!80200 + 1 */ AS newer")
+	must(t, err)
+	if s.Flavor() == lab.MySQL && row["newer"] == "1" {
+		return newer
+	}
+	return older
+}
+
 func addr(s *lab.Server) topology.Addr { return topology.Addr(s.Addr) }
 
 func testConfig() session.Config {

@@ -127,7 +127,7 @@ func TestSettingsKeepTheRelayLog(t *testing.T) {
 		must(t, replica.StopReceiver(testContext(t)))
 	}
 	must(t, source.Exec(testContext(t), "FLUSH BINARY LOGS"))
-	row, err := source.Row(testContext(t), in(source, "SHOW MASTER STATUS", "SHOW BINARY LOG STATUS"))
+	row, err := source.Row(testContext(t), since82(t, source, "SHOW MASTER STATUS", "SHOW BINARY LOG STATUS"))
 	must(t, err)
 	must(t, source.Exec(testContext(t), "PURGE BINARY LOGS TO '"+row["File"]+"'"))
 	must(t, servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.StartReplica, Target: addr(replica),

@@ -151,6 +151,9 @@ func mysqlSetup() []string {
 		}
 	}
 	return append(lines,
+		// Before 8.2, scheduled events need a privilege that later releases do not know.
+		"SET @statement = IF(0 /*!80200 + 1 */, 'DO 0', 'GRANT SET_USER_ID ON *.* TO remora');",
+		"PREPARE older FROM @statement;", "EXECUTE older;",
 		"INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so';",
 		"INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so';",
 		"INSTALL PLUGIN clone SONAME 'mysql_clone.so';",

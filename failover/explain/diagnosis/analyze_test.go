@@ -29,7 +29,7 @@ func promoted() *scene.Builder {
 	return b
 }
 
-// relaxed returns a cluster in which Remora has relaxed the syncing of b, and has tried to restore it.
+// relaxed returns a cluster in which Remora has tried to restore the relaxed syncing of b.
 func relaxed(failure string) *scene.Builder {
 	b := scene.Three().Ledger(scene.At("b"), func(r *model.Record) {
 		r.Undo = append(r.Undo, model.Undo{Kind: model.RelaxedSyncing})
