@@ -167,6 +167,9 @@ func returnToTheOldPrimary(t *testing.T, crashesAgain bool) {
 	})
 	must(t, old.Thaw())
 	must(t, last.Start(ctx))
+	side := map[lab.Flavor]string{lab.MariaDB: "slave", lab.MySQL: "replica"}[last.Flavor()]
+	must(t, last.StopReplication(ctx))
+	must(t, last.Exec(ctx, "SET GLOBAL rpl_semi_sync_"+side+"_enabled=1")) // as an option file would
 	must(t, last.StartReplication(ctx))
 	must(t, old.Exec(ctx, "CREATE DATABASE acknowledged"))
 	if crashesAgain {

@@ -104,6 +104,9 @@ func needsOrchestrator(t *testing.T) {
 	if os.Getenv("ORCHESTRATOR_CLIENT") == "" || os.Getenv("ORCHESTRATOR_BIN") == "" {
 		suite.Unavailable(t, "ORCHESTRATOR_CLIENT and ORCHESTRATOR_BIN")
 	}
+	if lab.DefaultFlavor() == lab.MySQL {
+		t.Skip("orchestrator 3.2.6 cannot read MySQL 8.4 or later")
+	}
 }
 
 // realOrchestrator starts orchestrator, and waits until it knows the servers.
