@@ -425,9 +425,15 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 			w := newWorkshop(t, defaultVersion(), defaultVersion())
 			w.fill()
 			s := w.emptyServer("db3", true)
+			if s.Flavor() == lab.MySQL { // otherwise the copy ends before its first report
+				must(t, s.Exec(w.ctx, "SET GLOBAL clone_max_data_bandwidth=16"))
+			}
 			w.run(w.addCommand(s, "--no-wait")...).want(t, 0)
 			must(t, lab.Eventually(w.ctx, "the phase", 5*time.Millisecond, func() (bool, string) {
 				op := w.operation()
+				if !op.IsOpen() {
+					t.Fatalf("the addition has ended before the fault: %+v", op)
+				}
 				if len(op.Tasks) == 0 || slices.Index(phases, op.Tasks[0].Phase) < slices.Index(phases, model.Phase(phase)) ||
 					(phase == "copying" && op.Progress.Copied == 0) {
 					return false, fmt.Sprint(op)
