@@ -173,9 +173,15 @@ func longStages(unit []string, seed uint64) []stage {
 func longStagesOn(server lab.Version, seed uint64) []stage {
 	generated := suite.Size(10, 100)
 	labsAtOnce := suite.Size("-parallel 2", "-parallel 1")
+	// Most integrations do not depend on the flavor, and most scenario files choose their servers.
+	runsAll := server == "mariadb" || suite.IsNightly()
+	packages := slices.Concat(adapters, []string{"./test/applications", "./test/demo"})
+	if runsAll {
+		packages = slices.Concat(adapters, integrations)
+	}
 	stages := []stage{
 		{name: "integrations", about: "adapters and integrations, with limits on time",
-			packages: slices.Concat(adapters, integrations), flags: "-p 1 -parallel 1"},
+			packages: packages, flags: "-p 1 -parallel 1"},
 		{name: "fleets", about: "whole fleets with the default timeouts, and limits on time",
 			packages: fleets, flags: labsAtOnce + " -skip " + walk + "|" + rounds},
 		{name: "walk", about: "the leader dies at " + suite.Size("every fourth", "each") + " step of each recovery",
@@ -185,7 +191,7 @@ func longStagesOn(server lab.Version, seed uint64) []stage {
 		{name: "large", about: "servers with 20,000 tables, 20,000 events and 2,000 sessions",
 			command: "go run ./test/cmd/bench -what large -out bin/large -flavor " + string(server)},
 	}
-	if server == "mariadb" || suite.IsNightly() { // most files choose their servers themselves
+	if runsAll {
 		stages = append(stages, stage{name: "scenarios", about: "all scenario files",
 			command: explore + suite.Size("-repeatable -jobs 3", "-jobs 1") + " test/explore/scenarios"})
 	}
