@@ -72,7 +72,8 @@ func TestAPrimaryThatClosedItsBinaryLogIsReported(t *testing.T) {
 		t.Fatal("the rotation succeeded")
 	}
 	must(t, primary.Exec(ctx, "INSERT INTO lab.writes VALUES (1, 1)"))
-	if finding := found(t, ctx, f, "PrimaryLogClosed", primary.Addr); !strings.Contains(finding.Actions[0].Text, "restart") {
-		t.Error(finding.Message)
+	finding := found(t, ctx, f, "PrimaryLogClosed", primary.Addr)
+	if finding.Actions[0].Command != "remora explain PrimaryLogClosed" {
+		t.Errorf("the advice is %+v", finding.Actions)
 	}
 }
