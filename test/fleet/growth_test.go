@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -19,6 +21,14 @@ func TestASingleServerGrowsToThreeWhileClientsWrite(t *testing.T) {
 	for range 8 {
 		must(t, primary.Exec(ctx, "INSERT INTO lab.big (what) SELECT REPEAT('x', 1000000)"))
 	}
+	filled, err := primary.Position(ctx)
+	must(t, err)
+	// A replica that lacks only the transactions of the last readings counts as up to date.
+	eventually(t, ctx, "the rows to be older than the last readings", func() (bool, string) {
+		c := snapshot(t, ctx, f)
+		earlier := c.Snapshot.Server(topology.Addr(primary.Addr)).State.ReceivedEarlier()
+		return earlier.Contains(gtid.MustParse(filled)), earlier.String()
+	})
 	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: f.ClientAddrs(), Pace: 10 * time.Millisecond})
 	must(t, err)
 	began := time.Now()
