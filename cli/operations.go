@@ -137,7 +137,7 @@ func (a *app) followOperation(ctx context.Context, f *fleet, cluster, id string)
 			if !op.IsOpen() || op.IsResting() {
 				return a.conclude(op)
 			}
-			if key := phrase.WithoutDurations(withoutDigits(op.Progress.String())) + phases(op); op.Progress.Activity != "" &&
+			if key := phrase.WithoutMeasurements(withoutDigits(op.Progress.String())) + phases(op); op.Progress.Activity != "" &&
 				(key != shown || time.Since(shownAt) > progressEvery) {
 				shown, shownAt = key, time.Now()
 				a.showOnStderr(func(p *page) { p.row(0, cell{shownAt.In(p.zone).Format(time.TimeOnly), dim}, progressWords(op)) })

@@ -140,7 +140,7 @@ func (f *clusterFeed) Close() { f.stop() }
 
 // withoutAges returns a status without the values that change all the time.
 func withoutAges(c api.ClusterStatus) api.ClusterStatus {
-	text := phrase.WithoutDurations
+	text := phrase.WithoutMeasurements
 	c.Message, c.Activity, c.Writes.Cause, c.Next.Cause = text(c.Message), text(c.Activity), "", text(c.Next.Cause)
 	c.Availability.Cause, c.Availability.Activity = text(c.Availability.Cause), ""
 	c.Writes.Actions, c.Availability.Actions, c.Next.Actions = nil, nil, slices.Clone(c.Next.Actions)

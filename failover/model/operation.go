@@ -203,6 +203,17 @@ type Progress struct {
 	BlockedSince time.Time `json:"blocked_since,omitzero"`
 }
 
+// NoteCopy records the bytes of a copy that has run for some time. A copy that has not advanced
+// gets no estimate, because it may wait for a donor that is down.
+func (p *Progress) NoteCopy(copied, total uint64, elapsed time.Duration) {
+	hasAdvanced := copied > p.Copied
+	p.Copied, p.Total, p.Remaining = copied, max(total, copied), 0
+	if hasAdvanced {
+		left := elapsed.Seconds() * float64(p.Total-copied) / float64(copied)
+		p.Remaining = policy.Duration(time.Duration(min(left, 1e8)) * time.Second)
+	}
+}
+
 // String returns the activity with the figures of a copy.
 func (p Progress) String() string {
 	return p.Activity + phrase.When(p.Total > 0, ": %s of %s (%d%%)", phrase.Bytes(p.Copied), phrase.Bytes(p.Total),

@@ -88,7 +88,7 @@ func (ctl *Controller) logSentence(sentence string) {
 		return
 	}
 	ctl.sentence = sentence
-	if g := phrase.WithoutDurations(sentence); g != ctl.loggedSentence {
+	if g := phrase.WithoutMeasurements(sentence); g != ctl.loggedSentence {
 		ctl.loggedSentence = g
 		ctl.Log.Info("decision changed", "decision", sentence)
 	}

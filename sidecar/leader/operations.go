@@ -335,13 +335,7 @@ func (o *operations) runStep(ctx context.Context, id string, step model.Step, pr
 func (o *operations) noteCopy(a topology.Addr, copied, total uint64, began time.Time) {
 	for _, op := range o.list() {
 		if t := op.Current(); op.IsOpen() && t != nil && t.Server == a {
-			o.note(op.ID, func(p *model.Progress) {
-				p.Copied, p.Total, p.Remaining = copied, max(total, copied), 0
-				if copied > 0 {
-					left := time.Since(began).Seconds() * float64(p.Total-copied) / float64(copied)
-					p.Remaining = policy.Duration(time.Duration(min(left, 1e8)) * time.Second)
-				}
-			})
+			o.note(op.ID, func(p *model.Progress) { p.NoteCopy(copied, total, time.Since(began)) })
 		}
 	}
 }

@@ -129,14 +129,14 @@ func withoutDurations(x *Cluster) Cluster {
 	c := *x
 	for _, text := range []*string{&c.Answer.Cause, &c.Answer.Activity, &c.Row.Availability.Cause,
 		&c.Row.Summary, &c.Row.Activity} {
-		*text = phrase.WithoutDurations(*text)
+		*text = phrase.WithoutMeasurements(*text)
 	}
 	c.Answer.Actions = xslices.Map(c.Answer.Actions, func(a advice.Action) advice.Action {
-		return advice.Action{Kind: a.Kind, Text: phrase.WithoutDurations(a.Text), Command: a.Command}
+		return advice.Action{Kind: a.Kind, Text: phrase.WithoutMeasurements(a.Text), Command: a.Command}
 	})
 	c.Answer.Warnings = slices.Clone(c.Answer.Warnings)
 	for n, text := range c.Answer.Warnings {
-		c.Answer.Warnings[n] = phrase.WithoutDurations(text)
+		c.Answer.Warnings[n] = phrase.WithoutMeasurements(text)
 	}
 	return c
 }

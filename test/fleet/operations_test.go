@@ -425,8 +425,11 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 			w := newWorkshop(t, defaultVersion(), defaultVersion())
 			w.fill()
 			s := w.emptyServer("db3", true)
-			if s.Flavor() == lab.MySQL { // otherwise the copy ends before its first report
-				must(t, s.Exec(w.ctx, "SET GLOBAL clone_max_data_bandwidth=16"))
+			// Otherwise CLONE ends before its first report, or waits five minutes for a dead donor.
+			if s.Flavor() == lab.MySQL {
+				must(t, each(w.ctx, w.DB.Servers, func(s *lab.Server, ctx context.Context) error {
+					return s.Exec(ctx, "SET GLOBAL clone_max_data_bandwidth=16, GLOBAL clone_donor_timeout_after_network_failure=0")
+				}))
 			}
 			w.run(w.addCommand(s, "--no-wait")...).want(t, 0)
 			must(t, lab.Eventually(w.ctx, "the phase", 5*time.Millisecond, func() (bool, string) {

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/scene"
@@ -360,5 +361,19 @@ func TestTheFindingAsksToStartAServerAfterItsClone(t *testing.T) {
 		if said == "" || strings.Contains(said, "start it") != began {
 			t.Errorf("a clone has begun: %t: %q", began, said)
 		}
+	}
+}
+
+// The leader logs a sentence again only if more than its measurements has changed.
+func TestTheRatesOfALaggingReplicaAreMeasurements(t *testing.T) {
+	atRate := func(perSecond float64) string {
+		message := scene.Decide(scene.Primary("a").Replica("b", scene.Applies(90, perSecond), scene.Lag(time.Hour))).Message
+		if !strings.Contains(message, "a second") {
+			t.Fatalf("no rate is in %q", message)
+		}
+		return phrase.WithoutMeasurements(message)
+	}
+	if slow, fast := atRate(2), atRate(3); slow != fast {
+		t.Errorf("%q differs from %q", slow, fast)
 	}
 }

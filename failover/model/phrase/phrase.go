@@ -47,9 +47,15 @@ func unitOf(d time.Duration) time.Duration {
 
 var durations = regexp.MustCompile(`<?([0-9]+[hm])*[0-9]+(\.[0-9]+)? ?(µs|ms|s|m|h)\b`)
 
-// WithoutDurations removes all durations from a text. They change all the time, so use it to find
-// out whether a reader needs the text again.
-func WithoutDurations(text string) string {
+// rates are the speeds of an applier.
+var rates = regexp.MustCompile(`[0-9]+( transactions)? a second, and receives [0-9]+`)
+
+// WithoutMeasurements removes all durations and rates from a text. They change all the time, so use
+// it to find out whether a reader needs the text again.
+func WithoutMeasurements(text string) string {
+	if strings.Contains(text, " a second") {
+		text = rates.ReplaceAllString(text, "")
+	}
 	for n := 1; n < len(text); n++ { // most texts have none, and the regular expression is slow
 		before := strings.TrimSuffix(text[:n], " ")
 		isUnit := strings.IndexByte("hms\xc2", text[n]) >= 0 // the last one is the first byte of µ

@@ -24,7 +24,7 @@ func TestPhrases(t *testing.T) {
 func TestEveryDurationCanBeRemoved(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := time.Duration(rapid.Int64().Draw(t, "duration"))
-		if got := WithoutDurations("3 sidecars for " + Duration(d) + "."); got != "3 sidecars for ." {
+		if got := WithoutMeasurements("3 sidecars for " + Duration(d) + "."); got != "3 sidecars for ." {
 			t.Errorf("%s: %q", Duration(d), got)
 		}
 	})

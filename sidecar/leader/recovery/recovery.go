@@ -331,10 +331,10 @@ func (r *Recovery) record(res model.StepResult) {
 	r.mu.Lock()
 	last := len(r.steps) - 1
 	same := last >= 0 && r.steps[last].Step.Key() == res.Step.Key() &&
-		phrase.WithoutDurations(r.steps[last].Step.Reason) == phrase.WithoutDurations(res.Step.Reason)
+		phrase.WithoutMeasurements(r.steps[last].Step.Reason) == phrase.WithoutMeasurements(res.Step.Reason)
 	again := same && r.steps[last].Error != "" && !res.Step.OnlyWaits
 	goesOn := (same && res.Step.OnlyWaits) || (again &&
-		phrase.WithoutDurations(r.steps[last].Error) == phrase.WithoutDurations(res.Error))
+		phrase.WithoutMeasurements(r.steps[last].Error) == phrase.WithoutMeasurements(res.Error))
 	if goesOn || again {
 		r.steps[last].Took = topology.Duration(res.Started.Add(res.Took.D()).Sub(r.steps[last].Started))
 		r.steps[last].Error = res.Error

@@ -148,7 +148,7 @@ func (m *Memory) Recordable(cluster string, found []model.Finding) []ledger.Find
 func activeFinding(f *model.Finding) model.ActiveFinding {
 	n := model.ActiveFinding{Code: f.Problem(), Server: f.Server}
 	if f.Server == "" {
-		n.TextKey = phrase.WithoutDurations(f.Message)
+		n.TextKey = phrase.WithoutMeasurements(f.Message)
 	}
 	return n
 }
