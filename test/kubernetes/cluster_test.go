@@ -101,6 +101,12 @@ func (c *cluster) settle() {
 	c.await("a healthy cluster", func() bool {
 		return c.kubectl("get pods -o jsonpath={..deletionTimestamp}") == "" && c.status().State == model.StateHealthy
 	})
+	c.await("replicas without lag", func() bool { // one that has just returned may not show its lag yet
+		s := c.status()
+		return s.State == model.StateHealthy && !slices.ContainsFunc(s.Servers, func(x api.ServerStatus) bool {
+			return x.Addr != s.Primary && (x.Lag == nil || x.Lag.D() > 2*time.Second)
+		})
+	})
 }
 
 // applyExample applies a file with the images of the test, and with more pairs of replacements.

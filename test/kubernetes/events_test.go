@@ -109,6 +109,10 @@ func (c *cluster) leave() {
 	judge(c.t, c.measure(from), noErrors)
 	primary := c.primary()
 	follow(1, primary)
+	_, refused := c.try("", "exec remora-0 -- remora cluster release main --dry-run")
+	for _, removal := range regexp.MustCompile(`node\s+remove\s+\S+\s+--force`).FindAllString(fmt.Sprint(refused), -1) {
+		c.remora(removal + " --yes") // of a proxy that an earlier event has killed
+	}
 	follow(2, primary)
 	c.sql(primary, "SET GLOBAL "+semiSync+"_enabled=0")
 	c.kubectl("delete pods -l app=db,statefulset.kubernetes.io/pod-name!=" + primary)

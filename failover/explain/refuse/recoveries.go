@@ -20,7 +20,7 @@ var (
 	ManageWithoutPrimary = ofServer("primary", "primary {server} is unavailable or read-only",
 		"wait until the other tool promotes another server, or make the primary writable. If the primary is down, "+
 			"start it first")
-	ManageSilentAgent = ofServer("proxies", "agent {node} is not reporting",
+	SilentAgent = ofServer("proxies", "agent {node} is not reporting",
 		"start the agent. If its ProxySQL has ended, run `remora node remove {node} --force`")
 	ManageSilentSidecar = ofServer("proxies", "the sidecar on {node} is not reporting",
 		"start the sidecar")

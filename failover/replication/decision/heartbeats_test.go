@@ -123,3 +123,15 @@ func TestOnlyABlockOfSomeSecondsIsAnOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestThePauseOfARecoveryIsNotAlsoAnOutage(t *testing.T) {
+	for endedAgo, isOutage := range map[time.Duration]bool{time.Second: false, 4 * time.Second: true} {
+		b := scene.Primary("a").Replica("b").Change("a", func(st *topology.State) { st.ReadOnly = true })
+		b.Case.ObservedWriter.Writes = model.Stopped{Last: model.WritesImpossible, All: scene.Noon.Add(-time.Minute)}
+		b.Case.Last = &model.Recovery{EndedAt: scene.Noon.Add(-endedAgo)}
+		v := decision.Examine(b.Assessed())
+		if in, _ := decision.OutageOf(b.Assessed(), &v); (in != nil) != isOutage {
+			t.Errorf("%v after the recovery, the outage is %+v", endedAgo, in)
+		}
+	}
+}

@@ -74,7 +74,7 @@ func planTakingProxies(c *assess.Cluster) model.ManagePlan {
 	for _, p := range c.Snapshot.Proxies {
 		switch {
 		case p.IsSilentAgent():
-			t.Add(refuse.ManageSilentAgent(c.PrimaryAddr, p.Node))
+			t.Add(refuse.SilentAgent(c.PrimaryAddr, p.Node))
 		case p.Seen.IsZero() || p.Silent || p.LeaseExpired:
 			t.Add(refuse.ManageSilentSidecar(c.PrimaryAddr, p.Node))
 		case p.Conflict != "":
@@ -122,8 +122,12 @@ func PlanRelease(c *assess.Cluster) model.ManagePlan {
 		t.Add(refuse.ReleaseWithoutPrimary(c.PrimaryAddr))
 	}
 	for _, p := range c.Snapshot.Proxies {
-		if fault := p.Fault(); fault != "" && p.Conflict == "" {
-			t.Add(refuse.ReleaseFaultyProxy(c.PrimaryAddr, p.Node, fault))
+		switch {
+		case p.Fault() == "" || p.Conflict != "":
+		case p.IsSilentAgent():
+			t.Add(refuse.SilentAgent(c.PrimaryAddr, p.Node))
+		default:
+			t.Add(refuse.ReleaseFaultyProxy(c.PrimaryAddr, p.Node, p.Fault()))
 		}
 	}
 	return t

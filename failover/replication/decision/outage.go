@@ -77,6 +77,9 @@ func blockedOnPrimary(c *assess.Cluster, v *model.Examination) *model.Intent {
 	}
 	stopped := c.ObservedWriter.Writes.Next(v.Writes.Possible, c.Snapshot.TakenAt).All // it may begin in this cycle
 	since := cmp.Or(stopped, c.ObservedWriter.Since)
+	if c.Last != nil && c.LastRecoveryEnd().After(since) { // its record has the time before
+		since = c.LastRecoveryEnd()
+	}
 	if c.Snapshot.TakenAt.Sub(since) < shortest {
 		return nil
 	}
