@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/model/phrase"
 )
 
 func (a *app) manageCommand() *cobra.Command {
@@ -30,7 +31,7 @@ With --dry-run, the command shows what Remora would change in each proxy and on 
 			if err != nil {
 				return err
 			}
-			return errors.Join(a.give(reply, func(p *page) { viewManage(p, args[0], r.DryRun, &reply) }),
+			return errors.Join(a.give(reply, func(p *page) { viewManage(p, args[0], r, &reply) }),
 				exitIf(len(reply.Refusals) > 0, exitRefused))
 		}),
 	}
@@ -39,9 +40,9 @@ With --dry-run, the command shows what Remora would change in each proxy and on 
 	return c
 }
 
-func viewManage(p *page, cluster string, dryRun bool, reply *api.ManageReply) {
+func viewManage(p *page, cluster string, r api.ManageRequest, reply *api.ManageReply) {
 	switch {
-	case !dryRun:
+	case !r.DryRun:
 		p.say(0, good, "Remora manages cluster %s.", cluster)
 	case len(reply.Refusals) > 0:
 		p.say(0, bad, "Remora cannot manage %s yet. Nothing was changed.", cluster)
@@ -49,9 +50,9 @@ func viewManage(p *page, cluster string, dryRun bool, reply *api.ManageReply) {
 	default:
 		p.say(0, good, "Remora is ready to manage %s. Nothing was changed.", cluster)
 	}
-	viewChanges(p, reply, dryRun)
-	if dryRun && len(reply.Refusals) == 0 {
-		p.say(0, plain, "To continue, run: remora cluster manage %s", cluster)
+	viewChanges(p, reply, r.DryRun)
+	if r.DryRun && len(reply.Refusals) == 0 {
+		p.say(0, plain, "To continue, run: remora cluster manage %s%s", cluster, phrase.When(r.Force, " --force"))
 	}
 }
 

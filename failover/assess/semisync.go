@@ -70,14 +70,15 @@ func (c *Cluster) hasWaiting(r *Server) bool {
 	return true
 }
 
-// IsFirstCatchUp reports whether the primary never had enough replicas: there are too few, or they
-// still receive old transactions. They acknowledge new commits only after that, which may take
-// hours, and waiting would make no commit safer. After a restart of the primary this is unknown,
-// and false.
+// IsFirstCatchUp reports whether the primary never had enough replicas that acknowledge: there are
+// too few, they have never used semi-sync, or they still receive old transactions. That may last
+// for hours, and waiting would make no commit safer. After a restart of the primary this is
+// unknown, and false.
 func (c *Cluster) IsFirstCatchUp(want int) bool {
 	filled := 0
 	for _, s := range c.Servers {
-		if s.Addr != c.PrimaryAddr && s.Record.Cloning == nil && c.hasCaughtUpOnce(s) {
+		mayHaveAcknowledged := !s.WasRead() || s.Record.Acks.May || s.IsSemiSyncReplica()
+		if s.Addr != c.PrimaryAddr && s.Record.Cloning == nil && mayHaveAcknowledged && c.hasCaughtUpOnce(s) {
 			filled++
 		}
 	}

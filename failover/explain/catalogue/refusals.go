@@ -154,8 +154,8 @@ var refusals = []Subject{
 	{
 		Rule: "must_not", IsWaivable: true,
 		RefusalTitle: "The policy forbids promoting SUBJECT",
-		Meaning:      "A rule in policy.servers forbids the promotion.",
-		Remedy:       "Change the server's promotion rule in `policy.servers`.",
+		Meaning:      "A rule in policy.servers, or one from `remora server promotion`, forbids the promotion.",
+		Remedy:       "Change the server's promotion rule in `policy.servers`, or with `remora server promotion`.",
 	},
 	{
 		Rule:         "no_replica",

@@ -115,8 +115,7 @@ func mayLackAcknowledgers(c *assess.Cluster) bool {
 // isNeeded reports whether a delayed replica still acknowledges, and commits would be blocked
 // without it.
 func isNeeded(c *assess.Cluster, r *assess.Server) bool {
-	return r.IsDelayed() && r.IsSemiSyncReplica() &&
-		len(c.Acknowledgers(c.PrimaryAddr)) < c.WaitCount(c.Primary)
+	return r.IsDelayed() && r.IsSemiSyncReplica() && lacksAcknowledgers(c)
 }
 
 // BlockedCode is the finding that must last for semi_sync.degrade_after before `degrade` takes
@@ -171,7 +170,8 @@ func mayChangeSemiSync(c *assess.Cluster, r *assess.Server) bool {
 	return !isNeeded(c, r) && len(c.ProxiesStillWritingTo(r)) == 0
 }
 
-// mayReconnect reports whether a replica can do without its source for a moment.
+// mayReconnect reports whether a replica can do without its source for a moment. One that lags is
+// left alone only while enough others acknowledge: its lag does not delay its acknowledgements.
 func mayReconnect(c *assess.Cluster, r *assess.Server) bool {
 	src := r.ChannelTo(c.PrimaryAddr)
 	if !r.Receives(c.PrimaryAddr) || src.SQL != topology.ThreadYes || c.Downtime(r.Addr) != nil {
@@ -179,7 +179,11 @@ func mayReconnect(c *assess.Cluster, r *assess.Server) bool {
 	}
 	lag, known := r.TimeToCatchUp()
 	isCurrent := known && lag <= c.Policy.Lag.Max.D()
-	return isCurrent && c.WouldDisconnect(r, c.PrimaryAddr) == nil
+	return (isCurrent || lacksAcknowledgers(c)) && c.WouldDisconnect(r, c.PrimaryAddr) == nil
+}
+
+func lacksAcknowledgers(c *assess.Cluster) bool {
+	return len(c.Acknowledgers(c.PrimaryAddr)) < c.WaitCount(c.Primary)
 }
 
 // waitsAsSource reports whether the only wrong setting of a replica is that it waits for

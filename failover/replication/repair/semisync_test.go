@@ -28,6 +28,11 @@ func forcedOpen(b *scene.Builder) *scene.Builder {
 	return b
 }
 
+// newPolicy asks for semi-sync in a cluster that has never used it.
+func newPolicy(b *scene.Builder) *scene.Builder {
+	return b.Policy(func(p *policy.Policy) { p.Durability = policy.SemiSync })
+}
+
 // growing returns a primary with 50,000 transactions on which semi-sync was never enabled.
 func growing(more ...func(*scene.Builder)) *scene.Builder {
 	b := scene.Primary("a", scene.With(func(st *topology.State) { st.Executed = gtid.MustParse("0-1-50000") }))
@@ -75,6 +80,15 @@ func TestSemiSyncIsSetOnServersThatKeepTheirRoles(t *testing.T) {
 			trio().ChangeSemiSync("b", func(s *topology.SemiSync) { s.ReplicaActive = false })},
 		{"not while it lags", "", scene.Primary("a").Replica("b", scene.Lag(time.Hour)).Replica("c").SemiSync(1).
 			ChangeSemiSync("b", scene.StopAcknowledging)},
+		{"a lagging replica, if no other acknowledges", "set semi-sync on b:3306 (replica)",
+			scene.Primary("a").Replica("b", scene.Lag(time.Hour)).Replica("c").SemiSync(1).
+				ChangeSemiSync("b", scene.StopAcknowledging).Kill("c")},
+		{"a new policy: lagging replicas come before the primary", "set semi-sync on b:3306 (replica)",
+			newPolicy(scene.Primary("a").Replica("b", scene.Lag(time.Hour)))},
+		{"a new policy does not block commits for a stopped applier", "",
+			newPolicy(scene.Primary("a").Replica("b", scene.Threads(topology.ThreadYes, topology.ThreadNo)))},
+		{"a new policy does not block commits for a downtime", "", newPolicy(scene.Primary("a").Replica("b").Downtime("b"))},
+		{"a new policy does not block commits for a dead replica", "", newPolicy(scene.Primary("a").Replica("b").Kill("b"))},
 		{"not while it is stopped", "", scene.Primary("a").Replica("b", scene.Threads(topology.ThreadNo, topology.ThreadYes)).
 			Replica("c").SemiSync(1).ChangeSemiSync("b", scene.StopAcknowledging)},
 		{"not in a downtime", "", trio().ChangeSemiSync("b", scene.StopAcknowledging).Downtime("b")},
