@@ -73,6 +73,8 @@ const (
 	changesReplication
 	// pausesHost: the proxy of this node cannot be fenced, and continues later as it was.
 	pausesHost
+	// keepsReaders: Remora reports that it cannot change the read replicas of this proxy.
+	keepsReaders
 	// expects: an error of the action fails the scenario.
 	expects
 
@@ -208,8 +210,8 @@ func init() { // some of the functions read the table
 		"change-password": {"a password changes on the server only", server, accountText, 0, true,
 			degrades | blocksRemora, changePassword},
 		"rotate-password": {"Remora's password changes on all servers and sidecars", 0, "", 0, false, 0, rotatePassword},
-		"sync-proxies": {"ProxySQL Cluster starts with its default settings", proxy, "", realProxySQL, true, degrades,
-			syncProxies},
+		"sync-proxies": {"ProxySQL Cluster starts with its default settings", proxy, "", realProxySQL, true,
+			degrades | keepsReaders, syncProxies},
 		"reinstall": {"the proxy starts empty, together with its sidecar", proxy, "", 0, false, stops, reinstall},
 		"sql": {"statements as root, separated by semicolons", server, "statements", 0, false, damages,
 			statements},

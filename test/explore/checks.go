@@ -296,7 +296,7 @@ func (h *history) checkNoHarm() []Violation {
 	}
 	for _, o := range h.operations {
 		switch {
-		case o.kind == read && (h.excuses(o) || h.mayBeShunned(o)):
+		case o.kind == read && (h.excuses(o) || h.mayBeShunned(o) || h.keepsDamagedReader(o)):
 		case h.excuses(o) || (o.err != "" && o.kind == write &&
 			h.cannotConfirmRoute(o.node, o.sent.Add(-h.deadline(recoveryTime)), o.done)):
 			calmSince[o.node] = time.Time{} // if writes do not return, that is for the check of progress
@@ -313,6 +313,15 @@ func (h *history) checkNoHarm() []Violation {
 	return []Violation{{Check: NoHarm, Rule: "client errors", Detail: fmt.Sprintf(
 		"%d statements failed while all servers were healthy; the first was a %s through proxy%d at %s: %s", len(harmed),
 		map[operationKind]string{write: "write", read: "read"}[first.kind], first.node+1, h.clock(first.done), first.err)}}
+}
+
+// keepsDamagedReader reports whether a server is damaged, and Remora cannot take it out of the
+// proxy of an operation.
+func (h *history) keepsDamagedReader(o operation) bool {
+	isFrozen := func(e episode) bool { return e.effect&keepsReaders != 0 && e.target.index == o.node }
+	isDamage := func(e episode) bool { return e.effect&damages == damages }
+	from := o.sent.Add(-h.deadline(recoveryTime))
+	return h.any(from, o.done, isFrozen) && h.any(from, o.done, isDamage)
 }
 
 // mayBeShunned reports whether a step has just stopped replication. If ProxySQL has lag limits, its
