@@ -177,6 +177,8 @@ func (a *app) root() *cobra.Command {
 To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation + `README.md`,
 		SilenceUsage: true, SilenceErrors: true,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+
+		PersistentPreRunE: refuseNegativeDurations,
 	}
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return fmt.Errorf("%w\nrun `%s --help`", err, c.CommandPath())
@@ -219,6 +221,16 @@ To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation
 	a.addCompletion(root)
 	shortenDefaults(root)
 	return root
+}
+
+// refuseNegativeDurations checks all flags. A request would carry a negative duration as zero.
+func refuseNegativeDurations(c *cobra.Command, _ []string) (err error) {
+	c.Flags().Visit(func(f *pflag.Flag) {
+		if f.Value.Type() == "duration" && strings.HasPrefix(f.Value.String(), "-") {
+			err = fmt.Errorf("--%s %s is negative: use a duration such as 10s or 2h", f.Name, f.Value)
+		}
+	})
+	return err
 }
 
 // shortenDefaults makes the help show durations as people write them: 2h instead of 2h0m0s.

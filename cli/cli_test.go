@@ -91,6 +91,7 @@ func TestExitCodes(t *testing.T) {
 		"nothing to ack":                      {node: refusing, args: "recovery ack main", code: exitRefused, text: "acknowledging all recoveries of main"},
 		"downtime":                            {args: "server drain --downtime-only main b --for 1h --reason disks", code: exitOK, text: "b:3306 is in downtime until"},
 		"downtime ends":                       {args: "server undrain --downtime-only main b:3306", code: exitOK, text: "ended the downtime for b:3306"},
+		"negative duration":                   {args: "server promotion main b:3306 prefer --for -1h", code: exitError, text: "is negative"},
 		"no downtime":                         {args: "server drain --downtime-only main b:3306 --for 0s", code: exitError, text: "use a duration such as"},
 		"downtimes":                           {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "server list", code: exitOK, text: "new disks"},
 		"show the leader":                     {args: "fleet leader", code: exitOK, text: "r1\n"},

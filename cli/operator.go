@@ -190,6 +190,7 @@ To exclude it permanently, add a rule with ` + "`ignore: true`" + ` to policy.se
 			if err != nil {
 				return err
 			}
+			f.timeout = max(f.timeout, slowRequest) // the leader first ends the reads on the server
 			if err := f.ask(fmt.Sprintf("removing %s from %s", server, args[0])).Forget(ctx, args[0],
 				string(server)); err != nil {
 				return err

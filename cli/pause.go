@@ -30,9 +30,6 @@ work. A recovery that has already started runs to completion.`,
 			if r.Reason == "" {
 				return errors.New("--reason is required; `remora status` shows the reason to other operators")
 			}
-			if period < 0 {
-				return fmt.Errorf("invalid --for %s: use a duration such as 30m or 2h", period)
-			}
 			cluster, err := pausable(ctx, f, args, all)
 			if err != nil {
 				return err

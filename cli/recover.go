@@ -39,9 +39,6 @@ func (o *recoveryOptions) flags(c *cobra.Command) {
 // request creates a request with a new ID.
 func (a *app) request(o *recoveryOptions, kind model.Kind) (r api.RecoveryRequest, err error) {
 	r.ID, r.Kind, r.By, r.Reason = a.newID(), kind, a.user(), o.reason
-	if o.timeout < 0 {
-		return r, fmt.Errorf("--timeout %s is negative: use a duration such as 10s", o.timeout)
-	}
 	r.Timeout = topology.Duration(o.timeout)
 	if o.to != "" {
 		r.To, err = topology.ParseAddr(o.to)

@@ -110,7 +110,7 @@ var replicaProblems = []Problem{
 				}
 				words := fmt.Sprintf("replica %s: %s", s.Addr, stoppedWords(src))
 				switch why := repair.WhyNotRestart(c, s, src); {
-				case c.HasPendingStatement(s):
+				case c.HasPendingStatement(s) || c.ActiveRejoin(s.Addr) != nil:
 					words += "; Remora is reconfiguring it"
 				case why != nil && c.Intent == nil:
 					words += "; " + why.String()

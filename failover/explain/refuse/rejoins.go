@@ -93,7 +93,7 @@ var (
 	CloneUnneeded = ofServer("contained",
 		"{server} does not need to be cloned: it is not empty, it can replicate, and primary {primary} has all of "+
 			"its transactions",
-		"rejoin it without --clone")
+		"rejoin it without --clone. If its rows differ, see docs/operate/servers.md#rebuild-a-replica")
 	NoCloneCommand = ofServer("clone_command", "{why_no_clone}",
 		"{replace_all_data}")
 	UnfitDonor = ofServer("donor", "{donor} is not a healthy replica with all data and the version of {server}",
