@@ -73,7 +73,7 @@ test-all: ## Run all other repeatable tests, on MariaDB and MySQL (ONLY=stage fo
 	@$(DEPS)
 	@$(SUITE) test-all
 
-test-long: ## Run the tests with random seeds and limits on time, for up to three hours (ONLY=stage for some; ARGS=-list names them)
+test-long: ## Run the tests with random seeds and limits on time, for about three hours (ONLY=stage for some; ARGS=-list names them)
 	@$(DEPS)
 	@$(SUITE) test-long
 

@@ -27,7 +27,7 @@ const (
 // and only they check durations.
 func IsLong() bool { return os.Getenv("REMORA_LONG") != "" }
 
-// IsNightly reports whether the long tests have their full sizes. Otherwise they must end within
+// IsNightly reports whether the long tests have their full sizes. Otherwise they take about
 // three hours on two cores.
 func IsNightly() bool { return os.Getenv("REMORA_NIGHTLY") != "" }
 
