@@ -65,7 +65,7 @@ demo: ## Start three of each, switch over, kill the primary, and show what clien
 	@$(ON_FLAVOR) scripts/deps demo $(DEMO)
 	@$(ON_FLAVOR) PROXYSQL_BIN=$$(scripts/proxysql) go run ./test/demo
 
-test: ## Run the unit tests, and the main job on real servers, in about five minutes (PKG=./mysql RUN=Name for some)
+test: ## Run the unit tests, and the main job on real servers, in about three minutes (PKG=./mysql RUN=Name for some)
 	@$(DEPS)
 	@$(SUITE) test
 
