@@ -152,7 +152,9 @@ func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 	must(t, f.Converged(ctx))
 	old := diverge(t, ctx, f, "INSERT INTO lab.writes VALUES (900, 1)")
 	found(t, ctx, f, "OldPrimaryDiverged", old.Addr)
-	must(t, old.Exec(ctx, "SET GLOBAL clone_max_data_bandwidth=1", "SET GLOBAL clone_autotune_concurrency=0"))
+	// With its default of 16 threads, CLONE exceeds the limit and can end before the election does.
+	must(t, old.Exec(ctx, "SET GLOBAL clone_max_data_bandwidth=1", "SET GLOBAL clone_autotune_concurrency=0",
+		"SET GLOBAL clone_max_concurrency=1", "SET GLOBAL clone_buffer_size=1048576"))
 
 	leader, err := f.Leader(ctx)
 	must(t, err)
