@@ -176,6 +176,8 @@ func (a *actor) hasClonedData(ctx context.Context, want gtid.Set) error {
 		return a.fail(sqltext.Plain(cloneStatus), err)
 	}
 	switch restarted := row["session"] == "0"; {
+	case len(last) == 0: // the status of a first clone reaches the disk only when files are copied
+		return fmt.Errorf("%w: mysqld restarted before it copied a file, or did not get the statement", errCloneFailed)
 	case restarted && row["state"] == "Completed" && executed.Contains(want):
 		return nil
 	case restarted && row["state"] != "Completed":

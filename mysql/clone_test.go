@@ -62,7 +62,9 @@ func cloneable(t *testing.T) (donor, target *lab.Server) {
 // After an interrupted clone, the data of the server are gone, although it still reports its GTIDs.
 // The error must say that.
 func TestAnInterruptedClone(t *testing.T) {
-	_, target, _ := interruptClone(t, "context canceled", func(_ *lab.Server, hangUp func()) { hangUp() })
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	donor, target := cloneable(t)
+	interruptClone(t, donor, target, "context canceled", func(hangUp func()) { hangUp() })
 	restartCrashed(t, target)
 	if st := look(t, target); !st.SuperReadOnly || st.Source().SQL != topology.ThreadNo {
 		t.Errorf("closed %v, sources %+v", st.SuperReadOnly, st.Sources)
@@ -70,47 +72,64 @@ func TestAnInterruptedClone(t *testing.T) {
 }
 
 func TestACloneWhoseServerIsKilled(t *testing.T) {
-	donor, target, step := interruptClone(t, "mysqld restarted", func(target *lab.Server, _ func()) {
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	donor, target := cloneable(t)
+	crash := func(func()) {
 		must(t, target.Kill())
 		must(t, target.Start(testContext(t)))
-	})
+	}
+	interruptClone(t, donor, target, "mysqld restarted before it copied a file", crash)
 	if st := look(t, target); !st.SuperReadOnly || st.Source().SQL != topology.ThreadNo {
 		t.Errorf("closed %v, sources %+v", st.SuperReadOnly, st.Sources)
 	}
+
+	// The status of a complete clone must not count for the next one, although the donor is idle.
+	cloneAndRestart(t, donor, target)
+	interruptClone(t, donor, target, "mysqld restarted during the clone", crash)
+
 	must(t, donor.Exec(testContext(t), "SET GLOBAL max_allowed_packet=1048576"))
-	if err := servers(t, testConfig()).Do(testContext(t), step); errors.Is(err, model.ErrDataGone) || err == nil ||
+	if err := servers(t, testConfig()).Do(testContext(t), cloneStep(donor, target)); err == nil ||
+		errors.Is(err, model.ErrDataGone) ||
 		!strings.Contains(err.Error(), "max_allowed_packet") {
 		t.Errorf("of a clone that is refused: %v", err)
 	}
 }
 
-// interruptClone breaks off a clone while it copies files. The error must contain words.
-func interruptClone(t *testing.T, words string, breakOff func(target *lab.Server, hangUp func())) (donor,
-	target *lab.Server, step model.Step) {
+// interruptClone breaks off a clone that has deleted the data. The error must contain words.
+func interruptClone(t *testing.T, donor, target *lab.Server, words string, breakOff func(hangUp func())) {
 	t.Helper()
-	only(t, lab.MySQL, "MariaDB has no CLONE")
-	donor, target = cloneable(t)
-	write(t, donor, 1)
-	hasWritten(t, target, 1)
-	step = model.Step{Kind: model.Clone, Target: addr(target), Source: addr(donor),
-		Wait: topology.Duration(time.Minute)}
-	// In MiB/s, so that the clone takes some time.
-	must(t, target.Exec(testContext(t), "SET GLOBAL clone_max_data_bandwidth=1",
-		"SET GLOBAL clone_autotune_concurrency=0"))
+	must(t, target.SlowDownClone(testContext(t), time.Minute))
 	ctx, hangUp := context.WithCancel(testContext(t))
 	defer hangUp()
 	ended := make(chan error, 1)
-	go func() { ended <- servers(t, testConfig()).Do(ctx, step) }()
-	must(t, lab.Eventually(testContext(t), "files are copied", 10*time.Millisecond, func() (bool, string) {
-		row, err := target.Row(testContext(t), "SELECT STATE AS state FROM performance_schema.clone_progress"+
-			" WHERE STAGE='FILE COPY'")
-		return row["state"] == "In Progress", fmt.Sprint(row, err)
-	}))
-	breakOff(target, hangUp)
+	go func() { ended <- servers(t, testConfig()).Do(ctx, cloneStep(donor, target)) }()
+	must(t, target.AwaitEmptiedByClone(testContext(t)))
+	breakOff(hangUp)
 	if err := <-ended; !errors.Is(err, model.ErrDataGone) || !strings.Contains(err.Error(), words) {
 		t.Errorf("it does not say %q: %v", words, err)
 	}
-	return donor, target, step
+}
+
+func cloneStep(donor, target *lab.Server) model.Step {
+	return model.Step{Kind: model.Clone, Target: addr(target), Source: addr(donor), Wait: topology.Duration(2 * time.Minute)}
+}
+
+// cloneAndRestart completes a clone, and restarts mysqld as systemd does.
+func cloneAndRestart(t *testing.T, donor, target *lab.Server) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
+	ended, back := target.Ended(), make(chan error, 1)
+	go func() {
+		select {
+		case <-ended:
+			back <- target.Start(ctx)
+		case <-ctx.Done():
+			back <- ctx.Err()
+		}
+	}()
+	must(t, servers(t, testConfig()).Do(ctx, cloneStep(donor, target)))
+	must(t, <-back)
 }
 
 // restartCrashed starts a server again that has crashed. MySQL 9.7 sometimes does so when its clone
@@ -147,8 +166,7 @@ func TestADivergedMySQLServerIsCloned(t *testing.T) {
 	whileOpen(t, target, "INSERT INTO lab.writes VALUES (9, 9)")
 	write(t, donor, 1)
 	sv := servers(t, testConfig())
-	step := model.Step{Kind: model.Clone, Target: addr(target), Source: addr(donor),
-		Wait: topology.Duration(2 * time.Minute)}
+	step := cloneStep(donor, target)
 
 	must(t, target.SetWritable(testContext(t), true))
 	if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "not read-only") {
@@ -164,19 +182,7 @@ func TestADivergedMySQLServerIsCloned(t *testing.T) {
 		t.Error("after an attempt in vain it is open for Remora's like")
 	}
 
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
-	ended, back := target.Ended(), make(chan error, 1)
-	go func() { // restarts mysqld, as systemd does
-		select {
-		case <-ended:
-			back <- target.Start(ctx)
-		case <-ctx.Done():
-			back <- ctx.Err()
-		}
-	}()
-	must(t, sv.Do(ctx, step))
-	must(t, <-back)
+	cloneAndRestart(t, donor, target)
 	st := look(t, target)
 	if !st.SuperReadOnly || !covers(look(t, donor), st) {
 		t.Errorf("cloned: closed %v, it stands at %s, its donor at %s", st.SuperReadOnly, st.Executed,

@@ -236,7 +236,7 @@ func interruptClone(ctx context.Context, r *run, c call) (undo, error) {
 	}
 	cloned := make(chan error, 1)
 	go func() {
-		cloned <- force(ctx, c.component, "SET GLOBAL clone_max_data_bandwidth=1, GLOBAL clone_max_concurrency=1",
+		cloned <- force(ctx, c.component, "SET GLOBAL clone_delay_after_data_drop=10",
 			fmt.Sprintf("SET GLOBAL clone_valid_donor_list='%s'", donor.db.Addr),
 			fmt.Sprintf("CLONE INSTANCE FROM root@'%s':%d IDENTIFIED BY '%s'", donor.db.Host, donor.db.Port,
 				lab.RootUser.Password))
@@ -245,7 +245,7 @@ func interruptClone(ctx context.Context, r *run, c call) (undo, error) {
 		select {
 		case err := <-cloned:
 			r.note("CLONE ended: %v", err)
-			return nil, execute(ctx, c.component, "SET GLOBAL clone_max_data_bandwidth=DEFAULT")
+			return nil, execute(ctx, c.component, "SET GLOBAL clone_delay_after_data_drop=DEFAULT")
 		case <-time.After(100 * time.Millisecond):
 		}
 		rows, _ := query(ctx, c.component, `SELECT pid FROM performance_schema.clone_status WHERE state='In Progress'

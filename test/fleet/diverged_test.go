@@ -129,7 +129,7 @@ func rejoinByDiscard(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab
 }
 
 // TestADivergedPrimaryIsClonedAnew kills the leader during the clone. The next leader knows that
-// the server has no data, and it is cloned again.
+// the server has no data, and completes the rejoin.
 func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 	t.Parallel()
 	if lab.DefaultFlavor() != lab.MySQL {
@@ -143,18 +143,11 @@ func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 	must(t, err)
 	must(t, primary.Exec(ctx, "GRANT CLONE_ADMIN, BACKUP_ADMIN, INSERT ON *.* TO remora@`%`",
 		"GRANT SELECT ON performance_schema.* TO remora@`%`"))
-	// 32 MB at 1 MiB/s take longer than the death of the leader.
-	must(t, primary.Exec(ctx, "CREATE TABLE lab.large (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT) CHARACTER SET ascii",
-		"INSERT INTO lab.large (v) VALUES (REPEAT('large', 1600))"))
-	for range 12 {
-		must(t, primary.Exec(ctx, "INSERT INTO lab.large (v) SELECT v FROM lab.large"))
-	}
 	must(t, f.Converged(ctx))
 	old := diverge(t, ctx, f, "INSERT INTO lab.writes VALUES (900, 1)")
 	found(t, ctx, f, "OldPrimaryDiverged", old.Addr)
-	// With its default of 16 threads, CLONE exceeds the limit and can end before the election does.
-	must(t, old.Exec(ctx, "SET GLOBAL clone_max_data_bandwidth=1", "SET GLOBAL clone_autotune_concurrency=0",
-		"SET GLOBAL clone_max_concurrency=1", "SET GLOBAL clone_buffer_size=1048576"))
+	must(t, old.SlowDownClone(ctx, 10*time.Second)) // usually longer than the election
+	go restartAfterClones(ctx, old)
 
 	leader, err := f.Leader(ctx)
 	must(t, err)
@@ -162,35 +155,30 @@ func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 	go func() {
 		first <- remora(t, ctx, f, "", "server", "rejoin", fleet.Cluster, old.Addr, "--clone", "--yes")
 	}()
-	eventually(t, ctx, "files are copied", func() (bool, string) {
-		row, err := old.Row(ctx, "SELECT STATE AS state FROM performance_schema.clone_progress WHERE STAGE='FILE COPY'")
-		return row["state"] == "In Progress", fmt.Sprint(row, err)
-	})
+	must(t, old.AwaitEmptiedByClone(ctx))
 	must(t, leader.Kill())
 	found(t, ctx, f, "RejoinUnderWay", old.Addr)
 	must(t, leader.Start(ctx))
 
-	// MySQL goes on with the clone; that of the next leader waits for its end.
-	back := make(chan error, 1)
-	ended := old.Ended()
-	go func() { // what systemd does
-		select {
-		case <-ended:
-			back <- old.Start(ctx)
-		case <-ctx.Done():
-			back <- ctx.Err()
-		}
-	}()
-	eventually(t, ctx, "a second CLONE is refused", func() (bool, string) {
-		row, err := old.Row(ctx, "SHOW GLOBAL STATUS LIKE 'Com_clone'")
-		return row["Value"] == "2", fmt.Sprint(row, err)
-	})
-	must(t, old.Exec(ctx, "SET GLOBAL clone_max_data_bandwidth=0"))
+	// MySQL goes on with the clone. The next leader waits for it, or repeats it if it has ended.
 	<-first // its request may have ended with the leader
 	remora(t, ctx, f, "", "operation", "show", "--wait").want(t, 0, "succeeded")
-	must(t, <-back)
 	must(t, f.Converged(ctx))
 	if row, err := old.Row(ctx, "SELECT COUNT(*) AS n FROM lab.writes WHERE writer=900"); err != nil || row["n"] != "0" {
 		t.Errorf("its own row: %v (%v)", row, err)
+	}
+}
+
+// restartAfterClones starts MySQL again whenever it has shut down, as systemd does.
+func restartAfterClones(ctx context.Context, s *lab.Server) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.Ended():
+		}
+		if err := s.Start(ctx); err != nil {
+			return // the lab is closed, or the test notices a server that is missing
+		}
 	}
 }
