@@ -46,7 +46,7 @@ func (f *Fleet) connect(ctx context.Context, dial Dialer, addr string) (net.Conn
 		conn, err = dial(ctx, "tcp", addr)
 		return f.track(r, conn, verified{node: r.memberAt(addr)}), err
 	default:
-		if ctx.Err() == nil {
+		if ctx.Err() == nil && !isDisconnect(err) { // a member that stops has refused nothing
 			f.refused(r.memberAt(addr), err)
 		}
 		return nil, fmt.Errorf("cannot connect to %s over TLS: %w", addr, err)
@@ -76,9 +76,14 @@ func (f *Fleet) knowsTLS(addr string) bool {
 // or disconnected.
 func isNotTLS(err error) bool {
 	var notTLS tls.RecordHeaderError
+	return errors.As(err, &notTLS) || isDisconnect(err)
+}
+
+// isDisconnect reports whether the other side has ended the connection without giving a reason.
+func isDisconnect(err error) bool {
 	wasClosed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 	wasReset := errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
-	return errors.As(err, &notTLS) || wasClosed || wasReset
+	return wasClosed || wasReset
 }
 
 // dialled is a connection to a member.

@@ -381,6 +381,25 @@ func TestNodesThatDoNotAcceptEachOtherAreReported(t *testing.T) {
 	}
 }
 
+func TestAMemberThatStopsIsNotReportedAsAFailedAuthentication(t *testing.T) {
+	m := pair(t, secretOf(secretA), secretOf(secretA))
+	stopping := listenLocal(t)
+	go func() {
+		if c, err := stopping.Accept(); err == nil {
+			_ = c.Close()
+		}
+	}()
+	dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return (&net.Dialer{}).DialContext(ctx, network, stopping.Addr().String())
+	}
+	if _, err := m[0].Dial(t.Context(), dial, m[1].addr); err == nil {
+		t.Fatal("a closed connection was accepted")
+	}
+	if n := m[0].Notices(); len(n) > 0 {
+		t.Errorf("%q", n)
+	}
+}
+
 // Verifying a long chain of forged certificates takes much longer than sending it.
 func TestAForgedChainIsNotChecked(t *testing.T) {
 	m := pair(t, secretOf(secretA), secretOf(secretA))
