@@ -201,6 +201,9 @@ func (a *app) serverCommand() *cobra.Command {
 			r := api.PropertiesRequest{Tags: map[string]string{}}
 			for _, text := range args[2:] {
 				name, value, _ := strings.Cut(text, "=")
+				if _, err := topology.ParseAddr(name); err == nil && strings.Contains(name, ":") {
+					return fmt.Errorf("%s is an address, not the name of a tag; tag one server at a time", name)
+				}
 				r.Tags[name] = value
 			}
 			return a.setProperties(ctx, f, args, r, "is tagged with "+strings.Join(args[2:], ", "))

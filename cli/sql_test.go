@@ -30,6 +30,7 @@ func TestSQL(t *testing.T) {
 	c.run(t, "server", "untag", "main", "b:3306", "rol").want(t, exitError, `has no tag "rol"`)
 	c.run(t, "server", "tag", "shop", "b:3306", "role").want(t, exitError, "b:3306 is in cluster main, not in shop")
 	c.run(t, "server", "tag", "b:3306", "role").want(t, exitError, "expected CLUSTER HOST:PORT NAME")
+	c.run(t, "server", "tag", "main", "b:3306", "c:3306", "role").want(t, exitError, "c:3306 is an address")
 	c.run(t, "sql", "SELECT id FROM Recoveries").want(t, exitOK, "main-41")
 	c.run(t, "sql", "DELETE FROM servers").want(t, exitError, "readonly")
 	c.run(t, "sql", "SELECT nothing FROM tags").want(t, exitError)

@@ -109,9 +109,11 @@ var replicaProblems = []Problem{
 					return "", false
 				}
 				words := fmt.Sprintf("replica %s: %s", s.Addr, stoppedWords(src))
-				switch why := repair.WhyNotRestart(c, s, src); {
-				case c.HasPendingStatement(s) || c.ActiveRejoin(s.Addr) != nil:
+				switch why, rejoin := repair.WhyNotRestart(c, s, src), c.ActiveRejoin(s.Addr); {
+				case c.HasPendingStatement(s):
 					words += "; Remora is reconfiguring it"
+				case rejoin != nil:
+					words += fmt.Sprintf("; the operation %s is %s", rejoin.ID, rejoin.State)
 				case why != nil && c.Intent == nil:
 					words += "; " + why.String()
 				}

@@ -72,6 +72,8 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 			t.Errorf("error 1236, %q: %+v", u.Says, u)
 		}
 	}
+	pausedRejoin := scene.Primary("a").Replica("b", scene.FailedBy(-1, -1)).Rejoins("b", "")
+	pausedRejoin.Case.Operations[0].State = model.OperationPaused
 	for _, tt := range []struct {
 		b    *scene.Builder
 		want string
@@ -86,6 +88,7 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 			"replica b:3306: its IO thread is stopped by error 4711. Last_IO_Error: what the IO thread said. Remora will not restart replication"},
 		{scene.Primary("a").Replica("b", scene.FailedBy(-1, -1)),
 			"replica b:3306: replication is stopped; it was stopped manually and will stay stopped, because `repair.stopped` is set to `leave`"},
+		{pausedRejoin, "replica b:3306: replication is stopped; the operation main-op1 is paused"},
 	} {
 		var got string
 		for _, x := range diagnosis.Analyze(tt.b.Assessed()) {
