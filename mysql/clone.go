@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -27,6 +28,14 @@ const (
 	// cloneLook is the time between attempts to connect to a server that restarts.
 	cloneLook = 500 * time.Millisecond
 )
+
+// expectedClone identifies the result of a clone. The zero value accepts any complete clone.
+type expectedClone struct {
+	// executed are transactions that the copy must have.
+	executed gtid.Set
+	// previousBegin is the begin time in the status of the clone before; "" if there was none.
+	previousBegin string
+}
 
 // clone replaces all data of a MySQL server by those of step.Source with the CLONE plugin, and
 // waits until the server has restarted with them. If nothing restarts mysqld after its shutdown, an
@@ -46,13 +55,14 @@ func (a *actor) clone(ctx context.Context, step model.Step) error {
 	if !a.mayReceivePasswords() {
 		return a.failed("%w", errPasswordNeeded)
 	}
-	want, err := a.readyDonor(ctx, step.Source)
+	executed, err := a.readyDonor(ctx, step.Source)
 	if err != nil {
 		return err
 	}
+	want := expectedClone{executed: executed}
 	stood, err := a.stopReplication(ctx, r)
 	if err == nil {
-		err = a.readyRecipient(ctx, step.Source)
+		want.previousBegin, err = a.readyRecipient(ctx, step.Source)
 	}
 	if err != nil {
 		return a.restartReplication(ctx, stood, err)
@@ -66,7 +76,7 @@ func (a *actor) clone(ctx context.Context, step model.Step) error {
 			a.log.Warn("clone finished, start mysqld", "donor", step.Source)
 		case client.ErrorNumber(err) == erCloneRuns && a.isCloning(ctx):
 			a.log.Info("waiting for earlier clone", "donor", step.Source)
-			want = gtid.Set{}
+			want = expectedClone{}
 		case client.ErrorNumber(err) != 0 || ctx.Err() != nil:
 			err = errors.Join(err, a.restoreSuperReadOnly(ctx))
 			if client.LacksPrivilege(err) || a.keptData(ctx) {
@@ -91,19 +101,20 @@ func (a *actor) keptData(ctx context.Context) bool {
 
 // readyRecipient prepares a server for a clone. It disables super_read_only, which prevents the
 // installation of plugins and the clone, and enables it again after an error. read_only remains
-// enabled.
-func (a *actor) readyRecipient(ctx context.Context, donor topology.Addr) error {
-	err := a.do(ctx, sqltext.Plain("SET GLOBAL super_read_only=0"))
+// enabled. It returns the begin time of the last clone to the server.
+func (a *actor) readyRecipient(ctx context.Context, donor topology.Addr) (previousBegin string, err error) {
+	var status sqltext.Row
+	err = a.do(ctx, sqltext.Plain("SET GLOBAL super_read_only=0"))
 	if err == nil {
-		err = a.installClone(ctx)
+		status, err = a.installClone(ctx)
 	}
 	if err == nil {
 		err = a.do(ctx, sqltext.Plain("SET GLOBAL clone_valid_donor_list=%s", sqltext.Quote(string(donor))))
 	}
 	if err != nil {
-		return errors.Join(err, a.restoreSuperReadOnly(ctx))
+		return "", errors.Join(err, a.restoreSuperReadOnly(ctx))
 	}
-	return nil
+	return strings.Clone(status["began"]), nil
 }
 
 // restoreSuperReadOnly enables super_read_only again after a clone that did not start or was
@@ -112,22 +123,44 @@ func (a *actor) restoreSuperReadOnly(ctx context.Context) error {
 	return a.doSeparately(ctx, a.session.Dialect.SetReadOnly(true))
 }
 
-// installClone makes sure that the plugin is installed and that its status can be read. The
-// installation needs INSERT on mysql.plugin.
-func (a *actor) installClone(ctx context.Context) error {
-	const query = "SELECT PLUGIN_STATUS AS status FROM information_schema.PLUGINS WHERE PLUGIN_NAME='clone'"
-	plugin, err := a.session.QueryOne(ctx, query)
+// installClone makes sure that the plugin is installed, and returns [cloneStatus]. The installation
+// needs INSERT on mysql.plugin.
+func (a *actor) installClone(ctx context.Context) (sqltext.Row, error) {
+	isInstalled, err := a.hasClonePlugin(ctx)
 	if err != nil {
-		return a.fail(sqltext.Plain(query), err)
+		return nil, err
 	}
-	if plugin.First()["status"] != "ACTIVE" {
+	if !isInstalled {
 		err = a.do(ctx, sqltext.Plain("INSTALL PLUGIN clone SONAME 'mysql_clone.so'"))
 		if err != nil && client.ErrorNumber(err) != erPluginExists {
-			return err
+			return nil, err
 		}
 	}
-	_, err = a.session.Query(ctx, cloneStatus)
-	return a.fail(sqltext.Plain(cloneStatus), err)
+	status, err := a.session.QueryOne(ctx, cloneStatus)
+	return status.First(), a.fail(sqltext.Plain(cloneStatus), err)
+}
+
+func (a *actor) hasClonePlugin(ctx context.Context) (bool, error) {
+	const query = "SELECT PLUGIN_STATUS AS status FROM information_schema.PLUGINS WHERE PLUGIN_NAME='clone'"
+	plugin, err := a.session.QueryOne(ctx, query)
+	return plugin.First()["status"] == "ACTIVE", a.fail(sqltext.Plain(query), err)
+}
+
+// statusAfterClone returns [cloneStatus] of a server that may have restarted. The copy replaces
+// mysql.plugin, so the plugin is gone if only the option file of the donor loads it.
+func (a *actor) statusAfterClone(ctx context.Context) (sqltext.Row, error) {
+	isInstalled, err := a.hasClonePlugin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if isInstalled {
+		return a.installClone(ctx)
+	}
+	if err := a.do(ctx, sqltext.Plain("SET GLOBAL super_read_only=0")); err != nil {
+		return nil, err
+	}
+	status, err := a.installClone(ctx)
+	return status, errors.Join(err, a.restoreSuperReadOnly(ctx))
 }
 
 // readyDonor makes sure that the donor has the plugin, and returns the transactions that it has
@@ -150,7 +183,7 @@ func (a *actor) readyDonor(ctx context.Context, donor topology.Addr) (gtid.Set, 
 	if why := doctor.WhyIncompleteClone(donor, d.tablesWithoutInnoDB(ctx)); why != nil {
 		return gtid.Set{}, a.finalError("convert these tables, or set clone.command in the policy", "%s", why)
 	}
-	if err := d.installClone(ctx); err != nil {
+	if _, err := d.installClone(ctx); err != nil {
 		return gtid.Set{}, fmt.Errorf("cannot install or use the clone plugin on the donor: "+
 			"%w; if the donor is read-only, add `plugin-load-add=mysql_clone.so` to its option file and restart "+
 			"mysqld", err)
@@ -160,28 +193,32 @@ func (a *actor) readyDonor(ctx context.Context, donor topology.Addr) (gtid.Set, 
 
 // cloneStatus reads the result of the last clone to a server, which remains after the restart.
 const cloneStatus = "SELECT PID AS session, STATE AS state, GTID_EXECUTED AS executed, ERROR_NO AS number," +
-	" ERROR_MESSAGE AS error FROM performance_schema.clone_status"
+	" ERROR_MESSAGE AS error, BEGIN_TIME AS began FROM performance_schema.clone_status"
 
 // hasClonedData makes sure that a restarted server has the data of the donor. Its own GTIDs do not
 // prove that: before the clone it may have had all transactions of the donor, and it still reports
 // them when its data are deleted.
-func (a *actor) hasClonedData(ctx context.Context, want gtid.Set) error {
-	last, err := a.session.QueryOne(ctx, cloneStatus)
-	if err != nil {
-		return a.fail(sqltext.Plain(cloneStatus), err)
+func (a *actor) hasClonedData(ctx context.Context, want expectedClone) error {
+	row, err := a.statusAfterClone(ctx)
+	if client.LacksPrivilege(err) {
+		return fmt.Errorf("%w: its result cannot be read: %w", errCloneFailed, err)
 	}
-	row := last.First()
+	if err != nil {
+		return err
+	}
 	executed, err := gtid.ParseMySQL(row["executed"])
 	if err != nil {
 		return a.fail(sqltext.Plain(cloneStatus), err)
 	}
+	isRecorded := row["began"] != "" && row["began"] != want.previousBegin
 	switch restarted := row["session"] == "0"; {
-	case len(last) == 0: // the status of a first clone reaches the disk only when files are copied
-		return fmt.Errorf("%w: mysqld restarted before it copied a file, or did not get the statement", errCloneFailed)
-	case restarted && row["state"] == "Completed" && executed.Contains(want):
+	case !isRecorded: // the status of a first clone is saved only with its files
+		return fmt.Errorf("%w: mysqld has no record of it; it did not get the statement, or restarted before it "+
+			"copied a file", errCloneFailed)
+	case restarted && row["state"] == "Completed" && executed.Contains(want.executed):
 		return nil
 	case restarted && row["state"] != "Completed":
-		return fmt.Errorf("%w: mysqld restarted during the clone", errCloneFailed)
+		return fmt.Errorf("%w: mysqld restarted during the clone%s", errCloneFailed, phrase.Colon(row["error"]))
 	case row["state"] == "Failed" && row["number"] != strconv.Itoa(erRestartFailed):
 		return fmt.Errorf("%w: %s", errCloneFailed, row["error"])
 	}
@@ -199,7 +236,7 @@ func (a *actor) isCloning(ctx context.Context) bool {
 var errCloneFailed = errors.New("the clone failed")
 
 // awaitClone waits until the server is back with the data of the donor, and sets it read-only.
-func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
+func (a *actor) awaitClone(ctx context.Context, want expectedClone) error {
 	a.session.Abandon()
 	var last error
 	for {

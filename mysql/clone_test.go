@@ -78,7 +78,8 @@ func TestACloneWhoseServerIsKilled(t *testing.T) {
 		must(t, target.Kill())
 		must(t, target.Start(testContext(t)))
 	}
-	interruptClone(t, donor, target, "mysqld restarted before it copied a file", crash)
+	refuseClone(t, donor, target)
+	interruptClone(t, donor, target, "restarted before it copied a file", crash)
 	if st := look(t, target); !st.SuperReadOnly || st.Source().SQL != topology.ThreadNo {
 		t.Errorf("closed %v, sources %+v", st.SuperReadOnly, st.Sources)
 	}
@@ -86,13 +87,18 @@ func TestACloneWhoseServerIsKilled(t *testing.T) {
 	// The status of a complete clone must not count for the next one, although the donor is idle.
 	cloneAndRestart(t, donor, target)
 	interruptClone(t, donor, target, "mysqld restarted during the clone", crash)
+	refuseClone(t, donor, target)
+}
 
+// refuseClone makes MySQL refuse a clone before it deletes data. Its status is only in memory.
+func refuseClone(t *testing.T, donor, target *lab.Server) {
+	t.Helper()
 	must(t, donor.Exec(testContext(t), "SET GLOBAL max_allowed_packet=1048576"))
-	if err := servers(t, testConfig()).Do(testContext(t), cloneStep(donor, target)); err == nil ||
-		errors.Is(err, model.ErrDataGone) ||
-		!strings.Contains(err.Error(), "max_allowed_packet") {
+	err := servers(t, testConfig()).Do(testContext(t), cloneStep(donor, target))
+	if err == nil || errors.Is(err, model.ErrDataGone) || !strings.Contains(err.Error(), "max_allowed_packet") {
 		t.Errorf("of a clone that is refused: %v", err)
 	}
+	must(t, donor.Exec(testContext(t), "SET GLOBAL max_allowed_packet=DEFAULT"))
 }
 
 // interruptClone breaks off a clone that has deleted the data. The error must contain words.
@@ -111,7 +117,7 @@ func interruptClone(t *testing.T, donor, target *lab.Server, words string, break
 }
 
 func cloneStep(donor, target *lab.Server) model.Step {
-	return model.Step{Kind: model.Clone, Target: addr(target), Source: addr(donor), Wait: topology.Duration(2 * time.Minute)}
+	return model.Step{Kind: model.Clone, Target: addr(target), Source: addr(donor), Wait: topology.Duration(time.Minute)}
 }
 
 // cloneAndRestart completes a clone, and restarts mysqld as systemd does.
@@ -224,6 +230,35 @@ func TestACloneThatWouldEmptyATableIsRefused(t *testing.T) {
 	err := servers(t, testConfig()).Do(testContext(t), model.Step{Kind: model.Clone, Target: addr(target),
 		Source: addr(donor)})
 	if err == nil || errors.Is(err, model.ErrDataGone) || !strings.Contains(err.Error(), "lab.plain (MyISAM)") {
+		t.Errorf("%v", err)
+	}
+}
+
+// The copy replaces mysql.plugin, which does not list a plugin that an option file loads.
+func TestACloneThatRemovesItsOwnPlugin(t *testing.T) {
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	donor, target := cloneable(t)
+	unlogged(t, donor, "DELETE FROM mysql.plugin WHERE name='clone'")
+	t.Cleanup(func() { must(t, donor.Kill()) }) // no other test may get this server
+	cloneAndRestart(t, donor, target)
+	if !look(t, target).SuperReadOnly {
+		t.Error("it is left open")
+	}
+}
+
+func TestAnEarlierCloneDoesNotCountForALostStatement(t *testing.T) {
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	donor, target := cloneable(t)
+	cloneAndRestart(t, donor, target)
+	s := servers(t, testConfig())
+	s.Confirm = func(ctx context.Context) error {
+		row, err := target.Row(ctx, "SELECT @@clone_valid_donor_list AS donor")
+		if row["donor"] != "" { // the next statement is CLONE
+			return errors.New("lost")
+		}
+		return err
+	}
+	if err := s.Do(testContext(t), cloneStep(donor, target)); err == nil || !strings.Contains(err.Error(), "no record") {
 		t.Errorf("%v", err)
 	}
 }
