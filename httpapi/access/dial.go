@@ -46,7 +46,9 @@ func (f *Fleet) connect(ctx context.Context, dial Dialer, addr string) (net.Conn
 		conn, err = dial(ctx, "tcp", addr)
 		return f.track(r, conn, verified{node: r.memberAt(addr)}), err
 	default:
-		if ctx.Err() == nil && !isDisconnect(err) { // a member that stops has refused nothing
+		// A member that stops has refused nothing. One without TLS closes its Raft port in the same way,
+		// but its API answers.
+		if ctx.Err() == nil && !isDisconnect(err) {
 			f.refused(r.memberAt(addr), err)
 		}
 		return nil, fmt.Errorf("cannot connect to %s over TLS: %w", addr, err)
