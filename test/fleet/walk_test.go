@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -229,8 +228,7 @@ func (w *walker) interrupt(t *testing.T, ctx context.Context, kind, order string
 		w.back(t, ctx, o.struck)
 	}
 	if !o.from.Running() {
-		must(t, o.from.Start(ctx))
-		w.giveUpUnsent(t, ctx, o.from)
+		w.restartOldPrimary(t, ctx, o.from)
 	}
 	if err := w.Converged(ctx); err != nil {
 		must(t, fmt.Errorf("%s, interrupted %s, with the steps %q: %w", kind, order, w.steps(), err))
@@ -255,27 +253,15 @@ func (w *walker) awaitUptime(t *testing.T, ctx context.Context) {
 	}
 }
 
-// giveUpUnsent reverts the unacknowledged transactions of an old primary.
-func (w *walker) giveUpUnsent(t *testing.T, ctx context.Context, from *lab.Server) {
+// restartOldPrimary also reverts the unacknowledged transactions that MySQL keeps after a crash.
+func (w *walker) restartOldPrimary(t *testing.T, ctx context.Context, from *lab.Server) {
 	t.Helper()
 	if from.Flavor() != lab.MySQL || !w.semiSync {
+		must(t, from.Start(ctx))
 		return
 	}
-	diverged := false
-	eventually(t, ctx, from.Name+" to follow, or to be kept out", func() (bool, string) {
-		c, err := state(ctx, w.Fleet)
-		if err != nil {
-			return false, err.Error()
-		}
-		diverged = slices.ContainsFunc(c.Findings, func(f model.Finding) bool {
-			return f.Code == "OldPrimaryDiverged" && string(f.Server) == from.Addr
-		})
-		replica, err := from.Replica(ctx)
-		return diverged || replica != nil, fmt.Sprintf("%s; %v", c.Message, err)
-	})
-	if diverged {
-		must(t, w.Discard(ctx, from))
-	}
+	_, err := w.ReturnServer(ctx, from)
+	must(t, err)
 }
 
 // back restarts a killed sidecar. It resumes a stopped one and waits until it has finished its
