@@ -49,7 +49,7 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 		return refuse(RuleInUse, "%s is the primary; switch over to another server first", f.Addr)
 	case c.Route.Reads(f.Addr):
 		return refuse(RuleInUse,
-			"%s is still serving reads; stop the server or start a downtime for it, then try again in a moment", f.Addr)
+			"%s is still in the reader hostgroup; stop the server, then try again in a moment", f.Addr)
 	case c.Intent != nil && (c.Intent.From == f.Addr || c.Intent.To == f.Addr):
 		return c.refuseRunning()
 	case slices.ContainsFunc(c.Operations, func(op model.Operation) bool { return op.Uses(f.Addr) }):

@@ -119,7 +119,7 @@ func TestRefusals(t *testing.T) {
 		"forget the writer": {routed, &Forget{Cluster: "main", Addr: a}, RuleInUse,
 			"cannot remove the server: a:3306 is the primary; switch over to another server first"},
 		"forget a reader": {routed, &Forget{Cluster: "main", Addr: b}, RuleInUse,
-			"cannot remove the server: b:3306 is still serving reads; stop the server or start a downtime for it, then try again in a moment"},
+			"cannot remove the server: b:3306 is still in the reader hostgroup; stop the server, then try again in a moment"},
 		"forget an unknown server": {routed, &Forget{Cluster: "main", Addr: x}, RuleUnknown,
 			"cannot remove the server: x:3306 is not a server of cluster main (servers: a:3306, b:3306 and c:3306)"},
 		"forget the open intent's target": {switchingToB, &Forget{Cluster: "main", Addr: b}, RuleIntentOpen,

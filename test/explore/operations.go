@@ -60,12 +60,13 @@ func replaceServer(ctx context.Context, r *run, c call) (undo, error) {
 		return r.finishOperation, nil
 	}
 	reserved := r.reserve(c.component)
+	err := c.db.Kill()
+	r.remora(ctx, "server", "forget", "main", addr(c.component))
 	// createAccounts sets super_read_only, and Remora needs to see the value from the start.
-	err := errors.Join(c.db.Renew(ctx), r.createAccounts(ctx, c.component), c.db.Kill(), c.db.Start(ctx))
+	err = errors.Join(err, c.db.Renew(ctx), r.createAccounts(ctx, c.component), c.db.Kill(), c.db.Start(ctx))
 	if r.end(ctx, reserved); err != nil {
 		return nil, err
 	}
-	r.remora(ctx, "server", "forget", "main", addr(c.component))
 	return r.beginOperation(ctx, "server", "add", "main", addr(c.component), "--user", lab.RootUser.Name,
 		"--password-file", r.secretFile(lab.RootUser.Name))
 }
