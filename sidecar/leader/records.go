@@ -38,9 +38,13 @@ func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) boo
 		})
 }
 
-// correctLosses commits what an old primary shows about the loss of its recovery.
+// correctLosses commits what an old primary shows about the loss of its recovery. That needs a
+// reading from after its fence: MySQL reports read_only before the last commits have their GTIDs.
 func (ctl *Controller) correctLosses(ctx context.Context, c *assess.Cluster) bool {
-	list := c.Comparisons()
+	list := xslices.Filter(c.Comparisons(), func(x model.Comparison) bool {
+		fence := model.Step{Kind: model.SetReadOnly, Target: x.Server}
+		return !ctl.runner.HasRunSince(fence, c.Server(x.Server).ReadAt)
+	})
 	return len(list) > 0 && ctl.commit(ctx, "loss not corrected",
 		ledger.Command{CorrectLoss: &ledger.CorrectLoss{Cluster: ctl.cluster, Comparison: list[0]}})
 }

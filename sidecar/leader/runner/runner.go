@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -59,11 +60,14 @@ func (t *Task) IsShortRepair() bool {
 
 // conflictsWith reports whether a repair must not start beside the task. Only one step runs on each
 // server. Only one in the whole cluster changes semi-sync, moves a working replica, or begins a
-// clone. Other long steps conflict only with the same step.
+// clone. Saving waits for a fence, which records the commits that no client saw succeed. Other long
+// steps conflict only with the same step.
 func (t *Task) conflictsWith(step model.Step) bool {
 	switch {
 	case t.Step.Key() == step.Key(), t.Step.Kind == model.Clone && step.Kind == model.Clone:
 		return true
+	case t.Step.Kind == model.SetReadOnly && step.Kind == model.SaveErrant:
+		return t.Step.Target == step.Target
 	case t.Step.Kind.Info().LongRunning || step.Kind.Info().LongRunning:
 		return false
 	case t.Step.Kind == model.EnableEvents: // writes may wait for another repair of the primary
@@ -84,6 +88,11 @@ func (r *Runner) Find(meets func(*Task) bool) []*Task {
 // IsRunning reports whether the same step is running.
 func (r *Runner) IsRunning(step model.Step) bool {
 	return len(r.Find(func(t *Task) bool { return t.Step.Key() == step.Key() })) > 0
+}
+
+// HasRunSince reports whether a repair is running, or has ended after a time.
+func (r *Runner) HasRunSince(step model.Step, t time.Time) bool {
+	return r.IsRunning(step) || r.Attempts.During(nil).Find(model.OwnerRepair, step).Last.After(t)
 }
 
 // Begin registers a step, and returns the context that cancels it. The task is nil if another one

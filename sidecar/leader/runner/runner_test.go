@@ -23,12 +23,31 @@ func TestConflictingRepairs(t *testing.T) {
 		{step(model.StartReplica, fake.B), step(model.StartReplica, fake.C), false},
 		{step(model.SetSemiSync, fake.B), step(model.SetSemiSync, fake.C), true},
 		{step(model.SaveErrant, fake.B), step(model.SetReadOnly, fake.B), false},
+		{step(model.SetReadOnly, fake.B), step(model.SaveErrant, fake.B), true},
+		{step(model.SetReadOnly, fake.B), step(model.SaveErrant, fake.C), false},
 		{step(model.SaveErrant, fake.B), step(model.SaveErrant, fake.B), true},
 		{step(model.SetReadOnly, fake.B), step(model.Clone, fake.B), false},
 	} {
 		if got := (&Task{Step: tt.a}).conflictsWith(tt.b); got != tt.want {
 			t.Errorf("%s beside %s: %v, want %v", tt.b, tt.a, got, tt.want)
 		}
+	}
+}
+
+func TestAReadingFromDuringARepairIsRecognized(t *testing.T) {
+	r := Runner{Wake: func() {}}
+	fence := model.Step{Kind: model.SetReadOnly, Target: fake.B}
+	began := time.Now()
+	during, after := began.Add(time.Second), began.Add(3*time.Second)
+	_, task := r.Begin(t.Context(), model.OwnerRepair, fence)
+	if !r.HasRunSince(fence, during) {
+		t.Error("a running repair is not noticed")
+	}
+	r.Attempts.Note(model.OwnerRepair, model.StepResult{Step: fence, Started: began,
+		Took: topology.Duration(2 * time.Second)}, nil)
+	r.Finish(task)
+	if !r.HasRunSince(fence, during) || r.HasRunSince(fence, after) {
+		t.Errorf("during it: %v; after it: %v", r.HasRunSince(fence, during), r.HasRunSince(fence, after))
 	}
 }
 
