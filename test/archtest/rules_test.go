@@ -85,6 +85,7 @@ var rules = []rule{
 	{pkg: "internal/async"},
 	{pkg: "internal/atomicfile"},
 	{pkg: "internal/sample"},
+	{pkg: "internal/textfile", imports: "golang.org/x/text"},
 	{
 		pkg: "raft/consensus",
 		imports: "internal/async raft/ledger internal/metric github.com/hashicorp/go-hclog " +
