@@ -270,6 +270,8 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) error
 	limit := cmp.Or(c.most, maxReply)
 	if isFile {
 		limit = maxFile
+	} else if path == GetBackup.at().path {
+		limit = MaxBackupMiB << 20
 	}
 	body, err := io.ReadAll(io.LimitReader(res.Body, int64(limit)+1))
 	switch kind := res.Header.Get("Content-Type"); {

@@ -117,6 +117,9 @@ func (c *Client) RemoveNode(ctx context.Context, node string, r RemoveRequest) e
 	return c.call(ctx, RemoveNode.at(node), r, nil)
 }
 
+// MaxBackupMiB is the size of the largest backup that a client fetches, and that it restores.
+const MaxBackupMiB = 256
+
 // Backup returns the ledger for `remora fleet restore`. Its format is not part of the API.
 func (c *Client) Backup(ctx context.Context) (ledger json.RawMessage, err error) {
 	return ledger, c.call(ctx, GetBackup.at(), nil, &ledger)

@@ -22,8 +22,10 @@ type Status struct {
 	// Index is the position of this node in the Raft log.
 	Index uint64 `json:"index"`
 	// Format is the format version of the fleet.
-	Format  int       `json:"format"`
-	TakenAt time.Time `json:"taken_at"`
+	Format int `json:"format"`
+	// FeaturesOff names the features of the answering sidecar that need a newer format.
+	FeaturesOff []string  `json:"features_off,omitempty"`
+	TakenAt     time.Time `json:"taken_at"`
 	// Nodes are the members of the fleet.
 	Nodes []NodeStatus `json:"nodes"`
 	// Agents is nil without agents. Nodes contains only the first agents that are not up to date.
@@ -372,6 +374,8 @@ type ErrorReply struct {
 	Refusals []model.Refusal `json:"refusals,omitempty"`
 	// Checks are the results of the preconditions.
 	Checks []model.Check `json:"checks,omitempty"`
+	// IsHalted is true if this node cannot read its ledger. It has done nothing, so ask another one.
+	IsHalted bool `json:"is_halted,omitempty"`
 }
 
 // KVReply is the content of the external stores for a cluster.

@@ -1,16 +1,19 @@
 package cli
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/internal/atomicfile"
+	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar"
@@ -67,13 +70,9 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 		Long: "Starts a new fleet on this host from a file created by `remora fleet backup`.\n" +
 			recoveryHelp, Args: takes("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			raw, err := os.ReadFile(args[0])
+			state, err := readBackup(args[0])
 			if err != nil {
-				return fmt.Errorf("cannot read the backup: %w", err)
-			}
-			state, err := ledger.Decode(bytes.NewReader(raw))
-			if err != nil {
-				return fmt.Errorf("%s is not a backup created by `remora fleet backup`: %w", args[0], err)
+				return err
 			}
 			return a.onStoppedNode(func(_ *config.Config, node *sidecar.StoppedNode) error {
 				if err := node.CheckBackup(state); err != nil {
@@ -90,6 +89,22 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 	return []*cobra.Command{backup, restore, recoverFleet}
 }
 
+// readBackup reads a file that `remora fleet backup` of this or an earlier release has written.
+func readBackup(file string) (*ledger.State, error) {
+	text, err := textfile.Read(file, api.MaxBackupMiB)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the backup: %w", err)
+	}
+	state, err := ledger.Decode(strings.NewReader(text))
+	if errors.Is(err, ledger.ErrNewerVersion) {
+		return nil, fmt.Errorf("cannot read the backup %s: %w; restore it with that version", file, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s is damaged, or is not a backup created by `remora fleet backup`: %w", file, err)
+	}
+	return state, nil
+}
+
 // recoverFleet asks for confirmation, and makes this node the first voter of a new fleet.
 func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state *ledger.State, source string,
 	yes bool) error {
@@ -98,6 +113,10 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 		return exitWith(exitRefused, fmt.Errorf("cannot %s: %s contains no fleet data; run `remora fleet recover` on "+
 			"another voter, or restore a valid backup", what,
 			source))
+	}
+	if err := state.CheckFinished(); err != nil {
+		return exitWith(exitRefused, fmt.Errorf("cannot %s from %s, and nothing was changed: %w\nFirst %s with that "+
+			"version. Upgrade after these steps.", what, source, err, what))
 	}
 	if running := node.RunningVoters(ctx, state); len(running) > 0 {
 		return exitWith(exitRefused, fmt.Errorf("cannot %s: Remora is still running on %s; stop the sidecar on every "+

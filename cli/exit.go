@@ -30,7 +30,7 @@ const exitHelp = `All commands use these exit codes:
                      failover is needed
        doctor        there are errors or warnings
        kv            a key-value store is out of date or not responding
-       config check  a server rejected the login
+       config check  a server rejected the login, or this version cannot use the node's data
        config diff   the file differs from the fleet's configuration
        fleet leader  there is no leader
        node list     there is no leader

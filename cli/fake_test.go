@@ -29,6 +29,7 @@ import (
 
 // fakeNode is an [api.Node] that records the requests and returns the answers of the test.
 type fakeNode struct {
+	unreadable  error
 	server.Node // nil: the commands do not use the other methods
 	name        string
 	leader      string // base URL of another node; "" and !leads: none is known
@@ -63,6 +64,7 @@ type fakeNode struct {
 func (n *fakeNode) Name() string           { return n.name }
 func (n *fakeNode) Leader() (string, bool) { return n.leader, n.leads }
 func (n *fakeNode) Status() api.Status     { return n.status }
+func (n *fakeNode) Unreadable() error      { return n.unreadable }
 func (n *fakeNode) Health() (_, _ error)   { return nil, nil }
 func (n *fakeNode) Cluster(name string) (api.ClusterStatus, error) {
 	for _, c := range n.status.Clusters {

@@ -248,6 +248,9 @@ func (e *unansweredError) next() string {
 			return "a sidecar uses a different secret or CA: run `remora secret ca` on that sidecar's host, save the " +
 				"output to a file on this host, and set REMORA_CA to that file"
 		}
+		if isHalted(t.err) {
+			return "run `remora config check` on that node, and see docs/on-call/emergency.md#a-node-cannot-read-its-data"
+		}
 		if errors.As(t.err, &answer) {
 			return "the sidecars may be electing a leader: try again, or run `remora status`"
 		}
@@ -313,6 +316,12 @@ func final(err error) bool {
 	return errors.As(err, &answer) && answer.Status < 500
 }
 
+// isHalted reports whether a sidecar has done nothing, because it cannot read its ledger.
+func isHalted(err error) bool {
+	var answer *api.Error
+	return errors.As(err, &answer) && answer.IsHalted
+}
+
 // failed reports whether the leader started the request and could not complete it.
 func failed(err error) bool {
 	var answer *api.Error
@@ -350,6 +359,9 @@ func (f *fleet) askEach(ctx context.Context, what, inDoubt string, send api.Requ
 			return false, nil
 		case final(err):
 			return false, f.refused(what, err)
+		case isHalted(err):
+			unanswered.note(node, err)
+			continue
 		case inDoubt != "" && failed(err):
 			return false, exitWith(exitUnknown, fmt.Errorf("%s: %w\n%s", what, err, inDoubt))
 		case unanswered.note(node, err) && inDoubt != "":

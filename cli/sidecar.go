@@ -106,10 +106,12 @@ func (a *app) configCommand() *cobra.Command {
 	check := &cobra.Command{
 		Use: "check [FILE]", Short: "Check a configuration file and show a summary",
 		Long: `Checks the keys, values and secrets in a configuration file, and reports every error with its
-line number and key. It then checks that Remora can log in to each server.
+line number and key. It then checks that this version can read the node's data_dir, and that Remora
+can log in to each server. It changes nothing, and also works while the sidecar runs.
 
-The exit code is 2 if a server rejects the login, or if the login would fail once a restart
-clears the caching_sha2_password cache. An unreachable server does not change the exit code.`, Args: takes("[FILE]"),
+The exit code is 2 if this version cannot start with the data, if a server rejects the login, or if
+the login would fail once a restart clears the caching_sha2_password cache. An unreachable server
+does not change the exit code.`, Args: takes("[FILE]"),
 		RunE: func(c *cobra.Command, args []string) error {
 			cfg, err := a.sidecarConfig(args)
 			if err != nil {
@@ -162,13 +164,17 @@ func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, 
 		}
 		logIns = append(logIns, found...)
 	}
-	refused := slices.ContainsFunc(logIns, isRefused)
-	err := a.give(map[string]any{"ok": !refused, "file": file, "log_ins": logIns, "proxysql_error": proxy,
+	data := sidecar.CheckData(cfg)
+	refused := slices.ContainsFunc(logIns, isRefused) || data.Error != ""
+	err := a.give(map[string]any{"ok": !refused, "file": file, "log_ins": logIns, "proxysql_error": proxy, "data_dir": data,
 		"exposed_secrets": cfg.ExposedSecrets(), "warnings": append([]string{}, configWarnings(cfg)...)}, func(p *page) {
-		viewVerdictOfCheck(p, file, logIns, proxy)
+		viewVerdictOfCheck(p, file, logIns, proxy, data)
 		viewConfig(p, cfg)
 		viewLogIns(p, logIns)
 	})
+	if data.Error != "" { // on stderr, because the scripts of the package hide stdout
+		return errors.Join(err, exitWith(exitUnhealthy, errors.New(data.Error)))
+	}
 	return errors.Join(err, exitIf(refused, exitUnhealthy))
 }
 

@@ -53,6 +53,7 @@ func viewBrief(p *page, s *api.Status) {
 		p.gap()
 	}
 	b.field("Nodes", plain, nodesInBrief(s))
+	b.field("Upgrade", plain, pendingUpgrade(s))
 	b.field("More", dim, "remora status --verbose")
 }
 

@@ -16,16 +16,23 @@ import (
 )
 
 // viewVerdictOfCheck shows the result of `remora config check` for a valid file.
-func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxyError string) {
+func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxyError string, data sidecar.DataCheck) {
 	failed := func(l sidecar.LoginCheck) bool { return l.Error != "" }
 	switch {
+	case data.Error != "":
+		p.row(0, cell{"Failed:", bad}, file+" is valid, but this version cannot start with the data of this node.")
 	case slices.ContainsFunc(logIns, isRefused):
 		p.row(0, cell{"Failed:", bad}, file+" is valid, but some servers reject Remora's login, or will reject it "+
 			"after their next restart. See Logins below.")
 	case proxyError != "", slices.ContainsFunc(logIns, failed):
 		p.row(0, cell{"Incomplete:", warn}, file+" is valid, but Remora could not complete all login checks.")
+	case data.Unchecked != "":
+		p.row(0, cell{"Incomplete:", warn}, file+" is valid, but Remora could not check the data of this node.")
 	default:
 		p.row(0, cell{"OK", good}, file)
+	}
+	if note := cmp.Or(data.Unchecked, data.Warning); note != "" {
+		p.say(0, warn, "%s", phrase.Sentence(note))
 	}
 	if proxyError != "" {
 		p.say(0, warn, "Remora cannot use ProxySQL on this node: %s. If ProxySQL is stopped, start it. Otherwise, "+

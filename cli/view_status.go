@@ -107,6 +107,9 @@ func viewFleet(p *page, s *api.Status) {
 			warnUnless(a.UpToDate == a.Total)},
 			phrase.When(a.Total-a.UpToDate > len(s.Nodes)-voters, "· `remora node list` shows all agents"))
 	}
+	if text := pendingUpgrade(s); text != "" {
+		p.say(2, plain, "%s", text)
+	}
 	viewTroubles(p, s.Nodes)
 }
 

@@ -166,6 +166,17 @@ func (g *greeter) learn(h peer.Hello) {
 	g.changed()
 }
 
+// commonFormat returns the newest format that this node and all that it has met support.
+func (g *greeter) commonFormat() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	format := ledger.Version
+	for _, h := range g.learned {
+		format = min(format, h.Format)
+	}
+	return format
+}
+
 // noteRetirement makes a node stay out of the fleet. If the fleet still waits for its proxy, the
 // servers can go on confirming its routes.
 func (g *greeter) noteRetirement(isAwaited bool) {

@@ -25,6 +25,9 @@ func (s *Sidecar) Hello(ctx context.Context, h peer.Hello) (peer.HelloReply, err
 func (s *Sidecar) foundFleet(ctx context.Context) {
 	for s.ports.Consensus.State().Fleet == "" && ctx.Err() == nil {
 		found := &ledger.Found{Fleet: newFleetID(), Clusters: s.storedSpecs().Clusters}
+		if format := s.greeter.commonFormat(); format > 1 {
+			found.Format = format
+		}
 		for _, p := range s.ports.Consensus.Peers() {
 			name := consensus.NameOf(p.ID)
 			listed, _ := s.cfg.Member(name)

@@ -31,6 +31,7 @@ type Consensus interface {
 	Found(ctx context.Context, peers []consensus.Peer) error
 	Relocate(id, hostPort string)
 	Withdraw()
+	Unreadable() error
 }
 
 // Ports connect the loops with servers, proxies, stores and other sidecars.

@@ -122,13 +122,14 @@ func (r *reloader) isUnedited(clusters map[string]policy.Cluster, matches, fleet
 	if err != nil || r.cfg.DataDir == "" || r.cfg.File == "" {
 		return false
 	}
-	file, digest := filepath.Join(r.cfg.DataDir, "known-clusters.json"), fmt.Sprintf("%x", sha256.Sum256(raw))
+	digestOf := func(raw []byte) []byte { return fmt.Appendf(nil, "%x", sha256.Sum256(raw)) }
+	file, digest := filepath.Join(r.cfg.DataDir, "known-clusters.json"), digestOf(raw)
 	stored, _ := atomicfile.Read(file)
-	if bytes.Contains(stored, []byte(digest)) {
+	if bytes.Contains(stored, digest) || bytes.Contains(stored, digestOf(ledger.LegacyClusters(raw))) {
 		return true
 	}
 	isNew := matches || (len(stored) == 0 && fleetChanged)
-	return isNew && atomicfile.WriteVolatileJSON(file, 0o600, digest) == nil
+	return isNew && atomicfile.WriteVolatileJSON(file, 0o600, string(digest)) == nil
 }
 
 // reload applies the local settings of the file. After an error nothing has changed.

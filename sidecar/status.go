@@ -16,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
@@ -27,7 +28,8 @@ func (s *Sidecar) Status() api.Status {
 	state := s.ports.Consensus.LastKnown()
 	st := api.Status{
 		Node: s.cfg.Node, Version: s.version, Leader: stats.Leader, Term: stats.Term, Index: state.Index, TakenAt: time.Now(),
-		Format: state.Version,
+		Format:      state.Version,
+		FeaturesOff: xslices.Map(ledger.FeaturesOff(state.Version), func(f ledger.Feature) string { return f.Title }),
 	}
 	t, nodes := s.leading(), s.voters()
 	if t == nil && st.Leader == s.cfg.Node { // it has won an election, but cannot commit yet

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -157,7 +158,7 @@ func (s Step) Key() StepKey {
 
 // String returns the step in words: "repoint b:3306 to c:3306".
 func (k StepKey) String() string {
-	name := k.Kind.Info().Name
+	name := cmp.Or(k.Kind.Info().Name, string(k.Kind)+" TARGET") // the history can have steps of other releases
 	if k.Variant == reconnect {
 		name = "reconnect TARGET to SOURCE"
 	}

@@ -29,10 +29,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // fakeNode is a [Node] that records the requests and returns the answers of the test.
 type fakeNode struct {
-	name   string
-	leader string // base URL of the leader's API
-	leads  bool
-	err    error // returned by all methods with an error result
+	unreadable error
+	name       string
+	leader     string // base URL of the leader's API
+	leads      bool
+	err        error // returned by all methods with an error result
 
 	hangs, unready error // returned by Health
 
@@ -81,6 +82,8 @@ func (n *fakeNode) Name() string { return n.name }
 func (n *fakeNode) Leader() (string, bool) { return n.leader, n.leads }
 
 func (n *fakeNode) Status() api.Status { _ = n.note("status"); return n.status }
+
+func (n *fakeNode) Unreadable() error { return n.unreadable }
 
 func (n *fakeNode) Health() (alive, ready error) { return n.hangs, n.unready }
 

@@ -114,6 +114,9 @@ func (t timedWriter) Unwrap() http.ResponseWriter { return t.ResponseWriter }
 
 // authorize calls next if the caller has the necessary role.
 func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.Role, next http.Handler) {
+	if s.refuseIfUnreadable(w, r, need) {
+		return
+	}
 	c, err := s.authenticate(r, need)
 	if err != nil {
 		c, err = s.retryLogin(r, need)

@@ -170,6 +170,8 @@ type Queries interface {
 	Leader() (base string, local bool)
 	// Health returns why the process does not work, and why clients should not use its ProxySQL.
 	Health() (alive, ready error)
+	// Unreadable returns an error if the node has read only a part of its ledger.
+	Unreadable() error
 	// RouteOf returns the confirmed route of a server's cluster, and ClusterOf the name of that
 	// cluster. Both are empty for an unknown server.
 	RouteOf(instance topology.Addr) (topology.Route, error)
@@ -426,6 +428,8 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	case errors.As(err, &refused):
 		status, reply.Refusals, reply.Checks = http.StatusConflict, slices.Clone(refused.Refusals), refused.Checks
 		catalogue.CompleteRefusals(r.PathValue("cluster"), reply.Refusals)
+	case errors.Is(err, ledger.ErrOldFormat):
+		status = http.StatusConflict
 	case errors.As(err, &tooLarge):
 		status = http.StatusRequestEntityTooLarge
 		reply.Error = fmt.Sprintf("%v: the body is longer than %d KiB", api.ErrBadInput, tooLarge.Limit>>10)

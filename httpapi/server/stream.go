@@ -129,6 +129,9 @@ func (s *server) follow(w http.ResponseWriter, r *http.Request, feed Feed) {
 		if _, denied := s.authenticate(r, access.Read); denied != nil {
 			return // the token was revoked or has expired
 		}
+		if s.node.Unreadable() != nil {
+			return // the next request gets the reason
+		}
 		switch {
 		case err == nil:
 			version = m.Version

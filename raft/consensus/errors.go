@@ -14,10 +14,6 @@ var (
 	// ErrAmbiguous reports that a command may have been applied, or may be applied later, because the
 	// leader changed or the time ran out. Send it again with the same ID.
 	ErrAmbiguous = errors.New("outcome unknown")
-	// ErrOldFormat reports that a command was not sent, because the previous release could not read
-	// it.
-	ErrOldFormat = errors.New("this operation requires a newer data format than the fleet uses; upgrade all " +
-		"nodes, then run `remora fleet upgrade`")
 	// ErrClosed reports that the node is closed.
 	ErrClosed = errors.New("node is closed")
 	// ErrDirInUse reports that another process holds the node's directory.
@@ -27,6 +23,9 @@ var (
 	ErrForeignDir = errors.New("the directory does not belong to this node")
 	// ErrDamagedDir reports that the log in the directory cannot be read.
 	ErrDamagedDir = errors.New("the Raft log is damaged")
+	// ErrNotInspected reports that [Inspect] could not copy the log of a running node. It says nothing
+	// about that log.
+	ErrNotInspected = errors.New("cannot copy the log of the running sidecar")
 	// ErrHalted reports that this node received an entry or a snapshot that it cannot read, and
 	// applies nothing more, because its state would differ from the others. The log is kept, and a
 	// newer version continues from there.

@@ -91,12 +91,16 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 }
 
 // Snapshot implements raft.FSM. A halted machine returns none, so that the log that it could not
-// read is kept.
+// read is kept. Nor does one that is still applying a legacy log.
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	if err := m.halted(); err != nil {
 		return nil, err
 	}
-	return document{m.current.Load().state}, nil
+	state := m.current.Load().state
+	if state.IsLegacy {
+		return nil, raft.ErrNothingNewToSnapshot
+	}
+	return document{state}, nil
 }
 
 // Restore implements raft.FSM. It replaces the state only if it could read the whole document.

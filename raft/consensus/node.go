@@ -24,7 +24,7 @@ type Node struct {
 	stream  *stream
 	trans   *transport
 	stores  *openedStores
-	stored  func() *ledger.State // see [Node.LastKnown]
+	stored  func() *machine // see [Node.LastKnown]
 	terms   chan Term
 	// storedCommands are the indexes of the commands that `stored` applies, in order.
 	storedCommands []uint64
@@ -44,6 +44,11 @@ type Node struct {
 // continue where they stopped. After an error nothing keeps running or locked.
 func Start(cfg Config) (n *Node, err error) {
 	cfg = cfg.Defaults()
+	if cfg.Dir != "" {
+		if err := checkFinished(cfg.Dir); err != nil {
+			return nil, err
+		}
+	}
 	stores, err := openStores(&cfg)
 	if err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -47,26 +46,7 @@ func (d *Dir) State() (*ledger.State, error) {
 	if d.stores == nil {
 		return nil, &FileError{Path: d.cfg.Dir, Err: ErrDamagedDir}
 	}
-	m := newMachine(d.cfg.decode)
-	snapshots, err := d.stores.Snapshots.List()
-	if err != nil {
-		return nil, err
-	}
-	if len(snapshots) > 0 {
-		_, content, err := d.stores.Snapshots.Open(snapshots[0].ID)
-		if err != nil {
-			return nil, err
-		}
-		if err := errors.Join(m.Restore(content), content.Close()); err != nil {
-			return nil, err
-		}
-	}
-	logs, err := d.stores.logsAfterSnapshot()
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the Raft log in %s: %w", d.cfg.Dir, err)
-	}
-	m.ApplyBatch(logs)
-	return m.current.Load().state, m.halted()
+	return d.stores.replay(d.cfg.decode)
 }
 
 // Reset gives the node a new ID and an empty log. It moves the old files to a subdirectory, and

@@ -29,13 +29,16 @@ type applier interface {
 	Apply(ctx context.Context, cmd ledger.Command) (ledger.Result, error)
 }
 
-// Commit adds a command to the log. After an unknown outcome it sends the same command again, which
-// is harmless because of its ID.
+// Commit adds a command to the log, without the features that the format of the fleet lacks. After
+// an unknown outcome it sends the same command again, which is harmless because of its ID.
 func (p Proposer) Commit(ctx context.Context, cmd ledger.Command) (ledger.Result, error) {
-	if p.Format != nil && cmd.Format() > p.Format() {
-		return ledger.Result{}, ErrOldFormat
+	if p.Format != nil {
+		var err error
+		if cmd, err = cmd.Without(ledger.FeaturesOff(p.Format())); err != nil {
+			return ledger.Result{}, err
+		}
 	}
-	cmd.ID = rand.Text()
+	cmd.ID = ledger.CommandID(rand.Text())
 	if cmd.At.IsZero() {
 		cmd.At = time.Now()
 	}

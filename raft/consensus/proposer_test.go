@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
@@ -33,15 +34,20 @@ func TestRepeatedCommitsHaveAPause(t *testing.T) {
 	})
 }
 
-func TestACommandNeedsTheFormatOfItsFields(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, nil).start()
-	leader, _ := c.leader()
-	cmd := discover(1)
-	for format, want := range map[int]error{cmd.Format() - 1: ErrOldFormat, cmd.Format(): nil} {
-		p := Proposer{Raft: leader, Format: func() int { return format }}
-		if _, err := p.Commit(t.Context(), cmd); !errors.Is(err, want) {
-			t.Errorf("the fleet has format %d: %v, want %v", format, err, want)
+func TestAFeatureIsOffUntilTheFleetHasItsFormat(t *testing.T) {
+	const kind = event.Kind("of a later format")
+	all := ledger.Features
+	defer func() { ledger.Features = all }()
+	ledger.Features = []ledger.Feature{{Name: "later", Title: "a later event", Format: 2, Values: []any{kind}}}
+	leader, _ := newCluster(t, 1, nil).start().leader()
+	cmd := ledger.Command{RecordEvents: &ledger.RecordEvents{Events: []event.Event{{Kind: kind}, {Kind: event.NoLeader}}}}
+	for format, want := range map[int]int{1: 1, 2: 2} {
+		before := leader.State().Events.Last
+		if _, err := (Proposer{Raft: leader, Format: func() int { return format }}).Commit(t.Context(), cmd); err != nil {
+			t.Fatal(err)
+		}
+		if added, _ := leader.State().Events.After(before); len(added) != want {
+			t.Errorf("a fleet with format %d has got %+v", format, added)
 		}
 	}
 }

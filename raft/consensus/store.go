@@ -116,27 +116,33 @@ func (s *openedStores) close() error {
 	return s.log.access(s.log.Close)
 }
 
+// checkLogFile returns an error if the log is missing or empty although the node has run.
+func checkLogFile(dir string) (isNew bool, err error) {
+	path := filepath.Join(dir, logFile)
+	info, err := os.Stat(path)
+	isNew = errors.Is(err, fs.ErrNotExist)
+	snapshots, globErr := filepath.Glob(filepath.Join(dir, snapshotsDir, "*-*"))
+	switch {
+	case err != nil && !isNew:
+		return false, &FileError{Path: path, Err: err}
+	case globErr == nil && isNew && len(snapshots) > 0:
+		return false, &FileError{Path: path,
+			Err: fmt.Errorf("%w: the file is missing, so this node has lost the record of its Raft votes", ErrDamagedDir)}
+	case !isNew && info.Size() == 0:
+		return false, &FileError{Path: path, Err: fmt.Errorf("%w: the file is empty", ErrDamagedDir)}
+	}
+	return isNew, nil
+}
+
 // openLog opens the log, which locks the directory.
 func openLog(cfg Config) (*logStore, error) {
 	path := filepath.Join(cfg.Dir, logFile)
-	info, err := os.Stat(path)
-	isNew := errors.Is(err, fs.ErrNotExist)
-	snapshots, globErr := filepath.Glob(filepath.Join(cfg.Dir, snapshotsDir, "*-*"))
-	switch {
-	case err != nil && !isNew:
-		return nil, &FileError{Path: path, Err: err}
-	case globErr == nil && isNew && len(snapshots) > 0:
-		return nil, &FileError{Path: path,
-			Err: fmt.Errorf("%w: the file is missing, so this node has lost the record of its Raft votes", ErrDamagedDir)}
-	case !isNew && info.Size() == 0:
-		return nil, &FileError{Path: path, Err: fmt.Errorf("%w: the file is empty", ErrDamagedDir)}
+	isNew, err := checkLogFile(cfg.Dir)
+	if err != nil {
+		return nil, err
 	}
 	s := &logStore{path: path, log: cfg.Log, damaged: func() {}, ended: make(chan struct{})}
-	err = guard(func() (err error) {
-		s.BoltStore, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: lockWait}})
-		return err
-	})
-	switch {
+	switch err = s.open(&bbolt.Options{Timeout: lockWait}); {
 	case err == nil:
 		if err := s.verify(); err != nil {
 			return nil, errors.Join(err, guard(s.Close))
@@ -144,14 +150,23 @@ func openLog(cfg Config) (*logStore, error) {
 		return s, nil
 	case errors.Is(err, berrors.ErrTimeout):
 		return nil, fmt.Errorf("cannot open %s: %w", cfg.Dir, ErrDirInUse)
-	case errors.Is(err, berrors.ErrInvalid), errors.Is(err, berrors.ErrVersionMismatch),
-		errors.Is(err, berrors.ErrChecksum):
-		err = fmt.Errorf("%w: %w", ErrDamagedDir, err)
 	}
 	if isNew {
 		_ = os.Remove(path) // the new file is incomplete
 	}
 	return nil, &FileError{Path: path, Err: err}
+}
+
+// open opens the file, and converts the errors of a damaged one.
+func (s *logStore) open(options *bbolt.Options) error {
+	err := guard(func() (err error) {
+		s.BoltStore, err = raftboltdb.New(raftboltdb.Options{Path: s.path, BoltOptions: options})
+		return err
+	})
+	if errors.Is(err, berrors.ErrInvalid) || errors.Is(err, berrors.ErrVersionMismatch) || errors.Is(err, berrors.ErrChecksum) {
+		return fmt.Errorf("%w: %w", ErrDamagedDir, err)
+	}
+	return err
 }
 
 // identity marks the directory of a node.
@@ -168,11 +183,23 @@ func claim(dir string, fresh identity) (id string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", &FileError{Path: dir, Err: err}
 	}
+	id, err = checkOwner(dir, fresh.Node)
+	if err != nil {
+		return "", err
+	}
+	if _, err := os.Stat(filepath.Join(dir, logFile)); errors.Is(err, fs.ErrNotExist) {
+		return fresh.ID, writeIdentity(dir, fresh)
+	}
+	return id, nil
+}
+
+// checkOwner returns the ID that a node has stored in its directory; "" if the directory is new.
+func checkOwner(dir, node string) (id string, err error) {
 	path := filepath.Join(dir, identityFile)
 	data, err := os.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fresh.ID, claimEmpty(dir, fresh)
+		return "", checkEmpty(dir)
 	case err != nil:
 		return "", &FileError{Path: path, Err: err}
 	}
@@ -186,21 +213,18 @@ func claim(dir string, fresh identity) (id string, err error) {
 		return "", fmt.Errorf("cannot open %s: the directory uses data format %d, which this version of Remora "+
 			"cannot read; upgrade Remora on this node", dir, stored.Version)
 	}
-	if stored.Node != fresh.Node {
+	if stored.Node != node {
 		return "", fmt.Errorf("cannot open %s: %w (%q); it belongs to node %q. Correct data_dir or the node name",
-			dir, ErrForeignDir, fresh.Node, stored.Node)
-	}
-	if _, err := os.Stat(filepath.Join(dir, logFile)); errors.Is(err, fs.ErrNotExist) {
-		return fresh.ID, writeIdentity(dir, fresh)
+			dir, ErrForeignDir, node, stored.Node)
 	}
 	return stored.ID, nil
 }
 
-// claimEmpty marks a new directory. The mark is written before everything else, so a directory with
-// content but without a mark does not belong to a node.
-func claimEmpty(dir string, id identity) error {
+// checkEmpty returns an error unless a directory is new. Its mark is written before everything
+// else, so a directory with content but without a mark does not belong to a node.
+func checkEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("cannot initialize %s: %w", dir, err)
 	}
 	for _, e := range entries {
@@ -210,7 +234,7 @@ func claimEmpty(dir string, id identity) error {
 				identityFile, e.Name())
 		}
 	}
-	return writeIdentity(dir, id)
+	return nil
 }
 
 func writeIdentity(dir string, id identity) error {

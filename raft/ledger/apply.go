@@ -9,8 +9,8 @@ import (
 
 // Apply executes the command at an index of the Raft log. It is the only way to change a state. The
 // same state, index and command always give the same new state and result. A refused command
-// changes only Index and Recent. Do not change the command afterwards, because the state uses parts
-// of it.
+// changes only Index and Recent, unless it is the first one after a legacy log. Do not change the
+// command afterwards, because the state uses parts of it.
 func (s *State) Apply(index uint64, cmd Command) Result {
 	if index <= s.Index {
 		return refuse(RuleCommand, "cannot apply command %q at index %d: index %d was already applied", cmd.ID,
@@ -25,6 +25,7 @@ func (s *State) Apply(index uint64, cmd Command) Result {
 			return a.Result
 		}
 	}
+	s.followLegacy(cmd)
 	result := s.execute(index, cmd)
 	s.Recent = keepNewest(KeptCommands, s.Recent, Answer{ID: cmd.ID, Result: result})
 	return result
@@ -35,7 +36,12 @@ func (s *State) execute(index uint64, cmd Command) Result {
 	if err != nil {
 		return refuse(RuleCommand, "%v", err)
 	}
-	result := s.run(op, entry{epoch: s.Base + index, at: cmd.At, by: cmd.By})
+	var result Result
+	if e := (entry{epoch: s.Base + index, at: cmd.At, by: cmd.By}); s.IsLegacy {
+		result = s.runLegacy(op, cmd.Legacy, e)
+	} else {
+		result = s.run(op, e)
+	}
 	if result.IsRefused() {
 		result.Refused = "cannot " + action + ": " + result.Refused
 	}

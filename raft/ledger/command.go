@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -21,6 +20,8 @@ type Command struct {
 	At time.Time `json:"at"` // on the clock of the sender
 	// By is the person who requested the command, for its event.
 	By string `json:"by,omitempty"`
+	// Legacy is set by [DecodeCommand].
+	Legacy LegacyEntry `json:"-"`
 
 	Found           *Found           `json:"found,omitempty" action:"start the fleet"`
 	Configure       *Configure       `json:"configure,omitempty" action:"change the configuration"`
@@ -338,13 +339,17 @@ func (c Command) Encode() ([]byte, error) {
 	return data, nil
 }
 
-// DecodeCommand decodes a log entry. An unknown field is an error, because a node that ignores it
-// would get another state than the other nodes.
+// DecodeCommand decodes a log entry of any format up to [Version]. An unknown field is an error.
 func DecodeCommand(data []byte) (Command, error) {
 	var c Command
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&c); err != nil {
+	err := decodeStrictly(data, &c)
+	hasClusters := c.Found != nil || c.Configure != nil
+	if !IsMarked(c.ID) && (err != nil || (hasClusters && configuresLegacy(data))) {
+		if legacy := new(legacyCommand); decodeStrictly(data, legacy) == nil {
+			c, err = legacy.current(), nil
+		}
+	}
+	if err != nil {
 		return Command{}, fmt.Errorf("decode command %s: %w", c.ID, err)
 	}
 	if _, _, err := c.operation(); err != nil {
@@ -352,6 +357,9 @@ func DecodeCommand(data []byte) (Command, error) {
 	}
 	if c.Upgrade != nil && c.Upgrade.Version > Version {
 		return Command{}, errNewer("the fleet", c.Upgrade.Version)
+	}
+	if c.Found != nil && c.Found.Format > Version {
+		return Command{}, errNewer("the fleet", c.Found.Format)
 	}
 	topology.MakeTimesWritable(&c) // the state keeps these times, and snapshots must contain them
 	return c, nil

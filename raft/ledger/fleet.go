@@ -18,6 +18,8 @@ type Found struct {
 	Fleet    string                    `json:"fleet"` // a new random ID
 	Nodes    []Node                    `json:"nodes"`
 	Clusters map[string]policy.Cluster `json:"clusters,omitempty"`
+	// Format is the format version with which the fleet starts. It is omitted for format 1.
+	Format int `json:"format,omitempty" since:"2"`
 }
 
 func (f *Found) apply(s *State, e entry) Result {
@@ -28,6 +30,7 @@ func (f *Found) apply(s *State, e entry) Result {
 		return refuse(RuleDone, "fleet %s already exists", s.Fleet)
 	}
 	s.Fleet, s.Specs = f.Fleet, &Specs{Version: 1, Clusters: f.Clusters}
+	s.Version = max(s.Version, f.Format)
 	for _, n := range f.Nodes {
 		n.Since = e.at
 		s.Nodes[n.Name] = n
@@ -55,6 +58,10 @@ const recoveryGap = 1000
 // older than the last failover. So the new fleet is paused, has no routes, and has higher epochs.
 // The other voters stay in the ledger without a vote, because their proxies may still route writes.
 func (s *State) Recovered(r Recovery) *State {
+	if s.IsLegacy {
+		s = s.Clone()
+		s.endLegacy()
+	}
 	next := s.Clone()
 	next.Fleet, next.Base, next.Recent = r.Fleet, s.Base+epochGap, nil
 	next.retire(s.Fleet)

@@ -1,20 +1,22 @@
 package ledger
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
 	"strconv"
+	"strings"
 
 	"github.com/remora-ha/remora/api/event"
 )
 
 // Version is the newest format of commands and snapshots that this package supports.
 //
-// A field that is added after a release needs a higher Version, and a tag with that number, such as
-// `since:"2"`. The leader commits no command that uses such a field before an operator has upgraded
-// the fleet. Until then, the previous release can read everything.
-const Version = 1
+// A field or a value that is added after a release belongs to a [Feature] of a higher Version. The
+// leader commits nothing of it before an operator has upgraded the fleet. Until then, the previous
+// release can read everything, and [State.Apply] must give the same results as there.
+const Version = 2
 
 // ErrNewerVersion reports that the data need a newer version of Remora. The files stay unchanged,
 // so that the newer version can still read them.
@@ -40,27 +42,21 @@ func (u *Upgrade) apply(s *State, e entry) Result {
 	return Result{}
 }
 
-// Format returns the oldest format version that has every field that the command uses.
-func (c Command) Format() int { return formatOf(reflect.ValueOf(c)) }
+// CommandID returns the ID for a new command. It begins with the format of this release, so that a
+// reader knows which release has written a log entry. random must not contain a hyphen.
+func CommandID(random string) string { return strconv.Itoa(Version) + "-" + random }
 
-func formatOf(v reflect.Value) int {
-	format := 1
-	switch v.Kind() {
-	case reflect.Pointer:
-		if !v.IsNil() {
-			format = formatOf(v.Elem())
-		}
-	case reflect.Slice, reflect.Map:
-		for _, element := range v.Seq2() {
-			format = max(format, formatOf(element))
-		}
-	case reflect.Struct:
-		for field, value := range v.Fields() {
-			if field.IsExported() && !value.IsZero() {
-				since, _ := strconv.Atoi(field.Tag.Get("since"))
-				format = max(format, since, formatOf(value))
-			}
-		}
-	}
-	return format
+// IsMarked reports whether [CommandID] has made an ID. Format 1 and the legacy format did not.
+func IsMarked(id string) bool {
+	prefix, _, hasPrefix := strings.Cut(id, "-")
+	format, err := strconv.Atoi(prefix)
+	return hasPrefix && err == nil && format > 1
+}
+
+// decodeStrictly decodes one JSON value. An unknown field is an error, because a node that ignores
+// it would get another state than the other nodes.
+func decodeStrictly(data []byte, into any) error {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	return d.Decode(into)
 }

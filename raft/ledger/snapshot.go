@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,8 +19,8 @@ func (s *State) Encode(w io.Writer) error {
 	return nil
 }
 
-// Decode reads a state that [State.Encode] has written. The error for a newer format is
-// [ErrNewerVersion]. Unknown fields and inconsistent data are errors too.
+// Decode reads a state that [State.Encode] of this or an earlier release has written. The error for
+// a newer format is [ErrNewerVersion]. Unknown fields and inconsistent data are errors too.
 func Decode(r io.Reader) (*State, error) {
 	data, err := io.ReadAll(r)
 	if err != nil {
@@ -29,8 +28,11 @@ func Decode(r io.Reader) (*State, error) {
 	}
 	var head struct {
 		Version int `json:"version"`
+		Specs   struct {
+			Clusters policyProbes `json:"clusters"`
+		} `json:"specs"`
 	}
-	if err := json.Unmarshal(data, &head); err != nil {
+	if err := json.Unmarshal(data, &head); err != nil && head.Version <= Version {
 		return nil, fmt.Errorf("cannot decode the ledger: %w", err)
 	}
 	switch {
@@ -40,9 +42,14 @@ func Decode(r io.Reader) (*State, error) {
 		return nil, fmt.Errorf("cannot decode the ledger: invalid version %d", head.Version)
 	}
 	s := NewState()
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	if err := d.Decode(s); err != nil {
+	if head.Version == 1 && head.Specs.Clusters.areLegacy() {
+		legacy := legacyState{State: s}
+		err = decodeStrictly(data, &legacy)
+		s = legacy.current()
+	} else {
+		err = decodeStrictly(data, s)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("cannot decode the ledger: %w", err)
 	}
 	if s.Nodes == nil || s.Clusters == nil || s.Events == nil || s.Specs == nil {

@@ -25,7 +25,7 @@ const (
 // State is everything that the sidecars have agreed on. Create one with [NewState], and change it
 // only with [State.Apply].
 type State struct {
-	Version int    `json:"version"` // the format version of the fleet; only [Upgrade] raises it
+	Version int    `json:"version"` // the format version of the fleet, from [Found] or [Upgrade]
 	Index   uint64 `json:"index"`   // Raft index of the last applied command
 	// Base is the difference between an epoch and its Raft index. It is 0 unless all nodes have lost
 	// their logs. Then the indexes start at 1 again, but the nodes have already acknowledged higher
@@ -49,6 +49,9 @@ type State struct {
 	// Recent are the results of the last commands, the newest last. With them, Apply recognises a
 	// repeated command.
 	Recent []Answer `json:"recent,omitempty"`
+	// IsLegacy is true while the commands come from the release that wrote the legacy format. Such a
+	// state must not be stored, because the next commands depend on this field.
+	IsLegacy bool `json:"-"`
 }
 
 // Cluster is one replication cluster.
@@ -90,6 +93,8 @@ type Cluster struct {
 	Site *model.Site `json:"site,omitempty"`
 	// Paused is the pause of this cluster; nil: none. It may have ended. See [State.PauseOf].
 	Paused *model.Paused `json:"paused,omitempty"`
+	// IsLegacyGroup is true in a legacy state if the servers use Galera or Group Replication.
+	IsLegacyGroup bool `json:"-"`
 }
 
 // Answer is the result of an applied command.

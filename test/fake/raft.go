@@ -170,5 +170,8 @@ func (r *Raft) Relocate(_, _ string) {}
 
 func (r *Raft) Withdraw() {}
 
+// Unreadable returns nil.
+func (r *Raft) Unreadable() error { return nil }
+
 // LastKnown returns the same as State.
 func (r *Raft) LastKnown() *ledger.State { return r.State() }

@@ -1,0 +1,2 @@
+package stored
+var releases = []string{"51d0e16a","c39fbaf1"}
