@@ -2,13 +2,12 @@ package cli
 
 import (
 	"fmt"
-	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/internal/textfile"
 )
 
 func (a *app) analyzeCommand() *cobra.Command {
@@ -34,15 +33,19 @@ same result.`,
 	}
 }
 
+// maxSnapshotSize limits the snapshot of one cluster.
+const maxSnapshotSize textfile.Limit = 32
+
 func (a *app) document(file string) (name string, raw []byte, err error) {
+	var text string
 	if file != "-" {
-		raw, err = os.ReadFile(file)
+		text, err = textfile.Read(file, maxSnapshotSize)
 	} else {
 		file = "standard input"
-		raw, err = io.ReadAll(a.in)
+		text, err = textfile.ReadFrom(a.in, file, maxSnapshotSize)
 	}
 	if err != nil {
 		return file, nil, fmt.Errorf("read the snapshot: %w", err)
 	}
-	return file, raw, nil
+	return file, []byte(text), textfile.Check(file, text)
 }

@@ -47,11 +47,11 @@ func (a *app) direct(run func(context.Context, *sidecar.Direct, []string) error)
 // usableConfig returns a configuration for reading the servers. If the file names a password or a
 // directory that does not exist, it prefers the last valid one.
 func (a *app) usableConfig(file string) (config.Config, error) {
-	raw, err := a.readConfigText(file)
+	content, err := a.readConfigText(file)
 	if err != nil {
 		return config.Config{}, fmt.Errorf("configuration: %w", err)
 	}
-	cfg, err := config.ParseUnchecked(file, raw)
+	cfg, err := content.Unchecked()
 	if err != nil {
 		return cfg, err
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/internal/envfile"
+	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -16,33 +18,34 @@ import (
 const credentials = "/run/credentials/"
 
 // loadSecrets sets the environment variables from the file `secrets` in the directory of the
-// configuration. It does not replace variables that are already set. The systemd unit reads the
-// same file (EnvironmentFile).
-func loadSecrets(config string) error {
-	raw, err := os.ReadFile(secretsBeside(config))
+// configuration. It does not replace variables that are already set. It sets them even if the file
+// has errors, because the last valid configuration may need them.
+func loadSecrets(configFile string) error {
+	file := secretsBeside(configFile)
+	raw, err := textfile.ReadBytes(file, config.MaxSecretSize)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	for line := range strings.Lines(string(raw)) {
-		key, value, isPair := strings.Cut(strings.TrimSpace(line), "=")
-		if !isPair || strings.HasPrefix(key, "#") || strings.HasPrefix(key, ";") {
+	variables, err := envfile.Parse(file, raw)
+	for name, value := range variables {
+		if _, isSet := os.LookupEnv(name); isSet {
 			continue
 		}
-		if _, set := os.LookupEnv(key); set {
-			continue
-		}
-		if quote := value[:min(1, len(value))]; len(value) > 1 && (quote == `"` || quote == "'") &&
-			strings.HasSuffix(value, quote) {
-			value = value[1 : len(value)-1]
-		}
-		if err := os.Setenv(key, value); err != nil {
-			return fmt.Errorf("%s: set %s: %w", secretsBeside(config), key, err)
+		if err := os.Setenv(name, value); err != nil {
+			return fmt.Errorf("%s: set %s: %w", file, name, err)
 		}
 	}
-	return nil
+	return err
+}
+
+// isInvalid reports whether an error of [loadSecrets] concerns the content of the file. A file that
+// this user cannot read is not invalid: systemd reads it as root.
+func isInvalid(secretsError error) bool {
+	var unreadable *fs.PathError
+	return secretsError != nil && !errors.As(secretsError, &unreadable)
 }
 
 func secretsBeside(config string) string { return filepath.Join(filepath.Dir(config), "secrets") }
@@ -51,6 +54,9 @@ func secretsBeside(config string) string { return filepath.Join(filepath.Dir(con
 func loadConfig(file string) (config.Config, error) {
 	secretsError := loadSecrets(file)
 	cfg, err := config.Load(file)
+	if isInvalid(secretsError) {
+		return cfg, errors.Join(secretsError, err)
+	}
 	if err != nil {
 		err = withAdvice(err, file, secretsError)
 	}
@@ -63,6 +69,8 @@ func withAdvice(err error, config string, secretsError error) error {
 	case strings.Contains(text, credentials):
 		return fmt.Errorf("%w\nonly root and the running service can read the files in %s; start remora.service and use "+
 			"sudo", err, credentials)
+	case isInvalid(secretsError) && strings.Contains(text, "environment variable"):
+		return errors.Join(err, secretsError)
 	case secretsError != nil && strings.Contains(text, "environment variable"):
 		return fmt.Errorf("%w\n"+
 			"Remora reads environment variables from %s, but you cannot read that file; use "+

@@ -10,12 +10,13 @@ import (
 	"github.com/remora-ha/remora/cli/importer"
 	"github.com/remora-ha/remora/cli/setup"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/textfile"
 )
 
 func (a *app) importCommand() *cobra.Command {
 	var output string
 	var isOffline, trustServers bool
-	o := importer.Options{ReadFile: readSmallFile}
+	o := importer.Options{ReadFile: readNamedFile, Getenv: a.getenv}
 	c := &cobra.Command{
 		Use: "import ORCHESTRATOR.CONF.JSON", Short: "Convert an orchestrator configuration file",
 		Long: `Writes a Remora configuration file, and lists each orchestrator setting as converted, unnecessary
@@ -34,7 +35,7 @@ docs/start/from-orchestrator.md.`,
 					return setup.Discover(c.Context(), s)
 				}
 			}
-			raw, err := readSmallFile(args[0])
+			raw, err := textfile.ReadBytes(args[0], importer.MaxFileSize)
 			if err != nil {
 				return err
 			}
@@ -59,13 +60,13 @@ docs/start/from-orchestrator.md.`,
 	return c
 }
 
-// readSmallFile reads a file of at most 1 MiB.
-func readSmallFile(name string) ([]byte, error) {
-	const limit = 1 << 20
-	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() || info.Size() > limit {
-		return nil, cmp.Or(err, fmt.Errorf("%s is not a regular file, or is larger than 1 MiB", name))
+// readNamedFile reads a file that orchestrator's configuration names. A hook may name a pipe or a
+// device, which must not be opened.
+func readNamedFile(name string) ([]byte, error) {
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() {
+		return nil, cmp.Or(err, fmt.Errorf("%s is not a regular file", name))
 	}
-	return os.ReadFile(name)
+	return textfile.ReadBytes(name, importer.MaxFileSize)
 }
 
 func viewImport(p *page, res *importer.Result, file string) {

@@ -5,13 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/cli/setup"
+	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -68,10 +70,9 @@ func (a *app) initNode(ctx context.Context, o *initOptions, witness bool, given 
 	if err := o.checkPlace(); err != nil {
 		return err
 	}
-	var other setup.Files
-	if a.interactive || json.NewDecoder(io.LimitReader(a.in, 16<<20)).Decode(&other) != nil {
-		return errors.New("stdin is not the output of `remora init export`; nothing was changed\nrun `remora init join " +
-			"--help`")
+	other, err := a.readExport()
+	if err != nil {
+		return err
 	}
 	cfg, err := other.Config()
 	if err != nil {
@@ -100,6 +101,30 @@ func (a *app) initNode(ctx context.Context, o *initOptions, witness bool, given 
 		p.say(0, good, "Wrote %s for node %s (%s).", res.Config, self.Name, self.API)
 		viewNextSteps(p, res.Next)
 	})
+}
+
+// maxExportSize limits the output of `remora init export`, which contains the configuration.
+const maxExportSize = 2 * config.MaxFileSize
+
+// readExport reads the output of `remora init export` from stdin.
+func (a *app) readExport() (files setup.Files, err error) {
+	const name = "standard input"
+	errOther := errors.New("stdin is not the output of `remora init export`; nothing was changed\nrun `remora init join " +
+		"--help`")
+	if a.interactive {
+		return files, errOther
+	}
+	text, err := textfile.ReadFrom(a.in, name, maxExportSize)
+	if err != nil {
+		return files, err
+	}
+	if json.NewDecoder(strings.NewReader(text)).Decode(&files) != nil { // the error could quote a secret
+		return files, errOther
+	}
+	if !utf8.ValidString(text) { // JSON would replace these bytes, also in a secret
+		return files, textfile.Check(name, text)
+	}
+	return files, nil
 }
 
 // findSelf returns the entry of this host in `nodes`, or a new one.
@@ -146,7 +171,7 @@ func (o *initOptions) checkProxy(ctx context.Context, other *config.Config, pass
 	}
 	o.ProxyLogin.Password = password
 	if o.proxyPasswordFile != "" {
-		o.ProxyLogin.Password, err = (config.Secret{File: o.proxyPasswordFile}).Read()
+		o.ProxyLogin.Password, err = config.ReadSecretFile(o.proxyPasswordFile)
 		if err != nil {
 			return err
 		}

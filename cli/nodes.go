@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"gopkg.in/yaml.v3"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -130,7 +130,7 @@ func (a *app) token(cfg clientConfig) (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("cannot read the API token from --token-file: %w", err)
 		}
-		return token, nil
+		return strings.TrimSpace(textfile.Decode([]byte(token))), nil // HTTP keeps no spaces around a token
 	}
 	if token := a.getenv("REMORA_TOKEN"); token != "" {
 		return token, nil
@@ -163,9 +163,9 @@ type clientConfig struct {
 
 // readConfigText reads a configuration and the secrets beside it. If the file is invalid, it
 // returns the one with which the sidecar runs.
-func (a *app) readConfigText(file string) ([]byte, error) {
+func (a *app) readConfigText(file string) (*config.Content, error) {
 	a.secretsError = loadSecrets(file)
-	raw, invalid, err := config.ReadForClients(file)
+	content, invalid, err := config.ReadForClients(file)
 	if invalid != nil && !a.hasWarned {
 		if errors.Is(invalid, config.ErrForeignCopy) {
 			a.warn("%s is invalid; to use the last valid configuration, run this command as the sidecar's user, for "+
@@ -176,18 +176,21 @@ func (a *app) readConfigText(file string) ([]byte, error) {
 		}
 	}
 	a.hasWarned = invalid != nil
-	return raw, err
+	return content, err
 }
 
 func (a *app) readClientConfig(file string) (cfg clientConfig, err error) {
-	raw, err := a.readConfigText(file)
+	content, err := a.readConfigText(file)
 	if err != nil {
 		return cfg, fmt.Errorf("cannot read the node addresses from the configuration: %w\n"+
 			"use `--node HOST:PORT` or REMORA_NODES instead", err)
 	}
-	if err := yaml.Unmarshal(raw, &cfg); err != nil {
+	if err := content.Decode(&cfg); err != nil {
 		return cfg, fmt.Errorf("cannot read the node addresses from %s: %w\n"+
 			"run `remora config check %s`", file, err, file)
+	}
+	if err := cmp.Or(cfg.Secret.CheckFile(), cfg.API.Token.CheckFile()); err != nil {
+		a.warn("%v, which counts as part of the secret; run `remora config check`", err)
 	}
 	return cfg, nil
 }

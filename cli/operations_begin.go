@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -14,6 +13,8 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/textfile"
+	"github.com/remora-ha/remora/sidecar/config"
 )
 
 // orderOptions are the options of the commands that begin a long operation.
@@ -213,9 +214,14 @@ func (a *app) operationRequest(args []string, o *orderOptions) (r api.OperationR
 	}
 	r.Login = &api.Login{User: cmp.Or(o.user, "root"), Password: a.getenv("REMORA_SERVER_PASSWORD")}
 	if o.passwordFile != "" {
-		text, err := os.ReadFile(o.passwordFile)
-		r.Login.Password = strings.TrimRight(string(text), "\r\n")
-		return r, err
+		raw, err := textfile.ReadBytes(o.passwordFile, config.MaxSecretSize) // an account may have no password
+		if err != nil {
+			return r, err
+		}
+		r.Login.Password = strings.TrimRight(string(raw), "\r\n")
+		if err := config.CheckSecretText(o.passwordFile, r.Login.Password); err != nil {
+			return r, fmt.Errorf("%w; save the file as UTF-8 without it, or set REMORA_SERVER_PASSWORD instead", err)
+		}
 	}
 	return r, nil
 }

@@ -32,7 +32,7 @@ func (a *app) askFor(ctx context.Context, flag, question, byDefault string) (ans
 // askForPassword reads a password from a file, or else from the terminal without showing it.
 func (a *app) askForPassword(ctx context.Context, flag, question, file string) (string, error) {
 	if file != "" {
-		return config.Secret{File: file}.Read()
+		return config.ReadSecretFile(file)
 	}
 	in, isFile := a.in.(*os.File)
 	if !isFile || !a.interactive {

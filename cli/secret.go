@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/internal/pemfile"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -73,7 +74,7 @@ the agents cannot connect to voters that you add later.`,
 func authorities(cfg clientConfig) ([]byte, error) {
 	switch {
 	case cfg.TLS.CA != "":
-		return os.ReadFile(cfg.TLS.CA)
+		return pemfile.Read(cfg.TLS.CA)
 	case cfg.Secret == config.Secret{}:
 		return nil, errors.New("the API does not use HTTPS, because the configuration has neither a secret nor " +
 			"certificates")

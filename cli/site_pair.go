@@ -6,10 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -20,13 +18,14 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 const (
-	invitationLasts   = time.Hour
-	largestInvitation = 1 << 20
-	proxyClientPort   = "6033"
+	invitationLasts                  = time.Hour
+	largestInvitation textfile.Limit = 1
+	proxyClientPort                  = "6033"
 )
 
 // siteCard is what the other site must know about one site, except for its servers.
@@ -175,12 +174,14 @@ func refusePairing(format string, args ...any) error {
 }
 
 func readInvitation(file, cluster string) (in invitation, err error) {
-	r, err := os.Open(file)
+	text, err := textfile.Read(file, largestInvitation)
 	if err != nil {
 		return in, fmt.Errorf("cannot read the invitation: %w", err)
 	}
-	defer r.Close()
-	err = json.NewDecoder(io.LimitReader(r, largestInvitation)).Decode(&in)
+	if err := textfile.Check(file, text); err != nil {
+		return in, err
+	}
+	err = json.NewDecoder(strings.NewReader(text)).Decode(&in)
 	switch {
 	case err != nil || len(in.API) == 0 || in.CA == "" || in.Token == "": // the error could quote the token
 		return in, fmt.Errorf("%s is not the output of `remora site invite`", file)

@@ -92,6 +92,9 @@ if fencing failed.`,
 					return err
 				}
 			}
+			if err := cfg.Password.CheckFile(); err != nil { // the password may be right, so the watchdog must run
+				log.Warn("password file is suspicious", "error", err, "effect", "this counts as part of the password")
+			}
 			if err := host.Supported(); err != nil {
 				return err
 			}

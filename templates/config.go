@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/internal/textfile"
 )
 
 // Defaults of Config.
@@ -80,17 +81,19 @@ type TLS struct {
 	Insecure   bool   // accept any certificate
 }
 
+const maxTokenSize textfile.Limit = 1
+
 // secret returns the configured token.
 func (c Consul) secret() (string, error) {
 	switch {
 	case c.Token != "":
 		return c.Token, nil
 	case c.TokenFile != "":
-		b, err := os.ReadFile(c.TokenFile)
+		text, err := textfile.Read(c.TokenFile, maxTokenSize)
 		if err != nil {
 			return "", fmt.Errorf("read Consul's token: %w", err)
 		}
-		return strings.TrimSpace(string(b)), nil
+		return strings.TrimSpace(text), nil
 	default:
 		return "", nil
 	}

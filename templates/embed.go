@@ -3,9 +3,10 @@ package templates
 import (
 	"embed"
 	"fmt"
-	"os"
 	"path"
 	"strings"
+
+	"github.com/remora-ha/remora/internal/textfile"
 )
 
 // Embedded is the prefix of the sources of shipped templates.
@@ -17,6 +18,9 @@ const (
 	ProxySQL = Embedded + "proxysql.cnf.ctmpl"
 )
 
+// MaxSize limits the file of a template.
+const MaxSize textfile.Limit = 4
+
 //go:embed haproxy.cfg.ctmpl proxysql.cnf.ctmpl
 var shipped embed.FS
 
@@ -24,11 +28,11 @@ var shipped embed.FS
 func Load(source string) (string, error) {
 	name, ok := strings.CutPrefix(source, Embedded)
 	if !ok {
-		b, err := os.ReadFile(source)
+		text, err := textfile.Read(source, MaxSize)
 		if err != nil {
 			return "", fmt.Errorf("read the template: %w", err)
 		}
-		return string(b), nil
+		return text, nil
 	}
 	b, err := shipped.ReadFile(path.Clean(name))
 	if err != nil {

@@ -125,13 +125,14 @@ func (c *conversion) nodes() {
 	var list []config.Node
 	own, onHost := 0, map[string]int{}
 	raftPort := cmp.Or(c.number("DefaultRaftPort"), 10008)
+	self, isListed := withPort(cmp.Or(c.text("RaftAdvertise"), c.text("RaftBind")), raftPort), false
 	for n, peer := range peers {
 		host := hostOf(peer)
 		if _, err := topology.ParseAddr(withPort(host, apiPort)); err != nil {
 			c.invalid("RaftNodes", "hosts or host:port")
 		}
-		if withPort(peer, raftPort) == withPort(cmp.Or(c.text("RaftAdvertise"), c.text("RaftBind")), raftPort) {
-			own = n
+		if withPort(peer, raftPort) == self {
+			own, isListed = n, true
 		}
 		port := apiPort + 2*onHost[host]
 		onHost[host]++
@@ -140,6 +141,9 @@ func (c *conversion) nodes() {
 	}
 	c.file.SetNodes(list, own)
 	c.note(Converted, "nodes", keys...)
+	if keys != nil && !isListed {
+		c.drop("RaftNodes does not list this address; set `node` to the name of this host", "RaftBind", "RaftAdvertise")
+	}
 	c.set("data_dir", "/var/lib/remora")
 	c.set("secret.file", secretFile)
 }
@@ -157,6 +161,10 @@ func (c *conversion) api() {
 		c.note(Converted, "api.token; clients must now send this token as the HTTP "+
 			"password", "AuthenticationMethod", "HTTPAuthUser",
 			"HTTPAuthPassword")
+		if strings.EqualFold(c.text("AuthenticationMethod"), "multi") {
+			c.drop("the user readonly needs a token with the role read; the other user needs api.token",
+				"AuthenticationMethod")
+		}
 	case "proxy":
 		operators := c.list("PowerAuthUsers")
 		if _, isSet := c.find("PowerAuthUsers"); !isSet {
@@ -169,6 +177,7 @@ func (c *conversion) api() {
 			c.set("api.proxy_login.operate", operators, "PowerAuthUsers")
 		}
 		c.set("api.proxy_login.read", []string{"*"})
+		c.note(Converted, "api.proxy_login; it trusts nobody until you set api.proxy_login.from", "AuthenticationMethod")
 		c.Steps = append(c.Steps, "Set api.proxy_login.from to the address of your reverse proxy. Anyone who can "+
 			"connect from that address can act as any user.")
 	default:
@@ -176,32 +185,8 @@ func (c *conversion) api() {
 	}
 }
 
-// passwordOption finds the password in the section [client] of an option file.
-var passwordOption = regexp.MustCompile(`(?m)^\s*\[client\][^\[]*?^\s*password\s*=\s*["']?(.*?)["']?\s*$`)
-
-// userOption finds the user in the section [client] of an option file.
-var userOption = regexp.MustCompile(`(?m)^\s*\[client\][^\[]*?^\s*user\s*=\s*["']?([\w.@-]+)`)
-
 func (c *conversion) mysql() {
-	const fileKey, passwordKey = "MySQLTopologyCredentialsConfigFile", "MySQLTopologyPassword" //nolint:gosec // names
-	user, variable := c.text("MySQLTopologyUser"), "REMORA_MYSQL_PASSWORD"
-	password := c.text(passwordKey)
-	if file := c.text(fileKey); file != "" {
-		raw, _ := c.options.ReadFile(file) // reported below
-		if found := passwordOption.FindSubmatch(raw); found != nil {
-			password = string(found[1])
-		}
-		if found := userOption.FindSubmatch(raw); found != nil {
-			user = string(found[1])
-			c.note(Converted, "mysql.user; copy the password from the credentials file to "+variable, fileKey)
-		} else {
-			c.note(Unsupported, "the credentials file is unreadable, or has no user in its [client] section; set "+
-				"mysql.user", fileKey)
-		}
-	}
-	c.login.Login = setup.Account{User: user, Password: password}
-	c.set("mysql.user", cmp.Or(user, "remora"), "MySQLTopologyUser")
-	c.set("mysql.password", c.secret(variable), passwordKey)
+	c.account()
 	c.Steps = append(c.Steps,
 		"Grant Remora's account (mysql.user) the privileges listed in "+
 			"docs/reference/privileges.md. Remora needs different "+
@@ -222,6 +207,10 @@ func (c *conversion) mysql() {
 		}
 	} else if _, isSet := c.find("MySQLTopologyUseMixedTLS"); !isSet || c.flag("MySQLTopologyUseMixedTLS") {
 		c.set("mysql.tls.mode", "preferred", "MySQLTopologyUseMixedTLS")
+		if c.text("MySQLTopologySSLCAFile") != "" && !c.flag("MySQLTopologySSLSkipVerify") {
+			c.drop("the mode preferred verifies no certificate; if all servers have TLS, set mysql.tls.mode to verify, "+
+				"and set mysql.tls.ca", "MySQLTopologyUseMixedTLS", "MySQLTopologySSLCAFile")
+		}
 	}
 }
 
@@ -230,7 +219,7 @@ func (c *conversion) proxy() {
 		return
 	}
 	admin := withPort(cmp.Or(c.text("ProxySQLAdminAddress"), "127.0.0.1"), cmp.Or(c.number("ProxySQLAdminPort"), 6032))
-	if password := c.text("ProxySQLAdminPassword"); password != "" && !c.flag("ProxySQLAdminUseTLS") {
+	if password := get[string](c.source, "ProxySQLAdminPassword"); password != "" && !c.flag("ProxySQLAdminUseTLS") {
 		c.login.Proxy, c.login.ProxyLogin = admin, setup.Account{User: cmp.Or(c.text("ProxySQLAdminUser"), "admin"),
 			Password: password}
 	}
@@ -253,6 +242,7 @@ func (c *conversion) stores() {
 	if addr := c.text("ConsulAddress"); strings.Contains(addr, "@") {
 		c.note(Unsupported, "the address must not contain credentials; add a `consul` entry with an ACL token "+
 			"instead", "ConsulAddress")
+		c.drop("it needs ConsulAddress, which is not converted", "ConsulAclToken")
 	} else if addr != "" {
 		if c.text("ConsulScheme") == "https" && !strings.Contains(addr, "://") {
 			addr = "https://" + addr
@@ -298,7 +288,11 @@ func (c *conversion) discover(x cluster) *setup.Cluster {
 	}
 	from := c.login
 	from.Server = x.seeds[0]
-	found, err := c.options.Discover(from)
+	var found *setup.Cluster
+	err := c.noLogin
+	if err == nil {
+		found, err = c.options.Discover(from)
+	}
 	if err != nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")
 		c.warn("Remora could not read cluster %s (%s). If it uses semi-sync, set `durability: semi_sync` in its policy.",

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/cli/setup"
+	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -17,6 +18,8 @@ type Options struct {
 	Hostgroups []string // [CLUSTER=]WRITER/READER
 	// ReadFile reads the files that the configuration names: credentials, and scripts of hooks.
 	ReadFile func(name string) ([]byte, error)
+	// Getenv returns the variable that a password of the form ${NAME} names; nil: none is set.
+	Getenv func(name string) string
 	// Discover finds a cluster with the accounts of orchestrator; nil: no server is contacted.
 	Discover func(setup.Source) (*setup.Cluster, error)
 }
@@ -53,6 +56,7 @@ type conversion struct {
 	options   Options
 	file      setup.Document
 	login     setup.Source       // how orchestrator logs in
+	noLogin   error              // why that is not known
 	notes     map[string]Setting // by key in lower case
 	clusters  []cluster
 	variables []string // the environment variables with secrets
@@ -60,14 +64,14 @@ type conversion struct {
 
 // Convert converts the content of a file. An error in it has the form FILE:LINE:COLUMN: TEXT.
 func Convert(file string, raw []byte, o Options) (Result, error) {
-	c := &conversion{source: parse(file, raw), options: o, notes: map[string]Setting{},
+	c := &conversion{source: parse(file, []byte(textfile.Decode(raw))), options: o, notes: map[string]Setting{},
 		Result: Result{Warnings: []string{}},
 		file:   setup.NewDocument("Converted from an orchestrator configuration file. See docs/start/from-orchestrator.md.")}
 	if err := cmp.Or(c.err, c.readClusters()); err != nil {
 		return Result{}, err
 	}
 	for _, convert := range []func(){c.nodes, c.api, c.mysql, c.proxy, c.stores, c.policy, c.queries, c.servers, c.hooks,
-		c.writeClusters} {
+		c.writeClusters, c.checkNeeds} {
 		convert()
 	}
 	if c.err != nil {

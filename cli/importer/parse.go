@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -43,6 +44,9 @@ func parse(file string, raw []byte) *source {
 	s := &source{file: file, raw: raw}
 	var syntax *json.SyntaxError
 	if errors.As(json.Unmarshal(raw, new(json.RawMessage)), &syntax) {
+		if at := int(syntax.Offset) - 1; at >= 0 && at < len(raw) && raw[at] == 0 {
+			s.fail(at, "%v", textfile.ErrNotText)
+		}
 		s.fail(int(syntax.Offset)-1, "invalid JSON; check the commas, quotes and brackets, and remove comments")
 		return s
 	}
@@ -51,22 +55,29 @@ func parse(file string, raw []byte) *source {
 		s.fail(0, "expected a JSON object with orchestrator settings")
 		return s
 	}
-	for d.More() {
+	for count := 1; d.More(); count++ {
 		var e entry
 		key, _ := d.Token()
 		_ = d.Decode(&e.value)
 		e.key, e.offset = fmt.Sprint(key), int(d.InputOffset())-len(e.value)
 		// As in orchestrator, case does not matter, and the last value wins.
 		s.entries = append(slices.DeleteFunc(s.entries, func(x entry) bool { return strings.EqualFold(x.key, e.key) }), e)
-		if len(s.entries) > maxSettings {
-			s.fail(e.offset, "more than %d settings", maxSettings)
+		if count > maxSettings {
+			s.fail(e.offset, "too many settings: the limit is %d", maxSettings)
 			break
 		}
 	}
 	return s
 }
 
-const maxSettings = 1000
+// The limits of the import.
+const (
+	// MaxFileSize limits orchestrator's file, and each file that it names.
+	MaxFileSize    textfile.Limit = 1
+	maxSettings                   = 1000
+	maxListItems                  = 1000
+	maxShellLength                = 255 // each hook repeats the name of the shell
+)
 
 func (s *source) find(key string) (entry, bool) {
 	return xslices.Find(s.entries, func(e entry) bool { return strings.EqualFold(e.key, key) })
@@ -80,14 +91,26 @@ func (s *source) invalid(key, expected string) {
 
 // get returns the value of a key; the zero value if it is missing or invalid.
 func get[T string | bool | uint32 | []string](s *source, key string) (value T) {
-	if e, ok := s.find(key); ok && json.Unmarshal(e.value, &value) != nil {
+	e, ok := s.find(key)
+	if !textfile.IsText(string(e.value)) {
+		s.fail(e.offset, "%s: %v", key, textfile.ErrNotText)
+	}
+	if ok && json.Unmarshal(e.value, &value) != nil {
 		s.invalid(key, map[string]string{"string": "a string", "bool": "true or false",
 			"uint32": "a non-negative integer", "[]string": "a list of strings"}[fmt.Sprintf("%T", value)])
 	}
 	return value
 }
 
-func (s *source) text(key string) string   { return strings.TrimSpace(get[string](s, key)) }
-func (s *source) flag(key string) bool     { return get[bool](s, key) }
-func (s *source) number(key string) int    { return int(get[uint32](s, key)) }
-func (s *source) list(key string) []string { return get[[]string](s, key) }
+func (s *source) text(key string) string { return strings.TrimSpace(get[string](s, key)) }
+func (s *source) flag(key string) bool   { return get[bool](s, key) }
+func (s *source) number(key string) int  { return int(get[uint32](s, key)) }
+
+func (s *source) list(key string) []string {
+	list := get[[]string](s, key)
+	if len(list) > maxListItems {
+		s.invalid(key, fmt.Sprintf("a shorter list: the limit is %d items", maxListItems))
+		return nil
+	}
+	return list
+}

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"path"
@@ -13,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -22,19 +22,22 @@ func (c *conversion) matchesAll(key string) bool {
 	return slices.ContainsFunc(c.list(key), func(filter string) bool { return filter == "*" || filter == ".*" })
 }
 
-// matches reports whether filters select a cluster. A filter is its alias, alias=ALIAS,
+// matches reports whether filters select a cluster.
+func (c *conversion) matches(key string, x cluster) bool {
+	return c.matchesAll(key) || slices.ContainsFunc(c.list(key), x.isSelectedBy)
+}
+
+// isSelectedBy reports whether a filter selects the cluster. A filter is its alias, alias=ALIAS,
 // alias~=REGEXP, or a regular expression for the address of its primary, for which this uses the
 // seeds.
-func (c *conversion) matches(key string, x cluster) bool {
-	return c.matchesAll(key) || slices.ContainsFunc(c.list(key), func(filter string) bool {
-		subjects := xslices.Map(x.seeds, func(a topology.Addr) string { return string(a) })
-		pattern, isForAlias := strings.CutPrefix(filter, "alias~=")
-		if isForAlias {
-			subjects = []string{x.name}
-		}
-		re, err := regexp.Compile(pattern)
-		return strings.TrimPrefix(filter, "alias=") == x.name || (err == nil && slices.ContainsFunc(subjects, re.MatchString))
-	})
+func (x cluster) isSelectedBy(filter string) bool {
+	subjects := xslices.Map(x.seeds, func(a topology.Addr) string { return string(a) })
+	pattern, isForAlias := strings.CutPrefix(filter, "alias~=")
+	if isForAlias {
+		subjects = []string{x.name}
+	}
+	re, err := regexp.Compile(pattern)
+	return strings.TrimPrefix(filter, "alias=") == x.name || (err == nil && slices.ContainsFunc(subjects, re.MatchString))
 }
 
 func (c *conversion) policy() {
@@ -106,8 +109,11 @@ func (c *conversion) servers() {
 				r.Promotion = policy.MustNot
 			}
 			rules = append(rules, r)
-			c.set("policy.servers", rules, key)
+			c.note(Converted, "policy.servers", key)
 		}
+	}
+	if len(rules) > 0 {
+		c.set("policy.servers", rules)
 	}
 }
 
@@ -131,10 +137,15 @@ var hookKeys = []struct {
 
 func (c *conversion) hooks() {
 	lists := map[policy.HookPoint][]policy.Hook{}
+	shell := cmp.Or(c.text("ProcessesShellCommand"), "bash")
+	if len(shell) > maxShellLength {
+		c.invalid("ProcessesShellCommand", fmt.Sprintf("a shorter path: the limit is %d bytes", maxShellLength))
+		return
+	}
 	for _, x := range hookKeys {
 		for n, line := range c.list(x.key) {
 			name := fmt.Sprintf("%s-%d", x.name, n+1)
-			if !c.defineHook(x.key, name, line) {
+			if !c.defineHook(x.key, name, line, shell) {
 				continue
 			}
 			c.note(Converted, "policy.hooks: "+phrase.List(x.points), x.key)
@@ -169,7 +180,7 @@ var (
 )
 
 // defineHook adds a line to `commands`. It returns false if the policy must not use it.
-func (c *conversion) defineHook(key, name, line string) bool {
+func (c *conversion) defineHook(key, name, line, shell string) bool {
 	line = strings.TrimSpace(line)
 	if line == "" {
 		c.note(Unnecessary, "it is empty", key)
@@ -183,11 +194,11 @@ func (c *conversion) defineHook(key, name, line string) bool {
 	}
 	isForProxy := editsProxy.MatchString(line) ||
 		slices.ContainsFunc(scriptPath.FindAllStringSubmatch(line, 3), func(path []string) bool {
-			script, _ := c.options.ReadFile(path[1]) // it may be on another host
-			return bytes.HasPrefix(script, []byte("#!")) && editsProxy.Match(script)
+			raw, _ := c.options.ReadFile(path[1]) // it may be on another host
+			script := textfile.Decode(raw)
+			return strings.HasPrefix(script, "#!") && editsProxy.MatchString(script)
 		})
-	if shell := cmp.Or(c.text("ProcessesShellCommand"), "bash"); path.Base(shell) != "sh" &&
-		(!portable.MatchString(line) || bashBuiltin.MatchString(line)) {
+	if path.Base(shell) != "sh" && (!portable.MatchString(line) || bashBuiltin.MatchString(line)) {
 		line, isInBackground := strings.CutSuffix(line, "&")
 		c.set("commands."+name, shell+" -c '"+strings.ReplaceAll(line, "'", `'\''`)+"'"+phrase.When(isInBackground, " &"),
 			"ProcessesShellCommand")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -34,12 +35,12 @@ func FillVolume(dir, template string) error {
 var filePlaceholder = regexp.MustCompile(`\$\{file:([^}]+)\}`)
 
 func writeProxyConfig(file, template string) error {
-	raw, err := os.ReadFile(template)
+	original, err := textfile.Read(template, config.MaxFileSize)
 	if err != nil {
 		return err
 	}
 	var failures []error
-	text := filePlaceholder.ReplaceAllStringFunc(string(raw), func(placeholder string) string {
+	text := filePlaceholder.ReplaceAllStringFunc(original, func(placeholder string) string {
 		value, err := readForProxy(filePlaceholder.FindStringSubmatch(placeholder)[1])
 		failures = append(failures, err)
 		return value
@@ -53,7 +54,7 @@ func writeProxyConfig(file, template string) error {
 // readForProxy returns a secret in the syntax of libconfig's strings. ProxySQL 2.7 puts passwords
 // from its file into SQL unquoted (Read_MySQL_Users_from_configfile), and logs that after an error.
 func readForProxy(file string) (string, error) {
-	secret, err := config.Secret{File: file}.Read()
+	secret, err := config.ReadSecretFile(file)
 	if err != nil {
 		return "", err
 	}

@@ -14,11 +14,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"gopkg.in/yaml.v3"
 
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/login"
@@ -146,14 +148,36 @@ func checkAddresses(c *Cluster, nodes []config.Node) error {
 func Read(dir string) (Files, error) {
 	files := Files{Dir: dir, Contents: map[string]string{}}
 	for _, name := range shared {
-		text, err := os.ReadFile(filepath.Join(dir, name))
+		text, err := readShared(dir, name)
 		if err == nil {
-			files.Contents[name] = string(text)
+			files.Contents[name] = text
 		} else if name == ConfigFile || !errors.Is(err, fs.ErrNotExist) {
 			return files, err
 		}
 	}
 	return files, nil
+}
+
+// readShared returns a file as text that JSON can carry without changing its meaning.
+func readShared(dir, name string) (string, error) {
+	file := filepath.Join(dir, name)
+	switch name {
+	case ConfigFile:
+		text, err := textfile.Read(file, config.MaxFileSize)
+		if err == nil && !textfile.IsText(text) { // that is harmless only in comments
+			_, err = config.ParseUnchecked(file, []byte(text))
+		}
+		return strings.ToValidUTF8(text, "?"), err
+	case keysFile:
+		raw, err := login.ReadPEM(file)
+		return strings.ToValidUTF8(string(raw), "?"), err
+	}
+	secret, err := textfile.ReadBytes(file, config.MaxSecretSize)
+	if err == nil && !utf8.Valid(secret) {
+		err = fmt.Errorf("%s is not UTF-8 text, so the export would change it; copy the files to the other node "+
+			"instead", file)
+	}
+	return string(secret), err
 }
 
 // Config returns the configuration in the files, without reading its secrets.
@@ -176,11 +200,10 @@ func (f Files) ForNode(self config.Node, p Place) (Files, error) {
 	if err != nil {
 		return f, err
 	}
-	var root yaml.Node
-	if err := yaml.Unmarshal([]byte(f.Contents[ConfigFile]), &root); err != nil {
+	doc, err := config.NewContent(ConfigFile, []byte(f.Contents[ConfigFile])).Tree()
+	if err != nil {
 		return f, err
 	}
-	doc := root.Content[0]
 	move(doc, f.Dir, p.Dir)
 	files := Files{Dir: p.Dir, Contents: maps.Clone(f.Contents)}
 	set(doc, "node", self.Name)

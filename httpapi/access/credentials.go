@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/pemfile"
 )
 
 // Method is how the members of a fleet authenticate: with certificates that each node derives from
@@ -183,7 +184,7 @@ func (f *fileSource) load() error {
 
 func (f *fileSource) read() (*credentials, error) {
 	c := &credentials{what: "CA in " + f.files.CA}
-	raw, err := os.ReadFile(f.files.CA)
+	raw, err := pemfile.Read(f.files.CA)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the CA certificates: %w", err)
 	}
@@ -192,7 +193,7 @@ func (f *fileSource) read() (*credentials, error) {
 		return nil, fmt.Errorf("the CA file %s %w", f.files.CA, err)
 	}
 	if f.files.Cert != "" || f.files.Key != "" {
-		c.leaf, err = tls.LoadX509KeyPair(f.files.Cert, f.files.Key)
+		c.leaf, err = pemfile.KeyPair(f.files.Cert, f.files.Key)
 		if err != nil {
 			return nil, fmt.Errorf("cannot load the certificate and its key: %w", err)
 		}

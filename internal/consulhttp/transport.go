@@ -14,10 +14,11 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/internal/pemfile"
 )
 
 // The limits of an answer. A prefix with 3,000 clusters has about 40,000 objects and lists.
@@ -78,7 +79,7 @@ func (t TLS) config() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName,
 		InsecureSkipVerify: t.Insecure} //nolint:gosec // as configured
 	if t.CAFile != "" {
-		pem, err := os.ReadFile(t.CAFile)
+		pem, err := pemfile.Read(t.CAFile)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the CA certificate: %w", err)
 		}
@@ -88,7 +89,7 @@ func (t TLS) config() (*tls.Config, error) {
 		}
 	}
 	if t.CertFile != "" {
-		cert, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile)
+		cert, err := pemfile.KeyPair(t.CertFile, t.KeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the client certificate: %w", err)
 		}

@@ -2,8 +2,8 @@
 // their size and turns their bytes into text.
 //
 // Text is UTF-8, or UTF-16 with a byte order mark. No other encoding is guessed: bytes that are not
-// text become U+FFFD, which does no harm in a comment. Use [Check] or [IsText] for all that has a
-// meaning.
+// UTF-8 stay as they are, which does no harm in a comment. Use [Check] or [IsText] for all that has
+// a meaning.
 package textfile
 
 import (
@@ -69,22 +69,23 @@ func readAll(r io.Reader, name string, limit Limit) ([]byte, error) {
 	return raw, nil
 }
 
-// Decode turns bytes into valid UTF-8 without a byte order mark.
+// Decode removes a byte order mark, and converts the text to UTF-8 if the mark is that of UTF-16.
+// Invalid UTF-16 becomes U+FFFD.
 func Decode(raw []byte) string {
-	// BOMOverride alone would pass invalid bytes on after the mark of UTF-8.
-	decoder := transform.Chain(unicode.BOMOverride(transform.Nop), unicode.UTF8.NewDecoder())
-	text, _, _ := transform.Bytes(decoder, raw) // these decoders replace what is invalid, and never fail
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), raw) // these decoders never fail
 	return string(text)
 }
 
-// IsText reports whether a part of a decoded text was valid in the file.
-func IsText(part string) bool { return !strings.ContainsRune(part, utf8.RuneError) }
+// IsText reports whether a part of a decoded file is valid text.
+func IsText(part string) bool { return !strings.ContainsFunc(part, isNotText) }
 
-// Check returns [ErrNotText] with the first line of a decoded text that was not valid in the file.
+// Check returns [ErrNotText] with the first line of a decoded file that is not valid text.
 func Check(name, text string) error {
-	before, _, found := strings.Cut(text, string(utf8.RuneError))
-	if !found {
+	at := strings.IndexFunc(text, isNotText)
+	if at < 0 {
 		return nil
 	}
-	return fmt.Errorf("%s:%d: %w", name, 1+strings.Count(before, "\n"), ErrNotText)
+	return fmt.Errorf("%s:%d: %w", name, 1+strings.Count(text[:at], "\n"), ErrNotText)
 }
+
+func isNotText(r rune) bool { return r == utf8.RuneError || r == 0 }

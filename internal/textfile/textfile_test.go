@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
-	"unicode/utf8"
 
 	"pgregory.net/rapid"
 
@@ -38,14 +37,15 @@ func TestEachEncodingGivesTheSameText(t *testing.T) {
 
 func TestBytesThatAreNotTextAreFoundWithTheirLine(t *testing.T) {
 	for name, raw := range map[string][]byte{
-		"Latin-1":              []byte("a\nb\nZ\xfcrich\n"),
-		"Latin-1 after a mark": []byte("\ufeffa\nb\nZ\xfcrich\n"),
-		"half a pair":          append(asUTF16(binary.LittleEndian, "a\nb\n"), 0x00, 0xd8),
-		"half a unit":          append(asUTF16(binary.LittleEndian, "a\nb\n"), 'c'),
+		"Latin-1":               []byte("a\nb\nZ\xfcrich\n"),
+		"Latin-1 after a mark":  []byte("\ufeffa\nb\nZ\xfcrich\n"),
+		"UTF-16 without a mark": []byte("a\nb\nc\x00"),
+		"half a pair":           append(asUTF16(binary.LittleEndian, "a\nb\n"), 0x00, 0xd8),
+		"half a unit":           append(asUTF16(binary.LittleEndian, "a\nb\n"), 'c'),
 	} {
 		text := textfile.Decode(raw)
 		err := textfile.Check("f", text)
-		if !utf8.ValidString(text) || !errors.Is(err, textfile.ErrNotText) || !strings.HasPrefix(err.Error(), "f:3: ") {
+		if textfile.IsText(text) || !errors.Is(err, textfile.ErrNotText) || !strings.HasPrefix(err.Error(), "f:3: ") {
 			t.Errorf("%s: got %q, %v", name, text, err)
 		}
 	}

@@ -8,7 +8,8 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
-	"os"
+
+	"github.com/remora-ha/remora/internal/pemfile"
 )
 
 // Keys are the public keys of known servers in encoded form: those of the RSA key pair that
@@ -48,7 +49,7 @@ func ReadKeys(file string) (Keys, error) {
 // ReadPEM reads a file that may be a concatenation of files from several servers. Those that MySQL
 // creates end with a NUL byte, which would hide what follows.
 func ReadPEM(file string) ([]byte, error) {
-	raw, err := os.ReadFile(file)
+	raw, err := pemfile.Read(file)
 	return bytes.ReplaceAll(raw, []byte{0}, nil), err
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/pemfile"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/login"
 )
@@ -160,7 +161,7 @@ func (t TLS) config() (conf *tls.Config, fallback bool, err error) {
 		}
 	}
 	if t.Cert != "" || t.Key != "" {
-		pair, err := tls.LoadX509KeyPair(t.Cert, t.Key)
+		pair, err := pemfile.KeyPair(t.Cert, t.Key)
 		if err != nil {
 			return nil, false, fmt.Errorf("cannot load the client certificate and key: %w", err)
 		}

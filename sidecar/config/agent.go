@@ -2,11 +2,11 @@ package config
 
 import (
 	"fmt"
-	"os"
 	"path"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/pemfile"
 )
 
 // Role describes what a sidecar does in the fleet.
@@ -66,7 +66,7 @@ func (a *Agent) validate(c *Config, report reportFunc) {
 	if _, err := a.Token.Read(); err != nil {
 		report("agent.token", "%v", err)
 	}
-	if _, err := os.Stat(a.CA); a.CA != "" && err != nil { //nolint:gosec // the file names it
+	if _, err := pemfile.Read(a.CA); a.CA != "" && err != nil {
 		report("agent.ca", "%v", err)
 	}
 	for _, addr := range c.Join {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -16,19 +15,16 @@ import (
 // LoadClusters reads only the clusters of a file, with all defaults. It reads no secrets, and the
 // file needs no other settings. It does not check the names of commands and accounts.
 func LoadClusters(file string) (map[string]Cluster, error) {
-	raw, err := os.ReadFile(file)
+	content, err := readFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("configuration: %w", err)
 	}
-	cfg, doc, err := parseKeys(file, raw)
+	cfg, doc, err := content.parseKeys()
 	if err != nil {
 		return nil, err
 	}
-	problems := &problemList{file: file}
-	cfg.validateClusters(func(path, format string, args ...any) {
-		problems.add(lineOf(doc, path), "%s: %s", path, fmt.Sprintf(format, args...))
-	})
-	return cfg.Clusters, problems.err()
+	cfg.validateClusters(doc.report)
+	return cfg.Clusters, doc.err()
 }
 
 // CheckClusters returns the errors in clusters that do not come from this node's file, with one

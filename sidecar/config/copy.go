@@ -107,6 +107,10 @@ func readOwn(path string) ([]byte, error) {
 	return io.ReadAll(f)
 }
 
+func savedCopy(file string, raw []byte) *Content {
+	return &Content{file: file, text: string(raw), isSavedCopy: true}
+}
+
 // LoadLastValid returns the configuration with which a sidecar last started from a file. `invalid`
 // is why the file cannot be used now. It is returned if there is no usable copy.
 func LoadLastValid(file string, invalid error) (Config, error) {
@@ -114,7 +118,7 @@ func LoadLastValid(file string, invalid error) (Config, error) {
 	if err != nil {
 		return Config{}, invalid
 	}
-	cfg, err := Parse("the last valid configuration", raw)
+	cfg, err := savedCopy("the last valid configuration", raw).parse()
 	if err != nil {
 		return Config{}, invalid
 	}
@@ -126,21 +130,21 @@ func LoadLastValid(file string, invalid error) (Config, error) {
 // file is missing or has wrong keys, it returns the last valid content if there is one, and
 // `invalid` says why. If `invalid` is [ErrForeignCopy], the content is that of the file. It
 // reads no secrets.
-func ReadForClients(file string) (raw []byte, invalid, err error) {
-	if raw, err = os.ReadFile(file); err == nil {
-		_, _, invalid = parseKeys(file, raw)
+func ReadForClients(file string) (content *Content, invalid, err error) {
+	if content, err = readFile(file); err == nil {
+		_, _, invalid = content.parseKeys()
 	} else {
 		invalid = err
 	}
 	if invalid != nil {
 		switch last, lastErr := lastValidText(file); {
 		case lastErr == nil:
-			return last, invalid, nil
+			return savedCopy(file, last), invalid, nil
 		case errors.Is(lastErr, ErrForeignCopy):
-			return raw, lastErr, err
+			return content, lastErr, err
 		}
 	}
-	return raw, nil, err
+	return content, nil, err
 }
 
 // removeComments removes all comments, because people write old passwords there.
@@ -151,23 +155,13 @@ func removeComments(n *yaml.Node) {
 	}
 }
 
-// ParseUnchecked is like [Parse], but it checks only keys and types. So it works for users and
-// programs that cannot read every secret.
-func ParseUnchecked(file string, raw []byte) (Config, error) {
-	cfg, _, err := parseKeys(file, raw)
-	if cfg.DataDir == InMemory {
-		cfg.DataDir = ""
-	}
-	return cfg, err
-}
-
 // ParseLastValid is [ParseUnchecked] for the last valid content of a file.
 func ParseLastValid(file string) (Config, error) {
 	raw, err := lastValidText(file)
 	if err != nil {
 		return Config{}, err
 	}
-	return ParseUnchecked(file, raw)
+	return savedCopy(file, raw).Unchecked()
 }
 
 // CheckForReading returns an error if the passwords or the directory that the watchdog and the

@@ -63,7 +63,7 @@ func TestTheCopyOfAnotherUserIsNotUsed(t *testing.T) {
 		suite.Unavailable(t, "root")
 	}
 	if raw, invalid, _ := ReadForClients(file); raw != nil || !errors.Is(invalid, ErrForeignCopy) {
-		t.Errorf("%s, %v", raw, invalid)
+		t.Errorf("%v, %v", raw, invalid)
 	}
 }
 

@@ -1,17 +1,12 @@
 package config
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"gopkg.in/yaml.v3"
@@ -23,51 +18,92 @@ import (
 // allowed values. Load reports all errors together, but it checks values only if all keys and types
 // are correct.
 func Load(file string) (Config, error) {
-	raw, err := os.ReadFile(file)
+	content, err := readFile(file)
 	if err != nil {
 		return Config{}, fmt.Errorf("configuration: %w", err)
 	}
-	cfg, err := Parse(file, raw)
+	cfg, err := content.parse()
 	cfg.File = file
 	return cfg, err
 }
 
-// Parse is like Load, but for a text. `file` only appears in errors.
-func Parse(file string, raw []byte) (Config, error) {
-	cfg, doc, err := parseKeys(file, raw)
+// Parse is like Load, but for the bytes of a file. `file` only appears in errors.
+func Parse(file string, raw []byte) (Config, error) { return NewContent(file, raw).parse() }
+
+// ParseUnchecked is [Content.Unchecked] for the bytes of a file.
+func ParseUnchecked(file string, raw []byte) (Config, error) {
+	return NewContent(file, raw).Unchecked()
+}
+
+// Unchecked is like [Parse], but it checks only keys and types. So it works for users and programs
+// that cannot read every secret.
+func (c *Content) Unchecked() (Config, error) {
+	cfg, _, err := c.parseKeys()
+	if cfg.DataDir == InMemory {
+		cfg.DataDir = ""
+	}
+	return cfg, err
+}
+
+// Decode fills a struct that has some of the keys of [Config]. Other keys may be wrong.
+func (c *Content) Decode(part any) error {
+	doc, err := c.document()
+	if err != nil {
+		return err
+	}
+	if err := doc.err(); err != nil {
+		return err
+	}
+	doc.check(doc.root, reflect.TypeFor[Config](), "") // for the numbers in quotes
+	if err := doc.err(); err != nil && doc.hasRepeatedKey {
+		return err // yaml.v3 would make an error for each pair of them
+	}
+	return doc.root.Decode(part)
+}
+
+// Tree returns the YAML with its comments, but without aliases and merge keys, so that each key can
+// be edited alone.
+func (c *Content) Tree() (*yaml.Node, error) {
+	_, doc, err := c.parseKeys()
+	if err != nil {
+		return nil, err
+	}
+	return doc.root, nil
+}
+
+func (c *Content) parse() (Config, error) {
+	cfg, doc, err := c.parseKeys()
 	if err != nil {
 		return Config{}, err
 	}
-	problems := &problemList{file: file}
-	report := func(path, format string, args ...any) {
-		problems.add(lineOf(doc, path), "%s: %s", path, fmt.Sprintf(format, args...))
+	cfg.validate(doc.report)
+	if !c.isSavedCopy {
+		validateSecretFiles(doc.secretFiles, doc.report)
 	}
-	cfg.validate(report)
-	if problems.err() == nil {
-		cfg.validateFleet(report)
+	if doc.err() == nil {
+		cfg.validateFleet(doc.report)
 	}
-	if err := problems.err(); err != nil {
+	if err := doc.err(); err != nil {
 		return cfg, err
 	}
-	removeComments(doc)
-	cfg.text, err = yaml.Marshal(doc)
+	removeComments(doc.root)
+	cfg.text, err = yaml.Marshal(doc.root)
 	return cfg, err
 }
 
 // parseKeys checks the keys and the types of a file, and decodes it. It reads no other files.
-func parseKeys(file string, raw []byte) (Config, *yaml.Node, error) {
-	doc, err := parseYAML(file, raw)
+func (c *Content) parseKeys() (Config, *document, error) {
+	doc, err := c.document()
 	if err != nil {
 		return Config{}, nil, err
 	}
-	problems := &problemList{file: file}
-	problems.check(doc, reflect.TypeFor[Config](), "")
-	if err := problems.err(); err != nil {
+	doc.check(doc.root, reflect.TypeFor[Config](), "")
+	if err := doc.err(); err != nil {
 		return Config{}, nil, err
 	}
 	cfg := Default()
-	if err := decode(doc, &cfg); err != nil {
-		return Config{}, nil, fmt.Errorf("%s: %w", file, err)
+	if err := decode(doc.root, &cfg); err != nil {
+		return Config{}, nil, fmt.Errorf("%s: %w", c.file, err)
 	}
 	cfg.Node = cmp.Or(cfg.Node, HostName())
 	cfg.Pod = topology.Pod(os.Getenv(PodVariable))
@@ -93,50 +129,6 @@ func HostName() string {
 	name, _ := os.Hostname()
 	name, _, _ = strings.Cut(name, ".")
 	return name
-}
-
-// parseYAML parses a file, which must contain exactly one document.
-func parseYAML(file string, raw []byte) (*yaml.Node, error) {
-	var doc, second yaml.Node
-	dec := yaml.NewDecoder(bytes.NewReader(raw))
-	switch err := dec.Decode(&doc); {
-	case errors.Is(err, io.EOF):
-		return nil, fmt.Errorf("%s: the file is empty; see the example config.yaml in the documentation", file)
-	case err != nil:
-		return nil, syntaxError(file, err)
-	}
-	switch err := dec.Decode(&second); {
-	case err == nil:
-		return nil, fmt.Errorf("%s:%d: a second YAML document starts here (after ---); only one is allowed", file,
-			second.Line)
-	case !errors.Is(err, io.EOF):
-		return nil, syntaxError(file, err)
-	}
-	return &doc, nil
-}
-
-var (
-	yamlLine = regexp.MustCompile(`^yaml: line (\d+): `)
-	// yamlGrammar matches errors whose line number yaml.v3 counts from 0 instead of 1.
-	yamlGrammar = regexp.MustCompile(`did not find expected (node content|key|'|,|<)`)
-)
-
-// syntaxError changes an error of yaml.v3 to the format of all other errors.
-func syntaxError(file string, err error) error {
-	text := err.Error()
-	if strings.HasPrefix(text, "yaml: unknown anchor") {
-		// The error of the parser contains the name, which could be a secret at the wrong place.
-		return fmt.Errorf("%s: invalid YAML: a value starts with * but is not an alias; put it in quotes", file)
-	}
-	line := 1 // the parser omits the number of the first line
-	if m := yamlLine.FindStringSubmatch(text); m != nil {
-		line, _ = strconv.Atoi(m[1])
-		if yamlGrammar.MatchString(text) {
-			line++
-		}
-		text = text[len(m[0]):]
-	}
-	return fmt.Errorf("%s:%d: not YAML: %s", file, line, strings.TrimPrefix(text, "yaml: "))
 }
 
 // decode decodes the file twice, because the policy of each cluster starts as a copy of the common

@@ -29,7 +29,7 @@ var invalid = map[string]struct{ old, new, want string }{
 	"key given twice":            {"", "node: b", "r.yaml:13: node is set twice; the first occurrence is on line 1"},
 	"key given twice, deep":      {"writer: 10,", "writer: 10, writer: 11,", "r.yaml:12: clusters.main.hostgroups.writer is set twice; the first occurrence is on line 12"},
 	"cluster given twice":        {"", "  main: {}", "r.yaml:13: clusters.main is set twice; the first occurrence is on line 10"},
-	"merge key":                  {"", "lease: {<<: {}}", "r.yaml:13: unknown key lease.<<; valid keys here: fence_time, file, report_interval, ttl"},
+	"merge key":                  {"", "lease: {<<: {life: 1s}}", "r.yaml:13: unknown key lease.life; valid keys here: fence_time, file, report_interval, ttl"},
 	"text for a number":          {"writer: 10", "writer: ten", `r.yaml:12: clusters.main.hostgroups.writer: "ten" is not a whole number`},
 	"fraction for a number":      {"writer: 10", "writer: 1.5", `r.yaml:12: clusters.main.hostgroups.writer: "1.5" is not a whole number`},
 	"text for a fraction":        {"", "policy: {detection: {missed_heartbeats: some}}", `r.yaml:13: policy.detection.missed_heartbeats: "some" is not a number`},

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strconv"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/pemfile"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/kv/consul"
 	"github.com/remora-ha/remora/kv/zookeeper"
@@ -126,7 +126,7 @@ func (c *Config) validateStores(report reportFunc) {
 			report(at+".token", "%v", err)
 		}
 		for key, file := range map[string]string{"ca": s.TLS.CAFile, "cert": s.TLS.CertFile, "key": s.TLS.KeyFile} {
-			if _, err := os.Stat(file); file != "" && err != nil {
+			if _, err := pemfile.Read(file); file != "" && err != nil {
 				report(at+".tls."+key, "%v", err)
 			}
 		}

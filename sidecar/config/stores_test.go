@@ -12,7 +12,7 @@ func TestStoresAndTemplatesAreChecked(t *testing.T) {
 		`consul: [{name: east, addresses: ["ftp://x"]}]`:                                                                                             "consul[0].addresses[0]: ",
 		`consul: [{name: a, addresses: ["h:1"]}, {name: a, addresses: ["h:2"]}]`:                                                                     `"a" is already used by consul[0]`,
 		`consul: [{addresses: ["h:1"], timeout: 1ms}]`:                                                                                               "consul[0].timeout: 1ms is too short",
-		`consul: [{addresses: ["h:1"], tls: {ca: /none/ca.pem}}]`:                                                                                    "consul[0].tls.ca: stat /none/ca.pem",
+		`consul: [{addresses: ["h:1"], tls: {ca: /none/ca.pem}}]`:                                                                                    "consul[0].tls.ca: open /none/ca.pem",
 		`consul: [{addresses: ["h:1"], token: {env: REMORA_NO_SUCH_TOKEN}}]`:                                                                         "environment variable REMORA_NO_SUCH_TOKEN is not set",
 		`templates: [{source: "embedded:haproxy.cfg.ctmpl", destination: /f}]`:                                                                       "templates require a `consul` section",
 		east + `templates: [{source: "embedded:none", destination: /f}]`:                                                                             "templates[0].source: ",

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,45 +15,17 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/internal/xslices"
 )
-
-// problemList contains the errors in a configuration file.
-type problemList struct {
-	file string
-	list []problem
-}
-
-type problem struct {
-	line int
-	text string
-}
-
-func (c *problemList) add(line int, format string, args ...any) {
-	c.list = append(c.list, problem{line, fmt.Sprintf("%s:%d: ", c.file, line) + fmt.Sprintf(format, args...)})
-}
-
-// err returns one error with a line for each problem, in the order of the file. It returns nil if
-// there are none.
-func (c *problemList) err() error {
-	slices.SortStableFunc(c.list, func(a, b problem) int { return a.line - b.line })
-	errs := xslices.Map(c.list, func(one problem) error { return errors.New(one.text) })
-	return errors.Join(errs...)
-}
 
 // check compares a YAML document with the Go type that it will be decoded into. It reports unknown
 // keys and invalid values with their line and the allowed values. The errors of yaml.v3 do not
 // contain the key, and some of them not the line. A key without a value keeps its default.
-func (c *problemList) check(n *yaml.Node, t reflect.Type, at string) {
-	for n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
+func (c *document) check(n *yaml.Node, t reflect.Type, at string) {
 	kind := t.Kind()
 	switch {
-	case n.Kind == yaml.DocumentNode && len(n.Content) > 0:
-		c.check(n.Content[0], t, at)
-	case n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null":
+	case isNull(n):
 		return
 	case t == reflect.TypeFor[Secret]():
 		c.checkSecret(n, t, at)
@@ -76,14 +49,14 @@ func isScalar(t reflect.Type) bool {
 	return t == reflect.TypeFor[time.Time]() || (kind != reflect.Struct && kind != reflect.Map && kind != reflect.Slice)
 }
 
-func (c *problemList) checkMapping(n *yaml.Node, t reflect.Type, at string) {
-	if t == reflect.TypeFor[topology.Hostgroups]() && hasKey(n, "reader") && !hasKey(n, "writer") {
+func (c *document) checkMapping(n *yaml.Node, t reflect.Type, at string) {
+	isHostgroups := t == reflect.TypeFor[topology.Hostgroups]()
+	if isHostgroups && valueOf(n, "reader") != nil && valueOf(n, "writer") == nil {
 		c.add(n.Line, "%s.writer: a value is required", at) // it would otherwise be hostgroup 0
 	}
 	seen := map[string]int{}
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		key, value := n.Content[i], n.Content[i+1]
-		path := strings.TrimPrefix(at+"."+key.Value, ".")
+	for key, value := range entries(n) {
+		path := pathTo(at, key)
 		if first, twice := seen[key.Value]; twice {
 			c.add(key.Line, "%s is set twice; the first occurrence is on line %d", path, first)
 		}
@@ -93,17 +66,32 @@ func (c *problemList) checkMapping(n *yaml.Node, t reflect.Type, at string) {
 			continue
 		}
 		field, allowed := yamlField(t, key.Value)
-		if field == nil {
+		switch why, isRetired := retiredKeys[keyOf{t, key.Value}]; {
+		case field != nil:
+			c.check(value, field, path)
+		case !isRetired:
 			c.add(key.Line, "unknown key %s; valid keys here: %s", path, strings.Join(allowed, ", "))
-			continue
+		case !c.isSavedCopy:
+			c.add(key.Line, "%s: this key no longer exists, because %s; remove it", path, why)
 		}
-		c.check(value, field, path)
 	}
+}
+
+// keyOf is a key of a struct.
+type keyOf struct {
+	parent reflect.Type
+	name   string
+}
+
+// retiredKeys are the keys that older versions had, with the reason why they have gone. The saved
+// copy of a file may still contain them, and then they have no effect.
+var retiredKeys = map[keyOf]string{
+	{reflect.TypeFor[policy.Readers](), "max_queue"}: "Remora does not manage Galera and Group Replication",
 }
 
 // checkSecret reports anything other than the location of a secret. Its errors do not quote the
 // value, because that could be the secret itself.
-func (c *problemList) checkSecret(n *yaml.Node, t reflect.Type, at string) {
+func (c *document) checkSecret(n *yaml.Node, t reflect.Type, at string) {
 	ok := n.Kind == yaml.MappingNode
 	for i := 0; ok && i+1 < len(n.Content); i += 2 {
 		field, _ := yamlField(t, n.Content[i].Value)
@@ -113,10 +101,56 @@ func (c *problemList) checkSecret(n *yaml.Node, t reflect.Type, at string) {
 		c.add(n.Line, "%s: do not put secrets in this file; expected %s", at, wanted(t))
 		return
 	}
+	if file := valueOf(n, "file"); file != nil && !isNull(file) {
+		c.secretFiles[at] = file.Value
+	}
 	c.checkMapping(n, t, at)
 }
 
-func (c *problemList) checkScalar(n *yaml.Node, t reflect.Type, at string) {
+var (
+	// octal matches the numbers that YAML and people read differently. 007 is not one of them.
+	octal    = regexp.MustCompile(`^[-+]?0[0_]*([89]|[1-7]_*[0-9])[0-9_]*$`)
+	zeroPort = regexp.MustCompile(`^(\[.*\]|[^:]*):0\d+$`)
+)
+
+// checkZeros reports leading zeros that change the meaning of a value.
+func (c *document) checkZeros(n *yaml.Node, t reflect.Type, at string) (ok bool) {
+	switch {
+	case c.isSavedCopy:
+		return true
+	case isNumber(t) && octal.MatchString(n.Value):
+		meaning := ""
+		if value, err := strconv.ParseInt(n.Value, 0, 64); err == nil && n.Style == 0 {
+			meaning = fmt.Sprintf(", so YAML reads it as the octal number for %d", value)
+		}
+		c.add(n.Line, "%s: %.100s has a leading zero%s; write the number that you mean without it", at, n.Value, meaning)
+	case t == reflect.TypeFor[topology.Addr]() && zeroPort.MatchString(n.Value):
+		c.add(n.Line, "%s: the port of %.100q has a leading zero, so it differs from the port that the server reports; "+
+			"remove the zero", at, n.Value)
+	default:
+		return true
+	}
+	return false
+}
+
+func isNumber(t reflect.Type) bool { return t.Kind() == reflect.Int || t.Kind() == reflect.Float64 }
+
+// unquote removes the quotes around a number, a boolean or a time. Templates often add them.
+func unquote(n *yaml.Node, t reflect.Type) {
+	if !isNumber(t) && t.Kind() != reflect.Bool && t != reflect.TypeFor[time.Time]() {
+		return
+	}
+	plain := yaml.Node{Kind: yaml.ScalarNode, Value: n.Value}
+	if n.ShortTag() == "!!str" && !isNull(&plain) && plain.ShortTag() != "!!str" {
+		n.Tag, n.Style = plain.ShortTag(), 0
+	}
+}
+
+func (c *document) checkScalar(n *yaml.Node, t reflect.Type, at string) {
+	if !c.checkZeros(n, t, at) {
+		return
+	}
+	unquote(n, t)
 	v := reflect.New(t)
 	err := n.Decode(v.Interface())
 	_, text := v.Interface().(encoding.TextUnmarshaler)
@@ -133,7 +167,7 @@ func (c *problemList) checkScalar(n *yaml.Node, t reflect.Type, at string) {
 		c.add(n.Line, "%s: %v", at, err) // err already contains the value and the allowed values
 		return
 	}
-	c.add(n.Line, "%s: %q is not %s", at, n.Value, wanted(t))
+	c.add(n.Line, "%s: %.100q is not %s", at, n.Value, wanted(t))
 }
 
 // wanted describes the allowed values of a type.
@@ -181,60 +215,4 @@ func yamlField(t reflect.Type, key string) (found reflect.Type, allowed []string
 	}
 	slices.Sort(allowed)
 	return found, allowed
-}
-
-// lineOf returns the line of a key path such as "clusters.main.policy.lag.max" or "nodes[1].name".
-// If the file does not contain the key, it returns the line of the nearest parent.
-func lineOf(n *yaml.Node, path string) int {
-	line := n.Line
-	for {
-		switch {
-		case n.Kind == yaml.AliasNode:
-			n = n.Alias
-			continue
-		case n.Kind == yaml.DocumentNode && len(n.Content) > 0:
-			n = n.Content[0]
-			line = n.Line
-			continue
-		}
-		next, rest := stepInto(n, path)
-		if next == nil {
-			return line
-		}
-		line, path = next.Line, rest
-		if n.Kind == yaml.MappingNode { // next is the key; its value is the next node
-			next = n.Content[slices.Index(n.Content, next)+1]
-		}
-		n = next
-	}
-}
-
-// stepInto returns the node for the first part of a path: the key of a mapping, or the item of a
-// list. It returns nil if there is none.
-func stepInto(n *yaml.Node, path string) (next *yaml.Node, rest string) {
-	if path == "" {
-		return nil, ""
-	}
-	switch n.Kind {
-	case yaml.MappingNode:
-		for i := 0; i+1 < len(n.Content); i += 2 {
-			rest, ok := strings.CutPrefix(path, n.Content[i].Value)
-			if ok && (rest == "" || rest[0] == '.' || rest[0] == '[') {
-				return n.Content[i], strings.TrimPrefix(rest, ".")
-			}
-		}
-	case yaml.SequenceNode:
-		index, rest, _ := strings.Cut(strings.TrimPrefix(path, "["), "]")
-		if i, err := strconv.Atoi(index); err == nil && i < len(n.Content) {
-			return n.Content[i], strings.TrimPrefix(rest, ".")
-		}
-	}
-	return nil, ""
-}
-
-func hasKey(n *yaml.Node, key string) bool {
-	var values map[string]yaml.Node
-	_ = n.Decode(&values) // other checks report an invalid mapping
-	_, has := values[key]
-	return has
 }

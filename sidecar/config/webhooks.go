@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"path"
 	"slices"
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/sidecar/events"
+	"github.com/remora-ha/remora/templates"
 )
 
 // Webhook is a URL that receives events.
@@ -55,11 +56,11 @@ func (w *Webhook) Adapter() (events.Webhook, error) {
 		return a, fmt.Errorf("signing_secret: %w", err)
 	}
 	if w.Template != "" {
-		text, err := os.ReadFile(w.Template) //nolint:gosec // the configuration is trusted
+		text, err := textfile.Read(w.Template, templates.MaxSize)
 		if err != nil {
 			return a, fmt.Errorf("template: %w", err)
 		}
-		a.Body, err = events.ParseBody(string(text))
+		a.Body, err = events.ParseBody(text)
 		if err != nil {
 			return a, fmt.Errorf("template: %w", err)
 		}

@@ -16,7 +16,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +23,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/internal/pemfile"
 )
 
 // DefaultTimeout limits one request to a webhook.
@@ -95,7 +95,7 @@ func (w *Webhook) client() (*http.Client, error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxResponseHeaderBytes = maxAnswer
 	if w.CA != "" {
-		pem, err := os.ReadFile(w.CA)
+		pem, err := pemfile.Read(w.CA)
 		if err != nil {
 			return nil, err
 		}

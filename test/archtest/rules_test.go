@@ -81,10 +81,12 @@ var rules = []rule{
 
 	// Adapters and helpers. No adapter imports another.
 	{pkg: "api", imports: model + "api/diagnostics api/event"},
-	{pkg: "httpapi/access", imports: "internal/async internal/host"},
+	{pkg: "httpapi/access", imports: "internal/pemfile internal/async internal/host"},
 	{pkg: "internal/async"},
 	{pkg: "internal/atomicfile"},
 	{pkg: "internal/sample"},
+	{pkg: "internal/envfile", imports: "internal/textfile"},
+	{pkg: "internal/pemfile", imports: "internal/textfile"},
 	{pkg: "internal/textfile", imports: "golang.org/x/text"},
 	{
 		pkg: "raft/consensus",
@@ -96,7 +98,7 @@ var rules = []rule{
 	{pkg: "internal/dial"},
 	{pkg: "internal/hooks", imports: "internal/host"},
 	{pkg: "internal/host", imports: "golang.org/x/sys"},
-	{pkg: "cli/importer", imports: model + "failover/explain/diagnosis cli/setup sidecar/config",
+	{pkg: "cli/importer", imports: model + "internal/textfile failover/explain/diagnosis cli/setup sidecar/config",
 		tests: "gopkg.in/yaml.v3"},
 	{pkg: "kv", imports: "failover/model/topology"},
 	{pkg: "kv/zookeeper", imports: "failover/model/topology internal/async doctor kv " +
@@ -108,7 +110,7 @@ var rules = []rule{
 		imports: "failover/model/topology kv internal/async internal/consulhttp doctor github.com/hashicorp/consul",
 		tests:   "test/fakeserver test/lab",
 	},
-	{pkg: "mysql/login", tests: "github.com/go-sql-driver/mysql"},
+	{pkg: "mysql/login", tests: "github.com/go-sql-driver/mysql", imports: "internal/pemfile"},
 	{pkg: "internal/metric", imports: "github.com/prometheus/client_model", tests: "github.com/prometheus/common"},
 	{
 		pkg: "mysql",
@@ -116,7 +118,8 @@ var rules = []rule{
 			"mysql/accounts mysql/client mysql/dialect mysql/session mysql/sqltext",
 		tests: "mysql/probe test/endpoints test/fakeserver test/lab github.com/go-sql-driver/mysql",
 	},
-	{pkg: "mysql/session", imports: "failover/model/topology internal/async mysql/client mysql/dialect mysql/login mysql/sqltext"},
+	{pkg: "mysql/session", imports: "internal/pemfile " +
+		"failover/model/topology internal/async mysql/client mysql/dialect mysql/login mysql/sqltext"},
 	{pkg: "mysql/accounts", imports: "failover/model/gtid failover/model/topology doctor mysql/client mysql/dialect " +
 		"mysql/session mysql/sqltext"},
 	{pkg: "mysql/probe", tests: "test/lab", imports: "failover/model/gtid failover/model/topology internal/sample " +
@@ -135,7 +138,7 @@ var rules = []rule{
 	},
 	{pkg: "httpapi/peer", imports: "api api/diagnostics failover/model/topology doctor raft/ledger"},
 	{pkg: "internal/process"},
-	{pkg: "internal/consulhttp"},
+	{pkg: "internal/consulhttp", imports: "internal/pemfile"},
 	{pkg: "test/model"},
 	{pkg: "httpapi/report", imports: model + "api/event"},
 	{
@@ -150,9 +153,10 @@ var rules = []rule{
 		tests: "failover/model/policy test/fakeserver test/lab modernc.org/sqlite",
 	},
 	{
-		pkg:     "templates",
-		imports: "failover/model/phrase internal/async internal/consulhttp internal/hooks internal/host github.com/hashicorp/consul-template",
-		tests:   "test/fakeserver test/lab",
+		pkg: "templates",
+		imports: "internal/textfile " +
+			"failover/model/phrase internal/async internal/consulhttp internal/hooks internal/host github.com/hashicorp/consul-template",
+		tests: "test/fakeserver test/lab",
 	},
 	{
 		pkg: "web",
@@ -177,13 +181,14 @@ var rules = []rule{
 	},
 	{
 		pkg: "sidecar/config",
-		imports: "api/event failover/explain/diagnosis failover/model/policy failover/model/topology httpapi/access internal/atomicfile " +
+		imports: "internal/pemfile internal/textfile " +
+			"api/event failover/explain/diagnosis failover/model/policy failover/model/topology httpapi/access internal/atomicfile " +
 			"internal/host kv/consul kv/zookeeper mysql/session proxysql sidecar/events templates " +
 			"mysql/login gopkg.in/yaml.v3",
 	},
 	{
 		pkg:     "sidecar/events",
-		imports: model + "api/event internal/async raft/ledger internal/metric",
+		imports: model + "internal/pemfile api/event internal/async raft/ledger internal/metric",
 		tests:   "test/fake test/fakeserver",
 	},
 	{
@@ -262,13 +267,14 @@ var rules = []rule{
 	},
 	{
 		pkg: "cli/setup",
-		imports: "failover/model failover/model/phrase failover/model/topology httpapi/access proxysql " +
+		imports: "internal/textfile failover/model failover/model/phrase failover/model/topology httpapi/access proxysql " +
 			"mysql/accounts mysql/login mysql/probe mysql/session " +
 			"sidecar/config gopkg.in/yaml.v3",
 	},
 	{
 		pkg: "cli",
-		imports: model + "api api/diagnostics api/event failover/replication/decision failover/explain/diagnosis failover/assess " +
+		imports: model + "internal/envfile internal/pemfile internal/textfile " +
+			"api api/diagnostics api/event failover/replication/decision failover/explain/diagnosis failover/assess " +
 			"failover/kind failover/replication/promotion internal/atomicfile cli/importer raft/ledger cli/setup cli/tables " +
 			"httpapi/access internal/async doctor internal/hooks internal/host sidecar sidecar/config " +
 			"sidecar/proxy templates github.com/spf13/cobra github.com/spf13/pflag golang.org/x/term gopkg.in/yaml.v3",
