@@ -180,7 +180,7 @@ func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, 
 
 // showConfig prints the configuration with its YAML keys.
 func (a *app) showConfig(cfg *config.Config) error {
-	raw, err := yaml.Marshal(cfg)
+	raw, err := cfg.YAML()
 	if err != nil {
 		return fmt.Errorf("cannot print the configuration: %w", err)
 	}

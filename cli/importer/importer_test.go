@@ -92,7 +92,10 @@ func TestHooksThatEditProxySQLDoNotRun(t *testing.T) {
 
 func TestErrorsHaveAPositionAndNoValue(t *testing.T) {
 	for text, want := range map[string]string{
-		"":   "o.json:1:1: invalid JSON",
+		"":           "o.json:1:1: invalid JSON",
+		"{\x00}\x00": "o.json:1:2: found bytes that are not UTF-8 text",
+		"{\"#\": \"\xfc\",\n\"RaftNodes\": [\"hunter2\xfc\"]}":             "o.json:2:14: RaftNodes: found bytes that are not UTF-8 text",
+		`{"RaftNodes": [` + strings.Repeat(`"a",`, maxListItems) + `"a"]}`: "o.json:1:15: RaftNodes: expected a shorter list: the limit is 1000",
 		"[]": "o.json:1:1: expected a JSON object",
 		"{\n  \"MySQLTopologyPassword\": hunter2}": "o.json:2:28: invalid JSON",
 		"{\n  \"RaftNodes\": \"hunter2\"}":         "o.json:2:16: RaftNodes: expected a list of strings",

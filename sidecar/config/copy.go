@@ -12,8 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gopkg.in/yaml.v3"
-
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/host"
 )
@@ -145,14 +143,6 @@ func ReadForClients(file string) (content *Content, invalid, err error) {
 		}
 	}
 	return content, nil, err
-}
-
-// removeComments removes all comments, because people write old passwords there.
-func removeComments(n *yaml.Node) {
-	n.HeadComment, n.LineComment, n.FootComment = "", "", ""
-	for _, child := range n.Content {
-		removeComments(child)
-	}
 }
 
 // ParseLastValid is [ParseUnchecked] for the last valid content of a file.

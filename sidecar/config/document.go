@@ -30,15 +30,23 @@ type problem struct {
 	text string
 }
 
-// maxProblems is the number of errors that are shown. One wrong line can have many aliases.
-const maxProblems = 100
+const (
+	// maxProblems is the number of errors that are shown. One wrong line can have many aliases.
+	maxProblems = 100
+	// maxProblemLength limits an error that quotes a long value.
+	maxProblemLength = 2000
+)
 
 func (c *document) add(line int, format string, args ...any) {
 	if len(c.problems) == maxProblems {
 		c.omitted++
 		return
 	}
-	c.problems = append(c.problems, problem{line, fmt.Sprintf("%s:%d: ", c.file, line) + fmt.Sprintf(format, args...)})
+	text := fmt.Sprintf(format, args...)
+	if half := maxProblemLength / 2; len(text) > maxProblemLength { // the advice is at the end
+		text = strings.ToValidUTF8(text[:half]+"…"+text[len(text)-half:], "")
+	}
+	c.problems = append(c.problems, problem{line, fmt.Sprintf("%s:%d: %s", c.file, line, text)})
 }
 
 // report is the [reportFunc] of the document.

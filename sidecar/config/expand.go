@@ -47,6 +47,8 @@ func (c *document) expandMap(n *yaml.Node, at string) (content []*yaml.Node) {
 		case key.Kind != yaml.ScalarNode:
 			c.add(key.Line, "%s: found a list or a map in the place of a key; put a value with braces in quotes",
 				cmp.Or(at, "the file"))
+		case isNull(key) && !c.isSavedCopy: // yaml.v3 would skip the entry
+			c.add(key.Line, "%s: a key is missing, or is the word null without quotes", cmp.Or(at, "the file"))
 		case isMergeKey(key) && isTwice:
 			c.add(key.Line, "%s is set twice; to merge several maps, write <<: [*first, *second]", pathTo(at, key))
 		case isMergeKey(key):

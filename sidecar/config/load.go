@@ -86,8 +86,7 @@ func (c *Content) parse() (Config, error) {
 	if err := doc.err(); err != nil {
 		return cfg, err
 	}
-	removeComments(doc.root)
-	cfg.text, err = yaml.Marshal(doc.root)
+	cfg.text, err = doc.savedText()
 	return cfg, err
 }
 

@@ -5,12 +5,14 @@ import (
 	"encoding"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"gopkg.in/yaml.v3"
@@ -203,16 +205,29 @@ func wanted(t reflect.Type) string {
 
 // yamlField returns the type of a struct's key, nil if it is unknown, and the names of all keys.
 func yamlField(t reflect.Type, key string) (found reflect.Type, allowed []string) {
+	cached, ok := keysByType.Load(t)
+	if !ok {
+		cached, _ = keysByType.LoadOrStore(t, readKeys(t))
+	}
+	keys := cached.(structKeys)
+	return keys.types[key], keys.names
+}
+
+// structKeys are the keys of a struct, with their names in order.
+type structKeys struct {
+	types map[string]reflect.Type
+	names []string
+}
+
+// keysByType caches [readKeys], which a large file needs for each of its keys.
+var keysByType sync.Map
+
+func readKeys(t reflect.Type) structKeys {
+	types := map[string]reflect.Type{}
 	for _, f := range reflect.VisibleFields(t) { // includes the fields of inlined structs
-		name, _, _ := strings.Cut(f.Tag.Get("yaml"), ",")
-		if name == "" || name == "-" {
-			continue
-		}
-		allowed = append(allowed, name)
-		if name == key {
-			found = f.Type
+		if name, _, _ := strings.Cut(f.Tag.Get("yaml"), ","); name != "" && name != "-" {
+			types[name] = f.Type
 		}
 	}
-	slices.Sort(allowed)
-	return found, allowed
+	return structKeys{types, slices.Sorted(maps.Keys(types))}
 }

@@ -99,7 +99,7 @@ var rules = []rule{
 	{pkg: "internal/hooks", imports: "internal/host"},
 	{pkg: "internal/host", imports: "golang.org/x/sys"},
 	{pkg: "cli/importer", imports: model + "internal/textfile failover/explain/diagnosis cli/setup sidecar/config",
-		tests: "gopkg.in/yaml.v3"},
+		tests: "test/fakeserver gopkg.in/yaml.v3"},
 	{pkg: "kv", imports: "failover/model/topology"},
 	{pkg: "kv/zookeeper", imports: "failover/model/topology internal/async doctor kv " +
 		"github.com/go-zookeeper/zk", tests: "test/fakeserver"},
@@ -185,6 +185,7 @@ var rules = []rule{
 			"api/event failover/explain/diagnosis failover/model/policy failover/model/topology httpapi/access internal/atomicfile " +
 			"internal/host kv/consul kv/zookeeper mysql/session proxysql sidecar/events templates " +
 			"mysql/login gopkg.in/yaml.v3",
+		tests: "test/fakeserver",
 	},
 	{
 		pkg:     "sidecar/events",
