@@ -256,6 +256,9 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) error
 	if c.via != nil {
 		return c.via(ctx, func(ctx context.Context, node *Client) error { return node.Do(ctx, method, path, in, out) })
 	}
+	if err := c.checkPath(path); err != nil {
+		return err
+	}
 	what := fmt.Sprintf("%s %s%s", method, c.name, path)
 	res, err := c.send(ctx, method, path, in, "application/json")
 	if err != nil {
@@ -332,6 +335,9 @@ func (c *Client) send(ctx context.Context, method, path string, in any, accept s
 
 // readStream reads server-sent events until ctx ends, the connection breaks or do returns an error.
 func (c *Client) readStream(ctx context.Context, path string, do func(event string, data []byte) error) error {
+	if err := c.checkPath(path); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	idle := time.AfterFunc(3*KeepAlive, cancel) // the host may have failed without closing the connection

@@ -69,6 +69,9 @@ func ok(details any, format string, args ...any) envelope {
 	return envelope{Code: "OK", Message: fmt.Sprintf(format, args...), Details: details}
 }
 
+// ErrorBody returns the answer to a request that has failed.
+func ErrorBody(err error) any { return envelope{Code: "ERROR", Message: messageOf(err)} }
+
 // withStatus is an answer whose status code is not 200.
 type withStatus struct {
 	code int
@@ -84,7 +87,10 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		status, body = x.code, x.body
 	}
 	if err != nil {
-		status, body = http.StatusInternalServerError, envelope{Code: "ERROR", Message: messageOf(err)}
+		status, body = http.StatusInternalServerError, ErrorBody(err)
+	}
+	if errors.Is(err, topology.ErrLongHost) {
+		status = http.StatusBadRequest
 	}
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")

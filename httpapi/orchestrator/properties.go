@@ -103,6 +103,9 @@ func (c *call) submitPool() (any, error) {
 		if !strings.Contains(text, ":") {
 			text += ":3306"
 		}
+		if err := topology.CheckAddrLength(text); err != nil {
+			return nil, err
+		}
 		_, i, err := c.locate(topology.Addr(text))
 		if err != nil {
 			return nil, err

@@ -111,6 +111,9 @@ func (c *call) hinted(n int) (*cluster, error) {
 		hint = net.JoinHostPort(hint, "3306")
 	}
 	a, err := topology.ParseAddr(hint)
+	if errors.Is(err, topology.ErrLongHost) {
+		return nil, err
+	}
 	if err == nil {
 		var cl *cluster
 		if cl, _, err = c.locate(a); !errors.Is(err, errUnknown) {

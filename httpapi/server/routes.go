@@ -51,19 +51,20 @@ func (s *server) handler() http.Handler {
 	mux.HandleFunc("/", s.noRoute(mux))
 	own := s.guard(mux)
 	if !s.Orchestrator {
-		return own
+		return limited(own, s.refuseLong)
 	}
 	translator := s.onOwnHost((&orchestrator.Handler{ReadOnly: s.OrchestratorReadOnly, ClusterOf: s.node.ClusterOf,
 		Write:  s.writeToUser,
 		Client: func(r *http.Request) *api.Client { return s.clientFor(own, r) }}).ServeHTTP)
+	native, compatible := limited(own, s.refuseLong), limited(translator, s.refuseLongForOrchestrator)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// The mux would redirect the empty segments that clients send.
 		if r.URL.Path != orchestrator.Prefix && !strings.HasPrefix(r.URL.Path, orchestrator.Prefix+"/") {
-			own.ServeHTTP(w, r)
+			native.ServeHTTP(w, r)
 			return
 		}
 		r.Body = bounded(w, r, anybody)
-		translator(newTimedWriter(w, s.readTime), r)
+		compatible.ServeHTTP(newTimedWriter(w, s.readTime), r)
 	})
 }
 
@@ -398,7 +399,7 @@ func handle[In any](s *server, do func(*http.Request, In) (any, error)) http.Han
 				s.fail(w, r, fmt.Errorf("%w: invalid JSON body for %s %s: %w", api.ErrBadInput, r.Method, r.URL.Path, err))
 				return
 			}
-			if err := checkTexts(&in); err != nil {
+			if err := checkBody(in, isInternal(s.needs[r.Pattern])); err != nil {
 				s.fail(w, r, err)
 				return
 			}
@@ -418,19 +419,6 @@ func handle[In any](s *server, do func(*http.Request, In) (any, error)) http.Han
 			s.writeToUser(w, http.StatusOK, out)
 		}
 	}
-}
-
-// maxText limits a text of a user in bytes. Every sidecar keeps hundreds of them in memory.
-const maxText = 1000
-
-// checkTexts limits what a user can write freely. in points to a request.
-func checkTexts(in any) error {
-	for _, name := range []string{"ID", "Reason", "Comment"} {
-		if text := textField(in, name); text != nil && len(*text) > maxText {
-			return fmt.Errorf("%w: the reason, comment or id is longer than %d bytes", api.ErrBadInput, maxText)
-		}
-	}
-	return nil
 }
 
 // textField returns a string field of the request to which in points; nil if it has none.
@@ -465,7 +453,7 @@ func decode(body io.Reader, isStrict bool, in any) error {
 	case errors.Is(err, io.EOF):
 		return errors.New("it is empty")
 	case err != nil:
-		return err
+		return shortened(err)
 	}
 	var tooLarge *http.MaxBytesError
 	if _, err := dec.Token(); errors.As(err, &tooLarge) {

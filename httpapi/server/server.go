@@ -442,6 +442,7 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	case errors.Is(err, api.ErrNoLeader), errors.Is(err, api.ErrNotLeader):
 		status = http.StatusServiceUnavailable
 	}
-	s.log.Debug("request failed", "method", r.Method, "path", r.URL.Path, "status", status, "error", err)
+	s.log.Debug("request failed", "method", r.Method, "path", fmt.Sprintf("%.200s", r.URL.Path), "status", status,
+		"error", err)
 	s.write(w, status, reply)
 }

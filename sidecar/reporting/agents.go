@@ -133,6 +133,8 @@ func proxyOfAgent(p topology.Proxy) topology.Proxy {
 	if raw, err := json.Marshal(listed); err != nil || len(raw) > maxProxyReport || !isValidOverride(listed.Override) {
 		return topology.Proxy{Hung: true, Error: "the agent's report is invalid or too large"}
 	}
+	listed.Writer, listed.Mode, listed.Version = clip(listed.Writer), clip(listed.Mode), clip(listed.Version)
+	listed.Error, listed.Conflict, listed.CutoffMethod = clip(listed.Error), clip(listed.Conflict), clip(listed.CutoffMethod)
 	return listed
 }
 

@@ -2,6 +2,7 @@ package topology
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -29,9 +30,35 @@ func isHost(s string) bool {
 		net.ParseIP(s) != nil
 }
 
+// MaxHost limits a host name in bytes. MySQL has the same limit, and DNS a lower one.
+const MaxHost = 255
+
+// ErrLongHost means that a host name is longer than [MaxHost].
+var ErrLongHost = errors.New("a host name is limited to " + strconv.Itoa(MaxHost) + " bytes")
+
+// CheckAddrLength returns [ErrLongHost] if a host, with or without a port, is too long. The error
+// quotes only its beginning.
+func CheckAddrLength(s string) error {
+	host, _, err := net.SplitHostPort(s)
+	if err != nil {
+		host = s
+	}
+	if len(host) > MaxHost || len(s) > MaxHost+len("[]:65535") { // a port can have leading zeros
+		return fmt.Errorf("address %q is too long: %w", phrase.Clip(s, 40), ErrLongHost)
+	}
+	return nil
+}
+
 // ParseAddr reads `host`, `host:port` or `[ipv6]:port`. It converts the host to lower case, because
 // servers and proxies may spell it differently.
 func ParseAddr(s string) (Addr, error) {
+	if err := CheckAddrLength(s); err != nil {
+		return "", err
+	}
+	return parseAnyLength(s)
+}
+
+func parseAnyLength(s string) (Addr, error) {
 	host, port, err := net.SplitHostPort(s)
 	if err != nil {
 		// 2001:db8::1:3306 is a valid IPv6 address, but the user probably means port 3306 of
@@ -84,19 +111,32 @@ func (a Addr) Port() int {
 	return n
 }
 
-// UnmarshalText reads an address from JSON or YAML, as [ParseAddr] does. An empty text is valid and
-// means "no server".
+// UnmarshalText reads an address from JSON. An empty text is valid and means "no server". Unlike
+// [ParseAddr] it accepts any length, because stored data must open, and all versions must decode a
+// log entry alike. The API checks the length after it has decoded a request.
 func (a *Addr) UnmarshalText(text []byte) error {
 	if len(text) == 0 {
 		*a = ""
 		return nil
 	}
-	parsed, err := ParseAddr(string(text))
+	parsed, err := parseAnyLength(string(text))
 	if err != nil {
-		return err
+		return cmp.Or(CheckAddrLength(string(text)), err) // err quotes the whole text
 	}
 	*a = parsed
 	return nil
+}
+
+// UnmarshalYAML reads an address from a configuration file. That is input, so [MaxHost] applies.
+func (a *Addr) UnmarshalYAML(decode func(any) error) error {
+	var text string
+	if err := decode(&text); err != nil {
+		return err
+	}
+	if err := CheckAddrLength(text); err != nil {
+		return err
+	}
+	return a.UnmarshalText([]byte(text))
 }
 
 // JoinAddrs formats addresses for a sentence: "a:1, b:2 and c:3", or "none".
