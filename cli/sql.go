@@ -2,11 +2,9 @@ package cli
 
 import (
 	"context"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"os"
@@ -18,7 +16,6 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/cli/tables"
-	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -42,9 +39,8 @@ Tables:` + xslices.Join(tables.All, "", func(t tables.Table) string {
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			query := strings.TrimSpace(strings.Join(args, ""))
 			if query == "-" {
-				raw, err := io.ReadAll(a.in)
-				query = strings.TrimSpace(string(raw))
-				if err != nil {
+				var err error
+				if query, err = tables.ReadQuery(a.in); err != nil {
 					return err
 				}
 			}
@@ -66,6 +62,9 @@ Tables:` + xslices.Join(tables.All, "", func(t tables.Table) string {
 				return a.done("saved %d tables in %s", len(tables.All), output)
 			}
 			res, err := db.Query(ctx, query)
+			if errors.Is(err, tables.ErrLimit) {
+				return err
+			}
 			if err != nil {
 				return fmt.Errorf("%w\n`remora sql --help` lists the tables", err)
 			}
@@ -147,30 +146,21 @@ func (r jsonRow) MarshalJSON() ([]byte, error) {
 }
 
 func (a *app) printRows(res tables.Result, asCSV bool) error {
-	texts := func(row []any) []string {
-		return xslices.Map(row, func(v any) string { return phrase.When(v != nil, "%v", v) })
+	switch {
+	case asCSV && a.live:
+		return res.WriteCSV(a.out, clean)
+	case asCSV:
+		return res.WriteCSV(a.out, func(text string) string { return text })
+	case a.flags.json:
+		return a.printObjects(res)
 	}
-	if asCSV {
-		records := [][]string{res.Columns}
-		for _, row := range res.Rows {
-			records = append(records, texts(xslices.Map(row, withoutFormula)))
-		}
-		for n := 0; a.live && n < len(records); n++ {
-			records[n] = xslices.Map(records[n], clean)
-		}
-		return csv.NewWriter(a.out).WriteAll(records)
+	if err := res.CheckAligned(); err != nil {
+		return err
 	}
-	if a.flags.json && len(slices.Compact(slices.Sorted(slices.Values(res.Columns)))) < len(res.Columns) {
-		return errors.New("with --json, column names must be unique; rename the duplicate columns with AS")
-	}
-	objects := []jsonRow{}
-	for _, row := range res.Rows {
-		objects = append(objects, jsonRow{res.Columns, row})
-	}
-	return a.give(objects, func(p *page) {
+	return a.show(func(p *page) {
 		t := &table{head: xslices.Map(res.Columns, clean)}
 		for _, row := range res.Rows {
-			t.add(xslices.Map(texts(row), func(text string) any { return text })...)
+			t.add(xslices.Map(row, func(v any) any { return tables.Format(v) })...)
 		}
 		if p.table(0, t); len(res.Rows) == 0 {
 			p.say(0, plain, "No rows.")
@@ -178,11 +168,13 @@ func (a *app) printRows(res tables.Result, asCSV bool) error {
 	})
 }
 
-// withoutFormula puts an apostrophe before a text that a spreadsheet would run as a formula. Tags,
-// reasons and the messages of servers come from others.
-func withoutFormula(value any) any {
-	if text, ok := value.(string); ok && text != "" && strings.ContainsAny(text[:1], "=+-@\t\r") {
-		return "'" + text
+func (a *app) printObjects(res tables.Result) error {
+	if len(slices.Compact(slices.Sorted(slices.Values(res.Columns)))) < len(res.Columns) {
+		return errors.New("with --json, column names must be unique; rename the duplicate columns with AS")
 	}
-	return value
+	objects := []jsonRow{}
+	for _, row := range res.Rows {
+		objects = append(objects, jsonRow{res.Columns, row})
+	}
+	return a.printJSON(objects)
 }

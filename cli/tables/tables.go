@@ -15,8 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"modernc.org/sqlite"
-
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model"
@@ -143,7 +141,10 @@ func seconds(d *topology.Duration) any {
 }
 
 // DB is a read-only database in memory.
-type DB struct{ db *sql.DB }
+type DB struct {
+	db        *sql.DB
+	queryTime time.Duration
+}
 
 // Load returns a database with all tables. The caller closes it.
 func Load(ctx context.Context, d *Data) (*DB, error) {
@@ -157,7 +158,7 @@ func Load(ctx context.Context, d *Data) (*DB, error) {
 			return nil, errors.Join(fmt.Errorf("load table %s: %w", t.Name, err), db.Close())
 		}
 	}
-	return &DB{db}, nil
+	return &DB{db: db, queryTime: maxTime}, nil
 }
 
 func (t *Table) load(ctx context.Context, db *sql.DB, d *Data) error {
@@ -191,54 +192,4 @@ func (d *DB) Close() { _ = d.db.Close() } // it has no file
 func (d *DB) Save(ctx context.Context, file string) error {
 	_, err := d.db.ExecContext(ctx, "PRAGMA query_only = OFF; VACUUM INTO ?", file)
 	return err
-}
-
-// Result contains the rows of a query. A value is nil, int64, float64 or string.
-type Result struct {
-	Columns []string
-	Rows    [][]any
-}
-
-// Query runs a statement. Changes are errors, so that nobody expects them to reach the fleet. It
-// cannot open files.
-func (d *DB) Query(ctx context.Context, query string) (res Result, err error) {
-	conn, err := d.db.Conn(ctx)
-	if err != nil {
-		return res, err
-	}
-	defer conn.Close()
-	const attachedDatabases = 7 // SQLITE_LIMIT_ATTACHED; VACUUM INTO attaches one too
-	before, err := sqlite.Limit(conn, attachedDatabases, 0)
-	if err != nil {
-		return res, err
-	}
-	defer sqlite.Limit(conn, attachedDatabases, before) //nolint:errcheck // it has just worked
-	if _, err := conn.ExecContext(ctx, "PRAGMA query_only = ON"); err != nil {
-		return res, err
-	}
-	rows, err := conn.QueryContext(ctx, query)
-	if err != nil {
-		return res, err
-	}
-	defer rows.Close()
-	res.Columns, err = rows.Columns()
-	if err != nil {
-		return res, err
-	}
-	for rows.Next() {
-		row, targets := make([]any, len(res.Columns)), make([]any, len(res.Columns))
-		for n := range row {
-			targets[n] = &row[n]
-		}
-		if err := rows.Scan(targets...); err != nil {
-			return res, err
-		}
-		for n, v := range row {
-			if blob, ok := v.([]byte); ok {
-				row[n] = string(blob)
-			}
-		}
-		res.Rows = append(res.Rows, row)
-	}
-	return res, rows.Err()
 }
