@@ -134,7 +134,8 @@ func withLimit(err error) error {
 }
 
 func collect(rows *sql.Rows) (res Result, err error) {
-	if res.Columns, err = rows.Columns(); err != nil {
+	res.Columns, err = rows.Columns()
+	if err != nil {
 		return Result{}, err
 	}
 	size := 0
