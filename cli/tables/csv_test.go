@@ -73,7 +73,7 @@ func TestNoTextBecomesAFormulaWithAnySeparator(t *testing.T) {
 }
 
 func TestCSVKeepsNumbersAndAddsOnlyApostrophesToTexts(t *testing.T) {
-	comparable := strings.NewReplacer("'", "", "\r", "").Replace // the reader turns \r\n into \n
+	normalize := strings.NewReplacer("'", "", "\r", "").Replace // the reader turns \r\n into \n
 	rapid.Check(t, func(t *rapid.T) {
 		res := anyResult(t)
 		records, err := csv.NewReader(strings.NewReader(csvOf(t, res))).ReadAll()
@@ -87,7 +87,7 @@ func TestCSVKeepsNumbersAndAddsOnlyApostrophesToTexts(t *testing.T) {
 				isSame := field == ""
 				switch v := value.(type) {
 				case string:
-					isSame = comparable(field) == comparable(v)
+					isSame = normalize(field) == normalize(v)
 				case int64:
 					isSame = err == nil && number == float64(v)
 				case float64:
