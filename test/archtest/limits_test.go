@@ -15,7 +15,7 @@ type limitInCode struct{ file, pattern string }
 
 // constantIn returns the place of a constant that has a line of its own.
 func constantIn(file, name string) limitInCode {
-	return limitInCode{file, `(?m)^(?:const |\t)` + name + `(?: [\w.]+)? += (.*?) *(?://.*)?$`}
+	return limitInCode{file, `(?m)^(?:const |\t)` + name + `(?: +[\w.]+)? += (.*?) *(?://.*)?$`}
 }
 
 // limitsInCode has an entry for each row of docs/reference/limits.md, by the start of its text.
@@ -57,11 +57,21 @@ var limitsInCode = map[string]limitInCode{
 	"one change of":          constantIn("raft/ledger/command.go", "maxSpecs"),
 	"any other change":       constantIn("raft/ledger/command.go", "maxCommand"),
 
-	"an invitation":          constantIn("cli/site_pair.go", "largestInvitation"),
-	"the settings in a file": constantIn("cli/importer/parse.go", "maxSettings"),
-	"one saved transaction":  constantIn("mysql/binlog/reader.go", "TransactionLimit"),
-	"one file of saved":      constantIn("sidecar/rescue/rescue.go", "fileLimit"),
-	"all saved transactions": constantIn("sidecar/rescue/rescue.go", "dirLimit"),
+	"a configuration file":     constantIn("sidecar/config/limits.go", "MaxFileSize"),
+	"its keys and list items":  constantIn("sidecar/config/limits.go", "maxSeparators"),
+	"its keys and values":      constantIn("sidecar/config/limits.go", "maxValues"),
+	"one of its maps":          constantIn("sidecar/config/limits.go", "maxEntries"),
+	"a file with a secret":     constantIn("sidecar/config/limits.go", "MaxSecretSize"),
+	"a file with certificates": constantIn("internal/pemfile/pemfile.go", "MaxSize"),
+	"a template":               constantIn("templates/embed.go", "MaxSize"),
+	"a snapshot":               constantIn("cli/analyze.go", "maxSnapshotSize"),
+	"a file for `config":       constantIn("cli/importer/parse.go", "MaxFileSize"),
+	"the items of one":         constantIn("cli/importer/parse.go", "maxListItems"),
+	"an invitation":            constantIn("cli/site_pair.go", "largestInvitation"),
+	"the settings in such":     constantIn("cli/importer/parse.go", "maxSettings"),
+	"one saved transaction":    constantIn("mysql/binlog/reader.go", "TransactionLimit"),
+	"one file of saved":        constantIn("sidecar/rescue/rescue.go", "fileLimit"),
+	"all saved transactions":   constantIn("sidecar/rescue/rescue.go", "dirLimit"),
 
 	"the text of a query":  constantIn("cli/tables/query.go", "maxQuery"),
 	"the time of a query":  constantIn("cli/tables/query.go", "maxTime"),
@@ -93,6 +103,9 @@ func (l limitInCode) value(t *testing.T) int64 {
 		t.Fatalf("%s: %v", l.file, err)
 	}
 	n, _ := constant.Int64Val(result.Value)
+	if strings.Contains(m[0], "textfile.Limit") { // in MiB
+		n <<= 20
+	}
 	if strings.Contains(l.pattern, `\{0,`) { // the first character of a name precedes the repetition
 		n++
 	}
@@ -101,7 +114,8 @@ func (l limitInCode) value(t *testing.T) int64 {
 
 func TestThePageOfLimitsHasTheFiguresOfTheCode(t *testing.T) {
 	units := map[string]int64{"": 1, "bytes": 1, "characters": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "s": 1, "min": 60}
-	rows := regexp.MustCompile(`(?m)^\| ([^|]* \|) ([\d,]+) ?(\w*) \|`).FindAllStringSubmatch(read(t, "docs/reference/limits.md"), -1)
+	page := read(t, "docs/reference/limits.md")
+	rows := regexp.MustCompile(`(?m)^\| ([^|]* \|) ([\d,]+) ?(\w*) \|`).FindAllStringSubmatch(page, -1)
 	isChecked := map[string]bool{}
 	for start, limit := range limitsInCode {
 		isListed := false
