@@ -341,6 +341,7 @@ var rules = []rule{
 	},
 	{pkg: "test/standin/cmd/standin", imports: "test/standin"},
 	{pkg: "test/standin/wire"},
+	{pkg: "test/stored/cmd/freeze", imports: model + "api test/fleet test/lab"},
 	{pkg: "test/suite"},
 	{pkg: "test/walker", imports: model + "sidecar/leader/runner " +
 		"raft/ledger sidecar sidecar/config sidecar/leader"},

@@ -56,6 +56,8 @@ type Options struct {
 	PrepareProxies func(ctx context.Context, f *Fleet) error
 	// Binary is the remora program; built when empty.
 	Binary string
+	// AdjustSidecar changes the options of the sidecar with the given number, from 0; nil for no change.
+	AdjustSidecar func(i int, opts *lab.SidecarOptions)
 	// Env is added to the sidecars' environment.
 	Env []string
 	// Observe has the sidecars only observe the cluster. The proxies then route it from the start, as
@@ -310,8 +312,12 @@ func (f *Fleet) addAddresses(i int) (entry string, err error) {
 func (f *Fleet) Addresses(i int) []string { return []string{f.APIs[i], f.rafts[i]} }
 
 func (f *Fleet) startSidecar(ctx context.Context, i int, config string) error {
-	p, err := f.Lab.Sidecar(ctx, lab.SidecarOptions{Name: nodeName(i), Binary: f.Binary, Host: f.Nodes[i], Config: config,
-		Env: slices.Concat(passwords, f.opts.Env)})
+	o := lab.SidecarOptions{Name: nodeName(i), Binary: f.Binary, Host: f.Nodes[i], Config: config,
+		Env: slices.Concat(passwords, f.opts.Env)}
+	if f.opts.AdjustSidecar != nil {
+		f.opts.AdjustSidecar(i, &o)
+	}
+	p, err := f.Lab.Sidecar(ctx, o)
 	if err != nil {
 		return fmt.Errorf("start sidecar %s: %w", nodeName(i), err)
 	}
@@ -344,7 +350,7 @@ func (f *Fleet) Env(i int) []string { return slices.Concat(passwords, f.Sidecars
 // StartWatchdogs starts the watchdog of each node, as its systemd unit does.
 func (f *Fleet) StartWatchdogs(ctx context.Context) (dogs []*lab.Process, err error) {
 	for i, s := range f.Sidecars {
-		dog, err := f.Lab.Process(ctx, lab.ProcessOptions{Name: fmt.Sprint("watchdog", i+1), Path: f.Binary,
+		dog, err := f.Lab.Process(ctx, lab.ProcessOptions{Name: fmt.Sprint("watchdog", i+1), Path: s.Program(),
 			Args: []string{"watchdog", "--config", s.ConfigFile()}, Env: f.Env(i), Host: f.Nodes[i]})
 		if err != nil {
 			return nil, err

@@ -31,6 +31,8 @@ type ProcessOptions struct {
 	once []string // arguments of the first start only
 	as   *account
 	disk *Disk
+
+	configFile string // of a sidecar
 }
 
 // Process is one process of a lab. It can be stopped and started any number of times, with the same
@@ -313,6 +315,9 @@ func (p *Process) Frozen() bool {
 	defer p.mu.Unlock()
 	return r.running() && r.frozen
 }
+
+// Program returns the path from which the process starts.
+func (p *Process) Program() string { return p.opts.Path }
 
 // PID returns the process ID of the last start, or 0 before the first start.
 func (p *Process) PID() int {

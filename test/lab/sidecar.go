@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -16,6 +17,8 @@ type SidecarOptions struct {
 	// Config is the text of its configuration file. It is written into the sidecar's
 	// folder, and ConfigFile finds it.
 	Config string
+	// ConfigFile is where Config is written instead; empty for the sidecar's folder.
+	ConfigFile string
 	// Args run it; empty for "run --config FILE". The file's path follows them when they are given.
 	Args []string
 	// Env is added to the caller's environment.
@@ -51,7 +54,8 @@ func (l *Lab) Sidecar(ctx context.Context, opts SidecarOptions) (*Process, error
 			return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 		}
 	}
-	file := filepath.Join(dir, configFile)
+	file := cmp.Or(opts.ConfigFile, filepath.Join(dir, configFile))
+	p.configFile = file
 	if err := os.WriteFile(file, []byte(opts.Config), 0o600); err != nil {
 		return nil, fmt.Errorf("start %s: write its configuration: %w", opts.Name, err)
 	}
@@ -67,7 +71,7 @@ func (p *Process) Disk() *Disk { return p.opts.disk }
 
 // ConfigFile returns the path of the configuration that Lab.Sidecar wrote. Changes take effect at
 // the next start of the sidecar.
-func (p *Process) ConfigFile() string { return filepath.Join(p.dir, configFile) }
+func (p *Process) ConfigFile() string { return p.opts.configFile }
 
 // StateEnv is the environment with which other programs find the last valid configuration of a
 // sidecar.
