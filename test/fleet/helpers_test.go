@@ -206,8 +206,14 @@ func remora(t *testing.T, ctx context.Context, f *fleet.Fleet, stdin string, arg
 // remoraOn runs a command line on the host of a node, numbered from 0.
 func remoraOn(t *testing.T, ctx context.Context, f *fleet.Fleet, node int, stdin string, args ...string) output {
 	t.Helper()
+	return runOn(t, ctx, f, node, stdin, f.Binary, args...)
+}
+
+// runOn is remoraOn with a chosen program.
+func runOn(t *testing.T, ctx context.Context, f *fleet.Fleet, node int, stdin, program string, args ...string) output {
+	t.Helper()
 	var stdout, stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, f.Binary, args...)
+	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = slices.Concat(os.Environ(), f.Env(node), []string{"REMORA_CONFIG=" + f.Sidecars[node].ConfigFile()})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
 	err := f.Lab.Run(f.Nodes[node], cmd)

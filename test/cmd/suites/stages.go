@@ -37,6 +37,8 @@ const (
 	// The measurements of test/fleet take 10 minutes or more each, and so have their own stages.
 	walk   = "^TestMeasureWalk$"
 	rounds = "^Test(MeasureQuiet|MeasureHAProxy|MeasureKVChaos|RandomMovesLoseNothing)$"
+	// These tests build earlier releases.
+	upgrade = "^TestUpgrade"
 
 	// rareGC trades memory for time, in the compiler and in tests that only compute.
 	rareGC = "GOGC=400"
@@ -156,6 +158,8 @@ func longStages(unit []string, seed uint64) []stage {
 		{name: "fuzz", about: "each parser for " + fuzzTime, command: "scripts/fuzz " + fuzzTime},
 		{name: "rounds", about: "many disturbances, moves of replicas, and faults of Consul and HAProxy",
 			server: "mariadb", packages: fleets, flags: "-parallel 1 -run " + rounds},
+		{name: "upgrade", about: "from earlier releases, which it builds, and back, with a failover in each state",
+			server: "mariadb", packages: fleets, flags: "-parallel 1 -run " + upgrade},
 		{name: "hostile", about: "invalid traffic on all ports for " + hostileTime, server: "mariadb",
 			command: "go run ./test/cmd/bench -what hostile -out bin/hostile -for " + hostileTime},
 		{name: "zookeeper", about: "failovers that are published in ZooKeeper", server: "mariadb",
@@ -183,7 +187,7 @@ func longStagesOn(server lab.Version, seed uint64) []stage {
 		{name: "integrations", about: "adapters and integrations, with limits on time",
 			packages: packages, flags: "-p 1 -parallel 1"},
 		{name: "fleets", about: "whole fleets with the default timeouts, and limits on time",
-			packages: fleets, flags: labsAtOnce + " -skip " + walk + "|" + rounds},
+			packages: fleets, flags: labsAtOnce + " -skip " + walk + "|" + rounds + "|" + upgrade},
 		{name: "walk", about: "the leader dies at " + suite.Size("every fourth", "each") + " step of each recovery",
 			packages: fleets, flags: "-run " + walk},
 		{name: "explore", about: fmt.Sprint(generated, " generated scenarios"),
