@@ -19,7 +19,7 @@ type Found struct {
 	Nodes    []Node                    `json:"nodes"`
 	Clusters map[string]policy.Cluster `json:"clusters,omitempty"`
 	// Format is the format version with which the fleet starts. It is omitted for format 1.
-	Format int `json:"format,omitempty" since:"2"`
+	Format int `json:"format,omitzero" since:"2"`
 }
 
 func (f *Found) apply(s *State, e entry) Result {

@@ -87,7 +87,9 @@ func (c *Config) validateSites(report reportFunc) {
 			report(at+".api", "list the API addresses (host:port) of the voters of that site")
 		}
 		for _, addr := range site.API {
-			if host, err := splitAddr(addr); err != nil || host == "" {
+			if host, err := splitAddr(addr); errors.Is(err, topology.ErrLongHost) {
+				report(at+".api", "%v", err)
+			} else if err != nil || host == "" {
 				report(at+".api", "invalid address %q: expected host:port of a voter's API", addr)
 			} else if site.CA == "" && !isLoopback(host) {
 				report(at+".ca", "a value is required, because %s is another host; `remora secret ca` prints it there", addr)

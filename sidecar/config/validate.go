@@ -104,6 +104,9 @@ func (c *Config) validateNodes(report reportFunc) {
 
 // splitAddr checks the host:port of a listener and returns the host, which can be empty.
 func splitAddr(addr string) (host string, err error) {
+	if err := topology.CheckAddrLength(addr); err != nil {
+		return "", err
+	}
 	host, port, err := net.SplitHostPort(addr)
 	n, numeric := strconv.Atoi(port)
 	if err != nil || numeric != nil || n < 1 || n > 65535 {

@@ -67,6 +67,7 @@ var limitsInCode = map[string]limitInCode{
 	"a snapshot":               constantIn("cli/analyze.go", "maxSnapshotSize"),
 	"a file for `config":       constantIn("cli/importer/parse.go", "MaxFileSize"),
 	"the items of one":         constantIn("cli/importer/parse.go", "maxListItems"),
+	"a backup":                 constantIn("api/members.go", "MaxBackupMiB"),
 	"an invitation":            constantIn("cli/site_pair.go", "largestInvitation"),
 	"the settings in such":     constantIn("cli/importer/parse.go", "maxSettings"),
 	"one saved transaction":    constantIn("mysql/binlog/reader.go", "TransactionLimit"),
@@ -103,7 +104,7 @@ func (l limitInCode) value(t *testing.T) int64 {
 		t.Fatalf("%s: %v", l.file, err)
 	}
 	n, _ := constant.Int64Val(result.Value)
-	if strings.Contains(m[0], "textfile.Limit") { // in MiB
+	if strings.Contains(m[0], "textfile.Limit") || strings.Contains(l.pattern, "MiB") {
 		n <<= 20
 	}
 	if strings.Contains(l.pattern, `\{0,`) { // the first character of a name precedes the repetition

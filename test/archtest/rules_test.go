@@ -104,7 +104,7 @@ var rules = []rule{
 	{pkg: "kv/zookeeper", imports: "failover/model/topology internal/async doctor kv " +
 		"github.com/go-zookeeper/zk", tests: "test/fakeserver"},
 	{pkg: "httpapi/orchestrator", imports: model + "api failover/assess failover/replication/moves internal/async"},
-	{pkg: "cli/tables", imports: model + "api api/event modernc.org/sqlite"},
+	{pkg: "cli/tables", imports: model + "api api/event modernc.org/libc modernc.org/sqlite"},
 	{
 		pkg:     "kv/consul",
 		imports: "failover/model/topology kv internal/async internal/consulhttp doctor github.com/hashicorp/consul",
@@ -341,6 +341,8 @@ var rules = []rule{
 	},
 	{pkg: "test/standin/cmd/standin", imports: "test/standin"},
 	{pkg: "test/standin/wire"},
+	{pkg: "test/stored", tests: model + "api mysql/binlog raft/consensus raft/ledger sidecar sidecar/config " +
+		"sidecar/proxy test/fakeserver golang.org/x/tools"},
 	{pkg: "test/stored/cmd/freeze", imports: model + "api test/fleet test/lab"},
 	{pkg: "test/suite"},
 	{pkg: "test/walker", imports: model + "sidecar/leader/runner " +

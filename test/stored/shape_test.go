@@ -1,6 +1,7 @@
 package stored
 
 import (
+	"errors"
 	"fmt"
 	"go/constant"
 	"go/types"
@@ -8,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"golang.org/x/tools/go/packages"
@@ -28,6 +30,7 @@ var storedTypes = map[string]string{
 	"readings.json":     "sidecar/monitor.savedReading",
 	"agent.json":        "sidecar.agentIdentity",
 	"sessions.json":     "httpapi/server.browserSession",
+	"token role":        "httpapi/access.Role", // the ledger stores it as a string
 	"kv":                "failover/model/topology.Document",
 }
 
@@ -51,25 +54,28 @@ type shape struct {
 	open []*types.Struct
 }
 
-// loadTypes returns the packages of the product in a directory, by their path in the module.
-func loadTypes(t *testing.T, dir string) map[string]*types.Package {
-	t.Helper()
+// loadTypes returns the packages of the product, by their path in the module.
+var loadTypes = sync.OnceValues(func() (map[string]*types.Package, error) {
 	mode := packages.NeedName | packages.NeedTypes | packages.NeedSyntax // only the source has unexported names
-	list, err := packages.Load(&packages.Config{Dir: dir, Mode: mode},
+	list, err := packages.Load(&packages.Config{Dir: "../..", Mode: mode},
 		"./api/...", "./failover/...", "./httpapi/...", "./raft/...", "./sidecar/...")
-	if err != nil || packages.PrintErrors(list) > 0 {
-		t.Fatalf("cannot load the packages: %v", err)
-	}
 	loaded := map[string]*types.Package{}
 	for _, p := range list {
 		loaded[strings.TrimPrefix(p.PkgPath, module)] = p.Types
+		for _, problem := range p.Errors {
+			err = errors.Join(err, problem)
+		}
 	}
-	return loaded
-}
+	return loaded, err
+})
 
-// partsOf returns the parts of documents, whose types are given as in storedTypes.
-func partsOf(t *testing.T, loaded map[string]*types.Package, documents map[string]string) []part {
+// storedParts returns the parts of all documents in storedTypes.
+func storedParts(t *testing.T) []part {
 	t.Helper()
+	loaded, err := loadTypes()
+	if err != nil {
+		t.Fatal(err)
+	}
 	s := shape{values: map[string][]string{}}
 	for _, p := range loaded {
 		for _, name := range p.Scope().Names() {
@@ -78,10 +84,10 @@ func partsOf(t *testing.T, loaded map[string]*types.Package, documents map[strin
 			}
 		}
 	}
-	for _, place := range slices.Sorted(maps.Keys(documents)) {
-		pkg, name, _ := strings.Cut(documents[place], ".")
+	for _, place := range slices.Sorted(maps.Keys(storedTypes)) {
+		pkg, name, _ := strings.Cut(storedTypes[place], ".")
 		if loaded[pkg] == nil || loaded[pkg].Scope().Lookup(name) == nil {
-			t.Fatalf("%s does not exist; correct its name in storedTypes", documents[place])
+			t.Fatalf("%s does not exist; correct its name in storedTypes", storedTypes[place])
 		}
 		s.add(place, loaded[pkg].Scope().Lookup(name).Type(), nil)
 	}
@@ -90,7 +96,7 @@ func partsOf(t *testing.T, loaded map[string]*types.Package, documents map[strin
 
 func (s *shape) addConstant(c *types.Const) {
 	named, ok := types.Unalias(c.Type()).(*types.Named)
-	if !ok || !strings.HasPrefix(named.String(), module) {
+	if !ok || !strings.HasPrefix(named.String(), module) || named.Obj().Name() == "Duration" { // no enumeration
 		return
 	}
 	value := c.Val().ExactString()

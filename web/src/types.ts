@@ -3761,6 +3761,8 @@ export interface components {
             refusals?: components["schemas"]["Refusal"][];
             /** @description Checks are the results of the preconditions. */
             checks?: components["schemas"]["Check"][];
+            /** @description IsHalted is true if this node cannot read its ledger. It has done nothing, so ask another one. */
+            is_halted?: boolean;
         };
         /** @description Estimate is how long a failover would stop writes. */
         Estimate: {
@@ -6137,6 +6139,8 @@ export interface components {
             index: number;
             /** @description Format is the format version of the fleet. */
             format: number;
+            /** @description FeaturesOff names the features of the answering sidecar that need a newer format. */
+            features_off?: string[];
             /**
              * Format: date-time
              * @description TakenAt is when this data was collected.

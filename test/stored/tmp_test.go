@@ -1,2 +1,0 @@
-package stored
-var releases = []string{"51d0e16a","c39fbaf1"}
