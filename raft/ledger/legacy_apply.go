@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // Nodes have their snapshots at different indexes. So the replay of legacy entries must give the
@@ -53,45 +54,129 @@ func (s *State) runLegacy(op any, facts LegacyEntry, e entry) Result {
 		return s.run(op, e)
 	}
 	prepared := before
-	prepared.Records = editRecords(before.Records, func(r *model.Record) { anticipate(op, &before, r, e) })
+	prepared.Records = editRecords(before.allRecords(), func(r *model.Record) { anticipate(op, &before, r, e) })
 	s.Clusters[before.Name] = prepared
-	result := s.run(withLegacyGuarantee(op), e)
+	result := s.run(withLegacyRules(op), e)
 	after, exists := s.Clusters[before.Name]
 	switch {
 	case result.IsRefused():
 		s.Clusters[before.Name] = before
 	case exists:
 		after.Records = editRecords(after.Records, func(r *model.Record) { retract(op, &before, r) })
-		after.noteLegacy(op, facts)
+		after.noteLegacy(op, facts, &before)
 		s.Clusters[before.Name] = after
 	}
 	return result
 }
 
-// withLegacyGuarantee keeps a route from weakening the guarantee, which only the intent had.
-func withLegacyGuarantee(op any) any {
-	route, ok := op.(*CommitRoute)
-	if !ok {
-		return op
+// allRecords returns the records, with an empty one for each server that has none.
+func (c *Cluster) allRecords() model.Records {
+	all := slices.Clone(c.Records)
+	for _, a := range c.Servers {
+		if r := c.Records.Of(a); r.Version == 0 {
+			all = append(all, r)
+		}
 	}
-	kept := *route
-	kept.Guarantee = model.Guarantee{Holds: true}
-	return &kept
+	slices.SortFunc(all, func(a, b model.Record) int { return compareAddr(a.Addr, b.Addr) })
+	return all
+}
+
+// withLegacyRules replaces the operations that had other effects.
+func withLegacyRules(op any) any {
+	switch op := op.(type) {
+	case *CommitRoute: // a route must not weaken the guarantee, which only the intent had
+		kept := *op
+		kept.Guarantee = model.Guarantee{Holds: true}
+		return &kept
+	case *Identify:
+		if len(op.Servers) > 0 {
+			return legacyIdentify{op}
+		}
+	case *HoldWrites:
+		return legacyHoldWrites{op}
+	case *CorrectLoss:
+		return legacyCorrectLoss{op}
+	}
+	return op
+}
+
+// legacyIdentify takes only three kinds of changes to undo from each record that it merges. The
+// other kinds come from one record.
+type legacyIdentify struct{ *Identify }
+
+func (i legacyIdentify) change(s *State, c *Cluster, e entry) Result {
+	for _, x := range i.Servers {
+		base := c.baseOfMerge(append([]topology.Addr{x.Addr}, x.Names...))
+		if result := (&Identify{Servers: []model.Record{x}}).change(s, c, e); result.IsRefused() {
+			return result
+		}
+		c.Records = editRecords(c.Records, func(r *model.Record) {
+			if r.Addr == x.Addr {
+				r.Undo = r.Undo.Filter(func(u model.Undo) bool {
+					return base.Undo.Has(u.Kind) || u.Kind == model.StoppedThreads || u.Kind == model.SuspendedSettings ||
+						u.Kind == model.RelaxedSyncing
+				})
+			}
+		})
+	}
+	return Result{}
+}
+
+// baseOfMerge returns the record into which [Identify] merges the others: the first one with a boot
+// ID, or else the last one.
+func (c *Cluster) baseOfMerge(addrs []topology.Addr) (base model.Record) {
+	for n, a := range addrs {
+		base = model.Record{}
+		own := slices.IndexFunc(c.Records, func(r model.Record) bool { return r.Addr == a })
+		if own >= 0 && !slices.Contains(addrs[:n], a) {
+			base = c.Records[own]
+		}
+		if base.BootID != "" {
+			break
+		}
+	}
+	return base
+}
+
+// legacyHoldWrites has fenced the proxies of a group, which gave the intent a new epoch.
+type legacyHoldWrites struct{ *HoldWrites }
+
+func (p legacyHoldWrites) change(s *State, c *Cluster, e entry) Result {
+	if c.IsLegacyGroup && !c.Routed() {
+		in, rec := *c.Intent, *c.Recovery
+		in.Epoch = e.epoch
+		c.setIntent(in, &rec)
+	}
+	return p.HoldWrites.change(s, c, e)
+}
+
+// legacyCorrectLoss has trusted semi-sync in a standby too.
+type legacyCorrectLoss struct{ *CorrectLoss }
+
+func (x legacyCorrectLoss) change(s *State, c *Cluster, e entry) Result {
+	id := x.Comparison.Recovery
+	if rec := c.Ended(id); rec != nil && rec.Intent.IsInStandby {
+		c.Recoveries = slices.Clone(c.Recoveries)
+		c.Ended(id).Intent.IsInStandby = false
+		defer func() { c.Ended(id).Intent.IsInStandby = true }()
+	}
+	return x.CorrectLoss.change(s, c, e)
 }
 
 // noteLegacy records the facts of an entry that was executed.
-func (c *Cluster) noteLegacy(op any, facts LegacyEntry) {
+func (c *Cluster) noteLegacy(op any, facts LegacyEntry, before *Cluster) {
 	switch op := op.(type) {
 	case *SetRoute:
 		c.IsLegacyGroup = facts.ListsGroup || (c.IsLegacyGroup && len(op.Replication) == 0)
 	case *CommitRoute:
 		c.IsLegacyGroup = facts.ListsGroup || (c.IsLegacyGroup && len(op.Replication) == 0)
 	case *Retarget:
+		in, rec := *c.Intent, *c.Recovery
+		in.Guarantee = before.Intent.Guarantee // only force has weakened it
 		if facts.IsForced && op.By != "" {
-			in, rec := *c.Intent, *c.Recovery
 			in.Guarantee = forcedGuarantee
-			c.setIntent(in, &rec)
 		}
+		c.setIntent(in, &rec)
 	}
 }
 
@@ -99,7 +184,7 @@ func (c *Cluster) noteLegacy(op any, facts LegacyEntry) {
 func anticipate(op any, c *Cluster, r *model.Record, e entry) {
 	switch op := op.(type) {
 	case *CommitRoute:
-		r.WasDetached = r.Addr == op.Writer
+		r.WasDetached = r.Addr == c.Records.Of(op.Writer).Addr
 	case *Forget:
 		anticipateForget(c, r)
 	case *NoteChange:
@@ -114,6 +199,12 @@ func anticipate(op any, c *Cluster, r *model.Record, e entry) {
 				u.By = op.IntentID
 			}
 		})
+		if c.IsLegacyGroup { // a group moved no events
+			r.EventsDue = &model.EventsDue{}
+		}
+	case *UpdateRecords:
+		// Only changed records were sent. In a group, the change may be in a retired field.
+		r.WasDetached = c.IsLegacyGroup
 	case *BeginClone, *EndClone, *BeginOperation:
 		if r.PrimaryChange != nil {
 			r.PrimaryChange = new(*r.PrimaryChange)
@@ -130,7 +221,7 @@ func anticipate(op any, c *Cluster, r *model.Record, e entry) {
 }
 
 func anticipateForget(c *Cluster, r *model.Record) {
-	if r.Addr == c.Route.Writer {
+	if r.Addr == c.Records.Of(c.Route.Writer).Addr {
 		r.Excluded = r.Excluded.With(1)
 	}
 }
@@ -149,6 +240,9 @@ func retract(op any, c *Cluster, r *model.Record) {
 	})
 	switch op := op.(type) {
 	case *Conclude:
+		if c.IsLegacyGroup {
+			r.EventsDue = c.Records.Of(r.Addr).EventsDue
+		}
 		if h := r.PrimaryChange; h != nil && c.Intent != nil && h.Recovery == c.Intent.ID {
 			wasForced := c.Intent.Guarantee == forcedGuarantee && op.Outcome.HasPromoted()
 			r.PrimaryChange = new(*h)

@@ -147,6 +147,10 @@ func (l legacyCluster) current() Cluster {
 	c := l.Cluster
 	c.Route, c.IsLegacyGroup = l.Route.Route, l.Route.Replication.isGroup()
 	c.Route.Replication = currentList(l.Route.Replication)
+	if slices.ContainsFunc(l.Route.Replication, func(x legacyListedServer) bool { return x.CommitsAlone }) {
+		c.Route.Mode = topology.Open // as after a replay; no proxy gets it, because a group can only be observed
+		c.Route = c.Site.ApplyToRoute(c.Route)
+	}
 	c.Recoveries, c.Records = currentList(l.Recoveries), currentList(l.Records)
 	if l.Intent != nil {
 		c.Intent = new(l.Intent.current())

@@ -6,6 +6,7 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -27,7 +28,7 @@ type recordedEntry struct {
 // recordedLogs returns the logs in a file of testdata.
 func recordedLogs(t testing.TB, file string) (logs [][]recordedEntry) {
 	t.Helper()
-	f, err := os.Open(filepath.Join(cmp.Or(os.Getenv("LOGS"), "testdata"), file))
+	f, err := os.Open(filepath.Join("testdata", file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +111,12 @@ func withoutSentences(s *ledger.State) []byte {
 	events := *s.Events
 	events.List, events.Audit = append(events.List[:0:0], events.List...), append(events.Audit[:0:0], events.Audit...)
 	for n := range events.List {
-		events.List[n].Title, events.List[n].Message = "", ""
+		x := &events.List[n]
+		x.Title, x.Message = "", ""
+		if s.Clusters[x.Cluster].IsLegacyGroup { // the duration is calculated without the rule for groups today
+			x.Details = maps.Clone(x.Details)
+			delete(x.Details, "writes_impossible")
+		}
 	}
 	for n := range events.Audit {
 		events.Audit[n].Title, events.Audit[n].Message = "", ""
