@@ -27,5 +27,5 @@ func TestACommandSkipsANodeThatCannotReadItsLedger(t *testing.T) {
 	whole := &fakeNode{name: "r2", leads: true}
 	cli{}.run(t, "recovery", "list", "--node", halted.serve(t), "--timeout", "1s").
 		want(t, exitError, "cannot read its ledger", "unknown field", "remora config check")
-	cli{}.run(t, "recovery", "list", "--node", halted.serve(t)+","+whole.serve(t)).want(t, exitOK)
+	cli{}.run(t, "recovery", "list", "--node", halted.serve(t), "--node", whole.serve(t)).want(t, exitOK)
 }

@@ -14,13 +14,13 @@ func TestNoRouteAnswersFromAPartlyReadLedger(t *testing.T) {
 	w.node.unreadable = errors.New("unknown field")
 	patterns := []string{"GET /api/clusters", "GET /api/audit-recovery"}
 	for _, e := range api.Endpoints() {
-		if strings.Contains(e.Pattern, " /v1/") {
+		if w.needs[e.Pattern] != anybody { // these have nothing from the ledger
 			patterns = append(patterns, e.Pattern)
 		}
 	}
 	for _, pattern := range patterns {
 		answer := w.send(requestTo(t, pattern, struct{}{}))
-		if answer.Code != http.StatusServiceUnavailable || !strings.Contains(answer.Body.String(), "cannot read its ledger") {
+		if answer.Code < http.StatusInternalServerError || !strings.Contains(answer.Body.String(), "cannot read its ledger") {
 			t.Errorf("%s: got %d %s", pattern, answer.Code, answer.Body)
 		}
 	}

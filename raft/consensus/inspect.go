@@ -49,7 +49,10 @@ func Inspect(dir, name string) (Inspection, error) {
 
 // checkFinished returns [ledger.State.CheckFinished] for a directory, before anything is written
 // there. It leaves other problems to the start, except for a damaged log, which may stay locked.
-func checkFinished(dir string) error {
+func checkFinished(dir, name string) error {
+	if _, err := checkOwner(dir, name); errors.Is(err, ErrForeignDir) {
+		return err
+	}
 	stores, err := openReadOnly(dir)
 	if errors.Is(err, ErrDamagedDir) {
 		return err
@@ -91,12 +94,14 @@ func openReadOnly(dir string) (*readOnlyStores, error) {
 	s := &readOnlyStores{log: &logStore{path: path, log: discard, damaged: func() {}}}
 	s.Logs, s.Snapshots = s.log, &memorySnapshots{}
 	if _, err := os.Stat(filepath.Join(dir, snapshotsDir)); err == nil { // the library would create it
-		if s.Snapshots, err = raft.NewFileSnapshotStoreWithLogger(dir, keptSnapshots, hclogger(discard)); err != nil {
+		s.Snapshots, err = raft.NewFileSnapshotStoreWithLogger(dir, keptSnapshots, hclogger(discard))
+		if err != nil {
 			return nil, &FileError{Path: filepath.Join(dir, snapshotsDir), Err: err}
 		}
 	}
 	err := s.log.open(&bbolt.Options{ReadOnly: true, Timeout: time.Nanosecond})
-	if s.isCopy = errors.Is(err, berrors.ErrTimeout); s.isCopy {
+	s.isCopy = errors.Is(err, berrors.ErrTimeout)
+	if s.isCopy {
 		err = s.log.open(&bbolt.Options{ReadOnly: true, OpenFile: copyOfLog})
 	}
 	if err != nil {

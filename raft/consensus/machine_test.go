@@ -57,7 +57,7 @@ func TestRestore(t *testing.T) {
 		`{"version":1,"index":7,"nodes":{"n1":{"name":"n1","proxy":false,"since":"2026-03-01T12:00:00Z"}},"clusters":{}}`); err != nil {
 		t.Fatal(err)
 	}
-	if err := restore(`{"version":2}`); !errors.Is(err, ledger.ErrNewerVersion) {
+	if err := restore(fmt.Sprintf(`{"version":%d}`, ledger.Version+1)); !errors.Is(err, ledger.ErrNewerVersion) {
 		t.Errorf("got %v", err)
 	}
 	if m.current.Load().state.Nodes["n1"].Name != "n1" {

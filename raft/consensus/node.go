@@ -45,7 +45,7 @@ type Node struct {
 func Start(cfg Config) (n *Node, err error) {
 	cfg = cfg.Defaults()
 	if cfg.Dir != "" {
-		if err := checkFinished(cfg.Dir); err != nil {
+		if err := checkFinished(cfg.Dir, cfg.Name); err != nil {
 			return nil, err
 		}
 	}

@@ -22,7 +22,7 @@ type Feature struct {
 	// Values are the constants that it adds to enumerations.
 	Values []any
 	// IsRequested is true if a person asks for it, as with a key of the policy. Such a request is
-	// refused while the feature is off. Otherwise the command is committed without the feature's parts.
+	// refused while the feature is off. Otherwise the command is committed without these parts.
 	IsRequested bool
 }
 

@@ -93,7 +93,7 @@ var rules = []rule{
 		imports: "internal/async raft/ledger internal/metric github.com/hashicorp/go-hclog " +
 			"github.com/hashicorp/raft github.com/hashicorp/raft-boltdb go.etcd.io/bbolt " +
 			"go.etcd.io/bbolt/errors",
-		tests: "failover/model/topology github.com/hashicorp/go-msgpack",
+		tests: "api/event failover/model/topology github.com/hashicorp/go-msgpack",
 	},
 	{pkg: "internal/dial"},
 	{pkg: "internal/hooks", imports: "internal/host"},

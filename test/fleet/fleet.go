@@ -56,7 +56,7 @@ type Options struct {
 	PrepareProxies func(ctx context.Context, f *Fleet) error
 	// Binary is the remora program; built when empty.
 	Binary string
-	// AdjustSidecar changes the options of the sidecar with the given number, from 0; nil for no change.
+	// AdjustSidecar changes the options of a sidecar, whose number starts at 0. It may be nil.
 	AdjustSidecar func(i int, opts *lab.SidecarOptions)
 	// Env is added to the sidecars' environment.
 	Env []string

@@ -79,8 +79,8 @@ func (r records) mustContinue(t *testing.T, before records) {
 	}
 }
 
-// recordsOnEveryNode returns the records, and checks that all nodes have the same. A follower passes
-// most questions on, so each node leads in turn. A halted node cannot do that.
+// recordsOnEveryNode returns the records, and checks that all nodes have the same. A follower
+// passes most questions on, so each node leads in turn. A halted node cannot do that.
 func (u *upgrade) recordsOnEveryNode() records {
 	first := u.leader()
 	want := u.recordsOn(first)

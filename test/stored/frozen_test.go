@@ -17,6 +17,8 @@ var frozen = map[string]string{
 	"data_dir-51d0e16a":      "f5f10523e32812be602256f4",
 	"data_dir-51d0e16a-open": "abfef985b3f75b1119ba507f",
 	"data_dir-c39fbaf1":      "aa3463c84881343c5f9eda61",
+	"logs-51d0e16a.jsonl.gz": "3f93d7371d3d2179307a78ce",
+	"logs-c39fbaf1.jsonl.gz": "e2610affe1485426ca7186a0",
 	"format1.txt":            "d8855150c49d0f70d7df39a0",
 }
 

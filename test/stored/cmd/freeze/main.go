@@ -48,7 +48,8 @@ func run(o options) (err error) {
 	if !isIsolated() {
 		return runIsolated()
 	}
-	if o.program, err = filepath.Abs(o.program); err != nil {
+	o.program, err = filepath.Abs(o.program)
+	if err != nil {
 		return err
 	}
 	if err := prepareHost(); err != nil {
