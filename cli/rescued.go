@@ -120,5 +120,11 @@ func viewRescued(p *page, files []api.RescuedFile) {
 		if !f.IsComplete() {
 			p.say(2, warn, "Incomplete: %s", f.Note)
 		}
+		if f.SQLNote != "" {
+			p.say(2, warn, "Review the SQL: %s.", f.SQLNote)
+		}
+		if exact := f.EventsFile(); exact != "" {
+			p.say(2, plain, "The original events are in %s.", exact)
+		}
 	}
 }

@@ -185,9 +185,9 @@ func (c *Cluster) needs(s *Server) []need {
 		list = append(list, need{UseRescue, diagnostics.Warning,
 			"Remora would not be able to save transactions that exist only on a failed primary."})
 	}
-	list = append(list, need{UseDiscard, diagnostics.Hint,
-		"`remora server rejoin --discard` would not be able to revert errant transactions. Grant these privileges now, because a " +
-			"GRANT does not replicate to a server that has already diverged."})
+	list = append(list, need{UseDiscard, diagnostics.Warning,
+		"Remora would not be able to revert the last commits of a failed primary, so that server could not rejoin. Grant " +
+			"these privileges now, because a GRANT does not replicate to a server that has already diverged."})
 	if c.Want.Events || strings.EqualFold(s.Variables["event_scheduler"], "ON") {
 		list = append(list, need{UseEvents, diagnostics.Warning,
 			"After a failover, scheduled events would not run, or would run on a replica."})

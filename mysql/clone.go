@@ -49,8 +49,9 @@ func (a *actor) clone(ctx context.Context, step model.Step) error {
 		return a.finalError("set clone.command in the policy", "%s cannot clone itself", r.State.Flavor)
 	case !a.session.Dialect.IsReadOnly(r.State):
 		return a.failed("it is not read-only")
-	case len(r.State.Replicas) > 0:
-		return a.failed("it still has replicas (%s); repoint them first", topology.JoinAddrs(r.State.Replicas))
+	}
+	if err := a.refuseReplicas(r.State, step.Limits.FormerReplicas); err != nil {
+		return err
 	}
 	if !a.mayReceivePasswords() {
 		return a.failed("%w", errPasswordNeeded)

@@ -27,12 +27,9 @@ func newStage(t *testing.T) *stage {
 		"INSERT INTO lab.pairs VALUES ('ABC', 2.5), ('ABC', 1.25)",
 		"CREATE TABLE lab.stamps (id INT PRIMARY KEY, v INT, ts TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP"+
 			" ON UPDATE CURRENT_TIMESTAMP) ENGINE=InnoDB",
-		"CREATE TABLE lab.docs (id INT PRIMARY KEY, j JSON) ENGINE=InnoDB",
 		"INSERT INTO lab.stamps VALUES (1, 1, '2020-01-01 12:00:00')")
 	if s.Flavor() == lab.MariaDB {
 		s.exec("CREATE TABLE lab.packed (id INT PRIMARY KEY, v BLOB COMPRESSED) ENGINE=InnoDB")
-	} else {
-		s.exec("ALTER TABLE lab.kinds MODIFY j LONGTEXT") // JSON of this flavor cannot be reverted
 	}
 	s.base = look(t, s.Server).Executed
 	return s
@@ -70,18 +67,18 @@ func TestDiscardRestoresRows(t *testing.T) {
 		"UPDATE lab.stamps SET v=2, ts=ts", "UPDATE lab.pairs SET v='abc' WHERE f=2.5")
 	extra := since(t, s.Server, s.base)
 
-	if _, err := sv.Discard(testContext(t), addr(s.Server), extra, false); err == nil ||
+	if _, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra}); err == nil ||
 		!strings.Contains(err.Error(), "it is not read-only") {
 		t.Errorf("of a server that accepts writes: %v", err)
 	}
 	s.close()
 	changed := s.rows()
-	dry, err := sv.Discard(testContext(t), addr(s.Server), extra, true)
+	dry, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra, IsDry: true})
 	must(t, err)
 	if now := s.rows(); now != changed {
 		t.Fatalf("a dry run changed\n%s\ninto\n%s", changed, now)
 	}
-	done, err := sv.Discard(testContext(t), addr(s.Server), extra, false)
+	done, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra})
 	must(t, err)
 	if done.Rows != dry.Rows || done.Transactions != 11 {
 		t.Errorf("taken back are %+v; the dry run said %+v", done, dry)
@@ -96,7 +93,7 @@ func TestDiscardRestoresRows(t *testing.T) {
 	if st.Writable() {
 		t.Error("it accepts writes")
 	}
-	if _, err := sv.Discard(testContext(t), addr(s.Server), extra, false); err == nil {
+	if _, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra}); err == nil {
 		t.Error("it was done twice")
 	}
 }
@@ -111,9 +108,6 @@ func TestDiscardRefusesWhatItCannotRevert(t *testing.T) {
 	}{
 		{"a statement", []string{"INSERT INTO lab.writes VALUES (1, 2)", "CREATE TABLE lab.more (a INT)"}, nil,
 			"it was logged as a statement instead of rows: CREATE TABLE", nil},
-		{"a trigger", []string{"INSERT INTO lab.writes VALUES (1, 2)"},
-			[]string{"CREATE TRIGGER lab.tr BEFORE DELETE ON lab.writes FOR EACH ROW SET @x=1"}, "has triggers",
-			[]string{"DROP TRIGGER lab.tr"}},
 		{"without the privilege to see triggers", []string{"INSERT INTO lab.writes VALUES (1, 2)"},
 			[]string{"REVOKE TRIGGER ON *.* FROM remora@`%`"}, "Remora's account lacks the privileges",
 			[]string{"GRANT TRIGGER ON *.* TO remora@`%`"}},
@@ -129,13 +123,8 @@ func TestDiscardRefusesWhatItCannotRevert(t *testing.T) {
 	if lab.DefaultFlavor() == lab.MariaDB {
 		tests = append(tests, tests[0])
 		tests[len(tests)-1].name, tests[len(tests)-1].want = "a compressed column",
-			"cannot decode rows from `lab`.`packed`: column 2 is COMPRESSED"
+			"column v of `lab`.`packed` is COMPRESSED"
 		tests[len(tests)-1].changes = []string{"INSERT INTO lab.packed VALUES (1, REPEAT('x', 1000))"}
-	}
-	if lab.DefaultFlavor() == lab.MySQL { // MariaDB's JSON is text
-		tests = append(tests, tests[0])
-		tests[len(tests)-1].name, tests[len(tests)-1].want = "JSON", "column j in `lab`.`docs` is JSON"
-		tests[len(tests)-1].changes = []string{`INSERT INTO lab.docs VALUES (1, '{"a": 1.50}')`}
 	}
 	s := newStage(t)
 	for _, tt := range tests {
@@ -154,7 +143,7 @@ func TestDiscardRefusesWhatItCannotRevert(t *testing.T) {
 			unlogged(t, s.Server, tt.behind...)
 			s.close()
 			before, position := s.rows(), look(t, s.Server).Executed
-			_, err = servers(t, testConfig()).Discard(testContext(t), addr(s.Server), extra, false)
+			_, err = servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra})
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("the error is %v", err)
 			}
@@ -187,13 +176,13 @@ func TestThePositionBeforeRevertedTransactions(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			extra := gtid.Set{}
 			h := &history{heads: map[string]string{}, cut: map[string]bool{}, linear: true}
-			h.before(set(tt.before))
+			h.Before(set(tt.before))
 			for _, entry := range tt.log {
 				if id, taken := strings.CutPrefix(entry, "+"); taken {
-					h.wanted(set(id))
+					h.Reverted(set(id))
 					extra = extra.Union(set(id))
 				} else {
-					h.unwanted(set(entry))
+					h.Kept(set(entry))
 				}
 			}
 			got, err := h.position(&dialect.Reading{SlavePos: set(tt.applied)}, extra)

@@ -60,7 +60,7 @@ func RescueGrants(flavor string, discard bool) []string {
 		privileges = accounts.MySQLRescue
 	}
 	if discard {
-		privileges = append(privileges[:len(privileges):len(privileges)], accounts.DiscardPrivileges...)
+		privileges = append(privileges[:len(privileges):len(privileges)], accounts.DiscardPrivileges(flavor)...)
 		if flavor == string(gtid.MariaDB) {
 			privileges = append(privileges, "BINLOG ADMIN") // sql_log_bin
 		}

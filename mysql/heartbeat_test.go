@@ -42,7 +42,7 @@ func TestHeartbeatsAreReplicatedAndShowGaps(t *testing.T) {
 	// Only heartbeats: such an old primary has lost nothing.
 	unlogged(t, primary, "GRANT REPLICATION SLAVE, SELECT ON *.* TO remora@`%`")
 	written := look(t, primary).Executed.Subtract(before)
-	saved, err := s.SaveTransactions(testContext(t), addr(primary), written, io.Discard, 1<<20)
+	saved, err := s.SaveTransactions(testContext(t), addr(primary), written, asSQL(io.Discard))
 	if err != nil || saved.Transactions != 0 || saved.Heartbeats != 3 || saved.Idle != 2 {
 		t.Errorf("%+v, %v", saved, err)
 	}

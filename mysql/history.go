@@ -32,16 +32,19 @@ func newHistory(st *topology.State) *history {
 
 func domainOf(id string) string { domain, _, _ := strings.Cut(id, "-"); return domain }
 
-func (h *history) before(set gtid.Set) {
+// Before implements [binlog.History].
+func (h *history) Before(set gtid.Set) {
 	h.kept = set
 	for domain, entries := range dialect.Domains(set.Heads()) {
 		h.heads[domain] = entries[0]
 	}
 }
 
-func (h *history) wanted(id gtid.Set) { h.cut[domainOf(id.String())] = true }
+// Reverted implements [binlog.History].
+func (h *history) Reverted(id gtid.Set) { h.cut[domainOf(id.String())] = true }
 
-func (h *history) unwanted(id gtid.Set) {
+// Kept implements [binlog.History].
+func (h *history) Kept(id gtid.Set) {
 	if !h.linear {
 		return
 	}

@@ -48,7 +48,7 @@ func TestSavedStatementsDoNothingElse(t *testing.T) {
 		must(t, err)
 	}
 	var b strings.Builder
-	saved, err := servers(t, testConfig()).SaveTransactions(testContext(t), addr(s), since(t, s, before), &b, 1<<20)
+	saved, err := servers(t, testConfig()).SaveTransactions(testContext(t), addr(s), since(t, s, before), asSQL(&b))
 	must(t, err)
 	if saved.Transactions != 4 || saved.Comments != 0 {
 		t.Errorf("saved %+v", saved)

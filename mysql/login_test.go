@@ -55,7 +55,7 @@ func TestAServerThatAsksForThePasswordIsAlive(t *testing.T) {
 		options, err := cfg.LoginOptions(at)
 		must(t, err)
 		logs := &binlog.Logs{User: cfg.User, Login: options, Flavor: gtid.MySQL, Server: oneBinlog{}}
-		if _, err := logs.Read(testContext(t), gtid.Set{}, binlog.Visitor{}); err == nil ||
+		if _, err := logs.Save(testContext(t), gtid.Set{}, asSQL(io.Discard), ""); err == nil ||
 			!strings.Contains(err.Error(), "requires full authentication") {
 			t.Errorf("tls %s: reading binary logs ended with %v", mode, err)
 		}

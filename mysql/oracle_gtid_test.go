@@ -69,19 +69,19 @@ func TestGTIDsWithTags(t *testing.T) {
 		t.Fatalf("what the old primary alone has: %s, want %s", extra, want)
 	}
 	var saved strings.Builder
-	got, err := s.SaveTransactions(testContext(t), addr(old), extra, &saved, 1<<20)
+	got, err := s.SaveTransactions(testContext(t), addr(old), extra, asSQL(&saved))
 	if err != nil || got.Transactions != 1 || !strings.Contains(saved.String(), uuid+":billing:3") ||
 		!strings.Contains(saved.String(), "5") {
 		t.Errorf("saved %+v, %v:\n%s", got, err, saved.String())
 	}
-	if _, err := s.Discard(testContext(t), addr(old), extra, true); err == nil ||
+	if _, err := s.Discard(testContext(t), Revert{Server: addr(old), Set: extra, IsDry: true}); err == nil ||
 		!strings.Contains(err.Error(), "TRANSACTION_GTID_TAG") {
 		t.Errorf("without the privilege: %v", err)
 	}
 	for _, server := range []*lab.Server{old, next} {
 		unlogged(t, server, TagGrants()...)
 	}
-	back, err := s.Discard(testContext(t), addr(old), extra, false)
+	back, err := s.Discard(testContext(t), Revert{Server: addr(old), Set: extra})
 	if err != nil || back.Rows != 1 || !back.From.Equal(st.Executed.Subtract(extra)) {
 		t.Fatalf("%+v, %v", back, err)
 	}

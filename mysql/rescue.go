@@ -3,8 +3,6 @@ package mysql
 import (
 	"context"
 	"errors"
-	"io"
-	"slices"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -13,110 +11,66 @@ import (
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
+// Files receive saved transactions.
+type Files = binlog.Files
+
 // Saved is the result of SaveTransactions.
 type Saved struct {
-	Transactions, Changes int // without those in Heartbeats and Idle
-	// Heartbeats counts Remora's heartbeats, and Idle the transactions that change no data.
-	Heartbeats, Idle int
-	Irreversible     int // the part of Transactions that Discard would refuse
-	// LacksKeys is true if a changed table has no primary key.
-	LacksKeys bool
-	// Data are the GTIDs of the transactions that Transactions counts.
-	Data gtid.Set
-	// BeforeCrash are those that may all have been waiting for a replica when the server crashed.
-	BeforeCrash gtid.Set
-	// Purged are the requested transactions whose binary logs were purged.
-	Purged gtid.Set
-	// NotFound are the other requested transactions that are in no binary log.
+	binlog.Saved
+	// NotFound are the requested transactions that are in no binary log, and were not purged.
 	NotFound gtid.Set
-	// Truncated is true if the limit was reached: all transactions from the next one on are missing.
-	Truncated bool
-	// Comments counts the changes that are written only as comments, or not exactly. Why is the
-	// reason for the first one.
-	Comments int
-	Why      string
 }
 
-// SaveTransactions writes the transactions in `want` as SQL, from the binary logs of the server, up
-// to a limit in bytes. It changes nothing on the server. docs/reference/privileges.md lists the
-// privileges.
-func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want gtid.Set, w io.Writer,
-	limit int) (Saved, error) {
+// SaveTransactions copies the transactions in `want` from the binary logs of the server. It changes
+// nothing there. docs/reference/privileges.md lists the privileges.
+func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want gtid.Set, to Files) (Saved, error) {
 	var saved Saved
 	err := s.as(ctx, "save_errant", addr, func(ctx context.Context, a *actor) error {
 		r, err := a.read(ctx)
 		if err != nil {
 			return err
 		}
-		written, found := 0, gtid.Set{}
-		purged, err := a.readBinlogs(ctx, r.State.Flavor, want, binlog.Visitor{Wanted: func(t *binlog.Transaction) error {
-			found = found.Union(t.ID)
-			switch {
-			case t.ChangesOnly(heartbeatTable):
-				saved.Heartbeats++
-				return nil
-			case t.IsIdle():
-				saved.Idle++
-				return nil
-			}
-			text, notes := t.SQL()
-			if written+len(text) > limit {
-				return binlog.ErrTooLarge
-			}
-			written += len(text)
-			saved.Transactions, saved.Data = saved.Transactions+1, saved.Data.Union(t.ID)
-			saved.Changes += len(t.Changes)
-			if slices.ContainsFunc(t.Changes, func(c binlog.Change) bool { return c.Fixed != "" }) {
-				saved.Irreversible++
-			}
-			saved.LacksKeys = saved.LacksKeys || slices.ContainsFunc(t.Changes, func(c binlog.Change) bool { return c.LacksKey })
-			saved.Comments += len(notes)
-			if saved.Why == "" && len(notes) > 0 {
-				saved.Why = notes[0]
-			}
-			_, err := w.Write(text)
+		logs, err := a.binlogs(r.State)
+		if err != nil {
 			return err
-		}, BeforeCrash: func(set gtid.Set) { saved.BeforeCrash = set }})
-		saved.Purged = purged
-		mayBeUnlogged := purged.Empty() && r.State.Executed.Contains(want.Ends()) // a failed commit uses up a GTID
-		if errors.Is(err, binlog.ErrTooLarge) {
-			saved.Truncated, err = true, nil
 		}
+		saved.Saved, err = logs.Save(ctx, want, to, heartbeatTable)
+		mayBeUnlogged := saved.Purged.Empty() && r.State.Executed.Contains(want.Ends()) // a failed commit uses up a GTID
 		switch {
 		case err != nil:
-			return err
-		case saved.Transactions == 0 && saved.Truncated:
-			return a.failed("transactions %s were not saved, because the SQL for the first one exceeds the limit of %d bytes",
-				want, min(limit, binlog.TransactionLimit))
-		case found.Empty() && !mayBeUnlogged:
+			return a.failedInBinlogs(err)
+		case saved.Found.Empty() && !mayBeUnlogged:
 			return a.failed("its binary logs do not contain the transactions %s", want)
 		case !saved.Truncated:
-			saved.NotFound = missingFrom(r.State.Flavor, want.Subtract(purged), found)
+			saved.NotFound = missingFrom(r.State.Flavor, want.Subtract(saved.Purged), saved.Found)
 		}
 		return nil
 	})
 	return saved, err
 }
 
-// readBinlogs reads the transactions in a set from the binary logs of the server. It returns those
-// that are purged.
-func (a *actor) readBinlogs(ctx context.Context, flavor string, want gtid.Set, v binlog.Visitor) (purged gtid.Set,
-	err error) {
+// missingFrom returns the transactions of a set that were not found in the binary logs. On MariaDB,
+// a range also contains numbers of other servers in the domain, so only the last one of each server
+// counts: the logs have no gaps.
+func missingFrom(flavor string, set, found gtid.Set) gtid.Set {
+	if flavor == string(gtid.MariaDB) {
+		set = set.Ends()
+	}
+	return set.Subtract(found)
+}
+
+func (a *actor) binlogs(st *topology.State) (*binlog.Logs, error) {
 	options, err := a.cfg.LoginOptions(a.addr)
 	if err != nil {
-		return purged, a.fail(sqltext.Statement{}, &client.ConfigError{Err: err})
+		return nil, a.fail(sqltext.Statement{}, &client.ConfigError{Err: err})
 	}
-	logs := &binlog.Logs{User: a.cfg.User, Login: options, Flavor: gtid.Flavor(flavor), Server: a.session}
-	purged, err = logs.Read(ctx, want, v)
-	var own *Error
-	var failed *binlog.Error
-	switch {
-	case err == nil:
-		return purged, nil
-	case errors.As(err, &own): // from the visitor
-		return purged, own
-	case errors.As(err, &failed):
-		return purged, a.fail(sqltext.Plain("%s", failed.What), failed.Err)
+	return &binlog.Logs{User: a.cfg.User, Login: options, Flavor: gtid.Flavor(st.Flavor), Server: a.session}, nil
+}
+
+// failedInBinlogs converts an error of package binlog.
+func (a *actor) failedInBinlogs(err error) error {
+	if failed, ok := errors.AsType[*binlog.Error](err); ok {
+		return a.fail(sqltext.Plain("%s", failed.What), failed.Err)
 	}
-	return purged, a.failed("%w", err)
+	return a.failed("%w", err)
 }

@@ -3,7 +3,7 @@ package mysql
 import (
 	"bytes"
 	"fmt"
-
+	"io"
 	"strings"
 	"testing"
 
@@ -17,6 +17,10 @@ import (
 func mayRescue(t *testing.T, s *lab.Server, discard bool) {
 	t.Helper()
 	unlogged(t, s, RescueGrants(look(t, s).Flavor, discard)...)
+}
+
+func asSQL(w io.Writer) Files {
+	return Files{SQL: w, SQLLimit: 1 << 20, Events: io.Discard, EventsLimit: 1 << 30}
 }
 
 // allTypes creates a table with a column of every type that both flavors have, and rows with values
@@ -80,7 +84,7 @@ func savedMakeTheSameRows(t *testing.T, settings ...string) {
 	want := text()
 
 	var b bytes.Buffer
-	saved, err := servers(t, testConfig()).SaveTransactions(testContext(t), addr(s), extra, &b, 1<<20)
+	saved, err := servers(t, testConfig()).SaveTransactions(testContext(t), addr(s), extra, asSQL(&b))
 	must(t, err)
 	if saved.Transactions != 4 || saved.Changes != 6 || saved.Truncated || !saved.Purged.Empty() ||
 		saved.Comments != 0 { // the JSON values contain no decimals and no times, so they are exact
@@ -126,13 +130,13 @@ func TestUnsavedTransactionsAreReported(t *testing.T) {
 	extra := since(t, s, before)
 	var b bytes.Buffer
 	if look(t, s).Flavor == "mariadb" {
-		_, err := sv.SaveTransactions(testContext(t), addr(s), extra, &b, 1<<20)
+		_, err := sv.SaveTransactions(testContext(t), addr(s), extra, asSQL(&b))
 		if err == nil || !strings.Contains(err.Error(), "REPLICATION SLAVE") {
 			t.Errorf("without a privilege: %v", err)
 		}
 		unlogged(t, s, "GRANT REPLICATION SLAVE ON *.* TO remora@`%`")
 	}
-	saved, err := sv.SaveTransactions(testContext(t), addr(s), extra, &b, 1<<20)
+	saved, err := sv.SaveTransactions(testContext(t), addr(s), extra, asSQL(&b))
 	must(t, err)
 	if saved.Comments != 1 || !strings.Contains(saved.Why, "lacks SELECT") ||
 		!strings.Contains(b.String(), "not replayable") {
@@ -140,14 +144,14 @@ func TestUnsavedTransactionsAreReported(t *testing.T) {
 	}
 
 	mayRescue(t, s, false)
-	if saved, err = sv.SaveTransactions(testContext(t), addr(s), extra, &b, 10); err == nil ||
-		!strings.Contains(err.Error(), ", because the SQL for the first one exceeds the limit of 10 bytes") {
+	saved, err = sv.SaveTransactions(testContext(t), addr(s), extra, Files{SQL: &b, Events: io.Discard, EventsLimit: 400})
+	if err != nil || !saved.Truncated {
 		t.Errorf("with a limit: %+v, %v", saved, err)
 	}
 	must(t, s.Exec(testContext(t), "FLUSH BINARY LOGS"))
 	eventually(t, "the log to be purged", func() (bool, string) {
 		must(t, s.Exec(testContext(t), "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY"))
-		_, err = sv.SaveTransactions(testContext(t), addr(s), extra, &b, 1<<20)
+		_, err = sv.SaveTransactions(testContext(t), addr(s), extra, asSQL(&b))
 		return err != nil && strings.Contains(err.Error(), "do not contain "), fmt.Sprint(err)
 	})
 }
@@ -196,7 +200,7 @@ func TestSavedTransactionsAreComparedWithThePrimary(t *testing.T) {
 		must(t, s.Exec(ctx, x.statement))
 	}
 	var file bytes.Buffer
-	_, err := sv.SaveTransactions(ctx, addr(s), since(t, s, before), &file, 1<<20)
+	_, err := sv.SaveTransactions(ctx, addr(s), since(t, s, before), asSQL(&file))
 	must(t, err)
 	must(t, s.Exec(ctx, "DELETE FROM lab.orders",
 		"INSERT INTO lab.orders VALUES (1, 'a', 0), (2, 'B', 0), (5, 'other', 0), (6, 'it''s', 0), (9, 'g', 0)"))

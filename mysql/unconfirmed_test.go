@@ -81,7 +81,7 @@ func (p *isolated) fence(keepSessionsOf ...string) (unconfirmed gtid.Set) {
 }
 
 func (p *isolated) beforeCrash() gtid.Set {
-	saved, err := servers(p.t, testConfig()).SaveTransactions(testContext(p.t), addr(p.Server), p.extra(), io.Discard, 1<<20)
+	saved, err := servers(p.t, testConfig()).SaveTransactions(testContext(p.t), addr(p.Server), p.extra(), asSQL(io.Discard))
 	must(p.t, err)
 	return saved.BeforeCrash
 }

@@ -167,6 +167,8 @@ func (c *Cluster) integrityOf(s *Server, taints []model.Taint) Verdict {
 		return Verdict{No, Cloning, say.CloneUnfinished(x.Donor, a, c.Ago(x.Since))}
 	case s == c.Primary:
 		return yes
+	case s.WasRead() && s.state.HasUnprovedRevert:
+		return unprovedRevert(a)
 	case s.mayHaveLostRelaxedCommits(): // a taint follows
 		return Verdict{Unknown, Incomplete, say.RowsMayDifferFromGTIDs(a, model.RestartedWhileRelaxed)}
 	case s.IsReplica() && !s.Channel().raw.Forgotten.Empty():

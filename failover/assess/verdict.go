@@ -48,6 +48,7 @@ const (
 	Unreadable Reason = "unreadable" // there is no current reading
 
 	Cloning    Reason = "cloning"    // a clone has not finished
+	Unproved   Reason = "unproved"   // a revert has changed rows, and was not proved
 	Forgotten  Reason = "forgotten"  // applied transactions are missing in the GTID set
 	SameID     Reason = "same_id"    // two servers have one server_id
 	Incomplete Reason = "incomplete" // rows may differ although the GTIDs match

@@ -81,6 +81,7 @@ func AdviseSavingRelayLog(c *assess.Cluster, s *assess.Server) string {
 // are not saved. An operator's rejoin saves them in the step before.
 func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 	message := say.DeletesBinaryLogs(k.step.Target)
+	k.step.Limits.FormerReplicas = k.NamesOfNonReplicas(k.step.Target)
 	if holder, lost := k.LostByPrimary(); holder != nil {
 		return reason.New(message), refuse.PrimaryHasLost(holder.Addr, k.PrimaryAddr,
 			phrase.Count(lost.Count(), "transaction"), k.Snapshot.Cluster)

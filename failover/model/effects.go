@@ -55,6 +55,9 @@ type Limits struct {
 	KeepsClients    bool
 	PrivilegedUsers []string
 	Attached        []topology.Connection
+	// FormerReplicas are the names of the servers that were read without the target as a source. If it
+	// still lists one of them as its replica, that connection is dead.
+	FormerReplicas []topology.Addr
 	// KeepsApplier is true if a stopped applier stays stopped.
 	KeepsApplier bool
 	// KeepsReceiver is true if a stopped receiver only gets its new source, and stays stopped.

@@ -47,7 +47,7 @@ type Committed struct {
 	Paused *Paused `json:"paused,omitempty"`
 	// Observed is true if another tool controls the cluster, so that Remora changes nothing.
 	Observed bool `json:"observed,omitempty"`
-	// Rescued lists the transactions that were saved as SQL, the newest last.
+	// Rescued lists the saved transactions, the newest last.
 	Rescued []Rescued `json:"rescued,omitempty"`
 	// Properties are the tags and the other stored properties. Policy.Servers already includes them.
 	Properties []policy.Properties `json:"properties,omitempty"`
@@ -112,6 +112,8 @@ type LeaderMemory struct {
 	// PendingStatements are the servers on which a statement that starts replication may still be
 	// running.
 	PendingStatements []PendingStatement `json:"pending_statements,omitempty"`
+	// Reverts are the reverts that are running.
+	Reverts []RunningRevert `json:"reverts,omitempty"`
 	// Preparation is the wait of a requested switchover for its target.
 	Preparation *Preparation `json:"preparation,omitempty"`
 	// ActiveFindings are the present findings, each with the time of its beginning.

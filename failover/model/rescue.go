@@ -3,6 +3,7 @@ package model
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -10,21 +11,26 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// Rescued describes a file in which a sidecar has saved errant transactions as SQL.
+// Rescued describes the files in which a sidecar has saved errant transactions.
 type Rescued struct {
 	Server topology.Addr `json:"server"`
 	// Set contains the GTIDs of the transactions.
 	Set gtid.Set `json:"set"`
 	// Node is the sidecar that has the file.
 	Node string `json:"node"`
-	// File is the path of the file on that node.
+	// File is the path of the SQL on that node. If it ends in ".binlog.sql", the same path without
+	// ".sql" is a binary log with the exact copy.
 	File string `json:"file"`
 	// Transactions is the number of saved transactions.
 	Transactions int `json:"transactions"`
 	// Changes is the number of statements and rows.
 	Changes int `json:"changes"`
-	// Note describes what is missing in the file. It is empty if the file is complete.
+	// Note describes what was not saved. It is empty if the copy is complete.
 	Note string `json:"note,omitempty"`
+	// SQLNote describes what the SQL lacks or would repeat, although the exact copy has it.
+	SQLNote string `json:"sql_note,omitzero" feature:"saved_reasons"`
+	// Obstacle is the reason for the first of the Irreversible transactions.
+	Obstacle string `json:"obstacle,omitzero" feature:"saved_reasons"`
 	// LacksOnlyUnlogged is true if the missing transactions are in no binary log, and were not
 	// purged.
 	LacksOnlyUnlogged bool `json:"lacks_only_unlogged,omitempty"`
@@ -37,8 +43,7 @@ type Rescued struct {
 	Idle int `json:"idle,omitempty"`
 	// Irreversible is the number of saved transactions that Remora could not revert, such as DDL.
 	Irreversible int `json:"irreversible,omitempty"`
-	// LacksKeys is true if a changed table has no primary key. The repetition of an interrupted
-	// revert could then insert a row twice.
+	// LacksKeys is true if a changed table has no primary key.
 	LacksKeys bool `json:"lacks_keys,omitempty"`
 	// Data contains the GTIDs of the transactions that change data. It is omitted if it is very large.
 	Data gtid.Set `json:"data,omitzero"`
@@ -59,7 +64,7 @@ func (r Rescued) IsHarmless() bool {
 // MayBeReverted reports whether Remora can revert the transactions, and needs no operator to allow
 // that.
 func (r Rescued) MayBeReverted() bool {
-	isReversible := r.IsComplete() && r.Irreversible == 0 && !r.LacksKeys
+	isReversible := r.IsComplete() && r.Irreversible == 0
 	return r.IsHarmless() || (isReversible && r.IsUnacknowledged)
 }
 
@@ -67,22 +72,59 @@ func (r Rescued) MayBeReverted() bool {
 // them.
 func (r Rescued) IsComplete() bool { return r.Note == "" }
 
-// String returns a part of a sentence: "saved as SQL in FILE on NODE".
+// EventsSuffix ends the name of an exact copy.
+const EventsSuffix = ".binlog"
+
+// EventsFile returns the path of the exact copy. It is empty if an earlier release has saved only SQL.
+func (r Rescued) EventsFile() string {
+	if name := strings.TrimSuffix(r.File, ".sql"); strings.HasSuffix(name, EventsSuffix) {
+		return name
+	}
+	return ""
+}
+
+// String returns a part of a sentence: "saved in FILE on NODE".
 func (r Rescued) String() string {
-	words := fmt.Sprintf("saved as SQL in %s on %s (%s with %s%s)", r.File, r.Node,
+	words := fmt.Sprintf("saved in %s on %s (%s with %s%s)", r.File, r.Node,
 		phrase.Count(uint64(r.Transactions), "transaction"), phrase.Count(r.Changes, "change"),
 		phrase.When(r.Heartbeats+r.Idle > 0, "; %d more changed no data of users", r.Heartbeats+r.Idle))
 	if r.IsUnacknowledged {
 		words += "; no client saw that succeed"
 	}
 	if r.Irreversible > 0 {
-		words += fmt.Sprintf("; Remora can neither revert %d of them, nor prove that the data are unchanged", r.Irreversible)
+		words += fmt.Sprintf("; Remora can neither revert %d of them, nor prove that the data are unchanged%s", r.Irreversible,
+			phrase.Colon(r.Obstacle))
+	}
+	if r.SQLNote != "" {
+		words += "; only " + r.EventsFile() + " is exact"
 	}
 	if !r.IsComplete() {
 		words = "not all " + words
 		words += "; " + r.Note
 	}
 	return words
+}
+
+// RunningRevert is the progress of a revert.
+type RunningRevert struct {
+	Server topology.Addr `json:"server"`
+	// Since is when it began.
+	Since time.Time `json:"since"`
+	// Done is the number of reverted rows.
+	Done int `json:"done"`
+	// Rows is the number of all rows. It is 0 while Remora reads the binary logs.
+	Rows int `json:"rows"`
+}
+
+// String returns the progress as a part of a sentence.
+func (r RunningRevert) String() string {
+	switch {
+	case r.Rows == 0:
+		return "reading the binary logs"
+	case r.Done < r.Rows:
+		return fmt.Sprintf("%d of %d rows are reverted (%d%%)", r.Done, r.Rows, 100*r.Done/r.Rows)
+	}
+	return "proving the result for " + phrase.Count(r.Rows, "row")
 }
 
 // SavedTransaction is the comparison of one saved transaction with the primary.
@@ -143,8 +185,7 @@ type RejoinRequest struct {
 	Discard bool `json:"discard,omitempty"`
 	// Clone replaces all data of the server with a copy of another server.
 	Clone bool `json:"clone,omitempty"`
-	// AllowDataLoss continues if the discarded transactions could not be saved as SQL, or not all of
-	// them.
+	// AllowDataLoss continues if the discarded transactions could not be saved completely.
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 	// Restored confirms that the data are complete, because the operator has restored or checked
 	// them. It ends all taints about the server, and accepts its present identity.

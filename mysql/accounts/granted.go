@@ -67,6 +67,7 @@ var broader = map[string]string{
 	// MySQL: privileges that replace SUPER.
 	"REPLICATION_SLAVE_ADMIN": "SUPER", "SYSTEM_VARIABLES_ADMIN": "SUPER",
 	"CONNECTION_ADMIN": "SUPER", "SET_USER_ID": "SUPER",
+	"REPLICATION_APPLIER": "BINLOG_ADMIN",
 	// MariaDB before 10.11, where READ_ONLY ADMIN is part of SUPER.
 	"READ_ONLY ADMIN": "SUPER",
 	// MariaDB before 10.5.9 has no SLAVE MONITOR; later versions accept both names.
@@ -104,7 +105,7 @@ func (g Granted) Account(me string, r *dialect.Reading) doctor.Account {
 	need := map[doctor.Use][]string{
 		doctor.UseAlways: BasicPrivileges(r),
 		doctor.UseRescue: MariaDBRescue, doctor.UseEvents: MariaDBEvents,
-		doctor.UseDiscard: append([]string{"SELECT"}, DiscardPrivileges...),
+		doctor.UseDiscard: append([]string{"SELECT"}, DiscardPrivileges(r.State.Flavor)...),
 	}
 	if !r.IsMariaDB() {
 		events := MySQLEvents

@@ -74,9 +74,20 @@ var (
 	}
 	MySQLRescue = []string{"SELECT"}
 	MySQLClone  = []string{"CLONE_ADMIN", "BACKUP_ADMIN", "INSERT"} // INSERT: on mysql.plugin, to install it
-	// DiscardPrivileges are needed in addition to SELECT. TRIGGER permits reading the triggers.
-	DiscardPrivileges = []string{"INSERT", "UPDATE", "DELETE", "TRIGGER"}
 )
+
+// firstApplier is the first release of MySQL that has the privilege REPLICATION_APPLIER.
+const firstApplier = 80018
+
+// DiscardPrivileges returns what a revert needs in addition to SELECT. The first one permits BINLOG
+// statements. Without the others, information_schema hides triggers and foreign keys.
+func DiscardPrivileges(flavor string) []string {
+	apply := "REPLICATION_APPLIER"
+	if flavor == string(gtid.MariaDB) {
+		apply = "BINLOG REPLAY"
+	}
+	return []string{apply, "INSERT", "UPDATE", "DELETE", "TRIGGER"}
+}
 
 // The privileges for scheduled events in addition to the basic ones: to read and change them with
 // their definers, and on MariaDB to do it without logging.

@@ -53,7 +53,7 @@ func (a New) identifiedBy(password string) string {
 // privileges leaves out what one of the servers does not know, because such a GRANT would stop
 // replication there.
 func (a New) privileges() []string {
-	list := slices.Concat(MariaDBBasic, MariaDBRescue, MariaDBEvents)
+	list, revert := slices.Concat(MariaDBBasic, MariaDBRescue, MariaDBEvents), DiscardPrivileges(a.Servers[0].Flavor)
 	if a.Servers[0].Flavor == string(gtid.MySQL) {
 		var releases []int
 		for _, s := range a.Servers {
@@ -72,8 +72,11 @@ func (a New) privileges() []string {
 		if oldest < 80017 {
 			list = slices.DeleteFunc(list, func(p string) bool { return p == "CLONE_ADMIN" || p == "SYSTEM_USER" })
 		}
+		if oldest < firstApplier {
+			revert[0] = "BINLOG_ADMIN"
+		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(append(list, DiscardPrivileges...))))
+	return slices.Compact(slices.Sorted(slices.Values(append(list, revert...))))
 }
 
 // Prepare adapts the statements to the primary. It returns an error if an account with one of the

@@ -6,8 +6,10 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -82,29 +84,38 @@ func ofType(columns int, kind byte, meta string) string {
 		strings.Repeat(meta, columns) + strings.Repeat("\xff", (columns+7)/8)
 }
 
-// readAll reads the changes of one transaction as SQL. It knows the columns of the table a.b.
-func readAll(s *stream) ([]Change, error) {
-	known := &table{name: "`a`.`b`", columns: []column{{name: "i", kind: "int"},
-		{name: "v", kind: "varchar", charset: "utf8mb4"}}}
-	r := &transactionReader{want: gtid.MustParse("0-1-5"), tables: map[string]*table{known.name: known}}
-	var changes []Change
-	r.Wanted = func(t *Transaction) error { changes = t.Changes; return nil }
-	for {
-		e, err := s.next(r.needs)
-		if errors.Is(err, errLogsEnd) || errors.Is(err, gomysql.ErrBadConn) {
-			return changes, r.end()
-		}
-		if err != nil {
-			return nil, err
-		}
-		if rows, ok := e.Event.(*replication.RowsEvent); ok &&
-			r.tables[sqltext.QuoteName(string(rows.Table.Schema))+"."+sqltext.QuoteName(string(rows.Table.Table))] == nil {
-			return nil, nil // no server is available for the definition of other tables
-		}
-		if err := r.add(context.Background(), e); err != nil {
-			return nil, err
-		}
+// noTables is a server without tables.
+type noTables struct{}
+
+func (noTables) Query(_ context.Context, statements string) ([]sqltext.Result, error) {
+	return make([]sqltext.Result, strings.Count(statements, ";")+1), nil
+}
+
+// knownTables returns definitions that need no server.
+func knownTables(tables ...*table) definitions {
+	d := definitions{server: noTables{}, tables: map[string]*table{}}
+	for _, t := range tables {
+		d.tables[t.name] = t
 	}
+	return d
+}
+
+// readAll saves the transaction 0-1-5, and returns its SQL. It knows the columns of the table a.b.
+func readAll(s *stream) (sql string, _ Saved, _ error) {
+	var text strings.Builder
+	to := &saver{events: limitedWriter{to: io.Discard, left: 1 << 30}, definitions: knownTables(&table{name: "`a`.`b`",
+		columns: []column{{name: "i", kind: "int"}, {name: "v", kind: "varchar", charset: "utf8mb4"}}})}
+	script, err := newScript(Files{SQL: &text, SQLLimit: 1 << 20}, &to.Saved)
+	if err != nil {
+		return "", Saved{}, err
+	}
+	defer script.close()
+	to.sql = script
+	r := &transactionReader{consumer: to, want: gtid.MustParse("0-1-5")}
+	if err = r.readAll(context.Background(), s); errors.Is(err, gomysql.ErrBadConn) {
+		err = r.end()
+	}
+	return text.String(), to.Saved, err
 }
 
 func zstdOf(text string) string {
@@ -147,11 +158,11 @@ func TestEventsAreDecoded(t *testing.T) {
 			rowsHead+row[:2]+zlibOf(row[2:], uint32(len(row)-2)))}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			changes, err := readAll(streamOf(strings.NewReader(eventPackets(append([]string{formatEvent(),
+			sql, _, err := readAll(streamOf(strings.NewReader(eventPackets(append([]string{formatEvent(),
 				eventOf(replication.MARIADB_GTID_EVENT, gtidEvent)}, tc.events...)...))))
 			must(t, err)
-			if len(changes) != 1 || changes[0].do != want {
-				t.Errorf("%+v", changes)
+			if !strings.Contains(sql, "\n"+want+";\n") {
+				t.Error(sql)
 			}
 		})
 	}
@@ -207,12 +218,14 @@ func TestMemoryDependsOnTheReceivedBytes(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			packets := bytesOfPackets(append([]string{formatEvent(), eventOf(replication.MARIADB_GTID_EVENT, gtidEvent)},
 				tc.events...)...)
+			var sql string
 			var err error
-			if took := fakeserver.Allocated(func() { _, err = readAll(streamOf(bytes.NewReader(packets))) }); took > 40<<20 {
+			if took := fakeserver.Allocated(func() { sql, _, err = readAll(streamOf(bytes.NewReader(packets))) }); took > 40<<20 {
 				t.Errorf("it allocated %d MiB", took>>20)
 			}
-			if !errors.Is(err, tc.fails) {
-				t.Errorf("error %v, want %v", err, tc.fails)
+			// The copy of the events is complete nevertheless.
+			if err != nil || (tc.fails != nil && !strings.Contains(sql, tc.fails.Error())) {
+				t.Errorf("error %v, want a comment about %v:\n%.1000s", err, tc.fails, sql)
 			}
 		})
 	}
@@ -237,7 +250,7 @@ func TestUnneededEventsAreNotKept(t *testing.T) {
 	packets := bytesOfPackets(formatEvent(), large, eventOf(replication.MARIADB_GTID_EVENT, gtidEvent),
 		eventOf(replication.XID_EVENT, "12345678"))
 	var err error
-	if took := fakeserver.Allocated(func() { _, err = readAll(streamOf(bytes.NewReader(packets))) }); took > 1<<20 ||
+	if took := fakeserver.Allocated(func() { _, _, err = readAll(streamOf(bytes.NewReader(packets))) }); took > 1<<20 ||
 		err != nil {
 		t.Errorf("an event that is not wanted allocated %d KiB: %v", took>>10, err)
 	}
@@ -307,21 +320,35 @@ func TestGTIDListsOfBinaryLogs(t *testing.T) {
 	}
 }
 
-func TestWhichStatementsChangeNothing(t *testing.T) {
-	memory := &table{name: "`a`.`m`", engine: "MEMORY"}
-	r := &transactionReader{tables: map[string]*table{memory.name: memory, "`a`.`i`": {name: "`a`.`i`", engine: "InnoDB"}}}
-	for text, want := range map[string]bool{
-		"ANALYZE TABLE lab.t": true, "/* DBeaver 24 */ analyze local tables a, b": true, "OPTIMIZE TABLE t": true,
-		"FLUSH TABLES": true,
-		"DROP TEMPORARY TABLE IF EXISTS `lab`.`x`": true, "TRUNCATE TABLE `a`.`m`": true, "DELETE FROM `a`.`m`": true,
-		"ANALYZE UPDATE t SET a=1": false, "/*!50000 DROP TABLE t */ FLUSH TABLES": false,
-		"/*M! DROP TABLE t */ FLUSH TABLES": false,
-		"DROP TABLE t":                      false, "TRUNCATE TABLE `a`.`i`": false, "FLUSHED": false,
-		"CREATE TABLE t (a INT)":        false,
-		"DELETE FROM `a`.`m` WHERE i=1": false,
-	} {
-		if got, err := r.changesNothing(t.Context(), text); got != want || err != nil {
-			t.Errorf("%s: %v, %v", text, got, err)
+func TestAnEventWithAWrongChecksumIsNotSaved(t *testing.T) {
+	format := formatEvent()
+	format = format[:len(format)-5] + "\x01" + format[len(format)-4:]
+	withChecksum := func(kind replication.EventType, body string) string {
+		event := []byte(eventOf(kind, body+"...."))[:replication.EventHeaderSize+len(body)]
+		return string(binary.LittleEndian.AppendUint32(event, crc32.ChecksumIEEE(event)))
+	}
+	packets := eventPackets(format, withChecksum(replication.MARIADB_GTID_EVENT, gtidEvent),
+		withChecksum(replication.XID_EVENT, "12345678"))
+	for damage, want := range map[string]error{"12345678": nil, "12345679": sqltext.ErrMalformed} {
+		if _, _, err := readAll(streamOf(strings.NewReader(strings.Replace(packets, "12345678", damage, 1)))); !errors.Is(err, want) {
+			t.Errorf("%s: %v", damage, err)
+		}
+	}
+}
+
+func TestEachUnlistedEventPreventsARevert(t *testing.T) {
+	for n := range 256 {
+		kind := replication.EventType(n)
+		isListed := isBetweenTransactions(kind) || beginsTransaction(kind) || slices.Contains([]replication.EventType{
+			replication.XID_EVENT, replication.TABLE_MAP_EVENT, replication.ROWS_QUERY_EVENT,
+			replication.MARIADB_ANNOTATE_ROWS_EVENT}, kind)
+		if isListed {
+			continue
+		}
+		sql, saved, err := readAll(streamOf(strings.NewReader(eventPackets(formatEvent(),
+			eventOf(replication.MARIADB_GTID_EVENT, gtidEvent), eventOf(kind, strings.Repeat("\x03", 40))))))
+		if err != nil || saved.Irreversible != 1 || saved.Comments == 0 {
+			t.Errorf("type %d: %+v, %v\n%s", n, saved, err, sql)
 		}
 	}
 }

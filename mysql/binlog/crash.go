@@ -44,14 +44,14 @@ func (l *lastCommits) begin(event *replication.BinlogEvent, id gtid.Set, isWante
 }
 
 // add notes any other event. now is the wanted transaction that it may belong to, or nil.
-func (l *lastCommits) add(event *replication.BinlogEvent, now *Transaction) {
+func (l *lastCommits) add(event *replication.BinlogEvent, now *transaction) {
 	if l.isOver {
 		return
 	}
 	switch e := event.Event.(type) {
 	case *replication.QueryEvent:
 		if now != nil {
-			l.noteSession(e.SlaveProxyID, now.ID)
+			l.noteSession(e.SlaveProxyID, now.id)
 		}
 	case *replication.FormatDescriptionEvent:
 		if isFirstOfRun := e.CreateTimestamp != 0; isFirstOfRun {

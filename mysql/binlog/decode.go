@@ -17,7 +17,8 @@ const checksumSize = 4
 // For some events the library allocates memory for any count or size in them. This package decodes
 // those itself: RawData is then the body of the event, for rows without the header, which the
 // library parses.
-func (s *stream) decode(data []byte) (*replication.BinlogEvent, error) {
+func (s *stream) decode(data []byte) (_ *replication.BinlogEvent, err error) {
+	defer recoverMalformed(&err)
 	kind := replication.EventType(data[eventKind])
 	if s.checksums && s.payload == nil && kind != replication.FORMAT_DESCRIPTION_EVENT {
 		if len(data) < replication.EventHeaderSize+checksumSize {
@@ -33,7 +34,6 @@ func (s *stream) decode(data []byte) (*replication.BinlogEvent, error) {
 		if s.payload != nil {
 			return nil, fmt.Errorf("%w: a compressed transaction contains another compressed transaction", sqltext.ErrMalformed)
 		}
-		var err error
 		s.payload, err = openPayload(body)
 		return nil, err
 	case replication.PREVIOUS_GTIDS_EVENT, replication.MARIADB_GTID_LIST_EVENT, replication.PARTIAL_UPDATE_ROWS_EVENT:

@@ -1,5 +1,9 @@
-// Package binlog reads transactions from the binary logs of a server, and writes them as SQL that
-// repeats or reverts them.
+// Package binlog reads transactions from the binary logs of a server. [Logs.Save] copies their
+// events, and writes them as SQL for people. [Logs.PlanRevert] inverts their row events as bytes, and
+// proves the result of a revert from the events that it has logged.
+//
+// Only what is on a list can be reverted: the events in transaction.go, the statements in
+// statement.go, and the tables and columns in obstacle.go.
 //
 // go-mysql logs in, reads packets and parses events. It trusts the server: it allocates memory for
 // any size in an event, and panics on malformed ones. So this package checks or decodes the parts

@@ -72,9 +72,8 @@ func FuzzBinlogEvents(f *testing.F) {
 		}
 		packets := bytesOfPackets(events...)
 		bounded(t, func() {
-			if changes, err := readAll(streamOf(bytes.NewReader(packets))); err == nil {
-				(&Transaction{ID: gtid.MustParse("0-1-5"), Changes: changes}).SQL()
-			}
+			sql, _, _ := readAll(streamOf(bytes.NewReader(packets)))
+			checkSaved(t, sql)
 		})
 	})
 }
@@ -103,7 +102,7 @@ func FuzzBinlogPackets(f *testing.F) {
 	f.Add(fakeserver.Packet(0, "\xff\x01\x02#HY000no"))
 	f.Add(fakeserver.Packet(0, "\xfe\x00\x00\x02\x00"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		bounded(t, func() { _, _ = readAll(streamOf(bytes.NewReader(b))) })
+		bounded(t, func() { _, _, _ = readAll(streamOf(bytes.NewReader(b))) })
 	})
 }
 
@@ -120,17 +119,14 @@ func FuzzSavedSQL(f *testing.F) {
 	f.Fuzz(func(t *testing.T, name, value, text, schema string, mode uint64, kind string) {
 		tab := &table{name: sqltext.QuoteName(schema) + "." + sqltext.QuoteName(name),
 			columns: []column{{name: name, kind: kind, charset: schema}}}
-		row := changeOf(replication.EnumRowsEventTypeInsert, tab, []image{newImage(tab, []any{value})})
-		row.Table, row.note = tab.name, "from: "+text
-		for _, flavor := range []string{"0-1-5", "11111111-1111-1111-1111-111111111111:1"} {
-			r := &transactionReader{now: &Transaction{ID: gtid.MustParse(flavor), Changes: []Change{row}}}
-			vars := binary.LittleEndian.AppendUint64([]byte{varMode}, mode)
-			if err := r.addStatement(t.Context(), &replication.QueryEvent{Query: []byte(text), Schema: []byte(schema),
-				StatusVars: vars}, 1); err != nil {
-				t.Fatal(err)
-			}
-			saved, notes := r.now.SQL()
-			checkSaved(t, string(saved)+"-- "+strings.Join(notes, "; ")+"\n")
+		row := newImage(&rows{table: tab}, []any{value}, nil)
+		vars := binary.LittleEndian.AppendUint64([]byte{varMode}, mode)
+		for _, flavor := range []gtid.Flavor{gtid.MariaDB, gtid.MySQL} {
+			s := &script{now: scriptTransaction{flavor: flavor}}
+			s.lacks(row.lacks, text)
+			run(&s.text, row.insert(), "", flavor)
+			s.addStatement(newStatement(&replication.QueryEvent{Query: []byte(text), Schema: []byte(schema), StatusVars: vars}, 1))
+			checkSaved(t, s.text.String()+"-- "+s.now.why+"\n")
 		}
 	})
 }
@@ -149,7 +145,7 @@ func checkSaved(t *testing.T, text string) {
 			continue
 		}
 		if verb, _, _ := strings.Cut(line, " "); !startsPlainly.MatchString(line) && verb != "USE" && verb != "PREPARE" &&
-			verb != "EXECUTE" && line != "BEGIN;" && line != "COMMIT;" {
+			verb != "EXECUTE" && line != "BEGIN;" && line != "COMMIT;" && line != "ROLLBACK;" {
 			t.Errorf("a line begins with %q: %q", verb, line)
 		}
 		if end := statementEnd(line); end != len(line)-1 {
@@ -200,7 +196,7 @@ func FuzzJSON(f *testing.F) {
 			eventOf(replication.TABLE_MAP_EVENT, ofType(1, gomysql.MYSQL_TYPE_JSON, "\x04")),
 			eventOf(replication.WRITE_ROWS_EVENTv1, rowsHead+"\x01\xff\x00"+string(binary.LittleEndian.AppendUint32(nil,
 				uint32(len(b))))+string(b))}
-		bounded(t, func() { _, _ = readAll(streamOf(bytes.NewReader(bytesOfPackets(events...)))) })
+		bounded(t, func() { _, _, _ = readAll(streamOf(bytes.NewReader(bytesOfPackets(events...)))) })
 	})
 }
 
@@ -219,7 +215,7 @@ func BenchmarkDamagedRows(b *testing.B) {
 			data := []byte(row)
 			data[n/256] = byte(n)
 			e := &replication.RowsEvent{Table: table, ColumnCount: table.ColumnCount, ColumnBitmap1: []byte{0xff}}
-			if _, err := changeSize(e, data, new(bool)); err == nil {
+			if _, err := new(rawImage).read(table, e.ColumnBitmap1, data); err == nil {
 				continue
 			}
 			if rejected++; e.DecodeData(0, data[:len(row):len(row)]) == nil {

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
+	"net/netip"
 	"regexp"
 	"strconv"
 	"strings"
@@ -95,7 +96,9 @@ func textLiteral(s string, col column) (text string, exact, ok bool) {
 			s += strings.Repeat("\x00", pad)
 		}
 		return "X'" + hex.EncodeToString([]byte(s)) + "'", true, true
-	case "varbinary", "tinyblob", "blob", "mediumblob", "longblob",
+	case "uuid", "inet6", "inet4":
+		return fixedLiteral(s, col.kind)
+	case "vector", "varbinary", "tinyblob", "blob", "mediumblob", "longblob",
 		"geometry", "point", "linestring", "polygon", "multipoint", "multilinestring", "multipolygon", "geometrycollection",
 		"geomcollection":
 		return "X'" + hex.EncodeToString([]byte(s)) + "'", true, true
@@ -110,11 +113,26 @@ func textLiteral(s string, col column) (text string, exact, ok bool) {
 			return "_" + col.charset + " X'" + hex.EncodeToString([]byte(s)) + "'", true, true
 		}
 	}
-	// An unknown type, such as uuid or inet6, or an unknown table.
+	// An unknown type, or an unknown table.
 	if printable(s) {
 		return sqltext.Quote(s), false, false
 	}
 	return "X'" + hex.EncodeToString([]byte(s)) + "'", false, false
+}
+
+// fixedLiteral writes a value of MariaDB's own types. The binary log omits zeros at its end.
+func fixedLiteral(s, kind string) (text string, exact, ok bool) {
+	var b [16]byte
+	copy(b[:], s)
+	switch kind {
+	case "uuid":
+		text = dashed(b[:])
+	case "inet6":
+		text = netip.AddrFrom16(b).String()
+	default:
+		text = netip.AddrFrom4([4]byte(b[:4])).String()
+	}
+	return sqltext.Quote(text), true, len(s) <= len(b)
 }
 
 // printable reports whether a text has only valid, visible characters and line breaks.

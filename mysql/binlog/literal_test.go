@@ -18,6 +18,7 @@ func TestLiterals(t *testing.T) {
 		{"\xe9", column{kind: "varchar", charset: "latin1"}, "_latin1 X'e9'"},
 		{"a\nb", column{kind: "text", charset: "utf8mb4"}, `'a\nb'`},
 		{"\x01", column{kind: "binary", octets: 3}, "X'010000'"},
+		{"\x0a", column{kind: "inet4"}, "'10.0.0.0'"},
 		{"1.50", column{kind: "decimal"}, "1.50"},
 		{float32(0.1), column{kind: "float"}, "1.0000000149011612e-01"},
 	} {
@@ -25,7 +26,7 @@ func TestLiterals(t *testing.T) {
 			t.Errorf("%v as %s is %s, want %s", tt.v, tt.col.kind, got, tt.want)
 		}
 	}
-	if _, _, ok := literal("x", column{kind: "uuid"}); ok {
+	if _, _, ok := literal("x", column{kind: "xmltype"}); ok {
 		t.Error("a type that is not known is spelled")
 	}
 }

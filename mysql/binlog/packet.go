@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
@@ -13,15 +14,17 @@ import (
 )
 
 const (
-	// eventLimit limits one event in memory, in bytes: two images of a row with the default
-	// max_allowed_packet of the mysql client, 16 MiB.
-	eventLimit = 32 << 20
+	// eventLimit limits one event in memory, in bytes. Its SQL or its revert needs several times that.
+	// A larger event is only copied.
+	eventLimit = 8 << 20
 	// firstBuffer is allocated at the start of an event, in bytes.
 	firstBuffer = 16 << 10
 	// shortPacket limits other packets, such as errors, in bytes.
 	shortPacket = 4 << 10
 	// eventKind and eventSize are the offsets of the type and the size in the header of an event.
 	eventKind, eventSize = 4, 9
+	// validChecksum is the CRC-32 of any data that end with their own CRC-32.
+	validChecksum = 0x2144df1c
 )
 
 // eventPacket receives a packet of a binary log stream. It does not keep events that are not
@@ -32,8 +35,13 @@ type eventPacket struct {
 	data   []byte                           // the event with its header, or the rest of another packet
 	most   int                              // the limit for all bytes
 	got    int
-	unread bool  // the event is not needed
+	unread bool  // the event is not needed, or is too large
 	err    error // why reading stopped
+
+	copies   func(replication.EventType) io.Writer // returns where an event is copied to; may be nil
+	copy     io.Writer
+	isNeeded bool
+	checksum uint32
 }
 
 func newEventPacket(needs func(replication.EventType) bool) *eventPacket {
@@ -65,6 +73,11 @@ func (e *eventPacket) take(b []byte) error {
 	if e.got > e.most {
 		return fmt.Errorf("%w: a binary log packet is longer than the expected %d bytes", sqltext.ErrMalformed, e.most)
 	}
+	if e.isNeeded {
+		if err := e.pass(b); err != nil {
+			return err
+		}
+	}
 	if e.unread {
 		return nil
 	}
@@ -89,11 +102,28 @@ func (e *eventPacket) begin() error {
 		return fmt.Errorf("%w: a binary log event has an invalid size of %d bytes", sqltext.ErrMalformed, size)
 	}
 	e.most = int(size)
-	e.unread = kind != replication.FORMAT_DESCRIPTION_EVENT && !e.needs(kind)
-	if size > eventLimit && !e.unread {
-		return fmt.Errorf("%w: a binary log event is %d MiB, but the limit is %d MiB", ErrTooLarge, size>>20, eventLimit>>20)
+	e.isNeeded = kind == replication.FORMAT_DESCRIPTION_EVENT || e.needs(kind)
+	e.unread = !e.isNeeded || size > eventLimit
+	if e.copies != nil {
+		e.copy = e.copies(kind)
 	}
-	return nil
+	return e.pass(e.data)
+}
+
+// pass adds bytes to the checksum and to the copy.
+func (e *eventPacket) pass(b []byte) error {
+	e.checksum = crc32.Update(e.checksum, crc32.IEEETable, b)
+	if e.copy == nil {
+		return nil
+	}
+	_, err := e.copy.Write(b)
+	return err
+}
+
+// isDamaged reports whether a needed event does not match the checksum at its end. A server changes
+// a format description after it has written the checksum.
+func (e *eventPacket) isDamaged() bool {
+	return e.isNeeded && e.checksum != validChecksum && e.data[eventKind] != byte(replication.FORMAT_DESCRIPTION_EVENT)
 }
 
 // event returns the event, nil if it is not needed.
@@ -101,6 +131,8 @@ func (e *eventPacket) event() ([]byte, error) {
 	switch {
 	case e.got < replication.EventHeaderSize || e.got != e.most:
 		return nil, fmt.Errorf("%w: a binary log event is truncated", sqltext.ErrMalformed)
+	case e.unread && e.isNeeded:
+		return nil, undecodedError{fmt.Errorf("%w: an event is larger than %d MiB", ErrTooLarge, eventLimit>>20)}
 	case e.unread:
 		return nil, nil
 	}

@@ -19,7 +19,7 @@ type SavedChange struct {
 // Values are SQL literals by the quoted names of their columns. They are safe to use in a query.
 type Values map[string]string
 
-// The statements that [changeOf] writes. A statement from the binary log may look similar, so only
+// The statements that [statementOf] writes. A statement from the binary log may look similar, so only
 // names and literals are accepted.
 const (
 	namePattern    = "`(?:[^`]|``)+`"
@@ -32,13 +32,14 @@ var (
 	savedStart   = regexp.MustCompile("^(INSERT INTO|UPDATE|DELETE FROM) " + tablePattern + " ")
 	savedName    = regexp.MustCompile("^(?:" + namePattern + ")")
 	savedLiteral = regexp.MustCompile("^(?:" + literalPattern + ")")
-	savedSetting = regexp.MustCompile(`^(BEGIN;|COMMIT;|USE |SET (@remora=|sql_mode=)|PREPARE remora )`)
+	savedSetting = regexp.MustCompile(`^(BEGIN;|COMMIT;|SAVEPOINT |USE |SET (@remora|sql_mode|\w+_checks)=|PREPARE remora )`)
 )
 
-// ReadSaved calls visit for each transaction in a file that [Transaction.SQL] has written.
+// ReadSaved calls visit for each transaction in a file that [Logs.Save] of this or an earlier release
+// has written.
 func ReadSaved(file io.Reader, visit func(id string, changes []SavedChange)) error {
 	lines := bufio.NewScanner(file)
-	lines.Buffer(nil, TransactionLimit)
+	lines.Buffer(nil, transactionLimit)
 	var id string
 	var changes []SavedChange
 	for isAfterGap := false; lines.Scan(); isAfterGap = lines.Text() == "" {

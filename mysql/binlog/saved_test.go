@@ -1,10 +1,11 @@
 package binlog
 
 import (
-	"bytes"
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/go-mysql-org/go-mysql/replication"
 )
 
 func TestOnlyNamesAndLiteralsOfASavedFileReachAQuery(t *testing.T) {
@@ -31,11 +32,11 @@ func TestOnlyNamesAndLiteralsOfASavedFileReachAQuery(t *testing.T) {
 }
 
 func TestAChangeThatWasNotSavedStillCounts(t *testing.T) {
-	text, _ := (&Transaction{Changes: []Change{{note: "a compressed column", Fixed: "a compressed column"}}}).SQL()
+	sql, _, err := readAll(streamOf(strings.NewReader(eventPackets(formatEvent(),
+		eventOf(replication.MARIADB_GTID_EVENT, gtidEvent), eventOf(replication.RAND_EVENT, "1234567812345678")))))
+	must(t, err)
 	var got []SavedChange
-	_, text, _ = bytes.Cut(text, []byte(" UTC"))
-	err := ReadSaved(strings.NewReader("\n-- 0-1-5, 2027-01-01 00:00:00 UTC"+string(text)),
-		func(_ string, changes []SavedChange) { got = changes })
+	err = ReadSaved(strings.NewReader(sql), func(_ string, changes []SavedChange) { got = changes })
 	if err != nil || !reflect.DeepEqual(got, []SavedChange{{}}) {
 		t.Errorf("%q, %v", got, err)
 	}

@@ -2,142 +2,188 @@ package binlog
 
 import (
 	"bytes"
-	"encoding/hex"
+	"context"
 	"fmt"
-	"regexp"
+	"io"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
-	"github.com/remora-ha/remora/failover/model/reason"
-	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// Each line of a file with saved transactions is a comment or one complete statement. Names and
-// texts from the server can end neither the line nor the literal or the comment that contains them.
+// transactionLimit limits the SQL of one transaction in bytes.
+const transactionLimit = 64 << 20
 
-// savedMode is the sql_mode for the statements of the file.
-const savedMode = "NO_AUTO_VALUE_ON_ZERO"
+// notReplayable begins the comment that stands for a change without a statement.
+const notReplayable = "not replayable: "
 
-// oneLine converts a text to one line of a comment.
-func oneLine(text string) string {
-	return strings.Map(func(r rune) rune {
-		if r == '\n' || r == '\r' || r == '\t' {
-			return ' '
-		}
-		if !unicode.IsPrint(r) {
-			return utf8.RuneError
-		}
-		return r
-	}, text)
+// script writes transactions as SQL for the mysql client. It says what that SQL lacks, and what it
+// would repeat.
+type script struct {
+	out   io.Writer
+	left  int // bytes
+	saved *Saved
+
+	// spool has the SQL of the current transaction, and text that of its current change.
+	spool *spool
+	text  bytes.Buffer
+	now   scriptTransaction
 }
 
-// comment writes a text as comment lines.
-func comment(b *bytes.Buffer, text string) {
-	for line := range strings.Lines(text) {
-		fmt.Fprintf(b, "-- %s\n", strings.TrimRight(oneLine(line), " "))
-	}
+type scriptTransaction struct {
+	head, schema string
+	flavor       gtid.Flavor
+	hasBegun     bool
+	isTooLarge   bool
+	comments     int
+	why          string
 }
 
-// startsPlainly matches statements that can be written unchanged. Another first word may be a
-// command of the mysql client, such as system.
-var startsPlainly = regexp.MustCompile(`^(?i:ALTER|ANALYZE|BEGIN|COMMIT|CREATE|DELETE|DROP|FLUSH|GRANT|` +
-	`INSERT|OPTIMIZE|RENAME|REPAIR|REPLACE|REVOKE|SET|TRUNCATE|UPDATE)\s`)
-
-// lineOf writes a statement as one line. ok is false unless both the mysql client and the server
-// certainly read the line as this one statement.
-func lineOf(text string) (line string, ok bool) {
-	if !startsPlainly.MatchString(text) || !printable(text) {
-		return "", false
+func newScript(to Files, saved *Saved) (*script, error) {
+	if _, err := fmt.Fprintf(to.SQL, "SET NAMES utf8mb4;\nSET time_zone='+00:00', sql_mode='%s';\n", savedMode); err != nil {
+		return nil, err
 	}
-	b := []byte(text)
-	for i := 0; i < len(b); i++ {
-		switch c := b[i]; c {
-		case '\n', '\r', '\t':
-			b[i] = ' '
-		case '\'', '"', '`':
-			i = closing(b, i)
-			if i < 0 {
-				return "", false
-			}
-		case '/':
-			if bytes.HasPrefix(b[i:], []byte("/*")) {
-				end := bytes.Index(b[i+2:], []byte("*/"))
-				if end < 0 || !harmless.Match(b[i+2:i+2+end]) {
-					return "", false
-				}
-				i += 2 + end + 1
-			}
-		case '\\', ';', '#':
-			return "", false
-		case '-':
-			if i+1 < len(b) && b[i+1] == '-' {
-				return "", false
-			}
-		}
-	}
-	return string(b), true
+	spool, err := newSpool(to.TempDir)
+	return &script{out: to.SQL, left: to.SQLLimit, saved: saved, spool: spool}, err
 }
 
-// harmless matches comments that the server does not execute, unlike /*!80000 SET … */ and /*M! …
-// */.
-var harmless = regexp.MustCompile(`^[ \w.,:()-]*$`)
+func (s *script) close() { s.spool.close() }
 
-// closing returns the end of the string that begins at i; -1 if it has none, or contains characters
-// that the client may interpret. A doubled quotation mark ends a string and begins the next.
-func closing(b []byte, i int) int {
-	for quote, at := b[i], i+1; at < len(b); at++ {
-		switch b[at] {
-		case quote:
-			return at
-		case '\n', '\r':
-			return -1
-		case '\\':
-			at++
-			if quote != '\'' {
-				return -1
-			}
-		}
-	}
-	return -1
+func (s *script) begin(t *transaction) {
+	s.now = scriptTransaction{flavor: t.id.Flavor(),
+		head: fmt.Sprintf("\n-- %s, %s, server id %d\n", t.id, t.at.Format("2006-01-02 15:04:05 UTC"), t.server)}
 }
 
-// notPrepared matches statements that MySQL cannot prepare.
-var notPrepared = regexp.MustCompile(`^(?is:\s*(CREATE|ALTER|DROP)\b.{0,300}?\b(PROCEDURE|FUNCTION|TRIGGER|EVENT)\b)`)
-
-// run writes a statement. If it cannot be one line, run writes it as a literal and prepares it,
-// which accepts only one statement. It returns the reason if that is not possible.
-func run(b *bytes.Buffer, text, modes string, flavor gtid.Flavor) (why *reason.Reason) {
-	line, plain := lineOf(text)
-	if plain && modes == "" {
-		fmt.Fprintf(b, "%s;\n", line)
+func (s *script) add(ctx context.Context, d *definitions, c *change) (err error) {
+	switch {
+	case s.now.isTooLarge:
 		return nil
+	case c.rows != nil:
+		err = s.addRows(ctx, d, c)
+	case c.statement != nil:
+		s.addStatement(c.statement)
+	default:
+		s.lacks("the SQL lacks "+c.unknown, c.text)
 	}
-	if flavor == gtid.MySQL && notPrepared.MatchString(text) {
-		return reason.New("MySQL cannot prepare this statement, so you must run it yourself")
+	if err != nil {
+		return err
 	}
-	literal := sqltext.Quote(text)
-	if !printable(text) {
-		literal = "_utf8mb4 X'" + hex.EncodeToString([]byte(text)) + "'"
-	}
-	fmt.Fprintf(b, "SET @remora=%s;\n", literal)
-	if modes != "" {
-		fmt.Fprintf(b, "SET sql_mode='%s,%s';\n", savedMode, modes)
-	}
-	b.WriteString("PREPARE remora FROM @remora;\nEXECUTE remora;\n")
-	if modes != "" {
-		fmt.Fprintf(b, "SET sql_mode='%s';\n", savedMode)
-	}
-	return nil
+	return s.flush()
 }
 
-// use writes the default database of the next statements. The client interprets this command and
-// does not accept all names.
-func use(b *bytes.Buffer, schema string) (why *reason.Reason) {
-	if strings.ContainsAny(schema, "`\\'\";\n\r\t") || !printable(schema) {
-		return reason.New("the mysql client cannot switch to this statement's default database: " + oneLine(schema))
+// flush moves the text to the spool, unless the transaction has become too large.
+func (s *script) flush() (err error) {
+	s.now.isTooLarge = s.now.isTooLarge || s.spool.size+int64(s.text.Len()) > int64(min(transactionLimit, s.left))
+	if !s.now.isTooLarge {
+		_, err = s.text.WriteTo(s.spool)
 	}
-	fmt.Fprintf(b, "USE %s;\n", sqltext.QuoteName(schema))
-	return nil
+	s.text.Reset()
+	return err
+}
+
+func (s *script) note(why string) {
+	if s.now.comments == 0 {
+		s.now.why = oneLine(why)
+	}
+	s.now.comments++
+}
+
+// lacks writes a change as a comment.
+func (s *script) lacks(why, content string) {
+	s.note(why)
+	comment(&s.text, notReplayable+oneLine(why))
+	comment(&s.text, content)
+}
+
+// isInexact says why the next statements may have another result than the original.
+func (s *script) isInexact(why string) {
+	s.note(why)
+	comment(&s.text, "INEXACT: "+oneLine(why))
+}
+
+func (s *script) beginRows() {
+	if !s.now.hasBegun {
+		s.text.WriteString("BEGIN;\n")
+	}
+	s.now.hasBegun = true
+}
+
+func (s *script) addStatement(st *statement) {
+	switch {
+	case !isUTF8(st.text, st.collation):
+		s.lacks(fmt.Sprintf("the character set of a statement is not UTF-8 (collation ID %d)", st.collation), st.text)
+		return
+	case st.words.beginsWith("XA"):
+		s.lacks("the SQL lacks the statements of an XA transaction", st.text)
+		return
+	case st.kind == setsSavepoint, st.kind == rollsBackToSavepoint:
+		s.beginRows()
+	case st.words.beginsWith("INSERT|REPLACE|UPDATE|DELETE|SELECT|DO|WITH"):
+		s.beginRows()
+		s.isInexact(fmt.Sprintf("a change was logged as a statement, at TIMESTAMP=%d, and may now write other values", st.at))
+	}
+	if st.schema != "" && st.schema != s.now.schema && st.kind != setsSavepoint {
+		if why := use(&s.text, st.schema); why != nil {
+			s.lacks(why.String(), st.text)
+			return
+		}
+		s.now.schema = st.schema
+	}
+	text, modes := strings.TrimSuffix(st.text, " START TRANSACTION"), st.modes // MySQL logs CREATE … SELECT like that
+	if st.kind == setsSavepoint || st.kind == rollsBackToSavepoint {           // MySQL cannot prepare them
+		verb := map[statementKind]string{setsSavepoint: "SAVEPOINT", rollsBackToSavepoint: "ROLLBACK TO"}[st.kind]
+		text, modes = verb+" "+savepointName(st.savepoint()), ""
+	}
+	if why := run(&s.text, text, modes, s.now.flavor); why != nil {
+		s.lacks(why.String(), st.text)
+	}
+}
+
+// savepointName returns a name that needs no quotes.
+func savepointName(name string) string {
+	if _, plain, ok := splitName(name); ok && plain == name {
+		return "`" + name + "`"
+	}
+	return fmt.Sprintf("s%.28x", name)
+}
+
+// drop forgets the current transaction.
+func (s *script) drop() error {
+	s.text.Reset()
+	return s.spool.cut(0)
+}
+
+func (s *script) end(t *transaction) error {
+	switch {
+	case t.isOpen:
+		s.lacks("a transaction was not committed, so its SQL ends with ROLLBACK", "")
+		s.text.WriteString("ROLLBACK;\n")
+	case s.now.hasBegun:
+		s.text.WriteString("COMMIT;\n")
+	}
+	if err := s.flush(); err != nil {
+		return err
+	}
+	if s.now.isTooLarge {
+		s.now.comments = 0
+		s.lacks(fmt.Sprintf("the SQL lacks the transaction %s, which is too large for it", t.id), "")
+		if err := s.spool.cut(0); err != nil {
+			return err
+		}
+	}
+	if s.saved.Comments == 0 {
+		s.saved.Why = s.now.why
+	}
+	s.saved.Comments += s.now.comments
+	content, err := s.spool.content()
+	if err != nil {
+		return err
+	}
+	if s.left > 0 {
+		written, err := io.Copy(s.out, io.MultiReader(strings.NewReader(s.now.head), content, &s.text))
+		if err != nil {
+			return err
+		}
+		s.left -= int(written)
+	}
+	return s.drop()
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/client"
@@ -29,6 +30,12 @@ type stream struct {
 	checksums bool          // each event ends with one
 	payload   io.ReadCloser // the compressed transaction that is read; nil if there is none
 	maps      int           // bytes of the table definitions that the parser keeps for this statement
+
+	// copies returns where an event is copied to while it arrives, or nil. It may be nil itself.
+	copies func(replication.EventType) io.Writer
+	// format is the last format description, and first the last event that has begun a transaction.
+	// Both are unchanged.
+	format, first []byte
 }
 
 const (
@@ -125,16 +132,39 @@ func (s *stream) close() {
 	_ = s.conn.Close()
 }
 
+// undecodedError is the error for an event that has arrived whole, but cannot be decoded. The stream
+// continues with the next one.
+type undecodedError struct{ error }
+
+func (e undecodedError) Unwrap() error { return e.error }
+
 // next returns the next event of the needed types, errLogsEnd at the end.
 func (s *stream) next(needs func(replication.EventType) bool) (event *replication.BinlogEvent, err error) {
 	defer recoverMalformed(&err)
 	for event == nil && err == nil {
 		var data []byte
 		if data, err = s.read(needs); data != nil {
-			event, err = s.decode(data)
+			event, err = s.keepAndDecode(data)
 		}
 	}
 	return event, err
+}
+
+// keepAndDecode fails for good if the reader could miss the start of a transaction.
+func (s *stream) keepAndDecode(data []byte) (*replication.BinlogEvent, error) {
+	switch kind := replication.EventType(data[eventKind]); {
+	case kind == replication.FORMAT_DESCRIPTION_EVENT:
+		s.format = slices.Clone(data)
+		return s.decode(data)
+	case beginsTransaction(kind):
+		s.first = slices.Clone(data)
+		return s.decode(data)
+	}
+	event, err := s.decode(data)
+	if err != nil {
+		return nil, undecodedError{err}
+	}
+	return event, nil
 }
 
 // read returns the bytes of the next event, nil if it is not needed.
@@ -143,11 +173,14 @@ func (s *stream) read(needs func(replication.EventType) bool) ([]byte, error) {
 		return s.receive(needs)
 	}
 	data, err := readEvent(s.payload, needs)
+	if err == nil {
+		return data, nil
+	}
+	s.endPayload()
 	if errors.Is(err, io.EOF) {
-		s.endPayload()
 		return nil, nil
 	}
-	return data, err
+	return nil, undecodedError{err}
 }
 
 // receive reads one packet and returns the event in it, nil if it is not needed.
@@ -160,6 +193,8 @@ func (s *stream) receive(needs func(replication.EventType) bool) ([]byte, error)
 		return nil, errLogsEnd
 	case p.status[0] != gomysql.OK_HEADER:
 		return nil, fmt.Errorf("%w: received a packet that is not a binary log event", sqltext.ErrMalformed)
+	case s.checksums && p.isDamaged():
+		return nil, fmt.Errorf("%w: a binary log event does not match its checksum", sqltext.ErrMalformed)
 	}
 	return p.event()
 }
@@ -167,6 +202,7 @@ func (s *stream) receive(needs func(replication.EventType) bool) ([]byte, error)
 // packet reads one packet. It returns an error packet as an error.
 func (s *stream) packet(needs func(replication.EventType) bool) (*eventPacket, error) {
 	p := newEventPacket(needs)
+	p.copies = s.copies
 	switch err := s.conn.ReadPacketTo(p); {
 	case p.err != nil:
 		_ = s.conn.Close() // the rest of the packet must not be read as the next one
@@ -198,6 +234,11 @@ func (s *stream) start() (gtid.Set, error) {
 			return gtidList(event.RawData)
 		}
 	}
+}
+
+func beginsTransaction(kind replication.EventType) bool {
+	return kind == replication.GTID_EVENT || kind == replication.ANONYMOUS_GTID_EVENT ||
+		kind == replication.GTID_TAGGED_LOG_EVENT || kind == replication.MARIADB_GTID_EVENT
 }
 
 // transactionID returns the GTID of the transaction that an event begins; ok is false for other

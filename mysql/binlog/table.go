@@ -3,82 +3,173 @@ package binlog
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// table is the current definition of a table in the binary logs.
+// table is the current definition of a table. It has no columns if the table is gone, or if the
+// account may not read it.
 type table struct {
-	hasKey  bool
-	name    string // `db`.`table`
-	columns []column
-	engine  string
-	fixed   string // why changes of the table cannot be reverted; empty if they can
+	name         string // `db`.`table`
+	engine, kind string // kind is TABLE_TYPE
+	columns      []column
+	// hidden is the number of further virtual columns that the server keeps for indexes.
+	hidden int
+	// expressions are those of functional indexes.
+	expressions         []string
+	hasKey, hasTriggers bool
+	// cascadesDelete is true if a foreign key changes other rows when a row is deleted. The binary log
+	// does not contain these changes.
+	cascadesDelete bool
+	// obstacle prevents the revert of any row; nil if there is none.
+	obstacle *Obstacle
 }
 
 // column is the current definition of a column.
 type column struct {
-	name      string
-	kind      string // DATA_TYPE, in lower case
-	charset   string // empty unless it contains text
-	unsigned  bool
-	generated bool
-	octets    int // of a BINARY
+	name       string
+	kind       string // DATA_TYPE, in lower case
+	charset    string // empty unless it contains text
+	unsigned   bool
+	octets     int    // of a BINARY
+	expression string // of a generated column, or rowStart or rowEnd
+
+	isVirtual, isIndexed, isCompressed bool
+	// cascades is true if a foreign key changes other rows when the value changes.
+	cascades bool
+}
+
+// The expressions of the columns of a system-versioned table.
+const rowStart, rowEnd = "ROW START", "ROW END"
+
+func (c column) isGenerated() bool { return c.expression != "" || c.isVirtual }
+
+// column returns the column with a name, or nil.
+func (t *table) column(name string) *column {
+	if n := slices.IndexFunc(t.columns, func(c column) bool { return strings.EqualFold(c.name, name) }); n >= 0 {
+		return &t.columns[n]
+	}
+	return nil
+}
+
+// rowEnd returns the position of the column that ends the version of a row; -1 without one.
+func (t *table) rowEnd() int {
+	return slices.IndexFunc(t.columns, func(c column) bool { return c.expression == rowEnd })
+}
+
+// definitions reads the definition of each table once.
+type definitions struct {
+	server querier
+	tables map[string]*table
 }
 
 // keptDefinitions limits the definitions in memory.
 const keptDefinitions = 1000
 
-// table reads the definition of a table, once. It has no columns if the table is gone or the
-// account may not read it.
-func (r *transactionReader) table(ctx context.Context, db, name string) (*table, error) {
-	key := sqltext.QuoteName(db) + "." + sqltext.QuoteName(name)
-	if t := r.tables[key]; t != nil {
+func quoteTable(db, name string) string { return sqltext.QuoteName(db) + "." + sqltext.QuoteName(name) }
+
+func (d *definitions) table(ctx context.Context, db, name string) (*table, error) {
+	key := quoteTable(db, name)
+	if t := d.tables[key]; t != nil {
 		return t, nil
 	}
-	where := " WHERE TABLE_SCHEMA=" + sqltext.Quote(db) + " AND TABLE_NAME=" + sqltext.Quote(name)
-	query := "SELECT COLUMN_NAME AS name, DATA_TYPE AS kind, COLUMN_TYPE AS full, CHARACTER_SET_NAME AS charset," +
-		" EXTRA AS extra, COLUMN_KEY AS column_key," +
-		" CHARACTER_OCTET_LENGTH AS octets FROM information_schema.COLUMNS" + where + " ORDER BY ORDINAL_POSITION;" +
-		"SELECT COUNT(*) AS n FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA=" + sqltext.Quote(db) +
-		" AND EVENT_OBJECT_TABLE=" + sqltext.Quote(name) + ";" +
-		"SELECT COUNT(*) AS n FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE UNIQUE_CONSTRAINT_SCHEMA=" +
-		sqltext.Quote(db) + " AND REFERENCED_TABLE_NAME=" + sqltext.Quote(name) +
-		" AND (DELETE_RULE IN ('CASCADE','SET NULL') OR UPDATE_RULE IN ('CASCADE','SET NULL'));" +
-		"SELECT ENGINE AS engine FROM information_schema.TABLES" + where
-	results, err := r.server.Query(ctx, query)
-	if err == nil && len(results) != 4 {
-		err = fmt.Errorf("%w: expected 4 result sets but received %d", sqltext.ErrMalformed, len(results))
-	}
+	t, err := d.read(ctx, sqltext.Quote(db), sqltext.Quote(name))
 	if err != nil {
-		return nil, &Error{"the columns of " + key, err}
+		return nil, &Error{"the definition of " + key, err}
 	}
-	t := &table{name: key, engine: results[3].First()["engine"]}
-	for _, line := range results[0] {
+	t.name = key
+	t.obstacle = t.findObstacle()
+	if d.tables == nil || len(d.tables) == keptDefinitions {
+		d.tables = map[string]*table{}
+	}
+	d.tables[key] = t
+	return t, nil
+}
+
+// harmlessRules are the rules of a foreign key that change no rows.
+const harmlessRules = "('RESTRICT','NO ACTION')"
+
+// read takes the quoted parts of a name.
+func (d *definitions) read(ctx context.Context, db, name string) (*table, error) {
+	where := " WHERE TABLE_SCHEMA=" + db + " AND TABLE_NAME=" + name
+	results, err := d.query(ctx,
+		"SELECT ENGINE AS engine, TABLE_TYPE AS kind FROM information_schema.TABLES"+where,
+		"SELECT COLUMN_NAME AS name, DATA_TYPE AS kind, COLUMN_TYPE AS full, CHARACTER_SET_NAME AS charset, EXTRA AS extra,"+
+			" COLUMN_KEY AS column_key, CHARACTER_OCTET_LENGTH AS octets, GENERATION_EXPRESSION AS expression"+
+			" FROM information_schema.COLUMNS"+where+" ORDER BY ORDINAL_POSITION",
+		"SELECT INDEX_NAME AS index_name, COLUMN_NAME AS name, INDEX_TYPE='HASH' AND NON_UNIQUE=0 AS is_hash"+
+			" /*!80013 , EXPRESSION AS expression */ FROM information_schema.STATISTICS"+where,
+		"SELECT COUNT(*) AS n FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA="+db+" AND EVENT_OBJECT_TABLE="+name,
+		"SELECT SUM(DELETE_RULE NOT IN "+harmlessRules+") AS deletes, SUM(UPDATE_RULE NOT IN "+harmlessRules+") AS updates"+
+			" FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE UNIQUE_CONSTRAINT_SCHEMA="+db+" AND REFERENCED_TABLE_NAME="+name)
+	if err != nil {
+		return nil, err
+	}
+	about, rules := results[0].First(), results[4].First()
+	t := &table{engine: about["engine"], kind: about["kind"], hasTriggers: results[3].First()["n"] != "0",
+		cascadesDelete: rules.Integer("deletes") > 0}
+	t.addColumns(results[1])
+	t.addIndexes(results[2])
+	if end := t.rowEnd(); end >= 0 { // a DELETE changes this column
+		t.columns[end].cascades = t.cascadesDelete
+	}
+	if rules.Integer("updates") == 0 {
+		return t, nil
+	}
+	results, err = d.query(ctx, "SELECT DISTINCT REFERENCED_COLUMN_NAME AS name FROM information_schema.KEY_COLUMN_USAGE"+
+		" WHERE REFERENCED_TABLE_SCHEMA="+db+" AND REFERENCED_TABLE_NAME="+name)
+	if err == nil {
+		t.addReferenced(results[0])
+	}
+	return t, err
+}
+
+func (d *definitions) query(ctx context.Context, queries ...string) ([]sqltext.Result, error) {
+	results, err := d.server.Query(ctx, strings.Join(queries, ";"))
+	if err == nil && len(results) != len(queries) {
+		err = fmt.Errorf("%w: expected %d result sets but received %d", sqltext.ErrMalformed, len(queries), len(results))
+	}
+	return results, err
+}
+
+func (t *table) addColumns(list sqltext.Result) {
+	for _, line := range list {
 		t.hasKey = t.hasKey || line["column_key"] == "PRI"
 		t.columns = append(t.columns, column{
-			name: line["name"], kind: strings.ToLower(line["kind"]), charset: line["charset"],
-			unsigned: strings.Contains(strings.ToLower(line["full"]), "unsigned"),
-			generated: strings.Contains(strings.ToUpper(line["extra"]), "GENERATED") &&
-				!strings.Contains(strings.ToUpper(line["extra"]), "DEFAULT_GENERATED"),
-			octets: line.Integer("octets"),
+			name: line["name"], kind: strings.ToLower(line["kind"]), charset: line["charset"], octets: line.Integer("octets"),
+			unsigned: strings.Contains(line["full"], " unsigned"), isCompressed: strings.HasSuffix(line["full"], "COMPRESSED*/"),
+			expression: line["expression"], isVirtual: strings.Contains(line["extra"], "VIRTUAL GENERATED"),
 		})
 	}
-	switch {
-	case len(t.columns) == 0:
-		t.fixed = fmt.Sprintf("Remora cannot read the columns of table %s", key)
-	case results[1].First()["n"] != "0":
-		t.fixed = fmt.Sprintf("table %s has triggers that would fire if Remora reverted the rows", key)
-	case results[2].First()["n"] != "0":
-		t.fixed = fmt.Sprintf("a cascading foreign key references table %s, and cascaded changes are not in the binary "+
-			"log", key)
-	case !strings.EqualFold(t.engine, "InnoDB"):
-		t.fixed = fmt.Sprintf("table %s does not use InnoDB, so Remora cannot revert its rows atomically", key)
+	if t.kind == versioned && t.rowEnd() < 0 { // the list omits implicit columns
+		t.columns = append(t.columns, column{name: "row_start", kind: "timestamp", expression: rowStart},
+			column{name: "row_end", kind: "timestamp", expression: rowEnd})
 	}
-	if len(r.tables) == keptDefinitions {
-		clear(r.tables)
+}
+
+func (t *table) addIndexes(parts sqltext.Result) {
+	hashes := map[string]bool{}
+	for _, line := range parts {
+		if c := t.column(line["name"]); c != nil {
+			c.isIndexed = true
+		}
+		if line["expression"] != "" {
+			t.expressions = append(t.expressions, line["expression"])
+		}
+		if line.On("is_hash") {
+			hashes[line["index_name"]] = true
+		}
 	}
-	r.tables[key] = t
-	return t, nil
+	t.hidden = len(hashes) + len(t.expressions)
+}
+
+// addReferenced marks the columns of a parent. If the server names none, all of them count.
+func (t *table) addReferenced(names sqltext.Result) {
+	for n := range t.columns {
+		c := &t.columns[n]
+		isNamed := slices.ContainsFunc(names, func(line sqltext.Row) bool { return strings.EqualFold(line["name"], c.name) })
+		c.cascades = c.cascades || isNamed || len(names) == 0
+	}
 }

@@ -1,101 +1,209 @@
 package binlog
 
 import (
-	"bytes"
+	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"time"
 
+	"github.com/go-mysql-org/go-mysql/replication"
+
 	"github.com/remora-ha/remora/failover/model/gtid"
-	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// Transaction is a transaction in the binary logs.
-type Transaction struct {
-	ID      gtid.Set // one GTID
-	Changes []Change
-
-	at     time.Time
-	server uint32
+// transaction is a transaction in the binary logs.
+type transaction struct {
+	id       gtid.Set // one GTID
+	at       time.Time
+	server   uint32
+	isWanted bool
+	// isOpen is true from a change of rows until its commit.
+	isOpen bool
 }
 
-// Change is one statement, or the change of one row.
-type Change struct {
-	Revert string // SQL that reverts the change of a row; empty if the row did not change
-	Fixed  string // why the change cannot be reverted; empty if Revert is sufficient
-	Table  string // of a row, quoted: `db`.`table`
-
-	// LacksKey is true if the table of a row has no primary key. Then Revert can succeed twice.
-	LacksKey bool
-
-	do      string // SQL; empty if there is only a note
-	note    string // written as a comment before the statement
-	schema  string // the default database of a statement
-	modes   string // the parts of sql_mode that change how a statement is parsed
-	isIdle  bool   // a statement that changes no data
-	inexact string // what the statement does not reproduce exactly
+// change is an event that may change data. At most one of rows and statement is set.
+type change struct {
+	rows      *rows
+	statement *statement
+	// unknown describes any other event.
+	unknown string
+	// text is the statement that has changed the rows, or the part of a file that an event contains.
+	text string
+	// isGap is true if the server says that its log lacks changes.
+	isGap bool
 }
 
-// size estimates the memory that a change needs, in bytes.
-func (c *Change) size() int {
-	const least = 128
-	return max(least, len(c.do)+len(c.Revert)+len(c.note)+len(c.schema))
+// transactionReader combines events to transactions, and passes their changes on.
+type transactionReader struct {
+	consumer consumer
+	want     gtid.Set
+
+	found  gtid.Set
+	last   lastCommits
+	now    *transaction // whose events are read; nil while a transaction is skipped
+	origin string       // the statement of the next rows
+	// maps are the table map events of the current statement, in their order.
+	maps []*replication.BinlogEvent
 }
 
-// ChangesOnly reports whether the transaction changes rows of a table, which is quoted as in
-// [Change], and nothing else.
-func (t *Transaction) ChangesOnly(table string) bool {
-	return len(t.Changes) > 0 && !slices.ContainsFunc(t.Changes, func(c Change) bool { return c.Table != table })
-}
-
-// IsIdle reports whether the transaction consists of statements that change no data, such as FLUSH.
-func (t *Transaction) IsIdle() bool {
-	return len(t.Changes) > 0 && !slices.ContainsFunc(t.Changes, func(c Change) bool { return !c.isIdle })
-}
-
-// notReplayable begins the comment that stands for a change without a statement.
-const notReplayable = "not replayable: "
-
-// SQL writes the transaction as statements for the mysql client. The notes say why some changes are
-// only comments, or are not exact.
-func (t *Transaction) SQL() (text []byte, notes []string) {
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "\n-- %s, %s, server id %d\n", t.ID, t.at.Format("2006-01-02 15:04:05 UTC"), t.server)
-	rows := slices.ContainsFunc(t.Changes, func(c Change) bool { return c.Table != "" })
-	if rows {
-		b.WriteString("BEGIN;\n")
-	}
-	schema := ""
-	for _, c := range t.Changes {
-		comment(&b, c.note)
-		if c.inexact != "" {
-			comment(&b, "INEXACT: "+oneLine(c.inexact))
-			notes = append(notes, oneLine(c.inexact))
+func (r *transactionReader) readAll(ctx context.Context, s *stream) error {
+	for {
+		event, err := s.next(r.needs)
+		undecoded, isUndecoded := errors.AsType[undecodedError](err)
+		switch {
+		case errors.Is(err, errLogsEnd):
+			return r.end()
+		case isUndecoded && r.now != nil:
+			err = r.consumer.add(ctx, r.now, &change{unknown: "an event that Remora cannot decode (" + undecoded.Error() + ")"})
+		case err == nil:
+			err = r.add(ctx, event, s)
 		}
-		if c.do == "" {
-			if c.Fixed != "" {
-				notes = append(notes, oneLine(c.Fixed))
-				comment(&b, notReplayable+"a change is missing here")
-			}
-			continue
-		}
-		var why *reason.Reason
-		if c.schema != "" && c.schema != schema {
-			why = use(&b, c.schema)
-			if why == nil {
-				schema = c.schema
-			}
-		}
-		if why == nil {
-			why = run(&b, c.do, c.modes, t.ID.Flavor())
-		}
-		if why != nil {
-			notes = append(notes, why.String())
-			comment(&b, notReplayable+why.String()+":\n"+c.do)
+		if err != nil {
+			return err
 		}
 	}
-	if rows {
-		b.WriteString("COMMIT;\n")
+}
+
+// isBetweenTransactions reports whether a kind of event only describes the binary log itself.
+func isBetweenTransactions(kind replication.EventType) bool {
+	switch kind {
+	case replication.FORMAT_DESCRIPTION_EVENT, replication.STOP_EVENT, replication.ROTATE_EVENT,
+		replication.HEARTBEAT_EVENT, replication.HEARTBEAT_LOG_EVENT_V2, replication.PREVIOUS_GTIDS_EVENT,
+		replication.MARIADB_GTID_LIST_EVENT, replication.MARIADB_BINLOG_CHECKPOINT_EVENT,
+		replication.MARIADB_START_ENCRYPTION_EVENT:
+		return true
 	}
-	return b.Bytes(), notes
+	return false
+}
+
+// needs reports whether an event has to be parsed.
+func (r *transactionReader) needs(kind replication.EventType) bool {
+	return beginsTransaction(kind) || kind == replication.STOP_EVENT || (r.now != nil && !isBetweenTransactions(kind))
+}
+
+// add reads an event, which may start the next transaction.
+func (r *transactionReader) add(ctx context.Context, event *replication.BinlogEvent, s *stream) error {
+	id, begins, err := transactionID(event)
+	if err != nil {
+		return fmt.Errorf("%w: %w", sqltext.ErrMalformed, err)
+	}
+	if begins {
+		return r.begin(event, id, s)
+	}
+	if r.now == nil || !r.now.isWanted {
+		r.last.add(event, nil)
+	} else {
+		r.last.add(event, r.now)
+	}
+	if r.now == nil || isBetweenTransactions(event.Header.EventType) {
+		return nil
+	}
+	if c := r.changeOf(event); c != nil {
+		return r.consumer.add(ctx, r.now, c)
+	}
+	return nil
+}
+
+func (r *transactionReader) begin(event *replication.BinlogEvent, id gtid.Set, s *stream) error {
+	if err := r.end(); err != nil {
+		return err
+	}
+	t := &transaction{id: id, at: time.Unix(int64(event.Header.Timestamp), 0).UTC(), server: event.Header.ServerID,
+		isWanted: !id.Empty() && r.want.Contains(id)}
+	r.last.begin(event, id, t.isWanted)
+	if t.isWanted {
+		r.found = r.found.Union(id)
+	}
+	reads, err := r.consumer.begin(t, s)
+	if reads {
+		r.now = t
+	}
+	return err
+}
+
+func (r *transactionReader) end() error {
+	t := r.now
+	r.now, r.origin, r.maps = nil, "", nil
+	if t == nil {
+		return nil
+	}
+	return r.consumer.end(t)
+}
+
+// changeOf returns nil for the events of which it is known that they change no data.
+func (r *transactionReader) changeOf(event *replication.BinlogEvent) *change {
+	switch e := event.Event.(type) {
+	case *replication.XIDEvent:
+		r.now.isOpen = false
+	case *replication.RowsQueryEvent:
+		r.origin = string(e.Query)
+	case *replication.MariadbAnnotateRowsEvent:
+		r.origin = string(e.Query)
+	case *replication.TableMapEvent:
+		r.maps = append(r.maps, event)
+	case *replication.RowsEvent:
+		return r.rowsChange(event, e)
+	case *replication.QueryEvent:
+		return r.statementChange(newStatement(e, event.Header.Timestamp))
+	case *replication.IntVarEvent:
+		return intVarChange(e)
+	case *replication.BeginLoadQueryEvent:
+		return &change{unknown: "the file of a LOAD DATA statement", text: string(e.BlockData)}
+	default:
+		return otherChange(event)
+	}
+	return nil
+}
+
+func (r *transactionReader) statementChange(s *statement) *change {
+	switch s.kind {
+	case begins:
+		return nil
+	case commits:
+		r.now.isOpen = false
+		return nil
+	}
+	return &change{statement: s}
+}
+
+func (r *transactionReader) rowsChange(event *replication.BinlogEvent, e *replication.RowsEvent) *change {
+	c := &change{rows: newRows(event, e, r.maps), text: r.origin}
+	r.now.isOpen, r.origin = true, ""
+	if e.Flags&endsStatement != 0 {
+		r.maps = nil
+	}
+	if c.rows == nil {
+		return otherChange(event)
+	}
+	return c
+}
+
+func intVarChange(e *replication.IntVarEvent) *change {
+	name, isKnown := map[replication.IntVarEventType]string{
+		replication.LAST_INSERT_ID: "LAST_INSERT_ID", replication.INSERT_ID: "INSERT_ID",
+	}[e.Type]
+	if !isKnown {
+		return &change{unknown: fmt.Sprintf("a variable of the unknown type %d", e.Type)}
+	}
+	text := fmt.Sprintf("SET %s=%d", name, e.Value)
+	return &change{statement: &statement{text: text, words: wordsOf(text)}}
+}
+
+// otherChange describes an event that Remora does not interpret.
+func otherChange(event *replication.BinlogEvent) *change {
+	switch kind := event.Header.EventType; kind {
+	case replication.INCIDENT_EVENT:
+		return &change{unknown: "an incident event, so the binary log may lack changes", isGap: true}
+	case replication.RAND_EVENT, replication.USER_VAR_EVENT:
+		return &change{unknown: "the value of RAND() or of a user variable for a statement"}
+	case replication.PARTIAL_UPDATE_ROWS_EVENT:
+		return &change{unknown: "a partial update of a JSON value (binlog_row_value_options)"}
+	case replication.EXECUTE_LOAD_QUERY_EVENT:
+		return &change{unknown: "a LOAD DATA statement"}
+	case replication.XA_PREPARE_LOG_EVENT:
+		return &change{unknown: "an XA PREPARE"}
+	default:
+		return &change{unknown: fmt.Sprintf("an event of type %d (%s)", kind, kind)}
+	}
 }

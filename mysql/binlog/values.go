@@ -3,6 +3,7 @@ package binlog
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -64,30 +65,28 @@ func unreadable(t *replication.TableMapEvent) *reason.Reason {
 	return nil
 }
 
-// changeSize returns the size of the next change in bytes: one image of a row, or two for an
-// update. It sets isTyped if a JSON value in the change cannot be written exactly as text.
-func changeSize(e *replication.RowsEvent, b []byte, isTyped *bool) (int, error) {
-	size, err := imageSize(e.Table, e.ColumnBitmap1, b, isTyped)
-	if err == nil && e.ColumnBitmap2 != nil {
-		var second int
-		second, err = imageSize(e.Table, e.ColumnBitmap2, b[size:], isTyped)
-		size += second
-	}
-	if err == nil && size == 0 {
-		err = fmt.Errorf("%w: rows without columns", sqltext.ErrMalformed)
-	}
-	return size, err
+// rawImage is a row as the binary log contains it.
+type rawImage struct {
+	bytes []byte
+	// values has the bytes of each column; nil if it is NULL or absent.
+	values [][]byte
 }
 
-func imageSize(t *replication.TableMapEvent, present, b []byte, isTyped *bool) (int, error) {
+// read takes the image at the start of b, and returns the rest. present is a bitmap of its columns.
+func (image *rawImage) read(t *replication.TableMapEvent, present, b []byte) (rest []byte, err error) {
 	count := 0
 	for i := range t.ColumnType {
 		count += bitOf(present, i)
 	}
 	at := (count + 7) / 8
-	if at > len(b) {
-		return 0, errShort
+	if count == 0 {
+		return nil, fmt.Errorf("%w: rows without columns", sqltext.ErrMalformed)
 	}
+	if at > len(b) {
+		return nil, errShort
+	}
+	image.values = slices.Grow(image.values[:0], len(t.ColumnType))[:len(t.ColumnType)]
+	clear(image.values)
 	nulls, n := b[:at], 0
 	for i, kind := range t.ColumnType {
 		if bitOf(present, i) == 0 {
@@ -99,23 +98,19 @@ func imageSize(t *replication.TableMapEvent, present, b []byte, isTyped *bool) (
 		}
 		size, err := valueSize(b[at:], kind, t.ColumnMeta[i])
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
+		image.values[i] = b[at : at+size]
 		at += size
-		if at > len(b) {
-			return 0, errShort
-		}
-		if prefix := int(t.ColumnMeta[i]); kind == gomysql.MYSQL_TYPE_JSON && size > prefix {
-			*isTyped = *isTyped || hasTypedValue(b[at-size+prefix:at])
-		}
 	}
-	return at, nil
+	image.bytes = b[:at]
+	return b[at:], nil
 }
 
 func bitOf(bitmap []byte, i int) int { return int(bitmap[i/8] >> (i % 8) & 1) }
 
 // fixedSizes are the sizes of types with a fixed size, in bytes.
-var fixedSizes = map[byte]int{
+var fixedSizes = [256]int{
 	gomysql.MYSQL_TYPE_TINY: 1, gomysql.MYSQL_TYPE_YEAR: 1, gomysql.MYSQL_TYPE_SHORT: 2, gomysql.MYSQL_TYPE_INT24: 3,
 	gomysql.MYSQL_TYPE_DATE: 3, gomysql.MYSQL_TYPE_TIME: 3, gomysql.MYSQL_TYPE_LONG: 4, gomysql.MYSQL_TYPE_FLOAT: 4,
 	gomysql.MYSQL_TYPE_TIMESTAMP: 4, gomysql.MYSQL_TYPE_LONGLONG: 8, gomysql.MYSQL_TYPE_DOUBLE: 8,
@@ -123,7 +118,7 @@ var fixedSizes = map[byte]int{
 }
 
 // secondSizes are the sizes of types with fractional seconds, without the fraction.
-var secondSizes = map[byte]int{gomysql.MYSQL_TYPE_TIME2: 3, gomysql.MYSQL_TYPE_TIMESTAMP2: 4,
+var secondSizes = [256]int{gomysql.MYSQL_TYPE_TIME2: 3, gomysql.MYSQL_TYPE_TIMESTAMP2: 4,
 	gomysql.MYSQL_TYPE_DATETIME2: 5}
 
 // valueSize returns the size of a value in bytes, from the type of the column and its metadata. The
@@ -152,14 +147,8 @@ func variableSize(b []byte, kind byte, meta uint16) (int, error) {
 		return stringSize(b, meta)
 	case gomysql.MYSQL_TYPE_VARCHAR, gomysql.MYSQL_TYPE_VAR_STRING:
 		return prefixed(b, prefixOf(int(meta)))
-	case gomysql.MYSQL_TYPE_BLOB, gomysql.MYSQL_TYPE_GEOMETRY, gomysql.MYSQL_TYPE_VECTOR:
+	case gomysql.MYSQL_TYPE_BLOB, gomysql.MYSQL_TYPE_GEOMETRY, gomysql.MYSQL_TYPE_VECTOR, gomysql.MYSQL_TYPE_JSON:
 		return prefixed(b, int(meta))
-	case gomysql.MYSQL_TYPE_JSON:
-		size, err := prefixed(b, int(meta))
-		if err == nil && size > int(meta) {
-			err = checkJSON(b[meta:size])
-		}
-		return size, err
 	}
 	return 0, fmt.Errorf("%w: unknown column type %d", sqltext.ErrMalformed, kind)
 }

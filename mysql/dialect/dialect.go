@@ -79,9 +79,9 @@ type Dialect interface {
 	// ReplicateFromExecuted sets the replication position of a server without a source to the end
 	// of all that it executed.
 	ReplicateFromExecuted(*Reading) ([]sqltext.Statement, error)
-	// RevertSession returns statements that prepare a session for changing rows of a read-only
-	// server without logging, and that end this state.
-	RevertSession() (before, after []sqltext.Statement)
+	// RevertSession returns the statements around those that revert rows on a read-only server. They
+	// log complete rows, in one transaction with the GTID of [RevertID].
+	RevertSession(*Reading) Revert
 	// ResetBinlogs deletes the binary logs and sets the position without them. The server has no
 	// valid position in between, so this is one statement.
 	ResetBinlogs(position gtid.Set) sqltext.Statement
@@ -192,13 +192,6 @@ func setGlobals(assignments ...string) sqltext.Statement {
 		return sqltext.Statement{}
 	}
 	return sqltext.Plain("SET GLOBAL %s", strings.Join(assignments, ", GLOBAL "))
-}
-
-// revertSettings give the statements that revert rows the same meaning as in the binary log.
-var revertSettings = []sqltext.Statement{
-	sqltext.Plain("SET SESSION sql_log_bin=0"), sqltext.Plain("SET SESSION foreign_key_checks=0"),
-	sqltext.Plain("SET SESSION time_zone='+00:00'"),
-	sqltext.Plain("SET SESSION sql_mode='NO_AUTO_VALUE_ON_ZERO'"), sqltext.Plain("SET NAMES utf8mb4"),
 }
 
 func number(on bool) int {

@@ -266,8 +266,6 @@ func (mariadb) ReplicateFromExecuted(r *Reading) ([]sqltext.Statement, error) {
 	return []sqltext.Statement{sqltext.Plain("SET GLOBAL gtid_slave_pos=%s", sqltext.Quote(position.String()))}, nil
 }
 
-func (mariadb) RevertSession() (before, after []sqltext.Statement) { return revertSettings, nil }
-
 func (mariadb) ResetBinlogs(position gtid.Set) sqltext.Statement {
 	return sqltext.Plain("RESET MASTER; SET GLOBAL gtid_slave_pos=%s", sqltext.Quote(position.String()))
 }

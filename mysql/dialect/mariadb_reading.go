@@ -71,6 +71,7 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, fmt.Errorf("%w: %w", sqltext.ErrMalformed, err)
 	}
+	binlog = withoutRevert(st, binlog)
 	st.Replicas = attached(results[partReplicas])
 	r := &Reading{
 		State: st, SlavePos: applied, binlogState: binlog, semiSync: semiSyncWords{"master", "slave"},

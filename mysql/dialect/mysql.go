@@ -285,12 +285,6 @@ func (*mysql) SwitchAckWait(r *Reading) (off, on sqltext.Statement, ok bool) {
 // ReplicateFromExecuted: the position is gtid_executed, which includes the server's own writes.
 func (*mysql) ReplicateFromExecuted(*Reading) ([]sqltext.Statement, error) { return nil, nil }
 
-// RevertSession: super_read_only also applies to Remora, read_only does not.
-func (m *mysql) RevertSession() (before, after []sqltext.Statement) {
-	return append([]sqltext.Statement{sqltext.Plain(SuperReadOnlyOff)}, revertSettings...),
-		[]sqltext.Statement{m.SetReadOnly(true)}
-}
-
 // ResetBinlogs: without binary logs the position is gtid_purged.
 func (m *mysql) ResetBinlogs(position gtid.Set) sqltext.Statement {
 	return sqltext.Plain("%s; SET GLOBAL gtid_purged=%s", m.resetLogs, sqltext.Quote(position.String()))

@@ -103,6 +103,7 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 			ReplicaActive:        status.On("rpl_semi_sync_replica_status", "rpl_semi_sync_slave_status"),
 		},
 	}
+	st.Executed, st.Purged = withoutRevert(st, executed), withoutRevert(st, purged)
 	st.Machine, st.Boot = runOf(sets, vars["port"])
 	st.Uptime, _ = status.Seconds("uptime")
 	switch {

@@ -201,8 +201,9 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	position, err := d.ReplicateFromExecuted(r)
 	must(t, err)
 	from("ReplicateFromExecuted", position...)
-	before, after := d.RevertSession()
-	from("RevertSession", append(before, after...)...)
+	revert := d.RevertSession(r)
+	from("RevertSession", slices.Concat(revert.Prepare, revert.Begin, []sqltext.Statement{sqltext.Plain("ROLLBACK")}, revert.End,
+		revert.Restore)...)
 	from("ResetBinlogs", d.ResetBinlogs(st.Executed))
 	pace := SourceOptions{Channel: channelName, HeartbeatPeriod: 500 * time.Millisecond, Retry: time.Second}
 	p := pace

@@ -27,7 +27,9 @@ type Feature struct {
 }
 
 // Features are those of all formats after the first.
-var Features []Feature
+var Features = []Feature{
+	{Name: "saved_reasons", Title: "the reasons in the list of saved transactions", Format: 2},
+}
 
 // FeaturesOff returns the features that need a newer format than a fleet has.
 func FeaturesOff(format int) []Feature {

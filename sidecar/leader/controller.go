@@ -23,6 +23,7 @@ import (
 	"github.com/remora-ha/remora/sidecar/leader/recovery"
 	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/sidecar/leader/survey"
+	"github.com/remora-ha/remora/sidecar/rescue"
 )
 
 const (
@@ -87,6 +88,7 @@ type Controller struct {
 	heartbeats *heartbeat.Heartbeats
 	names      *proxyNames
 	operations *operations
+	rescue     *rescue.Steps
 	site       *site
 	queries    *discovery.Queries
 }

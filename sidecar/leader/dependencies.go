@@ -195,12 +195,12 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		Raft: deps.Ports.Consensus, Commands: deps.Ports.Commands, Servers: ctl.adapters.Servers,
 		Refresher: ctl.refresher, ForgetDropped: deps.Tests.ForgetDropped, Provisioner: ctl.adapters.Provisioner,
 		NoteCopy: ctl.operations.noteCopy}
-	extra := &rescue.Steps{Cluster: cluster, Config: deps.Config, Log: deps.Log, Version: deps.Version,
+	ctl.rescue = &rescue.Steps{Cluster: cluster, Config: deps.Config, Log: deps.Log, Version: deps.Version,
 		Proposer: t.Proposer, Ledger: deps.Ports.Consensus, Servers: ctl.adapters.Rescuer}
 	ctl.executor = &runner.Executor{Cluster: cluster, Config: deps.Config, Log: deps.Log, Observer: deps.Observer,
 		Proposer: t.Proposer, Observes: ctl.observes, Raft: deps.Ports.Consensus, Servers: ctl.adapters.Servers,
 		Locator: ctl.adapters.Locator,
-		LeaderSteps: map[model.StepKind]runner.LeaderStep{model.SaveErrant: extra.Save, model.Discard: extra.Revert,
+		LeaderSteps: map[model.StepKind]runner.LeaderStep{model.SaveErrant: ctl.rescue.Save, model.Discard: ctl.rescue.Revert,
 			model.Clone: cloner.Clone}}
 	ctl.sessions = &runner.Sessions{Servers: ctl.adapters.Servers, Log: deps.Log, Began: time.Now(), Background: ctl.background,
 		Read: ctl.executor.Read}

@@ -24,6 +24,7 @@ func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 	c = ctl.WithHeartbeats(c)
 	ctl.memory.Remember(&c, time.Now())
 	c.Attempts = ctl.runner.Attempts.During(c.Intent)
+	c.Reverts = ctl.rescue.Running()
 	c.Preparation = ctl.catchUp.current()
 	ctl.site.facts(&c)
 	c.Operations = ctl.operations.withProgress(c.Operations)

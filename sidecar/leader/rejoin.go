@@ -102,7 +102,7 @@ func (ctl *Controller) previewRejoin(ctx context.Context, op model.Operation, st
 		if step.Kind != model.Discard || ctl.adapters.Rescuer == nil {
 			continue
 		}
-		found, err := ctl.adapters.Rescuer.Discard(ctx, step.Target, step.Until, true)
+		found, err := ctl.rescue.TryRevert(ctx, step)
 		if err != nil {
 			return op, api.Refusef("%s: %s cannot be rejoined: %v", ctl.cluster, step.Target, err)
 		}

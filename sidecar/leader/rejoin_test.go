@@ -32,23 +32,24 @@ import (
 )
 
 // SaveTransactions and Discard make the stage a Rescuer.
-func (s *stage) SaveTransactions(_ context.Context, a topology.Addr, want gtid.Set, w io.Writer, _ int) (mysql.Saved,
-	error) {
+func (s *stage) SaveTransactions(_ context.Context, a topology.Addr, want gtid.Set, to mysql.Files) (mysql.Saved, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.acts = append(s.acts, "read "+want.String()+" of "+string(a))
 	if s.down[fake.A] {
 		return mysql.Saved{}, errors.New("grant BINLOG MONITOR")
 	}
-	_, err := io.WriteString(w, "INSERT INTO t VALUES (1);\n")
-	saved := mysql.Saved{Transactions: 5, Changes: 6}
+	_, err := io.WriteString(to.SQL, "SET NAMES utf8mb4;\nINSERT INTO t VALUES (1);\n")
+	var saved mysql.Saved
+	saved.Transactions, saved.Changes = 5, 6
 	if s.purged {
 		saved.Purged = gtid.MustParse("0-1-(101)")
 	}
 	return saved, err
 }
 
-func (s *stage) Discard(_ context.Context, a topology.Addr, extra gtid.Set, dry bool) (mysql.Discarded, error) {
+func (s *stage) Discard(_ context.Context, r mysql.Revert) (mysql.Discarded, error) {
+	a, extra, dry := r.Server, r.Set, r.IsDry
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !dry {
@@ -483,9 +484,9 @@ type slowRescuer struct {
 	meanwhile func(*stage)
 }
 
-func (r slowRescuer) SaveTransactions(ctx context.Context, a topology.Addr, want gtid.Set, w io.Writer,
-	limit int) (mysql.Saved, error) {
-	saved, err := r.stage.SaveTransactions(ctx, a, want, w, limit)
+func (r slowRescuer) SaveTransactions(ctx context.Context, a topology.Addr, want gtid.Set,
+	to mysql.Files) (mysql.Saved, error) {
+	saved, err := r.stage.SaveTransactions(ctx, a, want, to)
 	r.mu.Lock()
 	r.meanwhile(r.stage)
 	r.mu.Unlock()

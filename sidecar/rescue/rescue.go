@@ -1,5 +1,6 @@
-// Package rescue saves the transactions that a server has and its primary lacks, as files of SQL in
-// data_dir, and reverts them. It never deletes a file that has the only copy of a transaction.
+// Package rescue saves the transactions that a server has and its primary lacks in data_dir, as
+// events and as SQL, and reverts them. It never deletes a file that has the only copy of a
+// transaction.
 package rescue
 
 import (
@@ -14,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
@@ -21,7 +23,6 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/atomicfile"
-	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -31,24 +32,14 @@ import (
 // Dir is the directory in data_dir that contains the saved transactions.
 const Dir = "rescued"
 
-const (
-	// fileLimit limits the SQL in one file of saved transactions, in bytes.
-	fileLimit = 256 << 20
-	// dirLimit limits all files of saved transactions on a node, in bytes. reserve is the
-	// space on the disk that they must leave free for Raft, in bytes.
-	dirLimit = 2 << 30
-	reserve  = 256 << 20
-	// largestSet limits the text of a GTID set in the ledger, in bytes.
-	largestSet = 16 << 10
-)
+// largestSet limits the text of a GTID set in the ledger, and longestNote that of a reason. Both are
+// in bytes.
+const largestSet, longestNote = 16 << 10, 500
 
 // Servers reads the binary logs of the servers, and reverts transactions.
 type Servers interface {
-	// SaveTransactions writes transactions of a server as SQL, at most limit bytes.
-	SaveTransactions(ctx context.Context, addr topology.Addr, want gtid.Set, w io.Writer, limit int) (mysql.Saved, error)
-	// Discard reverts transactions of a server. If dry is true, it only checks whether that is
-	// possible.
-	Discard(ctx context.Context, addr topology.Addr, extra gtid.Set, dry bool) (mysql.Discarded, error)
+	SaveTransactions(ctx context.Context, addr topology.Addr, want gtid.Set, to mysql.Files) (mysql.Saved, error)
+	Discard(ctx context.Context, request mysql.Revert) (mysql.Discarded, error)
 	// CheckSaved compares a file of saved transactions with a server, and changes nothing.
 	CheckSaved(ctx context.Context, addr topology.Addr, file io.Reader) ([]model.SavedTransaction, error)
 }
@@ -62,65 +53,49 @@ type Steps struct {
 	Proposer consensus.Proposer
 	Ledger   interface{ State() *ledger.State }
 	Servers  Servers // nil: binary logs cannot be read
+
+	running sync.Map // by address: the [model.RunningRevert]
 }
 
-// Save saves the transactions of a step as SQL and commits where the file is. Each attempt reads
-// them again, because a server can reuse GTIDs, but a second file with the same SQL is not kept.
-// An incomplete file is committed
-// too, but Save returns an error.
-func (s *Steps) Save(ctx context.Context, step model.Step) error {
+// dir returns the directory for saved transactions and temporary files.
+func (s *Steps) dir() (string, error) {
 	if s.Config.DataDir == "" {
-		return errors.New("the transactions cannot be saved, because data_dir is not configured on " + s.Config.Node)
+		return "", errors.New("the transactions cannot be saved, because data_dir is not configured on " + s.Config.Node)
 	}
 	if s.Servers == nil {
-		return errors.New("this sidecar cannot read binary logs")
+		return "", errors.New("this sidecar cannot read binary logs")
 	}
 	dir, err := filepath.Abs(filepath.Join(s.Config.DataDir, Dir))
 	if err != nil {
-		return err
+		return "", err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("cannot create the directory for saved transactions: %w", err)
+		return "", fmt.Errorf("cannot create the directory for saved transactions: %w", err)
 	}
-	limit, err := spaceIn(dir)
+	return dir, nil
+}
+
+// Save saves the transactions of a step, and commits where the files are. Each attempt reads them
+// again, because a server can reuse GTIDs, but it keeps no second copy with the same content. An
+// incomplete copy is committed too, but Save returns an error.
+func (s *Steps) Save(ctx context.Context, step model.Step) error {
+	dir, err := s.dir()
 	if err != nil {
 		return err
 	}
 	id := sha256.Sum256([]byte(step.Until.String()))
 	server := strings.NewReplacer(":", "_", "[", "", "]", "").Replace(string(step.Target))
-	r := model.Rescued{
-		Server: step.Target, Set: step.Until, Node: s.Config.Node,
-		File: filepath.Join(dir, fmt.Sprintf("%s-%s-%x-%s.sql", s.Cluster, server, id[:6],
-			time.Now().UTC().Format("20060102T150405.000"))),
-	}
-	var beforeCrash gtid.Set
-	err = atomicfile.Write(r.File, 0o600, func(w io.Writer) error {
-		if _, err := io.WriteString(w, s.header(step)); err != nil {
-			return err
-		}
-		saved, err := s.Servers.SaveTransactions(ctx, step.Target, step.Until, w, limit)
-		if err != nil {
-			return err
-		}
-		notes := notesAbout(saved, limit)
-		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
-		r.LacksOnlyUnlogged = len(notes) == 1 && !saved.NotFound.Empty()
-		r.Heartbeats, r.Idle, r.Data = saved.Heartbeats, saved.Idle, unlessTooLarge(saved.Data)
-		r.Irreversible, r.LacksKeys = saved.Irreversible, saved.LacksKeys
-		beforeCrash = unlessTooLarge(saved.BeforeCrash)
-		_, err = fmt.Fprintf(w, "\n-- Total: %s, %s. %s\n", phrase.Count(r.Transactions, "transaction"),
-			phrase.Count(r.Changes, "change"), r.Note)
-		return err
-	})
-	if err != nil {
+	name := fmt.Sprintf("%s-%s-%x-%s", s.Cluster, server, id[:6], time.Now().UTC().Format("20060102T150405.000"))
+	rescue := &ledger.Rescue{Cluster: s.Cluster, Rescued: model.Rescued{Server: step.Target, Set: step.Until,
+		Node: s.Config.Node, File: filepath.Join(dir, name+model.EventsSuffix+".sql")}}
+	if err := s.write(ctx, step, rescue); err != nil {
 		return err
 	}
+	r := rescue.Rescued
 	if s.isDuplicate(r) {
-		return os.Remove(r.File)
+		return errors.Join(os.Remove(r.File), os.Remove(r.EventsFile()))
 	}
-	_, err = s.Proposer.Commit(ctx, ledger.Command{Rescue: &ledger.Rescue{Cluster: s.Cluster, Rescued: r,
-		BeforeCrash: beforeCrash}})
-	if err != nil {
+	if _, err = s.Proposer.Commit(ctx, ledger.Command{Rescue: rescue}); err != nil {
 		return fmt.Errorf("the transactions from %s were saved in %s, but Remora could not record this: %w", step.Target,
 			r.File, err)
 	}
@@ -132,15 +107,60 @@ func (s *Steps) Save(ctx context.Context, step model.Step) error {
 	return nil
 }
 
-// isDuplicate reports whether this node has an earlier, complete file with the same SQL.
+// write writes and syncs both files, and completes their record.
+func (s *Steps) write(ctx context.Context, step model.Step, rescue *ledger.Rescue) error {
+	r := &rescue.Rescued
+	dir := filepath.Dir(r.File)
+	room, err := spaceIn(dir)
+	if err != nil {
+		return err
+	}
+	to := mysql.Files{TempDir: dir, SQLLimit: min(fileLimit, room/4)}
+	to.EventsLimit = room - to.SQLLimit
+	return atomicfile.Write(r.File, 0o600, func(sql io.Writer) error {
+		if _, err := io.WriteString(sql, s.header(step, r)); err != nil {
+			return err
+		}
+		err := atomicfile.Write(r.EventsFile(), 0o600, func(events io.Writer) error {
+			to.SQL, to.Events = sql, events
+			saved, err := s.Servers.SaveTransactions(ctx, step.Target, step.Until, to)
+			describe(r, saved, to.EventsLimit)
+			rescue.BeforeCrash = unlessTooLarge(saved.BeforeCrash)
+			return err
+		})
+		if err == nil {
+			_, err = fmt.Fprintf(sql, "\n-- Total: %s, %s. %s\n", phrase.Count(r.Transactions, "transaction"),
+				phrase.Count(r.Changes, "change"), strings.Trim(r.Note+"; "+r.SQLNote, "; "))
+		}
+		return err
+	})
+}
+
+// describe completes a record. limit is that of the events, in bytes.
+func describe(r *model.Rescued, saved mysql.Saved, limit int) {
+	notes := notesAbout(saved, limit)
+	r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
+	r.LacksOnlyUnlogged = len(notes) == 1 && !saved.NotFound.Empty()
+	r.Heartbeats, r.Idle, r.Data = saved.Heartbeats, saved.Idle, unlessTooLarge(saved.Data)
+	r.Irreversible, r.LacksKeys = saved.Irreversible, saved.LacksKeys
+	if saved.Obstacle != nil {
+		r.Obstacle = phrase.Clip(saved.Obstacle.Reason, longestNote)
+	}
+	if saved.Comments > 0 {
+		r.SQLNote = fmt.Sprintf("it differs from the original in %s (for example: %s)", phrase.Count(saved.Comments, "place"),
+			phrase.Clip(saved.Why, longestNote))
+	}
+}
+
+// isDuplicate reports whether this node has an earlier, complete copy with the same content.
 func (s *Steps) isDuplicate(r model.Rescued) bool {
 	for _, old := range s.Ledger.State().Clusters[s.Cluster].Rescued {
 		isSameSet := old.Server == r.Server && old.Set.Equal(r.Set) && !old.Obsolete
 		if !isSameSet || old.Node != r.Node || !old.IsComplete() || old.File == r.File {
 			continue
 		}
-		before, oldErr := checksumOfSQL(old.File)
-		now, err := checksumOfSQL(r.File)
+		before, oldErr := checksumOf(old)
+		now, err := checksumOf(r)
 		if oldErr == nil && err == nil && bytes.Equal(before, now) {
 			return true
 		}
@@ -148,14 +168,19 @@ func (s *Steps) isDuplicate(r model.Rescued) bool {
 	return false
 }
 
-// checksumOfSQL returns the SHA-256 of a saved file without the comment at its start.
-func checksumOfSQL(name string) ([]byte, error) {
-	file, err := os.Open(name)
+// checksumOf returns the SHA-256 of the events and of the SQL, without the comment at its start.
+func checksumOf(r model.Rescued) ([]byte, error) {
+	events, err := os.Open(r.EventsFile())
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	text := bufio.NewReader(file)
+	defer events.Close()
+	sql, err := os.Open(r.File)
+	if err != nil {
+		return nil, err
+	}
+	defer sql.Close()
+	text := bufio.NewReader(sql)
 	for line := "--"; strings.HasPrefix(line, "--"); {
 		line, err = text.ReadString('\n')
 		if err != nil {
@@ -163,11 +188,11 @@ func checksumOfSQL(name string) ([]byte, error) {
 		}
 	}
 	sum := sha256.New()
-	_, err = io.Copy(sum, text)
+	_, err = io.Copy(sum, io.MultiReader(events, text))
 	return sum.Sum(nil), err
 }
 
-// notesAbout describes what a saved file lacks. `limit` is its largest size in bytes.
+// notesAbout describes what the exact copy lacks. `limit` is its largest size in bytes.
 func notesAbout(saved mysql.Saved, limit int) []string {
 	var notes []string
 	if saved.Truncated {
@@ -182,15 +207,13 @@ func notesAbout(saved mysql.Saved, limit int) []string {
 		notes = append(notes, fmt.Sprintf("transactions %s were not saved, because they are not in the "+
 			"server's binary logs", saved.NotFound))
 	}
-	if saved.Comments > 0 {
-		notes = append(notes, fmt.Sprintf("review the file before you run it, because %s could not be converted to "+
-			"exact SQL (for example: %s)",
-			phrase.Count(saved.Comments, "change"), saved.Why))
+	if saved.HasGap {
+		notes = append(notes, "the binary log has an incident event, so it may lack changes")
 	}
 	return notes
 }
 
-func (s *Steps) header(step model.Step) string {
+func (s *Steps) header(step model.Step, r *model.Rescued) string {
 	writer := s.Ledger.State().Clusters[s.Cluster].Route.Writer
 	primary := "primary " + string(writer)
 	if step.Target == writer { // the top server of a standby
@@ -202,61 +225,10 @@ func (s *Steps) header(step model.Step) string {
 -- If "remora rescued list" says that no client saw them succeed, do not apply them: the clients
 -- may have repeated them. Otherwise compare each transaction with the primary's data, and run
 -- those that you need on the primary with the mysql client. The UPDATE and DELETE statements below
--- skip rows that no longer have their original values.
-SET NAMES utf8mb4;
-SET time_zone='+00:00', sql_mode='NO_AUTO_VALUE_ON_ZERO';
-`, step.Target, s.Cluster, primary, step.Until, time.Now().UTC().Format(time.RFC3339), s.Config.Node, s.Version)
-}
-
-// spaceIn returns how many bytes the next file of saved transactions may have. Old files are
-// never deleted, because they may be the only copy.
-func spaceIn(dir string) (int, error) {
-	files, err := os.ReadDir(dir)
-	if err != nil {
-		return 0, fmt.Errorf("list the saved transactions: %w", err)
-	}
-	var used int64
-	for _, f := range files {
-		if info, err := f.Info(); err == nil { // an error means that the file was just deleted
-			used += info.Size()
-		}
-	}
-	free, _, err := host.DiskSpace(dir)
-	if err != nil {
-		return 0, fmt.Errorf("cannot check the free space in %s: %w", dir, err)
-	}
-	return spaceFor(dir, used, int64(free))
-}
-
-func spaceFor(dir string, used, free int64) (int, error) {
-	room := min(fileLimit, dirLimit-used, free-reserve)
-	// A small file may use the reserve. It is enough to prove that an old primary has only
-	// heartbeats.
-	const small, leastFree = 1 << 20, 32 << 20
-	if free >= leastFree {
-		room = max(room, min(small, dirLimit-used))
-	}
-	if room < small {
-		return 0, fmt.Errorf("not enough space: %s uses %d MiB of its %d MiB limit. The disk has %d MiB free, and %d "+
-			"MiB must stay free for Raft. If the directory is at its limit, review the saved files and move them "+
-			"elsewhere. Otherwise, free up disk space",
-			dir, used>>20, int64(dirLimit>>20), free>>20, int64(reserve>>20))
-	}
-	return int(room), nil
-}
-
-// Revert reverts the transactions of a step.
-func (s *Steps) Revert(ctx context.Context, step model.Step) error {
-	if s.Servers == nil {
-		return errors.New("this sidecar cannot read binary logs")
-	}
-	done, err := s.Servers.Discard(ctx, step.Target, step.Until, false)
-	if err != nil {
-		return err
-	}
-	s.Log.Warn("extra transactions reverted", "server", step.Target,
-		"set", step.Until.String(), "transactions", done.Transactions, "rows", done.Rows)
-	return nil
+-- skip rows that no longer have their original values. Triggers fire again. Lines with "INEXACT" or
+-- "not replayable" mark where this SQL differs from the original events, which are in
+-- %s.
+`, step.Target, s.Cluster, primary, step.Until, time.Now().UTC().Format(time.RFC3339), s.Config.Node, s.Version, r.EventsFile())
 }
 
 // unlessTooLarge returns a set if it fits into the ledger, and otherwise the empty set.

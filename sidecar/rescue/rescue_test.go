@@ -1,10 +1,13 @@
 package rescue
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/remora-ha/remora/failover/model"
 )
 
 func TestRoomForSavedTransactions(t *testing.T) {
@@ -14,10 +17,10 @@ func TestRoomForSavedTransactions(t *testing.T) {
 		used, free int64
 		want       int
 	}{
-		{"a whole saving", 0, 100 << 30, 256 * mib},
-		{"what is left of the directory's", 2<<30 - 5*mib, 100 << 30, 5 * mib},
+		{"a whole saving", 0, 100 << 30, dirLimit},
+		{"what is left of the directory's", dirLimit - 5*mib, 100 << 30, 5 * mib},
 		{"what is left of the disk", 0, 260 * mib, 4 * mib},
-		{"a full directory", 2 << 30, 100 << 30, 0},
+		{"a full directory", dirLimit, 100 << 30, 0},
 		{"a small disk", 0, 200 * mib, mib},
 		{"a full disk", 0, 30 * mib, 0},
 	} {
@@ -34,23 +37,24 @@ func TestRoomForSavedTransactions(t *testing.T) {
 	}
 }
 
-func TestOnlyTheSQLMakesAFileADuplicate(t *testing.T) {
-	checksum := func(text string) string {
-		name := filepath.Join(t.TempDir(), "saved.sql")
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		sum, err := checksumOfSQL(name)
-		if err != nil {
+func TestOnlyTheTransactionsMakeACopyADuplicate(t *testing.T) {
+	checksum := func(events, sql string) string {
+		r := model.Rescued{File: filepath.Join(t.TempDir(), "saved.binlog.sql")}
+		written := errors.Join(os.WriteFile(r.File, []byte(sql), 0o600), os.WriteFile(r.EventsFile(), []byte(events), 0o600))
+		sum, err := checksumOf(r)
+		if err := errors.Join(written, err); err != nil {
 			t.Fatal(err)
 		}
 		return string(sum)
 	}
-	first := checksum("-- at noon\nSET NAMES utf8mb4;\nINSERT 1;\n")
-	if checksum("-- at night\nSET NAMES utf8mb4;\nINSERT 1;\n") != first {
+	first := checksum("1", "-- at noon\nSET NAMES utf8mb4;\nINSERT 1;\n")
+	if checksum("1", "-- at night\nSET NAMES utf8mb4;\nINSERT 1;\n") != first {
 		t.Error("the time in the header counts")
 	}
-	if checksum("-- at noon\nSET NAMES utf8mb4;\nINSERT 2;\n") == first {
+	if checksum("2", "-- at noon\nSET NAMES utf8mb4;\nINSERT 1;\n") == first {
 		t.Error("another transaction with the same GTID counts as saved")
+	}
+	if checksum("1", "-- at noon\nSET NAMES utf8mb4;\nINSERT 2;\n") == first {
+		t.Error("better SQL for the same events is not kept")
 	}
 }

@@ -70,9 +70,10 @@ var limitsInCode = map[string]limitInCode{
 	"a backup":                 constantIn("api/members.go", "MaxBackupMiB"),
 	"an invitation":            constantIn("cli/site_pair.go", "largestInvitation"),
 	"the settings in such":     constantIn("cli/importer/parse.go", "maxSettings"),
-	"one saved transaction":    constantIn("mysql/binlog/reader.go", "TransactionLimit"),
-	"one file of saved":        constantIn("sidecar/rescue/rescue.go", "fileLimit"),
-	"all saved transactions":   constantIn("sidecar/rescue/rescue.go", "dirLimit"),
+	"one saved transaction":    constantIn("mysql/binlog/script.go", "transactionLimit"),
+	"one file of saved":        constantIn("sidecar/rescue/space.go", "fileLimit"),
+	"one row or statement":     constantIn("mysql/binlog/packet.go", "eventLimit"),
+	"all saved transactions":   constantIn("sidecar/rescue/space.go", "dirLimit"),
 
 	"the text of a query":  constantIn("cli/tables/query.go", "maxQuery"),
 	"the time of a query":  constantIn("cli/tables/query.go", "maxTime"),

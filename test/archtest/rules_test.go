@@ -127,7 +127,7 @@ var rules = []rule{
 	{
 		pkg: "mysql/binlog",
 		imports: "failover/model/reason failover/model/gtid mysql/login mysql/sqltext github.com/go-mysql-org/go-mysql " +
-			"github.com/klauspost/compress",
+			"github.com/klauspost/compress github.com/DataDog/go-sqllexer",
 		tests: "test/fakeserver",
 	},
 	{

@@ -274,8 +274,8 @@ func (s *server) idOf(t *txn) gtid.Set {
 	return gtid.MustParse(t.gtid()).Ends()
 }
 
-func (m measurements) SaveTransactions(ctx context.Context, a topology.Addr, want gtid.Set, _ io.Writer,
-	_ int) (saved mysql.Saved, err error) {
+func (m measurements) SaveTransactions(ctx context.Context, a topology.Addr, want gtid.Set,
+	_ mysql.Files) (saved mysql.Saved, err error) {
 	err = m.query(ctx, a, func(s *server) {
 		saved.BeforeCrash = s.beforeCrash(want)
 		for _, t := range s.log {
@@ -295,10 +295,10 @@ func (m measurements) SaveTransactions(ctx context.Context, a topology.Addr, wan
 	return saved, err
 }
 
-func (m measurements) Discard(ctx context.Context, a topology.Addr, extra gtid.Set, isDry bool) (mysql.Discarded,
-	error) {
-	return mysql.Discarded{}, m.query(ctx, a, func(s *server) {
-		if isDry || !s.readOnly {
+func (m measurements) Discard(ctx context.Context, r mysql.Revert) (mysql.Discarded, error) {
+	extra := r.Set
+	return mysql.Discarded{}, m.query(ctx, r.Server, func(s *server) {
+		if r.IsDry || !s.readOnly {
 			return
 		}
 		s.checkRevert(extra)

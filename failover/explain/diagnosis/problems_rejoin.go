@@ -18,8 +18,12 @@ var rejoinProblems = []Problem{
 		Code: "RejoinUnderWay", Priority: Advice, Title: "Rejoining SUBJECT",
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
+			for _, r := range c.Reverts {
+				found = append(found, hitf(r.Server, "the revert of the transactions that only %s has started %s: %s", r.Server,
+					c.Ago(r.Since), r))
+			}
 			for _, op := range c.Operations {
-				if op.IsRejoining() {
+				if op.IsRejoining() && c.RunningRevert(op.Server) == nil {
 					found = append(found, hitf(op.Server, "%s (operation %s) started %s%s%s", &op, op.ID, c.Ago(op.StartedAt),
 						phrase.Colon(op.Progress.Activity), startNote(c, op.Server)))
 				}
@@ -76,6 +80,9 @@ var rejoinProblems = []Problem{
 					found = append(found, hitf(s.Addr, "%s. Run `remora server rejoin` with --clone to clone again, or "+
 						"with --restored if you have restored the data yourself%s",
 						s.Integrity.Message, phrase.When(hasFailed, ". In operation %s, %s", op.ID, op.Message)))
+				case s.Integrity.Reason == assess.Unproved && c.RunningRevert(s.Addr) == nil:
+					found = append(found, hitf(s.Addr, "%s. Run `remora server rejoin` with --discard to repeat the proof. If "+
+						"that fails, run it with --clone", s.Integrity.Message))
 				case hasFailed && !(s.Fresh() && c.ReplicatesFrom(s.Addr, c.PrimaryAddr)):
 					found = append(found, hitf(s.Addr, "%s failed %s: %s", &op, c.Ago(op.ChangedAt), op.Message))
 				}

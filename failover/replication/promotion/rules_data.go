@@ -80,7 +80,7 @@ func hasErrant(s *selection, x *Candidate) *reason.Reason {
 }
 
 func cloneUnfinished(_ *selection, x *Candidate) *reason.Reason {
-	return x.Integrity.Why(assess.Cloning)
+	return x.Integrity.Why(assess.Cloning, assess.Unproved)
 }
 
 func mayLackRows(_ *selection, x *Candidate) *reason.Reason {

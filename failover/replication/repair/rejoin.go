@@ -45,7 +45,7 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 			return nil, no
 		}
 	}
-	if s.IsTainted() && !r.Clone {
+	if completesRevert := r.Discard && s.Integrity.Reason == assess.Unproved; s.IsTainted() && !r.Clone && !completesRevert {
 		return nil, refuse.RejoinOfIncomplete(s.Addr, s.Integrity.Message)
 	}
 	rejoin := rejoinByPosition

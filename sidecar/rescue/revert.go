@@ -1,0 +1,49 @@
+package rescue
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/mysql"
+)
+
+// TryRevert checks whether the transactions of a step can be reverted, and changes nothing.
+func (s *Steps) TryRevert(ctx context.Context, step model.Step) (mysql.Discarded, error) {
+	return s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until, FormerReplicas: step.Limits.FormerReplicas,
+		IsDry: true})
+}
+
+// Revert reverts the transactions of a step.
+func (s *Steps) Revert(ctx context.Context, step model.Step) error {
+	dir, err := s.dir()
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	progress := func(done, all int) {
+		s.running.Store(step.Target, model.RunningRevert{Server: step.Target, Since: began, Done: done, Rows: all})
+	}
+	progress(0, 0)
+	defer s.running.Delete(step.Target)
+	done, err := s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until,
+		FormerReplicas: step.Limits.FormerReplicas, TempDir: dir, Progress: progress})
+	if err != nil {
+		return err
+	}
+	s.Log.Warn("extra transactions reverted", "server", step.Target,
+		"set", step.Until.String(), "transactions", done.Transactions, "rows", done.Rows)
+	return nil
+}
+
+// Running returns the reverts that are running, sorted by server.
+func (s *Steps) Running() (list []model.RunningRevert) {
+	s.running.Range(func(_, revert any) bool {
+		list = append(list, revert.(model.RunningRevert))
+		return true
+	})
+	slices.SortFunc(list, func(a, b model.RunningRevert) int { return cmp.Compare(a.Server, b.Server) })
+	return list
+}
