@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -62,6 +63,22 @@ func (r records) mustEqual(t *testing.T, before records, when string) {
 			}
 		}
 	}
+}
+
+// withoutGuarantees removes the field into which the migration translates the durability of a
+// recovery. Each recovery must have it.
+func (r records) withoutGuarantees(t *testing.T) records {
+	t.Helper()
+	held := regexp.MustCompile(`\s*"guarantee": \{\s*"holds": true\s*\},`)
+	left := maps.Clone(r)
+	left[recoveryRecords] = map[string]string{}
+	for name, text := range r[recoveryRecords] {
+		if !held.MatchString(text) {
+			t.Errorf("%s has lost its guarantee: %s", name, text)
+		}
+		left[recoveryRecords][name] = held.ReplaceAllString(text, "")
+	}
+	return left
 }
 
 // mustContinue checks that recoveries have added to the history, and removed nothing from it.
@@ -132,11 +149,11 @@ func (u *upgrade) snapshotIndex(node int) (newest uint64) {
 	return newest
 }
 
-// ledgerFiles returns a digest of each file of a node with the identity, the log, a snapshot or
-// saved transactions.
+// ledgerFiles returns a digest of each file of a node with the identity, a snapshot or saved
+// transactions. The log is left out, because a halted node still receives entries.
 func (u *upgrade) ledgerFiles(node int) map[string]string {
 	digests := map[string]string{}
-	for _, pattern := range []string{"node.json", "raft.db", "snapshots/*/*", "rescued/*"} {
+	for _, pattern := range []string{"node.json", "snapshots/*/*", "rescued/*"} {
 		files, err := filepath.Glob(filepath.Join(u.f.DataDir(node), pattern))
 		must(u.t, err)
 		if len(files) == 0 {
