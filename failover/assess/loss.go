@@ -181,9 +181,6 @@ func (c *Cluster) Comparisons() (list []model.Comparison) {
 		if h == nil || !h.AwaitsComparison || !hasFinalHistory {
 			continue
 		}
-		if s.state.SemiSync.Waiting > 0 { // MySQL reports read_only before these commits have their GTIDs
-			continue
-		}
 		x := model.Comparison{Recovery: h.Recovery, Server: s.Addr, IsComplete: c.hasWholeHistory(s)}
 		for _, r := range c.Rescued {
 			if r.Server != s.Addr || r.IsCopy || r.At.Before(h.EndedAt) {

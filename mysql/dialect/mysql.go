@@ -39,7 +39,8 @@ var mysql84 = &mysql{
 
 func mysqlTexts(binlogEnd, disableEvent string) Texts {
 	return Texts{
-		ReadOnly: "SELECT @@GLOBAL.super_read_only AS closed", ServerID: "SELECT @@GLOBAL.server_uuid AS id",
+		ReadOnly:  "SELECT @@GLOBAL.super_read_only AND @@GLOBAL.read_only AS closed", // see isSuperReadOnly
+		ServerID:  "SELECT @@GLOBAL.server_uuid AS id",
 		BinlogEnd: binlogEnd,
 		// The clock of performance_schema counts picoseconds.
 		Sessions: "SELECT t.PROCESSLIST_ID AS Id, t.PROCESSLIST_USER AS User, t.PROCESSLIST_HOST AS Host," +

@@ -83,7 +83,7 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	st := &topology.State{
 		Flavor: string(gtid.MySQL), Version: vars["version"], ServerID: uint32(vars.Integer("server_id")),
 		ServerUUID: vars["server_uuid"], ReportedAs: vars.Addr("report_host", "report_port"),
-		ReadOnly: vars.On("read_only"), SuperReadOnly: vars.On("super_read_only"),
+		ReadOnly: vars.On("read_only"), SuperReadOnly: isSuperReadOnly(vars),
 		TxReadOnly: vars.On("transaction_read_only"), OfflineMode: vars.On("offline_mode"),
 		LogBin: vars.On("log_bin"), LogReplicaUpdates: vars.On("log_replica_updates", "log_slave_updates"),
 		BinlogFormat: vars["binlog_format"], GTIDMode: vars["gtid_mode"], GTIDStrict: true,
@@ -127,6 +127,14 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	}
 	r.addCommon(results, vars)
 	return r, nil
+}
+
+// isSuperReadOnly reports whether super_read_only is in effect. On a writable server, SET GLOBAL
+// shows it as ON at once, and then waits for running commits, or fails. read_only stays OFF until
+// that wait has ended (fix_super_read_only in MySQL's sys_vars.cc). A reading gets the GTIDs after
+// the variables, so those of a read-only server include all these commits.
+func isSuperReadOnly(vars sqltext.Row) bool {
+	return vars.On("super_read_only") && vars.On("read_only")
 }
 
 // inGroup reports whether the server is a member of a replication group. The name of a group may

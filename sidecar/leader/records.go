@@ -38,13 +38,9 @@ func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) boo
 		})
 }
 
-// correctLosses commits what an old primary shows about the loss of its recovery. That needs a
-// reading from after its fence: MySQL reports read_only before the last commits have their GTIDs.
+// correctLosses commits what an old primary shows about the loss of its recovery.
 func (ctl *Controller) correctLosses(ctx context.Context, c *assess.Cluster) bool {
-	list := xslices.Filter(c.Comparisons(), func(x model.Comparison) bool {
-		fence := model.Step{Kind: model.SetReadOnly, Target: x.Server}
-		return !ctl.runner.HasRunSince(fence, c.Server(x.Server).ReadAt)
-	})
+	list := c.Comparisons()
 	return len(list) > 0 && ctl.commit(ctx, "loss not corrected",
 		ledger.Command{CorrectLoss: &ledger.CorrectLoss{Cluster: ctl.cluster, Comparison: list[0]}})
 }

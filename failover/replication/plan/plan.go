@@ -227,7 +227,7 @@ func relievedSemiSync(to *assess.Server, others int) *model.SemiSyncPlan {
 }
 
 // willFollow reports whether the recovery makes a server a replica of its target. A failover never
-// relies on the old primary: MySQL reports read_only even while that statement waits for a disk.
+// relies on the old primary: it may answer although its disk hangs.
 func (p *Planner) willFollow(s, to *assess.Server) bool {
 	if !s.Fresh() || s.Addr == p.target || s.IsLeftAlone() {
 		return false

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -88,11 +87,6 @@ func (r *Runner) Find(meets func(*Task) bool) []*Task {
 // IsRunning reports whether the same step is running.
 func (r *Runner) IsRunning(step model.Step) bool {
 	return len(r.Find(func(t *Task) bool { return t.Step.Key() == step.Key() })) > 0
-}
-
-// HasRunSince reports whether a repair is running, or has ended after a time.
-func (r *Runner) HasRunSince(step model.Step, t time.Time) bool {
-	return r.IsRunning(step) || r.Attempts.During(nil).Find(model.OwnerRepair, step).Last.After(t)
 }
 
 // Begin registers a step, and returns the context that cancels it. The task is nil if another one

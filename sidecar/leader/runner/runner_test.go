@@ -34,23 +34,6 @@ func TestConflictingRepairs(t *testing.T) {
 	}
 }
 
-func TestAReadingFromDuringARepairIsRecognized(t *testing.T) {
-	r := Runner{Wake: func() {}}
-	fence := model.Step{Kind: model.SetReadOnly, Target: fake.B}
-	began := time.Now()
-	during, after := began.Add(time.Second), began.Add(3*time.Second)
-	_, task := r.Begin(t.Context(), model.OwnerRepair, fence)
-	if !r.HasRunSince(fence, during) {
-		t.Error("a running repair is not noticed")
-	}
-	r.Attempts.Note(model.OwnerRepair, model.StepResult{Step: fence, Started: began,
-		Took: topology.Duration(2 * time.Second)}, nil)
-	r.Finish(task)
-	if !r.HasRunSince(fence, during) || r.HasRunSince(fence, after) {
-		t.Errorf("during it: %v; after it: %v", r.HasRunSince(fence, during), r.HasRunSince(fence, after))
-	}
-}
-
 func TestAttemptsAtRepairs(t *testing.T) {
 	var m attempts
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
