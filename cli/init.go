@@ -25,7 +25,7 @@ type initOptions struct {
 
 	server, user, passwordFile, ca string
 	cluster, account, accountHost  string
-	durability                     string
+	durability, rejoin             string
 	peers                          []string
 	hostgroups                     topology.Hostgroups
 	createAccounts, trustServers   bool
@@ -80,6 +80,8 @@ one ProxySQL host; it prints the commands to run on the other hosts.`,
 	fl.StringVar(&o.cluster, "cluster", "main", "`NAME` of the cluster in Remora")
 	fl.StringVar(&o.durability, "durability", "", "`MODE` semi_sync loses no acknowledged transaction, and async never "+
 		"waits for a replica (default: ask; in a script, what the cluster uses now)")
+	fl.StringVar(&o.rejoin, "rejoin", "", "`MODE` clone lets Remora delete the data of a server that cannot replicate "+
+		"again, and copy another one; auto leaves that to you (default: ask on MySQL; in a script, auto)")
 	fl.StringSliceVar(&o.peers, "peer", nil, "address of another node, as `[NAME=]HOST[:PORT]`; can be repeated")
 	fl.IntVar(&o.hostgroups.Writer, "writer-hostgroup", setup.NotChosen,
 		"use `ID` as the writer hostgroup; needed if Remora cannot "+
@@ -149,6 +151,9 @@ func (a *app) initFleet(ctx context.Context, o *initOptions, given func(flag str
 		return err
 	}
 	found.ChosenDurability, err = a.askForDurability(ctx, o.durability, found)
+	if err == nil {
+		found.ChosenRejoin, err = a.askForRejoin(ctx, o.rejoin, found)
+	}
 	if err != nil {
 		return err
 	}
@@ -180,6 +185,9 @@ func (a *app) initFleet(ctx context.Context, o *initOptions, given func(flag str
 			primary), nil}}
 	}
 	res.Next = append(res.Next, o.nextSteps(fleet.Nodes)...)
+	if found.ChosenRejoin == "" && found.WhyNoClone() == "" {
+		res.Next = append(res.Next, initStep{Text: cloneHint})
+	}
 	return errors.Join(a.give(res, func(p *page) {
 		p.say(0, good, "Wrote %s. Cluster %s starts in observe mode with these settings: writer hostgroup %d, reader "+
 			"hostgroup %d, durability %s.", res.Config, o.cluster, fleet.Hostgroups.Writer, fleet.Hostgroups.Reader,

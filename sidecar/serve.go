@@ -269,7 +269,7 @@ func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll fu
 		}
 		s := known.(*mysql.Servers)
 		return leader.Adapters{Servers: s, Tester: s, Heartbeater: s, Rescuer: s, Locator: s, Examiner: s, Querier: s,
-			Provisioner: s, Upstream: s}
+			Provisioner: s, Tables: s, Upstream: s}
 	}
 	return func() {
 		for _, servers := range all.Range {

@@ -10,10 +10,10 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// WhyLastCopy returns the reason why a server may have rows that the primary lacks and that no
-// GTID identifies; nil if there is none. It does not depend on a replication error, because a
+// WhyUnidentifiedRows returns the reason why a server may have rows that the primary lacks and that
+// no GTID identifies; nil if there is none. It does not depend on a replication error, because a
 // crash can leave such rows without any symptom.
-func (c *Cluster) WhyLastCopy(s *Server) *reason.Reason {
+func (c *Cluster) WhyUnidentifiedRows(s *Server) *reason.Reason {
 	isRecorded := func(reason model.TaintReason) bool {
 		return slices.ContainsFunc(c.taints, func(x model.Taint) bool {
 			return x.Server == s.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(c.taints, c.PrimaryAddr)

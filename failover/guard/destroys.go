@@ -19,7 +19,7 @@ func (k *check) relayLog() (*reason.Reason, *model.Refusal) {
 	if !s.IsReplica() || s.HasAppliedAll() || s.Record.Cloning != nil || k.keepsRelayLog() {
 		return nil, nil
 	}
-	if k.step.Kind == model.Discard {
+	if k.step.Kind == model.Discard || k.step.Kind == model.Clone { // a donor may lag
 		keeper = k.Primary
 	}
 	if source := k.Server(k.SourceOf(s.Addr)); keeper == nil && source.Fresh() {
@@ -91,12 +91,16 @@ func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 	return reason.New(message), nil
 }
 
-// data refuses to delete rows that Remora can neither identify nor save.
+// data refuses a clone that would delete the last copy of something. The description of an accepted
+// loss names the same.
 func (k *check) data() (*reason.Reason, *model.Refusal) {
-	message, why := say.DeletesData(k.step.Target), k.WhyLastCopy(k.server)
-	if why == nil || k.AcceptsLoss || (k.server.Record.Cloning != nil &&
-		!k.IsPromotionOrCommand) { // an earlier clone has deleted them
+	message := say.DeletesData(k.step.Target)
+	why := k.WhyLastCopy(k.server, assess.BeforeClone{Saves: k.IsPromotionOrCommand, Compares: k.ComparesTablesLater})
+	switch {
+	case why == nil:
 		return reason.New(message), nil
+	case k.AcceptsLoss:
+		return reason.Newf("%s, although it may have the only copy of some rows: %s", message, why), nil
 	}
 	return reason.New(message), refuse.LastCopyOfRows(k.step.Target, why)
 }

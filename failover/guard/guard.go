@@ -24,6 +24,9 @@ type Consent struct {
 	IsPromotionOrCommand bool
 	// AcceptsLoss is true if an operator has accepted the loss of what only this server has.
 	AcceptsLoss bool
+	// ComparesTablesLater is true for the plan of a clone. Its operation compares the tables, and asks
+	// the guard again.
+	ComparesTablesLater bool
 }
 
 // check is the examination of one step.

@@ -94,6 +94,8 @@ type Samples struct {
 	// ServerTests are the results of the leader's last tests on the servers.
 	ServerTests []ServerTest `json:"server_tests,omitempty"`
 	Heartbeats  Heartbeats   `json:"heartbeats,omitzero"`
+	// OwnTables is set only for the decision about one clone.
+	OwnTables *OwnTables `json:"-"`
 	// Upstream describes the servers outside of the cluster that it follows, or may follow.
 	Upstream Upstream `json:"upstream,omitzero"`
 	// FailedQueries are the queries of the policy that have failed.

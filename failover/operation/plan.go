@@ -16,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/explain/say"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -164,6 +165,16 @@ func RefuseAfterSaving(c *assess.Cluster, op *model.Operation, saved model.Step)
 		return nil
 	}
 	return refuse.ChangedWhileSaving(op.Server)
+}
+
+// RefuseClone is the last check before the clone of a rejoin. It refuses unless the assessment has
+// the comparison of the tables.
+func RefuseClone(c *assess.Cluster, op *model.Operation, clone model.Step) *model.Refusal {
+	if s := c.Server(clone.Target); !s.Fresh() {
+		return refuse.ServerUnavailable(clone.Target, c.Reach(clone.Target).Describe())
+	}
+	_, no := guard.Check(c, clone, guard.Consent{IsPromotionOrCommand: !op.IsAutomatic, AcceptsLoss: op.AllowDataLoss})
+	return no
 }
 
 // without assesses the cluster without an operation, which would otherwise refuse its own steps.

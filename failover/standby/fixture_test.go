@@ -181,7 +181,7 @@ func (s *site) execute(step model.Step) {
 		st.Upstream = nil
 	case act == model.SaveErrant:
 		s.commit(ledger.Command{Rescue: &ledger.Rescue{Cluster: "main", Rescued: model.Rescued{Server: step.Target,
-			Set: step.Until, Node: "n", File: "f", Transactions: 1, Changes: 1}}})
+			Set: step.Until, Node: "n", File: "f.binlog.sql", Transactions: 1, Changes: 1}}})
 	case act == model.Discard:
 		st.Executed = st.Executed.Subtract(step.Until)
 	}

@@ -60,6 +60,7 @@ type Adapters struct {
 	Locator     runner.Locator        // nil if all servers have GTIDs
 	Examiner    Examiner              // nil: servers cannot be examined
 	Provisioner Provisioner           // nil: no server can be added
+	Tables      TableComparer         // nil: a clone of a member needs --allow-data-loss
 	Upstream    UpstreamReader        // nil: no cluster follows an upstream
 	Querier     discovery.Querier     // nil: the queries of policies do not run
 }

@@ -39,8 +39,21 @@ type node struct {
 	log      *slog.Logger
 	follow   func(*config.Config) // gives the ledger the configuration
 
+	tables ownTables
+
 	mu   sync.Mutex
 	term *Term
+}
+
+// ownTables is the result of every comparison of tables. The function may be nil.
+type ownTables struct{ names func() []string }
+
+func (x *ownTables) CompareTables(_ context.Context, a, primary topology.Addr) model.OwnTables {
+	found := model.OwnTables{Server: a, Primary: primary}
+	if x.names != nil {
+		found.Names = x.names()
+	}
+	return found
 }
 
 type nodePorts struct {
@@ -62,7 +75,7 @@ func (n *node) build() {
 	n.follow(&n.cfg)
 	n.ports.Adapters = func(cluster string) Adapters {
 		return Adapters{Servers: n.ports.Servers[cluster], Tester: n.ports.Testers[cluster],
-			Rescuer: n.ports.Rescuers[cluster], Provisioner: n.ports.Provisioner}
+			Rescuer: n.ports.Rescuers[cluster], Provisioner: n.ports.Provisioner, Tables: &n.tables}
 	}
 	n.observer = monitor.New(&n.cfg, withSpecs{n.ports.Consensus}, n.ports.Prober, nil, &n.agreed, n.log)
 	n.tests = preflight.New(preflight.Dependencies{

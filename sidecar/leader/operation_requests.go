@@ -189,6 +189,9 @@ func (o *operations) beginClone(ctx context.Context, step model.Step) error {
 		}
 	}
 	op.Request, op.IsAutomatic = rand.Text(), true
+	if err := o.checkLastCopy(ctx, &op, step); err != nil { // a failed operation would stop all rebuilds
+		return err
+	}
 	_, err := o.begin(ctx, op, nil)
 	return err
 }

@@ -294,6 +294,11 @@ func (o *operations) runSteps(ctx context.Context, op *model.Operation, steps []
 				return nil, fmt.Errorf("nothing was changed, because %s", no)
 			}
 		}
+		if step.Kind == model.Clone {
+			if err := o.checkLastCopy(ctx, op, step); err != nil {
+				return nil, fmt.Errorf("nothing was changed, because %w", err)
+			}
+		}
 		o.note(op.ID, func(p *model.Progress) { p.Activity = step.String() })
 		res, err := o.runStep(ctx, op.ID, step, primary)
 		if errors.Is(err, errRepeat) {

@@ -29,6 +29,10 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.OperationRequest) 
 // storeRejoin returns the planned steps, and stores the operation unless the request is a dry run.
 func (ctl *Controller) storeRejoin(ctx context.Context, r api.OperationRequest) (steps []model.Step,
 	op model.Operation, _ error) {
+	var tables *model.OwnTables
+	if r.Clone {
+		tables = ctl.operations.compareTables(ctx, r.Server)
+	}
 	takeTurn := ctl.takeTurnUnlessRecovering
 	if r.Restored && !r.DryRun { // the open recovery may need this server
 		takeTurn = ctl.takeTurnFromRecovery
@@ -41,7 +45,7 @@ func (ctl *Controller) storeRejoin(ctx context.Context, r api.OperationRequest) 
 		defer ctl.memory.ExpectNewIdentity(r.Server)()
 	}
 	c, unread := ctl.readAll(ctx, nil)
-	r.Server = c.Snapshot.Resolve(r.Server)
+	c, r.Server = withTables(c, tables), c.Snapshot.Resolve(r.Server)
 	steps, refusal := repair.PlanRejoin(c, r.RejoinRequest())
 	refusal = cmp.Or(refusal, repair.FailsAgain(c, r.RejoinRequest()))
 	if refusal == nil {

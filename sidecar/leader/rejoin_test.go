@@ -74,17 +74,7 @@ func diverged(t *testing.T, change func(*policy.Policy)) *stage {
 	c := s.cfg.Clusters["main"]
 	change(&c.Policy)
 	s.cfg.Clusters["main"] = c
-	if c.Policy.Rejoin == policy.RejoinClone {
-		s.ports.Testers = map[string]Tester{"main": sameDatabases{}}
-	}
 	return s
-}
-
-// sameDatabases finds the same database on each server.
-type sameDatabases struct{ Tester }
-
-func (sameDatabases) Test(_ context.Context, addr topology.Addr, _ bool) model.ServerTest {
-	return model.ServerTest{Server: addr, At: time.Now(), Databases: []string{"shop"}}
 }
 
 func rejoin(discard, clone, dry bool) api.OperationRequest {

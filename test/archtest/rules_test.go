@@ -269,7 +269,7 @@ var rules = []rule{
 	{
 		pkg: "cli/setup",
 		imports: "internal/textfile failover/model failover/model/phrase failover/model/topology httpapi/access proxysql " +
-			"mysql/accounts mysql/login mysql/probe mysql/session " +
+			"failover/model/gtid mysql/accounts mysql/dialect mysql/login mysql/probe mysql/session " +
 			"sidecar/config gopkg.in/yaml.v3",
 	},
 	{

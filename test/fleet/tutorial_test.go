@@ -270,6 +270,8 @@ func (s *site) answerInit(page string) {
 		case !strings.HasSuffix(question, ": "):
 		case strings.Contains(question, "Send passwords to this server?"):
 			_, _ = screen.WriteString("yes\n")
+		case strings.HasPrefix(question, "Rejoin [auto]"): // only on MySQL
+			_, _ = screen.WriteString("\n")
 		case len(answers) > 0 && strings.Contains(question, answers[0][0]) && strings.Contains(page, answers[0][0]):
 			eventually(s.t, s.ctx, "a password is not shown", func() (bool, string) {
 				mode, err := unix.IoctlGetTermios(int(screen.Fd()), unix.TCGETS)

@@ -157,6 +157,12 @@ func (b *Builder) Rescued(name, set, note string) *Builder {
 	return b
 }
 
+// WithEvents gives the latest saved transactions a file with their exact events.
+func (b *Builder) WithEvents() *Builder {
+	b.Case.Rescued[len(b.Case.Rescued)-1].File = "/r/x.binlog.sql"
+	return b
+}
+
 // SavedAgo sets the age of the latest saved transactions.
 func (b *Builder) SavedAgo(ago time.Duration) *Builder {
 	b.Case.Rescued[len(b.Case.Rescued)-1].At = Noon.Add(-ago)

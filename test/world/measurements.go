@@ -123,6 +123,17 @@ func (m measurements) query(ctx context.Context, a topology.Addr, read func(*ser
 	return s.w.net.pass(ctx, s.host, m.p.host, SQLPort)
 }
 
+// CompareTables finds no difference, because all simulated servers have the same table.
+func (m measurements) CompareTables(ctx context.Context, a, primary topology.Addr) model.OwnTables {
+	found := model.OwnTables{Server: a, Primary: primary}
+	for _, addr := range []topology.Addr{primary, a} {
+		if err := m.query(ctx, addr, func(*server) {}); err != nil {
+			found.Error = err.Error()
+		}
+	}
+	return found
+}
+
 func (m measurements) Login(ctx context.Context, a topology.Addr, _ bool) model.ServerTest {
 	found := model.ServerTest{Server: a, At: time.Now()}
 	err := m.p.connect(ctx, m.p.node.w.serverNamed(string(a)))

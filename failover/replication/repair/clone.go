@@ -54,18 +54,14 @@ func mayRebuild(c *assess.Cluster, s *assess.Server) bool {
 }
 
 // needsClone reports whether a clone was interrupted, the primary has purged what the server needs,
-// or no automatic revert lets it rejoin. A server that may have data of its own is left to a
-// person.
+// or no automatic revert lets it rejoin.
 func needsClone(c *assess.Cluster, s *assess.Server) bool {
 	if s.Record.Cloning != nil {
 		return true
 	}
-	if mayHaveOwnData(c, s) {
-		return false
-	}
 	extra := c.ExtraOf(s)
 	if extra.Empty() {
-		return needsPurgedLogs(c, s) && !isOnlyOtherCopy(c, s)
+		return needsPurgedLogs(c, s) && !isOnlySpareCopy(c, s)
 	}
 	return !c.ReplicatesFrom(s.Addr, c.PrimaryAddr) && !IsRevertedAutomatically(c, s, extra)
 }
@@ -80,26 +76,13 @@ func needsPurgedLogs(c *assess.Cluster, s *assess.Server) bool {
 	return x != nil && x.NeedsPurgedLogs() && !hasOldPosition(c, s)
 }
 
-// isOnlyOtherCopy reports whether a server may have acknowledged commits that no other replica has.
-func isOnlyOtherCopy(c *assess.Cluster, s *assess.Server) bool {
+// isOnlySpareCopy reports whether a server may have acknowledged commits that no other replica has.
+// The primary has them, so a clone loses nothing. But a person chooses when to be without a spare.
+func isOnlySpareCopy(c *assess.Cluster, s *assess.Server) bool {
 	hasThem := func(o *assess.Server) bool {
 		return o != s && o.Fresh() && o.Received.Contains(s.Received) == assess.Yes
 	}
 	return s.Record.Acks.May && !slices.ContainsFunc(c.DirectReplicas, hasThem)
-}
-
-// mayHaveOwnData reports whether a server may have rows that the primary lacks although no GTID
-// shows them: its filters can keep deleted rows, and a database can be written without a binary
-// log.
-func mayHaveOwnData(c *assess.Cluster, s *assess.Server) bool {
-	test := c.RecentTest(s.Addr)
-	if test == nil || len(test.Databases) == 0 || c.DescribeOwnFilters(s) != nil {
-		return true
-	}
-	primary := c.RecentTest(c.PrimaryAddr)
-	return primary == nil || slices.ContainsFunc(test.Databases, func(name string) bool {
-		return !slices.Contains(primary.Databases, name)
-	})
 }
 
 // mayBeEmpty reports whether the policy would rebuild a server without GTIDs if it has no tables,

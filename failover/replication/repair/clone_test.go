@@ -20,10 +20,8 @@ func refusedPosition(b *scene.Builder, i *topology.Server) {
 func TestWhichMembersAreRebuilt(t *testing.T) {
 	clones := func(p *policy.Policy) { p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy" }
 	hasTables := func(has bool) model.ServerTest { return model.ServerTest{HasTables: &has} }
-	shop := model.ServerTest{Databases: []string{"shop"}}
 	purged := func(opts ...scene.Option) *scene.Builder {
-		return scene.Primary("a").Replica("b").Replica("c", append(opts, refusedPosition)...).Policy(clones).
-			Tested("a", shop).Tested("c", shop)
+		return scene.Primary("a").Replica("b").Replica("c", append(opts, refusedPosition)...).Policy(clones)
 	}
 	replaced := func() *scene.Builder { return scene.Three().Replaced("c").Policy(clones) }
 	withoutGTIDs := func() *scene.Builder {
@@ -49,16 +47,16 @@ func TestWhichMembersAreRebuilt(t *testing.T) {
 			Ledger("c:3306", func(r *model.Record) { r.Held.Applier = true }), ""},
 		"not beside a copy":   {purged().With(otherCopy(model.OperationRunning)), ""},
 		"not after a failure": {purged().With(otherCopy(model.OperationFailed)), ""},
-		"one at a time":       {purged().Replica("d", refusedPosition).Tested("d", shop), clone},
+		"one at a time":       {purged().Replica("d", refusedPosition), clone},
 		"not beside a server that a copy has emptied": {purged().Orphan("d").Ledger("d:3306", func(r *model.Record) {
 			r.Cloning = &model.Cloning{AwaitsOperator: true}
 		}), ""},
-		"not with a database of its own": {purged().With(func(c *model.Input) {
-			c.ServerTests[1].Databases = []string{"archive", "shop"}
+		"not with a table of its own": {purged().With(func(c *model.Input) {
+			c.OwnTables = &model.OwnTables{Server: scene.At("c"), Primary: scene.At("a"), Names: []string{"archive.old"}}
 		}), ""},
 		"not with filters": {purged(func(_ *scene.Builder, i *topology.Server) { scene.Source(i).Filters = "shop.log" }), ""},
 		"not the only other copy of commits": {scene.Primary("a").Replica("c", refusedPosition).Policy(clones).
-			Tested("a", shop).Tested("c", shop).Ledger("c:3306", func(r *model.Record) { r.Acks.May = true }), ""},
+			Ledger("c:3306", func(r *model.Record) { r.Acks.May = true }), ""},
 		"an old position is corrected": {purged(func(_ *scene.Builder, i *topology.Server) {
 			scene.Source(i).HasOldPosition = true
 		}), "repoint c:3306 to a:3306"},

@@ -127,8 +127,7 @@ func TestNoRepairEndsTheSemiSyncOfAnOldPrimary(t *testing.T) {
 		"a clone": {func(b *scene.Builder) {
 			b.Policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })
 			scene.Has("", "0-1-105")(b, b.Inst("a"))
-			shop := model.ServerTest{Databases: []string{"shop"}}
-			b.Rescued("a", "0-1-105", "").Tested("a", shop).Tested("b", shop)
+			b.Rescued("a", "0-1-105", "").WithEvents()
 		}, "clone a:3306 from c:3306"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -55,12 +55,12 @@ func isNewCopy(c *assess.Cluster, s *assess.Server) bool {
 }
 
 func whyOnlyCopy(c *assess.Cluster, s *assess.Server) *reason.Reason {
-	extra, unidentified := c.ExtraOf(s), c.WhyLastCopy(s)
+	extra, unidentified := c.ExtraOf(s), c.WhyUnidentifiedRows(s)
 	if s == c.Primary {
 		extra, unidentified = c.OnlyAtThisSite(), reason.Reported(c.Site.Obstacle)
 	}
 	extra = extra.Union(s.OnlyInUpstreamRelayLog())
-	if !c.IsSaved(s.Addr, extra) {
+	if !c.WithoutExactCopy(s, extra).Empty() {
 		return say.NotCompletelySaved.Reason(assess.ClipSet(extra))
 	}
 	return unidentified

@@ -37,7 +37,7 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 	if no := refuseCloneFromPrimary(c, s); no != nil && r.Clone {
 		return nil, no
 	}
-	consent := guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: r.AllowDataLoss}
+	consent := guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: r.AllowDataLoss, ComparesTablesLater: true}
 	for act, asked := range map[model.StepKind]bool{model.Clone: r.Clone, model.Discard: r.Discard} {
 		// The last copy of data matters more than the obstacles below.
 		if _, no := guard.Check(c, model.Step{Kind: act, Target: s.Addr, Source: c.PrimaryAddr}, consent); asked &&
@@ -95,7 +95,7 @@ func rejoinByGTID(c *assess.Cluster, s *assess.Server, r model.RejoinRequest) ([
 		repoint.Until = s.Executed.Set()
 	}
 	extra, pair := c.ExtraOf(s), s.Below(c.Primary)
-	if gone := c.PurgedExtra(s); !gone.Empty() && !(r.Clone && r.AllowDataLoss) {
+	if gone := c.PurgedExtra(s); !gone.Empty() && !r.Clone { // the guard has judged a clone
 		return nil, refuse.ErrantPurged(s.Addr, assess.ClipSet(gone), replaceAllData(c, s))
 	}
 	if _, no := guard.Check(c, repoint, guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: r.AllowDataLoss}); no != nil &&

@@ -121,35 +121,34 @@ func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
 
 func TestWhenADivergedServerIsCloned(t *testing.T) {
 	auto := func(p *policy.Policy) { p.Rejoin = policy.RejoinClone }
-	shop := model.ServerTest{Databases: []string{"shop"}}
 	diverged := func() *scene.Builder {
-		return scene.Primary("b").Replica("c").Orphan("a", scene.Has("", "0-1-105")).Policy(auto).
-			Tested("a", shop).Tested("b", shop)
+		return scene.Primary("b").Replica("c").Orphan("a", scene.Has("", "0-1-105")).Policy(auto)
 	}
+	saved := func() *scene.Builder { return diverged().Rescued("a", "0-1-105", "").WithEvents() }
 	for name, tt := range map[string]struct {
 		b    *scene.Builder
 		want string
 	}{
 		"not before the transactions are saved":  {diverged(), "save errant transactions of a:3306"},
-		"cloned when the transactions are saved": {diverged().Rescued("a", "0-1-105", ""), "clone a:3306 from c:3306"},
-		"not with a database of its own": {diverged().Rescued("a", "0-1-105", "").With(func(c *model.Input) {
-			c.ServerTests[0].Databases = []string{"archive", "shop"}
+		"cloned when the transactions are saved": {saved(), "clone a:3306 from c:3306"},
+		"not with a table of its own": {saved().With(func(c *model.Input) {
+			c.OwnTables = &model.OwnTables{Server: scene.At("a"), Primary: scene.At("b"), Names: []string{"archive.old"}}
 		}), ""},
-		"not if they are saved incompletely": {diverged().Rescued("a", "0-1-105", "TRUNCATED"), ""},
-		"not by default": {diverged().Rescued("a", "0-1-105", "").
+		"not if they are saved incompletely": {diverged().Rescued("a", "0-1-105", "TRUNCATED").WithEvents(), ""},
+		"not by default": {saved().
 			Policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinAuto }), ""},
-		"not if it may have unlogged rows": {diverged().Rescued("a", "0-1-105", "").Change("a", func(st *topology.State) {
+		"not if it may have unlogged rows": {saved().Change("a", func(st *topology.State) {
 			st.MayLoseCommits, st.Lost = true, gtid.MustParse("0-1-(106..110)")
 		}), ""},
-		"not a former primary that did not sync its commits": {diverged().Rescued("a", "0-1-105", "").
+		"not a former primary that did not sync its commits": {saved().
 			Change("a", func(st *topology.State) { st.MayLoseCommits = true }), ""},
-		"not if it syncs them only since its restart": {diverged().Rescued("a", "0-1-105", "").With(func(c *model.Input) {
+		"not if it syncs them only since its restart": {saved().With(func(c *model.Input) {
 			before := scene.Three().Change("a", func(st *topology.State) { st.MayLoseCommits = true }).Kill("a")
 			scene.EndRecovery(c, &model.Recovery{Intent: *decision.Examine(assess.Of(&before.Case)).Decision.Intent,
 				Outcome: model.Succeeded})
 		}), ""},
-		"not in downtime": {diverged().Rescued("a", "0-1-105", "").Downtime("a"), ""},
-		"not during another rejoin": {diverged().Rescued("a", "0-1-105", "").Rejoins("a", ""),
+		"not in downtime": {saved().Downtime("a"), ""},
+		"not during another rejoin": {saved().Rejoins("a", ""),
 			""},
 		"an old primary without extra transactions follows": {scene.Primary("b").Replica("c").Orphan("a").Policy(auto),
 			"repoint a:3306 to b:3306"},
@@ -161,11 +160,9 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 			Emptied("a").OnMySQL().Change("a", func(st *topology.State) { st.ReadOnly, st.SuperReadOnly = true, false }),
 			"set a:3306 read-only"},
 		"not a replica of an unknown server": {scene.Primary("b").Replica("c").
-			Replica("a", scene.Under("x"), scene.Has("", "0-1-105")).Rescued("a", "0-1-105", "").Policy(auto).
-			Tested("a", shop).Tested("b", shop), ""},
+			Replica("a", scene.Under("x"), scene.Has("", "0-1-105")).Rescued("a", "0-1-105", "").WithEvents().Policy(auto), ""},
 		"not a replica with errant transactions": {scene.Primary("a").
-			Replica("b", scene.Has("0-1-100", "0-1-100,0-2-101")).Rescued("b", "0-2-101", "").Policy(auto).
-			Tested("a", shop).Tested("b", shop), ""},
+			Replica("b", scene.Has("0-1-100", "0-1-100,0-2-101")).Rescued("b", "0-2-101", "").WithEvents().Policy(auto), ""},
 	} {
 		if got := model.Stage(repair.Repairs(tt.b.Assessed())).String(); got != tt.want {
 			t.Errorf("%s: repairs are %q, want %q", name, got, tt.want)

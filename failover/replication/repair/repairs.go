@@ -105,7 +105,7 @@ func mayBeMember(c *assess.Cluster, s *assess.Server) bool {
 // allowed returns the steps that the guard allows, and that do not undo an operator's move.
 func allowed(c *assess.Cluster, steps []model.Step) (list []model.Step) {
 	for _, step := range steps {
-		if step, no := guard.Check(c, step, guard.Consent{}); no == nil && !undoesMove(c, step) {
+		if step, no := guard.Check(c, step, guard.Consent{ComparesTablesLater: true}); no == nil && !undoesMove(c, step) {
 			list = append(list, step)
 		}
 	}
