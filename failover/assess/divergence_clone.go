@@ -7,7 +7,6 @@ import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // BeforeClone is the work that an operation still does before it deletes data.
@@ -21,23 +20,29 @@ type BeforeClone struct {
 // WhyLastCopy is the only answer to whether a clone may delete the data of a member. It names all
 // that may exist nowhere else; nil if there is nothing. What is unknown counts as such.
 func (c *Cluster) WhyLastCopy(s *Server, before BeforeClone) *reason.Reason {
-	extra := c.ExtraOf(s)
+	name := func(set gtid.Set) string { return phrase.When(!set.Empty(), "%s", ClipSet(set)) }
 	purged := c.PurgedExtra(s)
-	unsaved := c.WithoutExactCopy(s, extra.Subtract(purged))
-	reasons := []*reason.Reason{
-		reason.If(!purged.Empty(), "it has purged the errant transactions %s from its binary logs", ClipSet(purged)),
-		reason.If(!unsaved.Empty() && !before.Saves, "no file has the exact events of %s", ClipSet(unsaved)),
+	x := model.LastCopy{Purged: name(purged)}
+	if !before.Saves {
+		x.Unsaved = name(c.WithoutExactCopy(s, c.ExtraOf(s).Subtract(purged)))
 	}
-	// An interrupted clone has passed these checks, and has begun to delete the data.
-	if x := s.Record.Cloning; x == nil || x.AwaitsOperator || x.IsUnchecked {
-		reasons = append(reasons, c.WhyUnidentifiedRows(s), c.whyOwnTables(s, before), c.whyFilteredRows(s))
+	switch clone := s.Record.Cloning; {
+	case clone == nil:
+		x.InRelayLog = name(s.OnlyInRelayLog(c.Primary))
+	case !clone.AwaitsOperator && !clone.IsUnchecked: // it has passed this check, and was interrupted
+		return x.Reason()
 	}
-	if s.Record.Cloning == nil {
-		received := s.OnlyInRelayLog(c.Primary)
-		reasons = append(reasons, reason.If(!received.Empty(), "only its relay log has %s", ClipSet(received)))
+	// The filters of a replica can keep rows that the primary has deleted.
+	x.Rows, x.Filters = c.WhyUnidentifiedRows(s), c.DescribeOwnFilters(s)
+	if c.Primary.WasRead() && c.wasPrimary(s) {
+		x.LogFilters = s.BinlogFilters
 	}
-	reasons = xslices.Filter(reasons, func(r *reason.Reason) bool { return r != nil })
-	return reason.Join(xslices.Map(reasons, (*reason.Reason).String), "; ")
+	if t := c.OwnTables; t != nil && t.Server == s.Addr && t.Primary == c.PrimaryAddr {
+		x.Tables = *t
+	} else {
+		x.LacksComparison = !before.Compares
+	}
+	return x.Reason()
 }
 
 // WithoutExactCopy returns the transactions of a set whose events are not completely in a file.
@@ -53,28 +58,3 @@ func (c *Cluster) WithoutExactCopy(s *Server, set gtid.Set) gtid.Set {
 // hasExactEvents is false for the files of earlier releases. They have only SQL, which can lack
 // changes.
 func hasExactEvents(r *model.Rescued) bool { return strings.HasSuffix(r.File, ".binlog.sql") }
-
-// whyOwnTables finds tables that were written without a binary log, or that the primary has lost.
-func (c *Cluster) whyOwnTables(s *Server, before BeforeClone) *reason.Reason {
-	x := c.OwnTables
-	switch {
-	case x == nil || x.Server != s.Addr || x.Primary != c.PrimaryAddr:
-		return reason.If(!before.Compares, "its tables were not compared with those of primary %s, which a new "+
-			"`remora server rejoin --clone` does", c.PrimaryAddr)
-	case len(x.Names) > 0:
-		return reason.Newf("it has rows in tables that primary %s lacks: %s%s", c.PrimaryAddr,
-			xslices.Join(x.Names, ", ", phrase.Quote), phrase.When(x.HasMore || x.Error != "", ", and perhaps more"))
-	}
-	return reason.If(x.Error != "", "Remora could not compare its tables with those of the primary (%s), and "+
-		"tries that again with each command", x.Error)
-}
-
-// whyFilteredRows finds filters. Those of a replica can keep rows that the primary has deleted, and
-// those of a former primary have kept its writes from the replicas.
-func (c *Cluster) whyFilteredRows(s *Server) *reason.Reason {
-	if why := c.DescribeOwnFilters(s); why != nil {
-		return why
-	}
-	return reason.If(s.BinlogFilters != "" && c.Primary.WasRead() && c.wasPrimary(s),
-		"it was a primary, and its binary log has filters: %s", s.BinlogFilters)
-}

@@ -96,13 +96,14 @@ func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 func (k *check) data() (*reason.Reason, *model.Refusal) {
 	message := say.DeletesData(k.step.Target)
 	why := k.WhyLastCopy(k.server, assess.BeforeClone{Saves: k.IsPromotionOrCommand, Compares: k.ComparesTablesLater})
-	switch {
-	case why == nil:
+	if why == nil {
 		return reason.New(message), nil
-	case k.AcceptsLoss:
-		return reason.Newf("%s, although it may have the only copy of some rows: %s", message, why), nil
 	}
-	return reason.New(message), refuse.LastCopyOfRows(k.step.Target, why)
+	no := refuse.LastCopyOfRows(k.step.Target, why)
+	if k.AcceptsLoss {
+		return reason.Newf("%s, although %s", message, no.Message), nil
+	}
+	return reason.New(message), no
 }
 
 func (k *check) rows() (*reason.Reason, *model.Refusal) {
