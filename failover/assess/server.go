@@ -182,7 +182,7 @@ func (s *Server) IsFullyReadOnly() bool {
 // isFullyReadOnly requires super_read_only on MySQL, because accounts with SUPER or
 // CONNECTION_ADMIN can write in spite of read_only.
 func isFullyReadOnly(st *topology.State) bool {
-	return st != nil && (st.SuperReadOnly || (st.Flavor != "mysql" && st.ReadOnly))
+	return st != nil && st.ReadOnly && (st.SuperReadOnly || st.Flavor != "mysql")
 }
 
 // ReadOnlyWords names the variable that makes the server read-only.

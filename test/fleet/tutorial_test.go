@@ -270,8 +270,6 @@ func (s *site) answerInit(page string) {
 		case !strings.HasSuffix(question, ": "):
 		case strings.Contains(question, "Send passwords to this server?"):
 			_, _ = screen.WriteString("yes\n")
-		case strings.HasPrefix(question, "Rejoin [auto]"): // only on MySQL
-			_, _ = screen.WriteString("\n")
 		case len(answers) > 0 && strings.Contains(question, answers[0][0]) && strings.Contains(page, answers[0][0]):
 			eventually(s.t, s.ctx, "a password is not shown", func() (bool, string) {
 				mode, err := unix.IoctlGetTermios(int(screen.Fd()), unix.TCGETS)
@@ -354,7 +352,7 @@ func TestInitWithFlags(t *testing.T) {
 	for flags, says := range map[string]string{
 		"--password-file " + file("wrong"): "Access denied", "--proxysql-password-file " + file("wrong"): "cannot query ProxySQL",
 		"--account app": "already exists", "--peer a:b": "invalid node", "--cluster a/b": "a/b",
-		"--reader-hostgroup 10": "hostgroup", "--durability none": "invalid durability",
+		"--reader-hostgroup 10": "hostgroup", "--durability none": "invalid durability", "--rejoin none": "invalid rejoin",
 	} {
 		s.want(0, line+" --create-accounts "+flags, "", 1, says)
 	}

@@ -319,8 +319,9 @@ func (s *State) MultiSource() bool { return s != nil && len(s.Sources) > 1 }
 // several sources or is a member of a group.
 func (s *State) IsUnmanaged() bool { return s.MultiSource() || (s != nil && s.Group != "") }
 
-// Writable reports whether the server is not read-only.
-func (s *State) Writable() bool { return s != nil && !s.ReadOnly && !s.SuperReadOnly }
+// Writable reports whether the server is not read-only. SuperReadOnly alone does not count:
+// sidecars of the previous release report it while MySQL's SET still waits for commits.
+func (s *State) Writable() bool { return s != nil && !s.ReadOnly }
 
 // Obstacle returns the reason why applications cannot write although the server is not read-only.
 // It is nil if no such reason is known.

@@ -59,8 +59,8 @@ func (t *Task) IsShortRepair() bool {
 
 // conflictsWith reports whether a repair must not start beside the task. Only one step runs on each
 // server. Only one in the whole cluster changes semi-sync, moves a working replica, or begins a
-// clone. Saving waits for a fence, which records the commits that no client saw succeed. Other long
-// steps conflict only with the same step.
+// clone. Saving waits for a fence: only after the server is read-only does that record the commits
+// that no client saw succeed. Other long steps conflict only with the same step.
 func (t *Task) conflictsWith(step model.Step) bool {
 	switch {
 	case t.Step.Key() == step.Key(), t.Step.Kind == model.Clone && step.Kind == model.Clone:
