@@ -352,7 +352,7 @@ func TestInitWithFlags(t *testing.T) {
 	for flags, says := range map[string]string{
 		"--password-file " + file("wrong"): "Access denied", "--proxysql-password-file " + file("wrong"): "cannot query ProxySQL",
 		"--account app": "already exists", "--peer a:b": "invalid node", "--cluster a/b": "a/b",
-		"--reader-hostgroup 10": "hostgroup", "--durability none": "invalid durability",
+		"--reader-hostgroup 10": "hostgroup", "--durability none": "invalid durability", "--rejoin none": "invalid rejoin",
 	} {
 		s.want(0, line+" --create-accounts "+flags, "", 1, says)
 	}
