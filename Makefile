@@ -20,7 +20,7 @@ ON_FLAVOR = $(if $(FLAVOR),REMORA_FLAVOR=$(FLAVOR))
 # More flags for the program of a target. ARGS=-list names the stages of a suite, or the measurements.
 ARGS ?=
 DEPS = $(ON_FLAVOR) scripts/deps $(if $(filter -list,$(ARGS)),build,$@)
-SUITE = go build -o bin/suites ./test/cmd/suites && $(ON_FLAVOR) bin/suites -only '$(ONLY)' -pkg '$(PKG)' -run '$(value RUN)' \
+SUITE = go build -o bin/suites ./test/cmd/suites && $(ON_FLAVOR) REMORA_N=$(N) bin/suites -only '$(ONLY)' -pkg '$(PKG)' -run '$(value RUN)' \
 	$(if $(SEED),-seed $(SEED)) $(ARGS)
 
 # Which measurements, and where their report goes: make bench WHAT=kill,freeze N=5 FLAVOR=mariadb,mysql OUT=file

@@ -116,7 +116,8 @@ var rules = []rule{
 		pkg: "mysql",
 		imports: model + "api/diagnostics internal/async doctor mysql/login mysql/binlog " +
 			"mysql/accounts mysql/client mysql/dialect mysql/session mysql/sqltext",
-		tests: "mysql/probe test/endpoints test/fakeserver test/lab github.com/go-sql-driver/mysql",
+		tests: "mysql/probe test/endpoints test/fakeserver test/lab test/workload github.com/go-sql-driver/mysql " +
+			"github.com/go-mysql-org/go-mysql",
 	},
 	{pkg: "mysql/session", imports: "internal/pemfile " +
 		"failover/model/topology internal/async mysql/client mysql/dialect mysql/login mysql/sqltext"},
@@ -304,7 +305,7 @@ var rules = []rule{
 	{
 		pkg: "test/explore",
 		imports: "api failover/model failover/model/advice failover/model/topology httpapi/access test/judge test/lab " +
-			"github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql golang.org/x/sync gopkg.in/yaml.v3",
+			"test/workload github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql golang.org/x/sync gopkg.in/yaml.v3",
 		tests: "failover/model/gtid",
 	},
 	{pkg: "test/explore/cmd/explore", imports: "test/explore test/lab"},
@@ -345,6 +346,7 @@ var rules = []rule{
 		"sidecar/proxy test/fakeserver golang.org/x/tools"},
 	{pkg: "test/stored/cmd/freeze", imports: model + "api test/fleet test/lab"},
 	{pkg: "test/suite"},
+	{pkg: "test/workload"},
 	{pkg: "test/walker", imports: model + "sidecar/leader/runner " +
 		"raft/ledger sidecar sidecar/config sidecar/leader"},
 	{

@@ -36,7 +36,7 @@ type clients struct {
 	pools   []*sql.DB // for writes, by node
 	tokens  atomic.Int64
 	record  func(operation)
-	readers []*sql.DB
+	readers []*sql.DB // they keep no connections
 	loads   []*lab.Load
 }
 
@@ -58,7 +58,11 @@ func startClients(ctx context.Context, s *site, record func(operation), isIdle f
 		reader.SetMaxIdleConns(0) // each read logs in, and ProxySQL chooses a server again
 		addrs, c.pools, c.readers = append(addrs, p.ClientAddr), append(c.pools, writer), append(c.readers, reader)
 	}
-	for pace, send := range map[time.Duration]func(context.Context, int){writePace: c.write, readPace: c.read} {
+	senders := map[time.Duration]func(context.Context, int){writePace: c.write, readPace: c.read}
+	if s.applications != nil {
+		senders[applicationPace] = func(ctx context.Context, node int) { s.applications.send(ctx, c.readers[node]) }
+	}
+	for pace, send := range senders {
 		if len(addrs) == 0 {
 			break
 		}

@@ -203,7 +203,11 @@ func (r *run) compareData(ctx context.Context, primary *component) (list []Viola
 			continue
 		}
 		// A reader may have rows of its own. They become the data of the cluster only by a promotion.
-		if difference := differ(ctx, primary, c, isCandidate); difference != "" {
+		difference := differ(ctx, primary, c, isCandidate)
+		if difference == "" && r.applications != nil {
+			difference = differInApplications(ctx, primary, c)
+		}
+		if difference != "" {
 			role := "gets reads"
 			if isCandidate {
 				role = "can be promoted"

@@ -47,6 +47,8 @@ type Environment struct {
 	FastDisks bool `yaml:"fast_disks,omitempty"`
 	// ServerDefaults restores the servers' own defaults for timeouts, limits and name resolution.
 	ServerDefaults bool `yaml:"server_defaults,omitempty"`
+	// Applications adds clients that write to tables in the styles of real applications.
+	Applications bool `yaml:"applications,omitempty"`
 	// NativePassword gives the application mysql_native_password, as after an upgrade of MySQL.
 	NativePassword bool `yaml:"native_password,omitempty"`
 	DNS            bool `yaml:"dns,omitempty"`

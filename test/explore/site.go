@@ -18,6 +18,9 @@ const diskSize = 1 << 30 // the files of the disks are sparse
 
 // site is a running installation. With a network, each server and each node has its own host.
 type site struct {
+	// applications is nil unless the environment asks for them.
+	applications *applications
+
 	lab    *lab.Lab
 	env    Environment
 	binary string
@@ -206,6 +209,11 @@ func (s *site) startServers(ctx context.Context, needs feature) (err error) {
 	}
 	if err := cluster.Primary().Exec(ctx, createTables...); err != nil {
 		return err
+	}
+	if s.env.Applications {
+		if s.applications, err = createApplications(ctx, s.servers[0]); err != nil {
+			return err
+		}
 	}
 	return cluster.CaughtUp(ctx)
 }

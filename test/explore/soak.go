@@ -52,7 +52,7 @@ func Soak(seed uint64, length time.Duration) Scenario {
 		return step
 	}
 	s := Scenario{Name: fmt.Sprint("soak-", seed), Length: length,
-		Environment: Environment{Nodes: 3, SemiSync: true, ServerDefaults: true, Policy: "anti_flap: 10s"}}
+		Environment: Environment{Nodes: 3, SemiSync: true, ServerDefaults: true, Applications: true, Policy: "anti_flap: 10s"}}
 	for range 1 + length/stepPause {
 		s.Steps = append(s.Steps, draw())
 		if random.IntN(5) == 0 {
@@ -180,6 +180,9 @@ func (r *run) noteTotals(ctx context.Context) {
 		if v.Check == Page {
 			pages++
 		}
+	}
+	if r.applications != nil {
+		r.figures = append(r.figures, r.applications.figure())
 	}
 	r.figures = append(r.figures, fmt.Sprintf("%d events, %d pages; no proxy could write for %.1f s, at most %.1f s at a time",
 		events, pages, total.Seconds(), longest.Seconds()))

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -176,6 +178,7 @@ func longStages(unit []string, seed uint64) []stage {
 // gives the most exact times.
 func longStagesOn(server lab.Version, seed uint64) []stage {
 	generated := suite.Size(10, 100)
+	reverts := cmp.Or(os.Getenv("REMORA_N"), suite.Size("300", "2000"))
 	labsAtOnce := suite.Size("-parallel 2", "-parallel 1")
 	// Most integrations do not depend on the flavor, and most scenario files choose their servers.
 	runsAll := server == "mariadb" || suite.IsNightly()
@@ -192,6 +195,8 @@ func longStagesOn(server lab.Version, seed uint64) []stage {
 			packages: fleets, flags: "-run " + walk},
 		{name: "explore", about: fmt.Sprint(generated, " generated scenarios"),
 			command: explore + fmt.Sprint(suite.Size("-jobs 2", "-jobs 1"), " -n ", generated, " -seed ", seed)},
+		{name: "revert", about: fmt.Sprint(reverts, " generated schemas are saved and reverted"), packages: []string{"./mysql"},
+			env: []string{"REMORA_N=" + reverts}, flags: "-run ^TestRevertProperties$"},
 		{name: "large", about: "servers with 20,000 tables, 20,000 events and 2,000 sessions",
 			command: "go run ./test/cmd/bench -what large -out bin/large -flavor " + string(server)},
 	}

@@ -1,0 +1,227 @@
+package mysql
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
+	"github.com/remora-ha/remora/test/workload"
+)
+
+// The results of a revert, beside a refusal.
+const (
+	resultEqual    = "equal"
+	resultNoChange = "nothing logged"
+	resultUnproved = "UNPROVED"
+	resultWrong    = "WRONG"
+)
+
+// TestRevertProperties checks generated cases. A revert gives the earlier tables, or is refused and
+// changes nothing. Both saved copies give the later tables on another server. REMORA_SEED is the
+// first seed, and REMORA_N the number of seeds.
+func TestRevertProperties(t *testing.T) {
+	count := 8
+	if n := os.Getenv("REMORA_N"); n != "" {
+		var err error
+		count, err = strconv.Atoi(n)
+		must(t, err)
+	}
+	runParallel(t)
+	l := lab.ForTest(t, lab.Options{})
+	b := &revertBench{old: newCaseServer(t, l, "old"), other: newCaseServer(t, l, "other"), servers: quietServers(t)}
+	mayRescue(t, b.old.Server, true)
+	server := workload.Server{MariaDB: b.old.Flavor() == lab.MariaDB,
+		Release: (&dialect.Reading{State: look(t, b.old.Server)}).Release()}
+	results, began := map[string]map[string]int{}, time.Now()
+	for i := range count {
+		c := workload.Generate(suite.Seed()+uint64(i), server)
+		t.Run(fmt.Sprint(c.Seed), func(t *testing.T) {
+			v := b.check(t, c)
+			if results[c.Style] == nil {
+				results[c.Style] = map[string]int{}
+			}
+			results[c.Style][v.result]++
+			b.compared += v.compared
+			if len(v.faults) > 0 {
+				t.Errorf("seed %d: %s", c.Seed, b.describe(t, c, v))
+			}
+		})
+	}
+	t.Logf("%d seeds in %v; the saved SQL of %d was complete and was compared", count, time.Since(began).Round(time.Second),
+		b.compared)
+	for _, style := range slices.Sorted(maps.Keys(results)) {
+		t.Logf("%s: %s", style, shares(results[style]))
+	}
+}
+
+func shares(counts map[string]int) string {
+	total := 0
+	for _, n := range counts {
+		total += n
+	}
+	var list []string
+	for _, result := range slices.Sorted(maps.Keys(counts)) {
+		list = append(list, fmt.Sprintf("%s %d (%.1f%%)", result, counts[result], 100*float64(counts[result])/float64(total)))
+	}
+	return strings.Join(list, ", ")
+}
+
+// revertBench has the server that is reverted, and the one that gets the saved copies.
+type revertBench struct {
+	old, other *caseServer
+	servers    *Servers
+	compared   int
+	reduced    int // the number of failed cases so far
+}
+
+// caseVerdict is what one case has shown.
+type caseVerdict struct {
+	result   string
+	compared int // 1 if the saved SQL had to give equal tables
+	faults   []caseFault
+}
+
+type caseFault struct{ kind, detail string }
+
+func (v *caseVerdict) fail(kind string, detail any) {
+	v.faults = append(v.faults, caseFault{kind, fmt.Sprintf("%.1200v", detail)})
+}
+
+// savedCopy is the result of a save.
+type savedCopy struct {
+	Saved
+	events, sql bytes.Buffer
+}
+
+func (b *revertBench) check(t *testing.T, c workload.Case) (v caseVerdict) {
+	t.Helper()
+	b.old.setUp(t, c)
+	earlier, base := b.old.dump(t), look(t, b.old.Server).Executed
+	b.old.work(t, c)
+	must(t, b.old.SetWritable(testContext(t), false))
+	later, reached := b.old.dump(t), look(t, b.old.Server).Executed
+	extra := reached.SubtractCertain(base)
+	if extra.Empty() {
+		return caseVerdict{result: resultNoChange}
+	}
+	saved, saveErr := b.save(t, extra)
+	if saveErr != nil {
+		v.fail("the save failed", saveErr)
+	}
+
+	err := b.revert(t, extra)
+	cause, isRefused := refusalOf(err)
+	want, position := earlier, base
+	switch {
+	case err == nil:
+		v.result = resultEqual
+	case isUnproved(err):
+		v.result = resultUnproved
+		v.fail("the proof failed", err)
+		return v
+	default:
+		v.result, want, position = "refused: "+cause, later, reached
+		if !isRefused {
+			v.result = resultWrong
+			v.fail("the revert failed without a refusal", err)
+		} else if len(c.Refusals()) == 0 {
+			v.fail("a needless refusal", err)
+		}
+	}
+	if difference := b.old.dump(t).differenceFrom(want); difference != "" {
+		v.fail("wrong tables after the result "+v.result, difference)
+		v.result = resultWrong
+	}
+	if state := look(t, b.old.Server); !state.Executed.Heads().Equal(position.Heads()) || state.Writable() {
+		v.fail("a wrong state", fmt.Sprintf("at %s instead of %s; writable: %v", state.Executed, position, state.Writable()))
+		v.result = resultWrong
+	}
+	if saveErr == nil {
+		if (saved.Irreversible > 0) != (err != nil) {
+			v.fail("the save predicts another result", fmt.Sprintf("%d are irreversible; the revert: %v", saved.Irreversible, err))
+		}
+		b.checkCopies(t, c, saved, later, &v)
+	}
+	return v
+}
+
+// checkCopies applies each saved copy to the earlier tables on the other server.
+func (b *revertBench) checkCopies(t *testing.T, c workload.Case, saved *savedCopy, later tableDump, v *caseVerdict) {
+	t.Helper()
+	if saved.Truncated || !saved.Purged.Empty() || !saved.NotFound.Empty() {
+		v.fail("the copy is incomplete", fmt.Sprintf("%+v", saved.Saved))
+	}
+	// A server computes generated columns again, and row events do not have the time zone.
+	eventsAreExact := !slices.Contains(c.Refusals(), "timezone")
+	b.other.setUp(t, c)
+	switch err := b.other.applyEvents(t, saved.events.Bytes()); {
+	case errors.Is(err, errNeedsBinlogProgram):
+		t.Log(err)
+	case err != nil:
+		v.fail("the events cannot be applied", err)
+	case eventsAreExact:
+		if difference := b.other.dump(t).differenceFrom(later); difference != "" {
+			v.fail("the events give other tables", difference)
+		}
+	}
+	b.other.setUp(t, c)
+	if err := b.other.applySQL(t, saved.sql.Bytes()); err != nil {
+		v.fail("the SQL cannot be applied", err)
+	} else if saved.Comments == 0 {
+		v.compared = 1
+		if difference := b.other.dump(t).differenceFrom(later); difference != "" {
+			v.fail("the SQL gives other tables", difference)
+		}
+	}
+}
+
+// describe returns the faults of a case. For the first few cases, it also removes each transaction
+// that the first fault does not need.
+func (b *revertBench) describe(t *testing.T, c workload.Case, v caseVerdict) string {
+	t.Helper()
+	const mostReduced = 3
+	var text strings.Builder
+	for _, f := range v.faults {
+		fmt.Fprintf(&text, "\nFAULT %s: %s", f.kind, f.detail)
+	}
+	if b.reduced++; b.reduced > mostReduced {
+		return text.String()
+	}
+	for i := len(c.Transactions) - 1; i >= 0; i-- {
+		smaller := c
+		smaller.Transactions = slices.Delete(slices.Clone(c.Transactions), i, i+1)
+		if slices.ContainsFunc(b.check(t, smaller).faults, func(f caseFault) bool { return f.kind == v.faults[0].kind }) {
+			c = smaller
+		}
+	}
+	return text.String() + "\nThe smallest case:\n" + c.String()
+}
+
+func (b *revertBench) save(t *testing.T, extra gtid.Set) (*savedCopy, error) {
+	t.Helper()
+	var saved savedCopy
+	var err error
+	saved.Saved, err = b.servers.SaveTransactions(testContext(t), addr(b.old.Server), extra, &saved.sql, 1<<28)
+	return &saved, err
+}
+
+func (b *revertBench) revert(t *testing.T, extra gtid.Set) error {
+	t.Helper()
+	_, err := b.servers.Discard(testContext(t), addr(b.old.Server), extra, false)
+	return err
+}
+
+func refusalOf(err error) (cause string, isRefused bool) { return cmp.Or("old"), err != nil }
+func isUnproved(error) bool                              { return false }
