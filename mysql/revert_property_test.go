@@ -38,6 +38,22 @@ func TestRevertProperties(t *testing.T) {
 		count, err = strconv.Atoi(n)
 		must(t, err)
 	}
+	checkCases(t, func(server workload.Server) (list []workload.Case) {
+		for i := range uint64(count) {
+			list = append(list, workload.Generate(suite.Seed()+i, server))
+		}
+		return list
+	})
+}
+
+// TestRevertPropertiesOfEachSubject does not leave it to chance whether a feature is checked.
+func TestRevertPropertiesOfEachSubject(t *testing.T) {
+	suite.Long(t, "it has about 80 cases")
+	checkCases(t, func(server workload.Server) []workload.Case { return workload.EachSubject(suite.Seed(), server) })
+}
+
+func checkCases(t *testing.T, generate func(workload.Server) []workload.Case) {
+	t.Helper()
 	runParallel(t)
 	l := lab.ForTest(t, lab.Options{})
 	b := &revertBench{old: newCaseServer(t, l, "old"), other: newCaseServer(t, l, "other"), servers: quietServers(t)}
@@ -45,9 +61,9 @@ func TestRevertProperties(t *testing.T) {
 	server := workload.Server{MariaDB: b.old.Flavor() == lab.MariaDB,
 		Release: (&dialect.Reading{State: look(t, b.old.Server)}).Release()}
 	results, began := map[string]map[string]int{}, time.Now()
-	for i := range count {
-		c := workload.Generate(suite.Seed()+uint64(i), server)
-		t.Run(fmt.Sprint(c.Seed), func(t *testing.T) {
+	cases := generate(server)
+	for _, c := range cases {
+		t.Run(fmt.Sprint(c.Seed, "-", c.Transactions[0].Subject), func(t *testing.T) {
 			v := b.check(t, c)
 			if results[c.Style] == nil {
 				results[c.Style] = map[string]int{}
@@ -59,8 +75,8 @@ func TestRevertProperties(t *testing.T) {
 			}
 		})
 	}
-	t.Logf("%d seeds in %v; the saved SQL of %d was complete and was compared", count, time.Since(began).Round(time.Second),
-		b.compared)
+	t.Logf("%d cases in %v; the saved SQL of %d was complete and was compared", len(cases),
+		time.Since(began).Round(time.Second), b.compared)
 	for _, style := range slices.Sorted(maps.Keys(results)) {
 		t.Logf("%s: %s", style, shares(results[style]))
 	}

@@ -118,6 +118,37 @@ func Generate(seed uint64, server Server) Case {
 	return c
 }
 
+// EachSubject returns cases that together contain every transaction of the files: one case with all
+// that must be reverted of a subject, and one for each transaction that may be refused.
+func EachSubject(seed uint64, server Server) []Case {
+	g := newGenerator(seed, server)
+	var list []Case
+	add := func(style string, s subject, work []Transaction) {
+		c := Case{Seed: seed, Style: style, Setup: slices.Concat(setupSettings, g.fill(s.setup))}
+		for _, t := range work {
+			c.Transactions = append(c.Transactions, g.transaction(t))
+		}
+		list = append(list, c)
+	}
+	for _, style := range append([]string{Features}, Applications...) {
+		names := []string{"styles/" + style + ".sql"}
+		if style == Features {
+			names = []string{"features/reverted.sql", "features/refused.sql"}
+		}
+		for _, name := range names {
+			for _, s := range readSubjects(name, server) {
+				if len(s.work) > 0 {
+					add(style, s, s.work)
+				}
+				for i := range s.refusable {
+					add(style, s, s.refusable[i:i+1])
+				}
+			}
+		}
+	}
+	return list
+}
+
 // features chooses a table of random columns, and two other subjects.
 func (g *generator) features(mayRefuse bool) []subject {
 	all := readSubjects("features/reverted.sql", g.server)

@@ -196,7 +196,7 @@ func longStagesOn(server lab.Version, seed uint64) []stage {
 		{name: "explore", about: fmt.Sprint(generated, " generated scenarios"),
 			command: explore + fmt.Sprint(suite.Size("-jobs 2", "-jobs 1"), " -n ", generated, " -seed ", seed)},
 		{name: "revert", about: fmt.Sprint(reverts, " generated schemas are saved and reverted"), packages: []string{"./mysql"},
-			env: []string{"REMORA_N=" + reverts}, flags: "-run ^TestRevertProperties$"},
+			env: []string{"REMORA_N=" + reverts}, flags: "-run ^TestRevertProperties"},
 		{name: "large", about: "servers with 20,000 tables, 20,000 events and 2,000 sessions",
 			command: "go run ./test/cmd/bench -what large -out bin/large -flavor " + string(server)},
 	}

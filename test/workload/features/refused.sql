@@ -153,6 +153,7 @@ CREATE TABLE in_memory (id INT PRIMARY KEY, v INT) ENGINE=MEMORY;
 CREATE TABLE in_csv (id INT NOT NULL) ENGINE=CSV;
 INSERT INTO in_myisam VALUES (1, 1), (2, 2), (3, 3);
 -- more mariadb
+CREATE TABLE in_innodb AS SELECT 1 AS id;
 CREATE TABLE in_aria (id INT PRIMARY KEY) ENGINE=Aria;
 -- work
 UPDATE in_myisam SET v = v + 1;
@@ -164,6 +165,6 @@ INSERT INTO in_csv VALUES ($key);
 INSERT INTO in_aria VALUES ($key);
 -- work mariadb
 BEGIN;
-DELETE FROM kinds LIMIT 1;
+DELETE FROM in_innodb;
 DELETE FROM in_myisam WHERE id = $id;
 ROLLBACK;
