@@ -74,7 +74,8 @@ func (s *caseServer) inSession(t *testing.T, statements []string, isExpected fun
 func (s *caseServer) setUp(t *testing.T, c workload.Case) {
 	t.Helper()
 	must(t, s.SetWritable(testContext(t), true))
-	must(t, s.inSession(t, slices.Concat(s.reset, []string{"CREATE DATABASE work", "USE work"}, c.Setup), nil))
+	must(t, s.inSession(t, slices.Concat(s.reset, []string{"CREATE DATABASE work CHARSET utf8mb4", "USE work"},
+		c.Setup), nil))
 }
 
 func (s *caseServer) work(t *testing.T, c workload.Case) {

@@ -179,12 +179,19 @@ func (b *revertBench) checkCopies(t *testing.T, c workload.Case, saved *savedCop
 	if saved.Truncated || !saved.Purged.Empty() || !saved.NotFound.Empty() {
 		v.fail("the copy is incomplete", fmt.Sprintf("%+v", saved.Saved))
 	}
-	// A server computes generated columns again, and row events do not have the time zone.
-	eventsAreExact := !slices.Contains(c.Refusals(), "timezone")
+	uses := func(subject string) bool {
+		return slices.ContainsFunc(c.Transactions, func(tx workload.Transaction) bool { return tx.Subject == subject })
+	}
+	// The server's own log has the same limits. Each server computes generated columns again, without
+	// the time zone of the session, and has its own transaction IDs.
+	eventsAreExact := !slices.Contains(c.Refusals(), "timezone") && !uses("versions-by-transaction")
+	mayReorder := b.other.Flavor() == lab.MySQL && uses("shifted-nullable-keys")
 	b.other.setUp(t, c)
 	switch err := b.other.applyEvents(t, saved.events.Bytes()); {
 	case errors.Is(err, errNeedsBinlogProgram):
 		t.Log(err)
+	case err != nil && mayReorder && strings.Contains(err.Error(), "for key 'loose_ranks.place'"):
+		t.Log("MySQL applies the rows of one event in another order if the table has no primary key")
 	case err != nil:
 		v.fail("the events cannot be applied", err)
 	case eventsAreExact:

@@ -15,7 +15,8 @@ UPDATE parents SET id = $key WHERE id = $id;
 UPDATE parents SET code = $key WHERE id = $id;
 
 -- subject cascading-trees refusal=cascade
-CREATE TABLE folders (id VARCHAR(9) PRIMARY KEY, parent VARCHAR(9), FOREIGN KEY (parent) REFERENCES folders (id) ON DELETE CASCADE);
+CREATE TABLE folders (id VARCHAR(9) PRIMARY KEY, parent VARCHAR(9),
+  FOREIGN KEY (parent) REFERENCES folders (id) ON DELETE CASCADE);
 CREATE TABLE shortcuts (id INT PRIMARY KEY, folder VARCHAR(9), FOREIGN KEY (folder) REFERENCES folders (id) ON UPDATE CASCADE);
 INSERT INTO folders VALUES ('f1', NULL), ('f2', 'f1'), ('f3', 'f2'), ('g', NULL);
 INSERT INTO shortcuts VALUES (1, 'g');

@@ -79,6 +79,7 @@ SAVEPOINT Outer_One;
 CREATE TEMPORARY TABLE scratch (a INT) ENGINE=MyISAM;
 INSERT INTO steps VALUES ($key, 1);
 SAVEPOINT b;
+INSERT INTO scratch VALUES (1);
 UPDATE steps SET v = -1;
 ROLLBACK TO outer_one;
 INSERT INTO steps VALUES ($key, 2);
@@ -87,8 +88,9 @@ COMMIT;
 SET sql_mode='ANSI_QUOTES';
 BEGIN;
 INSERT INTO steps VALUES ($key, 1);
-CREATE TEMPORARY TABLE scratch (a INT);
+CREATE TEMPORARY TABLE scratch (a INT) ENGINE=MyISAM;
 SAVEPOINT "a";
+INSERT INTO scratch VALUES (1);
 UPDATE steps SET v = v + 10;
 SAVEPOINT "a";
 DELETE FROM steps WHERE id = $id;
@@ -101,7 +103,8 @@ SET sql_quote_show_create=0;
 BEGIN;
 UPDATE steps SET v = $n WHERE id = $id;
 SAVEPOINT a;
-CREATE TEMPORARY TABLE scratch (a INT);
+CREATE TEMPORARY TABLE scratch (a INT) ENGINE=MyISAM;
+INSERT INTO scratch VALUES (1);
 DELETE FROM steps;
 ROLLBACK TO a;
 COMMIT;
@@ -208,21 +211,24 @@ DELETE FROM urls WHERE id = $id;
 
 -- subject shifted-keys
 CREATE TABLE ranks (id INT PRIMARY KEY, place INT NOT NULL UNIQUE);
-CREATE TABLE loose_ranks (place INT UNIQUE, v INT);
 INSERT INTO ranks VALUES (1, 1), (2, 2), (3, 3), (4, 4);
-INSERT INTO loose_ranks VALUES (1, 1), (2, 1), (3, 1), (4, 1), (NULL, 1), (NULL, 1);
 -- work
 UPDATE ranks SET place = place + 1 ORDER BY place DESC;
 -- work
 UPDATE ranks SET id = id - 1 ORDER BY id;
 -- work
-UPDATE loose_ranks SET place = place + 1, v = v + 1 ORDER BY place DESC;
--- work
 REPLACE INTO ranks VALUES ($id, $id), ($key, $id);
+
+-- subject shifted-nullable-keys
+CREATE TABLE loose_ranks (place INT UNIQUE, v INT);
+INSERT INTO loose_ranks VALUES (1, 1), (2, 1), (3, 1), (4, 1), (NULL, 1), (NULL, 1);
+-- work
+UPDATE loose_ranks SET place = place + 1, v = v + 1 ORDER BY place DESC;
 
 -- subject duplicates
 CREATE TABLE heap (s VARCHAR(20), f FLOAT, b BLOB) $UTF;
-INSERT INTO heap VALUES ('a', 0.1, 'x'), ('a', 0.1, 'x'), ('A', 0.1, 'x'), ('a ', 0.1, 'x'), (NULL, NULL, NULL), (NULL, NULL, NULL);
+INSERT INTO heap VALUES ('a', 0.1, 'x'), ('a', 0.1, 'x'), ('A', 0.1, 'x'), ('a ', 0.1, 'x'),
+  (NULL, NULL, NULL), (NULL, NULL, NULL);
 -- work
 DELETE FROM heap LIMIT $id;
 -- work

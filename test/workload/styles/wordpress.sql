@@ -28,7 +28,8 @@ INSERT INTO `blog_settings` (`name`, `value`, `preload`) VALUES ('setting$id', $
 -- work
 REPLACE INTO blog_settings (name, value) VALUES ('_cache_$id', $text), ('_until_$id', '$n');
 -- work
-DELETE a, b FROM blog_settings a, blog_settings b WHERE a.name LIKE '\_cache\_%' AND b.name = CONCAT('_until_', SUBSTR(a.name, 8));
+DELETE a, b FROM blog_settings a, blog_settings b
+  WHERE a.name LIKE '\_cache\_%' AND b.name = CONCAT('_until_', SUBSTR(a.name, 8));
 -- work
 INSERT IGNORE INTO blog_topics VALUES ($id, $id), ($id, $n) /* from a plugin */;
 DELETE FROM blog_topics WHERE entry = $id AND topic > $id;
