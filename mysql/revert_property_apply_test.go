@@ -99,7 +99,8 @@ func (s *binlogScript) add(event *replication.BinlogEvent) error {
 	case *replication.TableMapEvent:
 		s.pending = append(s.pending, event.RawData...)
 	case *replication.RowsEvent:
-		if s.pending = append(s.pending, event.RawData...); e.Flags&replication.RowsEventStmtEndFlag != 0 {
+		s.pending = append(s.pending, event.RawData...)
+		if e.Flags&replication.RowsEventStmtEndFlag != 0 {
 			s.flush()
 		}
 	case *replication.MariadbGTIDEvent:

@@ -211,7 +211,8 @@ func (s *site) startServers(ctx context.Context, needs feature) (err error) {
 		return err
 	}
 	if s.env.Applications {
-		if s.applications, err = createApplications(ctx, s.servers[0]); err != nil {
+		s.applications, err = createApplications(ctx, s.servers[0])
+		if err != nil {
 			return err
 		}
 	}

@@ -12,8 +12,8 @@ type kind struct {
 	values     []string
 }
 
-// kindsOf gives several types, separated by semicolons, the same values. The sessions are not strict,
-// so the server shortens a value to the limit of each type.
+// kindsOf gives several types, separated by semicolons, the same values. The sessions are not
+// strict, so the server shortens a value to the limit of each type.
 func kindsOf(definitions string, values ...string) []kind {
 	var list []kind
 	for definition := range strings.SplitSeq(definitions, ";") {
@@ -47,8 +47,8 @@ var commonKinds = slices.Concat(
 	kindsOf("DECIMAL(1,0);DECIMAL(9,9);DECIMAL(10,2);DECIMAL(18,9);DECIMAL(65,0);DECIMAL(65,30);DECIMAL(20,4) UNSIGNED",
 		"0", "-0.01", "0.000000000000000000000000000001", "-1000000000.000000001", strings.Repeat("9", 65),
 		"-"+strings.Repeat("9", 65), "$price"),
-	kindsOf("FLOAT;DOUBLE;FLOAT(7,3);DOUBLE(20,5);FLOAT UNSIGNED", "0", "-0e0", "0.1", "1e0/3", "16777217", "1.17549435e-38", "1e-45",
-		"3.402823466e38", "-1.7976931348623157e308", "4.9e-324", "0.30000000000000004"),
+	kindsOf("FLOAT;DOUBLE;FLOAT(7,3);DOUBLE(20,5);FLOAT UNSIGNED", "0", "-0e0", "0.1", "1e0/3", "16777217", "1.17549435e-38",
+		"1e-45", "3.402823466e38", "-1.7976931348623157e308", "4.9e-324", "0.30000000000000004"),
 	kindsOf("BIT(1);BIT(7);BIT(8);BIT(9);BIT(33);BIT(64)", "0", "1", "b'101'", "9223372036854775808", "18446744073709551615"),
 	kindsOf("ENUM('a','it''s','','2','é');ENUM("+members(300)+")", "1", "2", "3", "4", "5", "300", "'no member'"),
 	kindsOf("SET('a','it''s','é');SET("+members(9)+");SET("+members(33)+");SET("+members(64)+")",

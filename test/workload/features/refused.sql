@@ -153,8 +153,9 @@ CREATE TABLE in_myisam (id INT PRIMARY KEY, v INT) ENGINE=MyISAM;
 CREATE TABLE in_memory (id INT PRIMARY KEY, v INT) ENGINE=MEMORY;
 CREATE TABLE in_csv (id INT NOT NULL) ENGINE=CSV;
 INSERT INTO in_myisam VALUES (1, 1), (2, 2), (3, 3);
+CREATE TABLE in_innodb (id INT PRIMARY KEY);
+INSERT INTO in_innodb VALUES (1);
 -- more mariadb
-CREATE TABLE in_innodb AS SELECT 1 AS id;
 CREATE TABLE in_aria (id INT PRIMARY KEY) ENGINE=Aria;
 -- work
 UPDATE in_myisam SET v = v + 1;
@@ -169,3 +170,11 @@ BEGIN;
 DELETE FROM in_innodb;
 DELETE FROM in_myisam WHERE id = $id;
 ROLLBACK;
+-- work
+BEGIN;
+UPDATE in_myisam SET v = v + 1;
+INSERT INTO in_innodb VALUES ($key);
+SAVEPOINT a;
+DELETE FROM in_innodb;
+ROLLBACK TO a;
+COMMIT;
