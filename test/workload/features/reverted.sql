@@ -239,7 +239,7 @@ UPDATE heap SET s = 'A' LIMIT $id;
 UPDATE heap SET f = f + 1;
 
 -- subject keys-by-collation
-CREATE TABLE `odd ``name é` (`the key` VARCHAR(20) PRIMARY KEY, `select` INT) $UTF;
+CREATE TABLE `odd ``name é` (`the key` VARCHAR(40) PRIMARY KEY, `select` INT) $UTF;
 INSERT INTO `odd ``name é` VALUES ('a', 1), ('b', 2), ('ç', 3);
 -- work
 UPDATE `odd ``name é` SET `the key` = UPPER(`the key`), `select` = `select` + 1;
