@@ -106,29 +106,6 @@ func (c *Cluster) FailedPromotion(a topology.Addr) *model.Attempt {
 	return nil
 }
 
-// AwaitsRejoin reports whether a former primary has returned without a source, and only the lack of
-// a primary keeps Remora from making it a replica. So a failover can count on its acknowledgements.
-func (c *Cluster) AwaitsRejoin(s *Server) bool {
-	h := s.Record.PrimaryChange
-	wasReplaced := h != nil && h.From == s.Addr && s.Addr != c.PrimaryAddr
-	hasReturnedReadOnly := s.Fresh() && !s.IsReplica() && s.IsFullyReadOnly()
-	if !wasReplaced || !hasReturnedReadOnly {
-		return false
-	}
-	if !c.UsesGTID || c.Policy.Rejoin == policy.RejoinManual {
-		return false
-	}
-	isLeftToOperator := c.Downtime(s.Addr) != nil || !s.MayBeMoved() || s.Record.Manual != (model.ManualState{})
-	if isLeftToOperator {
-		return false
-	}
-	mayDiffer := s.IsTainted() || s.Record.WasUnsynced || c.RowsMayDiffer(s.Addr, c.PrimaryAddr) != nil
-	if mayDiffer || !s.Errant.Empty() {
-		return false
-	}
-	return len(c.ProxiesStillWritingTo(s)) == 0
-}
-
 // LeftBehind reports whether a replica has its source only because a recovery ended before it had
 // moved that replica to the primary. Other chains of replicas are intended.
 func (c *Cluster) LeftBehind(replica, source topology.Addr) bool {

@@ -12,13 +12,16 @@ import (
 
 // ExtraOf returns the transactions that a read-only server has and the primary will never get:
 // the errant ones of a replica, or everything beyond the primary for a server that does not
-// follow it. Empty if unknown.
+// follow it. Without a living primary, it is known only for an old primary. Empty if unknown.
 func (c *Cluster) ExtraOf(s *Server) gtid.Set {
 	switch {
-	case !c.Primary.Fresh() || !s.Fresh():
+	case !s.Fresh():
 		return gtid.Set{}
 	case s.Addr == c.PrimaryAddr || s.IsWritableOrTop() || s.state.Group != "": // its history still grows
 		return gtid.Set{}
+	case !c.Primary.Fresh():
+		extra, _ := c.extraAtPromotion(s)
+		return extra
 	case c.ReplicatesFrom(s.Addr, c.PrimaryAddr):
 		return s.Errant
 	default:
@@ -168,8 +171,12 @@ func (c *Cluster) PurgedExtra(s *Server) gtid.Set {
 // the last transaction of each server; without strict mode, earlier ones may have numbers between
 // those of the primary. The binary log shows which numbers exist.
 func (c *Cluster) Whole(s *Server, set gtid.Set) gtid.Set {
-	if s.state.GTIDStrict || !c.Primary.Fresh() {
+	known := c.promotedWith()
+	if c.Primary.Fresh() {
+		known = c.Primary.Received.set
+	}
+	if s.state.GTIDStrict || (!c.Primary.Fresh() && known.Empty()) {
 		return set
 	}
-	return s.Received.set.Subtract(c.Primary.Received.set).EntriesSharedWith(set)
+	return s.Received.set.Subtract(known).EntriesSharedWith(set)
 }

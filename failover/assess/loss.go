@@ -172,10 +172,10 @@ func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 // Comparisons returns what Remora has found on old primaries that have returned, as soon as it has
 // tried to save their extra transactions.
 func (c *Cluster) Comparisons() (list []model.Comparison) {
-	if c.Intent != nil || !c.Primary.Fresh() {
+	if c.Intent != nil {
 		return nil
 	}
-	for _, s := range c.Servers {
+	for _, s := range xslices.Filter(c.Servers, c.IsComparable) {
 		h := s.Record.PrimaryChange
 		hasFinalHistory := s.Fresh() && s.IsFullyReadOnly() && s.Record.Cloning == nil
 		if h == nil || !h.AwaitsComparison || !hasFinalHistory {
@@ -210,7 +210,7 @@ func (c *Cluster) Comparisons() (list []model.Comparison) {
 
 // hasAsItsOwn reports whether the server has written all transactions of a set, and has lost none.
 func (s *Server) hasAsItsOwn(set gtid.Set) bool {
-	return s.state.Lost.Empty() && filterSet(set, s.hasWritten).Equal(set)
+	return s.WasRead() && s.state.Lost.Empty() && filterSet(set, s.hasWritten).Equal(set)
 }
 
 // logsEveryCommit reports whether the binary log of an old primary has each transaction that

@@ -94,7 +94,7 @@ func (c *Cluster) endOf(h *model.PrimaryChange) time.Time {
 }
 
 // ChangedRecords returns the records that differ from those in the ledger. A failover needs the
-// records from before the failure. So there are none during a recovery, and only new acknowledgers
+// records from before the failure. So there are none during a recovery, and only a few
 // without a reading of the primary. The readings of the `unsettled` servers may show the middle
 // of a step, and so raise no taint. For the primary, such a reading counts as none.
 func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []model.Record) {
@@ -102,13 +102,7 @@ func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []model.Re
 		return nil
 	}
 	if !c.Primary.Fresh() || slices.Contains(unsettled, c.PrimaryAddr) {
-		for _, s := range c.Acknowledgers(c.PrimaryAddr) {
-			if r := c.Records.Of(s.Addr); !r.Acks.May || r.Acks.Until != nil {
-				r.MarkAsAcknowledger(s.Record.KnownRestart())
-				changed = append(changed, r)
-			}
-		}
-		return changed
+		return c.changedWithoutPrimary()
 	}
 	taints := c.Records.WithTaints(c.updatedTaints(unsettled))
 	for _, s := range c.Servers {
@@ -121,6 +115,21 @@ func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []model.Re
 	for _, r := range c.ignoredAcknowledgers() { // the record of the primary accounts for them now
 		r.Acks = model.Acks{}
 		changed = append(changed, r)
+	}
+	return changed
+}
+
+// changedWithoutPrimary returns the records of new acknowledgers, and of old primaries that were
+// found fenced. Both facts only make Remora more careful.
+func (c *Cluster) changedWithoutPrimary() (changed []model.Record) {
+	for _, s := range c.Servers {
+		r := c.Records.Of(s.Addr)
+		if s.Acknowledges(c.PrimaryAddr).Answer == Yes && (!r.Acks.May || r.Acks.Until != nil) {
+			r.MarkAsAcknowledger(s.Record.KnownRestart())
+		}
+		if updateSurvival(s, &r); !reflect.DeepEqual(r, c.Records.Of(s.Addr)) {
+			changed = append(changed, r)
+		}
 	}
 	return changed
 }

@@ -77,6 +77,19 @@ func AdviseSavingRelayLog(c *assess.Cluster, s *assess.Server) string {
 	return say.SaveRelayLog(c.Snapshot.Cluster, s.Addr)
 }
 
+// refuseRevertWithoutPrimary keeps the binary logs that a survivor of the primary may need.
+func (k *check) refuseRevertWithoutPrimary() *model.Refusal {
+	if k.step.Kind != model.Discard || k.Primary.Fresh() {
+		return nil
+	}
+	why := k.WhyLogsAreNeeded(k.server)
+	if why == nil {
+		return nil
+	}
+	return &model.Refusal{Rule: model.RuleLastCopy, Subject: k.step.Target, Remedy: "wait until the primary is reachable",
+		Message: "a revert would delete the binary logs of " + string(k.step.Target) + ", but " + why.String()}
+}
+
 // binaryLog refuses while the primary has lost transactions, and if a repair would delete some that
 // are not saved. An operator's rejoin saves them in the step before.
 func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
@@ -84,6 +97,9 @@ func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 	if holder, lost := k.LostByPrimary(); holder != nil {
 		return reason.New(message), refuse.PrimaryHasLost(holder.Addr, k.PrimaryAddr,
 			phrase.Count(lost.Count(), "transaction"), k.Snapshot.Cluster)
+	}
+	if no := k.refuseRevertWithoutPrimary(); no != nil {
+		return reason.New(message), no
 	}
 	if extra := k.ExtraOf(k.server); !k.IsPromotionOrCommand && !k.IsSaved(k.step.Target, extra) {
 		return reason.New(message), refuse.UnsavedTransactions(k.step.Target, assess.ClipSet(extra))

@@ -366,6 +366,8 @@ func (t *decider) replaceData() Action {
 		return t.enter(model.PhaseAttaching)
 	case no != nil:
 		return t.blocked(no)
+	case len(steps) == 0:
+		return t.enter(model.PhaseAttaching)
 	}
 	last := steps[len(steps)-1]
 	phase, changesData := map[model.StepKind]model.Phase{model.Clone: model.PhaseCopying,
@@ -390,6 +392,8 @@ func (t *decider) attaching() Action {
 	switch s := t.server; {
 	case s == t.Primary:
 		return t.enter(model.PhaseDone)
+	case t.op.Kind == model.RejoinServer && t.IsDead(t.PrimaryAddr) && t.IsReturnedPrimary(s): // it awaits a failover
+		no = refuse.PrimaryUnavailable(t.PrimaryAddr)
 	case !t.op.IsRejoin() && s.IsEmpty(): // the policy may begin a copy
 		no = refuse.EmptyServer(s.Addr, t.op.Cluster)
 	case t.op.IsRejoin() || (s.Fresh() && !s.IsReplica() && !s.Record.Manual.IsHold()):

@@ -160,7 +160,7 @@ func RefuseAfterSaving(c *assess.Cluster, op *model.Operation, saved model.Step)
 	if no != nil {
 		return no
 	}
-	if (op.Clone && op.AllowDataLoss) || steps[0].Until.Equal(saved.Until) {
+	if (op.Clone && op.AllowDataLoss) || (len(steps) > 0 && steps[0].Until.Equal(saved.Until)) {
 		return nil
 	}
 	return refuse.ChangedWhileSaving(op.Server)

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/internal/async"
@@ -261,7 +262,7 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		return err == nil
 	case statePrimarySuspect:
 		ctl.refresher.AskAll(ctx, c.Input)
-		ctl.repairs.startAll(ctx, c, xslices.Filter(v.Repairs, func(s model.Step) bool { return s.Kind == model.RestoreSyncing }))
+		ctl.repairs.startAll(ctx, c, repair.WhilePrimaryIsSuspect(c, v.Repairs))
 		if ctl.replaceDeadReader(ctx, c) {
 			return true
 		}

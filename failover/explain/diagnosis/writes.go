@@ -254,8 +254,11 @@ func writesBeforeFailover(c *assess.Cluster) model.Writes {
 	if len(held) == 0 {
 		return withUsableCandidate(c, w)
 	}
+	if preparing, isPreparing := withPreparation(c, w, held); isPreparing {
+		return preparing
+	}
 	first := MainReason(held)
-	w.Cause += " Remora will not fail over: " + strings.TrimSuffix(first.Message, ".") + "."
+	w.Cause += " Remora will not fail over: " + strings.TrimSuffix(first.Message, ".") + "." + describeKeptTransactions(c, first)
 	w.Actions = actionsInsteadOfFailover(c, first, held)
 	return w
 }
@@ -288,7 +291,9 @@ func actionsInsteadOfFailover(c *assess.Cluster, first model.Refusal, held []mod
 		return withoutCandidate(c, held)
 	case isOfSemiSync(first) && c.IsDead(c.PrimaryAddr):
 		list := startServers(c)
-		if len(list) == 1 { // all replicas are readable
+		if safe := followerActions(c, first); len(safe) > 0 {
+			list = append(list, safe...)
+		} else if len(list) == 1 { // all replicas are readable
 			list = slices.Insert(list, 0, actionOf(first))
 		}
 		return append(list, failoverActions(c)...)

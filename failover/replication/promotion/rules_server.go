@@ -1,6 +1,7 @@
 package promotion
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
@@ -153,6 +154,11 @@ func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []
 			behind = append(behind, say.DelayedDoesNotCount(o.Addr))
 			continue
 		}
+		if o != x && s.IsReturnedPrimary(o.Server) && !s.AwaitsRejoin(o.Server) && !s.Primary.Fresh() {
+			behind = append(behind, fmt.Sprintf("the old primary %s is running, but cannot follow, because %s", o.Addr,
+				s.WhyCannotFollow(o.Server)))
+			continue
+		}
 		if !s.couldAcknowledge(o, x) {
 			continue
 		}
@@ -177,6 +183,10 @@ func (s *selection) couldAcknowledge(o, x *Candidate) bool {
 // remedyForFollowers is the remedy if a running replica could never replicate from x.
 func remedyForFollowers(s *selection, x *Candidate) string {
 	for _, o := range s.All {
+		if o != x && !s.Primary.Fresh() && !s.ExtraOf(o.Server).Empty() && s.WhyLogsAreNeeded(o.Server) == nil {
+			return fmt.Sprintf("start %s, or revert the extra transactions of the old primary with `remora server rejoin "+
+				"%s %s --discard`, unless Remora is already doing that", s.PrimaryAddr, s.Snapshot.Cluster, o.Addr.ShellWord())
+		}
 		if o == x || !canBeMoved(s.Cluster, o) {
 			continue
 		}

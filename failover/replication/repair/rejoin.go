@@ -8,15 +8,16 @@ import (
 	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // PlanRejoin returns the steps for a request to make a server a replica again, or a refusal. After
-// the first step that changes data, it is called again for a plain rejoin.
+// the first step that changes data, it is called again for a plain rejoin. While the primary is
+// dead, there may be no steps: the next failover gives the server its source.
 func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.Refusal) {
 	if r.Restored {
 		c = c.Trusting(r.Server)
@@ -86,6 +87,9 @@ func CloneWouldWait(c *assess.Cluster, s *assess.Server) bool {
 }
 
 func rejoinByGTID(c *assess.Cluster, s *assess.Server, r model.RejoinRequest) ([]model.Step, *model.Refusal) {
+	if !c.Primary.Fresh() {
+		return rejoinWithoutPrimary(c, s, r)
+	}
 	repoint := model.Step{
 		Kind: model.Repoint, Target: s.Addr, Source: c.PrimaryAddr, SemiSync: c.ReplicaSemiSync(s),
 		Reason:         say.FollowsPrimaryAgain(s.Addr, c.PrimaryAddr),
@@ -123,13 +127,14 @@ func rejoinByGTID(c *assess.Cluster, s *assess.Server, r model.RejoinRequest) ([
 	case extra.Empty():
 		return []model.Step{repoint}, nil
 	case !r.Discard:
-		return nil, refuse.RejoinOfDiverged(s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr,
-			assess.ClipSet(extra), DescribeSavedTransactions(c, s, extra), replaceAllData(c, s))
+		return nil, refuseDiverged(c, s, extra)
 	}
-	return append(steps, model.Step{
-		Kind: model.Discard, Target: s.Addr, Until: c.Whole(s, extra), Wait: policy.Duration(model.Discard.Info().Limit),
-		Reason: say.HasExtraGTIDs(s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra)),
-	}), nil
+	return append(steps, discardStep(c, s, extra, steps[0].Reason)), nil
+}
+
+func refuseDiverged(c *assess.Cluster, s *assess.Server, extra gtid.Set) *model.Refusal {
+	return refuse.RejoinOfDiverged(s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr,
+		assess.ClipSet(extra), DescribeSavedTransactions(c, s, extra), replaceAllData(c, s))
 }
 
 // PredictRejoinFailure returns the refusal that a rejoin would get later, by the saved transactions
@@ -187,7 +192,7 @@ func mayRejoinManaged(c *assess.Cluster, s *assess.Server, r model.RejoinRequest
 		return refuse.RejoinOfUnknown(r.Server, c.Snapshot.Cluster)
 	case s.Addr == c.PrimaryAddr:
 		return refuse.RejoinOfPrimary(r.Server)
-	case !c.Primary.Fresh():
+	case !c.Primary.Fresh() && !mayRejoinWithoutPrimary(c, s, r):
 		return refuse.RejoinWithoutPrimary(r.Server, c.PrimaryAddr, c.Reach(c.PrimaryAddr).Describe())
 	case !s.Fresh() && s.ReplacedView() != nil:
 		return refuse.Replaced(r.Server, s.ReplacedView().Error)

@@ -25,14 +25,23 @@ func autoRevert(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	if isLeftToOperator || isInUse || !c.MayBeReverted(s.Addr, extra) {
 		return model.Step{}, false
 	}
+	if !c.Primary.Fresh() && c.WhyRevertWouldNotHelp(s) != nil {
+		return model.Step{}, false
+	}
 	why := say.NeverAcknowledged
 	if c.IsHarmless(s.Addr, extra) {
 		why = say.RevertChangesNoData
 	}
+	return discardStep(c, s, extra,
+		say.RevertBecause(s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra), why)), true
+}
+
+// discardStep returns the step that reverts the extra transactions of a server.
+func discardStep(c *assess.Cluster, s *assess.Server, extra gtid.Set, why string) model.Step {
 	return model.Step{
 		Kind: model.Discard, Target: s.Addr, Until: c.Whole(s, extra), Wait: policy.Duration(model.Discard.Info().Limit),
-		Reason: say.RevertBecause(s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra), why),
-	}, true
+		Reason: why,
+	}
 }
 
 // DescribeSavedTransactions describes whether the extra transactions of a server are saved.
