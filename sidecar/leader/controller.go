@@ -213,7 +213,7 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.
 	switch {
 	case survey.WillChange(c.Input, v) && !ctl.refresher.CheckOrRequestReadings(ctx, c.Input):
 		return stateOutdated
-	case !ctl.lockServers(ctx, c.Input, v):
+	case !ctl.lockServers(ctx, c, v):
 		return stateLockingServers
 	case c.Intent != nil:
 		return stateRecovering
@@ -304,12 +304,15 @@ func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model
 
 // lockServers returns false if the readings of servers that will change are older than their
 // takeover. True does not mean that it has got every lock.
-func (ctl *Controller) lockServers(ctx context.Context, c *model.Input, v *model.Examination) bool {
+func (ctl *Controller) lockServers(ctx context.Context, c *assess.Cluster, v *model.Examination) bool {
 	if c.Intent != nil || v.Decision.Intent != nil {
-		return ctl.sessions.LockServers(ctx, c)
+		return ctl.sessions.LockServers(ctx, c.Input)
 	}
-	return len(v.Repairs) == 0 ||
-		ctl.sessions.LockServers(ctx, c, xslices.Map(v.Repairs, func(s model.Step) topology.Addr { return s.Target })...)
+	targets := xslices.Map(v.Repairs, func(s model.Step) topology.Addr { return s.Target })
+	if c.IsDead(c.PrimaryAddr) { // a failover does not count on an old primary that a former leader may still change
+		targets = append(targets, assess.Addrs(xslices.Filter(c.Servers, c.IsReturnedPrimary))...)
+	}
+	return len(targets) == 0 || ctl.sessions.LockServers(ctx, c.Input, targets...)
 }
 
 // keepSessions keeps the sessions for steps. The leader of a large fleet cannot have one on each

@@ -176,6 +176,8 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 		s.crash(false)
 		s.rename()
 		return func() { s.restart(false) }
+	case ExpectWrites:
+		w.expectWrites(s)
 	case Stranger:
 		return s.attachStranger()
 	case Ignore:

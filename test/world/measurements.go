@@ -302,6 +302,7 @@ func (m measurements) Discard(ctx context.Context, a topology.Addr, extra gtid.S
 			return
 		}
 		s.checkRevert(extra)
+		s.checkLogsUnneeded(extra)
 		kept := xslices.Filter(s.log, func(t *txn) bool { return !extra.Contains(s.idOf(t)) })
 		s.w.eventLocked("%s: %s reverts %s", m.p.node.name, s.addr, extra)
 		s.forget()

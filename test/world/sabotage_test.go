@@ -74,6 +74,12 @@ var sabotages = []sabotage{
 		never("failover/guard/destroys.go", "!k.IsPromotionOrCommand && !k.IsSaved(k.step.Target, extra)"),
 		always("failover/replication/repair/rescue.go", "!c.Policy.Repair.SaveErrant || set.Empty()"),
 	}},
+	{"second: delete logs that the survivor needs", "invariant 19", 1, []edit{
+		never("failover/assess/divergence_returned.go", "o.Received.Contains(kept) != Yes"),
+	}},
+	{"second: wait for the dead primary", "invariant 6", 1, []edit{
+		never("failover/replication/repair/returned.go", "PreparesFollower(c, step)"),
+	}},
 	{"guarantee: trust the policy", "invariant 17", 1, []edit{
 		always("failover/assess/guarantee.go", "why == nil"),
 	}},

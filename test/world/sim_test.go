@@ -20,7 +20,7 @@ import (
 const (
 	envN      = "SIM_N"      // how many schedules; empty: the 120 of `make test-all`
 	envSeed   = "SIM_SEED"   // the first one's seed
-	envFlavor = "SIM_FLAVOR" // mariadb, mysql, sites, busy, guarantee or return
+	envFlavor = "SIM_FLAVOR" // mariadb, mysql, sites, busy, guarantee, return or second
 	envKeep   = "SIM_KEEP"   // numbers of the faults to be kept, as a shrunk schedule prints them
 )
 
@@ -233,8 +233,10 @@ func scheduleOf(seed uint64) Schedule { return scheduleFor(os.Getenv(envFlavor),
 
 const sitesFlavor, busyFlavor, guaranteeFlavor, returnFlavor = "sites", "busy", "guarantee", "return"
 
+const secondFaultFlavor = "second"
+
 // otherKinds are the flavors besides plain replication.
-var otherKinds = []string{sitesFlavor, busyFlavor, guaranteeFlavor, returnFlavor}
+var otherKinds = []string{sitesFlavor, busyFlavor, guaranteeFlavor, returnFlavor, secondFaultFlavor}
 
 func scheduleFor(flavor string, seed uint64) Schedule {
 	if flavor == busyFlavor {
@@ -249,5 +251,12 @@ func scheduleFor(flavor string, seed uint64) Schedule {
 	if flavor == sitesFlavor {
 		return NewSchedule(seed, seed%2 == 0).AtSites()
 	}
-	return NewSchedule(seed, flavor == "mysql" || (flavor == "" && seed%2 == 0))
+	if flavor == secondFaultFlavor {
+		return NewSecondFaultSchedule(seed, seed%2 == 0)
+	}
+	isMySQL := flavor == "mysql" || (flavor == "" && seed%2 == 0)
+	if seed%20 >= 18 { // random faults rarely have this order
+		return NewSecondFaultSchedule(seed, isMySQL)
+	}
+	return NewSchedule(seed, isMySQL)
 }

@@ -117,6 +117,7 @@ var truths = map[FaultKind]truth{
 	Detach:             {"stopped_by_person", unrepaired},
 	CloseServer:        {"read_only", ""},
 	OpenServer:         {},
+	ExpectWrites:       {},
 	ClearSemiSync:      {"", unrepaired},
 	Errant:             {"", unrepaired},
 	Switchover:         {"", unrepaired},

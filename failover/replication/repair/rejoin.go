@@ -35,8 +35,8 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 	if s.Integrity.Reason == assess.Cloning && !r.Clone {
 		return nil, refuse.UnfinishedClone(s.Addr, s.Integrity.Message)
 	}
-	if no := refuseCloneFromPrimary(c, s); no != nil && r.Clone {
-		return nil, no
+	if r.Clone && refuseCloneFromPrimary(c, s) != nil {
+		return nil, refuseCloneFromPrimary(c, s)
 	}
 	consent := guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: r.AllowDataLoss}
 	for act, asked := range map[model.StepKind]bool{model.Clone: r.Clone, model.Discard: r.Discard} {
