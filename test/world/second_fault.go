@@ -85,6 +85,7 @@ func (s *server) checkLogsUnneeded(extra gtid.Set) {
 	if s.w.options.Site != "" || primary == nil || primary == s {
 		return
 	}
+	isKnownDown := !primary.up && time.Since(primary.crashedAt) > known/2 // until then, its last reading is current
 	for _, t := range s.log {
 		if extra.Contains(s.idOf(t)) {
 			if slices.Contains(primary.log, t) {
@@ -93,7 +94,7 @@ func (s *server) checkLogsUnneeded(extra gtid.Set) {
 			continue
 		}
 		for _, o := range s.w.servers {
-			isSurvivor := o != primary && o.up && !primary.up
+			isSurvivor := o != primary && o.up && isKnownDown
 			if _, hasReceived := o.got[t]; isSurvivor && !hasReceived {
 				s.w.failLocked("invariant 19: %s lacks %s, and Remora deletes the logs of %s", o.addr, t.gtid(), s.addr)
 				return

@@ -52,6 +52,7 @@ type server struct {
 	up         bool
 	born       int // counts starts: connections from before a restart are broken
 	started    time.Time
+	crashedAt  time.Time
 	runOf      map[*txn]int // the value of born when each was logged
 	shutdowns  []int        // the runs that ended cleanly
 	readOnly   bool
@@ -300,7 +301,7 @@ func (s *server) crash(lose bool) {
 		return
 	}
 	s.up, s.closed, s.lock, s.crowded = false, false, nil, time.Time{}
-	s.born++
+	s.born, s.crashedAt = s.born+1, time.Now()
 	s.stopIO()
 	s.endSessions()
 	s.loseRelaxedCommits()

@@ -30,7 +30,8 @@ func secondFault(onA string) *scene.Builder {
 		Change("b", scene.AttachedTo("c")).Orphan("a", scene.Has("", onA))
 	return b.Last(&model.Recovery{Outcome: model.Succeeded, To: scene.At("b"), EndedAt: scene.Noon.Add(-time.Hour),
 		PromotedWith: gtid.MustParse("0-1-100"), Intent: model.Intent{ID: "main-1", Kind: model.KindFailover,
-			From: scene.At("a"), To: scene.At("b"), FromBootID: "1", Guarantee: model.Guarantee{Holds: true}}})
+			From: scene.At("a"), To: scene.At("b"), Origin: model.Origin{FromBootID: "1"},
+			Guarantee: model.Guarantee{Holds: true}}})
 }
 
 func withWaitingCommits() *scene.Builder { return secondFault("0-1-105").Kill("b") }

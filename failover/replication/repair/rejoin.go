@@ -40,9 +40,11 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 	}
 	consent := guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: r.AllowDataLoss}
 	for act, asked := range map[model.StepKind]bool{model.Clone: r.Clone, model.Discard: r.Discard} {
+		if !asked {
+			continue
+		}
 		// The last copy of data matters more than the obstacles below.
-		if _, no := guard.Check(c, model.Step{Kind: act, Target: s.Addr, Source: c.PrimaryAddr}, consent); asked &&
-			no != nil {
+		if _, no := guard.Check(c, model.Step{Kind: act, Target: s.Addr, Source: c.PrimaryAddr}, consent); no != nil {
 			return nil, no
 		}
 	}
