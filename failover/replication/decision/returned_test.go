@@ -118,8 +118,6 @@ func TestTheSetToRevertIsWhatThePromotedServerLacked(t *testing.T) {
 		if got := c.ExtraOf(c.Server(scene.At("a"))).String(); got != tt.want {
 			t.Errorf("%s: the set is %q, want %q", name, got, tt.want)
 		}
-		// The dry run of the command must not need a reading of the primary.
-		_, _ = repair.PlanRejoin(c, model.RejoinRequest{Server: scene.At("a"), Discard: true})
 	}
 }
 
@@ -161,7 +159,9 @@ func TestARejoinCommandWithoutAPrimary(t *testing.T) {
 		steps      []model.StepKind
 		refusedFor string
 	}{
-		"--discard":       {withWaitingCommits(), discard, []model.StepKind{model.SaveErrant, model.Discard}, ""},
+		"--discard": {withWaitingCommits(), discard, []model.StepKind{model.SaveErrant, model.Discard}, ""},
+		"the primary was never read": {withWaitingCommits().Forgotten("b"), discard,
+			[]model.StepKind{model.SaveErrant, model.Discard}, ""},
 		"nothing extra":   {secondFault("0-1-100").Kill("b"), discard, nil, ""},
 		"without options": {withWaitingCommits(), model.RejoinRequest{}, nil, "divergent"},
 		"--clone":         {withWaitingCommits(), model.RejoinRequest{Clone: true}, nil, "primary"},

@@ -180,10 +180,18 @@ func (s *selection) couldAcknowledge(o, x *Candidate) bool {
 	return wouldBeAttached && o.Below(x.Server).SharesErrant()
 }
 
+// needsOnlyRevert reports whether a revert without the primary would let an old primary follow.
+func (s *selection) needsOnlyRevert(o *assess.Server) bool {
+	if s.Primary.Fresh() || s.ExtraOf(o).Empty() {
+		return false
+	}
+	return s.WhyLogsAreNeeded(o) == nil && s.WhyRevertWouldNotHelp(o) == nil
+}
+
 // remedyForFollowers is the remedy if a running replica could never replicate from x.
 func remedyForFollowers(s *selection, x *Candidate) string {
 	for _, o := range s.All {
-		if o != x && !s.Primary.Fresh() && !s.ExtraOf(o.Server).Empty() && s.WhyLogsAreNeeded(o.Server) == nil {
+		if o != x && s.needsOnlyRevert(o.Server) {
 			return fmt.Sprintf("start %s, or revert the extra transactions of the old primary with `remora server rejoin "+
 				"%s %s --discard`, unless Remora is already doing that", s.PrimaryAddr, s.Snapshot.Cluster, o.Addr.ShellWord())
 		}
