@@ -40,6 +40,7 @@ func NewSecondFaultSchedule(seed uint64, isMySQL bool) Schedule {
 	case 2:
 		further = Fault{At: soon, For: time.Second, Kind: Crash, Who: []string{d.server(true)}}
 	case 3: // the survivor lacks transactions that the first primary keeps
+		s.Faults[0].For += known
 		further = Fault{At: faultsFrom, For: end - faultsFrom, Kind: Partition, Who: []string{"c"}, OtherSide: []string{"a", "b"}}
 	case 4: // the second primary returns during the revert
 		next.For = soon - second + time.Second
@@ -53,8 +54,8 @@ func NewSecondFaultSchedule(seed uint64, isMySQL bool) Schedule {
 	return s
 }
 
-// expectWrites checks invariant 6 while the second primary is still away: clients write, unless the
-// first one has transactions for which nothing on that server shows that no client saw them succeed.
+// expectWrites checks invariant 6 while the second primary is still away: clients write, unless
+// the first one has transactions and cannot show that no client saw them succeed.
 func (w *World) expectWrites(first *server) {
 	before := w.history.acknowledged()
 	if w.await(time.Second/2, func() bool { return w.history.acknowledged() > before }) {
@@ -77,9 +78,9 @@ func (w *World) expectWrites(first *server) {
 	}
 }
 
-// checkLogsUnneeded checks invariant 19 when a revert deletes the binary logs of a server: while the
-// primary is down, the other running servers have received all that it keeps. It also checks that
-// the primary has none of the reverted transactions. The caller holds the mutex.
+// checkLogsUnneeded checks invariant 19 when a revert deletes the binary logs of a server: while
+// the primary is down, the other running servers have received all that it keeps. It also checks
+// that the primary has none of the reverted transactions. The caller holds the mutex.
 func (s *server) checkLogsUnneeded(extra gtid.Set) {
 	primary := s.w.server(s.w.checks.now.Route.Writer)
 	if s.w.options.Site != "" || primary == nil || primary == s {
