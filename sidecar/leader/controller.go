@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/internal/async"
@@ -214,7 +215,7 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *model.
 	switch {
 	case survey.WillChange(c.Input, v) && !ctl.refresher.CheckOrRequestReadings(ctx, c.Input):
 		return stateOutdated
-	case !ctl.lockServers(ctx, c.Input, v):
+	case !ctl.lockServers(ctx, c, v):
 		return stateLockingServers
 	case c.Intent != nil:
 		return stateRecovering
@@ -263,7 +264,7 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		return err == nil
 	case statePrimarySuspect:
 		ctl.refresher.AskAll(ctx, c.Input)
-		ctl.repairs.startAll(ctx, c, xslices.Filter(v.Repairs, func(s model.Step) bool { return s.Kind == model.RestoreSyncing }))
+		ctl.repairs.startAll(ctx, c, repair.WhilePrimaryIsSuspect(c, v.Repairs))
 		if ctl.replaceDeadReader(ctx, c) {
 			return true
 		}
@@ -305,12 +306,15 @@ func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model
 
 // lockServers returns false if the readings of servers that will change are older than their
 // takeover. True does not mean that it has got every lock.
-func (ctl *Controller) lockServers(ctx context.Context, c *model.Input, v *model.Examination) bool {
+func (ctl *Controller) lockServers(ctx context.Context, c *assess.Cluster, v *model.Examination) bool {
 	if c.Intent != nil || v.Decision.Intent != nil {
-		return ctl.sessions.LockServers(ctx, c)
+		return ctl.sessions.LockServers(ctx, c.Input)
 	}
-	return len(v.Repairs) == 0 ||
-		ctl.sessions.LockServers(ctx, c, xslices.Map(v.Repairs, func(s model.Step) topology.Addr { return s.Target })...)
+	targets := xslices.Map(v.Repairs, func(s model.Step) topology.Addr { return s.Target })
+	if c.IsDead(c.PrimaryAddr) { // a failover does not count on an old primary that a former leader may still change
+		targets = append(targets, assess.Addrs(xslices.Filter(c.Servers, c.IsReturnedPrimary))...)
+	}
+	return len(targets) == 0 || ctl.sessions.LockServers(ctx, c.Input, targets...)
 }
 
 // keepSessions keeps the sessions for steps. The leader of a large fleet cannot have one on each
