@@ -1,8 +1,6 @@
 package assess
 
 import (
-	"strings"
-
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -46,15 +44,12 @@ func (c *Cluster) WhyLastCopy(s *Server, before BeforeClone) *reason.Reason {
 }
 
 // WithoutExactCopy returns the transactions of a set whose events are not completely in a file.
+// The files of earlier releases have only SQL, which can lack changes.
 func (c *Cluster) WithoutExactCopy(s *Server, set gtid.Set) gtid.Set {
 	for n := range c.Rescued {
-		if r := &c.Rescued[n]; r.Server == s.Addr && !r.Obsolete && r.IsComplete() && hasExactEvents(r) {
+		if r := &c.Rescued[n]; r.Server == s.Addr && !r.Obsolete && r.IsComplete() && r.EventsFile() != "" {
 			set = set.Subtract(r.Set)
 		}
 	}
 	return set
 }
-
-// hasExactEvents is false for the files of earlier releases. They have only SQL, which can lack
-// changes.
-func hasExactEvents(r *model.Rescued) bool { return strings.HasSuffix(r.File, ".binlog.sql") }
