@@ -28,7 +28,7 @@ was changed again later.
 --clone replaces all data on the server with a copy from another server. It uses
 clone.command if the policy sets it, and MySQL's CLONE otherwise.
 
-In both cases, Remora first saves the transactions as SQL. To list the saved files, run
+In both cases, Remora first saves the transactions. To list the saved files, run
 ` + "`remora rescued list`" + `. With --allow-data-loss, Remora continues even if the transactions cannot
 be saved.
 

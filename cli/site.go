@@ -76,7 +76,7 @@ writes continue meanwhile. The copy uses MySQL's CLONE, or clone.command of the 
 		Args:    takes("CLUSTER"),
 	}, model.SiteRebuild, &o)
 	c.Flags().StringVar(&o.from, "from", "", "copy the server at `HOST:PORT` (default: the primary of the active site)")
-	c.Flags().BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "also delete data that Remora cannot save as SQL")
+	c.Flags().BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "also delete data that Remora cannot save")
 	c.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
 	return c
 }

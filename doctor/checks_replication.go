@@ -86,6 +86,7 @@ var replicationChecks = []Check{
 			}
 		}),
 	},
+	{Name: "irreversible_tables", look: servers(irreversibleTables)},
 	{
 		Name: "channel_password",
 		look: servers(func(c *Cluster, s *Server, add adder) {

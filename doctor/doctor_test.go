@@ -28,6 +28,8 @@ var sicknesses = []sick{
 	{"server_unreadable", diagnostics.Error, "b:3306", "because it does not send its password to an unverified server: its key is not configured", "", main(1, func(s *Server) {
 		s.State, s.Error, s.Denied, s.SessionsRefused = nil, "refused", true, "its key is not configured"
 	})},
+	{"irreversible_tables", diagnostics.Hint, "a:3306", "cascades from `shop`.`orders`", "",
+		main(0, func(s *Server) { s.Irreversible.Parents = []string{"`shop`.`orders`"} })},
 	{"sequence", diagnostics.Error, "b:3306", "sequence s is behind", "", main(1, func(s *Server) { s.LaggingSequences = []string{"s is behind"} })},
 	{"node_login", diagnostics.Error, "n2", "x509: certificate has expired", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 1, First: "a:3306", Error: "x509: certificate has expired"}})},
 	{"node_login", diagnostics.Error, "n2", "cannot log in with mysql.password to a:3306 and 2 more: denied", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},

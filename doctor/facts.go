@@ -73,6 +73,8 @@ type Server struct {
 	// OtherEngines are some tables whose engine is not InnoDB. They are read only where the clone
 	// plugin is used; otherwise the list is nil.
 	OtherEngines []string
+	// Irreversible is read only on a server without a source.
+	Irreversible IrreversibleTables
 	// Inventory is read only before a copy to a new server, or before an upgrade.
 	Inventory Inventory
 	// SessionsRefused is why Remora does not send its password to the server. Logins succeed only
@@ -145,7 +147,7 @@ type Use string
 // The uses.
 const (
 	UseAlways    Use = "always"    // everything else
-	UseRescue    Use = "rescue"    // saving transactions as SQL
+	UseRescue    Use = "rescue"    // saving transactions
 	UseDiscard   Use = "discard"   // reverting transactions that exist on one server only
 	UseHeartbeat Use = "heartbeat" // the heartbeat table
 	UseClone     Use = "clone"     // MySQL's CLONE

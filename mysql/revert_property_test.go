@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/mysql/binlog"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -137,22 +137,22 @@ func (b *revertBench) check(t *testing.T, c workload.Case) (v caseVerdict) {
 		v.fail("the save failed", saveErr)
 	}
 
-	err := b.revert(t, extra)
-	cause, isRefused := refusalOf(err)
+	_, err := b.servers.Discard(testContext(t), Revert{Server: addr(b.old.Server), Set: extra})
+	obstacle, isRefused := errors.AsType[*binlog.Obstacle](err)
 	want, position := earlier, base
 	switch {
 	case err == nil:
 		v.result = resultEqual
-	case isUnproved(err):
+	case errors.Is(err, ErrUnproved):
 		v.result = resultUnproved
 		v.fail("the proof failed", err)
 		return v
+	case !isRefused:
+		v.result, want, position = resultWrong, later, reached
+		v.fail("the revert failed without a refusal", err)
 	default:
-		v.result, want, position = "refused: "+cause, later, reached
-		if !isRefused {
-			v.result = resultWrong
-			v.fail("the revert failed without a refusal", err)
-		} else if len(c.Refusals()) == 0 {
+		v.result, want, position = "refused: "+string(obstacle.Cause), later, reached
+		if len(c.Refusals()) == 0 {
 			v.fail("a needless refusal", err)
 		}
 	}
@@ -236,15 +236,7 @@ func (b *revertBench) save(t *testing.T, extra gtid.Set) (*savedCopy, error) {
 	t.Helper()
 	var saved savedCopy
 	var err error
-	saved.Saved, err = b.servers.SaveTransactions(testContext(t), addr(b.old.Server), extra, &saved.sql, 1<<28)
+	saved.Saved, err = b.servers.SaveTransactions(testContext(t), addr(b.old.Server), extra,
+		Files{SQL: &saved.sql, SQLLimit: 1 << 28, Events: &saved.events, EventsLimit: 1 << 30})
 	return &saved, err
 }
-
-func (b *revertBench) revert(t *testing.T, extra gtid.Set) error {
-	t.Helper()
-	_, err := b.servers.Discard(testContext(t), addr(b.old.Server), extra, false)
-	return err
-}
-
-func refusalOf(err error) (cause string, isRefused bool) { return cmp.Or("old"), err != nil }
-func isUnproved(error) bool                              { return false }

@@ -71,7 +71,7 @@ func (c *Cluster) savedBetween(a topology.Addr, since, until time.Time) gtid.Set
 	return set
 }
 
-// String lists the files: "saved as SQL in FILE on NODE and saved as SQL in …".
+// String lists the files: "saved in FILE on NODE and saved in …".
 func (s Savings) String() string {
 	return xslices.Join(s.files, " and ", (*model.Rescued).String)
 }

@@ -206,7 +206,7 @@ func TestARejoinWithIncompletelySavedTransactions(t *testing.T) {
 		d, _ := s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
 		_, err := d.BeginOperation(context.Background(), rejoin(true, false, false))
-		if err == nil || !strings.Contains(err.Error(), "not all saved as SQL") ||
+		if err == nil || !strings.Contains(err.Error(), "not all saved in") ||
 			!strings.Contains(err.Error(), "0-1-(101) were not saved") {
 			t.Errorf("it says %v", err)
 		}

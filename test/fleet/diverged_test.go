@@ -38,7 +38,7 @@ func diverge(t *testing.T, ctx context.Context, f *fleet.Fleet, writes ...string
 	return old
 }
 
-var savedIn = regexp.MustCompile(`saved as SQL in (\S+) on node`)
+var savedIn = regexp.MustCompile(`saved in (\S+) on node`)
 
 func TestADivergedPrimaryIsSavedAndTakenBack(t *testing.T) {
 	t.Parallel()
@@ -104,7 +104,7 @@ func heartbeatRows(t *testing.T, ctx context.Context, s *lab.Server) []string {
 func rejoinByDiscard(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server, rows int) {
 	t.Helper()
 	remora(t, ctx, f, "", "server", "rejoin", fleet.Cluster, old.Addr).
-		want(t, 3, "3 transactions", "--discard", "--clone", "saved as SQL")
+		want(t, 3, "3 transactions", "--discard", "--clone", "saved in")
 	remora(t, ctx, f, "", "server", "rejoin", fleet.Cluster, old.Addr, "--discard", "--dry-run").
 		want(t, 0, fmt.Sprintf("revert %d row changes", rows), "revert errant transactions on "+old.Addr)
 	remora(t, ctx, f, "", "server", "rejoin", fleet.Cluster, old.Addr, "--discard").want(t, 3, "add --yes")

@@ -221,7 +221,7 @@ func (s *sites) replace(f *fleet.Fleet) time.Duration {
 	// acknowledged it, but only an operator may revert it.
 	rejoin := sync.OnceFunc(func() { s.run(s.other(active), "site", "rejoin", fleet.Cluster, "--yes").want(s.t, 0) })
 	s.await(s.other(active), "the new source", func(c *api.ClusterStatus) bool {
-		if f == active && strings.Contains(c.Message, "they are saved as SQL") {
+		if f == active && strings.Contains(c.Message, "they are saved in") {
 			rejoin()
 		}
 		return c.Recovery == nil && string(c.Site.Source) == s.primary(active).Addr

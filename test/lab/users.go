@@ -20,13 +20,13 @@ type User struct {
 //   - REPLICATION SLAVE ADMIN starts, stops and points replication, and sets gtid_slave_pos.
 //   - REPLICATION MASTER ADMIN lists the attached replicas and sets the semi-sync variables of a
 //     primary.
-//   - BINLOG ADMIN and BINLOG REPLAY cover the position of an old primary that returns.
+//   - BINLOG ADMIN covers the position of an old primary that returns.
 //   - CONNECTION ADMIN ends application connections, and still gets in when max_connections are
 //     taken.
 //   - PROCESS sees the connections of others; RELOAD resets logs.
 //   - REPLICATION SLAVE reads binary log events, and SELECT the names of columns: what the primary
 //     lacks is saved as SQL.
-//   - INSERT, UPDATE, DELETE and TRIGGER take such transactions back.
+//   - BINLOG REPLAY, INSERT, UPDATE, DELETE and TRIGGER revert such transactions.
 //   - EVENT and SET USER let scheduled events run on the primary only.
 var RemoraPrivileges = []string{
 	"RELOAD", "PROCESS", "READ_ONLY ADMIN", "SLAVE MONITOR", "BINLOG MONITOR", "BINLOG ADMIN", "BINLOG REPLAY",
@@ -84,10 +84,10 @@ func mysqlGrants(u User) []string {
 	return u.Grants
 }
 
-// MySQLRemoraGrants are what Remora needs on MySQL 8.0.16 and later, as in
+// MySQLRemoraGrants are what Remora needs on MySQL 8.0.18 and later, as in
 // docs/reference/privileges.md.
 var MySQLRemoraGrants = []string{
 	"REPLICATION CLIENT, REPLICATION SLAVE, REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, PROCESS, CONNECTION_ADMIN, SYSTEM_USER, RELOAD ON *.*",
-	"SELECT, INSERT, UPDATE, DELETE, TRIGGER, EVENT /*!80200 , SET_ANY_DEFINER */ ON *.*",
+	"REPLICATION_APPLIER, SELECT, INSERT, UPDATE, DELETE, TRIGGER, EVENT /*!80200 , SET_ANY_DEFINER */ ON *.*",
 	"CREATE ON remora.*",
 }

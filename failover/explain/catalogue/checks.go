@@ -277,6 +277,13 @@ var checks = []Subject{
 			"call NEXTVAL itself, or remove the trigger.",
 	},
 	{
+		Check:   "irreversible_tables",
+		Meaning: "Remora cannot revert changes in some tables.",
+		Why: "An old primary often returns with commits that were waiting for a replica. If Remora cannot revert " +
+			"one of them, that server needs a clone. Until then, the cluster may have too few replicas for a failover.",
+		Remedy: "Set `rejoin: clone` in the policy, or change the tables. Use InnoDB, and no cascading foreign keys.",
+	},
+	{
 		Check:   "skipped_errors",
 		Meaning: "A replica ignores errors (slave_skip_errors, slave_exec_mode).",
 		Why: "A replica that ignores errors diverges from its primary. After a failover, clients would see the " +

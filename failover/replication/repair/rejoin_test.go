@@ -34,7 +34,7 @@ func TestPlanRejoin(t *testing.T) {
 		{"contained, under any policy", scene.Primary("b").Replica("c").Orphan("a").
 			Policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinManual }), "a", plain, "repoint a:3306 to b:3306"},
 		{"diverged", saved(), "a", plain,
-			"refused divergent: a:3306 has 5 transactions that primary b:3306 does not have: 0-1-(101..105); these transactions are saved as SQL"},
+			"refused divergent: a:3306 has 5 transactions that primary b:3306 does not have: 0-1-(101..105); these transactions are saved in"},
 		{"extra transactions are discarded", saved(), "a", discard,
 			"save errant transactions of a:3306, revert errant transactions on a:3306"},
 		{"extra transactions are saved before they are discarded", diverged(), "a", discard,

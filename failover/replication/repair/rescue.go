@@ -13,7 +13,7 @@ import (
 // without an operator, and has not given up.
 func IsRevertedAutomatically(c *assess.Cluster, s *assess.Server, extra gtid.Set) bool {
 	return c.Policy.Rejoin != policy.RejoinManual && c.MayBeReverted(s.Addr, extra) &&
-		!IsExhausted(c, model.Step{Kind: model.Discard, Target: s.Addr})
+		!IsExhausted(c, discardStep(c, s, extra, ""))
 }
 
 // autoRevert reverts the extra transactions of an old primary, so that it can rejoin. They are

@@ -68,18 +68,18 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 	}{
 		{"of a diverged primary", "save errant transactions of a:3306", diverged(), "these transactions are not saved yet"},
 		{"saved transactions are not saved again", "", diverged().Rescued("a", "0-1-(101..105)", ""),
-			"these transactions are saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes)"},
+			"these transactions are saved in /r/x.sql on s1 (5 transactions with 7 changes)"},
 		{"an incomplete file is reported", "", diverged().Rescued("a", "0-1-105", "TRUNCATED"),
-			"these transactions are not all saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes); TRUNCATED"},
+			"these transactions are not all saved in /r/x.sql on s1 (5 transactions with 7 changes); TRUNCATED"},
 		{"later transactions are saved separately", "save errant transactions of a:3306 until 0-1-(104..105)",
 			diverged().Rescued("a", "0-1-(101..103)", ""),
-			"0-1-(104..105) are not saved yet; the other transactions are saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes)"},
+			"0-1-(104..105) are not saved yet; the other transactions are saved in /r/x.sql on s1 (5 transactions with 7 changes)"},
 		{"transactions saved in two files", "", diverged().Rescued("a", "0-1-(101..103)", "").
 			Rescued("a", "0-1-(104..105)", ""),
-			"these transactions are saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes) and saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes)"},
+			"these transactions are saved in /r/x.sql on s1 (5 transactions with 7 changes) and saved in /r/x.sql on s1 (5 transactions with 7 changes)"},
 		{"one of two files is incomplete", "", diverged().Rescued("a", "0-1-(101..103)", "").
 			Rescued("a", "0-1-(101..105)", "TRUNCATED"),
-			"(5 transactions with 7 changes) and not all saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes); TRUNCATED"},
+			"(5 transactions with 7 changes) and not all saved in /r/x.sql on s1 (5 transactions with 7 changes); TRUNCATED"},
 		{"files of another server do not count", "save errant transactions of a:3306",
 			diverged().Rescued("c", "0-1-(101..105)", ""), "not saved yet"},
 		{"the policy saves nothing", "", diverged().Repair(off), "repair.save_errant is disabled in the policy"},

@@ -4,7 +4,7 @@ environment: {version: mariadb, servers: 2, options: --gtid-strict-mode=0}
 steps:
   - write-directly db1
   - expect-status has 1 transaction
-  - expect-status transaction is saved as SQL
+  - expect-status transaction is saved in
   - follow-advice
   - expect-replica db1
   - expect-same-rows db1

@@ -15,7 +15,7 @@ steps:
   - and repair sidecar1
   - expect-sql db0 SELECT COUNT(*) = 0 FROM information_schema.EVENTS WHERE STATUS = 'ENABLED'
   - expect-finding db0 OldPrimaryDiverged
-  - expect-output status --json | saved as SQL | !not all saved
+  - expect-output status --json | saved in | !not all saved
   - expect-writes
   - kill primary
   - and repair servers
