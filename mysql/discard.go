@@ -36,7 +36,8 @@ type Discarded struct {
 	From gtid.Set
 }
 
-// ErrUnproved reports that a revert has changed a server, and its log does not show the earlier rows.
+// ErrUnproved reports that a revert has changed a server, and its log does not show the earlier
+// rows.
 var ErrUnproved = errors.New("Remora has reverted rows, but cannot prove that the tables are as before")
 
 const cloneInstead = "clone the server instead"
@@ -174,10 +175,10 @@ func (a *actor) refuseRevert(st *topology.State, why error) error {
 
 // readApplierSettings refuses the settings with which the applier hides errors.
 func (a *actor) readApplierSettings(ctx context.Context, o *binlog.RevertOptions) error {
-	const query = "SELECT @@max_allowed_packet AS packet /*M! , @@slave_exec_mode AS mode, @@slave_run_triggers_for_rbr AS triggers */"
+	query := a.session.Dialect.ApplierSettings()
 	result, err := a.session.QueryOne(ctx, query)
 	if err != nil {
-		return a.fail(sqltext.Plain(query), err)
+		return a.fail(sqltext.Plain("%s", query), err)
 	}
 	settings := result.First()
 	if mode := settings["mode"]; mode != "" && mode != "STRICT" {

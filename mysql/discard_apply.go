@@ -52,8 +52,8 @@ func (a *actor) endDumpThreads(ctx context.Context) error {
 	return err
 }
 
-// revertRows applies the inverted events, all or none. After an error, mayHaveChanged says that they
-// may be committed nevertheless.
+// revertRows applies the inverted events, all or none. After an error, mayHaveChanged says that
+// they may be committed nevertheless.
 func (a *actor) revertRows(ctx context.Context, request Revert) (mayHaveChanged bool, err error) {
 	r, err := a.readForRevert(ctx, request)
 	if err != nil {

@@ -118,7 +118,8 @@ func TestOnlyALiveReplicaPreventsARevert(t *testing.T) {
 	s.close()
 	must(t, replica.Freeze())
 	request := Revert{Server: addr(old), Set: since(t, old, s.base)}
-	if _, err := servers(t, testConfig()).Discard(testContext(t), request); err == nil || !strings.Contains(err.Error(), "still has") {
+	_, err := servers(t, testConfig()).Discard(testContext(t), request)
+	if err == nil || !strings.Contains(err.Error(), "still has") {
 		t.Errorf("the error is %v", err)
 	}
 	request.FormerReplicas = []topology.Addr{addr(replica)}

@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/mysql/dialect"
 )
 
-// surveyTime limits each query for the tables that rule out a revert, and the time in which the next
-// one may begin.
+// surveyTime limits each query for the tables that rule out a revert, and the time in which the
+// next one may begin.
 const surveyTime = time.Second
 
 // irreversibleTables reads only a server without a source, because replicas have the same tables.

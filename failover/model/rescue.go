@@ -75,7 +75,8 @@ func (r Rescued) IsComplete() bool { return r.Note == "" }
 // EventsSuffix ends the name of an exact copy.
 const EventsSuffix = ".binlog"
 
-// EventsFile returns the path of the exact copy. It is empty if an earlier release has saved only SQL.
+// EventsFile returns the path of the exact copy. It is empty if an earlier release has saved only
+// SQL.
 func (r Rescued) EventsFile() string {
 	if name := strings.TrimSuffix(r.File, ".sql"); strings.HasSuffix(name, EventsSuffix) {
 		return name

@@ -1,6 +1,6 @@
 // Package binlog reads transactions from the binary logs of a server. [Logs.Save] copies their
-// events, and writes them as SQL for people. [Logs.PlanRevert] inverts their row events as bytes, and
-// proves the result of a revert from the events that it has logged.
+// events, and writes them as SQL for people. [Logs.PlanRevert] inverts their row events as bytes,
+// and proves the result of a revert from the events that it has logged.
 //
 // Only what is on a list can be reverted: the events in transaction.go, the statements in
 // statement.go, and the tables and columns in obstacle.go.

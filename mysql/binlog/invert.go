@@ -19,8 +19,8 @@ const (
 	tableIDSize, lengthSize  = 6, 4
 )
 
-// inverter writes the events that revert rows to a spool, in groups that begin with a table map. The
-// groups have the order of the log. Each is followed by its length, so that they can be read
+// inverter writes the events that revert rows to a spool, in groups that begin with a table map.
+// The groups have the order of the log. Each is followed by its length, so that they can be read
 // backwards.
 type inverter struct {
 	spool *spool
@@ -102,8 +102,8 @@ func (v *inverter) appendEvent(b []byte, like *replication.EventHeader, kind rep
 	return binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b[start:]))
 }
 
-// statementFor returns the statement that lets a server apply events. It needs a request of its own,
-// because MariaDB does not announce the results that follow it.
+// statementFor returns the statement that lets a server apply events. It needs a request of its
+// own, because MariaDB does not announce the results that follow it.
 func statementFor(events []byte) string {
 	var text strings.Builder
 	text.Grow(base64.StdEncoding.EncodedLen(len(events)) + len("BINLOG ''"))

@@ -176,8 +176,8 @@ func sizeOf(image *rawImage) int {
 	return len(image.bytes)
 }
 
-// addStatement follows savepoints. A server logs ROLLBACK TO if it could not remove the events since
-// that savepoint from its log.
+// addStatement follows savepoints. A server logs ROLLBACK TO if it could not remove the events
+// since that savepoint from its log.
 func (r *Revert) addStatement(s *statement) (*Obstacle, error) {
 	if s.kind == setsSavepoint {
 		point := savepoint{balance: r.balance, rows: r.Rows}

@@ -237,8 +237,8 @@ func (i *image) remove() string {
 	return fmt.Sprintf("DELETE FROM %s WHERE %s LIMIT 1", i.table, i.where())
 }
 
-// update also sets unchanged columns, because ON UPDATE CURRENT_TIMESTAMP changes those that are not
-// set.
+// update also sets unchanged columns, because ON UPDATE CURRENT_TIMESTAMP changes those that are
+// not set.
 func (i *image) update(to *image) string {
 	var set []string
 	for _, v := range to.values {

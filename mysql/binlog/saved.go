@@ -19,8 +19,8 @@ type SavedChange struct {
 // Values are SQL literals by the quoted names of their columns. They are safe to use in a query.
 type Values map[string]string
 
-// The statements that [statementOf] writes. A statement from the binary log may look similar, so only
-// names and literals are accepted.
+// The statements that [statementOf] writes. A statement from the binary log may look similar, so
+// only names and literals are accepted.
 const (
 	namePattern    = "`(?:[^`]|``)+`"
 	literalPattern = `NULL|(?:_[a-z0-9_]+ )?X'[0-9a-f]*'|-?[0-9]+(?:\.[0-9]+)?(?:e[-+][0-9]+)?|'(?:[^'\\]|\\.|'')*'`

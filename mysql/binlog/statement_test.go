@@ -28,7 +28,8 @@ func kindOfText(t *testing.T, text string) statementKind {
 	t.Helper()
 	d := knownTables(&table{name: "`shop`.`t`", engine: "InnoDB"}, &table{name: "`shop`.`old`", engine: "MyISAM"},
 		&table{name: "`shop`.`m`", engine: "MEMORY"})
-	kind, err := d.kindOfStatement(t.Context(), newStatement(&replication.QueryEvent{Query: []byte(text), Schema: []byte("shop")}, 0))
+	event := &replication.QueryEvent{Query: []byte(text), Schema: []byte("shop")}
+	kind, err := d.kindOfStatement(t.Context(), newStatement(event, 0))
 	must(t, err)
 	return kind
 }

@@ -132,8 +132,8 @@ func (s *stream) close() {
 	_ = s.conn.Close()
 }
 
-// undecodedError is the error for an event that has arrived whole, but cannot be decoded. The stream
-// continues with the next one.
+// undecodedError is the error for an event that has arrived whole, but cannot be decoded. The
+// stream continues with the next one.
 type undecodedError struct{ error }
 
 func (e undecodedError) Unwrap() error { return e.error }

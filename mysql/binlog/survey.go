@@ -38,8 +38,9 @@ func SurveyQueries(where string) []string {
 }
 
 // Survey applies the rules of a revert to the tables that some [SurveyQueries] list. It stops at a
-// time, and then reports that it is incomplete.
-func (l *Logs) Survey(ctx context.Context, queries []string, until time.Time) (found []TableObstacle, isComplete bool, err error) {
+// time. The second result reports whether it has checked all tables.
+func (l *Logs) Survey(ctx context.Context, queries []string, until time.Time) ([]TableObstacle, bool, error) {
+	var found []TableObstacle
 	d, seen := definitions{server: l.Server}, map[string]bool{}
 	for _, query := range queries {
 		results, err := d.query(ctx, query)

@@ -82,6 +82,9 @@ type Dialect interface {
 	// RevertSession returns the statements around those that revert rows on a read-only server. They
 	// log complete rows, in one transaction with the GTID of [RevertID].
 	RevertSession(*Reading) Revert
+	// ApplierSettings returns a query for the settings that affect BINLOG statements: `packet`, and
+	// where they matter `mode` and `triggers`.
+	ApplierSettings() string
 	// ResetBinlogs deletes the binary logs and sets the position without them. The server has no
 	// valid position in between, so this is one statement.
 	ResetBinlogs(position gtid.Set) sqltext.Statement

@@ -23,8 +23,8 @@ func RevertID(st *topology.State) gtid.Set {
 }
 
 // withoutRevert removes the GTID of a revert from a set, and notes it in the state. So no decision
-// can save, inject or revert that transaction. If somebody has made the server a primary by hand, its
-// replicas get the GTID like any other.
+// can save, inject or revert that transaction. If somebody has made the server a primary by hand,
+// its replicas get the GTID like any other.
 func withoutRevert(st *topology.State, set gtid.Set) gtid.Set {
 	if !st.ReadOnly {
 		return set
@@ -43,7 +43,8 @@ type Revert struct {
 	Restore []sqltext.Statement
 }
 
-// newRevert turns semi-sync off, because the server has no replica that could acknowledge the commit.
+// newRevert turns semi-sync off, because the server has no replica that could acknowledge the
+// commit.
 func newRevert(r *Reading) Revert {
 	s := Revert{Prepare: []sqltext.Statement{sqltext.Plain("SET SESSION binlog_format='ROW', binlog_row_image='FULL'")}}
 	if r.State.SemiSync.SourceEnabled {
@@ -74,3 +75,9 @@ func (m *mysql) RevertSession(r *Reading) Revert {
 	s.Restore = append(s.Restore, m.SetReadOnly(true))
 	return s
 }
+
+func (mariadb) ApplierSettings() string {
+	return "SELECT @@max_allowed_packet AS packet, @@slave_exec_mode AS mode, @@slave_run_triggers_for_rbr AS triggers"
+}
+
+func (*mysql) ApplierSettings() string { return "SELECT @@max_allowed_packet AS packet" }

@@ -92,11 +92,11 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 		fake.AdvanceTime(5 * time.Second)
 		s.want("acts", s.done(), "read 0-1-(101..105) of b:3306")
 		files, err := filepath.Glob(filepath.Join(s.cfg.DataDir, "rescued", "*"))
-		if err != nil || len(files) != 1 || !strings.HasPrefix(filepath.Base(files[0]), "main-b_3306-") ||
-			!strings.HasSuffix(files[0], ".sql") {
+		if err != nil || len(files) != 2 || !strings.HasPrefix(filepath.Base(files[0]), "main-b_3306-") ||
+			files[1] != files[0]+".sql" {
 			t.Fatalf("the files are %q (%v)", files, err)
 		}
-		text, err := os.ReadFile(files[0])
+		text, err := os.ReadFile(files[1])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -106,11 +106,11 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 				t.Errorf("the file lacks %q:\n%s", want, text)
 			}
 		}
-		if got := s.main().Rescued; len(got) != 1 || got[0].File != files[0] || got[0].Node != "n1" ||
+		if got := s.main().Rescued; len(got) != 1 || got[0].File != files[1] || got[0].Node != "n1" ||
 			!strings.Contains(got[0].Note, "purged") {
 			t.Errorf("recorded is %+v", got)
 		}
-		if said := d.LastExamination().Findings[0].Message; !strings.Contains(said, files[0]) {
+		if said := d.LastExamination().Findings[0].Message; !strings.Contains(said, files[1]) {
 			t.Errorf("the finding says %q", said)
 		}
 		end()
@@ -126,7 +126,7 @@ func TestAFullDirectoryOfSavedTransactions(t *testing.T) {
 		s := diverged(t, func(*policy.Policy) {})
 		dir := filepath.Join(s.cfg.DataDir, "rescued")
 		if err := errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "old.sql"), nil, 0o600),
-			os.Truncate(filepath.Join(dir, "old.sql"), 2<<30)); err != nil {
+			os.Truncate(filepath.Join(dir, "old.sql"), 8<<30)); err != nil {
 			t.Fatal(err)
 		}
 		s.lead(1)
@@ -157,7 +157,7 @@ func TestARejoinByDiscard(t *testing.T) {
 		// The transactions are saved again just before they are destroyed.
 		s.want("acts", s.done(), "read 0-1-(101..105) of b:3306", "read 0-1-(101..105) of b:3306",
 			"discard 0-1-(101..105)", "repoint b:3306 to a:3306")
-		if files, err := os.ReadDir(filepath.Join(s.cfg.DataDir, rescue.Dir)); len(files) != 1 {
+		if files, err := os.ReadDir(filepath.Join(s.cfg.DataDir, rescue.Dir)); len(files) != 2 {
 			t.Errorf("the same transactions are in %d files: %v", len(files), err)
 		}
 		fake.AdvanceTime(time.Second)

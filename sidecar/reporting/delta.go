@@ -159,7 +159,8 @@ func sameState(x, y *topology.State) bool {
 }
 
 func sameLosses(x, y *topology.State) bool {
-	return x.Lost.Empty() == y.Lost.Empty() && x.LostTail.Empty() == y.LostTail.Empty() && x.LogGap.Equal(y.LogGap)
+	return x.Lost.Empty() == y.Lost.Empty() && x.LostTail.Empty() == y.LostTail.Empty() && x.LogGap.Equal(y.LogGap) &&
+		x.HasUnprovedRevert == y.HasUnprovedRevert
 }
 
 func sameReplication(x, y *topology.State) bool {

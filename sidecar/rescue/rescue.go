@@ -32,8 +32,8 @@ import (
 // Dir is the directory in data_dir that contains the saved transactions.
 const Dir = "rescued"
 
-// largestSet limits the text of a GTID set in the ledger, and longestNote that of a reason. Both are
-// in bytes.
+// largestSet limits the text of a GTID set in the ledger, and longestNote that of a reason. Both
+// are in bytes.
 const largestSet, longestNote = 16 << 10, 500
 
 // Servers reads the binary logs of the servers, and reverts transactions.

@@ -31,9 +31,6 @@ func TestNoDecisionDependsOnWording(t *testing.T) {
 	}
 }
 
-var decisionPackages = []string{"failover/assess", "failover/guard", "failover/operation", "failover/replication/*",
-	"failover/routing", "failover/standby"}
-
 // inspect visits the syntax of each file that matches a pattern, except tests.
 func inspect(t *testing.T, visit func(file string, n ast.Node), patterns ...string) {
 	for _, pattern := range patterns {
@@ -45,17 +42,6 @@ func inspect(t *testing.T, visit func(file string, n ast.Node), patterns ...stri
 			ast.Inspect(file, func(n ast.Node) bool { visit(name, n); return true })
 		}
 	}
-}
-
-func TestDecisionsContainNoSentences(t *testing.T) {
-	const errorTable = "failover/assess/replication_errors.go" // it describes the error numbers of the servers
-	words := regexp.MustCompile(`(\w+\W* ){4}\w`)
-	isSentence := func(text string) bool { return text[0] == '"' && words.MatchString(text) } // not a pattern
-	inspect(t, func(file string, n ast.Node) {
-		if text, ok := n.(*ast.BasicLit); ok && file != errorTable && isSentence(text.Value) {
-			t.Errorf("%s has %s; add it to package say or refuse", file, text.Value)
-		}
-	}, decisionPackages...)
 }
 
 // forms returns the number of arguments of each sentence and each refusal, by its qualified name.

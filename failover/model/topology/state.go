@@ -125,8 +125,8 @@ type State struct {
 	Applier Applier `json:"applier,omitzero"`
 	// Upstream is the channel [UpstreamChannel], which is not in Sources. Nil: there is none.
 	Upstream *Source `json:"upstream,omitempty"`
-	// HasUnprovedRevert is true from the commit of a revert until Remora has proved its result, and has
-	// deleted the binary logs. The other fields omit the GTID of that commit.
+	// HasUnprovedRevert is true from the commit of a revert until Remora has proved its result, and
+	// has deleted the binary logs. The other fields omit the GTID of that commit.
 	HasUnprovedRevert bool `json:"has_unproved_revert,omitzero" since:"2"`
 	// Replicas are the connected replicas, by their report_host.
 	Replicas []Addr `json:"replicas,omitempty"`

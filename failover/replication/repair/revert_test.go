@@ -21,7 +21,7 @@ func TestOnlyUnacknowledgedCommitsAreRevertedAutomatically(t *testing.T) {
 		"the policy is manual": {policy.RejoinManual, func(*model.Rescued) {}, ""},
 		"without a proof":      {policy.RejoinAuto, func(r *model.Rescued) { r.IsUnacknowledged = false }, ""},
 		"with DDL":             {policy.RejoinAuto, func(r *model.Rescued) { r.Irreversible = 1 }, ""},
-		"without a key":        {policy.RejoinAuto, func(r *model.Rescued) { r.LacksKeys = true }, ""},
+		"without a key":        {policy.RejoinAuto, func(r *model.Rescued) { r.LacksKeys = true }, revert},
 		"not all are saved":    {policy.RejoinAuto, func(r *model.Rescued) { r.Note = "TRUNCATED" }, ""},
 	} {
 		b := scene.Primary("b").Replica("c").Orphan("a", scene.Has("", "0-1-105")).Rescued("a", "0-1-105", "").
