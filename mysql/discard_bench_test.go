@@ -3,6 +3,7 @@ package mysql
 import (
 	"log/slog"
 	"testing"
+	"time"
 
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -18,18 +19,21 @@ func BenchmarkRevert(b *testing.B) {
 	}
 	server, err := lab.ForTest(b, lab.Options{}).Server(ctx, lab.ServerOptions{Name: "old", Writable: true})
 	check(err)
-	check(server.Exec(ctx, "CREATE TABLE lab.digits (n INT PRIMARY KEY)",
+	check(server.Exec(ctx, "CREATE DATABASE lab", "CREATE TABLE lab.digits (n INT PRIMARY KEY)",
 		"INSERT INTO lab.digits VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9)",
 		"CREATE TABLE lab.many (id INT AUTO_INCREMENT PRIMARY KEY, n INT, note VARCHAR(100))",
-		"INSERT INTO lab.many (n, note) SELECT a.n, MD5(b.n) FROM lab.digits a, lab.digits b, lab.digits c, lab.digits d,"+
+		"INSERT INTO lab.many (n, note) SELECT a.n, REPEAT(b.n, 32) FROM lab.digits a, lab.digits b, lab.digits c, lab.digits d,"+
 			" lab.digits e, lab.digits f LIMIT 150000"))
 	sv := NewServers(testConfig().Complete(), slog.New(slog.DiscardHandler))
 	defer sv.Close()
+	var updating time.Duration
 	for b.Loop() {
 		b.StopTimer()
 		check(server.SetWritable(ctx, true))
 		base := sv.Examine(ctx, addr(server)).State.Executed
+		began := time.Now()
 		check(server.Exec(ctx, "UPDATE lab.many SET n = n + 1"))
+		updating += time.Since(began)
 		check(server.SetWritable(ctx, false))
 		extra := sv.Examine(ctx, addr(server)).State.Executed.SubtractCertain(base)
 		b.StartTimer()
@@ -38,4 +42,5 @@ func BenchmarkRevert(b *testing.B) {
 			b.Fatalf("%+v: %v", done, err)
 		}
 	}
+	b.ReportMetric(float64(updating)/float64(b.N), "ns/UPDATE")
 }

@@ -58,10 +58,10 @@ func checkCases(t *testing.T, generate func(workload.Server) []workload.Case) {
 	l := lab.ForTest(t, lab.Options{})
 	b := &revertBench{old: newCaseServer(t, l, "old"), other: newCaseServer(t, l, "other"), servers: quietServers(t)}
 	mayRescue(t, b.old.Server, true)
-	server := workload.Server{MariaDB: b.old.Flavor() == lab.MariaDB,
+	b.server = workload.Server{MariaDB: b.old.Flavor() == lab.MariaDB,
 		Release: (&dialect.Reading{State: look(t, b.old.Server)}).Release()}
 	results, began := map[string]map[string]int{}, time.Now()
-	cases := generate(server)
+	cases := generate(b.server)
 	for _, c := range cases {
 		t.Run(fmt.Sprint(c.Seed, "-", c.Transactions[0].Subject), func(t *testing.T) {
 			v := b.check(t, c)
@@ -97,6 +97,7 @@ func shares(counts map[string]int) string {
 // revertBench has the server that is reverted, and the one that gets the saved copies.
 type revertBench struct {
 	old, other *caseServer
+	server     workload.Server
 	servers    *Servers
 	compared   int
 	reduced    int // the number of failed cases so far
@@ -186,8 +187,11 @@ func (b *revertBench) checkCopies(t *testing.T, c workload.Case, saved *savedCop
 	// the time zone of the session, and has its own transaction IDs.
 	eventsAreExact := !slices.Contains(c.Refusals(), "timezone") && !uses("versions-by-transaction")
 	mayReorder := b.other.Flavor() == lab.MySQL && uses("shifted-nullable-keys")
+	repeatsCascades := !b.server.MariaDB && b.server.Release >= 90600 && slices.Contains(c.Refusals(), "cascade")
 	b.other.setUp(t, c)
 	switch err := b.other.applyEvents(t, saved.events.Bytes()); {
+	case repeatsCascades:
+		t.Log("this release logs the rows of a cascade, and a BINLOG statement also runs the cascade")
 	case errors.Is(err, errNeedsBinlogProgram):
 		t.Log(err)
 	case err != nil && mayReorder && strings.Contains(err.Error(), "for key 'loose_ranks.place'"):

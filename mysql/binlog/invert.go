@@ -56,19 +56,24 @@ func (v *inverter) add(r *rows) error {
 	return v.endGroup(r)
 }
 
-// endGroup writes one event for each row. MySQL applies the rows of one event in any order if a
-// table has no key.
+// endGroup writes the pending rows. Without a key, each gets an event of its own, because MySQL then
+// applies the rows of one event in any order.
 func (v *inverter) endGroup(r *rows) error {
 	tableMap := r.own.RawData[replication.EventHeaderSize:]
 	v.events = v.appendEvent(v.events[:0], r.header, replication.TABLE_MAP_EVENT, tableMap)
 	head, kind := r.invertedHead(), rowsEvents[r.version][deletes-r.kind]
+	body := [][]byte{head}
 	for n, images := range slices.Backward(v.pending) {
+		body = append(body, images[0], images[1])
+		if r.table.hasKey && n > 0 {
+			continue
+		}
 		flags := v.rowsFlags
 		if n == 0 {
 			flags |= endsStatement
 		}
 		binary.LittleEndian.PutUint16(head[tableIDSize:], flags)
-		v.events = v.appendEvent(v.events, r.header, kind, head, images[0], images[1])
+		v.events, body = v.appendEvent(v.events, r.header, kind, body...), body[:1]
 	}
 	clear(v.pending)
 	v.pending, v.pendingSize = v.pending[:0], 0

@@ -41,6 +41,7 @@ type Revert struct {
 	format      []byte
 	balance     balance
 	hasher      rowHasher
+	start       savepoint // of the current transaction
 	savepoints  map[string]savepoint
 	later       laterChanges
 }
@@ -97,7 +98,7 @@ func (r *Revert) Send(send func(statement string, done float64) error) error {
 func (r *Revert) isOwn(t *transaction) bool { return !t.id.Empty() && r.options.Own.Contains(t.id) }
 
 func (r *Revert) begin(t *transaction, from *stream) (reads bool, err error) {
-	r.savepoints = nil
+	r.start, r.savepoints = r.savepoint(), nil
 	switch {
 	case r.isOwn(t):
 		r.HasRun = true
@@ -179,31 +180,42 @@ func sizeOf(image *rawImage) int {
 // addStatement follows savepoints. A server logs ROLLBACK TO if it could not remove the events
 // since that savepoint from its log.
 func (r *Revert) addStatement(s *statement) (*Obstacle, error) {
-	if s.kind == setsSavepoint {
-		point := savepoint{balance: r.balance, rows: r.Rows}
-		if r.inverter != nil {
-			point.size = r.inverter.spool.size
-		}
+	switch s.kind {
+	case setsSavepoint:
 		if r.savepoints == nil || len(r.savepoints) == mostSavepoints {
 			r.savepoints = map[string]savepoint{}
 		}
-		r.savepoints[s.savepoint()] = point
+		r.savepoints[s.savepoint()] = r.savepoint()
 		if !isASCII(s.savepoint()) { // the server may take it for another name
 			r.savepoints = nil
 		}
+	case rollsBackToSavepoint:
+		point, isKnown := r.savepoints[s.savepoint()]
+		if !isKnown {
+			return obstacle(CauseStatement, "Remora cannot find the savepoint of %s", s.start()), nil
+		}
+		return nil, r.rollBackTo(point)
+	case rollsBack:
+		return nil, r.rollBackTo(r.start)
+	default:
 	}
-	if s.kind != rollsBackToSavepoint {
-		return nil, nil
+	return nil, nil
+}
+
+func (r *Revert) savepoint() savepoint {
+	point := savepoint{balance: r.balance, rows: r.Rows}
+	if r.inverter != nil {
+		point.size = r.inverter.spool.size
 	}
-	point, isKnown := r.savepoints[s.savepoint()]
-	if !isKnown {
-		return obstacle(CauseStatement, "Remora cannot find the savepoint of %s", s.start()), nil
-	}
+	return point
+}
+
+func (r *Revert) rollBackTo(point savepoint) error {
 	r.balance, r.Rows = point.balance, point.rows
 	if r.inverter == nil {
-		return nil, nil
+		return nil
 	}
-	return nil, r.inverter.spool.cut(point.size)
+	return r.inverter.spool.cut(point.size)
 }
 
 // mostSavepoints limits the savepoints of a transaction in memory.

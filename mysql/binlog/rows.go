@@ -11,6 +11,7 @@ import (
 const (
 	endsStatement      = 1
 	skipsForeignKeys   = 2
+	logsCascades       = 16 // MySQL 9.6 and later
 	skipsChecksMariaDB = 128
 )
 

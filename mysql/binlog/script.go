@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -27,6 +29,8 @@ type script struct {
 	spool *spool
 	text  bytes.Buffer
 	now   scriptTransaction
+	// tables have had rows so far. The keys are quoted, the values are as in [changedTable].
+	tables map[string]string
 }
 
 type scriptTransaction struct {
@@ -43,7 +47,7 @@ func newScript(to Files, saved *Saved) (*script, error) {
 		return nil, err
 	}
 	spool, err := newSpool(to.TempDir)
-	return &script{out: to.SQL, left: to.SQLLimit, saved: saved, spool: spool}, err
+	return &script{out: to.SQL, left: to.SQLLimit, saved: saved, spool: spool, tables: map[string]string{}}, err
 }
 
 func (s *script) close() { s.spool.close() }
@@ -115,8 +119,10 @@ func (s *script) addStatement(st *statement) {
 	case st.words.beginsWith("XA"):
 		s.lacks("the SQL lacks the statements of an XA transaction", st.text)
 		return
-	case st.kind == setsSavepoint, st.kind == rollsBackToSavepoint:
+	case st.kind == setsSavepoint, st.kind == rollsBackToSavepoint, st.kind == rollsBack:
 		s.beginRows()
+	case st.words.beginsWith("ALTER|RENAME|DROP|CREATE"):
+		s.noteDefinition(st)
 	case st.words.beginsWith("INSERT|REPLACE|UPDATE|DELETE|SELECT|DO|WITH"):
 		s.beginRows()
 		s.isInexact(fmt.Sprintf("a change was logged as a statement, at TIMESTAMP=%d, and may now write other values", st.at))
@@ -129,12 +135,25 @@ func (s *script) addStatement(st *statement) {
 		s.now.schema = st.schema
 	}
 	text, modes := strings.TrimSuffix(st.text, " START TRANSACTION"), st.modes // MySQL logs CREATE … SELECT like that
-	if st.kind == setsSavepoint || st.kind == rollsBackToSavepoint {           // MySQL cannot prepare them
+	if st.kind == rollsBack {
+		modes = ""
+	}
+	if st.kind == setsSavepoint || st.kind == rollsBackToSavepoint { // MySQL cannot prepare them
 		verb := map[statementKind]string{setsSavepoint: "SAVEPOINT", rollsBackToSavepoint: "ROLLBACK TO"}[st.kind]
 		text, modes = verb+" "+savepointName(st.savepoint()), ""
 	}
 	if why := run(&s.text, text, modes, s.now.flavor); why != nil {
 		s.lacks(why.String(), st.text)
+	}
+}
+
+// noteDefinition says that earlier rows may have wrong names: they were read with today's columns.
+func (s *script) noteDefinition(st *statement) {
+	for _, quoted := range slices.Sorted(maps.Keys(s.tables)) {
+		if st.kind == 0 && st.mayName(s.tables[quoted]) {
+			s.isInexact("the next statement may change the columns of " + quoted + ", but its rows above have the later columns")
+			delete(s.tables, quoted)
+		}
 	}
 }
 

@@ -25,6 +25,8 @@ type statementKind int
 const (
 	begins statementKind = iota + 1
 	commits
+	// rollsBack ends a transaction that the server has logged because of a temporary table.
+	rollsBack
 	setsSavepoint
 	rollsBackToSavepoint
 	// isIdle changes no data, and no later statement depends on it.
@@ -57,6 +59,8 @@ func kindOf(w words) statementKind {
 		return begins
 	case w.are("COMMIT"):
 		return commits
+	case w.are("ROLLBACK"):
+		return rollsBack
 	case w.beginsWith("SAVEPOINT"):
 		return setsSavepoint
 	case w.beginsWith("ROLLBACK", "TO"):

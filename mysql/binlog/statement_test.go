@@ -19,7 +19,9 @@ var statementKinds = map[statementKind][]string{
 		"CREATE TABLE IF NOT EXISTS `remora`.`heartbeat` ( cluster INT ) ENGINE = InnoDB"},
 	isVolatile: {"DROP TEMPORARY TABLE IF EXISTS `shop`.`x`", "CREATE TEMPORARY TABLE x ( a INT )", "TRUNCATE TABLE `shop`.`m`",
 		"DELETE FROM `shop`.`m`"},
-	0: {"REPAIR TABLE missing", "REPAIR TABLE t , old", "REPAIR TABLE t USE_FRM", "ANALYZE DELETE FROM t", "FLUSHED", "ROLLBACK",
+	rollsBack: {"ROLLBACK"},
+	0: {"REPAIR TABLE missing", "REPAIR TABLE t , old", "REPAIR TABLE t USE_FRM", "ANALYZE DELETE FROM t", "FLUSHED",
+		"ROLLBACK AND CHAIN",
 		"CREATE TABLE IF NOT EXISTS `remora` ( a INT )", "CREATE TEMPORARY TABLE x AS SELECT charge ( 1 )", "DROP TABLE t",
 		"TRUNCATE TABLE `shop`.`t`", "DELETE FROM `shop`.`m` WHERE i = 1", "BEGIN NOT ATOMIC DELETE FROM t ; END", "XA END X'61'"},
 }

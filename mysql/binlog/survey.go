@@ -72,7 +72,7 @@ func (t *table) surveyed() []TableObstacle {
 		return nil
 	case t.obstacle != nil:
 		return []TableObstacle{{Table: t.name, Reason: t.obstacle.Reason}}
-	case t.cascadesDelete || slices.ContainsFunc(t.columns, func(c column) bool { return c.cascades }):
+	case t.cascades():
 		return []TableObstacle{{Table: t.name}}
 	}
 	return nil

@@ -54,6 +54,11 @@ func (t *table) column(name string) *column {
 	return nil
 }
 
+// cascades reports whether a foreign key can change other rows when a row of the table changes.
+func (t *table) cascades() bool {
+	return t.cascadesDelete || slices.ContainsFunc(t.columns, func(c column) bool { return c.cascades })
+}
+
 // rowEnd returns the position of the column that ends the version of a row; -1 without one.
 func (t *table) rowEnd() int {
 	return slices.IndexFunc(t.columns, func(c column) bool { return c.expression == rowEnd })

@@ -163,6 +163,8 @@ func (r *transactionReader) statementChange(s *statement) *change {
 	case commits:
 		r.now.isOpen = false
 		return nil
+	case rollsBack:
+		r.now.isOpen = false
 	}
 	return &change{statement: s}
 }
